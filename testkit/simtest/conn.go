@@ -211,7 +211,11 @@ func (e *end) arrive() {
 		e.queue = nil
 		return
 	}
-	peer.in = append(peer.in, s.b...)
+	if peer.in == nil {
+		peer.in = slices.Clip(s.b)
+	} else {
+		peer.in = append(peer.in, s.b...)
+	}
 	peer.hand()
 	if n.blocked(peer.node, e.node) {
 		e.mute = true
@@ -283,9 +287,7 @@ func (e *end) hand() {
 		b := e.in
 		e.in = nil
 		e.h.Data(b)
-		for i := range b {
-			b[i] = 0xdb // they were valid during the call only
-		}
+		poison(b) // they were valid during the call only
 		if e.peer.mute {
 			e.peer.unacked += len(b)
 		} else {
@@ -295,6 +297,14 @@ func (e *end) hand() {
 			e.fails(io.EOF, 0)
 		}
 	})
+}
+
+// poison overwrites b, which isn't empty.
+func poison(b []byte) {
+	b[0] = 0xdb
+	for done := 1; done < len(b); done *= 2 {
+		copy(b[done:], b[:done])
+	}
 }
 
 // release frees room in the sender's window.

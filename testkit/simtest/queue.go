@@ -76,7 +76,7 @@ func (q *queue) recycle(e *event) {
 func (q *queue) fresh(what event) *event {
 	last := len(q.spent) - 1
 	if last < 0 {
-		return &what
+		return new(what) // &what would allocate in every call
 	}
 	e := q.spent[last]
 	q.spent = q.spent[:last]

@@ -110,9 +110,10 @@ func (f *flood) pour(n *simtest.Node, to actor.PID, r *rand.Rand, size int) {
 	if size > f.cfg.FrameMax {
 		least = f.cfg.FrameMax
 	}
+	body := make([]byte, size)
 	for {
 		for range 10 {
-			if !f.on || to.TryTell(cargo{make([]byte, least+1+r.IntN(size-least))}) != nil {
+			if !f.on || to.TryTell(cargo{body[:least+1+r.IntN(size-least)]}) != nil {
 				break
 			}
 		}
