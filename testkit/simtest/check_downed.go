@@ -1,10 +1,13 @@
 package simtest
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"time"
 
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
@@ -17,9 +20,9 @@ import (
 // A process that doesn't know yet that it is Up runs none. A process that was paused
 // meanwhile is excused. While chaos cuts single links, cuts one direction only, lets links
 // hang, or splits the nodes in another way soon after the last partition, a process may
-// take [unevenDelay] longer; docs/internals/cluster-proof.md says why. The process that
-// declared the other dead must still be running and in the cluster when the time is up: one
-// that goes down itself starts nothing.
+// take longer by the time to detect a failure and by StableAfter, as
+// docs/concepts/split-brain.md derives. The process that declared the other dead must still
+// be running and in the cluster when the time is up: one that goes down itself starts nothing.
 //
 // Every world with a node that is [Clustered] is checked, see [World.Members].
 type Downed struct {
@@ -96,7 +99,7 @@ func (w *World) processOf(n membership.Node) *process {
 func (d *Downed) Check(w *World) error {
 	for s := range overdue(&d.due, w.Elapsed()) {
 		if w.unevenUntil > 0 && w.unevenUntil+hiddenFor > s.from {
-			s.until += unevenDelay
+			s.until += unevenDelay(s.by.config, len(w.nodes))
 			d.later = append(d.later, s)
 		} else {
 			d.judge(s)
@@ -131,10 +134,17 @@ func (d *Downed) judge(s sentence) {
 		s.by.node.name, s.dead, s.from, s.until-s.from)
 }
 
-// unevenDelay is how much later than the margin a process may know that it is out, if
-// single links break around it: two more waits until nothing changes. Each takes five seconds
-// with the default settings and up to ten members.
-const unevenDelay = 10 * time.Second
+// unevenDelay returns how much later than the margin a process may know that it is out, if
+// single links break around it. At worst its last link to the survivors breaks before their
+// verdict has passed. It has to notice that, and then waits as any side that can't win.
+func unevenDelay(cfg cluster.Config, members int) time.Duration {
+	var timing downing.Timing
+	if cfg.Downing != nil {
+		timing = cfg.Downing.Timing()
+	}
+	detection := cmp.Or(cfg.Heartbeat.AcceptablePause, 3*time.Second) + 2*cmp.Or(cfg.Heartbeat.Every, 500*time.Millisecond)
+	return detection + timing.OrDefaults(members).StableAfter
+}
 
 // marginDefault is the margin for a process without a cluster, as in tests of the oracle.
 const marginDefault = 2750 * time.Millisecond

@@ -52,7 +52,7 @@ func (c Clustered) boot(n *Node) error {
 	if err != nil {
 		return err
 	}
-	p.cluster, p.remote = cl, cl.Remote()
+	p.cluster, p.config, p.remote = cl, cfg, cl.Remote()
 	if err := n.w.Members().follow(n, cl); err != nil {
 		return err
 	}

@@ -340,8 +340,9 @@ func TestADownedProcessThatDoesNotStopIsFound(t *testing.T) {
 	}
 	Run(t, 1, script(marginDefault-100*time.Millisecond, false))
 	require.Contains(t, failing(t, script(marginDefault+100*time.Millisecond, false)), "SB-5: a declared b")
-	Run(t, 1, script(marginDefault+unevenDelay-100*time.Millisecond, true))
-	require.Contains(t, failing(t, script(marginDefault+unevenDelay+100*time.Millisecond, true)), "SB-5: a declared b")
+	const unevenBound = 11750 * time.Millisecond // as in docs/concepts/split-brain.md
+	Run(t, 1, script(unevenBound-100*time.Millisecond, true))
+	require.Contains(t, failing(t, script(unevenBound+100*time.Millisecond, true)), "SB-5: a declared b")
 }
 
 func TestShrinkingFindsTheFaultThatMatters(t *testing.T) {

@@ -21,6 +21,7 @@ type process struct {
 	uid     uint64
 	sys     *actor.System
 	cluster *cluster.Cluster // nil unless the node is Clustered
+	config  cluster.Config   // of cluster
 	remote  *remote.Remote   // nil if unknown
 	rng     *rand.Rand
 	born    int64
