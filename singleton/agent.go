@@ -46,6 +46,7 @@ type agent struct {
 	looks    []*look
 	leaving  []leaveNow
 	leasing  actor.Epoch // of the instance that is waiting for its lease
+	releases int         // of the lease, in progress
 	vacant   bool        // nobody has the role
 }
 
@@ -245,7 +246,7 @@ func (a *agent) carry(ctx *actor.Context, e effect) {
 	case leaveDone:
 		a.left()
 	case moved:
-		if e.from == phaseOldest && a.instance.IsZero() {
+		if e.from == phaseOldest {
 			a.release(ctx)
 		}
 		ctx.Log().Debug().Str("singleton", a.name).Stringer("from", e.from).Stringer("to", e.to).Msg("singleton manager changes phase")
@@ -290,6 +291,8 @@ func (a *agent) acquire(ctx *actor.Context) {
 		case err != nil:
 			ctx.Log().Info().Str("singleton", a.name).Err(err).Msg("the instance waits for its lease")
 			ctx.After(a.settings.retry, tryLease{epoch})
+		case !a.keepsLease():
+			ctx.After(a.settings.retry, tryLease{epoch})
 		default:
 			a.leasing = actor.Epoch{}
 			a.run(ctx, epoch)
@@ -299,15 +302,24 @@ func (a *agent) acquire(ctx *actor.Context) {
 	})
 }
 
-// release releases the lease, if there is one. It goes on when the agent stops, as it soon
-// does on a node that leaves. The lease limits how long that takes.
+// keepsLease reports whether an instance may rely on the lease that was just acquired. It may
+// have run out since, and a release that was begun earlier may take effect later.
+func (a *agent) keepsLease() bool {
+	_, held := a.lease.Check()
+	return held && a.releases == 0
+}
+
+// release releases the lease, unless an instance runs under it. It goes on when the agent
+// stops, as it soon does on a node that leaves. The lease limits how long that takes.
 func (a *agent) release(ctx *actor.Context) {
-	if a.lease == nil {
+	if a.lease == nil || !a.instance.IsZero() {
 		return
 	}
+	a.releases++
 	actor.Go(ctx, func(ctx context.Context) (struct{}, error) {
 		return struct{}{}, a.lease.Release(context.WithoutCancel(ctx))
 	}, func(_ struct{}, err error) {
+		a.releases--
 		if err != nil {
 			ctx.Log().Warn().Str("singleton", a.name).Err(err).Msg("the lease could not be given back; the next instance waits until it has run out")
 		}

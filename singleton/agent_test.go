@@ -2,6 +2,7 @@ package singleton
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,8 @@ import (
 // managed is the agent of node a, which runs an instance if no older host is in the way.
 type managed struct {
 	agent   actor.PID
+	lease   *lease.Lease
+	work    tardy
 	started []actor.Epoch
 	ended   int
 }
@@ -26,10 +29,10 @@ type managed struct {
 func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 	synctest.Test(t, func(t *testing.T) {
 		quiet := zerolog.Nop()
-		sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
+		m := &managed{}
+		sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet, Executor: &m.work})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(t.Context())) }()
-		m := &managed{}
 		s := setup{
 			name: "clerk", bufferMax: 10, stopMax: time.Second, leaveMax: time.Minute, owned: &owned{},
 			settings: settings{self: nodeA, margin: simMargin, retry: time.Second, pauseMax: time.Second, backoff: actor.Backoff{Min: time.Second, Max: time.Second}},
@@ -42,11 +45,27 @@ func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 		if store != nil {
 			s.lease, err = lease.New(sys, store, lease.Settings{Name: "clerk", Owner: "a"})
 			require.NoError(t, err)
+			m.lease = s.lease
 		}
 		m.agent, err = sys.Spawn("agent", func() actor.Actor { return newAgent(s, newCore(s.settings)) })
 		require.NoError(t, err)
 		f(t, m)
 	})
+}
+
+// tardy is an executor that can begin a function late, as a busy scheduler does.
+type tardy struct{ next atomic.Int64 }
+
+// delayNext makes the next function begin after d.
+func (e *tardy) delayNext(d time.Duration) { e.next.Store(int64(d)) }
+
+func (e *tardy) Go(f func())         { time.AfterFunc(time.Duration(e.next.Swap(0)), f) }
+func (*tardy) Schedule(t actor.Task) { go t.Run() }
+
+func (*tardy) Wait(l *actor.Latch) {
+	open := make(chan struct{})
+	l.Notify(func() { close(open) })
+	<-open
 }
 
 type instance struct{ m *managed }
@@ -89,6 +108,7 @@ func TestALeaseIsOnlyTriedForWhileTheInstanceIsWanted(t *testing.T) {
 		require.NoError(t, store.Swap(ctx, "clerk", lease.Record{}, taken))
 		m.see()
 		time.Sleep(2 * simMargin)
+		synctest.Wait() // an attempt has failed, and the next one is scheduled
 		m.see(nodeB)
 		synctest.Wait()
 		free := lease.Record{Version: 2, Token: 1, TTL: time.Hour}
@@ -104,4 +124,69 @@ func TestALeaseIsOnlyTriedForWhileTheInstanceIsWanted(t *testing.T) {
 		require.Len(t, m.started, 1)
 		require.False(t, m.started[0].IsZero())
 	})
+}
+
+// The instance is wanted, then not, then again. The attempts to get the lease and to give it back
+// run on goroutines of their own, so one for the first instance may come after those for the second.
+func TestALateOperationDoesNotTakeTheLeaseFromTheNextInstance(t *testing.T) {
+	for title, c := range map[string]struct{ acquire, release time.Duration }{
+		"the lease is acquired late": {acquire: 4 * simMargin},
+		"the lease is released late": {release: simMargin},
+	} {
+		t.Run(title, func(t *testing.T) {
+			manage(t, lease.NewMemory(), func(t *testing.T, m *managed) {
+				m.work.delayNext(c.acquire)
+				m.see()
+				time.Sleep(2 * simMargin)
+				synctest.Wait()
+				m.work.delayNext(c.release)
+				m.see(nodeB)
+				synctest.Wait()
+				m.agent.Tell(handOverDone{From: nodeB, UpTo: 2})
+				m.runsUnderItsLease(t)
+			})
+		})
+	}
+}
+
+// The node begins to leave while the store works on its request for the lease.
+func TestALeavingNodeRunsNoInstanceWithoutTheLease(t *testing.T) {
+	store := &gated{Store: lease.NewMemory()}
+	manage(t, store, func(t *testing.T, m *managed) {
+		store.asked, store.open = make(chan struct{}, 1), make(chan struct{})
+		m.see()
+		<-store.asked
+		leaving := []membership.Member{{Node: nodeA, Status: membership.Leaving, UpNumber: 2}}
+		m.agent.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, leaving), nodeA)})
+		synctest.Wait()
+		close(store.open)
+		m.runsUnderItsLease(t)
+	})
+}
+
+// gated is a store that writes nothing until open is closed.
+type gated struct {
+	lease.Store
+	asked, open chan struct{}
+}
+
+func (g *gated) Swap(ctx context.Context, name string, old, next lease.Record) error {
+	select {
+	case g.asked <- struct{}{}:
+	default:
+	}
+	<-g.open
+	return g.Store.Swap(ctx, name, old, next)
+}
+
+// runsUnderItsLease checks for a minute that no instance runs without the lease, and that one runs then.
+func (m *managed) runsUnderItsLease(t *testing.T) {
+	t.Helper()
+	for range 600 {
+		time.Sleep(100 * time.Millisecond)
+		synctest.Wait()
+		_, held := m.lease.Check()
+		require.True(t, held || len(m.started) == m.ended, "an instance runs without the lease")
+	}
+	require.Len(t, m.started, m.ended+1)
 }

@@ -107,6 +107,16 @@ var singleton = area{
 		new:    "\t\ta.acquire(ctx)\n",
 		breaks: "a node that has stopped waiting for the lease gets it after all, and starts an instance that nobody wants",
 	}, {
+		name: "starts-during-a-release", file: "singleton/agent.go",
+		old:    "return held && a.releases == 0",
+		new:    "return held",
+		breaks: "a release for the former instance takes the lease from the next one, which runs on without it",
+	}, {
+		name: "releases-under-the-instance", file: "singleton/agent.go",
+		old:    "if a.lease == nil || !a.instance.IsZero() {",
+		new:    "if a.lease == nil {",
+		breaks: "the lease is given back while an instance runs",
+	}, {
 		name: "paused-overtakes-the-last-messages", file: "singleton/wire.go",
 		old:    `"troupe.singleton.Paused.v1", codec.PermissionMember, codec.HighPriority)`,
 		new:    `"troupe.singleton.Paused.v1", codec.PermissionMember, codec.Control)`,
