@@ -23,6 +23,7 @@ type daemon struct {
 	resolver   *downing.Resolver
 	cfg        Config
 	lease      *lease.Lease // of the cluster; nil if there is none
+	freed      *actor.Latch // opens when the last release of the lease has ended; nil before the first
 	heartbeats actor.PID
 	tickAt     time.Time
 	asked      bool // the system has been told to stop because this node leaves

@@ -74,7 +74,7 @@ var errTooLate = errors.New("this node was silent for so long that the other sid
 
 // askLease asks for the lease on another goroutine, so that the daemon isn't blocked.
 func (d *daemon) askLease(ctx *actor.Context, about []membership.Node) {
-	self, l := ctx.Self(), d.lease
+	self, l, freed := ctx.Self(), d.lease, d.freed
 	majority, _ := d.cfg.downing().(downing.LeaseMajority)
 	kept := cmp.Or(majority.ReleaseAfter, downing.ReleaseAfter)
 	if slices.ContainsFunc(about, func(n membership.Node) bool { return d.c.contacts.lost(n, kept) }) {
@@ -82,6 +82,9 @@ func (d *daemon) askLease(ctx *actor.Context, about []membership.Node) {
 		return
 	}
 	d.c.sys.Executor().Go(func() {
+		if freed != nil {
+			d.c.sys.Executor().Wait(freed) // or that release might end the new hold
+		}
 		_, err := l.Acquire(context.Background(), nil)
 		self.Tell(leaseAnswer{err})
 	})
@@ -112,8 +115,10 @@ func (d *daemon) freeLease(ctx *actor.Context) {
 	if _, held := d.lease.Check(); !held {
 		return
 	}
-	log, l := ctx.Log(), d.lease
+	log, l, freed := ctx.Log(), d.lease, &actor.Latch{}
+	d.freed = freed
 	d.c.sys.Executor().Go(func() {
+		defer freed.Open()
 		if err := l.Release(context.Background()); err != nil {
 			log.Warn().Err(err).Msg("the lease could not be given back; it is free after its TTL")
 		}

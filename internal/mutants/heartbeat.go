@@ -109,6 +109,11 @@ var heartbeat = area{
 		new:    `min(interval, s.firstEstimate()+s.Jitter)`,
 		breaks: "answers that arrive together after a pause make a node notice the next failure at another time than the others do",
 	}, {
+		name: "asks-during-a-release", file: "cluster/lease.go",
+		old:    "\td.freed = freed\n",
+		new:    "",
+		breaks: "a late release ends the hold that has just decided a partition, and the other side gets the lease too",
+	}, {
 		name: "lease-of-the-own-side-counts-as-lost", file: "cluster/lease.go",
 		old:    `answer = downing.RefusedFor(held.Owner)`,
 		new:    `answer = downing.Refused`,
