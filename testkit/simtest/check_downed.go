@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster"
@@ -23,6 +24,7 @@ import (
 // take longer by the time to detect a failure and by StableAfter, as
 // docs/concepts/split-brain.md derives. The process that declared the other dead must still
 // be running and in the cluster when the time is up: one that goes down itself starts nothing.
+// Nor does one that hasn't removed the other yet, so the check waits for that.
 //
 // Every world with a node that is [Clustered] is checked, see [World.Members].
 type Downed struct {
@@ -30,6 +32,7 @@ type Downed struct {
 	known    map[condemnation]bool
 	due      []sentence // ordered by time
 	later    []sentence // those of due that got unevenDelay on top, in the same order
+	ripe     []sentence // their time is up; they wait for the removal of their victim
 	declared int
 	err      error
 }
@@ -102,12 +105,13 @@ func (d *Downed) Check(w *World) error {
 			s.until += unevenDelay(s.by.config, len(w.nodes))
 			d.later = append(d.later, s)
 		} else {
-			d.judge(s)
+			d.ripe = append(d.ripe, s)
 		}
 	}
 	for s := range overdue(&d.later, w.Elapsed()) {
-		d.judge(s)
+		d.ripe = append(d.ripe, s)
 	}
+	d.ripe = slices.DeleteFunc(d.ripe, d.judge)
 	return d.err
 }
 
@@ -124,14 +128,18 @@ func overdue(queue *[]sentence, now time.Duration) iter.Seq[sentence] {
 	}
 }
 
-// judge checks that the victim knows by now.
-func (d *Downed) judge(s sentence) {
+// judge checks that the victim knows by now, and reports whether that settles the sentence.
+func (d *Downed) judge(s sentence) bool {
 	w, victim := d.w, d.w.processOf(s.dead)
 	if d.err != nil || victim == nil || w.Members().out(victim) || s.by.dead || w.Members().out(s.by) || w.hidden(victim, s.from) || w.hidden(s.by, s.from) {
-		return
+		return true
+	}
+	if _, member := w.Members().views[s.by].view.Member(s.dead); member {
+		return false
 	}
 	d.err = fmt.Errorf("SB-5: %s declared %v dead at %v, which doesn't know so %v later, when what ran on it is started elsewhere",
-		s.by.node.name, s.dead, s.from, s.until-s.from)
+		s.by.node.name, s.dead, s.from, w.Elapsed()-s.from)
+	return true
 }
 
 // unevenDelay returns how much later than the margin a process may know that it is out, if

@@ -315,7 +315,7 @@ func TestTheMembershipOracleSeesWhatIsWrong(t *testing.T) {
 }
 
 func TestADownedProcessThatDoesNotStopIsFound(t *testing.T) {
-	script := func(knowsAfter time.Duration, uneven bool) func(w *World) {
+	script := func(removedAfter, knowsAfter time.Duration, uneven bool) func(w *World) {
 		return func(w *World) {
 			a, b := w.Node("a"), w.Node("b")
 			if uneven {
@@ -324,12 +324,19 @@ func TestADownedProcessThatDoesNotStopIsFound(t *testing.T) {
 			view := func(self *Node, other membership.Status) membership.View {
 				first := membership.Member{Node: membership.Node{Addr: a.Addr(), UID: a.UID()}, Status: membership.Up, UpNumber: 1}
 				second := membership.Member{Node: membership.Node{Addr: b.Addr(), UID: b.UID()}, Status: other, UpNumber: 2}
-				return membership.ViewOf(membership.Assemble(5, []membership.Member{first, second}), membership.Node{Addr: self.Addr(), UID: self.UID()})
+				members := []membership.Member{first, second}
+				if other == membership.Removed {
+					members = members[:1]
+				}
+				return membership.ViewOf(membership.Assemble(5, members), membership.Node{Addr: self.Addr(), UID: self.UID()})
 			}
 			w.Members().Saw(a, view(a, membership.Up))
 			w.Members().Saw(b, view(b, membership.Up))
 			w.Members().Saw(a, view(a, membership.Down))
-			w.Run(knowsAfter)
+			w.after(removedAfter, kindNote, "removal", 0, func() { w.Members().Saw(a, view(a, membership.Removed)) })
+			w.Run(knowsAfter / 2)
+			a.Go(func() {})
+			w.Run(knowsAfter / 2)
 			a.Go(func() {}) // checkers run after each event
 			w.Run(time.Millisecond)
 			w.Members().ended(b)
@@ -338,11 +345,13 @@ func TestADownedProcessThatDoesNotStopIsFound(t *testing.T) {
 			w.Run(time.Millisecond)
 		}
 	}
-	Run(t, 1, script(marginDefault-100*time.Millisecond, false))
-	require.Contains(t, failing(t, script(marginDefault+100*time.Millisecond, false)), "SB-5: a declared b")
+	Run(t, 1, script(0, marginDefault-100*time.Millisecond, false))
+	require.Contains(t, failing(t, script(0, marginDefault+100*time.Millisecond, false)), "SB-5: a declared b")
+	Run(t, 1, script(8*time.Second, 7900*time.Millisecond, false))
+	require.Contains(t, failing(t, script(8*time.Second, 8100*time.Millisecond, false)), "SB-5: a declared b", "a late removal gives no new margin")
 	const unevenBound = 11750 * time.Millisecond // as in docs/concepts/split-brain.md
-	Run(t, 1, script(unevenBound-100*time.Millisecond, true))
-	require.Contains(t, failing(t, script(unevenBound+100*time.Millisecond, true)), "SB-5: a declared b")
+	Run(t, 1, script(0, unevenBound-100*time.Millisecond, true))
+	require.Contains(t, failing(t, script(0, unevenBound+100*time.Millisecond, true)), "SB-5: a declared b")
 }
 
 func TestShrinkingFindsTheFaultThatMatters(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -75,6 +76,28 @@ func TestEverythingIsBackSoonAfterACrash(t *testing.T) {
 		}
 		s.all(failoverMax, idCount)
 		w.Restart(victim)
+		w.Until("all up again", time.Minute, w.AllUp(s.nodes...))
+		s.all(failoverMax, idCount)
+		s.end()
+	})
+}
+
+// SB-5: a minority declares a member of the majority dead, which never hears of it. The minority
+// can't remove that member, so it starts nothing of what runs there.
+func TestAVerdictWithoutARemovalMovesNothing(t *testing.T) {
+	simtest.Run(t, 15, func(w *simtest.World) {
+		s := calmService(w)
+		s.entities.Strict, s.clerks.Strict = true, true
+		nodes := shuffled(w, s.nodes)
+		judge, victim := nodes[0], nodes[2]
+		w.Partition(nodes[:2], nodes[2:])
+		judge.Go(func() { require.NoError(w.T(), judge.Cluster().Down(victim.Addr())) })
+		w.Run(time.Second)
+		m, _ := judge.Cluster().State().At(victim.Addr())
+		require.Equal(w.T(), membership.Down, m.Status)
+		w.Until("the minority has ended", 20*time.Second, started(nodes[:2]))
+		require.True(w.T(), same(nodes[2:]))
+		w.Heal()
 		w.Until("all up again", time.Minute, w.AllUp(s.nodes...))
 		s.all(failoverMax, idCount)
 		s.end()

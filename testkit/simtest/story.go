@@ -160,7 +160,7 @@ func (e *ear) String() string { return strings.Join(e.lines[max(0, len(e.lines)-
 
 // frequent are the messages that a report without a subject leaves out.
 var frequent = []string{"cluster.heartbeat", "cluster.beatDue", "cluster.reapDue", "cluster.tick", "membership.Digest", "membership.Seen",
-	"membership.Gossip", "membership.Delta", "membership.Recent", "singleton.tick", "sharding.tick"}
+	"membership.Gossip", "membership.Delta", "membership.Recent", "singleton.tick", "sharding.tick", "cluster.viewChanged", "cluster.Change"}
 
 // hear records a message that is about to be delivered on n.
 func (e *ear) hear(n *Node, s actor.Sending) {
