@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -21,8 +22,8 @@ type managed struct {
 	agent   actor.PID
 	lease   *lease.Lease
 	work    tardy
-	started []actor.Epoch
-	ended   int
+	started atomic.Int32
+	ended   atomic.Int32
 }
 
 // manage runs f with an agent, in virtual time. store has the singleton's lease; nil: it needs none.
@@ -37,7 +38,8 @@ func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 			name: "clerk", bufferMax: 10, stopMax: time.Second, leaveMax: time.Minute, owned: &owned{},
 			settings: settings{self: nodeA, margin: simMargin, retry: time.Second, pauseMax: time.Second, backoff: actor.Backoff{Min: time.Second, Max: time.Second}},
 			spawn: func(ctx *actor.Context, epoch actor.Epoch) (actor.PID, error) {
-				m.started = append(m.started, epoch)
+				assert.False(t, epoch.IsZero())
+				m.started.Add(1)
 				return ctx.Spawn("", func() actor.Actor { return instance{m} })
 			},
 			subscribe: func(actor.PID) {},
@@ -71,7 +73,7 @@ func (*tardy) Wait(l *actor.Latch) {
 type instance struct{ m *managed }
 
 func (instance) Receive(*actor.Context)    {}
-func (i instance) PostStop(*actor.Context) { i.m.ended++ }
+func (i instance) PostStop(*actor.Context) { i.m.ended.Add(1) }
 
 // see tells the agent which nodes are members, the oldest first. Node a has the up-number 2.
 func (m *managed) see(older ...membership.Node) {
@@ -88,14 +90,14 @@ func TestTheNextInstanceHasItsOwnTime(t *testing.T) {
 	manage(t, nil, func(t *testing.T, m *managed) {
 		m.see()
 		time.Sleep(2 * simMargin)
-		require.Len(t, m.started, 1)
+		require.EqualValues(t, 1, m.started.Load())
 		m.see(nodeB)
 		synctest.Wait()
-		require.Equal(t, 1, m.ended)
+		require.EqualValues(t, 1, m.ended.Load())
 		m.agent.Tell(handOverDone{From: nodeB, UpTo: 2})
 		time.Sleep(time.Minute)
-		require.Len(t, m.started, 2)
-		require.Equal(t, 1, m.ended)
+		require.EqualValues(t, 2, m.started.Load())
+		require.EqualValues(t, 1, m.ended.Load())
 	})
 }
 
@@ -114,15 +116,14 @@ func TestALeaseIsOnlyTriedForWhileTheInstanceIsWanted(t *testing.T) {
 		free := lease.Record{Version: 2, Token: 1, TTL: time.Hour}
 		require.NoError(t, store.Swap(ctx, "clerk", taken, free))
 		time.Sleep(time.Minute)
-		require.Empty(t, m.started)
+		require.Zero(t, m.started.Load())
 		now, err := store.Get(ctx, "clerk")
 		require.NoError(t, err)
 		require.Equal(t, free, now)
 
 		m.agent.Tell(handOverDone{From: nodeB, UpTo: 2})
 		time.Sleep(time.Minute)
-		require.Len(t, m.started, 1)
-		require.False(t, m.started[0].IsZero())
+		require.EqualValues(t, 1, m.started.Load())
 	})
 }
 
@@ -186,7 +187,7 @@ func (m *managed) runsUnderItsLease(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		synctest.Wait()
 		_, held := m.lease.Check()
-		require.True(t, held || len(m.started) == m.ended, "an instance runs without the lease")
+		require.True(t, held || m.started.Load() == m.ended.Load(), "an instance runs without the lease")
 	}
-	require.Len(t, m.started, m.ended+1)
+	require.Equal(t, m.ended.Load()+1, m.started.Load())
 }
