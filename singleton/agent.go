@@ -292,6 +292,7 @@ func (a *agent) acquire(ctx *actor.Context) {
 			ctx.Log().Info().Str("singleton", a.name).Err(err).Msg("the instance waits for its lease")
 			ctx.After(a.settings.retry, tryLease{epoch})
 		case !a.keepsLease():
+			ctx.Log().Info().Str("singleton", a.name).Msg("the lease ran out or was given back before the instance could start; it is asked for again")
 			ctx.After(a.settings.retry, tryLease{epoch})
 		default:
 			a.leasing = actor.Epoch{}

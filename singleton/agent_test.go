@@ -21,7 +21,7 @@ import (
 type managed struct {
 	agent   actor.PID
 	lease   *lease.Lease
-	work    tardy
+	work    lateExecutor
 	started atomic.Int32
 	ended   atomic.Int32
 }
@@ -55,16 +55,16 @@ func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 	})
 }
 
-// tardy is an executor that can begin a function late, as a busy scheduler does.
-type tardy struct{ next atomic.Int64 }
+// lateExecutor is an executor that can begin a function late, as a busy scheduler does.
+type lateExecutor struct{ next atomic.Int64 }
 
 // delayNext makes the next function begin after d.
-func (e *tardy) delayNext(d time.Duration) { e.next.Store(int64(d)) }
+func (e *lateExecutor) delayNext(d time.Duration) { e.next.Store(int64(d)) }
 
-func (e *tardy) Go(f func())         { time.AfterFunc(time.Duration(e.next.Swap(0)), f) }
-func (*tardy) Schedule(t actor.Task) { go t.Run() }
+func (e *lateExecutor) Go(f func())         { time.AfterFunc(time.Duration(e.next.Swap(0)), f) }
+func (*lateExecutor) Schedule(t actor.Task) { go t.Run() }
 
-func (*tardy) Wait(l *actor.Latch) {
+func (*lateExecutor) Wait(l *actor.Latch) {
 	open := make(chan struct{})
 	l.Notify(func() { close(open) })
 	<-open
@@ -144,7 +144,7 @@ func TestALateOperationDoesNotTakeTheLeaseFromTheNextInstance(t *testing.T) {
 				m.see(nodeB)
 				synctest.Wait()
 				m.agent.Tell(handOverDone{From: nodeB, UpTo: 2})
-				m.runsUnderItsLease(t)
+				m.requireLeased(t)
 			})
 		})
 	}
@@ -161,7 +161,7 @@ func TestALeavingNodeRunsNoInstanceWithoutTheLease(t *testing.T) {
 		m.agent.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, leaving), nodeA)})
 		synctest.Wait()
 		close(store.open)
-		m.runsUnderItsLease(t)
+		m.requireLeased(t)
 	})
 }
 
@@ -180,8 +180,8 @@ func (g *gated) Swap(ctx context.Context, name string, old, next lease.Record) e
 	return g.Store.Swap(ctx, name, old, next)
 }
 
-// runsUnderItsLease checks for a minute that no instance runs without the lease, and that one runs then.
-func (m *managed) runsUnderItsLease(t *testing.T) {
+// requireLeased checks for a minute that no instance runs without the lease, and that one runs then.
+func (m *managed) requireLeased(t *testing.T) {
 	t.Helper()
 	for range 600 {
 		time.Sleep(100 * time.Millisecond)

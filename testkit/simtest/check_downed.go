@@ -32,7 +32,7 @@ type Downed struct {
 	known    map[condemnation]bool
 	due      []sentence // ordered by time
 	later    []sentence // those of due that got unevenDelay on top, in the same order
-	ripe     []sentence // their time is up; they wait for the removal of their victim
+	expired  []sentence // their time is up; they wait for the removal of their victim
 	declared int
 	err      error
 }
@@ -105,13 +105,13 @@ func (d *Downed) Check(w *World) error {
 			s.until += unevenDelay(s.by.config, len(w.nodes))
 			d.later = append(d.later, s)
 		} else {
-			d.ripe = append(d.ripe, s)
+			d.expired = append(d.expired, s)
 		}
 	}
 	for s := range overdue(&d.later, w.Elapsed()) {
-		d.ripe = append(d.ripe, s)
+		d.expired = append(d.expired, s)
 	}
-	d.ripe = slices.DeleteFunc(d.ripe, d.judge)
+	d.expired = slices.DeleteFunc(d.expired, d.judge)
 	return d.err
 }
 
