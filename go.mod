@@ -20,9 +20,3 @@ require (
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
 	golang.org/x/sys v0.29.0 // indirect
 )
-
-// v5.4.x allocates without bound on five bytes of input.
-exclude (
-	github.com/vmihailenco/msgpack/v5 v5.4.0
-	github.com/vmihailenco/msgpack/v5 v5.4.1
-)
