@@ -60,36 +60,36 @@ func find(program string) (string, error) {
 
 // Start creates the data of a server, starts it and waits until it answers.
 func Start(opt Options) (*Server, error) {
-	initdb, err := find("initdb")
+	s, err := prepare(opt)
 	if err != nil {
 		return nil, err
 	}
+	if _, err = s.Tool("initdb", "--pgdata", s.data, "--username", "postgres", "--auth", "trust", "--encoding", "UTF8", "--locale", "C", "--no-sync"); err == nil {
+		err = s.Run()
+	}
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(s.dir))
+	}
+	return s, nil
+}
+
+// prepare returns a server with a folder and a port, but without data.
+func prepare(opt Options) (*Server, error) {
 	as, err := ordinary()
 	if err != nil {
 		return nil, err
 	}
 	s := &Server{opt: opt, dir: opt.Dir, as: as}
+	if s.port, err = freePort(); err != nil {
+		return nil, err
+	}
 	if s.dir == "" {
 		if s.dir, err = os.MkdirTemp("", "pgtest"); err != nil {
 			return nil, err
 		}
 	}
-	if err := errors.Join(os.MkdirAll(s.dir, 0o755), as.own(s.dir)); err != nil {
-		return nil, err
-	}
 	s.data = filepath.Join(s.dir, "data")
-	if s.port, err = freePort(); err != nil {
-		return nil, err
-	}
-	cmd := as.command(initdb, "--pgdata", s.data, "--username", "postgres", "--auth", "trust", "--encoding", "UTF8", "--locale", "C", "--no-sync")
-	cmd.Dir = s.dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("initdb: %w: %s", err, out)
-	}
-	if err := s.Run(); err != nil {
-		return nil, errors.Join(err, os.RemoveAll(s.dir))
-	}
-	return s, nil
+	return s, errors.Join(os.MkdirAll(s.dir, 0o755), as.own(s.dir))
 }
 
 func freePort() (int, error) {
@@ -231,8 +231,10 @@ func (s *Server) Ended() bool {
 
 // Stop ends the server and removes its data.
 func (s *Server) Stop() {
-	_ = s.Signal(quit)
-	<-s.ended
+	if s.ended != nil { // it has run
+		_ = s.Signal(quit)
+		<-s.ended
+	}
 	_ = os.RemoveAll(s.dir)
 }
 

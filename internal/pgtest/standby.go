@@ -1,0 +1,65 @@
+package pgtest
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"syscall"
+)
+
+// Tool runs one of PostgreSQL's programs, such as pg_dump, as the user of the server and in its folder.
+// It returns what the program wrote to its standard output.
+func (s *Server) Tool(program string, args ...string) (string, error) {
+	path, err := find(program)
+	if err != nil {
+		return "", err
+	}
+	var stderr strings.Builder
+	cmd := s.as.command(path, args...)
+	cmd.Dir, cmd.Stderr = s.dir, &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w: %s", program, err, stderr.String())
+	}
+	return strings.TrimSpace(string(out)), nil
+}
+
+// Dir returns the folder of the server. Its data is in the subfolder data.
+func (s *Server) Dir() string { return s.dir }
+
+// BaseBackup copies the data of s with pg_basebackup and further arguments for it, and returns a server
+// with that data. The server hasn't started: call [Server.Run].
+func (s *Server) BaseBackup(opt Options, args ...string) (*Server, error) {
+	backup, err := prepare(opt)
+	if err != nil {
+		return nil, err
+	}
+	args = append([]string{"--dbname", s.URL("postgres"), "--pgdata", backup.data, "--checkpoint", "fast", "--no-sync"}, args...)
+	if _, err := backup.Tool("pg_basebackup", args...); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(backup.dir))
+	}
+	return backup, nil
+}
+
+// Standby starts a server that follows s by streaming replication.
+func (s *Server) Standby() (*Server, error) {
+	standby, err := s.BaseBackup(Options{}, "--write-recovery-conf")
+	if err != nil {
+		return nil, err
+	}
+	if err := standby.Run(); err != nil {
+		standby.Stop()
+		return nil, err
+	}
+	return standby, nil
+}
+
+// Shutdown ends the server in order, as pg_ctl stop does, and keeps its data for [Server.Run].
+func (s *Server) Shutdown() error {
+	if err := s.Signal(syscall.SIGINT); err != nil {
+		return err
+	}
+	<-s.ended
+	return nil
+}
