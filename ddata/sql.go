@@ -19,7 +19,8 @@ type SQL struct {
 	// DB is the database. It must stay open as long as the data is in use.
 	DB *sql.DB
 
-	table sqltable.Table
+	table  sqltable.Table
+	writer sqltable.Writer
 }
 
 // Keys are bytes, because databases differ in which text they accept.
@@ -68,7 +69,7 @@ func (s *SQL) Save(ctx context.Context, data string, changes []Replacement) (oth
 	changes = slices.SortedFunc(slices.Values(changes), func(a, b Replacement) int { // so that two transactions don't wait for each other
 		return cmp.Compare(a.Key, b.Key)
 	})
-	err = sqltable.Transact(ctx, s.DB, func(tx *sql.Tx) error {
+	err = s.writer.Transact(ctx, s.DB, sqltable.Options{}, func(tx *sql.Tx) error {
 		for _, c := range changes {
 			other, done, err := replace(ctx, tx, data, c)
 			if err != nil {

@@ -1,15 +1,15 @@
 package fencing
 
 import (
-	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
-	"strconv"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/persistence"
 )
 
 // SQL makes transactions in a PostgreSQL or SQLite database conditional on an epoch. It
@@ -30,26 +30,21 @@ type SQL struct {
 	IdleTimeout time.Duration
 
 	refused atomic.Uint64
-	claim   atomic.Pointer[claim] // nil until the table is known to exist
-}
-
-// claim is the statement that writes a guard row, with the arguments that follow name and
-// fence. It changes no row if the epoch is too old. The row stays locked until the
-// transaction ends.
-type claim struct {
-	query string
-	more  []any
+	table   sqltable.Table
+	writer  sqltable.Writer
 }
 
 const (
-	fenceTable = `CREATE TABLE IF NOT EXISTS troupe_fence (
+	fenceTable = `CREATE TABLE troupe_fence (
 	name  TEXT PRIMARY KEY,
 	fence TEXT NOT NULL
 )`
-	probeTable = "SELECT count(*) FROM troupe_fence WHERE 1 = 0"
-	claimRow   = "INSERT INTO troupe_fence (name, fence) %s ON CONFLICT (name) DO UPDATE SET fence = excluded.fence WHERE troupe_fence.fence <= excluded.fence"
-	fromValues = "VALUES ($1, $2)"
-	withLimit  = "SELECT $1, $2 FROM set_config('idle_in_transaction_session_timeout', $3, true)"
+	// claimRow changes no row if the epoch is too old. The row stays locked until the transaction ends.
+	claimRow = `INSERT INTO troupe_fence (name, fence) VALUES ($1, $2)
+		ON CONFLICT (name) DO UPDATE SET fence = excluded.fence WHERE troupe_fence.fence <= excluded.fence`
+	// claimAttempts limits how often a transaction begins again because a concurrent one has written
+	// the guard row, which is an error under REPEATABLE READ and SERIALIZABLE.
+	claimAttempts = 100
 )
 
 // InTransaction calls write in a transaction and commits it, unless a newer epoch has been
@@ -57,43 +52,53 @@ const (
 // the claim of the name. If the commit returns an error, the writes may or may not be
 // stored.
 //
-// write must use only tx, and must neither commit nor roll back.
+// write must use only tx, and must neither commit nor roll back. The transaction has the
+// database's default isolation level.
 func (s *SQL) InTransaction(ctx context.Context, name string, epoch actor.Epoch, write func(tx *sql.Tx) error) error {
-	claim, err := s.prepare(ctx)
-	if err != nil {
-		return fmt.Errorf("prepare the table troupe_fence: %w", err)
-	}
-	tx, err := s.DB.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = tx.Rollback() }() // without effect after a commit
-	newest, err := claim.run(ctx, tx, name, epoch)
-	if err != nil {
-		return fmt.Errorf("claim %s: %w", name, err)
-	}
-	if epoch.Older(newest) {
-		_ = tx.Rollback() // before subscribers are told, who may take their time
-		return refuse(&s.refused, s.System, Refused{Name: name, Epoch: epoch, Newest: newest})
-	}
-	if err := write(tx); err != nil {
-		return err
-	}
-	return tx.Commit()
+	return s.transact(ctx, name, epoch, sqltable.Options{IdleTimeout: s.IdleTimeout, KeepIsolation: true}, write)
 }
 
 // Claim shuts out all older epochs. It waits for their open transactions, so what is read
 // after it is final.
 func (s *SQL) Claim(ctx context.Context, name string, epoch actor.Epoch) error {
-	return s.InTransaction(ctx, name, epoch, func(*sql.Tx) error { return nil })
+	return s.transact(ctx, name, epoch, sqltable.Options{IdleTimeout: s.IdleTimeout}, func(*sql.Tx) error { return nil })
+}
+
+func (s *SQL) transact(ctx context.Context, name string, epoch actor.Epoch, opt sqltable.Options, write func(tx *sql.Tx) error) error {
+	if s.IdleTimeout < 0 {
+		return fmt.Errorf("IdleTimeout is %v; choose a positive one, or 0 for the default", s.IdleTimeout)
+	}
+	if err := s.table.Make(ctx, s.DB, "troupe_fence", fenceTable); err != nil {
+		return err
+	}
+	for attempt := 1; ; attempt++ {
+		var newest actor.Epoch
+		claimed := false
+		err := s.writer.Transact(ctx, s.DB, opt, func(tx *sql.Tx) (err error) {
+			if newest, err = claim(ctx, tx, name, epoch); err != nil {
+				return fmt.Errorf("claim %s: %w", name, err)
+			}
+			if epoch.Older(newest) {
+				return persistence.ErrFenced
+			}
+			claimed = true
+			return write(tx)
+		})
+		if epoch.Older(newest) { // after the rollback, because subscribers may take their time
+			return refuse(&s.refused, s.System, Refused{Name: name, Epoch: epoch, Newest: newest})
+		}
+		if claimed || !sqltable.SerializationFailure(err) || attempt == claimAttempts {
+			return err
+		}
+	}
 }
 
 // Refusals returns how many calls were refused because their epoch was too old.
 func (s *SQL) Refusals() uint64 { return s.refused.Load() }
 
-// run returns the newest epoch of the name, which is the given one if it isn't too old.
-func (c *claim) run(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch) (actor.Epoch, error) {
-	done, err := tx.ExecContext(ctx, c.query, append([]any{name, Token(epoch)}, c.more...)...)
+// claim returns the newest epoch of the name, which is the given one if it isn't too old.
+func claim(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch) (actor.Epoch, error) {
+	done, err := tx.ExecContext(ctx, claimRow, name, Token(epoch))
 	if err != nil {
 		return actor.Epoch{}, err
 	}
@@ -105,44 +110,4 @@ func (c *claim) run(ctx context.Context, tx *sql.Tx, name string, epoch actor.Ep
 		return actor.Epoch{}, err
 	}
 	return parseToken(fence)
-}
-
-// prepare makes the table and finds out which kind of database it is in.
-func (s *SQL) prepare(ctx context.Context) (*claim, error) {
-	if c := s.claim.Load(); c != nil {
-		return c, nil
-	}
-	if s.IdleTimeout < 0 {
-		return nil, fmt.Errorf("IdleTimeout is %v; choose a positive one, or 0 for the default", s.IdleTimeout)
-	}
-	if err := s.makeTable(ctx); err != nil {
-		return nil, err
-	}
-	c := &claim{query: fmt.Sprintf(claimRow, fromValues)}
-	var version string
-	if s.DB.QueryRowContext(ctx, "SELECT sqlite_version()").Scan(&version) != nil {
-		if err := s.DB.QueryRowContext(ctx, "SELECT version()").Scan(&version); err != nil {
-			return nil, err
-		}
-		limit := cmp.Or(s.IdleTimeout, 10*time.Second)
-		c = &claim{fmt.Sprintf(claimRow, withLimit), []any{strconv.FormatInt(max(1, limit.Milliseconds()), 10)}}
-	}
-	s.claim.Store(c)
-	return c, nil
-}
-
-// makeTable looks for the table first, because the program may lack the right to create one.
-func (s *SQL) makeTable(ctx context.Context) error {
-	exists := func() bool {
-		var n int
-		return s.DB.QueryRowContext(ctx, probeTable).Scan(&n) == nil
-	}
-	if exists() {
-		return nil
-	}
-	_, err := s.DB.ExecContext(ctx, fenceTable)
-	if err != nil && exists() { // PostgreSQL reports an error if two create it at the same time
-		return nil
-	}
-	return err
 }

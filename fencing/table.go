@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/sqltable"
 )
 
 // Table guards the rows of a table in a PostgreSQL or SQLite database. Each row has the
@@ -33,6 +34,7 @@ type Table struct {
 	System *actor.System
 
 	refused atomic.Uint64
+	writer  sqltable.Writer
 }
 
 // Values are columns of a row, by name. The names go into statements as they are.
@@ -77,12 +79,12 @@ func (t *Table) Refusals() uint64 { return t.refused.Load() }
 // write runs a statement that changes one row, or none if the epoch is too old.
 func (t *Table) write(ctx context.Context, key any, epoch actor.Epoch, query string, args []any) error {
 	name := fmt.Sprintf("%s %v", t.Name, key)
-	done, err := t.DB.ExecContext(ctx, query, args...)
+	rows, err := t.writer.Exec(ctx, t.DB, query, args...)
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
-	if rows, err := done.RowsAffected(); err != nil || rows > 0 {
-		return err
+	if rows > 0 {
+		return nil
 	}
 	var fence string
 	if err := t.DB.QueryRowContext(ctx, fmt.Sprintf("SELECT fence FROM %s WHERE %s = $1", t.Name, t.Key), key).Scan(&fence); err != nil {

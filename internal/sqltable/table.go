@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"sync/atomic"
 )
@@ -82,14 +81,7 @@ func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, state
 	return found, nil
 }
 
-// Transact runs work in a transaction, which is undone if work fails.
+// Transact is [Writer.Transact] with the default options, for a caller that writes too rarely to keep a Writer.
 func Transact(ctx context.Context, db *sql.DB, work func(tx *sql.Tx) error) error {
-	tx, err := db.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	if err := work(tx); err != nil {
-		return errors.Join(err, tx.Rollback())
-	}
-	return tx.Commit()
+	return new(Writer).Transact(ctx, db, Options{}, work)
 }

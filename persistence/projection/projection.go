@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/sqltable"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -145,7 +146,7 @@ func run[R any](p *projection, ctx *actor.Context, work func(ctx context.Context
 	t.timer = ctx.After(p.cfg.handleTimeout(), tooLong{t})
 	p.task, p.batch = t, nil
 	actor.Go(ctx, func(c context.Context) (R, error) {
-		c, cancel := context.WithCancel(c)
+		c, cancel := context.WithCancel(sqltable.WithIdleTimeout(c, p.cfg.handleTimeout()))
 		defer cancel()
 		t.cancel.Store(&cancel)
 		return work(c)

@@ -3,7 +3,6 @@ package projection
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -53,19 +52,14 @@ func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch
 	if err != nil {
 		return err
 	}
-	tx, err := t.DB.BeginTx(ctx, nil)
-	if err != nil {
-		return err
-	}
-	// The progress is saved first, because this locks the row: an older instance that is
-	// still running has either committed, or finds itself shut out.
-	if err = table.save(ctx, tx, name, epoch, from, to); err == nil {
-		err = t.handle(ctx, tx, events)
-	}
-	if err != nil {
-		return errors.Join(err, tx.Rollback())
-	}
-	return tx.Commit()
+	return t.writer.Transact(ctx, t.DB, sqltable.Options{KeepIsolation: true}, func(tx *sql.Tx) error {
+		// The progress is saved first, because this locks the row: an older instance that is
+		// still running has either committed, or finds itself shut out.
+		if err := table.save(ctx, tx, name, epoch, from, to); err != nil {
+			return err
+		}
+		return t.handle(ctx, tx, events)
+	})
 }
 
 // SQLOffsets stores the progress of projections in a PostgreSQL or SQLite database. If a
@@ -79,7 +73,8 @@ type SQLOffsets struct {
 	// "troupe", if there is one.
 	Schema string
 
-	table sqltable.Table
+	table  sqltable.Table
+	writer sqltable.Writer
 }
 
 // progressTable is the name of the table.
@@ -101,7 +96,7 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 		return p, err
 	}
 	fence := sortable(epoch)
-	if _, err = o.DB.ExecContext(ctx, table.sql(claimRow), name, fence); err != nil {
+	if _, err = o.writer.Exec(ctx, o.DB, table.sql(claimRow), name, fence); err != nil {
 		return p, err
 	}
 	var commit, index int64
@@ -120,16 +115,10 @@ func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, f
 	if err != nil {
 		return err
 	}
-	return table.save(ctx, o.DB, name, epoch, from, to)
+	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error { return table.save(ctx, tx, name, epoch, from, to) })
 }
 
-// executor is a database or a transaction.
-type executor interface {
-	ExecContext(ctx context.Context, query string, args ...any) (sql.Result, error)
-	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row
-}
-
-func (t progressTable) save(ctx context.Context, db executor, name string, epoch actor.Epoch, from, to Progress) error {
+func (t progressTable) save(ctx context.Context, db *sql.Tx, name string, epoch actor.Epoch, from, to Progress) error {
 	done, err := db.ExecContext(ctx, t.sql(updateRow),
 		int64(to.Offset.Commit), int64(to.Offset.Index), to.Paused, name, sortable(epoch),
 		int64(from.Offset.Commit), int64(from.Offset.Index), from.Paused)

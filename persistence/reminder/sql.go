@@ -28,7 +28,8 @@ type SQL struct {
 	// "troupe", if there is one.
 	Schema string
 
-	table sqltable.Table
+	table  sqltable.Table
+	writer sqltable.Writer
 }
 
 // Times are Unix nanoseconds. The index has the slice, so that a worker finds its own
@@ -76,7 +77,7 @@ func (s *SQL) Set(ctx context.Context, kind string, r Record) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.DB.ExecContext(ctx, insert, kind, r.Entity, r.Name, persistence.SliceOf(r.Entity), r.Revision,
+	_, err = s.writer.Exec(ctx, s.DB, insert, kind, r.Entity, r.Name, persistence.SliceOf(r.Entity), r.Revision,
 		int64(r.Every), r.Type, r.Payload, r.Due.UnixNano(), r.At.UnixNano(), r.Tries)
 	return err
 }
@@ -87,11 +88,7 @@ func (s *SQL) Cancel(ctx context.Context, kind string, key Key) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	done, err := s.DB.ExecContext(ctx, cancel, kind, key.Entity, key.Name)
-	if err != nil {
-		return false, err
-	}
-	rows, err := done.RowsAffected()
+	rows, err := s.writer.Exec(ctx, s.DB, cancel, kind, key.Entity, key.Name)
 	return rows > 0, err
 }
 
@@ -151,7 +148,7 @@ func (s *SQL) Update(ctx context.Context, kind string, changes []Change) error {
 			updated = append(updated, append(row, c.Next.Due.UnixNano(), c.Next.At.UnixNano(), c.Next.Tries))
 		}
 	}
-	return sqltable.Transact(ctx, s.DB, func(tx *sql.Tx) error {
+	return s.writer.Transact(ctx, s.DB, sqltable.Options{}, func(tx *sql.Tx) error {
 		return errors.Join(execAll(ctx, tx, remove, kind, removed), execAll(ctx, tx, update, kind, updated))
 	})
 }
