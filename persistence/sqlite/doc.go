@@ -37,10 +37,10 @@
 // and never wait for writers.
 //
 // The tables are head (one row for each persistence id), event and snapshot; the scripts in
-// migrations/ describe them. Schema changes are numbered scripts that [Open] applies; a
-// file of a newer program is refused. The table journal has the file's random id and its
-// owner.
+// migrations/ describe them. Schema changes are numbered scripts that [Open] applies. Earlier
+// releases keep working with the file until [Store.Finalize] is called. The table journal has the
+// file's random id and its owner.
 //
-// Read store.go, writer.go, transaction.go, bulk.go, read.go, query.go, row.go, open.go, place.go,
-// owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, errors.go.
+// Read store.go, writer.go, transaction.go, bulk.go, read.go, query.go, row.go, open.go, migrate.go,
+// place.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, errors.go.
 package sqlite

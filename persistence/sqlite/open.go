@@ -3,22 +3,18 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"embed"
 	"errors"
 	"fmt"
 	"io/fs"
 	"net/url"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
-
-//go:embed migrations/*.sql
-var migrations embed.FS
 
 // lockRetry is the pause between two attempts to get a lock that another process has. It is
 // short because SQLite doesn't queue for it: the process that asks more often gets it sooner.
@@ -105,9 +101,9 @@ func patiently(limit time.Duration, keepOn func() bool, f func() error) error {
 }
 
 // prepare turns the file into a journal of the current version that belongs to cfg.Owner:
-// it switches the write-ahead log on and applies all migrations. Several processes may call
-// it at the same time.
-func prepare(ctx context.Context, db *sql.DB, cfg Config) (s self, err error) {
+// it switches the write-ahead log on and applies the migrations, contractions aside.
+// Several processes may call it at the same time.
+func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s self, err error) {
 	var mode string
 	err = patiently(cfg.busyTimeout(), nil, func() error {
 		return db.QueryRowContext(ctx, "PRAGMA journal_mode=WAL").Scan(&mode)
@@ -118,81 +114,12 @@ func prepare(ctx context.Context, db *sql.DB, cfg Config) (s self, err error) {
 	if mode != "wal" {
 		return self{}, fmt.Errorf("the write-ahead log can't be turned on (journal mode stays %q); is the file on a network volume?", mode)
 	}
-	err = patiently(cfg.busyTimeout(), nil, func() error {
-		s, err = migrate(ctx, db, cfg)
+	err = m.transact(ctx, db, func(conn *sql.Conn) error {
+		if err := m.apply(ctx, conn, migration.Base, migration.Expand); err != nil {
+			return err
+		}
+		s, err = settle(ctx, conn, cfg)
 		return err
 	})
 	return s, err
-}
-
-// migrate applies the numbered files in migrations that are missing in the database, and
-// settles its owner, all in one transaction.
-func migrate(ctx context.Context, db *sql.DB, cfg Config) (s self, err error) {
-	conn, err := db.Conn(ctx)
-	if err != nil {
-		return self{}, err
-	}
-	defer func() { err = errors.Join(err, conn.Close()) }()
-	if _, err := conn.ExecContext(ctx, "BEGIN IMMEDIATE"); err != nil {
-		return self{}, err
-	}
-	if err = migrateLocked(ctx, conn); err == nil {
-		s, err = settle(ctx, conn, cfg)
-	}
-	if err != nil {
-		_, rollback := conn.ExecContext(ctx, "ROLLBACK")
-		return self{}, errors.Join(err, rollback)
-	}
-	_, err = conn.ExecContext(ctx, "COMMIT")
-	return s, err
-}
-
-func migrateLocked(ctx context.Context, conn *sql.Conn) error {
-	version, err := schemaVersion(ctx, conn)
-	if err != nil {
-		return err
-	}
-	names, err := fs.Glob(migrations, "migrations/*.sql")
-	if err != nil {
-		return err
-	}
-	slices.Sort(names) // all have four digits, so this is the order of their numbers
-	if version > len(names) {
-		return fmt.Errorf("the file has schema version %d, this program knows versions up to %d; use a newer program", version, len(names))
-	}
-	for i, name := range names[version:] {
-		script, err := migrations.ReadFile(name)
-		if err != nil {
-			return err
-		}
-		if _, err := conn.ExecContext(ctx, string(script)); err != nil {
-			return fmt.Errorf("migration %s: %w", name, err)
-		}
-		if _, err := conn.ExecContext(ctx, "INSERT INTO schema_version (version, name) VALUES (?, ?)",
-			version+i+1, filepath.Base(name)); err != nil {
-			return fmt.Errorf("migration %s: %w", name, err)
-		}
-	}
-	return nil
-}
-
-// schemaVersion returns the number of applied migrations. It refuses a database of another
-// program.
-func schemaVersion(ctx context.Context, conn *sql.Conn) (int, error) {
-	var tables, ours int
-	err := conn.QueryRowContext(ctx,
-		"SELECT count(*), count(*) FILTER (WHERE name = 'schema_version') FROM sqlite_schema WHERE type = 'table'").Scan(&tables, &ours)
-	if err != nil {
-		return 0, err
-	}
-	if tables == 0 {
-		_, err := conn.ExecContext(ctx, "CREATE TABLE schema_version (version INTEGER PRIMARY KEY, name TEXT NOT NULL) STRICT")
-		return 0, err
-	}
-	if ours == 0 {
-		return 0, errors.New("it is a database of another program; choose another path")
-	}
-	var version int
-	err = conn.QueryRowContext(ctx, "SELECT coalesce(max(version), 0) FROM schema_version").Scan(&version)
-	return version, err
 }

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"sync/atomic"
@@ -24,6 +25,8 @@ type Store struct {
 	anchor  *sql.Conn // a reader that stays open, so that SQLite keeps the log
 	writer  *writer
 	closed  atomic.Bool
+
+	migrator migrator
 }
 
 var (
@@ -41,16 +44,20 @@ var (
 // other processes keep the file locked, for [Config.BusyTimeout] at most. Errors name the
 // path and say what to do. Close the store after use.
 func Open(path string, cfg Config) (*Store, error) {
-	s, err := open(path, cfg)
+	s, err := open(path, cfg, migrations)
 	if err != nil {
 		return nil, fmt.Errorf("open journal %s: %w", path, err)
 	}
 	return s, nil
 }
 
-func open(path string, cfg Config) (*Store, error) {
+func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("config: %w", err)
+	}
+	m, err := newMigrator(cfg, scripts)
+	if err != nil {
+		return nil, err
 	}
 	existed, err := checkPath(path)
 	if err != nil {
@@ -76,7 +83,7 @@ func open(path string, cfg Config) (*Store, error) {
 	}
 	var known self
 	if err == nil {
-		known, err = prepare(ctx, db, cfg)
+		known, err = prepare(ctx, db, cfg, m)
 	}
 	if err != nil {
 		return nil, errors.Join(explain("", lockedBy(path, err)), db.Close())
@@ -88,7 +95,7 @@ func open(path string, cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	s := &Store{path: path, id: known.id, repairs: cfg.Repair, readers: readers}
+	s := &Store{path: path, id: known.id, repairs: cfg.Repair, readers: readers, migrator: m}
 	if s.anchor, err = anchor(ctx, readers, known.id); err == nil {
 		s.place, err = locate(path)
 	}

@@ -1,0 +1,25 @@
+package sqlite
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/persistence/internal/migration"
+)
+
+// Add a line for a new migration. Never change a line: databases have recorded it.
+func TestReleasedMigrationsAreNotEdited(t *testing.T) {
+	released := []string{
+		"af9c8f4290f339d6a274f4a1dc806640ccad0dc02487486a0d08819d0388ae96  0001_journal.sql",
+		"e0d965de340809caca02b091a6279214cf51e6a96769de44f15d7089feff4100  0002_owner.sql",
+	}
+	all, err := migration.Load(migrations)
+	require.NoError(t, err)
+	var found []string
+	for _, s := range all {
+		found = append(found, s.Checksum+"  "+s.Name)
+		require.Equal(t, s.Version <= 2, s.Kind == migration.Base, "%s: the name of a new migration ends in .expand.sql or .contract.sql", s.Name)
+	}
+	require.Equal(t, released, found, "restore a migration that was edited, and add a new one instead; list a new one above")
+}
