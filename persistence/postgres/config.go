@@ -16,7 +16,8 @@ type Config struct {
 	Schema string
 	// ManualMigration forbids [Open] to create or alter tables. If they don't match this
 	// program, Open fails with a [*SchemaError], and an operator must run the SQL that
-	// [Migrations] returns. Default false: Open creates and alters them.
+	// [Migrations] returns; [Finalization] takes the place of [Store.Finalize]. Default false: Open
+	// creates and expands them.
 	ManualMigration bool
 	// Timeout limits each round trip to the server, and how long a write waits for a
 	// persistence id that another process is writing to. Default 10 s. A higher value makes

@@ -117,7 +117,7 @@ func (h *hints) hear() (connected bool) {
 		return false
 	}
 	defer func() { _ = conn.Close(h.ctx) }()
-	if _, err := conn.Exec(h.ctx, "LISTEN "+h.cfg.schema()); err != nil {
+	if _, err := conn.Exec(h.ctx, "LISTEN "+identifier(h.cfg.schema())); err != nil {
 		return false
 	}
 	for {

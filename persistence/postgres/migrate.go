@@ -2,146 +2,298 @@ package postgres
 
 import (
 	"context"
-	"embed"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
-
-//go:embed migrations/*.sql
-var migrations embed.FS
-
-// scripts returns the migrations in order; the first leads to version 1. In them, @ before
-// a table's name stands for the schema.
-func scripts() ([]string, error) {
-	names, err := fs.Glob(migrations, "migrations/*.sql") // sorted
-	if err != nil {
-		return nil, err
-	}
-	var all []string
-	for i, name := range names {
-		if !strings.HasPrefix(name, fmt.Sprintf("migrations/%04d_", i+1)) {
-			return nil, fmt.Errorf("migration %s: want number %04d", name, i+1)
-		}
-		text, err := migrations.ReadFile(name)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, string(text))
-	}
-	return all, nil
-}
-
-// Migrations returns the SQL that upgrades the tables of a schema from a version to the one
-// of this program, in one transaction; version 0 is a schema without tables. [Open] runs
-// the same SQL unless [Config.ManualMigration] is set.
-func Migrations(schema string, from int) (string, error) {
-	cfg := Config{Schema: schema}
-	if err := cfg.Validate(); err != nil {
-		return "", err
-	}
-	all, err := scripts()
-	if err != nil {
-		return "", err
-	}
-	if from < 0 || from > len(all) {
-		return "", fmt.Errorf("version %d: this program knows 0 to %d", from, len(all))
-	}
-	var b strings.Builder
-	b.WriteString("BEGIN;\n")
-	b.WriteString(prepareSQL(cfg.schema()))
-	for i, script := range all[from:] {
-		b.WriteString("\n" + qualify(script, cfg.schema()))
-		fmt.Fprintf(&b, "INSERT INTO %s.migration (version) VALUES (%d);\n", cfg.schema(), from+i+1)
-	}
-	b.WriteString("COMMIT;\n")
-	return b.String(), nil
-}
-
-// qualify adds the schema to the names of tables. The schema needs no quotes, see
-// [Config.Validate].
-func qualify(sql, schema string) string { return strings.ReplaceAll(sql, "@", schema+".") }
-
-func prepareSQL(schema string) string {
-	return fmt.Sprintf(`CREATE SCHEMA IF NOT EXISTS %[1]s;
-CREATE TABLE IF NOT EXISTS %[1]s.migration (version integer PRIMARY KEY, applied_at timestamptz NOT NULL DEFAULT now());
-`, schema)
-}
 
 // SchemaError says that the version of the tables isn't the one that this program needs.
 type SchemaError struct {
 	// Schema is the schema of the tables.
 	Schema string
 	// Have is the version of the tables, 0 if there are none; Want is the version that this
-	// program needs.
+	// program needs. They are equal if the tables only need a repair.
 	Have, Want int
 }
 
 // Error also says what to do.
 func (e *SchemaError) Error() string {
 	if e.Have > e.Want {
-		return fmt.Sprintf("the tables of schema %s have version %d, this program knows versions up to %d: start a program that is at least as new as the one that altered them",
+		return fmt.Sprintf("the tables of schema %s have version %d, this program knows versions up to %d: start a program that is at least as new as the one that finalized them",
 			e.Schema, e.Have, e.Want)
 	}
-	return fmt.Sprintf("the tables of schema %s have version %d, this program needs version %d: run the SQL that postgres.Migrations(%q, %d) returns, or unset ManualMigration",
-		e.Schema, e.Have, e.Want, e.Schema, e.Have)
+	needs := fmt.Sprintf(", this program needs version %d", e.Want)
+	if e.Have == e.Want {
+		needs = " and need a repair"
+	}
+	return fmt.Sprintf("the tables of schema %s have version %d%s: run the SQL that postgres.Migrations(%q, %d) returns, or let their owner open them without ManualMigration",
+		e.Schema, e.Have, needs, e.Schema, e.Have)
 }
 
-// migrate creates or upgrades the tables, or only checks them.
-func migrate(ctx context.Context, conn *pgx.Conn, cfg Config) error {
-	all, err := scripts()
+// PendingContractions returns the names of the migrations that [Store.Finalize] would apply.
+func (s *Store) PendingContractions(ctx context.Context) (names []string, err error) {
+	err = s.onSchema(ctx, func(ctx context.Context, conn *pgx.Conn) error {
+		state, err := s.migrator.state(ctx, conn)
+		names = migration.Names(state.Pending(s.migrator.scripts, migration.Contract))
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("pending contractions: %w", err)
+	}
+	return names, nil
+}
+
+// Finalize applies the pending contract migrations, which remove what only earlier releases need. Call it
+// once every process runs this release and no rollback is planned: processes of earlier releases that still
+// run then fail, and can't open the journal again. Finalize is idempotent. It blocks for [Config.Timeout] at
+// most. With [Config.ManualMigration], run the SQL of [Finalization] instead.
+func (s *Store) Finalize(ctx context.Context) error {
+	if err := s.onSchema(ctx, s.migrator.finalize); err != nil {
+		return fmt.Errorf("finalize schema %s: %w", s.cfg.schema(), err)
+	}
+	return nil
+}
+
+// onSchema runs f on a connection of its own, so that waiting for a lock takes no connection from the pools.
+func (s *Store) onSchema(ctx context.Context, f func(context.Context, *pgx.Conn) error) error {
+	if s.closed.Load() {
+		return persistence.ErrClosed
+	}
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.timeout())
+	defer cancel()
+	own, err := pgxpool.NewWithConfig(ctx, s.writing.Config())
 	if err != nil {
 		return err
 	}
-	have, err := version(ctx, conn, cfg.schema())
+	defer own.Close()
+	return explainMigration(own.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return f(ctx, conn.Conn()) }))
+}
+
+// permanentError is a mismatch between the schema and the program, which no retry resolves.
+type permanentError struct{ error }
+
+func (e permanentError) Unwrap() error { return e.error }
+
+// explainMigration is [explain], except that a mismatch of the schema isn't reported as an outage.
+func explainMigration(err error) error {
+	if permanent, ok := errors.AsType[permanentError](err); ok {
+		return permanent.error
+	}
+	return explain(err)
+}
+
+// While a migration waits for the lock of a table, all later statements on that table wait behind it. So
+// the first attempt gives up before an append does. The last ones outlast the server's default
+// deadlock_timeout, after which the server cancels an autovacuum that is in the way.
+const (
+	lockWaitMin = 50 * time.Millisecond
+	lockWaitMax = 1500 * time.Millisecond
+)
+
+const (
+	insufficientPrivilege = "42501"
+	readOnlyTransaction   = "25006"
+)
+
+// migrator migrates one schema.
+type migrator struct {
+	cfg     Config
+	scripts []migration.Script
+}
+
+func newMigrator(cfg Config, files fs.FS) (migrator, error) {
+	if err := cfg.Validate(); err != nil {
+		return migrator{}, err
+	}
+	scripts, err := migration.Load(files)
+	return migrator{cfg, scripts}, err
+}
+
+// schemaState is what a schema has recorded, and the names of the repairs that it needs.
+type schemaState struct {
+	migration.State
+	repairs []string
+}
+
+// state inspects the schema. It returns an error if this program must not use the schema.
+func (m migrator) state(ctx context.Context, conn *pgx.Conn) (st schemaState, err error) {
+	schema := m.cfg.schema()
+	var tables []string
+	err = conn.QueryRow(ctx, "SELECT array_agg(tablename::text) FROM pg_tables WHERE schemaname = $1", schema).Scan(&tables)
+	if err != nil || !slices.Contains(tables, "migration") {
+		return st, err
+	}
+	b := &pgx.Batch{}
+	b.Queue(qualify("SELECT coalesce(max(version), 0) FROM @migration", schema)).QueryRow(func(row pgx.Row) error { return row.Scan(&st.Version) })
+	if slices.Contains(tables, "migration_checksum") {
+		b.Queue(qualify("SELECT json_object_agg(version, checksum) FROM @migration_checksum", schema)).
+			QueryRow(func(row pgx.Row) error { return row.Scan(&st.Checksums) })
+	}
+	for _, repair := range schemaRepairs() {
+		b.Queue(qualify("SELECT WHERE "+repair.needed, schema)).Query(func(rows pgx.Rows) error {
+			if rows.Next() {
+				st.repairs = append(st.repairs, repair.name)
+			}
+			return rows.Err()
+		})
+	}
+	if err := conn.SendBatch(ctx, b).Close(); err != nil {
+		return st, err
+	}
+	if st.Version > len(m.scripts) {
+		return st, permanentError{&SchemaError{Schema: schema, Have: st.Version, Want: len(m.scripts)}}
+	}
+	if err := st.Verify(m.scripts, qualify("@migration_checksum", schema)); err != nil {
+		return st, permanentError{err}
+	}
+	return st, nil
+}
+
+// mismatch returns what keeps this program from using the schema as it is, or nil.
+func (m migrator) mismatch(st schemaState) error {
+	e := &SchemaError{Schema: m.cfg.schema()}
+	missing := false
+	for _, s := range m.scripts {
+		if s.Kind == migration.Contract {
+			continue
+		}
+		e.Want = s.Version
+		if missing = missing || !st.Applied(s); !missing {
+			e.Have = s.Version
+		}
+	}
 	switch {
-	case err != nil:
+	case len(st.repairs) > 0:
+		return fmt.Errorf("%w (%s)", e, strings.Join(st.repairs, "; "))
+	case missing:
+		return e
+	}
+	return nil
+}
+
+// migrate creates, repairs or expands the tables, or only checks them.
+func (m migrator) migrate(ctx context.Context, conn *pgx.Conn) error {
+	st, err := m.state(ctx, conn)
+	if err != nil {
 		return err
-	case have == len(all):
+	}
+	mismatch := m.mismatch(st)
+	if !m.cfg.ManualMigration {
+		err = m.upgrade(ctx, conn, st)
+		if c := code(err); c != insufficientPrivilege && (c != readOnlyTransaction || mismatch != nil) {
+			return err
+		}
+	}
+	switch {
+	case mismatch == nil: // at most checksums are missing, and the program works without them
 		return nil
-	case have > len(all) || cfg.ManualMigration:
-		return &SchemaError{Schema: cfg.schema(), Have: have, Want: len(all)}
+	case err != nil:
+		return permanentError{fmt.Errorf("this user may not migrate the schema (%w); %w", err, mismatch)}
 	}
-	return pgx.BeginFunc(ctx, conn, func(tx pgx.Tx) error {
-		// Only one process migrates at a time; the others then find the tables ready. A
-		// transaction's lock also works through a proxy that pools transactions.
-		if _, err := tx.Exec(ctx, "SELECT pg_advisory_xact_lock(hashtext($1))", "troupe:"+cfg.schema()); err != nil {
+	return permanentError{mismatch}
+}
+
+// upgrade applies what the schema lacks. Each expansion has its own transaction, so that few tables are
+// locked at a time.
+func (m migrator) upgrade(ctx context.Context, conn *pgx.Conn, st schemaState) error {
+	if m.breaksOlder(st) {
+		if err := m.awaitOlder(ctx, conn); err != nil {
 			return err
 		}
-		have, err := version(ctx, tx, cfg.schema())
-		if err != nil || have >= len(all) {
+	}
+	base := st.Pending(m.scripts, migration.Base)
+	if len(base)+len(st.repairs)+len(st.Unrecorded(m.scripts)) > 0 {
+		if err := m.run(ctx, conn, "the base migrations", m.baseSteps(0)...); err != nil {
 			return err
 		}
-		script, err := Migrations(cfg.schema(), have)
-		if err != nil {
-			return err
-		}
-		script = strings.TrimSuffix(strings.TrimPrefix(script, "BEGIN;\n"), "COMMIT;\n")
-		_, err = tx.Conn().PgConn().Exec(ctx, script).ReadAll()
+	}
+	return m.apply(ctx, conn, st.Pending(m.scripts, migration.Expand))
+}
+
+func (m migrator) finalize(ctx context.Context, conn *pgx.Conn) error {
+	st, err := m.state(ctx, conn)
+	if err != nil {
 		return err
-	})
+	}
+	if err := m.mismatch(st); err != nil { // the database was replaced after Open
+		return permanentError{err}
+	}
+	pending := st.Pending(m.scripts, migration.Contract)
+	advice := fmt.Sprintf("let the owner of the tables run the SQL that postgres.Finalization(%q) returns", m.cfg.schema())
+	if len(pending) > 0 && m.cfg.ManualMigration {
+		return permanentError{errors.New("ManualMigration is set: " + advice)}
+	}
+	if err = m.apply(ctx, conn, pending); code(err) == insufficientPrivilege {
+		return permanentError{fmt.Errorf("%w: %s", err, advice)}
+	}
+	return err
 }
 
-// querier is a connection or a transaction.
-type querier interface {
-	QueryRow(ctx context.Context, sql string, args ...any) pgx.Row
+// apply applies scripts, and verifies the result: another build may have been faster.
+func (m migrator) apply(ctx context.Context, conn *pgx.Conn, scripts []migration.Script) error {
+	for _, s := range scripts {
+		if err := m.run(ctx, conn, "migration "+s.Name, scriptStep(s)); err != nil {
+			return err
+		}
+	}
+	if len(scripts) == 0 {
+		return nil
+	}
+	_, err := m.state(ctx, conn)
+	return err
 }
 
-func version(ctx context.Context, q querier, schema string) (v int, err error) {
-	// to_regclass won't do: it may answer from a cache that is older than the lock.
-	var there bool
-	err = q.QueryRow(ctx, "SELECT EXISTS (SELECT FROM pg_tables WHERE schemaname = $1 AND tablename = 'migration')", schema).Scan(&there)
-	if err != nil || !there {
-		return 0, err
+// run runs steps in one transaction, and retries while tables are locked, until shortly before the
+// deadline of ctx. The transaction is a single message, so a process that freezes holds no lock.
+func (m migrator) run(ctx context.Context, conn *pgx.Conn, what string, steps ...step) error {
+	for wait := lockWaitMin; ; wait = min(2*wait, lockWaitMax) {
+		left := m.timeLeft(ctx)
+		_, err := conn.PgConn().Exec(ctx, m.transactionSQL(steps, max(min(wait, left/2), time.Millisecond), max(left, time.Millisecond))).ReadAll()
+		if err == nil {
+			return nil
+		}
+		if unanswered(err) {
+			return fmt.Errorf("%s: %w", what, err)
+		}
+		if _, failed := conn.Exec(ctx, "ROLLBACK"); failed != nil {
+			return fmt.Errorf("%s: %w", what, errors.Join(err, failed))
+		}
+		switch c := code(err); {
+		case c == queryCanceled:
+			return fmt.Errorf("%w: %s was rolled back: %w: it took longer than Timeout, or waited for another migration; raise Timeout, or run the SQL of postgres.Migrations or postgres.Finalization",
+				persistence.ErrUnavailable, what, err)
+		case c != lockNotAvailable && c != deadlockDetected:
+			return fmt.Errorf("%s: %w", what, err)
+		case m.timeLeft(ctx) < 2*wait || !sleep(ctx, wait): // the statements that queued up run meanwhile
+			return fmt.Errorf("%w: %s was rolled back: %w: a long transaction, such as a backup, uses the tables; find it in pg_stat_activity, and try again when it has ended",
+				persistence.ErrUnavailable, what, err)
+		}
 	}
-	err = q.QueryRow(ctx, fmt.Sprintf("SELECT coalesce(max(version), 0) FROM %s.migration", schema)).Scan(&v)
-	var refused *pgconn.PgError
-	if errors.As(err, &refused) && refused.Code == undefinedTable { // dropped in the meantime
-		return 0, nil
+}
+
+// timeLeft returns how long the server may work, so that its answer arrives before ctx ends.
+func (m migrator) timeLeft(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok {
+		return time.Until(deadline) - min(m.cfg.timeout()/5, time.Until(deadline)/2)
 	}
-	return v, err
+	return m.cfg.timeout()
+}
+
+// sleep reports whether d has passed before ctx ended.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,7 @@ type Store struct {
 	closed  atomic.Bool
 
 	committed notify.List
+	migrator  migrator
 }
 
 var (
@@ -53,14 +55,14 @@ var (
 // contain the password. Open blocks until it is done, ctx ends or [Config.Timeout] is over.
 // Close the store after use.
 func Open(ctx context.Context, url string, cfg Config) (*Store, error) {
-	s, err := open(ctx, url, cfg)
+	s, err := open(ctx, url, cfg, migrations)
 	if err != nil {
 		return nil, fmt.Errorf("open journal: %w", err)
 	}
 	return s, nil
 }
 
-func open(ctx context.Context, url string, cfg Config) (*Store, error) {
+func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("config: %w", err)
 	}
@@ -68,6 +70,9 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	defer cancel()
 	s := &Store{cfg: cfg}
 	var err error
+	if s.migrator, err = newMigrator(cfg, scripts); err != nil {
+		return nil, err
+	}
 	if s.readers, err = pool(url, cfg, cfg.readers()); err != nil {
 		return nil, err
 	}
@@ -78,7 +83,7 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 					return err
 				}
 			}
-			if err := migrate(ctx, conn.Conn(), cfg); err != nil {
+			if err := s.migrator.migrate(ctx, conn.Conn()); err != nil {
 				return err
 			}
 			s.known, err = settle(ctx, conn.Conn(), cfg)
@@ -90,11 +95,7 @@ func open(ctx context.Context, url string, cfg Config) (*Store, error) {
 		if s.writing != nil {
 			s.writing.Close()
 		}
-		var schema *SchemaError
-		if errors.As(err, &schema) {
-			return nil, err
-		}
-		return nil, explain(err)
+		return nil, explainMigration(err)
 	}
 	if cfg.Repair && cfg.Owner == "" {
 		cfg.Owner = s.known.owner

@@ -1,0 +1,58 @@
+package postgres
+
+// schemaRepairs returns the steps for schemas that differ from what their version says. Each step
+// inspects the catalog, because such schemas have no checksums that would show the difference.
+func schemaRepairs() []step {
+	return []step{
+		{eventOrderRepair, lacksEventOrderSQL, addEventOrderSQL},
+		{"repair: the functions refer to a former name of the schema", "EXISTS (" + formerNameSQL + ")", renameInFunctionsSQL},
+		{"repair: the function dismiss is missing", lacksDismissSQL, addDismissSQL},
+	}
+}
+
+// The first text of migration 1 had no order of events across persistence ids. The repair puts all
+// stored events into transaction 1, ordered by time, and within a persistence id by sequence number.
+const (
+	eventOrderRepair   = "repair: the events have no order"
+	lacksEventOrderSQL = `EXISTS (SELECT FROM pg_class WHERE oid = to_regclass('@event_slice'))
+	AND NOT EXISTS (SELECT FROM pg_attribute WHERE attrelid = to_regclass('@event') AND attname = 'tx')`
+	addEventOrderSQL = `ALTER TABLE @event ADD COLUMN tx bigint NOT NULL DEFAULT 1, ADD COLUMN nr integer;
+DROP INDEX @event_slice;
+UPDATE @event e SET nr = ordered.nr FROM (
+	SELECT id, seq, row_number() OVER (ORDER BY stored, id, seq) AS nr
+	FROM (SELECT id, seq, max(stored_at) OVER (PARTITION BY id ORDER BY seq) AS stored FROM @event) AS timed
+) AS ordered WHERE e.id = ordered.id AND e.seq = ordered.seq;
+ALTER TABLE @event ALTER COLUMN tx DROP DEFAULT, ALTER COLUMN nr SET NOT NULL;
+CREATE INDEX event_order ON @event (tx, nr) INCLUDE (kind, slice);
+ALTER TABLE @journal ADD COLUMN shift bigint NOT NULL DEFAULT 0;
+`
+)
+
+// The first text of migration 5 lacked the function dismiss.
+const (
+	lacksDismissSQL = `(SELECT max(version) FROM @migration) = 5 AND to_regprocedure('@dismiss(uuid[])') IS NULL`
+	addDismissSQL   = `CREATE FUNCTION @dismiss(former uuid[]) RETURNS void LANGUAGE sql SET lock_timeout = '100ms'
+AS $$
+	DELETE FROM @writer WHERE id IN (SELECT id FROM @writer WHERE id = ANY (former) ORDER BY id FOR UPDATE);
+$$;
+`
+)
+
+// ALTER SCHEMA RENAME leaves the former name in the bodies of functions. The function append shows which
+// name that was.
+const (
+	formerNameSQL = `SELECT former, n.oid, nspname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace,
+		substring(prosrc FROM 'LOCK TABLE "?(\w+)"?\.event ') AS former
+	WHERE n.oid = (SELECT relnamespace FROM pg_class WHERE oid = to_regclass('@migration')) AND proname = 'append' AND former <> nspname`
+	renameInFunctionsSQL = `DO $$
+DECLARE
+	renamed record;
+	definition text;
+BEGIN
+	` + formerNameSQL + ` INTO renamed;
+	FOR definition IN SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = renamed.oid AND prosrc ~ renamed.former LOOP
+		EXECUTE regexp_replace(definition, '"?\m' || renamed.former || '"?\.', quote_ident(renamed.nspname) || '.', 'g');
+	END LOOP;
+END $$;
+`
+)
