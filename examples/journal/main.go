@@ -5,8 +5,9 @@
 //	go run ./examples/journal verify journal.db
 //	go run ./examples/journal copy journal.db postgres://localhost/shop -apply
 //	go run ./examples/journal sql 0
+//	go run ./examples/journal finalize journal.db -apply
 //
-// Read main.go.
+// Read main.go, schema.go.
 package main
 
 import (
@@ -14,7 +15,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strconv"
 	"strings"
 
 	"github.com/troupe-go/troupe/persistence/postgres"
@@ -30,24 +30,11 @@ func main() {
 }
 
 func run(out io.Writer, args []string) error {
-	if len(args) == 2 && args[0] == "sql" {
-		return printSQL(out, args[1])
+	if len(args) > 0 && (args[0] == "sql" || args[0] == "finalize") {
+		return runSchema(out, args)
 	}
 	tool := repair.Tool{Open: open, Out: out} // Types: those that your program registers
 	return repair.Run(context.Background(), tool, args)
-}
-
-// printSQL prints what upgrades the tables in PostgreSQL from a version.
-func printSQL(out io.Writer, version string) error {
-	from, err := strconv.Atoi(version)
-	if err != nil {
-		return fmt.Errorf("version %q: want a number", version)
-	}
-	script, err := postgres.Migrations("troupe", from)
-	if err == nil {
-		_, err = io.WriteString(out, script)
-	}
-	return err
 }
 
 // open opens a journal by its URL, if it is in PostgreSQL, or by the path of its SQLite file.

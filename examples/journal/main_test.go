@@ -1,6 +1,8 @@
 package main
 
 import (
+	"io"
+	"io/fs"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -29,4 +31,23 @@ func TestAJournalIsCopied(t *testing.T) {
 	require.ErrorContains(t, run(&out, []string{"sql", "x"}), "want a number")
 	_, _, err = open(t.Context(), "postgres://nobody@127.0.0.1:1/x", false)
 	require.Error(t, err)
+}
+
+func TestSchemaCommands(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "journal.db")
+	output := func(line string) string {
+		t.Helper()
+		var out strings.Builder
+		require.NoError(t, run(&out, strings.Fields(line)))
+		return out.String()
+	}
+	require.ErrorIs(t, run(io.Discard, []string{"finalize", path}), fs.ErrNotExist)
+	s, err := sqlite.Open(path, sqlite.Config{})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, s.Close()) }()
+	output("finalize " + path + " -apply")
+	require.Equal(t, "no contract migration is pending\n", output("finalize "+path))
+	require.Contains(t, output("sql -schema shop 0"), `CREATE TABLE "shop".head`)
+	require.Contains(t, output("sql finalize --schema=shop"), "schema shop is older than version")
+	require.ErrorContains(t, run(io.Discard, []string{"finalize"}), "finalize STORE")
 }
