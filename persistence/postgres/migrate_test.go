@@ -44,7 +44,7 @@ func session(t *testing.T, url string) *pgx.Conn {
 	return conn
 }
 
-func scalar[T any](t *testing.T, conn *pgx.Conn, sql string) (v T) {
+func selected[T any](t *testing.T, conn *pgx.Conn, sql string) (v T) {
 	t.Helper()
 	require.NoError(t, conn.QueryRow(t.Context(), sql).Scan(&v))
 	return v
@@ -89,8 +89,8 @@ func TestThePreviousReleaseWorksUntilTheSchemaIsFinalized(t *testing.T) {
 
 	release := postgres.NewRelease(t, addColumns, dropColumn)
 	next := openRelease(t, release, url, postgres.Config{Timeout: time.Minute})
-	require.Equal(t, []string{"draft", "note"}, scalar[[]string](t, admin, addedColumnsSQL))
-	require.Equal(t, 5, scalar[int](t, admin, versionSQL), "the only version that releases without expansions accept")
+	require.Equal(t, []string{"draft", "note"}, selected[[]string](t, admin, addedColumnsSQL))
+	require.Equal(t, 5, selected[int](t, admin, versionSQL), "the only version that releases without expansions accept")
 	appendInTurns(t, previous, next, open(t, url, postgres.Config{}), open(t, url, postgres.Config{ManualMigration: true}))
 	l.finish(t)
 	require.Zero(t, l.failures.Load()+l.doubts.Load())
@@ -98,7 +98,7 @@ func TestThePreviousReleaseWorksUntilTheSchemaIsFinalized(t *testing.T) {
 	// An expansion doesn't wait for an earlier contraction.
 	later := postgres.NewRelease(t, addColumns, dropColumn, addTable)
 	openRelease(t, later, url, postgres.Config{})
-	require.Zero(t, scalar[int](t, admin, "SELECT count(*) FROM troupe.extra"))
+	require.Zero(t, selected[int](t, admin, "SELECT count(*) FROM troupe.extra"))
 
 	pending, err := next.PendingContractions(ctx)
 	require.NoError(t, err)
@@ -109,7 +109,7 @@ func TestThePreviousReleaseWorksUntilTheSchemaIsFinalized(t *testing.T) {
 	pending, err = next.PendingContractions(ctx)
 	require.NoError(t, err)
 	require.Empty(t, pending)
-	require.Equal(t, []string{"note"}, scalar[[]string](t, admin, addedColumnsSQL))
+	require.Equal(t, []string{"note"}, selected[[]string](t, admin, addedColumnsSQL))
 	appendInTurns(t, next, openRelease(t, release, url, postgres.Config{}), openRelease(t, later, url, postgres.Config{}))
 
 	_, err = postgres.Open(ctx, url, postgres.Config{})
@@ -149,8 +149,8 @@ func TestAManualDeploymentIsToldWhatToRun(t *testing.T) {
 	for _, sql := range []string{upgrade, upgrade, everything} {
 		query(t, url, sql)
 	}
-	require.Equal(t, 5, scalar[int](t, admin, versionSQL))
-	require.True(t, scalar[bool](t, admin, "SELECT has_table_privilege('"+role+"', 'troupe.migration_checksum', 'SELECT')"))
+	require.Equal(t, 5, selected[int](t, admin, versionSQL))
+	require.True(t, selected[bool](t, admin, "SELECT has_table_privilege('"+role+"', 'troupe.migration_checksum', 'SELECT')"))
 	query(t, url, "GRANT SELECT ON ALL TABLES IN SCHEMA troupe TO "+role)
 	for _, cfg := range []postgres.Config{manual, {}} {
 		s := openRelease(t, release, restricted, cfg)
@@ -160,7 +160,7 @@ func TestAManualDeploymentIsToldWhatToRun(t *testing.T) {
 	for range 2 {
 		query(t, url, finalize)
 	}
-	require.Equal(t, []string{"note"}, scalar[[]string](t, admin, addedColumnsSQL))
+	require.Equal(t, []string{"note"}, selected[[]string](t, admin, addedColumnsSQL))
 	require.NoError(t, openRelease(t, release, restricted, manual).Finalize(ctx), "nothing is pending")
 }
 
@@ -184,14 +184,14 @@ func TestAMigrationGivesWayToALongTransaction(t *testing.T) {
 
 	_, err = release.Open(url, postgres.Config{Timeout: 2 * time.Second})
 	requireFailureOf(t, "notes.expand.sql", err)
-	require.Empty(t, scalar[[]string](t, admin, addedColumnsSQL))
+	require.Empty(t, selected[[]string](t, admin, addedColumnsSQL))
 
 	var opening sync.WaitGroup
 	var next *postgres.Store
 	var failed error
 	opening.Go(func() { next, failed = release.Open(url, postgres.Config{Timeout: time.Minute}) })
 	until(t, "the migration waits", func() bool {
-		return scalar[bool](t, admin, "SELECT EXISTS (SELECT FROM pg_locks WHERE relation = 'troupe.event'::regclass AND NOT granted)")
+		return selected[bool](t, admin, "SELECT EXISTS (SELECT FROM pg_locks WHERE relation = 'troupe.event'::regclass AND NOT granted)")
 	})
 	appendInTurns(t, running)
 	_, err = backup.Exec(ctx, "COMMIT")
@@ -199,7 +199,7 @@ func TestAMigrationGivesWayToALongTransaction(t *testing.T) {
 	opening.Wait()
 	require.NoError(t, failed)
 	require.NoError(t, next.Close())
-	require.Len(t, scalar[[]string](t, admin, addedColumnsSQL), 2)
+	require.Len(t, selected[[]string](t, admin, addedColumnsSQL), 2)
 }
 
 func TestAMigrationThatFailsOrTakesTooLongIsRolledBack(t *testing.T) {
@@ -210,7 +210,7 @@ func TestAMigrationThatFailsOrTakesTooLongIsRolledBack(t *testing.T) {
 		_, err := postgres.NewRelease(t, [2]string{addColumns[0], addColumns[1] + tail}).Open(url, postgres.Config{Timeout: timeout})
 		requireFailureOf(t, "notes.expand.sql", err)
 		appendInTurns(t, running)
-		require.Empty(t, scalar[[]string](t, admin, addedColumnsSQL))
+		require.Empty(t, selected[[]string](t, admin, addedColumnsSQL))
 	}
 }
 
@@ -219,7 +219,7 @@ func TestAMigrationThroughAProxyThatPoolsTransactions(t *testing.T) {
 	url := pgtest.Database(t)
 	s := openRelease(t, postgres.NewRelease(t, addColumns, dropColumn), pgtest.Proxy(t, url), postgres.Config{})
 	require.NoError(t, s.Finalize(t.Context()))
-	require.Equal(t, []string{"note"}, scalar[[]string](t, session(t, url), addedColumnsSQL))
+	require.Equal(t, []string{"note"}, selected[[]string](t, session(t, url), addedColumnsSQL))
 }
 
 func TestADivergentMigrationIsNoticed(t *testing.T) {
@@ -246,7 +246,7 @@ func TestABreakingMigrationIsHeldBackWhileOlderProcessesRun(t *testing.T) {
 
 	_, err = postgres.Open(ctx, url, postgres.Config{})
 	require.ErrorContains(t, err, "stop those processes")
-	require.Equal(t, 4, scalar[int](t, admin, versionSQL))
+	require.Equal(t, 4, selected[int](t, admin, versionSQL))
 
 	// New processes don't hold each other back.
 	require.NoError(t, older.Close(ctx))
@@ -261,7 +261,7 @@ func TestABreakingMigrationIsHeldBackWhileOlderProcessesRun(t *testing.T) {
 		t.Cleanup(func() { require.NoError(t, s.Close()) })
 	}
 	appendInTurns(t, stores...)
-	require.Zero(t, scalar[int](t, admin, "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name LIKE '%migrate'"))
+	require.Zero(t, selected[int](t, admin, "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name LIKE '%migrate'"))
 }
 
 func firstText(t *testing.T, name string) string {
@@ -282,7 +282,7 @@ func TestASchemaFromTheFirstTextOfMigration5IsRepaired(t *testing.T) {
 	appendInTurns(t, open(t, url, postgres.Config{}), open(t, url, postgres.Config{}))
 
 	admin := session(t, url)
-	require.Equal(t, postgres.NewRelease(t).Version(), scalar[int](t, admin, "SELECT count(*) FROM troupe.migration_checksum")+len(pendingOf(t, url)))
+	require.Equal(t, postgres.NewRelease(t).Version(), selected[int](t, admin, "SELECT count(*) FROM troupe.migration_checksum")+len(pendingOf(t, url)))
 
 	// The SQL for operators repairs it as well.
 	query(t, url, "DROP FUNCTION troupe.dismiss")

@@ -57,7 +57,7 @@ func emptyFile(t *testing.T) (path string, db *sql.DB) {
 	return path, db
 }
 
-func scalar[T any](t *testing.T, db *sql.DB, query string) (v T) {
+func selected[T any](t *testing.T, db *sql.DB, query string) (v T) {
 	t.Helper()
 	require.NoError(t, db.QueryRow(query).Scan(&v))
 	return v
@@ -84,13 +84,13 @@ func TestThePreviousReleaseWorksUntilTheFileIsFinalized(t *testing.T) {
 
 	files := release(t, addColumns, dropColumn)
 	next := openRelease(t, files, path, Config{})
-	require.Equal(t, "draft,note", scalar[string](t, db, addedColumnsSQL))
-	require.Equal(t, 2, scalar[int](t, db, "SELECT max(version) FROM schema_version"), "the highest version that releases without expansions accept")
+	require.Equal(t, "draft,note", selected[string](t, db, addedColumnsSQL))
+	require.Equal(t, 2, selected[int](t, db, "SELECT max(version) FROM schema_version"), "the highest version that releases without expansions accept")
 	appendInTurns(t, previous, next, openRelease(t, release(t), path, Config{}))
 
 	// An expansion doesn't wait for an earlier contraction.
 	later := openRelease(t, release(t, addColumns, dropColumn, addTable), path, Config{})
-	require.Zero(t, scalar[int](t, db, "SELECT count(*) FROM extra"))
+	require.Zero(t, selected[int](t, db, "SELECT count(*) FROM extra"))
 
 	pending, err := next.PendingContractions(ctx)
 	require.NoError(t, err)
@@ -101,7 +101,7 @@ func TestThePreviousReleaseWorksUntilTheFileIsFinalized(t *testing.T) {
 	pending, err = next.PendingContractions(ctx)
 	require.NoError(t, err)
 	require.Empty(t, pending)
-	require.Equal(t, "note", scalar[string](t, db, addedColumnsSQL))
+	require.Equal(t, "note", selected[string](t, db, addedColumnsSQL))
 	appendInTurns(t, next, later, openRelease(t, files, path, Config{}))
 
 	_, err = Open(path, Config{})
@@ -120,7 +120,7 @@ func TestFinalizeGivesUpOnALockedFile(t *testing.T) {
 	require.ErrorIs(t, s.Finalize(t.Context()), persistence.ErrUnavailable)
 	require.NoError(t, tx.Rollback())
 	require.NoError(t, s.Finalize(t.Context()))
-	require.Equal(t, "note", scalar[string](t, db, addedColumnsSQL))
+	require.Equal(t, "note", selected[string](t, db, addedColumnsSQL))
 }
 
 func TestAMigrationThatFailsOrTakesTooLongIsRolledBack(t *testing.T) {
@@ -134,7 +134,7 @@ func TestAMigrationThatFailsOrTakesTooLongIsRolledBack(t *testing.T) {
 		_, err := open(path, Config{BusyTimeout: time.Second}, release(t, [2]string{addColumns[0], addColumns[1] + tail}))
 		require.ErrorContains(t, err, says)
 		appendInTurns(t, running)
-		require.Empty(t, scalar[string](t, db, addedColumnsSQL))
+		require.Empty(t, selected[string](t, db, addedColumnsSQL))
 	}
 }
 
@@ -161,5 +161,5 @@ func TestAFileFromTheFirstTextOfMigration2Works(t *testing.T) {
 		INSERT INTO schema_version VALUES (1, '0001_journal.sql'), (2, '0002_owner.sql')`)
 	require.NoError(t, err)
 	appendInTurns(t, openRelease(t, release(t), path, Config{Owner: "shop"}))
-	require.Equal(t, 2, scalar[int](t, db, "SELECT count(*) FROM migration_checksum WHERE version <= 2"))
+	require.Equal(t, 2, selected[int](t, db, "SELECT count(*) FROM migration_checksum WHERE version <= 2"))
 }
