@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"syscall"
 )
@@ -27,6 +28,15 @@ func (s *Server) Tool(program string, args ...string) (string, error) {
 
 // Dir returns the folder of the server. Its data is in the subfolder data.
 func (s *Server) Dir() string { return s.dir }
+
+// WriteFile writes a file in the folder of the server, which only the server's user may read.
+func (s *Server) WriteFile(name string, data []byte) error {
+	path := filepath.Join(s.dir, name)
+	if err := os.WriteFile(path, data, 0o600); err != nil {
+		return err
+	}
+	return s.as.own(path)
+}
 
 // BaseBackup copies the data of s with pg_basebackup and further arguments for it, and returns a server
 // with that data. The server hasn't started: call [Server.Run].
