@@ -197,10 +197,7 @@ func (q *Queue[W]) Collect(batch []*Request[W], most, bytesMax int) []*Request[W
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	all := q.waiting
-	n := 0
-	for size := 0; n < min(len(all), most) && size < bytesMax; n++ {
-		size += all[n].Size
-	}
+	n := Fit(all, most, bytesMax)
 	q.waiting = append(batch[:0], all[n:]...)
 	clear(all[n:])
 	if len(q.waiting) > 0 {
@@ -211,6 +208,17 @@ func (q *Queue[W]) Collect(batch []*Request[W], most, bytesMax int) []*Request[W
 		q.room = nil
 	}
 	return all[:n]
+}
+
+// Fit returns how many of the first requests make one batch: up to the given number of requests and
+// bytes, or a single one that is larger.
+func Fit[W any](requests []*Request[W], most, bytesMax int) (n int) {
+	for size := 0; n < min(len(requests), most); n++ {
+		if size += requests[n].Size; size > bytesMax && n > 0 {
+			break
+		}
+	}
+	return n
 }
 
 // Quit returns a channel that is closed when the queue takes no more requests. The writer

@@ -33,6 +33,7 @@ func TestBatches(t *testing.T) {
 		{"all at once", []int{1, 1, 1}, 10, 10, [][]int{{1, 2, 3}}},
 		{"limited by number", []int{1, 1, 1}, 2, 10, [][]int{{1, 2}, {3}}},
 		{"limited by size", []int{4, 4, 4, 4}, 10, 8, [][]int{{1, 2}, {3, 4}}},
+		{"the last one doesn't fit", []int{4, 7, 1}, 10, 8, [][]int{{1}, {2, 3}}},
 		{"one that is larger than all", []int{20, 1}, 10, 8, [][]int{{1}, {2}}},
 	} {
 		q := New[int](10)
