@@ -4,20 +4,15 @@ var postgres = area{
 	name:   "postgres",
 	checks: []check{postgresTests},
 	mutants: []mutant{{
-		name: "former-writer-goes-on", file: "persistence/postgres/writer.go",
-		old:    "\tif err == nil && len(tx.former) > 0 {\n\t\terr = w.dismiss(ctx, tx)\n\t}\n",
-		new:    "",
+		name: "former-writer-goes-on", file: "persistence/postgres/transaction.go",
+		old:    `WHERE w.id <> $2`,
+		new:    `WHERE w.id <> $2 AND false`,
 		breaks: "a replaced owner can still append, because it doesn't look at the head",
 	}, {
-		name: "append-under-way-is-passed-over", file: "persistence/postgres/append.go",
+		name: "append-under-way-is-passed-over", file: "persistence/postgres/takeover.go",
 		old:    `h.locked = h.locked || slices.Contains(tx.former, h.writer)`,
 		new:    `_ = h`,
 		breaks: "a new owner doesn't wait for the append that is under way, and the former one can go on",
-	}, {
-		name: "last-events-are-read-too-early", file: "persistence/postgres/append.go",
-		old:    `return tx.readLast(ctx)`,
-		new:    `return nil`,
-		breaks: "a new owner recovers without the event that the former one was just appending",
 	}, {
 		name: "locked-id-delays-the-others", file: "persistence/postgres/transaction.go",
 		old:    `FOR NO KEY UPDATE SKIP LOCKED) h`,
@@ -75,7 +70,7 @@ var postgres = area{
 		breaks: "a write that waits for a locked id when the store closes is neither stored nor answered",
 	}, {
 		name: "taken-over-and-still-written", file: "persistence/postgres/owner.go",
-		old: `		if _, err := tx.Exec(ctx, qualify("DELETE FROM @writer", cfg.schema())); err != nil {
+		old: `		if _, err := tx.Exec(ctx, qualify(dismissAllSQL, cfg.schema())); err != nil {
 			return err
 		}
 `,

@@ -24,16 +24,7 @@ import (
 // A writer whose call has failed gives up its row and with it all claims. If the call has got no answer,
 // it may not even have begun. But the transaction that finds out what was stored has a new row, and
 // so deletes the former one first.
-const (
-	appendSQL = `SELECT @append($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)`
-	// Rows of writers that have ended are left behind. One that is still used is missed at
-	// its next call, and replaced. This is a transaction of its own, as is the dismissal: nobody
-	// may have to wait for a process that has frozen with such a row locked.
-	enlistSQL = `WITH old AS (DELETE FROM @writer WHERE id IN
-			(SELECT id FROM @writer WHERE since < now() - interval '1 day' FOR UPDATE SKIP LOCKED))
-		INSERT INTO @writer DEFAULT VALUES RETURNING id`
-	dismissSQL = `SELECT @dismiss($1)`
-)
+const appendSQL = `SELECT @append($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11), ` + warningsSQL
 
 // split returns the requests of a batch that append events to heads with a claim, one for each
 // persistence id, and the others. No write overtakes an earlier one for its id, if the appends come
@@ -107,13 +98,17 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 	for _, p := range params {
 		size += len(p)
 	}
-	result := w.execute(ctx, conn.PgConn(), sql, params, size)
+	var result *pgconn.Result
+	err = confirmed(conn.PgConn(), func() error {
+		result = w.execute(ctx, conn.PgConn(), sql, params, size)
+		return result.Err
+	})
 	if size > reuseMost {
 		*c, w.loan = call{}, loan{}
 	}
 	c.events.reset()
-	if result.Err != nil { // perhaps of the commit, which comes after the row
-		return false, result.Err
+	if err != nil { // perhaps of the commit, which comes after the row
+		return false, err
 	}
 	answer := result.Rows[0][0]
 	return len(answer) == 1 && answer[0] == 1, nil
@@ -170,24 +165,4 @@ func (c *call) encode(writer pgtype.UUID) [][]byte {
 func (w *writer) resign() {
 	w.enlisted = pgtype.UUID{}
 	w.claims.heads.Purge()
-}
-
-// dismiss ends the claims of other writers to the heads of a transaction. It uses a connection for
-// readers: the transaction may hold the only one for writers.
-func (w *writer) dismiss(ctx context.Context, tx *transaction) error {
-	sql := qualify(dismissSQL, w.cfg.schema())
-	_, err := w.readers.Exec(ctx, sql, tx.former)
-	for left := w.cfg.readers(); left > 0 && (passing(err) || unanswered(err) && !explained(err)); left-- { // dead connections
-		_, err = w.readers.Exec(ctx, sql, tx.former)
-	}
-	if code(err) == lockNotAvailable { // one of their appends hangs in the server
-		for _, h := range tx.heads {
-			h.locked = h.locked || slices.Contains(tx.former, h.writer)
-		}
-		err = nil
-	}
-	if err != nil {
-		return err
-	}
-	return tx.readLast(ctx)
 }

@@ -270,7 +270,7 @@ func TestATransactionReadsOnlyTheLastEvents(t *testing.T) {
 		_, err := conn.Exec(ctx, sql)
 		require.NoError(t, err)
 	}
-	tx, err := begin(ctx, conn, s.cfg, pgtype.UUID{}, []string{"a", "b7"})
+	tx, err := begin(ctx, conn, &pgx.Batch{}, s.cfg, pgtype.UUID{}, []string{"a", "b7"})
 	require.NoError(t, err)
 	defer tx.rollback()
 	require.EqualValues(t, 2000, tx.heads["a"].Highest)

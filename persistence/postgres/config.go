@@ -23,7 +23,8 @@ type Config struct {
 	// persistence id that another process is writing to. Default 10 s. A higher value makes
 	// callers wait longer for a server that doesn't answer; with a lower one, a burst of
 	// writes can fail with persistence.ErrUnavailable. The context of a call can end its
-	// wait sooner.
+	// wait sooner. Timeout also limits connecting, shared equally among the hosts of a URL
+	// without connect_timeout, and how long a process that has vanished keeps its locks.
 	Timeout time.Duration
 	// Writers is the number of connections that write. Default 4. Each writes and commits
 	// for its share of the persistence ids. With more, more commits overlap; with fewer,
@@ -52,9 +53,9 @@ type Config struct {
 	TakeOverFrom string
 	// Repair opens the journal for repairs (package persistence/repair). Open fails if another
 	// process is connected to the database with the same application_name, which is "troupe" unless
-	// the URL has another one. It can't see nodes that haven't used the database for half an hour;
-	// if such a node writes to an id that was repaired, it is refused and reads the id again. An
-	// empty Owner stands for the one that the journal has.
+	// the URL has another one, or has the journal open through a pooler. It can't see nodes that haven't
+	// used the database for half an hour; if such a node writes to an id that was repaired, it is refused
+	// and reads the id again. An empty Owner stands for the one that the journal has.
 	// Default false: anyone may, and Store.SetHead is refused.
 	Repair bool
 	// OnChange is called with the error when writes begin to fail, and with nil when they

@@ -12,35 +12,37 @@ import (
 
 // Error codes that are handled specially (PostgreSQL, appendix A).
 const (
-	uniqueViolation      = "23505"
-	serializationFailure = "40001"
-	deadlockDetected     = "40P01"
-	lockNotAvailable     = "55P03"
-	queryCanceled        = "57014"
-	undefinedTable       = "42P01"
-	adminShutdown        = "57P01"
-	duplicatePrepared    = "42P05"
-	unknownPrepared      = "26000"
+	uniqueViolation       = "23505"
+	serializationFailure  = "40001"
+	deadlockDetected      = "40P01"
+	lockNotAvailable      = "55P03"
+	queryCanceled         = "57014"
+	undefinedTable        = "42P01"
+	adminShutdown         = "57P01"
+	duplicatePrepared     = "42P05"
+	insufficientPrivilege = "42501"
+	readOnlyTransaction   = "25006"
+	unknownPrepared       = "26000"
 )
 
 // advice says what to do about an error of the server. Keys of two letters are error
 // classes.
 var advice = map[string]string{
-	"25006":              "the server takes no writes: it is a replica; name all servers in the URL, so that the one that takes writes is found",
-	"28":                 "check user and password in the URL, and pg_hba.conf on the server",
-	"3D000":              "create the database, or name another one in the URL",
-	"42501":              "grant the user the rights on the schema and its tables",
-	undefinedTable:       "the tables are gone; restore them from a backup, or start again to make new ones",
-	"53100":              "the server's disk is full; free some space, nothing has to be restarted",
-	"53300":              "the server has no connection left: raise max_connections, lower Readers and Writers, or put a pooler in between",
-	"53":                 "the server is short of resources; look at its log",
-	lockNotAvailable:     "another process keeps a persistence id locked; look for one that is stuck in a transaction",
-	queryCanceled:        "the server took longer than Timeout or its own statement_timeout",
-	"57P03":              "the server is starting or stopping; it works again by itself",
-	"58":                 "the server had an error of its system; look at its log",
-	"XX":                 "the server reports an internal error; look at its log",
-	serializationFailure: "another transaction was in the way; the call can be repeated",
-	deadlockDetected:     "another transaction was in the way; the call can be repeated",
+	readOnlyTransaction:   "the server is read-only; name all servers in the URL, so that the one that takes writes is found",
+	"28":                  "check user and password in the URL, and pg_hba.conf on the server",
+	"3D000":               "create the database, or name another one in the URL",
+	insufficientPrivilege: "grant the user the rights on the schema and its tables",
+	undefinedTable:        "the tables are gone; restore them from a backup, or start again to make new ones",
+	"53100":               "the server's disk is full; free some space, nothing has to be restarted",
+	"53300":               "the server has no connection left: raise max_connections, lower Readers and Writers, or put a pooler in between",
+	"53":                  "the server is short of resources; look at its log",
+	lockNotAvailable:      "another process keeps a persistence id locked; look for one that is stuck in a transaction",
+	queryCanceled:         "the server took longer than Timeout or its own statement_timeout",
+	"57P03":               "the server is starting or stopping; it works again by itself",
+	"58":                  "the server had an error of its system; look at its log",
+	"XX":                  "the server reports an internal error; look at its log",
+	serializationFailure:  "another transaction was in the way; the call can be repeated",
+	deadlockDetected:      "another transaction was in the way; the call can be repeated",
 }
 
 // code returns the server's code of err, or an empty text if err isn't from the server.
@@ -90,7 +92,7 @@ func explain(err error) error {
 }
 
 // unanswered reports whether err leaves the outcome of the last statement open: the server
-// didn't answer, or it answered that it is closing the connection.
+// didn't answer, answered that it is closing the connection, or didn't wait for its standbys.
 func unanswered(err error) bool {
 	var e *pgconn.PgError
 	return err != nil && (!errors.As(err, &e) || e.SeverityUnlocalized != "ERROR")

@@ -110,13 +110,14 @@ func (h *hints) listen() {
 
 // hear listens on a connection of its own until that breaks. It reports whether it had one.
 func (h *hints) hear() (connected bool) {
-	cfg := h.pool.Config().ConnConfig
-	cfg.OnNotification = nil // keep them for WaitForNotification
-	conn, err := pgx.ConnectConfig(h.ctx, cfg)
+	conn, err := connectLike(h.ctx, h.pool, func(cfg *pgx.ConnConfig) { cfg.OnNotification = nil }) // keep them for WaitForNotification
 	if err != nil {
 		return false
 	}
 	defer func() { _ = conn.Close(h.ctx) }()
+	if sessionOf(conn).pooled { // LISTEN would stay on one of the pooler's connections, and its other clients would get the hints
+		return false
+	}
 	if _, err := conn.Exec(h.ctx, "LISTEN "+identifier(h.cfg.schema())); err != nil {
 		return false
 	}
@@ -128,7 +129,7 @@ func (h *hints) hear() (connected bool) {
 		case err == nil && hint.Payload != h.sender:
 			h.heard.Tell()
 		case err == nil:
-		case h.ctx.Err() != nil || !pgconn.Timeout(err) || h.check(conn) != nil:
+		case h.ctx.Err() != nil || !pgconn.Timeout(err) || h.check(conn) != nil || demoted(conn):
 			return true
 		}
 	}

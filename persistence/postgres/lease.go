@@ -34,7 +34,11 @@ func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	return r, err
 }
 
-// Swap implements [lease.Store]. It is a single statement. Of several callers that have
+// A grant that a failover loses would be granted again, with the same fencing token. So a grant waits for
+// synchronous standbys even if other commits don't.
+const replicateSQL = `SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'local'`
+
+// Swap implements [lease.Store]. It takes one round trip. Of several callers that have
 // read the same version, the server lets only one succeed.
 func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	if err := errors.Join(lease.ValidName(name), ctx.Err()); err != nil {
@@ -52,11 +56,18 @@ func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) e
 	}
 	limited, cancel := context.WithTimeout(ctx, l.cfg.timeout())
 	defer cancel()
-	tag, err := l.writing.Exec(limited, l.sql(sql), args...)
+	var changed int64
+	err := commitBatch(limited, l.writing, l.cfg, func(b *pgx.Batch) {
+		b.Queue(replicateSQL)
+		b.Queue(l.sql(sql), args...).Exec(func(tag commandTag) error {
+			changed = tag.RowsAffected()
+			return nil
+		})
+	})
 	switch {
 	case err != nil:
 		return explain(noTime(err))
-	case tag.RowsAffected() == 0:
+	case changed == 0:
 		return lease.ErrChanged
 	}
 	return nil

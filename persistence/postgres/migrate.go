@@ -99,11 +99,6 @@ const (
 	lockWaitMax = 1500 * time.Millisecond
 )
 
-const (
-	insufficientPrivilege = "42501"
-	readOnlyTransaction   = "25006"
-)
-
 // migrator migrates one schema.
 type migrator struct {
 	cfg     Config

@@ -41,9 +41,6 @@ func (s self) check(id string, cfg Config) error {
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
-// readCommitted is for transactions in which each statement has to see the latest commits.
-var readCommitted = pgx.TxOptions{IsoLevel: pgx.ReadCommitted}
-
 // settle prepares the journal for writes: it makes cfg.Owner its owner, if that is allowed,
 // and sets shift so that transaction numbers continue from the largest stored one. It
 // returns the journal's record about itself.
@@ -60,7 +57,7 @@ func settle(ctx context.Context, conn *pgx.Conn, cfg Config) (s self, err error)
 		s.shift = max(s.shift, ahead)
 		return false, nil
 	}
-	err = pgx.BeginTxFunc(ctx, conn, readCommitted, func(tx pgx.Tx) error {
+	err = commitFunc(ctx, conn, cfg, func(tx pgx.Tx) error {
 		if ready, err := look(tx); ready || err != nil {
 			return err
 		}
@@ -70,7 +67,7 @@ func settle(ctx context.Context, conn *pgx.Conn, cfg Config) (s self, err error)
 		if _, err := tx.Exec(ctx, qualify("LOCK TABLE @head IN EXCLUSIVE MODE", cfg.schema())); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, qualify("DELETE FROM @writer", cfg.schema())); err != nil {
+		if _, err := tx.Exec(ctx, qualify(dismissAllSQL, cfg.schema())); err != nil {
 			return err
 		}
 		if ready, err := look(tx); ready || err != nil {

@@ -162,7 +162,8 @@ func (s *Store) newestSnapshot(ctx context.Context, id string, to int64) (persis
 }
 
 // read runs f with the timeout of a read, and repeats it while connections turn out to be
-// dead: the server may have restarted since they were last used.
+// dead: the server may have restarted since they were last used. It also repeats f after a serialization
+// failure, which a database whose default is SERIALIZABLE may report for a read.
 func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed
@@ -173,7 +174,7 @@ func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) err
 	limited, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 	defer cancel()
 	err := f(limited)
-	for left := s.cfg.readers() + 1; left > 0 && unanswered(err) && !explained(err) && !errors.Is(err, pgx.ErrNoRows); left-- {
+	for left := s.cfg.readers() + 1; left > 0 && (passing(err) || unanswered(err) && !explained(err) && !errors.Is(err, pgx.ErrNoRows)); left-- {
 		err = f(limited)
 	}
 	switch {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -14,29 +15,53 @@ import (
 // leaveLimit is how long a server may need to notice that a process has gone.
 const leaveLimit = time.Second
 
-// alone returns an error if another process is connected with the same application_name.
-func alone(ctx context.Context, conn *pgx.Conn) error {
+// alone returns an error if another process uses the journal.
+func alone(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	for until := time.Now().Add(leaveLimit); ; time.Sleep(lockRetry) {
-		err := connected(ctx, conn)
+		err := connected(ctx, conn, cfg)
+		if err == nil {
+			err = beating(ctx, conn, cfg)
+		}
 		if !errors.Is(err, persistence.ErrUnavailable) || time.Now().After(until) {
 			return err
 		}
 	}
 }
 
-// connected returns an error that describes the other processes, if there are any.
-func connected(ctx context.Context, conn *pgx.Conn) error {
+// connectedSQL finds the other connections with the same application_name. A pooler's idle connections keep
+// the name of their last client, so through a pooler ($1) only those with the lock of greetSQL count. Otherwise
+// all do: earlier releases take no such lock.
+const connectedSQL = `SELECT count(*), coalesce(string_agg(DISTINCT host(client_addr), ', '), '') FROM pg_stat_activity a
+	WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name = current_setting('application_name')
+	AND (NOT $1 OR EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND locktype = 'advisory' AND objsubid = 2
+		AND classid = hashtext('troupe')::oid AND objid = hashtext($2)::oid))`
+
+// connected returns an error that describes the processes that are connected, if there are any.
+func connected(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var others int
 	var whose string
-	err := conn.QueryRow(ctx, `SELECT count(*), coalesce(string_agg(DISTINCT host(client_addr), ', '), '') FROM pg_stat_activity
-		WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name = current_setting('application_name')`).Scan(&others, &whose)
-	if err != nil || others == 0 {
+	if err := conn.QueryRow(ctx, connectedSQL, sessionOf(conn).pooled, cfg.schema()).Scan(&others, &whose); err != nil || others == 0 {
 		return err
 	}
 	if whose != "" {
 		whose = " from " + whose
 	}
-	return fmt.Errorf("%w: other processes use the journal (%d connections%s); stop them before you repair it", persistence.ErrUnavailable, others, whose)
+	return fmt.Errorf("%w: other processes use the journal (%d connections%s); stop them before you repair it; if these are the idle connections of a pooler, connect through the pooler",
+		persistence.ErrUnavailable, others, whose)
+}
+
+// beating returns an error if processes use the journal through a pooler.
+func beating(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+	var others int
+	err := conn.QueryRow(ctx, qualify(heartbeatsSQL, cfg.schema()), heartbeatMaxAge).Scan(&others)
+	switch {
+	case code(err) == undefinedTable: // a new journal
+		return nil
+	case err != nil || others == 0:
+		return err
+	}
+	return fmt.Errorf("%w: other processes use the journal (%d through a pooler); stop them before you repair it; one that was killed counts for %v",
+		persistence.ErrUnavailable, others, heartbeatMaxAge)
 }
 
 var errNoRepair = fmt.Errorf("%w: the journal wasn't opened for repairs; stop all nodes and set Config.Repair", persistence.ErrInvalid)
@@ -85,8 +110,12 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 	default:
 		limited, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 		defer cancel()
-		err = pgx.BeginTxFunc(limited, s.writing, readCommitted, func(tx pgx.Tx) error { return s.setHead(limited, tx, id, h) })
-		if err != nil && ctx.Err() == nil {
+		err = s.writing.AcquireFunc(limited, func(conn *pgxpool.Conn) error {
+			return commitFunc(limited, conn.Conn(), s.cfg, func(tx pgx.Tx) error { return s.setHead(limited, tx, id, h) })
+		})
+		if errors.Is(err, errUnconfirmed) {
+			err = fmt.Errorf("%w: %w", persistence.ErrInDoubt, err)
+		} else if err != nil && ctx.Err() == nil {
 			err = explain(noTime(err))
 		}
 	}
@@ -102,7 +131,7 @@ func (s *Store) setHead(ctx context.Context, tx pgx.Tx, id string, h persistence
 		return err
 	}
 	// The same as in a take-over, see settle.
-	for _, sql := range []string{"LOCK TABLE @head IN EXCLUSIVE MODE", "DELETE FROM @writer"} {
+	for _, sql := range []string{"LOCK TABLE @head IN EXCLUSIVE MODE", dismissAllSQL} {
 		if _, err := tx.Exec(ctx, s.sql(sql)); err != nil {
 			return err
 		}

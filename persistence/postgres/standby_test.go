@@ -3,6 +3,9 @@ package postgres_test
 import (
 	"context"
 	"database/sql"
+	"errors"
+	"fmt"
+	"maps"
 	"strings"
 	"sync"
 	"testing"
@@ -10,8 +13,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/fencing"
 	"github.com/troupe-go/troupe/internal/pgtest"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
 )
@@ -114,6 +121,45 @@ func tableWrites(db *sql.DB, prefix string) writes {
 	}
 }
 
+// journalWrites returns a write of each kind. Each has a store of its own, because a write in doubt delays
+// the other writes of its writer.
+func journalWrites(t *testing.T, url string) writes {
+	all := writes{}
+	for name, write := range map[string]func(ctx context.Context, s *postgres.Store, id string, seq uint64) error{
+		"append to a known id": func(ctx context.Context, s *postgres.Store, id string, _ uint64) error {
+			highest, err := s.HighestSeq(ctx, id)
+			return errors.Join(err, s.Append(ctx, id, owner, persistencetest.Events(id, owner, highest+1, highest+1)))
+		},
+		"append to a new id": func(ctx context.Context, s *postgres.Store, id string, n uint64) error {
+			id = fmt.Sprint(id, n)
+			return s.Append(ctx, id, owner, persistencetest.Events(id, owner, 1, 1))
+		},
+		"claim": func(ctx context.Context, s *postgres.Store, id string, _ uint64) error {
+			_, err := s.Claim(ctx, id, owner)
+			return err
+		},
+		"delete events": func(ctx context.Context, s *postgres.Store, id string, n uint64) error {
+			return s.DeleteTo(ctx, id, owner, n)
+		},
+		"save a snapshot": func(ctx context.Context, s *postgres.Store, id string, n uint64) error {
+			return s.SaveSnapshot(ctx, persistence.Snapshot{PersistenceID: id, Seq: n, Name: "s"})
+		},
+		"delete snapshots that are gone": func(ctx context.Context, s *postgres.Store, id string, n uint64) error {
+			return s.DeleteSnapshots(ctx, id, 0, n)
+		},
+		"grant a lease": func(ctx context.Context, s *postgres.Store, _ string, n uint64) error {
+			return s.Leases().Swap(ctx, fmt.Sprint("lease", n), lease.Record{}, lease.Record{Version: 1, Owner: "a"})
+		},
+	} {
+		s, calls := open(t, url, postgres.Config{Writers: 1, Readers: 1}), uint64(0)
+		all[name] = func(ctx context.Context) error {
+			calls++
+			return write(ctx, s, name, calls)
+		}
+	}
+	return all
+}
+
 const guardedTable = "CREATE TABLE guarded (name text PRIMARY KEY, fence text NOT NULL)"
 
 func TestNothingIsAcknowledgedWithoutTheSynchronousStandby(t *testing.T) {
@@ -124,19 +170,32 @@ func TestNothingIsAcknowledgedWithoutTheSynchronousStandby(t *testing.T) {
 	all := tableWrites(connectSQL(t, url), "")
 	require.Len(t, all.all(t, time.Minute), len(all))
 	query(t, url, "CREATE ROLE shop LOGIN; GRANT ALL ON ALL TABLES IN SCHEMA public TO shop")
-	for name, write := range tableWrites(connectSQL(t, strings.Replace(url, "postgres@", "shop@", 1)), "unprivileged: ") {
-		all[name] = write
-	}
+	maps.Copy(all, tableWrites(connectSQL(t, strings.Replace(url, "postgres@", "shop@", 1)), "unprivileged: "))
+	maps.Copy(all, journalWrites(t, url))
 	standby := synchronousStandby(t, primary)
 	require.Len(t, all.all(t, time.Minute), len(all))
 
-	require.NoError(t, standby.Shutdown())
 	for _, interrupt := range []string{"pg_cancel_backend", "pg_terminate_backend"} {
+		require.NoError(t, standby.Shutdown())
 		stop := watchdog(t, url, interrupt)
 		acknowledged := all.all(t, time.Second)
 		stop()
 		require.Empty(t, acknowledged, interrupt)
+		require.NoError(t, standby.Run())
+		until(t, "all writes work again", func() bool { return len(all.all(t, time.Minute)) == len(all) })
 	}
-	require.NoError(t, standby.Run())
-	until(t, "all writes work again", func() bool { return len(all.all(t, time.Minute)) == len(all) })
+}
+
+func TestLeasesAreCommittedSynchronously(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	open(t, url, postgres.Config{})
+	query(t, url, "ALTER TABLE troupe.lease ADD COLUMN committed text DEFAULT current_setting('synchronous_commit')")
+	db := connectSQL(t, url)
+	for setting, want := range map[string]string{"off": "on", "local": "on", "remote_apply": "remote_apply"} {
+		leases := open(t, url+"&synchronous_commit="+setting, postgres.Config{}).Leases()
+		name := strings.ReplaceAll(setting, "_", "-")
+		require.NoError(t, leases.Swap(t.Context(), name, lease.Record{}, lease.Record{Version: 1, Owner: "a"}))
+		require.Equal(t, want, scalar[string](t, db, "SELECT committed FROM troupe.lease WHERE name = $1", name))
+	}
 }

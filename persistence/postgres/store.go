@@ -6,10 +6,8 @@ import (
 	"fmt"
 	"io/fs"
 	"sync/atomic"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/actor"
@@ -28,6 +26,7 @@ type Store struct {
 	writers []*writer
 	health  *health
 	hints   *hints
+	upkeep  *upkeep
 	closed  atomic.Bool
 
 	committed notify.List
@@ -51,7 +50,8 @@ var (
 //	postgres://shop:secret@db1,db2/shop?sslmode=verify-full
 //
 // or a list of key=value pairs. Missing parts come from the environment (PGHOST, PGPASSWORD
-// …). If it names several hosts, the first that accepts writes is used. Errors never
+// …). If it names several hosts, the first that accepts writes is used. Password files and
+// certificates are read again for each connection. Errors never
 // contain the password. Open blocks until it is done, ctx ends or [Config.Timeout] is over.
 // Close the store after use.
 func Open(ctx context.Context, url string, cfg Config) (*Store, error) {
@@ -76,10 +76,12 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	if s.readers, err = pool(url, cfg, cfg.readers()); err != nil {
 		return nil, err
 	}
+	pooled := false
 	if s.writing, err = pool(url, cfg, cfg.writers()); err == nil {
 		err = s.writing.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+			pooled = sessionOf(conn.Conn()).pooled
 			if cfg.Repair {
-				if err := alone(ctx, conn.Conn()); err != nil {
+				if err := alone(ctx, conn.Conn(), cfg); err != nil {
 					return err
 				}
 			}
@@ -102,36 +104,13 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 		s.cfg = cfg
 	}
 	s.health = newHealth(cfg.OnChange, s.probe)
+	s.upkeep = startUpkeep(ctx, cfg, s.readers, s.writing, pooled)
 	s.hints = startHints(cfg, s.readers)
 	s.committed.Add(s.hints.committed)
 	for range cfg.writers() {
 		s.writers = append(s.writers, startWriter(cfg, s.known, s.writing, s.readers, s.health, &s.committed))
 	}
 	return s, nil
-}
-
-// pool returns a connection pool. It doesn't connect yet.
-func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
-	c, err := pgxpool.ParseConfig(url)
-	if err != nil {
-		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
-	}
-	c.MaxConns = int32(most)
-	c.MinConns, c.MinIdleConns = 0, 0
-	conn := c.ConnConfig
-	// Prepared statements on the server don't survive a proxy that pools transactions. This mode
-	// caches only their types, on the client, and returns rows in the binary format.
-	conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
-	if conn.ValidateConnect == nil {
-		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
-	}
-	conn.ConnectTimeout = min(max(conn.ConnectTimeout, time.Second), cfg.timeout())
-	// Behind a proxy that pools transactions, any connection may get hints; see hints.
-	conn.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {}
-	if conn.RuntimeParams["application_name"] == "" {
-		conn.RuntimeParams["application_name"] = "troupe"
-	}
-	return pgxpool.NewWithConfig(context.Background(), c)
 }
 
 // ID returns the random name that the journal got when its tables were created. No other
@@ -168,7 +147,7 @@ func (s *Store) Err() error {
 func (s *Store) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 	defer cancel()
-	_, err := s.writing.Exec(ctx, s.sql("UPDATE @journal SET probed = now()"))
+	err := commitBatch(ctx, s.writing, s.cfg, func(b *pgx.Batch) { b.Queue(s.sql("UPDATE @journal SET probed = now()")) })
 	return explain(noTime(err))
 }
 
@@ -184,6 +163,7 @@ func (s *Store) Close() error {
 	}
 	s.health.close()
 	s.hints.close()
+	s.upkeep.close()
 	s.writing.Close()
 	s.readers.Close()
 	return nil

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -41,9 +41,11 @@ const (
 	// The lock comes before the transaction gets a number: readers assume that a
 	// transaction with a number but without this lock writes no events.
 	lockEventsSQL = `LOCK TABLE @event IN ROW EXCLUSIVE MODE`
-	limitsSQL     = `SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', $1, true),
-		set_config('idle_in_transaction_session_timeout', $1, true),
-		CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
+	// A write that has to wait for a row is parked, so that it delays no others.
+	briefLocksSQL = `SET LOCAL lock_timeout = '100ms'`
+	// A commit waits for the disk and the standbys only if its transaction has written to the WAL,
+	// which locking a row does. All earlier commits are then durable, too.
+	barrierSQL = `SELECT FROM @journal FOR KEY SHARE`
 	// The planner would read the whole table for a list of ids in a single condition. A head
 	// that is known but not returned is locked.
 	lockHeadsSQL = `SELECT wanted.id, known_to, deleted_to, fence, writer,
@@ -89,17 +91,14 @@ type transaction struct {
 	former []pgtype.UUID // other writers with claims to these heads
 }
 
-// begin begins a transaction and locks the heads of ids, which must be sorted. If there are former
-// writers, the heads are only valid once these have been dismissed and the last events read again.
-func begin(ctx context.Context, conn *pgx.Conn, cfg Config, writer pgtype.UUID, ids []string) (*transaction, error) {
+// begin sends the statements in b, begins a transaction and locks the heads of ids, which must be sorted.
+// The heads of former writers aren't valid: these writers may still append.
+func begin(ctx context.Context, conn *pgx.Conn, b *pgx.Batch, cfg Config, writer pgtype.UUID, ids []string) (*transaction, error) {
 	tx := &transaction{conn: conn, cfg: cfg, writer: writer, ids: ids, heads: make(map[string]*head, len(ids))}
 	for _, id := range ids {
 		tx.heads[id] = &head{}
 	}
-	millis := strconv.FormatInt(cfg.timeout().Milliseconds(), 10)
-	b := &pgx.Batch{}
-	b.Queue("BEGIN ISOLATION LEVEL READ COMMITTED") // each statement has to see the latest commits
-	b.Queue(limitsSQL, millis)
+	queueBegin(b, cfg)
 	b.Queue(tx.sql(lockEventsSQL))
 	b.Queue(tx.sql(lockHeadsSQL), ids).Query(func(rows pgx.Rows) error { return tx.scanHeads(rows) })
 	b.Queue(tx.sql(formerSQL), ids, writer).Query(func(rows pgx.Rows) (err error) {
@@ -136,15 +135,7 @@ func (tx *transaction) scanHeads(rows pgx.Rows) error {
 	return err
 }
 
-// readLast raises the heads to the last events that are stored.
-func (tx *transaction) readLast(ctx context.Context) error {
-	rows, err := tx.conn.Query(ctx, tx.sql(lastEventsSQL), tx.ids)
-	if err != nil {
-		return err
-	}
-	return tx.scanLast(rows)
-}
-
+// scanLast raises the heads to the last events that are stored.
 func (tx *transaction) scanLast(rows pgx.Rows) error {
 	var id string
 	var seq int64
@@ -181,6 +172,11 @@ func (tx *transaction) apply(w *write) error {
 // whether the commit happened.
 func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 	b := &pgx.Batch{}
+	b.Queue(briefLocksSQL)
+	// Every other write locks a head or writes a row. This one may find that an unconfirmed commit has done its work.
+	if slices.ContainsFunc(writes, func(w *write) bool { return w.drop != nil && !tx.heads[w.id].stored }) {
+		b.Queue(tx.sql(barrierSQL))
+	}
 	tx.writeHeads(b)
 	count := 0
 	for _, w := range writes {
@@ -213,7 +209,7 @@ func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 		done = tag.String()
 		return nil
 	})
-	if err := tx.conn.SendBatch(ctx, b).Close(); err != nil {
+	if err := confirmed(tx.conn.PgConn(), func() error { return tx.conn.SendBatch(ctx, b).Close() }); err != nil {
 		return err
 	}
 	if done != "COMMIT" {
@@ -260,7 +256,7 @@ func (c *headColumns) args() []any { return []any{c.ids, c.highest, c.deletedTo,
 
 // stored reports whether the events of a write are stored already, by an earlier
 // transaction whose answer got lost. No other writer uses the same epoch, so checking the
-// last event is enough.
+// last event is enough. The events are durable only once tx, which has locked their head, has committed.
 func (tx *transaction) stored(ctx context.Context, w *write) (bool, error) {
 	if len(w.events) == 0 {
 		return false, nil // everything else a write does can safely be repeated

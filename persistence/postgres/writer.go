@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -26,7 +25,7 @@ type writer struct {
 	cfg     Config
 	known   self // the journal's record, as of the last settle
 	pool    *pgxpool.Pool
-	readers *pgxpool.Pool // see dismiss
+	readers *pgxpool.Pool // reset when the server changes
 	health  *health
 
 	committed *notify.List
@@ -132,7 +131,11 @@ func (w *writer) unpark() {
 	if len(again) == 0 {
 		return
 	}
-	w.transact(again, now.Add(w.cfg.timeout()))
+	for len(again) > 0 {
+		n := groupcommit.Fit(again, w.cfg.batchMax(), batchBytesMax)
+		w.transact(again[:n], time.Now().Add(w.cfg.timeout()))
+		again = again[n:]
+	}
 	for i, p := range w.parked {
 		if t, ok := until[p.request]; ok {
 			w.parked[i].until = t // keep the original deadline
@@ -197,6 +200,12 @@ func (w *writer) begin(ctx context.Context, batch []*request) (tx *transaction, 
 		if code(err) == adminShutdown { // somebody has closed this connection; the server may be well
 			left++
 		}
+		if code(err) == readOnlyTransaction && left > 0 { // a switchover: new connections find the new primary
+			w.pool.Reset()
+			w.readers.Reset()
+			left = 1
+			continue
+		}
 		if err == nil || left == 0 || !unanswered(err) || explained(err) {
 			return tx, release, err
 		}
@@ -210,8 +219,10 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 	}
 	tx, err := w.open(ctx, conn.Conn(), ids)
 	if err == nil && !tx.self.started.Equal(w.known.started) {
-		// The server has restarted, perhaps with another copy of the data.
+		// The server has restarted, perhaps with another copy of the data, or another server has
+		// taken its place. Readers must not stay with the former one.
 		tx.rollback()
+		w.readers.Reset()
 		if _, err = settle(ctx, conn.Conn(), w.cfg); err == nil {
 			w.known.started = tx.self.started
 			w.resign()
@@ -229,21 +240,6 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 		return nil, nil, err
 	}
 	return tx, conn.Release, nil
-}
-
-// open begins a transaction in which nobody else has claims to the heads of ids.
-func (w *writer) open(ctx context.Context, conn *pgx.Conn, ids []string) (*transaction, error) {
-	w.claims.forget(ids)
-	if !w.enlisted.Valid {
-		if err := conn.QueryRow(ctx, qualify(enlistSQL, w.cfg.schema())).Scan(&w.enlisted); err != nil {
-			return nil, err
-		}
-	}
-	tx, err := begin(ctx, conn, w.cfg, w.enlisted, ids)
-	if err == nil && len(tx.former) > 0 {
-		err = w.dismiss(ctx, tx)
-	}
-	return tx, err
 }
 
 // noTime turns a missed deadline into persistence.ErrUnavailable. The deadline is always
@@ -290,6 +286,10 @@ func (w *writer) settle(live []*request, doubt bool, err error, deadline time.Ti
 		w.settleEach(live, false, err, deadline)
 		return
 	}
+	if !doubt && blocked(err) {
+		w.park(live, deadline)
+		return
+	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	pause := func(n int) time.Duration { return actor.Backoff{Min: lockRetry, Max: time.Second}.Delay(n, nil) }
@@ -299,6 +299,9 @@ func (w *writer) settle(live []*request, doubt bool, err error, deadline time.Ti
 			return
 		}
 		switch {
+		case !doubt && blocked(err):
+			w.park(live, deadline)
+			return
 		case sent && unanswered(err):
 			doubt = true
 		case sent && len(live) > 1:
@@ -311,10 +314,21 @@ func (w *writer) settle(live []*request, doubt bool, err error, deadline time.Ti
 		time.Sleep(pause(n))
 	}
 	if doubt {
-		err = fmt.Errorf("%w: the server didn't answer the commit, nor since: %w", persistence.ErrInDoubt, noTime(err))
+		err = fmt.Errorf("%w: the server hasn't confirmed the commit, nor any since: %w", persistence.ErrInDoubt, noTime(err))
 	}
 	w.end(live, explain(noTime(err)))
 }
+
+// park gives back requests that were taken, of which nothing is stored, and retries them later.
+func (w *writer) park(live []*request, deadline time.Time) {
+	for _, r := range live {
+		r.Release()
+		w.parked = append(w.parked, parked{r, deadline})
+	}
+}
+
+// blocked reports whether err says that another transaction keeps a row locked.
+func blocked(err error) bool { return code(err) == lockNotAvailable || errors.Is(err, errLocked) }
 
 func (w *writer) settleEach(live []*request, doubt bool, err error, deadline time.Time) {
 	for _, r := range live {
@@ -343,22 +357,30 @@ func (w *writer) again(ctx context.Context, live []*request, doubt bool) (left [
 			return live, false, errLocked
 		}
 	}
-	for i, r := range live {
-		stored := false
+	var stored, missing []*request
+	for _, r := range live {
+		found := false
 		if doubt {
-			if stored, err = tx.stored(ctx, r.Write); err != nil {
+			if found, err = tx.stored(ctx, r.Write); err != nil {
 				tx.rollback()
-				return append(left, live[i:]...), false, err
+				return live, false, err
 			}
 		}
-		if stored {
-			r.Answer(nil)
+		if found {
+			stored = append(stored, r)
 		} else {
-			left = append(left, r)
+			missing = append(missing, r)
 		}
 	}
-	if err := w.carryOut(ctx, tx, left); err != nil {
-		return left, true, err
+	if err := w.carryOut(ctx, tx, missing); err != nil {
+		return live, true, err
+	}
+	// Only now: before this commit, the events were visible but perhaps not on the standbys.
+	for _, r := range stored {
+		r.Answer(nil)
+	}
+	if len(stored) > 0 {
+		w.committed.Tell()
 	}
 	return nil, true, nil
 }
@@ -377,5 +399,5 @@ func passing(err error) bool {
 	case serializationFailure, deadlockDetected, uniqueViolation:
 		return true // uniqueViolation: another process created the head at the same moment
 	}
-	return errors.Is(err, errLocked)
+	return false
 }

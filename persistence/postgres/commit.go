@@ -1,0 +1,84 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// If the wait for a synchronous standby is cancelled, the server reports a successful commit and adds a
+// warning. The writes are then visible, but a failover loses them. They are durable once a later commit
+// that has written to the WAL ends without that warning.
+var errUnconfirmed = errors.New("the wait for the synchronous standby was cancelled, so a failover may lose the write; look at pg_stat_replication")
+
+const unconfirmedKey = "troupe.unconfirmed"
+
+// noteUnconfirmed recognizes the warning by its source: the text is translated, and the code is generic.
+func noteUnconfirmed(conn *pgconn.PgConn, notice *pgconn.Notice) {
+	if notice.Routine == "SyncRepWaitForLSN" {
+		conn.CustomData()[unconfirmedKey] = true
+	}
+}
+
+// confirmed runs commit, and returns errUnconfirmed if the server didn't wait for its standbys.
+func confirmed(conn *pgconn.PgConn, commit func() error) error {
+	delete(conn.CustomData(), unconfirmedKey)
+	err := commit()
+	if err == nil && conn.CustomData()[unconfirmedKey] != nil {
+		return errUnconfirmed
+	}
+	return err
+}
+
+const (
+	// Each statement has to see the latest commits, whatever the database's default is.
+	beginSQL = `BEGIN ISOLATION LEVEL READ COMMITTED`
+	// warningsSQL makes sure that the server sends the warning.
+	warningsSQL = `set_config('client_min_messages', 'warning', true)`
+	limitsSQL   = `SELECT set_config('lock_timeout', $1, true), set_config('statement_timeout', $1, true),
+		set_config('idle_in_transaction_session_timeout', $1, true), ` + warningsSQL + `,
+		CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
+	// asynchronousSQL is for writes that mean nothing after a restart of the server or a failover.
+	asynchronousSQL = `SELECT set_config('synchronous_commit', 'off', true)`
+)
+
+// queueBegin queues the start of a transaction that is limited by Config.Timeout and commits durably.
+func queueBegin(b *pgx.Batch, cfg Config) {
+	b.Queue(beginSQL)
+	b.Queue(limitsSQL, strconv.FormatInt(cfg.timeout().Milliseconds(), 10))
+}
+
+// commitBatch runs the statements that queue adds as one transaction, in one round trip. If the server has
+// become read-only, commitBatch reconnects and tries once more.
+func commitBatch(ctx context.Context, pool *pgxpool.Pool, cfg Config, queue func(b *pgx.Batch)) error {
+	send := func(conn *pgxpool.Conn) error {
+		b := &pgx.Batch{}
+		queueBegin(b, cfg)
+		queue(b)
+		b.Queue("COMMIT")
+		return confirmed(conn.Conn().PgConn(), func() error { return conn.SendBatch(ctx, b).Close() })
+	}
+	err := pool.AcquireFunc(ctx, send)
+	if code(err) == readOnlyTransaction {
+		pool.Reset()
+		err = pool.AcquireFunc(ctx, send)
+	}
+	return err
+}
+
+// commitFunc runs work as one transaction, for work that takes several round trips.
+func commitFunc(ctx context.Context, conn *pgx.Conn, cfg Config, work func(tx pgx.Tx) error) error {
+	return confirmed(conn.PgConn(), func() error {
+		return pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginWithLimits(cfg)}, work)
+	})
+}
+
+// beginWithLimits is [queueBegin] as one text.
+func beginWithLimits(cfg Config) string {
+	return beginSQL + "; " + strings.ReplaceAll(limitsSQL, "$1", "'"+strconv.FormatInt(cfg.timeout().Milliseconds(), 10)+"'")
+}

@@ -1,0 +1,142 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// pool returns a connection pool. It doesn't connect yet.
+func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
+	c, err := pgxpool.ParseConfig(url)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
+	}
+	c.MaxConns = int32(most)
+	c.MinConns, c.MinIdleConns = 0, 0
+	variables := driverVariables()
+	c.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error {
+		if !slices.Equal(variables, driverVariables()) { // the URL means something else now, perhaps without TLS
+			return nil
+		}
+		return rereadCredentials(url, conn)
+	}
+	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error { return greet(ctx, conn, cfg) }
+	c.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) { return !demoted(conn), nil }
+	conn := c.ConnConfig
+	// Prepared statements on the server don't survive a proxy that pools transactions. This mode
+	// caches only their types, on the client, and returns rows in the binary format.
+	conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	if conn.ValidateConnect == nil {
+		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
+	}
+	// The limit applies to each host, and one that is silent must leave time for the others.
+	conn.ConnectTimeout = min(cmp.Or(conn.ConnectTimeout, cfg.timeout()/time.Duration(countHosts(conn))), cfg.timeout())
+	// Behind a proxy that pools transactions, any connection may get hints; see hints.
+	conn.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {}
+	conn.OnNotice = noteUnconfirmed
+	if conn.RuntimeParams["application_name"] == "" {
+		conn.RuntimeParams["application_name"] = "troupe"
+	}
+	return pgxpool.NewWithConfig(context.Background(), c)
+}
+
+// countHosts returns how many servers a configuration names. A server may have two entries, with and without TLS.
+func countHosts(conn *pgx.ConnConfig) int {
+	type address struct {
+		host string
+		port uint16
+	}
+	hosts := map[address]bool{{conn.Host, conn.Port}: true}
+	for _, other := range conn.Fallbacks {
+		hosts[address{other.Host, other.Port}] = true
+	}
+	return len(hosts)
+}
+
+// driverVariables returns the environment variables that complete a URL.
+func driverVariables() []string {
+	return slices.DeleteFunc(os.Environ(), func(v string) bool { return !strings.HasPrefix(v, "PG") })
+}
+
+// rereadCredentials gives conn what the password file and the certificate files contain now. The driver
+// reads passwords and root certificates only when it parses a URL.
+func rereadCredentials(url string, conn *pgx.ConnConfig) error {
+	now, err := pgconn.ParseConfig(url)
+	if err != nil {
+		return fmt.Errorf("read the credentials again: %w", err)
+	}
+	// The TLS settings can't be copied alone: the driver keeps the client certificates in unexported fields.
+	was := conn.Config
+	conn.Config = *now
+	conn.RuntimeParams, conn.ConnectTimeout, conn.ValidateConnect = was.RuntimeParams, was.ConnectTimeout, was.ValidateConnect
+	conn.OnNotice, conn.OnNotification = was.OnNotice, was.OnNotification
+	return nil
+}
+
+// connectLike opens a connection outside of a pool, in the way of that pool. adjust changes its settings.
+func connectLike(ctx context.Context, pool *pgxpool.Pool, adjust func(*pgx.ConnConfig)) (*pgx.Conn, error) {
+	c := pool.Config()
+	adjust(c.ConnConfig)
+	if err := c.BeforeConnect(ctx, c.ConnConfig); err != nil {
+		return nil, err
+	}
+	conn, err := pgx.ConnectConfig(ctx, c.ConnConfig)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.AfterConnect(ctx, conn); err != nil {
+		_ = conn.Close(ctx)
+		return nil, err
+	}
+	return conn, nil
+}
+
+// session is what is known about a connection.
+type session struct {
+	pooled   bool // a proxy is in between, and may run each transaction on another connection of the server
+	writable bool // when it was opened
+}
+
+const sessionKey = "troupe.session"
+
+func sessionOf(conn *pgx.Conn) session {
+	s, _ := conn.PgConn().CustomData()[sessionKey].(session)
+	return s
+}
+
+// A pooler makes up the process ID that it tells its clients. A direct connection takes a shared lock
+// for its lifetime, which distinguishes it from the idle connections of a pooler; see connected.
+const greetSQL = `SELECT CASE WHEN pg_backend_pid() = $1::bigint
+	THEN pg_advisory_lock_shared(hashtext('troupe'), hashtext($2)) IS NULL ELSE true END`
+
+// greet examines a new connection.
+func greet(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+	ctx, cancel := context.WithTimeout(ctx, cfg.timeout())
+	defer cancel()
+	s := session{writable: !reportsReadOnly(conn)}
+	if err := conn.QueryRow(ctx, greetSQL, pgx.QueryExecModeExec, int64(conn.PgConn().PID()), cfg.schema()).Scan(&s.pooled); err != nil {
+		return err
+	}
+	conn.PgConn().CustomData()[sessionKey] = s
+	return nil
+}
+
+// reportsReadOnly costs no round trip: since version 14, the server announces each change of the setting.
+func reportsReadOnly(conn *pgx.Conn) bool {
+	return conn.PgConn().ParameterStatus("default_transaction_read_only") == "on"
+}
+
+// demoted reports whether a switchover has made the server of conn read-only. Such a server refuses
+// writes, and its data grows stale.
+func demoted(conn *pgx.Conn) bool { return reportsReadOnly(conn) && sessionOf(conn).writable }

@@ -1,0 +1,104 @@
+package postgres
+
+import (
+	"context"
+	"crypto/rand"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// The server's idle timeout runs only between round trips. A node that vanishes while it sends the
+// statements of one round trip would keep its locks, and hold back all projections, until TCP gives
+// up. So the other nodes end its session. A user may end the sessions of the same user.
+const endStalledSQL = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity a
+	WHERE datname = current_database() AND usename = current_user AND application_name = current_setting('application_name')
+	AND state = 'active' AND wait_event IN ('ClientRead', 'ClientWrite') AND state_change < now() - $1::interval
+	AND EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND relation = '@event'::regclass AND mode = 'RowExclusiveLock')`
+
+// The server can't see the clients of a pooler. So a store behind one shows that it is open with a
+// heartbeat: a row in the table writer that no server's start time matches, and that permits no append.
+const (
+	heartbeatSQL = `INSERT INTO @writer (id, server) VALUES ($1, '-infinity') ON CONFLICT (id) DO UPDATE SET since = now()`
+	farewellSQL  = `DELETE FROM @writer WHERE id = $1`
+	// heartbeatsSQL counts the stores whose last heartbeat is younger than $1.
+	heartbeatsSQL = `SELECT count(*) FROM @writer WHERE server = '-infinity' AND since > now() - $1::interval`
+
+	heartbeatEvery  = 5 * time.Second
+	heartbeatMaxAge = 3 * heartbeatEvery
+)
+
+// upkeep does the periodic work of a store. It ignores errors: the next period is the retry.
+type upkeep struct {
+	cfg              Config
+	readers, writing *pgxpool.Pool
+	heartbeat        pgtype.UUID // null without a pooler
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+}
+
+// startUpkeep starts the periodic work. ctx limits the first heartbeat, for which it waits.
+func startUpkeep(ctx context.Context, cfg Config, readers, writing *pgxpool.Pool, pooled bool) *upkeep {
+	u := &upkeep{cfg: cfg, readers: readers, writing: writing}
+	running, stop := context.WithCancel(context.Background())
+	u.stop = stop
+	if pooled {
+		_, _ = rand.Read(u.heartbeat.Bytes[:])
+		u.heartbeat.Valid = true
+		u.write(ctx, heartbeatSQL)
+		u.every(running, heartbeatEvery, func(ctx context.Context) { u.write(ctx, heartbeatSQL) })
+	}
+	used := u.uses()
+	u.every(running, max(cfg.timeout()/2, time.Second), func(ctx context.Context) {
+		if u.uses() != used { // an idle store lets a serverless database sleep
+			_, _ = readers.Exec(ctx, qualify(endStalledSQL, cfg.schema()), cfg.timeout())
+			used = u.uses()
+		}
+	})
+	return u
+}
+
+// uses returns a number that grows whenever the store uses the database.
+func (u *upkeep) uses() int64 {
+	return u.readers.Stat().AcquireCount() + u.writing.Stat().AcquireCount()
+}
+
+// every calls f periodically until ctx ends, each time with the limit Config.Timeout.
+func (u *upkeep) every(ctx context.Context, period time.Duration, f func(ctx context.Context)) {
+	u.running.Go(func() {
+		ticks := time.NewTicker(period)
+		defer ticks.Stop()
+		for {
+			select {
+			case <-ticks.C:
+			case <-ctx.Done():
+				return
+			}
+			limited, cancel := context.WithTimeout(ctx, u.cfg.timeout())
+			f(limited)
+			cancel()
+		}
+	})
+}
+
+// write runs a statement on the row of the heartbeat.
+func (u *upkeep) write(ctx context.Context, sql string) {
+	_ = commitBatch(ctx, u.readers, u.cfg, func(b *pgx.Batch) {
+		b.Queue(asynchronousSQL)
+		b.Queue(qualify(sql, u.cfg.schema()), u.heartbeat)
+	})
+}
+
+func (u *upkeep) close() {
+	u.stop()
+	u.running.Wait()
+	if u.heartbeat.Valid {
+		ctx, cancel := context.WithTimeout(context.Background(), u.cfg.timeout())
+		defer cancel()
+		u.write(ctx, farewellSQL)
+	}
+}
