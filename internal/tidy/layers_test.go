@@ -93,6 +93,7 @@ func checkLayers(all []*source) []finding {
 			case !ok:
 				out = append(out, s.found(spec, "import of %s, which has no layer", p))
 			case theirs == mine || layers[theirs] == 0 || layers[theirs] < layers[mine]:
+			case s.isDeprecated() && layers[theirs] == layers[mine]: // an alias for a name that has moved sideways
 			default:
 				out = append(out, s.found(spec, "%s (layer %d) imports %s (layer %d): import only lower layers; define an interface where it is used, or move the type down",
 					mine, layers[mine], theirs, layers[theirs]))

@@ -25,7 +25,7 @@ func checkReading(all []*source) []finding {
 	for _, s := range all {
 		name := strings.TrimSuffix(path.Base(s.path), ".go")
 		switch {
-		case s.isTest() || s.isMain():
+		case s.isTest() || s.isMain() || s.isDeprecated():
 		case name == "doc":
 			docs[s.dir()] = s
 		default:

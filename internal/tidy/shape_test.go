@@ -95,10 +95,11 @@ func checkPackage(dir string, files []*source) []finding {
 	if slices.Contains(vague, path.Base(dir)) {
 		out = append(out, finding{dir, 0, "the package name is too vague: name what is inside"})
 	}
-	code, documented, example := false, "", false
+	code, current, documented, example := false, false, "", false
 	name := files[0].ast.Name.Name
 	for _, s := range files {
 		code = code || !s.isTest()
+		current = current || !s.isTest() && !s.isDeprecated() && path.Base(s.path) != "doc.go"
 		if s.ast.Doc != nil && !s.isTest() {
 			name = s.ast.Name.Name
 			if documented != "" {
@@ -127,7 +128,7 @@ func checkPackage(dir string, files []*source) []finding {
 		out = append(out, finding{dir, 0, "no package comment in doc.go: guarantees first, then duties, then the tour"})
 	}
 	kit := strings.HasSuffix(path.Base(dir), "test") // needs a *testing.T, which examples don't have
-	if code && !command && !kit && !example && !strings.Contains(dir, "internal") && dir != "." {
+	if current && !command && !kit && !example && !strings.Contains(dir, "internal") && dir != "." {
 		out = append(out, finding{dir, 0, "no Example: users copy the first code they see, so give them some that runs"})
 	}
 	return out

@@ -26,7 +26,7 @@ func checkVerbs(all []*source) []finding {
 			}
 		}
 		for _, s := range all {
-			if s.dir() != dir || s.isTest() {
+			if s.dir() != dir || s.isTest() || s.isDeprecated() {
 				continue
 			}
 			s.functions(func(f *ast.FuncDecl) {
