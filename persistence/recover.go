@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
 // recovered is the result of a recovery.
@@ -92,12 +93,7 @@ func (a *sourced[S, C, E]) rebuild(l *limit, sys *actor.System) (r recovered[S],
 }
 
 // firstState returns the state before the first event.
-func (a *sourced[S, C, E]) firstState() (state S) {
-	if b, ok := a.hooks.(Initializer[S]); ok {
-		return b.InitialState()
-	}
-	return state
-}
+func (a *sourced[S, C, E]) firstState() S { return initial.State[S](a.hooks) }
 
 // loadSnapshot puts the newest snapshot into r, or the initial state if there is none.
 func (a *sourced[S, C, E]) loadSnapshot(l *limit, sys *actor.System, highest uint64, r *recovered[S]) error {

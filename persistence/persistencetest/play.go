@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
 // Step is the result of one command.
@@ -40,7 +41,7 @@ type Played[S, E any] struct {
 // (PS-4).
 func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands ...C) Played[S, E] {
 	t.Helper()
-	p := Played[S, E]{State: begin(b)}
+	p := Played[S, E]{State: initial.State[S](b)}
 	var stash []C
 	for queue := commands; len(queue) > 0; {
 		command := queue[0]
@@ -56,7 +57,7 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 			stash = append(stash, command)
 		}
 		if effect.Deletes() {
-			p.State, p.Events = begin(b), nil
+			p.State, p.Events = initial.State[S](b), nil
 		}
 		for _, event := range step.Events {
 			p.State = b.Evolve(p.State, event)
@@ -79,17 +80,9 @@ func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands 
 
 // Replay returns the state that a recovery finds after events.
 func Replay[S, C, E any](b persistence.Behaviour[S, C, E], events ...E) S {
-	state := begin(b)
+	state := initial.State[S](b)
 	for _, event := range events {
 		state = b.Evolve(state, event)
 	}
 	return state
-}
-
-func begin[S, C, E any](b persistence.Behaviour[S, C, E]) S {
-	if initializer, ok := any(b).(persistence.Initializer[S]); ok {
-		return initializer.InitialState()
-	}
-	var zero S
-	return zero
 }

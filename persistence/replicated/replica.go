@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
 // Behaviour is a replicated entity as two pure functions over states S, commands C and events
@@ -83,11 +84,8 @@ type replica[S, C, E any] struct {
 }
 
 // InitialState implements [persistence.Initializer].
-func (r *replica[S, C, E]) InitialState() (s State[S]) {
-	if b, ok := r.inner.(persistence.Initializer[S]); ok {
-		s.Value = b.InitialState()
-	}
-	return s
+func (r *replica[S, C, E]) InitialState() State[S] {
+	return State[S]{Value: initial.State[S](r.inner)}
 }
 
 // Decide implements [persistence.Behaviour].
