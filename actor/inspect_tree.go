@@ -181,11 +181,12 @@ func depthOf(c *cell) int {
 // called.
 func (c *cell) profiled() func() {
 	c.mark()
-	return func() { pprof.SetGoroutineLabels(context.Background()) }
+	labels := c.worker.baseLabels() // after the turn, the cell may have another worker
+	return func() { pprof.SetGoroutineLabels(labels) }
 }
 
 func (c *cell) mark() {
 	if c.actor != nil {
-		pprof.SetGoroutineLabels(pprof.WithLabels(context.Background(), pprof.Labels("actor", typeName(innermost(c.actor)))))
+		pprof.SetGoroutineLabels(pprof.WithLabels(c.worker.baseLabels(), pprof.Labels("actor", typeName(innermost(c.actor)))))
 	}
 }

@@ -3,7 +3,6 @@ package actor
 import (
 	"bytes"
 	"cmp"
-	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -18,7 +17,7 @@ type SlowTurn struct {
 	// For is how long the turn had lasted when it was noticed.
 	For time.Duration
 	// Stack is the stack of the actor's goroutine. It can be empty: stacks are taken at
-	// most once in ten seconds, and with very many goroutines this one may be missing.
+	// most once in ten seconds, and the turn may have ended by then.
 	Stack string
 }
 
@@ -29,14 +28,15 @@ type watchdog struct {
 	p     *workers
 	limit time.Duration
 
-	mu    sync.Mutex
-	apart map[*worker]*vigil // turns on goroutines without a queue
-	begun uint64
+	mu          sync.Mutex
+	apart       map[*worker]*vigil // turns on goroutines without a queue
+	begun       uint64
+	profiling   bool      // a goroutine profile is being taken
+	nextProfile time.Time // the earliest time for another one
 
 	// Only the monitor uses these fields.
 	queues []vigil
 	last   time.Time // time of the last look
-	dumped time.Time // time of the last dump of all stacks
 	logged int       // slow turns logged since hushed
 	hushed time.Time
 }
@@ -57,11 +57,10 @@ const (
 	// At most slowTurnsLogged slow turns are logged in each slowTurnHush.
 	slowTurnsLogged = 10
 	slowTurnHush    = time.Minute
-	// dumpMax bounds the size of a dump of all stacks, in bytes.
-	dumpMax = 4 << 20
-	// dumpsApart is the minimum time between two dumps: each stops the whole process for
-	// a moment.
-	dumpsApart = 10 * time.Second
+	// A goroutine profile costs processor time for every goroutine of the process. The next
+	// one waits for profilesApart, and for profileRest times as long as the last one took.
+	profilesApart = 10 * time.Second
+	profileRest   = 20
 )
 
 // begin records the start of a turn on a goroutine without a queue.
@@ -162,19 +161,20 @@ func (d *watchdog) lookApart(now time.Time, slow []vigil) []vigil {
 }
 
 func (d *watchdog) report(now time.Time, slow []vigil) {
-	var dump []byte
-	if d.dumped.IsZero() || now.Sub(d.dumped) >= dumpsApart {
-		d.dumped = now
-		dump = allStacks()
-	}
+	profile := d.beginProfile(now)
 	if now.Sub(d.hushed) >= slowTurnHush {
 		d.hushed, d.logged = now, 0
 	}
 	loud := min(len(slow), slowTurnsLogged-d.logged)
 	d.logged += loud
-	d.p.Go(func() { // publishing may block: a subscriber's mailbox may make senders wait
+	d.p.Go(func() { // the monitor must wait neither for the profile nor for a subscriber's mailbox
+		var stacks turnStacks
+		if profile {
+			stacks = takeTurnStacks()
+			d.endProfile(now)
+		}
 		for i, v := range slow {
-			event := SlowTurn{Actor: PID{p: &v.cell.process}, For: now.Sub(v.since), Stack: stackOf(dump, v.goroutine)}
+			event := SlowTurn{Actor: PID{p: &v.cell.process}, For: now.Sub(v.since), Stack: stacks.of(v.goroutine)}
 			sys := v.cell.sys
 			if i < loud {
 				sys.Log().Warn().Str("actor", v.cell.path()).Stringer("for", event.For).Str(stackField, event.Stack).Msg("slow turn")
@@ -184,29 +184,22 @@ func (d *watchdog) report(now time.Time, slow []vigil) {
 	})
 }
 
-// allStacks returns the stacks of all goroutines, cut off at about dumpMax.
-func allStacks() []byte {
-	buf := make([]byte, 64<<10)
-	for {
-		n := runtime.Stack(buf, true)
-		if n < len(buf) || len(buf) >= dumpMax {
-			return buf[:n]
-		}
-		buf = make([]byte, 4*len(buf))
+// beginProfile reports whether the caller may take a goroutine profile. If so, the caller
+// must call endProfile afterwards.
+func (d *watchdog) beginProfile(now time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.profiling || now.Before(d.nextProfile) {
+		return false
 	}
+	d.profiling = true
+	return true
 }
 
-// stackOf returns the stack of one goroutine from a dump of all.
-func stackOf(dump []byte, goroutine uint64) string {
-	head := fmt.Appendf(nil, "goroutine %d ", goroutine)
-	for len(dump) > 0 {
-		stack, rest, _ := bytes.Cut(dump, []byte("\n\n"))
-		if bytes.HasPrefix(stack, head) {
-			return string(stack)
-		}
-		dump = rest
-	}
-	return ""
+func (d *watchdog) endProfile(began time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.profiling, d.nextProfile = false, began.Add(max(profilesApart, profileRest*time.Since(began)))
 }
 
 // goroutineNumber returns the number of the current goroutine, as it appears in stacks.

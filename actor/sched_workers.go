@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"context"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -120,7 +121,8 @@ type worker struct {
 
 	summoned bool // counted in monitor.summoned; set before a spare worker wakes
 
-	goroutine atomic.Uint64 // the number of its goroutine in stacks
+	goroutine atomic.Uint64   // the number of its goroutine in stacks
+	labels    context.Context // the profiler labels of its goroutine; nil without a watchdog
 }
 
 // newWorkers starts the workers. Turns longer than slow are reported; zero or less
@@ -266,9 +268,6 @@ func (w *worker) turnApart(c *cell) {
 	defer w.p.watchdog.end(w)
 	w.turn(c)
 }
-
-// setGoroutine records the goroutine that the worker runs on.
-func (w *worker) setGoroutine() { w.goroutine.Store(goroutineNumber()) }
 
 // find returns the next cell to run, or nil if the worker must end.
 func (w *worker) find() *cell {
@@ -451,6 +450,7 @@ func (w *worker) rest() bool {
 func (w *worker) sleep() bool {
 	<-w.wake
 	w.come()
+	w.restoreLabels()
 	if w.queue != nil {
 		w.p.rests.end(w.queue)
 		w.queue.busy.Store(true)

@@ -35,6 +35,8 @@ func TestTree(t *testing.T) {
 		{"sizes", checkSizes(all, long)},
 		{"packages say what they promise", checkPackages(all)},
 		{"exported names are explained", checkComments(all)},
+		{"former names are marked", checkDeprecated(all)},
+		{"libraries don't stop the world for stacks", checkStackDumps(all)},
 		{"exported verbs are shown", checkVerbs(all)},
 		{"tests look for what they leave", checkLeaks(all, leakless)},
 		{"fuzz targets have their corpora", checkCorpora(root, all)},
