@@ -113,6 +113,8 @@ func (t *temps) asking(addr string, uid uint64) (asks []*reply) {
 
 // TempNames returns how many asks, and other refs that aren't actors, have a name because
 // another node knows them. An idle system has none.
+//
+// TempNames is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) TempNames() int {
 	s.temps.mu.Lock()
 	defer s.temps.mu.Unlock()

@@ -41,6 +41,14 @@
 // Other packages provide state machines (actor/fsm), circuit breakers and retries
 // (actor/breaker), service keys (actor/receptionist), and topics (pubsub).
 //
+// # Names for Troupe's own use
+//
+// Some names are exported only because Troupe's other packages need them: [Port], [Link] and
+// [System.Attach] for remoting; [VirtualRef], [System.Internal] and [System.RefEnded] for
+// sharding, singletons and clients; [Observer], [Activity] with its kinds and
+// [System.TempNames] for the test kits. They keep working like every other exported name, but
+// get no new features.
+//
 // # Files
 //
 // Reading order: errors, panics, path, location, validate, supervise (these need none of the

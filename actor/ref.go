@@ -283,6 +283,8 @@ func (s *System) NewRef(path string, h Handler) PID {
 
 // VirtualRef is a virtual ref that is part of its handler. It is for those who make many:
 // one object takes less time and memory than two. The ref keeps the handler alive.
+//
+// VirtualRef is for Troupe's own packages. It keeps working, but programs don't need it.
 type VirtualRef struct{ target virtualTarget }
 
 // Init makes the ref lead to h, which must not be nil. Call it once, before the first use.

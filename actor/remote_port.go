@@ -4,6 +4,8 @@ import "errors"
 
 // Link sends to one actor on another node. Package remote implements it. Its methods never
 // block and are safe for concurrent use.
+//
+// Link is for Troupe's own packages. It keeps working, but programs don't need it.
 type Link interface {
 	// Send sends a user message to the actor. If that is impossible, the message becomes
 	// a dead letter through [Port.Drop], and Send returns an error. The error is only for
@@ -20,6 +22,8 @@ type Link interface {
 // Port is the handle through which remoting delivers into a system. Its methods never
 // block. They are safe for concurrent use, except for Collect and Flush, which keep
 // messages in the Port: each connection has to use them on a copy of its own.
+//
+// Port is for Troupe's own packages. It keeps working, but programs don't need it.
 type Port struct {
 	sys   *System
 	batch batch
@@ -29,6 +33,8 @@ type Port struct {
 // addr, a "host:port". The system calls link once for every ref to an actor on another
 // node; what it returns must not keep refs alive. Attach fails if the system is connected
 // already.
+//
+// Attach is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) Attach(addr string, link func(to Location) Link) (Port, error) {
 	if !s.wire.CompareAndSwap(nil, &wiring{link: link, addr: addr}) {
 		return Port{}, ErrAttached

@@ -257,6 +257,8 @@ func (s *System) Spawn(name string, factory func() Actor, opts ...SpawnOption) (
 
 // Internal returns a Spawner for actors below /system. Extensions use it for their own
 // actors, which stop after those below /user.
+//
+// Internal is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) Internal() Spawner { return internal{s} }
 
 type internal struct{ s *System }

@@ -46,6 +46,8 @@ func (w *watches) signal(s signal) bool {
 // RefEnded tells the watchers of a ref made by [System.NewRef] that what it leads to has
 // stopped. It has an effect only if the ref's handler has a method Watched(yes bool) bool,
 // which learns whether the ref has watchers.
+//
+// RefEnded is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) RefEnded(ref PID) {
 	if ref.p == nil {
 		return

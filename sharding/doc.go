@@ -68,6 +68,9 @@
 // gets its new home under a new epoch; and the regions send the messages that they have
 // held back there.
 //
+// [Region] is exported for Troupe's own package management. It keeps working like every other
+// exported name, but gets no further methods.
+//
 // Reading order: config, sharding, registry, index, ref, zone, table, entity, record, shard, move,
 // lease, shardlease, remember, verify, region, coordinator, events, state, operator, daemon, wire; then
 // internal/core, which has the protocol as values.

@@ -49,7 +49,10 @@ type State struct {
 }
 
 // Region is one type of entities as seen by a node, whatever the type of their messages.
-// Tools for operators use it. Every [Sharding] is one.
+// Every [Sharding] is one.
+//
+// Region is for Troupe's own package management. It keeps working and gets no further methods;
+// programs use [Sharding].
 type Region interface {
 	// Name returns the type of the entities; see [Sharding.Name].
 	Name() string

@@ -10,5 +10,9 @@
 //
 // [Services] shows operators what there is.
 //
+// [Replace], [Started], [ToOne] and the messages from [RegisterService] to [SendService] are
+// exported for Troupe's own receptionist for clusters. They keep working like every other
+// exported name, but get no new features.
+//
 // Reading order: key, receptionist, directory, list.
 package receptionist

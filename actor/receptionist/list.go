@@ -47,6 +47,8 @@ func (l ListKeys) Page(keys []string) []string {
 
 // Started returns the ref of the system's receptionist, or the zero PID if it has none yet. Unlike
 // [Ref], it starts none, so the program can still choose another one with [Replace].
+//
+// Started is for Troupe's own packages. It keeps working, but programs don't need it.
 func Started(s *actor.System) (actor.PID, error) {
 	o, err := openOn(s)
 	if err != nil {

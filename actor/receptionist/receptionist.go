@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/internal/topics"
 )
 
-// The protocol of a receptionist: the messages that [ServiceKey] sends to it. You only need them
-// to write a receptionist of your own. Topics need one that comes with Troupe.
+// The protocol of a receptionist: the messages that [ServiceKey] sends to it. They are for
+// Troupe's own receptionists, and keep working. A receptionist of your own can't serve topics.
 type (
 	// RegisterService registers Ref under Key.
 	RegisterService struct {
@@ -78,6 +78,8 @@ func Ref(s *actor.System) (actor.PID, error) {
 // Replace makes another actor the system's receptionist, for example one that also knows
 // actors on other nodes. It fails with [actor.ErrNameTaken] if the system already has a
 // receptionist, so call it before anything is registered.
+//
+// Replace is for Troupe's own packages. It keeps working, but programs don't need it.
 func Replace(s *actor.System, pid actor.PID) error {
 	d, err := actor.Extension(s, func(s *actor.System) (receptionDesk, error) { return receptionDesk{pid}, opened(s, pid) })
 	if err == nil && d.pid != pid {
@@ -162,6 +164,8 @@ func (r *receptionist) publish(ctx *actor.Context, m topics.Publish) {
 
 // ToOne sends msg to one of refs, by chance: one that has room for it, if there is any. It
 // reports whether it has found one. It is for receptionists.
+//
+// ToOne is for Troupe's own packages. It keeps working, but programs don't need it.
 func ToOne(refs []actor.PID, msg any, sender actor.PID, random *rand.Rand) bool {
 	if len(refs) == 0 {
 		return false

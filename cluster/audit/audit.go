@@ -45,6 +45,8 @@ type source struct {
 
 // Start makes a node take part, given a function that returns its current view. Package
 // cluster calls it. It fails if the system is stopping.
+//
+// Start is for Troupe's own packages. It keeps working, but programs don't need it.
 func Start(sys *actor.System, self membership.Node, view func() membership.View) (*Audit, error) {
 	a := &Audit{sys: sys, self: self, view: view}
 	if _, err := sys.Internal().Spawn(actorName, func() actor.Actor { return auditor{a} }); err != nil {
@@ -57,6 +59,8 @@ func Start(sys *actor.System, self membership.Node, view func() membership.View)
 // the same name. The function returns what this node owns at the moment. It is called every
 // ten seconds on a goroutine of the audit, so it must be safe for concurrent use and must
 // not block.
+//
+// Add is for Troupe's own packages. It keeps working, but programs don't need it.
 func (a *Audit) Add(what string, claims func() []Claim) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

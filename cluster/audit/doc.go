@@ -19,8 +19,10 @@
 //
 // # Tour
 //
-// Packages singleton and sharding report what they run. If your program has owners of its own,
-// report them with [Audit.Add]; cluster.Cluster.Audit returns the Audit of a node.
+// cluster.Cluster.Audit returns the Audit of a node. [Start] and [Audit.Add] are exported for
+// Troupe's own packages: package cluster starts the audit, and packages singleton and sharding
+// report what they run. Both functions keep working like every other exported name, but get no
+// new features.
 //
 // Read core.go (the comparison as a value), audit.go, wire.go.
 package audit

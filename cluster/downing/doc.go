@@ -30,6 +30,10 @@
 // [All] never keeps any member. Downed nodes must be restarted, preferably by a process
 // supervisor.
 //
+// Programs only choose a strategy. [Resolver], [LeaseAnswer], [Granted], [Refused] and
+// [RefusedFor] are exported for Troupe's own package cluster. They keep working like every
+// other exported name, but get no new features.
+//
 // The owner of a [Resolver] must:
 //
 //   - use the same strategy on every node, with a StableAfter longer than the longest

@@ -166,6 +166,8 @@ func (l *leasing) free(now time.Time, v membership.View) bool {
 }
 
 // LeaseAnswer is the answer to a request for the lease.
+//
+// LeaseAnswer is for Troupe's own packages. It keeps working, but programs don't need it.
 type LeaseAnswer struct {
 	granted bool
 	holder  string

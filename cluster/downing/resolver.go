@@ -10,6 +10,8 @@ import (
 // Resolver follows the views of one node and asks a strategy when a decision is due. It
 // has no clock and no lock; its owner drives it. Create one with [NewResolver]. It is not
 // safe for concurrent use.
+//
+// Resolver is for Troupe's own packages. It keeps working, but programs don't need it.
 type Resolver struct {
 	strategy Strategy
 	seen     assessment

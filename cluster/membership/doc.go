@@ -22,6 +22,12 @@
 // A cluster may consist of several zones. Each runs this protocol by itself, and a
 // [ZoneTable] keeps copies of the states of the others.
 //
+// Programs need [Node], [Member], [Status], [View], [Config] and the events. The names of the
+// protocol are exported for Troupe's own packages: [Core] and [New], the inputs and effects,
+// the messages such as [Gossip], [Delta], [Digest] and [InitJoin], and [VClock], [ZoneTable],
+// LeaderActions, WeakActions, Merge and Assemble. They keep working like every other exported
+// name, but get no new features.
+//
 // The owner of a [Core] must:
 //
 //   - call [Core.Step] from one goroutine, with instants that don't go back;
