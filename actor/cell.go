@@ -379,7 +379,7 @@ func (c *cell) giveUp() {
 // runtime.
 func (c *cell) stopAsked(by *process) {
 	switch {
-	case by == &c.process && c.spec.supervise.RestartOnStop:
+	case by == &c.process && c.spec.supervise.restartsOnStop():
 		c.failed(errEnded)
 	case by != nil && c.guards():
 		c.sys.BeginStop("an actor stopped " + PID{p: &c.process}.String())
@@ -389,7 +389,7 @@ func (c *cell) stopAsked(by *process) {
 }
 
 // heedsStopper reports whether it matters who asks the cell to stop.
-func (c *cell) heedsStopper() bool { return c.guards() || c.spec.supervise.RestartOnStop }
+func (c *cell) heedsStopper() bool { return c.guards() || c.spec.supervise.restartsOnStop() }
 
 // guards reports whether the cell is the root, /user or /system.
 func (c *cell) guards() bool { return c.parent == nil || c.parent == c.sys.root }

@@ -68,7 +68,7 @@ func (c *cell) supervise(child *cell, s Supervise, err error) {
 // AllForOne.
 func (c *cell) eachAffected(child *cell, f func(*cell)) {
 	g := child.spec.group
-	if g == nil || !g.supervise.AllForOne {
+	if g == nil || !g.supervise.allForOne() {
 		f(child)
 		return
 	}

@@ -117,7 +117,7 @@ func Reply[R any](ctx *Context, _ Request[R], r R) { ctx.Reply(r) }
 func (c *Context) Unhandled() {
 	c.onTurn()
 	if t, ok := c.msg.(Terminated); ok {
-		c.Fail(fmt.Errorf("%w: %v", ErrDeathPact, t.Ref))
+		c.Fail(&DeathPactError{Ref: t.Ref})
 		return
 	}
 	c.cell.sys.unhandled(c)

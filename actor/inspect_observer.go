@@ -6,6 +6,8 @@ import "time"
 // may be nil. They are called where things happen, on the turn of an actor or on the
 // goroutine of a sender, and many at once. So they must be quick and safe for concurrent
 // use, and must not block.
+//
+// Observer is for Troupe's own packages. It keeps working, but programs don't need it.
 type Observer struct {
 	// Spawn is called for every new actor, before it starts, with the supervision and the
 	// factory that it was spawned with. The actor uses the factory that Spawn returns.
@@ -20,6 +22,11 @@ type Observer struct {
 	// ActivityMisused. It costs some microseconds per turn and per call, so it is for
 	// tests.
 	CheckContext bool
+
+	// Act is the former name of Activity. If both are set, both are called.
+	//
+	// Deprecated: Use Activity.
+	Act func(Activity)
 }
 
 // Sending describes a message before its delivery.
@@ -31,6 +38,8 @@ type Sending struct {
 }
 
 // ActivityKind is the kind of an [Activity].
+//
+// ActivityKind is for Troupe's own packages. It keeps working, but programs don't need it.
 type ActivityKind uint8
 
 // The kinds, with the fields of Activity that they use.
@@ -72,6 +81,8 @@ const (
 )
 
 // Activity is something that an actor does, or that happens to it.
+//
+// Activity is for Troupe's own packages. It keeps working, but programs don't need it.
 type Activity struct {
 	Kind         ActivityKind
 	Actor, Other PID
@@ -86,8 +97,14 @@ type Activity struct {
 // act calls the observer, if there is one. On hot paths, callers check for an observer
 // first, because building an Activity takes time.
 func (s *System) act(a Activity) {
-	if s.observer != nil && s.observer.Activity != nil {
+	if s.observer == nil {
+		return
+	}
+	if s.observer.Activity != nil {
 		s.observer.Activity(a)
+	}
+	if s.observer.Act != nil {
+		s.observer.Act(a)
 	}
 }
 

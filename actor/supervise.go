@@ -63,6 +63,15 @@ type Supervise struct {
 	// AllForOne applies the directive for one failed member of a [Group] to all its
 	// members. It is valid only in [Context.Group].
 	AllForOne bool
+
+	// Revive is the former name of RestartOnStop.
+	//
+	// Deprecated: Use RestartOnStop.
+	Revive bool
+	// Scope is the former way to set AllForOne. It has no effect outside of a group.
+	//
+	// Deprecated: Use AllForOne.
+	Scope Scope
 }
 
 // Backoff is a delay that doubles with every restart, from Min up to Max, plus a random

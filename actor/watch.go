@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"fmt"
 	"reflect"
 	"slices"
 	"sync"
@@ -136,7 +135,7 @@ func (c *cell) watch(p *process, message any) {
 	}
 	if w := c.watchOf(p); w != nil {
 		if !reflect.DeepEqual(w.message, message) {
-			c.ctx.Fail(fmt.Errorf("watch %v: it is watched with another message; unwatch it first", PID{p: p}))
+			c.ctx.Fail(&WatchConflictError{Ref: PID{p: p}})
 		}
 		return
 	}

@@ -26,7 +26,7 @@ type field struct {
 func fieldsOf(t reflect.Type) (all []field) {
 	for i := range t.NumField() {
 		f := t.Field(i)
-		if !f.IsExported() {
+		if !setting.Is(f) {
 			continue
 		}
 		if f.Anonymous && f.Type.Kind() == reflect.Struct {

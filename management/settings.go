@@ -61,7 +61,7 @@ func (b configBody) add(name string, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if f := v.Type().Field(i); f.IsExported() {
+			if f := v.Type().Field(i); setting.Is(f) {
 				b.add(name+"."+setting.Key(f.Name), v.Field(i))
 			}
 		}

@@ -70,6 +70,9 @@ func (a *announcer) lost(lane proto.LaneID, err error) {
 func (a *announcer) notConnected(uid uint64, cause Cause, text string) {
 	a.vain = &NotConnectedError{Addr: a.box.addr, Cause: cause, Text: text}
 	a.box.node.sys.Publish(NotConnected{Addr: a.box.addr, UID: uid, Cause: cause, Text: text})
+	if cause == CauseRefused {
+		a.box.node.sys.Publish(Refused{Addr: a.box.addr})
+	}
 }
 
 // misfit logs that the settings of the two nodes don't fit. It doesn't repeat the same

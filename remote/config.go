@@ -163,10 +163,24 @@ type Config struct {
 	// end of connections. Longer gives slow nodes time to take what was sent to them, and
 	// to say how much of it they have read. Default 1 s.
 	FlushTimeout time.Duration
+
+	// OrdinaryLanes is the former name of Connections, and applies if that field isn't set.
+	//
+	// Deprecated: Use Connections.
+	OrdinaryLanes int `setting:"-"`
+	// Patience is the former name of BackpressureTimeout, and applies if that field isn't set.
+	//
+	// Deprecated: Use BackpressureTimeout.
+	Patience time.Duration `setting:"-"`
+	// RenewEvery is the former name of RotateEvery, and applies if that field isn't set.
+	//
+	// Deprecated: Use RotateEvery.
+	RenewEvery time.Duration `setting:"-"`
 }
 
 // withDefaults fills in what isn't set. In the result, 0 means that something is switched off.
 func (c Config) withDefaults() Config {
+	c = c.withFallbacks()
 	c.Listen = listenAddr(c.Listen)
 	c.KeysEvery = cmp.Or(c.KeysEvery, 10*time.Second)
 	c.RotateEvery = orOff(c.RotateEvery, 24*time.Hour)

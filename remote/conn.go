@@ -22,7 +22,7 @@ var (
 
 // certificateOf returns the certificate that the other end has shown, nil if none.
 func certificateOf(c transport.Conn) *x509.Certificate {
-	if s, ok := c.(transport.CertifiedConn); ok {
+	if s, ok := asCertified(c); ok {
 		return s.Certificate()
 	}
 	return nil
@@ -30,7 +30,7 @@ func certificateOf(c transport.Conn) *x509.Certificate {
 
 // channelBinding identifies an encrypted connection at both ends; nil: not encrypted.
 func channelBinding(c transport.Conn) []byte {
-	if s, ok := c.(transport.SecureConn); ok {
+	if s, ok := asSecure(c); ok {
 		return s.ChannelBinding()
 	}
 	return nil

@@ -86,7 +86,7 @@ func (g *greeting) proof(kind proto.Kind, body []byte) (*proto.Hello, error) {
 
 // checkCertificate checks whether the dialer's certificate is for the address that it claims.
 func (g *greeting) checkCertificate(h proto.Hello) (proto.Refusal, bool) {
-	if s, ok := g.conn.(transport.SecureConn); ok {
+	if s, ok := asSecure(g.conn); ok {
 		if err := s.VerifyAddr(h.From.Addr); err != nil {
 			return proto.Refusal{Code: proto.RefusedName, UID: g.node.self.UID, Text: wire.Printable(err.Error())}, false
 		}

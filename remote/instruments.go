@@ -51,6 +51,11 @@ type Stats struct {
 	// LargeReserved is how many bytes are reserved for incoming large messages, and
 	// LargeWaiting how many such messages wait for memory.
 	LargeReserved, LargeWaiting int
+
+	// Barred is the former name of Throttled.
+	//
+	// Deprecated: Use Throttled.
+	Barred uint64
 }
 
 // PeerStats are the counts of one peer since it became known; see Config.ForgetAfter.

@@ -62,7 +62,7 @@ func (p *peer) revalidate(o *outbound) bool {
 }
 
 func revalidate(c transport.Conn) error {
-	if s, ok := c.(transport.CertifiedConn); ok && s.Certificate() != nil {
+	if s, ok := asCertified(c); ok && s.Certificate() != nil {
 		return s.Revalidate()
 	}
 	return nil

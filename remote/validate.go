@@ -17,6 +17,7 @@ const clusterMax = 255
 
 // Validate returns an error that names every setting that is wrong, and the cure.
 func (c Config) Validate() error {
+	c = c.withFallbacks()
 	return errors.Join(c.checkSigns(), c.checkSizes(), c.checkAddresses(), c.checkTransport(), c.checkAccess())
 }
 

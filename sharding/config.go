@@ -131,6 +131,12 @@ type Config[M any] struct {
 	// RetryEvery is the time between repeats of unanswered messages of the protocol.
 	// Default 2 s. With a lower value, lost messages of the protocol cost less time.
 	RetryEvery time.Duration
+
+	// Rebalance is the strategy if it isn't zero and Placement is nil. Here, an Absolute of 0
+	// means 10.
+	//
+	// Deprecated: Use Placement.
+	Rebalance LeastShards `setting:"-"`
 }
 
 func (c Config[M]) shards() int              { return cmp.Or(c.Shards, 128) }

@@ -107,6 +107,7 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 	fail := func(err error) (*Sharding[M], error) {
 		return nil, fmt.Errorf("start sharding %q: %w", cfg.Name, err)
 	}
+	cfg = cfg.withFallbacks()
 	if err := cfg.Validate(); err != nil {
 		return fail(err)
 	}

@@ -65,12 +65,18 @@ type Config[M any] struct {
 	// RetryEvery is the time between repeats of unanswered messages of the protocol.
 	// Default 1 s.
 	RetryEvery time.Duration
+
+	// NewFenced is the former name of NewWithEpoch, and applies if that field isn't set.
+	//
+	// Deprecated: Use NewWithEpoch.
+	NewFenced func(epoch actor.Epoch) actor.Receiver[M] `setting:"-"`
 }
 
 const nameMax = 80
 
 // Validate reports which field is out of range, and what it should be.
 func (c Config[M]) Validate() error {
+	c = c.withFallbacks()
 	var errs []error
 	if c.Name == "" || len(c.Name) > nameMax || strings.ContainsFunc(c.Name, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_'
@@ -108,6 +114,7 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 	fail := func(err error) (actor.Ref[M], error) {
 		return actor.Ref[M]{}, fmt.Errorf("start singleton %q: %w", cfg.Name, err)
 	}
+	cfg = cfg.withFallbacks()
 	if err := cfg.Validate(); err != nil {
 		return fail(err)
 	}

@@ -180,6 +180,7 @@ func CombineObservers(observers ...*actor.Observer) *actor.Observer {
 				if o.Activity != nil {
 					o.Activity(a)
 				}
+				callAct(o, a)
 			}
 		},
 	}

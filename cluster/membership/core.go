@@ -9,6 +9,8 @@ import (
 // Core is the membership protocol of one node. Inputs go in through [Core.Step], which
 // returns the effects to carry out. A Core has no clock, socket or goroutine, and equal
 // inputs give equal effects. It is not safe for concurrent use.
+//
+// Core is for Troupe's own packages. It keeps working, but programs don't need it.
 type Core struct {
 	cfg    Config
 	me     Member
@@ -52,6 +54,8 @@ const (
 
 // New returns the core of a node that isn't in a cluster yet, or an error if cfg is
 // invalid.
+//
+// New is for Troupe's own packages. It keeps working, but programs don't need it.
 func New(cfg Config) (*Core, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -104,6 +108,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.receive(in.Message)
 	case NoAnswer:
 		c.unanswered(in)
+	case Refused:
+		c.unanswered(in.noAnswer())
 	case Lost:
 		c.lost(in.Addr)
 	case Met:

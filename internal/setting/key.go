@@ -1,6 +1,7 @@
 package setting
 
 import (
+	"reflect"
 	"strings"
 	"unicode"
 )
@@ -17,3 +18,7 @@ func Key(field string) string {
 	}
 	return strings.ToLower(field[:upper]) + field[upper:]
 }
+
+// Is reports whether a field of a config struct exists outside of Go. Unexported fields don't,
+// nor do fields with the tag `setting:"-"`, such as the former name of another field.
+func Is(f reflect.StructField) bool { return f.IsExported() && f.Tag.Get("setting") != "-" }

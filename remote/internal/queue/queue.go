@@ -84,7 +84,7 @@ type Stream struct {
 // Use sets the connection. Call it before the stream is opened on a queue.
 func (s *Stream) Use(c Conn) {
 	s.conn = c
-	s.inline, _ = c.(InlineConn)
+	s.inline = asInline(c)
 }
 
 // writeNow writes on this goroutine if the connection can, and otherwise wakes the

@@ -1,0 +1,316 @@
+package actor
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"time"
+
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Gate is the former name of [Latch].
+//
+// Deprecated: Use [Latch].
+//
+//go:fix inline
+type Gate = Latch
+
+// Control is the former name of [ControlMessage].
+//
+// Deprecated: Use [ControlMessage].
+//
+//go:fix inline
+type Control = ControlMessage
+
+// Act is the former name of [Activity].
+//
+// Deprecated: Use [Activity].
+//
+//go:fix inline
+type Act = Activity
+
+// ActKind is the former name of [ActivityKind].
+//
+// Deprecated: Use [ActivityKind].
+//
+//go:fix inline
+type ActKind = ActivityKind
+
+// ActHandled is the former name of [ActivityHandled].
+//
+// Deprecated: Use [ActivityHandled].
+//
+//go:fix inline
+const ActHandled = ActivityHandled
+
+// ActStashed is the former name of [ActivityStashed].
+//
+// Deprecated: Use [ActivityStashed].
+//
+//go:fix inline
+const ActStashed = ActivityStashed
+
+// ActDropped is the former name of [ActivityDropped].
+//
+// Deprecated: Use [ActivityDropped].
+//
+//go:fix inline
+const ActDropped = ActivityDropped
+
+// ActUnhandled is the former name of [ActivityUnhandled].
+//
+// Deprecated: Use [ActivityUnhandled].
+//
+//go:fix inline
+const ActUnhandled = ActivityUnhandled
+
+// ActWatched is the former name of [ActivityWatched].
+//
+// Deprecated: Use [ActivityWatched].
+//
+//go:fix inline
+const ActWatched = ActivityWatched
+
+// ActUnwatched is the former name of [ActivityUnwatched].
+//
+// Deprecated: Use [ActivityUnwatched].
+//
+//go:fix inline
+const ActUnwatched = ActivityUnwatched
+
+// ActTimerSet is the former name of [ActivityTimerSet].
+//
+// Deprecated: Use [ActivityTimerSet].
+//
+//go:fix inline
+const ActTimerSet = ActivityTimerSet
+
+// ActTimerCancelled is the former name of [ActivityTimerCancelled].
+//
+// Deprecated: Use [ActivityTimerCancelled].
+//
+//go:fix inline
+const ActTimerCancelled = ActivityTimerCancelled
+
+// ActReceiveTimeout is the former name of [ActivityReceiveTimeout].
+//
+// Deprecated: Use [ActivityReceiveTimeout].
+//
+//go:fix inline
+const ActReceiveTimeout = ActivityReceiveTimeout
+
+// ActStop is the former name of [ActivityStop].
+//
+// Deprecated: Use [ActivityStop].
+//
+//go:fix inline
+const ActStop = ActivityStop
+
+// ActFailed is the former name of [ActivityFailed].
+//
+// Deprecated: Use [ActivityFailed].
+//
+//go:fix inline
+const ActFailed = ActivityFailed
+
+// ActPublished is the former name of [ActivityPublished].
+//
+// Deprecated: Use [ActivityPublished].
+//
+//go:fix inline
+const ActPublished = ActivityPublished
+
+// ActAdapted is the former name of [ActivityAdapted].
+//
+// Deprecated: Use [ActivityAdapted].
+//
+//go:fix inline
+const ActAdapted = ActivityAdapted
+
+// ActWork is the former name of [ActivityWork].
+//
+// Deprecated: Use [ActivityWork].
+//
+//go:fix inline
+const ActWork = ActivityWork
+
+// DropNobody is the former name of [DropNoRecipient].
+//
+// Deprecated: Use [DropNoRecipient].
+//
+//go:fix inline
+const DropNobody = DropNoRecipient
+
+// ErrNobody is the former name of [ErrNoRecipient].
+//
+// Deprecated: Use [ErrNoRecipient].
+var ErrNobody = ErrNoRecipient
+
+// AwaitEnd is the former name of [AwaitTermination].
+//
+// Deprecated: Use [AwaitTermination].
+//
+//go:fix inline
+func AwaitEnd(ctx context.Context, who Addressable) error { return AwaitTermination(ctx, who) }
+
+// GracefulStopWith is [GracefulStop] with a message that makes the actor stop itself.
+//
+// Deprecated: Send the message with Tell, then call [AwaitTermination].
+func GracefulStopWith(ctx context.Context, who Addressable, msg any) error {
+	return awaitEnd(ctx, who, func(p, _ *process) { _ = p.t.deliver(envelope{msg: msg}) })
+}
+
+// Session is the former name of [Context.SpawnTemporary].
+//
+// Deprecated: Use [Context.SpawnTemporary].
+//
+//go:fix inline
+func Session(ctx *Context, within time.Duration, factory func() Actor, opts ...SpawnOption) (PID, error) {
+	return ctx.SpawnTemporary(within, factory, opts...)
+}
+
+// Scope says which actors a directive applies to.
+//
+// Deprecated: Use the field AllForOne of [Supervise].
+type Scope uint8
+
+const (
+	// OneForOne applies a directive to the failed actor only.
+	//
+	// Deprecated: Leave the field AllForOne of [Supervise] false.
+	OneForOne Scope = iota
+	// AllForOne applies a directive to all members of a group.
+	//
+	// Deprecated: Set the field AllForOne of [Supervise].
+	AllForOne
+)
+
+func (s *Supervise) allForOne() bool { return s.AllForOne || s.Scope == AllForOne }
+
+func (s *Supervise) restartsOnStop() bool { return s.RestartOnStop || s.Revive }
+
+// DeathPactError is the failure of an actor that didn't handle the end of the actor Ref, which
+// it watched.
+//
+// Deprecated: Test for [ErrDeathPact] with errors.Is.
+type DeathPactError struct{ Ref PID }
+
+// Error names the actor that has stopped.
+func (e *DeathPactError) Error() string { return fmt.Sprintf("%v: %v", ErrDeathPact, e.Ref) }
+
+// Unwrap returns [ErrDeathPact].
+func (e *DeathPactError) Unwrap() error { return ErrDeathPact }
+
+// WatchConflictError is the failure of an actor that watches the actor Ref with two different
+// messages.
+//
+// Deprecated: The error reports a programming mistake. Call [Context.Unwatch] before the
+// second watch.
+type WatchConflictError struct{ Ref PID }
+
+// Error names the watched actor.
+func (e *WatchConflictError) Error() string {
+	return fmt.Sprintf("watch %v: it is watched with another message; unwatch it first", e.Ref)
+}
+
+// RealClock is the machine's clock.
+//
+// Deprecated: Leave the field Clock of [Config] nil, or call [System.Clock].
+type RealClock struct{}
+
+// Now implements [Clock].
+func (RealClock) Now() time.Time { return realClock{}.Now() }
+
+// AfterFunc implements [Clock].
+func (RealClock) AfterFunc(d time.Duration, f func()) Timer { return realClock{}.AfterFunc(d, f) }
+
+// HasExtension reports whether [Extension] has made the system's value of type T.
+//
+// Deprecated: Call [Extension], which makes the value only once.
+func HasExtension[T any](s *System) bool {
+	s.extensions.mu.Lock()
+	defer s.extensions.mu.Unlock()
+	e := s.extensions.m[reflect.TypeFor[T]()]
+	return e != nil && e.ready.IsOpen() && e.err == nil
+}
+
+// Hooks returns the value whose optional interfaces the runtime calls: the [Receiver] of a
+// typed actor, or else the actor.
+//
+// Deprecated: Use the actor itself. A typed actor passes its hooks on to its Receiver.
+func Hooks(a Actor) any { return hooks(a) }
+
+// Wrapper is an actor around another actor. [Inspect] shows the inner actor.
+//
+// Deprecated: Implement Wrapped without naming the interface.
+type Wrapper interface {
+	Actor
+	Wrapped() Actor
+}
+
+// Fronting is a [Handler] in front of one actor. To watch or stop the ref is to watch or stop
+// that actor.
+//
+// Deprecated: Implement Actor without naming the interface.
+type Fronting interface {
+	Handler
+	Actor() PID
+}
+
+// Picking is a [Handler] that picks the actor that gets a message. If ok is false, Deliver
+// gets the message.
+//
+// Deprecated: Implement Pick without naming the interface.
+type Picking interface {
+	Handler
+	Pick(msg any) (to PID, what any, ok bool)
+}
+
+// TraceHandler is a [Handler] that gets messages with a trace through DeliverTraced.
+//
+// Deprecated: Implement DeliverTraced without naming the interface.
+type TraceHandler interface {
+	Handler
+	DeliverTraced(msg any, from PID, t Trace) error
+}
+
+// TraceMax is the largest size of a [Trace], in bytes.
+//
+// Deprecated: [WithTrace] checks the size.
+const TraceMax = wire.TraceMax
+
+// TraceOf splits a result of [WithTrace] into the message and its trace.
+//
+// Deprecated: Use [Context.Trace] in an actor, and a method DeliverTraced in a [Handler].
+func TraceOf(msg any) (plain any, t Trace) {
+	plain, trace := wire.Untrace(msg)
+	return plain, Trace(trace)
+}
+
+// IsAsk reports whether a path belongs to an ask.
+//
+// Deprecated: Use [Port.AskNumber].
+func IsAsk(path string) bool { return wire.IsAskPath(path) }
+
+// AppendAskPath appends the path of the ask with the number n.
+//
+// Deprecated: Use [Port.DeliverAnswer], which takes the number.
+func AppendAskPath(b []byte, n uint64) []byte { return wire.AppendAskPath(b, n) }
+
+// SystemKind is the kind of a system message between nodes.
+//
+// Deprecated: Use byte.
+//
+//go:fix inline
+type SystemKind = byte
+
+// The kinds of system messages between nodes.
+//
+// Deprecated: Pass the kind from [Link.SendSystem] to [Port.DeliverSystem] without reading it.
+const (
+	SystemWatch      = wire.SystemWatch
+	SystemUnwatch    = wire.SystemUnwatch
+	SystemTerminated = wire.SystemTerminated
+	SystemStop       = wire.SystemStop
+)

@@ -1,0 +1,17 @@
+package transport
+
+// Revocations is the former name of [Keys.SetRevocationList].
+//
+// Deprecated: Use [Keys.SetRevocationList].
+//
+//go:fix inline
+func (k *Keys) Revocations(file string) error { return k.SetRevocationList(file) }
+
+// The connections of TCP also implement the deprecated interfaces of package remote. A
+// transport that wraps TCP looks for them by type assertion, and would otherwise take a TLS
+// connection for a plain one.
+
+func (c *tcpConn) FlushNow()                  { c.FlushInline() }
+func (c *tlsConn) Binding() []byte            { return c.ChannelBinding() }
+func (c *tlsConn) Entitled(addr string) error { return c.VerifyAddr(addr) }
+func (c *tlsConn) Recheck() error             { return c.Revalidate() }
