@@ -11,6 +11,7 @@ updates:
       - /cluster/internal/kubernetestest
       - /codec/protobuf
       - /examples
+      - /internal/tools/release
       - /management/internal/dashboardtest
       - /persistence/*
       - /telemetry/*

@@ -146,6 +146,7 @@ var foreign = map[string][]string{
 	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
 	"modernc.org/sqlite":                   {"persistence/sqlite", "examples"},
 	"golang.org/x/sys":                     {"examples/artifactstate/internal/httpapi"}, // a filter of the kernel, in place of deprecated calls of package syscall
+	"golang.org/x/mod":                     {"internal/tools/release"},                  // a module of its own, which users don't fetch
 	"google.golang.org/protobuf":           {"codec/protobuf"},
 	"go.opentelemetry.io/otel":             {"telemetry/otel", "examples/artifactstate"},
 	"go.opentelemetry.io/contrib":          {"examples/artifactstate"},

@@ -1,0 +1,58 @@
+// Command release makes a commit of this repository installable from outside the checkout.
+//
+//	release pin              pin each published module to the last commit of the modules below it
+//	release pin VERSION      pin VERSION instead, and print the tags to create
+//	release dist [-o FOLDER] [-platforms LIST]
+//	                         write HEAD as a file GOPROXY, with binaries and their checksums
+//
+// A module of go.work is published unless it is benchmarks or lies in an internal folder.
+// docs/internals/releasing.md has the procedure.
+//
+// Reading order: main.go, repository.go, version.go, pin.go, archive.go, dist.go.
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+)
+
+const defaultPlatforms = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64"
+
+var errUsage = errors.New("want: release pin [VERSION], or release dist [-o FOLDER] [-platforms OS/ARCH,…]")
+
+func main() {
+	if err := run(".", os.Args[1:], os.Stdout); err != nil {
+		fmt.Fprintln(os.Stderr, "release:", err)
+		os.Exit(1)
+	}
+}
+
+// run executes a command line in the repository that contains dir.
+func run(dir string, args []string, out io.Writer) error {
+	if len(args) == 0 {
+		return errUsage
+	}
+	repo, err := openRepository(dir)
+	if err != nil {
+		return err
+	}
+	switch {
+	case args[0] == "pin" && len(args) == 1:
+		return repo.pinCommits(out)
+	case args[0] == "pin" && len(args) == 2:
+		return repo.pinVersion(args[1], out)
+	case args[0] == "dist":
+		flags := flag.NewFlagSet("dist", flag.ContinueOnError)
+		folder := flags.String("o", "dist", "`folder` to write, relative to the root of the repository")
+		platforms := flags.String("platforms", defaultPlatforms, "`list` of OS/ARCH pairs to build the command for")
+		if err := flags.Parse(args[1:]); err != nil || flags.NArg() > 0 {
+			return errUsage
+		}
+		return repo.dist(*folder, strings.FieldsFunc(*platforms, func(r rune) bool { return r == ',' || r == ' ' }), out)
+	}
+	return errUsage
+}

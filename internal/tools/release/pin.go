@@ -1,0 +1,289 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/modfile"
+	"golang.org/x/mod/semver"
+)
+
+// pins are the versions to require, by module.
+type pins map[*member]string
+
+// pinCommits pins each published module to the last change of the modules below it. A
+// pseudo-version names a commit, so each level needs a commit before the next level can name it.
+func (r *repository) pinCommits(out io.Writer) error {
+	return r.allOrNothing(func(levels [][]*member) error {
+		versions, commits := pins{}, map[*member]string{}
+		for _, level := range levels {
+			if err := r.require(level, versions); err != nil {
+				return err
+			}
+			if err := r.writeSums(level, versions, commits); err != nil {
+				return err
+			}
+			if err := r.commit("release: update the pins of "+dirs(level), out); err != nil {
+				return err
+			}
+			for _, m := range level {
+				var err error
+				if versions[m], commits[m], err = r.currentVersion(m); err != nil {
+					return err
+				}
+			}
+		}
+		_, err := fmt.Fprintln(out, "The pins are current. They name commits: don't rebase or squash before pushing.")
+		return err
+	})
+}
+
+// pinVersion pins all published modules to one version in one commit, which gets all the tags.
+func (r *repository) pinVersion(version string, out io.Writer) error {
+	version = "v" + strings.TrimPrefix(strings.TrimSpace(version), "v")
+	if err := checkVersion(version); err != nil {
+		return err
+	}
+	return r.allOrNothing(func(levels [][]*member) error {
+		all, versions, commits := slices.Concat(levels...), pins{}, map[*member]string{}
+		for _, m := range all {
+			if highest, err := r.highestTag(m); err != nil {
+				return err
+			} else if semver.Compare(version, highest) <= 0 {
+				return fmt.Errorf("the tag %s exists: choose a higher version", m.tag(highest))
+			}
+			versions[m] = version
+		}
+		if err := r.require(all, versions); err != nil {
+			return err
+		}
+		// A checksum covers the go.sum of the module that it describes, so the levels take turns,
+		// each with a snapshot of the working tree.
+		for _, level := range levels {
+			if err := r.writeSums(level, versions, commits); err != nil {
+				return err
+			}
+			snapshot, err := r.snapshot()
+			if err != nil {
+				return err
+			}
+			for _, m := range level {
+				commits[m] = snapshot
+			}
+		}
+		if err := r.commit("release: pin "+version, out); err != nil {
+			return err
+		}
+		return r.printTags(all, version, out)
+	})
+}
+
+func (r *repository) printTags(modules []*member, version string, out io.Writer) error {
+	head, err := r.git("rev-parse", "--short=12", "HEAD")
+	if err != nil {
+		return err
+	}
+	var tags []string
+	text := "Create these tags, run .ci/run, and push:\n\n"
+	for _, m := range modules {
+		tags = append(tags, m.tag(version))
+		text += fmt.Sprintf("git tag %s %s\n", m.tag(version), head)
+	}
+	_, err = fmt.Fprintf(out, "%s\ngit push --atomic origin HEAD %s\n", text, strings.Join(tags, " "))
+	return err
+}
+
+// allOrNothing runs pin in a clean working tree, and restores the tree and HEAD if pin fails.
+func (r *repository) allOrNothing(pin func(levels [][]*member) error) error {
+	if err := r.requireClean(); err != nil {
+		return err
+	}
+	levels, err := r.levels()
+	if err != nil {
+		return err
+	}
+	before, err := r.git("rev-parse", "HEAD")
+	if err != nil {
+		return err
+	}
+	if err := pin(levels); err != nil {
+		_, undoErr := r.git("reset", "--quiet", before)
+		if undoErr == nil {
+			_, undoErr = r.git("checkout", "--quiet", "--", ":(glob)**/go.mod", ":(glob)**/go.sum", "go.work")
+		}
+		return errors.Join(fmt.Errorf("nothing is pinned: %w", err), undoErr)
+	}
+	return nil
+}
+
+// require writes the pins into the go.mod of these modules, and into go.work.
+func (r *repository) require(modules []*member, versions pins) error {
+	for _, m := range modules {
+		if len(m.requires) == 0 {
+			continue
+		}
+		if err := r.editMod(m, func(f *modfile.File) (err error) {
+			for _, below := range m.requires {
+				err = errors.Join(err, f.AddRequire(below.path, versions[below]))
+			}
+			return err
+		}); err != nil {
+			return err
+		}
+		if err := r.tidy(m); err != nil {
+			return err
+		}
+	}
+	return r.writeWork()
+}
+
+// tidy runs go mod tidy against the working tree, since the pinned versions aren't pushed yet.
+func (r *repository) tidy(m *member) error {
+	var temporary []string
+	err := r.editMod(m, func(f *modfile.File) (err error) {
+		for _, below := range m.requires {
+			if !replaces(f, below) {
+				temporary = append(temporary, below.path)
+				err = errors.Join(err, f.AddReplace(below.path, "", r.file(below, ""), ""))
+			}
+		}
+		return err
+	})
+	if err == nil {
+		_, err = command(r.file(m, ""), []string{"GOWORK=off"}, "go", "mod", "tidy")
+	}
+	return errors.Join(err, r.editMod(m, func(f *modfile.File) (err error) {
+		for _, path := range temporary {
+			err = errors.Join(err, f.DropReplace(path, ""))
+		}
+		return err
+	}))
+}
+
+func replaces(f *modfile.File, m *member) bool {
+	return slices.ContainsFunc(f.Replace, func(r *modfile.Replace) bool { return r.Old.Path == m.path })
+}
+
+// writeWork maps every pinned version to its folder in go.work. Without these lines the go command
+// would download the go.mod of each pinned version.
+func (r *repository) writeWork() error {
+	work, err := r.readWork()
+	if err != nil {
+		return err
+	}
+	for _, old := range work.Replace {
+		if r.member(old.Old.Path) != nil {
+			err = errors.Join(err, work.DropReplace(old.Old.Path, old.Old.Version))
+		}
+	}
+	work.Cleanup()
+	var lines []string
+	for _, m := range r.modules {
+		f, readErr := r.readMod(m)
+		if readErr != nil {
+			return readErr
+		}
+		for _, required := range f.Require {
+			if below := r.member(required.Mod.Path); below != nil && m.published() {
+				lines = append(lines, fmt.Sprintf("\t%s %s => %s\n", below.path, required.Mod.Version, strings.TrimSuffix("./"+below.dir, "/.")))
+			}
+		}
+	}
+	slices.Sort(lines)
+	text := fmt.Sprintf("%s\nreplace (\n%s)\n", modfile.Format(work.Syntax), strings.Join(slices.Compact(lines), ""))
+	return errors.Join(err, os.WriteFile(filepath.Join(r.root, "go.work"), []byte(text), 0o644))
+}
+
+// writeSums adds the checksums of the pins to the go.sum of each module that has no replace
+// directive for them. commits has the contents of each pin.
+func (r *repository) writeSums(modules []*member, versions pins, commits map[*member]string) error {
+	for _, m := range modules {
+		f, err := r.readMod(m)
+		if err != nil {
+			return err
+		}
+		var added []string
+		for _, below := range m.requires {
+			if replaces(f, below) {
+				continue
+			}
+			a, err := r.archive(below, versions[below], commits[below])
+			if err != nil {
+				return err
+			}
+			lines, err := a.sums()
+			if err != nil {
+				return err
+			}
+			added = append(added, lines...)
+		}
+		if len(added) > 0 {
+			if err := r.addSums(m, added); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// addSums inserts lines into a module's go.sum, which is sorted by module path.
+func (r *repository) addSums(m *member, added []string) error {
+	name := r.file(m, "go.sum")
+	text, err := os.ReadFile(name)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	lines := append(slices.Collect(strings.Lines(string(text))), added...)
+	modulePath := func(line string) string { path, _, _ := strings.Cut(line, " "); return path }
+	slices.SortStableFunc(lines, func(a, b string) int { return strings.Compare(modulePath(a), modulePath(b)) })
+	if err := os.WriteFile(name, []byte(strings.Join(lines, "")), 0o644); err != nil {
+		return err
+	}
+	_, err = r.git("add", name)
+	return err
+}
+
+// snapshot returns a git tree with the tracked files as they are now.
+func (r *repository) snapshot() (string, error) {
+	if _, err := r.git("add", "--update"); err != nil {
+		return "", err
+	}
+	return r.git("write-tree")
+}
+
+// commit commits the changes, if there are any. Pseudo-versions are ordered by the second of
+// their commit, so the new commit is dated at least one second after its parent.
+func (r *repository) commit(subject string, out io.Writer) error {
+	if _, err := r.snapshot(); err != nil {
+		return err
+	}
+	if r.requireClean() == nil {
+		return nil
+	}
+	parent, err := r.commitTime("HEAD")
+	if err != nil {
+		return err
+	}
+	date := fmt.Sprintf("GIT_COMMITTER_DATE=%d +0000", max(time.Now().Unix(), parent.Unix()+1))
+	const why = "Outside the workspace, a module is built with the versions that it pins."
+	if _, err := command(r.root, []string{date}, "git", "commit", "--quiet", "-m", subject, "-m", why); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintln(out, "Committed:", subject)
+	return err
+}
+
+// dirs names modules briefly enough for the subject of a commit.
+func dirs(modules []*member) string {
+	if len(modules) == 1 {
+		return modules[0].dir
+	}
+	return fmt.Sprintf("%d modules", len(modules))
+}

@@ -1,0 +1,167 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/modfile"
+)
+
+// repository is a git checkout with a go.work in its root.
+type repository struct {
+	root    string
+	modules []*member // in the order of go.work
+}
+
+// member is a module of the workspace.
+type member struct {
+	path     string
+	dir      string    // relative to the root, with slashes; "." for the root module
+	requires []*member // the other members that its go.mod names
+}
+
+// published reports whether users fetch the module.
+func (m *member) published() bool {
+	return m.dir != "benchmarks" && !slices.Contains(strings.Split(m.dir, "/"), "internal")
+}
+
+// tag returns the git tag that gives the module a version.
+func (m *member) tag(version string) string { return path.Join(m.dir, version) }
+
+func openRepository(dir string) (*repository, error) {
+	root, err := command(dir, nil, "git", "rev-parse", "--show-toplevel")
+	if err != nil {
+		return nil, fmt.Errorf("run release inside a git clone of the repository: %w", err)
+	}
+	r := &repository{root: strings.TrimSpace(string(root))}
+	if shallow, err := r.git("rev-parse", "--is-shallow-repository"); err != nil {
+		return nil, err
+	} else if shallow == "true" {
+		return nil, errors.New("the clone is shallow, and versions come from the history: run git fetch --unshallow")
+	}
+	work, err := r.readWork()
+	if err != nil {
+		return nil, err
+	}
+	files := map[*member]*modfile.File{}
+	for _, use := range work.Use {
+		m := &member{dir: path.Clean(use.Path)}
+		if files[m], err = r.readMod(m); err != nil {
+			return nil, err
+		}
+		m.path = files[m].Module.Mod.Path
+		r.modules = append(r.modules, m)
+	}
+	for _, m := range r.modules {
+		for _, required := range files[m].Require {
+			if below := r.member(required.Mod.Path); below != nil {
+				m.requires = append(m.requires, below)
+			}
+		}
+	}
+	return r, nil
+}
+
+// member returns the module with this path, or nil if the module is a third party's.
+func (r *repository) member(modulePath string) *member {
+	if i := slices.IndexFunc(r.modules, func(m *member) bool { return m.path == modulePath }); i >= 0 {
+		return r.modules[i]
+	}
+	return nil
+}
+
+// levels returns the published modules in dependency order: a module requires only modules of
+// earlier levels.
+func (r *repository) levels() ([][]*member, error) {
+	waiting := slices.DeleteFunc(slices.Clone(r.modules), func(m *member) bool { return !m.published() })
+	placed := map[*member]bool{}
+	var levels [][]*member
+	for len(waiting) > 0 {
+		var level []*member
+		for _, m := range waiting {
+			if !slices.ContainsFunc(m.requires, func(below *member) bool { return !placed[below] }) {
+				level = append(level, m)
+			}
+		}
+		if len(level) == 0 {
+			return nil, fmt.Errorf("%s requires an unpublished module or is part of a cycle: remove that requirement", waiting[0].path)
+		}
+		for _, m := range level {
+			placed[m] = true
+		}
+		waiting = slices.DeleteFunc(waiting, func(m *member) bool { return placed[m] })
+		levels = append(levels, level)
+	}
+	return levels, nil
+}
+
+// file returns the path of a file in a module's folder.
+func (r *repository) file(m *member, name string) string {
+	return filepath.Join(r.root, filepath.FromSlash(m.dir), name)
+}
+
+func (r *repository) readMod(m *member) (*modfile.File, error) {
+	name := r.file(m, "go.mod")
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return modfile.Parse(name, text, nil)
+}
+
+// editMod rewrites a module's go.mod.
+func (r *repository) editMod(m *member, edit func(*modfile.File) error) error {
+	f, err := r.readMod(m)
+	if err != nil {
+		return err
+	}
+	if err := edit(f); err != nil {
+		return err
+	}
+	f.Cleanup()
+	return os.WriteFile(r.file(m, "go.mod"), modfile.Format(f.Syntax), 0o644)
+}
+
+func (r *repository) readWork() (*modfile.WorkFile, error) {
+	name := filepath.Join(r.root, "go.work")
+	text, err := os.ReadFile(name)
+	if err != nil {
+		return nil, err
+	}
+	return modfile.ParseWork(name, text, nil)
+}
+
+// requireClean refuses uncommitted changes, which no version would contain.
+func (r *repository) requireClean() error {
+	changes, err := r.git("status", "--porcelain", "--untracked-files=no")
+	if err == nil && changes != "" {
+		err = fmt.Errorf("a version contains only what is committed; commit or stash these changes first:\n%s", changes)
+	}
+	return err
+}
+
+// git runs git in the root and returns its output without surrounding space.
+func (r *repository) git(args ...string) (string, error) {
+	out, err := command(r.root, nil, "git", args...)
+	return strings.TrimSpace(string(out)), err
+}
+
+// command runs a program with additional environment variables and returns its output.
+func command(dir string, env []string, program string, args ...string) ([]byte, error) {
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), env...)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%s %s: %w\n%s", program, strings.Join(args, " "), err, bytes.TrimSpace(stderr.Bytes()))
+	}
+	return out, nil
+}
