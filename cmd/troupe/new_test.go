@@ -11,8 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// uses are the modules of this repository's workspace.
-var uses = regexp.MustCompile(`(?m)^\t(\.\S*)$`)
+// folders matches the relative folders in go.work: its modules, and the targets of its pins.
+var folders = regexp.MustCompile(`(?m)(^\t|=> )(\.\S*)$`)
 
 // The skeleton is built against this repository, in a workspace with the same modules, so that it
 // needs no network.
@@ -24,7 +24,7 @@ func TestANewServiceWorks(t *testing.T) {
 	require.NoError(t, err)
 	here, err := os.ReadFile(filepath.Join(repository, "go.work"))
 	require.NoError(t, err)
-	work := uses.ReplaceAllString(string(here), fmt.Sprintf("\t%q", repository+"/$1")) + fmt.Sprintf("\nuse %q\n", dir)
+	work := folders.ReplaceAllString(string(here), fmt.Sprintf("${1}%q", repository+"/$2")) + fmt.Sprintf("\nuse %q\n", dir)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "go.work"), []byte(work), 0o644))
 	sums, err := os.ReadFile(filepath.Join(repository, "go.work.sum"))
 	require.NoError(t, err)
@@ -51,4 +51,15 @@ func TestNew(t *testing.T) {
 	require.Contains(t, enter(nil, "troupe new shop"), "file exists; choose another name, or another place\nexit status 1\n")
 	require.Contains(t, enter(nil, "troupe new ../Shop"), "want a small letter")
 	require.Contains(t, enter(nil, "troupe new .."), "want a small letter")
+}
+
+// Without a requirement, go mod tidy would take the latest driver, which may not fit the skeleton.
+func TestANewServiceRequiresEveryModuleAtTheVersionOfTheCommand(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, service{Module: "shop", Name: "shop", Version: "v0.3.0"}.write(dir))
+	module, err := os.ReadFile(filepath.Join(dir, "go.mod"))
+	require.NoError(t, err)
+	for _, folder := range []string{"", "/persistence/postgres", "/persistence/sqlite"} {
+		require.Contains(t, string(module), "\tgithub.com/troupe-go/troupe"+folder+" v0.3.0\n")
+	}
 }
