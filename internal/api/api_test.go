@@ -11,25 +11,24 @@ import (
 	"go/token"
 	"go/types"
 	"io"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/frozen"
 )
 
 const (
 	module = "github.com/troupe-go/troupe/"
 	root   = "../.."
-	accept = "if this is intended: go test ./internal/api -update"
 )
 
-var update = flag.Bool("update", false, "write the files in the folder api instead of comparing them")
+var update = flag.Bool("update", false, "record additions in the folder api")
 
 // private are import paths that users don't import.
 var private = regexp.MustCompile(`/(internal|examples|benchmarks)(/|$)`)
@@ -37,13 +36,14 @@ var private = regexp.MustCompile(`/(internal|examples|benchmarks)(/|$)`)
 // listed is the output of go list for a package.
 type listed struct {
 	ImportPath, Name, Dir, Export string
-	GoFiles                       []string
+	GoFiles, Imports              []string
+	Module                        struct{ Path string }
 }
 
 // list returns the packages of all modules that users import, and what these import.
 func list(t *testing.T) []listed {
 	t.Helper()
-	args := []string{"list", "-deps", "-export", "-json=ImportPath,Name,Dir,Export,GoFiles"}
+	args := []string{"list", "-deps", "-export", "-json=ImportPath,Name,Dir,Export,GoFiles,Imports,Module"}
 	for path := range strings.FieldsSeq(string(run(t, "list", "-m"))) {
 		if !private.MatchString(path) {
 			args = append(args, path+"/...")
@@ -74,7 +74,32 @@ func run(t *testing.T, args ...string) []byte {
 	return out
 }
 
-// public returns the descriptions of the public packages, by the names of their files in the
+// crossing returns the internal packages that another module imports. A user can combine an old
+// version of the importing module with a new root module, so these packages are frozen too.
+func crossing(all []listed) map[string]bool {
+	moduleOf, found := map[string]string{}, map[string]bool{}
+	for _, p := range all {
+		moduleOf[p.ImportPath] = p.Module.Path
+	}
+	for _, p := range all {
+		if private.MatchString(p.Module.Path) {
+			continue
+		}
+		for _, imported := range p.Imports {
+			if strings.HasPrefix(imported, module) && private.MatchString(imported) && moduleOf[imported] != p.Module.Path {
+				found[imported] = true
+			}
+		}
+	}
+	return found
+}
+
+// recordOf returns the name of a package's file in the folder api.
+func recordOf(importPath string) string {
+	return strings.ReplaceAll(strings.TrimPrefix(importPath, module), "/", ".") + ".txt"
+}
+
+// public returns the descriptions of the frozen packages, by the names of their files in the
 // folder api.
 func public(t *testing.T) map[string]description {
 	t.Helper()
@@ -84,9 +109,13 @@ func public(t *testing.T) map[string]description {
 		exports[p.ImportPath] = p.Export
 	}
 	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
-	packages, known := map[string]*types.Package{}, aliases{}
+	packages, known, shared := map[string]*types.Package{}, aliases{}, crossing(all)
 	for _, p := range all {
-		if !strings.HasPrefix(p.ImportPath, module) || p.Name == "main" || private.MatchString(p.ImportPath) {
+		if !strings.HasPrefix(p.ImportPath, module) || p.Name == "main" {
+			continue
+		}
+		_, unrecorded := os.Stat(filepath.Join(root, "api", recordOf(p.ImportPath)))
+		if private.MatchString(p.ImportPath) && !shared[p.ImportPath] && unrecorded != nil {
 			continue
 		}
 		for _, file := range p.GoFiles { // so that the go command knows what the cached result depends on
@@ -95,12 +124,18 @@ func public(t *testing.T) map[string]description {
 		}
 		pkg, err := imports.Import(p.ImportPath)
 		require.NoError(t, err)
-		packages[strings.ReplaceAll(strings.TrimPrefix(p.ImportPath, module), "/", ".")+".txt"] = pkg
-		known.collect(pkg)
+		packages[recordOf(p.ImportPath)] = pkg
+		if !isInternal(pkg) {
+			known.collect(pkg)
+		}
 	}
 	descriptions := map[string]description{}
 	for file, pkg := range packages {
-		descriptions[file] = describe(pkg, known)
+		d := describe(pkg, known)
+		if isInternal(pkg) {
+			d.internal = nil // its importers can name internal types
+		}
+		descriptions[file] = d
 	}
 	return descriptions
 }
@@ -114,51 +149,16 @@ func TestPublicAPI(t *testing.T) {
 			for _, line := range d.internal {
 				t.Errorf("names a type of an internal package, which users can't: %s", line)
 			}
-			path := filepath.Join(folder, file)
-			if *update {
-				require.NoError(t, os.MkdirAll(folder, 0o755))
-				require.NoError(t, os.WriteFile(path, []byte(strings.Join(d.lines, "\n")+"\n"), 0o644))
-				return
-			}
-			accepted, err := os.ReadFile(path)
-			if errors.Is(err, fs.ErrNotExist) {
-				t.Fatalf("this public package is new; %s", accept)
-			}
-			require.NoError(t, err)
-			if changes := compare(strings.Split(strings.TrimSpace(string(accepted)), "\n"), d.lines); changes != "" {
-				t.Errorf("the public API has changed:\n%s\nLines with - break users: name the change under API in CHANGELOG.md.\n%s", changes, accept)
-			}
+			frozen.Check(t, file, d.lines, *update)
 		})
 	}
 	files, err := filepath.Glob(filepath.Join(folder, "*.txt"))
 	require.NoError(t, err)
 	for _, path := range files {
-		if _, ok := descriptions[filepath.Base(path)]; ok {
-			continue
-		}
-		if *update {
-			require.NoError(t, os.Remove(path))
-		} else {
-			t.Errorf("%s: the package was removed; %s", path, accept)
+		if _, ok := descriptions[filepath.Base(path)]; !ok {
+			t.Errorf("%s: the package was removed, which breaks released programs; restore it and mark it as deprecated", path)
 		}
 	}
-}
-
-// compare lists the removed and the added lines.
-func compare(was, is []string) string {
-	var changes []string
-	for _, line := range was {
-		if _, there := slices.BinarySearch(is, line); !there {
-			changes = append(changes, "- "+line)
-		}
-	}
-	for _, line := range is {
-		if !slices.Contains(was, line) {
-			changes = append(changes, "+ "+line)
-		}
-	}
-	slices.SortStableFunc(changes, func(a, b string) int { return strings.Compare(a[2:], b[2:]) })
-	return strings.Join(changes, "\n")
 }
 
 func TestDescribe(t *testing.T) {
@@ -225,10 +225,4 @@ func TestDescribeFindsInternalTypes(t *testing.T) {
 	d := describe(pkg, known)
 	require.Empty(t, d.internal)
 	require.Equal(t, []string{"type Public struct", "var R Public"}, d.lines)
-}
-
-func TestCompare(t *testing.T) {
-	require.Empty(t, compare([]string{"a", "b"}, []string{"a", "b"}))
-	require.Equal(t, "- b\n+ c", compare([]string{"a", "b"}, []string{"a", "c"}))
-	require.Equal(t, "+ a", compare(nil, []string{"a"}))
 }

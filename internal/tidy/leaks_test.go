@@ -12,11 +12,12 @@ import (
 // leakless are folders whose packages, and those below them, need not check for leaked
 // goroutines.
 var leakless = map[string]string{
-	"internal/api":   "reads what the compiler writes and starts nothing",
-	"internal/tidy":  "reads files and starts nothing",
-	"codec/protobuf": "a module that only encodes",
-	"benchmarks":     "programs that measure, and end",
-	"examples":       "programs whose tests run them as processes",
+	"internal/api":    "reads what the compiler writes and starts nothing",
+	"internal/frozen": "compares lines of text",
+	"internal/tidy":   "reads files and starts nothing",
+	"codec/protobuf":  "a module that only encodes",
+	"benchmarks":      "programs that measure, and end",
+	"examples":        "programs whose tests run them as processes",
 }
 
 // checkLeaks finds packages whose tests don't check for leaked goroutines.
