@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api compare help ci test race fresh fuzz lint storms campaign kills mutants stops bench cluster docs
+.PHONY: soak api pins dist compare help ci test race fresh fuzz lint storms campaign kills mutants stops bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -23,8 +23,14 @@ fuzz: ## every fuzz target for a while (FUZZTIME=60s)
 lint: ## vet, gofmt, staticcheck, and the rules of internal/tidy
 	.ci/run --only vet,gofmt,staticcheck && go test ./internal/tidy
 
-api: ## accept the changes of the public API: writes api/*.txt
-	go test ./internal/api -update
+api: ## record additions to the Go API, configuration keys, commands, routes and metrics in api/; removals are refused
+	go test ./internal/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
+
+pins: ## commit new versions for the modules to require of each other; VERSION=v0.3.0 prepares a tagged release
+	go run ./internal/tools/release pin $(VERSION)
+
+dist: ## write HEAD into dist/: a file GOPROXY, and the troupe binaries with checksums
+	go run ./internal/tools/release dist
 
 bench: ## every benchmark, with allocations
 	go test -run '^$$' -bench . -benchmem work
