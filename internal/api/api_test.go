@@ -1,18 +1,12 @@
 package api
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"flag"
 	"go/ast"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -32,47 +26,6 @@ var update = flag.Bool("update", false, "record additions in the folder api")
 
 // private are import paths that users don't import.
 var private = regexp.MustCompile(`/(internal|examples|benchmarks)(/|$)`)
-
-// listed is the output of go list for a package.
-type listed struct {
-	ImportPath, Name, Dir, Export string
-	GoFiles, Imports              []string
-	Module                        struct{ Path string }
-}
-
-// list returns the packages of all modules that users import, and what these import.
-func list(t *testing.T) []listed {
-	t.Helper()
-	args := []string{"list", "-deps", "-export", "-json=ImportPath,Name,Dir,Export,GoFiles,Imports,Module"}
-	for path := range strings.FieldsSeq(string(run(t, "list", "-m"))) {
-		if !private.MatchString(path) {
-			args = append(args, path+"/...")
-		}
-	}
-	out := run(t, args...)
-	var all []listed
-	for d := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p listed
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
-			return all
-		} else if err != nil {
-			t.Fatal(err)
-		}
-		all = append(all, p)
-	}
-}
-
-// run runs the go command in the root of the repository.
-func run(t *testing.T, args ...string) []byte {
-	t.Helper()
-	cmd := exec.Command("go", args...)
-	cmd.Dir = root
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	require.NoError(t, err, stderr.String())
-	return out
-}
 
 // crossing returns the internal packages that another module imports. A user can combine an old
 // version of the importing module with a new root module, so these packages are frozen too.
@@ -104,11 +57,7 @@ func recordOf(importPath string) string {
 func public(t *testing.T) map[string]description {
 	t.Helper()
 	all := list(t)
-	exports := map[string]string{}
-	for _, p := range all {
-		exports[p.ImportPath] = p.Export
-	}
-	imports := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
+	imports := newLoader(t, all)
 	packages, known, shared := map[string]*types.Package{}, aliases{}, crossing(all)
 	for _, p := range all {
 		if !strings.HasPrefix(p.ImportPath, module) || p.Name == "main" {
@@ -117,10 +66,6 @@ func public(t *testing.T) map[string]description {
 		_, unrecorded := os.Stat(filepath.Join(root, "api", recordOf(p.ImportPath)))
 		if private.MatchString(p.ImportPath) && !shared[p.ImportPath] && unrecorded != nil {
 			continue
-		}
-		for _, file := range p.GoFiles { // so that the go command knows what the cached result depends on
-			_, err := os.Stat(filepath.Join(p.Dir, file))
-			require.NoError(t, err)
 		}
 		pkg, err := imports.Import(p.ImportPath)
 		require.NoError(t, err)
