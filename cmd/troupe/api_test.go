@@ -65,7 +65,7 @@ func TestJSONOutputIsAPI(t *testing.T) {
 			"service list", "pubsub list", "persistence list", "persistence events cart/ada", "persistence verify", "lease list",
 			"projection list", "projection pause sales", "projection resume sales", "actor list", "actor tree", "actor show /user/checkout",
 			"deadletters", "askcycles", "slowturns", "associations", "log show", "log level", "log level DEBUG /user/checkout", "health", "version",
-			"config cluster.heartbeat.every", "metrics troupe_actor_created_total",
+			"config cluster.heartbeat.every", "metrics troupe_actors",
 			"member-status", "leader", "unreachable", "is-singleton", "is-available",
 		} {
 			synctest.Wait()
@@ -82,6 +82,7 @@ func TestJSONOutputIsAPI(t *testing.T) {
 func fieldsOfType(at string, t reflect.Type) (lines []string) {
 	switch {
 	case t.Implements(reflect.TypeFor[json.Marshaler]()):
+		return []string{at + " as " + t.Name()}
 	case t.Kind() == reflect.Slice:
 		return fieldsOfType(at+"[]", t.Elem())
 	case t.Kind() == reflect.Map:
