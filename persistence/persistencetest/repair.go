@@ -23,6 +23,8 @@ var repairChecks = []check[repair.Store]{
 	{"a head must match the stored events", wrongHead},
 	{"the zero head removes an id", removeHead},
 	{"an id can begin after events that aren't there", laterHead},
+	{"a large deletion leaves nothing behind", largeDeletion},
+	{"a copy into the store keeps the order of events", orderedCopy},
 }
 
 // expectHead checks the head of id, and that the events in it, and only these, are there.
@@ -132,4 +134,47 @@ func laterHead(t testing.TB, s repair.Store) {
 		t.Fatalf("append: %v", err)
 	}
 	expectHead(t, s, "x", persistence.Head{Highest: 8, DeletedTo: 6, Fence: epoch(1)})
+}
+
+func largeDeletion(t testing.TB, s repair.Store) {
+	const events, snapshots = 1500, 40
+	ctx := context.Background()
+	err := s.Append(ctx, "x", epoch(1), Events("x", epoch(1), 1, events))
+	for seq := range uint64(snapshots) {
+		err = errors.Join(err, s.SaveSnapshot(ctx, persistence.Snapshot{PersistenceID: "x", Seq: seq + 1, Epoch: epoch(1), Name: "s"}))
+	}
+	if err := errors.Join(err, s.DeleteTo(ctx, "x", epoch(1), events-1), s.DeleteSnapshots(ctx, "x", 0, snapshots)); err != nil {
+		t.Fatal(err)
+	}
+	expectHead(t, s, "x", persistence.Head{Highest: events, DeletedTo: events - 1, Fence: epoch(1)})
+	if snap, err := s.LoadSnapshot(ctx, "x", persistence.SeqMax); err != nil || snap.Seq != 0 {
+		t.Fatalf("snapshot %d is left, %v; want none", snap.Seq, err)
+	}
+}
+
+func orderedCopy(t testing.TB, to repair.Store) {
+	ctx, from := context.Background(), persistence.NewMemory()
+	var want, got []string
+	for round := uint64(1); round <= 2; round++ { // the second copy continues the first one
+		for seq := 2*round - 1; seq <= 2*round; seq++ {
+			for _, id := range []string{"user/ada", "order/1", "invoice/1"} {
+				if err := from.Append(ctx, id, epoch(seq), Events(id, epoch(seq), seq, seq)); err != nil {
+					t.Fatal(err)
+				}
+				want = append(want, id)
+			}
+		}
+		if _, err := repair.Copy(ctx, from, to, "", true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for e, err := range to.Events(ctx, persistence.Filter{}, persistence.Offset{}) {
+		if err != nil {
+			t.Fatal(err)
+		}
+		got = append(got, e.PersistenceID)
+	}
+	if !slices.Equal(got, want) {
+		t.Fatalf("the copy has events of %v; want %v", got, want)
+	}
 }

@@ -33,3 +33,11 @@ func TestNobodyElseMayUseAJournalInRepair(t *testing.T) {
 	require.NoError(t, err, "it needn't know the owner")
 	require.NoError(t, s.Close())
 }
+
+func TestAnImportIsAtomic(t *testing.T) {
+	s, ctx := open(t, pgtest.Database(t), postgres.Config{}), t.Context()
+	events := append(persistencetest.Events("a", owner, 1, 2), persistencetest.Events("b", owner, 2, 2)...)
+	require.ErrorIs(t, s.Import(ctx, events), persistence.ErrConflict)
+	require.NoError(t, s.Import(ctx, events[:2]), "the refused import has stored nothing")
+	require.NoError(t, s.Append(ctx, "a", owner, persistencetest.Events("a", owner, 3, 3)))
+}

@@ -13,53 +13,140 @@ type Copied struct {
 	IDs, Events, Snapshots int
 }
 
-// Copy copies the ids that begin with a prefix from one store into another. It returns what it has
-// copied, or would copy if apply is false. If it was interrupted, call it again: it continues. It
-// fails if an id has other events in the other store, or is damaged in this one. If from is in use
-// meanwhile, a second call copies what is new.
-func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (all Copied, err error) {
-	for id, err := range ids(ctx, from, prefix) {
-		if err == nil {
-			err = copyID(ctx, from, to, id, apply, &all)
-		}
-		if err != nil {
-			return all, fmt.Errorf("copy %q: %w", id, err)
+// Copy copies the ids that begin with a prefix from one store into another, with their events in the
+// order in which from has committed them. It returns what it has copied, or would copy if apply is
+// false. If it was interrupted, call it again: it continues. It fails if an id has other events in
+// the other store, or is damaged in this one. If from is in use meanwhile, a second call copies what
+// is new.
+//
+// A damaged event of an id without the prefix ends the order: the remaining events are copied id by id.
+func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (Copied, error) {
+	c := &copier{from: from, to: to, prefix: prefix, apply: apply, ranges: map[string]*copyRange{}}
+	if err := c.eachID(ctx, c.prepare); err != nil {
+		return c.all, err
+	}
+	if apply {
+		if err := c.copyInOrder(ctx); err != nil {
+			return c.all, fmt.Errorf("copy: %w", err)
 		}
 	}
-	return all, nil
+	err := c.eachID(ctx, c.complete)
+	return c.all, err
 }
 
-func copyID(ctx context.Context, from, to Store, id string, apply bool, all *Copied) error {
-	source, err := from.ReadHead(ctx, id)
-	if err != nil {
-		return err
-	}
-	there, err := to.ReadHead(ctx, id)
-	if err != nil {
-		return err
-	}
-	if err := sameLast(ctx, from, to, id, source, there); err != nil {
-		return err
-	}
-	if there.Highest < source.DeletedTo {
-		there = persistence.Head{Highest: source.DeletedTo, DeletedTo: source.DeletedTo}
-		if apply {
-			if err := to.SetHead(ctx, id, there); err != nil {
-				return err
-			}
+// copier is one call of Copy.
+type copier struct {
+	from, to Store
+	prefix   string
+	apply    bool
+	all      Copied
+
+	// See copyInOrder.
+	after     persistence.Offset // the last event that was read
+	ranges    map[string]*copyRange
+	unordered bool
+}
+
+func (c *copier) eachID(ctx context.Context, f func(ctx context.Context, id string) error) error {
+	for id, err := range ids(ctx, c.from, c.prefix) {
+		if err == nil {
+			err = f(ctx, id)
+		}
+		if err != nil {
+			return fmt.Errorf("copy %q: %w", id, err)
 		}
 	}
-	was := *all
-	if err := copyEvents(ctx, from, to, id, there.Highest+1, source.Highest, apply, all); err != nil {
+	return nil
+}
+
+// heads returns the heads of id in both stores, after it has checked that the copy can continue, and has
+// moved it past the events that were deleted.
+func (c *copier) heads(ctx context.Context, id string) (source, there persistence.Head, err error) {
+	if source, err = c.from.ReadHead(ctx, id); err != nil {
+		return source, there, err
+	}
+	if there, err = c.to.ReadHead(ctx, id); err != nil {
+		return source, there, err
+	}
+	if err = sameLast(ctx, c.from, c.to, id, source, there); err != nil || there.Highest >= source.DeletedTo {
+		return source, there, err
+	}
+	there = persistence.Head{Highest: source.DeletedTo, DeletedTo: source.DeletedTo}
+	if c.apply {
+		err = c.to.SetHead(ctx, id, there)
+	}
+	return source, there, err
+}
+
+// prepare finds conflicts before any event is copied, and counts id if there is something to copy.
+func (c *copier) prepare(ctx context.Context, id string) error {
+	source, there, err := c.heads(ctx, id)
+	if err != nil {
 		return err
 	}
-	if err := copySnapshot(ctx, from, to, id, source, apply, all); err != nil {
-		return err
+	var snap persistence.Snapshot
+	if there.Highest == source.Highest {
+		if snap, err = c.missingSnapshot(ctx, id, source); err != nil {
+			return err
+		}
 	}
-	if *all != was {
-		all.IDs++
+	if there.Highest < source.Highest || snap.Seq > 0 {
+		c.all.IDs++
 	}
 	return nil
+}
+
+// complete copies what id still lacks: events that are new or that copyInOrder has passed over, the
+// latest snapshot, and then the fence.
+func (c *copier) complete(ctx context.Context, id string) error {
+	source, there, err := c.heads(ctx, id)
+	if err == nil && c.apply && there.Highest < source.Highest {
+		if err = c.copyInOrder(ctx); err == nil {
+			there, err = c.to.ReadHead(ctx, id)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	delete(c.ranges, id)
+	if err := c.copyEvents(ctx, c.from.Replay(ctx, id, there.Highest+1, source.Highest)); err != nil {
+		return err
+	}
+	snap, err := c.missingSnapshot(ctx, id, source)
+	if err != nil {
+		return err
+	}
+	if snap.Seq > 0 {
+		c.all.Snapshots++
+	}
+	if !c.apply {
+		return nil
+	}
+	fence := source.Fence
+	if fence.Older(there.Fence) && there.Highest > source.Highest { // a new owner's events were copied just now
+		fence = there.Fence
+	}
+	if snap.Seq > 0 {
+		snap.Epoch, snap.Skipped = fence, 0 // the store refuses a snapshot of an earlier owner
+		if err := c.to.SaveSnapshot(ctx, snap); err != nil {
+			return err
+		}
+	}
+	_, err = c.to.Claim(ctx, id, fence)
+	return err
+}
+
+// missingSnapshot returns the latest snapshot of id, or the zero Snapshot if the copy needs none.
+func (c *copier) missingSnapshot(ctx context.Context, id string, source persistence.Head) (persistence.Snapshot, error) {
+	snap, err := c.from.LoadSnapshot(ctx, id, source.Highest)
+	if err != nil || snap.Seq == 0 {
+		return persistence.Snapshot{}, err
+	}
+	there, err := c.to.LoadSnapshot(ctx, id, source.Highest)
+	if err != nil || there.Seq >= snap.Seq {
+		return persistence.Snapshot{}, err
+	}
+	return snap, nil
 }
 
 // sameLast returns an error if the last event that both stores could have is another one.
@@ -83,64 +170,4 @@ func sameLast(ctx context.Context, from, to Store, id string, source, there pers
 		return fmt.Errorf("%w: event %d is another one there", persistence.ErrConflict, there.Highest)
 	}
 	return nil
-}
-
-// Limits of an append: events, and bytes of their payloads. A single event may exceed the latter.
-const (
-	batchMax      = 1000
-	batchBytesMax = 4 << 20
-)
-
-// copyEvents copies the events from one number to another. Those of one epoch are appended
-// together.
-func copyEvents(ctx context.Context, from, to Store, id string, first, last uint64, apply bool, all *Copied) error {
-	var batch []persistence.Event
-	size := 0
-	flush := func() error {
-		all.Events += len(batch)
-		if !apply || len(batch) == 0 {
-			return nil
-		}
-		return to.Append(ctx, id, batch[0].Epoch, batch)
-	}
-	for e, err := range from.Replay(ctx, id, first, last) {
-		if err != nil {
-			return err
-		}
-		if len(batch) > 0 && (e.Epoch != batch[0].Epoch || len(batch) == batchMax || size+len(e.Payload) > batchBytesMax) {
-			if err := flush(); err != nil {
-				return err
-			}
-			batch, size = nil, 0
-		}
-		batch, size = append(batch, e), size+len(e.Payload)
-	}
-	return flush()
-}
-
-// copySnapshot copies the latest snapshot, and then the fence.
-func copySnapshot(ctx context.Context, from, to Store, id string, source persistence.Head, apply bool, all *Copied) error {
-	snap, err := from.LoadSnapshot(ctx, id, source.Highest)
-	if err != nil {
-		return err
-	}
-	there, err := to.LoadSnapshot(ctx, id, source.Highest)
-	if err != nil {
-		return err
-	}
-	if snap.Seq > there.Seq {
-		all.Snapshots++
-	}
-	if !apply {
-		return nil
-	}
-	if snap.Seq > there.Seq {
-		// The store refuses a snapshot of an earlier owner.
-		snap.Epoch, snap.Skipped = source.Fence, 0
-		if err := to.SaveSnapshot(ctx, snap); err != nil {
-			return err
-		}
-	}
-	_, err = to.Claim(ctx, id, source.Fence)
-	return err
 }

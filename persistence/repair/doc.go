@@ -13,8 +13,8 @@
 //
 //   - Make a backup before you apply changes.
 //   - Projections keep what they have made of events that were deleted. Rewind them.
-//   - A copy keeps the events, epochs and latest snapshots of each persistence id, but not the
-//     order among different ids. Projections start again on a copy. Reminders, their progress and
+//   - A copy keeps the events, epochs and latest snapshots of each persistence id, and the order
+//     of all events, but not their offsets. Projections start again on a copy. Reminders, their progress and
 //     all other tables aren't copied.
 //
 // # Tour
@@ -23,5 +23,5 @@
 // a small program of yours that registers your types. Without them, it can't tell whether events
 // can be decoded.
 //
-// Read verify.go, change.go, copy.go, command.go.
+// Read verify.go, change.go, copy.go, copy_events.go, command.go.
 package repair

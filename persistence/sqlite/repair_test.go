@@ -98,3 +98,11 @@ func TestDamageIsFoundAndMended(t *testing.T) {
 		require.Equal(t, want, highest, id)
 	}
 }
+
+func TestAnImportIsAtomic(t *testing.T) {
+	s, owner, ctx := open(t, file(t), sqlite.Config{}), actor.Epoch{Cluster: 1}, t.Context()
+	events := append(persistencetest.Events("a", owner, 1, 2), persistencetest.Events("b", owner, 2, 2)...)
+	require.ErrorIs(t, s.Import(ctx, events), persistence.ErrConflict)
+	require.NoError(t, s.Import(ctx, events[:2]), "the refused import has stored nothing")
+	require.NoError(t, s.Append(ctx, "a", owner, persistencetest.Events("a", owner, 3, 3)))
+}

@@ -13,5 +13,5 @@
 // [Request.Take] on each request before it writes any part of it, answers the requests it took,
 // and calls [Queue.Ended] when it returns.
 //
-// Read queue.go.
+// Read queue.go, events.go.
 package groupcommit

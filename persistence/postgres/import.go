@@ -1,0 +1,68 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
+)
+
+// Import appends events of any persistence ids in one transaction, so that readers get them in the
+// given order. Each event has its PersistenceID and Epoch, and is checked as by [Store.Append], whose
+// errors Import returns. All events are stored, or none. Package persistence/repair copies journals with it.
+func (s *Store) Import(ctx context.Context, events []persistence.Event) error {
+	if err := s.importEvents(ctx, events); err != nil {
+		return fmt.Errorf("import: %w", err)
+	}
+	return nil
+}
+
+func (s *Store) importEvents(ctx context.Context, events []persistence.Event) error {
+	var batch []*request
+	var writes []*write
+	for run := range groupcommit.Runs(events) {
+		w, _, err := appending(run[0].PersistenceID, run[0].Epoch, run)
+		if err != nil {
+			return err
+		}
+		batch, writes = append(batch, &request{Write: w}), append(writes, w)
+	}
+	if s.closed.Load() {
+		return persistence.ErrClosed
+	}
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	// As for other writes, the caller's context doesn't interrupt a transaction.
+	limited, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.cfg.timeout())
+	defer cancel()
+	// The store's writers would reorder the events. This one exists for one transaction and needs no claims, so
+	// its id has no row in the database.
+	w := &writer{cfg: s.cfg, known: s.known, pool: s.writing, readers: s.readers, claims: newClaims(), enlisted: pgtype.UUID{Valid: true}}
+	tx, release, err := w.begin(limited, batch)
+	if err != nil {
+		return explain(noTime(err))
+	}
+	defer release()
+	for _, write := range writes {
+		if err = errLocked; !tx.heads[write.id].locked {
+			err = tx.apply(write)
+		}
+		if err != nil {
+			tx.rollback()
+			return err
+		}
+	}
+	switch err := tx.commit(limited, writes); {
+	case unanswered(err):
+		return fmt.Errorf("%w: %v", persistence.ErrInDoubt, err)
+	case err != nil:
+		tx.rollback()
+		return explain(err)
+	}
+	s.committed.Tell()
+	return nil
+}
