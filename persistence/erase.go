@@ -51,11 +51,11 @@ func (a *sourced[S, C, E]) eraseSnapshot(ctx *actor.Context, seq uint64) {
 	}, func(_ any, err error) { a.snapshotEnded(ctx, seq, errors.Join(errErased, err)) })
 }
 
-// reset makes r the state after a deletion. What was read before should have been deleted. If a
+// reset makes r the state after the deletion with a number. What was read before should have been deleted. If a
 // state is stored whole, only the last one is read, so there may always be something left.
-func (a *sourced[S, C, E]) reset(r *recovered[S]) {
-	if r.seq > 0 {
-		r.erase = r.seq
+func (a *sourced[S, C, E]) reset(r *recovered[S], deletion uint64) {
+	if r.seq > 0 || r.skipped > 0 { // a snapshot that can't be read is data, too
+		r.erase = deletion - 1
 	}
 	r.state, r.snapshot, r.window = a.firstState(), 0, newWindow(a.cfg.RememberCommands)
 }

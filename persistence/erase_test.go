@@ -126,3 +126,14 @@ func TestAStateIsDeletedWithItsPast(t *testing.T) {
 	testkit.ExpectReply(t, p, forget{}, Profile{Name: "nobody"})
 	require.Equal(t, map[uint64]string{4: persistence.DeletedName}, names(t, store, "profile/ada"))
 }
+
+func TestAnInterruptedDeletionRemovesASnapshotThatCannotBeRead(t *testing.T) {
+	sys, store, ctx := system(t), persistence.NewMemory(), t.Context()
+	require.NoError(t, store.Append(ctx, id, actor.Epoch{}, []persistence.Event{{Seq: 1, Name: "gone"}, {Seq: 2, Name: persistence.DeletedName}}))
+	require.NoError(t, store.SaveSnapshot(ctx, persistence.Snapshot{PersistenceID: id, Seq: 1, Name: "unregistered"}))
+	require.NoError(t, store.DeleteTo(ctx, id, actor.Epoch{}, 1))
+	require.Empty(t, ask(t, spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: store, Snapshots: store}), look{}).History)
+	snap, err := store.LoadSnapshot(ctx, id, persistence.SeqMax)
+	require.NoError(t, err)
+	require.Zero(t, snap.Seq)
+}

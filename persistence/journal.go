@@ -64,7 +64,9 @@ type EventWriter interface {
 	Append(ctx context.Context, id string, epoch actor.Epoch, events []Event) error
 	// DeleteTo deletes the events of id up to and including seq, or all of them if seq is
 	// beyond the last. The highest sequence number doesn't change. The caller must have
-	// stored a snapshot at seq or later. DeleteTo returns the same errors as Append.
+	// stored a snapshot at seq or later. DeleteTo returns the same errors as Append. A store
+	// may remove the data of many events in steps, which it then finishes even if the call fails
+	// with [ErrInDoubt]; until then [ReadJournal.Events] may still yield some of them.
 	DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error
 }
 

@@ -44,6 +44,9 @@ func (l *limit) move() time.Time {
 	return now
 }
 
+// Progress is how a store reports that a long call, such as a large deletion, is advancing.
+func (l *limit) Progress() { l.move() }
+
 func (l *limit) due() {
 	l.mu.Lock()
 	defer l.mu.Unlock()

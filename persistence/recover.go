@@ -177,7 +177,7 @@ func (a *sourced[S, C, E]) replay(l *limit, sys *actor.System, highest uint64, r
 		events = events[:0]
 		switch stored.Name {
 		case DeletedName:
-			a.reset(r)
+			a.reset(r, stored.Seq)
 		case HandledName:
 			err = r.remember(stored)
 		default:

@@ -50,7 +50,7 @@ var persistence = area{
 		breaks: "the snapshot before the oldest remaining event is deleted",
 	}, {
 		name: "deletion-that-stays-incomplete", file: "persistence/erase.go",
-		old:    "\t\tr.erase = r.seq\n",
+		old:    "\t\tr.erase = deletion - 1\n",
 		new:    "\t\tr.erase = 0\n",
 		breaks: "what a failed deletion has left stays in the journal",
 	}, {

@@ -66,7 +66,7 @@ type Config struct {
 
 const (
 	ownerMax = 1024
-	// batchBytesMax limits the payloads of one transaction. A single write may exceed it.
+	// batchBytesMax limits the events and snapshots of one transaction. A single write may exceed it.
 	batchBytesMax = 8 << 20
 )
 

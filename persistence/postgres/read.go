@@ -22,67 +22,94 @@ import (
 // in the order of the subquery: it depends on h, and h is one row, so the server can only
 // run it as a loop. Another ORDER BY would make it collect and sort the page first. Without OFFSET, it
 // would work out the highest number again for each event.
-const pageSQL = `SELECT h.highest, h.deleted_to, e.* FROM
-	(SELECT greatest(known_to, ` + lastSQL + `) AS highest, deleted_to FROM @head WHERE id = $1 OFFSET 0) h LEFT JOIN LATERAL (
-	SELECT seq, epoch, name, payload, at, tags, crc FROM @event WHERE id = $1
+const (
+	pageHeadSQL = `SELECT h.highest, h.deleted_to, e.* FROM
+	(SELECT greatest(known_to, ` + lastSQL + `) AS highest, deleted_to FROM @head WHERE id = $1 OFFSET 0) h LEFT JOIN LATERAL (`
+	pageRangeSQL = ` FROM @event WHERE id = $1
 	AND seq BETWEEN greatest($2, h.deleted_to + 1) AND least($3, greatest($2, h.deleted_to + 1) + $4 - 1)
-	ORDER BY seq LIMIT $4) e ON true`
+	ORDER BY seq LIMIT $4`
+
+	// The server sends all rows of a query, so the query applies the limit in bytes, $5. A running sum would
+	// slow the common case, so pageSQL instead omits each payload that exceeds its share of the limit. From the
+	// first such event on, a replay uses largePageSQL. octet_length doesn't read the payload.
+	pageSQL = pageHeadSQL + `SELECT seq, epoch, name, CASE WHEN octet_length(payload) * $4 <= $5 THEN payload END, at, tags, crc` +
+		pageRangeSQL + `) e ON true`
+	largePageSQL = pageHeadSQL + `SELECT seq, epoch, name, payload, at, tags, crc FROM (SELECT *,
+		sum(octet_length(payload)) OVER (ORDER BY seq ROWS UNBOUNDED PRECEDING) - octet_length(payload) AS earlier` +
+		pageRangeSQL + `) sized WHERE earlier < $5) e ON true`
+)
 
 // lastSQL is the number of the last event of the id $1 that is stored.
 const lastSQL = `(SELECT seq FROM @event WHERE id = $1 ORDER BY seq DESC LIMIT 1)`
 
-var pageTypes = []uint32{pgtype.TextOID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID}
+var pageTypes = []uint32{pgtype.TextOID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID}
 
 // Replay implements [persistence.EventReader].
 func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
 	return func(yield func(persistence.Event, error) bool) {
-		err := paging.Replay(ctx, id, fromSeq, toSeq, s.page, func(e persistence.Event) bool { return yield(e, nil) })
+		err := paging.Replay(ctx, id, fromSeq, toSeq, (&replay{store: s}).page, func(e persistence.Event) bool { return yield(e, nil) })
 		if err != nil {
 			yield(persistence.Event{}, fmt.Errorf("replay: %w", err))
 		}
 	}
 }
 
-func (s *Store) page(ctx context.Context, id string, from, to uint64, most int) (p paging.Page, err error) {
+// replay reads the pages of one replay.
+type replay struct {
+	store *Store
+	large bool // it has met an event that pageSQL omits
+}
+
+func (r *replay) page(ctx context.Context, id string, from, to uint64, most int) (p paging.Page, err error) {
+	if !r.large {
+		if p, r.large, err = r.store.page(ctx, pageSQL, id, from, to, most); !r.large || len(p.Events) > 0 || err != nil {
+			return p, err
+		}
+	}
+	p, _, err = r.store.page(ctx, largePageSQL, id, from, to, most)
+	return p, err
+}
+
+// page reads a page with a query. omitted reports whether the page ends before an event whose payload was omitted.
+func (s *Store) page(ctx context.Context, query, id string, from, to uint64, most int) (p paging.Page, omitted bool, err error) {
 	from = min(from, persistence.SeqMax-uint64(most)) // the end of the page must be a number, too
-	params := [][]byte{[]byte(id), bigint(bounded(from)), bigint(bounded(to)), bigint(int64(most))}
+	params := [][]byte{[]byte(id), bigint(bounded(from)), bigint(bounded(to)), bigint(int64(most)), bigint(paging.BytesMax)}
 	err = s.read(ctx, func(ctx context.Context) error {
 		conn, err := s.readers.Acquire(ctx)
 		if err != nil {
 			return err
 		}
 		defer conn.Release()
-		rows := conn.Conn().PgConn().ExecParams(ctx, s.sql(pageSQL), params, pageTypes, inBinary, inBinary)
-		p, err = readPage(rows, &eventReader{types: conn.Conn().TypeMap()}, id, to, most)
+		rows := conn.Conn().PgConn().ExecParams(ctx, s.sql(query), params, pageTypes, inBinary, inBinary)
+		p, omitted, err = readPage(rows, &eventReader{types: conn.Conn().TypeMap()}, id, to, most)
 		if _, failed := rows.Close(); err == nil {
 			err = failed
 		}
 		return err
 	})
-	return p, err
+	return p, omitted, err
 }
 
 // readPage reads the events of a page that ends at to or earlier.
-func readPage(rows *pgconn.ResultReader, events *eventReader, id string, to uint64, most int) (p paging.Page, err error) {
-	for bytes := 0; bytes < paging.BytesMax && rows.NextRow(); {
+func readPage(rows *pgconn.ResultReader, events *eventReader, id string, to uint64, most int) (p paging.Page, omitted bool, err error) {
+	for rows.NextRow() {
 		row := rows.Values()
 		if !p.Known {
 			p.Known, p.Highest, p.DeletedTo = true, uint64(number(row[0])), uint64(number(row[1]))
 		}
-		if row = row[2:]; row[0] == nil {
-			break
+		if row = row[2:]; row[0] == nil || row[3] == nil {
+			return p, row[0] != nil, nil
 		}
 		e, err := events.event(id, row)
 		if err != nil {
-			return p, err
+			return p, false, err
 		}
 		if p.Events == nil {
 			p.Events = make([]persistence.Event, 0, min(uint64(most), min(to, p.Highest)+1-e.Seq))
 		}
 		p.Events = append(p.Events, e)
-		bytes += len(e.Payload)
 	}
-	return p, nil
+	return p, false, nil
 }
 
 // HighestSeq implements [persistence.EventReader].

@@ -146,7 +146,7 @@ func (s *Store) setHead(ctx context.Context, tx pgx.Tx, id string, h persistence
 	if _, err := tx.Exec(ctx, s.sql(trimEventsSQL), id, bounded(h.DeletedTo), bounded(h.Highest)); err != nil {
 		return err
 	}
-	if _, err := tx.Exec(ctx, s.sql(dropSnapshotsSQL), id, bounded(h.Highest)+1, bounded(persistence.SeqMax)); err != nil {
+	if _, err := tx.Exec(ctx, s.sql(dropSnapshotsSQL), id, bounded(h.Highest)+1, bounded(persistence.SeqMax), nil); err != nil {
 		return err
 	}
 	if h == (persistence.Head{}) {

@@ -12,7 +12,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 	"github.com/troupe-go/troupe/persistence/internal/notify"
+	"github.com/troupe-go/troupe/persistence/internal/purge"
 )
 
 // Store is a [persistence.Journal] and a [persistence.SnapshotStore] in a PostgreSQL
@@ -27,6 +29,7 @@ type Store struct {
 	health  *health
 	hints   *hints
 	upkeep  *upkeep
+	purger  *purge.Purger
 	closed  atomic.Bool
 
 	committed notify.List
@@ -110,6 +113,7 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	for range cfg.writers() {
 		s.writers = append(s.writers, startWriter(cfg, s.known, s.writing, s.readers, s.health, &s.committed))
 	}
+	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
 	return s, nil
 }
 
@@ -158,6 +162,7 @@ func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return nil
 	}
+	s.purger.Close()
 	for _, w := range s.writers {
 		w.queue.Close()
 	}
@@ -192,13 +197,16 @@ func (s *Store) writerOf(id string) *writer {
 // Claim implements [persistence.EventWriter].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	var highest uint64
-	err := s.write(ctx, 0, &write{id: id, decide: func(h persistence.Head) (persistence.Head, error) {
+	w := &write{id: id, decide: func(h persistence.Head) (persistence.Head, error) {
 		next, err := h.Claim(id, epoch)
 		highest = next.Highest
 		return next, err
-	}})
-	if err != nil {
+	}}
+	if err := s.write(ctx, 0, w); err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
+	}
+	if w.unpurged { // the former owner was interrupted
+		s.purger.Resume(id)
 	}
 	return highest, nil
 }
@@ -220,27 +228,13 @@ func (s *Store) Submit(ctx context.Context, id string, epoch actor.Epoch, events
 
 // appending returns the write of an append, and its size in bytes.
 func appending(id string, epoch actor.Epoch, events []persistence.Event) (w *write, size int, err error) {
-	for _, e := range events {
-		size += len(e.Payload)
-	}
-	return &write{id: id, epoch: epoch, events: events, appends: true}, size, persistence.CheckAppend(id, events)
+	return &write{id: id, epoch: epoch, events: events, appends: true}, groupcommit.SizeOf(id, events), persistence.CheckAppend(id, events)
 }
 
 // appended returns the error of an append as its caller sees it.
 func appended(err error) error {
 	if err != nil {
 		return fmt.Errorf("append: %w", err)
-	}
-	return nil
-}
-
-// DeleteTo implements [persistence.EventWriter].
-func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
-	err := s.write(ctx, 0, &write{id: id, deleteTo: seq, decide: func(h persistence.Head) (persistence.Head, error) {
-		return h.Delete(id, epoch, seq)
-	}})
-	if err != nil {
-		return fmt.Errorf("delete events: %w", err)
 	}
 	return nil
 }
@@ -256,14 +250,6 @@ func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) err
 	}
 	if err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
-	}
-	return nil
-}
-
-// DeleteSnapshots implements [persistence.SnapshotStore].
-func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
-	if err := s.write(ctx, 0, &write{id: id, drop: &span{bounded(fromSeq), bounded(toSeq)}}); err != nil {
-		return fmt.Errorf("delete snapshots: %w", err)
 	}
 	return nil
 }

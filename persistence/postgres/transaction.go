@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/purge"
 )
 
 // write is the changes of one call, as a value, so that one transaction can carry out many.
@@ -28,6 +29,10 @@ type write struct {
 	deleteTo uint64                // delete the events up to this one; 0: none
 	save     *persistence.Snapshot // nil: none
 	drop     *span                 // snapshots to delete; nil: none
+
+	// Results, which are valid once the write has succeeded.
+	unpurged bool  // the id has deleted events whose rows remain
+	dropped  int64 // snapshots
 }
 
 // span is a range of sequence numbers, both included.
@@ -49,9 +54,10 @@ const (
 	// The planner would read the whole table for a list of ids in a single condition. A head
 	// that is known but not returned is locked.
 	lockHeadsSQL = `SELECT wanted.id, known_to, deleted_to, fence, writer,
-			CASE WHEN known_to IS NULL THEN EXISTS (SELECT FROM @head known WHERE known.id = wanted.id) ELSE false END
+			CASE WHEN known_to IS NULL THEN EXISTS (SELECT FROM @head known WHERE known.id = wanted.id) ELSE false END,
+			coalesce(` + unpurgedSQL + `, false)
 		FROM unnest($1::text[]) AS wanted(id) LEFT JOIN LATERAL
-			(SELECT known_to, deleted_to, fence, writer FROM @head WHERE id = wanted.id FOR NO KEY UPDATE SKIP LOCKED) h ON true`
+			(SELECT id, known_to, deleted_to, fence, writer FROM @head WHERE id = wanted.id FOR NO KEY UPDATE SKIP LOCKED) h ON true`
 	// Statements of their own, because they have to see what was committed before the heads were
 	// locked. OFFSET keeps the planner from reading the whole table.
 	formerSQL = `SELECT DISTINCT w.id FROM unnest($1::text[]) AS wanted(id) CROSS JOIN LATERAL
@@ -66,17 +72,20 @@ const (
 	deleteEventsSQL = `DELETE FROM @event e USING unnest($1::text[], $2::bigint[]) AS old(id, seq) WHERE e.id = old.id AND e.seq <= old.seq`
 	saveSnapshotSQL = `INSERT INTO @snapshot (id, seq, epoch, name, payload, at, crc) VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (id, seq) DO UPDATE SET epoch = excluded.epoch, name = excluded.name, payload = excluded.payload, at = excluded.at, crc = excluded.crc`
-	dropSnapshotsSQL = `DELETE FROM @snapshot WHERE id = $1 AND seq BETWEEN $2 AND $3`
-	storedSQL        = `SELECT epoch, crc FROM @event WHERE id = $1 AND seq = $2`
+	// $4 is the limit; NULL for none.
+	dropSnapshotsSQL = `DELETE FROM @snapshot WHERE id = $1 AND seq = ANY (ARRAY
+		(SELECT seq FROM @snapshot WHERE id = $1 AND seq BETWEEN $2 AND $3 ORDER BY seq LIMIT $4))`
+	storedSQL = `SELECT epoch, crc FROM @event WHERE id = $1 AND seq = $2`
 )
 
 // head is a row of the table during a transaction.
 type head struct {
 	persistence.Head
-	writer  pgtype.UUID // with a claim to the head; null for none
-	stored  bool        // the row exists
-	changed bool
-	locked  bool // by another transaction
+	writer   pgtype.UUID // with a claim to the head; null for none
+	stored   bool        // the row exists
+	changed  bool
+	locked   bool // by another transaction
+	unpurged bool // rows of deleted events remain, see package purge
 }
 
 // transaction is a database transaction with its own connection, from locking the heads to
@@ -89,6 +98,7 @@ type transaction struct {
 	heads  map[string]*head
 	writer pgtype.UUID   // who writes: its row in the database
 	former []pgtype.UUID // other writers with claims to these heads
+	budget purge.Budget
 }
 
 // begin sends the statements in b, begins a transaction and locks the heads of ids, which must be sorted.
@@ -122,10 +132,10 @@ func (tx *transaction) scanHeads(rows pgx.Rows) error {
 	var known, deletedTo *int64 // nil: there is no head, or it is locked
 	var fence []byte
 	var writer pgtype.UUID
-	var locked bool
-	_, err := pgx.ForEachRow(rows, []any{&id, &known, &deletedTo, &fence, &writer, &locked}, func() error {
+	var locked, unpurged bool
+	_, err := pgx.ForEachRow(rows, []any{&id, &known, &deletedTo, &fence, &writer, &locked, &unpurged}, func() error {
 		h := tx.heads[id]
-		if h.locked = locked; known == nil {
+		if h.locked, h.unpurged = locked, unpurged; known == nil {
 			return nil
 		}
 		epoch, err := decodeEpoch(fence)
@@ -164,6 +174,7 @@ func (tx *transaction) apply(w *write) error {
 		return err
 	}
 	h.changed = h.changed || next != h.Head || !h.stored && len(w.events) > 0
+	h.unpurged = h.unpurged || !tx.budget.Take(next.DeletedTo-h.DeletedTo)
 	h.Head = next
 	return nil
 }
@@ -187,7 +198,7 @@ func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 	var deletedTo []int64
 	for _, w := range writes {
 		events.add(w.id, w.epoch, w.events)
-		if w.deleteTo > 0 {
+		if w.unpurged = tx.heads[w.id].unpurged; w.deleteTo > 0 && !w.unpurged {
 			// Not deleteTo: it may lie beyond the events that follow in the same batch.
 			deletedIDs, deletedTo = append(deletedIDs, w.id), append(deletedTo, bounded(tx.heads[w.id].DeletedTo))
 		}
@@ -195,7 +206,10 @@ func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 			b.Queue(tx.sql(saveSnapshotSQL), s.PersistenceID, bounded(s.Seq), encodeEpoch(s.Epoch), s.Name, notNull(s.Payload), encodeTime(s.Time), int64(s.Checksum()))
 		}
 		if w.drop != nil {
-			b.Queue(tx.sql(dropSnapshotsSQL), w.id, w.drop.from, w.drop.to)
+			b.Queue(tx.sql(dropSnapshotsSQL), w.id, w.drop.from, w.drop.to, purge.StepSnapshots).Exec(func(tag commandTag) error {
+				w.dropped = tag.RowsAffected()
+				return nil
+			})
 		}
 	}
 	if count > 0 {

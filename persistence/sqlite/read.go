@@ -15,7 +15,7 @@ import (
 // One statement, so that the head and the events are from the same instant. The left join
 // returns a head without events in the range as one row of NULLs.
 const pageSQL = `SELECT h.highest, h.deleted_to, e.seq, e.epoch, e.name, e.payload, e.at, e.tags, e.crc
-FROM head h LEFT JOIN event e ON e.head = h.key AND e.seq BETWEEN ? AND ?
+FROM head h LEFT JOIN event e ON e.head = h.key AND e.seq BETWEEN max(?, h.deleted_to + 1) AND ?
 WHERE h.id = ? ORDER BY e.seq LIMIT ?`
 
 // Replay implements [persistence.EventReader].

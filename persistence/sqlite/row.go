@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 )
 
 const epochBytes = 24
@@ -108,9 +109,8 @@ func eventValues(id string, epoch actor.Epoch, events []persistence.Event) (valu
 			return nil, 0, fmt.Errorf("%w: tags: %w", persistence.ErrInvalid, err)
 		}
 		values = append(values, nil, bounded(e.Seq), fence, e.Name, blob(e.Payload), encodeTime(e.Time), tags, int64(e.Checksum()))
-		size += len(e.Payload)
 	}
-	return values, size, nil
+	return values, groupcommit.SizeOf(id, events), nil
 }
 
 func snapshotRow(s persistence.Snapshot) []any {

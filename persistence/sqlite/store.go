@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/purge"
 )
 
 // Store is a [persistence.Journal] and a [persistence.SnapshotStore] in one SQLite file. It
@@ -24,6 +25,7 @@ type Store struct {
 	readers *sql.DB
 	anchor  *sql.Conn // a reader that stays open, so that SQLite keeps the log
 	writer  *writer
+	purger  *purge.Purger
 	closed  atomic.Bool
 
 	migrator migrator
@@ -103,6 +105,7 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 		return nil, errors.Join(explain("", err), readers.Close(), db.Close())
 	}
 	s.writer = startWriter(path, cfg, db, known.id, s.place)
+	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
 	return s, nil
 }
 
@@ -152,6 +155,7 @@ func (s *Store) Close() error {
 	if s.closed.Swap(true) {
 		return nil
 	}
+	s.purger.Close()
 	// The writer's connection must be closed last: it empties the log file.
 	err := errors.Join(s.anchor.Close(), s.readers.Close(), s.writer.close())
 	if err != nil {
@@ -177,7 +181,11 @@ func (s *Store) begin(ctx context.Context) error {
 // Claim implements [persistence.EventWriter].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	var highest uint64
-	err := s.write(ctx, id, 0, func(tx *transaction) error {
+	var unpurged bool
+	err := s.write(ctx, id, 0, func(tx *transaction) (err error) {
+		if unpurged, err = tx.unpurged(id); err != nil {
+			return err
+		}
 		return tx.onHead(id, func(h persistence.Head) (persistence.Head, error) {
 			next, err := h.Claim(id, epoch)
 			highest = next.Highest
@@ -186,6 +194,9 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	})
 	if err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
+	}
+	if unpurged { // the former owner was interrupted
+		s.purger.Resume(id)
 	}
 	return highest, nil
 }
@@ -233,19 +244,6 @@ func appended(err error) error {
 	return nil
 }
 
-// DeleteTo implements [persistence.EventWriter].
-func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
-	err := s.write(ctx, id, 0, func(tx *transaction) error {
-		return tx.onHead(id, func(h persistence.Head) (persistence.Head, error) {
-			return h.Delete(id, epoch, seq)
-		}, func(key int64) error { return tx.deleteEvents(key, bounded(seq)) })
-	})
-	if err != nil {
-		return fmt.Errorf("delete: %w", err)
-	}
-	return nil
-}
-
 // SaveSnapshot implements [persistence.SnapshotStore].
 func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
 	err := snap.Check()
@@ -260,17 +258,6 @@ func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) err
 	}
 	if err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
-	}
-	return nil
-}
-
-// DeleteSnapshots implements [persistence.SnapshotStore].
-func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
-	err := s.write(ctx, id, 0, func(tx *transaction) error {
-		return tx.exec(tx.deleteSnapshots, id, bounded(fromSeq), bounded(toSeq))
-	})
-	if err != nil {
-		return fmt.Errorf("delete snapshots: %w", err)
 	}
 	return nil
 }

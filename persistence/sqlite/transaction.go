@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/purge"
 )
 
 // transaction is the writing connection with its prepared statements. Its statements are
@@ -19,6 +20,7 @@ type transaction struct {
 	selectHead       *sql.Stmt
 	insertHead       *sql.Stmt
 	deleteEventsStmt *sql.Stmt
+	hasEvent         *sql.Stmt
 	saveSnapshot     *sql.Stmt
 	deleteSnapshots  *sql.Stmt
 	selectSelf       *sql.Stmt
@@ -26,6 +28,7 @@ type transaction struct {
 
 	// Rows that flush writes.
 	events, changed bulk
+	budget          purge.Budget
 
 	// heads are those that this connection has read or written. They are valid until another
 	// connection commits, which changes version.
@@ -89,8 +92,9 @@ func (tx *transaction) statements() []statement {
 		{&tx.selectHead, "SELECT key, highest, deleted_to, fence FROM head WHERE id = ?"},
 		{&tx.insertHead, "INSERT INTO head (id, highest, deleted_to, fence) VALUES (?, ?, ?, ?)"},
 		{&tx.deleteEventsStmt, "DELETE FROM event WHERE head = ? AND seq <= ?"},
+		{&tx.hasEvent, hasEventSQL},
 		{&tx.saveSnapshot, "INSERT OR REPLACE INTO snapshot (head, seq, epoch, name, payload, at, crc) VALUES (?, ?, ?, ?, ?, ?, ?)"},
-		{&tx.deleteSnapshots, "DELETE FROM snapshot WHERE head = (SELECT key FROM head WHERE id = ?) AND seq BETWEEN ? AND ?"},
+		{&tx.deleteSnapshots, dropSnapshotsSQL},
 		{&tx.selectSelf, selectSelf},
 		{&tx.selectVersion, "PRAGMA data_version"},
 	}
@@ -101,6 +105,7 @@ func (tx *transaction) begin() error {
 	if err := tx.exec(tx.beginStmt); err != nil {
 		return err
 	}
+	tx.budget = purge.Budget{}
 	was := tx.version
 	if err := tx.selectVersion.QueryRowContext(context.Background()).Scan(&tx.version); err != nil {
 		return errors.Join(err, tx.rollback())

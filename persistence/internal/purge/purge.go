@@ -1,0 +1,191 @@
+package purge
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+const (
+	// StepBytes limits the payloads that one step removes. The step's last event may exceed it.
+	StepBytes = 32 << 20
+	// StepSnapshots is how many snapshots one transaction deletes.
+	StepSnapshots = 32
+
+	// A step takes about stepTime, so that other writes wait no longer: its size adapts to the disk.
+	stepTime      = 100 * time.Millisecond
+	firstStep     = 256
+	stepEventsMax = 8192
+
+	// The search for unfinished deletions inspects sweepHeads heads at a time, with a pause in between.
+	sweepHeads = 1000
+	sweepPause = 100 * time.Millisecond
+
+	// resumedMax limits the ids that wait. If there are more, a search finds them.
+	resumedMax = 1024
+)
+
+// Budget limits the rows that one transaction, which other writes share, removes itself. The zero
+// Budget is unused.
+type Budget struct{ used uint64 }
+
+// Take reports whether the transaction may remove the rows of so many events.
+func (b *Budget) Take(events uint64) bool {
+	const ofOneID, ofAll = 256, 8192
+	if events > ofOneID || b.used+events > ofAll {
+		return false
+	}
+	b.used += events
+	return true
+}
+
+// Store is what a Purger needs of a store.
+type Store struct {
+	// Step removes the rows of the first deleted events of id after a number: most at most, and about
+	// [StepBytes]. It returns the last number that it has removed, and whether rows are left.
+	Step func(ctx context.Context, id string, after uint64, most int) (last uint64, more bool, err error)
+	// Unfinished inspects the heads after an id, most at most, and returns the ids with an unfinished deletion.
+	// next is the last id that it has inspected, or empty if no heads follow.
+	Unfinished func(ctx context.Context, after string, most int) (ids []string, next string, err error)
+}
+
+// Purger finishes the deletions of one store. It is safe for concurrent use.
+type Purger struct {
+	store    Store
+	turn     chan struct{} // has a value while a step runs
+	size     atomic.Int64  // of the next step, in events
+	resumed  chan string
+	overflow chan struct{} // has a value if a search is due
+
+	stop    context.CancelFunc
+	running sync.WaitGroup
+}
+
+// Start returns a Purger, which first searches for unfinished deletions. Close it before the store.
+func Start(store Store) *Purger {
+	p := &Purger{store: store, turn: make(chan struct{}, 1), resumed: make(chan string, resumedMax), overflow: make(chan struct{}, 1)}
+	p.size.Store(firstStep)
+	p.overflow <- struct{}{}
+	ctx, stop := context.WithCancel(context.Background())
+	p.stop = stop
+	p.running.Go(func() { p.sweep(ctx) })
+	p.running.Go(func() {
+		for {
+			select {
+			case id := <-p.resumed:
+				retry(ctx, func() error { return p.finish(ctx, id) })
+			case <-ctx.Done():
+				return
+			}
+		}
+	})
+	return p
+}
+
+// Close stops the work in the background, and waits until it has ended.
+func (p *Purger) Close() {
+	p.stop()
+	p.running.Wait()
+}
+
+// Finish removes the rows of the deleted events of id. If ctx has a method Progress, Finish calls it after
+// each step. An error wraps persistence.ErrInDoubt; the work then goes on in the background.
+func (p *Purger) Finish(ctx context.Context, id string) error {
+	if err := p.finish(ctx, id); err != nil {
+		p.Resume(id)
+		return fmt.Errorf("%w: the events are deleted, and the store goes on removing their rows: %w", persistence.ErrInDoubt, err)
+	}
+	return nil
+}
+
+// Resume has the deletion of id finished in the background. It never blocks.
+func (p *Purger) Resume(id string) {
+	select {
+	case p.resumed <- id:
+		return
+	default:
+	}
+	select {
+	case p.overflow <- struct{}{}:
+	default:
+	}
+}
+
+func (p *Purger) finish(ctx context.Context, id string) (err error) {
+	watcher, _ := ctx.(interface{ Progress() })
+	for last, more := uint64(0), true; more; {
+		if last, more, err = p.step(ctx, id, last); err != nil {
+			return err
+		}
+		if watcher != nil {
+			watcher.Progress()
+		}
+	}
+	return nil
+}
+
+// step runs one step when it is its turn, and adapts the size of the next one.
+func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64, more bool, err error) {
+	select {
+	case p.turn <- struct{}{}:
+		defer func() { <-p.turn }()
+	case <-ctx.Done():
+		return 0, false, ctx.Err()
+	}
+	size, began := p.size.Load(), time.Now()
+	last, more, err = p.store.Step(ctx, id, after, int(size))
+	switch took := time.Since(began); {
+	case err != nil: // perhaps the step was too large for the store's timeout
+		p.size.Store(max(size/4, 1))
+	case took > 2*stepTime: // which may be the time of a commit, whatever its size
+		p.size.Store(max(size/2, min(size, firstStep)))
+	case more && (took < stepTime/2 || size < firstStep):
+		p.size.Store(min(2*size, stepEventsMax))
+	}
+	return last, more, err
+}
+
+// sweep searches all heads whenever that is due, until ctx ends.
+func (p *Purger) sweep(ctx context.Context) {
+	for {
+		select {
+		case <-p.overflow:
+		case <-ctx.Done():
+			return
+		}
+		for after, more := "", true; more; more = after != "" && pause(ctx, sweepPause) {
+			retry(ctx, func() error {
+				ids, next, err := p.store.Unfinished(ctx, after, sweepHeads)
+				for i := 0; err == nil && i < len(ids); i++ {
+					err = p.finish(ctx, ids[i])
+				}
+				if err == nil {
+					after = next
+				}
+				return err
+			})
+		}
+	}
+}
+
+// retry calls f until it succeeds or ctx ends.
+func retry(ctx context.Context, f func() error) {
+	backoff := actor.Backoff{Min: 100 * time.Millisecond, Max: time.Minute}
+	for failures := 0; f() != nil && pause(ctx, backoff.Delay(failures, nil)); failures++ {
+	}
+}
+
+// pause reports whether d has passed before ctx ended.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,130 @@
+package sqlite
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/purge"
+)
+
+const (
+	hasEventSQL   = `SELECT EXISTS (SELECT 1 FROM event WHERE head = ? AND seq = ?)`
+	unfinishedSQL = `SELECT id, deleted_to > 0 AND EXISTS (SELECT 1 FROM event WHERE head = key AND seq = deleted_to)
+		FROM head WHERE id > ? ORDER BY id LIMIT ?`
+	dropSnapshotsSQL = `DELETE FROM snapshot WHERE rowid IN (SELECT rowid FROM snapshot
+		WHERE head = (SELECT key FROM head WHERE id = ?) AND seq BETWEEN ? AND ? ORDER BY seq LIMIT ?)`
+	// stepSQL returns the last event of a step, or 0. length doesn't read the payload.
+	stepSQL = `SELECT coalesce(max(seq), 0) FROM (SELECT seq, sum(size) OVER (ORDER BY seq) - size AS earlier FROM
+		(SELECT seq, length(payload) AS size FROM event WHERE head = ? AND seq <= ? ORDER BY seq LIMIT ?)) WHERE earlier < ?`
+)
+
+// DeleteTo implements [persistence.EventWriter]. The rows of a large deletion are removed in short
+// transactions of their own. If that is interrupted, the store finishes it in the background.
+func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
+	var unpurged bool
+	err := s.write(ctx, id, 0, func(tx *transaction) (err error) {
+		if unpurged, err = tx.unpurged(id); err != nil {
+			return err
+		}
+		return tx.onHead(id, func(h persistence.Head) (persistence.Head, error) {
+			next, err := h.Delete(id, epoch, seq)
+			unpurged = unpurged || err == nil && !tx.budget.Take(next.DeletedTo-h.DeletedTo)
+			return next, err
+		}, func(key int64) error {
+			if unpurged {
+				return tx.flush() // a later write of this transaction may look for the rows
+			}
+			return tx.deleteEvents(key, bounded(seq))
+		})
+	})
+	switch {
+	case err == nil && unpurged:
+		err = s.purger.Finish(ctx, id)
+	case errors.Is(err, persistence.ErrInDoubt):
+		s.purger.Resume(id)
+	}
+	if err != nil {
+		return fmt.Errorf("delete: %w", err)
+	}
+	return nil
+}
+
+// unpurged reports whether a deletion of id is unfinished.
+func (tx *transaction) unpurged(id string) (unpurged bool, err error) {
+	row, known, err := tx.head(id)
+	if err != nil || !known {
+		return false, err
+	}
+	tx.heads[id] = row // so that the write doesn't read it again
+	if row.head.DeletedTo == 0 {
+		return false, nil
+	}
+	err = tx.hasEvent.QueryRowContext(context.Background(), row.key, bounded(row.head.DeletedTo)).Scan(&unpurged)
+	return unpurged, err
+}
+
+// purgeStep is purge.Store.Step. Removed rows leave nothing behind that a step would have to skip.
+func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (uint64, bool, error) {
+	var last, deletedTo uint64
+	err := s.write(ctx, id, batchBytesMax, func(tx *transaction) error {
+		row, _, err := tx.head(id)
+		if err != nil {
+			return err
+		}
+		deletedTo = row.head.DeletedTo
+		if err := tx.conn.QueryRowContext(context.Background(), stepSQL, row.key, bounded(deletedTo), most, purge.StepBytes).Scan(&last); err != nil {
+			return err
+		}
+		return tx.deleteEvents(row.key, bounded(last))
+	})
+	if err != nil {
+		return 0, false, err
+	}
+	return last, last > 0 && last < deletedTo, nil
+}
+
+// unfinished is purge.Store.Unfinished.
+func (s *Store) unfinished(ctx context.Context, after string, most int) (ids []string, next string, err error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, "", err
+	}
+	rows, err := s.readers.QueryContext(ctx, unfinishedSQL, after, most)
+	if err != nil {
+		return nil, "", s.readError(ctx, err)
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	for ; rows.Next(); most-- {
+		var unpurged bool
+		if err := rows.Scan(&next, &unpurged); err != nil {
+			return nil, "", s.readError(ctx, err)
+		}
+		if unpurged {
+			ids = append(ids, next)
+		}
+	}
+	if most > 0 {
+		next = ""
+	}
+	return ids, next, s.readError(ctx, rows.Err())
+}
+
+// DeleteSnapshots implements [persistence.SnapshotStore]. Many snapshots are deleted in several
+// transactions, oldest first.
+func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
+	for deleted := int64(purge.StepSnapshots); deleted == purge.StepSnapshots; {
+		err := s.write(ctx, id, 0, func(tx *transaction) error {
+			result, err := tx.deleteSnapshots.ExecContext(context.Background(), id, bounded(fromSeq), bounded(toSeq), purge.StepSnapshots)
+			if err == nil {
+				deleted, err = result.RowsAffected()
+			}
+			return err
+		})
+		if err != nil {
+			return fmt.Errorf("delete snapshots: %w", err)
+		}
+	}
+	return nil
+}
