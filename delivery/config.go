@@ -39,7 +39,8 @@ type EntityConfig struct {
 // means that there is none.
 type Durable struct {
 	// ID is the persistence id of the queue, such as "orders/shop-1". It must never change,
-	// and only one producer may use it at a time.
+	// and only one producer may use it at a time: a producer that finds another's messages in the
+	// store ends with [ErrClosed] and persistence.ErrConflict.
 	ID string
 	// Store keeps the messages.
 	Store Store

@@ -17,12 +17,13 @@ import (
 // is confirmed.
 type Delivery[M any] struct {
 	Message M
-	// ID is the number of the message at its producer, from 1. It stays the same if the
-	// message is delivered again.
+	// ID is the number of the message at its producer. It stays the same if the message is
+	// delivered again. The IDs of a durable producer need 64 bits: they grow, with a gap after
+	// each start, so that they aren't reused even if its store is lost.
 	ID uint64
 	// Source is the Durable.ID of the producer. Source and ID together are never used for
-	// another message. Source is empty if the producer isn't durable; its successor then
-	// begins at 1 again.
+	// another message. Source is empty if the producer isn't durable; each such producer
+	// begins at 1.
 	Source string
 
 	consumer *consumer

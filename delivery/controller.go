@@ -56,6 +56,7 @@ type controller struct {
 	subscriber actor.PID
 	wanting    bool  // the subscriber must be told of the next demand
 	closed     error // why it takes no more messages, or nil
+	closing    bool  // Close was called
 	ended      bool  // its actor has stopped
 }
 
@@ -78,6 +79,9 @@ func newController(parent actor.Spawner, name string, settings core.Settings, d 
 	c := &controller{sys: sys, entities: entities, core: core.NewProducer[actor.PID](settings), notes: map[uint64]note{}}
 	if d.Store != nil {
 		c.queue = &queue{cfg: d}
+		if c.queue.numbering, err = numberingOf(sys); err != nil {
+			return nil, err
+		}
 	}
 	c.pid, err = parent.Spawn(name, func() actor.Actor { return controllerActor{c} }, stopOnFailure)
 	return c, err
@@ -202,7 +206,7 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n note) e
 	if at := slices.Index(c.senders, w); at >= 0 {
 		c.senders = slices.Delete(c.senders, at, at+1)
 		c.wake() // the subscriber may be next
-		return fmt.Errorf("%w: %w", ErrNoDemand, err)
+		return c.queue.explain(fmt.Errorf("%w: %w", ErrNoDemand, err))
 	}
 	if w.done.IsOpen() { // perhaps at the last moment
 		if w.err == nil {
@@ -210,7 +214,7 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n note) e
 		}
 		return w.err
 	}
-	return fmt.Errorf("the message is being stored: %w", err)
+	return c.queue.explain(fmt.Errorf("the message is being stored: %w", err))
 }
 
 // sendConfirmed is send that waits for the confirmation.
@@ -308,6 +312,7 @@ func (c *controller) flush(ctx context.Context) error {
 
 // unconfirmed is the error of a wait that ended too early. The caller must hold mu.
 func (c *controller) unconfirmed(cause error) error {
+	cause = c.queue.explain(cause)
 	if n := len(c.core.Unconfirmed()); n > 0 || c.queue == nil {
 		return fmt.Errorf("%d messages are not confirmed: %w", n, cause)
 	}
@@ -333,7 +338,8 @@ func (c *controller) flushed() {
 
 func (c *controller) close(ctx context.Context) error {
 	c.mu.Lock()
-	again := c.closed != nil
+	again := c.closing
+	c.closing = true
 	c.closeSenders(ErrClosed)
 	c.mu.Unlock()
 	if again {

@@ -472,7 +472,7 @@ func TestTheProducerEndsWithItsParent(t *testing.T) {
 		synctest.Wait()
 		require.ErrorIs(t, p.Send(context.Background(), 2), delivery.ErrClosed)
 		require.ErrorIs(t, p.Flush(context.Background()), delivery.ErrClosed)
-		require.NoError(t, p.Close(context.Background()))
+		require.ErrorContains(t, p.Close(context.Background()), "1 messages are not confirmed")
 	})
 }
 

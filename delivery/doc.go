@@ -15,7 +15,7 @@
 //     fails doesn't hold up the others.
 //   - A [Durable] producer stores its messages until they are confirmed. After a crash, its
 //     successor sends them. They keep their numbers, so that a consumer can recognise
-//     repetitions.
+//     repetitions. New messages get higher numbers, even if the store was lost or restored.
 //   - A goroutine or an actor that sends faster than the consumers work has to wait, or gets
 //     [ErrNoDemand]. No buffer grows.
 //   - When a producer that isn't durable ends before all is confirmed, the remaining messages
@@ -30,6 +30,8 @@
 //   - Make the effects of a message harmless when repeated. Event-sourced actors do so with one
 //     line, RememberCommands in their persistence.Config. Others store the Source and ID of the
 //     last delivery together with its effect, or use a key of their own.
+//   - Keep the clocks of durable producers right: their numbers begin above the time of their
+//     start.
 //   - Call [Producer.Close] before the system stops, if everything should be confirmed.
 //
 // # Limits
@@ -47,5 +49,6 @@
 // senders change under its lock; an actor exchanges the messages. Entities can't know who
 // wants to send to them, so the producer invites them.
 //
-// Read config.go, producer.go, entities.go, controller.go, exchange.go, queue.go, consumer.go.
+// Read config.go, producer.go, entities.go, controller.go, exchange.go, queue.go, numbers.go,
+// consumer.go.
 package delivery

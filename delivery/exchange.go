@@ -51,14 +51,22 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 	case producerTick:
 		c.tick(ctx)
 	case loaded:
-		c.do(ctx, func() { c.restore(m) })
+		c.do(ctx, func() { c.restore(ctx, m) })
 	case written:
-		c.do(ctx, func() { c.stored(m) })
+		if m.taken {
+			c.lostQueue(ctx, errTaken)
+			return
+		}
+		c.do(ctx, func() { c.stored(ctx, m) })
 	case actor.Failure: // the next ticks repeat the write
 		ctx.Log().Warn().Str("queue", c.queue.cfg.ID).Err(m.Err).Msg("messages could not be stored")
 	case actor.Terminated:
 		if c.queue != nil && m.Ref == c.queue.ref {
-			c.lostQueue(ctx)
+			cause := error(actor.ErrStopped)
+			if failure := c.queue.failure.Load(); failure != nil {
+				cause = *failure
+			}
+			c.lostQueue(ctx, cause)
 			return
 		}
 		c.do(ctx, func() { c.core.Ended(m.Ref) })
@@ -78,15 +86,23 @@ func (c controllerActor) tick(ctx *actor.Context) {
 	}
 }
 
-func (c controllerActor) restore(m loaded) {
-	if _, first := c.queue.pending.(load); first {
-		c.queue.pending = nil
-		c.core.Restore(m.last, m.items)
+// restore begins with the stored queue.
+func (c controllerActor) restore(ctx *actor.Context, m loaded) {
+	q := c.queue
+	if _, first := q.pending.(load); !first {
+		return
 	}
+	q.pending, q.last = nil, m.last
+	q.failure.Store(nil)
+	if m.last > idAt(ctx.Now().Add(skewMax)) {
+		ctx.Log().Warn().Str("queue", q.cfg.ID).Time("written", time.UnixMicro(int64(m.last)+year2000)).
+			Msg("the queue was written by a node whose clock was ahead of this one; correct the clocks, or consumers may drop new messages as duplicates if the store is lost")
+	}
+	c.core.Restore(max(m.last, q.numbering.floor(q.cfg.ID, ctx.Now())), m.items)
 }
 
 // stored sends the messages that were written, and lets their senders go on.
-func (c controllerActor) stored(m written) {
+func (c controllerActor) stored(ctx *actor.Context, m written) {
 	done := c.queue.stored(m.number)
 	items := make([]core.Item, len(done))
 	for at, w := range done {
@@ -94,11 +110,12 @@ func (c controllerActor) stored(m written) {
 		w.end(nil)
 	}
 	c.core.Stored(items)
+	c.queue.numbering.used(c.queue.cfg.ID, c.queue.last, ctx.Now())
 }
 
 // lostQueue ends the producer, because its stored queue has another owner or can't be used.
-func (c controllerActor) lostQueue(ctx *actor.Context) {
-	err := fmt.Errorf("%w: its queue %q has stopped: %w", ErrClosed, c.queue.cfg.ID, c.queue.failure)
+func (c controllerActor) lostQueue(ctx *actor.Context, cause error) {
+	err := fmt.Errorf("%w: its queue %q has stopped: %w", ErrClosed, c.queue.cfg.ID, cause)
 	c.mu.Lock()
 	c.closeSenders(err)
 	c.mu.Unlock()

@@ -1,7 +1,9 @@
 package delivery
 
 import (
+	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -20,14 +22,24 @@ type (
 	write struct {
 		actor.Returns[written]
 		number uint64
+		after  uint64 // the last ID in the store, as far as the producer knows
 		change core.Change
 	}
-	written struct{ number uint64 }
+	written struct {
+		number uint64
+		taken  bool // nothing was stored, because another producer has written to the queue
+	}
 )
+
+var errTaken = fmt.Errorf("%w: another producer has stored messages under the same Durable.ID; "+
+	"give each producer its own ID, or set Durable.Epoch so that a successor fences its predecessor", persistence.ErrConflict)
 
 // storedQueue stores a queue as the sum of its changes.
 type storedQueue struct {
 	persistence.Effects[core.Backlog, core.Change]
+	// conflict says that the journal has refused the last write, so nothing in it comes from that
+	// write. It outlives restarts of the actor.
+	conflict *atomic.Bool
 }
 
 // InitialState returns an empty queue.
@@ -39,11 +51,16 @@ func (q storedQueue) Decide(b core.Backlog, command any) persistence.Effect[core
 	case load:
 		return persistence.Reply(q.None(), m, loaded{b.Last, b.Items()})
 	case write:
+		// Messages after those that the producer knows of are its own only if they are exactly this
+		// write, which was in doubt or is repeated.
+		if b.Last > m.after && (q.conflict.Load() || !b.EndsWith(m.change.Sent)) {
+			return persistence.Reply(q.None(), m, written{number: m.number, taken: true})
+		}
 		effect := q.None()
 		if news := b.News(m.change); !news.IsEmpty() {
 			effect = q.Persist(news)
 		}
-		return persistence.Reply(effect, m, written{m.number})
+		return persistence.Reply(effect.Then(func(*actor.Context, core.Backlog) { q.conflict.Store(false) }), m, written{number: m.number})
 	}
 	return q.Unhandled()
 }
@@ -63,24 +80,43 @@ const (
 // write at a time; what happens meanwhile is stored with the next one.
 type queue struct {
 	cfg       Durable
+	numbering *numbering
+	last      uint64    // the ID of the last message in the store
 	ref       actor.PID // of the storedQueue
 	fresh     []*waiter // accepted and not stored yet, by ID
 	confirmed []uint64  // confirmed, which isn't stored yet
 	pending   any       // the command that has no answer yet
 	number    uint64    // of the last write
 	waits     int       // ticks since the command was sent
-	failure   error     // the last one of its actor; used on the actor's turn only
+
+	// failure is the last failure of its actor since an answer. It needs no lock.
+	failure atomic.Pointer[error]
+}
+
+// explain adds the failure of the store, if there is one, to the error of a wait.
+func (q *queue) explain(err error) error {
+	if q == nil {
+		return err
+	}
+	if failure := q.failure.Load(); failure != nil && !errors.Is(err, *failure) {
+		return fmt.Errorf("%w; the store of queue %q fails: %w", err, q.cfg.ID, *failure)
+	}
+	return err
 }
 
 func (q *queue) spawn(ctx *actor.Context) (err error) {
 	cfg := persistence.Config[core.Backlog]{
 		ID: q.cfg.ID, Journal: q.cfg.Store, Snapshots: q.cfg.Store, Epoch: q.cfg.Epoch, SnapshotEvery: snapshotEvery, DeleteEvents: true,
 	}
+	behaviour := storedQueue{conflict: &atomic.Bool{}}
 	supervise := actor.Supervise{Backoff: actor.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second}, Decide: func(err error) actor.Directive {
-		q.failure = err // this is the parent's turn
+		q.failure.Store(&err)
+		if errors.Is(err, persistence.ErrConflict) {
+			behaviour.conflict.Store(true)
+		}
 		return actor.Restart
 	}}
-	ref, err := actor.SpawnTyped(ctx, "queue", func() actor.Receiver[any] { return persistence.New(storedQueue{}, cfg) }, supervise)
+	ref, err := actor.SpawnTyped(ctx, "queue", func() actor.Receiver[any] { return persistence.New(behaviour, cfg) }, supervise)
 	if err != nil {
 		return err
 	}
@@ -103,7 +139,7 @@ func (q *queue) next() any {
 	}
 	q.number++
 	n := min(len(q.confirmed), confirmedMax)
-	w := write{number: q.number, change: core.Change{Confirmed: q.confirmed[:n:n]}}
+	w := write{number: q.number, after: q.last, change: core.Change{Confirmed: q.confirmed[:n:n]}}
 	for size, at := 0, 0; at < len(q.fresh) && size < writeMax; at++ {
 		item := q.fresh[at].item
 		w.change.Sent = append(w.change.Sent, item)
@@ -132,6 +168,10 @@ func (q *queue) stored(number uint64) (done []*waiter) {
 		return nil
 	}
 	n := len(w.change.Sent)
+	if n > 0 {
+		q.last = w.change.Sent[n-1].ID
+	}
+	q.failure.Store(nil)
 	done, q.fresh, q.pending = q.fresh[:n:n], q.fresh[n:], nil
 	return done
 }

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"bytes"
 	"maps"
 	"slices"
 
@@ -31,6 +32,17 @@ func (b Backlog) News(c Change) Change {
 		Sent:      slices.DeleteFunc(slices.Clone(c.Sent), func(i Item) bool { return i.ID <= b.Last }),
 		Confirmed: slices.DeleteFunc(slices.Clone(c.Confirmed), func(id uint64) bool { return id <= b.Last && b.Open[id].ID == 0 }),
 	}
+}
+
+// EndsWith reports whether these are the last messages of the backlog, and all unconfirmed.
+func (b Backlog) EndsWith(items []Item) bool {
+	for _, i := range items {
+		stored, ok := b.Open[i.ID].Msg.(Stored)
+		if body, _ := i.Msg.(Stored); !ok || b.Open[i.ID].Entity != i.Entity || !bytes.Equal(stored, body) {
+			return false
+		}
+	}
+	return len(items) > 0 && items[len(items)-1].ID == b.Last
 }
 
 // IsEmpty reports whether the change has no effect.

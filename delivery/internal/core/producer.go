@@ -76,7 +76,7 @@ func NewProducer[P comparable](cfg Settings) *Producer[P] {
 func (p *Producer[P]) forEntities() bool { return p.cfg.Max > 0 }
 
 // Restore begins with the messages of an earlier incarnation that aren't confirmed, in
-// order, and the ID of its last message.
+// order. New messages get IDs after last.
 func (p *Producer[P]) Restore(last uint64, items []Item) {
 	if p.ready {
 		return
