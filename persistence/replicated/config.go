@@ -13,7 +13,7 @@ import (
 )
 
 // Config configures a replica of an entity with states S and commands C. All fields but
-// Message and PullEvery are required.
+// Message, PullEvery and CatchUpFirst are required.
 type Config[S, C any] struct {
 	// Replica is the name of this replica, such as that of its data centre.
 	Replica string
@@ -30,10 +30,15 @@ type Config[S, C any] struct {
 	// Store says where the replica is stored. DeleteEvents, Adapters, RememberCommands, RecoverTo
 	// and SkipRecovery aren't allowed.
 	Store persistence.Config[State[S]]
-	// PullEvery is how often the replica asks the others for events that it may have missed.
+	// PullEvery is how often the replica asks another one for events, until both have the same.
 	// Default 5 s. A higher value costs fewer messages; with a lower one, lost messages are
-	// replaced sooner.
+	// replaced sooner. Keep it far below the time after which an idle entity is passivated.
 	PullEvery time.Duration
+	// CatchUpFirst makes a replica stash commands that store events, after each start, until it has
+	// the events of all others. Set it after the journal was lost or restored: the replica then
+	// gets its own events back before it makes new ones. Default false: a replica takes commands
+	// at once, also while it can't reach the others.
+	CatchUpFirst bool
 }
 
 func (c Config[S, C]) pullEvery() time.Duration { return cmp.Or(c.PullEvery, 5*time.Second) }
@@ -74,6 +79,10 @@ func (c Config[S, C]) command(m Message) C {
 	}
 	return c.Message(m)
 }
+
+// ErrDiverged answers the commands of a replica that has stored events after it had lost others:
+// two events have the same number, so the replicas can't agree. The text of the error says what to do.
+var ErrDiverged = codec.NewError("troupe.replicated.Diverged", "the replica has diverged")
 
 // Register registers the types that replicas store and send. Register the events, and the
 // command that contains a [Message], as well. With snapshots, also register State[S] under a

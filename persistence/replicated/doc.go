@@ -13,6 +13,10 @@
 //     the originator hadn't. [Origin.After] puts all events into one order that is the same
 //     everywhere and needs no clocks.
 //   - A recovery applies the events in the order in which the replica first saw them.
+//   - A replica whose journal was lost or restored gets its events back from the others. If it
+//     stores a new event before that, it has diverged: as soon as it hears from the others, it logs
+//     an error and refuses further events with [ErrDiverged]. [Config.CatchUpFirst] prevents this.
+//   - Replicas that have the same events exchange no messages, so idle ones are passivated.
 //
 // # Duties
 //
@@ -23,9 +27,9 @@
 //   - Give each replica of an entity a name that never changes, and its own persistence id.
 //   - Register the messages with [Register], and the types of commands and events. Events
 //     must be structs: simple types such as int don't keep their type.
-//   - Don't delete events, and restore a journal only to a state that includes all that the
-//     other replicas have seen of it. Events that were lost are never sent again, and
-//     numbers that are used twice make the replicas differ.
+//   - Don't delete events. Set [Config.CatchUpFirst] when you restore a journal.
+//   - Replicas exchange events only while they run. Those that were passivated during a
+//     partition catch up when one of them starts again.
 //   - Stored events can't be adapted (persistence.Adapters). Add fields, or handle old types
 //     in Evolve.
 //
@@ -33,8 +37,8 @@
 //
 // [New] makes a replica of a [Behaviour]. Replicas exchange messages of type [Message], which
 // are commands of the entity like any other. A replica sends new events to the others at
-// once. Those that have missed some ask for them, when they notice or at the latest after
-// [Config.PullEvery].
+// once. Then replicas compare what they have, every [Config.PullEvery], until it is the same.
+// Those that have missed events ask for them.
 //
-// Read replica.go, config.go; log.go has the protocol as pure functions.
+// Read replica.go, config.go, exchange.go, page.go; log.go has the protocol as pure functions.
 package replicated

@@ -3,6 +3,7 @@ package replicated
 import (
 	"cmp"
 	"maps"
+	"slices"
 )
 
 // Version counts the events of each replica. That of an event says what its originator had
@@ -44,6 +45,11 @@ type Entry struct {
 	// which number. They are empty for a replica's own events.
 	From     string
 	Position uint64
+	// Writer identifies the start of Origin that made the event, and Follows the one that made
+	// Origin's previous event. They tell apart events that got the same number, because Origin had
+	// lost a part of its journal. 0 means unknown.
+	Writer  uint64 `msgpack:",omitempty"`
+	Follows uint64 `msgpack:",omitempty"`
 }
 
 // Log is what a replica knows about events, besides their effect. It is a part of snapshots.
@@ -54,17 +60,23 @@ type Log struct {
 	Read map[string]uint64
 	// Length is the number of events in the replica's own journal.
 	Length uint64
+	// Writers has the Writer of the last event of each replica, if it is known.
+	Writers map[string]uint64 `msgpack:",omitempty"`
 }
 
 // own returns the entry for a new event of the replica self, when n others are about to be
 // stored before it.
-func (l Log) own(self string, n int, event any) Entry {
+func (l Log) own(self string, writer uint64, n int, event any) Entry {
 	v := maps.Clone(l.Seen)
 	if v == nil {
 		v = Version{}
 	}
 	v[self] += uint64(n) + 1
-	return Entry{Origin: self, Version: v, Event: event}
+	e := Entry{Origin: self, Version: v, Event: event, Writer: writer, Follows: writer}
+	if n == 0 {
+		e.Follows = l.Writers[self]
+	}
+	return e
 }
 
 // add returns the log after an entry was stored, and where its event comes from.
@@ -74,8 +86,12 @@ func (l Log) add(e Entry) (Log, Origin) {
 	}
 	at := Origin{Replica: e.Origin, Order: e.Version.total(), Concurrent: !e.Version.includes(l.Seen)}
 	l.Seen[e.Origin] = e.Version[e.Origin]
+	if l.Writers == nil {
+		l.Writers = map[string]uint64{}
+	}
+	l.Writers[e.Origin] = e.Writer
 	if e.From != "" {
-		l.Read[e.From] = max(l.Read[e.From], e.Position)
+		l.Read[e.From] = e.Position // it goes back if that journal was restored
 	}
 	l.Length++
 	return l, at
@@ -106,6 +122,50 @@ func (l Log) missing(m Message) (lacks []Entry, complete bool) {
 		lacks = append(lacks, e)
 	}
 	return lacks, true
+}
+
+// forked returns a replica that has given one number to two events, of which the log has one and
+// the sender of m the other. It returns "" if m shows no such replica.
+//
+// Of two replicas with different histories, the one with the shorter history finds out when it gets
+// the next event. If both are equally long, both find out.
+func (l Log) forked(m Message) (origin string) {
+	differs := func(origin string, number, writer uint64) bool {
+		mine := l.Writers[origin]
+		return number == l.Seen[origin] && mine != 0 && writer != 0 && mine != writer
+	}
+	for _, e := range m.Entries {
+		if n := e.Version[e.Origin]; differs(e.Origin, n, e.Writer) || differs(e.Origin, n-1, e.Follows) {
+			return e.Origin
+		}
+	}
+	for _, origin := range slices.Sorted(maps.Keys(m.Writers)) {
+		if differs(origin, m.Seen[origin], m.Writers[origin]) {
+			return origin
+		}
+	}
+	return ""
+}
+
+// counts returns how many events of a replica the sender of m is known to have.
+func (m Message) counts(origin string) uint64 {
+	n := m.Seen[origin]
+	for _, e := range m.Entries {
+		n = max(n, e.Version[origin])
+	}
+	return n
+}
+
+// continues reports whether the answer m has the next events for a replica that has seen some.
+// It doesn't if that replica's position is one in a journal that was restored since.
+func (m Message) continues(seen Version) bool {
+	lacks, complete := Log{Seen: seen}.missing(m)
+	after := Version{}
+	maps.Copy(after, seen)
+	for _, e := range lacks {
+		after[e.Origin]++
+	}
+	return complete && (m.More || after.includes(m.Seen))
 }
 
 // Origin says where an event comes from.

@@ -39,7 +39,7 @@ func TestMissing(t *testing.T) {
 
 func TestOrder(t *testing.T) {
 	var log Log
-	first, second := log.own("b", 0, nil), log.own("b", 1, nil)
+	first, second := log.own("b", 1, 0, nil), log.own("b", 1, 1, nil)
 	log, one := log.add(first)
 	_, other := Log{}.add(entry("a", Version{"a": 1}))
 	log, two := log.add(second)
@@ -98,7 +98,7 @@ func TestReplicasConverge(t *testing.T) {
 				r := all[random.IntN(len(all))]
 				switch random.IntN(4) {
 				case 0:
-					e := r.log.own(r.name, 0, nil)
+					e := r.log.own(r.name, 1, 0, nil)
 					r.store(t, e)
 					e.From, e.Position = r.name, r.log.Length
 					travelling = append(travelling, Message{From: r.name, Position: r.log.Length, Entries: []Entry{e}})

@@ -1,9 +1,11 @@
 package replicated
 
 import (
-	"context"
 	"fmt"
-	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
@@ -29,36 +31,13 @@ type State[S any] struct {
 	Log Log
 }
 
-// Message is what replicas send each other. Its fields are for this package.
-type Message struct {
-	// From is the sender; empty for the timer of a replica.
-	From string
-	// Pull asks for the entries after Position in the receiver's journal that Seen doesn't
-	// count. Otherwise the message has such entries of the sender's journal, up to Position.
-	Pull     bool
-	Position uint64
-	Seen     Version
-	Entries  []Entry
-	// Answer says that this is the answer to a pull, and More that there are further entries.
-	Answer, More bool
-}
-
-// replication marks commands that contain a Message.
-func (m Message) replication() Message { return m }
-
-// Limits of a message: entries, and bytes of payloads. A single event may exceed the latter.
-const (
-	entriesMax = 100
-	bytesMax   = 256 << 10
-)
-
 // New returns the actor of a replica, for actor.SpawnTyped, a shard or a singleton. Call it in
 // the factory, once for each start. Everything that persistence.New says applies.
 func New[S, C, E any](b Behaviour[S, C, E], cfg Config[S, C]) actor.Receiver[C] {
 	if err := cfg.Validate(); err != nil {
 		return invalid[C]{err}
 	}
-	return persistence.New(&replica[S, C, E]{inner: b, cfg: cfg, read: map[string]uint64{}, asked: map[string]bool{}}, cfg.Store)
+	return persistence.New(&replica[S, C, E]{inner: b, cfg: cfg, peers: map[string]*peer{}}, cfg.Store)
 }
 
 // invalid is an actor that can't start.
@@ -79,8 +58,25 @@ type replica[S, C, E any] struct {
 	persistence.Effects[State[S], Entry]
 	inner Behaviour[S, C, E]
 	cfg   Config[S, C]
-	read  map[string]uint64 // like Log.Read, but also counts entries that were known already
-	asked map[string]bool   // replicas that haven't answered a pull yet
+	peers map[string]*peer
+
+	writer   uint64 // identifies this start, see Entry.Writer
+	wrote    bool   // it has stored an event of its own since
+	made     uint64 // how many of its events another replica is known to have
+	stashed  bool   // commands wait until it has caught up
+	diverged error  // why it stores no more events, or nil
+}
+
+// starts counts the starts of replicas in a system.
+type starts struct{ atomic.Uint64 }
+
+// newWriter returns a number that no other start of a replica has, and that isn't 0.
+func newWriter(sys *actor.System) (uint64, error) {
+	count, err := actor.Extension(sys, func(*actor.System) (*starts, error) { return &starts{}, nil })
+	if err != nil {
+		return 0, err
+	}
+	return xxhash.Sum64String(fmt.Sprint(sys.UID(), sys.Clock().Now().UnixNano(), count.Add(1))) | 1, nil
 }
 
 // InitialState implements [persistence.Initializer].
@@ -94,19 +90,39 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 		return r.replicate(s, m.replication())
 	}
 	decided, n := r.inner.Decide(s.Value, command), 0
-	if decided.Deletes() {
-		return persistence.Effects[State[S], Entry]{}.Refuse(fmt.Errorf("%w: a replica can't delete its events; others may need them", persistence.ErrInvalid))
+	switch {
+	case decided.Deletes():
+		return r.Refuse(fmt.Errorf("%w: a replica can't delete its events; others may need them", persistence.ErrInvalid))
+	case r.diverged != nil && len(decided.Events()) > 0:
+		return r.Refuse(r.diverged).Then(func(ctx *actor.Context, _ State[S]) {
+			if ctx.Sender().IsZero() { // nobody gets the refusal, so it becomes a dead letter
+				ctx.Unhandled()
+			}
+		})
+	case r.stashed || r.behind(s.Log) && len(decided.Events()) > 0: // later commands keep their order
+		r.stashed = true
+		return r.Stash()
 	}
 	effect := persistence.MapEffect(decided, func(s State[S]) S { return s.Value }, func(event E) Entry {
 		n++
-		e := s.Log.own(r.cfg.Replica, n-1, event)
+		e := s.Log.own(r.cfg.Replica, r.writer, n-1, event)
 		e.Tags = decided.Tags()
 		return e
 	})
 	if n == 0 {
 		return effect
 	}
-	return effect.Then(func(_ *actor.Context, s State[S]) { r.publish(s.Log, effect.Events()) })
+	return effect.Then(func(ctx *actor.Context, s State[S]) {
+		r.wrote = true
+		r.publish(s.Log, effect.Events())
+		r.schedule(ctx, s.Log)
+	})
+}
+
+// behind reports whether a new event could get the number of one that the replica has lost.
+func (r *replica[S, C, E]) behind(l Log) bool {
+	return l.Seen[r.cfg.Replica] < r.made ||
+		r.cfg.CatchUpFirst && slices.ContainsFunc(r.cfg.Others, func(other string) bool { return !r.peer(other).caughtUp })
 }
 
 // Evolve implements [persistence.Behaviour].
@@ -133,8 +149,12 @@ func (r *replica[S, C, E]) Tags(e Entry) []string {
 // it has missed.
 func (r *replica[S, C, E]) Signal(ctx *actor.Context, s State[S], signal any) {
 	if _, ok := signal.(persistence.RecoveryCompleted); ok {
-		ctx.Every(r.cfg.pullEvery(), r.cfg.command(Message{}))
-		r.pullAll(s.Log)
+		var err error
+		if r.writer, err = newWriter(ctx.System()); err != nil {
+			ctx.Fail(err)
+			return
+		}
+		r.pullAll(ctx, s.Log)
 	}
 	if b, ok := r.inner.(persistence.Signaler[S]); ok {
 		b.Signal(ctx, s.Value, signal)
@@ -145,93 +165,4 @@ func (r *replica[S, C, E]) Signal(ctx *actor.Context, s State[S], signal any) {
 	default:
 		ctx.Unhandled()
 	}
-}
-
-// replicate handles a message of another replica, or of the timer.
-func (r *replica[S, C, E]) replicate(s State[S], m Message) persistence.Effect[State[S], Entry] {
-	switch {
-	case m.From == "":
-		return r.None().Then(func(_ *actor.Context, s State[S]) { r.pullAll(s.Log) })
-	case m.Pull:
-		return r.None().Then(func(ctx *actor.Context, _ State[S]) { r.answer(ctx, m) })
-	}
-	lacks, complete := s.Log.missing(m)
-	return r.Persist(lacks...).Then(func(_ *actor.Context, s State[S]) {
-		if m.Answer {
-			delete(r.asked, m.From)
-		}
-		if complete {
-			r.read[m.From] = max(r.read[m.From], m.Position)
-		}
-		if (m.More || !complete) && !r.asked[m.From] {
-			r.pull(s.Log, m.From)
-		}
-	})
-}
-
-// send sends a message to another replica, if that is known.
-func (r *replica[S, C, E]) send(to string, m Message) {
-	m.From = r.cfg.Replica
-	if ref := r.cfg.Ref(to); !ref.IsZero() {
-		ref.Tell(r.cfg.command(m))
-	}
-}
-
-func (r *replica[S, C, E]) pullAll(l Log) {
-	for _, other := range r.cfg.Others {
-		r.pull(l, other)
-	}
-}
-
-// pull asks another replica for what its journal has beyond the known part.
-func (r *replica[S, C, E]) pull(l Log, from string) {
-	r.asked[from] = true
-	r.send(from, Message{Pull: true, Position: max(l.Read[from], r.read[from]), Seen: maps.Clone(l.Seen)})
-}
-
-// publish sends new events to all others.
-func (r *replica[S, C, E]) publish(l Log, entries []Entry) {
-	for i := range entries {
-		entries[i].From, entries[i].Position = r.cfg.Replica, l.Length-uint64(len(entries)-i-1)
-	}
-	for _, other := range r.cfg.Others {
-		r.send(other, Message{Position: l.Length, Entries: entries})
-	}
-}
-
-// answer sends another replica a part of this one's journal.
-func (r *replica[S, C, E]) answer(ctx *actor.Context, pull Message) {
-	sys := ctx.System()
-	actor.Go(ctx, func(c context.Context) (Message, error) { return r.page(c, sys, pull) }, func(m Message, err error) {
-		if err != nil { // the other one asks again
-			ctx.Log().Warn().Str("id", r.cfg.Store.ID).Str("replica", pull.From).Err(err).Msg("events not sent to another replica")
-			return
-		}
-		r.send(pull.From, m)
-	})
-}
-
-func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, pull Message) (m Message, err error) {
-	bytes := 0
-	m.Answer, m.Position = true, pull.Position
-	for stored, err := range r.cfg.Store.Journal.Replay(ctx, r.cfg.Store.ID, pull.Position+1, persistence.SeqMax) {
-		if err != nil {
-			return m, err
-		}
-		if len(m.Entries) == entriesMax || bytes > bytesMax {
-			m.More = true
-			break
-		}
-		values, err := r.cfg.Store.Adapters.Decode(sys.Scope(), stored)
-		if err != nil {
-			return m, err
-		}
-		m.Position = stored.Seq
-		if e, ok := values[0].(Entry); ok && !pull.Seen.has(e) {
-			e.From, e.Position = r.cfg.Replica, stored.Seq
-			m.Entries = append(m.Entries, e)
-			bytes += len(stored.Payload)
-		}
-	}
-	return m, nil
 }

@@ -33,6 +33,9 @@ type places struct {
 	refs   map[string]actor.Ref[Command]
 	random *rand.Rand
 	loss   float64 // the share of messages that are lost
+	sent   int
+
+	catchUpFirst bool
 }
 
 func newPlaces(t *testing.T, names ...string) *places {
@@ -63,7 +66,7 @@ func (p *places) start(name string) {
 func (p *places) config(name string) replicated.Config[Best, Command] {
 	store := p.stores[name]
 	return replicated.Config[Best, Command]{
-		Replica: name, Others: slices.DeleteFunc(slices.Clone(p.names), func(n string) bool { return n == name }), Ref: p.ref,
+		Replica: name, Others: slices.DeleteFunc(slices.Clone(p.names), func(n string) bool { return n == name }), Ref: p.ref, CatchUpFirst: p.catchUpFirst,
 		Message: func(m replicated.Message) Command { return Replication{m} },
 		Store: persistence.Config[replicated.State[Best]]{
 			ID: "auction/1@" + name, Journal: store, Snapshots: store, SnapshotEvery: 20,
@@ -74,6 +77,7 @@ func (p *places) config(name string) replicated.Config[Best, Command] {
 func (p *places) ref(name string) actor.Ref[Command] {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.sent++
 	if p.random.Float64() < p.loss {
 		return actor.Ref[Command]{}
 	}

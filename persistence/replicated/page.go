@@ -1,0 +1,61 @@
+package replicated
+
+import (
+	"context"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Limits of a message: entries, and bytes of payloads. A single event may exceed the latter.
+const (
+	entriesMax = 100
+	bytesMax   = 256 << 10
+)
+
+// answer sends another replica the next part of this one's journal.
+func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
+	sys, all := ctx.System(), r.summary(l, pull.From)
+	all.Answer, all.Position = true, l.Length
+	if pull.Seen.includes(l.Seen) {
+		r.send(pull.From, all)
+		return
+	}
+	actor.Go(ctx, func(c context.Context) (Message, error) {
+		m, err := r.page(c, sys, all, pull.Position, pull.Seen)
+		if err == nil && pull.Position > 0 && !m.continues(pull.Seen) {
+			return r.page(c, sys, all, 0, pull.Seen)
+		}
+		return m, err
+	}, func(m Message, err error) {
+		if err != nil { // the other one asks again
+			ctx.Log().Warn().Str("id", r.cfg.Store.ID).Str("replica", pull.From).Err(err).Msg("events not sent to another replica")
+			return
+		}
+		r.send(pull.From, m)
+	})
+}
+
+// page adds to the answer m the first entries after a position that seen doesn't count.
+func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Message, after uint64, seen Version) (Message, error) {
+	bytes := 0
+	for stored, err := range r.cfg.Store.Journal.Replay(ctx, r.cfg.Store.ID, after+1, m.Position) {
+		if err != nil {
+			return m, err
+		}
+		values, err := r.cfg.Store.Adapters.Decode(sys.Scope(), stored)
+		if err != nil {
+			return m, err
+		}
+		e, ok := values[0].(Entry)
+		if !ok || seen.has(e) {
+			continue
+		}
+		if bytes += len(stored.Payload); len(m.Entries) == entriesMax || len(m.Entries) > 0 && bytes > bytesMax {
+			m.More, m.Position = true, stored.Seq-1
+			break
+		}
+		e.From, e.Position = r.cfg.Replica, stored.Seq
+		m.Entries = append(m.Entries, e)
+	}
+	return m, nil
+}

@@ -1,0 +1,164 @@
+package replicated_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/persistence/replicated"
+)
+
+func inPlaces(t *testing.T, title string, f func(t *testing.T, p *places)) {
+	t.Run(title, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
+			p := newPlaces(t, "eu", "us", "asia")
+			defer func() { require.NoError(t, p.sys.Stop(t.Context())) }()
+			f(t, p)
+		})
+	})
+}
+
+func (p *places) bid(name string, times int) {
+	for range times {
+		_, err := p.ask(name, Bid{Bidder: name, Amount: 1})
+		require.NoError(p.t, err)
+	}
+	synctest.Wait()
+}
+
+// restore starts a replica again with only the first events of its journal.
+func (p *places) restore(name string, events uint64) {
+	ctx, id, restored := p.t.Context(), "auction/1@"+name, persistence.NewMemory()
+	require.NoError(p.t, actor.GracefulStop(ctx, p.refs[name]))
+	for e, err := range p.stores[name].Replay(ctx, id, 1, events) {
+		require.NoError(p.t, err)
+		require.NoError(p.t, restored.Append(ctx, id, actor.Epoch{}, []persistence.Event{e}))
+	}
+	p.stores[name] = persistencetest.NewFaulty(restored, nil)
+	p.start(name)
+}
+
+func (p *places) messages() int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.sent
+}
+
+func TestARestoredReplicaThatWritesFirstIsStopped(t *testing.T) {
+	for _, kept := range []uint64{0, 2} {
+		for _, more := range []int{-1, 0, 1} { // new events than lost ones
+			inPlaces(t, fmt.Sprintf("%d events kept, %+d", kept, more), func(t *testing.T, p *places) {
+				p.bid("eu", 5)
+				p.lose(1)
+				p.restore("eu", kept)
+				p.bid("eu", 5-int(kept)+more)
+				p.lose(0)
+				for range 2 {
+					before := p.messages()
+					time.Sleep(time.Minute)
+					_, err := p.ask("eu", Bid{Bidder: "eu", Amount: 1})
+					require.ErrorIs(t, err, replicated.ErrDiverged)
+					require.Less(t, p.messages()-before, 100, "no busy loop")
+					p.restore("eu", persistence.SeqMax)
+				}
+
+				p.catchUpFirst = true // the repair
+				p.restore("eu", 0)
+				p.bid("eu", 1)
+				p.bid("us", 1)
+				p.agree(7)
+			})
+		}
+	}
+}
+
+func TestARestoredReplicaGetsItsEventsBack(t *testing.T) {
+	inPlaces(t, "commands wait with CatchUpFirst", func(t *testing.T, p *places) {
+		p.bid("eu", 250)
+		p.lose(1)
+		p.catchUpFirst = true
+		p.restore("eu", 2)
+		best, err := p.ask("eu", Show{})
+		require.NoError(t, err, "a query needn't wait")
+		require.Equal(t, 2, best.Bids)
+		p.refs["eu"].Tell(Bid{Bidder: "ada", Amount: 9})
+		time.Sleep(time.Minute)
+		p.lose(0)
+		require.Equal(t, "ada", p.agree(251).Bidder)
+	})
+	inPlaces(t, "commands wait once it knows of the loss", func(t *testing.T, p *places) {
+		p.bid("eu", 5)
+		p.lose(1)
+		p.restore("eu", 2)
+		p.refs["eu"].Tell(Replication{replicated.Message{From: "us", Pull: true, Seen: replicated.Version{"eu": 5}}})
+		p.refs["eu"].Tell(Bid{Bidder: "ada", Amount: 9})
+		time.Sleep(time.Minute)
+		p.lose(0)
+		p.agree(6)
+	})
+	// The others have read eu's journal up to a position that then comes to hold new events.
+	inPlaces(t, "positions in the lost journal aren't trusted", func(t *testing.T, p *places) {
+		p.bid("us", 5)
+		time.Sleep(time.Minute)
+		p.lose(1)
+		p.restore("eu", 0)
+		p.bid("eu", 2)
+		p.lose(0)
+		p.agree(7)
+	})
+}
+
+func TestReplicasThatAgreeAreSilent(t *testing.T) {
+	inPlaces(t, "until an event is lost", func(t *testing.T, p *places) {
+		for bids := range 3 {
+			p.agree(bids)
+			time.Sleep(20 * time.Second)
+			before := p.messages()
+			time.Sleep(time.Hour)
+			require.Equal(t, before, p.messages())
+			p.lose(1)
+			p.bid("eu", 1)
+			time.Sleep(time.Minute)
+			p.lose(0)
+		}
+	})
+	inPlaces(t, "but a new replica polls those that don't list it yet", func(t *testing.T, p *places) {
+		p.names = append(p.names, "new")
+		p.stores["new"] = persistencetest.NewFaulty(persistence.NewMemory(), nil)
+		p.start("new")
+		time.Sleep(time.Minute)
+		p.bid("eu", 1)
+		p.agree(1)
+	})
+}
+
+func TestAnswersAreLimitedInBytes(t *testing.T) {
+	inPlaces(t, "a large event travels alone", func(t *testing.T, p *places) {
+		p.lose(1)
+		for _, size := range []int{100 << 10, 100 << 10, 900 << 10} {
+			_, err := p.ask("eu", Bid{Bidder: strings.Repeat("x", size), Amount: 1})
+			require.NoError(t, err)
+		}
+		answers := make(chan replicated.Message, 10)
+		ref, err := actor.SpawnTyped(p.sys, "", func() actor.Receiver[Command] { return listener(answers) })
+		require.NoError(t, err)
+		p.mu.Lock()
+		p.refs["listener"], p.loss = ref, 0
+		p.mu.Unlock()
+		p.refs["eu"].Tell(Replication{replicated.Message{From: "listener", Pull: true}})
+		m := <-answers
+		require.Equal(t, []any{2, uint64(2), true}, []any{len(m.Entries), m.Position, m.More})
+		p.agree(3)
+	})
+}
+
+type listener chan<- replicated.Message
+
+func (l listener) Receive(_ *actor.Context, c Command) { l <- c.(Replication).Message }
