@@ -15,7 +15,7 @@ import (
 )
 
 // Names of the events, as stored: a list of ids that have started, one of ids that have
-// stopped, and one that replaces all events before it.
+// stopped, and one that replaces all events before it, which only earlier releases write.
 const (
 	startedName = "troupe.sharding.EntitiesStarted.v1"
 	stoppedName = "troupe.sharding.EntitiesStopped.v1"
@@ -23,12 +23,11 @@ const (
 )
 
 const (
-	// compactAfter is how many events of a shard are kept before a single one replaces
-	// them.
+	// compactAfter is how many events a shard may have, besides those that list its entities,
+	// before they are replaced by such a list.
 	compactAfter = 1000
-	// compactMax is the largest number of entities for which that is done: more don't fit
-	// into one append.
-	compactMax = 500_000
+	// appendMax is how many events go into one append: at most 3.4 MB.
+	appendMax = 4
 	// idsMax is how many ids go into one event. Even with the longest ids, that is less
 	// than the maximum size of a payload.
 	idsMax = 5000
@@ -47,9 +46,10 @@ type shard struct {
 	mu     sync.Mutex
 	epoch  actor.Epoch
 	last   uint64 // sequence number of the last event
-	events int    // number of events since the last one that replaced all others
+	events int    // number of events that aren't deleted
 	ids    map[string]bool
 	stale  bool // a write has failed: read the shard again before the next write
+	lost   bool // the journal lacks changes that ids has
 }
 
 // New returns a store that uses the journal, which may hold other data as well.
@@ -102,7 +102,6 @@ func (s *Store) read(ctx context.Context, id sharding.ShardID, sh *shard, epoch 
 		switch e.Name {
 		case allName:
 			clear(ids)
-			events = 0
 			fallthrough
 		case startedName:
 			for _, n := range names {
@@ -135,49 +134,78 @@ func (s *Store) Update(ctx context.Context, id sharding.ShardID, epoch actor.Epo
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	if sh.stale || sh.epoch != epoch {
-		if err := s.read(ctx, id, sh, epoch); err != nil {
+		if err := s.reread(ctx, id, sh, epoch); err != nil {
 			return err
 		}
 	}
+	if err := s.write(ctx, id, sh, started, stopped); err != nil {
+		return err
+	}
+	if sh.events >= compactAfter+2*len(sh.ids)/idsMax {
+		s.compact(ctx, id, sh)
+	}
+	return nil
+}
+
+// reread reads a shard again. If the journal has lost events of the present host, as in a failover
+// to an asynchronous standby, their changes are written again.
+func (s *Store) reread(ctx context.Context, id sharding.ShardID, sh *shard, epoch actor.Epoch) error {
+	known, last, same := sh.ids, sh.last, sh.epoch == epoch
+	if err := s.read(ctx, id, sh, epoch); err != nil {
+		return err
+	}
+	if !same || sh.last >= last && !sh.lost {
+		sh.lost = false
+		return nil
+	}
+	err := s.write(ctx, id, sh, without(known, sh.ids), without(sh.ids, known))
+	if sh.lost = err != nil; sh.lost {
+		sh.ids = known // for the next attempt
+	}
+	return err
+}
+
+// without returns the ids in a that aren't in b, sorted.
+func without(a, b map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(a)), func(id string) bool { return b[id] })
+}
+
+// write appends the events for a change, and applies it to the cache. Without ids it only checks the epoch.
+func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, started, stopped []string) error {
 	var events []persistence.Event
 	add := func(name string, ids []string) {
 		for some := range slices.Chunk(ids, idsMax) {
 			events = append(events, persistence.Event{Seq: sh.last + uint64(len(events)) + 1, Name: name, Payload: encode(some)})
-			if name == allName {
-				name = startedName // the other chunks add to it
-			}
 		}
 	}
 	add(startedName, started)
 	add(stoppedName, stopped)
-	if err := s.journal.Append(ctx, idOf(id), epoch, events); err != nil {
-		sh.stale = true
-		return failure("write", id, err)
+	for first := true; first || len(events) > 0; first = false {
+		n := min(len(events), appendMax)
+		if err := s.journal.Append(ctx, idOf(id), sh.epoch, events[:n]); err != nil {
+			sh.stale = true
+			return failure("write", id, err)
+		}
+		sh.last, sh.events, events = sh.last+uint64(n), sh.events+n, events[n:]
 	}
-	sh.last += uint64(len(events))
-	sh.events += len(events)
 	for _, n := range started {
 		sh.ids[n] = true
 	}
 	for _, n := range stopped {
 		delete(sh.ids, n)
 	}
-	if sh.events < compactAfter || len(sh.ids) > compactMax {
-		return nil
-	}
-	before := sh.last
-	events = nil
-	add(allName, slices.Sorted(maps.Keys(sh.ids)))
-	if len(events) == 0 {
-		events = []persistence.Event{{Seq: sh.last + 1, Name: allName, Payload: encode(nil)}}
-	}
-	if err := s.journal.Append(ctx, idOf(id), epoch, events); err != nil {
-		sh.stale = true // not an error: the change itself is stored
-		return nil
-	}
-	sh.last, sh.events = sh.last+uint64(len(events)), 0
-	_ = s.journal.DeleteTo(ctx, idOf(id), epoch, before) // if this fails, the next compaction deletes them
 	return nil
+}
+
+// compact lists the running entities as started, and deletes the events before that list. The
+// journal has the same entities after each step, so an error loses nothing, and the next compaction
+// does the rest.
+func (s *Store) compact(ctx context.Context, id sharding.ShardID, sh *shard) {
+	before := sh.last
+	if s.write(ctx, id, sh, slices.Sorted(maps.Keys(sh.ids)), nil) == nil {
+		sh.events = int(sh.last - before)
+		_ = s.journal.DeleteTo(ctx, idOf(id), sh.epoch, before)
+	}
 }
 
 func encode(ids []string) []byte {
