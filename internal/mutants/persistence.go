@@ -139,8 +139,8 @@ var persistence = area{
 		breaks: "an at-most-once projection handles an event again after a failure",
 	}, {
 		name: "reminder-delivered-twice-at-once", file: "persistence/reminder/internal/core/scheduler.go",
-		old:    `if s.held[r.Key] || len(s.held) == s.cfg.Slots {`,
-		new:    `if len(s.held) == s.cfg.Slots {`,
+		old:    `		case held:`,
+		new:    `		case held && false:`,
 		checks: []check{reminderCore},
 		breaks: "a reminder is sent again while its entity is still handling it",
 	}, {
@@ -150,9 +150,9 @@ var persistence = area{
 		checks: []check{reminderCore},
 		breaks: "a reminder that an entity sets again when it arrives is delivered late",
 	}, {
-		name: "reminder-skips-an-occurrence", file: "persistence/reminder/internal/core/record.go",
-		old:    `time.Duration(d.Missed+1)`,
-		new:    `time.Duration(d.Missed+2)`,
+		name: "reminder-skips-an-occurrence", file: "persistence/reminder/internal/core/occurrence.go",
+		old:    `d.advance(d.Missed, Latest())`,
+		new:    `d.advance(d.Missed+1, Latest())`,
 		checks: []check{reminderCore},
 		breaks: "every other occurrence of a repeating reminder is skipped",
 	}, {

@@ -143,6 +143,7 @@ var foreign = map[string][]string{
 	"github.com/stretchr/testify":          {"testkit", "persistence/persistencetest", "cluster/lease", "remote/transport/transporttest", "examples/internal/process"},
 	"go.uber.org/goleak":                   {"testkit"},
 	"github.com/klauspost/compress":        {"remote"},
+	"github.com/netresearch/go-cron":       {"persistence/reminder"},
 	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
 	"modernc.org/sqlite":                   {"persistence/sqlite", "examples"},
 	"golang.org/x/sys":                     {"examples/artifactstate/internal/httpapi"}, // a filter of the kernel, in place of deprecated calls of package syscall

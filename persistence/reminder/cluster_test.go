@@ -52,6 +52,7 @@ type world struct {
 	starts map[string]int     // of entities
 	down   error              // what the store answers; nil: it works
 	silent bool               // the store doesn't answer
+	lost   string             // the node whose worker can't write
 	reader string             // the node whose worker has read last
 	refuse func(name string) error
 }
@@ -86,6 +87,24 @@ func (c connection) Next(ctx context.Context, kind string, in reminder.Slices, m
 	return c.Memory.Next(ctx, kind, in, most)
 }
 
+func (c connection) Update(ctx context.Context, kind string, changes []reminder.Change) error {
+	c.w.mu.Lock()
+	lost := c.w.lost == c.node
+	c.w.mu.Unlock()
+	if lost {
+		return errors.New("the node has lost its network")
+	}
+	return c.Memory.Update(ctx, kind, changes)
+}
+
+func (c connection) List(ctx context.Context, kind, entity string) ([]reminder.Record, error) {
+	found, err := c.Memory.List(ctx, kind, entity)
+	if entity == "slow" {
+		time.Sleep(time.Second)
+	}
+	return found, err
+}
+
 // alarm is an entity that notes when it rings.
 type alarm struct {
 	w    *world
@@ -112,22 +131,27 @@ func (a *alarm) Receive(ctx *actor.Context, msg message) {
 		a.w.heard[key] = append(a.w.heard[key], heard{m.Delivery, ctx.Now(), a.node.addr})
 		refuse := a.w.refuse
 		a.w.mu.Unlock()
+		if m.Name == "chain" { // sets itself again, as for each Monday
+			if err := a.node.reminders.Set(ctx, reminder.Reminder{Entity: a.id, Name: m.Name, At: m.Due.Add(7 * time.Second)}); err != nil {
+				ctx.Fail(err)
+				return
+			}
+		}
 		if refuse != nil {
 			if err := refuse(m.Name); err != nil {
 				ctx.Reply(actor.Failure{Err: err})
 				return
 			}
 		}
-		switch m.Name {
-		case "mute":
+		if m.Name == "mute" {
 			return
-		case "chain": // sets itself again, as for each Monday
-			if err := a.node.reminders.Set(ctx, reminder.Reminder{Entity: a.id, Name: m.Name, At: m.Due.Add(7 * time.Second)}); err != nil {
-				ctx.Fail(err)
-				return
-			}
 		}
 		actor.Reply(ctx, m, reminder.Done{})
+		if m.Name == "after" { // sets itself again when it has confirmed
+			if err := a.node.reminders.Set(ctx, reminder.Reminder{Entity: a.id, Name: m.Name, At: m.Due.Add(7 * time.Second)}); err != nil {
+				ctx.Fail(err)
+			}
+		}
 	}
 }
 

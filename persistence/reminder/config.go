@@ -28,7 +28,7 @@ type Config[M any] struct {
 	Workers int
 	// InFlightMax is how many deliveries of one worker may be under way. Default 100. With
 	// more, entities that don't answer hold up fewer others; with fewer, a flood of reminders
-	// after a pause is gentler to the entities.
+	// after a pause is gentler to the entities. Their values take up to 8 MiB together.
 	InFlightMax int
 	// Retry is the pause after the first failed delivery of a reminder, and the limit to
 	// which it grows. Default 1 s and 5 minutes.

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder/internal/core"
 )
 
 // Reminder is a message to an entity in the future.
@@ -18,13 +19,20 @@ type Reminder struct {
 	Entity string
 	// Name tells the reminders of an entity apart, 1 to 170 bytes.
 	Name string
-	// At is when the reminder is due. If that is in the past, it is delivered at once.
+	// At is when the reminder is due. If that is in the past, it is delivered at once. With
+	// Cron, the first occurrence is the first match at or after At, and the default is now.
 	At time.Time
-	// Every is the time between two repetitions, at least a second. Default 0: none.
+	// Every is the time between two repetitions, at least a second, and so short that the second
+	// occurrence is before 2262. Default 0: none.
 	Every time.Duration
 	// Value comes with each delivery. Its type must be registered with the system's codec
 	// registry, and it may take up to 64 KiB when encoded. Default nil.
 	Value any
+	// Cron repeats the reminder by the calendar, in place of Every. It has the five fields of a
+	// crontab, such as "0 9 * * MON-FRI" or "30 23 L * *", or is a name such as "@monthly".
+	Cron string
+	// Zone is the IANA time zone of Cron, such as "Europe/Berlin". Default "UTC".
+	Zone string
 }
 
 // idMax is the longest name of a reminder, and the longest id of an entity, in bytes.
@@ -32,9 +40,6 @@ const idMax = 170
 
 // payloadMax is the longest encoded value in bytes. A worker reads many at once.
 const payloadMax = 64 << 10
-
-// latest is the last time that a reminder can have: stores keep nanoseconds in 64 bits.
-var latest = time.Date(2262, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // check returns an error, which wraps persistence.ErrInvalid, for a reminder that can't be
 // stored or delivered.
@@ -45,10 +50,16 @@ func (r Reminder) check() error {
 		what = fmt.Sprintf("Entity is %.200q; want 1 to %d bytes of text", r.Entity, idMax)
 	case !storable(r.Name):
 		what = fmt.Sprintf("Name is %.200q; want 1 to %d bytes of text", r.Name, idMax)
-	case r.At.Before(time.Unix(0, 0)) || r.At.After(latest):
+	case r.At.Before(time.Unix(0, 0)) || r.At.After(core.Latest()):
 		what = fmt.Sprintf("At is %v; want a time from 1970 to 2261", r.At)
 	case r.Every < 0 || r.Every > 0 && r.Every < time.Second:
 		what = fmt.Sprintf("Every is %v; want at least a second, or 0 for no repetition", r.Every)
+	case r.At.Add(r.Every).After(core.Latest()):
+		what = fmt.Sprintf("Every is %v, so the second occurrence would be after 2261; want a shorter period, or 0 for no repetition", r.Every)
+	case r.Cron != "" && r.Every != 0:
+		what = "both Cron and Every are set; want only one kind of repetition"
+	case r.Cron == "" && r.Zone != "":
+		what = fmt.Sprintf("Zone is %.200q without Cron; set Cron, or put the zone into At", r.Zone)
 	default:
 		return nil
 	}
@@ -72,7 +83,7 @@ type Delivery struct {
 	// Due is when the reminder was due.
 	Due time.Time
 	// Missed is how many later occurrences of a repeating reminder have also come due since
-	// then. They aren't delivered separately.
+	// then. They aren't delivered separately. If a delivery is repeated, it has the same Missed.
 	Missed int
 	// Tries is how many deliveries of this occurrence have failed before.
 	Tries int

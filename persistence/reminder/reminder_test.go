@@ -2,6 +2,7 @@ package reminder
 
 import (
 	"context"
+	"math"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +42,17 @@ func TestMistakes(t *testing.T) {
 		"Name is":                    func(r *Reminder) { r.Name = "\xff" },
 		"At is 0001":                 func(r *Reminder) { r.At = time.Time{} },
 		"Every is 1ms":               func(r *Reminder) { r.Every = time.Millisecond },
+		"would be after 2261":        func(r *Reminder) { r.Every = math.MaxInt64 },
+		"both Cron and Every":        func(r *Reminder) { r.Cron, r.Every = "@daily", time.Hour },
+		"without Cron":               func(r *Reminder) { r.Zone = "Asia/Tokyo" },
+		"want five fields":           func(r *Reminder) { r.Cron = "0 0 9 * * *" },
+		"above maximum":              func(r *Reminder) { r.Cron = "0 24 * * *" },
+		"set Every":                  func(r *Reminder) { r.Cron = "@every 1h" },
+		"matches no date":            func(r *Reminder) { r.Cron = "0 0 30 2 *" },
+		"unknown time zone":          func(r *Reminder) { r.Cron, r.Zone = "@daily", "Europe/Atlantis" },
+		"may differ between nodes":   func(r *Reminder) { r.Cron, r.Zone = "@daily", "Local" },
+		"name it once":               func(r *Reminder) { r.Cron, r.Zone = "TZ=UTC @daily", "Asia/Tokyo" },
+		"Cron has 500 bytes":         func(r *Reminder) { r.Cron = strings.Repeat("1,", 250) },
 		"Value has 70":               func(r *Reminder) { r.Value = strings.Repeat("x", 70_000) },
 		"greeting is not registered": func(r *Reminder) { r.Value = greeting{} },
 	} {

@@ -20,6 +20,7 @@ type Service[M any] struct {
 	cfg    Config[M]
 	sys    *actor.System
 	set    *counter
+	table  *table
 	daemon atomic.Pointer[sharding.Daemon[signal]] // nil: not started
 }
 
@@ -41,7 +42,7 @@ func New[M any](sys *actor.System, cfg Config[M]) (*Service[M], error) {
 		return nil, fmt.Errorf("reminders %q: %w", cfg.Name, err)
 	}
 	set, err := actor.Extension(sys, func(*actor.System) (*counter, error) { return &counter{}, nil })
-	return &Service[M]{cfg: cfg, sys: sys, set: set}, err
+	return &Service[M]{cfg: cfg, sys: sys, set: set, table: &table{kind: cfg.Name, store: cfg.Store}}, err
 }
 
 // Start makes this node take part in the deliveries. entity returns the ref to an entity;
@@ -59,7 +60,7 @@ func (s *Service[M]) Start(cl *cluster.Cluster, entity func(id string) actor.Ref
 	daemon, err := sharding.StartDaemon(cl, sharding.DaemonConfig[signal]{
 		Name: "reminders-" + s.cfg.Name, Role: s.cfg.Role, Count: s.cfg.workers(),
 		New: func(w sharding.Worker) actor.Receiver[signal] {
-			return &worker{kind: s.cfg.Name, store: s.cfg.Store, slices: slicesOf(w.Index, w.Count),
+			return &worker{table: s.table, slices: slicesOf(w.Index, w.Count),
 				inFlightMax: s.cfg.inFlightMax(), retry: s.cfg.retry(), send: send}
 		},
 	})
@@ -93,48 +94,58 @@ func workerOf(slice, count int) int { return ((slice+1)*count - 1) / persistence
 // Once it has returned nil, the reminder will be delivered. If it fails, the reminder may or
 // may not be stored; call it again.
 //
+// If the delivery of the replaced reminder has begun, that occurrence is still tried until it is
+// confirmed, and the new reminder comes after it. [Service.Cancel] ends both.
+//
 // Set blocks until the reminder is stored, ctx ends, or the store hasn't answered for 10 s.
 // Errors wrap persistence.ErrInvalid if the reminder is out of range.
 func (s *Service[M]) Set(ctx context.Context, r Reminder) error {
 	record, err := s.record(r)
+	var next time.Time
 	if err == nil {
-		err = s.call(ctx, func(ctx context.Context) error { return s.cfg.Store.Set(ctx, s.cfg.Name, record) })
+		err = s.call(ctx, func(ctx context.Context) (err error) {
+			next, err = s.table.set(ctx, record, s.sys.Clock().Now())
+			return err
+		})
 	}
 	if err != nil {
 		return fmt.Errorf("set reminder %q of %s %q: %w", r.Name, s.cfg.Name, r.Entity, err)
 	}
 	if d := s.daemon.Load(); d != nil && d.Count() > 0 { // otherwise the worker sees it at its next look
-		d.Ref(workerOf(persistence.SliceOf(r.Entity), d.Count())).Tell(changed{record.At})
+		d.Ref(workerOf(persistence.SliceOf(r.Entity), d.Count())).Tell(changed{next})
 	}
 	return nil
 }
 
 // record returns a reminder in the form in which it is stored.
 func (s *Service[M]) record(r Reminder) (Record, error) {
-	if err := r.check(); err != nil {
+	if r.Cron != "" && r.At.IsZero() {
+		r.At = s.sys.Clock().Now().Add(time.Nanosecond) // not the match that a handler may be called for right now
+	}
+	err := r.check()
+	if err == nil && r.Cron != "" {
+		r.At, err = s.table.firstMatch(r)
+	}
+	if err != nil {
 		return Record{}, err
 	}
 	at := r.At.UTC().Round(0) // without its monotonic reading
 	out := Record{Key: Key{Entity: r.Entity, Name: r.Name}, Every: r.Every, Occurrence: Occurrence{Due: at, At: at}}
 	out.Revision = strconv.FormatUint(s.sys.UID(), 36) + "." + strconv.FormatUint(s.set.Add(1), 36)
-	if r.Value == nil {
-		return out, nil
+	if r.Value != nil {
+		out.Type, out.Payload, err = s.sys.Registry().Encode(s.sys.Scope(), nil, r.Value)
 	}
-	var err error
-	out.Type, out.Payload, err = s.sys.Registry().Encode(s.sys.Scope(), nil, r.Value)
 	if err == nil && len(out.Payload) > payloadMax {
 		err = fmt.Errorf("%w: Value has %d bytes; want at most %d", persistence.ErrInvalid, len(out.Payload), payloadMax)
 	}
-	return out, err
+	return envelope{cron: r.Cron, zone: r.Zone}.wrap(out), err
 }
 
-// Cancel removes a reminder. Cancelling one that doesn't exist does nothing. One that is
-// being delivered may still arrive. Cancel blocks like [Service.Set], and can be repeated.
+// Cancel removes a reminder, and ends the retries of one that it has replaced. Cancelling one
+// that doesn't exist does nothing. One that is being delivered may still arrive. Cancel blocks
+// like [Service.Set], and can be repeated.
 func (s *Service[M]) Cancel(ctx context.Context, entity, name string) error {
-	err := s.call(ctx, func(ctx context.Context) error {
-		_, err := s.cfg.Store.Cancel(ctx, s.cfg.Name, Key{Entity: entity, Name: name})
-		return err
-	})
+	err := s.call(ctx, func(ctx context.Context) error { return s.table.cancel(ctx, Key{Entity: entity, Name: name}) })
 	if err != nil {
 		return fmt.Errorf("cancel reminder %q of %s %q: %w", name, s.cfg.Name, entity, err)
 	}
@@ -156,11 +167,15 @@ func (s *Service[M]) List(ctx context.Context, entity string) ([]Reminder, error
 	var all []Reminder
 	var errs []error
 	for _, r := range records {
+		e, _, _ := unwrap(r) // valueOf returns the error
+		if e.replaced != "" {
+			continue
+		}
 		value, err := valueOf(s.sys, r)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("reminder %q of %s %q: %w", r.Name, s.cfg.Name, entity, err))
 		}
-		all = append(all, Reminder{Entity: r.Entity, Name: r.Name, At: r.Due, Every: r.Every, Value: value})
+		all = append(all, Reminder{Entity: r.Entity, Name: r.Name, At: r.Due, Every: r.Every, Value: value, Cron: e.cron, Zone: e.zone})
 	}
 	return all, errors.Join(errs...)
 }
@@ -190,8 +205,9 @@ var errSilent = fmt.Errorf("%w: no answer within %v", persistence.ErrUnavailable
 
 // valueOf decodes the value of a reminder.
 func valueOf(sys *actor.System, r Record) (any, error) {
-	if r.Type == "" {
-		return nil, nil
+	_, r, err := unwrap(r)
+	if err != nil || r.Type == "" {
+		return nil, err
 	}
 	return sys.Registry().Decode(sys.Scope(), r.Type, r.Payload)
 }

@@ -55,20 +55,13 @@ const (
 VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11)
 ON CONFLICT (kind, entity, name) DO UPDATE SET revision = excluded.revision, every_ns = excluded.every_ns, type = excluded.type,
 	payload = excluded.payload, due_ns = excluded.due_ns, at_ns = excluded.at_ns, tries = excluded.tries`
-	cancelRow  = "DELETE FROM troupe_reminder WHERE kind = $1 AND entity = $2 AND name = $3"
-	selectRows = "SELECT entity, name, revision, every_ns, type, payload, due_ns, at_ns, tries FROM troupe_reminder WHERE kind = $1 AND "
-	ofEntity   = selectRows + "entity = $2"
-	first      = selectRows + "slice BETWEEN $2 AND $3 ORDER BY at_ns LIMIT $4"
+	cancelRow = "DELETE FROM troupe_reminder WHERE kind = $1 AND entity = $2 AND name = $3"
 
-	// What was delivered is in a list of values, because a statement for each reminder takes
-	// many times as long.
-	removeRows = `WITH was (entity, name, revision, due_ns) AS (VALUES %s)
-DELETE FROM troupe_reminder WHERE kind = $1 AND (entity, name, revision, due_ns) IN (SELECT entity, name, revision, due_ns FROM was)`
-	updateRows = `WITH was (entity, name, revision, due_ns, next_ns, at_ns, tries) AS (VALUES %s)
-UPDATE troupe_reminder SET due_ns = was.next_ns, at_ns = was.at_ns, tries = was.tries FROM was
-WHERE kind = $1 AND troupe_reminder.entity = was.entity AND troupe_reminder.name = was.name
-	AND troupe_reminder.revision = was.revision AND troupe_reminder.due_ns = was.due_ns`
-	rowsMax = 100 // in one statement
+	// selectRows takes the expression for the payload, and the rest of the condition.
+	selectRows = "SELECT entity, name, revision, every_ns, type, %s, coalesce(length(payload), 0), due_ns, at_ns, tries FROM troupe_reminder WHERE kind = $1 AND %s"
+	ofEntity   = "entity = $2"
+	byName     = "entity = $2 AND name IN ($3, $4)"
+	first      = "slice BETWEEN $2 AND $3 ORDER BY at_ns LIMIT $4"
 )
 
 // Set implements [Store].
@@ -94,18 +87,37 @@ func (s *SQL) Cancel(ctx context.Context, kind string, key Key) (bool, error) {
 
 // List implements [Store].
 func (s *SQL) List(ctx context.Context, kind, entity string) ([]Record, error) {
-	found, err := s.read(ctx, ofEntity, kind, entity)
+	found, err := s.records(ctx, ofEntity, kind, entity)
 	slices.SortFunc(found, func(a, b Record) int { return cmp.Compare(a.Name, b.Name) }) // databases differ in how they sort text
 	return found, err
 }
 
 // Next implements [Store].
 func (s *SQL) Next(ctx context.Context, kind string, in Slices, most int) ([]Record, error) {
-	return s.read(ctx, first, kind, in.From, in.To, most)
+	return s.records(ctx, first, kind, in.From, in.To, most)
 }
 
-func (s *SQL) read(ctx context.Context, query string, args ...any) (found []Record, err error) {
-	query, err = s.sql(ctx, query)
+// get returns the reminder with a key, and the one of the same entity with another name.
+func (s *SQL) get(ctx context.Context, kind string, key Key, other string) ([]Record, error) {
+	return s.records(ctx, byName, kind, key.Entity, key.Name, other)
+}
+
+// heads is Next with only the beginnings of the payloads, because most reminders that a worker reads
+// aren't due, or are being delivered.
+func (s *SQL) heads(ctx context.Context, kind string, in Slices, most int) ([]head, error) {
+	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", headMax), first, kind, in.From, in.To, most)
+}
+
+func (s *SQL) records(ctx context.Context, condition string, args ...any) (found []Record, err error) {
+	heads, err := s.read(ctx, "payload", condition, args...)
+	for _, h := range heads {
+		found = append(found, h.Record)
+	}
+	return found, err
+}
+
+func (s *SQL) read(ctx context.Context, payload, condition string, args ...any) (found []head, err error) {
+	query, err := s.sql(ctx, fmt.Sprintf(selectRows, payload, condition))
 	if err != nil {
 		return nil, err
 	}
@@ -115,68 +127,15 @@ func (s *SQL) read(ctx context.Context, query string, args ...any) (found []Reco
 	}
 	defer func() { err = errors.Join(err, rows.Close()) }()
 	for rows.Next() {
-		var r Record
+		var h head
 		var due, at int64
-		if err := rows.Scan(&r.Entity, &r.Name, &r.Revision, &r.Every, &r.Type, &r.Payload, &due, &at, &r.Tries); err != nil {
+		if err := rows.Scan(&h.Entity, &h.Name, &h.Revision, &h.Every, &h.Type, &h.Payload, &h.size, &due, &at, &h.Tries); err != nil {
 			return nil, err
 		}
-		r.Due, r.At = time.Unix(0, due).UTC(), time.Unix(0, at).UTC()
-		found = append(found, r)
+		h.Due, h.At = time.Unix(0, due).UTC(), time.Unix(0, at).UTC()
+		found = append(found, h)
 	}
 	return found, rows.Err()
-}
-
-// Update implements [Store]. One transaction stores all changes.
-func (s *SQL) Update(ctx context.Context, kind string, changes []Change) error {
-	remove, err := s.sql(ctx, removeRows)
-	if err != nil {
-		return err
-	}
-	update, err := s.sql(ctx, updateRows)
-	if err != nil {
-		return err
-	}
-	changes = slices.SortedFunc(slices.Values(changes), func(a, b Change) int { // so that two transactions don't wait for each other
-		return cmp.Or(cmp.Compare(a.Entity, b.Entity), cmp.Compare(a.Name, b.Name))
-	})
-	var removed, updated [][]any
-	for _, c := range changes {
-		row := []any{c.Entity, c.Name, c.Revision, c.Due.UnixNano()}
-		if c.Next == (Occurrence{}) {
-			removed = append(removed, row)
-		} else {
-			updated = append(updated, append(row, c.Next.Due.UnixNano(), c.Next.At.UnixNano(), c.Next.Tries))
-		}
-	}
-	return s.writer.Transact(ctx, s.DB, sqltable.Options{}, func(tx *sql.Tx) error {
-		return errors.Join(execAll(ctx, tx, remove, kind, removed), execAll(ctx, tx, update, kind, updated))
-	})
-}
-
-// execAll executes a statement with a list of values, in several parts if it is long.
-func execAll(ctx context.Context, tx *sql.Tx, statement, kind string, rows [][]any) error {
-	types := []string{"TEXT", "TEXT", "TEXT", "BIGINT", "BIGINT", "BIGINT", "INTEGER"}
-	for some := range slices.Chunk(rows, rowsMax) {
-		var list strings.Builder
-		args := []any{kind}
-		for i, row := range some {
-			for j, value := range row {
-				args = append(args, value)
-				before := ", "
-				switch {
-				case j == 0 && i == 0:
-					before = "("
-				case j == 0:
-					before = "), ("
-				}
-				fmt.Fprintf(&list, "%sCAST($%d AS %s)", before, len(args), types[j])
-			}
-		}
-		if _, err := tx.ExecContext(ctx, fmt.Sprintf(statement, list.String()+")"), args...); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // sql returns a statement with the table's name. It makes the table if it is missing.

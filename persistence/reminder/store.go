@@ -29,6 +29,9 @@ type Slices struct{ From, To int }
 // methods block until they are done or ctx ends, and are safe for concurrent use. Each takes
 // effect as a whole or not at all, except Update. Every implementation must pass the
 // conformance kit of package remindertest.
+//
+// A store doesn't interpret records. Cron expressions are a part of Type and Payload, so a payload
+// can be up to 1 KiB longer than its value.
 type Store interface {
 	// Set stores r in place of the reminder with its key.
 	Set(ctx context.Context, kind string, r Record) error

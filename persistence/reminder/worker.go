@@ -1,7 +1,10 @@
 package reminder
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -12,8 +15,7 @@ import (
 // worker delivers the reminders of some slices. It carries out what a core.Scheduler
 // decides.
 type worker struct {
-	kind        string
-	store       Store
+	*table
 	slices      Slices
 	inFlightMax int
 	retry       actor.Backoff
@@ -35,6 +37,11 @@ const (
 	readEvery = 10 * time.Second
 	// logEvery is the time between two messages in the log about failed deliveries.
 	logEvery = time.Minute
+	// lead is how long before its time a delivery may be marked as begun, so that the write
+	// doesn't delay it.
+	lead = 100 * time.Millisecond
+	// inFlightBytesMax limits the encoded values of the deliveries that are under way.
+	inFlightBytesMax = 8 << 20
 )
 
 // The keys of the worker's timers.
@@ -46,9 +53,10 @@ type (
 // PreStart takes the first look at the store.
 func (w *worker) PreStart(ctx *actor.Context) error {
 	random := ctx.System().Rand("reminders " + w.kind)
-	w.scheduler = core.New(core.Config{Slots: w.inFlightMax, ReadEvery: readEvery, Delay: func(failures int) time.Duration {
-		return w.retry.Delay(failures, random)
-	}})
+	w.scheduler = core.New(core.Config{
+		Slots: w.inFlightMax, Bytes: inFlightBytesMax, ReadEvery: readEvery, Lead: lead,
+		Delay: func(failures int) time.Duration { return w.retry.Delay(failures, random) },
+	})
 	w.step(ctx, core.Tick{})
 	return nil
 }
@@ -68,25 +76,60 @@ func (w *worker) Receive(ctx *actor.Context, msg signal) {
 
 // step gives the scheduler an event and carries out what it decides.
 func (w *worker) step(ctx *actor.Context, event any) {
-	todo := w.scheduler.Step(ctx.Now(), event)
+	now := ctx.Now()
+	todo := w.scheduler.Step(now, event)
 	if todo.Read > 0 {
 		w.ask(ctx, func(c context.Context) (any, error) {
-			records, err := w.store.Next(c, w.kind, w.slices, todo.Read)
-			return core.Read{Records: records}, err
+			items, err := w.next(c, w.slices, todo.Read, now.Add(2*lead))
+			return core.Read{Items: items}, err
 		})
 	}
 	if len(todo.Write) > 0 {
 		w.ask(ctx, func(c context.Context) (any, error) {
-			return core.Written{}, w.store.Update(c, w.kind, todo.Write)
+			err := w.store.Update(c, w.kind, todo.Write)
+			if locked, ok := errors.AsType[lockedError](err); ok {
+				return core.Written{Locked: locked.keys}, nil
+			}
+			return core.Written{}, err
 		})
 	}
 	if !todo.Wake.IsZero() && !todo.Wake.Equal(w.wake) {
 		w.wake = todo.Wake
 		ctx.AfterKey(wakeTimer{}, max(0, todo.Wake.Sub(ctx.Now())), tick{})
 	}
+	var large []core.Delivery
 	for _, d := range todo.Deliver {
-		w.deliver(ctx, d)
+		if len(d.Payload) < d.Size {
+			large = append(large, d)
+		} else {
+			w.deliver(ctx, d, d.Err)
+		}
 	}
+	if len(large) > 0 {
+		w.load(ctx, large)
+	}
+}
+
+// load reads the values that were too large to come with their reminders, and delivers them.
+func (w *worker) load(ctx *actor.Context, large []core.Delivery) {
+	clock := ctx.System().Clock()
+	actor.Go(ctx, func(c context.Context) ([]Record, error) {
+		c, end := limited(c, clock)
+		defer end()
+		return w.whole(c, large)
+	}, func(records []Record, err error) {
+		for i, d := range large {
+			switch {
+			case i >= len(records):
+				w.deliver(ctx, d, fmt.Errorf("read the value: %w", err))
+			case records[i].Revision != d.Revision: // cancelled or replaced in the meantime
+				w.step(ctx, core.Failed{Delivery: d})
+			default:
+				d.Payload = records[i].Payload
+				w.deliver(ctx, d, d.Err)
+			}
+		}
+	})
 }
 
 // ask calls the store on another goroutine. Its result is an event for the scheduler. An
@@ -128,11 +171,11 @@ func (w *worker) answered(ctx *actor.Context, call int, event any, err error) {
 	w.step(ctx, event)
 }
 
-// deliver sends a reminder to its entity.
-func (w *worker) deliver(ctx *actor.Context, due core.Delivery) {
+// deliver sends a reminder to its entity, unless there is a reason why it can't be sent.
+func (w *worker) deliver(ctx *actor.Context, due core.Delivery, obstacle error) {
 	d := Delivery{
 		ID:   due.Revision + "." + strconv.FormatInt(due.Due.UnixNano(), 36),
-		Name: due.Name, Due: due.Due, Missed: due.Missed, Tries: due.Tries,
+		Name: due.Reminder.Name, Due: due.Due, Missed: due.Missed, Tries: due.Tries,
 	}
 	then := func(err error) {
 		if err != nil {
@@ -143,7 +186,7 @@ func (w *worker) deliver(ctx *actor.Context, due core.Delivery) {
 		w.step(ctx, core.Delivered{Delivery: due})
 	}
 	value, err := valueOf(ctx.System(), due.Record)
-	if err != nil {
+	if err = cmp.Or(obstacle, err); err != nil {
 		then(err)
 		return
 	}

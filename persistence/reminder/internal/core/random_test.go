@@ -31,6 +31,7 @@ type world struct {
 	rows    map[core.Key]core.Record
 	owners  []*owner
 	told    map[string]int  // deliveries by revision and time
+	missed  map[string]int  // what they said was missed
 	covered map[string]bool // occurrences that an entity has confirmed, by revision and time
 	set     int
 	first   map[string]time.Time // when each revision is due first
@@ -77,7 +78,7 @@ func (w *world) step(o *owner, event any) {
 		rows := slices.SortedFunc(maps.Values(w.rows), func(a, b core.Record) int {
 			return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Name, b.Name))
 		})
-		w.work(o, func() {}, core.Read{Records: rows[:min(out.Read, len(rows))]})
+		w.work(o, func() {}, found(rows[:min(out.Read, len(rows))]...))
 	}
 	if len(out.Write) > 0 {
 		w.work(o, func() { w.update(out.Write) }, core.Written{})
@@ -86,9 +87,13 @@ func (w *world) step(o *owner, event any) {
 		require.False(w.t, o.keys[d.Key], "%v is delivered twice at the same time", d.Key)
 		o.keys[d.Key] = true
 		require.LessOrEqual(w.t, len(o.flights), slots)
-		require.False(w.t, d.At.After(w.now) || d.At.Before(d.Due), "%v comes too early", d)
+		require.False(w.t, d.At.Truncate(time.Millisecond).After(w.now) || d.At.Before(d.Due), "%v comes too early", d)
 		require.False(w.t, w.prompt && w.now.Sub(d.At) > 3*time.Second, "%v comes too late", d)
 		w.told[id(d.Record, d.Due)]++
+		if missed, again := w.missed[id(d.Record, d.Due)]; again && len(w.owners) == 1 {
+			require.Equal(w.t, missed, d.Missed, "%v is repeated with another count", d)
+		}
+		w.missed[id(d.Record, d.Due)] = d.Missed
 		o.flights = append(o.flights, w.flight(o, d))
 	}
 }
@@ -189,9 +194,9 @@ func (w *world) run(end time.Time, user bool) {
 }
 
 func play(t *testing.T, seed uint64, owners int, faults bool) *world {
-	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), faults: faults, prompt: !faults, now: second(0), rows: map[core.Key]core.Record{}, told: map[string]int{}, covered: map[string]bool{}, first: map[string]time.Time{}}
+	w := &world{t: t, random: rand.New(rand.NewPCG(seed, 0)), faults: faults, prompt: !faults, now: second(0), rows: map[core.Key]core.Record{}, told: map[string]int{}, missed: map[string]int{}, covered: map[string]bool{}, first: map[string]time.Time{}}
 	for range owners {
-		o := &owner{keys: map[core.Key]bool{}, Scheduler: core.New(core.Config{Slots: slots, ReadEvery: 10 * time.Second, Delay: func(n int) time.Duration {
+		o := &owner{keys: map[core.Key]bool{}, Scheduler: core.New(core.Config{Slots: slots, Bytes: 1, Lead: 100 * time.Millisecond, ReadEvery: 10 * time.Second, Delay: func(n int) time.Duration {
 			return min(time.Second<<min(n, 10), delayMax)
 		}})}
 		w.owners = append(w.owners, o)

@@ -14,7 +14,8 @@ type Key struct {
 type Occurrence struct {
 	// Due is when the entity wants to be reminded.
 	Due time.Time
-	// At is when the next delivery is tried: Due, or later if deliveries have failed.
+	// At is when the next delivery is tried: Due, or later if deliveries have failed. A store
+	// must keep its nanoseconds, which record whether the delivery has begun.
 	At time.Time
 	// Tries is how many deliveries of this occurrence have failed.
 	Tries int
@@ -43,36 +44,4 @@ type Change struct {
 	// Next takes the place of the occurrence. If it is the zero Occurrence, the reminder is
 	// done and is removed.
 	Next Occurrence
-}
-
-// Delivery is an occurrence that is due.
-type Delivery struct {
-	Record
-	// Missed is how many later occurrences are due as well. This delivery stands for them.
-	Missed int
-}
-
-// newDelivery returns the delivery of a reminder that is due.
-func newDelivery(r Record, now time.Time) Delivery {
-	d := Delivery{Record: r}
-	if r.Every > 0 {
-		d.Missed = int(now.Sub(r.Due) / r.Every)
-	}
-	return d
-}
-
-// done is the change after the entity has confirmed d.
-func (d Delivery) done() Change {
-	c := Change{Key: d.Key, Revision: d.Revision, Due: d.Due}
-	if d.Every > 0 {
-		next := d.Due.Add(time.Duration(d.Missed+1) * d.Every)
-		c.Next = Occurrence{Due: next, At: next}
-	}
-	return c
-}
-
-// again is the change after a delivery has failed.
-func (d Delivery) again(at time.Time) Change {
-	next := Occurrence{Due: d.Due, At: at, Tries: d.Tries + 1}
-	return Change{Key: d.Key, Revision: d.Revision, Due: d.Due, Next: next}
 }

@@ -9,33 +9,57 @@ import (
 type Config struct {
 	// Slots is how many deliveries may be under way, or wait for their outcome to be stored.
 	Slots int
+	// Bytes is the size of their payloads from which no further delivery starts.
+	Bytes int
 	// ReadEvery is the longest time between two reads, also while the store fails.
 	ReadEvery time.Duration
+	// Lead is how long before its time an occurrence may be marked as begun. The scheduler wakes
+	// for that half as early, so that one write marks many.
+	Lead time.Duration
 	// Delay returns the pause after so many failures before the present one.
 	Delay func(failures int) time.Duration
 }
 
+// lockedFor is the pause before a change of a locked record is tried again.
+const lockedFor = time.Second
+
 // Scheduler delivers the reminders of some slices. It keeps none in memory except those
 // under way: it reads the first ones from the store, and again when it has dealt with
-// them. Make one with [New].
+// them. An occurrence is marked as begun, read again, delivered, and its outcome stored.
+// Make one with [New].
 type Scheduler struct {
 	cfg Config
 
-	held    map[Key]bool // being delivered, or the outcome isn't stored yet
-	changes []Change     // outcomes that aren't stored yet
-	writing int          // how many of them are being stored
+	held    map[Key]int // payload sizes of the reminders that are being delivered, or have a change that isn't stored yet
+	bytes   int         // their sum
+	changes []pending   // not stored yet
+	writing int         // how many of them are being stored
+	locked  []pending   // not stored, because another transaction has locked their records
+	unlock  time.Time   // when these are tried again
+	recent  outcomes
+	// marks are those that were stored and not read back yet. They stand in if a store rounds times.
+	marks map[Key]Change
 
 	busy     bool      // the store is reading or writing
 	failures int       // of the store, in a row
 	resume   time.Time // when the store is tried again after a failure
 
 	look bool      // some reminder may be due that isn't held
-	next time.Time // when the next one is due, as far as known; zero: none is known
+	next time.Time // when the next one needs attention, as far as known; zero: none is known
 	read time.Time // when the last read began
 }
 
+// pending is a change that isn't stored yet.
+type pending struct {
+	Change
+	reminder Key
+	mark     bool // it is out of date if it isn't stored at once
+}
+
 // New returns a scheduler. Its first event must be a [Tick].
-func New(cfg Config) *Scheduler { return &Scheduler{cfg: cfg, held: map[Key]bool{}, look: true} }
+func New(cfg Config) *Scheduler {
+	return &Scheduler{cfg: cfg, held: map[Key]int{}, marks: map[Key]Change{}, look: true}
+}
 
 // The events of a [Scheduler].
 type (
@@ -44,9 +68,9 @@ type (
 	// Changed says that a reminder was set, and when it is due.
 	Changed struct{ At time.Time }
 	// Read is the result of [Actions.Read], sorted by the times of the next deliveries.
-	Read struct{ Records []Record }
-	// Written says that [Actions.Write] is done.
-	Written struct{}
+	Read struct{ Items []Item }
+	// Written says that [Actions.Write] is done, except for the records in Locked.
+	Written struct{ Locked []Key }
 	// StoreFailed says that [Actions.Read] or [Actions.Write] has failed, or may have.
 	StoreFailed struct{}
 	// Delivered says that an entity has confirmed a delivery.
@@ -71,57 +95,144 @@ type Actions struct {
 
 // Step handles an event.
 func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
+	s.recent.expire(now)
 	switch e := event.(type) {
 	case Changed:
-		s.expect(e.At)
+		s.expect(e.At.Add(-s.cfg.Lead / 2))
 	case Read:
 		s.busy, s.failures = false, 0
-		s.take(now, e.Records, &out)
+		s.take(now, e.Items, &out)
 	case Written:
-		for _, c := range s.changes[:s.writing] {
-			delete(s.held, c.Key)
-		}
-		s.changes = slices.Delete(s.changes, 0, s.writing)
+		s.written(now, e.Locked)
 		s.busy, s.failures = false, 0
 		s.look = true // a reminder may have been set again while it was held
 	case StoreFailed:
+		s.changes = s.withoutMarks(s.changes)
 		s.busy, s.look = false, true
 		s.resume = now.Add(min(s.cfg.Delay(s.failures), s.cfg.ReadEvery))
 		s.failures++
 	case Delivered:
-		s.changes = append(s.changes, e.done())
+		s.changes = append(s.changes, pending{Change: e.done(), reminder: e.Reminder})
+		s.recent.add(now, e.Delivery, Occurrence{})
 	case Failed:
-		s.changes = append(s.changes, e.again(now.Add(s.cfg.Delay(e.Tries))))
+		again := e.again(now.Add(s.cfg.Delay(e.Tries)))
+		s.changes = append(s.changes, pending{Change: again, reminder: e.Reminder})
+		s.recent.add(now, e.Delivery, again.Next)
 	}
 	s.plan(now, &out)
 	return out
 }
 
-// expect notes that a reminder is due at a time.
+// expect notes that a reminder needs attention at a time.
 func (s *Scheduler) expect(at time.Time) {
 	if s.next.IsZero() || at.Before(s.next) {
 		s.next = at
 	}
 }
 
-// take delivers what is due among the reminders that were read.
-func (s *Scheduler) take(now time.Time, records []Record, out *Actions) {
-	for _, r := range records {
-		if r.At.After(now) {
-			s.expect(r.At)
-			return
+func (s *Scheduler) hold(reminder Key, size int) {
+	s.held[reminder] = size
+	s.bytes += size
+}
+
+func (s *Scheduler) release(reminder Key) {
+	s.bytes -= s.held[reminder]
+	delete(s.held, reminder)
+}
+
+// extra is how many locked records don't count against the slots.
+func (s *Scheduler) extra() int { return min(len(s.locked), 4*s.cfg.Slots) }
+
+// full reports whether no further reminder can be held. There is another look when a change is stored.
+func (s *Scheduler) full() bool {
+	return len(s.held) >= s.cfg.Slots+s.extra() || s.bytes >= s.cfg.Bytes
+}
+
+// written releases the reminders whose changes are stored, and sets the locked ones aside.
+func (s *Scheduler) written(now time.Time, locked []Key) {
+	for _, c := range s.changes[:s.writing] {
+		s.release(c.reminder)
+		switch {
+		case slices.Contains(locked, c.Key):
+			if len(s.locked) == 0 {
+				s.unlock = now.Add(lockedFor)
+			}
+			s.locked = append(s.locked, c)
+			s.hold(c.reminder, 0)
+		case c.mark:
+			s.marks[c.Key] = c.Change
 		}
-		if s.held[r.Key] || len(s.held) == s.cfg.Slots {
-			continue // there is another look when an outcome is stored
+	}
+	s.changes = slices.Delete(s.changes, 0, s.writing)
+}
+
+// withoutMarks gives up the marks among changes. The next read makes new ones.
+func (s *Scheduler) withoutMarks(changes []pending) []pending {
+	return slices.DeleteFunc(changes, func(c pending) bool {
+		if c.mark {
+			s.release(c.reminder)
 		}
-		s.held[r.Key] = true
-		out.Deliver = append(out.Deliver, newDelivery(r, now))
+		return c.mark
+	})
+}
+
+// take delivers what is due among the reminders that were read, and marks what will be soon.
+func (s *Scheduler) take(now time.Time, items []Item, out *Actions) {
+	marks := s.marks
+	s.marks = map[Key]Change{}
+	var soon []Item // not marked
+	for _, i := range items {
+		begun := i.Err != nil || i.Begun(now)
+		if m, ok := marks[i.Key]; ok && !begun && m.Revision == i.Revision && m.Due.Equal(i.Due) {
+			s.marks[i.Key], i.Occurrence, begun = m, m.Next, true
+		}
+		_, held := s.held[i.Reminder]
+		missed, outdated := s.recent.missedBy(i)
+		switch {
+		case held:
+		case outdated:
+			s.change(i, missed, false)
+		case begun && i.tryAt().After(now):
+			s.expect(i.tryAt())
+		case begun:
+			if !s.full() {
+				s.hold(i.Reminder, i.Size)
+				out.Deliver = append(out.Deliver, newDelivery(i))
+			}
+		case i.Unchecked || i.tryAt().After(now.Add(s.cfg.Lead)):
+			s.expect(i.tryAt().Add(-s.cfg.Lead / 2))
+		case i.Predecessor.IsZero():
+			soon = append(soon, i)
+		case !i.At.After(i.Predecessor): // or else the predecessor is in this or an earlier read
+			s.change(i, i.postpone(), false)
+		}
+	}
+	if len(soon) == 0 {
+		return
+	}
+	if first := soon[0].tryAt().Add(-s.cfg.Lead / 2); first.After(now) && len(s.changes) == 0 {
+		s.expect(first)
+		return
+	}
+	for _, i := range soon {
+		s.change(i, i.begin(now), true)
+	}
+}
+
+// change holds a reminder until a change is stored, if there is room.
+func (s *Scheduler) change(i Item, c Change, mark bool) {
+	if _, held := s.held[i.Reminder]; !held && !s.full() {
+		s.hold(i.Reminder, 0)
+		s.changes = append(s.changes, pending{c, i.Reminder, mark})
 	}
 }
 
 // plan begins the next work of the store. There is only one at a time, so that outcomes that
 // come in meanwhile are stored together.
 func (s *Scheduler) plan(now time.Time, out *Actions) {
+	if !s.busy && len(s.locked) > 0 && !now.Before(s.unlock) {
+		s.changes, s.locked, s.look = append(s.changes, s.withoutMarks(s.locked)...), nil, true
+	}
 	due := !s.next.IsZero() && !s.next.After(now)
 	s.look = s.look || due || now.Sub(s.read) >= s.cfg.ReadEvery
 	switch {
@@ -130,14 +241,19 @@ func (s *Scheduler) plan(now time.Time, out *Actions) {
 		out.Wake = s.resume
 	case len(s.changes) > 0:
 		s.busy, s.writing = true, len(s.changes)
-		out.Write = slices.Clone(s.changes)
+		for _, c := range s.changes {
+			out.Write = append(out.Write, c.Change)
+		}
 	case !s.look:
 		out.Wake = s.read.Add(s.cfg.ReadEvery)
 		if !s.next.IsZero() && s.next.Before(out.Wake) {
 			out.Wake = s.next
 		}
-	case len(s.held) < s.cfg.Slots:
+	case !s.full():
 		s.busy, s.look, s.next, s.read = true, false, time.Time{}, now
-		out.Read = s.cfg.Slots
+		out.Read = s.cfg.Slots + s.extra()
+	}
+	if !s.busy && len(s.locked) > 0 && (out.Wake.IsZero() || s.unlock.Before(out.Wake)) {
+		out.Wake = s.unlock
 	}
 }

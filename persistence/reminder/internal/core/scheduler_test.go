@@ -1,6 +1,8 @@
 package core_test
 
 import (
+	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,119 +24,235 @@ func every(r core.Record, seconds int) core.Record {
 	return r
 }
 
+// marked is r after its delivery has begun.
+func marked(r core.Record, missed int) core.Record {
+	r.At = r.At.Add(time.Duration(1 + missed))
+	return r
+}
+
+func item(r core.Record) core.Item { return core.Item{Record: r, Reminder: r.Key} }
+
+func found(records ...core.Record) (read core.Read) {
+	for _, r := range records {
+		read.Items = append(read.Items, item(r))
+	}
+	return read
+}
+
 func deliver(records ...core.Record) (all []core.Delivery) {
 	for _, r := range records {
-		all = append(all, core.Delivery{Record: r})
+		all = append(all, core.Delivery{Item: item(r)})
 	}
 	return all
 }
+
+func delivered(r core.Record) core.Delivered { return core.Delivered{Delivery: deliver(r)[0]} }
+func failed(r core.Record) core.Failed       { return core.Failed{Delivery: deliver(r)[0]} }
 
 // over is the change that removes a reminder.
 func over(r core.Record) core.Change {
 	return core.Change{Key: r.Key, Revision: r.Revision, Due: r.Due}
 }
 
-// next is the change to another occurrence.
-func next(r core.Record, due, at, tries int) core.Change {
+// to is the change that leads to r.
+func to(r core.Record) core.Change {
 	c := over(r)
-	c.Next = core.Occurrence{Due: second(due), At: second(at), Tries: tries}
+	c.Next = r.Occurrence
 	return c
 }
 
-func TestScheduler(t *testing.T) {
-	a, b, c := once("a", 5, "1"), once("b", 5, "1"), once("c", 6, "1")
-	a2 := once("a", 5, "2")
-	late := core.Delivery{Record: every(a, 10), Missed: 3}
-	failed := a
-	failed.At, failed.Tries = second(6), 1
-	read, write := core.Actions{Read: 2}, func(all ...core.Change) core.Actions { return core.Actions{Write: all} }
-	wake := func(at int) core.Actions { return core.Actions{Wake: second(at)} }
-	type step struct {
-		at    int
-		event any
-		want  core.Actions
+// retry is r after some failures.
+func retry(r core.Record, at, missed, tries int) core.Record {
+	r.At, r.Tries = second(at), tries
+	return marked(r, missed)
+}
+
+type step struct {
+	at    int
+	event any
+	want  core.Actions
+}
+
+var read = core.Actions{Read: 2}
+
+func write(all ...core.Change) core.Actions { return core.Actions{Write: all} }
+func wake(at int) core.Actions              { return core.Actions{Wake: second(at)} }
+func send(wake int, all ...core.Delivery) core.Actions {
+	return core.Actions{Deliver: all, Wake: second(wake)}
+}
+
+func runSteps(t *testing.T, lead time.Duration, tests map[string][]step) {
+	for title, steps := range tests {
+		t.Run(title, func(t *testing.T) {
+			s := core.New(core.Config{Slots: 2, Bytes: 100, ReadEvery: 10 * time.Second, Lead: lead, Delay: func(failures int) time.Duration {
+				return time.Duration(failures+1) * time.Second
+			}})
+			for i, step := range steps {
+				require.Equal(t, step.want, s.Step(second(step.at), step.event), "step %d", i)
+			}
+		})
 	}
-	for _, test := range []struct {
-		title string
-		steps []step
-	}{
-		{"from the first look to the confirmation", []step{
+}
+
+func TestScheduler(t *testing.T) {
+	a, b, c := marked(once("a", 5, "1"), 0), marked(once("b", 5, "1"), 0), marked(once("c", 6, "1"), 0)
+	a2 := marked(once("a", 5, "2"), 0)
+	large := core.Delivery{Item: core.Item{Record: a, Reminder: a.Key, Size: 100}}
+	runSteps(t, 0, map[string][]step{
+		"without reminders it looks from time to time": {
 			{0, core.Tick{}, read},
-			{0, core.Read{Records: []core.Record{a}}, wake(5)},
-			{5, core.Tick{}, read},
-			{5, core.Read{Records: []core.Record{a}}, core.Actions{Deliver: deliver(a), Wake: second(15)}},
-			{6, core.Delivered{Delivery: core.Delivery{Record: a}}, write(over(a))},
-			{6, core.Written{}, read},
-			{6, core.Read{}, wake(16)},
-		}},
-		{"without reminders it looks from time to time", []step{
-			{0, core.Tick{}, read},
-			{0, core.Read{}, wake(10)},
+			{0, found(), wake(10)},
 			{9, core.Tick{}, wake(10)},
 			{10, core.Tick{}, read},
-		}},
-		{"after a pause one delivery stands for all that were missed", []step{
-			{37, core.Tick{}, read},
-			{37, core.Read{Records: []core.Record{every(a, 10)}}, core.Actions{Deliver: []core.Delivery{late}, Wake: second(47)}},
-			{39, core.Delivered{Delivery: late}, write(next(a, 45, 45, 0))},
-		}},
-		{"a failed delivery is tried again, later each time", []step{
+		},
+		"a failed delivery is tried again, later each time": {
 			{5, core.Tick{}, read},
-			{5, core.Read{Records: []core.Record{a}}, core.Actions{Deliver: deliver(a), Wake: second(15)}},
-			{5, core.Failed{Delivery: core.Delivery{Record: a}}, write(next(a, 5, 6, 1))},
+			{5, found(a), send(15, deliver(a)...)},
+			{5, failed(a), write(to(retry(a, 6, 0, 1)))},
 			{5, core.Written{}, read},
-			{5, core.Read{Records: []core.Record{failed}}, wake(6)},
+			{5, found(retry(a, 6, 0, 1)), wake(6)},
 			{6, core.Tick{}, read},
-			{6, core.Read{Records: []core.Record{failed}}, core.Actions{Deliver: deliver(failed), Wake: second(16)}},
-			{6, core.Failed{Delivery: core.Delivery{Record: failed}}, write(next(a, 5, 8, 2))},
-		}},
-		{"one that is set again during its delivery comes after it", []step{
+			{6, found(retry(a, 6, 0, 1)), send(16, deliver(retry(a, 6, 0, 1))...)},
+			{6, failed(retry(a, 6, 0, 1)), write(to(retry(a, 8, 0, 2)))},
+		},
+		"one that is set again during its delivery comes after it": {
 			{5, core.Tick{}, read},
-			{5, core.Read{Records: []core.Record{a}}, core.Actions{Deliver: deliver(a), Wake: second(15)}},
+			{5, found(a), send(15, deliver(a)...)},
 			{5, core.Changed{At: second(5)}, read},
-			{5, core.Read{Records: []core.Record{a2}}, wake(15)},
-			{6, core.Delivered{Delivery: core.Delivery{Record: a}}, write(over(a))},
+			{5, found(a2), wake(15)},
+			{6, delivered(a), write(over(a))},
 			{6, core.Written{}, read},
-			{6, core.Read{Records: []core.Record{a2}}, core.Actions{Deliver: deliver(a2), Wake: second(16)}},
-		}},
-		{"no more than fit, and outcomes are stored together", []step{
+			{6, found(a2), send(16, deliver(a2)...)},
+		},
+		"no more than fit, and outcomes are stored together": {
 			{6, core.Tick{}, read},
-			{6, core.Read{Records: []core.Record{a, b}}, core.Actions{Deliver: deliver(a, b), Wake: second(16)}},
+			{6, found(a, b), send(16, deliver(a, b)...)},
 			{6, core.Changed{At: second(6)}, core.Actions{}},
-			{6, core.Delivered{Delivery: core.Delivery{Record: a}}, write(over(a))},
-			{6, core.Delivered{Delivery: core.Delivery{Record: b}}, core.Actions{}},
+			{6, delivered(a), write(over(a))},
+			{6, delivered(b), core.Actions{}},
 			{6, core.Written{}, write(over(b))},
 			{6, core.Written{}, read},
-			{6, core.Read{Records: []core.Record{c}}, core.Actions{Deliver: deliver(c), Wake: second(16)}},
-		}},
-		{"a new reminder is known at once", []step{
+			{6, found(c), send(16, deliver(c)...)},
+		},
+		"no more bytes than fit": {
+			{6, core.Tick{}, read},
+			{6, core.Read{Items: []core.Item{large.Item, item(b)}}, send(16, large)},
+			{6, core.Delivered{Delivery: large}, write(over(a))},
+			{6, core.Written{}, read},
+			{6, found(b), send(16, deliver(b)...)},
+		},
+		"a new reminder is known at once": {
 			{0, core.Tick{}, read},
 			{0, core.Changed{At: second(3)}, core.Actions{}},
-			{0, core.Read{Records: []core.Record{a}}, wake(3)},
+			{0, found(a), wake(3)},
 			{1, core.Changed{At: second(4)}, wake(3)},
 			{1, core.Changed{At: second(2)}, wake(2)},
 			{1, core.Changed{At: second(1)}, read},
-		}},
-		{"a store that fails is tried again, and no outcome is lost", []step{
+		},
+		"a store that fails is tried again, and no outcome is lost": {
 			{5, core.Tick{}, read},
 			{5, core.StoreFailed{}, wake(6)},
 			{6, core.Tick{}, read},
-			{6, core.Read{Records: []core.Record{a}}, core.Actions{Deliver: deliver(a), Wake: second(16)}},
-			{6, core.Delivered{Delivery: core.Delivery{Record: a}}, write(over(a))},
+			{6, found(a), send(16, deliver(a)...)},
+			{6, delivered(a), write(over(a))},
 			{6, core.StoreFailed{}, wake(7)},
 			{7, core.Tick{}, write(over(a))},
 			{7, core.StoreFailed{}, wake(9)},
 			{9, core.Tick{}, write(over(a))},
 			{9, core.Written{}, read},
-		}},
-	} {
-		t.Run(test.title, func(t *testing.T) {
-			s := core.New(core.Config{Slots: 2, ReadEvery: 10 * time.Second, Delay: func(failures int) time.Duration {
-				return time.Duration(failures+1) * time.Second
-			}})
-			for i, step := range test.steps {
-				require.Equal(t, step.want, s.Step(second(step.at), step.event), "step %d", i)
-			}
-		})
-	}
+		},
+		"locked records take no slots, and aren't delivered again": {
+			{6, core.Tick{}, read},
+			{6, found(a, b), send(16, deliver(a, b)...)},
+			{6, delivered(a), write(over(a))},
+			{6, core.Written{Locked: []core.Key{a.Key}}, core.Actions{Read: 3}},
+			{6, found(a, b, c), send(7, deliver(c)...)},
+			{7, core.Tick{}, write(over(a))},
+		},
+	})
+}
+
+func TestMarks(t *testing.T) {
+	a, b := once("a", 5, "1"), once("b", 6, "1")
+	tick := every(a, 10)
+	late := core.Delivery{Item: item(marked(tick, 3)), Missed: 3}
+	again := core.Delivery{Item: item(retry(tick, 38, 3, 1)), Missed: 3}
+	next := over(a)
+	next.Next = core.Occurrence{Due: second(45), At: second(45)}
+	unmarked := retry(tick, 38, 654_321, 1) // by a release that knows no marks
+	endless := a
+	endless.Every = math.MaxInt64
+	runSteps(t, 2*time.Second, map[string][]step{
+		"one write marks what is due soon, and doesn't delay it": {
+			{0, core.Tick{}, read},
+			{0, found(a, b), wake(4)},
+			{4, core.Tick{}, read},
+			{4, found(a, b), write(to(marked(a, 0)), to(marked(b, 0)))},
+			{4, core.Written{}, read},
+			{4, found(marked(a, 0), marked(b, 0)), wake(5)},
+			{5, core.Tick{}, read},
+			{5, found(marked(a, 0), marked(b, 0)), send(6, deliver(marked(a, 0))...)},
+			{5, delivered(marked(a, 0)), write(over(a))},
+		},
+		"after a pause one delivery stands for all that were missed, and so does its retry": {
+			{37, core.Tick{}, read},
+			{37, found(tick), write(to(late.Record))},
+			{37, core.Written{}, read},
+			{37, found(late.Record), send(47, late)},
+			{37, core.Failed{Delivery: late}, write(to(again.Record))},
+			{37, core.Written{}, read},
+			{90, found(again.Record), core.Actions{Deliver: []core.Delivery{again}, Read: 2}},
+			{90, found(again.Record), wake(100)},
+			{90, core.Delivered{Delivery: again}, write(next)},
+		},
+		"a mark that wasn't stored is made anew": {
+			{5, core.Tick{}, read},
+			{5, found(tick), write(to(marked(tick, 0)))},
+			{5, core.StoreFailed{}, wake(6)},
+			{37, core.Tick{}, read},
+			{37, found(tick), write(to(late.Record))},
+		},
+		"a random mark is replaced": {
+			{38, core.Tick{}, read},
+			{38, found(unmarked), write(to(again.Record))},
+		},
+		"a store that drops nanoseconds still gets deliveries": {
+			{5, core.Tick{}, read},
+			{5, found(a), write(to(marked(a, 0)))},
+			{5, core.Written{}, read},
+			{5, found(a), send(15, deliver(marked(a, 0))...)},
+		},
+		"a stored period that overflows ends the reminder": {
+			{5, core.Tick{}, read},
+			{5, found(marked(endless, 0)), send(15, deliver(marked(endless, 0))...)},
+			{5, delivered(marked(endless, 0)), write(over(a))},
+		},
+	})
+}
+
+func TestReplacedOccurrences(t *testing.T) {
+	a := marked(once("a", 5, "1"), 0)
+	moved := item(a)
+	moved.Name = "replaced a"
+	waiting := item(once("a", 6, "2"))
+	waiting.Predecessor = second(9)
+	behind := waiting.Record
+	behind.At = second(9).Add(time.Millisecond)
+	begin := []step{{5, core.Tick{}, read}, {5, found(a), send(15, deliver(a)...)}}
+	runSteps(t, 0, map[string][]step{
+		"a confirmation follows the occurrence": append(slices.Clone(begin), []step{
+			{5, delivered(a), write(over(a))},
+			{5, core.Written{}, read},
+			{5, core.Read{Items: []core.Item{moved}}, write(over(moved.Record))},
+		}...),
+		"a failure follows the occurrence": append(slices.Clone(begin), []step{
+			{5, failed(a), write(to(retry(a, 6, 0, 1)))},
+			{5, core.Written{}, read},
+			{5, core.Read{Items: []core.Item{moved}}, write(to(retry(moved.Record, 6, 0, 1)))},
+		}...),
+		"the successor makes room until its predecessor is tried": {
+			{6, core.Tick{}, read},
+			{6, core.Read{Items: []core.Item{waiting}}, write(to(behind))},
+		},
+	})
 }

@@ -1,0 +1,142 @@
+package reminder
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
+	cron "github.com/netresearch/go-cron"
+)
+
+// calendar is a cron expression in a time zone. The library matches wall-clock times, which it is
+// given as times in UTC; calendar maps them to instants.
+type calendar struct {
+	wall *cron.SpecSchedule
+	zone *time.Location
+}
+
+const (
+	// cronMax and zoneMax are lengths in bytes with which an envelope fits into headMax.
+	cronMax = 400
+	zoneMax = 64
+	// searchYears is the longest wait for a fifth Monday in February, or any other date that exists.
+	searchYears = 41
+	// allHours has a bit for each hour of the day.
+	allHours = 1<<24 - 1
+)
+
+const cronForm = `want five fields (minute, hour, day of month, month, day of week) as in "0 9 * * MON-FRI", or a name such as "@daily"`
+
+// parseCalendar accepts the zone in front of the expression too, as in "CRON_TZ=Asia/Tokyo 0 9 * * *".
+func parseCalendar(expression, zone string) (c calendar, err error) {
+	if len(expression) > cronMax || len(zone) > zoneMax {
+		return c, fmt.Errorf("Cron has %d bytes and Zone %d; want at most %d and %d", len(expression), len(zone), cronMax, zoneMax)
+	}
+	fields := strings.Fields(expression)
+	if len(fields) > 0 && (strings.HasPrefix(fields[0], "TZ=") || strings.HasPrefix(fields[0], "CRON_TZ=")) {
+		_, named, _ := strings.Cut(fields[0], "=")
+		if named = strings.Trim(named, `"'`); zone != "" && zone != named {
+			return c, fmt.Errorf("Cron names the time zone %q, but Zone is %q; name it once", named, zone)
+		}
+		zone, fields = named, fields[1:]
+	}
+	if c.zone, err = loadZone(strings.TrimSpace(zone)); err != nil {
+		return c, err
+	}
+	parser := cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.Extended | cron.DowOrDom)
+	schedule, err := parser.WithMaxSearchYears(searchYears).Parse("TZ=UTC " + strings.Join(fields, " "))
+	if err != nil {
+		return c, fmt.Errorf("Cron is %q: %w; %s", expression, err, cronForm)
+	}
+	var ok bool
+	if c.wall, ok = schedule.(*cron.SpecSchedule); !ok {
+		return c, fmt.Errorf("Cron is %q; %s. For a fixed interval, set Every", expression, cronForm)
+	}
+	return c, nil
+}
+
+func loadZone(name string) (*time.Location, error) {
+	if name == "Local" {
+		return nil, errors.New(`Zone is "Local", which may differ between nodes; want a name such as "Europe/Berlin"`)
+	}
+	zone, err := time.LoadLocation(cmp.Or(name, "UTC"))
+	if err != nil {
+		return nil, fmt.Errorf(`Zone is %q: %w; want a name such as "Europe/Berlin", and import time/tzdata if the system has no time zones`, name, err)
+	}
+	return zone, nil
+}
+
+// next returns the first occurrence after a time, or the zero time if there is none.
+//
+// An expression that matches every hour follows the clock: it has no occurrences in a skipped hour, and
+// has them again in a repeated one. For any other expression, skipped times come once, at the change,
+// and repeated times come only the first time.
+func (c calendar) next(after time.Time) time.Time {
+	hourly := c.wall.Hour&allHours == allHours
+	for { // over the periods in which the zone has one offset
+		begins := after.Add(time.Nanosecond)
+		start, end := begins.In(c.zone).ZoneBounds()
+		offset := c.offset(begins)
+		from := after.Add(offset) // wall-clock time
+		if !hourly && !start.IsZero() {
+			// The clock has shown all times before this one in the previous period.
+			shown := start.Add(c.offset(start.Add(-time.Nanosecond)) - time.Nanosecond)
+			if begins.Equal(start) || shown.After(from) {
+				from = shown
+			}
+		}
+		match := c.wall.Next(from.UTC())
+		if match.IsZero() {
+			return match
+		}
+		switch at := match.Add(-offset); {
+		case at.Before(begins): // in the skipped time
+			return begins.UTC()
+		case end.IsZero() || at.Before(end):
+			return at
+		case !end.After(begins): // ZoneBounds may end a period early on the last day of a leap year
+			end = begins.Add(time.Hour)
+			if at.Before(end) {
+				return at
+			}
+		}
+		after = end.Add(-time.Nanosecond)
+	}
+}
+
+// offset returns how far the zone is ahead of UTC.
+func (c calendar) offset(at time.Time) time.Duration {
+	_, seconds := at.In(c.zone).Zone()
+	return time.Duration(seconds) * time.Second
+}
+
+// calendars caches parsed calendars, because loading a time zone reads a file. The zero value is ready for use.
+type calendars struct {
+	mu     sync.Mutex
+	parsed *simplelru.LRU[[2]string, calendar]
+}
+
+const calendarsMax = 1024
+
+func (c *calendars) get(expression, zone string) (found calendar, err error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.parsed == nil {
+		if c.parsed, err = simplelru.NewLRU[[2]string, calendar](calendarsMax, nil); err != nil {
+			return found, err
+		}
+	}
+	key := [2]string{expression, zone}
+	found, ok := c.parsed.Get(key)
+	if ok {
+		return found, nil
+	}
+	if found, err = parseCalendar(expression, zone); err == nil {
+		c.parsed.Add(key, found)
+	}
+	return found, err
+}

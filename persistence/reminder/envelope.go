@@ -1,0 +1,62 @@
+package reminder
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// envelope is what a [Record] has no fields for. It is stored in front of the payload, so every
+// [Store] keeps it. A release that doesn't know envelopeType can't decode the value: it reports each
+// delivery as [Failed], and leaves the record in the store.
+type envelope struct {
+	// replaced is the name of the reminder, if the record is its last occurrence; see [replacedKey].
+	replaced   string
+	cron, zone string
+}
+
+const (
+	envelopeType = "troupe.reminder.Envelope.v1"
+	// headMax is a number of bytes at the beginning of a payload that contains any envelope.
+	headMax = 1024
+)
+
+// wrap returns r with the envelope. An empty envelope isn't stored.
+func (e envelope) wrap(r Record) Record {
+	if e == (envelope{}) {
+		return r
+	}
+	var b []byte
+	for _, field := range []string{e.replaced, e.cron, e.zone, r.Type} {
+		b = wire.AppendString(b, field)
+	}
+	r.Type, r.Payload = envelopeType, append(b, r.Payload...)
+	return r
+}
+
+// unwrap returns what was given to wrap.
+func unwrap(r Record) (envelope, Record, error) {
+	if r.Type != envelopeType {
+		return envelope{}, r, nil
+	}
+	in := wire.NewReader(r.Payload)
+	e := envelope{replaced: in.String(), cron: in.String(), zone: in.String()}
+	r.Type = in.String()
+	r.Payload = in.Rest()
+	if err := in.Err(); err != nil {
+		return envelope{}, r, fmt.Errorf("the stored reminder is damaged; set it again or cancel it: %w", err)
+	}
+	return e, r, nil
+}
+
+// replacedKey returns where an occurrence is kept whose reminder was replaced during its delivery.
+// The name is hashed, because it may have the greatest length already.
+func replacedKey(reminder Key) Key {
+	sum := sha256.Sum256([]byte(reminder.Name))
+	return Key{Entity: reminder.Entity, Name: "troupe-replaced-" + hex.EncodeToString(sum[:16])}
+}
+
+// successorSuffix ends the revision of a reminder that may have to wait for a replaced one.
+const successorSuffix = "+"
