@@ -44,7 +44,7 @@ func (w *Writer) confirm(ctx context.Context, conn *sql.Conn) error {
 	}
 	var replicated bool
 	// Some hosted servers have no WAL functions, so the settings are read first.
-	if err := conn.QueryRowContext(ctx, "SELECT "+replicatedSQL).Scan(&replicated); err != nil {
+	if err := conn.QueryRowContext(ctx, "SELECT current_setting('synchronous_standby_names') <> ''").Scan(&replicated); err != nil {
 		return unconfirmed(err)
 	}
 	if replicated {
