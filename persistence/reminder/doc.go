@@ -62,5 +62,5 @@
 // Package remindertest checks a [Store] of your own.
 //
 // Read reminder.go, config.go, service.go, worker.go, table.go, envelope.go, calendar.go, store.go,
-// memory.go, sql.go, sql_update.go; then internal/core, which decides what is delivered when.
+// memory.go, sql.go, sql_table.go, sql_update.go; then internal/core, which decides what is delivered when.
 package reminder

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -87,7 +88,8 @@ func TestCancelEndsAReplacedOccurrence(t *testing.T) {
 	inBubble(t, 1, 1, func(t *testing.T, w *world) {
 		w.refusing(true)
 		w.set(0, "a", "chain", time.Second, 0)
-		time.Sleep(1500 * time.Millisecond)
+		time.Sleep(time.Second)
+		synctest.Wait()
 		require.Len(t, w.stored(), 2)
 		require.NoError(t, w.nodes[0].reminders.Cancel(context.Background(), "a", "chain"))
 		require.Empty(t, w.stored())

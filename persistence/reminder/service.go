@@ -196,7 +196,7 @@ func limited(ctx context.Context, clock actor.Clock) (limited context.Context, e
 	if _, turn := ctx.(*actor.Context); turn {
 		ctx = context.Background() // the actor can't stop before this returns, and other goroutines must not use its Context
 	}
-	limited, cancel := context.WithCancelCause(ctx)
+	limited, cancel := context.WithCancelCause(context.WithValue(ctx, byService{}, true))
 	timer := clock.AfterFunc(storeTimeout, func() { cancel(errSilent) })
 	return limited, func() { timer.Stop(); cancel(nil) }
 }

@@ -7,7 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/sqltable"
@@ -19,17 +19,24 @@ import (
 // make. Elsewhere they are in the table troupe_reminder, which is created if it is missing. A SQL
 // must not be copied.
 //
+// Set Journal. Without it and without Schema, only a journal in the schema "troupe" is found, and a
+// [Service] refuses a database in which the user may write to several journals.
+//
 // With SQLite, use another file than that of the journal, and let connections wait for locks
 // (the parameter _pragma=busy_timeout(5000) of the driver modernc.org/sqlite).
 type SQL struct {
 	// DB is the database. It must stay open as long as reminders are in use.
 	DB *sql.DB
-	// Schema is the schema of the journal in PostgreSQL, see postgres.Config.Schema. Default:
-	// "troupe", if there is one.
+	// Journal is the store of the entities' events, such as a *postgres.Store. Reminders are kept
+	// apart from those that belong to another journal, or refused if they would share a table.
+	Journal interface{ ID() string }
+	// Schema names the schema of the journal in PostgreSQL, for a program that doesn't have the
+	// Journal. It takes precedence.
 	Schema string
 
-	table  sqltable.Table
-	writer sqltable.Writer
+	tables      atomic.Pointer[map[string]string] // by kind
+	own, owners sqltable.Table
+	writer      sqltable.Writer
 }
 
 // Times are Unix nanoseconds. The index has the slice, so that a worker finds its own
@@ -66,7 +73,7 @@ ON CONFLICT (kind, entity, name) DO UPDATE SET revision = excluded.revision, eve
 
 // Set implements [Store].
 func (s *SQL) Set(ctx context.Context, kind string, r Record) error {
-	insert, err := s.sql(ctx, insertRow)
+	insert, err := s.sql(ctx, kind, insertRow)
 	if err != nil {
 		return err
 	}
@@ -77,7 +84,7 @@ func (s *SQL) Set(ctx context.Context, kind string, r Record) error {
 
 // Cancel implements [Store].
 func (s *SQL) Cancel(ctx context.Context, kind string, key Key) (bool, error) {
-	cancel, err := s.sql(ctx, cancelRow)
+	cancel, err := s.sql(ctx, kind, cancelRow)
 	if err != nil {
 		return false, err
 	}
@@ -108,20 +115,20 @@ func (s *SQL) heads(ctx context.Context, kind string, in Slices, most int) ([]he
 	return s.read(ctx, fmt.Sprintf("substr(payload, 1, %d)", headMax), first, kind, in.From, in.To, most)
 }
 
-func (s *SQL) records(ctx context.Context, condition string, args ...any) (found []Record, err error) {
-	heads, err := s.read(ctx, "payload", condition, args...)
+func (s *SQL) records(ctx context.Context, condition, kind string, args ...any) (found []Record, err error) {
+	heads, err := s.read(ctx, "payload", condition, kind, args...)
 	for _, h := range heads {
 		found = append(found, h.Record)
 	}
 	return found, err
 }
 
-func (s *SQL) read(ctx context.Context, payload, condition string, args ...any) (found []head, err error) {
-	query, err := s.sql(ctx, fmt.Sprintf(selectRows, payload, condition))
+func (s *SQL) read(ctx context.Context, payload, condition, kind string, args ...any) (found []head, err error) {
+	query, err := s.sql(ctx, kind, fmt.Sprintf(selectRows, payload, condition))
 	if err != nil {
 		return nil, err
 	}
-	rows, err := s.DB.QueryContext(ctx, query, args...)
+	rows, err := s.DB.QueryContext(ctx, query, append([]any{kind}, args...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -136,10 +143,4 @@ func (s *SQL) read(ctx context.Context, payload, condition string, args ...any) 
 		found = append(found, h)
 	}
 	return found, rows.Err()
-}
-
-// sql returns a statement with the table's name. It makes the table if it is missing.
-func (s *SQL) sql(ctx context.Context, statement string) (string, error) {
-	name, err := s.table.Find(ctx, s.DB, s.Schema, "reminder", createTable, createIndex)
-	return strings.ReplaceAll(statement, "troupe_reminder", name), err
 }

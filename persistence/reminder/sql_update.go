@@ -137,7 +137,7 @@ func (s *SQL) skipped(ctx context.Context, kind string, changes []Change) error 
 
 // statements fills changes into a statement, or into several if they are many.
 func (s *SQL) statements(ctx context.Context, text, kind string, changes []Change) (all []statement, err error) {
-	if text, err = s.sql(ctx, text); err != nil {
+	if text, err = s.sql(ctx, kind, text); err != nil {
 		return nil, err
 	}
 	const row = "(CAST($%d AS TEXT), CAST($%d AS TEXT), CAST($%d AS TEXT), CAST($%d AS BIGINT), CAST($%d AS BIGINT), CAST($%d AS BIGINT), CAST($%d AS INTEGER))"
