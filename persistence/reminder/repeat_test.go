@@ -124,7 +124,7 @@ func TestOccurrencesSurviveTheWorkerThatDeliversThem(t *testing.T) {
 			inBubble(t, 3, 1, func(t *testing.T, w *world) {
 				w.crashWorker()
 				w.set(0, "a", name, time.Second, every)
-				time.Sleep(3 * time.Minute)
+				time.Sleep(time.Minute)
 				tries := w.now().heard["a/"+name]
 				require.Equal(t, tries[0].ID, tries[1].ID, "the first occurrence comes again")
 				require.Greater(t, tries[1].at.Sub(tries[0].at), 7*time.Second, "after more than a period")

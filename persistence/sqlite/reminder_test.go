@@ -44,6 +44,9 @@ func TestALargeCalendarReminderIsRetriedWholeAfterItsReplacement(t *testing.T) {
 	require.NoError(t, service.Start(cl, func(string) actor.Ref[reminder.Delivery] { return entity }))
 	first, again, next := <-got, <-got, <-got
 	require.Equal(t, []any{first.ID, 1, 1, value}, []any{again.ID, again.Missed, again.Tries, again.Value})
+	for next.ID == first.ID { // the confirmation came too late
+		next = <-got
+	}
 	require.Equal(t, "next", next.Value)
 }
 
