@@ -6,6 +6,13 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
+)
+
+// Limits of one read of [Follow].
+const (
+	followEvents = 512
+	followBytes  = 4 << 20
 )
 
 // Follow yields the events that f selects and that come after an offset, and goes on with new
@@ -19,14 +26,30 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 		if n, ok := journal.(Notifier); ok {
 			defer n.Notify(func() { news.Load().Open() })()
 		}
+		window, plain := 0, false
 		for {
 			latch := &actor.Latch{} // before reading, so that no commit goes unnoticed
 			news.Store(latch)
-			for e, err := range journal.Events(ctx, f, after) {
+			s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: followEvents, Bytes: followBytes, Window: window}}
+			reading, received := ctx, 0
+			if !plain {
+				reading = scan.With(ctx, s)
+			}
+			for e, err := range journal.Events(reading, f, after) {
 				if !yield(e, err) || err != nil {
 					return
 				}
-				after = e.Offset
+				after, received = e.Offset, received+1
+			}
+			if s.Distorted(received, scan.Offset(after)) {
+				plain = true
+				continue
+			}
+			if s.Complete { // events that f doesn't select aren't inspected again
+				after, window = Offset(s.Reached), s.NextWindow
+			}
+			if s.More {
+				continue
 			}
 			poll := sys.Clock().AfterFunc(PollEvery, func() { latch.Open() })
 			err := sys.Wait(ctx, latch)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 // Memory is a [Journal], a [ReadJournal] and a [SnapshotStore] in memory: for tests, for
@@ -19,6 +20,7 @@ import (
 // only errors are refusals that the interfaces prescribe.
 type Memory struct {
 	mu           sync.Mutex
+	id           string // see identity
 	ids          map[string]*memoryID
 	log          []place    // in the order of the appends
 	listeners    []listener // by ascending number
@@ -30,6 +32,7 @@ type memoryID struct {
 	events    []Event    // from DeletedTo+1 to Highest
 	places    []uint64   // of events in the log, counted from 1
 	snapshots []Snapshot // by ascending Seq
+	deleted   deletion
 }
 
 // NewMemory returns an empty store.
@@ -103,6 +106,7 @@ func (m *Memory) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq
 		return fmt.Errorf("delete: %w", err)
 	}
 	deleted := head.DeletedTo - entry.head.DeletedTo
+	entry.recordDeletion(deleted, scan.IsSuperseded(ctx))
 	entry.events, entry.places = slices.Clone(entry.events[deleted:]), slices.Clone(entry.places[deleted:])
 	entry.head = head
 	return nil

@@ -2,11 +2,15 @@ package persistence
 
 import (
 	"context"
+	"crypto/rand"
 	"fmt"
 	"iter"
+	"math"
 	"slices"
 	"sort"
 	"strings"
+
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 // place identifies an event. The log of a Memory has one for each.
@@ -15,30 +19,95 @@ type place struct {
 	seq uint64
 }
 
+// memoryWindow is the most events that a Memory inspects for a scan.
+const memoryWindow = 16_384
+
 // Events implements [ReadJournal].
 func (m *Memory) Events(ctx context.Context, f Filter, after Offset) iter.Seq2[Envelope, error] {
 	return func(yield func(Envelope, error) bool) {
-		if err := f.Check(); err != nil {
+		if err := m.events(ctx, f, after, func(e Envelope) bool { return yield(e, nil) }); err != nil {
 			yield(Envelope{}, fmt.Errorf("events: %w", err))
-			return
 		}
-		m.mu.Lock()
-		last := uint64(len(m.log))
-		m.mu.Unlock()
-		if after.Commit > last {
-			yield(Envelope{}, fmt.Errorf("events after %v: %w, which ends at %d", after, ErrOffsetAhead, last))
-			return
+	}
+}
+
+func (m *Memory) events(ctx context.Context, f Filter, after Offset, yield func(Envelope) bool) error {
+	if err := f.Check(); err != nil {
+		return err
+	}
+	id, last := m.identity()
+	s, end := scan.Take(ctx, scan.Offset(after), id, ""), last
+	switch {
+	case s == nil:
+		s = &scan.Scan{Request: scan.Request{Events: math.MaxInt, Bytes: math.MaxInt}}
+	case s.Events == 0:
+		return nil
+	case !s.Skip:
+		end = min(last, after.Commit+memoryWindow)
+	}
+	if after.Commit > last {
+		return fmt.Errorf("after %v: %w, which ends at %d", after, ErrOffsetAhead, last)
+	}
+	reached := after
+	if s.Skip && after.Commit < last {
+		reached = Offset{Commit: last}
+	}
+	for bytes := 0; reached.Commit < end && s.Yielded < s.Events && bytes < s.Bytes; {
+		if err := ctx.Err(); err != nil {
+			return err
 		}
-		for next := after.Commit + 1; next <= last; next++ {
-			if err := ctx.Err(); err != nil {
-				yield(Envelope{}, fmt.Errorf("events: %w", err))
-				return
+		reached = Offset{Commit: reached.Commit + 1}
+		switch e, ok := m.at(reached.Commit); {
+		case !ok:
+			if d, missed := m.deletionAt(reached.Commit, f); missed && len(s.Deleted) < scan.DeletedMax {
+				s.Deleted = append(s.Deleted, d)
 			}
-			if e, ok := m.at(next); ok && f.Matches(e) && !yield(Envelope{copyEvent(e), Offset{Commit: next}}, nil) {
-				return
+		case f.Matches(e) && !e.Time.Before(s.Since):
+			s.Yielded, bytes = s.Yielded+1, bytes+len(e.Payload)
+			if !yield(Envelope{copyEvent(e), reached}) {
+				return nil
 			}
 		}
 	}
+	s.Complete, s.Reached, s.More = true, scan.Offset(reached), reached.Commit < last
+	return nil
+}
+
+// identity returns what tells m from all other journals, and its last position.
+func (m *Memory) identity() (id string, last uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.id == "" {
+		m.id = "memory-" + rand.Text()
+	}
+	return m.id, uint64(len(m.log))
+}
+
+// deletion is the newest deleted event of an id.
+type deletion struct {
+	place      uint64
+	tagged     bool // any deleted event had tags
+	superseded bool // see scan.Superseded
+}
+
+// recordDeletion is called before the first n events are deleted.
+func (e *memoryID) recordDeletion(n uint64, superseded bool) {
+	if n > 0 {
+		tagged := e.deleted.tagged || slices.ContainsFunc(e.events[:n], func(e Event) bool { return len(e.Tags) > 0 })
+		e.deleted = deletion{e.places[n-1], tagged, superseded}
+	}
+}
+
+// deletionAt returns the n-th event that was ever appended, if it belongs in scan.Result.Deleted.
+func (m *Memory) deletionAt(n uint64, f Filter) (scan.Event, bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	at := m.log[n-1]
+	d, e := m.ids[at.id].deleted, Event{PersistenceID: at.id}
+	if d.tagged {
+		e.Tags = []string{f.Tag}
+	}
+	return scan.Event{ID: at.id, Seq: at.seq, Offset: scan.Offset{Commit: n}}, d.place == n && !d.superseded && f.Matches(e)
 }
 
 // at returns the n-th event that was ever appended, unless it was deleted.

@@ -15,6 +15,9 @@ import (
 
 // Offset is a position in the order in which a journal committed its events. The zero
 // Offset comes before all events. Offsets of one journal mean nothing to another.
+//
+// PostgreSQL and SQLite never issue an offset twice, not even after a restore. Commit leaps ahead when a
+// new era of their history begins, so an offset identifies its era, and needs 64 bits wherever it is stored.
 type Offset struct {
 	// Commit increases with each transaction of the journal, not always by one.
 	Commit uint64
@@ -140,9 +143,9 @@ func (f Filter) Part(i, n int) Filter {
 }
 
 // ErrOffsetAhead says that a reader has seen events that the journal no longer has: the
-// journal was restored from a backup, or lost them in a failover. The reader must start
-// over from an offset that was stored in the same place as the journal, or from the zero
-// one.
+// journal was restored from a backup, lost them in a failover, or is another journal. PostgreSQL and
+// SQLite refuse such an offset for good, however many events follow. The reader must continue from an
+// offset that the journal has issued, or from the zero one.
 var ErrOffsetAhead = errors.New("offset is ahead of the journal")
 
 // ReadJournal reads the events of many persistence ids in the order of their commits. Its

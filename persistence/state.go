@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 // StateBehaviour is an actor whose state is stored whole, without its history, as a pure
@@ -76,7 +77,7 @@ func (a *sourced[S, C, E]) dropStale(ctx *actor.Context) {
 	sys, to := ctx.System(), a.seq-1
 	actor.Go(ctx, func(c context.Context) (any, error) {
 		return attempt(c, sys, a.cfg.writeTimeout(), func(l *limit) (any, error) {
-			return nil, a.cfg.Journal.DeleteTo(l, a.cfg.ID, a.cfg.Epoch, to)
+			return nil, a.cfg.Journal.DeleteTo(scan.Superseded(l), a.cfg.ID, a.cfg.Epoch, to)
 		})
 	}, func(_ any, err error) {
 		a.saving = false

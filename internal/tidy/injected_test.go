@@ -51,6 +51,7 @@ var injected = []implementation{
 	{"persistence/internal/purge/purge.go", goroutine, "stores remove rows in the background; no simulated store uses it"},
 	{"persistence/internal/purge/purge.go", clock, "the size of a step follows the real time of the disk"},
 	{"persistence/internal/purge/purge.go", choice, "the work in the background waits for an id, or for its end"},
+	{"persistence/memory_query.go", chance, "the id of a journal must differ from those in other processes; ids are only compared"},
 	{"persistence/persistencetest/faulty.go", choice, "a slow call ends with its time or its context; it runs in tests only"},
 	{"persistence/persistencetest/projection.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
 	{"persistence/persistencetest/query.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},

@@ -27,6 +27,6 @@
 //
 // [Journal], [Snapshots] and [Reopened] check plug-ins. [Events] makes events to write.
 //
-// Read play.go, versions.go, kit.go, journal.go, fence.go, race.go, snapshot.go, query.go,
+// Read play.go, versions.go, kit.go, journal.go, fence.go, race.go, snapshot.go, query.go, scan.go,
 // projection.go, repair.go, reopen.go, faulty.go.
 package persistencetest

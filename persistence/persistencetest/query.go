@@ -28,6 +28,8 @@ func ReadJournal(t testing.TB, open func(t testing.TB) ReadableJournal) {
 		{"the offset of an event can be looked up", offsets},
 		{"a reader that continues from its last offset misses nothing while many write", nothingMissed},
 		{"an offset that the journal never gave out is refused", offsetAhead},
+		{"bounded reads yield every selected event once, within their limits", boundedReads},
+		{"a bounded read reports the deletions that it passes", reportedDeletions},
 		{"listeners are told about new events", notified},
 		{"the ids can be listed by pages", listed},
 	})

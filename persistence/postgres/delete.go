@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/purge"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 const (
@@ -32,7 +33,7 @@ const (
 // DeleteTo implements [persistence.EventWriter]. The rows of a large deletion are removed in short
 // transactions of their own. If that is interrupted, the store finishes it in the background.
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
-	w := &write{id: id, deleteTo: seq, decide: func(h persistence.Head) (persistence.Head, error) {
+	w := &write{id: id, deleteTo: seq, superseded: scan.IsSuperseded(ctx), decide: func(h persistence.Head) (persistence.Head, error) {
 		return h.Delete(id, epoch, seq)
 	}}
 	err := s.write(ctx, 0, w)

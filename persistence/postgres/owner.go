@@ -17,8 +17,7 @@ type commandTag = pgconn.CommandTag
 // self is the journal's record about itself.
 type self struct {
 	id, owner string
-	// shift is added to the server's transaction numbers. The server only ever increases
-	// them, but after a restore on another server they can be smaller than the stored ones.
+	// shift is added to the server's transaction numbers. Each era has its own, see beginEra.
 	shift int64
 	// started is when the server started. Since then its transaction numbers have only
 	// grown.
@@ -41,21 +40,15 @@ func (s self) check(id string, cfg Config) error {
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
-// settle prepares the journal for writes: it makes cfg.Owner its owner, if that is allowed,
-// and sets shift so that transaction numbers continue from the largest stored one. It
-// returns the journal's record about itself.
+// settle prepares the journal for writes: it begins an era if that is due, and makes cfg.Owner the
+// owner, if that is allowed. It returns the journal's record about itself.
 func settle(ctx context.Context, conn *pgx.Conn, cfg Config) (s self, err error) {
+	if err := beginEra(ctx, conn, cfg); err != nil {
+		return s, err
+	}
 	look := func(tx pgx.Tx) (ready bool, err error) {
-		if s, err = scanSelf(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema()))); err != nil {
-			return false, err
-		}
-		var ahead int64
-		err = tx.QueryRow(ctx, qualify(`SELECT coalesce(max(tx), 0) + 1 - pg_snapshot_xmax(pg_current_snapshot())::text::bigint FROM @event`, cfg.schema())).Scan(&ahead)
-		if err != nil || ahead <= s.shift && (cfg.Owner == "" || cfg.Owner == s.owner) {
-			return err == nil, err
-		}
-		s.shift = max(s.shift, ahead)
-		return false, nil
+		s, err = scanSelf(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema())))
+		return cfg.Owner == "" || cfg.Owner == s.owner, err
 	}
 	err = commitFunc(ctx, conn, cfg, func(tx pgx.Tx) error {
 		if ready, err := look(tx); ready || err != nil {
@@ -79,7 +72,7 @@ func settle(ctx context.Context, conn *pgx.Conn, cfg Config) (s self, err error)
 			}
 			s.owner = cfg.Owner
 		}
-		_, err := tx.Exec(ctx, qualify("UPDATE @journal SET owner = $1, shift = $2", cfg.schema()), s.owner, s.shift)
+		_, err := tx.Exec(ctx, qualify("UPDATE @journal SET owner = $1", cfg.schema()), s.owner)
 		return err
 	})
 	return s, err

@@ -5,133 +5,191 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/paging"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 // Transactions get their numbers when they begin to write, but may commit in a different
 // order. A reader may get an event only when no transaction with a smaller number can still
-// commit events. So every page ends at a horizon: the number of the oldest transaction that
+// commit events. So every range ends at a horizon: the position of the oldest transaction that
 // might.
 //
 // Other programs' transactions may run for hours, so the horizon ignores them. pg_locks tells
 // which transactions write events: each locks the event table before it gets its number. It gets the
 // lock of the number a little later, so a number without one may belong to such a transaction, too.
-// The events are read after that, with a newer snapshot, but in the same round trip.
+// The range is found after that, with a newer snapshot, but in the same round trip.
+const horizonSQL = `WITH locks AS MATERIALIZED (
+		SELECT pid, transactionid AS number, relation AS events FROM pg_locks
+		WHERE granted AND (locktype = 'transactionid' AND mode = 'ExclusiveLock' OR relation = $1::regclass AND mode = 'RowExclusiveLock'))
+	SELECT set_config('troupe.horizon', (shift + least(pg_snapshot_xmax(now)::text::bigint,
+		(SELECT min(running::text::bigint) FROM pg_snapshot_xip(now) AS running
+			WHERE NOT EXISTS (SELECT FROM locks other WHERE other.number = running::xid
+				AND NOT EXISTS (SELECT FROM locks own WHERE own.pid = other.pid AND own.events IS NOT NULL)))))::text, true)
+	FROM @journal, pg_current_snapshot() AS now WHERE one`
+
 const (
 	beginReadSQL = `BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY`
-	horizonSQL   = `WITH locks AS MATERIALIZED (
-			SELECT pid, transactionid AS number, relation AS events FROM pg_locks
-			WHERE granted AND (locktype = 'transactionid' AND mode = 'ExclusiveLock' OR relation = $1::regclass AND mode = 'RowExclusiveLock'))
-		SELECT shift, next, first, set_config('troupe.horizon', first::text, true) FROM @journal, (
-			SELECT next, least(next, (SELECT min(running::text::bigint) FROM pg_snapshot_xip(current) AS running
-				WHERE NOT EXISTS (SELECT FROM locks other WHERE other.number = running::xid
-					AND NOT EXISTS (SELECT FROM locks own WHERE own.pid = other.pid AND own.events IS NOT NULL)))) AS first
-			FROM (SELECT pg_snapshot_xmax(now)::text::bigint AS next, now AS current FROM pg_current_snapshot() AS now) AS snapshot) AS found`
-	eventsSQL = `SELECT tx, nr, id, seq, epoch, name, payload, at, tags, crc FROM @event
-		WHERE (tx, nr) > ($1, $2) AND tx < coalesce($3, current_setting('troupe.horizon', true)::bigint) + (SELECT shift FROM @journal)
-		AND ($4 = '' OR kind = $4) AND slice BETWEEN $5 AND $6 AND ($7 = '' OR $7 = ANY(tags)) %s ORDER BY tx, nr LIMIT $8`
+	// Without statistics, as after a restore, the planner would read and sort all remaining events for each page.
+	byIndexSQL = `SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+		set_config('enable_sort', 'off', true), set_config('jit', 'off', true), set_config('max_parallel_workers_per_gather', '0', true)`
+	historySQL = `SELECT lasting, common, pg_is_in_recovery() FROM @history($1)`
+
+	// In the following statements, $1 and $2 are the offset after which to read, and $3 to $7 the filter.
+	afterSQL    = `(tx, nr) > ($1::bigint, $2::bigint)`
+	ofIDsSQL    = `($3::text = '' OR id = $3) AND ($4::text = '' OR kind = $4) AND slice BETWEEN $5::int AND $6::int`
+	selectedSQL = ofIDsSQL + ` AND ($7::text = '' OR $7 = ANY(tags))`
+	horizon     = `current_setting('troupe.horizon')::bigint`
+	beforeSQL   = afterSQL + ` AND tx < ` + horizon
+
+	// rangeSQL returns the end of a window of $8 events; or else the last position before the horizon, with the time
+	// of the first selected event beyond. Of the events there, it inspects 4096 and then assumes a match.
+	rangeSQL = `(SELECT tx, nr, true, NULL::bigint FROM @event WHERE $8::bigint > 0 AND ` + beforeSQL + ` ORDER BY tx, nr OFFSET greatest($8 - 1, 0) LIMIT 1)
+	UNION ALL
+	(SELECT tx, nr, false, (SELECT coalesce(at, (extract(epoch FROM stored_at) * 1e9)::bigint) FROM (
+			SELECT id, kind, slice, tags, at, stored_at, row_number() OVER (ORDER BY tx, nr) AS n FROM @event
+			WHERE tx >= greatest(` + horizon + `, $1) ORDER BY tx, nr LIMIT 4096) held WHERE n = 4096 OR ` + selectedSQL + ` LIMIT 1)
+		FROM ((SELECT tx, nr FROM @event WHERE ` + beforeSQL + ` ORDER BY tx DESC, nr DESC LIMIT 1)
+			UNION ALL (SELECT tx, nr FROM @deletion WHERE ` + beforeSQL + ` ORDER BY tx DESC, nr DESC LIMIT 1)
+			UNION ALL SELECT $1, $2) last ORDER BY tx DESC, nr DESC LIMIT 1)
+	LIMIT 1`
+
+	newestSQL = `SELECT tx, nr FROM @event WHERE tx >= ` + horizon + ` ORDER BY tx DESC, nr DESC LIMIT 1`
+
+	// $8 and $9 are the end of the range, $10 to $12 the limits of the page.
+	withinSQL  = afterSQL + ` AND (tx, nr) <= ($8::bigint, $9::bigint)`
+	matchesSQL = `SELECT tx, nr, id, seq, epoch, name, payload, at, tags, crc FROM @event WHERE ` + selectedSQL + ` AND ($10::bigint IS NULL OR at >= $10)`
+	// The server sends all rows of a query, so the query applies the limit in bytes. octet_length doesn't read the payload.
+	limitedSQL = `SELECT tx, nr, id, seq, epoch, name, payload, at, tags, crc FROM (
+		SELECT *, sum(octet_length(payload)) OVER (ROWS UNBOUNDED PRECEDING) - octet_length(payload) AS preceding FROM (`
+	limitedEndSQL  = ` LIMIT $11) matches) sized WHERE preceding < $12`
+	eventsOfAllSQL = limitedSQL + matchesSQL + ` AND ` + withinSQL + ` ORDER BY tx, nr` + limitedEndSQL
+	// The events of one id are found by the primary key, and the first of them by a binary search. The sum
+	// keeps the planner from using the index of all events.
+	eventsOfOneSQL = `WITH RECURSIVE search(low, high) AS (
+			SELECT 0::bigint, coalesce((SELECT seq FROM @event WHERE id = $3 ORDER BY seq DESC LIMIT 1), 0)
+			UNION ALL SELECT CASE WHEN unread THEN low ELSE middle END, CASE WHEN unread THEN middle - 1 ELSE high END
+			FROM search, LATERAL (SELECT high - (high - low) / 2 AS middle) m LEFT JOIN LATERAL
+				(SELECT ` + afterSQL + ` AS unread FROM @event WHERE id = $3 AND seq <= middle ORDER BY seq DESC LIMIT 1) e ON true
+			WHERE low < high) ` +
+		limitedSQL + matchesSQL + ` AND id = $3 AND seq > (SELECT max(low) FROM search) AND (tx + 0, nr) <= ($8::bigint, $9::bigint) ORDER BY seq` + limitedEndSQL
+	deletedSQL = `SELECT tx, nr, id, seq FROM @deletion WHERE ` + withinSQL + ` AND ` + ofIDsSQL + ` AND ($7::text = '' OR tagged) AND NOT superseded LIMIT $10`
 )
 
-var (
-	eventsOfAllSQL = fmt.Sprintf(eventsSQL, "")
-	eventsOfOneSQL = fmt.Sprintf(eventsSQL, "AND id = $9") // finds them by the primary key
-)
+var errStandby = fmt.Errorf("%w: the server is a standby, which can't tell which transactions may still commit earlier events; read events by offset from the primary",
+	persistence.ErrUnavailable)
 
-// horizon is how far a reader may read.
-type horizon struct {
-	first *int64 // the smallest number of a transaction that might still commit events; nil: not known yet
-	next  int64  // the number of the next transaction
-	shift int64
-}
-
-// Events implements [persistence.ReadJournal].
+// Events implements [persistence.ReadJournal]. On a standby it fails with persistence.ErrUnavailable.
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
-	return func(yield func(persistence.Envelope, error) bool) {
-		if err := s.events(ctx, f, after, func(e persistence.Envelope) bool { return yield(e, nil) }); err != nil {
-			yield(persistence.Envelope{}, fmt.Errorf("events: %w", err))
-		}
-	}
+	return paging.Source{Journal: s.known.id, Schema: s.cfg.schema(), Survey: s.survey, Fetch: s.fetch}.Events(ctx, f, after)
 }
 
-func (s *Store) events(ctx context.Context, f persistence.Filter, after persistence.Offset, yield func(persistence.Envelope) bool) error {
-	if err := f.Check(); err != nil {
-		return err
+// selection returns the parameters $1 to $7, followed by more.
+func selection(f persistence.Filter, after persistence.Offset, more ...any) []any {
+	first, last := f.Slices()
+	return append([]any{signed(after.Commit), signed(after.Index), f.ID, f.Kind, first, last, f.Tag}, more...)
+}
+
+func signed(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
+
+// survey is paging.Source.Survey.
+func (s *Store) survey(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (r paging.Range, err error) {
+	position := signed(after.Commit)
+	if after.Index == 0 && position > 0 { // before the first event of its transaction
+		position--
 	}
-	var to horizon
-	most := paging.EventsMax
-	for more := true; more; {
-		var page []persistence.Envelope
-		var err error
-		if page, more, err = s.eventsAfter(ctx, f, after, most, &to); err != nil {
+	var lasting, standby bool
+	var common *int64
+	var held pgtype.Int8
+	look := func(ctx context.Context) error {
+		b := &pgx.Batch{}
+		b.Queue(beginReadSQL)
+		b.Queue(byIndexSQL)
+		b.Queue(s.sql(horizonSQL), s.sql("@event"))
+		b.Queue(s.sql(historySQL), position).QueryRow(func(row pgx.Row) error { return row.Scan(&lasting, &common, &standby) })
+		b.Queue(s.sql(rangeSQL), selection(f, after, window)...).
+			QueryRow(func(row pgx.Row) error { return row.Scan(&r.End.Commit, &r.End.Index, &r.More, &held) })
+		if window == 0 {
+			b.Queue(s.sql(newestSQL)).Query(func(rows pgx.Rows) error {
+				if !rows.Next() {
+					return nil
+				}
+				return rows.Scan(&r.Newest.Commit, &r.Newest.Index)
+			})
+		}
+		b.Queue("COMMIT")
+		return s.readers.SendBatch(ctx, b).Close()
+	}
+	err = s.read(ctx, func(ctx context.Context) error {
+		if err := look(ctx); err != nil || lasting || standby {
 			return err
 		}
-		// The server sends all rows of a query. If the events are large, ask for fewer.
-		most = min(2*max(len(page), 1), paging.EventsMax)
-		if last := uint64(to.next + to.shift); after.Commit >= last {
-			return fmt.Errorf("after %v: %w, which ends before %d", after, persistence.ErrOffsetAhead, last)
+		// On another server, the horizon may lie before stored events until an era has begun.
+		if err := s.readers.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return beginEra(ctx, conn.Conn(), s.cfg) }); err != nil {
+			return err
 		}
-		for _, e := range page {
-			after = e.Offset
-			if !yield(e) {
-				return nil
-			}
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// eventsAfter returns the events between an offset and the horizon, and whether there may
-// be more. It finds the horizon if that isn't known yet.
-func (s *Store) eventsAfter(ctx context.Context, f persistence.Filter, after persistence.Offset, most int, to *horizon) (page []persistence.Envelope, more bool, err error) {
-	first, last := f.Slices()
-	err = s.read(ctx, func(ctx context.Context) error {
-		b := &pgx.Batch{}
-		known := to.first
-		if known == nil {
-			b.Queue(beginReadSQL)
-			b.Queue(s.sql(horizonSQL), s.cfg.schema()+".event").QueryRow(func(row pgx.Row) error {
-				return row.Scan(&to.shift, &to.next, &to.first, nil)
-			})
-		}
-		query, args := eventsOfAllSQL, []any{int64(after.Commit), int64(after.Index), known, f.Kind, first, last, f.Tag, most}
-		if f.ID != "" {
-			query, args = eventsOfOneSQL, append(args, f.ID)
-		}
-		b.Queue(s.sql(query), args...).
-			Query(func(rows pgx.Rows) error {
-				page, more, err = scanPage(rows, most)
-				return err
-			})
-		if known == nil {
-			b.Queue("COMMIT")
-		}
-		return s.readers.SendBatch(ctx, b).Close()
+		return look(ctx)
 	})
-	return page, more, err
+	switch {
+	case err != nil:
+		return r, err
+	case standby:
+		return r, errStandby
+	case common != nil:
+		return r, paging.NeverIssued(after, persistence.Offset{Commit: uint64(*common) + 1})
+	}
+	r.Held = decodeTime(held)
+	return r, nil
 }
 
-// scanPage returns the events in rows, up to the largest size of a page, and whether there may
-// be more. most is the limit of the query.
-func scanPage(rows pgx.Rows, most int) (page []persistence.Envelope, more bool, err error) {
-	events, bytes := eventReader{types: rows.Conn().TypeMap()}, 0
-	for bytes < paging.BytesMax && rows.Next() {
-		row := rows.RawValues()
-		e, err := events.event(string(row[2]), row[3:])
-		if err != nil {
-			return nil, false, err
-		}
-		page = append(page, persistence.Envelope{Event: e, Offset: persistence.Offset{Commit: uint64(number(row[0])), Index: uint64(number(row[1]))}})
-		bytes += len(e.Payload)
+// fetch is paging.Source.Fetch.
+func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *paging.EventPage) error {
+	query := eventsOfAllSQL
+	if f.ID != "" {
+		query = eventsOfOneSQL
 	}
-	rows.Close()
-	return page, len(page) == most || bytes >= paging.BytesMax, rows.Err()
+	commit, index := signed(end.Commit), signed(end.Index)
+	return s.read(ctx, func(ctx context.Context) error {
+		page.Reset()
+		standby := false // the connection may lead to another server than that of the survey
+		b := &pgx.Batch{}
+		b.Queue(beginReadSQL)
+		b.Queue(byIndexSQL + ", pg_is_in_recovery()").QueryRow(func(row pgx.Row) error { return row.Scan(nil, nil, nil, nil, nil, &standby) })
+		b.Queue(s.sql(query), selection(f, after, commit, index, encodeTime(page.Since), page.Most, page.Bytes)...).Query(func(rows pgx.Rows) error {
+			events := eventReader{types: rows.Conn().TypeMap()}
+			for room := true; room && rows.Next(); {
+				at := eventAt(rows.RawValues())
+				e, err := events.event(at.ID, rows.RawValues()[3:])
+				room = page.Add(at, e, err)
+			}
+			return nil
+		})
+		b.Queue(s.sql(deletedSQL), selection(f, after, commit, index, scan.DeletedMax)...).Query(func(rows pgx.Rows) error {
+			for rows.Next() {
+				page.Deleted = append(page.Deleted, eventAt(rows.RawValues()))
+			}
+			return nil
+		})
+		b.Queue("COMMIT")
+		if err := s.readers.SendBatch(ctx, b).Close(); err != nil || !standby {
+			return err
+		}
+		return errStandby
+	})
+}
+
+// eventAt decodes the columns tx, nr, id and seq.
+func eventAt(row [][]byte) scan.Event {
+	return scan.Event{
+		ID: string(row[2]), Seq: uint64(number(row[3])),
+		Offset: scan.Offset{Commit: uint64(number(row[0])), Index: uint64(number(row[1]))},
+	}
 }
 
 // OffsetOf implements [persistence.ReadJournal].

@@ -16,6 +16,7 @@ func TestReleasedMigrationsAreNotEdited(t *testing.T) {
 		"748b4dc38524f15f4de058d18a9ac02768c7884f373d823d9c45ae1a4d51d3ac  0003_projections_reminders.sql",
 		"06e4408a97fe43d8e0c0329b1710d24834ce28b6d047774bf0f007efd3adb0bc  0004_append_plans.sql",
 		"687c51556d635e22ed3d13b0fdae9b3a53d39d845d71dfe1e1938cae6887e44c  0005_append_without_heads.sql",
+		"d4b9a69aca1f22cf025b6b9ea8f37d9a2241400a439e3059ff82974de42e44d8  0006_history.expand.sql",
 	}
 	all, err := migration.Load(migrations)
 	require.NoError(t, err)

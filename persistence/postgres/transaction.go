@@ -23,12 +23,13 @@ type write struct {
 	// last call counts.
 	decide func(h persistence.Head) (persistence.Head, error)
 
-	epoch    actor.Epoch
-	appends  bool                  // events, or none to find out whether epoch is still the newest
-	events   []persistence.Event   // to insert, under epoch
-	deleteTo uint64                // delete the events up to this one; 0: none
-	save     *persistence.Snapshot // nil: none
-	drop     *span                 // snapshots to delete; nil: none
+	epoch      actor.Epoch
+	appends    bool                  // events, or none to find out whether epoch is still the newest
+	events     []persistence.Event   // to insert, under epoch
+	deleteTo   uint64                // delete the events up to this one; 0: none
+	superseded bool                  // see scan.Superseded
+	save       *persistence.Snapshot // nil: none
+	drop       *span                 // snapshots to delete; nil: none
 
 	// Results, which are valid once the write has succeeded.
 	unpurged bool  // the id has deleted events whose rows remain
@@ -216,6 +217,7 @@ func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 		b.Queue(tx.sql(insertEventsSQL), append(events.args(), tx.self.shift)...)
 	}
 	if len(deletedIDs) > 0 { // after the insert: one batch may append and delete
+		queueSuperseded(b, writes)
 		b.Queue(tx.sql(deleteEventsSQL), deletedIDs, deletedTo)
 	}
 	done := ""

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/purge"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 const (
@@ -37,7 +38,7 @@ func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq 
 			if unpurged {
 				return tx.flush() // a later write of this transaction may look for the rows
 			}
-			return tx.deleteEvents(key, bounded(seq))
+			return tx.deleteVersions(key, bounded(seq), id, scan.IsSuperseded(ctx))
 		})
 	})
 	switch {
@@ -76,6 +77,9 @@ func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (u
 		}
 		deletedTo = row.head.DeletedTo
 		if err := tx.conn.QueryRowContext(context.Background(), stepSQL, row.key, bounded(deletedTo), most, purge.StepBytes).Scan(&last); err != nil {
+			return err
+		}
+		if err := tx.recordStep(row.key, bounded(last), id); err != nil {
 			return err
 		}
 		return tx.deleteEvents(row.key, bounded(last))

@@ -3,101 +3,131 @@ package sqlite
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"iter"
+	"math"
+
+	engine "modernc.org/sqlite"
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/paging"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 // The file has one writer at a time, so positions are in the order of the commits.
 const (
-	eventsSQL = `SELECT e.position, h.id, e.seq, e.epoch, e.name, e.payload, e.at, e.tags, e.crc
-FROM event e JOIN head h ON h.key = e.head WHERE e.position > ?1 ORDER BY e.position LIMIT ?2`
-	// The plus keeps the planner from reading all events in the order of their positions.
-	eventsOfOneSQL = `SELECT e.position, h.id, e.seq, e.epoch, e.name, e.payload, e.at, e.tags, e.crc
-FROM head h JOIN event e ON e.head = h.key WHERE h.id = ?3 AND +e.position > ?1 ORDER BY +e.position LIMIT ?2`
+	// rangeSQL returns the last position that was issued, the one after which ?1 isn't part of the
+	// history, and the end of a window of at most ?2 events unless that reaches the last event.
+	rangeSQL = `SELECT (` + issuedSQL + `),
+	(SELECT previous FROM (SELECT previous FROM era WHERE base > ?1 ORDER BY base LIMIT 1) WHERE previous < ?1),
+	(SELECT (SELECT max(position) FROM event WHERE position < first + ?2) FROM (SELECT min(position) AS first FROM event WHERE position > ?1)
+		WHERE ?2 > 0 AND first + ?2 <= (SELECT max(position) FROM event))`
+
+	// In the following statements, ?1 and ?2 are the range, ?3 to ?7 the filter, and ?8 the most rows.
+	ofIDsSQL = `(?4 = '' OR substr(id, 1, length(?4) + 1) IN (?4 || '/', ?4 || '|') AND ?4 NOT GLOB '*[/|]*')
+	AND (?5 = 0 AND ?6 = 1023 OR troupe_slice(id) BETWEEN ?5 AND ?6)`
+	// Tags that aren't JSON select their event, so that the reader learns of the damage.
+	matchesSQL = `SELECT position, id, seq, epoch, name, payload, at, tags, crc FROM %s WHERE ` + ofIDsSQL + `
+	AND (?7 = '' OR tags IS NOT NULL AND CASE WHEN json_valid(tags) THEN EXISTS (SELECT 1 FROM json_each(tags) WHERE value = ?7) ELSE 1 END)
+	AND (?9 IS NULL OR at >= ?9) AND %s LIMIT ?8`
+	// The events of one id are found by their numbers, and the first of them by a binary search.
+	searchSQL = `WITH RECURSIVE one(key) AS (SELECT key FROM head WHERE id = ?3), search(low, high) AS (
+	SELECT 0, coalesce((SELECT max(seq) FROM event WHERE head = (SELECT key FROM one)), 0)
+	UNION ALL SELECT iif(` + unreadSQL + `, low, ` + middleSQL + `), iif(` + unreadSQL + `, ` + middleSQL + ` - 1, high) FROM search WHERE low < high) `
+	middleSQL  = `high - (high - low) / 2`
+	unreadSQL  = `(SELECT position > ?1 FROM event WHERE head = (SELECT key FROM one) AND seq <= ` + middleSQL + ` ORDER BY seq DESC LIMIT 1)`
+	deletedSQL = `SELECT position, id, seq FROM deletion WHERE position > ?1 AND position <= ?2 AND (?3 = '' OR id = ?3) AND ` + ofIDsSQL + `
+	AND (?7 = '' OR tagged) AND NOT superseded ORDER BY position LIMIT ?8`
 )
+
+var (
+	eventsOfAllSQL = fmt.Sprintf(matchesSQL, "event CROSS JOIN head ON head.key = event.head", "position > ?1 AND position <= ?2 ORDER BY position")
+	// The plus keeps the planner from reading all events in the order of their positions.
+	eventsOfOneSQL = searchSQL + fmt.Sprintf(matchesSQL, "head CROSS JOIN event ON event.head = head.key",
+		"id = ?3 AND seq > (SELECT max(low) FROM search) AND +position <= ?2 ORDER BY seq")
+)
+
+// The driver has one table of functions for all connections that are opened later. Only queries use this
+// function, so other programs can still open the file.
+var errSliceFunction = engine.RegisterDeterministicScalarFunction("troupe_slice", 1, func(_ *engine.FunctionContext, args []driver.Value) (driver.Value, error) {
+	id, _ := args[0].(string)
+	return int64(persistence.SliceOf(id)), nil
+})
 
 // Events implements [persistence.ReadJournal].
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
-	return func(yield func(persistence.Envelope, error) bool) {
-		err := f.Check()
-		if err == nil {
-			err = s.checkOffset(ctx, after)
-		}
-		for more := true; err == nil && more; {
-			var page []persistence.Envelope
-			if page, more, err = s.eventsAfter(ctx, f.ID, after); err != nil {
-				break
-			}
-			for _, e := range page {
-				if after = e.Offset; f.Matches(e.Event) && !yield(e, nil) {
-					return
-				}
-				if err = ctx.Err(); err != nil {
-					break
-				}
-			}
-		}
-		if err != nil {
-			yield(persistence.Envelope{}, fmt.Errorf("events: %w", err))
-		}
-	}
+	return paging.Source{Journal: s.id, Survey: s.survey, Fetch: s.fetch}.Events(ctx, f, after)
 }
 
-// checkOffset refuses an offset that this file has never issued.
-func (s *Store) checkOffset(ctx context.Context, after persistence.Offset) error {
-	if after.IsZero() {
-		return nil
-	}
+// survey is paging.Source.Survey.
+func (s *Store) survey(ctx context.Context, _ persistence.Filter, after persistence.Offset, window int) (paging.Range, error) {
 	if err := s.begin(ctx); err != nil {
-		return err
+		return paging.Range{}, err
 	}
-	var last uint64 // counts deleted events too
-	err := s.readers.QueryRowContext(ctx, "SELECT coalesce(max(seq), 0) FROM sqlite_sequence WHERE name = 'event'").Scan(&last)
-	if err != nil {
-		return s.readError(ctx, err)
+	var issued uint64
+	var common, end sql.Null[uint64]
+	err := s.readers.QueryRowContext(ctx, rangeSQL, int64(min(after.Commit, math.MaxInt64)), window).Scan(&issued, &common, &end)
+	switch {
+	case err != nil:
+		return paging.Range{}, s.readError(ctx, err)
+	case common.Valid:
+		return paging.Range{}, paging.NeverIssued(after, persistence.Offset{Commit: common.V})
+	case after.Commit > issued:
+		return paging.Range{}, paging.NeverIssued(after, persistence.Offset{Commit: issued})
+	case end.Valid:
+		return paging.Range{End: persistence.Offset{Commit: end.V}, More: true}, nil
+	case after.Commit == issued:
+		return paging.Range{End: after}, nil
 	}
-	if after.Commit > last {
-		return fmt.Errorf("after %v: %w, which ends at %d", after, persistence.ErrOffsetAhead, last)
-	}
-	return nil
+	return paging.Range{End: persistence.Offset{Commit: issued}}, nil
 }
 
-// eventsAfter returns the events after an offset, all or those of one id, and whether there may be
-// more.
-func (s *Store) eventsAfter(ctx context.Context, only string, after persistence.Offset) (page []persistence.Envelope, more bool, err error) {
-	if err := s.begin(ctx); err != nil {
-		return nil, false, err
+// fetch is paging.Source.Fetch.
+func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *paging.EventPage) error {
+	if errSliceFunction != nil {
+		return errSliceFunction
 	}
-	query, args := eventsSQL, []any{int64(after.Commit), paging.EventsMax}
-	if only != "" {
-		query, args = eventsOfOneSQL, append(args, only)
+	query := eventsOfAllSQL
+	if f.ID != "" {
+		query = eventsOfOneSQL
 	}
-	rows, err := s.readers.QueryContext(ctx, query, args...)
-	if err != nil {
-		return nil, false, s.readError(ctx, err)
+	first, last := f.Slices()
+	args := func(more ...any) []any {
+		return append([]any{int64(after.Commit), int64(end.Commit), f.ID, f.Kind, first, last, f.Tag}, more...)
 	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	bytes := 0
 	var position column[int64]
 	var id string
 	var c eventColumns
-	into := append([]any{&position, &id}, c.into()...)
-	for bytes < paging.BytesMax && rows.Next() {
-		if err := rows.Scan(into...); err != nil {
-			return nil, false, s.readError(ctx, err)
-		}
-		e, err := c.event(id)
-		if err != nil {
-			return nil, false, err
-		}
-		page = append(page, persistence.Envelope{Event: e, Offset: persistence.Offset{Commit: uint64(position.value)}})
-		bytes += len(e.Payload)
+	at := func() scan.Event {
+		return scan.Event{ID: id, Seq: uint64(c.seq.value), Offset: scan.Offset{Commit: uint64(position.value)}}
 	}
-	return page, len(page) == paging.EventsMax || bytes >= paging.BytesMax, s.readError(ctx, rows.Err())
+	err := s.eachRow(ctx, query, args(page.Most, encodeTime(page.Since)), append([]any{&position, &id}, c.into()...), func() bool {
+		e, err := c.event(id)
+		return page.Add(at(), e, err)
+	})
+	if err != nil {
+		return err
+	}
+	return s.eachRow(ctx, deletedSQL, args(scan.DeletedMax), []any{&position, &id, &c.seq}, func() bool {
+		page.Deleted = append(page.Deleted, at())
+		return true
+	})
+}
+
+// eachRow scans each row of a query and calls row, until that returns false.
+func (s *Store) eachRow(ctx context.Context, query string, args, into []any, row func() bool) error {
+	rows, err := s.readers.QueryContext(ctx, query, args...)
+	if err != nil {
+		return s.readError(ctx, err)
+	}
+	for err == nil && rows.Next() {
+		if err = rows.Scan(into...); err == nil && !row() {
+			break
+		}
+	}
+	return s.readError(ctx, errors.Join(err, rows.Err(), rows.Close()))
 }
 
 // OffsetOf implements [persistence.ReadJournal].

@@ -13,6 +13,7 @@ func TestReleasedMigrationsAreNotEdited(t *testing.T) {
 	released := []string{
 		"af9c8f4290f339d6a274f4a1dc806640ccad0dc02487486a0d08819d0388ae96  0001_journal.sql",
 		"e0d965de340809caca02b091a6279214cf51e6a96769de44f15d7089feff4100  0002_owner.sql",
+		"fb224ef147037ea516250b58a244fbd45df376fb1e8cd3fae9638aec15888b4d  0003_history.expand.sql",
 	}
 	all, err := migration.Load(migrations)
 	require.NoError(t, err)

@@ -34,6 +34,8 @@ type transaction struct {
 	// connection commits, which changes version.
 	heads   map[string]knownHead
 	version int64
+
+	era eraState
 }
 
 // knownHead is a row of the table head.
@@ -118,15 +120,23 @@ func (tx *transaction) begin() error {
 
 // flush writes what was gathered. Nothing may be left when the transaction is committed.
 func (tx *transaction) flush() error {
+	if err := tx.beginEra(); err != nil {
+		return err
+	}
 	if err := tx.events.flush(); err != nil {
 		return err
 	}
 	return tx.changed.flush()
 }
 
-func (tx *transaction) commit() error { return tx.exec(tx.commitStmt) }
+func (tx *transaction) commit() error {
+	err := tx.exec(tx.commitStmt)
+	tx.era.end(err == nil)
+	return err
+}
 
 func (tx *transaction) rollback() error {
+	tx.era.end(false)
 	tx.events.drop()
 	tx.changed.drop()
 	clear(tx.heads)

@@ -305,7 +305,7 @@ func (s *Store) appending(id string, epoch actor.Epoch, events []persistence.Eve
 // DeleteTo implements [persistence.EventWriter].
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	return s.do(ctx, "delete "+id, id, func() error {
-		return s.d.store.DeleteTo(context.Background(), id, epoch, seq)
+		return s.d.store.DeleteTo(context.WithoutCancel(ctx), id, epoch, seq)
 	})
 }
 
@@ -351,7 +351,7 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 			yield(persistence.Envelope{}, err)
 			return
 		}
-		breakOff(s.d, "events", s.d.store.Events(context.Background(), f, after), yield)
+		breakOff(s.d, "events", s.d.store.Events(context.WithoutCancel(ctx), f, after), yield)
 	}
 }
 

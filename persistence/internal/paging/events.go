@@ -1,0 +1,158 @@
+package paging
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
+)
+
+// windowMax is the most events that a store inspects for one page.
+const windowMax = 16_384
+
+// Source is a store whose events can be read in the order of their offsets.
+type Source struct {
+	// Journal and Schema identify the store, see scan.Result.
+	Journal, Schema string
+	// Survey returns the range that starts after an offset and has at most window events, selected or not.
+	// With a window of 0 the range ends with the journal. Survey refuses an offset that was never issued.
+	Survey func(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (Range, error)
+	// Fetch adds the selected events of a range to page, in order, until the page is full. Then it lists
+	// the deletions in the range.
+	Fetch func(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *EventPage) error
+}
+
+// Range is a stretch of a journal to which no transaction can add events any more.
+type Range struct {
+	// End is its last offset, which the journal has issued. An empty range ends where it starts.
+	End persistence.Offset
+	// More, Held and Newest are those of scan.Result.
+	More   bool
+	Held   time.Time
+	Newest persistence.Offset
+}
+
+// EventPage collects the events of many ids.
+type EventPage struct {
+	// Most, Bytes and Since are the limits of scan.Request.
+	Most, Bytes int
+	Since       time.Time
+	// Deleted is scan.Result.Deleted, but may reach to the end of the range.
+	Deleted []scan.Event
+
+	events     []persistence.Envelope
+	size       int
+	unreadable scan.Event
+	err        error // why unreadable is
+}
+
+// Add adds an event, or ends the page with the error that its decoding has returned. It reports whether
+// the page has room for another event.
+func (p *EventPage) Add(at scan.Event, e persistence.Event, err error) bool {
+	if err != nil {
+		p.unreadable, p.err = at, err
+		return false
+	}
+	p.events = append(p.events, persistence.Envelope{Event: e, Offset: persistence.Offset(at.Offset)})
+	p.size += len(e.Payload)
+	return !p.full()
+}
+
+// Reset empties the page, for a store that repeats its query.
+func (p *EventPage) Reset() { *p = EventPage{Most: p.Most, Bytes: p.Bytes, Since: p.Since} }
+
+func (p *EventPage) full() bool {
+	return len(p.events) > 0 && (len(p.events) >= p.Most || p.size >= p.Bytes)
+}
+
+// NeverIssued returns the error for an offset that a journal hasn't issued. common is the last offset
+// before it that the journal's history has.
+func NeverIssued(after, common persistence.Offset) error {
+	return fmt.Errorf("after %v: %w, whose history has nothing between %v and that offset: the journal was restored, has lost events in a failover, or is another journal",
+		after, persistence.ErrOffsetAhead, common)
+}
+
+// Events implements persistence.ReadJournal.Events, and obeys a scan.Scan in ctx.
+func (src Source) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
+	return func(yield func(persistence.Envelope, error) bool) {
+		each := func(e persistence.Envelope) bool { return yield(e, nil) }
+		err := f.Check()
+		if err == nil {
+			if s := scan.Take(ctx, scan.Offset(after), src.Journal, src.Schema); s == nil {
+				err = src.all(ctx, f, after, each)
+			} else if s.Events > 0 {
+				err = src.page(ctx, f, s, persistence.Offset{}, each)
+			}
+		}
+		if err != nil && !errors.Is(err, errBreak) {
+			yield(persistence.Envelope{}, fmt.Errorf("events: %w", err))
+		}
+	}
+}
+
+// errBreak says that the consumer has left its loop.
+var errBreak = errors.New("no more events wanted")
+
+// all yields the events up to where the journal ends now, so that the read ends however fast others append.
+func (src Source) all(ctx context.Context, f persistence.Filter, after persistence.Offset, yield func(persistence.Envelope) bool) error {
+	whole, err := src.Survey(ctx, f, after, 0)
+	for window := 0; err == nil && after.Before(whole.End); {
+		s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: EventsMax, Bytes: BytesMax, Window: window}}
+		if err = src.page(ctx, f, s, whole.End, yield); !s.More {
+			break
+		}
+		after, window = persistence.Offset(s.Reached), s.NextWindow
+	}
+	return err
+}
+
+// page yields one page, which ends at limit or earlier unless limit is zero.
+func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, limit persistence.Offset, yield func(persistence.Envelope) bool) error {
+	after, window := persistence.Offset(s.After), max(s.Window, s.Events)
+	if s.Skip || f.ID != "" { // the primary key finds the events of one id
+		window = 0
+	}
+	r, err := src.Survey(ctx, f, after, window)
+	if err != nil {
+		return err
+	}
+	if !limit.IsZero() && limit.Before(r.End) {
+		r = Range{End: limit}
+	}
+	p := EventPage{Most: s.Events, Bytes: s.Bytes, Since: s.Since}
+	if after.Before(r.End) && !s.Skip {
+		if err := src.Fetch(ctx, f, after, r.End, &p); err != nil {
+			return err
+		}
+	}
+	for _, e := range p.events {
+		if s.Yielded++; !yield(e) {
+			return errBreak
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+	}
+	if p.err != nil {
+		s.Unreadable = p.unreadable
+		return p.err
+	}
+	if p.full() {
+		last := p.events[len(p.events)-1].Offset
+		r.End, r.More = last, r.More || last.Before(r.End)
+	} else if r.More { // a selective filter: inspect more events for the next page
+		window = min(4*window, windowMax)
+	}
+	s.Complete, s.Reached, s.More, s.Held, s.NextWindow = true, scan.Offset(r.End), r.More, r.Held, window
+	s.Newest = scan.Offset(r.Newest)
+	s.Deleted = slices.DeleteFunc(p.Deleted, func(d scan.Event) bool {
+		at := persistence.Offset(d.Offset) // an event of the page was deleted only after it had been read
+		return r.End.Before(at) || slices.ContainsFunc(p.events, func(e persistence.Envelope) bool { return e.Offset == at })
+	})
+	return nil
+}

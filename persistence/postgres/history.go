@@ -1,0 +1,32 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// beginEra makes sure that the positions of new events follow all that the journal has ever issued, even
+// in a part of its history that a restore or a failover has lost; see migration 6. On a read-only server
+// it does nothing. The transaction is a single round trip, so a process that freezes holds no lock. An era
+// needs no confirmation by a standby: a promoted standby begins its own.
+func beginEra(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+	b := &pgx.Batch{}
+	queueBegin(b, cfg)
+	b.Queue(qualify("SELECT @begin_era()", cfg.schema()))
+	b.Queue("COMMIT")
+	return conn.SendBatch(ctx, b).Close() // the pool discards a connection that is left in a transaction
+}
+
+// queueSuperseded tells the trigger that records deletions which ids have a durable state.
+func queueSuperseded(b *pgx.Batch, writes []*write) {
+	var ids []string
+	for _, w := range writes {
+		if w.superseded {
+			ids = append(ids, w.id)
+		}
+	}
+	if len(ids) > 0 {
+		b.Queue("SELECT set_config('troupe_deletion.superseded', $1::text[]::text, true)", ids)
+	}
+}
