@@ -133,7 +133,7 @@ var persistence = area{
 		breaks: "each deletion leaves one event in the file",
 	}, {
 		name: "handled-before-it-is-noted", file: "persistence/projection/target.go",
-		old:    "\tif err := t.Save(ctx, name, epoch, from, to); err != nil {\n\t\treturn err\n\t}\n\treturn t.handle(ctx, events)\n",
+		old:    "\tif err := t.Save(ctx, name, epoch, from, to); err != nil {\n\t\treturn ofStore(err)\n\t}\n\tcallOf(ctx).consumed.Store(true)\n\treturn t.handle(ctx, events)\n",
 		new:    "\tif err := t.handle(ctx, events); err != nil {\n\t\treturn err\n\t}\n\treturn t.Save(ctx, name, epoch, from, to)\n",
 		checks: []check{projectionTests},
 		breaks: "an at-most-once projection handles an event again after a failure",

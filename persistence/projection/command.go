@@ -9,25 +9,39 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Command is a message to a projection: [Pause], [Resume], [Rewind], [GetStatus] or
-// [WaitFor].
+// Command is a message to a projection: [Pause], [Resume], [Rewind], [Skip], [GetStatus],
+// [WaitFor] or [CatchUp].
 type Command interface{ isCommand() }
 
 // Pause stops the projection from handling events until it gets a [Resume], even if it is
 // moved or restarted in between. The answer comes when the current batch is done.
 type Pause struct{ actor.Returns[Status] }
 
-// Resume ends a [Pause], and makes a projection that has stopped try its event again; see
-// [Config.StopAfter].
+// Resume ends a [Pause], and makes a projection that has stopped try again; see
+// [Config.StopAfter]. A projection that has stopped because its filter has changed continues from its
+// stored offset with the new filter.
 type Resume struct{ actor.Returns[Status] }
 
 // Rewind makes the projection continue after an offset; with the zero Offset it handles all
 // events again. The target's contents are the caller's responsibility: before you rewind a
 // table to the beginning, pause the projection and empty the table.
+//
+// Rewind also restarts a projection that has stopped because its progress doesn't fit its journal, its
+// filter or its number of parts.
 type Rewind struct {
 	actor.Returns[Status]
 	// After is the offset of the last event that is not repeated.
 	After persistence.Offset
+}
+
+// Skip makes the projection skip the event at which it fails or has stopped, see [Status.Failing]. The
+// event goes to [Config.OnSkip] and is published as [Skipped]. If no event is failing, the answer is an
+// error that wraps persistence.ErrInvalid.
+type Skip struct {
+	actor.Returns[Status]
+	// At is the event to skip; the command is refused if another event is failing. With the zero At, a
+	// command that is sent twice may skip two events.
+	At persistence.Position
 }
 
 // GetStatus asks how the projection is doing.
@@ -36,11 +50,19 @@ type GetStatus struct{ actor.Returns[Status] }
 // WaitFor is answered when the projection has handled an event. A program that has changed
 // something and wants to read its own write waits for the last event of its command, see
 // persistence.ReplyAt. The context of the ask limits the wait.
+//
+// If the filter doesn't select the event, the answer comes when the selected events before it are handled.
+// For an event that was deleted, such as an earlier durable state, it waits for the next one of that id.
 type WaitFor struct {
 	actor.Returns[Status]
 	// At is the position of the event.
 	At persistence.Position
 }
+
+// CatchUp is answered when the projection has handled all events that were committed before the command
+// arrived: for instance, when a rebuilt table is ready to replace the old one. The context of the ask limits
+// the wait.
+type CatchUp struct{ actor.Returns[Status] }
 
 // Status says how a projection is doing.
 type Status struct {
@@ -51,10 +73,16 @@ type Status struct {
 	// 0 if it has handled all. While the journal or the progress can't be read, nobody knows, and
 	// Behind is the time since they last could.
 	Behind time.Duration
-	// Stopped says that the projection has given up at an event, see [Config.StopAfter].
+	// Stopped says that the projection waits for an operator: it has given up at an event (see
+	// [Config.StopAfter]), its progress doesn't fit, or its name is in use. Trouble says what to do.
 	Stopped bool
 	// Trouble says why the last events couldn't be handled; empty if they could.
 	Trouble string
+	// Failing is the event that can't be handled; zero if there is none.
+	Failing persistence.Position
+	// Missed counts how often, since it started on its node, the projection has found that events of a
+	// persistence id were deleted before it had read them. It is a lower bound. The log names an id.
+	Missed uint64
 }
 
 // Internal messages.
@@ -63,18 +91,23 @@ type (
 	lookAgain struct{}
 	// tooLong says that a task has exceeded its time limit.
 	tooLong struct{ task *task }
+	// locateAgain repeats the search for the offset that somebody waits for.
+	locateAgain struct{ search *search }
 )
 
-func (Pause) isCommand()     {}
-func (Resume) isCommand()    {}
-func (Rewind) isCommand()    {}
-func (GetStatus) isCommand() {}
-func (WaitFor) isCommand()   {}
-func (lookAgain) isCommand() {}
-func (tooLong) isCommand()   {}
+func (Pause) isCommand()       {}
+func (Resume) isCommand()      {}
+func (Rewind) isCommand()      {}
+func (GetStatus) isCommand()   {}
+func (WaitFor) isCommand()     {}
+func (Skip) isCommand()        {}
+func (CatchUp) isCommand()     {}
+func (locateAgain) isCommand() {}
+func (lookAgain) isCommand()   {}
+func (tooLong) isCommand()     {}
 
 // Skipped is published in the actor's system (actor.Subscribe) when a projection skips an
-// event; see [Config.SkipAfter] and [AtMostOnce].
+// event; see [Config.SkipAfter], [Skip] and [AtMostOnce].
 type Skipped struct {
 	// Name is the name of the projection.
 	Name string
@@ -93,6 +126,8 @@ func Register(reg *codec.Registry) error {
 		codec.Register[Rewind](reg, "troupe.projection.Rewind.v1"),
 		codec.Register[GetStatus](reg, "troupe.projection.GetStatus.v1"),
 		codec.Register[WaitFor](reg, "troupe.projection.WaitFor.v1"),
+		codec.Register[Skip](reg, "troupe.projection.Skip.v1"),
+		codec.Register[CatchUp](reg, "troupe.projection.CatchUp.v1"),
 		codec.Register[Status](reg, "troupe.projection.Status.v1"),
 	)
 }

@@ -34,8 +34,9 @@ type Config struct {
 	// [AtMostOnce]. A higher value needs fewer transactions; with a lower one, less is repeated
 	// after a failure, or lost.
 	BatchMax int
-	// HandleTimeout is how long handling a batch may take. After that the batch has failed
-	// and is tried again. Default 30 s.
+	// HandleTimeout is how long handling a batch may take. Then the handler's context ends, and the
+	// batch is tried again once the handler has returned. With [InTransaction] on PostgreSQL, it is also
+	// how long a node that has vanished keeps its locks. Default 30 s.
 	HandleTimeout time.Duration
 	// Retry is the pause after the first failure, and the limit to which it grows. Default
 	// 100 ms and 30 s.
@@ -53,14 +54,30 @@ type Config struct {
 	// returns an error, the event isn't skipped but tried again. After a crash it may get the
 	// same event twice.
 	OnSkip func(ctx context.Context, s Skipped) error
+	// BatchBytes ends a batch after the event with which the stored payloads reach this size. Default
+	// 4 MiB. A batch takes about twice as much memory, because its events are also decoded.
+	BatchBytes int
+	// StopTimeout is how long a projection whose actor stops waits for the batch in flight. Then the
+	// handler's context ends. Default 4 s. A higher value delays hand-offs, and must stay below
+	// actor.Config.StopTimeout.
+	StopTimeout time.Duration
+	// StartAt makes a new projection begin with the first selected event whose time is StartAt or later.
+	// It has no effect once progress is stored. Default zero: it begins with the first event.
+	StartAt time.Time
+	// StartAtEnd makes a new projection leave out the events that the journal has when the projection
+	// first reads it; [CatchUp] is answered after that. It has no effect once progress is stored.
+	StartAtEnd bool
 }
 
-func (c Config) batchMax() int {
-	if c.atMostOnce() {
+func (c Config) batchMax(atMostOnce bool) int {
+	if atMostOnce {
 		return cmp.Or(c.BatchMax, 1)
 	}
 	return cmp.Or(c.BatchMax, 500)
 }
+func (c Config) batchBytes() int              { return cmp.Or(c.BatchBytes, 4<<20) }
+func (c Config) stopTimeout() time.Duration   { return cmp.Or(c.StopTimeout, 4*time.Second) }
+func (c Config) startsLate() bool             { return c.StartAtEnd || !c.StartAt.IsZero() }
 func (c Config) atMostOnce() bool             { _, ok := c.Target.(atMostOnce); return ok }
 func (c Config) handleTimeout() time.Duration { return cmp.Or(c.HandleTimeout, 30*time.Second) }
 func (c Config) retry() actor.Backoff {
@@ -94,8 +111,16 @@ func (c Config) Validate() error {
 		what = "both SkipAfter and StopAfter are set; choose one"
 	case c.atMostOnce() && (c.SkipAfter > 0 || c.StopAfter > 0):
 		what = "SkipAfter or StopAfter is set, but with AtMostOnce no event is tried again; leave both out"
-	case c.OnSkip != nil && c.SkipAfter == 0:
-		what = "OnSkip is set, but nothing is ever skipped; set SkipAfter, too"
+	case c.OnSkip != nil && c.SkipAfter == 0 && c.StopAfter == 0:
+		what = "OnSkip is set, but nothing is ever skipped; set SkipAfter or StopAfter, too"
+	case c.BatchBytes < 0:
+		what = fmt.Sprintf("BatchBytes is %d; it can't be negative", c.BatchBytes)
+	case c.StopTimeout < 0:
+		what = fmt.Sprintf("StopTimeout is %v; it can't be negative", c.StopTimeout)
+	case c.StartAtEnd && !c.StartAt.IsZero():
+		what = "both StartAt and StartAtEnd are set; choose one"
+	case !c.StartAt.IsZero() && !time.Unix(0, c.StartAt.UnixNano()).Equal(c.StartAt):
+		what = fmt.Sprintf("StartAt is %v; choose a time in the years 1678 to 2261", c.StartAt)
 	}
 	if what != "" {
 		return fmt.Errorf("%w: projection %q: %s", persistence.ErrInvalid, c.Name, what)

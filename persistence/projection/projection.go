@@ -1,15 +1,13 @@
 package projection
 
 import (
+	"cmp"
 	"context"
-	"fmt"
 	"math/rand/v2"
-	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/sqltable"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -18,48 +16,41 @@ import (
 // fails.
 //
 // The actor stops when an instance with a newer epoch replaces it.
-func New(cfg Config) actor.Receiver[Command] { return &projection{cfg: cfg} }
+func New(cfg Config) actor.Receiver[Command] { return &projection{cfg: cfg, whole: cfg.Name} }
 
 // projection is the actor. It runs one task at a time on a goroutine of the executor:
-// reading its progress, handling a batch, or storing an operator's change. On its own turns
+// claiming its progress, handling a batch, or storing an operator's change. On its own turns
 // it decides what comes next.
 type projection struct {
-	cfg     Config
+	cfg   Config
+	whole string // the name that was given to New or NewShare
+	parts int    // Share.Parts, or 0
+
 	random  *rand.Rand
-	status  Status // without Behind, which grows by itself: see report
 	self    actor.PID
 	running *instances
-	task    *task
+	ended   actor.Latch // see holder
 	unsign  func()      // unsubscribes from the journal
 	signals atomic.Bool // a lookAgain from the journal is in the mailbox
 
-	since    time.Time                // the time of the oldest event that isn't handled; zero: there is none
-	unsure   bool                     // since is the time when that could no longer be read
-	known    bool                     // status.Progress is up to date with the store
-	missed   bool                     // there may be new events
-	singles  int                      // how many events to handle one by one, because one of them has failed
-	failures int                      // in a row
-	tries    int                      // of the failing event
-	batch    *atomic.Pointer[handled] // what the running task handles; nil: nothing
-	begun    attempt                  // AtMostOnce only: what has failed, and may not come again
-	changes  []change
-	waiting  []waiter
-}
+	status  Status // only the progress and the counters: see report
+	known   bool   // status.Progress is up to date with the store
+	claimed claimed
+	cursor  cursor
+	savedAt time.Time
+	task    *task
+	news    bool // there may be new events
 
-// waiter is an actor that waits until an offset is handled.
-type waiter struct {
-	at  persistence.Offset
-	who actor.PID
-}
+	since  time.Time // the time of the oldest event that isn't handled; zero: there is none
+	unsure bool      // since is the time when that could no longer be read
 
-// change is a change of the progress that an operator has requested.
-type change struct {
-	apply func(p *Progress)
-	who   actor.PID
+	failures  failures
+	halt      halt
+	notices   notices
+	changes   []change
+	waiting   []waiter
+	searching int // how many waiters don't know their offset yet
 }
-
-// waitersMax limits how many actors may wait for events.
-const waitersMax = 10_000
 
 // PreStart starts reading the projection's progress.
 func (p *projection) PreStart(ctx *actor.Context) error {
@@ -67,9 +58,8 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 		return err
 	}
 	p.random = ctx.System().Rand("projection " + p.cfg.Name)
-	p.missed, p.since, p.unsure = true, ctx.Now(), true
+	p.news, p.since, p.unsure = true, ctx.Now(), true
 	p.self, p.running = ctx.Self(), instancesOn(ctx.System())
-	p.show()
 	if n, ok := p.cfg.Journal.(persistence.Notifier); ok {
 		self := ctx.Self()
 		p.unsign = n.Notify(func() {
@@ -79,336 +69,196 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 		})
 	}
 	ctx.Every(persistence.PollEvery, lookAgain{})
-	p.claim(ctx)
+	p.next(ctx)
+	p.show(ctx)
 	return nil
 }
 
-// PostStop unsubscribes from the journal.
+// PostStop lets the batch in flight finish, and unsubscribes from the journal.
 func (p *projection) PostStop(ctx *actor.Context) {
-	if p.running != nil {
-		p.running.remove(ctx.Self())
-	}
 	if p.unsign != nil {
 		p.unsign()
 	}
+	p.drain(ctx)
+	if p.running != nil {
+		p.running.remove(ctx.Self())
+	}
 }
-
-// show makes [Running] return the current status.
-func (p *projection) show() {
-	p.running.show(entry{Instance{p.cfg.Name, actor.Narrow[Command](p.self), p.status}, p.lag()})
-}
-
-// report returns the status as it is now.
-func (p *projection) report(ctx *actor.Context) Status { return p.lag().in(p.status, ctx.Now()) }
-
-func (p *projection) lag() lag { return lag{p.since, p.batch} }
 
 // Receive handles a command.
 func (p *projection) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
 	case lookAgain:
 		p.signals.Store(false)
-		p.missed = true
-		p.next(ctx)
+		p.news = true
 	case tooLong:
-		p.giveUp(ctx, m.task)
+		p.timedOut(ctx, m.task)
 	case GetStatus:
 		actor.Reply(ctx, m, p.report(ctx))
-	case Pause:
-		p.ask(ctx, func(to *Progress) { to.Paused = true })
-	case Resume:
-		p.status.Stopped, p.tries = false, 0
-		p.show()
-		p.ask(ctx, func(to *Progress) { to.Paused = false })
-	case Rewind:
-		p.ask(ctx, func(to *Progress) { to.Offset = m.After })
-	case WaitFor:
-		p.wait(ctx, m)
-	}
-}
-
-// ask queues a change of the progress until no other task is running.
-func (p *projection) ask(ctx *actor.Context, apply func(to *Progress)) {
-	p.changes = append(p.changes, change{apply, ctx.Sender()})
-	p.next(ctx)
-}
-
-// task is work on a goroutine of the executor. Only one runs at a time. One that takes too
-// long is given up, and its result is ignored.
-type task struct {
-	cancel atomic.Pointer[context.CancelFunc] // nil: it hasn't started
-	timer  actor.TimerHandle
-}
-
-// run starts work. then gets its result on a turn of the actor.
-func run[R any](p *projection, ctx *actor.Context, work func(ctx context.Context) (R, error), then func(R, error)) {
-	t := &task{}
-	t.timer = ctx.After(p.cfg.handleTimeout(), tooLong{t})
-	p.task, p.batch = t, nil
-	actor.Go(ctx, func(c context.Context) (R, error) {
-		c, cancel := context.WithCancel(sqltable.WithIdleTimeout(c, p.cfg.handleTimeout()))
-		defer cancel()
-		t.cancel.Store(&cancel)
-		return work(c)
-	}, func(r R, err error) {
-		if p.task == t {
-			t.timer.Cancel()
-			p.task, p.batch = nil, nil
-			then(r, err)
-			p.show()
-		}
-	})
-}
-
-// giveUp ends a task that has taken too long.
-func (p *projection) giveUp(ctx *actor.Context, t *task) {
-	if p.task != t {
 		return
+	case Pause, Resume, Rewind, Skip:
+		p.request(ctx, command)
+	case WaitFor:
+		p.wait(ctx, &m.At)
+	case CatchUp:
+		p.wait(ctx, nil)
+	case locateAgain:
+		p.locate(ctx, m.search)
 	}
-	if cancel := t.cancel.Load(); cancel != nil {
-		(*cancel)()
-	}
-	p.task = nil
-	defer p.show()
-	var h handled
-	if p.batch != nil {
-		if read := p.batch.Load(); read != nil {
-			h = *read
-		}
-	}
-	p.batch = nil
-	p.failed(ctx, h, fmt.Errorf("not done within %v", p.cfg.handleTimeout()))
+	p.next(ctx)
+	p.show(ctx)
 }
 
-// claim reads the progress and shuts out older instances.
-func (p *projection) claim(ctx *actor.Context) {
-	p.known = false
-	run(p, ctx, func(c context.Context) (Progress, error) { return p.cfg.Target.Claim(c, p.cfg.Name, p.cfg.Epoch) },
-		func(progress Progress, err error) {
-			if err != nil {
-				p.failed(ctx, handled{}, err)
-				return
-			}
-			p.known, p.status.Progress = true, progress
-			p.settle(ctx)
-			p.advance(ctx, progress.Offset)
-			p.next(ctx)
-		})
+// show makes [Running] return the current status.
+func (p *projection) show(ctx *actor.Context) {
+	p.running.show(entry{Instance{p.cfg.Name, actor.Narrow[Command](p.self), p.report(ctx)}, lag{p.since, p.task}})
 }
+
+// report returns the status as it is now.
+func (p *projection) report(ctx *actor.Context) Status {
+	s := p.status
+	s.Stopped = p.halt.kind != notHalted
+	s.Trouble = cmp.Or(p.halt.text, p.failures.text, p.notices.trouble(ctx.Now()))
+	if f := p.failures.event; f != nil {
+		s.Failing = f.position()
+	}
+	return lag{p.since, p.task}.in(s, ctx.Now())
+}
+
+// pauseTimer is the key of the pause after a failure, or after a batch.
+const pauseTimer = "pause"
 
 // next starts the next task, if there is one.
 func (p *projection) next(ctx *actor.Context) {
+	if by := p.halt.holder; by != nil && by.ended.IsOpen() {
+		p.halt = halt{}
+	}
 	switch {
 	case p.task != nil || ctx.HasTimer(pauseTimer):
 	case !p.known:
-		p.claim(ctx)
+		if !p.halt.unclaimed || len(p.changes) > 0 {
+			p.claim(ctx)
+		}
 	case len(p.changes) > 0:
 		p.carryOut(ctx)
-	case !p.missed || p.status.Stopped:
+	case !p.news || p.halt.kind != notHalted:
 	case !p.status.Paused:
-		p.missed = false
+		p.news = false
 		p.handle(ctx)
 	case p.since.IsZero() || p.unsure:
-		p.missed = false
+		p.news = false
 		p.peek(ctx)
 	}
 }
 
 // peek looks for the first event that waits for the end of a pause.
 func (p *projection) peek(ctx *actor.Context) {
-	after := p.status.Offset
-	run(p, ctx, func(c context.Context) (time.Time, error) { return p.first(c, after) }, func(at time.Time, err error) {
+	r := p.reader(ctx, 1)
+	p.run(ctx, func(c context.Context, t *task) error { return r.peek(c, t) }, func(t *task, err error) {
 		if err != nil {
-			p.failed(ctx, handled{}, err)
+			p.readFailed(ctx, batch{}, err)
 			return
 		}
-		p.recovered(ctx)
-		p.since, p.unsure = at, false
-		p.next(ctx)
+		if p.failures.event == nil {
+			p.recovered(ctx)
+		}
+		p.peeked(ctx, *t.batch.Load())
 	})
 }
 
-// first returns the time of the first event after an offset; zero if there is none.
-func (p *projection) first(ctx context.Context, after persistence.Offset) (time.Time, error) {
-	for e, err := range p.cfg.Journal.Events(ctx, p.cfg.Filter, after) {
-		return e.Time, err
+// peeked records the lag that a batch shows which isn't handled.
+func (p *projection) peeked(ctx *actor.Context, b batch) {
+	if b.stored > 0 {
+		p.since, p.unsure = b.first, false
+		return
 	}
-	return time.Time{}, nil
+	p.passed(ctx, b)
 }
 
-// handled is the result of a batch.
-type handled struct {
-	stored int                  // how many events were read
-	first  time.Time            // the time of the first of them
-	last   persistence.Envelope // the last of them
-	events []Event              // what they mean today, see persistence.Adapters
-	full   bool                 // there may be more
-}
+const (
+	// gatherFor is the pause after a batch if more events have come meanwhile. Without it, a
+	// projection under load would spend its time on transactions with few events each.
+	gatherFor = 10 * time.Millisecond
+	// saveEvery limits how often the progress is stored past events that the filter doesn't select.
+	saveEvery = time.Second
+)
 
 // handle reads a batch of events and gives them to the target.
 func (p *projection) handle(ctx *actor.Context) {
-	from, most, sys := p.status.Progress, p.cfg.batchMax(), ctx.System()
-	if p.singles > 0 {
+	most := p.cfg.batchMax(p.claimed.atMostOnce)
+	if p.failures.singles > 0 {
 		most = 1
 	}
-	batch := &atomic.Pointer[handled]{}
-	run(p, ctx, func(c context.Context) (h handled, err error) {
-		h, err = p.read(c, sys, from.Offset, most)
-		batch.Store(&handled{stored: h.stored, first: h.first, last: h.last, events: h.events})
-		to := Progress{Offset: h.last.Offset}
+	r, cfg, from := p.reader(ctx, most), p.cfg, p.status.Progress
+	due := len(p.waiting) > 0 || ctx.Now().Sub(p.savedAt) >= saveEvery
+	p.run(ctx, func(c context.Context, t *task) error {
+		b, err := r.read(c)
+		b.store = b.stored > 0 || b.seeked || due && !r.seeking && from.Offset.Before(b.reached)
+		t.batch.Store(&b)
+		to := Progress{Offset: b.reached}
 		switch {
-		case err != nil || h.stored == 0:
-		case len(h.events) == 0: // adapters dropped them all
-			err = p.cfg.Target.Save(c, p.cfg.Name, p.cfg.Epoch, from, to)
-		default:
-			err = p.cfg.Target.Apply(c, p.cfg.Name, p.cfg.Epoch, h.events, from, to)
+		case err != nil || !b.store:
+			return err
+		case !t.enter():
+			return context.Canceled
+		case len(b.events) == 0: // the filter or the adapters have dropped them all
+			return ofStore(cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to))
 		}
-		return h, err
-	}, func(h handled, err error) {
-		if err != nil {
-			if read := batch.Load(); read != nil && h.stored == 0 { // a panic has no result
-				h = *read
-			}
-			p.failed(ctx, h, err)
-			return
+		return cfg.Target.Apply(c, cfg.Name, cfg.Epoch, b.events, from, to)
+	}, func(t *task, err error) {
+		var b batch
+		if read := t.batch.Load(); read != nil {
+			b = *read
 		}
-		p.recovered(ctx)
-		p.missed = p.missed || h.full
-		p.since, p.unsure = time.Time{}, false
-		if h.full { // the next one is about as old
-			p.since = h.last.Time
-		}
-		if h.stored > 0 {
-			p.singles = max(0, p.singles-h.stored)
-			p.status.Handled += uint64(h.stored)
-			p.advance(ctx, h.last.Offset)
-			if p.missed && !h.full {
+		switch {
+		case err == nil:
+			p.handled(ctx, b)
+			if p.news && !b.more {
 				ctx.AfterKey(pauseTimer, gatherFor, lookAgain{})
 			}
-		}
-		p.next(ctx)
-	})
-	p.batch = batch
-	p.show()
-}
-
-// read reads and decodes the events after an offset. It ends before an event that can't be
-// read or decoded. If that is the first one, read returns the error, and with one that can't
-// be decoded also its envelope.
-func (p *projection) read(ctx context.Context, sys *actor.System, after persistence.Offset, most int) (h handled, err error) {
-	for e, err := range p.cfg.Journal.Events(ctx, p.cfg.Filter, after) {
-		if err != nil {
-			return h.upTo(ctx, err)
-		}
-		values, err := p.cfg.Adapters.Decode(sys.Scope(), e.Event)
-		if err != nil && h.stored == 0 {
-			return handled{stored: 1, first: e.Time, last: e, events: []Event{{Envelope: e}}}, err
-		}
-		if err != nil {
-			return h.upTo(ctx, err)
-		}
-		if h.stored == 0 {
-			h.first = e.Time
-		}
-		h.stored, h.last = h.stored+1, e
-		for _, value := range values {
-			h.events = append(h.events, Event{e, value})
-		}
-		if h.stored == most {
-			h.full = true
-			return h, nil
-		}
-	}
-	return h, nil
-}
-
-// upTo returns what was read before an error, or the error if that is nothing.
-func (h handled) upTo(ctx context.Context, err error) (handled, error) {
-	if h.stored == 0 || ctx.Err() != nil {
-		return handled{}, err
-	}
-	h.full = true
-	return h, nil
-}
-
-// advance records progress and answers the actors that waited for it.
-func (p *projection) advance(ctx *actor.Context, to persistence.Offset) {
-	p.status.Offset = to
-	p.waiting = slices.DeleteFunc(p.waiting, func(w waiter) bool {
-		if to.Before(w.at) {
-			return false
-		}
-		ctx.Tell(w.who, p.report(ctx))
-		return true
-	})
-}
-
-// pauseTimer is the key of the pause after a failure, or after a batch.
-const pauseTimer = "pause"
-
-// gatherFor is the pause after a batch if more events have come meanwhile. Without it, a
-// projection under load would spend its time on transactions with few events each.
-const gatherFor = 10 * time.Millisecond
-
-// carryOut stores the changes that operators have requested.
-func (p *projection) carryOut(ctx *actor.Context) {
-	changes, from := p.changes, p.status.Progress
-	p.changes = nil
-	to := from
-	for _, c := range changes {
-		c.apply(&to)
-	}
-	run(p, ctx, func(c context.Context) (next *time.Time, err error) {
-		if err := p.cfg.Target.Save(c, p.cfg.Name, p.cfg.Epoch, from, to); err != nil {
-			return nil, err
-		}
-		if at, err := p.first(c, to.Offset); err == nil {
-			next = &at
-		}
-		return next, nil // a pause doesn't need the journal
-	}, func(next *time.Time, err error) {
-		if err != nil {
-			p.changes = append(changes, p.changes...) // keep them for the next attempt
-			p.failed(ctx, handled{}, err)
-			return
-		}
-		p.status.Progress, p.missed, p.unsure = to, true, next == nil
-		if next != nil {
-			p.since = *next
-		}
-		p.advance(ctx, to.Offset)
-		for _, c := range changes {
-			if !c.who.IsZero() {
-				ctx.Tell(c.who, p.report(ctx))
-			}
-		}
-		p.next(ctx)
-	})
-}
-
-// wait answers m when its event has been handled.
-func (p *projection) wait(ctx *actor.Context, m WaitFor) {
-	refuse := func(err error) {
-		ctx.Reply(actor.Failure{Err: fmt.Errorf("wait for event %d of %q: %w", m.At.Seq, m.At.ID, err)})
-	}
-	if len(p.waiting) >= waitersMax {
-		refuse(fmt.Errorf("%w: %d others wait", persistence.ErrUnavailable, len(p.waiting)))
-		return
-	}
-	actor.Go(ctx, func(c context.Context) (persistence.Offset, error) {
-		return p.cfg.Journal.OffsetOf(c, m.At.ID, m.At.Seq)
-	}, func(at persistence.Offset, err error) {
-		switch {
-		case err != nil:
-			refuse(err)
-		case at.IsZero():
-			refuse(fmt.Errorf("%w: it isn't in the journal", persistence.ErrInvalid))
-		case !p.status.Offset.Before(at):
-			ctx.Reply(p.report(ctx))
+		case t.entered():
+			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load()})
 		default:
-			p.waiting = append(p.waiting, waiter{at, ctx.Sender()})
-			p.missed = true
-			p.next(ctx)
+			p.readFailed(ctx, b, err)
 		}
 	})
+}
+
+// handled records a batch that has succeeded.
+func (p *projection) handled(ctx *actor.Context, b batch) {
+	p.recovered(ctx)
+	p.failures.singles = max(0, p.failures.singles-b.stored)
+	p.status.Handled += uint64(b.stored)
+	if b.store {
+		p.status.Offset, p.savedAt = b.reached, ctx.Now()
+	}
+	p.passed(ctx, b)
+	p.release(ctx)
+}
+
+// passed moves the cursor to the end of a batch.
+func (p *projection) passed(ctx *actor.Context, b batch) {
+	p.cursor = cursor{b.reached, b.window, p.cursor.plain || b.plain}
+	p.news = p.news || b.more
+	switch {
+	case !b.more:
+		p.since, p.unsure = b.held, false
+	case b.stored > 0: // the next event is about as old
+		p.since, p.unsure = b.last.Time, false
+	case p.since.IsZero():
+		p.since, p.unsure = ctx.Now(), true
+	default:
+		p.unsure = true
+	}
+	p.heldBack(ctx, b.held)
+	p.missed(ctx, b.deleted)
+}
+
+// moveTo adopts progress that the store has.
+func (p *projection) moveTo(progress Progress) {
+	if progress.Offset != p.status.Offset {
+		p.cursor = cursor{offset: progress.Offset, plain: p.cursor.plain}
+		p.failures.event, p.failures.tries = nil, 0
+	}
+	p.status.Progress, p.news = progress, true
 }

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -25,8 +24,44 @@ type Instance struct {
 
 // instances are the projections that run on a system, sorted by name.
 type instances struct {
-	mu  sync.Mutex
-	all []entry
+	mu      sync.Mutex
+	all     []entry
+	holders []*holder
+}
+
+// holder is an instance that uses a name in a store of progress.
+type holder struct {
+	key   nameKey
+	path  string
+	ended *actor.Latch // opens when the actor has stopped and its handler has returned
+}
+
+// nameKey is what only one instance may use at a time. Instances with different epochs are left to fencing.
+type nameKey struct {
+	store any // a comparable value that stands for the store
+	name  string
+	epoch actor.Epoch
+}
+
+// inUseError says that another instance on this node has the name.
+type inUseError struct{ by *holder }
+
+func (e inUseError) Error() string {
+	return fmt.Sprintf("its name is in use by %s, which stores its progress in the same place; give each projection a name of its own", e.by.path)
+}
+
+// hold reserves a name until h has ended.
+func (i *instances) hold(h *holder) error {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	i.holders = slices.DeleteFunc(i.holders, func(o *holder) bool { return o.ended.IsOpen() })
+	switch at := slices.IndexFunc(i.holders, func(o *holder) bool { return o.key == h.key }); {
+	case at < 0:
+		i.holders = append(i.holders, h)
+	case i.holders[at].ended != h.ended:
+		return inUseError{i.holders[at]}
+	}
+	return nil
 }
 
 type entry struct {
@@ -36,16 +71,16 @@ type entry struct {
 
 // lag is what it takes to tell how far a projection is behind, at any time and outside its turns.
 type lag struct {
-	since time.Time                // of the oldest event that isn't handled; zero: there is none
-	batch *atomic.Pointer[handled] // what is being handled; nil: nothing
+	since time.Time // of the oldest event that isn't handled; zero: there is none
+	task  *task     // nil: none is running
 }
 
 // in returns s with the lag at a time.
 func (l lag) in(s Status, now time.Time) Status {
 	since := l.since
-	if l.batch != nil {
-		if h := l.batch.Load(); h != nil && h.stored > 0 {
-			since = h.first
+	if l.task != nil {
+		if b := l.task.batch.Load(); b != nil && b.stored > 0 {
+			since = b.first
 		}
 	}
 	s.Behind = 0
@@ -78,8 +113,8 @@ func Running(sys *actor.System) []Instance {
 	return all
 }
 
-// Stopped returns an error that names the projections of a system which have stopped at an event,
-// see [Config.StopAfter]; nil if none has. It doesn't block. A program can make it one of the health
+// Stopped returns an error that names the projections of a system which wait for an operator,
+// see [Status.Stopped]; nil if none has. It doesn't block. A program can make it one of the health
 // checks of its node.
 func Stopped(sys *actor.System) error {
 	var errs []error

@@ -2,6 +2,8 @@ package projection
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 
 	"github.com/troupe-go/troupe/actor"
@@ -12,8 +14,8 @@ import (
 // those of a sharding.StartDaemon, for instance. The number of workers may change; each part
 // keeps its progress and goes on with the worker that gets it.
 type Share struct {
-	// Parts is the number of parts, 1 to persistence.SliceCount. It must never change, and
-	// limits how many workers have something to do.
+	// Parts is the number of parts, 1 to persistence.SliceCount. It limits how many workers have
+	// something to do. It must never change: the parts stop if their progress was stored for another number.
 	Parts int
 	// Index is the number of the worker, from 0 to Count-1.
 	Index, Count int
@@ -49,7 +51,7 @@ func (s Share) check(cfg Config) error {
 
 // NewShare returns an actor that runs a share of a projection. Each part is a projection of its own
 // with the name "Name-part"; [Running] has those of a node. The actor itself answers only [WaitFor],
-// for the events that it handles.
+// for the events that it handles, and [CatchUp], with the status of its last part.
 //
 // The parts need no epoch. If one runs twice for a moment, only one instance can store its
 // progress: with [InTransaction] every event still has its effect once.
@@ -71,10 +73,11 @@ func (s *sharing) PreStart(ctx *actor.Context) error {
 		if s.share.worker(part) != s.share.Index {
 			continue
 		}
-		cfg := s.cfg
+		cfg, whole := s.cfg, s.cfg.Name
 		cfg.Name, cfg.Filter = fmt.Sprintf("%s-%d", cfg.Name, part), cfg.Filter.Part(part, s.share.Parts)
-		ref, err := actor.SpawnTyped(ctx, strconv.Itoa(part), func() actor.Receiver[Command] { return New(cfg) },
-			actor.Supervise{Backoff: cfg.retry()})
+		ref, err := actor.SpawnTyped(ctx, strconv.Itoa(part), func() actor.Receiver[Command] {
+			return &projection{cfg: cfg, whole: whole, parts: s.share.Parts}
+		}, actor.Supervise{Backoff: cfg.retry(), RestartOnStop: true})
 		if err != nil {
 			return err
 		}
@@ -83,13 +86,40 @@ func (s *sharing) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive passes a [WaitFor] on.
+// Receive passes a [WaitFor] or a [CatchUp] on.
 func (s *sharing) Receive(ctx *actor.Context, command Command) {
-	m, ok := command.(WaitFor)
-	if !ok {
+	switch m := command.(type) {
+	case WaitFor:
+		s.wait(ctx, m)
+	case CatchUp:
+		s.catchUp(ctx)
+	default:
 		ctx.Unhandled()
-		return
 	}
+}
+
+// catchUp answers when all parts have caught up.
+func (s *sharing) catchUp(ctx *actor.Context) {
+	parts := slices.Sorted(maps.Keys(s.parts))
+	left := len(parts)
+	if left == 0 {
+		ctx.Reply(Status{})
+	}
+	for _, part := range parts {
+		actor.AskThen(ctx, s.parts[part], CatchUp{}, func(status Status, err error) {
+			switch left--; {
+			case left < 0: // another part has failed
+			case err != nil:
+				left = 0
+				ctx.Reply(actor.Failure{Err: fmt.Errorf("part %d: %w", part, err)})
+			case left == 0:
+				ctx.Reply(status)
+			}
+		})
+	}
+}
+
+func (s *sharing) wait(ctx *actor.Context, m WaitFor) {
 	if ref, ok := s.parts[s.share.part(m.At.ID)]; ok {
 		ctx.Forward(ref)
 		return

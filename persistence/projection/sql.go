@@ -3,29 +3,33 @@ package projection
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
-	"strings"
+	"sync"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/sqltable"
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// Epochs are stored as text that sorts in their order.
+// Epochs are stored as text that sorts in their order. progressTable.sql adapts the statements.
 const (
 	createTable = `CREATE TABLE troupe_projection (
 	name   VARCHAR(255) PRIMARY KEY,
 	tx     BIGINT       NOT NULL,
 	nr     BIGINT       NOT NULL,
 	paused BOOLEAN      NOT NULL,
-	fence  VARCHAR(48)  NOT NULL
+	fence  VARCHAR(48)  NOT NULL,
+	source TEXT
 )`
-	claimRow = `INSERT INTO troupe_projection (name, tx, nr, paused, fence) VALUES ($1, 0, 0, FALSE, $2)
-		ON CONFLICT (name) DO UPDATE SET fence = excluded.fence WHERE troupe_projection.fence <= excluded.fence`
-	selectRow = "SELECT tx, nr, paused, fence FROM troupe_projection WHERE name = $1"
-	updateRow = `UPDATE troupe_projection SET tx = $1, nr = $2, paused = $3
+	claimRow = `INSERT INTO troupe_projection AS p (name, tx, nr, paused, fence) VALUES ($1, 0, 0, FALSE, $2)
+		ON CONFLICT (name) DO UPDATE SET fence = excluded.fence WHERE p.fence <= excluded.fence`
+	selectRows = "SELECT name, tx, nr, paused, fence, {source} FROM troupe_projection WHERE "
+	ofName     = "name = $1"
+	ofFamily   = "substr(name, 1, length(CAST($1 AS TEXT))) = $1"
+	updateRow  = `UPDATE troupe_projection SET tx = $1, nr = $2, paused = $3
 		WHERE name = $4 AND fence <= $5 AND tx = $6 AND nr = $7 AND paused = $8`
-	selectFence = "SELECT fence FROM troupe_projection WHERE name = $1"
+	updateSource = "UPDATE troupe_projection SET source = $1 WHERE name = $2 AND fence <= $3"
 )
 
 // InTransaction returns a target in a PostgreSQL or SQLite database. handle writes in a
@@ -36,7 +40,7 @@ func InTransaction(db *sql.DB, handle func(ctx context.Context, tx *sql.Tx, even
 	return (&SQLOffsets{DB: db}).InTransaction(handle)
 }
 
-// InTransaction is the function [InTransaction] for a journal in another schema.
+// InTransaction is the function [InTransaction] with the settings of o.
 func (o *SQLOffsets) InTransaction(handle func(ctx context.Context, tx *sql.Tx, events []Event) error) Target {
 	return inTransaction{o, handle}
 }
@@ -48,78 +52,149 @@ type inTransaction struct {
 
 // Apply implements [Target].
 func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
-	table, err := t.find(ctx)
+	table, err := t.tableOf(ctx, name)
 	if err != nil {
-		return err
+		return ofStore(err)
 	}
-	return t.writer.Transact(ctx, t.DB, sqltable.Options{KeepIsolation: true}, func(tx *sql.Tx) error {
+	handling := false
+	err = t.writer.Transact(ctx, t.DB, sqltable.Options{KeepIsolation: true}, func(tx *sql.Tx) error {
 		// The progress is saved first, because this locks the row: an older instance that is
 		// still running has either committed, or finds itself shut out.
 		if err := table.save(ctx, tx, name, epoch, from, to); err != nil {
 			return err
 		}
+		handling = true
 		return t.handle(ctx, tx, events)
 	})
+	if !handling || sqltable.SerializationFailure(err) {
+		return ofStore(err)
+	}
+	return err
 }
 
 // SQLOffsets stores the progress of projections in a PostgreSQL or SQLite database. If a
-// PostgreSQL database also has the journal, it is in the journal's schema, in the table
+// PostgreSQL database also has the projection's journal, new progress is in the journal's schema, in the table
 // projection, which the journal's migrations make. Elsewhere it is in the table
-// troupe_projection, which is created if it is missing. A SQLOffsets must not be copied.
+// troupe_projection, which is created if it is missing. Progress that exists stays in its table. A
+// SQLOffsets must not be copied.
 type SQLOffsets struct {
 	// DB is the database. It must stay open as long as projections use it.
 	DB *sql.DB
-	// Schema is the schema of the journal in PostgreSQL, see postgres.Config.Schema. Default:
-	// "troupe", if there is one.
+	// Schema is the schema in PostgreSQL whose table projection has the progress, see
+	// postgres.Config.Schema. Default: that of the projection's journal.
 	Schema string
 
-	table  sqltable.Table
-	writer sqltable.Writer
-}
-
-// progressTable is the name of the table.
-type progressTable string
-
-func (t progressTable) sql(statement string) string {
-	return strings.ReplaceAll(statement, "troupe_projection", string(t))
-}
-
-func (o *SQLOffsets) find(ctx context.Context) (progressTable, error) {
-	name, err := o.table.Find(ctx, o.DB, o.Schema, "projection", createTable)
-	return progressTable(name), err
+	table   sqltable.Table
+	writer  sqltable.Writer
+	located sync.Map // the progressTable of each name that was claimed
 }
 
 // Claim implements [Offsets].
-func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) (p Progress, err error) {
-	table, err := o.find(ctx)
+func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
+	c, fence := callOf(ctx), sortable(epoch)
+	table, err := o.locate(ctx, name)
 	if err != nil {
-		return p, err
+		return Progress{}, err
 	}
-	fence := sortable(epoch)
-	if _, err = o.writer.Exec(ctx, o.DB, table.sql(claimRow), name, fence); err != nil {
-		return p, err
+	r, err := table.row(ctx, o.DB, name)
+	if err != nil {
+		return Progress{}, err
 	}
-	var commit, index int64
-	var now string
-	err = o.DB.QueryRowContext(ctx, table.sql(selectRow), name).Scan(&commit, &index, &p.Paused, &now)
-	if err == nil && now > fence {
-		return p, fenced(name, epoch)
+	if r.fence > fence {
+		return Progress{}, fenced(name, epoch)
 	}
-	p.Offset = persistence.Offset{Commit: uint64(commit), Index: uint64(index)}
-	return p, err
+	type store struct {
+		db    *sql.DB
+		table string
+	}
+	source, err := c.admit(ctx, store{o.DB, table.name}, name, r.record, func() (map[string]record, error) {
+		all := map[string]record{}
+		return all, table.each(ctx, o.DB, ofFamily, c.whole, func(name string, r row) { all[name] = r.record })
+	})
+	if err != nil {
+		return Progress{}, err
+	}
+	err = o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) (err error) {
+		if _, err = tx.ExecContext(ctx, table.sql(claimRow), name, fence); err != nil {
+			return err
+		}
+		if r, err = table.row(ctx, tx, name); err != nil {
+			return err
+		}
+		if r.fence > fence {
+			return fenced(name, epoch)
+		}
+		return table.bind(ctx, tx, name, epoch, source)
+	})
+	if err != nil {
+		return Progress{}, err
+	}
+	c.table = table
+	o.located.Store(name, table)
+	return r.progress, nil
 }
 
 // Save implements [Offsets].
 func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error {
-	table, err := o.find(ctx)
+	table, err := o.tableOf(ctx, name)
 	if err != nil {
 		return err
 	}
-	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error { return table.save(ctx, tx, name, epoch, from, to) })
+	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error {
+		if err := table.save(ctx, tx, name, epoch, from, to); err != nil {
+			return err
+		}
+		return table.bind(ctx, tx, name, epoch, callOf(ctx).accepted())
+	})
 }
 
-func (t progressTable) save(ctx context.Context, db *sql.Tx, name string, epoch actor.Epoch, from, to Progress) error {
-	done, err := db.ExecContext(ctx, t.sql(updateRow),
+// querier is a database or a transaction.
+type querier interface {
+	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
+}
+
+// row is a row of the table; zero if there is none.
+type row struct {
+	record
+	fence  string
+	exists bool
+}
+
+func (t progressTable) row(ctx context.Context, db querier, name string) (found row, err error) {
+	err = t.each(ctx, db, ofName, name, func(_ string, r row) { found = r })
+	return found, err
+}
+
+// each calls f for the rows that meet a condition with one parameter.
+func (t progressTable) each(ctx context.Context, db querier, condition, arg string, f func(name string, r row)) (err error) {
+	rows, err := db.QueryContext(ctx, t.sql(selectRows+condition), arg)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	for rows.Next() {
+		var name string
+		var commit, index int64
+		r := row{exists: true}
+		if err := rows.Scan(&name, &commit, &index, &r.progress.Paused, &r.fence, &r.source); err != nil {
+			return err
+		}
+		r.progress.Offset = persistence.Offset{Commit: uint64(commit), Index: uint64(index)}
+		f(name, r)
+	}
+	return rows.Err()
+}
+
+// bind records the source of the progress, unless source is empty or the table has no place for it.
+func (t progressTable) bind(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch, source string) (err error) {
+	if source != "" && t.hasSource {
+		_, err = tx.ExecContext(ctx, t.sql(updateSource), source, name, sortable(epoch))
+	}
+	return err
+}
+
+func (t progressTable) save(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch, from, to Progress) error {
+	done, err := tx.ExecContext(ctx, t.sql(updateRow),
 		int64(to.Offset.Commit), int64(to.Offset.Index), to.Paused, name, sortable(epoch),
 		int64(from.Offset.Commit), int64(from.Offset.Index), from.Paused)
 	if err != nil {
@@ -128,11 +203,10 @@ func (t progressTable) save(ctx context.Context, db *sql.Tx, name string, epoch 
 	if rows, err := done.RowsAffected(); err != nil || rows == 1 {
 		return err
 	}
-	var fence string
-	if err := db.QueryRowContext(ctx, t.sql(selectFence), name).Scan(&fence); err != nil {
+	switch r, err := t.row(ctx, tx, name); {
+	case err != nil:
 		return err
-	}
-	if fence > sortable(epoch) {
+	case r.fence > sortable(epoch):
 		return fenced(name, epoch)
 	}
 	return changed(name, from)

@@ -1,6 +1,7 @@
 package projection
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -19,7 +20,7 @@ type Event struct {
 
 // Progress is how far a projection has got.
 type Progress struct {
-	// Offset is the offset of the last handled event.
+	// Offset is the offset up to which all selected events are handled.
 	Offset persistence.Offset
 	// Paused projections handle no events, even after they were moved or restarted.
 	Paused bool
@@ -63,13 +64,27 @@ func (t atLeastOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, 
 	if err := t.handle(ctx, events); err != nil {
 		return err
 	}
-	return t.Save(ctx, name, epoch, from, to)
+	return ofStore(t.Save(ctx, name, epoch, from, to))
+}
+
+// storeError is a failure to store the progress. It says nothing about the events, so it doesn't count as
+// a try.
+type storeError struct{ error }
+
+func (e storeError) Unwrap() error { return e.error }
+
+func ofStore(err error) error {
+	if err == nil {
+		return nil
+	}
+	return storeError{err}
 }
 
 // AtMostOnce returns a target for effects that must not be repeated, such as letters: the progress
 // is saved first, and then handle gets the event. If handle fails, takes longer than
 // [Config.HandleTimeout] or ends with its node, the event doesn't come again. The failures are
-// published as [Skipped]; what a crash has cut short isn't.
+// published as [Skipped]; what a crash has cut short isn't. An orderly stop waits for
+// handle, see [Config.StopTimeout].
 //
 // handle gets one stored event at a time. A higher [Config.BatchMax] takes fewer transactions,
 // but a failure costs the whole batch. An event that can't be decoded never gets to handle, and
@@ -83,11 +98,18 @@ type atMostOnce struct {
 	handle func(ctx context.Context, events []Event) error
 }
 
+// Claim implements [Offsets].
+func (t atMostOnce) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
+	callOf(ctx).atMostOnce = true
+	return t.Offsets.Claim(ctx, name, epoch)
+}
+
 // Apply implements [Target].
 func (t atMostOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	if err := t.Save(ctx, name, epoch, from, to); err != nil {
-		return err
+		return ofStore(err)
 	}
+	callOf(ctx).consumed.Store(true)
 	return t.handle(ctx, events)
 }
 
@@ -100,36 +122,66 @@ type Memory struct {
 }
 
 type remembered struct {
-	progress Progress
-	fence    actor.Epoch
+	record
+	fence actor.Epoch
 }
 
 // Claim implements [Offsets].
-func (m *Memory) Claim(_ context.Context, name string, epoch actor.Epoch) (Progress, error) {
+func (m *Memory) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
+	if err := m.check(name, epoch); err != nil {
+		return Progress{}, err
+	}
+	all := m.records()
+	source, err := callOf(ctx).admit(ctx, m, name, all[name], func() (map[string]record, error) { return all, nil })
+	if err != nil {
+		return Progress{}, err
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	r := m.all[name]
-	return r.progress, m.put(name, epoch, r.progress)
+	p := m.all[name].progress
+	return p, m.put(name, epoch, p, source)
+}
+
+// check refuses an instance that was replaced.
+func (m *Memory) check(name string, epoch actor.Epoch) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if epoch.Older(m.all[name].fence) {
+		return fenced(name, epoch)
+	}
+	return nil
+}
+
+func (m *Memory) records() map[string]record {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	all := make(map[string]record, len(m.all))
+	for name, r := range m.all { //det:ok a copy
+		all[name] = r.record
+	}
+	return all
 }
 
 // Save implements [Offsets].
-func (m *Memory) Save(_ context.Context, name string, epoch actor.Epoch, from, to Progress) error {
+func (m *Memory) Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if r := m.all[name]; r.progress != from && !epoch.Older(r.fence) {
 		return changed(name, from)
 	}
-	return m.put(name, epoch, to)
+	return m.put(name, epoch, to, callOf(ctx).accepted())
 }
 
-func (m *Memory) put(name string, epoch actor.Epoch, p Progress) error {
-	if fence := m.all[name].fence; epoch.Older(fence) {
+// put stores the progress, and its source unless that is empty.
+func (m *Memory) put(name string, epoch actor.Epoch, p Progress, source string) error {
+	r := m.all[name]
+	if epoch.Older(r.fence) {
 		return fenced(name, epoch)
 	}
 	if m.all == nil {
 		m.all = map[string]remembered{}
 	}
-	m.all[name] = remembered{p, epoch}
+	m.all[name] = remembered{record{p, cmp.Or(source, r.source)}, epoch}
 	return nil
 }
 

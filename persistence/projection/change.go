@@ -1,0 +1,157 @@
+package projection
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// change is a command that changes the progress, and waits for the running task to end.
+type change struct {
+	command Command
+	who     actor.PID
+	accept  bool // it decides about progress that the store has refused, see call.accept
+	delayed bool // see retry
+}
+
+// changesMax limits how many changes may wait.
+const changesMax = 1000
+
+// request queues an operator's command, and ends the pause after a failure.
+func (p *projection) request(ctx *actor.Context, command Command) {
+	c := change{command: command, who: ctx.Sender()}
+	if len(p.changes) >= changesMax {
+		p.answer(ctx, c, fmt.Errorf("%w: %d other commands wait", persistence.ErrUnavailable, len(p.changes)))
+		return
+	}
+	switch m := command.(type) {
+	case Pause:
+		p.halt.paused = false
+		if p.halt.unclaimed && p.halt.kind != haltInUse && len(p.changes) == 0 { // the record may be another projection's
+			p.halt.pause, p.status.Paused = true, true
+			p.answer(ctx, c, nil)
+			return
+		}
+	case Resume:
+		c.accept = p.halt.kind == haltFilter
+	case Rewind:
+		c.accept = p.halt.unclaimed
+	case Skip:
+		if f := p.failures.event; f != nil && m.At == (persistence.Position{}) {
+			c.command = Skip{At: f.position()}
+		}
+	}
+	p.changes = append(p.changes, c)
+	ctx.CancelKey(pauseTimer)
+}
+
+// answer replies to the operator.
+func (p *projection) answer(ctx *actor.Context, c change, err error) {
+	p.show(ctx)
+	switch {
+	case c.who.IsZero():
+	case err != nil:
+		ctx.Tell(c.who, actor.Failure{Err: fmt.Errorf("projection %s: %w", p.cfg.Name, err)})
+	default:
+		ctx.Tell(c.who, p.report(ctx))
+	}
+}
+
+// dequeue removes the first change and returns it.
+func (p *projection) dequeue() change {
+	c := p.changes[0]
+	p.changes = p.changes[1:]
+	return c
+}
+
+// refuseChange refuses the first change, because the store has refused the claim.
+func (p *projection) refuseChange(ctx *actor.Context) {
+	if len(p.changes) > 0 {
+		p.answer(ctx, p.dequeue(), fmt.Errorf("%w: %s", persistence.ErrInvalid, p.halt.text))
+	}
+}
+
+// carryOut stores the first change, and finds out the lag that results.
+func (p *projection) carryOut(ctx *actor.Context) {
+	cfg, from := p.cfg, p.status.Progress
+	to := from
+	switch m := p.changes[0].command.(type) {
+	case Skip:
+		p.skipOnRequest(ctx, m.At)
+		return
+	case Pause:
+		to.Paused = true
+	case Resume:
+		to.Paused = false
+	case Rewind:
+		to = Progress{Offset: m.After, Paused: p.halt.pause || from.Paused && !p.halt.paused}
+		if m.After.IsZero() && cfg.startsLate() {
+			to.Offset = beginning()
+		}
+	}
+	r := p.reader(ctx, 1)
+	if to.Offset != from.Offset {
+		r.from.offset, r.seeking = to.Offset, false
+	}
+	var unread error
+	p.run(ctx, func(c context.Context, t *task) error {
+		if err := cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to); err != nil {
+			return err
+		}
+		c, cancel := context.WithCancel(c) // a pause doesn't need the journal
+		defer cancel()
+		defer r.sys.Clock().AfterFunc(persistence.PollEvery*2, cancel).Stop()
+		unread = r.peek(c, t)
+		return nil
+	}, func(t *task, err error) {
+		if err != nil { // the change stays in the queue
+			p.known = false
+			p.retry(ctx, err)
+			return
+		}
+		c := p.dequeue()
+		p.changed(ctx, c.command, to)
+		switch {
+		case unread == nil:
+			p.peeked(ctx, *t.batch.Load())
+		case errors.Is(unread, persistence.ErrOffsetAhead):
+			p.readFailed(ctx, batch{}, unread)
+		default:
+			p.unsure = true
+		}
+		p.release(ctx)
+		p.answer(ctx, c, nil)
+	})
+}
+
+// changed records a change that is stored.
+func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
+	switch command.(type) {
+	case Resume:
+		p.halt, p.failures.tries = halt{}, 0
+	case Rewind:
+		ctx.Log().Info().Str("projection", p.cfg.Name).Stringer("from", p.status.Offset).Stringer("to", to.Offset).Msg("projection rewound")
+		if p.halt.kind != haltEvent {
+			p.halt = halt{}
+		}
+	}
+	p.moveTo(to)
+}
+
+// skipOnRequest skips the failing event, if it is the one that the operator means.
+func (p *projection) skipOnRequest(ctx *actor.Context, at persistence.Position) {
+	c, f := p.dequeue(), p.failures.event
+	switch {
+	case f == nil:
+		p.answer(ctx, c, fmt.Errorf("%w: no event is failing, so none is skipped", persistence.ErrInvalid))
+	case f.position() != at:
+		p.answer(ctx, c, fmt.Errorf("%w: %v is failing, not event %d of %q; nothing is skipped", persistence.ErrInvalid, f.batch, at.Seq, at.ID))
+	default:
+		p.skip(ctx, *f, func(err error) { p.answer(ctx, c, err) })
+		return
+	}
+	p.next(ctx)
+}

@@ -1,0 +1,86 @@
+package projection
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
+)
+
+// notices are conditions that an operator should know of, although nothing fails.
+type notices struct {
+	heldAt    time.Time // the time of the event that waits behind the horizon
+	heldSince time.Time // when the projection first saw that event
+	heldLong  bool
+
+	rivalAt     time.Time // when somebody else last changed the progress
+	rivalAgain  bool      // and not for the first time within noticeFor
+	rivalLogged time.Time
+
+	missedLogged time.Time
+}
+
+const (
+	// heldMax is how long an event may wait behind the horizon before that counts as trouble.
+	heldMax = 10 * time.Second
+	// noticeFor is how long a notice lasts, and the shortest time between two equal lines in the log.
+	noticeFor = time.Minute
+
+	heldText  = "committed events wait for an earlier transaction that writes to the journal's events and hasn't ended; find it in pg_stat_activity"
+	rivalText = "another instance keeps changing the progress, and each gets only some of the events; run a projection once, and give each a name of its own"
+)
+
+// trouble returns the text for Status.Trouble.
+func (n notices) trouble(now time.Time) string {
+	switch {
+	case n.rivalAgain && now.Sub(n.rivalAt) < noticeFor:
+		return rivalText
+	case n.heldLong:
+		return heldText
+	}
+	return ""
+}
+
+// due reports whether a line may be logged again, and if so notes that it is.
+func due(logged *time.Time, now time.Time) bool {
+	if !logged.IsZero() && now.Sub(*logged) < noticeFor {
+		return false
+	}
+	*logged = now
+	return true
+}
+
+// heldBack records the time of the first event that waits behind the horizon; zero for none.
+func (p *projection) heldBack(ctx *actor.Context, at time.Time) {
+	n := &p.notices
+	switch {
+	case at.IsZero() || !at.Equal(n.heldAt):
+		n.heldAt, n.heldSince, n.heldLong = at, ctx.Now(), false
+	case !n.heldLong && ctx.Now().Sub(n.heldSince) >= heldMax:
+		n.heldLong = true
+		ctx.Log().Warn().Str("projection", p.cfg.Name).Msg(heldText)
+	}
+}
+
+// rivalled records that somebody else has changed the progress. Once is normal when a part moves.
+func (p *projection) rivalled(ctx *actor.Context) {
+	n, now := &p.notices, ctx.Now()
+	n.rivalAt, n.rivalAgain = now, !n.rivalAt.IsZero() && now.Sub(n.rivalAt) < noticeFor
+	switch {
+	case !n.rivalAgain:
+		ctx.Log().Warn().Str("projection", p.cfg.Name).Stringer("after", p.status.Offset).Msg("another instance with this name has changed the progress; continuing from there")
+	case due(&n.rivalLogged, now):
+		ctx.Log().Error().Str("projection", p.cfg.Name).Msg(rivalText)
+	}
+}
+
+// missed reports events that were deleted before the projection had read them.
+func (p *projection) missed(ctx *actor.Context, deleted []scan.Event) {
+	p.status.Missed += uint64(len(deleted))
+	if len(deleted) > 0 && due(&p.notices.missedLogged, ctx.Now()) {
+		e := deleted[0]
+		ctx.Log().Warn().Str("projection", p.cfg.Name).Str("id", e.ID).Uint64("event", e.Seq).Uint64("missed", p.status.Missed).
+			Msg(fmt.Sprintf("events of %q up to %d were deleted before the projection had read them; if its target needs them, raise KeepEventsFor", e.ID, e.Seq))
+	}
+}

@@ -1,0 +1,160 @@
+package projection
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// source is what progress belongs to. It is stored as JSON, so the names of the fields must not change.
+type source struct {
+	Journal string `json:"journal,omitempty"` // its id; empty: it has none
+	selection
+	Parts int `json:"parts,omitempty"` // Share.Parts, or 0
+}
+
+// selection is a filter in a normal form.
+type selection struct {
+	ID     string `json:"id,omitempty"`
+	Kind   string `json:"kind,omitempty"`
+	Tag    string `json:"tag,omitempty"`
+	Slices [2]int `json:"slices"` // the first and the last
+}
+
+func newSource(journal string, f persistence.Filter, parts int) source {
+	first, last := f.Slices()
+	valid := func(s string) string { return string([]rune(s)) } // as JSON stores it
+	return source{journal, selection{valid(f.ID), valid(f.Kind), valid(f.Tag), [2]int{first, last}}, parts}
+}
+
+func encode[T source | selection](v T) string {
+	text, _ := json.Marshal(v) // can't fail for these types
+	return string(text)
+}
+
+// sameJournal reports whether two sources may have the same journal.
+func (s source) sameJournal(o source) bool {
+	return s.Journal == o.Journal || s.Journal == "" || o.Journal == ""
+}
+
+// sameWhole reports whether two sources may select the same events, apart from their slices.
+func (s source) sameWhole(o source) bool {
+	o.Slices = s.Slices
+	return s.sameJournal(o) && s.selection == o.selection
+}
+
+// record is what a store has for a name. It is zero for a name that the store doesn't know.
+type record struct {
+	progress Progress
+	source   string // empty: not recorded, as by earlier releases
+}
+
+// bound returns the source, if one is recorded.
+func (r record) bound() (s source, ok bool) {
+	return s, json.Unmarshal([]byte(r.source), &s) == nil
+}
+
+// refusal is the error of a claim whose progress doesn't fit the projection.
+type refusal struct {
+	halt     halt
+	progress Progress
+}
+
+func (r *refusal) Error() string { return r.halt.text }
+
+func (r record) refuse(kind haltKind, format string, args ...any) error {
+	return &refusal{halt{kind: kind, text: "stopped: " + fmt.Sprintf(format, args...)}, r.progress}
+}
+
+// accepted returns the source that Save must record; empty to keep the recorded one.
+func (c *call) accepted() string {
+	if !c.accept {
+		return ""
+	}
+	return encode(c.source)
+}
+
+// admit decides whether the calling projection may continue from the record of its name in a store. It returns
+// the source to record, or an empty string to keep the recorded one. family returns at least the records
+// whose names begin with c.whole.
+func (c *call) admit(ctx context.Context, store any, name string, r record, family func() (map[string]record, error)) (string, error) {
+	if c.hold == nil {
+		return "", nil
+	}
+	if err := c.hold(store); err != nil || c.accept {
+		return "", err
+	}
+	own, begun := c.source, !r.progress.Offset.IsZero()
+	was, bound := r.bound()
+	own.Journal = cmp.Or(own.Journal, was.Journal)
+	switch {
+	case bound && was == own:
+		return "", nil
+	case bound && !was.sameJournal(own):
+		return "", r.refuse(haltSource, "its progress belongs to journal %s, but it reads journal %s. If another application uses the name %q, choose another name "+
+			"or set SQLOffsets.Schema; if the journal was replaced, empty the target and rewind the projection", was.Journal, own.Journal, name)
+	case bound && begun && was.selection != own.selection && was.Parts != own.Parts:
+		return "", r.refuse(haltSource, partsText, max(was.Parts, 1), max(own.Parts, 1))
+	case bound && begun && was.selection != own.selection:
+		return "", r.refuse(haltFilter, "its progress belongs to the filter %s, but its filter is %s. Restore the filter, resume the projection to apply "+
+			"the new filter from its offset on, or empty the target and rewind it", encode(was.selection), encode(own.selection))
+	}
+	if c.unbound == nil && (!bound || !begun) {
+		all, err := family()
+		if err != nil {
+			return "", err
+		}
+		if parts := c.otherParts(name, all); parts > 0 {
+			return "", r.refuse(haltSource, partsText, parts, max(own.Parts, 1))
+		}
+	}
+	if begun && was.Journal == "" && own.Journal != "" { // progress of an earlier release may be another journal's
+		switch err := c.issued(ctx, r.progress.Offset); {
+		case errors.Is(err, persistence.ErrOffsetAhead):
+			return "", &refusal{ahead(err), r.progress}
+		case err != nil: // the next read fails too, and leads to another claim
+			return "", nil
+		}
+	}
+	return encode(own), nil
+}
+
+const partsText = "its progress was stored for %d parts, but it has %d, so events would be skipped or handled twice. " +
+	"Restore the number of parts, or rebuild the target under a new name"
+
+// otherParts returns the number of parts for which progress is stored under c.whole, if the caller has
+// another number; otherwise 0.
+func (c *call) otherParts(name string, all map[string]record) int {
+	own := c.source
+	_, exists := all[name]
+	count, highest, unrecorded := 0, 0, false
+	for _, other := range slices.Sorted(maps.Keys(all)) {
+		s, bound := all[other].bound()
+		begun := !all[other].progress.Offset.IsZero()
+		if other == c.whole && own.Parts > 0 && !exists && begun && bound && s.Parts == 0 && s.sameWhole(own) {
+			return 1
+		}
+		suffix, ok := strings.CutPrefix(other, c.whole+"-")
+		part, err := strconv.Atoi(suffix)
+		if !ok || err != nil || part < 0 || part >= persistence.SliceCount || bound && !s.sameWhole(own) {
+			continue
+		}
+		if begun && s.Parts > 0 && s.Parts != own.Parts && (own.Parts > 0 || !exists) {
+			return s.Parts
+		}
+		count, highest, unrecorded = count+1, max(highest, part), unrecorded || begun && s.Parts == 0
+	}
+	// Earlier releases recorded no number, but each part has stored a row when it started.
+	if own.Parts > 0 && unrecorded && (count != own.Parts || highest >= own.Parts) {
+		return count
+	}
+	return 0
+}

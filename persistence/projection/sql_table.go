@@ -1,0 +1,183 @@
+package projection
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// ownTable is the table of a database without a journal.
+const ownTable = "troupe_projection"
+
+// progressTable is a table with progress.
+type progressTable struct {
+	name      string
+	hasSource bool // tables of earlier releases lack the column
+}
+
+func (t progressTable) sql(statement string) string {
+	source := "''"
+	if t.hasSource {
+		source = "coalesce(source, '')"
+	}
+	return strings.Replace(strings.Replace(statement, "{source}", source, 1), ownTable, t.name, 1)
+}
+
+// tableOf returns the table in which a name was claimed.
+func (o *SQLOffsets) tableOf(ctx context.Context, name string) (progressTable, error) {
+	if t := callOf(ctx).table; t.name != "" {
+		return t, nil
+	}
+	if t, ok := o.located.Load(name); ok {
+		return t.(progressTable), nil
+	}
+	found, err := o.table.Find(ctx, o.DB, o.Schema, "projection", createTable)
+	return progressTable{name: found}, err
+}
+
+// locate returns the table for the progress of a name.
+func (o *SQLOffsets) locate(ctx context.Context, name string) (t progressTable, err error) {
+	c := callOf(ctx)
+	if c.hold == nil { // no projection calls
+		return o.tableOf(ctx, name)
+	}
+	postgres, err := o.writer.Postgres(ctx, o.DB)
+	if err == nil && postgres && o.Schema == "" {
+		t.name, err = o.choose(ctx, c, name)
+	}
+	if err == nil && t.name == "" {
+		t.name, err = o.table.Find(ctx, o.DB, o.Schema, "projection", createTable)
+	}
+	if err == nil {
+		t, err = o.describe(ctx, t.name, postgres)
+	}
+	if err != nil || t.hasSource {
+		return t, err
+	}
+	cause := errors.New("upgrade the module of its journal")
+	if t.name == ownTable {
+		cause = o.addSource(ctx, postgres)
+	}
+	if t, err = o.describe(ctx, t.name, postgres); err == nil && !t.hasSource { // another node may have been faster
+		c.unbound = fmt.Errorf("the table %s lacks the column \"source TEXT\": %w", t.name, cause)
+	}
+	return t, err
+}
+
+// describe finds out which columns a table has.
+func (o *SQLOffsets) describe(ctx context.Context, table string, postgres bool) (progressTable, error) {
+	query := "SELECT count(*) > 0 FROM pragma_table_info($1) WHERE name = 'source'"
+	if postgres {
+		query = "SELECT count(*) > 0 FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = 'source'"
+	}
+	t := progressTable{name: table}
+	err := o.DB.QueryRowContext(ctx, query, table).Scan(&t.hasSource)
+	return t, err
+}
+
+// addSource expands a table of an earlier release, whose statements name their columns and so keep working.
+func (o *SQLOffsets) addSource(ctx context.Context, postgres bool) error {
+	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) (err error) {
+		if postgres { // other projections wait behind this statement
+			_, err = tx.ExecContext(ctx, "SET LOCAL lock_timeout = '1s'")
+		}
+		if err == nil {
+			_, err = tx.ExecContext(ctx, "ALTER TABLE "+ownTable+" ADD COLUMN source TEXT")
+		}
+		return err
+	})
+}
+
+// usableSQL returns the name of the table $2 in the schema $1, if the user has the privilege $3 on it.
+const usableSQL = `SELECT coalesce((SELECT quote_ident(nspname) || '.' || relname FROM pg_class t JOIN pg_namespace s ON s.oid = relnamespace
+	WHERE nspname = $1 AND relname = $2 AND CASE WHEN has_schema_privilege(s.oid, 'USAGE') THEN has_table_privilege(t.oid, $3) END), '')`
+
+func (o *SQLOffsets) usable(ctx context.Context, schema, table, privilege string) (name string, err error) {
+	err = o.DB.QueryRowContext(ctx, usableSQL, schema, table, privilege).Scan(&name)
+	return name, err
+}
+
+// home returns the table for progress in the schema of the caller's journal; empty if the journal is in
+// another database.
+func (o *SQLOffsets) home(ctx context.Context, c *call) (string, error) {
+	journal, err := o.usable(ctx, c.schema, "journal", "SELECT")
+	if err != nil || journal == "" {
+		return "", err
+	}
+	var same bool
+	err = o.DB.QueryRowContext(ctx, "SELECT count(*) > 0 FROM "+journal+" WHERE id::text = $1", c.source.Journal).Scan(&same)
+	if err != nil || !same {
+		return "", err
+	}
+	return o.usable(ctx, c.schema, "projection", "INSERT")
+}
+
+// choose returns the table in PostgreSQL that has the caller's progress, or else its home. Earlier releases
+// didn't know the journal's schema. They used ownTable if it existed, and else the default schema; a row
+// stays there, where their processes find it.
+func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, error) {
+	home, err := o.home(ctx, c)
+	if err != nil {
+		return "", err
+	}
+	standard, err := o.usable(ctx, sqltable.DefaultSchema, "projection", "INSERT")
+	if err != nil {
+		return "", err
+	}
+	var own string
+	if err := o.DB.QueryRowContext(ctx, "SELECT CASE WHEN to_regclass($1) IS NULL THEN '' ELSE $1 END", ownTable).Scan(&own); err != nil {
+		return "", err
+	}
+	candidates := []string{home, own, standard}
+	if home == standard {
+		candidates = candidates[1:]
+	}
+	first := "" // with a row that may be the caller's
+	for _, candidate := range slices.DeleteFunc(candidates, func(name string) bool { return name == "" }) {
+		t, err := o.describe(ctx, candidate, true)
+		if err != nil {
+			return "", err
+		}
+		r, err := t.row(ctx, o.DB, name)
+		if err != nil {
+			return "", err
+		}
+		if s, bound := r.bound(); bound && s.Journal == c.source.Journal {
+			return candidate, nil
+		}
+		if !r.exists || first != "" {
+			continue
+		}
+		foreign := false
+		if candidate == standard && home != standard && home != "" {
+			if foreign, err = c.foreign(ctx, r.record); err != nil {
+				return "", err
+			}
+		}
+		if !foreign {
+			first = candidate
+		}
+	}
+	if first == "" {
+		return home, nil
+	}
+	return first, nil
+}
+
+// foreign reports whether a record in the schema of another journal belongs to that journal.
+func (c *call) foreign(ctx context.Context, r record) (bool, error) {
+	if s, bound := r.bound(); bound {
+		return !s.sameJournal(c.source), nil
+	}
+	err := c.issued(ctx, r.progress.Offset)
+	if errors.Is(err, persistence.ErrOffsetAhead) {
+		return true, nil
+	}
+	return false, err
+}

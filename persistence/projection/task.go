@@ -1,0 +1,142 @@
+package projection
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/sqltable"
+)
+
+// task is work on a goroutine of the executor. Only one runs at a time. A task that takes too long is
+// cancelled. If it has entered the target, the projection waits for its end; otherwise it is abandoned, and
+// can't enter any more.
+type task struct {
+	call   *call
+	batch  atomic.Pointer[batch] // what the task has read; nil: nothing yet
+	stage  atomic.Int32
+	cancel actor.Latch
+	done   actor.Latch
+	err    error // valid once done is open
+
+	// Only the actor uses these.
+	timer actor.TimerHandle
+	late  bool
+	then  func(*task, error)
+}
+
+const (
+	preparing int32 = iota
+	entered
+	abandoned
+)
+
+// enter reports whether the task may call the target.
+func (t *task) enter() bool   { return t.stage.CompareAndSwap(preparing, entered) }
+func (t *task) entered() bool { return t.stage.Load() == entered }
+
+// abandon cancels a task that hasn't entered the target, and reports whether it has done so.
+func (t *task) abandon() bool {
+	if !t.stage.CompareAndSwap(preparing, abandoned) {
+		return false
+	}
+	t.cancel.Open()
+	return true
+}
+
+var errAborted = errors.New("the handler has panicked or ended its goroutine")
+
+// run starts work. then gets its result on a turn of the actor.
+func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) error, then func(*task, error)) {
+	ctx.Detach() // the task doesn't belong to the ask that happens to start it
+	t := &task{call: p.newCall(), then: then, err: errAborted}
+	t.timer = ctx.After(p.cfg.handleTimeout(), tooLong{t})
+	p.task = t
+	actor.Go(ctx, func(c context.Context) (struct{}, error) {
+		defer t.done.Open()
+		c, cancel := context.WithCancel(context.WithoutCancel(c)) // see drain
+		defer cancel()
+		t.cancel.Notify(cancel)
+		t.err = work(context.WithValue(sqltable.WithIdleTimeout(c, p.cfg.handleTimeout()), callKey{}, t.call), t)
+		return struct{}{}, t.err
+	}, func(_ struct{}, err error) {
+		if p.task != t {
+			return
+		}
+		if t.late && err != nil {
+			err = fmt.Errorf("not done within %v: %w", p.cfg.handleTimeout(), err)
+		}
+		t.timer.Cancel()
+		p.task = nil
+		then(t, err)
+		p.next(ctx)
+		p.show(ctx)
+	})
+}
+
+// timedOut cancels a task that has taken too long.
+func (p *projection) timedOut(ctx *actor.Context, t *task) {
+	if p.task != t {
+		return
+	}
+	if t.abandon() {
+		p.task = nil
+		t.then(t, fmt.Errorf("not done within %v", p.cfg.handleTimeout()))
+		return
+	}
+	t.late = true
+	t.cancel.Open()
+	what := "the progress"
+	if b := t.batch.Load(); b != nil && b.stored > 0 {
+		what = b.String()
+	}
+	p.failures.text = fmt.Sprintf("%s: not done within %v; waiting for the handler to return", what, p.cfg.handleTimeout())
+	ctx.Log().Warn().Str("projection", p.cfg.Name).Msg(p.failures.text)
+}
+
+// cancelledWait is how long a stopping projection waits for a handler whose context has ended.
+const cancelledWait = 500 * time.Millisecond
+
+// drain lets the running task finish when the actor stops, and reports what is lost.
+func (p *projection) drain(ctx *actor.Context) {
+	if a := p.failures.pending; a != nil {
+		p.cutShort(ctx, *a)
+	}
+	t := p.task
+	if t == nil || t.abandon() {
+		p.ended.Open()
+		return
+	}
+	t.done.Notify(func() { p.ended.Open() })
+	err := fmt.Errorf("not done within StopTimeout, %v, when the projection stopped", p.cfg.stopTimeout())
+	if await(ctx.System(), &t.done, p.cfg.stopTimeout()) {
+		err = t.err
+	} else if t.cancel.Open(); await(ctx.System(), &t.done, cancelledWait) && t.err == nil {
+		err = nil
+	}
+	if b := t.batch.Load(); err != nil && b != nil {
+		p.cutShort(ctx, attempt{batch: *b, err: err, consumed: t.call.consumed.Load()})
+	}
+}
+
+// cutShort reports a batch that has failed, and that this instance doesn't try again.
+func (p *projection) cutShort(ctx *actor.Context, a attempt) {
+	switch {
+	case a.consumed:
+		p.skipped(ctx, a)
+	case a.stored > 0:
+		ctx.Log().Warn().Str("projection", p.cfg.Name).Err(a.err).Msg(a.String() + " not handled when the projection stopped")
+	}
+}
+
+// await waits for a latch, at most for limit by the system's clock, and reports whether it is open.
+func await(sys *actor.System, l *actor.Latch, limit time.Duration) bool {
+	var over actor.Latch
+	l.Notify(func() { over.Open() })
+	defer sys.Clock().AfterFunc(limit, func() { over.Open() }).Stop()
+	_ = sys.Wait(context.Background(), &over) // fails only with its context
+	return l.IsOpen()
+}
