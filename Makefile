@@ -27,10 +27,10 @@ api: ## record additions to the Go API, configuration keys, commands, routes and
 	go test ./internal/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
 
 pins: ## commit new versions for the modules to require of each other; VERSION=v0.3.0 prepares a tagged release
-	go run ./internal/tools/release pin $(VERSION)
+	GOWORK=off go -C internal/tools/release run . pin $(VERSION)
 
 dist: ## write HEAD into dist/: a file GOPROXY, and the troupe binaries with checksums
-	go run ./internal/tools/release dist
+	GOWORK=off go -C internal/tools/release run . dist
 
 bench: ## every benchmark, with allocations
 	go test -run '^$$' -bench . -benchmem work
