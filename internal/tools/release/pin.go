@@ -23,7 +23,13 @@ type pins map[*member]string
 func (r *repository) pinCommits(out io.Writer) error {
 	return r.allOrNothing(func(levels [][]*member) error {
 		versions, commits := pins{}, map[*member]string{}
-		for _, level := range levels {
+		for i, level := range levels[1:] {
+			for _, below := range levels[i] {
+				var err error
+				if versions[below], commits[below], err = r.currentVersion(below); err != nil {
+					return err
+				}
+			}
 			if err := r.require(level, versions); err != nil {
 				return err
 			}
@@ -32,12 +38,6 @@ func (r *repository) pinCommits(out io.Writer) error {
 			}
 			if err := r.commit("release: update the pins of "+dirs(level), out); err != nil {
 				return err
-			}
-			for _, m := range level {
-				var err error
-				if versions[m], commits[m], err = r.currentVersion(m); err != nil {
-					return err
-				}
 			}
 		}
 		_, err := fmt.Fprintln(out, "The pins are current. They name commits: don't rebase or squash before pushing.")
