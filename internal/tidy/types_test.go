@@ -3,7 +3,6 @@ package tidy
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"go/ast"
 	"go/importer"
@@ -18,48 +17,75 @@ import (
 // listed is the output of go list for a package.
 type listed struct {
 	ImportPath string
-	Dir        string
 	Export     string
 	GoFiles    []string
 }
 
-// typeCheck type-checks the core packages of the tree. The go command compiles their imports.
-// It ignores errors in our own packages, which the build reports.
+// typeCheck type-checks the packages of the root module from source, in dependency order, and gives
+// the files of the core packages their types. Only the other imports are compiled. It ignores
+// errors in our own packages, which the build reports.
 func typeCheck(root string, all []*source) error {
-	cmd := exec.Command("go", "list", "-e", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles", "./...")
+	packages, err := goList(root, "-deps", "-json=ImportPath,GoFiles", "./...")
+	if err != nil {
+		return err
+	}
+	others := []string{"-export", "-json=ImportPath,Export"}
+	for _, p := range packages {
+		if !within(p.ImportPath, module) {
+			others = append(others, p.ImportPath)
+		}
+	}
+	compiled, err := goList(root, others...)
+	if err != nil {
+		return err
+	}
+	exports, byPath := map[string]string{}, map[string]*source{}
+	for _, p := range compiled {
+		exports[p.ImportPath] = p.Export
+	}
+	for _, s := range all {
+		byPath[s.path] = s
+	}
+	lookup := func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }
+	imports := treeImporter{map[string]*types.Package{}, importer.ForCompiler(token.NewFileSet(), "gc", lookup)}
+	for _, p := range packages {
+		if within(p.ImportPath, module) {
+			imports.checked[p.ImportPath] = checkTypes(p, byPath, imports)
+		}
+	}
+	return nil
+}
+
+func goList(root string, args ...string) (packages []listed, err error) {
+	cmd := exec.Command("go", append([]string{"list", "-e"}, args...)...)
 	cmd.Dir = root
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
 	text, err := cmd.Output()
 	if err != nil && len(text) == 0 {
-		return fmt.Errorf("go list: %w: %s", err, stderr.String())
+		return nil, fmt.Errorf("go list: %w: %s", err, stderr.String())
 	}
-	exports := map[string]string{}
-	var packages []listed
-	for d := json.NewDecoder(bytes.NewReader(text)); ; {
+	for d := json.NewDecoder(bytes.NewReader(text)); d.More(); {
 		var p listed
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return fmt.Errorf("go list: %w", err)
+		if err := d.Decode(&p); err != nil {
+			return nil, fmt.Errorf("go list: %w", err)
 		}
-		exports[p.ImportPath] = p.Export
 		packages = append(packages, p)
 	}
-	byPath := map[string]*source{}
-	for _, s := range all {
-		byPath[s.path] = s
+	return packages, nil
+}
+
+// treeImporter imports the packages that were checked from source, and others from export data.
+type treeImporter struct {
+	checked  map[string]*types.Package
+	compiled types.Importer
+}
+
+func (i treeImporter) Import(path string) (*types.Package, error) {
+	if pkg := i.checked[path]; pkg != nil {
+		return pkg, nil
 	}
-	for _, p := range packages {
-		dir, ok := within(p.ImportPath, module), false
-		if dir {
-			ok = core(relative(p.ImportPath))
-		}
-		if ok {
-			checkTypes(p, byPath, exports)
-		}
-	}
-	return nil
+	return i.compiled.Import(path)
 }
 
 func relative(importPath string) string {
@@ -69,7 +95,7 @@ func relative(importPath string) string {
 	return importPath[len(module)+1:]
 }
 
-func checkTypes(p listed, byPath map[string]*source, exports map[string]string) {
+func checkTypes(p listed, byPath map[string]*source, imports types.Importer) *types.Package {
 	var files []*ast.File
 	var sources []*source
 	var fset *token.FileSet
@@ -79,20 +105,17 @@ func checkTypes(p listed, byPath map[string]*source, exports map[string]string) 
 		}
 	}
 	if len(files) == 0 {
-		return
+		return nil
 	}
-	lookup := func(path string) (io.ReadCloser, error) {
-		if exports[path] == "" {
-			return nil, fmt.Errorf("%s was not compiled", path)
+	info, isCore := newInfo(), core(relative(p.ImportPath))
+	config := types.Config{Importer: imports, IgnoreFuncBodies: !isCore, Error: func(error) {}}
+	pkg, _ := config.Check(p.ImportPath, fset, files, info)
+	if isCore {
+		for _, s := range sources {
+			s.info = info
 		}
-		return os.Open(exports[path])
 	}
-	info := newInfo()
-	config := types.Config{Importer: importer.ForCompiler(fset, "gc", lookup), Error: func(error) {}}
-	_, _ = config.Check(p.ImportPath, fset, files, info)
-	for _, s := range sources {
-		s.info = info
-	}
+	return pkg
 }
 
 func newInfo() *types.Info {
