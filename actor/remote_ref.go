@@ -326,13 +326,13 @@ func (r Ref[M]) Wide() any { return r.PID() }
 // DecodeMsgpack reads what EncodeMsgpack wrote, as a ref of the system that
 // decodes the message.
 func (r *Ref[M]) DecodeMsgpack(dec *msgpack.Decoder) error {
+	s, ok := codec.ScopeOfDecoder(dec) // first: only codec's decoders check lengths before they allocate
+	if !ok {
+		return fmt.Errorf("decode ref: %w", ErrNoSystem)
+	}
 	b, err := dec.DecodeBytes()
 	if err != nil {
 		return err
-	}
-	s, ok := codec.ScopeOfDecoder(dec)
-	if !ok {
-		return fmt.Errorf("decode ref: %w", ErrNoSystem)
 	}
 	return r.DecodeWire(s, b)
 }
