@@ -227,7 +227,7 @@ func TestRegisterRefuses(t *testing.T) {
 		"only unexported fields":    {Register[hidden](reg, "hidden"), "only unexported fields (n)"},
 		"half a method pair":        {Register[onlyHalf](reg, "half"), "not DecodeWire"},
 		"a pointer receiver":        {Register[wrongReceiver](reg, "recv"), "pointer receiver"},
-		"a tag msgpack panics on":   {Register[tagged](reg, "tag"), "intern is not supported"},
+		"a tag msgpack panics on":   {Register[tagged](reg, "tag"), "intern is for strings only"},
 		"a size of nothing":         {Register[uintptr](reg, "s", MaxSize(0)), "must be positive"},
 		"an unknown lane":           {Register[uintptr](reg, "s", Lane(9)), "lane 9"},
 		"an unknown priority":       {Register[uintptr](reg, "s", Priority(9)), "priority 9"},

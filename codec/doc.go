@@ -10,6 +10,9 @@
 //   - Bytes from outside can't make decoding panic, overflow the stack, or allocate more
 //     than in proportion to their length: lengths are checked against the remaining bytes,
 //     and nesting is limited to [MaxDepth].
+//     That holds for the decoder that a DecodeMsgpack method gets, too, with either
+//     supported version of the msgpack library.
+//   - Stored payloads stay readable. Those in the legacy [Dialect] are detected.
 //   - Clashing names of types and ids of encodings are errors at registration.
 //   - A panic in an encoding or decoding method becomes an error.
 //   - A [Registry] is safe for concurrent use, and look-ups take no lock.
@@ -22,6 +25,8 @@
 //   - Never change a name. Add fields freely, since structs are encoded as maps of field
 //     names; rename types with [Alias]; give a type that changes in other ways a new name.
 //   - A decoding method must not keep the bytes that it gets.
+//   - An UnmarshalMsgpack method must check lengths itself: msgpack.Unmarshal trusts those
+//     inside extensions. DecodeMsgpack has no such duty.
 //
 // # Tour
 //
@@ -61,6 +66,6 @@
 // that errors.Is works on other nodes.
 //
 // Reading order: registry, register, method, nest, field, plan,
-// pack, unpack, map, any, msgpack, guard, basics, serializer, json, jsontype, permission, schema,
-// change, errors, errorname.
+// pack, unpack, map, any, msgpack, guard, lend, basics, serializer, json, jsontype,
+// dialect, detect, legacy, legacyfield, intern, permission, schema, change, errors, errorname.
 package codec

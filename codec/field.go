@@ -16,6 +16,7 @@ type field struct {
 	typ         reflect.Type
 	index       []int // path from the outermost struct
 	omitEmpty   bool
+	intern      bool // has the tag option intern, which only the legacy dialect applies
 	pointers    bool // the path contains embedded pointers, which may be nil
 }
 
@@ -60,6 +61,17 @@ type tagged struct {
 
 func (t *tagged) has(option string) bool { return slices.Contains(t.options, option) }
 
+// checkOptions refuses tag options that don't apply to a field.
+func (t *tagged) checkOptions(path string, canInline bool) error {
+	switch {
+	case t.has("intern") && t.Type.Kind() != reflect.String && t.Type.Kind() != reflect.Interface:
+		return fmt.Errorf("%s.%s: the tag option intern is for strings only", path, t.Name)
+	case t.has("inline") && !canInline:
+		return fmt.Errorf("%s.%s: the tag option inline is for embedded structs only", path, t.Name)
+	}
+	return nil
+}
+
 // tags returns the fields of a struct that get encoded.
 func (c *fieldCollector) tags(typ reflect.Type, outermost bool) ([]tagged, error) {
 	var all []tagged
@@ -75,10 +87,9 @@ func (c *fieldCollector) tags(typ reflect.Type, outermost bool) ([]tagged, error
 			continue
 		case t.name == "-" || f.Name == "_":
 			continue
-		case t.has("intern"):
-			return nil, fmt.Errorf("%s.%s: the tag option intern is not supported", c.path, f.Name)
-		case t.has("inline") && (!f.Anonymous || structBehind(f.Type) == nil):
-			return nil, fmt.Errorf("%s.%s: the tag option inline is for embedded structs only", c.path, f.Name)
+		}
+		if err := t.checkOptions(c.path, f.Anonymous && structBehind(f.Type) != nil || !f.Anonymous && f.Type.Kind() == reflect.Struct); err != nil {
+			return nil, err
 		}
 		all = append(all, t)
 	}
@@ -122,7 +133,7 @@ func (c *fieldCollector) collect(typ reflect.Type, around []reflect.Type) ([]fie
 	var list []field
 	for i := range all {
 		t := &all[i]
-		f := field{name: t.nameOnWire(), goName: t.Name, typ: t.Type, index: t.Index, omitEmpty: c.omit || t.has("omitempty")}
+		f := field{name: t.nameOnWire(), goName: t.Name, typ: t.Type, index: t.Index, omitEmpty: c.omit || t.has("omitempty"), intern: t.has("intern")}
 		for _, o := range t.options {
 			if alias, ok := strings.CutPrefix(o, "alias:"); ok {
 				f.alias = alias

@@ -8,6 +8,7 @@ import (
 	"io"
 	"math/big"
 	"reflect"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -184,7 +185,8 @@ func plainJSON(value any) (_ any, err error) {
 			return nil, fmt.Errorf("%.40s does not fit into a float64", v)
 		}
 		if whole, ok := new(big.Int).SetString(v.String(), 10); ok {
-			if exact, _ := big.NewFloat(f).Int(nil); exact.Cmp(whole) != 0 {
+			// Package json writes a large float64 as its shortest digits, padded with zeros.
+			if exact, _ := big.NewFloat(f).Int(nil); exact.Cmp(whole) != 0 && strconv.FormatFloat(f, 'f', -1, 64) != v.String() {
 				return nil, fmt.Errorf("%s does not fit into a float64 without loss", v)
 			}
 		}

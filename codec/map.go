@@ -185,6 +185,11 @@ func unpackMap(typ reflect.Type, key, elem *plan) func(r *packReader, v reflect.
 			return unpackMapOf(func(r *packReader) (any, error) { return r.any(elem.reg) })
 		}
 	}
+	return unpackEntries(typ, key, elem)
+}
+
+// unpackEntries is unpackMap for keys and elements of any type.
+func unpackEntries(typ reflect.Type, key, elem *plan) func(r *packReader, v reflect.Value) error {
 	return func(r *packReader, v reflect.Value) error {
 		if r.null() {
 			return nil

@@ -2,7 +2,6 @@ package codec
 
 import (
 	"fmt"
-	"io"
 	"reflect"
 	"sync"
 
@@ -78,32 +77,10 @@ type packReader struct {
 	buf   []byte
 	off   int
 	dec   *msgpack.Decoder
-}
-
-func (r *packReader) Read(p []byte) (int, error) {
-	if r.off >= len(r.buf) {
-		return 0, io.EOF
-	}
-	n := copy(p, r.buf[r.off:])
-	r.off += n
-	return n, nil
-}
-
-func (r *packReader) ReadByte() (byte, error) {
-	if r.off >= len(r.buf) {
-		return 0, io.EOF
-	}
-	c := r.buf[r.off]
-	r.off++
-	return c, nil
-}
-
-func (r *packReader) UnreadByte() error {
-	if r.off == 0 {
-		return fmt.Errorf("nothing to unread")
-	}
-	r.off--
-	return nil
+	loan
+	interning interning
+	scratch   []byte // for encoding a value again
+	verdict   error  // errLegacyForm or errCurrentForm, once a value has shown the dialect of the body
 }
 
 // ScopeOfEncoder returns the scope of a msgpack encoder, for types with their own
@@ -150,6 +127,13 @@ func (p *packers) done(w *packWriter) []byte {
 	return b
 }
 
+// pack appends a value to b with the function enc.
+func (p *packers) pack(s Scope, b []byte, sizeMax int, enc func(*packWriter, reflect.Value) error, v reflect.Value) ([]byte, error) {
+	w := p.writer(s, b, sizeMax)
+	err := enc(w, v)
+	return p.done(w), err
+}
+
 // unpack decodes a whole body into a value, which must be settable and zero.
 func (p *packers) unpack(s Scope, body []byte, plan *plan, into reflect.Value) error {
 	if err := checkStructure(body); err != nil {
@@ -166,16 +150,31 @@ func (p *packers) unpack(s Scope, body []byte, plan *plan, into reflect.Value) e
 	err := plan.dec(r, into)
 	left := len(r.buf) - r.off
 	r.scope, r.buf = Scope{}, nil
+	if err != nil {
+		return r.failure(err) // the reader keeps the state of the failure, so it isn't reused
+	}
+	if r.interning.tagged || r.interning.incomplete || r.interning.candidates != nil {
+		r.interning = interning{}
+	}
 	if len(body) <= pooledMax {
 		p.decoders.Put(r)
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
 	if left != 0 {
 		return fmt.Errorf("%w: %d bytes were not read", ErrMalformed, left)
 	}
 	return nil
+}
+
+// failure returns the error of a body, in the form that tells Type.retry what to do next.
+func (r *packReader) failure(err error) error {
+	err = fmt.Errorf("%w: %w", ErrMalformed, err)
+	switch r.verdict {
+	case errLegacyForm:
+		return errLegacyForm
+	case errCurrentForm:
+		return conclusive{err}
+	}
+	return err
 }
 
 // chooseMsgpack sets up the encoding of a type by its fields.

@@ -14,10 +14,10 @@ func (r *Registry) Append(s Scope, b []byte, msg any) ([]byte, error) {
 	if msg == nil {
 		return wire.AppendString(b, ""), nil
 	}
-	if s.depth >= MaxDepth {
+	if s.depth() >= MaxDepth {
 		return b, fmt.Errorf("append %T: %w: %d levels", msg, ErrTooDeep, MaxDepth)
 	}
-	s.depth++
+	s.nesting++
 	t, err := r.Of(msg)
 	if err != nil {
 		return b, err
@@ -65,10 +65,10 @@ func (r *Registry) Read(s Scope, b []byte) (msg any, rest []byte, err error) {
 		return nil, nil, err
 	}
 	rest = from.Rest()
-	if s.depth >= MaxDepth {
+	if s.depth() >= MaxDepth {
 		return nil, rest, fmt.Errorf("read %q: %w: %d levels", name, ErrTooDeep, MaxDepth)
 	}
-	s.depth++
+	s.nesting++
 	t, ok := r.tables().byName[string(name)]
 	if !ok {
 		return nil, rest, &UnregisteredError{Name: string(name)}

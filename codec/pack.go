@@ -240,21 +240,15 @@ func methodsOf(typ reflect.Type, own *pair) (enc func(*packWriter, reflect.Value
 		}
 		return call(w, v.Interface())
 	}
-	decode := decodeCalls[own.format.decode.name]
-	return enc, func(r *packReader, v reflect.Value) error {
-		if r.null() {
-			return nil
-		}
-		return decode(r, v.Addr().Interface())
-	}
+	return enc, decoderOf(own.format)
 }
 
 // encodeCalls encode a value with one of its methods.
 var encodeCalls = map[string]func(w *packWriter, v any) error{
 	"AppendWire": func(w *packWriter, v any) error {
 		s := w.scope
-		s.depth++
-		if s.depth > MaxDepth {
+		s.nesting++
+		if s.depth() > MaxDepth {
 			return fmt.Errorf("%w: %d levels", ErrTooDeep, MaxDepth)
 		}
 		return w.appended(func(b []byte) ([]byte, error) { return v.(Appender).AppendWire(s, b) })

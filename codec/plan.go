@@ -3,6 +3,7 @@ package codec
 import (
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 )
 
@@ -52,25 +53,37 @@ func (pl *planner) plan(typ reflect.Type, path string) (*plan, error) {
 	if own != nil {
 		pl.foreign = pl.foreign || own.format == &msgpackFormat || own.format == &marshalFormat
 		p.enc, p.dec = methodsOf(typ, own)
+		p.dec = detecting(p, own)
 		return p, nil
 	}
 	return p, pl.build(p, path)
 }
 
-func (pl *planner) build(p *plan, path string) error {
-	switch kind := p.typ.Kind(); kind {
+// scalarPlan returns the functions for a kind without elements. They are nil for other kinds.
+func scalarPlan(kind reflect.Kind) plan {
+	switch kind {
 	case reflect.Bool:
-		p.enc, p.dec = packBool, unpackBool
+		return plan{enc: packBool, dec: unpackBool}
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
-		p.enc, p.dec = packInt, unpackInt
+		return plan{enc: packInt, dec: unpackInt}
 	case reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64:
-		p.enc, p.dec = packUint, unpackUint
+		return plan{enc: packUint, dec: unpackUint}
 	case reflect.Float32:
-		p.enc, p.dec = packFloat32, unpackFloat
+		return plan{enc: packFloat32, dec: unpackFloat}
 	case reflect.Float64:
-		p.enc, p.dec = packFloat64, unpackFloat
+		return plan{enc: packFloat64, dec: unpackFloat}
 	case reflect.String:
-		p.enc, p.dec = packString, unpackString
+		return plan{enc: packString, dec: unpackString}
+	}
+	return plan{}
+}
+
+func (pl *planner) build(p *plan, path string) error {
+	if scalar := scalarPlan(p.typ.Kind()); scalar.dec != nil {
+		p.enc, p.dec = scalar.enc, scalar.dec
+		return nil
+	}
+	switch p.typ.Kind() {
 	case reflect.Interface:
 		return pl.buildAny(p, path)
 	case reflect.Pointer:
@@ -81,10 +94,8 @@ func (pl *planner) build(p *plan, path string) error {
 		return pl.buildMap(p, path)
 	case reflect.Struct:
 		return pl.buildStruct(p, path)
-	default:
-		return fmt.Errorf("%s is a %v and can't be encoded; leave it out with the tag `msgpack:\"-\"`", path, p.typ)
 	}
-	return nil
+	return fmt.Errorf("%s is a %v and can't be encoded; leave it out with the tag `msgpack:\"-\"`", path, p.typ)
 }
 
 func (pl *planner) buildAny(p *plan, path string) error {
@@ -127,13 +138,7 @@ func (pl *planner) buildPointer(p *plan, path string) error {
 		}
 		return to.enc(w, v.Elem())
 	}
-	p.dec = func(r *packReader, v reflect.Value) error {
-		if r.null() {
-			return nil
-		}
-		v.Set(reflect.New(elem))
-		return to.dec(r, v.Elem())
-	}
+	p.dec = unpackPointer(to)
 	return nil
 }
 
@@ -224,7 +229,7 @@ func (pl *planner) buildStruct(p *plan, path string) error {
 		if err != nil {
 			return err
 		}
-		s.fields = append(s.fields, &packField{f, to})
+		s.fields = append(s.fields, &packField{f, detectingInterned(f, to)})
 		s.sparse = s.sparse || f.omitEmpty || f.pointers
 	}
 	for _, f := range s.fields {
@@ -235,6 +240,7 @@ func (pl *planner) buildStruct(p *plan, path string) error {
 			s.byName[f.alias] = f
 		}
 	}
+	s.legacyKeys = legacyOnlyKeys(s)
 	p.enc, p.dec = s.pack, s.unpack
 	if asArray {
 		p.enc = s.packAsArray
@@ -250,6 +256,8 @@ type packStruct struct {
 	byName  map[string]*packField
 	asArray bool
 	sparse  bool // fields may be omitted
+
+	legacyKeys []string // keys that only the legacy dialect writes
 }
 
 // at returns the field of v, or false if a pointer on the path to it is nil.
@@ -356,6 +364,9 @@ func (s *packStruct) unpack(r *packReader, v reflect.Value) error {
 		}
 		f := s.byName[string(name)]
 		if f == nil {
+			if r.scope.dialect() == 0 && slices.Contains(s.legacyKeys, string(name)) {
+				return r.foundLegacy()
+			}
 			if err := r.skip(); err != nil {
 				return err
 			}

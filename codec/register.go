@@ -28,7 +28,7 @@ type Decoder interface {
 }
 
 // Option is an option of [Register]: [Control], [HighPriority], [MaxSize], [Alias], [WithSerializer],
-// or a [Permission].
+// a [Permission], or a [Dialect].
 type Option interface{ apply(*Type) error }
 
 // Lane is the option that chooses the connection for a type's messages.
@@ -88,8 +88,8 @@ func (a Alias) apply(t *Type) error {
 // couldn't be encoded or decoded, or would come back different, and says why. Reasons are
 // an interface, one encoding method without its counterpart, encoding methods promoted from
 // an embedded field, an unexported field without the tag "-", a channel or function, two
-// fields with one name, and a pointer to something that may be nil. The same registration
-// may be repeated.
+// fields with one name, and a pointer to something that may be nil; [DialectLegacy] waives
+// most of them for types that are already stored. The same registration may be repeated.
 func Register[T any](reg *Registry, name string, opts ...Option) error {
 	typ := reflect.TypeFor[T]()
 	if reg == nil {
@@ -112,7 +112,7 @@ func Register[T any](reg *Registry, name string, opts ...Option) error {
 		}
 		return reg.add(t) // a repetition, or a clash that add explains
 	}
-	if err := choose[T](reg, t); err != nil {
+	if err := chooseDialects[T](reg, t); err != nil {
 		return fmt.Errorf("register %v as %q: %w", typ, name, err)
 	}
 	return reg.add(t)
@@ -144,7 +144,7 @@ func choose[T any](reg *Registry, t *Type) error {
 		return fmt.Errorf("interfaces can't be registered; register the concrete types that are sent")
 	}
 	if t.by != nil {
-		return chooseSerializer[T](reg, t, t.by)
+		return chooseSerializer[T](reg, t, t.by, t.by)
 	}
 	self := typ // the type with the methods
 	if typ.Kind() == reflect.Pointer {
@@ -160,8 +160,8 @@ func choose[T any](reg *Registry, t *Type) error {
 		chooseWire[T](t)
 		return nil
 	}
-	if s := reg.detect(typ); s != nil {
-		return chooseSerializer[T](reg, t, s)
+	if s := reg.detect(typ, func(s Serializer) Serializer { return s }); s != nil {
+		return chooseSerializer[T](reg, t, s, s)
 	}
 	if _, ok := typ.MethodByName("ProtoReflect"); ok {
 		return fmt.Errorf("it is a protocol buffers message: first call reg.Use(protobuf.Serializer{}), from module codec/protobuf")

@@ -27,8 +27,15 @@ type Scope struct {
 	// them aren't decoded. It has no effect on encoding.
 	Denied Permission
 
-	depth int8
+	// nesting has the depth in its low byte and the Dialect in its high byte. A further field
+	// would take a register from every call that passes a Scope.
+	nesting uint16
 }
+
+func (s Scope) depth() int { return int(s.nesting & 0xff) }
+
+// dialect returns zero if the dialect is to be detected.
+func (s Scope) dialect() Dialect { return Dialect(s.nesting >> 8) }
 
 // Registry maps types to stable names and encodings. Each system has one. The zero value is
 // ready for use and knows the simple types. It is safe for concurrent use.
@@ -60,11 +67,13 @@ type Type struct {
 	sizeMax  int
 	aliases  []string
 	demands  Permission
+	dialect  Dialect // zero: detect it
 	id       uint32
 	how      string
 	by       Serializer // nil: an encoding of this package
 	enc      func(s Scope, b []byte, msg any) ([]byte, error)
 	dec      func(s Scope, body []byte) (any, error)
+	legacy   func(s Scope, body []byte) (any, error)        // dec for the legacy dialect; nil: the same as dec
 	place    func() func(s Scope, body []byte) (any, error) // makes a dec for a single goroutine; nil: use dec
 }
 
@@ -155,7 +164,13 @@ func (t *Type) decodeBy(dec func(Scope, []byte) (any, error), s Scope, body []by
 			msg, err = nil, fmt.Errorf("decode %s (%v): %w: panic: %v", t.name, t.goType, ErrMalformed, r)
 		}
 	}()
+	if s.dialect() == DialectLegacy && t.legacy != nil {
+		dec = t.legacy
+	}
 	msg, err = dec(s, body)
+	if err != nil && s.dialect() == 0 && t.legacy != nil {
+		msg, err = t.retry(s, body, err)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("decode %s (%v): %w", t.name, t.goType, err)
 	}
@@ -274,7 +289,7 @@ func (r *Registry) add(t *Type) error {
 	defer r.registerMu.Unlock()
 	old := r.tablesLocked()
 	if same := old.byType[t.goType]; same != nil {
-		if same.name == t.name && same.control == t.control && same.priority == t.priority && same.sizeMax == t.sizeMax && same.demands == t.demands && same.id == t.id && slices.Equal(same.aliases, t.aliases) {
+		if same.name == t.name && same.control == t.control && same.priority == t.priority && same.sizeMax == t.sizeMax && same.demands == t.demands && same.id == t.id && same.dialect == t.dialect && slices.Equal(same.aliases, t.aliases) {
 			return nil
 		}
 		if same.name != t.name {

@@ -71,11 +71,11 @@ func (t *Type) Fields() []Field {
 	if d, ok := t.by.(Describer); ok {
 		return d.Fields(t.goType)
 	}
-	switch t.id {
+	switch legacy := t.dialect == DialectLegacy; t.id {
 	case IDMsgpack:
-		return describe(t.goType, "msgpack", msgpackPair)
+		return describe(t.goType, "msgpack", msgpackPair, legacy)
 	case IDJSON:
-		return describe(t.goType, "json", jsonPair)
+		return describe(t.goType, "json", jsonPair, legacy)
 	}
 	return nil
 }
@@ -83,6 +83,7 @@ func (t *Type) Fields() []Field {
 // description collects fields.
 type description struct {
 	tag    string
+	legacy bool // describe the legacy dialect
 	pair   func(reflect.Type) (*pair, error)
 	fields []Field
 	busy   map[reflect.Type]string // the types being described, with the paths where they began
@@ -90,12 +91,15 @@ type description struct {
 
 // own reports whether values of a type encode themselves.
 func (d *description) own(typ reflect.Type) bool {
+	if d.legacy {
+		return encodesItself(typ, d.tag)
+	}
 	own, _ := d.pair(typ)
 	return own != nil || typ == reflect.TypeFor[time.Time]()
 }
 
-func describe(typ reflect.Type, tag string, pair func(reflect.Type) (*pair, error)) []Field {
-	d := &description{tag: tag, pair: pair, busy: map[reflect.Type]string{}}
+func describe(typ reflect.Type, tag string, pair func(reflect.Type) (*pair, error), legacy bool) []Field {
+	d := &description{tag: tag, legacy: legacy, pair: pair, busy: map[reflect.Type]string{}}
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()
 	}
@@ -181,7 +185,11 @@ func (d *description) structure(prefix string, typ reflect.Type) {
 
 // packed is like structure, but for msgpack.
 func (d *description) packed(prefix string, typ reflect.Type) {
-	list, asArray, _ := fieldsOf(typ, "") // the type is registered, so this can't fail
+	list, asArray, _ := fieldsOf(typ, "") // fails only for types in the legacy dialect
+	if d.legacy {
+		layout := legacyLayoutOf(typ)
+		list, asArray = layout.list, layout.asArray
+	}
 	for i, f := range list {
 		name := f.name
 		if asArray {

@@ -104,22 +104,24 @@ func sameSerializer(a, b Serializer) bool {
 }
 
 // detect returns the serializer for a type without encoding methods, if there is one.
-func (r *Registry) detect(typ reflect.Type) Serializer {
+// variant returns the form of a serializer that checks the type.
+func (r *Registry) detect(typ reflect.Type, variant func(Serializer) Serializer) Serializer {
 	r.registerMu.Lock()
 	used := r.used
 	r.registerMu.Unlock()
 	for _, s := range used {
-		if s.Check(typ) == nil {
+		if variant(s).Check(typ) == nil {
 			return s
 		}
 	}
 	return nil
 }
 
-// chooseSerializer makes s the encoding of a type.
-func chooseSerializer[T any](reg *Registry, t *Type, s Serializer) error {
+// chooseSerializer makes chosen the encoding of a type. s does the work: chosen itself, or its
+// variant for a dialect.
+func chooseSerializer[T any](reg *Registry, t *Type, chosen, s Serializer) error {
 	reg.registerMu.Lock()
-	err := reg.know(s)
+	err := reg.know(chosen)
 	reg.registerMu.Unlock()
 	if err != nil {
 		return err
@@ -127,7 +129,7 @@ func chooseSerializer[T any](reg *Registry, t *Type, s Serializer) error {
 	if err := s.Check(t.goType); err != nil {
 		return err
 	}
-	t.by, t.id, t.how = s, s.ID(), fmt.Sprintf("serializer-%d", s.ID())
+	t.by, t.id, t.how = chosen, s.ID(), fmt.Sprintf("serializer-%d", s.ID())
 	if named, ok := s.(fmt.Stringer); ok {
 		t.how = named.String()
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
 )
 
 // The functions here read bytes that have passed checkStructure: every value and its
@@ -278,6 +279,16 @@ func (r *packReader) time() (time.Time, bool) {
 	return time.Time{}, false
 }
 
+func unpackPointer(to *plan) func(r *packReader, v reflect.Value) error {
+	return func(r *packReader, v reflect.Value) error {
+		if r.null() {
+			return nil
+		}
+		v.Set(reflect.New(to.typ))
+		return to.dec(r, v.Elem())
+	}
+}
+
 func unpackSlice(elem *plan) func(r *packReader, v reflect.Value) error {
 	return func(r *packReader, v reflect.Value) error {
 		if r.null() {
@@ -331,8 +342,8 @@ func unpackArray(elem *plan) func(r *packReader, v reflect.Value) error {
 var decodeCalls = map[string]func(r *packReader, v any) error{
 	"DecodeWire": func(r *packReader, v any) error {
 		s := r.scope
-		s.depth++
-		if s.depth > MaxDepth {
+		s.nesting++
+		if s.depth() > MaxDepth {
 			return fmt.Errorf("%w: %d levels", ErrTooDeep, MaxDepth)
 		}
 		return r.handed(v, func(p []byte) error { return v.(Decoder).DecodeWire(s, p) })
@@ -341,26 +352,32 @@ var decodeCalls = map[string]func(r *packReader, v any) error{
 	"UnmarshalText":   func(r *packReader, v any) error { return r.handed(v, v.(encoding.TextUnmarshaler).UnmarshalText) },
 	"UnmarshalMsgpack": func(r *packReader, v any) error {
 		at := r.off
+		if r.scope.dialect() == 0 && msgpcode.IsExt(r.buf[at]) {
+			// The legacy dialect wraps the types of msgpack.RegisterExt in an extension, which
+			// only the library can recognize. It passes other types their whole value.
+			if r.lend(func(d *msgpack.Decoder) error { return d.Decode(v) }) == nil {
+				return nil
+			}
+			r.off = at
+			reflect.ValueOf(v).Elem().SetZero()
+		}
 		if err := r.skip(); err != nil {
 			return err
 		}
 		return v.(msgpack.Unmarshaler).UnmarshalMsgpack(slices.Clone(r.buf[at:r.off]))
 	},
-	"DecodeMsgpack": func(r *packReader, v any) error {
-		at, all := r.off, r.buf
-		if err := r.skip(); err != nil {
-			return err
+	"DecodeMsgpack": func(r *packReader, v any) error { return r.lend(v.(msgpack.CustomDecoder).DecodeMsgpack) },
+}
+
+// decoderOf returns the decoder for values that decode themselves in a format.
+func decoderOf(f *format) func(*packReader, reflect.Value) error {
+	decode := decodeCalls[f.decode.name]
+	return func(r *packReader, v reflect.Value) error {
+		if r.null() {
+			return nil
 		}
-		end := r.off
-		r.buf, r.off = all[:end], at
-		err := v.(msgpack.CustomDecoder).DecodeMsgpack(r.dec)
-		left := end - r.off
-		r.buf, r.off = all, end
-		if err == nil && left != 0 {
-			err = fmt.Errorf("DecodeMsgpack left %d bytes of its value unread", left)
-		}
-		return err
-	},
+		return decode(r, v.Addr().Interface())
+	}
 }
 
 // handed passes bytes to a decoding method.

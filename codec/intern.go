@@ -1,0 +1,124 @@
+package codec
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/vmihailenco/msgpack/v5"
+	"github.com/vmihailenco/msgpack/v5/msgpcode"
+)
+
+// In the legacy dialect, a field with the tag option intern adds its string to a dictionary.
+// Every later occurrence of that string in the payload, even as a key, is a reference: an
+// extension with the string's index. The payload doesn't say which strings were added, so
+// the dictionary is rebuilt from the tags. It lives in the library's decoder, which shares
+// it with users' DecodeMsgpack methods.
+
+const (
+	packedReference = 0x80 // extension -128
+	internedMin     = 3    // shorter strings aren't added to the dictionary
+)
+
+var errInternTag = errors.New("the payload refers to an interned string, and the type doesn't say which; " +
+	"give the fields the tag option intern that they had when it was stored")
+
+// interning resolves references for a type that has lost its intern tags.
+type interning struct {
+	tagged     bool     // a field with the tag was read, so the library's dictionary applies
+	candidates []string // the strings of all fields so far; the dictionary is a subsequence
+	certain    int      // this many candidates are known to be the start of the dictionary
+	incomplete bool     // a skipped field may have contained further candidates
+}
+
+// resolve returns the string with an index, if only one dictionary is possible: an index n
+// after exactly n+1 candidates proves that all of them were interned.
+func (in *interning) resolve(index int) (string, error) {
+	if index+1 == len(in.candidates) && !in.incomplete {
+		in.certain = index + 1
+	}
+	if in.tagged || index >= in.certain {
+		return "", errInternTag
+	}
+	return in.candidates[index], nil
+}
+
+func isReference(b []byte) bool {
+	return (b[0] == msgpcode.FixExt1 || b[0] == msgpcode.FixExt2) && b[1] == packedReference
+}
+
+// legacyString reads a string or a reference. If add is set, the field has the tag.
+func (r *packReader) legacyString(add bool) (s string, err error) {
+	b := r.buf[r.off:]
+	if !isReference(b) && !(add && msgpcode.IsString(b[0])) {
+		return r.text()
+	}
+	r.interning.tagged = r.interning.tagged || !isReference(b)
+	err = r.lend(func(d *msgpack.Decoder) (err error) {
+		d.UseInternedStrings(true)
+		defer d.UseInternedStrings(false)
+		s, err = d.DecodeString()
+		return err
+	})
+	if err == nil || !isReference(b) {
+		return s, err
+	}
+	index := int(b[2])
+	if b[0] == msgpcode.FixExt2 {
+		index = index<<8 | int(b[3])
+	}
+	if s, err = r.interning.resolve(index); err != nil {
+		return "", fmt.Errorf("index %d: %w", index, err)
+	}
+	return s, nil
+}
+
+func unpackLegacyString(r *packReader, v reflect.Value) error {
+	s, err := r.legacyString(false)
+	v.SetString(s)
+	return err
+}
+
+// legacyStringField returns the plan of a field, which is p unless the field can have the
+// tag option intern. The option takes precedence over a type's methods.
+func legacyStringField(f field, p *plan) *plan {
+	kind := f.typ.Kind()
+	if kind != reflect.String && kind != reflect.Interface {
+		return p
+	}
+	return &plan{typ: f.typ, dec: func(r *packReader, v reflect.Value) error {
+		b := r.buf[r.off:]
+		if !f.intern || !msgpcode.IsString(b[0]) && !isReference(b) {
+			r.noteCandidate()
+			return p.dec(r, v)
+		}
+		s, err := r.legacyString(true)
+		switch {
+		case err != nil:
+			return err
+		case kind == reflect.Interface:
+			return setInterface(v, s)
+		}
+		v.SetString(s)
+		return nil
+	}}
+}
+
+// noteCandidate records the next value, if it is a string that may have been interned.
+func (r *packReader) noteCandidate() {
+	if at := r.off; !r.interning.tagged && msgpcode.IsString(r.buf[at]) {
+		if p, _ := r.raw(); len(p) >= internedMin {
+			r.interning.candidates = append(r.interning.candidates, string(p))
+		}
+		r.off = at
+	}
+}
+
+// skipLegacyField skips the value of a field that the struct no longer has.
+func (r *packReader) skipLegacyField() error {
+	r.noteCandidate()
+	if _, children, _ := header(r.buf[r.off:]); children > 0 {
+		r.interning.incomplete = true
+	}
+	return r.skip()
+}
