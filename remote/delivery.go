@@ -224,7 +224,7 @@ func (d *delivery) decode(t *codec.Decoding, to *receiver, body []byte) (any, er
 	if t.Type().Permissions()&codec.PermissionStop != 0 && !access.permits(d.class, opStop, to.name()) {
 		return nil, access.lacking(d.class, opStop, to.name())
 	}
-	scope := d.node.scope
+	scope := d.node.scope.WithDialect(codec.DialectCurrent) // only stores hold the legacy dialect
 	scope.Denied = d.denied
 	if !d.sampling.due() {
 		return t.Decode(scope, body)

@@ -73,7 +73,7 @@ type replyTunnel struct {
 
 func newSession(g *Gateway, addr string) *session {
 	s := &session{
-		gateway: g, addr: addr, scope: g.sys.Scope(),
+		gateway: g, addr: addr, scope: g.sys.Scope().WithDialect(codec.DialectCurrent),
 		asks: map[uint64]actor.Promise{}, tunnels: map[string]*replyTunnel{}, subscriptions: map[string]actor.PID{}, sentinels: map[uint64]actor.PID{},
 	}
 	s.askers, _ = simplelru.NewLRU[string, struct{}](actorsMax, nil) // fails only for a size below 1
