@@ -21,6 +21,6 @@ updates:
       all:
         patterns: ["*"]
     ignore:
-      # v5.4.x allocates without bound on five bytes of input; see go.mod.
+      # The oldest supported version stays required; see docs/decisions/0001-msgpack-version.md.
       - dependency-name: github.com/vmihailenco/msgpack/v5
         versions: [">=5.4.0"]
