@@ -351,7 +351,8 @@ func (s *System) ParseRef(text string) (PID, error) {
 	}
 	var loc Location
 	var err error
-	loc.System, loc.Addr, _ = strings.Cut(rest[:slash], "@")
+	var hasAddr bool
+	loc.System, loc.Addr, hasAddr = strings.Cut(rest[:slash], "@")
 	path, id, incarnation := strings.Cut(rest[slash:], "#")
 	loc.Path = path
 	if incarnation {
@@ -359,11 +360,19 @@ func (s *System) ParseRef(text string) (PID, error) {
 			err = errors.New("the number of an actor must be above 0")
 		}
 	}
-	if loc.Addr != "" {
+	if hasAddr {
 		err = cmp.Or(err, checkAddr(loc.Addr))
 	}
+	if loc.System != "" {
+		err = cmp.Or(err, checkSystemName(loc.System))
+	}
 	if err = cmp.Or(err, checkPath(loc.Path)); err != nil {
-		return PID{}, fmt.Errorf("parse ref %.200q: %w", text, err)
+		return PID{}, fmt.Errorf("parse ref %.200q: %w; the form is troupe://system@host:port/path#id", text, err)
+	}
+	if !hasAddr && loc.System != "" && loc.System != s.name {
+		if _, virtual := s.resolve(loc.Path); !virtual || loc.ID != 0 {
+			return PID{}, fmt.Errorf("parse ref %.200q: %w: this system is %q, and the ref has no address; write troupe://system@host:port/path", text, ErrBadAddress, s.name)
+		}
 	}
 	if loc.Addr == s.Addr() && (loc.Addr != "" || loc.ID != 0) {
 		loc.UID = s.uid
