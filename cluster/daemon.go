@@ -136,6 +136,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	case remote.NotConnected:
 		d.step(ctx, membership.NoAnswer{
 			Addr: m.Addr, UID: m.UID, Why: m.Text, Refused: m.Cause == remote.CauseRefused, Self: m.Cause == remote.CauseSelf, Gone: m.Cause == remote.CauseGone,
+			OtherProtocol: m.Cause == remote.CauseVersion,
 		})
 	case remote.ConnectionLost:
 		if m.Control {

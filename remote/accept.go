@@ -170,7 +170,7 @@ func (a *acceptor) welcome(conn uint64) {
 		return
 	}
 	if !i.peer.admit(i.who.UID, i.class) { // the same incarnation has come in with more permissions meanwhile
-		_ = i.turnAway(i.who, a.otherClass()) // the error only says that the connection is over
+		_ = i.turnAway(&turnedAway{who: i.who, why: a.otherClass()}) // the error only says that the connection is over
 		return
 	}
 	early := false // the dialer has given up a connection that looks open from here

@@ -1,9 +1,11 @@
 package remote
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/internal/release"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -29,6 +31,8 @@ type unproved struct {
 type turnedAway struct {
 	who proto.Identity
 	why proto.Refusal
+	// note is what this node logs in place of the refusal's text, which is worded for the dialer.
+	note string
 }
 
 // Error returns the text of the refusal.
@@ -46,26 +50,38 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 		return nil, nil, fmt.Errorf("%w: kind %d instead of a hello", proto.ErrMalformed, kind)
 	}
 	h, err := proto.ReadHello(body)
+	if other, ok := errors.AsType[*proto.VersionError](err); ok {
+		return nil, nil, g.otherVersion(other.Addr, other.Theirs)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
 	no, ok := proto.CheckHello(g.node.self, h)
+	if no.Code == proto.RefusedVersion {
+		return nil, nil, g.otherVersion(h.From.Addr, h.Speaks())
+	}
 	if ok {
 		no, ok = g.checkCertificate(h)
 	}
 	if !ok {
-		return nil, nil, &turnedAway{h.From, no}
+		return nil, nil, &turnedAway{who: h.From, why: no}
 	}
 	h.From.Can = g.node.self.Can.Common(h.Capabilities())
 	if len(g.node.currentSecrets()) == 0 {
 		return &h, nil, nil
 	}
 	if h.Features&proto.FeatureSecret == 0 {
-		return nil, nil, &turnedAway{h.From, proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; give that one a Config.Secrets"}}
+		return nil, nil, &turnedAway{who: h.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; give that one a Config.Secrets"}}
 	}
 	c := proto.AppendChallenge(nil, proto.Challenge{Version: h.From.Can.Version, Nonce: newNonce()})
 	g.asked = &unproved{hello: h, said: proto.NewTranscript(body, c[proto.HeaderSize+1:], channelBinding(g.conn))}
 	return nil, c, nil
+}
+
+// otherVersion refuses a dialer that has no version of the protocol in common with this node.
+func (g *greeting) otherVersion(addr string, theirs release.Protocol) *turnedAway {
+	self := g.node.self
+	return &turnedAway{who: proto.Identity{Addr: addr}, why: proto.RefuseVersion(self, theirs), note: "that node " + proto.Mismatch(self, theirs)}
 }
 
 // proof takes the answer to the challenge. The dialer has one attempt.
@@ -77,7 +93,7 @@ func (g *greeting) proof(kind proto.Kind, body []byte) (*proto.Hello, error) {
 	g.asked = nil
 	s, class := g.node.secrets.Load().prove(a.said, body)
 	if s == nil {
-		return nil, &turnedAway{a.hello.From, proto.Refusal{Code: proto.RefusedSecret, Text: "the proof of the shared secret is wrong; give both nodes the same secret"}}
+		return nil, &turnedAway{who: a.hello.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "the proof of the shared secret is wrong; give both nodes the same secret"}}
 	}
 	g.session.Store(s)
 	g.class = class

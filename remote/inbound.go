@@ -1,6 +1,7 @@
 package remote
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -308,11 +309,11 @@ func (n *node) otherClass() proto.Refusal {
 
 // turnAway refuses a dialer that has not yet proved who it is. One that keeps dialing for the
 // same reason is only mentioned once.
-func (i *inbound) turnAway(from proto.Identity, no proto.Refusal) error {
+func (i *inbound) turnAway(t *turnedAway) error {
 	i.node.stats.refused.Add(1)
-	peer := wire.Printable(from.Addr)
+	peer, no := wire.Printable(t.who.Addr), t.why
 	i.node.warnOnce("refused "+peer+" "+wire.Printable(no.Text), func() {
-		i.node.strangers().Str("from", i.conn.Peer()).Str("peer", peer).Msg("connection refused: " + no.Text)
+		i.node.strangers().Str("from", i.conn.Peer()).Str("peer", peer).Msg("connection refused: " + cmp.Or(t.note, no.Text))
 	})
 	if len(i.node.currentSecrets()) > 0 {
 		no = no.Redacted()
@@ -325,7 +326,7 @@ func (i *inbound) turnAway(from proto.Identity, no proto.Refusal) error {
 func (i *inbound) greet(kind proto.Kind, body []byte) error {
 	h, challenge, err := i.greeting.next(kind, body)
 	if no, ok := errors.AsType[*turnedAway](err); ok {
-		return i.turnAway(no.who, no.why)
+		return i.turnAway(no)
 	}
 	if err != nil {
 		return err
@@ -347,7 +348,7 @@ func (i *inbound) knock(h *proto.Hello) error {
 		return errNoMore
 	}
 	if p.admitted.Load().bars(h.From.UID, i.class) {
-		return i.turnAway(h.From, i.node.otherClass())
+		return i.turnAway(&turnedAway{who: h.From, why: i.node.otherClass()})
 	}
 	if p.garbage.isThrottled(i.node.clock.Now(), h.From.UID, h.Lane) {
 		i.refuse(proto.Refusal{Code: proto.RefusedBusy, UID: i.node.self.UID, Text: errGarbage.Error()})

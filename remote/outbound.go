@@ -231,6 +231,9 @@ func (o *outbound) answer(kind proto.Kind, body []byte) error {
 			}
 		}
 		w, err := proto.ReadWelcome(body, o.box.node.self.Can.Version)
+		if _, ok := errors.AsType[*proto.VersionError](err); ok {
+			return o.preRelease()
+		}
 		if err != nil {
 			return err
 		}
@@ -282,6 +285,12 @@ func (o *outbound) distrust(why string) error {
 	return errNoMore
 }
 
+// preRelease ends the stream to a build from before the first release.
+func (o *outbound) preRelease() error {
+	o.host.laneRefused(o, proto.Refusal{Code: proto.RefusedVersion})
+	return errNoMore
+}
+
 // turnedAway reads a refusal in place of a welcome. If nodes share a secret, only a node
 // that knows it can declare this one dead.
 func (o *outbound) turnedAway(body []byte) error {
@@ -294,6 +303,9 @@ func (o *outbound) turnedAway(body []byte) error {
 	r, err := proto.ReadRefusal(body)
 	if err != nil {
 		return err
+	}
+	if r.Code == proto.RefusedSecret && o.session == nil {
+		return o.preRelease() // it hasn't read the hello's offer of a proof; every release answers with a challenge
 	}
 	if r.Code == proto.RefusedGone || r.Code == proto.RefusedStale {
 		return fmt.Errorf("%w: a verdict without proof of the shared secret", proto.ErrMalformed)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/release"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -35,7 +36,7 @@ func Start(sys *actor.System, cfg Config) (*Remote, error) {
 		err = cfg.checkExposed(listener.Addr(), secure)
 	}
 	if err == nil {
-		r.self = proto.Identity{System: sys.Name(), Addr: addr, UID: sys.UID(), Cluster: cfg.Cluster, Fingerprint: sys.Registry().Fingerprint(), FrameMax: cfg.FrameMax, Can: cfg.capabilities()}
+		r.self = proto.Identity{System: sys.Name(), Addr: addr, UID: sys.UID(), Cluster: cfg.Cluster, Fingerprint: sys.Registry().Fingerprint(), FrameMax: cfg.FrameMax, Can: cfg.capabilities(), Release: release.Current()}
 		r.port, err = sys.Attach(addr, r.linkTo)
 	}
 	if err != nil {

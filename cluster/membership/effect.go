@@ -33,6 +33,9 @@ type (
 		// node, which is known by another address. Gone means that the node there has
 		// declared this incarnation dead.
 		Refused, Self, Gone bool
+		// OtherProtocol means that the node there has no protocol version in common with
+		// this one. A joining node ends as [Incompatible] if that holds for all other seeds.
+		OtherProtocol bool
 	}
 	// Lost says that an open connection to the node at Addr has ended.
 	Lost struct{ Addr string }

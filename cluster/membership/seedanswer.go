@@ -12,6 +12,8 @@ type answer struct {
 	addr string
 	text string // "refuses the connection …"
 	told string // the text that was last logged
+
+	otherProtocol bool // no connection is possible with the seed's release
 }
 
 const (
@@ -27,9 +29,17 @@ func (c *Core) heardOf(addr, text string) {
 	if c.joined() {
 		return
 	}
-	if i := slices.IndexFunc(c.seeding.answers, func(a answer) bool { return a.addr == addr }); i >= 0 {
-		c.seeding.answers[i].text = text
+	if a := c.seeding.answerOf(addr); a != nil {
+		a.text, a.otherProtocol = text, false
 	}
+}
+
+// answerOf returns the answer of a seed, or nil for another address.
+func (s seeding) answerOf(addr string) *answer {
+	if i := slices.IndexFunc(s.answers, func(a answer) bool { return a.addr == addr }); i >= 0 {
+		return &s.answers[i]
+	}
+	return nil
 }
 
 // tellAnswers logs the answers that have changed. It runs once per round of questions.
@@ -92,6 +102,22 @@ func (c *Core) unanswered(in NoAnswer) {
 		c.seedIsIdle(in.Addr, false)
 	case in.Self:
 		c.seedIsSelf(in.Addr)
+	case in.OtherProtocol:
+		c.seedHasOtherProtocol(in.Addr)
+	}
+}
+
+// seedHasOtherProtocol ends this node once no seed is left that it could talk to. Until then
+// another seed may still let it in.
+func (c *Core) seedHasOtherProtocol(addr string) {
+	a := c.seeding.answerOf(addr)
+	if a == nil || c.seeding.phase != joinAsking {
+		return
+	}
+	a.otherProtocol = true
+	possible := func(seed string) bool { return !c.seeding.answerOf(seed).otherProtocol }
+	if !slices.ContainsFunc(c.seeding.others, possible) && len(c.freshInviters()) == 0 {
+		c.end(Incompatible, "seed "+a.addr+" "+a.text)
 	}
 }
 

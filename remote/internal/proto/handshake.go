@@ -2,15 +2,10 @@ package proto
 
 import (
 	"fmt"
+	"strings"
 
+	"github.com/troupe-go/troupe/internal/release"
 	"github.com/troupe-go/troupe/internal/wire"
-)
-
-// Version is the newest version that this release speaks, OldestVersion the oldest. Two
-// nodes use the newest version that both speak.
-const (
-	Version       = 1
-	OldestVersion = 1
 )
 
 // Hello opens a connection.
@@ -27,6 +22,11 @@ type Hello struct {
 // Capabilities returns what the dialer offers.
 func (h Hello) Capabilities() Capabilities {
 	return Capabilities{Version: h.Version, Features: h.Features, LargeMax: h.LargeMax}
+}
+
+// Speaks returns the versions of the dialer.
+func (h Hello) Speaks() release.Protocol {
+	return release.Protocol{Oldest: h.Oldest, Newest: h.Version, Release: h.From.Release}
 }
 
 // Welcome answers a hello.
@@ -71,6 +71,8 @@ type Refusal struct {
 	Text string
 	// Theirs is the acceptor's address or cluster, if the refusal is about that.
 	Theirs string
+	// Speaks has the acceptor's versions, if the refusal is about those and says so.
+	Speaks release.Protocol
 }
 
 // AppendHello appends the magic and the frame of a hello.
@@ -87,24 +89,36 @@ func AppendHello(b []byte, h Hello) []byte {
 	b = append(b, h.Nonce[:]...)
 	b = wire.AppendUvarint(b, uint64(h.Lane.Index()))
 	b = wire.AppendUvarint(b, uint64(h.LargeMax))
-	return EndFrame(b, start)
+	return EndFrame(appendExtensions(b, release.Protocol{Release: h.From.Release}), start)
 }
 
-// ReadHello reads the fields of a hello. It skips fields that a newer version has added.
+// ReadHello reads the fields of a hello. It skips fields that a newer version has added. The
+// error is a [VersionError] for the hello of a pre-release build, and for a hello that can't be
+// read because it is of a version that this release doesn't speak.
 func ReadHello(b []byte) (Hello, error) {
 	r := wire.NewReader(b)
 	h := Hello{Version: r.Uvarint(), Oldest: r.Uvarint()}
+	tooNew := r.Err() == nil && h.Oldest > Version && h.Version >= h.Oldest
 	stream := Stream(r.Byte())
 	h.From = readIdentity(r)
 	h.To = r.String()
+	endsAsPreRelease := func(version uint64) bool { return h.Version == version && r.Err() == nil && r.Len() == 0 }
+	preRelease := endsAsPreRelease(1)
 	h.Features = Features(r.Uvarint())
 	h.Nonce = readNonce(r)
+	if preRelease || endsAsPreRelease(2) || h.Version == 3 && h.Features&featurePreRelease != 0 {
+		return h, &VersionError{Addr: h.From.Addr}
+	}
 	index := r.Uvarint()
 	h.LargeMax = readLargeMax(r)
 	var ok bool
 	if h.Lane, ok = LaneOf(stream, index); !ok {
 		r.Fail("stream %d, number %d", stream, index)
 	}
+	if r.Err() != nil && tooNew {
+		return h, &VersionError{Theirs: h.Speaks()}
+	}
+	h.From.Release = readExtensions(r.Rest()).Release
 	return h, r.Err()
 }
 
@@ -133,7 +147,7 @@ func ReadChallenge(b []byte, newest uint64) (Challenge, error) {
 	if r.Err() == nil && (c.Version < OldestVersion || c.Version > newest) {
 		r.Fail("version %d was not offered", c.Version)
 	}
-	return c, r.Done()
+	return c, r.Err()
 }
 
 // AppendProof appends the frame with the dialer's proof.
@@ -162,12 +176,16 @@ func AppendWelcome(b []byte, w Welcome) []byte {
 	return EndFrame(b, start)
 }
 
-// ReadWelcome reads the fields of a welcome. newest is the version that the hello offered.
+// ReadWelcome reads the fields of a welcome. newest is the version that the hello offered. The
+// error is a [VersionError] for the welcome of a pre-release build, which ends after the identity.
 func ReadWelcome(b []byte, newest uint64) (Welcome, error) {
 	r := wire.NewReader(b)
 	w := Welcome{Version: r.Uvarint(), From: readIdentity(r)}
 	if r.Err() == nil && (w.Version < OldestVersion || w.Version > newest) {
 		r.Fail("version %d was not offered", w.Version)
+	}
+	if r.Err() == nil && r.Len() == 0 {
+		return w, &VersionError{}
 	}
 	w.Features = Features(r.Uvarint())
 	w.LargeMax = readLargeMax(r)
@@ -181,8 +199,8 @@ func AppendRefusal(b []byte, f Refusal) []byte {
 	b = append(b, byte(f.Code))
 	b = wire.AppendUint64(b, f.UID)
 	b = wire.AppendString(b, f.Text)
-	if f.Theirs != "" {
-		b = wire.AppendString(b, f.Theirs)
+	if extensions := appendExtensions(nil, f.Speaks); f.Theirs != "" || len(extensions) > 0 {
+		b = append(wire.AppendString(b, f.Theirs), extensions...)
 	}
 	return EndFrame(b, start)
 }
@@ -194,7 +212,7 @@ func ReadRefusal(b []byte) (Refusal, error) {
 	if r.Err() == nil {
 		if rest := wire.NewReader(r.Rest()); rest.Len() > 0 { // most refusals have none
 			if theirs := rest.String(); rest.Err() == nil {
-				f.Theirs = theirs
+				f.Theirs, f.Speaks = theirs, readExtensions(rest.Rest())
 			}
 		}
 	}
@@ -207,8 +225,8 @@ func CheckHello(self Identity, h Hello) (Refusal, bool) {
 		return Refusal{Code: code, UID: self.UID, Text: fmt.Sprintf(format, args...)}, false
 	}
 	switch {
-	case h.Oldest > self.Can.Version || h.Version < OldestVersion:
-		return no(RefusedVersion, "protocol versions %d to %d are spoken here, %d to %d there; run releases that overlap", OldestVersion, self.Can.Version, h.Oldest, h.Version)
+	case !self.Speaks().Overlaps(h.Speaks()):
+		return RefuseVersion(self, h.Speaks()), false
 	case h.From.UID == self.UID:
 		return no(RefusedSelf, "the connection is from this system itself")
 	case h.To != self.Addr:
@@ -240,6 +258,9 @@ func CheckWelcome(self Identity, addr string, w Welcome) (Refusal, bool) {
 // Redacted returns the refusal without what a stranger must not learn.
 func (f Refusal) Redacted() Refusal {
 	switch f.Code {
+	case RefusedVersion:
+		f.Text, _, _ = strings.Cut(f.Text, " (") // the release ends the text
+		f.Speaks.Release = ""
 	case RefusedAddress:
 		f.Text = "this node has another address; set Advertise to the address that the others use"
 	case RefusedCluster:

@@ -44,7 +44,7 @@ func TestJudge(t *testing.T) { // R023
 		code   RefusalCode
 		text   string
 	}{
-		"a future version":    {func(h *Hello) { h.Version, h.Oldest = 9, 8 }, RefusedVersion, "8 to 9 there"},
+		"a future version":    {func(h *Hello) { h.Version, h.Oldest = 9, 8 }, RefusedVersion, "dialer: protocols 8 to 9, acceptor: protocol 1"},
 		"for another address": {func(h *Hello) { h.To = "other:1" }, RefusedAddress, "this node is 10.0.0.1:2551, not other:1"},
 		"of another cluster":  {func(h *Hello) { h.From.Cluster = "x" }, RefusedCluster, `the other to "x"`},
 		"of this very system": {func(h *Hello) { h.From.UID = goldenSelf.UID }, RefusedSelf, "itself"},

@@ -11,7 +11,9 @@ type Identity struct {
 	Fingerprint uint64
 	FrameMax    int
 
-	Can Capabilities // on the wire separately
+	// These are on the wire separately.
+	Can     Capabilities
+	Release string // of Troupe, for messages; "": unknown
 }
 
 // HasOtherTypes reports whether a known node had other message types registered than this
@@ -66,7 +68,7 @@ func readIdentity(r *wire.Reader) Identity {
 	return id
 }
 
-// The features.
+// The features. Bit 2 is reserved; see featurePreRelease.
 const (
 	// FeatureSecret: the dialer can prove that it knows a secret.
 	FeatureSecret Features = 1 << 0

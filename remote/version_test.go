@@ -1,0 +1,178 @@
+package remote
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/release"
+	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/remote/internal/proto"
+	"github.com/troupe-go/troupe/remote/transport"
+	"github.com/troupe-go/troupe/testkit/memnet"
+)
+
+// First frames of the example cluster-simple, recorded from builds of the commits in their names.
+const (
+	helloOfCa7c548 = "545250310000006b010301000673696d706c650f3132372e302e302e313a343437393592fdd38dfba7e0010673696d706c65ed1f7e82553df1a1" +
+		"8080100f3132372e302e302e313a33373136350e00000000000000000000000000000000000000000000000000000000000000000080808020"
+	helloWithSecretOfCa7c548 = "545250310000006b010301000673696d706c650f3132372e302e302e313a3436323135e0e29714a3f6f00e0673696d706c65ed1f7e82553df1a1" +
+		"8080100f3132372e302e302e313a35333436390f6beae6eec73f50e11b4593d1868f8d3ec6f0a593f40524e49f371b257dfbff240080808020"
+	welcomeOfCa7c548 = "545250310000003302010673696d706c650f3132372e302e302e313a3630393133e7ff22f3152fdc740673696d706c65ed1f7e82553df1a1808010"
+	// The answer to a hello that offers a proof of the right secret.
+	refusalOfCa7c548 = "545250310000004c030900000000000000004174686973206e6f64652064656d616e6473206120736861726564207365637265743b2067697665" +
+		"2074686174206f6e65206120436f6e6669672e53656372657473"
+	helloOf4eae7729 = "545250310000006b010101000673696d706c650f3132372e302e302e313a33383131357f190d4e352e0a940673696d706c651e02073574d6cdad" +
+		"8080100f3132372e302e302e313a36303931330200000000000000000000000000000000000000000000000000000000000000000080808020"
+	welcomeOf4eae7729 = "545250310000003802010673696d706c650f3132372e302e302e313a3337313635813f7c31ab31e8390673696d706c651e02073574d6cdad8080100280808020"
+)
+
+// longRelease is as long as the version of an untagged commit.
+const longRelease = "v0.0.0-20261225000000-0123456789ab"
+
+func unhex(t *testing.T, text string) []byte {
+	b, err := hex.DecodeString(text)
+	require.NoError(t, err)
+	return b
+}
+
+func fieldsOf(first []byte) []byte { return first[len(proto.Magic)+proto.HeaderSize+1:] }
+
+// helloOfFields returns the beginning of a connection.
+func helloOfFields(fields []byte) []byte {
+	return proto.EndFrame(append(proto.BeginFrame([]byte(proto.Magic), proto.KindHello), fields...), len(proto.Magic))
+}
+
+func TestHandshakeOfTheBaselineIsUnchanged(t *testing.T) {
+	hello, welcome := unhex(t, helloOf4eae7729), unhex(t, welcomeOf4eae7729)
+	h, err := proto.ReadHello(fieldsOf(hello))
+	require.NoError(t, err)
+	require.Equal(t, hello, proto.AppendHello(nil, h))
+	h.From.Release = "v1.2.3"
+	require.Equal(t, string(fieldsOf(hello))+"\x01\x06v1.2.3", string(fieldsOf(proto.AppendHello(nil, h))), "the baseline skips what follows its fields")
+
+	w, err := proto.ReadWelcome(fieldsOf(welcome), proto.Version)
+	require.NoError(t, err)
+	require.Equal(t, welcome, proto.AppendWelcome([]byte(proto.Magic), w))
+}
+
+func TestAcceptorNamesBothVersions(t *testing.T) {
+	const preRelease = "that node speaks pre-release protocol 0, and this node speaks protocol 1 (Troupe " + longRelease + "): upgrade Troupe on that node"
+	const toPreRelease = "upgrade Troupe on the dialer; dialer: pre-release protocol 0, acceptor: protocol 1"
+	old := fieldsOf(unhex(t, helloOfCa7c548))
+	const afterNonce, afterAddress = 5, 5 + proto.NonceSize + 1 // bytes of the later fields
+	future := proto.Hello{Version: 5, Oldest: 4, From: testPeer}
+	future.From.Release = "v4.0.0"
+	for title, c := range map[string]struct {
+		hello        []byte
+		logged, told string
+	}{
+		"ca7c548":                     {unhex(t, helloOfCa7c548), preRelease, toPreRelease},
+		"ca7c548 with a secret":       {unhex(t, helloWithSecretOfCa7c548), preRelease, toPreRelease},
+		"ca7c548 with its protocol 2": {helloOfFields(append([]byte{2}, old[1:len(old)-afterNonce]...)), preRelease, toPreRelease},
+		"ca7c548 with its protocol 1": {helloOfFields(append([]byte{1}, old[1:len(old)-afterAddress]...)), preRelease, toPreRelease},
+		"a future release": {proto.AppendHello(nil, future),
+			"that node speaks protocols 4 to 5 (Troupe v4.0.0), and this node speaks protocol 1 (Troupe " + longRelease + "): upgrade Troupe on this node",
+			"upgrade Troupe on the acceptor; dialer: protocols 4 to 5, acceptor: protocol 1"},
+		"a future release with another layout": {helloOfFields([]byte{5, 4, 0xff}), "that node speaks protocols 4 to 5, and this node speaks protocol 1",
+			"upgrade Troupe on the acceptor; dialer: protocols 4 to 5, acceptor: protocol 1"},
+	} {
+		for _, secrets := range [][]Secret{nil, {testSecret(t, canary)}} {
+			t.Run(title, func(t *testing.T) {
+				var log bytes.Buffer
+				inBubble(t, Config{Secrets: secrets}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+					r.self.Release = longRelease
+					for range 2 {
+						dialer := crudely(t, net, "x:1", r)
+						dialer.say(c.hello)
+						require.True(t, dialer.over())
+						no, err := proto.ReadRefusal(fieldsOf(dialer.in))
+						require.NoError(t, err)
+						require.Equal(t, proto.RefusedVersion, no.Code)
+						require.Contains(t, wire.Printable(no.Text), c.told, "as an older dialer shows it")
+						if secrets == nil {
+							require.Equal(t, release.Protocol{Oldest: 1, Newest: 1, Release: longRelease}, no.Speaks)
+							require.Contains(t, wire.Printable(no.Text), longRelease)
+						} else {
+							require.NotContains(t, string(dialer.in), longRelease, "a stranger doesn't learn the release")
+						}
+					}
+					require.Zero(t, r.Stats().BadInput)
+				})
+				require.Equal(t, 1, strings.Count(log.String(), c.logged), "%s", &log)
+			})
+		}
+	}
+}
+
+func TestDialerNamesBothVersions(t *testing.T) {
+	const preRelease = "speaks pre-release protocol 0, and this node speaks protocol 1 (Troupe v1.2.3): upgrade Troupe on that node"
+	refusal := func(no proto.Refusal) []byte { return proto.AppendRefusal([]byte(proto.Magic), no) }
+	for title, c := range map[string]struct {
+		answer  []byte
+		secrets []Secret
+		want    string
+	}{
+		"ca7c548":               {unhex(t, welcomeOfCa7c548), nil, preRelease},
+		"ca7c548 with a secret": {unhex(t, refusalOfCa7c548), []Secret{testSecret(t, canary)}, preRelease},
+		"a future release": {refusal(proto.Refusal{Code: proto.RefusedVersion, Text: "no", Speaks: release.Protocol{Oldest: 4, Newest: 5, Release: "v4.0.0"}}), nil,
+			"speaks protocols 4 to 5 (Troupe v4.0.0), and this node speaks protocol 1 (Troupe v1.2.3): upgrade Troupe on this node"},
+		"a refusal with text only": {refusal(proto.Refusal{Code: proto.RefusedVersion, Text: "2 to 2 are spoken here"}), nil,
+			"which speaks protocol 1 (Troupe v1.2.3); it says: 2 to 2 are spoken here"},
+	} {
+		t.Run(title, func(t *testing.T) {
+			var log bytes.Buffer
+			inBubble(t, Config{Secrets: c.secrets}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+				r.self.Release = "v1.2.3"
+				listener, err := net.Node("other:1").Listen("other:1", func(conn transport.Conn) {
+					conn.Start(&crude{conn: conn, out: c.answer})
+					conn.Flush()
+				})
+				require.NoError(t, err)
+				defer listener.Close()
+				for range 3 { // the later asks are made while the address is left alone
+					ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+					_, err = actor.AskAs[string](ctx, r.sys.RefAt("other:1", "/user/ear"), any("hello"))
+					cancel()
+					require.ErrorContains(t, err, c.want)
+					cause, ok := errors.AsType[*NotConnectedError](err)
+					require.True(t, ok, "%v", err)
+					require.Equal(t, CauseVersion, cause.Cause)
+					synctest.Wait()
+				}
+			})
+			require.Contains(t, log.String(), `"can't talk to this node: it speaks`)
+			require.Contains(t, log.String(), c.want)
+		})
+	}
+}
+
+func TestUnknownExtensionsOfTheHandshakeAreSkipped(t *testing.T) {
+	unknown := wire.AppendString(wire.AppendUvarint(nil, 900), "of the next release")
+	h, err := proto.ReadHello(append(append(fieldsOf(unhex(t, helloOf4eae7729)), unknown...), "\x01\x06v1.2.3"...))
+	require.NoError(t, err)
+	require.Equal(t, "v1.2.3", h.From.Release)
+
+	_, err = proto.ReadWelcome(append(fieldsOf(unhex(t, welcomeOf4eae7729)), unknown...), proto.Version)
+	require.NoError(t, err)
+
+	challenge := proto.Challenge{Version: 1, Nonce: [proto.NonceSize]byte{7}}
+	read, err := proto.ReadChallenge(append(proto.AppendChallenge(nil, challenge), unknown...)[proto.HeaderSize+1:], proto.Version)
+	require.NoError(t, err)
+	require.Equal(t, challenge, read)
+
+	no := proto.Refusal{Code: proto.RefusedVersion, Text: "no", Speaks: release.Protocol{Oldest: 1, Newest: 2, Release: "v2"}}
+	frame := proto.AppendRefusal(nil, no)
+	require.Equal(t, "0000001603"+"010000000000000000026e6f"+"00"+"01027632"+"02020102", hex.EncodeToString(frame))
+	again, err := proto.ReadRefusal(append(frame, unknown...)[proto.HeaderSize+1:])
+	require.NoError(t, err)
+	require.Equal(t, no, again)
+}
