@@ -40,6 +40,12 @@ type delivery struct {
 
 	delivered uint64 // messages not yet added to the peer's instruments
 	sampling  sampling
+	exit      *decoderExit // nil, except while a goroutine ends that a decoder has ended
+}
+
+// decoderExit notes that a decoder has called runtime.Goexit, and that its message is a dead letter.
+type decoderExit struct {
+	fatal error // ends the connection; nil: it goes on
 }
 
 // rejection is why a message that has arrived becomes a dead letter.
@@ -56,6 +62,7 @@ func (r *rejection) Error() string { return r.cause.Error() }
 var (
 	errIncarnation = errors.New("the ref is of another incarnation of that node; look the actor up again")
 	errForged      = errors.New("the message names a sender that the other node can't speak for")
+	errDecoderExit = fmt.Errorf("%w: the decoder called runtime.Goexit, as testing.T.FailNow does; return an error instead", codec.ErrMalformed)
 	errMemory      = errors.New("that node is short of memory; see Config.MemoryMax")
 )
 
@@ -115,7 +122,7 @@ func (d *delivery) deliver(m *proto.Message) error {
 	if err != nil {
 		return d.reject(m, d.undecodable(m, to, err))
 	}
-	msg, err := d.decode(typ, to, m.Body)
+	msg, err := d.decode(typ, to, m)
 	if err != nil {
 		return d.reject(m, d.undecodable(m, to, err))
 	}
@@ -219,19 +226,27 @@ func (d *delivery) typeOf(name []byte) (*codec.Decoding, error) {
 }
 
 // decode decodes the body of a message, if the peer may send its type to the receiver.
-func (d *delivery) decode(t *codec.Decoding, to *receiver, body []byte) (any, error) {
+func (d *delivery) decode(t *codec.Decoding, to *receiver, m *proto.Message) (msg any, err error) {
 	access := &d.node.cfg.Access
 	if t.Type().Permissions()&codec.PermissionStop != 0 && !access.permits(d.class, opStop, to.name()) {
 		return nil, access.lacking(d.class, opStop, to.name())
 	}
 	scope := d.node.scope.WithDialect(codec.DialectCurrent) // only stores hold the legacy dialect
 	scope.Denied = d.denied
-	if !d.sampling.due() {
-		return t.Decode(scope, body)
+	returned := false
+	defer func() {
+		if !returned { // the codec turns panics into errors
+			d.exit = &decoderExit{fatal: d.reject(m, d.undecodable(m, to, errDecoderExit))}
+		}
+	}()
+	if d.sampling.due() {
+		from := d.node.clock.Now()
+		msg, err = t.Decode(scope, m.Body)
+		d.peer.instruments.decoding.add(d.node.clock.Now().Sub(from))
+	} else {
+		msg, err = t.Decode(scope, m.Body)
 	}
-	from := d.node.clock.Now()
-	msg, err := t.Decode(scope, body)
-	d.peer.instruments.decoding.add(d.node.clock.Now().Sub(from))
+	returned = true
 	return msg, err
 }
 

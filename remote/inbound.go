@@ -92,15 +92,48 @@ func (i *inbound) Data(b []byte) {
 		i.frames.Max = i.node.cfg.FrameMax
 	}
 	i.refusing = i.lane.CarriesMessages() && i.node.overload.refusing.Load()
+	i.read(b, len(b))
+}
+
+// read handles b, the unread end of a piece of size bytes.
+func (i *inbound) read(b []byte, size int) {
+	returned := false
+	defer func() {
+		if !returned {
+			i.interrupted(b, size)
+		}
+	}()
 	var err error
 	if i.peer != nil && i.lane.Stream() == proto.StreamOrdinary {
 		err = i.feedOrdinary(b)
 	} else {
 		err = i.frames.Feed(b, i.frame)
 	}
+	returned = true
+	i.finishPiece(size, err)
+}
+
+// interrupted runs while the goroutine that reads b ends. After a decoder's runtime.Goexit it reads
+// the rest of b, so that only one message is lost. Otherwise the state is unknown, and the
+// connection ends.
+func (i *inbound) interrupted(b []byte, size int) {
+	exit := i.exit
+	i.exit = nil
+	switch {
+	case exit == nil:
+		i.kill()
+	case exit.fatal != nil:
+		i.finishPiece(size, exit.fatal)
+	default:
+		i.read(i.frames.Unread(b), size)
+	}
+}
+
+// finishPiece delivers and confirms what was read of a piece, which ended with err.
+func (i *inbound) finishPiece(size int, err error) {
 	i.handOver()
 	i.flushPosition()
-	i.count(len(b))
+	i.count(size)
 	if i.got-i.said >= receivedEvery {
 		i.sayReceived()
 	}
@@ -116,10 +149,10 @@ func (i *inbound) Data(b []byte) {
 func (i *inbound) feedOrdinary(b []byte) error {
 	before := i.got
 	i.pacer.Begin()
+	defer i.pacer.End()
 	err := i.frames.Feed(b, i.frame)
 	i.pacer.Arrived(i.got - before)
 	i.pause()
-	i.pacer.End()
 	return err
 }
 
@@ -255,9 +288,11 @@ func (i *inbound) part(body []byte) error {
 		return fmt.Errorf("%w: part of a message on the %v stream", proto.ErrMalformed, i.lane)
 	}
 	message, whole, err := i.parts.add(body, i.isRefused)
-	switch {
-	case message == nil || err != nil:
+	if message == nil || err != nil {
 		return err
+	}
+	defer i.parts.next()
+	switch {
 	case !whole:
 		err = i.refused(message)
 	case proto.Kind(message[0]) != proto.KindMessage:
@@ -265,7 +300,6 @@ func (i *inbound) part(body []byte) error {
 	default:
 		err = i.message(message[1:])
 	}
-	i.parts.next()
 	return err
 }
 

@@ -130,13 +130,31 @@ func (c *tcpConn) goroutineEnded() {
 }
 
 func (c *tcpConn) read() {
-	defer c.goroutineEnded()
 	if c.handshake != nil {
 		if err := c.handshake(); err != nil {
 			c.end(err)
+			c.goroutineEnded()
 			return
 		}
 	}
+	c.keepReading()
+}
+
+// keepReading reads until the connection ends. If the handler ends the goroutine, another
+// goroutine takes over.
+func (c *tcpConn) keepReading() {
+	returned := false
+	defer func() {
+		if !returned {
+			go c.keepReading()
+		}
+	}()
+	c.end(c.readAll())
+	returned = true
+	c.goroutineEnded()
+}
+
+func (c *tcpConn) readAll() error {
 	buf := make([]byte, readBuffer)
 	for {
 		n, err := c.readSome(buf)
@@ -147,8 +165,7 @@ func (c *tcpConn) read() {
 			buf = make([]byte, 2*n)
 		}
 		if err != nil {
-			c.end(err)
-			return
+			return err
 		}
 	}
 }

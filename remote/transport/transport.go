@@ -89,7 +89,8 @@ type CertifiedConn interface {
 type Handler interface {
 	// Data receives bytes in order, in pieces of any size. They are valid during the call
 	// only. Nothing more is read while Data runs: that is the back-pressure on the
-	// sender.
+	// sender. Data runs the application's decoders, which may call runtime.Goexit. The bytes
+	// count as handled then, and the transport should continue on another goroutine.
 	Data(b []byte)
 	// Outgoing returns the bytes to write next, in non-empty pieces. The transport must
 	// not change the bytes; it may change the slice of pieces as [net.Buffers] does. It

@@ -99,6 +99,30 @@ func (p *pipe) carry(from, to int) {
 		case <-p.done:
 		}
 	}
+	p.keepCarrying(from, to, nil)
+}
+
+// keepCarrying is the rest of carry. It begins with pieces that were taken from the sending end. If
+// the receiving handler ends the goroutine, another goroutine takes over.
+func (p *pipe) keepCarrying(from, to int, pieces [][]byte) {
+	out, in := p.ends[from], p.ends[to]
+	receiving := false
+	defer func() {
+		if receiving {
+			out.Flush() // the sending end may have more
+			go p.keepCarrying(from, to, pieces)
+		}
+	}()
+	deliver := func() {
+		receiving = true
+		for len(pieces) > 0 {
+			b := pieces[0]
+			pieces = pieces[1:]
+			in.h.Data(b)
+		}
+		receiving = false
+	}
+	deliver()
 	for !p.isOver() {
 		select {
 		case <-out.wake:
@@ -106,13 +130,10 @@ func (p *pipe) carry(from, to int) {
 			continue
 		}
 		for p.flows() {
-			pieces := out.h.Outgoing()
-			if len(pieces) == 0 {
+			if pieces = out.h.Outgoing(); len(pieces) == 0 {
 				break
 			}
-			for _, b := range pieces {
-				in.h.Data(b)
-			}
+			deliver()
 		}
 	}
 	p.writers.Done()

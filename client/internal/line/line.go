@@ -15,7 +15,10 @@ const (
 	keepMax    = 64 << 10 // larger buffers are released when they are empty
 )
 
-var errEnded = errors.New("the other end closed the connection")
+var (
+	errEnded  = errors.New("the other end closed the connection")
+	errExited = errors.New("the decoder of a message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
+)
 
 // Handler gets what happens on a line. Its calls don't overlap.
 type Handler interface {
@@ -170,6 +173,18 @@ func (l *Line) Data(b []byte) {
 		return
 	}
 	l.in = append(l.in, b...)
+	cause := errExited
+	defer func() {
+		if cause != nil {
+			l.in = nil
+			l.Close(cause)
+		}
+	}()
+	cause = l.handleFrames()
+}
+
+// handleFrames passes the complete frames to the handler, and keeps the rest.
+func (l *Line) handleFrames() error {
 	rest := l.in
 	for {
 		frame, after, err := l.next(rest)
@@ -178,9 +193,7 @@ func (l *Line) Data(b []byte) {
 			err = l.handler.Frame(frame)
 		}
 		if err != nil {
-			l.in = nil
-			l.Close(err)
-			return
+			return err
 		}
 		if frame == nil {
 			break
@@ -190,6 +203,7 @@ func (l *Line) Data(b []byte) {
 	if l.in = append(l.in[:0], rest...); len(rest) == 0 && cap(l.in) > keepMax {
 		l.in = nil
 	}
+	return nil
 }
 
 // next returns the first frame in b, or nil if it isn't complete.

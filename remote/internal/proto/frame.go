@@ -72,7 +72,12 @@ type Splitter struct {
 	greeted bool // the magic has arrived
 	partial []byte
 	count   uint64 // complete frames
+	left    int    // bytes of the piece being fed that follow the current frame
 }
+
+// Unread returns the part of b that Feed hasn't reached, if the function for a frame never
+// returned. b is the piece that was being fed.
+func (f *Splitter) Unread(b []byte) []byte { return b[len(b)-f.left:] }
 
 // Incomplete returns the number of the frame that has partly arrived, 0 if there is none.
 func (f *Splitter) Incomplete() uint64 {
@@ -105,6 +110,7 @@ func (f *Splitter) Feed(b []byte, each func(frame []byte) error) error {
 			}
 			continue
 		}
+		f.left = len(b)
 		if err := f.complete(each); err != nil {
 			return err
 		}
@@ -166,6 +172,7 @@ func (f *Splitter) direct(b []byte, each func([]byte) error) error {
 			break
 		}
 		f.count++
+		f.left = len(b) - HeaderSize - n
 		if err := each(b[HeaderSize : HeaderSize+n]); err != nil {
 			return err
 		}
