@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/line"
+	"github.com/troupe-go/troupe/internal/release"
 )
 
 // The messages of the agent.
@@ -63,12 +65,16 @@ type agent struct {
 	watches   map[uint64]*watch
 	lastWatch uint64
 	gaveUp    error
+
+	otherVersion map[string]error // the contact points whose last answer was that they speak another version
+	refusedOn    *line.Line       // the last line with such an answer
+	lastFailure  error            // of an attempt to connect
 }
 
 func newAgent(sys *actor.System, cfg Config, out *outbox) *agent {
 	return &agent{
 		cfg: cfg, out: out, contacts: core.NewContacts(cfg.Contacts, sys.UID()), random: sys.Rand("client"),
-		lines: map[*line.Line]bool{}, stopped: &atomic.Bool{}, watches: map[uint64]*watch{},
+		lines: map[*line.Line]bool{}, stopped: &atomic.Bool{}, watches: map[uint64]*watch{}, otherVersion: map[string]error{},
 	}
 }
 
@@ -118,6 +124,9 @@ func (a *agent) Receive(ctx *actor.Context) {
 		m.line.Close(errLeaving)
 	case giveUp:
 		a.gaveUp = fmt.Errorf("none of the contact points %s has answered for %v", strings.Join(a.contacts.All(), ", "), a.cfg.GiveUpAfter)
+		if a.lastFailure != nil {
+			a.gaveUp = fmt.Errorf("%w; the last attempt: %w", a.gaveUp, a.lastFailure)
+		}
 		ctx.Log().Warn().Err(a.gaveUp).Msg("the client gives up")
 		ctx.Stop(ctx.Self())
 	default:
@@ -139,7 +148,7 @@ func (a *agent) dial(ctx *actor.Context) {
 	in.line = line.New(core.FrameMax, in)
 	a.lines[in.line] = true
 	a.line, a.addr, a.welcome, a.received, a.silent = in.line, a.contacts.Next(), false, 0, 0
-	a.write(core.Frame{Kind: core.Hello, Number: core.Version, Within: a.cfg.Timeout / signs, Actor: ctx.Self().Location().Append(nil)})
+	a.write(core.Frame{Kind: core.Hello, Number: core.Version, Within: a.cfg.Timeout / signs, Actor: ctx.Self().Location().Append(nil), Text: release.Current()})
 	a.line.Dial(a.cfg.Transport, a.addr)
 }
 
@@ -187,6 +196,10 @@ func (a *agent) leave(ctx *actor.Context, err error) {
 		a.look(ctx)
 	} else {
 		ctx.Log().Debug().Str("gateway", a.addr).Err(err).Msg("a contact point doesn't let the client in")
+		if a.line != a.refusedOn {
+			delete(a.otherVersion, a.addr)
+			a.lastFailure = fmt.Errorf("%s: %w", a.addr, err)
+		}
 	}
 	a.line, a.welcome = nil, false
 	a.endWatches(ctx, false)
@@ -218,14 +231,33 @@ func (a *agent) arrived(ctx *actor.Context, m incoming) {
 		ctx.After(leaveMax, overdue{m.line})
 		a.leave(ctx, errLeaving)
 	case core.Refused:
+		if !a.welcome && m.frame.Number != 0 {
+			a.refusedVersion(ctx, m.frame)
+			return
+		}
 		ctx.Log().Warn().Stringer("target", m.frame.Target).Str("reason", m.frame.Text).Msg("the cluster has refused something")
 		ctx.System().Publish(Refused{Target: m.frame.Target.String(), Reason: m.frame.Text})
 	}
 }
 
+// refusedVersion handles a gateway that speaks another version of the protocol. If all contact
+// points do, waiting asks fail with that cause. The client keeps dialing: they may be upgraded.
+func (a *agent) refusedVersion(ctx *actor.Context, f core.Frame) {
+	err := fmt.Errorf("the gateway at %s refuses the client: %s", a.addr, f.Text)
+	if a.otherVersion[a.addr] == nil {
+		ctx.Log().Error().Err(err).Msg("can't talk to this gateway")
+	}
+	ctx.System().Publish(Refused{Target: f.Target.String(), Reason: f.Text})
+	a.otherVersion[a.addr], a.refusedOn, a.lastFailure = err, a.line, err
+	if !slices.ContainsFunc(a.contacts.All(), func(addr string) bool { return a.otherVersion[addr] == nil }) {
+		a.out.failWaitingAsks(err)
+	}
+}
+
 // welcomed sends what has waited for a connection.
 func (a *agent) welcomed(ctx *actor.Context) {
-	a.welcome = true
+	a.welcome, a.lastFailure = true, nil
+	clear(a.otherVersion)
 	a.contacts.Succeeded()
 	ctx.CancelKey(giveUp{})
 	ctx.Log().Info().Str("gateway", a.addr).Msg("connected to the cluster")

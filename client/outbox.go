@@ -166,6 +166,23 @@ func (o *outbox) close() {
 	}
 }
 
+// failWaitingAsks fails the asks that wait for a connection. Other messages keep waiting.
+func (o *outbox) failWaitingAsks(cause error) {
+	o.mu.Lock()
+	var asks []queued
+	for _, q := range o.queue.take() {
+		if q.frame.Kind == core.Ask {
+			asks = append(asks, q)
+		} else {
+			o.queue.add(q) // it had room before
+		}
+	}
+	o.mu.Unlock()
+	for _, q := range asks {
+		_ = o.drop(q, actor.DropRefused, cause)
+	}
+}
+
 // answered passes an answer to the asker.
 func (o *outbox) answered(number uint64, answer any) {
 	o.mu.Lock()

@@ -35,5 +35,5 @@
 // a client keep their order. An answer goes to the ask or to the tunnel that stands for the
 // client's actor, since nothing in the cluster can reach the client itself.
 //
-// Reading order: config, target, gateway, announcer, session, refs, ask, tunnel, watch.
+// Reading order: config, target, gateway, announcer, session, version, refs, ask, tunnel, watch.
 package gateway

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
@@ -45,6 +46,8 @@ type Gateway struct {
 	contacts  string          // the addresses of all gateways, or empty
 	nodes     map[string]bool // the addresses of all nodes with a gateway
 	idle      chan struct{}   // closed when there are no sessions; nil: nobody waits
+
+	nextVersionWarning time.Time
 }
 
 // Start accepts clients until the system stops, or until [Gateway.Close]. Start it after

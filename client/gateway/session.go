@@ -122,6 +122,10 @@ func (s *session) tick() {
 // Frame implements [line.Handler].
 func (s *session) Frame(b []byte) error {
 	f, err := core.Decode(b)
+	if !s.greeted && f.Kind == core.Hello && f.Number != 0 && f.Number != core.Version { // its other fields may have another layout
+		s.refuseVersion(f)
+		return nil
+	}
 	if err != nil {
 		return err
 	}
@@ -151,16 +155,10 @@ func (s *session) Frame(b []byte) error {
 
 // greet lets a client in.
 func (s *session) greet(f core.Frame) error {
-	if f.Kind != core.Hello {
+	if f.Kind != core.Hello || f.Number != core.Version {
 		return errors.New("it doesn't begin with a hello")
 	}
-	err := error(nil)
-	if f.Number != core.Version {
-		err = fmt.Errorf("the client speaks version %d of the protocol, and this gateway %d", f.Number, core.Version)
-	} else {
-		err = s.gateway.admit(s)
-	}
-	if err != nil {
+	if err := s.gateway.admit(s); err != nil {
 		s.send(core.Frame{Kind: core.Refused, Text: err.Error()})
 		s.line.CloseWritten()
 		return nil

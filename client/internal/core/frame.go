@@ -9,7 +9,8 @@ import (
 )
 
 // Version is the version of the protocol. A client says it in its Hello. Gateways answer
-// versions that they don't know with Refused.
+// versions that they don't know with Refused. In all versions a Hello begins with its kind and
+// this number.
 const Version = 1
 
 // Sizes in bytes. They are part of the protocol: both ends rely on them.
@@ -26,7 +27,7 @@ type Kind byte
 // The kinds of frames, with the fields that they use. Ping and Refused travel in both
 // directions.
 const (
-	Hello       Kind = iota + 1 // from the client: Number is the version, Within the time between pings, Actor its own location
+	Hello       Kind = iota + 1 // from the client: Number is the version, Within the time between pings, Actor its own location, Text its release of Troupe
 	Welcome                     // from the gateway
 	Tell                        // from the client: Target, Body, Text is the trace, and Actor the sender if there is one
 	Ask                         // from the client: Number, Target, Within, Body, Text is the trace
@@ -36,7 +37,7 @@ const (
 	Unsubscribe                 // from the client: Target, Actor
 	Gateways                    // from the gateway: Text has the addresses of all gateways, separated by commas
 	Goodbye                     // from the gateway: it stops soon, and only finishes what it was asked
-	Refused                     // from the gateway: Text says why it didn't accept something for Target
+	Refused                     // from the gateway: Text says why it didn't accept something for Target; Number is its version if the Hello had another
 	Ping                        // a sign of life
 	Watch                       // from the client: it wants to know when the actor at Target ends; it chooses the Number
 	Unwatch                     // from the client: the Number of the Watch

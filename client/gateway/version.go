@@ -1,0 +1,36 @@
+package gateway
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/release"
+)
+
+// versionWarningEvery limits the warnings about clients of another version, which dial every second.
+const versionWarningEvery = time.Minute
+
+// refuseVersion turns away a client whose hello is of another version of the protocol.
+func (s *session) refuseVersion(hello core.Frame) {
+	g := s.gateway
+	own := release.Protocol{Oldest: core.Version, Newest: core.Version, Release: release.Current()}
+	theirs := release.Protocol{Oldest: hello.Number, Newest: hello.Number, Release: hello.Text}
+	text := fmt.Sprintf("the client speaks %v, and the gateway speaks %v: %s", theirs, own, own.Remedy("the gateway's node", theirs, "the client"))
+	if g.versionWarningDue() {
+		g.sys.Log().Warn().Str("client", s.addr).Msg("client refused: " + text)
+	}
+	s.send(core.Frame{Kind: core.Refused, Number: core.Version, Text: text})
+	s.line.CloseWritten()
+}
+
+func (g *Gateway) versionWarningDue() bool {
+	now := g.sys.Clock().Now()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if now.Before(g.nextVersionWarning) {
+		return false
+	}
+	g.nextVersionWarning = now.Add(versionWarningEvery)
+	return true
+}
