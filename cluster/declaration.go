@@ -160,7 +160,7 @@ func (m *profile) DecodeWire(_ codec.Scope, b []byte) error {
 		}
 		m.Declarations = append(m.Declarations, d)
 	}
-	return r.Done()
+	return r.Err()
 }
 
 func readSettings(r *wire.Reader) (list []membership.Setting) {

@@ -51,7 +51,7 @@ func (m *heartbeat) DecodeWire(_ codec.Scope, b []byte) error {
 	}
 	r := wire.NewReader(rest)
 	*m = heartbeat{From: from, Seq: r.Uvarint()}
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -67,5 +67,5 @@ func (m *heartbeatAck) DecodeWire(_ codec.Scope, b []byte) error {
 	}
 	r := wire.NewReader(rest)
 	*m = heartbeatAck{From: from, Seq: r.Uvarint()}
-	return r.Done()
+	return r.Err()
 }

@@ -77,3 +77,16 @@ func FuzzCommand(f *testing.F) {
 		require.Equal(t, msg, back)
 	})
 }
+
+func TestFieldsOfALaterReleaseAreSkipped(t *testing.T) {
+	reg := codec.NewRegistry()
+	require.NoError(t, register(reg, false))
+	from := membership.Node{Addr: "a:1", UID: 2}
+	for _, m := range []any{heartbeat{from, 3}, heartbeatAck{from, 3}, profile{From: from, Digest: 3}} {
+		name, b, err := reg.Encode(codec.Scope{}, nil, m)
+		require.NoError(t, err)
+		got, err := reg.Decode(codec.Scope{}, name, append(b, "a new field"...))
+		require.NoError(t, err, name)
+		require.Equal(t, m, got)
+	}
+}

@@ -212,7 +212,7 @@ func (m *Delta) DecodeWire(_ codec.Scope, b []byte) error {
 	if m.Part.Created != m.Created || m.Created == 0 {
 		r.Fail("changes of cluster %d in a message of cluster %d", m.Part.Created, m.Created)
 	}
-	return r.Done()
+	return r.Err()
 }
 
 // readBits reads a seen table. It makes a copy because the buffer may be reused.
@@ -251,5 +251,5 @@ func (m *Recent) DecodeWire(_ codec.Scope, b []byte) error {
 		}
 		m.Values = append(m.Values, r.Uint64())
 	}
-	return r.Done()
+	return r.Err()
 }

@@ -28,7 +28,7 @@ func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readLetter(r)
 	m.Cluster = readName(r)
-	return r.Done()
+	return r.Err()
 }
 
 const (

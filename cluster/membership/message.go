@@ -9,7 +9,8 @@ import (
 
 // Message is what cores send each other. It is one of the types in this file, or [Delta],
 // [Recent], [Invite] or [MetOtherCluster]; a [ZoneTable] sends [ZoneQuestion] and
-// [ZoneAnswer]. Messages are values and encode themselves.
+// [ZoneAnswer]. Messages are values and encode themselves. Decoding skips bytes after the last
+// field, so that a later release can append fields.
 type Message interface {
 	codec.Appender
 	message()
@@ -131,7 +132,7 @@ func (m InitJoin) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *InitJoin) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = InitJoin{From: readNode(r), Cluster: readName(r), First: r.Bool(), Settings: readSettings(r)}
-	return r.Done()
+	return r.Err()
 }
 
 func appendSettings(b []byte, settings []Setting) []byte {
@@ -177,7 +178,7 @@ func (m *InitJoinAck) DecodeWire(_ codec.Scope, b []byte) error {
 	if len(m.Clash) > clashMax {
 		r.Fail("explanation of %d bytes", len(m.Clash))
 	}
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -189,7 +190,7 @@ func (m InitJoinNack) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *InitJoinNack) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = InitJoinNack{From: readNode(r), First: r.Bool()}
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -202,7 +203,7 @@ func (m Join) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Join) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Join{From: readNode(r), Cluster: readName(r), Roles: readStrings(r, rolesMax, roleSizeMax), AppVersion: readVersion(r)}
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -214,7 +215,7 @@ func (m Welcome) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Welcome) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Welcome{From: readNode(r), To: readNode(r), State: readState(r)}
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -226,7 +227,7 @@ func (m Gossip) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Gossip) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Gossip{From: readNode(r), To: readNode(r), State: readState(r)}
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -241,7 +242,7 @@ func (m *Digest) DecodeWire(_ codec.Scope, b []byte) error {
 	*m = Digest{}
 	m.From, m.To, m.Created = readLetter(r)
 	m.Value, m.SeenBy = r.Uint64(), r.Uint64()
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -256,7 +257,7 @@ func (m *Seen) DecodeWire(_ codec.Scope, b []byte) error {
 	*m = Seen{}
 	m.From, m.To, m.Created = readLetter(r)
 	m.Value, m.By = r.Uint64(), readBits(r)
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -268,7 +269,7 @@ func (m ExitingConfirmed) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *ExitingConfirmed) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readLetter(r)
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -280,7 +281,7 @@ func (m Farewell) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Farewell) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readLetter(r)
-	return r.Done()
+	return r.Err()
 }
 
 // appendLetter appends the common start of all messages between members.

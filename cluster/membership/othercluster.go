@@ -34,7 +34,7 @@ func (m *MetOtherCluster) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readLetter(r)
 	m.Node, m.Theirs, m.Yield = readNode(r), int64(r.Uint64()), r.Bool()
-	return r.Done()
+	return r.Err()
 }
 
 const (

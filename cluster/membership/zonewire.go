@@ -72,7 +72,7 @@ func (m *ZoneQuestion) DecodeWire(_ codec.Scope, b []byte) error {
 	for range readZones(r, 17) {
 		m.Known = append(m.Known, ZoneMark{readZone(r), int64(r.Uint64()), r.Uint64()})
 	}
-	return r.Done()
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
@@ -109,7 +109,7 @@ func (m *ZoneAnswer) DecodeWire(_ codec.Scope, b []byte) error {
 		}
 		m.Reports = append(m.Reports, z)
 	}
-	return r.Done()
+	return r.Err()
 }
 
 // readZones reads how many zones follow.
