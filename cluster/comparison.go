@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/setting"
 )
 
 const (
@@ -243,43 +244,34 @@ func (a *comparison) ofSettings(d Declaration, settings []membership.Setting, mu
 	for _, s := range settings {
 		votes := map[string][]membership.Node{s.Value: {a.self}}
 		var odd []string
+		here := s.Value // as the message shows it
 		for _, p := range a.peers {
-			theirs, ok := find(p.declarations, d)
+			other, ok := find(p.declarations, d)
 			if !ok {
 				continue
 			}
-			value, ok := valueOf(theirs, s.Key)
-			if !ok {
-				continue
-			}
-			votes[value] = append(votes[value], p.node)
-			if value != s.Value {
-				odd = append(odd, fmt.Sprintf("%s on %s", shown(value), p.node.Addr))
+			mine, theirs, ok := compared(d, other, s.Key)
+			switch {
+			case !ok:
+			case setting.Same(s.Key, mine, theirs):
+				votes[s.Value] = append(votes[s.Value], p.node)
+			default:
+				votes[theirs] = append(votes[theirs], p.node)
+				if len(odd) == 0 {
+					here = mine
+				}
+				if mine == here { // a text and a normalized value don't belong in one message
+					odd = append(odd, fmt.Sprintf("%s on %s", setting.Show(theirs), p.node.Addr))
+				}
 			}
 		}
 		if len(odd) > 0 {
 			found = append(found, difference{about: d.title() + " " + s.Key, wrong: must && !a.prevails(s.Value, votes), after: differsFor, text: fmt.Sprintf(
 				"%s has different settings: %s is %s on this node (%s), and %s; give all nodes the same, and restart those that differ",
-				d.title(), s.Key, shown(s.Value), a.self.Addr, some(odd))})
+				d.title(), s.Key, setting.Show(here), a.self.Addr, some(odd))})
 		}
 	}
 	return found
-}
-
-func shown(value string) string {
-	if value == "" {
-		return `""`
-	}
-	return value
-}
-
-func valueOf(d Declaration, key string) (string, bool) {
-	for _, s := range slices.Concat(d.Must, d.Should) {
-		if s.Key == key {
-			return s.Value, true
-		}
-	}
-	return "", false
 }
 
 // prevails reports whether this value has the most votes. In a tie, the value of the

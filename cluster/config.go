@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -237,9 +238,6 @@ func (c Config) inForce(name string, wire *remote.Remote, core *membership.Core)
 	return c
 }
 
-// settingDowning is the key under which nodes compare their strategies.
-const settingDowning = "cluster.downing"
-
 func (c Config) membership(name string, self membership.Node) membership.Config {
 	m := c.Membership
 	m.Self, m.Cluster, m.Roles, m.Seeds, m.AppVersion = self, c.scope(name), c.Roles, c.Seeds, c.AppVersion
@@ -249,6 +247,6 @@ func (c Config) membership(name string, self membership.Node) membership.Config 
 			m.ListenFor = cmp.Or(m.ListenFor, -1)
 		}
 	}
-	m.Settings = append([]membership.Setting{{Key: settingDowning, Value: c.downing().String()}}, m.Settings...)
+	m.Settings = append([]membership.Setting{{Key: setting.JoinDowning, Value: strategyText(c.downing())}}, m.Settings...)
 	return m
 }

@@ -1,10 +1,7 @@
 package cluster
 
 import (
-	"cmp"
-	"fmt"
 	"strings"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
@@ -20,25 +17,7 @@ const (
 // matters once nodes are cut off, so a role that no member has would otherwise go
 // unnoticed. Settings that may differ during a rolling update only cause a warning.
 func (d *daemon) declareOwn() error {
-	h, m := d.cfg.Heartbeat.withDefaults(), d.cfg.membership(d.c.name, d.c.self)
-	should := []membership.Setting{
-		{Key: "Downing", Value: d.cfg.downing().String()},
-		{Key: "Heartbeat.Every", Value: h.Every.String()},
-		{Key: "Heartbeat.AcceptablePause", Value: h.AcceptablePause.String()},
-		{Key: "Heartbeat.Threshold", Value: fmt.Sprint(h.Threshold)},
-		{Key: "Heartbeat.Fixed", Value: fmt.Sprint(h.Fixed)},
-		{Key: "Heartbeat.MonitoredBy", Value: fmt.Sprint(h.MonitoredBy)},
-		// These only decide how late a losing side stops. The other side waits for as long as
-		// its own settings need.
-		{Key: "Heartbeat.ReapEvery", Value: h.ReapEvery.String()},
-		{Key: "Heartbeat.FirstAnswer", Value: h.FirstAnswer.String()},
-		{Key: "Membership.GossipEvery", Value: cmp.Or(m.GossipEvery, 500*time.Millisecond).String()},
-		{Key: "Membership.Minimum", Value: fmt.Sprintf("%d members, roles %v", m.Minimum.Members, m.Minimum.Roles)},
-		{Key: "Membership.YieldFor", Value: cmp.Or(m.YieldFor, 10*time.Second).String()},
-	}
-	if len(m.Seeds) > 0 {
-		should = append(should, membership.Setting{Key: "the first of Seeds", Value: m.Seeds[0]})
-	}
+	should := ownSettings(d.cfg.downing(), d.cfg.Heartbeat.withDefaults(), d.cfg.membership(d.c.name, d.c.self))
 	own := Declaration{Kind: kindCluster, Name: d.c.name, Should: should}
 	if err := own.check(); err != nil {
 		return err
@@ -50,7 +29,7 @@ func (d *daemon) declareOwn() error {
 	if role == "" {
 		return nil
 	}
-	name, _, _ := strings.Cut(d.cfg.downing().String(), "(")
+	name, _, _ := strings.Cut(strategyText(d.cfg.downing()), "(")
 	return d.comparison.declare(Declaration{Kind: kindDowning, Name: name, Role: role})
 }
 

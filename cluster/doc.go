@@ -47,7 +47,7 @@
 // Reading order: config.go, cluster.go, daemon.go (drives the membership core and the
 // downing), lease.go, heartbeat_state.go and heartbeat_actor.go (failure detection), contacts.go,
 // margin.go (how long a losing side may take), zones.go (what is known of other zones),
-// ready.go, stats.go, declaration.go, comparison.go and daemon_comparison.go (settings that nodes
+// ready.go, stats.go, declaration.go, settings.go, comparison.go and daemon_comparison.go (settings that nodes
 // must share), events.go, leave.go, admin.go, command.go, runner.go, wire.go,
 // errors.go.
 package cluster

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"slices"
 	"strings"
 	"time"
@@ -77,17 +76,6 @@ func prefixes(all []Expiry) (out []string) {
 		out = append(out, e.Prefix)
 	}
 	return out
-}
-
-// summary returns a setting as a text that nodes can compare. A long one is cut, and ends
-// with a checksum of the whole.
-func summary[S any](list []S) string {
-	const most = 500 // bytes
-	text := fmt.Sprintf("%+v", list)
-	if len(text) > most {
-		text = fmt.Sprintf("%s… %08x", strings.ToValidUTF8(text[:most], ""), crc32.ChecksumIEEE([]byte(text)))
-	}
-	return text
 }
 
 func (c Config) name() string               { return cmp.Or(c.Name, "data") }

@@ -84,7 +84,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	}
 	return d, cl.Declare(cluster.Declaration{
 		Kind: "shared data", Name: cfg.name(), Role: cfg.Role, Everywhere: true,
-		Should: []membership.Setting{{Key: "Durable", Value: summary(cfg.Durable)}, {Key: "Expire", Value: summary(cfg.Expire)}},
+		Should: cfg.compared(),
 	})
 }
 

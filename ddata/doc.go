@@ -52,7 +52,7 @@
 // [Data.Page], [Data.Value] and [Data.Stats] show what there is. An [Entity] keeps such a value as
 // the state of an event-sourced entity that has replicas in several places.
 //
-// Read data.go, config.go, level.go, key.go, replicator.go, view.go, set.go, counter.go, register.go,
+// Read data.go, config.go, settings.go, level.go, key.go, replicator.go, view.go, set.go, counter.go, register.go,
 // map.go, maps.go, custom.go, version.go, store.go, memory.go, sql.go, wire.go, encoding.go, entity.go,
 // errors.go, running.go, stats.go, value.go.
 package ddata

@@ -129,19 +129,24 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 		if err := e.checkLeases(); err != nil {
 			return nil, err
 		}
-		return e, e.start(cluster.Declaration{
-			Kind: "sharding", Name: cfg.Name, Role: cfg.Role, Everywhere: true, Proxy: cfg.ProxyOnly,
-			Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(cfg.shards())}},
-			Should: []membership.Setting{
-				{Key: "RemovalMargin", Value: e.margin.String()}, {Key: "HandOffTimeout", Value: cfg.HandOffTimeout.String()},
-				{Key: "Leases", Value: strconv.FormatBool(cfg.Leases != nil)}, {Key: "LeasePerShard", Value: strconv.FormatBool(cfg.LeasePerShard)},
-			},
-		})
+		return e, e.start(cfg.declaration(e.margin))
 	})
 	if err != nil {
 		return fail(err)
 	}
 	return &Sharding[M]{engine: e}, nil
+}
+
+// declaration returns what nodes compare. Its texts are a wire format.
+func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
+	return cluster.Declaration{
+		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
+		Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(c.shards())}},
+		Should: []membership.Setting{
+			{Key: "RemovalMargin", Value: margin.String()}, {Key: "HandOffTimeout", Value: c.HandOffTimeout.String()},
+			{Key: "Leases", Value: strconv.FormatBool(c.Leases != nil)}, {Key: "LeasePerShard", Value: strconv.FormatBool(c.LeasePerShard)},
+		},
+	}
 }
 
 func newEngine[M any](cl *cluster.Cluster, cfg Config[M]) *engine {

@@ -203,10 +203,15 @@ func (c Config[M]) declare(cl *cluster.Cluster, s setup) error {
 	if strings.HasPrefix(c.Name, "sharding-") {
 		return nil
 	}
-	return cl.Declare(cluster.Declaration{
+	return cl.Declare(c.declaration(s.settings.margin))
+}
+
+// declaration returns what nodes compare. Its texts are a wire format.
+func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
+	return cluster.Declaration{
 		Kind: "singleton", Name: c.Name, Role: c.Role, Everywhere: true,
-		Should: []membership.Setting{{Key: "RemovalMargin", Value: s.settings.margin.String()}},
-	})
+		Should: []membership.Setting{{Key: "RemovalMargin", Value: margin.String()}},
+	}
 }
 
 // setup fills in the defaults.

@@ -17,8 +17,9 @@ type Strategy interface {
 	Decide(v membership.View) Decision
 	// Timing returns how long to wait before a decision.
 	Timing() Timing
-	// String returns the name of the strategy and all its settings. Nodes compare it when
-	// one joins.
+	// String returns the name of the strategy and all its settings. For a strategy of an
+	// application, nodes compare this text when one joins, so it must stay the same in all
+	// versions of the application. Troupe's strategies are compared by value.
 	String() string
 }
 

@@ -5,8 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/setting"
 )
 
 // Setting is something on which the nodes of a cluster must agree. Unless the key has a
@@ -31,16 +32,7 @@ func MustMatch(cluster, joining string) error {
 	case cluster == "":
 		return errors.New("is missing in the cluster")
 	}
-	return fmt.Errorf("is %s in the cluster, %s on the joining node", readable(cluster), readable(joining))
-}
-
-// readable returns a value as a log line can show it. Quotes would come out escaped there, so
-// only a value with characters that can't be printed gets them: the other side has sent it.
-func readable(value string) string {
-	if strings.ContainsFunc(value, func(r rune) bool { return !strconv.IsPrint(r) }) {
-		return strconv.Quote(value)
-	}
-	return value
+	return fmt.Errorf("is %s in the cluster, %s on the joining node", setting.Show(cluster), setting.Show(joining))
 }
 
 // Compatibility says what happens when a node doesn't fit the cluster it wants to join.
@@ -60,6 +52,7 @@ const (
 // clash describes the first setting in which a cluster and a joining node are
 // incompatible, or returns "".
 func (c Config) clash(cluster, joining []Setting) string {
+	joining = spelledLike(cluster, joining)
 	var keys []string
 	for _, s := range slices.Concat(cluster, joining) {
 		keys = append(keys, s.Key)
@@ -75,6 +68,27 @@ func (c Config) clash(cluster, joining []Setting) string {
 		}
 	}
 	return ""
+}
+
+// spelledLike returns the settings with the texts of model wherever the values are the same. Older
+// releases compare texts, so they are sent their own.
+func spelledLike(model, settings []Setting) []Setting {
+	spelled := slices.Clone(settings)
+	for i, s := range spelled {
+		if text := valueOf(model, s.Key); setting.Same(s.Key, text, s.Value) {
+			spelled[i].Value = text
+		}
+	}
+	return spelled
+}
+
+// onlySpelling reports whether a member has refused this node for a setting that has the same value
+// on both, in other words.
+func (c Config) onlySpelling(m InitJoinAck) bool {
+	return slices.ContainsFunc(c.Settings, func(s Setting) bool {
+		theirs := valueOf(m.Settings, s.Key)
+		return strings.HasPrefix(m.Clash, "setting "+s.Key+" is ") && theirs != s.Value && setting.Same(s.Key, theirs, s.Value)
+	})
 }
 
 // ifBoth is the default check: values must match if both sides have the setting.

@@ -22,6 +22,7 @@ type seeding struct {
 
 	answers  []answer  // of the other seeds, in their order
 	inviters []inviter // newest last
+	spelling []Setting // of a member that compares settings by their text
 }
 
 // idleSeed is a seed known to be in no cluster.
@@ -172,7 +173,7 @@ func (c *Core) seed() {
 
 // ask asks a node whether it is in a cluster.
 func (c *Core) ask(to Node) {
-	c.send(to, InitJoin{c.me.Node, c.cfg.Cluster, c.seeding.first, c.cfg.Settings})
+	c.send(to, InitJoin{c.me.Node, c.cfg.Cluster, c.seeding.first, spelledLike(c.seeding.spelling, c.cfg.Settings)})
 }
 
 // mayForm reports whether this node may form the cluster. It must be the first seed.
@@ -279,7 +280,7 @@ func (c *Core) receiveInitJoin(m InitJoin) {
 	if why != "" {
 		c.warn("%v doesn't suit this cluster: %s", m.From, why)
 	}
-	c.send(m.From, InitJoinAck{c.me.Node, c.cfg.Cluster, why, c.cfg.Settings})
+	c.send(m.From, InitJoinAck{c.me.Node, c.cfg.Cluster, why, spelledLike(m.Settings, c.cfg.Settings)})
 }
 
 func (c *Core) receiveAck(m InitJoinAck) {
@@ -288,6 +289,12 @@ func (c *Core) receiveAck(m InitJoinAck) {
 	}
 	if m.Cluster != c.cfg.Cluster {
 		c.end(Incompatible, fmt.Sprintf("%s belongs to cluster %q, this node to %q: give both the same name, or other addresses", m.From.Addr, m.Cluster, c.cfg.Cluster))
+		return
+	}
+	if c.cfg.Compatibility != Ignore && c.cfg.onlySpelling(m) {
+		// The member has reported only its first objection. The next round asks it again.
+		c.seeding.spelling = m.Settings
+		c.heardOf(m.From.Addr, inCluster)
 		return
 	}
 	// Check on this side too: each side may know settings that the other doesn't check.

@@ -1,3 +1,14 @@
-// Package setting says how the fields of config structs are called outside of Go: in
-// configuration files, and where a running node shows its configuration.
+// Package setting is about settings outside of Go: what they are called, and how nodes compare
+// them.
+//
+// [Key] says how the fields of config structs are called in configuration files, and where a
+// running node shows its configuration.
+//
+// Between nodes a setting travels as text. The first release compares that text, so the text of a
+// value never changes. One value may still have several texts, and there are two ways to tell:
+//
+//   - The text of a downing strategy is parsed; see [Same].
+//   - A declaration carries the normalized value under a second key; see [ValueKey].
+//
+// Read key.go, setting.go, strategy.go.
 package setting

@@ -1,0 +1,18 @@
+package singleton
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// Nodes of commit 4eae7729 compare these texts byte by byte.
+func TestTextsOfComparedSettingsAreFrozen(t *testing.T) {
+	require.Equal(t, cluster.Declaration{
+		Kind: "singleton", Name: "clerk", Role: "shop", Everywhere: true, Should: []membership.Setting{{Key: "RemovalMargin", Value: "1m30s"}},
+	}, Config[string]{Name: "clerk", Role: "shop"}.declaration(90*time.Second))
+}
