@@ -79,9 +79,32 @@ func (f *five) update(t *testing.T, w *witness, binary, version string) {
 			f.awaitUp(t, endpoint, f.listen...)
 		}
 	}
+	f.requireVersion(t, version)
+}
+
+// requireVersion checks that all members report this version of the program.
+func (f *five) requireVersion(t *testing.T, version string) {
+	t.Helper()
 	for _, m := range f.current(t) {
 		require.Equal(t, version, m.Version, m.Address)
 	}
+}
+
+// On a busy machine an answer may take seconds, with or without an update.
+var (
+	patientEndpoints = []string{"-ask-timeout", "20s"}
+	patientLoad      = load.Config{Timeout: 30 * time.Second, LateWithin: 25 * time.Second}
+)
+
+// requireNoFailure lists the requests that have failed.
+func (w *witness) requireNoFailure(t *testing.T, r *load.Result) {
+	t.Helper()
+	for _, o := range w.since(time.Time{}) {
+		if o.Err != "" {
+			t.Errorf("%s of %s by %s, sent %s, failed %v later: %s", o.Route, pairOf(o), o.Target, o.Sent.Format("15:04:05.000"), o.Done.Sub(o.Sent), o.Err)
+		}
+	}
+	require.Zero(t, r.Failed(), "%v", r.Errors)
 }
 
 // TestRollingUpdate updates a cluster to the next version, node by node. Meanwhile nodes of
@@ -89,9 +112,8 @@ func (f *five) update(t *testing.T, w *witness, binary, version string) {
 func TestRollingUpdate(t *testing.T) {
 	takesTime(t)
 	next := buildNext(t)
-	// On a busy machine an answer may take seconds, with or without an update.
-	f := startFive(t, newPlaces(t), "-ask-timeout", "20s")
-	w := drive(t, f.places, load.Config{Timeout: 30 * time.Second, LateWithin: 25 * time.Second})
+	f := startFive(t, newPlaces(t), patientEndpoints...)
+	w := drive(t, f.places, patientLoad)
 	w.awaitSpread(t, time.Time{}, f.listen[:3]...)
 	if *updates == 0 {
 		f.update(t, w, next, nextVersion)
@@ -105,12 +127,7 @@ func TestRollingUpdate(t *testing.T) {
 	}
 	r := w.verdict(t)
 	report(t, "update", r)
-	for _, o := range w.since(time.Time{}) {
-		if o.Err != "" {
-			t.Errorf("%s of %s by %s, sent %s, failed %v later: %s", o.Route, pairOf(o), o.Target, o.Sent.Format("15:04:05.000"), o.Done.Sub(o.Sent), o.Err)
-		}
-	}
-	require.Zero(t, r.Failed(), "%v", r.Errors)
+	w.requireNoFailure(t, r)
 
 	db, err := sql.Open("sqlite", f.data)
 	require.NoError(t, err)
