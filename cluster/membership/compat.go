@@ -52,6 +52,9 @@ const (
 // clash describes the first setting in which a cluster and a joining node are
 // incompatible, or returns "".
 func (c Config) clash(cluster, joining []Setting) string {
+	if why := preRelease(cluster, joining); why != "" {
+		return why
+	}
 	joining = spelledLike(cluster, joining)
 	var keys []string
 	for _, s := range slices.Concat(cluster, joining) {
@@ -68,6 +71,22 @@ func (c Config) clash(cluster, joining []Setting) string {
 		}
 	}
 	return ""
+}
+
+// preRelease returns why a build from before the first release can't be a member, or "". Some of
+// those builds pass the handshake, but then aren't reachable for the failure detector. They are
+// recognized by the quoted role in the text of their downing strategy.
+func preRelease(cluster, joining []Setting) string {
+	const quotedRole = `role="`
+	a, b := valueOf(cluster, setting.JoinDowning), valueOf(joining, setting.JoinDowning)
+	if strings.Contains(a, quotedRole) == strings.Contains(b, quotedRole) || !setting.Same(setting.JoinDowning, a, b) {
+		return ""
+	}
+	older, newer := "the joining node", "the cluster"
+	if strings.Contains(a, quotedRole) {
+		older, newer = newer, older
+	}
+	return fmt.Sprintf("%s runs a pre-release build of Troupe, and %s a release; they can't form one cluster: stop all old nodes, and upgrade Troupe on them", older, newer)
 }
 
 // spelledLike returns the settings with the texts of model wherever the values are the same. Older

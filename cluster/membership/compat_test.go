@@ -10,10 +10,11 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// One downing strategy, as commits 4eae7729 and 107260dc write it.
+// One downing strategy, in two spellings, and as commit 107260dc writes it.
 var (
-	todaysText = []Setting{{"cluster.downing", "keep-majority(stable-after=0s unstable-for=0s)"}}
-	olderText  = []Setting{{"cluster.downing", `keep-majority(role="" stable-after=0s unstable-for=0s)`}}
+	todaysText = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=0s)"}}
+	olderText  = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=6s)"}}
+	quotedText = []Setting{{"cluster.downing", `keep-majority(role="" stable-after=8s unstable-for=0s)`}}
 )
 
 // scripted is a core whose peers the test plays.
@@ -73,6 +74,18 @@ func TestAJoiningNodeAsksAgainInTheMembersWords(t *testing.T) {
 		require.Empty(t, sentAfter[Join](joining, refusal("setting shop.format is missing on the joining node")))
 		require.True(t, joining.Ended())
 	})
+}
+
+func TestPreReleaseBuildsAreRefusedAsSuch(t *testing.T) {
+	member := startScripted(t, node("a"), addrOf("a"))
+	acks := sentAfter[InitJoinAck](member, Received{InitJoin{From: node("b"), Cluster: "shop", Settings: quotedText}})
+	require.Len(t, acks, 1)
+	require.Contains(t, acks[0].Clash, "the joining node runs a pre-release build")
+
+	joining := startScripted(t, node("b"), addrOf("a"))
+	effects := joining.Step(joining.now, Received{InitJoinAck{node("a"), "shop", "setting cluster.downing is different", quotedText}})
+	require.Contains(t, effects, Shutdown{Reason: Incompatible, Detail: addrOf("a") + " says: " + preRelease(quotedText, todaysText)})
+	require.Contains(t, preRelease(quotedText, todaysText), "the cluster runs a pre-release build")
 }
 
 func TestJoiningEndsOnceAllSeedsHaveAnotherProtocol(t *testing.T) {

@@ -291,6 +291,9 @@ func (c *Core) receiveAck(m InitJoinAck) {
 		c.end(Incompatible, fmt.Sprintf("%s belongs to cluster %q, this node to %q: give both the same name, or other addresses", m.From.Addr, m.Cluster, c.cfg.Cluster))
 		return
 	}
+	if why := preRelease(m.Settings, c.cfg.Settings); why != "" {
+		m.Clash = why // such a member names a setting that doesn't differ
+	}
 	if c.cfg.Compatibility != Ignore && c.cfg.onlySpelling(m) {
 		// The member has reported only its first objection. The next round asks it again.
 		c.seeding.spelling = m.Settings
