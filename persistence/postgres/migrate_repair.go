@@ -39,7 +39,7 @@ $$;
 )
 
 // ALTER SCHEMA RENAME leaves the former name in the bodies of functions. The function append shows which
-// name that was.
+// name that was. The name is replaced only before tables and functions: settings begin with "troupe." too.
 const (
 	formerNameSQL = `SELECT former, n.oid, nspname FROM pg_proc p JOIN pg_namespace n ON n.oid = pronamespace,
 		substring(prosrc FROM 'LOCK TABLE "?(\w+)"?\.event ') AS former
@@ -47,11 +47,15 @@ const (
 	renameInFunctionsSQL = `DO $$
 DECLARE
 	renamed record;
+	objects text;
 	definition text;
 BEGIN
 	` + formerNameSQL + ` INTO renamed;
+	SELECT string_agg(name, '|') INTO objects FROM (
+		SELECT relname FROM pg_class WHERE relnamespace = renamed.oid
+		UNION SELECT proname FROM pg_proc WHERE pronamespace = renamed.oid) AS object(name) WHERE name ~ '^\w+$';
 	FOR definition IN SELECT pg_get_functiondef(oid) FROM pg_proc WHERE pronamespace = renamed.oid AND prosrc ~ renamed.former LOOP
-		EXECUTE regexp_replace(definition, '"?\m' || renamed.former || '"?\.', quote_ident(renamed.nspname) || '.', 'g');
+		EXECUTE regexp_replace(definition, '"?\m' || renamed.former || '"?\.(' || objects || ')\M', quote_ident(renamed.nspname) || '.\1', 'g');
 	END LOOP;
 END $$;
 `

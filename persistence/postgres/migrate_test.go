@@ -328,14 +328,17 @@ func TestASchemaMayBePreparedRenamedOrNamedWithAReservedWord(t *testing.T) {
 	url := pgtest.Database(t)
 	role, restricted := newRole(t, url)
 	query(t, url, "CREATE SCHEMA troupe AUTHORIZATION "+role)
-	former := "troupe"
+	release := postgres.NewRelease(t, [2]string{"setting.expand.sql",
+		"CREATE FUNCTION @setting_name() RETURNS text LANGUAGE sql AS $$ SELECT 'troupe.setting' FROM @journal $$;"})
+	admin, former := session(t, url), "troupe"
 	for _, name := range []string{"troupe", "order", "shop"} {
 		if name != former {
 			query(t, url, fmt.Sprintf("ALTER SCHEMA %q RENAME TO %q", former, name))
 		}
 		cfg := postgres.Config{Schema: name}
-		first, second := open(t, restricted, cfg), open(t, restricted, cfg)
+		first, second := openRelease(t, release, restricted, cfg), open(t, restricted, cfg)
 		appendInTurns(t, first, second)
+		require.Equal(t, "troupe.setting", selected[string](t, admin, fmt.Sprintf("SELECT %q.setting_name()", name)))
 		for _, err := range first.Events(t.Context(), persistence.Filter{}, persistence.Offset{}) {
 			require.NoError(t, err)
 		}
