@@ -13,8 +13,10 @@
 // the affected calls return errors that say what to do. Once it works again the next call
 // succeeds, without any restart. [Store.Err] says whether writes work.
 //
-// A failover loses events that hadn't reached the replica yet. Use synchronous replication
-// where that matters.
+// With synchronous replication, nil means that the standby has the write, however the wait for
+// it was interrupted. Without it, a failover loses the writes that hadn't reached the standby.
+// The store replaces connections that a switchover has made read-only. A process that vanishes
+// keeps its locks for about [Config.Timeout]. docs/operate/databases.md has the runbooks.
 //
 // # Duties
 //
