@@ -140,11 +140,17 @@ func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, f
 	if err != nil {
 		return err
 	}
+	source := callOf(ctx).accepted()
+	if source == "" { // the common case takes one round trip; a refusal is explained below
+		if rows, err := o.writer.Exec(ctx, o.DB, table.sql(updateRow), updateArgs(name, epoch, from, to)...); err != nil || rows == 1 {
+			return err
+		}
+	}
 	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error {
 		if err := table.save(ctx, tx, name, epoch, from, to); err != nil {
 			return err
 		}
-		return table.bind(ctx, tx, name, epoch, callOf(ctx).accepted())
+		return table.bind(ctx, tx, name, epoch, source)
 	})
 }
 
@@ -193,10 +199,14 @@ func (t progressTable) bind(ctx context.Context, tx *sql.Tx, name string, epoch 
 	return err
 }
 
+// updateArgs returns the parameters of updateRow.
+func updateArgs(name string, epoch actor.Epoch, from, to Progress) []any {
+	return []any{int64(to.Offset.Commit), int64(to.Offset.Index), to.Paused, name, sortable(epoch),
+		int64(from.Offset.Commit), int64(from.Offset.Index), from.Paused}
+}
+
 func (t progressTable) save(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch, from, to Progress) error {
-	done, err := tx.ExecContext(ctx, t.sql(updateRow),
-		int64(to.Offset.Commit), int64(to.Offset.Index), to.Paused, name, sortable(epoch),
-		int64(from.Offset.Commit), int64(from.Offset.Index), from.Paused)
+	done, err := tx.ExecContext(ctx, t.sql(updateRow), updateArgs(name, epoch, from, to)...)
 	if err != nil {
 		return err
 	}
