@@ -86,7 +86,7 @@ func goBack(t *testing.T, s *shop, backUp func(), restore func() (url string)) {
 	s.rollBack(kept)
 	s.start(restore())
 	s.serve()
-	s.serve() // the journal now has more events than the projection has seen
+	s.serve() // so that a plain counter would have passed the offset of the other projection
 	ahead := s.project("elsewhere", elsewhere)
 	until(t, "the projection that is ahead has stopped", func() bool {
 		status, err := actor.Ask(t.Context(), ahead, projection.GetStatus{})

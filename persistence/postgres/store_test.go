@@ -110,6 +110,7 @@ func TestLeases(t *testing.T) {
 	url := pgtest.Database(t)
 	next := schemas(t, url, postgres.Config{})
 	leasetest.Run(t, func(t *testing.T) lease.Store { return next(t).Leases() })
+	url += "&default_transaction_isolation=serializable" // a conflict must still be lease.ErrChanged
 	leasetest.Shared(t, open(t, url, postgres.Config{}).Leases(), open(t, url, postgres.Config{}).Leases())
 }
 
