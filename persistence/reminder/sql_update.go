@@ -23,8 +23,9 @@ const (
 	skipLocked = " FOR UPDATE OF r SKIP LOCKED"
 
 	removeRows = withFree + "DELETE FROM troupe_reminder WHERE kind = $1 AND (entity, name) IN (SELECT entity, name FROM free)"
+	// Without the last condition, SQLite reads all reminders of the kind if the list is long.
 	updateRows = withFree + `UPDATE troupe_reminder AS t SET due_ns = free.next_ns, at_ns = free.at_ns, tries = free.tries FROM free
-WHERE t.kind = $1 AND t.entity = free.entity AND t.name = free.name`
+WHERE t.kind = $1 AND t.entity = free.entity AND t.name = free.name AND (t.entity, t.name) IN (SELECT entity, name FROM was)`
 	// unchangedRows finds the rows that were skipped. A removal has -1 tries, which no row has.
 	unchangedRows = withChanges + " SELECT r.entity, r.name " + changedRows +
 		" AND (r.due_ns, r.at_ns, r.tries) <> (was.next_ns, was.at_ns, was.tries)"
