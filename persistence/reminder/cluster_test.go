@@ -137,6 +137,12 @@ func (a *alarm) Receive(ctx *actor.Context, msg message) {
 				return
 			}
 		}
+		if m.Name == "last" {
+			if err := a.node.reminders.Cancel(ctx, a.id, m.Name); err != nil {
+				ctx.Fail(err)
+				return
+			}
+		}
 		if refuse != nil {
 			if err := refuse(m.Name); err != nil {
 				ctx.Reply(actor.Failure{Err: err})

@@ -169,3 +169,36 @@ func TestCalendarReminders(t *testing.T) {
 		require.Equal(t, minute(2).AddDate(0, 0, 1), w.stored()[0].Due)
 	})
 }
+
+func TestSettingTheSameCalendarAgainSkipsAndDoublesNothing(t *testing.T) {
+	inBubble(t, 1, 1, func(t *testing.T, w *world) {
+		start := time.Now().Truncate(time.Minute)
+		setAt := func(d time.Duration) {
+			time.Sleep(time.Until(start.Add(d)))
+			require.NoError(t, w.nodes[0].reminders.Set(context.Background(), reminder.Reminder{Entity: "a", Name: "tick", Cron: "* * * * *"}))
+		}
+		setAt(30 * time.Second)
+		setAt(time.Minute - time.Millisecond) // marked, and not due
+		setAt(90 * time.Second)
+		w.change(func() { w.down = errors.New("out of order") })
+		setAt(130 * time.Second) // overdue
+		w.change(func() { w.down = nil })
+		setAt(170 * time.Second)
+		var due []time.Duration
+		for _, h := range w.now().heard["a/tick"] {
+			due = append(due, h.Due.Sub(start))
+		}
+		require.Equal(t, []time.Duration{time.Minute, 2 * time.Minute}, due)
+	})
+}
+
+func TestARepeatingReminderCanCancelItselfAndBeSetAnew(t *testing.T) {
+	inBubble(t, 1, 1, func(t *testing.T, w *world) {
+		for n := range 2 {
+			w.set(0, "a", "last", -time.Second, 5*time.Second)
+			time.Sleep(20 * time.Second)
+			require.Len(t, w.now().heard["a/last"], n+1)
+			require.Empty(t, w.stored())
+		}
+	})
+}

@@ -104,7 +104,7 @@ func (s *Service[M]) Set(ctx context.Context, r Reminder) error {
 	var next time.Time
 	if err == nil {
 		err = s.call(ctx, func(ctx context.Context) (err error) {
-			next, err = s.table.set(ctx, record, s.sys.Clock().Now())
+			next, err = s.table.set(ctx, record, r.At.IsZero(), s.sys.Clock().Now())
 			return err
 		})
 	}

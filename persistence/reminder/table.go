@@ -1,6 +1,7 @@
 package reminder
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -72,13 +73,22 @@ func (t *table) get(ctx context.Context, a, b Key) (first, second Record, err er
 }
 
 // set stores r, and returns when a worker has to look at it. If the delivery of the reminder that r
-// replaces has begun, that occurrence is first copied to its [replacedKey].
-func (t *table) set(ctx context.Context, r Record, now time.Time) (next time.Time, err error) {
+// replaces has begun, that occurrence is first copied to its [replacedKey]. fromNow says that
+// r is a calendar reminder without a start.
+func (t *table) set(ctx context.Context, r Record, fromNow bool, now time.Time) (next time.Time, err error) {
 	current, replaced, err := t.get(ctx, r.Key, replacedKey(r.Key))
 	if err != nil {
 		return next, err
 	}
-	if current.Revision != "" && t.item(current, 0).Begun(now) {
+	begun := current.Revision != "" && t.item(current, 0).Begun(now)
+	if current.Revision != "" && current.Every == r.Every && current.Type == r.Type && bytes.Equal(current.Payload, r.Payload) {
+		// Entities often set the same reminder at each start. That must neither double an occurrence
+		// that was marked ahead of its time, nor skip one that is overdue.
+		if due := !current.Due.After(now); begun && !due && current.Due.Equal(r.Due) || due && fromNow {
+			return current.At, nil
+		}
+	}
+	if begun {
 		if e, plain, err := unwrap(current); err == nil { // a damaged one is only replaced
 			e.replaced, plain.Key = r.Name, replacedKey(r.Key)
 			replaced = e.wrap(plain)
