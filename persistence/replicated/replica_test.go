@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,6 +37,7 @@ type places struct {
 	sent   int
 
 	catchUpFirst bool
+	older        atomic.Bool // messages have only the fields that the previous release knows
 }
 
 func newPlaces(t *testing.T, names ...string) *places {
@@ -67,7 +69,7 @@ func (p *places) config(name string) replicated.Config[Best, Command] {
 	store := p.stores[name]
 	return replicated.Config[Best, Command]{
 		Replica: name, Others: slices.DeleteFunc(slices.Clone(p.names), func(n string) bool { return n == name }), Ref: p.ref, CatchUpFirst: p.catchUpFirst,
-		Message: func(m replicated.Message) Command { return Replication{m} },
+		Message: func(m replicated.Message) Command { return Replication{p.onWire(m)} },
 		Store: persistence.Config[replicated.State[Best]]{
 			ID: "auction/1@" + name, Journal: store, Snapshots: store, SnapshotEvery: 20,
 		},

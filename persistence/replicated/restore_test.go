@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/persistence/replicated"
@@ -162,3 +163,89 @@ func TestAnswersAreLimitedInBytes(t *testing.T) {
 type listener chan<- replicated.Message
 
 func (l listener) Receive(_ *actor.Context, c Command) { l <- c.(Replication).Message }
+
+// The types of the release that had no writers.
+type (
+	olderEntry struct {
+		Origin   string
+		Version  replicated.Version
+		Event    any
+		Tags     []string `msgpack:",omitempty"`
+		From     string
+		Position uint64
+	}
+	olderMessage struct {
+		From         string
+		Pull         bool
+		Position     uint64
+		Seen         replicated.Version
+		Entries      []olderEntry
+		Answer, More bool
+	}
+)
+
+// onWire passes a message through the codec of the older release, if the test wants that.
+func (p *places) onWire(m replicated.Message) replicated.Message {
+	if !p.older.Load() {
+		return m
+	}
+	older := codec.NewRegistry()
+	require.NoError(p.t, codec.Register[olderMessage](older, "troupe.replicated.Message.v1"))
+	event, _, err := p.sys.Registry().Encode(p.sys.Scope(), nil, Offered{})
+	require.NoError(p.t, err)
+	require.NoError(p.t, codec.Register[Offered](older, event))
+	var msg any = m
+	for _, hop := range [][2]*codec.Registry{{p.sys.Registry(), older}, {older, p.sys.Registry()}} {
+		name, payload, err := hop[0].Encode(codec.Scope{Registry: hop[0]}, nil, msg)
+		require.NoError(p.t, err)
+		msg, err = hop[1].Decode(codec.Scope{Registry: hop[1]}, name, payload)
+		require.NoError(p.t, err)
+	}
+	m = msg.(replicated.Message)
+	if m.Answer {
+		m.Seen = nil
+	}
+	return m
+}
+
+func TestMessagesOfTheOlderRelease(t *testing.T) {
+	inPlaces(t, "replicas agree across updates and rollbacks", func(t *testing.T, p *places) {
+		for round := range 4 {
+			p.older.Store(round%2 == 0)
+			p.lose(0.5)
+			for _, name := range p.names {
+				p.bid(name, 5)
+			}
+			p.agree(15 * (round + 1))
+			p.restore(p.names[round%3], persistence.SeqMax)
+		}
+	})
+	inPlaces(t, "a replica that has written notices that it had lost events", func(t *testing.T, p *places) {
+		p.older.Store(true)
+		p.bid("eu", 5)
+		p.lose(1)
+		p.restore("eu", 2)
+		p.bid("eu", 1)
+		p.lose(0)
+		time.Sleep(time.Minute)
+		_, err := p.ask("eu", Bid{Bidder: "eu", Amount: 1})
+		require.ErrorIs(t, err, replicated.ErrDiverged)
+	})
+}
+
+func TestSnapshotsKeepWhatShowsADivergence(t *testing.T) {
+	inPlaces(t, "the others restart from snapshots", func(t *testing.T, p *places) {
+		p.bid("eu", 20)
+		p.lose(1)
+		for _, name := range []string{"us", "asia"} {
+			require.NoError(t, actor.GracefulStop(t.Context(), p.refs[name]))
+			p.start(name)
+		}
+		p.restore("eu", 19)
+		p.bid("eu", 1)
+		p.lose(0)
+		time.Sleep(time.Minute)
+		_, err := p.ask("eu", Bid{Bidder: "eu", Amount: 1})
+		require.ErrorIs(t, err, replicated.ErrDiverged)
+	})
+}
