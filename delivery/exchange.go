@@ -51,6 +51,10 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 	case producerTick:
 		c.tick(ctx)
 	case loaded:
+		if slices.ContainsFunc(m.items, func(i core.Item) bool { return (i.Entity == "") != (c.entities == nil) }) {
+			c.lostQueue(ctx, errOtherKind)
+			return
+		}
 		c.do(ctx, func() { c.restore(ctx, m) })
 	case written:
 		if m.taken {

@@ -34,6 +34,9 @@ type (
 var errTaken = fmt.Errorf("%w: another producer has stored messages under the same Durable.ID; "+
 	"give each producer its own ID, or set Durable.Epoch so that a successor fences its predecessor", persistence.ErrConflict)
 
+var errOtherKind = fmt.Errorf("%w: it has unconfirmed messages of the other kind of producer (NewProducer or NewEntityProducer), "+
+	"which this one can't deliver; let a producer of that kind send them, or choose another Durable.ID", persistence.ErrInvalid)
+
 // storedQueue stores a queue as the sum of its changes.
 type storedQueue struct {
 	persistence.Effects[core.Backlog, core.Change]

@@ -168,3 +168,14 @@ func TestCloseReportsWhatAnEndedProducerHasLost(t *testing.T) {
 		require.NoError(t, p.Close(ctx), "closing again has no effect")
 	})
 }
+
+func TestTheQueueOfAnotherKindOfProducerIsRefused(t *testing.T) {
+	inCluster(t, 5, func(t *testing.T, _ *clustertest.World, nodes []*cluster.Cluster) {
+		ctx, sys, store := context.Background(), nodes[0].System(), persistence.NewMemory()
+		require.NoError(t, busy(t, sys, "first", store).Send(ctx, 1))
+		p, err := delivery.NewEntityProducer[int](sys, "second", accounts(t, nodes, &record{})[0], delivery.EntityConfig{Durable: durable(store).Durable})
+		require.NoError(t, err)
+		require.ErrorContains(t, p.Send(ctx, accountID(0), 2), "other kind of producer")
+		require.Equal(t, []int{1}, drain(t, sys, store))
+	})
+}
