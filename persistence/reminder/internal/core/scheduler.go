@@ -25,7 +25,7 @@ const lockedFor = time.Second
 
 // Scheduler delivers the reminders of some slices. It keeps none in memory except those
 // under way: it reads the first ones from the store, and again when it has dealt with
-// them. An occurrence is marked as begun, read again, delivered, and its outcome stored.
+// them. An occurrence is marked as begun, delivered, and its outcome stored.
 // Make one with [New].
 type Scheduler struct {
 	cfg Config
@@ -53,7 +53,9 @@ type Scheduler struct {
 type pending struct {
 	Change
 	reminder Key
-	mark     bool // it is out of date if it isn't stored at once
+	// marked is the reminder with the change, if the change is a mark. A mark is out of date if it
+	// isn't stored at once.
+	marked *Item
 }
 
 // New returns a scheduler. Its first event must be a [Tick].
@@ -103,7 +105,7 @@ func (s *Scheduler) Step(now time.Time, event any) (out Actions) {
 		s.busy, s.failures = false, 0
 		s.take(now, e.Items, &out)
 	case Written:
-		s.written(now, e.Locked)
+		s.written(now, e.Locked, &out)
 		s.busy, s.failures = false, 0
 		s.look = true // a reminder may have been set again while it was held
 	case StoreFailed:
@@ -148,8 +150,10 @@ func (s *Scheduler) full() bool {
 	return len(s.held) >= s.cfg.Slots+s.extra() || s.bytes >= s.cfg.Bytes
 }
 
-// written releases the reminders whose changes are stored, and sets the locked ones aside.
-func (s *Scheduler) written(now time.Time, locked []Key) {
+// written releases the reminders whose changes are stored, and sets the locked ones aside. Those that
+// were marked and are due are delivered without another read, so that a backlog takes one read and one
+// write for each batch.
+func (s *Scheduler) written(now time.Time, locked []Key, out *Actions) {
 	for _, c := range s.changes[:s.writing] {
 		s.release(c.reminder)
 		switch {
@@ -159,8 +163,11 @@ func (s *Scheduler) written(now time.Time, locked []Key) {
 			}
 			s.locked = append(s.locked, c)
 			s.hold(c.reminder, 0)
-		case c.mark:
+		case c.marked == nil:
+		case c.marked.tryAt().After(now) || s.full():
 			s.marks[c.Key] = c.Change
+		default:
+			s.deliver(*c.marked, out)
 		}
 	}
 	s.changes = slices.Delete(s.changes, 0, s.writing)
@@ -169,10 +176,10 @@ func (s *Scheduler) written(now time.Time, locked []Key) {
 // withoutMarks gives up the marks among changes. The next read makes new ones.
 func (s *Scheduler) withoutMarks(changes []pending) []pending {
 	return slices.DeleteFunc(changes, func(c pending) bool {
-		if c.mark {
+		if c.marked != nil {
 			s.release(c.reminder)
 		}
-		return c.mark
+		return c.marked != nil
 	})
 }
 
@@ -191,20 +198,19 @@ func (s *Scheduler) take(now time.Time, items []Item, out *Actions) {
 		switch {
 		case held:
 		case outdated:
-			s.change(i, missed, false)
+			s.change(i, missed, nil)
 		case begun && i.tryAt().After(now):
 			s.expect(i.tryAt())
 		case begun:
 			if !s.full() {
-				s.hold(i.Reminder, i.Size)
-				out.Deliver = append(out.Deliver, newDelivery(i))
+				s.deliver(i, out)
 			}
 		case i.Unchecked || i.tryAt().After(now.Add(s.cfg.Lead)):
 			s.expect(i.tryAt().Add(-s.cfg.Lead / 2))
 		case i.Predecessor.IsZero():
 			soon = append(soon, i)
 		case !i.At.After(i.Predecessor): // or else the predecessor is in this or an earlier read
-			s.change(i, i.postpone(), false)
+			s.change(i, i.postpone(), nil)
 		}
 	}
 	if len(soon) == 0 {
@@ -215,15 +221,22 @@ func (s *Scheduler) take(now time.Time, items []Item, out *Actions) {
 		return
 	}
 	for _, i := range soon {
-		s.change(i, i.begin(now), true)
+		mark := i.begin(now)
+		i.Occurrence = mark.Next
+		s.change(i, mark, &i)
 	}
 }
 
+func (s *Scheduler) deliver(i Item, out *Actions) {
+	s.hold(i.Reminder, i.Size)
+	out.Deliver = append(out.Deliver, newDelivery(i))
+}
+
 // change holds a reminder until a change is stored, if there is room.
-func (s *Scheduler) change(i Item, c Change, mark bool) {
+func (s *Scheduler) change(i Item, c Change, marked *Item) {
 	if _, held := s.held[i.Reminder]; !held && !s.full() {
 		s.hold(i.Reminder, 0)
-		s.changes = append(s.changes, pending{c, i.Reminder, mark})
+		s.changes = append(s.changes, pending{c, i.Reminder, marked})
 	}
 }
 

@@ -197,8 +197,8 @@ func TestMarks(t *testing.T) {
 		"after a pause one delivery stands for all that were missed, and so does its retry": {
 			{37, core.Tick{}, read},
 			{37, found(tick), write(to(late.Record))},
-			{37, core.Written{}, read},
-			{37, found(late.Record), send(47, late)},
+			{37, core.Written{}, core.Actions{Deliver: []core.Delivery{late}, Read: 2}},
+			{37, found(late.Record), wake(47)},
 			{37, core.Failed{Delivery: late}, write(to(again.Record))},
 			{37, core.Written{}, read},
 			{90, found(again.Record), core.Actions{Deliver: []core.Delivery{again}, Read: 2}},
@@ -217,9 +217,11 @@ func TestMarks(t *testing.T) {
 			{38, found(unmarked), write(to(again.Record))},
 		},
 		"a store that drops nanoseconds still gets deliveries": {
+			{4, core.Tick{}, read},
+			{4, found(a), write(to(marked(a, 0)))},
+			{4, core.Written{}, read},
+			{4, found(a), wake(5)},
 			{5, core.Tick{}, read},
-			{5, found(a), write(to(marked(a, 0)))},
-			{5, core.Written{}, read},
 			{5, found(a), send(15, deliver(marked(a, 0))...)},
 		},
 		"a stored period that overflows ends the reminder": {
