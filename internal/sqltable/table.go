@@ -68,6 +68,8 @@ func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, state
 	}
 	found := own
 	switch {
+	case hasJoint && schema != "" && schema != DefaultSchema:
+		found = `"` + schema + `".` + name // the schema may have a reserved name, such as order
 	case hasJoint && (schema != "" || !hasOwn):
 		found = joint
 	case schema != "" && err == nil:

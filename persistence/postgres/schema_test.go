@@ -149,10 +149,12 @@ func TestOneSchemaHasEverything(t *testing.T) {
 	require.ErrorContains(t, err, "no table shop.projection")
 	open(t, url, postgres.Config{})
 	open(t, url, postgres.Config{Schema: "shop"})
+	open(t, url, postgres.Config{Schema: "order"}) // a reserved word
 
 	use("")
 	use("shop")
-	for _, table := range []string{"troupe.projection", "troupe.reminder", "shop.projection", "shop.reminder"} {
+	use("order")
+	for _, table := range []string{"troupe.projection", "troupe.reminder", "shop.projection", "shop.reminder", `"order".projection`, `"order".reminder`} {
 		require.Equal(t, 1, count(table), table)
 	}
 	for _, table := range []string{"troupe_projection", "troupe_reminder"} {
