@@ -261,15 +261,16 @@ func (m *metrics) ofPersistence(sys *actor.System) {
 
 // ofProjections adds the figures of projections that run on this node.
 func (m *metrics) ofProjections(sys *actor.System) {
-	var events, skipped, behind, failing, offset []Sample
+	var events, skipped, missed, behind, failing, offset []Sample
 	for _, p := range projection.Running(sys) {
 		s, of := p.Status, []string{"projection", p.Name}
 		events, skipped = append(events, Sample{float64(s.Handled), of}), append(skipped, Sample{float64(s.Skipped), of})
 		behind, failing = append(behind, Sample{s.Behind.Seconds(), of}), append(failing, Sample{flag(s.Trouble != "").Value, of})
-		offset = append(offset, Sample{float64(s.Offset.Commit), of})
+		offset, missed = append(offset, Sample{float64(s.Offset.Commit), of}), append(missed, Sample{float64(s.Missed), of})
 	}
 	m.counter("projection_events_total", "Events that a projection has handled.", events...)
 	m.counter("projection_skipped_total", "Events that a projection has skipped because they kept failing.", skipped...)
+	m.counter("projection_missed_total", "Times that a projection has found events deleted before it had read them.", missed...)
 	m.gauge("projection_behind_seconds", "Age of the oldest event that a projection has not handled.", behind...)
 	m.gauge("projection_failing", "Whether a projection is stuck at an event.", failing...)
 	m.gauge("projection_offset", "Number of the journal's transaction with the last event that a projection has handled.", offset...)

@@ -339,7 +339,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/projections/{name}:
     put:
-      summary: Pauses, resumes or rewinds a projection, on whichever node it runs
+      summary: Pauses, resumes or rewinds a projection, or skips its failing event, on whichever node it runs
       parameters:
         - {name: name, in: path, required: true, schema: {type: string}, example: sales}
         - {$ref: "#/components/parameters/node"}
@@ -519,7 +519,11 @@ components:
           schema:
             type: object
             required: [operation]
-            properties: {operation: {type: string, enum: [Pause, Resume, Rewind]}, after: {type: string, description: "For Rewind: the offset of the last event that isn't repeated"}}
+            properties:
+              operation: {type: string, enum: [Pause, Resume, Rewind, Skip]}
+              after: {type: string, description: "For Rewind: the offset of the last event that isn't repeated"}
+              id: {type: string, description: "For Skip: the persistence id of the failing event"}
+              seq: {type: integer, description: "For Skip: the sequence number of the failing event"}
           example: {operation: Rewind, after: "0.0"}
 
   responses:
@@ -809,6 +813,10 @@ components:
         handled: {type: integer}
         skipped: {type: integer}
         trouble: {type: string}
+        stopped: {type: boolean, description: Whether it waits for an operator}
+        missed: {type: integer, description: How often it has found events deleted before it had read them}
+        failingId: {type: string, description: The persistence id of the event that it can't handle}
+        failingSeq: {type: integer, description: The sequence number of that event}
     Projections:
       type: object
       required: [projections, unasked]

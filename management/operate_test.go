@@ -187,7 +187,8 @@ type projectionBody struct {
 	Name, Node, Path, Offset, Trouble string
 	Paused                            bool
 	BehindSeconds                     float64
-	Handled, Skipped                  uint64
+	Handled, Skipped, FailingSeq      uint64
+	FailingID                         string
 }
 
 func (n *node) project(journal persistence.ReadJournal, name string, handle func() error) {
@@ -228,6 +229,13 @@ func TestProjections(t *testing.T) {
 		require.False(t, put[projectionBody](a, day+"resume&node=b:1").Paused)
 		time.Sleep(5 * time.Second)
 		require.EqualValues(t, 3, get[projectionsBody](a, "/api/v1/projections").Projections[0].Handled)
+
+		const year = "/api/v1/projections/year?operation=Skip"
+		failing := get[projectionsBody](b, "/api/v1/projections").Projections[1]
+		require.EqualValues(t, 1, failing.FailingSeq)
+		b.refusesPut(400, "name the failing event", year)
+		b.refusesPut(409, "nothing is skipped", year+"&seq=2&id="+failing.FailingID)
+		require.EqualValues(t, 1, put[projectionBody](b, year+"&seq=1&id="+failing.FailingID).Skipped)
 
 		a.refusesPut(400, "choose Pause, Resume or Rewind", day+"Dance")
 		a.refusesPut(400, "such as 12.3", day+"rewind&after=x")

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -30,6 +31,10 @@ type (
 		Handled       uint64  `json:"handled"`
 		Skipped       uint64  `json:"skipped"`
 		Trouble       string  `json:"trouble,omitempty"` // why it doesn't get on, or doesn't answer
+		Stopped       bool    `json:"stopped,omitempty"` // it waits for an operator
+		Missed        uint64  `json:"missed,omitempty"`
+		FailingID     string  `json:"failingId,omitempty"`
+		FailingSeq    uint64  `json:"failingSeq,omitempty"`
 	}
 	unaskedBody struct {
 		Node  string `json:"node"`
@@ -75,6 +80,7 @@ func (m *manager) projectionBody(p projection.Instance, s projection.Status, err
 	b := projectionBody{
 		Name: p.Name, Node: m.cl.Self().Addr, Path: p.Ref.Path(), Paused: s.Paused, Offset: s.Offset.String(),
 		BehindSeconds: s.Behind.Seconds(), Handled: s.Handled, Skipped: s.Skipped, Trouble: s.Trouble,
+		Stopped: s.Stopped, Missed: s.Missed, FailingID: s.Failing.ID, FailingSeq: s.Failing.Seq,
 	}
 	if err != nil {
 		b.Trouble = err.Error()
@@ -114,10 +120,10 @@ func (m *manager) projectionsOf(ctx context.Context, x membership.Member) (body 
 	return body, err
 }
 
-// changeProjection pauses, resumes or rewinds a projection. Without a node in the request, it
-// first finds out where the projection runs.
+// changeProjection pauses, resumes or rewinds a projection, or skips an event. Without a node in the
+// request, it first finds out where the projection runs.
 func (m *manager) changeProjection(w http.ResponseWriter, r *http.Request) {
-	command, err := changeOf(r.FormValue("operation"), r.FormValue("after"))
+	command, err := changeOf(r)
 	if err != nil {
 		refuse(w, r, http.StatusBadRequest, err.Error())
 		return
@@ -147,6 +153,10 @@ func (m *manager) command(w http.ResponseWriter, r *http.Request, p projection.I
 	ctx, cancel := context.WithTimeout(r.Context(), statusWithin)
 	defer cancel()
 	s, err := actor.Ask(ctx, p.Ref, c)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, actor.ErrTimeout) {
+		refuse(w, r, http.StatusConflict, err.Error())
+		return
+	}
 	if err != nil {
 		refuse(w, r, http.StatusGatewayTimeout, fmt.Sprintf("%s has got the command, but hasn't carried it out yet; it first finishes its batch: %v", p.Name, err))
 		return
@@ -169,16 +179,22 @@ func (m *manager) nodeOf(ctx context.Context, name string) (node string, status 
 	return "", http.StatusNotFound, fmt.Errorf("no projection [%s] runs", name)
 }
 
-// changeOf returns the command for an operation.
-func changeOf(operation, after string) (actor.Request[projection.Status], error) {
-	switch strings.ToLower(operation) {
+// changeOf returns the command for the operation of a request.
+func changeOf(r *http.Request) (actor.Request[projection.Status], error) {
+	switch strings.ToLower(r.FormValue("operation")) {
 	case "pause":
 		return projection.Pause{}, nil
 	case "resume":
 		return projection.Resume{}, nil
 	case "rewind":
-		at, err := persistence.ParseOffset(after)
+		at, err := persistence.ParseOffset(r.FormValue("after"))
 		return projection.Rewind{After: at}, err
+	case "skip": // the event is named, so that a repeated request can't skip another one
+		seq, err := strconv.ParseUint(r.FormValue("seq"), 10, 64)
+		if err != nil || r.FormValue("id") == "" {
+			return nil, errors.New("name the failing event with id= and seq=, such as id=cart/17 and seq=4")
+		}
+		return projection.Skip{At: persistence.Position{ID: r.FormValue("id"), Seq: seq}}, nil
 	}
-	return nil, errors.New("operation not supported: choose Pause, Resume or Rewind")
+	return nil, errors.New("operation not supported: choose Pause, Resume or Rewind, or Skip for a failing event")
 }

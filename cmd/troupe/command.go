@@ -58,6 +58,7 @@ func commands() []command {
 		{"projection pause", "NAME", "stop handling events until it is resumed", "", projectionPause},
 		{"projection resume", "NAME", "go on", "", projectionResume},
 		{"projection rewind", "NAME OFFSET", "handle all events after OFFSET again; 0.0 is the beginning", "yes", projectionRewind},
+		{"projection skip", "NAME ID SEQ", "skip the event at which it fails: number SEQ of the persistence id ID", "yes", projectionSkip},
 		{"actor list", "", "the actors of the node that are furthest behind", "sort under limit", actorList},
 		{"actor tree", "", "the actors of the node as a tree", "under depth limit offset", actorTree},
 		{"actor show", "PATH", "one actor, with its own view of itself", "", actorShow},

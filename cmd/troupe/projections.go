@@ -17,6 +17,8 @@ type (
 		Handled       uint64  `json:"handled"`
 		Skipped       uint64  `json:"skipped"`
 		Trouble       string  `json:"trouble"`
+		Stopped       bool    `json:"stopped"`
+		Missed        uint64  `json:"missed"`
 	}
 	projections struct {
 		Projections []projection `json:"projections"`
@@ -31,8 +33,11 @@ func (t *table) addProjections(all ...projection) {
 	t.add("PROJECTION", "NODE", "OFFSET", "BEHIND", "HANDLED", "SKIPPED", "")
 	for _, p := range all {
 		note := p.Trouble
-		if p.Paused {
+		switch {
+		case p.Paused && !p.Stopped:
 			note = "paused"
+		case note == "" && p.Missed > 0:
+			note = "events were deleted before it had read them; see the log"
 		}
 		t.add(p.Name, p.Node, p.Offset, seconds(p.BehindSeconds), p.Handled, p.Skipped, note)
 	}
@@ -60,6 +65,13 @@ func projectionRewind(c *call, args []string) error {
 		return usage("%s would handle all events after %s again. Empty what it writes to first, or make sure that it can take them twice. If you mean it, add -yes", args[0], args[1])
 	}
 	return c.changeProjection(args[0], url.Values{"operation": {"Rewind"}, "after": args[1:]})
+}
+
+func projectionSkip(c *call, args []string) error {
+	if !c.yes {
+		return usage("%s would never handle event %s of %s. If you mean it, add -yes", args[0], args[2], args[1])
+	}
+	return c.changeProjection(args[0], url.Values{"operation": {"Skip"}, "id": {args[1]}, "seq": {args[2]}})
 }
 
 // changeProjection requests a change, and prints the projection afterwards.

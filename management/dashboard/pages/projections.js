@@ -29,6 +29,7 @@ export function view({ projections, unasked }, { cluster }) {
 			{ head: "Offset", class: "n", cell: (p) => h("code", {}, p.offset || "–") },
 			{ head: "Events", class: "n", cell: (p) => count(p.handled) },
 			{ head: "Skipped", class: "n", cell: (p) => count(p.skipped) },
+			{ head: "Missed", class: "n", cell: (p) => count(p.missed ?? 0) },
 		], projections.map((p) => ({ ...p, key: p.node + p.path })), "No node runs a projection."),
 	];
 }
