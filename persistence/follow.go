@@ -26,11 +26,11 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 		if n, ok := journal.(Notifier); ok {
 			defer n.Notify(func() { news.Load().Open() })()
 		}
-		window, plain := 0, false
+		window, idle, plain := 0, false, false
 		for {
 			latch := &actor.Latch{} // before reading, so that no commit goes unnoticed
 			news.Store(latch)
-			s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: followEvents, Bytes: followBytes, Window: window}}
+			s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: followEvents, Bytes: followBytes, Window: window, Idle: idle}}
 			reading, received := ctx, 0
 			if !plain {
 				reading = scan.With(ctx, s)
@@ -46,7 +46,7 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 				continue
 			}
 			if s.Complete { // events that f doesn't select aren't inspected again
-				after, window = Offset(s.Reached), s.NextWindow
+				after, window, idle = Offset(s.Reached), s.NextWindow, s.Reached == s.After
 			}
 			if s.More {
 				continue

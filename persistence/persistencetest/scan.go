@@ -60,7 +60,7 @@ func boundedReads(t testing.TB, j ReadableJournal) {
 		persistence.Filter{}.Part(0, 2), persistence.Filter{}.Part(1, 2),
 	} {
 		for _, q := range []scan.Request{
-			{Events: 7, Bytes: 1 << 20}, {Events: 500, Bytes: 95}, {Events: 9, Bytes: 1 << 20, Since: start.Add(8 * time.Second)}, {Events: 1, Bytes: 1, Skip: true},
+			{Events: 7, Bytes: 1 << 20}, {Events: 500, Bytes: 95, Idle: true}, {Events: 9, Bytes: 1 << 20, Since: start.Add(8 * time.Second)}, {Events: 1, Bytes: 1, Skip: true},
 		} {
 			got, sum, ok := scanAll(t, j, f, q)
 			if !ok {
@@ -104,7 +104,7 @@ func reportedDeletions(t testing.TB, j ReadableJournal) {
 		{persistence.Filter{ID: "cart/1"}, 1, []string{"cart/1:3"}},
 		{persistence.Filter{Tag: "mod3=2"}, 1, []string{"cart/1:3"}},
 	} {
-		_, sum, ok := scanAll(t, j, c.f, scan.Request{After: scan.Offset(stored[c.after-1].Offset), Events: 2, Bytes: 1 << 20})
+		_, sum, ok := scanAll(t, j, c.f, scan.Request{After: scan.Offset(stored[c.after-1].Offset), Events: 2, Bytes: 1 << 20, Idle: true})
 		if !ok {
 			return
 		}

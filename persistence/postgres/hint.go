@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -22,6 +23,8 @@ type hints struct {
 	pool   *pgxpool.Pool
 	sender string      // sent along, because the server also returns the store's own hints
 	heard  notify.List // called for the hints of others
+
+	listening atomic.Bool
 
 	due    chan struct{} // a commit hasn't been announced yet
 	once   sync.Once
@@ -121,6 +124,8 @@ func (h *hints) hear() (connected bool) {
 	if _, err := conn.Exec(h.ctx, "LISTEN "+identifier(h.cfg.schema())); err != nil {
 		return false
 	}
+	h.listening.Store(true)
+	defer h.listening.Store(false)
 	for {
 		ctx, cancel := context.WithTimeout(h.ctx, silenceMax)
 		hint, err := conn.WaitForNotification(ctx)

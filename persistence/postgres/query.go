@@ -60,6 +60,8 @@ const (
 			UNION ALL SELECT $1, $2) last ORDER BY tx DESC, nr DESC LIMIT 1)
 	LIMIT 1`
 
+	atEndSQL = `SELECT NOT pg_is_in_recovery() AND ARRAY[$1::bigint, $2::bigint] = coalesce(greatest(
+		(SELECT ARRAY[tx, nr] FROM @event ORDER BY tx DESC, nr DESC LIMIT 1), (SELECT ARRAY[tx, nr] FROM @deletion ORDER BY tx DESC, nr DESC LIMIT 1)), '{0,0}')`
 	newestSQL = `SELECT tx, nr FROM @event WHERE tx >= ` + horizon + ` ORDER BY tx DESC, nr DESC LIMIT 1`
 
 	// $8 and $9 are the end of the range, $10 to $12 the limits of the page.
@@ -87,7 +89,10 @@ var errStandby = fmt.Errorf("%w: the server is a standby, which can't tell which
 
 // Events implements [persistence.ReadJournal]. On a standby it fails with persistence.ErrUnavailable.
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
-	return paging.Source{Journal: s.known.id, Schema: s.cfg.schema(), Survey: s.survey, Fetch: s.fetch}.Events(ctx, f, after)
+	return paging.Source{
+		Journal: s.known.id, Schema: s.cfg.schema(), Notifies: s.hints.listening.Load(),
+		Survey: s.survey, AtEnd: s.atEnd, Fetch: s.fetch,
+	}.Events(ctx, f, after)
 }
 
 // selection returns the parameters $1 to $7, followed by more.
@@ -97,6 +102,14 @@ func selection(f persistence.Filter, after persistence.Offset, more ...any) []an
 }
 
 func signed(n uint64) int64 { return int64(min(n, math.MaxInt64)) }
+
+// atEnd is paging.Source.AtEnd. The position of a stored or deleted event is always part of the history.
+func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (end bool, err error) {
+	err = s.read(ctx, func(ctx context.Context) error {
+		return s.readers.QueryRow(ctx, s.sql(atEndSQL), signed(after.Commit), signed(after.Index)).Scan(&end)
+	})
+	return end && err == nil, err
+}
 
 // survey is paging.Source.Survey.
 func (s *Store) survey(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (r paging.Range, err error) {

@@ -118,6 +118,7 @@ func (p *projection) carryOut(ctx *actor.Context) {
 		case unread == nil:
 			p.peeked(ctx, *t.batch.Load())
 		case errors.Is(unread, persistence.ErrOffsetAhead):
+			p.failures.ahead = to.Offset
 			p.readFailed(ctx, batch{}, unread)
 		default:
 			p.unsure = true
@@ -138,7 +139,9 @@ func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
 			p.halt = halt{}
 		}
 	}
-	p.moveTo(to)
+	if p.moveTo(to); p.failures.event == nil && to.Paused {
+		p.recovered(ctx)
+	}
 }
 
 // skipOnRequest skips the failing event, if it is the one that the operator means.

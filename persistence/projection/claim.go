@@ -13,6 +13,7 @@ import (
 // claimed is what a projection has learned from its last claim.
 type claimed struct {
 	source     source
+	schema     string        // of the journal
 	table      progressTable // where SQLOffsets has found the progress
 	atMostOnce bool
 	again      bool // see errUnclaimed
@@ -22,8 +23,7 @@ type claimed struct {
 // context, and so passes through targets that wrap them. Other stores ignore it.
 type call struct {
 	claimed
-	whole  string // see projection
-	schema string // of the journal
+	whole string // see projection
 	// accept says that an operator has decided: Claim doesn't check the source, and Save replaces it.
 	accept bool
 	// hold reserves the name in a store, and issued checks an offset. Both are nil outside of a claim.
@@ -57,8 +57,10 @@ func (p *projection) claim(ctx *actor.Context) {
 	}
 	var progress Progress
 	p.run(ctx, func(c context.Context, t *task) (err error) {
-		var journal string
-		journal, t.call.schema = identify(c, cfg.Journal)
+		journal := t.call.source.Journal
+		if id, schema := identify(c, cfg.Journal); id != "" { // a journal that is down is still the same
+			journal, t.call.schema = id, schema
+		}
 		t.call.source, t.call.hold = newSource(journal, cfg.Filter, p.parts), hold
 		t.call.issued = func(c context.Context, o persistence.Offset) error { return issued(c, cfg.Journal, cfg.Filter, o) }
 		if store := foreignStore(cfg.Target); store != nil {
@@ -81,6 +83,7 @@ func (p *projection) claim(ctx *actor.Context) {
 			p.halt = halt{}
 		}
 		p.moveTo(progress)
+		p.unsure = p.unsure || progress.Paused // a peek ends the report of an earlier failure
 		if a := p.failures.pending; a != nil {
 			p.failures.pending = nil
 			p.judge(ctx, *a)

@@ -11,12 +11,13 @@ import (
 
 // failures is what has gone wrong since the last success.
 type failures struct {
-	count   int      // in a row
-	text    string   // of the last one
-	singles int      // how many events to handle one by one, because one of them has failed
-	event   *attempt // the event that fails; nil: none is known to
-	tries   int      // of that event
-	pending *attempt // waits for the next claim, see judge
+	count   int                // in a row
+	text    string             // of the last one
+	singles int                // how many events to handle one by one, because one of them has failed
+	event   *attempt           // the event that fails; nil: none is known to
+	tries   int                // of that event
+	pending *attempt           // waits for the next claim, see judge
+	ahead   persistence.Offset // the offset that the journal has refused
 }
 
 // attempt is a batch that has failed.
@@ -82,6 +83,8 @@ func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 		p.retry(ctx, err)
 	case p.cursor.offset != p.status.Offset: // only events that the filter doesn't select may be lost
 		p.cursor.offset = p.status.Offset
+	case p.failures.ahead != p.status.Offset: // the stored progress may have gone back with the journal
+		p.failures.ahead, p.known = p.status.Offset, false
 	default:
 		p.stop(ctx, ahead(err))
 		// Other journals may accept the offset again once their counter has passed it.

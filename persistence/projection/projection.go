@@ -38,6 +38,7 @@ type projection struct {
 	claimed claimed
 	cursor  cursor
 	savedAt time.Time
+	polling time.Duration // the period of the timer
 	task    *task
 	news    bool // there may be new events
 
@@ -68,7 +69,7 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 			}
 		})
 	}
-	ctx.Every(persistence.PollEvery, lookAgain{})
+	p.poll(ctx, persistence.PollEvery)
 	p.next(ctx)
 	p.show(ctx)
 	return nil
@@ -127,6 +128,17 @@ func (p *projection) report(ctx *actor.Context) Status {
 
 // pauseTimer is the key of the pause after a failure, or after a batch.
 const pauseTimer = "pause"
+
+// idlePollEvery replaces persistence.PollEvery while nothing happens and the journal notifies of all commits.
+const idlePollEvery = time.Second
+
+// poll sets how often the projection looks for events without a notification.
+func (p *projection) poll(ctx *actor.Context, every time.Duration) {
+	if p.polling != every {
+		p.polling = every
+		ctx.EveryKey("poll", every, lookAgain{})
+	}
+}
 
 // next starts the next task, if there is one.
 func (p *projection) next(ctx *actor.Context) {
@@ -238,7 +250,7 @@ func (p *projection) handled(ctx *actor.Context, b batch) {
 
 // passed moves the cursor to the end of a batch.
 func (p *projection) passed(ctx *actor.Context, b batch) {
-	p.cursor = cursor{b.reached, b.window, p.cursor.plain || b.plain}
+	p.cursor = cursor{b.reached, b.window, b.reached == p.cursor.offset && b.held.IsZero(), p.cursor.plain || b.plain}
 	p.news = p.news || b.more
 	switch {
 	case !b.more:
@@ -249,6 +261,11 @@ func (p *projection) passed(ctx *actor.Context, b batch) {
 		p.since, p.unsure = ctx.Now(), true
 	default:
 		p.unsure = true
+	}
+	if p.cursor.idle && b.notifies && p.unsign != nil {
+		p.poll(ctx, idlePollEvery)
+	} else {
+		p.poll(ctx, persistence.PollEvery)
 	}
 	p.heldBack(ctx, b.held)
 	p.missed(ctx, b.deleted)

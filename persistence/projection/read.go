@@ -16,6 +16,7 @@ import (
 type cursor struct {
 	offset persistence.Offset
 	window int  // see scan.Request
+	idle   bool // see scan.Request
 	plain  bool // the journal distorts scans, and gets none
 }
 
@@ -29,12 +30,13 @@ type batch struct {
 	last   persistence.Envelope // the last of them
 	events []Event              // what they mean today, see persistence.Adapters
 
-	reached persistence.Offset // all selected events up to here are in the batch
-	more    bool               // there may be events after reached
-	held    time.Time          // see scan.Result
-	deleted []scan.Event
-	window  int
-	plain   bool
+	reached  persistence.Offset // all selected events up to here are in the batch
+	more     bool               // there may be events after reached
+	held     time.Time          // see scan.Result
+	deleted  []scan.Event
+	window   int
+	plain    bool
+	notifies bool
 
 	seeked bool // reached is where a new projection starts
 	store  bool // reached becomes the stored progress
@@ -114,7 +116,7 @@ func (r reader) read(ctx context.Context) (batch, error) {
 		return batch{}, errUnclaimed
 	case s.Complete:
 		b.reached, b.more, b.held, b.window = persistence.Offset(s.Reached), s.More, s.Held, s.NextWindow
-		if !r.seeking {
+		if b.notifies = s.Notifies; !r.seeking {
 			b.deleted = s.Deleted
 		}
 	}
@@ -125,7 +127,7 @@ func (r reader) read(ctx context.Context) (batch, error) {
 }
 
 func (r reader) scan() *scan.Scan {
-	q := scan.Request{After: scan.Offset(r.from.offset), Events: r.most, Bytes: r.cfg.batchBytes(), Window: r.from.window}
+	q := scan.Request{After: scan.Offset(r.from.offset), Events: r.most, Bytes: r.cfg.batchBytes(), Window: r.from.window, Idle: r.from.idle}
 	if r.seeking { // the events after the first one are handled whatever their time
 		q.Events, q.Since, q.Skip = 1, r.cfg.StartAt, r.cfg.StartAtEnd
 	}
@@ -174,11 +176,10 @@ func (b batch) before(ctx context.Context, fault persistence.Envelope, err error
 }
 
 // identify returns the id and the schema of a journal; empty if the journal doesn't tell. Troupe's own
-// journals need no I/O for that.
+// journals need no I/O for that; others read their first event.
 func identify(ctx context.Context, j persistence.ReadJournal) (id, schema string) {
 	s := &scan.Scan{}
-	// Any other journal looks for the events of an id that has none.
-	for range j.Events(scan.With(ctx, s), persistence.Filter{ID: "troupe.projection/none"}, persistence.Offset{}) {
+	for range j.Events(scan.With(ctx, s), persistence.Filter{}, persistence.Offset{}) {
 		break
 	}
 	if s.Diverted {

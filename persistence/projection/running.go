@@ -47,7 +47,8 @@ type nameKey struct {
 type inUseError struct{ by *holder }
 
 func (e inUseError) Error() string {
-	return fmt.Sprintf("its name is in use by %s, which stores its progress in the same place; give each projection a name of its own", e.by.path)
+	return fmt.Sprintf("its name is in use by %s, which stores its progress in the same place; give each projection a name of its own, "+
+		"or wait until the handler of that instance has returned if it has stopped", e.by.path)
 }
 
 // hold reserves a name until h has ended.

@@ -58,7 +58,18 @@ var errSliceFunction = engine.RegisterDeterministicScalarFunction("troupe_slice"
 
 // Events implements [persistence.ReadJournal].
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
-	return paging.Source{Journal: s.id, Survey: s.survey, Fetch: s.fetch}.Events(ctx, f, after)
+	return paging.Source{Journal: s.id, Survey: s.survey, AtEnd: s.atEnd, Fetch: s.fetch}.Events(ctx, f, after)
+}
+
+// atEnd is paging.Source.AtEnd.
+func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (bool, error) {
+	if err := s.begin(ctx); err != nil {
+		return false, err
+	}
+	var issued uint64
+	// The statement is too short to interrupt, and a context that can end costs two goroutines.
+	err := s.readers.QueryRowContext(context.WithoutCancel(ctx), issuedSQL).Scan(&issued)
+	return err == nil && issued == after.Commit, s.readError(ctx, err)
 }
 
 // survey is paging.Source.Survey.

@@ -19,9 +19,14 @@ const windowMax = 16_384
 type Source struct {
 	// Journal and Schema identify the store, see scan.Result.
 	Journal, Schema string
+	// Notifies is that of scan.Result.
+	Notifies bool
 	// Survey returns the range that starts after an offset and has at most window events, selected or not.
 	// With a window of 0 the range ends with the journal. Survey refuses an offset that was never issued.
 	Survey func(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (Range, error)
+	// AtEnd, which may be nil, is a cheap test whether an issued offset is the end of the journal. It may
+	// return false in doubt.
+	AtEnd func(ctx context.Context, after persistence.Offset) (bool, error)
 	// Fetch adds the selected events of a range to page, in order, until the page is full. Then it lists
 	// the deletions in the range.
 	Fetch func(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *EventPage) error
@@ -86,6 +91,7 @@ func (src Source) Events(ctx context.Context, f persistence.Filter, after persis
 			if s := scan.Take(ctx, scan.Offset(after), src.Journal, src.Schema); s == nil {
 				err = src.all(ctx, f, after, each)
 			} else if s.Events > 0 {
+				s.Notifies = src.Notifies
 				err = src.page(ctx, f, s, persistence.Offset{}, each)
 			}
 		}
@@ -114,6 +120,12 @@ func (src Source) all(ctx context.Context, f persistence.Filter, after persisten
 // page yields one page, which ends at limit or earlier unless limit is zero.
 func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, limit persistence.Offset, yield func(persistence.Envelope) bool) error {
 	after, window := persistence.Offset(s.After), max(s.Window, s.Events)
+	if s.Idle && src.AtEnd != nil {
+		if end, err := src.AtEnd(ctx, after); end || err != nil {
+			s.Complete, s.Reached = err == nil, s.After
+			return err
+		}
+	}
 	if s.Skip || f.ID != "" { // the primary key finds the events of one id
 		window = 0
 	}

@@ -29,12 +29,16 @@ type Request struct {
 	Since time.Time
 	// Skip leaves out all events, so that Result.Reached is the end of the journal.
 	Skip bool
+	// Idle says that the previous read has found nothing, so that a cheap test for news pays.
+	Idle bool
 }
 
 // Result is what a read has covered.
 type Result struct {
 	// Journal is the id of the journal, and Schema its schema in PostgreSQL.
 	Journal, Schema string
+	// Notifies says that the journal currently tells its listeners of the commits of all processes.
+	Notifies bool
 	// Yielded is the number of events that the journal has yielded.
 	Yielded int
 	// Complete says that the page has ended without an error. The fields below Unreadable are valid only then.
