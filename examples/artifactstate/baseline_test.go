@@ -68,7 +68,9 @@ func buildFrom(t *testing.T, tree, version string) build {
 	b := build{path: filepath.Join(t.TempDir(), "artifactstate"), version: version, sources: map[string][sha256.Size]byte{}}
 	dir := filepath.Join(tree, "examples", "artifactstate")
 	env := []string{"GOWORK=" + filepath.Join(tree, "go.work"), "PWD=" + dir}
-	outputOf(t, dir, env, "go", "build", "-buildvcs=false", "-ldflags=-X=main.version="+version, "-o", b.path, ".")
+	// An installed build names its release in the handshake, which the baseline has to accept.
+	link := "-ldflags=-X=main.version=" + version + " -X=" + modulePath + "/internal/release.linked=v0.0.0-20260101000000-0123456789ab"
+	outputOf(t, dir, env, "go", "build", "-buildvcs=false", link, "-o", b.path, ".")
 
 	const files = `{{range .GoFiles}}{{$.ImportPath}} {{$.Dir}}/{{.}}{{"\n"}}{{end}}`
 	for line := range strings.Lines(outputOf(t, dir, env, "go", "list", "-buildvcs=false", "-deps", "-f", files, ".")) {

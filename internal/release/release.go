@@ -10,8 +10,14 @@ import (
 
 const module = "github.com/troupe-go/troupe"
 
+// linked is set with the linker's flag -X, so that a build from a checkout behaves as an installed one.
+var linked string
+
 // Current returns Troupe's module version in this program, or "" if the build doesn't record it.
 func Current() string {
+	if linked != "" {
+		return linked
+	}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return ""
