@@ -47,7 +47,7 @@ func typeCheck(root string, all []*source) error {
 		byPath[s.path] = s
 	}
 	lookup := func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) }
-	imports := treeImporter{map[string]*types.Package{}, importer.ForCompiler(token.NewFileSet(), "gc", lookup)}
+	imports := treeImporter{map[string]*types.Package{}, importer.ForCompiler(all[0].fset, "gc", lookup)}
 	for _, p := range packages {
 		if within(p.ImportPath, module) {
 			imports.checked[p.ImportPath] = checkTypes(p, byPath, imports)
