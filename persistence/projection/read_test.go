@@ -4,6 +4,7 @@ import (
 	"context"
 	"iter"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -53,7 +54,7 @@ func TestAFilterThatSelectsNothingAdvancesTheOffset(t *testing.T) {
 		p := s.start(t, func(cfg *projection.Config) { cfg.Filter.Tag = "rare" })
 		for seq := range uint64(2) {
 			s.sell(t, "pen/1", seq+1, seq+1)
-			time.Sleep(time.Millisecond)
+			synctest.Wait()
 		}
 		require.Zero(t, settled(t, p).Behind)
 		stored, err := s.offsets.Claim(t.Context(), "sales", actor.Epoch{})

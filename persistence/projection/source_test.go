@@ -5,6 +5,7 @@ import (
 	"iter"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -109,7 +110,7 @@ func TestAnotherNumberOfPartsIsRefused(t *testing.T) {
 			ask(t, worker, projection.CatchUp{})
 			require.NoError(t, actor.GracefulStop(t.Context(), worker))
 			share(&s.offsets, c.after)
-			time.Sleep(time.Second)
+			synctest.Wait()
 			require.Len(t, projection.Running(s.sys), c.after)
 			for _, part := range projection.Running(s.sys) {
 				require.Equal(t, c.before != c.after, part.Status.Stopped, "%+v: %s", c, part.Name)
