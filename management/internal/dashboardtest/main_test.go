@@ -12,5 +12,13 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "4"); err != nil {
 		panic(err)
 	}
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(withChromium{m})
+}
+
+// withChromium runs the tests and then stops their browser.
+type withChromium struct{ *testing.M }
+
+func (tests withChromium) Run() int {
+	defer shared.stop()
+	return tests.M.Run()
 }
