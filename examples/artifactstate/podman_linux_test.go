@@ -173,19 +173,7 @@ func TestImage(t *testing.T) {
 	t.Run("a fifth of a processor and 64 MiB", func(t *testing.T) {
 		t.Parallel()
 		c := p.startContainers(t, "--cpus=0.2", "--memory=64m", "--memory-swap=64m", "--env=GOMAXPROCS=1", "--env=GOMEMLIMIT=58MiB")
-		before := c.incarnations(t)
-		w := drive(t, c.places, load.Config{Timeout: 30 * time.Second, LateWithin: 25 * time.Second})
-		w.awaitSpread(t, time.Time{}, c.listen[:3]...)
-		until(t, time.Minute, "a thousand answers", func() error {
-			if n := len(w.since(time.Time{})); n < 1000 {
-				return fmt.Errorf("%d", n)
-			}
-			return nil
-		})
-		r := w.verdict(t)
-		report(t, "limits", r)
-		require.Zero(t, r.Failed(), "%v", r.Errors)
-		require.Equal(t, before, c.incarnations(t), "no node was declared dead or killed")
+		c.holdsLoad(t, "limits")
 		c.stop(t, 2)
 	})
 }
