@@ -1,9 +1,14 @@
 package membership
 
 import (
+	"runtime/debug"
 	"testing"
 
 	"go.uber.org/goleak"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // the tests allocate much and keep little
+	debug.SetMemoryLimit(2 << 30)
+	goleak.VerifyTestMain(m)
+}
