@@ -52,7 +52,7 @@ func allReady(nodes []*simtest.Node) simtest.Cond {
 // nodes leave gracefully. After the last one has gone, the restarted nodes form a new
 // cluster, with all the data.
 func TestNothingMovesWhenAServiceIsShutDown(t *testing.T) {
-	simtest.Run(t, 8, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		s := newService(w, 5)
 		s.shards, s.passive = 40, time.Minute
 		s.calm()

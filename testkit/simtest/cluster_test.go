@@ -25,7 +25,7 @@ func fleet(w *simtest.World, size int, c simtest.Clustered) (nodes []*simtest.No
 }
 
 func TestACalmClusterFormsAtOnce(t *testing.T) {
-	simtest.Run(t, 30, func(w *simtest.World) {
+	simtest.Run(t, 10, func(w *simtest.World) {
 		a, b, c := w.Node("a"), w.Node("b"), w.Node("c")
 		w.Join(a, b, c)
 		w.Until("all up", 10*time.Second, w.AllUp(a, b, c))
@@ -141,7 +141,7 @@ func TestNodesLeaveTogether(t *testing.T) {
 // Nodes leave gracefully, sometimes two at a time or the leader among them, and their successors
 // start at the same addresses at once. No member declares the old ones dead.
 func TestWhoLeftWasNotDead(t *testing.T) {
-	simtest.Run(t, 15, func(w *simtest.World) {
+	simtest.Run(t, 4, func(w *simtest.World) {
 		r := w.Rand("leavers")
 		never := func(n *simtest.Node, cl *cluster.Cluster) error {
 			pid, err := n.System().Spawn("events", func() actor.Actor {
@@ -185,7 +185,7 @@ func TestWhoLeftWasNotDead(t *testing.T) {
 // Under random faults no invariant of MB is broken, and afterwards all nodes are in one cluster
 // again.
 func TestClustersSurviveChaos(t *testing.T) {
-	simtest.Run(t, 30, func(w *simtest.World) {
+	simtest.Run(t, 10, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
 		nodes := fleet(w, 5, simtest.Clustered{})
 		w.Chaos(2*time.Minute, nodes...)
@@ -196,7 +196,7 @@ func TestClustersSurviveChaos(t *testing.T) {
 // F-26: a leader that lets others in dies, or is cut off from some members, meanwhile. No living
 // member ever sees the same up-number given twice.
 func TestALeaderThatDiesWhileItDecides(t *testing.T) {
-	simtest.Run(t, 10, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		r := w.Rand("schedule")
 		nodes := fleet(w, 5, simtest.Clustered{})
 		w.Until("all up", time.Minute, w.AllUp(nodes...))

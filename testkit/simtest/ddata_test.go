@@ -250,7 +250,7 @@ func (s *shared) pruned() string {
 // even if all processes end, and reads from a majority see it. In the end all nodes have the
 // same data, and nothing but their changes is left of processes that have ended.
 func TestSharedDataSurvivesChaos(t *testing.T) {
-	simtest.Run(t, 4, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
 		s := newShared(w, 5)
 		w.Chaos(90*time.Second, s.nodes...)

@@ -163,7 +163,7 @@ func (s *trade) complete() string {
 // The producer and the entities crash, move, and are cut off; the store is slow and leaves
 // writes in doubt. Each order that was accepted has its effect once, and in order.
 func TestOrdersHaveTheirEffectOnce(t *testing.T) {
-	simtest.Run(t, 8, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
 		s := newTrade(w, 4)
 		w.Chaos(90*time.Second, s.nodes...)

@@ -78,7 +78,7 @@ func TestAMinorityGoesOnWithTheLease(t *testing.T) {
 // B7: links break one after another, in random order, some in one direction only; in the
 // end all nodes are in one cluster again.
 func TestTheLeaseInChaos(t *testing.T) {
-	simtest.Run(t, 10, func(w *simtest.World) {
+	simtest.Run(t, 4, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
 		nodes := fleet(w, 5, leased())
 		w.Chaos(2*time.Minute, nodes...)

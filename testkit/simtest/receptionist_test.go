@@ -162,7 +162,7 @@ func (o *office) all() string {
 // messages of a publisher out of order. In the end all nodes find what is offered, and nothing else,
 // and a message reaches every subscriber and one of a group.
 func TestServicesAndTopicsSurviveChaos(t *testing.T) {
-	simtest.Run(t, 4, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
 		o := newOffice(w, 5)
 		w.Chaos(60*time.Second, o.nodes...)

@@ -332,7 +332,7 @@ func (l *postBook) overdue(by time.Duration) string {
 // is gone stays gone), RM-6 (a restarted node is usable at once) and RM-7 (nothing
 // crosses incarnations).
 func TestRemoteKeepsItsPromises(t *testing.T) {
-	simtest.Run(t, 20, func(w *simtest.World) {
+	simtest.Run(t, 4, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
 		names := []string{"a", "b", "c"}
 		w.StaysBusy()

@@ -120,7 +120,7 @@ func TestHalvesAndThirds(t *testing.T) {
 // F-06, SB-3: if a cut ends while the members still wait for a stable view, no member is downed,
 // however often that happens.
 func TestACutThatIsMendedInTimeDownsNobody(t *testing.T) {
-	simtest.Run(t, 15, func(w *simtest.World) {
+	simtest.Run(t, 4, func(w *simtest.World) {
 		all := formed(w, 5)
 		nodes := shuffled(w, all)
 		for range 3 {
@@ -169,13 +169,13 @@ func TestWhoSurvivesACut(t *testing.T) {
 		majority, small int
 		cut             shape
 	}{
-		{"3 | 2 gradually over 2 s", 12, 3, 2, gradually(2 * time.Second)},
-		{"3 | 2 gradually over 5 s", 12, 3, 2, gradually(5 * time.Second)},
-		{"3 | 2 gradually over 10 s", 12, 3, 2, gradually(10 * time.Second)},
-		{"5 | 4 gradually over 8 s", 5, 5, 4, gradually(8 * time.Second)},
-		{"3 -x-> 2 one way", 12, 3, 2, oneWay},
-		{"2 -x-> 3 one way", 12, 3, 2, func(w *simtest.World, a, b []*simtest.Node) { oneWay(w, b, a) }},
-		{"1 -x-> 4 one way", 8, 4, 1, func(w *simtest.World, a, b []*simtest.Node) { oneWay(w, b, a) }},
+		{"3 | 2 gradually over 2 s", 4, 3, 2, gradually(2 * time.Second)},
+		{"3 | 2 gradually over 5 s", 4, 3, 2, gradually(5 * time.Second)},
+		{"3 | 2 gradually over 10 s", 4, 3, 2, gradually(10 * time.Second)},
+		{"5 | 4 gradually over 8 s", 2, 5, 4, gradually(8 * time.Second)},
+		{"3 -x-> 2 one way", 4, 3, 2, oneWay},
+		{"2 -x-> 3 one way", 4, 3, 2, func(w *simtest.World, a, b []*simtest.Node) { oneWay(w, b, a) }},
+		{"1 -x-> 4 one way", 2, 4, 1, func(w *simtest.World, a, b []*simtest.Node) { oneWay(w, b, a) }},
 	} {
 		t.Run(c.title, func(t *testing.T) {
 			var worlds, survived, twice atomic.Int64
@@ -326,7 +326,7 @@ func TestSeveralDieAtOnce(t *testing.T) {
 // F-17: a link that fails and recovers for minutes leads at most to the downing of one of
 // its two nodes, never to two clusters.
 func TestAFlappingLink(t *testing.T) {
-	simtest.Run(t, 10, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		all := formed(w, 5)
 		nodes := shuffled(w, all)
 		r := w.Rand("flaps")

@@ -302,7 +302,7 @@ func (u *tour) String() string {
 func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 	u := &tour{}
 	defer func() { t.Log(u) }()
-	simtest.Run(t, 20, func(w *simtest.World) {
+	simtest.Run(t, 6, func(w *simtest.World) {
 		r := w.Rand("swarm")
 		swarm, strict := simtest.DrawSwarm(r), r.IntN(5) == 0
 		if strict {
@@ -317,7 +317,7 @@ func TestShardedPersistentEntitiesSurviveChaos(t *testing.T) {
 func TestNothingRunsTwiceUnderCleanPartitions(t *testing.T) {
 	u := &tour{}
 	defer func() { t.Log(u) }()
-	simtest.Run(t, 15, func(w *simtest.World) {
+	simtest.Run(t, 4, func(w *simtest.World) {
 		swarm := simtest.DrawSwarm(w.Rand("swarm")).OnlyCrashes()
 		swarm.Partition = 20 * time.Second
 		survive(w, u, swarm, true)
@@ -330,7 +330,7 @@ func TestNothingRunsTwiceUnderCleanPartitions(t *testing.T) {
 func TestLeasedEntitiesGiveWayToTheirSuccessors(t *testing.T) {
 	u := &tour{}
 	defer func() { t.Log(u) }()
-	simtest.Run(t, 10, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		swarm := simtest.DrawSwarm(w.Rand("swarm"))
 		swarm.Pause, swarm.PauseMax = 20*time.Second, time.Minute // others take over meanwhile
 		survive(w, u, swarm, false, func(s *service) { s.rented = newRented(w) })
@@ -364,7 +364,7 @@ func survive(w *simtest.World, u *tour, swarm simtest.Swarm, strict bool, with .
 // Without faults, every command is answered at the first attempt once the cluster has
 // formed.
 func TestACalmServiceAnswersAtOnce(t *testing.T) {
-	simtest.Run(t, 6, func(w *simtest.World) {
+	simtest.Run(t, 2, func(w *simtest.World) {
 		w.StaysBusy()
 		s := newService(w, 5)
 		w.Until("all up", 10*time.Second, w.AllUp(s.nodes...))

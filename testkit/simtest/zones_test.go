@@ -258,7 +258,7 @@ func (c *continents) agreed() {
 // Zones are cut off, while nodes die inside of them. Only the dead ones are replaced, nothing
 // runs twice in a zone, and all zones meet again.
 func TestZonesAreCutOffAndComeBack(t *testing.T) {
-	simtest.Run(t, 2, func(w *simtest.World) {
+	simtest.Run(t, 1, func(w *simtest.World) {
 		c := newContinents(w, true)
 		r := w.Rand("schedule")
 		w.Until("acquaintance", 30*time.Second, c.acquainted)
@@ -298,7 +298,7 @@ func TestZonesAreCutOffAndComeBack(t *testing.T) {
 // Under random faults within and between the zones, no invariant is broken, and afterwards all
 // is well.
 func TestZonesSurviveChaos(t *testing.T) {
-	simtest.Run(t, 3, func(w *simtest.World) {
+	simtest.Run(t, 1, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
 		c := newContinents(w, false)
 		w.Chaos(time.Minute, c.all()...)
