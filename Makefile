@@ -8,11 +8,12 @@ help: ## list the targets
 ci: ## everything that must hold before a change lands
 	.ci/run
 
-test: ## the tests of every module
-	go test -timeout 15m work
+# Many tests wait for servers and timeouts, so more packages run at once than there are processors.
+test: ## the tests of every module (TESTFLAGS=-count=1)
+	go test -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -timeout 15m $(TESTFLAGS) work
 
-race: ## the tests of the core under the race detector
-	.ci/run --only race
+race: ## the tests of the library and the simulator under the race detector
+	.ci/run --only fullrace
 
 fresh: ## new seeds for every simulated scenario (SEEDS=2000)
 	.ci/run --only seeds --seeds $(or $(SEEDS),2000)
@@ -39,7 +40,7 @@ compare: ## the benchmarks of this commit beside those of another (BASE=origin/m
 	.ci/compare $(or $(BASE),origin/main)
 
 storms: ## every simulated scenario, in more than 100,000 worlds (hours)
-	CHAOS_SEEDS=$(or $(SEEDS),50000) SIM_TIMES=150 .ci/run --only simulation
+	CHAOS_SEEDS=$(or $(SEEDS),50000) SIM_TIMES=300 .ci/run --only simulation,cycles
 
 campaign: ## 60 kills, 60 pauses and 60 partitions of real processes (20 minutes; needs a machine to itself)
 	cd benchmarks && go test -timeout 2h ./cluster -run '^TestCampaign$$' -v -campaign.kills=60 -campaign.pauses=60 -campaign.partitions=60 -campaign.namespaces -campaign.strict

@@ -1,4 +1,4 @@
-# New seeds for the simulator, and fuzzing.
+# New seeds for the simulator, more repetitions than .ci/run has by default, and fuzzing.
 name: nightly
 on:
   schedule:
@@ -20,6 +20,28 @@ jobs:
           cache-dependency-path: "**/go.sum"
       # The log names the command that replays a failing seed.
       - run: .ci/run --only seeds --seeds 500
+
+  repeat:
+    name: ${{ matrix.sections }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 350
+    strategy:
+      fail-fast: false
+      matrix:
+        sections: [simulation, "kills,cycles", fullrace]
+    env:
+      CHAOS_SEEDS: 2000
+      SIM_TIMES: 25
+      KILLS: 30
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - run: .ci/run --only ${{ matrix.sections }}
 
   fuzz:
     runs-on: ubuntu-latest
