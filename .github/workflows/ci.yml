@@ -20,6 +20,7 @@ jobs:
         include:
           - { name: build, sections: "build" }
           - { name: lint, sections: "vet,gofmt,staticcheck,workflows" }
+          - { name: compatibility, sections: "api,install" }
           - { name: test, sections: "test" }
           - { name: race, sections: "race" }
           - { name: simulation, sections: "simulation,kills" }
@@ -29,6 +30,7 @@ jobs:
       - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          fetch-depth: 0 # the section api compares with earlier commits
       - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
         with:
           go-version-file: go.mod
