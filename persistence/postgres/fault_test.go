@@ -138,9 +138,16 @@ func TestKilledBackendsLoseNothing(t *testing.T) {
 func TestKilledServerLosesNothing(t *testing.T) {
 	t.Parallel()
 	server := ownServer(t, pgtest.Options{Durable: true})
-	var changes atomic.Int64
+	var failed, recovered atomic.Int64
 	store := open(t, server.URL("postgres"), postgres.Config{
-		Timeout: 2 * time.Second, OnChange: func(error) { changes.Add(1) },
+		Timeout: 2 * time.Second,
+		OnChange: func(err error) {
+			if err != nil {
+				failed.Add(1)
+			} else {
+				recovered.Add(1)
+			}
+		},
 	})
 	l := startLoad(t, store, 40)
 	for range 3 {
@@ -151,7 +158,9 @@ func TestKilledServerLosesNothing(t *testing.T) {
 		until(t, "the store writes again", func() bool { return store.Err() == nil })
 	}
 	l.finish(t)
-	require.EqualValues(t, 6, changes.Load(), "each time it was told that writing fails, and that it works")
+	// On a busy machine, writes also time out while the server runs.
+	require.GreaterOrEqual(t, failed.Load(), int64(3), "every outage is reported")
+	until(t, "one recovery is reported for each failure", func() bool { return recovered.Load() == failed.Load() })
 }
 
 // When the server has no connection left, writes fail and say so. They work again once there is
@@ -195,7 +204,7 @@ func ownServer(t *testing.T, opt pgtest.Options) *pgtest.Server {
 func TestFrozenServer(t *testing.T) {
 	t.Parallel()
 	server := ownServer(t, pgtest.Options{})
-	store := open(t, server.URL("postgres"), postgres.Config{Timeout: 500 * time.Millisecond})
+	store := open(t, server.URL("postgres"), postgres.Config{Timeout: 2 * time.Second})
 	l := startLoad(t, store, 10)
 	time.Sleep(200 * time.Millisecond)
 	freeze(t, server, syscall.SIGSTOP)

@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -26,6 +28,10 @@ import (
 func open(t testing.TB, url string, cfg postgres.Config) *postgres.Store {
 	t.Helper()
 	s, err := postgres.Open(context.Background(), url, cfg)
+	// Some tests set a Timeout in which a busy machine can't create the schema.
+	for end := time.Now().Add(time.Minute); errors.Is(err, context.DeadlineExceeded) && time.Now().Before(end); {
+		s, err = postgres.Open(context.Background(), url, cfg)
+	}
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	return s
