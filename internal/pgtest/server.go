@@ -47,7 +47,10 @@ type Server struct {
 // Debian and its derivatives keep the programs of the newest version.
 func find(program string) (string, error) {
 	if path, err := exec.LookPath(program); err == nil {
-		return path, nil
+		// Debian's wrapper is a Perl script that takes five times as long to start as psql.
+		if target, _ := filepath.EvalSymlinks(path); filepath.Base(target) != "pg_wrapper" {
+			return path, nil
+		}
 	}
 	for _, pattern := range []string{"/usr/lib/postgresql/*/bin", "/usr/pgsql-*/bin", "/opt/homebrew/opt/postgresql@*/bin", "/usr/local/opt/postgresql@*/bin"} {
 		paths, _ := filepath.Glob(filepath.Join(pattern, program))
