@@ -21,6 +21,8 @@ updates:
       all:
         patterns: ["*"]
     ignore:
+      # make pins updates these.
+      - dependency-name: github.com/troupe-go/troupe*
       # The oldest supported version stays required; see docs/decisions/0001-msgpack-version.md.
       - dependency-name: github.com/vmihailenco/msgpack/v5
         versions: [">=5.4.0"]

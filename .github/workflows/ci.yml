@@ -20,7 +20,7 @@ jobs:
         include:
           - { name: build, sections: "build" }
           - { name: lint, sections: "vet,gofmt,staticcheck,workflows" }
-          - { name: compatibility, sections: "api,msgpack,install" }
+          - { name: compatibility, sections: "api,msgpack,install,upgrade,runbooks" }
           - { name: test, sections: "test" }
           - { name: race, sections: "race" }
           - { name: simulation, sections: "simulation,kills" }
