@@ -69,9 +69,3 @@ require (
 	modernc.org/memory v1.12.1 // indirect
 )
 
-replace (
-	github.com/troupe-go/troupe => ..
-	github.com/troupe-go/troupe/persistence/postgres => ../persistence/postgres
-	github.com/troupe-go/troupe/persistence/sqlite => ../persistence/sqlite
-	github.com/troupe-go/troupe/telemetry/otel => ../telemetry/otel
-)
