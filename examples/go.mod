@@ -9,10 +9,10 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0
+	github.com/troupe-go/troupe v0.0.0-20261225215313-09e0b677a27b
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261225215335-5a4dc62b4fb5
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261225215335-5a4dc62b4fb5
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261225215335-5a4dc62b4fb5
 	github.com/zclconf/go-cty v1.19.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
 	go.opentelemetry.io/otel v1.48.0
@@ -44,6 +44,7 @@ require (
 	github.com/mattn/go-colorable v0.1.14 // indirect
 	github.com/mitchellh/go-wordwrap v1.0.1 // indirect
 	github.com/ncruces/go-strftime v1.0.0 // indirect
+	github.com/netresearch/go-cron v0.15.1 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
 	github.com/vmihailenco/msgpack/v5 v5.3.6 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
@@ -68,4 +69,3 @@ require (
 	modernc.org/mathutil v1.7.1 // indirect
 	modernc.org/memory v1.12.1 // indirect
 )
-
