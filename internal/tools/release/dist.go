@@ -25,7 +25,7 @@ const commandPackage = "cmd/troupe"
 // dist writes HEAD into a folder: every published module with the versions that it pins, in the
 // layout of a module proxy, and the command in bin/. Versions that the folder has already stay.
 func (r *repository) dist(folder string, platforms []string, out io.Writer) error {
-	if err := r.requireClean(); err != nil {
+	if err := r.requireClean("--untracked-files=no"); err != nil {
 		return err
 	}
 	levels, err := r.levels()
@@ -49,7 +49,8 @@ func (r *repository) dist(folder string, platforms []string, out io.Writer) erro
 	if err := p.build(module.Version{Path: root.path, Version: latest[root]}, platforms); err != nil {
 		return err
 	}
-	_, err = fmt.Fprintf(out, "%s has %s. To use it:\n\nexport GOPROXY=%s,$(go env GOPROXY) GONOSUMDB=%s\n", folder, latest[root], p.url(), root.path)
+	_, err = fmt.Fprintf(out, "%s has %s. To use it:\n\nexport GOPROXY=%s,$(go env GOPROXY) GONOSUMDB=%s\ngo install %s@%[2]s\n",
+		folder, latest[root], p.url(), root.path, path.Join(root.path, commandPackage))
 	return err
 }
 

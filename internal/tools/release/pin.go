@@ -23,6 +23,13 @@ type pins map[*member]string
 func (r *repository) pinCommits(out io.Writer) error {
 	return r.allOrNothing(func(levels [][]*member) error {
 		versions, commits := pins{}, map[*member]string{}
+		for _, m := range levels[0] {
+			if m.dir != "." { // it may import a module that it doesn't require
+				if err := r.tidy(m); err != nil {
+					return err
+				}
+			}
+		}
 		for i, level := range levels[1:] {
 			for _, below := range levels[i] {
 				var err error
@@ -102,7 +109,7 @@ func (r *repository) printTags(modules []*member, version string, out io.Writer)
 
 // allOrNothing runs pin in a clean working tree, and restores the tree and HEAD if pin fails.
 func (r *repository) allOrNothing(pin func(levels [][]*member) error) error {
-	if err := r.requireClean(); err != nil {
+	if err := r.requireClean("--untracked-files=normal"); err != nil {
 		return err
 	}
 	levels, err := r.levels()
@@ -126,12 +133,12 @@ func (r *repository) allOrNothing(pin func(levels [][]*member) error) error {
 // require writes the pins into the go.mod of these modules, and into go.work.
 func (r *repository) require(modules []*member, versions pins) error {
 	for _, m := range modules {
-		if len(m.requires) == 0 {
+		if m.dir == "." {
 			continue
 		}
 		if err := r.editMod(m, func(f *modfile.File) (err error) {
 			for _, below := range m.requires {
-				err = errors.Join(err, f.AddRequire(below.path, versions[below]))
+				err = errors.Join(err, refuseDowngrade(f, below, versions[below]), f.AddRequire(below.path, versions[below]))
 			}
 			return err
 		}); err != nil {
@@ -144,14 +151,28 @@ func (r *repository) require(modules []*member, versions pins) error {
 	return r.writeWork()
 }
 
+// unpinned is the version by which a go.mod asks for its first pin.
+const unpinned = "v0.0.0"
+
+// refuseDowngrade refuses a pin below the present one. The go command selects the highest version, so
+// users of the present pin would get new code together with the old module below it.
+func refuseDowngrade(f *modfile.File, below *member, version string) error {
+	for _, required := range f.Require {
+		if now := required.Mod.Version; required.Mod.Path == below.path && now != unpinned && semver.Compare(version, now) < 0 {
+			return fmt.Errorf("the pin of %s would fall from %s to %s: run git fetch --tags, create the tags of the last release, or check the dates of the commits", below.path, now, version)
+		}
+	}
+	return nil
+}
+
 // tidy runs go mod tidy against the working tree, since the pinned versions aren't pushed yet.
 func (r *repository) tidy(m *member) error {
 	var temporary []string
 	err := r.editMod(m, func(f *modfile.File) (err error) {
-		for _, below := range m.requires {
-			if !replaces(f, below) {
-				temporary = append(temporary, below.path)
-				err = errors.Join(err, f.AddReplace(below.path, "", r.file(below, ""), ""))
+		for _, other := range r.modules {
+			if other != m && other.published() && !replaces(f, other) {
+				temporary = append(temporary, other.path)
+				err = errors.Join(err, f.AddReplace(other.path, "", r.file(other, ""), ""))
 			}
 		}
 		return err
@@ -162,6 +183,11 @@ func (r *repository) tidy(m *member) error {
 	return errors.Join(err, r.editMod(m, func(f *modfile.File) (err error) {
 		for _, path := range temporary {
 			err = errors.Join(err, f.DropReplace(path, ""))
+		}
+		for _, required := range f.Require {
+			if below := r.member(required.Mod.Path); below != nil && !slices.Contains(m.requires, below) {
+				err = errors.Join(err, fmt.Errorf("%s imports %s: add \"require %[2]s %s\" to its go.mod, commit, and pin again", m.dir, below.path, unpinned))
+			}
 		}
 		return err
 	}))
@@ -243,16 +269,12 @@ func (r *repository) addSums(m *member, added []string) error {
 	lines := append(slices.Collect(strings.Lines(string(text))), added...)
 	modulePath := func(line string) string { path, _, _ := strings.Cut(line, " "); return path }
 	slices.SortStableFunc(lines, func(a, b string) int { return strings.Compare(modulePath(a), modulePath(b)) })
-	if err := os.WriteFile(name, []byte(strings.Join(lines, "")), 0o644); err != nil {
-		return err
-	}
-	_, err = r.git("add", name)
-	return err
+	return os.WriteFile(name, []byte(strings.Join(lines, "")), 0o644)
 }
 
-// snapshot returns a git tree with the tracked files as they are now.
+// snapshot returns a git tree with the files as they are now.
 func (r *repository) snapshot() (string, error) {
-	if _, err := r.git("add", "--update"); err != nil {
+	if _, err := r.git("add", "--all"); err != nil {
 		return "", err
 	}
 	return r.git("write-tree")
@@ -264,7 +286,7 @@ func (r *repository) commit(subject string, out io.Writer) error {
 	if _, err := r.snapshot(); err != nil {
 		return err
 	}
-	if r.requireClean() == nil {
+	if r.requireClean("--untracked-files=no") == nil {
 		return nil
 	}
 	parent, err := r.commitTime("HEAD")

@@ -36,6 +36,7 @@ func newSample(t *testing.T) sample {
 	s.run("git", "config", "--global", "user.email", "test@example.com")
 	s.run("git", "config", "--global", "url.file://"+filepath.ToSlash(s.dir)+".insteadOf", "https://"+rootPath)
 	s.commit(map[string]string{
+		".gitignore":         "/dist/\n",
 		"LICENSE":            "terms\n",
 		"go.work":            "go 1.26.0\n\nuse (\n\t.\n\t./driver\n\t./examples\n)\n",
 		"go.mod":             "module ROOT\n\ngo 1.26.0\n",
@@ -128,6 +129,8 @@ func TestAVersionIsTaggedInOneCommitAndLaterPinsFollowIt(t *testing.T) {
 	out := s.mustRelease("pin", "0.2.0")
 	_, err := s.release("dist", "-platforms", "")
 	require.ErrorContains(t, err, "create the tags")
+	_, err = s.release("pin")
+	require.ErrorContains(t, err, "would fall from v0.2.0", "a clone without the tags must not lower the pins")
 	for line := range strings.Lines(out) {
 		if strings.HasPrefix(line, "git tag ") {
 			s.run("git", strings.Fields(line)[1:]...)
@@ -177,6 +180,10 @@ func TestRefusalsChangeNothing(t *testing.T) {
 	_, err := s.release("pin")
 	require.ErrorContains(t, err, "commit or stash")
 	require.Equal(t, "M root.go", s.run("git", "status", "--porcelain"))
+	s.run("git", "checkout", "root.go")
+	s.write(map[string]string{"forgotten.go": "package sample\n"})
+	_, err = s.release("pin")
+	require.ErrorContains(t, err, "forgotten.go")
 
 	s.commit(map[string]string{"examples/go.sum": "", "examples/more.go": "package main\n\nimport _ \"example.com/missing\"\n"})
 	before := s.head()
@@ -190,9 +197,23 @@ func TestAPinThatARebaseHasOrphanedIsReported(t *testing.T) {
 	s := newSample(t)
 	s.mustRelease("pin")
 	s.run("git", "checkout", "--quiet", "--orphan", "squashed")
-	s.run("git", "commit", "--quiet", "-m", "everything")
+	s.runIn(s.dir, []string{"GIT_COMMITTER_DATE=2090-01-01T00:00:00Z"}, "git", "commit", "--quiet", "-m", "everything")
 	_, err := s.release("dist", "-platforms", "")
 	require.ErrorContains(t, err, "run make pins")
 	s.mustRelease("pin")
 	s.mustRelease("dist", "-platforms", "")
+}
+
+func TestANewModuleIsNotOverlooked(t *testing.T) {
+	s := newSample(t)
+	s.commit(map[string]string{"extra/go.mod": "module ROOT/extra\n\ngo 1.26.0\n", "extra/extra.go": "package extra\n\nimport _ \"ROOT\"\n"})
+	_, err := s.release("pin")
+	require.ErrorContains(t, err, "go work use ./extra")
+
+	s.commit(map[string]string{"go.work": "go 1.26.0\n\nuse (\n\t.\n\t./driver\n\t./examples\n\t./extra\n)\n"})
+	_, err = s.release("pin")
+	require.ErrorContains(t, err, `add "require `+rootPath+` v0.0.0"`)
+
+	s.commit(map[string]string{"extra/go.mod": "module ROOT/extra\n\ngo 1.26.0\n\nrequire ROOT v0.0.0\n"})
+	require.Contains(t, s.mustRelease("pin", "v0.1.0"), "git tag extra/v0.1.0 ")
 }

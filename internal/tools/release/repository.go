@@ -66,7 +66,18 @@ func openRepository(dir string) (*repository, error) {
 			}
 		}
 	}
-	return r, nil
+	return r, r.requireAllInWork()
+}
+
+// requireAllInWork refuses a module that go.work omits, which would get neither pins nor tags.
+func (r *repository) requireAllInWork() error {
+	files, err := r.git("ls-files", ":(glob)**/go.mod", ":(glob,exclude)**/testdata/**")
+	for file := range strings.FieldsSeq(files) {
+		if !slices.ContainsFunc(r.modules, func(m *member) bool { return m.dir == path.Dir(file) }) {
+			return fmt.Errorf("go.work omits the module of %s: run go work use ./%s", file, path.Dir(file))
+		}
+	}
+	return err
 }
 
 // member returns the module with this path, or nil if the module is a third party's.
@@ -139,8 +150,8 @@ func (r *repository) readWork() (*modfile.WorkFile, error) {
 }
 
 // requireClean refuses uncommitted changes, which no version would contain.
-func (r *repository) requireClean() error {
-	changes, err := r.git("status", "--porcelain", "--untracked-files=no")
+func (r *repository) requireClean(untracked string) error {
+	changes, err := r.git("status", "--porcelain", untracked)
 	if err == nil && changes != "" {
 		err = fmt.Errorf("a version contains only what is committed; commit or stash these changes first:\n%s", changes)
 	}
