@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/sqltable"
@@ -86,7 +87,15 @@ type SQLOffsets struct {
 
 	table   sqltable.Table
 	writer  sqltable.Writer
-	located sync.Map // the progressTable of each name that was claimed
+	located atomic.Pointer[sync.Map] // a pointer keeps the struct comparable
+}
+
+// tables returns the progressTable of each name that was claimed.
+func (o *SQLOffsets) tables() *sync.Map {
+	if o.located.Load() == nil {
+		o.located.CompareAndSwap(nil, new(sync.Map))
+	}
+	return o.located.Load()
 }
 
 // Claim implements [Offsets].
@@ -130,7 +139,7 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 		return Progress{}, err
 	}
 	c.table = table
-	o.located.Store(name, table)
+	o.tables().Store(name, table)
 	return r.progress, nil
 }
 

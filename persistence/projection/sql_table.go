@@ -34,7 +34,7 @@ func (o *SQLOffsets) tableOf(ctx context.Context, name string) (progressTable, e
 	if t := callOf(ctx).table; t.name != "" {
 		return t, nil
 	}
-	if t, ok := o.located.Load(name); ok {
+	if t, ok := o.tables().Load(name); ok {
 		return t.(progressTable), nil
 	}
 	found, err := o.table.Find(ctx, o.DB, o.Schema, "projection", createTable)
