@@ -2,6 +2,7 @@ package remote_test
 
 import (
 	"bytes"
+	"cmp"
 	"reflect"
 	"strings"
 	"sync"
@@ -41,6 +42,8 @@ var negativeMeans = map[string]bool{
 }
 
 func TestNegativeSettingsAreRefused(t *testing.T) {
+	// A deprecated field is validated as the field that replaces it.
+	replacements := map[string]string{"OrdinaryLanes": "Connections", "Patience": "BackpressureTimeout", "RenewEvery": "RotateEvery"}
 	typ := reflect.TypeFor[remote.Config]()
 	for n := range typ.NumField() {
 		field := typ.Field(n)
@@ -50,10 +53,11 @@ func TestNegativeSettingsAreRefused(t *testing.T) {
 		t.Run(field.Name, func(t *testing.T) {
 			var cfg remote.Config
 			reflect.ValueOf(&cfg).Elem().Field(n).SetInt(-1)
-			if negativeMeans[field.Name] {
+			name := cmp.Or(replacements[field.Name], field.Name)
+			if negativeMeans[name] {
 				require.NoError(t, cfg.Validate())
 			} else {
-				require.ErrorContains(t, cfg.Validate(), field.Name)
+				require.ErrorContains(t, cfg.Validate(), name)
 			}
 		})
 	}
