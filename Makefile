@@ -9,8 +9,9 @@ ci: ## everything that must hold before a change lands
 	.ci/run
 
 # Many tests wait for servers and timeouts, so more packages run at once than there are processors.
+# make lint runs vet.
 test: ## the tests of every module (TESTFLAGS=-count=1)
-	go test -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -timeout 15m $(TESTFLAGS) work
+	go test -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -vet=off -timeout 15m $(TESTFLAGS) work
 
 race: ## the tests of the library and the simulator under the race detector
 	.ci/run --only fullrace
