@@ -47,7 +47,10 @@ func parseCalendar(expression, zone string) (c calendar, err error) {
 	if c.zone, err = loadZone(strings.TrimSpace(zone)); err != nil {
 		return c, err
 	}
-	parser := cron.NewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.Extended | cron.DowOrDom)
+	parser, err := cron.TryNewParser(cron.Minute | cron.Hour | cron.Dom | cron.Month | cron.Dow | cron.Descriptor | cron.Extended | cron.DowOrDom)
+	if err != nil {
+		return c, err
+	}
 	schedule, err := parser.WithMaxSearchYears(searchYears).Parse("TZ=UTC " + strings.Join(fields, " "))
 	if err != nil {
 		return c, fmt.Errorf("Cron is %q: %w; %s", expression, err, cronForm)
