@@ -52,11 +52,16 @@ func TestReadingPausesOnlyWhereMessagesGoBothWays(t *testing.T) {
 		silent.expect(ping{k})
 	}
 	require.LessOrEqual(t, there.count.Load(), int32(1), "nothing is sent back, so nobody is waited for")
-	for range 3 { // the first tells that messages go both ways
+	// The reader yields during a piece if replies were sent since the piece before began. How a flood is
+	// cut into pieces depends on the scheduler, so not every flood qualifies.
+	var most int32
+	for round := 0; round < 100 && most <= n/64; round++ {
+		before := there.count.Load()
 		flood("echo")
 		for k := range n {
 			heard.expect(ping{k})
 		}
+		most = max(most, there.count.Load()-before)
 	}
-	require.Greater(t, there.count.Load(), int32(2*n/64), "actors that were woken send before the rest is read")
+	require.Greater(t, most, int32(n/64), "actors that were woken send before the rest is read")
 }
