@@ -20,9 +20,11 @@ import (
 const (
 	// rangeSQL returns the last position that was issued, the one after which ?1 isn't part of the
 	// history, and the end of a window of at most ?2 events unless that reaches the last event.
+	// With min and max in place of LIMIT 1, SQLite scans the range for each page.
 	rangeSQL = `SELECT (` + issuedSQL + `),
 	(SELECT previous FROM (SELECT previous FROM era WHERE base > ?1 ORDER BY base LIMIT 1) WHERE previous < ?1),
-	(SELECT (SELECT max(position) FROM event WHERE position < first + ?2) FROM (SELECT min(position) AS first FROM event WHERE position > ?1)
+	(SELECT (SELECT position FROM event WHERE position < first + ?2 ORDER BY position DESC LIMIT 1)
+		FROM (SELECT position AS first FROM event WHERE position > ?1 ORDER BY position LIMIT 1)
 		WHERE ?2 > 0 AND first + ?2 <= (SELECT max(position) FROM event))`
 
 	// In the following statements, ?1 and ?2 are the range, ?3 to ?7 the filter, and ?8 the most rows.
