@@ -70,6 +70,12 @@ func (b *browser) run(steps ...chromedp.Action[chromedp.Void]) {
 	result(b, chromedp.Steps(steps...))
 }
 
+// press activates a button through the DOM. A mouse click goes to coordinates, and misses if the page
+// is redrawn meanwhile.
+func press(selector string) chromedp.Action[chromedp.Void] {
+	return chromedp.Evaluate[chromedp.Void](fmt.Sprintf("document.querySelector(%q).click()", selector))
+}
+
 // result runs an action and returns its result.
 func result[T any](b *browser, action chromedp.Action[T]) T {
 	b.t.Helper()

@@ -61,7 +61,7 @@ func TestPages(t *testing.T) {
 	b.size(1280, 800)
 	b.run(chromedp.Navigate(s.url + "/dashboard/#journal?node=10.0.0.2:2551"))
 	b.sees(soon, "this node shows no events")
-	b.run(chromedp.Click(chromedp.CSS(".tools button:last-child")), chromedp.SendKeys(chromedp.CSS("#token"), "another token\r"))
+	b.run(press(".tools button:last-child"), chromedp.SendKeys(chromedp.CSS("#token"), "another token\r"))
 	b.sees(soon, "That isn't the token of this node.", "Alive")
 	b.picture("refused")
 }
@@ -102,7 +102,7 @@ func TestProfiles(t *testing.T) {
 			const select = document.querySelector("select[name=" + name + "]");
 			select.value = value;
 			select.dispatchEvent(new Event("change"));
-		}`), chromedp.Click(chromedp.CSS(".filters button")))
+		}`), press(".filters button"))
 		b.sees(soon, "Save "+kind+"-10.0.0.2_2551")
 		b.picture("profile-" + kind)
 		if kind == "goroutine" {
