@@ -82,14 +82,7 @@ func (h *hints) announce() {
 		ctx, cancel := context.WithTimeout(h.ctx, h.cfg.timeout())
 		_, _ = h.pool.Exec(ctx, announceSQL, h.cfg.schema(), h.sender) // readers poll as well
 		cancel()
-		h.pause(announceEvery)
-	}
-}
-
-func (h *hints) pause(d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-h.ctx.Done():
+		sleep(h.ctx, announceEvery)
 	}
 }
 
@@ -107,7 +100,7 @@ func (h *hints) listen() {
 		if h.hear() {
 			failures = 0
 		}
-		h.pause(listenRetry.Delay(failures, nil))
+		sleep(h.ctx, listenRetry.Delay(failures, nil))
 	}
 }
 
