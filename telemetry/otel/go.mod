@@ -7,7 +7,7 @@ replace github.com/troupe-go/troupe => ../..
 require (
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261225222222-fc99e7c0340e
+	github.com/troupe-go/troupe v0.0.0-20261225231214-b752d4256300
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
 	go.opentelemetry.io/otel v1.48.0
 	go.opentelemetry.io/otel/exporters/otlp/otlpmetric/otlpmetrichttp v1.48.0
