@@ -9,10 +9,10 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261225222222-fc99e7c0340e
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261225224737-4f1fcad85388
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261225224737-4f1fcad85388
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261225224737-4f1fcad85388
+	github.com/troupe-go/troupe v0.0.0-20261225231214-b752d4256300
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261225231232-602fd38a3d19
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261225231232-602fd38a3d19
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261225231232-602fd38a3d19
 	github.com/zclconf/go-cty v1.19.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
 	go.opentelemetry.io/otel v1.48.0
