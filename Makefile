@@ -22,11 +22,11 @@ fresh: ## new seeds for every simulated scenario (SEEDS=2000)
 fuzz: ## every fuzz target for a while (FUZZTIME=60s)
 	.ci/fuzz $(or $(FUZZTIME),60s)
 
-lint: ## vet, gofmt, staticcheck, and the rules of internal/tidy
-	.ci/run --only vet,gofmt,staticcheck && go test ./internal/tidy
+lint: ## vet, gofmt, staticcheck, and the rules of internal/tools/lint
+	.ci/run --only vet,gofmt,staticcheck && go test ./internal/tools/lint
 
 api: ## record additions to the Go API, configuration keys, commands, routes and metrics in api/; removals are refused
-	go test ./internal/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
+	go test ./internal/tools/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
 
 pins: ## commit new versions for the modules to require of each other; VERSION=v0.3.0 prepares a tagged release
 	GOWORK=off go -C internal/tools/release run . pin $(VERSION)
@@ -51,7 +51,7 @@ kills: ## kill the processes of a bank 60 times under load, and check every acco
 	cd examples && go test -timeout 2h ./bank -run OnPostgreSQL -v -drill.kills $(or $(KILLS),60)
 
 mutants: ## plant mistakes in the protocols, one at a time, and see which the tests catch (MUTANTS=sharding CHECKS=1; an hour for all)
-	nice go run ./internal/mutants -jobs $(or $(JOBS),2) -cheapest $(or $(CHECKS),0) -run '$(MUTANTS)'
+	nice go run ./internal/tools/mutants -jobs $(or $(JOBS),2) -cheapest $(or $(CHECKS),0) -run '$(MUTANTS)'
 
 stops: ## stop a hundred HTTP servers under load, update a cluster ten times, and make ten thousand commits of each kind fail (10 minutes)
 	cd examples && go test -timeout 20m ./artifactstate/internal/httpapi -run StopsUnderLoad -v -stops 100
@@ -65,4 +65,4 @@ cluster: ## measure membership, in processes and in simulation, with plots in /t
 	cd benchmarks && go run ./cluster -plots /tmp/cluster
 
 docs: ## check that the code in README.md and docs/ is code that compiles
-	go test -run Snippets ./internal/tidy
+	go test -run Snippets ./internal/tools/lint

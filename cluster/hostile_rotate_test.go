@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/stranger"
-	"github.com/troupe-go/troupe/internal/testca"
+	"github.com/troupe-go/troupe/internal/testing/rawpeer"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -53,10 +53,10 @@ func TestRotationUnderLoad(t *testing.T) { // R093
 
 	_, err := v.requireRefused(t, shows(old.Issue()), []byte("TRP1"))
 	require.Error(t, err, "the old authority is no longer trusted")
-	for words, verdict := range map[string]byte{memberWords: stranger.KindRefusal, strangerWords: stranger.KindWelcome} {
+	for words, verdict := range map[string]byte{memberWords: rawpeer.KindRefusal, strangerWords: rawpeer.KindWelcome} {
 		g := v.guest("127.0.0.1:1")
 		a := v.beginTLS(shows(next.Issue()), g.Hello()).magic()
-		a.say(stranger.KindProof, stranger.Proof(words, stranger.Dialer, stranger.Transcript(g.Fields(), a.frame(stranger.KindChallenge), a.binding()...))...)
+		a.say(rawpeer.KindProof, rawpeer.Proof(words, rawpeer.Dialer, rawpeer.Transcript(g.Fields(), a.frame(rawpeer.KindChallenge), a.binding()...))...)
 		a.frame(verdict)
 	}
 	authority, secrets = next, []remote.Secret{newSecret}

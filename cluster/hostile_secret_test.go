@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/stranger"
+	"github.com/troupe-go/troupe/internal/testing/rawpeer"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -63,41 +63,41 @@ func (v *victim) falseHandshakes() {
 	{ // what an attacker has seen on the wire
 		g := v.guest(hostileHost + ":1")
 		a := v.begin(g.Hello()).magic()
-		recorded = stranger.Proof(clientWords, stranger.Dialer, stranger.Transcript(g.Fields(), a.frame(stranger.KindChallenge)))
-		a.say(stranger.KindProof, recorded...)
-		a.frame(stranger.KindWelcome)
+		recorded = rawpeer.Proof(clientWords, rawpeer.Dialer, rawpeer.Transcript(g.Fields(), a.frame(rawpeer.KindChallenge)))
+		a.say(rawpeer.KindProof, recorded...)
+		a.frame(rawpeer.KindWelcome)
 	}
 	attacks := []struct {
 		title  string
-		change func(*stranger.Greeting)                                 // before it is sent
-		prove  func(g stranger.Greeting, challenge, said []byte) []byte // nil: the hello is refused before a proof
+		change func(*rawpeer.Greeting)                                 // before it is sent
+		prove  func(g rawpeer.Greeting, challenge, said []byte) []byte // nil: the hello is refused before a proof
 		code   byte
 	}{
-		{title: "a proof that was right once", prove: func(_ stranger.Greeting, _, _ []byte) []byte { return recorded }, code: refusedSecret},
-		{title: "a proof by another secret", prove: func(_ stranger.Greeting, _, said []byte) []byte {
-			return stranger.Proof(strangerWords, stranger.Dialer, said)
+		{title: "a proof that was right once", prove: func(_ rawpeer.Greeting, _, _ []byte) []byte { return recorded }, code: refusedSecret},
+		{title: "a proof by another secret", prove: func(_ rawpeer.Greeting, _, said []byte) []byte {
+			return rawpeer.Proof(strangerWords, rawpeer.Dialer, said)
 		}, code: refusedSecret},
-		{title: "the proof of the other role", prove: func(_ stranger.Greeting, _, said []byte) []byte {
-			return stranger.Proof(memberWords, stranger.Acceptor, said)
+		{title: "the proof of the other role", prove: func(_ rawpeer.Greeting, _, said []byte) []byte {
+			return rawpeer.Proof(memberWords, rawpeer.Acceptor, said)
 		}, code: refusedSecret},
-		{title: "what the other end would say", prove: func(g stranger.Greeting, _, said []byte) []byte {
-			return stranger.Proof(memberWords, stranger.Acceptor, said, []byte{stranger.KindWelcome}, g.Fields())
+		{title: "what the other end would say", prove: func(g rawpeer.Greeting, _, said []byte) []byte {
+			return rawpeer.Proof(memberWords, rawpeer.Acceptor, said, []byte{rawpeer.KindWelcome}, g.Fields())
 		}, code: refusedSecret},
-		{title: "a proof cut short", prove: func(_ stranger.Greeting, _, said []byte) []byte {
-			return stranger.Proof(memberWords, stranger.Dialer, said)[:31]
+		{title: "a proof cut short", prove: func(_ rawpeer.Greeting, _, said []byte) []byte {
+			return rawpeer.Proof(memberWords, rawpeer.Dialer, said)[:31]
 		}, code: refusedSecret},
-		{title: "a proof and more", prove: func(_ stranger.Greeting, _, said []byte) []byte {
-			return append(stranger.Proof(memberWords, stranger.Dialer, said), 0)
+		{title: "a proof and more", prove: func(_ rawpeer.Greeting, _, said []byte) []byte {
+			return append(rawpeer.Proof(memberWords, rawpeer.Dialer, said), 0)
 		}, code: refusedSecret},
-		{title: "an empty proof", prove: func(_ stranger.Greeting, _, _ []byte) []byte { return nil }, code: refusedSecret},
-		{title: "the version raised on the way", prove: func(g stranger.Greeting, challenge, _ []byte) []byte {
+		{title: "an empty proof", prove: func(_ rawpeer.Greeting, _, _ []byte) []byte { return nil }, code: refusedSecret},
+		{title: "the version raised on the way", prove: func(g rawpeer.Greeting, challenge, _ []byte) []byte {
 			g.Version-- // the dialer claims an older version
-			return stranger.Proof(memberWords, stranger.Dialer, stranger.Transcript(g.Fields(), challenge))
-		}, change: func(g *stranger.Greeting) { g.Version++ }, code: refusedSecret},
-		{title: "no proof on offer", change: func(g *stranger.Greeting) { g.Features &^= 1 }, code: refusedSecret},
-		{title: "another cluster", change: func(g *stranger.Greeting) { g.Cluster = "village" }, code: refusedCluster},
-		{title: "another address", change: func(g *stranger.Greeting) { g.To = v.nodes[1].Self().Addr }, code: refusedAddress},
-		{title: "the node's own identity", change: func(g *stranger.Greeting) { g.Addr, g.UID = v.target, v.nodes[0].System().UID() }, code: refusedSelf},
+			return rawpeer.Proof(memberWords, rawpeer.Dialer, rawpeer.Transcript(g.Fields(), challenge))
+		}, change: func(g *rawpeer.Greeting) { g.Version++ }, code: refusedSecret},
+		{title: "no proof on offer", change: func(g *rawpeer.Greeting) { g.Features &^= 1 }, code: refusedSecret},
+		{title: "another cluster", change: func(g *rawpeer.Greeting) { g.Cluster = "village" }, code: refusedCluster},
+		{title: "another address", change: func(g *rawpeer.Greeting) { g.To = v.nodes[1].Self().Addr }, code: refusedAddress},
+		{title: "the node's own identity", change: func(g *rawpeer.Greeting) { g.Addr, g.UID = v.target, v.nodes[0].System().UID() }, code: refusedSelf},
 	}
 	for _, c := range attacks {
 		v.t.Log(c.title)
@@ -107,15 +107,15 @@ func (v *victim) falseHandshakes() {
 		}
 		a := v.begin(g.Hello()).magic()
 		if c.prove != nil {
-			challenge := a.frame(stranger.KindChallenge)
-			a.say(stranger.KindProof, c.prove(g, challenge, stranger.Transcript(g.Fields(), challenge))...)
+			challenge := a.frame(rawpeer.KindChallenge)
+			a.say(rawpeer.KindProof, c.prove(g, challenge, rawpeer.Transcript(g.Fields(), challenge))...)
 		}
 		a.refused(c.code)
 	}
 	require.EqualValues(v.t, len(attacks), v.stats().Refused-before, "each is counted")
 	for _, said := range [][]byte{message("test.whoAreYou", 0x80), systemFrame(1, systemStop, 0, "/user/echo", "/user/x"), v.guest(hostileHost + ":1").Hello()[4:]} {
 		a := v.begin(v.guest(hostileHost + ":1").Hello()).magic()
-		a.frame(stranger.KindChallenge)
+		a.frame(rawpeer.KindChallenge)
 		_, _ = a.c.Write(said) // in place of a proof
 		a.closed()
 	}
@@ -137,7 +137,7 @@ func (v *victim) impostors() {
 		g := v.guest(member.Self().Addr)
 		g.UID = c.uid
 		a := v.begin(g.Hello()).magic()
-		a.say(stranger.KindProof, stranger.Proof(clientWords, stranger.Dialer, stranger.Transcript(g.Fields(), a.frame(stranger.KindChallenge)))...)
+		a.say(rawpeer.KindProof, rawpeer.Proof(clientWords, rawpeer.Dialer, rawpeer.Transcript(g.Fields(), a.frame(rawpeer.KindChallenge)))...)
 		a.refused(c.code)
 
 		name := "mortal-" + strings.ReplaceAll(c.title, " ", "-")
@@ -200,7 +200,7 @@ func (v *victim) forgeries() {
 		system(systemStop, "/system/cluster", "/user/x"),
 		system(systemWatch, "/user/other", "/user/x"),
 		system(systemWatch, "/system/cluster", "/user/x"),
-		stranger.Frame(stranger.KindAck, binary.AppendUvarint(nil, 1<<40)...), stranger.Frame(stranger.KindNack, 1),
+		rawpeer.Frame(rawpeer.KindAck, binary.AppendUvarint(nil, 1<<40)...), rawpeer.Frame(rawpeer.KindNack, 1),
 	} {
 		_, err := c.Write(frame)
 		require.NoError(v.t, err)

@@ -25,7 +25,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/stranger"
+	"github.com/troupe-go/troupe/internal/testing/rawpeer"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -352,7 +352,7 @@ func TestHostilePort(t *testing.T) {
 		{"silent ones", func() { v.many(func(*rand.Rand) { v.requireClosed(nil) }) }},
 		{"frames of unknown kinds", func() {
 			c := v.introduced(1)
-			lines, junk := v.log.count(), bytes.Repeat(stranger.Frame(200, 1, 2, 3), 1000)
+			lines, junk := v.log.count(), bytes.Repeat(rawpeer.Frame(200, 1, 2, 3), 1000)
 			for {
 				if _, err := c.Write(junk); err != nil {
 					require.NotErrorIs(v.t, err, os.ErrDeadlineExceeded, "the node must close it")
@@ -384,7 +384,7 @@ func TestHostilePort(t *testing.T) {
 				packed := append(binary.AppendUvarint(nil, claimed), 0, 'a', 0x15, 1, 0, 0xff, 0xff)
 				body := append([]byte{0x40, 10}, "/user/echo"...)
 				body = append(append(body, 0, 12), "test.hereIAm"...)
-				_, err := c.Write(stranger.Frame(stranger.KindMessage, append(body, packed...)...))
+				_, err := c.Write(rawpeer.Frame(rawpeer.KindMessage, append(body, packed...)...))
 				require.NoError(v.t, err)
 				_, err = io.Copy(io.Discard, c)
 				require.NotErrorIs(v.t, err, os.ErrDeadlineExceeded, "the node must close it")
@@ -397,7 +397,7 @@ func TestHostilePort(t *testing.T) {
 			forged := messageFrom("/user/echo", g.Addr, g.UID-1, "test.whoAreYou") // in the name of the previous incarnation
 			ended := systemFrame(1, systemTerminated, other.System().UID(), "/system/x", "/user/echo")
 			for range 100 {
-				_, err := c.Write(bytes.Join([][]byte{forged, ended, stranger.Frame(stranger.KindAck, 0xff, 0x7f), stranger.Frame(stranger.KindNack, 1)}, nil))
+				_, err := c.Write(bytes.Join([][]byte{forged, ended, rawpeer.Frame(rawpeer.KindAck, 0xff, 0x7f), rawpeer.Frame(rawpeer.KindNack, 1)}, nil))
 				require.NoError(v.t, err)
 			}
 			v.until("100 forged ones are counted, and 200 acknowledgements of nothing", func() bool {

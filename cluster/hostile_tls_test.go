@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/stranger"
-	"github.com/troupe-go/troupe/internal/testca"
+	"github.com/troupe-go/troupe/internal/testing/rawpeer"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -100,7 +100,7 @@ func TestHostilePortWithTLS(t *testing.T) {
 		t.Run(title+" that is dialed => it gets no message", func(t *testing.T) { v.requireSilent(t, stranger) })
 	}
 	v.bears("a member's certificate without the secret", func() {
-		for _, said := range [][]byte{append([]byte("TRP1"), stranger.Frame(stranger.KindProof, make([]byte, 32)...)...), append([]byte("TRP1"), message("test.hereIAm")...), v.guest(hostileHost + ":1").Hello()} {
+		for _, said := range [][]byte{append([]byte("TRP1"), rawpeer.Frame(rawpeer.KindProof, make([]byte, 32)...)...), append([]byte("TRP1"), message("test.hereIAm")...), v.guest(hostileHost + ":1").Hello()} {
 			_, _ = v.requireRefused(v.t, shows(ca.Issue()), said)
 		}
 	})
@@ -213,7 +213,7 @@ func (v *victim) falseNames(ca *testca.Authority) {
 			binding = c.binding(binding)
 		}
 		if c.as != otherHost {
-			a.say(stranger.KindProof, stranger.Proof(memberWords, stranger.Dialer, stranger.Transcript(g.Fields(), a.frame(stranger.KindChallenge), binding...))...)
+			a.say(rawpeer.KindProof, rawpeer.Proof(memberWords, rawpeer.Dialer, rawpeer.Transcript(g.Fields(), a.frame(rawpeer.KindChallenge), binding...))...)
 		}
 		a.refused(c.code)
 	}

@@ -10,15 +10,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/stranger"
+	"github.com/troupe-go/troupe/internal/testing/rawpeer"
 )
 
 // The wire protocol, implemented independently from docs/reference/wire.md. If a node
 // refuses a client that follows that page, either the page or the code is wrong.
 
 // guest is the greeting of a node that belongs to the victims' cluster.
-func (v *victim) guest(addr string) stranger.Greeting {
-	return stranger.Greeting{Version: 1, Stream: 1, System: "town", Cluster: "town", Addr: addr, To: v.target, UID: freshUID(), Features: 1 | 2}
+func (v *victim) guest(addr string) rawpeer.Greeting {
+	return rawpeer.Greeting{Version: 1, Stream: 1, System: "town", Cluster: "town", Addr: addr, To: v.target, UID: freshUID(), Features: 1 | 2}
 }
 
 func freshUID() uint64 { return uint64(time.Now().UnixNano()) | 1 }
@@ -41,20 +41,20 @@ func (v *victim) begin(said []byte) answer {
 }
 
 func (a answer) say(kind byte, body ...byte) {
-	_, _ = a.c.Write(stranger.Frame(kind, body...)) // the test reads the reaction
+	_, _ = a.c.Write(rawpeer.Frame(kind, body...)) // the test reads the reaction
 }
 
 // magic reads the beginning of the other direction.
 func (a answer) magic() answer {
 	a.v.t.Helper()
-	require.NoError(a.v.t, stranger.ReadMagic(a.c))
+	require.NoError(a.v.t, rawpeer.ReadMagic(a.c))
 	return a
 }
 
 // frame reads the next frame, which has to be of that kind.
 func (a answer) frame(kind byte) []byte {
 	a.v.t.Helper()
-	got, body, err := stranger.ReadFrame(a.c)
+	got, body, err := rawpeer.ReadFrame(a.c)
 	require.NoError(a.v.t, err)
 	require.Equal(a.v.t, kind, got, "the kind of the frame")
 	return body
@@ -63,7 +63,7 @@ func (a answer) frame(kind byte) []byte {
 // refused requires a refusal, and the end of the connection.
 func (a answer) refused(code byte) {
 	a.v.t.Helper()
-	require.Equal(a.v.t, code, a.frame(stranger.KindRefusal)[0], "why it is refused")
+	require.Equal(a.v.t, code, a.frame(rawpeer.KindRefusal)[0], "why it is refused")
 	a.closed()
 }
 
@@ -77,19 +77,19 @@ func (a answer) closed() {
 	}
 }
 
-// enter has a stranger.Greeting let in, with the proof of a secret if one is demanded.
-func (v *victim) enter(g stranger.Greeting, secret string) answer {
+// enter has a rawpeer.Greeting let in, with the proof of a secret if one is demanded.
+func (v *victim) enter(g rawpeer.Greeting, secret string) answer {
 	v.t.Helper()
 	a := v.begin(g.Hello()).magic()
 	if secret != "" {
-		said := stranger.Transcript(g.Fields(), a.frame(stranger.KindChallenge))
-		a.say(stranger.KindProof, stranger.Proof(secret, stranger.Dialer, said)...)
-		body := a.frame(stranger.KindWelcome)
+		said := rawpeer.Transcript(g.Fields(), a.frame(rawpeer.KindChallenge))
+		a.say(rawpeer.KindProof, rawpeer.Proof(secret, rawpeer.Dialer, said)...)
+		body := a.frame(rawpeer.KindWelcome)
 		fields, proof := body[:len(body)-32], body[len(body)-32:]
-		require.Equal(v.t, stranger.Proof(secret, stranger.Acceptor, said, []byte{stranger.KindWelcome}, fields), proof, "the node proves itself")
+		require.Equal(v.t, rawpeer.Proof(secret, rawpeer.Acceptor, said, []byte{rawpeer.KindWelcome}, fields), proof, "the node proves itself")
 		return a
 	}
-	a.frame(stranger.KindWelcome)
+	a.frame(rawpeer.KindWelcome)
 	return a
 }
 
@@ -114,16 +114,16 @@ func (v *victim) introduced(stream byte) net.Conn {
 
 // message is a frame for the echo actor with a body of a type.
 func message(typeName string, body ...byte) []byte {
-	return stranger.Message("/user/echo", typeName, body...)
+	return rawpeer.Message("/user/echo", typeName, body...)
 }
 
 // messageFrom is a message that claims to come from an actor of a third node.
 func messageFrom(path, addr string, uid uint64, typeName string) []byte {
-	b := append(stranger.AppendString([]byte{3 << 2}, path), 0)
-	b = stranger.AppendString(stranger.AppendString(b, "town"), addr)
+	b := append(rawpeer.AppendString([]byte{3 << 2}, path), 0)
+	b = rawpeer.AppendString(rawpeer.AppendString(b, "town"), addr)
 	b = binary.BigEndian.AppendUint64(b, uid)
-	b = append(stranger.AppendString(b, "/user/echo"), 0)
-	return stranger.Frame(stranger.KindMessage, stranger.AppendString(b, typeName)...)
+	b = append(rawpeer.AppendString(b, "/user/echo"), 0)
+	return rawpeer.Frame(rawpeer.KindMessage, rawpeer.AppendString(b, typeName)...)
 }
 
 // Kinds of system messages.
@@ -136,7 +136,7 @@ const (
 // systemFrame is a system message to an actor of the incarnation uid (0: any).
 func systemFrame(seq, kind byte, uid uint64, path, from string) []byte {
 	b := binary.BigEndian.AppendUint64([]byte{seq, kind, 0}, uid)
-	b = append(stranger.AppendString(b, path), 0, 0)
-	b = append(stranger.AppendString(b, from), 0)
-	return stranger.Frame(stranger.KindSystem, append(b, 0, 0)...)
+	b = append(rawpeer.AppendString(b, path), 0, 0)
+	b = append(rawpeer.AppendString(b, from), 0)
+	return rawpeer.Frame(rawpeer.KindSystem, append(b, 0, 0)...)
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
-	"github.com/troupe-go/troupe/internal/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
 // SB-5: the time that a margin must cover follows from the settings.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/bound"
+	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
 // commands are the golden bytes of the messages that control a cluster, and of those with

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/troupe-go/troupe/internal/bound"
+	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
 // recursive is a second, simpler implementation of walk.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/frozen"
+	"github.com/troupe-go/troupe/internal/testing/frozen"
 )
 
 func TestKeysAndVariablesAreAPI(t *testing.T) {

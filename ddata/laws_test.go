@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/ddata/ddatatest"
-	"github.com/troupe-go/troupe/internal/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
 // lawful checks a type of package ddata with the kit for types of one's own.

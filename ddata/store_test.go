@@ -15,7 +15,7 @@ import (
 
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/ddata/ddatatest"
-	"github.com/troupe-go/troupe/internal/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/testkit"
 )
 

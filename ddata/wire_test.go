@@ -10,8 +10,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/core"
-	"github.com/troupe-go/troupe/internal/bound"
-	"github.com/troupe-go/troupe/internal/wiretest"
+	"github.com/troupe-go/troupe/internal/testing/bound"
+	"github.com/troupe-go/troupe/internal/testing/wiretest"
 )
 
 func wireScope(t testing.TB) codec.Scope {

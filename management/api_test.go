@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/frozen"
+	"github.com/troupe-go/troupe/internal/testing/frozen"
 	"github.com/troupe-go/troupe/management"
 )
 

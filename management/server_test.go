@@ -22,7 +22,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clustermetrics"
-	"github.com/troupe-go/troupe/internal/testca"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/testkit"

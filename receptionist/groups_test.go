@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/receptionist"
 	"github.com/troupe-go/troupe/testkit"
 )

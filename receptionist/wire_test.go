@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/wiretest"
+	"github.com/troupe-go/troupe/internal/testing/wiretest"
 )
 
 func wireScope(t testing.TB) codec.Scope {

@@ -10,7 +10,7 @@ import (
 
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/receptionist"
 	"github.com/troupe-go/troupe/testkit"
 )

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/benchmarks/internal/openloop"
-	"github.com/troupe-go/troupe/internal/stranger"
+	"github.com/troupe-go/troupe/internal/testing/rawpeer"
 )
 
 // attack is something that a stranger, or a misbehaving peer, does to the port of a node.
@@ -173,7 +173,7 @@ func (k knock) random() {
 }
 
 func (k knock) slowly() {
-	said := append([]byte(stranger.Magic+"\x00\x00\x08\x00\x01"), make([]byte, 2048)...)
+	said := append([]byte(rawpeer.Magic+"\x00\x00\x08\x00\x01"), make([]byte, 2048)...)
 	for n := 0; n < len(said) && time.Now().Before(k.end); n++ {
 		if _, err := k.conn.Write(said[n : n+1]); err != nil {
 			return
@@ -199,8 +199,8 @@ func (k knock) closedWithin(d time.Duration) bool {
 
 func (k knock) length() {
 	lengths := []uint32{0, 1, 4<<10 + 1, 1<<31 - 1, 1<<32 - 1}
-	b := binary.BigEndian.AppendUint32([]byte(stranger.Magic), lengths[k.i%len(lengths)])
-	k.say(append(b, stranger.KindHello))
+	b := binary.BigEndian.AppendUint32([]byte(rawpeer.Magic), lengths[k.i%len(lengths)])
+	k.say(append(b, rawpeer.KindHello))
 }
 
 func (k knock) otherProtocol() {
@@ -225,26 +225,26 @@ func (k knock) nameless() {
 func (k knock) nothing() { k.closedWithin(stormPatience) }
 
 // greeting is the hello of a node that listens nowhere. It is always the same one.
-func (k knock) greeting() stranger.Greeting {
-	return stranger.Greeting{
+func (k knock) greeting() rawpeer.Greeting {
+	return rawpeer.Greeting{
 		Version: 1, Stream: 1, System: town, Cluster: town, Addr: attackerHost + ":1", To: k.target, UID: 7, Features: 1,
 	}
 }
 
 func (k knock) falseProof() {
-	_, _ = stranger.Prove(k.conn, k.greeting(), falseWords)
+	_, _ = rawpeer.Prove(k.conn, k.greeting(), falseWords)
 	k.say(nil)
 }
 
-func (k knock) unknownKinds() { k.flood(bytes.Repeat(stranger.Frame(200, 1, 2, 3), floodFrames)) }
+func (k knock) unknownKinds() { k.flood(bytes.Repeat(rawpeer.Frame(200, 1, 2, 3), floodFrames)) }
 
 func (k knock) unknownTypes() {
-	k.flood(bytes.Repeat(stranger.Message("/user/a0", "no.such.type", 1, 2, 3), floodMessages))
+	k.flood(bytes.Repeat(rawpeer.Message("/user/a0", "no.such.type", 1, 2, 3), floodMessages))
 }
 
 // flood sends bytes as a peer that was let in.
 func (k knock) flood(b []byte) {
-	if kind, err := stranger.Prove(k.conn, k.greeting(), secretWords); err != nil || kind != stranger.KindWelcome {
+	if kind, err := rawpeer.Prove(k.conn, k.greeting(), secretWords); err != nil || kind != rawpeer.KindWelcome {
 		return
 	}
 	_, _ = k.conn.Write(b)

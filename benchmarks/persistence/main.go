@@ -23,7 +23,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/pgtest"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
 // options are the flags.

@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
-	"github.com/troupe-go/troupe/internal/servertest"
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/testkit"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/bound"
+	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
 const gossipName = "troupe.clustermetrics.Gossip.v1"

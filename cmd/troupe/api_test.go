@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/frozen"
+	"github.com/troupe-go/troupe/internal/testing/frozen"
 )
 
 func TestCommandsAndFlagsAreAPI(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/frozen"
+	"github.com/troupe-go/troupe/internal/testing/frozen"
 )
 
 var update = flag.Bool("update", false, "record new flags in the folder api")

@@ -20,7 +20,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/load"
-	"github.com/troupe-go/troupe/internal/servertest"
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
 var rollout = flag.Bool("rollout", false, "let Kubernetes update a deployment under load, and undo it, which takes two minutes")

@@ -26,7 +26,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/load"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
-	"github.com/troupe-go/troupe/internal/pgtest"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
 var (

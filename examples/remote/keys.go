@@ -21,7 +21,7 @@ import (
 
 // testKeys issues a certificate for this machine from an authority whose key lies
 // beside it: good for trying things out, and for nothing else. It uses the standard
-// library instead of our internal/testca, so that you can copy this folder into a module
+// library instead of our internal/testing/testca, so that you can copy this folder into a module
 // of your own.
 func testKeys(dir, name string) (*transport.Keys, error) {
 	ca, caKey, err := authority(dir)

@@ -1,6 +1,5 @@
-// Package bound tests that decoders keep to their limits: input from a network or a disk
-// must not make a process allocate out of proportion to the length of the input.
+// Package bound is empty. The tests of released nested modules import this path, so go mod tidy
+// needs the package when a program combines such a module with a newer root module.
 //
-// While [Allocation] runs, nothing else in the process may allocate: no parallel tests,
-// no running systems.
+// Deprecated: The code is in internal/testing/bound.
 package bound

@@ -1,12 +1,5 @@
-// Package pgtest starts a private PostgreSQL server for tests.
+// Package pgtest is empty. The tests of released nested modules import this path, so go mod tidy
+// needs the package when a program combines such a module with a newer root module.
 //
-// A package's TestMain calls [Setup]; each test then gets its own database from
-// [Database]. The server keeps its data in a temporary folder, runs as an ordinary user
-// and ends with the test binary. Without PostgreSQL such tests are skipped, and say what
-// to install; with CI=true they fail.
-//
-// If TROUPE_POSTGRES has the URL of a server, the tests use that server; its user must be
-// allowed to create databases.
-//
-// Read pgtest.go, server.go, standby.go, proxy.go, process_linux.go, process_other.go.
+// Deprecated: The code is in internal/testing/pgtest.
 package pgtest

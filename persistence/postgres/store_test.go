@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/lease/leasetest"
 	"github.com/troupe-go/troupe/config"
-	"github.com/troupe-go/troupe/internal/pgtest"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/persistence/postgres"

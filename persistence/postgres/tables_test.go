@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/pgtest"
 	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
 func TestTableTransactionsHaveAnIdleTimeout(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"os"
 
-	"github.com/troupe-go/troupe/internal/testca"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 

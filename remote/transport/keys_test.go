@@ -7,7 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/internal/testca"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 )
 
 func TestKeyWatchLoadsWhatHasChanged(t *testing.T) {

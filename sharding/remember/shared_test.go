@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/ddata/ddatatest"
-	"github.com/troupe-go/troupe/internal/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/sharding/remember/remembertest"
 )

@@ -3,7 +3,7 @@ package keys
 import (
 	"errors"
 
-	"github.com/troupe-go/troupe/internal/testca"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 

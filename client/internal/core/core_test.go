@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/bound"
+	"github.com/troupe-go/troupe/internal/testing/bound"
 )
 
 // full has a value in each field.

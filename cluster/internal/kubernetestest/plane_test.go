@@ -17,7 +17,7 @@ import (
 	authorization "k8s.io/api/authorization/v1"
 	core "k8s.io/api/core/v1"
 
-	"github.com/troupe-go/troupe/internal/servertest"
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/testkit"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/lease/kubernetes"
 	"github.com/troupe-go/troupe/cluster/lease/leasetest"
-	"github.com/troupe-go/troupe/internal/servertest"
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/testkit"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/bound"
-	"github.com/troupe-go/troupe/internal/wiretest"
+	"github.com/troupe-go/troupe/internal/testing/bound"
+	"github.com/troupe-go/troupe/internal/testing/wiretest"
 )
 
 var aStream = core.Stream{Producer: 1, Attempt: 2}

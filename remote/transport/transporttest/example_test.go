@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/goleak"
 
-	"github.com/troupe-go/troupe/internal/testca"
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/remote/transport/transporttest"
 	"github.com/troupe-go/troupe/testkit/memnet"

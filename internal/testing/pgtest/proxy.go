@@ -1,0 +1,110 @@
+package pgtest
+
+import (
+	"fmt"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"testing"
+
+	"github.com/troupe-go/troupe/internal/testing/servertest"
+)
+
+// Proxy starts a [Pooler] in front of a database, and returns the URL through it.
+func Proxy(t testing.TB, database string) string {
+	t.Helper()
+	return StartPooler(t, database).URL()
+}
+
+// Pooler is PgBouncer. It shares two connections among all clients, and lends one for each transaction.
+type Pooler struct {
+	config, url string
+	port        int
+	process     *os.Process
+}
+
+// StartPooler starts PgBouncer in front of a database, until the test ends. Without PgBouncer the test is
+// skipped; with CI=true it fails.
+func StartPooler(t testing.TB, database string) *Pooler {
+	t.Helper()
+	program, err := exec.LookPath("pgbouncer")
+	if err != nil {
+		if os.Getenv("CI") == "true" {
+			t.Fatal(err)
+		}
+		t.Skip("no PgBouncer: install it (Debian: apt-get install pgbouncer)")
+	}
+	as, err := ordinary()
+	if err != nil {
+		t.Fatal(err)
+	}
+	u, err := url.Parse(database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	port, err := freePort()
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir, err := os.MkdirTemp("", "pgtest")
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.RemoveAll(dir) })
+	u.Host = fmt.Sprintf("127.0.0.1:%d", port)
+	p := &Pooler{config: filepath.Join(dir, "proxy.ini"), url: u.String(), port: port}
+	p.configure(t, database)
+	if err := os.Chmod(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	cmd := as.command(program, "--quiet", p.config)
+	ended, err := servertest.Run(cmd)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		<-ended
+	})
+	if !answers(port, ended) {
+		t.Fatal("PgBouncer accepts no connections")
+	}
+	p.process = cmd.Process
+	return p
+}
+
+// URL returns the URL of the database through the pooler.
+func (p *Pooler) URL() string { return p.url }
+
+// Redirect changes the configuration to the server of another database, and has the pooler reload it.
+func (p *Pooler) Redirect(t testing.TB, database string) {
+	t.Helper()
+	p.configure(t, database)
+	if err := p.process.Signal(syscall.SIGHUP); err != nil {
+		t.Fatal(err)
+	}
+}
+
+func (p *Pooler) configure(t testing.TB, database string) {
+	t.Helper()
+	u, err := url.Parse(database)
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := fmt.Sprintf(`[databases]
+* = host=%s port=%s user=%s
+[pgbouncer]
+listen_addr = 127.0.0.1
+listen_port = %d
+unix_socket_dir =
+auth_type = any
+pool_mode = transaction
+default_pool_size = 2
+server_login_retry = 1
+`, u.Hostname(), u.Port(), u.User.Username(), p.port)
+	if err := os.WriteFile(p.config, []byte(text), 0o644); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,157 @@
+package servertest
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/testing/testca"
+)
+
+// KubernetesVar names the environment variable with the folder of the programs of Kubernetes.
+const KubernetesVar = "TROUPE_KUBERNETES"
+
+// ControlPlane is a Kubernetes cluster whose machines exist on paper only: nothing runs in its pods.
+type ControlPlane struct {
+	Addr  string // of the Kubernetes API
+	Audit string // the file in which the API notes all requests, as JSON, one a line
+
+	kubectl, config string
+	authority       string // the file with the certificate that clients trust
+	token           string // of the administrator
+	client          *platform.Client
+}
+
+// Kubernetes starts the Kubernetes API with its usual authorization, the controllers of deployments,
+// service accounts and services, and the scheduler, which has three machines. It looks for the
+// programs in the folder that [KubernetesVar] names. If the variable isn't set, it looks for them in
+// PATH, and skips the test if they aren't there.
+func Kubernetes(t testing.TB) *ControlPlane {
+	t.Helper()
+	server, controllers := kubernetesProgram(t, "kube-apiserver"), kubernetesProgram(t, "kube-controller-manager")
+	scheduler, kubectl := kubernetesProgram(t, "kube-scheduler"), kubernetesProgram(t, "kubectl")
+	etcd := etcdCluster(t, kubernetesProgram(t, "etcd"), 1)[0].URL
+	dir, addr := t.TempDir(), freeAddrs(t, 1)[0]
+	in := func(name string) string { return filepath.Join(dir, name) }
+	ca, certs := testca.New("127.0.0.1"), testca.Dir(dir)
+	cert, key, authority := certs.Files()
+	p, trust, url := &ControlPlane{Addr: addr, Audit: in("audit"), kubectl: kubectl, config: in("config"), authority: authority, token: rand.Text()},
+		&tls.Config{RootCAs: ca.Pool()}, "https://"+addr
+	err := errors.Join(certs.Show(ca.Issue()), certs.Trust(ca),
+		os.WriteFile(in("tokens"), []byte(p.token+",admin,1,system:masters\n"), 0o600),
+		os.WriteFile(in("policy"), []byte(`{"apiVersion":"audit.k8s.io/v1","kind":"Policy","omitStages":["RequestReceived"],"rules":[{"level":"Metadata"}]}`), 0o600),
+		os.WriteFile(p.config, fmt.Appendf(nil, `{"apiVersion":"v1","kind":"Config","current-context":"test",
+			"clusters":[{"name":"test","cluster":{"server":%q,"certificate-authority":%q}}],
+			"users":[{"name":"admin","user":{"token":%q}}],
+			"contexts":[{"name":"test","context":{"cluster":"test","user":"admin"}}]}`, url, authority, p.token), 0o600))
+	if err == nil {
+		p.client, err = platform.NewClient(url, platform.Transport(trust))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(p.client.Close)
+	_, port, _ := net.SplitHostPort(addr)
+	api := serve(t, server, "--etcd-servers", etcd, "--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--secure-port", port,
+		"--tls-cert-file", cert, "--tls-private-key-file", key, "--token-auth-file", in("tokens"), "--authorization-mode", "RBAC",
+		"--service-account-issuer", "https://kubernetes.default.svc", "--service-account-key-file", cert, "--service-account-signing-key-file", key,
+		"--service-cluster-ip-range", "10.96.0.0/16", "--audit-policy-file", in("policy"), "--audit-log-path", p.Audit)
+	api.trust = trust
+	api.healthy(t, url+"/readyz")
+	serve(t, controllers, "--kubeconfig", p.config, "--leader-elect=false", "--secure-port", "0",
+		"--controllers", "deployment-controller,replicaset-controller,serviceaccount-controller,endpointslice-controller")
+	for _, name := range []string{"a", "b", "c"} {
+		if err := p.addMachine(name); err != nil {
+			t.Fatal(err)
+		}
+	}
+	serve(t, scheduler, "--kubeconfig", p.config, "--leader-elect=false", "--secure-port", "0")
+	return p
+}
+
+func (p *ControlPlane) addMachine(name string) error {
+	size := object{"cpu": "64", "memory": "256Gi", "pods": "100"}
+	return errors.Join(
+		p.Do("", http.MethodPost, "/api/v1/nodes", object{"metadata": object{"name": name, "labels": object{"kubernetes.io/hostname": name}}}, &object{}),
+		p.Do("", http.MethodPatch, "/api/v1/nodes/"+name, object{"spec": object{"taints": nil}}, &object{}), // the one of machines that aren't ready
+		p.Do("", http.MethodPatch, "/api/v1/nodes/"+name+"/status", object{"status": object{"capacity": size, "allocatable": size}}, &object{}))
+}
+
+// Kubectl returns a command that runs kubectl as an administrator.
+func (p *ControlPlane) Kubectl(args ...string) *exec.Cmd {
+	return exec.Command(p.kubectl, append([]string{"--kubeconfig", p.config}, args...)...)
+}
+
+// Do sends a request as the administrator, or as a user for whom he speaks, and decodes the
+// answer.
+func (p *ControlPlane) Do(as, method, path string, body, answer any) error {
+	header := map[string]string{"Authorization": "Bearer " + p.token}
+	if as != "" {
+		header["Impersonate-User"] = as
+	}
+	if method == http.MethodPatch {
+		header["Content-Type"] = "application/merge-patch+json"
+	}
+	_, err := p.client.Do(context.Background(), platform.Request{Method: method, Path: path, Header: header, Body: body}, answer)
+	return err
+}
+
+// object is a part of an object in JSON.
+type object = map[string]any
+
+// Mount writes the files of a service account, as Kubernetes does in each pod. The token is for the
+// Kubernetes API unless another audience is named.
+func (p *ControlPlane) Mount(dir, namespace, account string, audience ...string) error {
+	var request struct{ Status struct{ Token string } }
+	path := fmt.Sprintf("/api/v1/namespaces/%s/serviceaccounts/%s/token", namespace, account)
+	err := p.Do("", http.MethodPost, path, object{"spec": object{"audiences": audience}}, &request)
+	authority, failed := os.ReadFile(p.authority)
+	for name, text := range map[string]string{"namespace": namespace, "token": request.Status.Token, "ca.crt": string(authority)} {
+		err = errors.Join(err, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	return errors.Join(err, failed)
+}
+
+// Report says that a pod runs, as its machine does, and whether it is ready.
+func (p *ControlPlane) Report(namespace, pod, ip string, ready bool) error {
+	condition := object{"type": "Ready", "status": "False", "lastTransitionTime": time.Now().UTC().Format(time.RFC3339)}
+	if ready {
+		condition["status"] = "True"
+	}
+	return p.Do("", http.MethodPatch, podPath(namespace, pod)+"/status", object{"status": object{
+		"phase": "Running", "podIP": ip, "podIPs": []object{{"ip": ip}}, "conditions": []object{condition},
+	}}, &object{})
+}
+
+// Ended says that the processes of a pod have ended, after somebody has deleted it.
+func (p *ControlPlane) Ended(namespace, pod string) error {
+	return p.Do("", http.MethodDelete, podPath(namespace, pod)+"?gracePeriodSeconds=0", nil, &object{})
+}
+
+func podPath(namespace, pod string) string { return "/api/v1/namespaces/" + namespace + "/pods/" + pod }
+
+func kubernetesProgram(t testing.TB, name string) string {
+	t.Helper()
+	if folder := os.Getenv(KubernetesVar); folder != "" {
+		path, err := exec.LookPath(filepath.Join(folder, name))
+		if err != nil {
+			t.Fatalf("%s: %v", KubernetesVar, err)
+		}
+		return path
+	}
+	path, err := exec.LookPath(name)
+	if err != nil {
+		t.Skipf("no %s: install kubernetes-server, kubernetes-client and etcd from conda-forge, and name their folder in %s", name, KubernetesVar)
+	}
+	return path
+}

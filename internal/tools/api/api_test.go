@@ -1,0 +1,173 @@
+package api
+
+import (
+	"flag"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/frozen"
+)
+
+const (
+	module = "github.com/troupe-go/troupe/"
+	root   = "../../.."
+)
+
+var update = flag.Bool("update", false, "record additions in the folder api")
+
+// private are import paths that users don't import.
+var private = regexp.MustCompile(`/(internal|examples|benchmarks)(/|$)`)
+
+// crossing returns the internal packages that another module imports. A user can combine an old
+// version of the importing module with a new root module, so these packages are frozen too.
+func crossing(all []listed) map[string]bool {
+	moduleOf, found := map[string]string{}, map[string]bool{}
+	for _, p := range all {
+		moduleOf[p.ImportPath] = p.Module.Path
+	}
+	for _, p := range all {
+		if private.MatchString(p.Module.Path) {
+			continue
+		}
+		for _, imported := range p.Imports {
+			if strings.HasPrefix(imported, module) && private.MatchString(imported) && moduleOf[imported] != p.Module.Path {
+				found[imported] = true
+			}
+		}
+	}
+	return found
+}
+
+// recordOf returns the name of a package's file in the folder api.
+func recordOf(importPath string) string {
+	return strings.ReplaceAll(strings.TrimPrefix(importPath, module), "/", ".") + ".txt"
+}
+
+// public returns the descriptions of the frozen packages, by the names of their files in the
+// folder api.
+func public(t *testing.T) map[string]description {
+	t.Helper()
+	all := list(t)
+	imports := newLoader(t, all)
+	packages, known, shared := map[string]*types.Package{}, aliases{}, crossing(all)
+	for _, p := range all {
+		if !strings.HasPrefix(p.ImportPath, module) || p.Name == "main" {
+			continue
+		}
+		_, unrecorded := os.Stat(filepath.Join(root, "api", recordOf(p.ImportPath)))
+		if private.MatchString(p.ImportPath) && !shared[p.ImportPath] && unrecorded != nil {
+			continue
+		}
+		pkg, err := imports.Import(p.ImportPath)
+		require.NoError(t, err)
+		packages[recordOf(p.ImportPath)] = pkg
+		if !isInternal(pkg) {
+			known.collect(pkg)
+		}
+	}
+	descriptions := map[string]description{}
+	for file, pkg := range packages {
+		d := describe(pkg, known)
+		if isInternal(pkg) {
+			d.internal = nil // its importers can name internal types
+		}
+		descriptions[file] = d
+	}
+	return descriptions
+}
+
+func TestPublicAPI(t *testing.T) {
+	folder := filepath.Join(root, "api")
+	descriptions := public(t)
+	for file, d := range descriptions {
+		t.Run(strings.TrimSuffix(file, ".txt"), func(t *testing.T) {
+			t.Logf("%d exported names", d.names)
+			for _, line := range d.internal {
+				t.Errorf("names a type of an internal package, which users can't: %s", line)
+			}
+			frozen.Check(t, file, d.lines, *update)
+		})
+	}
+	files, err := filepath.Glob(filepath.Join(folder, "*.txt"))
+	require.NoError(t, err)
+	for _, path := range files {
+		if _, ok := descriptions[filepath.Base(path)]; !ok {
+			t.Errorf("%s: the package was removed, which breaks released programs; restore it and mark it as deprecated", path)
+		}
+	}
+}
+
+func TestDescribe(t *testing.T) {
+	const code = `package p
+type hidden struct{}
+func (hidden) Promoted() {}
+type T[M any] struct { A, b int; hidden; Inner }
+type Inner struct{}
+func (Inner) Visible() {}
+func (*T[M]) Do(what M, more ...string) (err error) { return nil }
+type I interface { F(a int) bool; g() }
+type Number interface { ~int | ~string }
+type Alias = map[string]int
+type Word string
+func (Word) Len() int { return 0 }
+const C Word = "c"
+var V []int
+func G[K comparable](a, b K) {}
+func unseen() {}
+`
+	fset := token.NewFileSet()
+	file, err := parser.ParseFile(fset, "p.go", code, 0)
+	require.NoError(t, err)
+	pkg, err := (&types.Config{}).Check("p", fset, []*ast.File{file}, nil)
+	require.NoError(t, err)
+	d := describe(pkg, nil)
+	require.Equal(t, 9, d.names)
+	require.Empty(t, d.internal)
+	require.Equal(t, []string{
+		`const C Word = "c"`,
+		`func G[K comparable](K, K)`,
+		`method (*T) Do(M, ...string) error`,
+		`method (Inner) Visible()`,
+		`method (T) Promoted()`,
+		`method (Word) Len() int`,
+		`type Alias = map[string]int`,
+		`type I interface, F(int) bool`,
+		`type I interface, which only this package implements`,
+		`type Inner struct`,
+		`type Number interface{~int | ~string}`,
+		`type T struct, A int`,
+		`type T struct, embeds Inner`,
+		`type T[M any] struct`,
+		`type Word string`,
+		`var V []int`,
+	}, d.lines)
+}
+
+func TestDescribeFindsInternalTypes(t *testing.T) {
+	inner := types.NewPackage("example.com/m/internal/wire", "wire")
+	reader := types.NewNamed(types.NewTypeName(token.NoPos, inner, "Reader", nil), types.NewStruct(nil, nil), nil)
+	pkg := types.NewPackage("example.com/m/p", "p")
+	pkg.Scope().Insert(types.NewVar(token.NoPos, pkg, "R", reader))
+	pkg.Scope().Insert(types.NewVar(token.NoPos, pkg, "S", types.Typ[types.String]))
+	require.Equal(t, []string{"var R wire.Reader"}, describe(pkg, nil).internal)
+
+	pkg = types.NewPackage("example.com/m/p", "p")
+	pkg.Scope().Insert(types.NewVar(token.NoPos, pkg, "R", reader))
+	alias := types.NewTypeName(token.NoPos, pkg, "Public", nil)
+	types.NewAlias(alias, reader)
+	pkg.Scope().Insert(alias)
+	known := aliases{}
+	known.collect(pkg)
+	d := describe(pkg, known)
+	require.Empty(t, d.internal)
+	require.Equal(t, []string{"type Public struct", "var R Public"}, d.lines)
+}

@@ -1,0 +1,83 @@
+package lint
+
+// core reports whether the code in a folder also runs in the simulator. There,
+// time, randomness, scheduling, the wire and the disk come in through injected
+// interfaces only.
+func core(dir string) bool {
+	for _, tree := range []string{
+		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
+		"delivery", "testkit", "persistence", "internal/intern", "internal/memory", "internal/phi", "internal/roster", "internal/wire",
+	} {
+		if within(dir, tree) {
+			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode")
+		}
+	}
+	return false
+}
+
+// The kinds of nondeterminism that must be injected.
+const (
+	clock      = "clock"      // package time, context deadlines
+	chance     = "chance"     // random numbers that no seed determines
+	goroutine  = "goroutine"  // go statements and what makes goroutines
+	choice     = "choice"     // select over several channels
+	machine    = "machine"    // environment, process, host
+	allocation = "allocation" // unsafe
+)
+
+// implementation is a file that implements an injected dependency, or has another good reason
+// to use what core packages must not use.
+type implementation struct {
+	path   string
+	kind   string
+	reason string
+}
+
+var injected = []implementation{
+	{"actor/clock.go", clock, "the production clock"},
+	{"actor/internal/ending/ending.go", goroutine, "the context of an ask is the caller's: package context reports its end on a goroutine of its own"},
+	{"actor/system.go", chance, "the UID and the seed of a system whose Config names none"},
+	{"actor/system.go", goroutine, "the context of Stop is the caller's: package context reports its end on a goroutine of its own"},
+	{"actor/sched_workers.go", goroutine, "the workers of the production executor"},
+	{"actor/sched_spare.go", goroutine, "spare workers of the production executor"},
+	{"actor/sched_watchdog.go", clock, "the watchdog for slow turns of the production executor"},
+	{"actor/sched_monitor.go", clock, "the monitor that starts spare workers measures real time"},
+	{"cluster/lease/leasetest/kit.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
+	{"ddata/ddatatest/store.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
+	{"internal/intern/map.go", machine, "unused values are removed by the garbage collector; nothing depends on when"},
+	{"internal/memory/memory.go", machine, "it reads the memory limit and use of the process"},
+	{"persistence/internal/groupcommit/queue.go", choice, "callers of stores that write on goroutines of their own; no simulated store uses it"},
+	{"persistence/internal/paging/replay.go", goroutine, "stores read from databases on goroutines; no simulated store uses it"},
+	{"persistence/internal/purge/purge.go", goroutine, "stores remove rows in the background; no simulated store uses it"},
+	{"persistence/internal/purge/purge.go", clock, "the size of a step follows the real time of the disk"},
+	{"persistence/internal/purge/purge.go", choice, "the work in the background waits for an id, or for its end"},
+	{"persistence/memory_query.go", chance, "the id of a journal must differ from those in other processes; ids are only compared"},
+	{"persistence/persistencetest/faulty.go", choice, "a slow call ends with its time or its context; it runs in tests only"},
+	{"persistence/persistencetest/projection.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
+	{"persistence/persistencetest/query.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
+	{"persistence/persistencetest/race.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
+	{"remote/nonce.go", chance, "nonces must be unpredictable, so they can't come from a seed"},
+	{"remote/transport/conn.go", goroutine, "reading and writing a socket block"},
+	{"remote/transport/conn.go", clock, "deadlines of sockets are in the machine's time"},
+	{"remote/transport/conn.go", choice, "a socket has bytes to write, or is closed"},
+	{"remote/transport/tcp.go", goroutine, "accepting and connecting block"},
+	{"remote/transport/tcp.go", clock, "a listener that fails waits before it goes on"},
+	{"remote/transport/tcp.go", choice, "a listener waits, or is closed"},
+	{"remote/transport/tlsconn.go", clock, "deadlines of sockets are in the machine's time"},
+	{"testkit/memnet/conn.go", goroutine, "a connection in memory has a goroutine for each direction, as TCP has"},
+	{"testkit/memnet/conn.go", choice, "a direction has bytes to write, or is closed"},
+	{"testkit/memnet/memnet.go", goroutine, "a dialer learns of the outcome on another goroutine"},
+	{"testkit/netfault/link.go", clock, "it delays bytes of real sockets"},
+	{"testkit/netfault/link.go", goroutine, "writing to a real socket blocks"},
+	{"testkit/netfault/proxy.go", goroutine, "reading from real sockets blocks"},
+	{"testkit/eventually.go", clock, "polls a condition in the test's own time"},
+	{"testkit/logs.go", clock, "a test waits for log lines in its own time"},
+	{"testkit/accounting.go", clock, "before it fails a test, it waits for senders outside of the system"},
+	{"testkit/probe.go", clock, "a probe waits on the test's goroutine, in real time"},
+	{"testkit/probe.go", choice, "a probe waits for a message or for its timeout"},
+	{"testkit/stepper.go", goroutine, "a turn of an actor alone may end its goroutine, which must not be the test's"},
+	{"testkit/simtest/run.go", clock, "reports seeds per minute and ends a seed that hangs; nothing inside the world sees it"},
+	{"testkit/simtest/run.go", machine, "ends a seed that takes too much memory; nothing inside the world sees it"},
+	{"testkit/simtest/wall.go", allocation, "package time can't make an instant with a changed wall clock"},
+	{"testkit/simtest/strand.go", goroutine, "a strand is a coroutine: exactly one of them runs"},
+}

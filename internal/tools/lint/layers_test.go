@@ -1,0 +1,183 @@
+package lint
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// layers: a package belongs to the longest entry that contains it. It may import only entries
+// of a lower layer, layer 0, and its own entry. Some entries are for packages that don't exist
+// yet.
+var layers = map[string]int{
+	"codec":    0,
+	"internal": 0,
+
+	"actor":              1,
+	"cluster/membership": 1,
+	"remote/transport":   1,
+
+	"remote":          2,
+	"router":          2,
+	"pubsub":          2,
+	"persistence":     2,
+	"testkit":         2,
+	"cluster/audit":   2,
+	"cluster/downing": 2,
+	"cluster/lease":   2,
+	"internal/roster": 2,
+
+	"cluster":              3,
+	"fencing":              3,
+	"persistence/postgres": 3,
+	"persistence/sqlite":   3,
+
+	"cluster/clustermetrics":       4,
+	"cluster/clusterrouter":        4,
+	"internal/testing/clustertest": 4,
+
+	"singleton": 4,
+	"ddata":     4,
+
+	"sharding":     5,
+	"receptionist": 5,
+
+	"client":               6,
+	"delivery":             6,
+	"cluster/bootstrap":    6,
+	"persistence/reminder": 6,
+
+	"management":        7,
+	"testkit/simtest":   7,
+	"testkit/multinode": 7,
+
+	"config":         8,
+	"telemetry/otel": 8,
+
+	"cmd":        9,
+	"benchmarks": 9, // they also measure in the simulator
+	"examples":   9, // programs use all packages
+}
+
+// layerOf returns the entry for a package's folder.
+func layerOf(dir string) (entry string, ok bool) {
+	for e := range layers {
+		if within(dir, e) && len(e) > len(entry) {
+			entry, ok = e, true
+		}
+	}
+	return entry, ok
+}
+
+// checkLayers checks what each non-test file imports from this repository. Tests may import
+// higher layers, because users don't get them.
+func checkLayers(all []*source) []finding {
+	var out []finding
+	for _, s := range all {
+		if s.isTest() {
+			continue
+		}
+		mine, ok := layerOf(s.dir())
+		if !ok && s.dir() != "." {
+			out = append(out, s.found(s.ast.Name, "package folder %s has no layer: give it one in internal/tools/lint/layers_test.go", s.dir()))
+			continue
+		}
+		for _, spec := range s.ast.Imports {
+			p, _ := strconv.Unquote(spec.Path.Value)
+			dir, ours := strings.CutPrefix(p, module+"/")
+			if !ours {
+				continue
+			}
+			theirs, ok := layerOf(dir)
+			switch {
+			case !ok:
+				out = append(out, s.found(spec, "import of %s, which has no layer", p))
+			case theirs == mine || layers[theirs] == 0 || layers[theirs] < layers[mine]:
+			case s.isDeprecated() && layers[theirs] == layers[mine]: // an alias for a name that has moved sideways
+			default:
+				out = append(out, s.found(spec, "%s (layer %d) imports %s (layer %d): import only lower layers; define an interface where it is used, or move the type down",
+					mine, layers[mine], theirs, layers[theirs]))
+			}
+		}
+	}
+	return out
+}
+
+// pure packages contain only values and functions. They get everything else as an argument.
+func pure(dir string) bool {
+	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||
+		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
+		within(dir, "internal/phi") || within(dir, "internal/wire") ||
+		strings.HasSuffix(dir, "/internal/core") || strings.Contains(dir, "/internal/core/")
+}
+
+// impure are packages that pure packages must not import, with everything below them.
+var impure = []string{
+	"net", "os", "io/fs", "io/ioutil", "log", "sync", "syscall", "runtime", "unsafe", "C", "context", "crypto/rand",
+	"hash/maphash", "math/rand", "database/sql", "testing", "github.com/rs/zerolog",
+}
+
+func checkPure(all []*source) []finding {
+	var out []finding
+	for _, s := range all {
+		if s.isTest() || !pure(s.dir()) {
+			continue
+		}
+		for _, spec := range s.ast.Imports {
+			p, _ := strconv.Unquote(spec.Path.Value)
+			if p != "math/rand/v2" && slices.ContainsFunc(impure, func(i string) bool { return within(p, i) }) {
+				out = append(out, s.found(spec, "pure package imports %s: pass the value in, and let the actor around it carry out the effects", p))
+			}
+		}
+	}
+	return out
+}
+
+// foreign are third-party modules, with the folders that may use them outside of tests.
+// Everybody who imports our packages gets these too, so keep the list short.
+var foreign = map[string][]string{
+	"github.com/vmihailenco/msgpack/v5":    {"codec", "actor"},
+	"github.com/vmihailenco/tagparser/v2":  {"codec"}, // msgpack needs it anyway
+	"github.com/rs/zerolog":                {"actor", "remote", "cluster", "singleton", "sharding", "persistence", "router", "testkit", "examples", "benchmarks", "cmd", "config", "management", "internal/testing/clustertest"},
+	"github.com/hashicorp/golang-lru/v2":   {"actor", "sharding", "remote", "persistence", "client", "ddata"},
+	"github.com/cespare/xxhash/v2":         {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
+	"github.com/stretchr/testify":          {"testkit", "persistence/persistencetest", "cluster/lease", "remote/transport/transporttest", "examples/internal/process"},
+	"go.uber.org/goleak":                   {"testkit"},
+	"github.com/klauspost/compress":        {"remote"},
+	"github.com/netresearch/go-cron":       {"persistence/reminder"},
+	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
+	"modernc.org/sqlite":                   {"persistence/sqlite", "examples"},
+	"golang.org/x/sys":                     {"examples/artifactstate/internal/httpapi"}, // a filter of the kernel, in place of deprecated calls of package syscall
+	"golang.org/x/mod":                     {"internal/tools/release"},                  // a module of its own, which users don't fetch
+	"google.golang.org/protobuf":           {"codec/protobuf"},
+	"go.opentelemetry.io/otel":             {"telemetry/otel", "examples/artifactstate"},
+	"go.opentelemetry.io/contrib":          {"examples/artifactstate"},
+	"github.com/HdrHistogram/hdrhistogram": {"examples"},
+	"go.yaml.in/yaml/v3":                   {"config", "cmd"},
+	"github.com/mattn/go-isatty":           {"examples"},
+}
+
+func checkForeign(all []*source) []finding {
+	var out []finding
+	for _, s := range all {
+		if s.isTest() {
+			continue
+		}
+		for _, spec := range s.ast.Imports {
+			p, _ := strconv.Unquote(spec.Path.Value)
+			if first, _, _ := strings.Cut(p, "/"); !strings.Contains(first, ".") || within(p, module) {
+				continue
+			}
+			allowed := false
+			for mod, dirs := range foreign {
+				if strings.HasPrefix(p, mod) {
+					allowed = slices.ContainsFunc(dirs, func(d string) bool { return within(s.dir(), d) })
+				}
+			}
+			if !allowed {
+				out = append(out, s.found(spec, "import of %s in %s: users would pull it in; avoid it, or put the folder into the table in internal/tools/lint/layers_test.go with a decision record", p, s.dir()))
+			}
+		}
+	}
+	return out
+}
