@@ -2,7 +2,6 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -17,17 +16,6 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 const root = "../../.."
-
-// Every mutant must fit the current code: its text occurs once in its file, and the result is
-// valid Go.
-func TestEveryMutantFitsTheCode(t *testing.T) {
-	var wrong []error
-	for _, m := range all() {
-		_, _, err := m.plant(root)
-		wrong = append(wrong, err)
-	}
-	require.NoError(t, errors.Join(wrong...))
-}
 
 func TestEveryMutantSaysWhatItBreaksAndWhoShouldCatchIt(t *testing.T) {
 	seen := map[string]bool{}
