@@ -207,7 +207,7 @@ func TestDirectives(t *testing.T) {
 		directive actor.Directive
 		want      []any
 	}{
-		{"A184: resume keeps the state, and goes on with the next message", actor.Resume, []any{1, 2}},
+		{"resume keeps the state, and goes on with the next message", actor.Resume, []any{1, 2}},
 		{"restart loses it", actor.Restart, []any{1, 1}},
 	} {
 		t.Run(c.title, func(t *testing.T) {
@@ -310,7 +310,7 @@ func TestBudgetStopsAndDeadLettersSayWhy(t *testing.T) {
 func TestBoundedMailboxTellsTheSender(t *testing.T) {
 	sys := newSystem(t)
 	refused := make(chan int, 1)
-	spawn(t, sys, "x", func(ctx *actor.Context) { // F2: 100 to itself, 10 fit
+	spawn(t, sys, "x", func(ctx *actor.Context) { // 100 to itself, 10 fit
 		if ctx.Message() != "go" {
 			return
 		}
@@ -400,7 +400,7 @@ func TestGoRunsElsewhereAndComesBackWithTheSender(t *testing.T) {
 	require.ErrorAs(t, err, &p)
 }
 
-func TestBlockingAsksInsideHandlers(t *testing.T) { // F1
+func TestBlockingAsksInsideHandlers(t *testing.T) {
 	sys := newSystem(t)
 	ninth := spawn(t, sys, "ninth", func(ctx *actor.Context) { ctx.Reply(1) })
 	answers := make(chan error, 800)

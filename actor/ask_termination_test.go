@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-func TestGracefulStop(t *testing.T) { // A095
+func TestGracefulStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		r, pid := spawnRecorder(t, sys, "r")
@@ -24,7 +24,7 @@ func TestGracefulStop(t *testing.T) { // A095
 	})
 }
 
-func TestGracefulStopGivesUp(t *testing.T) { // A095
+func TestGracefulStopGivesUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		release := make(chan struct{})
@@ -63,7 +63,7 @@ func TestGracefulStopInsideATurn(t *testing.T) {
 	require.ErrorIs(t, errs[2], actor.ErrCallCycle)
 }
 
-func TestParentLearnsWhyAChildWasStopped(t *testing.T) { // A129
+func TestParentLearnsWhyAChildWasStopped(t *testing.T) {
 	sys := newSystem(t)
 	boom := errors.New("boom")
 	r := newRecorder()
@@ -90,7 +90,7 @@ func TestParentLearnsWhyAChildWasStopped(t *testing.T) { // A129
 	require.Equal(t, []any{nil, boom}, r.next(t, 1))
 }
 
-func TestWatchConflicts(t *testing.T) { // A128
+func TestWatchConflicts(t *testing.T) {
 	for title, c := range map[string]struct {
 		watch    func(ctx *actor.Context, who actor.PID)
 		conflict bool
@@ -142,7 +142,7 @@ func (l *lateParent) PostStop(ctx *actor.Context) {
 	l.errs <- err
 }
 
-func TestAStoppingActorCannotSpawn(t *testing.T) { // A024
+func TestAStoppingActorCannotSpawn(t *testing.T) {
 	sys := newSystem(t)
 	errs := make(chan error, 2)
 	pid, err := sys.Spawn("x", func() actor.Actor { return &lateParent{errs} })

@@ -80,7 +80,7 @@ func TestDeadlineGoesWithTheRequest(t *testing.T) {
 	})
 }
 
-// A110, A113: an ask to an actor that doesn't exist fails at once, and its message becomes
+// An ask to an actor that doesn't exist fails at once, and its message becomes
 // a dead letter. An ask whose deadline has passed sends nothing.
 func TestAsksOfMissingActors(t *testing.T) {
 	sys := newSystem(t)
@@ -107,7 +107,7 @@ func TestAsksOfMissingActors(t *testing.T) {
 	require.Equal(t, 4, r.count())
 }
 
-// A111: a timeout names the actor, the request and the time waited.
+// A timeout names the actor, the request and the time waited.
 func TestTimeoutsSayWhatWasAsked(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
@@ -120,7 +120,7 @@ func TestTimeoutsSayWhatWasAsked(t *testing.T) {
 	})
 }
 
-// A114: an asker that isn't an actor can't be watched, so its Terminated comes at once.
+// An asker that isn't an actor can't be watched, so its Terminated comes at once.
 func TestWatchingAnAsker(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -139,7 +139,7 @@ func TestWatchingAnAsker(t *testing.T) {
 	require.EqualValues(t, 1, sys.Dropped(actor.DropLateReply))
 }
 
-// A329: continuations run in the order of the answers. A panic in one fails the actor, as in
+// Continuations run in the order of the answers. A panic in one fails the actor, as in
 // any other turn.
 func TestContinuationsAreTurns(t *testing.T) {
 	sys := newSystem(t)
@@ -164,7 +164,7 @@ func TestContinuationsAreTurns(t *testing.T) {
 	require.Equal(t, []any{"fresh", 0, 1, 2, 3, 4, "fresh"}, r.next(t, 7))
 }
 
-// A096: the result of work, or its failure, can be sent to any ref.
+// The result of work, or its failure, can be sent to any ref.
 func TestWorkResultsGoToAnyRef(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()

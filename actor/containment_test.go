@@ -39,7 +39,7 @@ func (f *fragile) Receive(ctx *actor.Context) {
 
 func (f *fragile) Inspect() any { f.bad("Inspect"); return "fine" }
 
-// A006, A009, A057, A058: whether a hook panics or ends its goroutine, the actor goes on as
+// Whether a hook panics or ends its goroutine, the actor goes on as
 // its supervision says, and no signal from the runtime is lost.
 func TestHooksAreContained(t *testing.T) {
 	boom := errors.New("boom")
@@ -94,7 +94,7 @@ func TestHooksAreContained(t *testing.T) {
 	}
 }
 
-// A058: signals that wait behind one that ends the goroutine are handled.
+// Signals that wait behind one that ends the goroutine are handled.
 func TestSignalsOutliveTheGoroutine(t *testing.T) {
 	sys := newSystem(t)
 	for range 100 {
@@ -159,7 +159,7 @@ func TestAFailureCountsOnce(t *testing.T) {
 	require.Equal(t, []any{"failed", 1, 2}, r.next(t, 3))
 }
 
-// A016: the guardians don't handle messages, and no message harms them.
+// The guardians don't handle messages, and no message harms them.
 func TestGuardiansIgnoreMessages(t *testing.T) {
 	sys := newSystem(t)
 	r, observer := spawnRecorder(t, sys, "observer")

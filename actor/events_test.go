@@ -16,7 +16,7 @@ type weather struct{ s string }
 func (s sport) headline() string   { return s.s }
 func (w weather) headline() string { return w.s }
 
-// A262, A272: a subscriber gets each matching event once, until its subscription ends.
+// A subscriber gets each matching event once, until its subscription ends.
 func TestSubscriptions(t *testing.T) {
 	for _, c := range []struct {
 		title string
@@ -73,7 +73,7 @@ func TestSubscriptions(t *testing.T) {
 	}
 }
 
-// A265, A272: stopping a subscriber to dead letters causes no further dead letters, whether
+// Stopping a subscriber to dead letters causes no further dead letters, whether
 // it subscribed itself or through an adapter.
 func TestAStoppedSubscriberCausesNoDeadLetters(t *testing.T) {
 	sys := newSystem(t)

@@ -21,7 +21,7 @@ func around(r *recorder, name string) actor.Intercept {
 	}
 }
 
-func TestInterceptorsWrapEveryBehaviour(t *testing.T) { // A323
+func TestInterceptorsWrapEveryBehaviour(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
 	pid := spawn(t, sys, "x", func(ctx *actor.Context) {
@@ -36,7 +36,7 @@ func TestInterceptorsWrapEveryBehaviour(t *testing.T) { // A323
 	}, r.next(t, 10))
 }
 
-func TestInterceptorsMayChangeAndRefuse(t *testing.T) { // A323
+func TestInterceptorsMayChangeAndRefuse(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
 	hooked := newRecorder()
@@ -72,7 +72,7 @@ func (h *hooks) PreRestart(_ *actor.Context, cause error) { h.hooked.add("restar
 // parcel is a message of another protocol than the actor's own.
 type parcel struct{ weight int }
 
-func TestAdapt(t *testing.T) { // A328
+func TestAdapt(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
 	refs := make(chan actor.Ref[parcel], 2)
@@ -114,7 +114,7 @@ func TestAdapt(t *testing.T) { // A328
 	require.Equal(t, actor.DeadLetter{Message: parcel{1}, To: ref.PID()}, dead.next(t, 1)[0])
 }
 
-func TestAdapterAcrossNodes(t *testing.T) { // A131
+func TestAdapterAcrossNodes(t *testing.T) {
 	_, a, b := twoSystems(t)
 	spawn(t, b, "service", func(ctx *actor.Context) {
 		m := ctx.Message().(number)

@@ -57,7 +57,7 @@ func act(ctx *actor.Context, note func(string)) {
 
 var errBoom = errors.New("boom")
 
-// A320: which hooks run in each incarnation, and in which order.
+// Which hooks run in each incarnation, and in which order.
 func TestLives(t *testing.T) {
 	fails3 := []any{errBoom, errBoom, errBoom}
 	for _, c := range []struct {
@@ -67,22 +67,22 @@ func TestLives(t *testing.T) {
 		send  []any
 		want  []any
 	}{
-		{"A001, A050: three restarts, and no fourth", false, actor.Supervise{MaxRestarts: 3, Within: time.Hour}, append(fails3, errBoom),
+		{"three restarts, and no fourth", false, actor.Supervise{MaxRestarts: 3, Within: time.Hour}, append(fails3, errBoom),
 			[]any{"PreStart 0", "PreRestart 0", "PreStart 1", "PreRestart 1", "PreStart 2", "PreRestart 2", "PreStart 3", "PostStop 3"}},
-		{"A002: without a hook for restarts", true, actor.Supervise{}, []any{errBoom, errBoom, actor.PoisonPill{}},
+		{"without a hook for restarts", true, actor.Supervise{}, []any{errBoom, errBoom, actor.PoisonPill{}},
 			[]any{"PreStart 0", "PostStop 0", "PreStart 1", "PostStop 1", "PreStart 2", "PostStop 2"}},
-		{"A003: never fails", false, actor.Supervise{}, []any{"a", actor.PoisonPill{}}, []any{"PreStart 0", "a 0", "PostStop 0"}},
-		{"A013, A056, A341: killed, and restarted", false, actor.Supervise{Decide: func(error) actor.Directive { return actor.Restart }},
+		{"never fails", false, actor.Supervise{}, []any{"a", actor.PoisonPill{}}, []any{"PreStart 0", "a 0", "PostStop 0"}},
+		{"killed, and restarted", false, actor.Supervise{Decide: func(error) actor.Directive { return actor.Restart }},
 			[]any{actor.Kill{}, "a", actor.PoisonPill{}}, []any{"PreStart 0", "PreRestart 0", "PreStart 1", "a 1", "PostStop 1"}},
-		{"A341: resumed", false, actor.Supervise{Decide: func(error) actor.Directive { return actor.Resume }},
+		{"resumed", false, actor.Supervise{Decide: func(error) actor.Directive { return actor.Resume }},
 			[]any{errBoom, "a", actor.PoisonPill{}}, []any{"PreStart 0", "a 0", "PostStop 0"}},
-		{"A343: no restart at all", false, actor.Supervise{MaxRestarts: -1}, []any{errBoom}, []any{"PreStart 0", "PostStop 0"}},
-		{"A350: stopped by itself", false, actor.Supervise{},
+		{"no restart at all", false, actor.Supervise{MaxRestarts: -1}, []any{errBoom}, []any{"PreStart 0", "PostStop 0"}},
+		{"stopped by itself", false, actor.Supervise{},
 			[]any{func(ctx *actor.Context) { ctx.Stop(ctx.Self()) }}, []any{"PreStart 0", "PostStop 0"}},
-		{"A080, A088: stopped by itself, and revived; a pill ends it", false, actor.Supervise{RestartOnStop: true},
+		{"stopped by itself, and revived; a pill ends it", false, actor.Supervise{RestartOnStop: true},
 			[]any{"a", func(ctx *actor.Context) { ctx.Stop(ctx.Self()) }, "b", actor.PoisonPill{}},
 			[]any{"PreStart 0", "a 0", "PreRestart 0", "PreStart 1", "b 1", "PostStop 1"}},
-		{"A080, A087: revived twice at most", false, actor.Supervise{RestartOnStop: true, MaxRestarts: 2},
+		{"revived twice at most", false, actor.Supervise{RestartOnStop: true, MaxRestarts: 2},
 			[]any{stopSelf, stopSelf, stopSelf},
 			[]any{"PreStart 0", "PreRestart 0", "PreStart 1", "PreRestart 1", "PreStart 2", "PostStop 2"}},
 	} {
@@ -107,7 +107,7 @@ func TestLives(t *testing.T) {
 
 func stopSelf(ctx *actor.Context) { ctx.Stop(ctx.Self()) }
 
-// A080, A081, A345: an actor that RestartOnStop restarts waits for the same backoff as a
+// An actor that RestartOnStop restarts waits for the same backoff as a
 // failed one. Messages that arrive meanwhile are handled afterwards; another stop ends it.
 func TestRevivalWaits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -133,7 +133,7 @@ func TestRevivalWaits(t *testing.T) {
 	})
 }
 
-// A005: a restart undoes Become.
+// A restart undoes Become.
 func TestRestartUndoesBecome(t *testing.T) {
 	sys := newSystem(t)
 	pid := spawn(t, sys, "x", func(ctx *actor.Context) {
@@ -184,7 +184,7 @@ func (n *nested) PreStart(ctx *actor.Context) error {
 	return err
 }
 
-// A010, A011: an actor spawned in a PreStart can be asked at once. If a start fails, the
+// An actor spawned in a PreStart can be asked at once. If a start fails, the
 // children that it has spawned stop too.
 func TestSpawnWhileStarting(t *testing.T) {
 	sys := newSystem(t)
@@ -203,7 +203,7 @@ func TestSpawnWhileStarting(t *testing.T) {
 	}
 }
 
-// A009: the parent learns why a child could not start, with its path and the cause.
+// The parent learns why a child could not start, with its path and the cause.
 func TestTheSpawnerLearnsOfAFailedStart(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -230,7 +230,7 @@ func settle(t *testing.T, sys *actor.System) {
 	require.NoError(t, err)
 }
 
-// A014, A019, A021, A023, A321: children by name.
+// Children by name.
 func TestChildren(t *testing.T) {
 	sys := newSystem(t)
 	nop := func() actor.Actor { return actor.Func(func(*actor.Context) {}) }
@@ -265,7 +265,7 @@ func holder(t *testing.T, sys *actor.System, factory func() actor.Actor) actor.P
 	return pid
 }
 
-// A017: a ref to a stopped actor doesn't keep the actor's memory alive.
+// A ref to a stopped actor doesn't keep the actor's memory alive.
 func TestAStoppedActorIsFreed(t *testing.T) {
 	sys := newSystem(t)
 	pid, gone := func() (actor.PID, weak.Pointer[[1 << 16]byte]) {
@@ -286,7 +286,7 @@ func TestAStoppedActorIsFreed(t *testing.T) {
 	require.Equal(t, "/user/x", pid.Path(), "the ref is still valid")
 }
 
-// A018: if four spawns want a name at once, one gets it.
+// If four spawns want a name at once, one gets it.
 func TestOneOfManyGetsTheName(t *testing.T) {
 	sys := newSystem(t)
 	for round := range 100 {
@@ -316,7 +316,7 @@ func TestOneOfManyGetsTheName(t *testing.T) {
 	}
 }
 
-// A022: no actor is left after many were spawned, got a message and stopped.
+// No actor is left after many were spawned, got a message and stopped.
 func TestManyShortLivedActors(t *testing.T) {
 	const senders, waves, each = 4, 3, 1000
 	sys := newSystem(t)
@@ -362,7 +362,7 @@ func TestManyShortLivedActors(t *testing.T) {
 
 var manySystems = flag.Bool("actor.systems", false, "start and stop a thousand systems")
 
-// A040: systems that have stopped leave no goroutine, and the heap as it was.
+// Systems that have stopped leave no goroutine, and the heap as it was.
 func TestStoppedSystemsLeaveNothing(t *testing.T) {
 	rounds := 100
 	if *manySystems {
@@ -419,7 +419,7 @@ func (b *bottomUp) PreStart(ctx *actor.Context) error {
 func (b *bottomUp) Receive(ctx *actor.Context) { act(ctx, func(string) {}) }
 func (b *bottomUp) PostStop(*actor.Context)    { b.r.add(b.depth) }
 
-// A326: PostStop runs after the children have stopped, with their own hooks, and before
+// PostStop runs after the children have stopped, with their own hooks, and before
 // watchers learn of the end.
 func TestChildrenStopFirst(t *testing.T) {
 	sys := newSystem(t)

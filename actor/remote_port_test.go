@@ -262,7 +262,7 @@ func FuzzLocation(f *testing.F) {
 
 type gossip struct{ N int }
 
-// A265: a dead letter of a protocol is counted and published, but not logged.
+// A dead letter of a protocol is counted and published, but not logged.
 func TestDeadLettersOfProtocolsAreNotLogged(t *testing.T) {
 	var log bytes.Buffer
 	logger := zerolog.New(&log).Level(zerolog.InfoLevel)

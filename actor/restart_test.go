@@ -64,27 +64,27 @@ func TestRestartsSpreadAsSupervisionSays(t *testing.T) {
 		kill   string
 		again  []any
 	}{
-		{"A053: one for one", func(r *recorder) *familyTree {
+		{"one for one", func(r *recorder) *familyTree {
 			return &familyTree{r: r, name: "top", children: []string{"a", "b", "c"}}
 		}, 4, "/user/top/b", []any{"start b"}},
-		{"A054, A063: all for one", func(r *recorder) *familyTree {
+		{"all for one", func(r *recorder) *familyTree {
 			return &familyTree{r: r, name: "top", children: []string{"a", "b", "c"}, group: all}
 		}, 4, "/user/top/b", []any{"start a", "start b", "start c"}},
-		{"A055: all for one below, and only there", func(r *recorder) *familyTree {
+		{"all for one below, and only there", func(r *recorder) *familyTree {
 			return &familyTree{r: r, name: "top", children: []string{"x", "y"}, below: func(name string) *familyTree {
 				return &familyTree{r: r, name: name, children: []string{name + "1", name + "2"}, group: all}
 			}}
 		}, 7, "/user/top/x/x1", []any{"start x1", "start x2"}},
-		{"A072, A344: the middle restarts, with its children", func(r *recorder) *familyTree {
+		{"the middle restarts, with its children", func(r *recorder) *familyTree {
 			return &familyTree{r: r, name: "top", children: []string{"middle"}, below: func(name string) *familyTree {
 				return &familyTree{r: r, name: name, children: []string{"leaf"}}
 			}}
 		}, 3, "/user/top/middle", []any{"start middle", "start leaf"}},
-		{"A063: escalated, the boss restarts with all of its workers", func(r *recorder) *familyTree {
+		{"escalated, the boss restarts with all of its workers", func(r *recorder) *familyTree {
 			return &familyTree{r: r, name: "top", children: []string{"a", "b", "c"},
 				opts: []actor.SpawnOption{actor.Supervise{Decide: func(error) actor.Directive { return actor.Escalate }}}}
 		}, 4, "/user/top/a", []any{"start top", "start a", "start b", "start c"}},
-		{"A065: resumed, it keeps its children", func(r *recorder) *familyTree {
+		{"resumed, it keeps its children", func(r *recorder) *familyTree {
 			return &familyTree{r: r, name: "top", children: []string{"middle"}, below: func(name string) *familyTree {
 				return &familyTree{r: r, name: name, children: []string{"leaf"}}
 			}, opts: []actor.SpawnOption{actor.Supervise{Decide: func(error) actor.Directive { return actor.Resume }}}}
@@ -118,7 +118,7 @@ func TestRestartsSpreadAsSupervisionSays(t *testing.T) {
 	}
 }
 
-// A064: a child with a budget of one restart is stopped by its second failure, and the parent
+// A child with a budget of one restart is stopped by its second failure, and the parent
 // that watches it learns the cause.
 func TestParentLearnsThatRestartsAreUsedUp(t *testing.T) {
 	sys := newSystem(t)
@@ -137,7 +137,7 @@ func TestParentLearnsThatRestartsAreUsedUp(t *testing.T) {
 	require.Equal(t, []any{"PreStart 0", "PreRestart 0", "PreStart 1", "PostStop 1", errBoom}, r.next(t, 5))
 }
 
-// A057, A067, A346: a start that fails is tried again, as the supervision says.
+// A start that fails is tried again, as the supervision says.
 func TestFailedStartsAreRetried(t *testing.T) {
 	always := func(error) actor.Directive { return actor.Restart }
 	n := 0
@@ -147,13 +147,13 @@ func TestFailedStartsAreRetried(t *testing.T) {
 		failures int // of the factory, after the first life
 		lives    bool
 	}{
-		{"A057: until it works", func() actor.Supervise { return actor.Supervise{Decide: always, MaxRestarts: 10} }, 2, true},
-		{"A346: up to the limit", func() actor.Supervise { return actor.Supervise{Decide: always, MaxRestarts: 3} }, 3, false},
-		{"A346: a plain restart gives up", func() actor.Supervise { return actor.Supervise{} }, 1, false},
-		{"A346, A087: with a backoff", func() actor.Supervise {
+		{"until it works", func() actor.Supervise { return actor.Supervise{Decide: always, MaxRestarts: 10} }, 2, true},
+		{"up to the limit", func() actor.Supervise { return actor.Supervise{Decide: always, MaxRestarts: 3} }, 3, false},
+		{"a plain restart gives up", func() actor.Supervise { return actor.Supervise{} }, 1, false},
+		{"with a backoff", func() actor.Supervise {
 			return actor.Supervise{Backoff: actor.Backoff{Min: time.Second, Max: 3 * time.Second}}
 		}, 5, true},
-		{"A067: resumed and restarted in turns", func() actor.Supervise {
+		{"resumed and restarted in turns", func() actor.Supervise {
 			return actor.Supervise{Decide: func(error) actor.Directive {
 				if n++; n%2 == 0 {
 					return actor.Resume
@@ -189,7 +189,7 @@ func TestFailedStartsAreRetried(t *testing.T) {
 	}
 }
 
-// A006: messages that an actor sends to itself in PreStart are handled under its supervision.
+// Messages that an actor sends to itself in PreStart are handled under its supervision.
 func TestMessagesSentInPreStartAreSupervised(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -215,7 +215,7 @@ type lingerer struct{ may <-chan struct{} }
 func (l lingerer) Receive(*actor.Context)  {}
 func (l lingerer) PostStop(*actor.Context) { <-l.may }
 
-// A089, A344: messages that arrive while a failed actor waits for its children to stop are
+// Messages that arrive while a failed actor waits for its children to stop are
 // handled after the restart.
 func TestMessagesWaitForASlowRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -274,7 +274,7 @@ func TestARestartDuringARestartCountsOnce(t *testing.T) {
 	})
 }
 
-// A070: a name stays taken as long as its child lives, even while the supervisor decides.
+// A name stays taken as long as its child lives, even while the supervisor decides.
 func TestTheNameOfALivingChildIsTaken(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -293,7 +293,7 @@ func TestTheNameOfALivingChildIsTaken(t *testing.T) {
 	require.Equal(t, []any{"PreStart 0", true, "PostStop 0"}, r.next(t, 3))
 }
 
-// A083, A342, A349: Decide can choose a directive for each cause.
+// Decide can choose a directive for each cause.
 func TestEachCauseHasItsDirective(t *testing.T) {
 	stop, escalate := errors.New("stop"), errors.New("escalate")
 	decide := func(err error) actor.Directive {
@@ -315,7 +315,7 @@ func TestEachCauseHasItsDirective(t *testing.T) {
 		{errBoom, []any{"top 0", "child 0", "alive 0"}},
 		{stop, []any{"top 0", "child 0"}},
 		{escalate, []any{"top 0", "child 0", "top 1", "child 1"}},
-		{func(ctx *actor.Context) { // A130: it watches, and does not handle the end
+		{func(ctx *actor.Context) { // it watches, and does not handle the end
 			dead := spawn(t, ctx, "", func(*actor.Context) {})
 			ctx.Stop(dead)
 			ctx.Watch(dead)

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-func TestDedicatedIsABulkhead(t *testing.T) { // A069, A186
+func TestDedicatedIsABulkhead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		var mu sync.Mutex
@@ -60,7 +60,7 @@ func TestDedicatedIsABulkhead(t *testing.T) { // A069, A186
 	})
 }
 
-func TestDedicatedActorIsAnActor(t *testing.T) { // A069, A190
+func TestDedicatedActorIsAnActor(t *testing.T) {
 	for title, option := range map[string]actor.SpawnOption{
 		"dedicated": actor.Dedicated{Class: "c", Goroutines: 1}, "pinned": actor.Pinned{},
 	} {
@@ -102,7 +102,7 @@ func TestDedicatedActorIsAnActor(t *testing.T) { // A069, A190
 	}
 }
 
-func TestPinnedActorsKeepTheirThread(t *testing.T) { // A190
+func TestPinnedActorsKeepTheirThread(t *testing.T) {
 	sys := newSystem(t)
 	inside, release := make(chan struct{}, 2), make(chan struct{})
 	wait := func(ctx *actor.Context) {

@@ -57,7 +57,7 @@ func paths(pids []actor.PID) (all []string) {
 	return all
 }
 
-func TestSelectionMatches(t *testing.T) { // A145, A149
+func TestSelectionMatches(t *testing.T) {
 	sys, _ := grove(t)
 	for pattern, want := range map[string][]string{
 		"/user/top":              {"/user/top"},
@@ -80,11 +80,11 @@ func TestSelectionMatches(t *testing.T) { // A145, A149
 	}
 }
 
-func TestSelectionRelativeToAnActor(t *testing.T) { // A145
+func TestSelectionRelativeToAnActor(t *testing.T) {
 	sys, _ := grove(t)
 	for pattern, want := range map[string][]string{
 		"x1":         {"/user/top/a1/x1"},
-		"x1#17":      {"/user/top/a1/x1"}, // A144
+		"x1#17":      {"/user/top/a1/x1"},
 		"./x1":       {"/user/top/a1/x1"},
 		"x1/y/..":    {"/user/top/a1/x1"},
 		"../b":       {"/user/top/b"},
@@ -110,7 +110,7 @@ func TestSelectionRefusesBadPatterns(t *testing.T) {
 	}
 }
 
-func TestSelectionResolves(t *testing.T) { // A145, A146, A147
+func TestSelectionResolves(t *testing.T) {
 	sys, top := grove(t)
 	sel, err := sys.Select("/user/top/b")
 	require.NoError(t, err)
@@ -133,7 +133,7 @@ func TestSelectionResolves(t *testing.T) { // A145, A146, A147
 	require.ErrorIs(t, first.TryTell("x"), actor.ErrStopped)
 }
 
-func TestSelectionFansOutAndKeepsTheSender(t *testing.T) { // A112, A149, A150
+func TestSelectionFansOutAndKeepsTheSender(t *testing.T) {
 	sys, _ := grove(t)
 	sel, err := sys.Select("/user/top/a*/x*")
 	require.NoError(t, err)
@@ -157,7 +157,7 @@ func TestSelectionFansOutAndKeepsTheSender(t *testing.T) { // A112, A149, A150
 	require.Contains(t, path, "/user/top/a")
 }
 
-func TestSelectionWithoutMatches(t *testing.T) { // A147, A149
+func TestSelectionWithoutMatches(t *testing.T) {
 	sys, _ := grove(t)
 	r, dead := spawnRecorder(t, sys, "dead")
 	actor.Subscribe[actor.DeadLetter](sys, dead)
@@ -175,7 +175,7 @@ func TestSelectionWithoutMatches(t *testing.T) { // A147, A149
 	require.Equal(t, actor.ActorIdentity{ID: 7}, id)
 }
 
-func TestSelectionAcrossNodes(t *testing.T) { // A145, A149
+func TestSelectionAcrossNodes(t *testing.T) {
 	_, a, b := twoSystems(t)
 	for _, name := range []string{"shop-1", "shop-2", "bank"} {
 		spawn(t, b, name, func(ctx *actor.Context) { ctx.Reply(ctx.Name()) })
@@ -221,7 +221,7 @@ func TestTerminatedOnTheWireKeepsItsCause(t *testing.T) {
 }
 
 // Whoever asks whether an actor is there gets an answer either way, so nothing is lost.
-func TestAQuestionForNobodyIsNoDeadLetter(t *testing.T) { // A147
+func TestAQuestionForNobodyIsNoDeadLetter(t *testing.T) {
 	_, a, b := twoSystems(t)
 	there := spawn(t, b, "there", func(*actor.Context) {})
 	require.NoError(t, actor.GracefulStop(t.Context(), there))

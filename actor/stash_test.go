@@ -38,7 +38,7 @@ func stasher(t *testing.T, sys *actor.System, r *recorder, opts ...actor.SpawnOp
 	return pid
 }
 
-// A201: a message can be stashed only once.
+// A message can be stashed only once.
 func TestStashTwice(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -58,7 +58,7 @@ func TestStashTwice(t *testing.T) {
 	require.Equal(t, []any{nil, actor.ErrStashed, nil, actor.ErrStashed}, r.next(t, 4))
 }
 
-// A202, A347: a restart keeps the stash, even if the actor fails again and again while it
+// A restart keeps the stash, even if the actor fails again and again while it
 // unstashes.
 func TestARestartKeepsTheStash(t *testing.T) {
 	sys := newSystem(t)
@@ -73,7 +73,7 @@ func TestARestartKeepsTheStash(t *testing.T) {
 	require.Equal(t, []any{"fresh", 1, "fresh", 2, "fresh", 3}, r.next(t, 6))
 }
 
-// A207: an actor that is resumed while it unstashes continues with the next message.
+// An actor that is resumed while it unstashes continues with the next message.
 func TestUnstashingGoesOnWhenResumed(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -84,7 +84,7 @@ func TestUnstashingGoesOnWhenResumed(t *testing.T) {
 	require.Equal(t, []any{"fresh", 1, 2}, r.next(t, 3))
 }
 
-// A205: the methods of the stash. Unstashing takes the messages that are there, and keeps those
+// The methods of the stash. Unstashing takes the messages that are there, and keeps those
 // that are stashed meanwhile.
 func TestStash(t *testing.T) {
 	sys := newSystem(t)
@@ -129,7 +129,7 @@ func TestStash(t *testing.T) {
 	require.Equal(t, []any{"fresh", 0}, r.next(t, 2))
 }
 
-// A206: messages that are in the stash when the actor stops become dead letters.
+// Messages that are in the stash when the actor stops become dead letters.
 func TestTheStashOfAStoppedActor(t *testing.T) {
 	sys := newSystem(t)
 	pid := stasher(t, sys, newRecorder())
@@ -140,7 +140,7 @@ func TestTheStashOfAStoppedActor(t *testing.T) {
 	require.EqualValues(t, 3, sys.Dropped(actor.DropStopped))
 }
 
-// A200: stashing keeps the order of a protocol that opens, writes and closes.
+// Stashing keeps the order of a protocol that opens, writes and closes.
 func TestStashKeepsTheOrderOfAProtocol(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()

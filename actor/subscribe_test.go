@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A264: a subscription ends when its actor stops, without waiting for the next event. An actor
+// A subscription ends when its actor stops, without waiting for the next event. An actor
 // that has stopped can't subscribe.
 func TestSubscriptionsEndWithTheirActor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

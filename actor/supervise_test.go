@@ -44,11 +44,11 @@ func TestDecide(t *testing.T) {
 		{"old restarts don't count", Supervise{MaxRestarts: 2, Within: time.Minute}, ago(time.Second, 60*time.Second), boom, Restart, 0},
 		{"without a window all restarts count", Supervise{MaxRestarts: 2}, ago(time.Hour, 2*time.Hour), boom, Stop, 0},
 		{"third restart in a row", Supervise{Backoff: backoff}, history{attempt: 2, last: now}, boom, Restart, 400 * time.Millisecond},
-		{"A061: without a limit, the window says nothing", Supervise{Within: time.Second}, ago(0, 0, 0, 0, 0), boom, Restart, 0},
-		{"A061: a limit without end", Supervise{MaxRestarts: 1, Within: 1 << 62}, ago(1000 * time.Hour), boom, Stop, 0},
-		{"A061: never, whatever the window", Supervise{MaxRestarts: -1, Within: time.Second}, history{}, boom, Stop, 0},
-		{"A349: a death pact that may be recovered from", Supervise{Decide: func(error) Directive { return Restart }}, history{}, ErrDeathPact, Restart, 0},
-		{"A123: a death pact", Supervise{}, history{}, ErrDeathPact, Stop, 0},
+		{"without a limit, the window says nothing", Supervise{Within: time.Second}, ago(0, 0, 0, 0, 0), boom, Restart, 0},
+		{"a limit without end", Supervise{MaxRestarts: 1, Within: 1 << 62}, ago(1000 * time.Hour), boom, Stop, 0},
+		{"never, whatever the window", Supervise{MaxRestarts: -1, Within: time.Second}, history{}, boom, Stop, 0},
+		{"a death pact that may be recovered from", Supervise{Decide: func(error) Directive { return Restart }}, history{}, ErrDeathPact, Restart, 0},
+		{"a death pact", Supervise{}, history{}, ErrDeathPact, Stop, 0},
 		{"delay has an upper bound", Supervise{Backoff: backoff}, history{attempt: 60, last: now}, boom, Restart, time.Second},
 		{"goes on after a run that was as long as the longest delay", Supervise{Backoff: backoff}, history{attempt: 2, last: now.Add(-time.Second)}, boom, Restart, 400 * time.Millisecond},
 		{"starts over after a long run", Supervise{Backoff: backoff}, history{attempt: 5, last: now.Add(-2 * time.Second)}, boom, Restart, 100 * time.Millisecond},
@@ -70,7 +70,7 @@ func TestDecideDoesNotChangeItsInput(t *testing.T) {
 	require.Equal(t, []time.Time{now, now}, after.restarts)
 }
 
-// A062, A087, A343: each case is a list of failures, given by the time since the previous one.
+// Each case is a list of failures, given by the time since the previous one.
 func TestBudgets(t *testing.T) {
 	second := time.Second
 	for _, c := range []struct {
@@ -100,7 +100,7 @@ func TestBudgets(t *testing.T) {
 	}
 }
 
-// A081, A086, A345: delays double from Min to Max, plus up to a fifth, and start over after a
+// Delays double from Min to Max, plus up to a fifth, and start over after a
 // quiet time.
 func TestDelays(t *testing.T) {
 	for _, c := range []struct {
@@ -141,7 +141,7 @@ func TestDelays(t *testing.T) {
 	require.Less(t, delay, 2*time.Second, "after a quiet time it starts over")
 }
 
-// A073: late signals about a stopped child don't affect a new child with the same name.
+// Late signals about a stopped child don't affect a new child with the same name.
 func TestFailureOfAnEarlierIncarnation(t *testing.T) {
 	quiet := zerolog.Nop()
 	sys, err := NewSystem("test", Config{Logger: &quiet})
@@ -155,7 +155,7 @@ func TestFailureOfAnEarlierIncarnation(t *testing.T) {
 	require.NoError(t, err)
 	second, err := sys.Spawn("x", nop)
 	require.NoError(t, err)
-	require.NotEqual(t, first, second) // A146
+	require.NotEqual(t, first, second)
 	require.Equal(t, first.Path(), second.Path())
 	sys.user.signal(signal{kind: signalFailed, from: first.p, err: ErrKilled})
 	sys.user.signal(signal{kind: signalChildGone, from: first.p})

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// A013: a killed actor stops by default, and restarts if its supervision says so.
+// A killed actor stops by default, and restarts if its supervision says so.
 func TestKill(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -30,7 +30,7 @@ func TestKill(t *testing.T) {
 	require.Equal(t, []any{"PreStart", "PostStop"}, r.next(t, 2)[4:])
 }
 
-// A066: the descendants of a failed actor wait until its supervisor has decided.
+// The descendants of a failed actor wait until its supervisor has decided.
 func TestDescendantsOfAFailedActorWait(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -90,7 +90,7 @@ func TestResultsWaitWhileAnAncestorHasFailed(t *testing.T) {
 	})
 }
 
-// A035: a failure that is escalated to a guardian ends the system.
+// A failure that is escalated to a guardian ends the system.
 func TestEscalationToTheGuardianEndsTheSystem(t *testing.T) {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
@@ -101,7 +101,7 @@ func TestEscalationToTheGuardianEndsTheSystem(t *testing.T) {
 	require.NoError(t, sys.Stop(context.Background()))
 }
 
-// A123: a watcher that doesn't handle a Terminated stops too.
+// A watcher that doesn't handle a Terminated stops too.
 func TestDeathPact(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -148,7 +148,7 @@ func TestBackoffDelaysTheRestart(t *testing.T) {
 	})
 }
 
-// A070: when the parent handles a child's Terminated, the child's name is free again.
+// When the parent handles a child's Terminated, the child's name is free again.
 func TestNameIsFreeWhenTerminatedComes(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()

@@ -18,7 +18,7 @@ type ledger struct{ id int32 }
 
 type broken struct{}
 
-func TestExtensionIsMadeOnce(t *testing.T) { // A307, A309
+func TestExtensionIsMadeOnce(t *testing.T) {
 	sys := newSystem(t)
 	var made atomic.Int32
 	create := func(*actor.System) (*ledger, error) { return &ledger{made.Add(1)}, nil }
@@ -44,7 +44,7 @@ func TestExtensionIsMadeOnce(t *testing.T) { // A307, A309
 	require.EqualValues(t, 1, l.id)
 }
 
-func TestExtensionThatFails(t *testing.T) { // A309
+func TestExtensionThatFails(t *testing.T) {
 	sys := newSystem(t)
 	boom := errors.New("boom")
 	calls := 0

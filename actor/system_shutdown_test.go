@@ -80,7 +80,7 @@ func playStop(t *testing.T, cfg Config, play func(s *System, note func(string) f
 	return notes, err
 }
 
-func TestShutdownRunsTasksByPhase(t *testing.T) { // A301, A302
+func TestShutdownRunsTasksByPhase(t *testing.T) {
 	notes, err := playStop(t, Config{}, func(s *System, note func(string) func(context.Context) error) {
 		require.NoError(t, s.OnStop(PhaseClusterLeave, "b", note("leave")))
 		require.NoError(t, s.OnStop(PhaseClusterLeave, "b", note("leave"))) // two tasks may have the same name
@@ -103,7 +103,7 @@ func TestShutdownRunsTasksByPhase(t *testing.T) { // A301, A302
 	require.Equal(t, []string{"unbind", "stop", "leave", "leave", "late"}, notes)
 }
 
-func TestShutdownFromAPhase(t *testing.T) { // A303
+func TestShutdownFromAPhase(t *testing.T) {
 	notes, err := playStop(t, Config{}, func(s *System, note func(string) func(context.Context) error) {
 		require.NoError(t, s.OnStop(PhaseServiceUnbind, "a", note("unbind")))
 		require.NoError(t, s.OnStop(PhaseClusterLeave, "b", note("leave")))
@@ -120,7 +120,7 @@ func TestShutdownFromAPhase(t *testing.T) { // A303
 	require.Equal(t, []string{"leave"}, notes)
 }
 
-func TestShutdownWithFailures(t *testing.T) { // A304
+func TestShutdownWithFailures(t *testing.T) {
 	boom := errors.New("boom")
 	slow := func(ctx context.Context) error { <-ctx.Done(); time.Sleep(time.Second); return nil }
 	for title, c := range map[string]struct {
@@ -171,7 +171,7 @@ func TestHoldStop(t *testing.T) {
 	})
 }
 
-func TestStopOnSignal(t *testing.T) { // A306
+func TestStopOnSignal(t *testing.T) {
 	quiet := zerolog.Nop()
 	for title, c := range map[string]struct {
 		signals []os.Signal

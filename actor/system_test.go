@@ -56,7 +56,7 @@ func loggedSystem(t *testing.T) (*actor.System, *journal) {
 	return sys, j
 }
 
-func TestSystemNames(t *testing.T) { // A030
+func TestSystemNames(t *testing.T) {
 	for name, good := range map[string]bool{
 		"": false, "  ": false, "-shop": false, "_shop": false, "my.shop": false, "my shop": false, "shöp": false, "shop/a": false,
 		strings.Repeat("a", 65): false,
@@ -73,7 +73,7 @@ func TestSystemNames(t *testing.T) { // A030
 	}
 }
 
-// A031: each dead letter is logged on one line, with its type, sender, receiver, reason and
+// Each dead letter is logged on one line, with its type, sender, receiver, reason and
 // number.
 func TestDeadLettersAreLogged(t *testing.T) {
 	sys, j := loggedSystem(t)
@@ -89,7 +89,7 @@ func TestDeadLettersAreLogged(t *testing.T) {
 	require.Subset(t, lines[1], map[string]any{"type": "int", "total": 2.0})
 }
 
-// A266: after ten lines, dead letters aren't logged for a while. The next line has their count.
+// After ten lines, dead letters aren't logged for a while. The next line has their count.
 func TestDeadLettersDoNotFloodTheLog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys, j := loggedSystem(t)
@@ -116,7 +116,7 @@ func TestDeadLettersDoNotFloodTheLog(t *testing.T) {
 	})
 }
 
-// A267: dead letters are logged until the system has stopped, but not after that.
+// Dead letters are logged until the system has stopped, but not after that.
 func TestDeadLettersDuringTheStop(t *testing.T) {
 	j := &journal{}
 	log := zerolog.New(j)
@@ -132,7 +132,7 @@ func TestDeadLettersDuringTheStop(t *testing.T) {
 	require.EqualValues(t, 2, sys.Dropped(actor.DropStopped))
 }
 
-// A033, A307: Stopped and Stopping before and after the end of a system.
+// Stopped and Stopping before and after the end of a system.
 func TestStopped(t *testing.T) {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
@@ -146,11 +146,11 @@ func TestStopped(t *testing.T) {
 	require.True(t, sys.Stopped().IsOpen())
 	require.True(t, sys.Stopping())
 	late := false
-	sys.Stopped().Notify(func() { late = true }) // A034: not lost
+	sys.Stopped().Notify(func() { late = true }) // not lost
 	require.True(t, late)
 }
 
-// A024, A041: the hooks of an actor run even if the system stops at once. After the end,
+// The hooks of an actor run even if the system stops at once. After the end,
 // nothing can be spawned, told or asked.
 func TestAnActorOfAShortLivedSystem(t *testing.T) {
 	quiet := zerolog.Nop()
@@ -174,12 +174,12 @@ func TestAnActorOfAShortLivedSystem(t *testing.T) {
 	require.True(t, errors.Is(err, actor.ErrDeadLetter) || errors.Is(err, actor.ErrStopped), err)
 }
 
-// A059: an invalid spawn returns an error and leaves nothing behind.
+// An invalid spawn returns an error and leaves nothing behind.
 func TestSpawnsThatFail(t *testing.T) {
 	sys := newSystem(t)
 	nop := func() actor.Actor { return actor.Func(func(*actor.Context) {}) }
 	for _, c := range []struct{ name, want string }{
-		{"a b", `character ' ' at 1`}, // A142
+		{"a b", `character ' ' at 1`},
 		{"ok/", `character '/' at 2`},
 		{"$given", "leading $"},
 		{strings.Repeat("x", 513), "513 characters"},

@@ -27,7 +27,7 @@ func ticker(t *testing.T, sys *actor.System, r *recorder) actor.PID {
 	})
 }
 
-func TestFixedRateMakesUpForPauses(t *testing.T) { // A227
+func TestFixedRateMakesUpForPauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		rate, delay := newRecorder(), newRecorder()
@@ -57,7 +57,7 @@ func TestFixedRateMakesUpForPauses(t *testing.T) { // A227
 	})
 }
 
-func TestTimersOfAnIncarnationEndWithIt(t *testing.T) { // A221
+func TestTimersOfAnIncarnationEndWithIt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		r := newRecorder()
@@ -84,7 +84,7 @@ func TestTimersOfAnIncarnationEndWithIt(t *testing.T) { // A221
 	})
 }
 
-func TestStashedTicks(t *testing.T) { // A221
+func TestStashedTicks(t *testing.T) {
 	for title, c := range map[string]struct {
 		fail bool
 		want []any
@@ -127,7 +127,7 @@ func TestStashedTicks(t *testing.T) { // A221
 	}
 }
 
-func TestPoisonPillByTimer(t *testing.T) { // A221
+func TestPoisonPillByTimer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		pid := spawn(t, sys, "x", func(ctx *actor.Context) { ctx.After(time.Second, actor.PoisonPill{}) })
@@ -136,7 +136,7 @@ func TestPoisonPillByTimer(t *testing.T) { // A221
 	})
 }
 
-func TestCancelReportsOnce(t *testing.T) { // A225
+func TestCancelReportsOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		r := newRecorder()
@@ -161,7 +161,7 @@ type heartbeat struct{}
 
 func (heartbeat) BackgroundMessage() {}
 
-func TestReceiveTimeout(t *testing.T) { // A223, A224
+func TestReceiveTimeout(t *testing.T) {
 	second := time.Second
 	for title, c := range map[string]struct {
 		drive func(tell func(any))
@@ -231,7 +231,7 @@ func TestReceiveTimeout(t *testing.T) { // A223, A224
 	}
 }
 
-func TestUnstashAFewAtATime(t *testing.T) { // A206
+func TestUnstashAFewAtATime(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
 	stashing := true
@@ -258,7 +258,7 @@ func TestUnstashAFewAtATime(t *testing.T) { // A206
 	require.Equal(t, []any{true, 3, 0, 1, false, 1, 2, 3}, r.next(t, 8))
 }
 
-// A226: of a hundred thousand timers, each ticks once, and never early, unless it was cancelled.
+// Of a hundred thousand timers, each ticks once, and never early, unless it was cancelled.
 func TestManyTimers(t *testing.T) {
 	const actors, each = 100, 1000
 	for title, cancelled := range map[string]int{"none cancelled": 0, "every third cancelled": 3} {
@@ -302,7 +302,7 @@ func TestManyTimers(t *testing.T) {
 	}
 }
 
-// A222: timers survive a Become and end with the incarnation. Their ticks never become dead
+// Timers survive a Become and end with the incarnation. Their ticks never become dead
 // letters.
 func TestTimersEndWithTheIncarnation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -334,7 +334,7 @@ func TestTimersEndWithTheIncarnation(t *testing.T) {
 	})
 }
 
-// A227: when an actor stops, its queued ticks are discarded.
+// When an actor stops, its queued ticks are discarded.
 func TestTicksOfAStoppedActor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)

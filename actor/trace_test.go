@@ -21,7 +21,7 @@ const trace = actor.Trace("00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-
 // note returns the current message with its trace.
 func note(ctx *actor.Context) string { return fmt.Sprintf("%v %s", ctx.Message(), ctx.Trace()) }
 
-func TestTraceFollowsTheMessages(t *testing.T) { // R003
+func TestTraceFollowsTheMessages(t *testing.T) {
 	ways := map[string]func(ctx *actor.Context, last actor.PID){
 		"tell":    func(ctx *actor.Context, last actor.PID) { ctx.Tell(last, "go") },
 		"forward": func(ctx *actor.Context, last actor.PID) { ctx.Forward(last) },

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// A181, A182, A193: turns never overlap, however many senders there are. Plain fields are never
+// Turns never overlap, however many senders there are. Plain fields are never
 // stale, and every message is handled.
 func TestOneTurnAtATime(t *testing.T) {
 	const senders, each = 8, 2_000
@@ -47,7 +47,7 @@ func TestOneTurnAtATime(t *testing.T) {
 	}
 }
 
-// A167: no wake-up is lost when two actors play ping-pong in bursts.
+// No wake-up is lost when two actors play ping-pong in bursts.
 func TestPingPongInBursts(t *testing.T) {
 	const rounds = 20_000
 	sys := newSystem(t)
@@ -75,7 +75,7 @@ func TestPingPongInBursts(t *testing.T) {
 	<-done
 }
 
-// A183, F1: two handlers may wait for each other through channels.
+// Two handlers may wait for each other through channels.
 func TestActorsMayWaitForEachOther(t *testing.T) {
 	sys := newSystem(t)
 	for range 50 {
@@ -130,7 +130,7 @@ func (l *line) step() bool {
 	return true
 }
 
-// A185: TurnMax is how many messages an actor handles before others get to run.
+// TurnMax is how many messages an actor handles before others get to run.
 func TestTurnMax(t *testing.T) {
 	for _, c := range []struct {
 		title          string
@@ -163,7 +163,7 @@ func TestTurnMax(t *testing.T) {
 	}
 }
 
-// A192: messages from outside are handled soon, however busy the actors keep each other.
+// Messages from outside are handled soon, however busy the actors keep each other.
 func TestMessagesFromOutsideAreNotStarved(t *testing.T) {
 	sys := newSystem(t)
 	var over atomic.Bool
@@ -188,7 +188,7 @@ func TestMessagesFromOutsideAreNotStarved(t *testing.T) {
 	over.Store(true)
 }
 
-// A171: all messages left in the mailbox of a stopped actor become dead letters.
+// All messages left in the mailbox of a stopped actor become dead letters.
 func TestMailboxesAreDrained(t *testing.T) {
 	for title, opts := range map[string][]actor.SpawnOption{
 		"default": nil, "by priority": {actor.Mailbox{}}, "bounded": {actor.Bounded(5000)},
@@ -215,7 +215,7 @@ func TestMailboxesAreDrained(t *testing.T) {
 	}
 }
 
-// A240: the last Become counts, and Unbecome returns to stacked behaviours one by one.
+// The last Become counts, and Unbecome returns to stacked behaviours one by one.
 func TestBehaviours(t *testing.T) {
 	say := func(s string) func(*actor.Context) {
 		return func(ctx *actor.Context) { act(ctx, func(string) { ctx.Reply(s) }) }
@@ -268,7 +268,7 @@ func (b *behaving) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// A248: a forwarded message keeps its sender over many hops, for Tell and Ask.
+// A forwarded message keeps its sender over many hops, for Tell and Ask.
 func TestForwardKeepsTheSender(t *testing.T) {
 	sys := newSystem(t)
 	last := spawn(t, sys, "last", func(ctx *actor.Context) { ctx.Reply(ctx.Sender()) })

@@ -36,7 +36,7 @@ func flush(t *testing.T, pid actor.PID) {
 	turn(t, pid, func(*actor.Context) {})
 }
 
-// A120, A121, A122, A125: each watcher gets one Terminated, and only after the end. An actor that
+// Each watcher gets one Terminated, and only after the end. An actor that
 // never watched, or has unwatched, gets none.
 func TestEachWatcherGetsOneTerminated(t *testing.T) {
 	sys := newSystem(t)
@@ -138,7 +138,7 @@ func TestAParentIsToldOnce(t *testing.T) {
 	}
 }
 
-// A125: a parent that doesn't watch its child gets no Terminated.
+// A parent that doesn't watch its child gets no Terminated.
 func TestParentsThatDoNotWatchAreNotTold(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -150,7 +150,7 @@ func TestParentsThatDoNotWatchAreNotTold(t *testing.T) {
 	require.Empty(t, r.next(t, 0))
 }
 
-// A126: Unwatch also discards a Terminated that is already in the mailbox.
+// Unwatch also discards a Terminated that is already in the mailbox.
 func TestUnwatchDiscardsAQueuedTerminated(t *testing.T) {
 	sys := newSystem(t)
 	r := newRecorder()
@@ -174,7 +174,7 @@ func TestUnwatchDiscardsAQueuedTerminated(t *testing.T) {
 	require.Len(t, r.next(t, 0), 1)
 }
 
-// A127, A203: a Terminated can be stashed, and is received once.
+// A Terminated can be stashed, and is received once.
 func TestTerminatedCanBeStashed(t *testing.T) {
 	sys := newSystem(t)
 	for title, watch := range map[string]func(ctx *actor.Context, who actor.PID){
@@ -209,7 +209,7 @@ func TestTerminatedCanBeStashed(t *testing.T) {
 	}
 }
 
-// A321: watching before and after the end, stopping an actor twice, and stopping another actor's
+// Watching before and after the end, stopping an actor twice, and stopping another actor's
 // child all work.
 func TestStoppingTwice(t *testing.T) {
 	sys := newSystem(t)

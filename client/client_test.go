@@ -162,7 +162,7 @@ func TestMessagesKeepTheirOrderAndTheirSender(t *testing.T) {
 }
 
 // No request is lost when a gateway stops: it answers what it has got.
-func TestAGatewayStopsInOrder(t *testing.T) { // K2
+func TestAGatewayStopsInOrder(t *testing.T) {
 	inBubble(t, func(t *testing.T, p pair) {
 		p.spawn(t, "api", func(ctx *actor.Context) {
 			asker := ctx.Sender()
@@ -428,7 +428,7 @@ func TestTheBufferIsBounded(t *testing.T) {
 	})
 }
 
-func TestAClientGivesUp(t *testing.T) { // K3
+func TestAClientGivesUp(t *testing.T) {
 	inBubble(t, func(t *testing.T, p pair) {
 		closed := testkit.NewEventProbe[client.Closed](t, p.outside)
 		connected := testkit.NewEventProbe[client.Connected](t, p.outside)

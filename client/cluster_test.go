@@ -114,7 +114,7 @@ func ask(t *testing.T, ref actor.Ref[string], msg string) string {
 	return answer
 }
 
-func TestAClientReachesWhatItMay(t *testing.T) { // K1
+func TestAClientReachesWhatItMay(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World, nodes []*member, outside *actor.System) {
 		c := join(t, w.Net, outside, "n0:2")
 		require.Equal(t, "the one: hello", ask(t, client.Singleton[string](c, "counter"), "hello"))
@@ -164,7 +164,7 @@ func TestTopicsReachClients(t *testing.T) {
 }
 
 // Whatever happens to the gateway of a client, it goes on with another one within 3 s.
-func TestFailover(t *testing.T) { // K2
+func TestFailover(t *testing.T) {
 	for name, kill := range map[string]func(*memnet.Network, *member){
 		"the connection breaks": func(net *memnet.Network, n *member) { net.Cut(home, n.contact) },
 		"the line is silent":    func(net *memnet.Network, n *member) { net.Stall(home, n.contact) },

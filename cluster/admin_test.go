@@ -20,7 +20,7 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-func TestAdministration(t *testing.T) { // C22, C46
+func TestAdministration(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Downing = downing.Off{} }
 		a := w.Start("a:1")[0]
@@ -62,7 +62,7 @@ func TestAdministration(t *testing.T) { // C22, C46
 	})
 }
 
-func TestCommandsOfAnotherNode(t *testing.T) { // C35, C37
+func TestCommandsOfAnotherNode(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1")
 		a := nodes[0]
@@ -99,7 +99,7 @@ func TestCommandsOfAnotherNode(t *testing.T) { // C35, C37
 	})
 }
 
-func TestInitialEvents(t *testing.T) { // C25
+func TestInitialEvents(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1")
 		a := nodes[0]
@@ -127,7 +127,7 @@ func TestInitialEvents(t *testing.T) { // C25
 	})
 }
 
-func TestCallbacks(t *testing.T) { // C26
+func TestCallbacks(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		var said []string
 		note := func(word string) func() { return func() { said = append(said, word) } }
@@ -150,7 +150,7 @@ func TestCallbacks(t *testing.T) { // C26
 	})
 }
 
-func TestVersionLater(t *testing.T) { // C1
+func TestVersionLater(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		a := w.Start("a:1")[0]
 		b := w.Open("b:1", func(c *clustertest.Config) { c.JoinLater = true })
@@ -222,7 +222,7 @@ func TestADownedNodeDropsNothing(t *testing.T) {
 
 // When a minority downs itself, all of it goes at once: the member that decides tells the
 // others, so they don't have to find out.
-func TestTheMinorityGoesTogether(t *testing.T) { // F-03, B6
+func TestTheMinorityGoesTogether(t *testing.T) { // F-03
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1", "f:1", "g:1")
 		minority, majority := nodes[:3], nodes[3:]

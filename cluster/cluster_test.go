@@ -32,7 +32,7 @@ func inCluster(t *testing.T, test func(t *testing.T, w *clustertest.World)) {
 	})
 }
 
-func TestThreeNodes(t *testing.T) { // C38, C46
+func TestThreeNodes(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		begin := time.Now()
 		nodes := w.Start("a:1", "b:1", "c:1")
@@ -105,7 +105,7 @@ func TestStartSaysWhyNot(t *testing.T) {
 	})
 }
 
-func TestJoinLater(t *testing.T) { // C39
+func TestJoinLater(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		a := w.Start("a:1")[0]
 		x := w.Open("x:1", func(c *clustertest.Config) { c.JoinLater, c.Seeds = true, nil })
@@ -130,7 +130,7 @@ func listen(t *testing.T, n *cluster.Cluster, name string) (actor.PID, chan clus
 	return pid, got
 }
 
-func TestSubscriber(t *testing.T) { // C25
+func TestSubscriber(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1")
 		a := nodes[0]
@@ -232,7 +232,7 @@ func echo(t *testing.T, n *cluster.Cluster, name string, from *cluster.Cluster) 
 	return from.System().RefOf(pid.Location())
 }
 
-func TestCrash(t *testing.T) { // F-01, C6
+func TestCrash(t *testing.T) { // F-01
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1")
 		got := watch(t, nodes[0], echo(t, nodes[4], "x", nodes[0]))
@@ -276,7 +276,7 @@ func TestDowningIsPunctual(t *testing.T) {
 	})
 }
 
-func TestPartition(t *testing.T) { // F-03, C48
+func TestPartition(t *testing.T) { // F-03
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1")
 		w.Cut(nodes[:2]...)
@@ -314,7 +314,7 @@ func TestShortPartitionDoesNoHarm(t *testing.T) { // F-05, F-06
 	}
 }
 
-func TestSleeperIsShutOut(t *testing.T) { // F-12, C12
+func TestSleeperIsShutOut(t *testing.T) { // F-12
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		c := nodes[2]
@@ -331,7 +331,7 @@ func TestSleeperIsShutOut(t *testing.T) { // F-12, C12
 	})
 }
 
-func TestNewIncarnation(t *testing.T) { // F-13, C43, C54
+func TestNewIncarnation(t *testing.T) { // F-13
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		got := watch(t, nodes[0], echo(t, nodes[2], "x", nodes[0]))
@@ -346,7 +346,7 @@ func TestNewIncarnation(t *testing.T) { // F-13, C43, C54
 	})
 }
 
-func TestDownByHand(t *testing.T) { // C35
+func TestDownByHand(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		nodes[0].Down("b:1")

@@ -115,7 +115,7 @@ func TestHeartbeatState(t *testing.T) {
 			require.LessOrEqual(t, silence(cuts)-silence(0), 200*time.Millisecond, "after %d cuts", cuts)
 		}
 	})
-	t.Run("a node that never answers is found too", func(t *testing.T) { // C13
+	t.Run("a node that never answers is found too", func(t *testing.T) {
 		s := newSimulation(Heartbeat{}, viewOf("ab"))
 		bad, _ := s.run(10 * time.Second)
 		require.Equal(t, "b", bad)
@@ -350,7 +350,7 @@ func TestARemovedNodeGetsNoAnswer(t *testing.T) {
 // Whatever happens, heartbeats go to the members in the ring, to those that were silent
 // when they left it and to those that this node accuses, and the detector knows no other
 // nodes.
-func TestTargetsOfHeartbeats(t *testing.T) { // section 8.5
+func TestTargetsOfHeartbeats(t *testing.T) {
 	r := rand.New(rand.NewPCG(8, 5))
 	s := newSimulation(Heartbeat{MonitoredBy: 2}, viewOf("abcdefg"))
 	lingered := 0

@@ -16,7 +16,7 @@ import (
 // TestRotationUnderLoad changes the authority, all certificates and the secret of a live
 // cluster, step by step as docs/operate/security.md says: no ask fails, and afterwards
 // the old credentials are refused.
-func TestRotationUnderLoad(t *testing.T) { // R093
+func TestRotationUnderLoad(t *testing.T) {
 	old, next := newAuthority(), newAuthority()
 	oldSecret, newSecret := secretOf(t, memberWords), secretOf(t, strangerWords)
 	authority, secrets := old, []remote.Secret{oldSecret} // for nodes that are opened now

@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
-func TestWatchesSurviveABrokenLink(t *testing.T) { // C2
+func TestWatchesSurviveABrokenLink(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1")
 		x, err := nodes[0].System().Spawn("x", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
@@ -38,7 +38,7 @@ func TestWatchesSurviveABrokenLink(t *testing.T) { // C2
 	})
 }
 
-func TestOnlyTheEndsOfABrokenLinkAccuse(t *testing.T) { // C5
+func TestOnlyTheEndsOfABrokenLinkAccuse(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Downing = downing.Off{} }
 		nodes := w.Start("a:1", "b:1", "c:1")
@@ -61,7 +61,7 @@ func TestOnlyTheEndsOfABrokenLinkAccuse(t *testing.T) { // C5
 	})
 }
 
-func TestWatchesOfNodesThatArentMembers(t *testing.T) { // C6
+func TestWatchesOfNodesThatArentMembers(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1")
 		a := nodes[0]
@@ -85,7 +85,7 @@ func TestWatchesOfNodesThatArentMembers(t *testing.T) { // C6
 	})
 }
 
-func TestHeartbeatsDoNotWaitForGossip(t *testing.T) { // C13, C15
+func TestHeartbeatsDoNotWaitForGossip(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) {
 			c.Downing = downing.Off{}
@@ -103,7 +103,7 @@ func TestHeartbeatsDoNotWaitForGossip(t *testing.T) { // C13, C15
 	})
 }
 
-func TestTheOldestIsLeftAlone(t *testing.T) { // C18
+func TestTheOldestIsLeftAlone(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) {
 			c.Downing = downing.KeepOldest{StableAfter: time.Second, EvenIfAlone: true}
@@ -116,7 +116,7 @@ func TestTheOldestIsLeftAlone(t *testing.T) { // C18
 	})
 }
 
-func TestOneAfterTheOtherDies(t *testing.T) { // C19
+func TestOneAfterTheOtherDies(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1")
 		w.Crash(nodes[3])
@@ -126,7 +126,7 @@ func TestOneAfterTheOtherDies(t *testing.T) { // C19
 	})
 }
 
-func TestARestartWhileSomebodyIsUnreachable(t *testing.T) { // C44
+func TestARestartWhileSomebodyIsUnreachable(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Downing, c.Membership.WeaklyUpAfter = downing.Off{}, -1 }
 		nodes := w.Start("a:1", "c:1")
@@ -148,7 +148,7 @@ func TestARestartWhileSomebodyIsUnreachable(t *testing.T) { // C44
 	})
 }
 
-func TestNothingHappensWithoutFaults(t *testing.T) { // C51
+func TestNothingHappensWithoutFaults(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		nodes := w.Start("a:1", "b:1", "c:1", "d:1", "e:1")
 		_, got := listen(t, nodes[2], "listener")
@@ -228,7 +228,7 @@ type watchThis struct{ who actor.PID }
 // bulk is a large message.
 type bulk struct{ Body []byte }
 
-func TestLargeMessagesDoNotSilenceANode(t *testing.T) { // C17
+func TestLargeMessagesDoNotSilenceANode(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	quiet := zerolog.Nop()

@@ -15,7 +15,7 @@ import (
 )
 
 // Versions, commands and the shutdown of a whole cluster, over sockets.
-func TestALifeOverTCP(t *testing.T) { // C1, C7, C16
+func TestALifeOverTCP(t *testing.T) {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Minute)
 	defer cancel()
 	quiet := zerolog.Nop()

@@ -62,7 +62,7 @@ func roundTrip(t *testing.T, reg *Registry, msg any) any {
 	return got
 }
 
-func TestCustomSerializer(t *testing.T) { // A310, A311
+func TestCustomSerializer(t *testing.T) {
 	t.Run("by option, for one type", func(t *testing.T) {
 		reg := NewRegistry()
 		require.NoError(t, Register[shouted](reg, "s", WithSerializer(shout{1000})))
@@ -116,7 +116,7 @@ func TestCustomSerializer(t *testing.T) { // A310, A311
 	t.Run("a type that it can't encode is refused at registration", func(t *testing.T) {
 		require.ErrorContains(t, Register[plain](NewRegistry(), "p", WithSerializer(shout{1000})), "can't shout")
 	})
-	t.Run("failures and panics are errors of that message only", func(t *testing.T) { // R046
+	t.Run("failures and panics are errors of that message only", func(t *testing.T) {
 		reg := NewRegistry()
 		require.NoError(t, Register[shouted](reg, "s", WithSerializer(shout{1000})))
 		_, _, err := reg.Encode(Scope{}, nil, shouted{"panic"})
@@ -205,7 +205,7 @@ func TestRaw(t *testing.T) {
 	require.Error(t, Register[[]int](NewRegistry(), "n", WithSerializer(Raw{})))
 }
 
-func TestSimpleTypesAtTheirExtremes(t *testing.T) { // A313
+func TestSimpleTypesAtTheirExtremes(t *testing.T) {
 	reg := NewRegistry()
 	for _, v := range []any{
 		math.MinInt, math.MaxInt, 0, int8(math.MinInt8), int16(math.MaxInt16), int32(math.MinInt32), int64(math.MaxInt64), int64(math.MinInt64),

@@ -31,8 +31,7 @@ var harms = []harm{
 }
 
 // script sends commands to the wallet and records their outcomes. Acknowledged events must
-// be in the journal (PS-2), refused ones must not, and those in doubt may be there or not
-// (PS-3).
+// be in the journal, refused ones must not, and those in doubt may be there or not.
 type script struct {
 	t       *testing.T
 	sys     *actor.System
@@ -96,7 +95,7 @@ func (s *script) verify() {
 	}
 }
 
-// PS-2, PS-3, PS-4, PS-5, PS-8: every kind of failure, at every call of the store, in a
+// Every kind of failure, at every call of the store, in a
 // life with snapshots, deletions and restarts.
 func TestStoreFailsAtEveryStep(t *testing.T) {
 	for _, deletes := range []bool{false, true} {
@@ -131,7 +130,7 @@ func storeFailsAtEveryStep(t *testing.T, deletes bool) {
 	}
 }
 
-// P021: after random failures, the journal still agrees with the record.
+// After random failures, the journal still agrees with the record.
 func TestStoreFailsAtRandom(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -24,7 +24,7 @@ func names(t *testing.T, j persistence.EventReader, id string) map[uint64]string
 	return all
 }
 
-// P081: an actor deletes everything, and goes on.
+// An actor deletes everything, and goes on.
 func TestAnActorDeletesItsData(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	p := testkit.NewProbe(t, sys)

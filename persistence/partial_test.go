@@ -33,7 +33,7 @@ func recorded(t *testing.T, sys *actor.System) (*persistence.Memory, persistence
 	return store, cfg
 }
 
-// P002: all, none, and up to an event. Whatever an actor writes after that, the next full recovery
+// All, none, and up to an event. Whatever an actor writes after that, the next full recovery
 // finds all events.
 func TestHowMuchIsRecovered(t *testing.T) {
 	for _, c := range []struct {

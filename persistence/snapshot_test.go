@@ -35,7 +35,7 @@ func (l *ledger) DeleteTo(ctx context.Context, id string, e actor.Epoch, seq uin
 	l.notes = append(l.notes, fmt.Sprint("delete ", seq))
 	snap, err := l.LoadSnapshot(ctx, id, persistence.SeqMax)
 	if err != nil || snap.Seq < seq {
-		return errors.Join(err, fmt.Errorf("PS-8: events to %d are deleted, the newest snapshot is %d", seq, snap.Seq))
+		return errors.Join(err, fmt.Errorf("events to %d are deleted, the newest snapshot is %d", seq, snap.Seq))
 	}
 	return l.Memory.DeleteTo(ctx, id, e, seq)
 }
@@ -49,7 +49,7 @@ func snapshotting(p *testkit.Probe) wallet {
 	}}
 }
 
-// P016: every 3, keep 2, 20 events.
+// Every 3, keep 2, 20 events.
 func TestRetention(t *testing.T) {
 	for _, c := range []struct {
 		name         string
@@ -92,12 +92,12 @@ func TestRetention(t *testing.T) {
 			live := ask(t, ref, look{})
 			sys.StopActor(ref)
 			gone(t, sys, ref)
-			require.Equal(t, live, ask(t, spawn(t, sys, wallet{}, cfg), look{}), "PS-4")
+			require.Equal(t, live, ask(t, spawn(t, sys, wallet{}, cfg), look{}), "a recovery leads to the live state")
 		})
 	}
 }
 
-// P016: events that are stored together make one snapshot, even if several were due.
+// Events that are stored together make one snapshot, even if several were due.
 func TestOneSnapshotForAListOfEvents(t *testing.T) {
 	sys, store := system(t), &ledger{Memory: persistence.NewMemory()}
 	p := testkit.NewProbe(t, sys)
@@ -110,7 +110,7 @@ func TestOneSnapshotForAListOfEvents(t *testing.T) {
 	require.EqualValues(t, 2, persistence.StatsOf(sys).Snapshots)
 }
 
-// P016: a snapshot that was due and is missing is made after recovery.
+// A snapshot that was due and is missing is made after recovery.
 func TestMissingSnapshotIsMadeAfterRecovery(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	ref := spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: store})
@@ -122,7 +122,7 @@ func TestMissingSnapshotIsMadeAfterRecovery(t *testing.T) {
 	p.Expect(persistence.SnapshotSaved{Seq: 5})
 }
 
-// P017: commands are handled while a snapshot is saved. Snapshots that fall due in the
+// Commands are handled while a snapshot is saved. Snapshots that fall due in the
 // meantime are skipped, and a failure only causes a signal.
 func TestSnapshotsHoldUpNobody(t *testing.T) {
 	sys, reached, let := system(t), make(chan struct{}), make(chan struct{})
@@ -160,7 +160,7 @@ func (d damaged) LoadSnapshot(ctx context.Context, id string, to uint64) (persis
 	return snap, err
 }
 
-// PS-5: a damaged snapshot costs time, not data, as long as the events from an
+// A damaged snapshot costs time, not data, as long as the events from an
 // older one are there.
 func TestDamagedSnapshots(t *testing.T) {
 	sys, memory := system(t), persistence.NewMemory()
@@ -192,7 +192,7 @@ func TestDamagedSnapshots(t *testing.T) {
 	require.ErrorContains(t, failed.Err, "events 1 to 4 are not in the journal; they were deleted, and no sound snapshot contains them")
 }
 
-// PS-5: a snapshot is never newer than the journal.
+// A snapshot is never newer than the journal.
 func TestSnapshotAheadOfTheJournal(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	require.NoError(t, store.SaveSnapshot(t.Context(), persistence.Snapshot{

@@ -39,7 +39,7 @@ func always(which op, f persistencetest.Fault) func(op, string, int) persistence
 	}
 }
 
-// P001: persist, state, replies; recover after a restart.
+// Persist, state, replies; recover after a restart.
 func TestStateSurvivesTheActor(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	ref := spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: store})
@@ -68,7 +68,7 @@ func TestStateSurvivesTheActor(t *testing.T) {
 	require.Equal(t, persistence.Stats{Writes: 3, Events: 4, Recoveries: 2, Replayed: 4}, stats)
 }
 
-// P003, P013: commands that are stashed, unhandled, or stop the actor.
+// Commands that are stashed, unhandled, or stop the actor.
 func TestStashUnhandledStop(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	ref := spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: store})
@@ -90,7 +90,7 @@ func TestStashUnhandledStop(t *testing.T) {
 	require.Equal(t, withdrawn{15}, stored(t, store)[len(stored(t, store))-1])
 }
 
-// PS-6: commands that come while events are being stored are handled later, in
+// Commands that come while events are being stored are handled later, in
 // order, and none is lost; a PoisonPill waits its turn.
 func TestCommandsWaitWhilePersisting(t *testing.T) {
 	sys, reached, let := system(t), make(chan struct{}), make(chan struct{})
@@ -121,7 +121,7 @@ func TestCommandsWaitWhilePersisting(t *testing.T) {
 	}
 }
 
-// P005: commands that come before or during recovery are handled once, after it.
+// Commands that come before or during recovery are handled once, after it.
 func TestCommandsWaitForRecovery(t *testing.T) {
 	sys, reached, let := system(t), make(chan struct{}), make(chan struct{})
 	memory := persistence.NewMemory()
@@ -138,7 +138,7 @@ func TestCommandsWaitForRecovery(t *testing.T) {
 	p.Expect(3)
 }
 
-// PS-3, P008: after a failed append the actor continues from what is stored, whether or not
+// After a failed append the actor continues from what is stored, whether or not
 // the append took effect.
 func TestFailedAppend(t *testing.T) {
 	for _, c := range []struct {
@@ -173,7 +173,7 @@ func TestFailedAppend(t *testing.T) {
 	}
 }
 
-// SG-5, PS-1: an owner that was replaced stops, whatever its supervision says.
+// An owner that was replaced stops, whatever its supervision says.
 func TestFencedOwnerStops(t *testing.T) {
 	first, second := actor.Epoch{Cluster: 1, Count: 1}, actor.Epoch{Cluster: 1, Count: 2}
 	patient := actor.Supervise{Backoff: actor.Backoff{Min: time.Millisecond, Max: time.Millisecond}}
@@ -269,7 +269,7 @@ func advanceWhenPending(clock *testkit.Clock, d time.Duration) {
 	clock.Advance(d)
 }
 
-// P006: the recovery fails if the store doesn't answer, but not if it is slow and makes
+// The recovery fails if the store doesn't answer, but not if it is slow and makes
 // progress.
 func TestTimeouts(t *testing.T) {
 	clock := testkit.NewClock()
@@ -308,7 +308,7 @@ func TestTimeouts(t *testing.T) {
 	require.ErrorContains(t, testkit.ExpectAs[persistence.Failed](p).Err, `persist of "wallet/ada" at event 0`)
 }
 
-// P007, P008: mistakes that can be found at the start are reported there.
+// Mistakes that can be found at the start are reported there.
 func TestFailedStart(t *testing.T) {
 	store := persistence.NewMemory()
 	for name, c := range map[string]struct {
@@ -372,7 +372,7 @@ type hidden struct{ N int }
 func (o opaque) Decide(hidden, command) persistence.Effect[hidden, event] { return o.None() }
 func (opaque) Evolve(s hidden, _ event) hidden                            { return s }
 
-// P008: an event on which Evolve or the codec fails is not stored, and a panic in Decide
+// An event on which Evolve or the codec fails is not stored, and a panic in Decide
 // only fails its command.
 func TestBadCommandsStoreNothing(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
@@ -392,7 +392,7 @@ func TestBadCommandsStoreNothing(t *testing.T) {
 	require.Zero(t, highest)
 }
 
-// P008: recovery says which event it could not take.
+// Recovery says which event it could not take.
 func TestUnreadableEvents(t *testing.T) {
 	reg := registry(t)
 	for name, c := range map[string]struct {
@@ -429,7 +429,7 @@ func (f forgetful) Replay(ctx context.Context, id string, from, to uint64) iter.
 	return f.Memory.Replay(ctx, id, from, to-1)
 }
 
-// PS-2: a recovery notices missing events at the end.
+// A recovery notices missing events at the end.
 func TestIncompleteReplay(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	require.NoError(t, store.Append(t.Context(), id, actor.Epoch{}, []persistence.Event{
@@ -451,7 +451,7 @@ func encoded(t testing.TB, reg *codec.Registry, v any) []byte {
 	return b
 }
 
-// P010: only so many recoveries run at the same time, others wait, and one that fails
+// Only so many recoveries run at the same time, others wait, and one that fails
 // returns its permit.
 func TestPermits(t *testing.T) {
 	sys, memory := system(t), persistence.NewMemory()
@@ -487,7 +487,6 @@ func TestPermits(t *testing.T) {
 	require.Equal(t, 1, ask(t, spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: store, Permits: persistence.NewPermits(0)}), deposit{Amount: 1}))
 }
 
-// P014, and signals in general.
 func TestSignals(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	p := testkit.NewProbe(t, sys)

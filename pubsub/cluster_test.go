@@ -35,7 +35,7 @@ func inCluster(t *testing.T, f func(t *testing.T, nodes []*cluster.Cluster)) {
 // settled is the guarantee: all nodes know a subscription by then.
 func settled() { time.Sleep(100 * time.Millisecond) }
 
-// T1: the count of nodes follows the subscriptions, and a publication reaches no other topic.
+// The count of nodes follows the subscriptions, and a publication reaches no other topic.
 func TestSubscriptionsOfThreeNodes(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*cluster.Cluster) {
 		var refs []actor.Ref[string]
@@ -64,7 +64,7 @@ func TestSubscriptionsOfThreeNodes(t *testing.T) {
 	})
 }
 
-// P1: each group gets a message once, whether its subscribers are on one node or on several.
+// Each group gets a message once, whether its subscribers are on one node or on several.
 func TestOneOfEachGroupHearsAMessage(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*cluster.Cluster) {
 		everybody, all := listener(t, nodes[2].System())

@@ -47,7 +47,7 @@ func countTopics(t *testing.T, sys *actor.System) int {
 	return n
 }
 
-func TestTopic(t *testing.T) { // A361
+func TestTopic(t *testing.T) {
 	sys := testkit.New(t)
 	dead := testkit.NewEventProbe[actor.DeadLetter](t, sys)
 	require.NoError(t, news.Publish(sys, "nobody listens"))

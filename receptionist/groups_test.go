@@ -41,7 +41,7 @@ func counter(t *testing.T, n *cluster.Cluster) (actor.Ref[string], func() int) {
 	}
 }
 
-// P1: to one by name, on the own node if there is one; and to all.
+// To one by name, on the own node if there is one; and to all.
 func TestSendingToAService(t *testing.T) {
 	inCluster(t, func(t *testing.T, _ *clustertest.World, nodes []*cluster.Cluster) {
 		var heard [2]func() int

@@ -13,7 +13,7 @@ import (
 
 // TestEveryCellOfTheTable repeats the whole table, so a new operation, zone or class fails the test
 // until its permissions are written down here.
-func TestEveryCellOfTheTable(t *testing.T) { // R049
+func TestEveryCellOfTheTable(t *testing.T) {
 	paths := map[string]string{"exported": "/user/api", "reply": "/temp/1z", "user": "/user/other", "guardian": "/user", "internal": "/system/cluster"}
 	const table = `
 		operation        zone      member client observer

@@ -12,7 +12,7 @@ import (
 )
 
 // TestAddressesBehindTranslation: a node is known by the address that others dial, and by
-// no other (R025, R023).
+// no other.
 func TestAddressesBehindTranslation(t *testing.T) {
 	outside, err := netfault.Start("127.0.0.1:0", "127.0.0.1:1")
 	require.NoError(t, err)
@@ -38,7 +38,7 @@ func TestAddressesBehindTranslation(t *testing.T) {
 	there.none()
 }
 
-func TestAddressesOfIPv6(t *testing.T) { // R025
+func TestAddressesOfIPv6(t *testing.T) {
 	l, err := net.Listen("tcp", "[::1]:0")
 	if err != nil {
 		t.Skip("this machine has no IPv6: ", err)

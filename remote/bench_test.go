@@ -101,8 +101,7 @@ func BenchmarkAsk(b *testing.B) {
 }
 
 // BenchmarkControlDelay measures the round trip of a control message to an actor of another node:
-// while both nodes are idle, and while their queues of ordinary and large messages are always full
-// (RM-8).
+// while both nodes are idle, and while their queues of ordinary and large messages are always full.
 func BenchmarkControlDelay(b *testing.B) {
 	for _, flooded := range []bool{false, true} {
 		b.Run(map[bool]string{false: "idle", true: "flooded"}[flooded], func(b *testing.B) {

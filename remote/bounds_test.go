@@ -169,7 +169,7 @@ func TestBegunFramesMustEnd(t *testing.T) {
 	})
 }
 
-func TestHandshakesMustEnd(t *testing.T) { // R022
+func TestHandshakesMustEnd(t *testing.T) {
 	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
 		c := crudely(t, net, "x:1", r)
 		hello := proto.AppendHello(nil, guest(r))

@@ -56,7 +56,7 @@ func each(t *testing.T, c classes, test func(t *testing.T, class remote.Class, g
 	}
 }
 
-func TestClassesSend(t *testing.T) { // R049
+func TestClassesSend(t *testing.T) {
 	c := startClasses(t, nil)
 	api, other := c.member.inbox("api"), c.member.inbox("other")
 	letters := subscribe[actor.DeadLetter](c.member, "letters")
@@ -130,7 +130,7 @@ func TestClassesWatch(t *testing.T) {
 	require.EqualValues(t, 2, c.member.rem.Stats().Denied)
 }
 
-func TestStoppingFromElsewhereIsOffUntilGranted(t *testing.T) { // R049
+func TestStoppingFromElsewhereIsOffUntilGranted(t *testing.T) {
 	for _, granted := range []bool{false, true} {
 		c := startClasses(t, func(a *remote.Access) {
 			a.Exported = []string{"/user/*"}
@@ -162,7 +162,7 @@ func TestStoppingFromElsewhereIsOffUntilGranted(t *testing.T) { // R049
 	}
 }
 
-func TestSelectionFromElsewhereIsOffUntilGranted(t *testing.T) { // R049
+func TestSelectionFromElsewhereIsOffUntilGranted(t *testing.T) {
 	for _, granted := range []bool{false, true} {
 		c := startClasses(t, func(a *remote.Access) {
 			if granted {

@@ -52,7 +52,7 @@ func TestStartAndStopLeaveNothing(t *testing.T) {
 }
 
 // TestPeersComeAndGo: a node meets a hundred incarnations of others, which stop, are quarantined or
-// crash. Nothing of them stays behind (R070).
+// crash. Nothing of them stays behind.
 func TestPeersComeAndGo(t *testing.T) {
 	net := memnet.New()
 	hub := start(t, memConfig(net, "hub:1"))
@@ -82,7 +82,7 @@ func TestPeersComeAndGo(t *testing.T) {
 	require.LessOrEqual(t, hub.rem.Stats().Peers, 5)
 }
 
-// TestSameNameAgain: a ref leads to one actor, a path to the actor that has it now (R040).
+// TestSameNameAgain: a ref leads to one actor, a path to the actor that has it now.
 func TestSameNameAgain(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		here, there := a.inbox("here"), b.inbox("there")

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// TestPeersThatComeAndGoAreForgotten: only their counts remain in the totals (R027, R070).
+// TestPeersThatComeAndGoAreForgotten: only their counts remain in the totals.
 func TestPeersThatComeAndGoAreForgotten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()

@@ -31,7 +31,7 @@ func memConfig(net *memnet.Network, addr string) remote.Config {
 	return remote.Config{Listen: addr, Transport: net.Node(addr), ReconnectMax: 50 * time.Millisecond}
 }
 
-func TestRestartAtSameAddress(t *testing.T) { // R024, R066, RM-6, F-13
+func TestRestartAtSameAddress(t *testing.T) { // F-13
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	watcher, there := a.inbox("watcher"), b.inbox("there")
@@ -58,7 +58,7 @@ func TestRestartAtSameAddress(t *testing.T) { // R024, R066, RM-6, F-13
 	watcher.none()
 }
 
-func TestRestartNoticedBySender(t *testing.T) { // R024
+func TestRestartNoticedBySender(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	watcher, there := a.inbox("watcher"), b.inbox("there")
@@ -74,7 +74,7 @@ func TestRestartNoticedBySender(t *testing.T) { // R024
 	watcher.expect(actor.Terminated{Ref: old})
 }
 
-func TestMessageNeverReachesSuccessor(t *testing.T) { // RM-2
+func TestMessageNeverReachesSuccessor(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	there := b.inbox("there")
@@ -94,7 +94,7 @@ func TestMessageNeverReachesSuccessor(t *testing.T) { // RM-2
 	there.expect(ping{3})
 }
 
-func TestSilentDeathIsFound(t *testing.T) { // R063, R031
+func TestSilentDeathIsFound(t *testing.T) {
 	net := memnet.New()
 	cfg := memConfig(net, "a:1")
 	cfg.Heartbeat = 10 * time.Millisecond
@@ -116,7 +116,7 @@ func TestSilentDeathIsFound(t *testing.T) { // R063, R031
 	watcher.none()
 }
 
-func TestQuarantine(t *testing.T) { // R027, R029, R030, RM-5
+func TestQuarantine(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	watcher, there := a.inbox("watcher"), b.inbox("there")
@@ -151,7 +151,7 @@ func TestQuarantine(t *testing.T) { // R027, R029, R030, RM-5
 	there.expect(ping{5})
 }
 
-func TestConnectionsBreakAndComeBack(t *testing.T) { // R035, RM-3, RM-4
+func TestConnectionsBreakAndComeBack(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	watcher := a.inbox("watcher")
@@ -184,7 +184,7 @@ func TestConnectionsBreakAndComeBack(t *testing.T) { // R035, RM-3, RM-4
 	watcher.none()
 }
 
-func TestMessagesWaitForAConnection(t *testing.T) { // R022
+func TestMessagesWaitForAConnection(t *testing.T) {
 	net, nodes := mem(t, "a:1")
 	a := nodes[0]
 	ref := a.sys.RefAt("b:1", "/user/there")
@@ -200,7 +200,7 @@ func TestMessagesWaitForAConnection(t *testing.T) { // R022
 	}
 }
 
-func TestAnAddressWithoutANode(t *testing.T) { // R022, R067
+func TestAnAddressWithoutANode(t *testing.T) {
 	net := memnet.New()
 	cfg := memConfig(net, "a:1")
 	cfg.DeliverBy = 50 * time.Millisecond
@@ -215,7 +215,7 @@ func TestAnAddressWithoutANode(t *testing.T) { // R022, R067
 
 // Messages to a hundred addresses without a node become a hundred dead letters. Another node goes
 // on answering meanwhile, and nothing stays open.
-func TestManyNobodies(t *testing.T) { // R033
+func TestManyNobodies(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		a, b := start(t, remote.Config{Listen: "a:1", Transport: net.Node("a:1")}), start(t, memConfig(net, "b:1"))
@@ -240,7 +240,7 @@ func TestManyNobodies(t *testing.T) { // R033
 	})
 }
 
-func TestSlowPeerIsBounded(t *testing.T) { // RM-9, F-22
+func TestSlowPeerIsBounded(t *testing.T) { // F-22
 	net := memnet.New()
 	cfg := memConfig(net, "a:1")
 	cfg.BufferMax = 256 << 10
@@ -269,7 +269,7 @@ func TestSlowPeerIsBounded(t *testing.T) { // RM-9, F-22
 	there.expect(ping{2})
 }
 
-func TestControlIsNotBehindOrdinary(t *testing.T) { // RM-8
+func TestControlIsNotBehindOrdinary(t *testing.T) {
 	_, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]
 	release := make(chan struct{})
@@ -301,7 +301,7 @@ type stuck struct{}
 func (stuck) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
 func (*stuck) DecodeWire(codec.Scope, []byte) error              { <-hang; return nil }
 
-func TestMessagesThatCantBeSent(t *testing.T) { // R045, R046
+func TestMessagesThatCantBeSent(t *testing.T) {
 	pairOf(t, remote.Config{LargeMax: 512 << 10}, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		there := b.inbox("there")
 		ref := a.sys.RefOf(there.pid.Location())
@@ -341,7 +341,7 @@ func TestForeignClusterIsRefused(t *testing.T) {
 	require.Zero(t, a.rem.PeerUID("b:1"))
 }
 
-func TestGarbageOnThePort(t *testing.T) { // R021
+func TestGarbageOnThePort(t *testing.T) {
 	n := start(t, remote.Config{HandshakeTimeout: 200 * time.Millisecond})
 	frame := func(b ...byte) string {
 		return "TRP1" + string(binary.BigEndian.AppendUint32(nil, uint32(len(b)))) + string(b)
@@ -375,7 +375,7 @@ func TestGarbageOnThePort(t *testing.T) { // R021
 	there.expect(ping{1})
 }
 
-func TestPortTaken(t *testing.T) { // R025
+func TestPortTaken(t *testing.T) {
 	a := start(t, remote.Config{})
 	b := start(t, remote.Config{})
 	_, err := remote.Start(b.sys, remote.Config{Listen: a.rem.Addr()})

@@ -49,8 +49,8 @@ var faultsOfTheWire = map[string]func(p *netfault.Proxy){
 }
 
 // TestFaultsOfTheWire: two nodes survive each fault of a real connection. Messages arrive in order
-// and at most once (RM-1), losses are reported, a watcher is told exactly once (RM-3), and soon
-// after the fault messages arrive again (RM-4).
+// and at most once, losses are reported, a watcher is told exactly once, and soon
+// after the fault messages arrive again.
 func TestFaultsOfTheWire(t *testing.T) {
 	ca := newAuthority()
 	for title, fault := range faultsOfTheWire {
@@ -152,7 +152,7 @@ func (w *acquainted) requireHonest() {
 }
 
 // TestThinLine: over a line of 10,000 bits a second everything arrives, in order and no faster than
-// the line permits. Once the line is fast again, so are the nodes (R101).
+// the line permits. Once the line is fast again, so are the nodes.
 func TestThinLine(t *testing.T) {
 	patient := remote.Config{StreamTimeout: time.Minute} // pings wait behind everything that is on the line
 	a, _ := behind(t, patient)

@@ -125,7 +125,7 @@ func TestAnAskIsNamedAsItsLocation(t *testing.T) {
 }
 
 // TestAnswersUseAllLanes: each answer takes the lane of its ask, not the lane of the answer before.
-func TestAnswersUseAllLanes(t *testing.T) { // R042
+func TestAnswersUseAllLanes(t *testing.T) {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
 	require.NoError(t, err)

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-func TestLargeMessagesTravelApart(t *testing.T) { // R043
+func TestLargeMessagesTravelApart(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		there := b.inbox("there")
 		ref := a.sys.RefOf(there.pid.Location())
@@ -99,7 +99,7 @@ func (c *heldConn) Outgoing() [][]byte {
 	return b
 }
 
-func TestNothingWaitsBehindALargeMessage(t *testing.T) { // R043
+func TestNothingWaitsBehindALargeMessage(t *testing.T) {
 	net := memnet.New()
 	hold := &holding{net.Node("a:1"), largeStream, make(chan struct{})}
 	free := sync.OnceFunc(func() { close(hold.release) })
@@ -119,9 +119,9 @@ func TestNothingWaitsBehindALargeMessage(t *testing.T) { // R043
 }
 
 // TestControlPassesFullQueues: control messages get through while all ordinary and large
-// connections stand still with full queues (RM-8). BenchmarkControlDelay measures how long they
+// connections stand still with full queues. BenchmarkControlDelay measures how long they
 // take, and the simulator limits it.
-func TestControlPassesFullQueues(t *testing.T) { // RM-8
+func TestControlPassesFullQueues(t *testing.T) {
 	hold := &holding{&transport.TCP{}, ordinaryStream + largeStream, make(chan struct{})}
 	cfg := remote.Config{Connections: 4, LargeMax: 1 << 20, BackpressureTimeout: -1, CompressFrom: -1}
 	b := start(t, cfg)
@@ -174,7 +174,7 @@ func fill(t *testing.T, a, b *node) map[*inbox]int {
 	return sent
 }
 
-func TestDeclaredRecipientsKeepTheirOrderOnTheLargeConnection(t *testing.T) { // R043
+func TestDeclaredRecipientsKeepTheirOrderOnTheLargeConnection(t *testing.T) {
 	cfg := remote.Config{LargeTo: []string{"/user/images/**", "/user/there"}}
 	pairOf(t, cfg, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		there := b.inbox("there")
@@ -190,7 +190,7 @@ func TestDeclaredRecipientsKeepTheirOrderOnTheLargeConnection(t *testing.T) { //
 }
 
 // TestPairsKeepTheirOrderOverLanes: the messages of every sender to every receiver arrive in order,
-// and the sender's end after them (R041).
+// and the sender's end after them.
 func TestPairsKeepTheirOrderOverLanes(t *testing.T) {
 	for _, n := range []int{1, 3, 16} {
 		t.Run(fmt.Sprintf("%d lanes", n), func(t *testing.T) {

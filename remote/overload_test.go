@@ -23,7 +23,7 @@ func (r *room) Collect()    { r.collected.Add(1) }
 
 // TestANodeThatIsShortOfMemory: it refuses new work from other nodes and tells them, and goes on
 // with everything else.
-func TestANodeThatIsShortOfMemory(t *testing.T) { // RM-8: control messages go on
+func TestANodeThatIsShortOfMemory(t *testing.T) { // control messages go on
 	synctest.Test(t, func(t *testing.T) {
 		net, memory := memnet.New(), &room{}
 		a := start(t, remote.Config{Listen: "a:1", Transport: net.Node("a:1"), CompressFrom: -1})

@@ -66,7 +66,7 @@ func TestSendersStopWaitingForAStuckPeer(t *testing.T) {
 }
 
 // TestTablesSurviveBreaks: messages of many pairs reach the right actors in order, although every
-// new connection begins without the tables of the last one (R034).
+// new connection begins without the tables of the last one.
 func TestTablesSurviveBreaks(t *testing.T) {
 	net, nodes := mem(t, "a:1", "b:1")
 	a, b := nodes[0], nodes[1]

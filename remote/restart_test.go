@@ -19,7 +19,7 @@ const usable = 3 * time.Second
 // TestARestartedNodeIsUsableWithinThreeSeconds: at the same address, however it ended and however
 // long it was away, the node gets messages and can send some, and watchers of the old incarnation
 // have got their Terminated.
-func TestARestartedNodeIsUsableWithinThreeSeconds(t *testing.T) { // R024, R029, R066, RM-4, RM-6
+func TestARestartedNodeIsUsableWithinThreeSeconds(t *testing.T) {
 	ends := map[string]func(net *memnet.Network, a, b *node){
 		"it stopped":           func(_ *memnet.Network, _, b *node) { b.stop() },
 		"it crashed":           func(net *memnet.Network, a, b *node) { b.crash(net, a) },

@@ -24,7 +24,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-func TestRenewLosesNothing(t *testing.T) { // RM-1
+func TestRenewLosesNothing(t *testing.T) {
 	net := memnet.New()
 	cfg := memConfig(net, "a:1")
 	cfg.Heartbeat = time.Millisecond // so that other pings are on their way as well
@@ -202,7 +202,7 @@ func TestRevokedCertificatesEndConnections(t *testing.T) {
 
 // Certificates and authorities change under load, as an operator would change them. No ask fails,
 // and at the end the old certificate is refused.
-func TestKeysRotateUnderTraffic(t *testing.T) { // R093
+func TestKeysRotateUnderTraffic(t *testing.T) {
 	old, next := newAuthority(), newAuthority()
 	dirs := []testca.Dir{testca.Dir(t.TempDir()), testca.Dir(t.TempDir())}
 	var nodes []*node

@@ -12,7 +12,7 @@ import (
 
 // TestOrdinaryLanes: a pair always has the same lane, whether or not its refs name incarnations;
 // many pairs use all lanes.
-func TestOrdinaryLanes(t *testing.T) { // R042
+func TestOrdinaryLanes(t *testing.T) {
 	p := &outbox{node: &node{limits: assoc.Limits{Lanes: 5}}}
 	used := map[proto.LaneID]bool{}
 	for n := range 200 {

@@ -37,7 +37,7 @@ func within(t *testing.T) context.Context {
 	return ctx
 }
 
-func TestSpawnFromElsewhereIsOffUntilGranted(t *testing.T) { // R049
+func TestSpawnFromElsewhereIsOffUntilGranted(t *testing.T) {
 	c := offering(t)
 	denials := subscribe[remote.Denied](c.member, "denials")
 	each(t, c, func(t *testing.T, class remote.Class, guest *node) {

@@ -38,7 +38,7 @@ func conversation(t *testing.T, r *Remote, h proto.Hello, words ...string) []byt
 
 // TestSplitsAtEveryByte cuts a whole conversation in two at each of its bytes, and into single
 // bytes. The messages and the answers are always the same.
-func TestSplitsAtEveryByte(t *testing.T) { // R002
+func TestSplitsAtEveryByte(t *testing.T) {
 	inBubble(t, Config{AcceptRate: -1}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
 		heard := listenerOf(t, r)
 		h := guest(r)

@@ -231,7 +231,7 @@ func TestTellAndReply(t *testing.T) {
 	})
 }
 
-func TestRefInsideMessageWorksWhereItArrives(t *testing.T) { // R047, R050
+func TestRefInsideMessageWorksWhereItArrives(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		there, here := b.inbox("there"), a.inbox("here")
 		a.sys.RefAt(b.rem.Addr(), "/user/there").Tell(carry{To: here.pid, Text: "x"})
@@ -304,7 +304,7 @@ func TestALateAnswerNamesNoSender(t *testing.T) {
 }
 
 func TestOrderPerPair(t *testing.T) {
-	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) { // R041
+	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		const senders, count = 4, 3000
 		there := b.inbox("there")
 		ref := a.sys.RefAt(b.rem.Addr(), "/user/there")
@@ -327,7 +327,7 @@ func TestOrderPerPair(t *testing.T) {
 }
 
 func TestWatchStopAndCrash(t *testing.T) {
-	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) { // R065
+	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		watcher, first, second := a.inbox("watcher"), b.inbox("first"), b.inbox("second")
 		for _, who := range []*inbox{first, second} {
 			ref := a.sys.RefOf(who.pid.Location())
@@ -335,7 +335,7 @@ func TestWatchStopAndCrash(t *testing.T) {
 			ref.Tell(carry{To: watcher.pid, Text: "here"})
 			who.next()
 		}
-		// R062. Messages that it sent before come first.
+		// Messages that it sent before come first.
 		first.pid.Tell(stopIt{who: b.sys.RefOf(watcher.pid.Location()), last: ping{9}})
 		watcher.expect(ping{9})
 		watcher.expect(actor.Terminated{Ref: a.sys.RefOf(first.pid.Location())})
@@ -376,7 +376,7 @@ func TestUnwatchEndsIt(t *testing.T) {
 }
 
 func TestGracefulStopOfPeer(t *testing.T) {
-	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) { // R032, R062
+	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		watcher, there := a.inbox("watcher"), b.inbox("there")
 		gone := subscribe[remote.Gone](a, "gone")
 		ref := a.sys.RefOf(there.pid.Location())
@@ -397,7 +397,7 @@ func TestGracefulStopOfPeer(t *testing.T) {
 		require.Equal(t, uid, ev.UID)
 		require.Equal(t, b.rem.Addr(), ev.Addr)
 		watcher.pid.Tell(watchIt{a.sys.RefOf(there.pid.Location())})
-		watcher.expect(actor.Terminated{Ref: ref}) // R067: an incarnation known to be gone
+		watcher.expect(actor.Terminated{Ref: ref}) // an incarnation known to be gone
 		watcher.none()
 	})
 }

@@ -16,7 +16,7 @@ import (
 
 // These tests run in virtual time: hours pass in milliseconds.
 
-func TestIdleConnectionsAreClosed(t *testing.T) { // R026
+func TestIdleConnectionsAreClosed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		a := start(t, remote.Config{Listen: "a:1", Transport: net.Node("a:1")})
@@ -51,7 +51,7 @@ func TestWatchedNodesStayConnected(t *testing.T) {
 		watcher.pid.Tell(watchIt{ref})
 		time.Sleep(time.Hour)
 		watcher.none()
-		net.Stall("a:1", "b:1") // R031: shorter than the detector allows
+		net.Stall("a:1", "b:1") // shorter than the detector allows
 		time.Sleep(8 * time.Second)
 		net.Heal("a:1", "b:1")
 		time.Sleep(time.Minute)
@@ -65,7 +65,7 @@ func TestWatchedNodesStayConnected(t *testing.T) {
 	})
 }
 
-func TestUnknownHost(t *testing.T) { // R067
+func TestUnknownHost(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		a := start(t, remote.Config{Listen: "a:1", Transport: net.Node("a:1")})
@@ -83,7 +83,7 @@ func TestUnknownHost(t *testing.T) { // R067
 	})
 }
 
-func TestHalfOpenControlStreamIsDialedAgain(t *testing.T) { // R035
+func TestHalfOpenControlStreamIsDialedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		cfg := func(addr string) remote.Config {
@@ -108,7 +108,7 @@ func TestHalfOpenControlStreamIsDialedAgain(t *testing.T) { // R035
 	})
 }
 
-func TestCloseIsBounded(t *testing.T) { // R032
+func TestCloseIsBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		a := start(t, remote.Config{Listen: "a:1", Transport: net.Node("a:1")})

@@ -178,7 +178,7 @@ func requireSilent(t *testing.T, cfg *transport.TLS, stranger *tls.Config) {
 	require.Empty(t, <-heard)
 }
 
-func TestTLSNameIsBoundToTheAddress(t *testing.T) { // R091
+func TestTLSNameIsBoundToTheAddress(t *testing.T) {
 	ca := newAuthority()
 	n := start(t, withTLS(ca.node()))
 	impostor := withTLS(ca.with(ca.Issue(elsewhere)))

@@ -77,7 +77,7 @@ func labour(sys *actor.System, n int, logic Balancing, opts ...Option) (actor.PI
 	return testkit.Must(Pool(sys, "pool", n, func() actor.Actor { return &labourer{d} }, logic, opts...)), d
 }
 
-// A293: a shared queue gives messages only to free workers.
+// A shared queue gives messages only to free workers.
 func TestBalancingUsesFreeWorkers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -234,7 +234,7 @@ func TestBalancingWithFewerWorkers(t *testing.T) {
 	})
 }
 
-// A287 for a shared queue: all waiting messages are handled before the pool ends.
+// With a shared queue, all waiting messages are handled before the pool ends.
 func TestBalancingPoisonDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)

@@ -22,7 +22,7 @@ func echoes(sys *actor.System, names ...string) []actor.PID {
 	return refs
 }
 
-// A285: a group routes to existing actors, by ref or by path.
+// A group routes to existing actors, by ref or by path.
 func TestGroupsRoute(t *testing.T) {
 	sys := testkit.New(t)
 	refs := echoes(sys, "a", "b", "c")
@@ -40,7 +40,7 @@ func TestGroupsRoute(t *testing.T) {
 	require.Equal(t, "a", testkit.Must(actor.Ask(t.Context(), typed, who{})))
 }
 
-// A296: a group follows its source. Messages sent while it has no routees are dead letters.
+// A group follows its source. Messages sent while it has no routees are dead letters.
 func TestAGroupFollowsItsSource(t *testing.T) {
 	sys := testkit.New(t)
 	refs := echoes(sys, "a", "b", "c")
@@ -198,7 +198,7 @@ func TestAHashedGroup(t *testing.T) {
 	}
 }
 
-// A288: all routees get the message, and the asker gets the first answer.
+// All routees get the message, and the asker gets the first answer.
 func TestAFanOutGroup(t *testing.T) {
 	sys := testkit.New(t)
 	group := testkit.Must(Group(sys, "group", Refs(echoes(sys, "a", "b", "c")), FanOut{}))

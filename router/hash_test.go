@@ -40,7 +40,7 @@ func nodeNames(n int) []string {
 	return names
 }
 
-// A296: when a node is added or removed, only the necessary keys move.
+// When a node is added or removed, only the necessary keys move.
 func TestFewKeysMove(t *testing.T) {
 	for title, hash := range hashes {
 		t.Run(title, func(t *testing.T) {
@@ -77,7 +77,7 @@ func TestSharesAreAboutEqual(t *testing.T) {
 	}
 }
 
-// R069: routers on all nodes agree, whatever the order of their routees.
+// Routers on all nodes agree, whatever the order of their routees.
 func TestTheOrderOfNodesDoesNotMatter(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for title, hash := range hashes {

@@ -19,7 +19,7 @@ func picks(p Picker, n int) []int {
 	return out
 }
 
-// A296: when routees change, round robin continues at the next one and skips none.
+// When routees change, round robin continues at the next one and skips none.
 func TestRoundRobinKeepsItsPlace(t *testing.T) {
 	refs, _ := standIns(testkit.New(t), 5)
 	a, b, c, d, e := refs[0], refs[1], refs[2], refs[3], refs[4]
@@ -57,7 +57,7 @@ func TestRoundRobinWraps(t *testing.T) {
 	}
 }
 
-// A285: Random reaches all routees about equally often.
+// Random reaches all routees about equally often.
 func TestRandomSpreads(t *testing.T) {
 	sys := testkit.New(t, actor.Config{Seed: 7})
 	refs, _ := standIns(sys, 10)

@@ -22,7 +22,7 @@ func stopped(sys *actor.System, refs ...actor.PID) {
 	}
 }
 
-// A285: in ten rounds each of ten routees gets ten messages, and a Broadcast reaches all.
+// In ten rounds each of ten routees gets ten messages, and a Broadcast reaches all.
 func TestRoundRobinPool(t *testing.T) {
 	sys := testkit.New(t)
 	pool := testkit.Must(Pool(sys, "pool", 10, newEcho, RoundRobin{}))
@@ -45,7 +45,7 @@ func TestRoundRobinPool(t *testing.T) {
 	require.Len(t, senders, 10)
 }
 
-// A280: a stopped routee gets no more messages, and the router stops after its last routee.
+// A stopped routee gets no more messages, and the router stops after its last routee.
 func TestAPoolEndsWithItsLastRoutee(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -76,7 +76,7 @@ func TestAPoolMayStayEmpty(t *testing.T) {
 	})
 }
 
-// A280: a pool with a resizer replaces dead routees, at most once a second.
+// A pool with a resizer replaces dead routees, at most once a second.
 func TestAPoolWithAResizerRefills(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -94,7 +94,7 @@ func TestAPoolWithAResizerRefills(t *testing.T) {
 	})
 }
 
-// A282: by default the failure of a routee is a failure of the router, which restarts with new
+// By default the failure of a routee is a failure of the router, which restarts with new
 // routees.
 func TestAFailingRouteeIsAFailureOfThePool(t *testing.T) {
 	sys := testkit.New(t)
@@ -118,7 +118,7 @@ func TestAFailingRouteeIsAFailureOfThePool(t *testing.T) {
 	require.Equal(t, int64(6), made.Load())
 }
 
-// A282: the router's supervisor decides about it, not the routee's.
+// The router's supervisor decides about it, not the routee's.
 func TestTheSupervisorOfThePoolDecides(t *testing.T) {
 	sys := testkit.New(t)
 	var cause atomic.Value
@@ -160,7 +160,7 @@ func (greedy) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// A283: an actor can use a pool as soon as it has spawned it, and the routees may send to the
+// An actor can use a pool as soon as it has spawned it, and the routees may send to the
 // parent of the pool while they start.
 func TestARouterWithinAnActor(t *testing.T) {
 	sys := testkit.New(t)
@@ -190,7 +190,7 @@ func TestARouterWithinAnActor(t *testing.T) {
 	require.Equal(t, map[string]int{"<nil>": 1, "go": 1, "routees": 1, "started": 4}, got)
 }
 
-// A286: routees can be added and removed, but one always remains.
+// Routees can be added and removed, but one always remains.
 func TestManagementOfAPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -242,7 +242,7 @@ func TestManagementOfAPool(t *testing.T) {
 	})
 }
 
-// A286: the bounds of a resizer also apply to requests.
+// The bounds of a resizer also apply to requests.
 func TestManagementWithinTheBoundsOfAResizer(t *testing.T) {
 	sys := testkit.New(t)
 	pool := testkit.Must(Pool(sys, "pool", 1, newEcho, RoundRobin{}, Resize{Lower: 2, Upper: 4}))
@@ -287,7 +287,7 @@ func TestTheSizeStaysWithinBounds(t *testing.T) {
 	})
 }
 
-// A294: a pool with Resize grows under load and shrinks afterwards.
+// A pool with Resize grows under load and shrinks afterwards.
 func TestAPoolFollowsItsLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -309,7 +309,7 @@ func TestAPoolFollowsItsLoad(t *testing.T) {
 	})
 }
 
-// A295: AdaptiveResizer starts at the lower bound and checks the size at each interval.
+// AdaptiveResizer starts at the lower bound and checks the size at each interval.
 func TestAPoolExplores(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -334,7 +334,7 @@ func TestAPoolExplores(t *testing.T) {
 	})
 }
 
-// A287: after Broadcast{PoisonPill{}}, all routees handle their mailboxes, and then the router
+// After Broadcast{PoisonPill{}}, all routees handle their mailboxes, and then the router
 // ends.
 func TestBroadcastPoisonDrains(t *testing.T) {
 	sys := testkit.New(t)
@@ -353,7 +353,7 @@ func TestBroadcastPoisonDrains(t *testing.T) {
 	require.True(t, got[actor.Terminated{Ref: pool}])
 }
 
-// A287: a PoisonPill to the router ends it and its routees at once.
+// A PoisonPill to the router ends it and its routees at once.
 func TestPoisonEndsTheRouter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -376,7 +376,7 @@ func TestPoisonEndsTheRouter(t *testing.T) {
 	})
 }
 
-// A289: SmallestMailbox skips busy routees.
+// SmallestMailbox skips busy routees.
 func TestSmallestMailboxPool(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -395,7 +395,7 @@ func TestSmallestMailboxPool(t *testing.T) {
 	})
 }
 
-// A296: messages for which BroadcastIf returns true go to all routees.
+// Messages for which BroadcastIf returns true go to all routees.
 func TestBroadcastIf(t *testing.T) {
 	sys := testkit.New(t)
 	for title, logic := range map[string]Logic{"picking": RoundRobin{}, "asking": ScatterGather{}, "queued": Balancing{}} {
@@ -448,7 +448,7 @@ type typedEcho struct{}
 
 func (typedEcho) Receive(ctx *actor.Context, m who) { actor.Reply(ctx, m, ctx.Name()) }
 
-// A289: SmallestMailbox skips routees that have failed and haven't restarted yet.
+// SmallestMailbox skips routees that have failed and haven't restarted yet.
 func TestSmallestMailboxPassesOverTheFailed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)

@@ -34,7 +34,7 @@ func loads(s string) []Load {
 	return loads
 }
 
-// A294: how Resize measures the load, and how it grows and shrinks the pool.
+// How Resize measures the load, and how it grows and shrinks the pool.
 func TestResizeDecides(t *testing.T) {
 	for _, test := range []struct {
 		pool   string
@@ -104,7 +104,7 @@ func TestSettingsOfResizersAreChecked(t *testing.T) {
 
 var start = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// A295: AdaptiveResizer measures only between two looks at which all routees were busy.
+// AdaptiveResizer measures only between two looks at which all routees were busy.
 func TestExploreMeasures(t *testing.T) {
 	type look struct {
 		after    time.Duration // since the start
@@ -141,7 +141,7 @@ func TestExploreMeasures(t *testing.T) {
 	}
 }
 
-// A295: idle periods start, continue, keep their highest load, and end.
+// Idle periods start, continue, keep their highest load, and end.
 func TestExploreNotesIdleness(t *testing.T) {
 	e := AdaptiveResizer{}.start().(*explorer)
 	at := func(d time.Duration, pool string) *idleStreak {
@@ -155,7 +155,7 @@ func TestExploreNotesIdleness(t *testing.T) {
 	require.Nil(t, at(4*time.Hour, "qqq"))
 }
 
-// A295: the change of size that AdaptiveResizer wants in each state.
+// The change of size that AdaptiveResizer wants in each state.
 func TestExploreChanges(t *testing.T) {
 	known := func(ms ...int) map[int]time.Duration { // size, time, size, time, …
 		m := map[int]time.Duration{}

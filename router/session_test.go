@@ -49,7 +49,7 @@ func ask(sys *actor.System, router actor.PID) (string, time.Duration, error) {
 	return answer, sys.Clock().Now().Sub(begun), err
 }
 
-// A290: the fastest answer wins, even if a routee has stopped. Without routees the ask fails at
+// The fastest answer wins, even if a routee has stopped. Without routees the ask fails at
 // once, and without an answer it times out.
 func TestScatterGather(t *testing.T) {
 	for _, test := range []struct {
@@ -93,7 +93,7 @@ func TestScatterGather(t *testing.T) {
 	}
 }
 
-// A291: another routee is asked only after the interval, and the first answer is passed on at
+// Another routee is asked only after the interval, and the first answer is passed on at
 // once.
 func TestTailChopping(t *testing.T) {
 	for _, test := range []struct {

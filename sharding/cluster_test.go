@@ -40,7 +40,7 @@ func (goAway) isCommand() {}
 func (blow) isCommand()   {}
 
 // world is a cluster in memory. It records where each entity runs and which numbers it got, to
-// check SH-1 and SH-3.
+// check that it has one instance and gets its messages in order.
 type world struct {
 	*clustertest.World
 	t *testing.T
@@ -186,7 +186,7 @@ type counter struct {
 	state int
 }
 
-// PreStart checks SH-1, and that the epochs of an entity only grow (SG-5).
+// PreStart checks that the entity has one instance, and that its epochs only grow.
 func (c *counter) PreStart(*actor.Context) error {
 	w := c.w
 	w.mu.Lock()
@@ -195,7 +195,7 @@ func (c *counter) PreStart(*actor.Context) error {
 		return nil
 	}
 	if at, ok := w.alive[c.e.ID()]; ok {
-		w.problem("SH-1: %s starts on %s while it lives on %s", c.e.ID(), c.node, at)
+		w.problem("%s starts on %s while it lives on %s", c.e.ID(), c.node, at)
 	}
 	if old := w.epochs[c.e.ID()]; c.e.Epoch().Older(old) || c.e.Epoch().IsZero() {
 		w.problem("epoch of %s goes from %v to %v", c.e.ID(), old, c.e.Epoch())

@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-func TestIdleEntitiesArePassivated(t *testing.T) { // H19, 8.11: idle
+func TestIdleEntitiesArePassivated(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		n := w.start("a:1", func(c *sharding.Config[command]) { c.PassivateAfter = time.Minute })
 		w.AwaitUp(20 * time.Second)
@@ -36,7 +36,7 @@ func TestIdleEntitiesArePassivated(t *testing.T) { // H19, 8.11: idle
 	})
 }
 
-// SH-7: the next incarnation handles the messages that arrive while an entity stops, in order.
+// The next incarnation handles the messages that arrive while an entity stops, in order.
 // None is lost.
 func TestPassivationLosesNoMessage(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
@@ -125,7 +125,7 @@ func TestIDsOutOfBounds(t *testing.T) {
 	})
 }
 
-// F-03, MB-10, SB-5, H2: the minority stops its entities by itself.
+// F-03, MB-10, SB-5: the minority stops its entities by itself.
 func TestADownedNodeStopsItsEntities(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1", "d:1", "e:1")

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
-// H19, 8.11: the least recently used entities stop, none of their messages is lost, and the shards
+// The least recently used entities stop, none of their messages is lost, and the shards
 // of a node share the limit.
 func TestNoMoreEntitiesRunThanMay(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {

@@ -29,7 +29,7 @@ func remembering(journal persistence.Journal) func(*sharding.Config[command]) {
 	return func(c *sharding.Config[command]) { c.PassivateAfter, c.Remember = 0, remember.New(journal) }
 }
 
-// H3, H5, H19: entities start again without a message after a crash of their node, or of all
+// Entities start again without a message after a crash of their node, or of all
 // nodes. Passivated ones don't.
 func TestRememberedEntitiesComeBack(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
@@ -68,7 +68,7 @@ func TestRememberedEntitiesComeBack(t *testing.T) {
 	})
 }
 
-// SH-6, R-07, H15: when ShardOf has changed, an entity starts in its new shard, once.
+// When ShardOf has changed, an entity starts in its new shard, once.
 func TestRememberedEntitiesFollowTheirShard(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		journal := persistence.NewMemory()

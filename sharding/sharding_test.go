@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-func TestEntitiesAreFoundFromEverywhere(t *testing.T) { // H19, HT2, H6, H7
+func TestEntitiesAreFoundFromEverywhere(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1")
 		hosts := map[string]int{}
@@ -38,7 +38,7 @@ func TestEntitiesAreFoundFromEverywhere(t *testing.T) { // H19, HT2, H6, H7
 	})
 }
 
-func TestKnownHomesNeedNoCoordinator(t *testing.T) { // H18
+func TestKnownHomesNeedNoCoordinator(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1")
 		homes := map[string]string{}
@@ -56,7 +56,7 @@ func TestKnownHomesNeedNoCoordinator(t *testing.T) { // H18
 	})
 }
 
-func TestProxyHostsNothing(t *testing.T) { // H3, H19
+func TestProxyHostsNothing(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		a := w.start("a:1", nil)
 		web := w.start("web:1", nil, "web")
@@ -89,7 +89,7 @@ func TestRefsAreEqualAndTravel(t *testing.T) {
 	})
 }
 
-func TestANodeThatJoinsGetsItsShare(t *testing.T) { // H19: rebalance
+func TestANodeThatJoinsGetsItsShare(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1")
 		for _, id := range ids(40) {
@@ -110,7 +110,7 @@ func TestANodeThatJoinsGetsItsShare(t *testing.T) { // H19: rebalance
 	})
 }
 
-// F-01, F-02, H1, H2, H19: a host dies, or the node of the coordinator.
+// F-01, F-02: a host dies, or the node of the coordinator.
 func TestShardsOfADeadNodeMove(t *testing.T) {
 	for _, dead := range []int{0, 1, 2} {
 		t.Run([]string{"coordinator", "second", "youngest"}[dead], func(t *testing.T) {
@@ -144,7 +144,7 @@ func TestShardsOfADeadNodeMove(t *testing.T) {
 	}
 }
 
-// H8, H9, H11, SH-3: a node sends all the time while others leave, the one with the coordinator
+// A node sends all the time while others leave, the one with the coordinator
 // first. No message is lost, and all arrive in order.
 func TestLeavingLosesNoMessage(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {

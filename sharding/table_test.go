@@ -51,7 +51,7 @@ func newTestTable(t *testing.T) (tab *table, sh *shard, entity sink, wanted *int
 func here(msg any) held  { return held{id: "e", msg: msg} }
 func there(msg any) held { return held{id: "e", msg: msg, hops: 1} }
 
-// SH-3: messages from other nodes that arrive after the grant must not overtake those that have
+// Messages from other nodes that arrive after the grant must not overtake those that have
 // waited here for the shard.
 func TestWhatWaitsIsNotOvertaken(t *testing.T) {
 	tab, sh, entity, wanted := newTestTable(t)
@@ -69,7 +69,7 @@ func TestWhatWaitsIsNotOvertaken(t *testing.T) {
 	require.Zero(t, tab.waiting.Load())
 }
 
-// SH-3: the stages of a hand-off on the side of the old owner.
+// The stages of a hand-off on the side of the old owner.
 func TestHandOffAtTheOldOwner(t *testing.T) {
 	tab, sh, entity, _ := newTestTable(t)
 	tab.host(sh)

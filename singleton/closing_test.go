@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-func TestNothingMovesBeforeAShutdownOfAll(t *testing.T) { // S6
+func TestNothingMovesBeforeAShutdownOfAll(t *testing.T) {
 	now := time.Unix(1000, 0)
 	a, b := membership.Node{Addr: "a:1", UID: 1}, membership.Node{Addr: "b:1", UID: 2}
 	view := func(first, second membership.Status) (out []membership.Member) {

@@ -277,12 +277,12 @@ func (s *sim) deliver(to membership.Node, msg any) {
 	}
 }
 
-// start checks SG-1, SG-2 and SG-5.
+// start checks that no other instance runs, and that epochs grow.
 func (s *sim) start(n *simNode, epoch actor.Epoch) {
 	for _, o := range s.nodes {
-		require.False(s.t, o.running, "SG-1: %v runs while %v starts\n%v", o.node, n.node, s.log)
+		require.False(s.t, o.running, "%v runs while %v starts\n%v", o.node, n.node, s.log)
 	}
-	require.True(s.t, s.newest.Older(epoch), "SG-5: %v after %v", epoch, s.newest)
+	require.True(s.t, s.newest.Older(epoch), "%v after %v", epoch, s.newest)
 	s.newest = epoch
 	n.running, n.epoch = true, epoch
 }
@@ -299,8 +299,8 @@ func (s *sim) runners() (runners, able []*simNode) {
 	return runners, able
 }
 
-// Random histories of nodes that join, leave, crash and are wrongly declared dead: SG-1, SG-2,
-// SG-3, SG-4, SG-5, R-04, S1, S7.
+// Random histories of nodes that join, leave, crash and are wrongly declared dead: at most one
+// instance runs, epochs grow, and in the end the oldest host has the instance and keeps it.
 func TestAtMostOneInstanceUnderRandomHistories(t *testing.T) {
 	for seed := range uint64(1000) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -318,12 +318,12 @@ func TestAtMostOneInstanceUnderRandomHistories(t *testing.T) {
 			}
 			s.run(40 * time.Second)
 			runners, able := s.runners()
-			require.Len(t, runners, 1, "SG-3 %v", s.log)
+			require.Len(t, runners, 1, "one instance runs in the end: %v", s.log)
 			require.Equal(t, able[0], runners[0], "it is on the oldest")
 			at := runners[0].epoch
 			s.join()
 			s.run(10 * time.Second)
-			require.Equal(t, at, s.newest, "SG-4: a younger host changes nothing")
+			require.Equal(t, at, s.newest, "a younger host changes nothing")
 		})
 	}
 }

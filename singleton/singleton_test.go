@@ -29,7 +29,7 @@ type (
 	}
 )
 
-// world is a cluster in memory, with the oracles of SG-1, SG-2 and SG-5.
+// world is a cluster in memory, which checks that at most one instance runs and that epochs grow.
 type world struct {
 	*clustertest.World
 	t *testing.T
@@ -140,10 +140,10 @@ func (c *clerk) PreStart(*actor.Context) error {
 		return nil
 	}
 	if w.at != "" {
-		w.trouble = append(w.trouble, fmt.Sprintf("SG-1: starts on %s while it runs on %s", c.node, w.at))
+		w.trouble = append(w.trouble, fmt.Sprintf("starts on %s while it runs on %s", c.node, w.at))
 	}
 	if !w.newest.Older(c.epoch) {
-		w.trouble = append(w.trouble, fmt.Sprintf("SG-5: epoch %v after %v", c.epoch, w.newest))
+		w.trouble = append(w.trouble, fmt.Sprintf("epoch %v after %v", c.epoch, w.newest))
 	}
 	w.at, w.newest = c.node, c.epoch
 	w.log = append(w.log, "start "+c.node)
@@ -177,8 +177,8 @@ func (c *clerk) Receive(ctx *actor.Context, msg any) {
 	}
 }
 
-// S7, S8: the instance runs on the oldest node of the role, can be reached from all nodes, and
-// doesn't move when others join (SG-4).
+// The instance runs on the oldest node of the role, can be reached from all nodes, and
+// doesn't move when others join.
 func TestItRunsOnTheOldestOfTheRole(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		web := w.start("web:1", nil, "web")
@@ -194,7 +194,7 @@ func TestItRunsOnTheOldestOfTheRole(t *testing.T) {
 	})
 }
 
-// S5, S7, R-04, F-09, SG-2, SG-6: a node sends all the time while others leave, first one after
+// F-09: a node sends all the time while others leave, first one after
 // another, then two at once. No message is lost.
 func TestLeavingHandsOverAndLosesNothing(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
@@ -235,7 +235,7 @@ func TestLeavingHandsOverAndLosesNothing(t *testing.T) {
 	})
 }
 
-func TestCrashOfTheOldest(t *testing.T) { // S1, F-02, SG-3
+func TestCrashOfTheOldest(t *testing.T) { // F-02
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1", "d:1", "e:1")
 		first := nodes[4].mustBe("a:1")
@@ -250,7 +250,7 @@ func TestCrashOfTheOldest(t *testing.T) { // S1, F-02, SG-3
 	})
 }
 
-func TestADownedNodeStopsItsInstance(t *testing.T) { // S2, F-03, SB-5
+func TestADownedNodeStopsItsInstance(t *testing.T) { // F-03, SB-5
 	inBubble(t, func(t *testing.T, w *world) {
 		nodes := w.up("a:1", "b:1", "c:1")
 		nodes[0].mustBe("a:1")
@@ -276,7 +276,7 @@ func TestAnInstanceThatFailsIsReplaced(t *testing.T) {
 	})
 }
 
-func TestMessagesWaitUntilItIsFound(t *testing.T) { // SG-6
+func TestMessagesWaitUntilItIsFound(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		web := w.start("web:1", func(c *singleton.Config[any]) { c.BufferMax = 3 }, "web")
 		for i := range 5 {
@@ -359,7 +359,7 @@ func (s slowStore) Swap(ctx context.Context, name string, old, next lease.Record
 	}
 }
 
-// S3: the instance starts when its node has the lease. A node that leaves releases the lease.
+// The instance starts when its node has the lease. A node that leaves releases the lease.
 func TestTheInstanceNeedsItsLease(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		store := slowStore{lease.NewMemory()}

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-// K01: the expectations of a probe, and what they say when they fail.
+// The expectations of a probe, and what they say when they fail.
 func TestExpectations(t *testing.T) {
 	cases := map[string]struct {
 		send []any
@@ -90,7 +90,7 @@ func TestExpectations(t *testing.T) {
 	}
 }
 
-// K01: ExpectTerminated works for actors that have stopped before, and for those that stop later.
+// ExpectTerminated works for actors that have stopped before, and for those that stop later.
 func TestExpectTerminated(t *testing.T) {
 	sys := testkit.New(t)
 	p := testkit.NewProbe(t, sys)
@@ -137,7 +137,7 @@ func TestListen(t *testing.T) {
 	require.Equal(t, "too late", got.Message)
 }
 
-// K02: Expect demands an exact number of matching log lines.
+// Expect demands an exact number of matching log lines.
 func TestLogs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &failing{TB: t}

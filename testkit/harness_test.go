@@ -43,7 +43,7 @@ func newPuppet(t testing.TB, opts ...actor.SpawnOption) (*testkit.Harness, *pupp
 	return testkit.NewHarness(t, func() actor.Actor { return p }, opts...), p
 }
 
-// K04: the harness returns every kind of effect, in order.
+// The harness returns every kind of effect, in order.
 func TestHarnessEffects(t *testing.T) {
 	boom := errors.New("boom")
 	for title, c := range map[string]struct {

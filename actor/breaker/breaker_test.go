@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-func TestBreakerCore(t *testing.T) { // A090, A091
+func TestBreakerCore(t *testing.T) {
 	start := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	type step struct {
 		after     time.Duration // since the step before
@@ -88,7 +88,7 @@ func TestBreakerCore(t *testing.T) { // A090, A091
 }
 
 // After any history, a long enough wait and one success close the breaker.
-func TestBreakerIsNeverStuck(t *testing.T) { // A093
+func TestBreakerIsNeverStuck(t *testing.T) {
 	for seed := range uint64(500) {
 		random := rand.New(rand.NewPCG(seed, 7))
 		cfg := Config{MaxFailures: 1 + random.IntN(3), Growth: 2, Jitter: 0.2, MaxResetTimeout: time.Minute}.withDefaults()
@@ -124,7 +124,7 @@ func quietSystem(t *testing.T) *actor.System {
 	return sys
 }
 
-func TestGuard(t *testing.T) { // A090, A091, A094
+func TestGuard(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := quietSystem(t)
 		var mu sync.Mutex
@@ -190,7 +190,7 @@ func TestGuardEndsWithItsCaller(t *testing.T) {
 	})
 }
 
-func TestRetry(t *testing.T) { // A098
+func TestRetry(t *testing.T) {
 	boom := errors.New("boom")
 	for title, c := range map[string]struct {
 		attempts RetryPolicy

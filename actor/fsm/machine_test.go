@@ -89,7 +89,7 @@ func newLock(r *recorder) fsm.Definition[lockState, lockData] {
 	}
 }
 
-func TestFSM(t *testing.T) { // A241, A242, A245, A247
+func TestFSM(t *testing.T) {
 	second := time.Second
 	for title, c := range map[string]struct {
 		inputs []any // messages, and durations to let pass
@@ -136,7 +136,7 @@ func TestFSM(t *testing.T) { // A241, A242, A245, A247
 	}
 }
 
-func TestFSMSubscribers(t *testing.T) { // A241, A243, A247
+func TestFSMSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		pid, err := sys.Spawn("lock", newLock(newRecorder()).New)
@@ -171,7 +171,7 @@ func TestFSMWithoutItsFirstState(t *testing.T) {
 	require.NoError(t, actor.AwaitTermination(t.Context(), pid))
 }
 
-// A246: a machine can use named timers like any actor.
+// A machine can use named timers like any actor.
 func TestFSMTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)

@@ -22,7 +22,7 @@ func refs(n ...actor.PID) (all []actor.Ref[int]) {
 	return all
 }
 
-func TestReceptionist(t *testing.T) { // A360
+func TestReceptionist(t *testing.T) {
 	sys := newSystem(t)
 	_, pid1 := spawnRecorder(t, sys, "1")
 	_, pid2 := spawnRecorder(t, sys, "2")
@@ -52,7 +52,7 @@ func TestReceptionist(t *testing.T) { // A360
 	require.Equal(t, refs(pid2, pid1), found(printers))
 }
 
-func TestReceptionistTellsOfChanges(t *testing.T) { // A360
+func TestReceptionistTellsOfChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := newSystem(t)
 		_, service := spawnRecorder(t, sys, "service")

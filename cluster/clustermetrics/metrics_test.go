@@ -69,7 +69,7 @@ func (n *measured) knows() string {
 	return strings.Join(addrs, " ")
 }
 
-// M1: every node knows the load of all, and forgets nodes that have gone.
+// Every node knows the load of all, and forgets nodes that have gone.
 func TestAllKnowAll(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		var nodes []*measured
@@ -93,7 +93,7 @@ func TestAllKnowAll(t *testing.T) {
 	})
 }
 
-// M3: work moves away from a node that becomes busy, and comes back.
+// Work moves away from a node that becomes busy, and comes back.
 func TestWorkMovesAway(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a, b, c := open(t, w, "a:1").start(t, Config{}), open(t, w, "b:1").start(t, Config{}), open(t, w, "c:1").start(t, Config{})
@@ -142,7 +142,7 @@ func TestWorkMovesAway(t *testing.T) {
 	})
 }
 
-// M2: nodes that don't take part hear nothing.
+// Nodes that don't take part hear nothing.
 func TestNodesOfARole(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		compute := func(c *clustertest.Config) { c.Roles = []string{"compute"} }

@@ -127,7 +127,7 @@ func (w *world) answers(r actor.PID, n int) []string {
 	return slices.Compact(all)
 }
 
-// R1: routers on all nodes send a key to the same routee.
+// Routers on all nodes send a key to the same routee.
 func TestAGroupByKeys(t *testing.T) {
 	inCluster(t, func(w *world) {
 		nodes := []*cluster.Cluster{w.open("a:1"), w.open("b:1"), w.open("c:1")}
@@ -154,7 +154,7 @@ func TestAGroupByKeys(t *testing.T) {
 	})
 }
 
-func TestAGroupOfSeveralPaths(t *testing.T) { // R3
+func TestAGroupOfSeveralPaths(t *testing.T) {
 	inCluster(t, func(w *world) {
 		a := w.open("a:1")
 		w.open("b:1", "x", "y")
@@ -176,7 +176,7 @@ func TestAGroupOfSeveralPaths(t *testing.T) { // R3
 	})
 }
 
-// R2, R3: a pool follows the cluster.
+// A pool follows the cluster.
 func TestAPoolFollowsTheCluster(t *testing.T) {
 	inCluster(t, func(w *world) {
 		a := w.open("a:1")
@@ -203,7 +203,7 @@ func TestAPoolFollowsTheCluster(t *testing.T) {
 	})
 }
 
-func TestAPoolKeepsItsTotal(t *testing.T) { // R3
+func TestAPoolKeepsItsTotal(t *testing.T) {
 	inCluster(t, func(w *world) {
 		a := w.open("a:1")
 		b := w.open("b:1", "work")

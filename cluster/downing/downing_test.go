@@ -17,8 +17,7 @@ func node(name string) membership.Node {
 	return membership.Node{Addr: name + ":2551", UID: uint64(name[0])}
 }
 
-// The ages and roles of the test members, as in section 8.9 of the behaviour reference.
-// The oldest is e.
+// The ages and roles of the test members. The oldest is e.
 var (
 	ages  = map[string]uint64{"a": 5, "b": 4, "c": 3, "d": 2, "e": 1, "f": 5, "g": 6}
 	roles = map[string][]string{"a": {"3"}, "b": {"1", "3"}, "c": {"2"}, "d": {"1", "2", "3"}, "e": {"2"}}
@@ -125,7 +124,7 @@ func survivors(t *testing.T, s Strategy, text, seen, broken string) string {
 	return "{" + strings.Join(left, " ") + "}"
 }
 
-func TestStrategies(t *testing.T) { // section 8.9, B6
+func TestStrategies(t *testing.T) {
 	majority, oldest := KeepMajority{}, KeepOldest{}
 	for _, c := range []struct {
 		strategy Strategy
@@ -159,9 +158,9 @@ func TestStrategies(t *testing.T) { // section 8.9, B6
 		{KeepMajority{Role: "3"}, "{a b} | {d cd ed} => {a b}", "", ""}, // without the role they don't count there either
 		// Links that are broken within a side.
 		{majority, "{a b} => {a}", "", "ab"},
-		{majority, "{a b c} => {a c}", "", "ab"}, // B3 asks for c alone: see decisions
+		{majority, "{a b c} => {a c}", "", "ab"}, // Akka keeps c alone: see decision 15
 		{majority, "{a b c d e} => {c d e}", "", "ab ac bc ae bd"},
-		{majority, "{a b c} | {d e} => {}", "", "bc"}, // no three can all talk; B1, B2 ask for a alone: see decisions
+		{majority, "{a b c} | {d e} => {}", "", "bc"}, // no three can all talk; Akka keeps a alone: see decision 15
 		{majority, "{a b c d} | {e} => {a b c}", "", "ad"},
 		{majority, "{a b c d e} => {a b c}", "", "ad ae bd be"}, // F-10: c is the bridge
 		{majority, "{a b c} => {}", "", "ab ac bc"},

@@ -20,7 +20,7 @@ func addrs(nodes []membership.Node) string {
 	return out
 }
 
-func TestLeaseMajority(t *testing.T) { // section 8.9, B5
+func TestLeaseMajority(t *testing.T) {
 	for _, c := range []struct {
 		cut       string
 		own       int
@@ -50,7 +50,7 @@ func TestLeaseMajority(t *testing.T) { // section 8.9, B5
 	}
 }
 
-func TestResolverAndTheLease(t *testing.T) { // B5
+func TestResolverAndTheLease(t *testing.T) {
 	at := func(s float64) time.Time { return time.Unix(1000, 0).Add(time.Duration(s * float64(time.Second))) }
 	left := view(t, sides("{a b c} | {d e}"), 0, "", "")
 	right := view(t, sides("{a b c} | {d e}"), 1, "", "")
@@ -165,7 +165,7 @@ func TestASideThatDoesNotCountDoesNotAsk(t *testing.T) {
 }
 
 // Whatever the partition: if only one side gets the lease, at most one side survives.
-func TestOneLeaseOneSide(t *testing.T) { // B7, SB-1
+func TestOneLeaseOneSide(t *testing.T) { // SB-1
 	for seed := range uint64(500) {
 		r := rand.New(rand.NewPCG(seed, 8))
 		parts := make([]string, 2+r.IntN(2))

@@ -34,7 +34,7 @@ func (w *world) form(nodes ...string) {
 	w.until("cluster", time.Minute, w.allUp(nodes...))
 }
 
-func TestFormation(t *testing.T) { // C16, C38
+func TestFormation(t *testing.T) {
 	t.Run("three nodes are up within a second of the decision to form", func(t *testing.T) {
 		seeds(t, 50, func(w *world) {
 			w.form("a", "b", "c")
@@ -157,7 +157,7 @@ func TestFormation(t *testing.T) { // C16, C38
 	})
 }
 
-func TestCrashedNodeIsRemovedAndComesBack(t *testing.T) { // F-13, C43
+func TestCrashedNodeIsRemovedAndComesBack(t *testing.T) { // F-13
 	seeds(t, 50, func(w *world) {
 		w.form("a", "b", "c", "d", "e")
 		w.nodes[addrOf("d")].alive = false
@@ -167,7 +167,7 @@ func TestCrashedNodeIsRemovedAndComesBack(t *testing.T) { // F-13, C43
 	})
 }
 
-func TestUnreachableMemberBlocksUntilItIsDowned(t *testing.T) { // C9, C3
+func TestUnreachableMemberBlocksUntilItIsDowned(t *testing.T) {
 	seeds(t, 20, func(w *world) {
 		w.config = func(c *Config) { c.WeaklyUpAfter = -1 }
 		w.form("a", "b", "c")
@@ -182,7 +182,7 @@ func TestUnreachableMemberBlocksUntilItIsDowned(t *testing.T) { // C9, C3
 	})
 }
 
-func TestWeaklyUp(t *testing.T) { // C23
+func TestWeaklyUp(t *testing.T) {
 	w := newWorld(t, 7)
 	w.form("a", "b", "c")
 	w.cut(true, []string{"a", "b"}, []string{"c"})
@@ -195,7 +195,7 @@ func TestWeaklyUp(t *testing.T) { // C23
 	w.until("all up", 10*time.Second, w.allUp("a", "b", "c", "d"))
 }
 
-func TestMinimum(t *testing.T) { // C26
+func TestMinimum(t *testing.T) {
 	w := newWorld(t, 7)
 	w.config = func(c *Config) { c.Minimum = Minimum{Members: 3, Roles: map[string]int{"": 3}} }
 	a := w.start("a", "a", "b")
@@ -207,7 +207,7 @@ func TestMinimum(t *testing.T) { // C26
 }
 
 func TestLeaving(t *testing.T) {
-	t.Run("each node in turn", func(t *testing.T) { // C36, C21
+	t.Run("each node in turn", func(t *testing.T) {
 		seeds(t, 30, func(w *world) {
 			all := names(5)
 			w.form(all...)
@@ -247,7 +247,7 @@ func TestLeaving(t *testing.T) {
 			}
 		})
 	})
-	t.Run("while one node lags", func(t *testing.T) { // R-01, MB-4
+	t.Run("while one node lags", func(t *testing.T) { // MB-4
 		seeds(t, 60, func(w *world) {
 			w.form(names(4)...)
 			w.delay = 500 * time.Millisecond
@@ -288,7 +288,7 @@ func TestLeaving(t *testing.T) {
 }
 
 func TestDowning(t *testing.T) {
-	t.Run("healthy nodes that are downed end", func(t *testing.T) { // C35
+	t.Run("healthy nodes that are downed end", func(t *testing.T) {
 		seeds(t, 20, func(w *world) {
 			w.form("a", "b", "c")
 			a, b, c := w.nodes[addrOf("a")], w.nodes[addrOf("b")], w.nodes[addrOf("c")]
@@ -298,7 +298,7 @@ func TestDowning(t *testing.T) {
 			require.Equal(t, Downed, c.ended.Reason)
 		})
 	})
-	t.Run("both sides of a partition down each other: two clusters that never merge", func(t *testing.T) { // C47, C48
+	t.Run("both sides of a partition down each other: two clusters that never merge", func(t *testing.T) {
 		seeds(t, 20, func(w *world) {
 			w.form("a", "b", "c", "d")
 			left, right := []string{"a", "b"}, []string{"c", "d"}
@@ -336,7 +336,7 @@ func TestDowning(t *testing.T) {
 			})
 		}
 	})
-	t.Run("quarantined by a member", func(t *testing.T) { // C12
+	t.Run("quarantined by a member", func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.form("a", "b", "c")
 		c := w.nodes[addrOf("c")]
@@ -395,7 +395,7 @@ func TestOneWayCut(t *testing.T) { // F-08 without downing: it heals
 	})
 }
 
-func TestChurnLeavesNothingBehind(t *testing.T) { // MB-7, C34
+func TestChurnLeavesNothingBehind(t *testing.T) { // MB-7
 	w := newWorld(t, 11)
 	w.config = func(c *Config) { c.TombstoneAfter = time.Second }
 	w.form("a", "b", "c")

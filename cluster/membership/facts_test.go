@@ -52,7 +52,7 @@ func nodeNames(nodes []Node) string {
 	return strings.Join(out, "")
 }
 
-func TestConvergence(t *testing.T) { // section 8.1 of the behaviour reference
+func TestConvergence(t *testing.T) {
 	for _, c := range []struct {
 		state     string
 		self      string
@@ -247,13 +247,13 @@ func TestStatusTable(t *testing.T) {
 	require.Equal(t, "status 9", Status(9).String())
 }
 
-func TestSeenTableIgnoresDownedMembers(t *testing.T) { // section 8.1
+func TestSeenTableIgnoresDownedMembers(t *testing.T) {
 	s := parse(t, "a:up* b:up* c:up*")
 	s = s.apply(node("a"), []Change{{node("b"), Up, Down, 0}}, 0)
 	require.Equal(t, []Node{node("a"), node("c")}, s.SeenBy())
 }
 
-func TestVClock(t *testing.T) { // section 8.2
+func TestVClock(t *testing.T) {
 	clock := func(text string) VClock {
 		var c VClock
 		for _, ch := range text {
@@ -287,7 +287,7 @@ func TestVClock(t *testing.T) { // section 8.2
 	require.Equal(t, Concurrent, pruned.Bump(node("b")).Compare(clock("ab")))
 }
 
-func TestReachability(t *testing.T) { // section 8.3
+func TestReachability(t *testing.T) {
 	a, b, c := node("a"), node("b"), node("c")
 	var r Reachability
 	require.True(t, r.Change(a, b, Reachable).equal(r), "the healthy cluster needs no records")
@@ -308,7 +308,7 @@ func TestReachability(t *testing.T) { // section 8.3
 	require.Empty(t, r.Keep(func(n Node) bool { return n != c }).Records())
 }
 
-func TestHeartbeatRing(t *testing.T) { // section 8.5
+func TestHeartbeatRing(t *testing.T) {
 	s := parse(t, "a:up b:up c:up d:up e:up f:up|b-a b-d b-e")
 	for self, want := range map[string]string{"a": "bcdf", "b": "cdef", "c": "bdef", "d": "abcef", "e": "abcf", "f": "abc"} {
 		require.Equal(t, want, nodeNames(HeartbeatTargets(ViewOf(s, node(self)), 3)), "from %s", self)
@@ -335,7 +335,7 @@ func TestHeartbeatRing(t *testing.T) { // section 8.5
 	})
 }
 
-func TestGossipTargets(t *testing.T) { // section 8.6
+func TestGossipTargets(t *testing.T) {
 	v := ViewOf(parse(t, "a:up* b:up* c:up d:up e:down|a-d b-c"), node("a"))
 	var all, unseen []Node
 	for _, m := range gossipTargets(v) {
@@ -360,7 +360,7 @@ func TestGossipTargets(t *testing.T) { // section 8.6
 	require.False(t, ok)
 }
 
-func TestDiff(t *testing.T) { // section 8.7 and 1.16
+func TestDiff(t *testing.T) {
 	words := func(before, after State) []string {
 		var out []string
 		for _, e := range Diff(ViewOf(before, node("a")), ViewOf(after, node("a"))) {

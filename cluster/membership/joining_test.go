@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestJoinByHand(t *testing.T) { // C39
+func TestJoinByHand(t *testing.T) {
 	t.Run("through a node that isn't a member: no cluster is formed, and it goes on trying", func(t *testing.T) {
 		w := newWorld(t, 1)
 		x, y := w.start("x"), w.start("y")
@@ -164,7 +164,7 @@ func TestADeafNodeKeepsNobodyFromJoining(t *testing.T) {
 	})
 }
 
-func TestMinimumOfRoles(t *testing.T) { // C26
+func TestMinimumOfRoles(t *testing.T) {
 	for _, weakly := range []time.Duration{-1, 3 * time.Second} {
 		w := newWorld(t, 1)
 		w.config = func(c *Config) {
@@ -194,7 +194,7 @@ func TestMinimumOfRoles(t *testing.T) { // C26
 	}
 }
 
-func TestShutdownOfAll(t *testing.T) { // C7
+func TestShutdownOfAll(t *testing.T) {
 	seeds(t, 30, func(w *world) {
 		w.form("a", "b", "c")
 		all := []*simNode{w.nodes[addrOf("a")], w.nodes[addrOf("b")], w.nodes[addrOf("c")]}

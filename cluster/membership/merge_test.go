@@ -152,7 +152,7 @@ func TestTombstones(t *testing.T) {
 	a, b := Node{"a:1", 1}, Node{"b:1", 2}
 	s := formed(Member{Node: a}, 7).with(Member{Node: b, Status: Down}).changedBy(a)
 	removed := s.without(b, 100).changedBy(a)
-	t.Run("an older view doesn't bring the removed back", func(t *testing.T) {
+	t.Run("an older view doesn't bring the removed back", func(t *testing.T) {
 		merged := Merge(s.changedBy(b), removed)
 		require.False(t, merged.has(b))
 		require.Zero(t, merged.clock.Count(b))

@@ -9,7 +9,7 @@ import (
 
 // TestTransitions takes two nodes through their first statuses message by message, and
 // checks after each which have seen the state.
-func TestTransitions(t *testing.T) { // C53
+func TestTransitions(t *testing.T) {
 	w := newWorld(t, 1)
 	quiet := func(c *Config) { c.GossipEvery, c.PushEvery = time.Hour, time.Hour }
 	w.config = quiet

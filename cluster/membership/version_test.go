@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestVersionsAreOrdered(t *testing.T) { // section 1.21 of the behaviour reference
+func TestVersionsAreOrdered(t *testing.T) {
 	ascending := []string{
 		"", "branch-a", "main", "0.0.9", "1-rc1", "1", "1.2-RC1", "1.2-RC2", "1.2", "1.2.3-M1", "1.2.3", "1.2.3+10-abcd", "1.2.3+10", "1.2.3+11", "1.10",
 	}
@@ -70,7 +70,7 @@ func TestNewestVersion(t *testing.T) {
 	}
 }
 
-func TestVersionsTravelWithMembers(t *testing.T) { // C1, C16
+func TestVersionsTravelWithMembers(t *testing.T) {
 	w := newWorld(t, 1)
 	w.config = func(c *Config) { c.AppVersion = "1.0" }
 	w.form("a", "b")

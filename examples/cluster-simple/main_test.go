@@ -10,7 +10,7 @@ import (
 
 func TestMain(m *testing.M) { process.Run(m, main) }
 
-func TestFourProcesses(t *testing.T) { // C25, C37, F-01
+func TestFourProcesses(t *testing.T) { // F-01
 	a := process.Start(t)
 	seed := a.Line(`up: +(\S+) \(this node\)`)
 	b := process.Start(t, "-seeds", seed)

@@ -11,7 +11,7 @@ import (
 func TestMain(m *testing.M) { process.Run(m, main) }
 
 // A front end without workers, then with two, which leave one after the other.
-func TestWorkersRegister(t *testing.T) { // C6, C37
+func TestWorkersRegister(t *testing.T) {
 	front := process.Start(t, "-role", "frontend", "-every", "100ms")
 	seed := front.Line(`frontend at (\S+)`)
 	front.Line("no worker is available")

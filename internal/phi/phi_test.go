@@ -26,7 +26,7 @@ func beats(d interface {
 // level.
 func cdf(y float64) float64 { return 1 - math.Pow(10, -level(y)) }
 
-// R064: the probability, how it grows, and the level at known points.
+// The probability, how it grows, and the level at known points.
 func TestLevelAtKnownPoints(t *testing.T) {
 	for _, c := range []struct{ y, want float64 }{
 		{0, 0.5}, {0.6, 0.7257}, {1.5, 0.9332}, {2, 0.97725}, {2.5, 0.99379}, {3.5, 0.99977}, {4, 0.99997},
@@ -61,7 +61,7 @@ func TestNothingHeardIsAvailable(t *testing.T) {
 	require.True(t, d.Available(epoch.Add(100*365*24*time.Hour)))
 }
 
-// R064: after one heartbeat, the estimate is enough to suspect a silent peer.
+// After one heartbeat, the estimate is enough to suspect a silent peer.
 func TestGuessAfterFirstHeartbeat(t *testing.T) {
 	d := New(Settings{AcceptablePause: -1, FirstEstimate: time.Second})
 	require.Zero(t, d.Heartbeat(epoch))

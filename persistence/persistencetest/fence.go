@@ -10,8 +10,8 @@ import (
 )
 
 var fenceChecks = []check[persistence.Journal]{
-	{"PS-1: a claim refuses older epochs from then on", claimFences},
-	{"PS-1: an append raises the fence", appendFences},
+	{"a claim refuses older epochs from then on", claimFences},
+	{"an append raises the fence", appendFences},
 	{"epochs are ordered by cluster, node and count", epochOrder},
 	{"callers without an epoch may write until the id is claimed under one", zeroEpoch},
 	{"an append under an old epoch is fenced, whatever its numbers", fencedFirst},

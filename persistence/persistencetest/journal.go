@@ -23,12 +23,12 @@ func Journal(t testing.TB, open func(t testing.TB) persistence.Journal) {
 }
 
 var journalChecks = []check[persistence.Journal]{
-	{"T01 T20 T21: events come back as they were written", fidelity},
-	{"T01..T11: a replay yields the events of its range in order", windows},
-	{"T11: an unknown id has no events", unknownID},
+	{"events come back as they were written", fidelity},
+	{"a replay yields the events of its range in order", windows},
+	{"an unknown id has no events", unknownID},
 	{"an append is stored whole or not at all", wholeOrNothing},
 	{"an append must follow the last event", conflicts},
-	{"T12..T18: deleted events are gone and their numbers are not used again", deletion},
+	{"deleted events are gone and their numbers are not used again", deletion},
 	{"ids that look alike are different ids", independentIDs},
 	{"arguments outside the contract are refused", invalidArguments},
 	{"the largest arguments of the contract are accepted", largest},
@@ -194,7 +194,7 @@ func invalidArguments(t testing.TB, j persistence.Journal) {
 		id     string
 		events []persistence.Event
 	}{
-		{"empty id (P007)", "", valid},
+		{"empty id", "", valid},
 		{"long id", strings.Repeat("x", persistence.IDMax+1), valid},
 		{"id that isn't UTF-8", "x\xff", valid},
 		{"id with a zero byte", "x\x00", valid},

@@ -37,8 +37,7 @@ type Played[S, E any] struct {
 // command is decided after a stop. Functions given to Effect.Then are not run.
 //
 // It fails the test if Decide or Evolve turns out not to be pure: deciding again must store
-// the same events, and applying all events from the beginning must lead to the same state
-// (PS-4).
+// the same events, and applying all events from the beginning must lead to the same state.
 func Play[S, C, E any](t testing.TB, b persistence.Behaviour[S, C, E], commands ...C) Played[S, E] {
 	t.Helper()
 	p := Played[S, E]{State: initial.State[S](b)}

@@ -11,9 +11,9 @@ import (
 )
 
 var raceChecks = []check[persistence.Journal]{
-	{"PS-1: of concurrent appends of one number exactly one is stored", oneWinner},
+	{"of concurrent appends of one number exactly one is stored", oneWinner},
 	{"concurrent appends to many ids are all stored", manyIDs},
-	{"PS-1: after a claim has returned, no older write is stored", claimAgainstWriter},
+	{"after a claim has returned, no older write is stored", claimAgainstWriter},
 	{"appends that nobody waits for take effect in order", submitted},
 }
 

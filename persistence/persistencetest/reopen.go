@@ -21,7 +21,7 @@ type Store interface {
 // the same place every time it is called; the place must be empty at first.
 func Reopened(t testing.TB, open func(t testing.TB) Store) {
 	t.Helper()
-	run(t, "PS-2: everything is there after reopening", func(t testing.TB) {
+	run(t, "everything is there after reopening", func(t testing.TB) {
 		s := open(t)
 		mustAppend(t, s, "kept", epoch(1), 1, 3)
 		mustAppend(t, s, "deleted", epoch(1), 1, 3)

@@ -20,10 +20,10 @@ func Snapshots(t testing.TB, open func(t testing.TB) persistence.SnapshotStore) 
 }
 
 var snapshotChecks = []check[persistence.SnapshotStore]{
-	{"T30..T35: the newest snapshot within the bound is loaded", latest},
-	{"T36..T38: snapshots are deleted by range", deleteSnapshots},
-	{"T39: a snapshot with the same number takes the place of the old one", overwrite},
-	{"T40..T42: a snapshot comes back as it was saved", snapshotFidelity},
+	{"the newest snapshot within the bound is loaded", latest},
+	{"snapshots are deleted by range", deleteSnapshots},
+	{"a snapshot with the same number takes the place of the old one", overwrite},
+	{"a snapshot comes back as it was saved", snapshotFidelity},
 	{"snapshots outside the contract are refused", invalidSnapshots},
 	{"the store keeps no slice of the caller", ownSnapshot},
 	{"an ended context ends the call and stores nothing", endedSnapshotContext},

@@ -106,7 +106,7 @@ func writer(s *sqlite.Store) error {
 	return <-failed
 }
 
-// PS-2, F-01: acknowledged writes survive kill -9.
+// F-01: acknowledged writes survive kill -9.
 func TestKilledWriterLosesNothing(t *testing.T) {
 	path := file(t)
 	store := open(t, path, sqlite.Config{})
@@ -165,7 +165,7 @@ func owner(s *sqlite.Store) error {
 	}
 }
 
-// PS-1, F-12: an owner in another process that doesn't know that it was replaced.
+// F-12: an owner in another process that doesn't know that it was replaced.
 func TestFenceAcrossProcesses(t *testing.T) {
 	path := file(t)
 	store := open(t, path, sqlite.Config{})
@@ -196,7 +196,7 @@ func contender(s *sqlite.Store) error {
 	return nil
 }
 
-// PS-1: each number is used once, even without epochs.
+// Each number is used once, even without epochs.
 func TestContendersInProcesses(t *testing.T) {
 	path := file(t)
 	require.NoError(t, open(t, path, sqlite.Config{}).Close())

@@ -192,7 +192,7 @@ func TestDamagedEventsAreNoticed(t *testing.T) {
 	}
 }
 
-// PS-5, P083: the newest sound snapshot is taken.
+// The newest sound snapshot is taken.
 func TestDamagedSnapshotsArePassedOver(t *testing.T) {
 	path := file(t)
 	store := open(t, path, sqlite.Config{})

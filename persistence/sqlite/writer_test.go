@@ -63,7 +63,7 @@ func stored(t *testing.T, s *Store, id string) (seqs []uint64) {
 	return seqs
 }
 
-// PS-3: the outcome of a failed commit is in doubt: it may have taken effect or not.
+// The outcome of a failed commit is in doubt: it may have taken effect or not.
 func TestFailedCommitIsInDoubt(t *testing.T) {
 	for _, c := range []struct {
 		name string

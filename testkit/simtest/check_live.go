@@ -9,14 +9,13 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Instances checks that there is one instance at a time of each entity (SH) or singleton
-// (SG). Call Began and Ended for each instance. A crash ends all instances of its
+// Instances checks that there is one instance at a time of each entity or singleton.
+// Call Began and Ended for each instance. A crash ends all instances of its
 // process, without a call of Ended.
 //
-//	SH-1, SG-1   if Strict, there is never more than one instance
-//	SG-5, SH-2   no two processes have the same epoch; if Strict, epochs never go back
-//	MB-10        a process that knows that it is out of the cluster soon stops starting
-//	             instances
+//   - if Strict, there is never more than one instance
+//   - no two processes have the same epoch; if Strict, epochs never go back
+//   - a process that knows that it is out of the cluster soon stops starting instances
 //
 // [Writes] checks that of two instances only one can write.
 type Instances struct {
@@ -61,7 +60,7 @@ func NewInstances(w *World, what string, members *Membership) *Instances {
 }
 
 // Name implements Checker.
-func (l *Instances) Name() string { return "SH/SG " + l.what }
+func (l *Instances) Name() string { return "one instance of each " + l.what }
 
 // Check implements Checker.
 func (l *Instances) Check(*World) error { return l.err }
@@ -80,10 +79,10 @@ func (l *Instances) Began(n *Node, id string, epoch actor.Epoch) {
 	}
 	last, known := l.new[id]
 	if l.Strict && known && epoch.Older(last.epoch) {
-		l.broken(id, "SH-2: %s %s begins on %v under epoch %v, it has lived under %v", l.what, id, n, epoch, last.epoch)
+		l.broken(id, "%s %s begins on %v under epoch %v, it has lived under %v", l.what, id, n, epoch, last.epoch)
 	}
 	if known && epoch == last.epoch && last.uid != p.uid && !epoch.IsZero() {
-		l.broken(id, "SH-2: epoch %v of %s %s was granted to two processes, now %v", epoch, l.what, id, n)
+		l.broken(id, "epoch %v of %s %s was granted to two processes, now %v", epoch, l.what, id, n)
 	}
 	if !known || last.epoch.Older(epoch) {
 		l.new[id] = mark{epoch, p.uid}
@@ -92,7 +91,7 @@ func (l *Instances) Began(n *Node, id string, epoch actor.Epoch) {
 	l.ids[id] = here
 	l.Most = max(l.Most, len(here))
 	if l.Strict && len(here) > 1 {
-		l.broken(id, "SH-1: %s", l.several(id, here))
+		l.broken(id, "%s", l.several(id, here))
 	}
 }
 
@@ -100,7 +99,7 @@ func (l *Instances) Began(n *Node, id string, epoch actor.Epoch) {
 // instances: then an old one never acts after a newer one has begun, whatever the faults are.
 func (l *Instances) Acts(n *Node, id string, epoch actor.Epoch) {
 	if p := n.running(); !p.dead && epoch.Older(l.new[id].epoch) {
-		l.broken(id, "SH-1: %s %s acts on %v under epoch %v, although another one has begun under %v", l.what, id, n, epoch, l.new[id].epoch)
+		l.broken(id, "%s %s acts on %v under epoch %v, although another one has begun under %v", l.what, id, n, epoch, l.new[id].epoch)
 	}
 }
 

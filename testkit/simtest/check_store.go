@@ -13,11 +13,11 @@ import (
 
 // Writes checks what is stored for each persistence id:
 //
-//	PS-1  sequence numbers have no gaps and no duplicates, epochs never go back, and
-//	      each epoch has one writer; no living owner's write conflicts with another's,
-//	      since its epoch must stop it before
-//	PS-2  every later recovery finds all acknowledged events, in order
-//	SH-1, SG-1, SG-5 (about effects)  there is at most one effective writer
+//   - sequence numbers have no gaps and no duplicates, epochs never go back, and
+//     each epoch has one writer; no living owner's write conflicts with another's,
+//     since its epoch must stop it before
+//   - every later recovery finds all acknowledged events, in order
+//   - there is at most one effective writer
 //
 // It sees all appends. Report acknowledgements with Acked and recoveries with Recovered.
 type Writes struct {
@@ -45,7 +45,7 @@ func NewWrites(w *World) *Writes {
 }
 
 // Name implements Checker.
-func (c *Writes) Name() string { return "PS" }
+func (c *Writes) Name() string { return "one writer, no lost events" }
 
 // Check implements Checker.
 func (c *Writes) Check(*World) error { return c.err }
@@ -72,13 +72,13 @@ func (c *Writes) appended(a Appended) {
 	s := c.id(a.ID)
 	switch {
 	case a.Epoch.Older(s.epoch):
-		c.broken(a.ID, "PS-1: %v wrote to %s under epoch %v after %v had been there", a.Node, a.ID, a.Epoch, s.epoch)
+		c.broken(a.ID, "%v wrote to %s under epoch %v after %v had been there", a.Node, a.ID, a.Epoch, s.epoch)
 	case a.Epoch == s.epoch && s.writer != 0 && s.writer != a.UID && !a.Epoch.IsZero():
-		c.broken(a.ID, "PS-1: processes %#x and %#x (%v) both wrote to %s under epoch %v", s.writer, a.UID, a.Node, a.ID, a.Epoch)
+		c.broken(a.ID, "processes %#x and %#x (%v) both wrote to %s under epoch %v", s.writer, a.UID, a.Node, a.ID, a.Epoch)
 	}
 	for _, e := range a.Events {
 		if e.Seq != s.highest+1 {
-			c.broken(a.ID, "PS-1: %v stored event %d of %s after event %d", a.Node, e.Seq, a.ID, s.highest)
+			c.broken(a.ID, "%v stored event %d of %s after event %d", a.Node, e.Seq, a.ID, s.highest)
 		}
 		s.highest = e.Seq
 		c.total++
@@ -93,7 +93,7 @@ func (c *Writes) appended(a Appended) {
 // epoch: two owners have the same epoch, or an owner wrote without reading first.
 func (c *Writes) clashed(a Appended) {
 	if !a.Epoch.IsZero() {
-		c.broken(a.ID, "PS-1: the append of %v to %s under epoch %v conflicts with what is stored up to event %d", a.Node, a.ID, a.Epoch, c.id(a.ID).highest)
+		c.broken(a.ID, "the append of %v to %s under epoch %v conflicts with what is stored up to event %d", a.Node, a.ID, a.Epoch, c.id(a.ID).highest)
 	}
 }
 
@@ -101,7 +101,7 @@ func (c *Writes) clashed(a Appended) {
 func (c *Writes) Acked(id string, seq uint64) {
 	s := c.id(id)
 	if seq > s.highest {
-		c.broken(id, "PS-2: event %d of %s was acknowledged, stored are %d", seq, id, s.highest)
+		c.broken(id, "event %d of %s was acknowledged, stored are %d", seq, id, s.highest)
 	}
 	s.acked = max(s.acked, seq)
 }
@@ -111,7 +111,7 @@ func (c *Writes) Acked(id string, seq uint64) {
 // writes are refused.
 func (c *Writes) Recovered(n *Node, id string, seq uint64) {
 	if acked := c.id(id).claimed[n.UID()]; seq < acked {
-		c.broken(id, "PS-2: %v recovered %s up to event %d, event %d was acknowledged before", n, id, seq, acked)
+		c.broken(id, "%v recovered %s up to event %d, event %d was acknowledged before", n, id, seq, acked)
 	}
 }
 
@@ -127,7 +127,7 @@ func (c *Writes) CheckEnd(w *World) error {
 			n = e.Seq
 		}
 		if n < s.acked {
-			return fmt.Errorf("PS-2: %s ends with event %d, event %d was acknowledged", id, n, s.acked)
+			return fmt.Errorf("%s ends with event %d, event %d was acknowledged", id, n, s.acked)
 		}
 	}
 	return nil

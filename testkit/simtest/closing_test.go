@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
-// C7: when the whole cluster prepares for shutdown, no node can join any more, and its nodes may
+// When the whole cluster prepares for shutdown, no node can join any more, and its nodes may
 // stop in any order.
 func TestAClusterIsShutDownAsAWhole(t *testing.T) {
 	simtest.Run(t, 10, func(w *simtest.World) {
@@ -46,7 +46,7 @@ func allReady(nodes []*simtest.Node) simtest.Cond {
 	})
 }
 
-// C7, S6: while a cluster prepares for shutdown, all of it serves, and nothing moves,
+// While a cluster prepares for shutdown, all of it serves, and nothing moves,
 // although one node has no shard. When the nodes leave, the singleton ends with its node,
 // and so do the shards: another node takes over a shard only to answer a client. All
 // nodes leave gracefully. After the last one has gone, the restarted nodes form a new

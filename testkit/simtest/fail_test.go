@@ -210,22 +210,22 @@ func TestOraclesSeeWhatIsWrong(t *testing.T) {
 			NewWrites(w)
 			put(w, a, 1, 1)
 			put(w, a, 3, 1)
-		}, "PS-1"},
+		}, "stored event 3 of"},
 		"an older epoch writes": {func(w *World, a, b *Node) {
 			NewWrites(w)
 			put(w, a, 1, 2)
 			put(w, b, 2, 1)
-		}, "PS-1"},
+		}, "had been there"},
 		"an older epoch writes after a claim": {func(w *World, a, b *Node) {
 			c := NewWrites(w)
 			c.appended(Appended{Node: b, UID: b.UID(), ID: "id", Epoch: e(2)})
 			put(w, a, 1, 1)
-		}, "PS-1"},
+		}, "had been there"},
 		"two write under one epoch": {func(w *World, a, b *Node) {
 			NewWrites(w)
 			put(w, a, 1, 2)
 			put(w, b, 2, 2)
-		}, "PS-1"},
+		}, "both wrote to"},
 		"an owner finds the events of another": {func(w *World, a, _ *Node) {
 			NewWrites(w)
 			put(w, a, 1, 1)
@@ -234,34 +234,34 @@ func TestOraclesSeeWhatIsWrong(t *testing.T) {
 				err := a.Store().Append(context.Background(), "x", e(1), []persistence.Event{{PersistenceID: "x", Seq: 1, Name: "e"}})
 				require.ErrorIs(w.T(), err, persistence.ErrConflict)
 			})
-		}, "PS-1"},
+		}, "conflicts with what is stored"},
 		"an acknowledged event is not recovered": {func(w *World, a, b *Node) {
 			c := NewWrites(w)
 			put(w, a, 1, 1)
 			c.Acked("id", 1)
 			c.appended(Appended{Node: b, UID: b.UID(), ID: "id", Epoch: e(2)}) // a claim
 			c.Recovered(b, "id", 0)
-		}, "PS-2"},
-		"an acknowledgement of nothing": {func(w *World, a, _ *Node) { NewWrites(w).Acked("id", 1) }, "PS-2"},
+		}, "was acknowledged before"},
+		"an acknowledgement of nothing": {func(w *World, a, _ *Node) { NewWrites(w).Acked("id", 1) }, "was acknowledged, stored are"},
 		"two live at once": {func(w *World, a, b *Node) {
 			l := NewInstances(w, "entity", nil)
 			l.Strict = true
 			l.Began(a, "id", e(1))
 			l.Began(b, "id", e(2))
-		}, "SH-1"},
+		}, "2 instances of entity id"},
 		"one epoch for two processes": {func(w *World, a, b *Node) {
 			l := NewInstances(w, "entity", nil)
 			l.Began(a, "id", e(1))
 			l.Ended(a, "id")
 			l.Began(b, "id", e(1))
-		}, "SH-2"},
+		}, "was granted to two processes"},
 		"an older epoch begins": {func(w *World, a, b *Node) {
 			l := NewInstances(w, "entity", nil)
 			l.Strict = true
 			l.Began(a, "id", e(2))
 			l.Ended(a, "id")
 			l.Began(b, "id", e(1))
-		}, "SH-2"},
+		}, "it has lived under"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -25,7 +25,7 @@ func leased() simtest.Clustered {
 	}}
 }
 
-// B5, B7, SB-1: after any cut one side goes on, and it is the larger one if its nodes are alive.
+// SB-1: after any cut one side goes on, and it is the larger one if its nodes are alive.
 func TestTheLeaseDecides(t *testing.T) {
 	simtest.Run(t, 20, func(w *simtest.World) {
 		nodes := fleet(w, 5, leased())
@@ -75,7 +75,7 @@ func TestAMinorityGoesOnWithTheLease(t *testing.T) {
 	})
 }
 
-// B7: links break one after another, in random order, some in one direction only; in the
+// Links break one after another, in random order, some in one direction only; in the
 // end all nodes are in one cluster again.
 func TestTheLeaseInChaos(t *testing.T) {
 	simtest.Run(t, 4, func(w *simtest.World) {

@@ -28,7 +28,7 @@ func newTally(l *ledger, n *simtest.Node, id string, epoch actor.Epoch, recovere
 }
 
 // One process with event-sourced actors is killed and restarted again and again. Its store is
-// slow, leaves writes in doubt and has outages. PS-1 to PS-5 hold, and the actors make
+// slow, leaves writes in doubt and has outages. No acknowledged event is lost, and the actors make
 // progress afterwards.
 func TestEventsSurviveCrashesAndDoubt(t *testing.T) {
 	simtest.Run(t, 20, func(w *simtest.World) {

@@ -23,8 +23,8 @@ type (
 )
 
 const (
-	docks   = 4                     // receivers, which spread over the ordinary lanes
-	beatMax = 50 * time.Millisecond // RM-8
+	docks   = 4 // receivers, which spread over the ordinary lanes
+	beatMax = 50 * time.Millisecond
 )
 
 // flood makes two nodes send each other more than the link between them takes, on the
@@ -143,7 +143,7 @@ func (f *flood) beat(n *simtest.Node, at func(dock int) actor.PID) {
 }
 
 // Name implements simtest.Checker.
-func (f *flood) Name() string { return "RM-9" }
+func (f *flood) Name() string { return "bounded queues" }
 
 // Check implements simtest.Checker: no buffer ever holds more than its bound. Messages
 // written with short indexes may take twice the room when written by name.
@@ -187,11 +187,11 @@ func (f *flood) reserved() string {
 }
 
 // TestControlPassesAFlood: over a link that takes a fraction of what is sent on it, and
-// with every ordinary and the large queue full, each control message arrives within 50 ms
-// (RM-8). The queues always keep to their bounds, also under faults (RM-9), and are empty
+// with every ordinary and the large queue full, each control message arrives within 50 ms.
+// The queues always keep to their bounds, also under faults, and are empty
 // soon after the flood (F-22). Memory reserved for large messages is released, whatever
 // became of them.
-func TestControlPassesAFlood(t *testing.T) { // RM-8, RM-9, F-22
+func TestControlPassesAFlood(t *testing.T) { // F-22
 	simtest.Run(t, 2, func(w *simtest.World) {
 		w.StaysBusy()
 		f := newFlood(w)
@@ -204,7 +204,7 @@ func TestControlPassesAFlood(t *testing.T) { // RM-8, RM-9, F-22
 		f.beats, f.slowest, f.full = 0, 0, [2]int{}
 		w.Run(2 * time.Second)
 		require.Greater(w.T(), f.beats, 30)
-		require.LessOrEqual(w.T(), f.slowest, beatMax, "RM-8: the slowest of %d beats", f.beats)
+		require.LessOrEqual(w.T(), f.slowest, beatMax, "the slowest of %d beats", f.beats)
 		require.Greater(w.T(), min(f.full[0], f.full[1]), f.beats/4, "the queues were full again and again")
 		require.NotZero(w.T(), f.arrived[0])
 		require.NotZero(w.T(), f.arrived[1])

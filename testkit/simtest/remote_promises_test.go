@@ -36,7 +36,7 @@ type (
 )
 
 // postBook records what every process sent, received and was told, and finds
-// contradictions to the invariants RM-1 to RM-7 of remoting.
+// contradictions to the guarantees of remoting.
 type postBook struct {
 	w        *simtest.World
 	nodes    map[string]*simtest.Node
@@ -171,7 +171,7 @@ func (c *teller) Receive(ctx *actor.Context) {
 		c.take(ctx, m)
 	case heard:
 		if m.For != c.n.UID() {
-			l.w.Failf("RM-2: %v, process %#x, got an answer for process %#x", c.n, c.n.UID(), m.For)
+			l.w.Failf("%v, process %#x, got an answer for process %#x", c.n, c.n.UID(), m.For)
 		}
 		c.known[ctx.Sender().Location().Addr] = ctx.Sender()
 	case actor.DeadLetter:
@@ -189,7 +189,7 @@ func (c *teller) Receive(ctx *actor.Context) {
 	case remote.Gone:
 		key := [2]uint64{c.n.UID(), m.UID}
 		if at, twice := l.gone[key]; twice {
-			l.w.Failf("RM-5: %v is told at %v and again that process %#x of %s is gone", c.n, at, m.UID, m.Addr)
+			l.w.Failf("%v is told at %v and again that process %#x of %s is gone", c.n, at, m.UID, m.Addr)
 		}
 		l.gone[key] = l.w.Elapsed()
 		c.declared(m.Addr)
@@ -209,11 +209,11 @@ func (c *teller) declared(addr string) {
 func (c *teller) take(ctx *actor.Context, e entry) {
 	l, now := c.l, c.l.w.Elapsed()
 	if e.Want != 0 && e.Want != c.n.UID() {
-		l.w.Failf("RM-2: %v, process %#x, got message %d for process %#x", c.n, c.n.UID(), e.N, e.Want)
+		l.w.Failf("%v, process %#x, got message %d for process %#x", c.n, c.n.UID(), e.N, e.Want)
 	}
 	last, before := c.last[e.From]
 	if e.N <= last {
-		l.w.Failf("RM-1: %v got message %d of process %#x after %d", c.n, e.N, e.From, last)
+		l.w.Failf("%v got message %d of process %#x after %d", c.n, e.N, e.From, last)
 	}
 	if before && e.N > last+1 {
 		l.gaps = append(l.gaps, gap{route{e.From, c.n.Addr()}, last + 1, e.N - 1, now})
@@ -221,7 +221,7 @@ func (c *teller) take(ctx *actor.Context, e entry) {
 	c.last[e.From] = e.N
 	from := ctx.Sender().Location()
 	if at, dead := l.gone[[2]uint64{c.n.UID(), e.From}]; dead && now > at {
-		l.w.Failf("RM-5: %v got message %d of process %#x, %v after that was gone", c.n, e.N, e.From, now-at)
+		l.w.Failf("%v got message %d of process %#x, %v after that was gone", c.n, e.N, e.From, now-at)
 	}
 	c.known[from.Addr] = ctx.Sender()
 	l.buzz[[2]string{c.n.Addr(), from.Addr}] = now
@@ -252,12 +252,12 @@ func (o *lookout) Receive(ctx *actor.Context) {
 	case cry:
 		// An ordinary connection that hangs may delay a Terminated by three seconds, no more.
 		if at, ended := o.ends[childName(ctx.Sender())]; ended && at-m.At < 3*time.Second {
-			l.w.Failf("RM-3: %v got cry %d of %s after its Terminated", o.n, m.N, childName(ctx.Sender()))
+			l.w.Failf("%v got cry %d of %s after its Terminated", o.n, m.N, childName(ctx.Sender()))
 		}
 	case actor.Terminated:
 		name := childName(m.Ref)
 		if _, twice := o.ends[name]; twice {
-			l.w.Failf("RM-3: %v got a second Terminated for %s", o.n, name)
+			l.w.Failf("%v got a second Terminated for %s", o.n, name)
 		}
 		o.ends[name] = l.w.Elapsed()
 		delete(o.waits, name)
@@ -278,7 +278,7 @@ func (l *postBook) balance() {
 				return at >= sent && at <= g.at+time.Second
 			})
 			if !declared {
-				l.w.Failf("RM-1: message %d of process %#x to %s, sent at %v, is missing at %v, and its sender was told nothing",
+				l.w.Failf("message %d of process %#x to %s, sent at %v, is missing at %v, and its sender was told nothing",
 					i, g.from, g.to, sent, g.at)
 			}
 		}
@@ -302,11 +302,11 @@ func (l *postBook) parted(a, b *simtest.Node) bool {
 	return ab || ba
 }
 
-// settle waits until all watchers know of the children that have ended by now (RM-4).
+// settle waits until all watchers know of the children that have ended by now.
 func (l *postBook) settle() {
 	l.w.T().Helper()
 	by := l.w.Elapsed()
-	l.w.Until("every Terminated has arrived (RM-4)", 10*time.Second, func() string { return l.overdue(by) })
+	l.w.Until("every Terminated has arrived", 10*time.Second, func() string { return l.overdue(by) })
 }
 
 // overdue names a child that ended before the given time, alone or with its process, and
@@ -326,11 +326,10 @@ func (l *postBook) overdue(by time.Duration) string {
 	return ""
 }
 
-// TestRemoteKeepsItsPromises checks, under every kind of fault, RM-1 (no silent loss),
-// RM-2 (no message for one incarnation reaches another), RM-3 (exactly one Terminated,
-// after all earlier messages), RM-4 (and soon after healing), RM-5 (an incarnation that
-// is gone stays gone), RM-6 (a restarted node is usable at once) and RM-7 (nothing
-// crosses incarnations).
+// TestRemoteKeepsItsPromises checks, under every kind of fault, that no message is lost silently
+// or reaches another incarnation, that exactly one Terminated arrives, after all earlier messages
+// and soon after healing, that an incarnation that is gone stays gone, and that a restarted node
+// is usable at once.
 func TestRemoteKeepsItsPromises(t *testing.T) {
 	simtest.Run(t, 4, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
@@ -362,7 +361,7 @@ func TestRemoteKeepsItsPromises(t *testing.T) {
 		w.Run(time.Duration(w.Rand("down").IntN(3000)) * time.Millisecond)
 		w.Restart(restarted)
 		again := w.Elapsed()
-		w.Until("the restarted node is heard and hears (RM-6)", 3*time.Second, func() string {
+		w.Until("the restarted node is heard and hears", 3*time.Second, func() string {
 			for _, other := range nodes {
 				if other == restarted || l.parted(other, restarted) {
 					continue

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
-// C50: ten nodes join, one by one and several at once. Two are cut off and replaced. Then the
+// Ten nodes join, one by one and several at once. Two are cut off and replaced. Then the
 // nodes leave, one by one and two at once. After each step all agree on the members.
 func TestALifeOfTenNodes(t *testing.T) {
 	simtest.Run(t, 4, func(w *simtest.World) {

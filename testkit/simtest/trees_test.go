@@ -330,7 +330,7 @@ func (b *budget) starts(at time.Time) string {
 }
 
 // Name implements simtest.Checker.
-func (g *grove) Name() string { return "AC-4, AC-5 order of life" }
+func (g *grove) Name() string { return "order of life" }
 
 // Check implements simtest.Checker.
 func (g *grove) Check(*simtest.World) error {

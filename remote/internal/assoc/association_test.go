@@ -136,7 +136,7 @@ func TestAssociation(t *testing.T) {
 		"first contact by knocking": {
 			"knock 1 7 => welcome 1; peer 7", "knock 2 7 => welcome 2",
 		},
-		"a stream that is not used is closed": append(known[:2:2], // R026
+		"a stream that is not used is closed": append(known[:2:2],
 			"after 5m =>", "unused control yes =>", "after 5m => close control", "demand control => dial control"),
 		"a stream with something unacknowledged is not": append(known[:2:2],
 			"unused control yes =>", "send 7 => write control system 1", "after 4s => write control system 1", "ack 7 1 =>", "unused control no =>", "after 5m =>"),
@@ -145,9 +145,9 @@ func TestAssociation(t *testing.T) {
 			"after 1ms => dial control", "down control =>", "after 100ms => dial control", "down control =>", "after 199ms =>", "after 1ms => dial control",
 			"down control =>", "after 400ms => dial control", "down control =>", "after 800ms => dial control", "down control =>", "after 999ms =>", "after 1ms => dial control",
 		},
-		"an incarnation that isn't used is asked, and stays if it answers": append(known[:2:2], // R027
+		"an incarnation that isn't used is asked, and stays if it answers": append(known[:2:2],
 			"unused control yes =>", "after 5m => close control", "after 5h59m =>", "after 1m => dial probe", "up probe 7 => close probe", "after 5h59m =>", "after 1m => dial probe"),
-		"an incarnation that doesn't answer is gone, and forgotten later": append(known[:2:2], // R027, R070
+		"an incarnation that doesn't answer is gone, and forgotten later": append(known[:2:2],
 			"unused control yes =>", "after 5m => close control", "after 6h => dial probe", "down probe =>", "after 10s => dial probe", "down probe =>",
 			"after 10s => dial probe; drop probe: unreachable; gone 7: unused for long, and it does not answer",
 			"down probe =>", "after 1s => close probe", "after 5h59m =>", "knock 1 7 => refuse 1 code 4",
@@ -180,7 +180,7 @@ func TestAssociation(t *testing.T) {
 		"unacknowledged: again after 200 ms, 400 ms, then every second": append(known[:2:2],
 			"send 7 => write control system 1", "after 199ms =>", "after 1ms => write control system 1", "after 399ms =>", "after 1ms => write control system 1",
 			"after 800ms => write control system 1", "after 1s => write control system 1", "ack 7 1 =>", "after 1s =>"),
-		"3 and 4 lost => nack 2 brings them back": append(known[:2:2], // R061
+		"3 and 4 lost => nack 2 brings them back": append(known[:2:2],
 			"send 7 => write control system 1", "send 7 => write control system 2", "send 7 => write control system 3", "send 7 => write control system 4",
 			"nack 7 2 => write control system 3; write control system 4", "ack 7 4 =>", "after 1s =>"),
 		"an acknowledgement of another incarnation counts for nothing": append(known[:2:2],
@@ -198,7 +198,7 @@ func TestAssociation(t *testing.T) {
 			"after 4s => write control system 2", "send 7 => write control system 3", "ack 7 2 =>", "after 4s => write control system 3"),
 		"nothing comes back for 5 s => dialed again": append(known[:2:2],
 			"send 7 => write control system 1", "after 4.9s => write control system 1", "after 100ms => lost control; close control", "after 50ms => dial control"),
-		"the window is full => quarantine": append(known[:2:2], // R061, RM-3
+		"the window is full => quarantine": append(known[:2:2],
 			"send 7 => write control system 1", "send 7 => write control system 2", "send 7 => write control system 3", "send 7 => write control system 4",
 			"send 7 => write control system 5", "send 7 => close control; gone 7: too many system messages unacknowledged"),
 		"unacknowledged for 10 min => quarantine": append(known[:2:2],
@@ -223,7 +223,7 @@ func TestAssociation(t *testing.T) {
 		"a message for the new incarnation survives the change": append(known[:2:2],
 			"send 8 => dial probe", "up probe 8 => close control; gone 7: replaced by a new incarnation; peer 8; dial control; close probe",
 			"up control 8 => open control to 8; write control system 1"),
-		"another incarnation knocks: asked back, confirmed": append(known[:2:2], // R024, RM-6
+		"another incarnation knocks: asked back, confirmed": append(known[:2:2],
 			"knock 3 8 => dial probe", "knock 4 8 =>", "up probe 8 => close control; gone 7: replaced by a new incarnation; peer 8; welcome 3; welcome 4; close probe"),
 		"another incarnation knocks: asked back, not there (a late hello of a dead process)": append(known[:2:2],
 			"knock 3 6 => dial probe", "up probe 7 => refuse 3 code 5; close probe", "send 7 => write control system 1"),
@@ -231,7 +231,7 @@ func TestAssociation(t *testing.T) {
 			"knock 3 6 => dial probe", "after 5s => close probe; refuse 3 code 5"),
 		"a dialed stream shows the new incarnation": append(known[:2:2],
 			"demand ordinary => dial ordinary", "up ordinary 8 => close control; gone 7: replaced by a new incarnation; peer 8; open ordinary to 8"),
-		"quarantine is for good, and per uid": append(known[:2:2], // R027, R029, RM-5
+		"quarantine is for good, and per uid": append(known[:2:2],
 			"quarantine 7 => close control; gone 7: declared dead", "quarantine 7 =>", "knock 2 7 => refuse 2 code 4",
 			"demand control => dial control", "up control 7 => close control; drop control: quarantined", "after 999ms =>", "after 1ms => close control",
 			"send 7 => gone 7: replaced by a new incarnation", "knock 3 8 => welcome 3; peer 8", "send 8 => dial control"),
@@ -251,7 +251,7 @@ func TestAssociation(t *testing.T) {
 			"demand control => dial control", "wanted control =>", "refused control 3 7 => misfit; close control; drop control: refused",
 			"demand control =>", "after 1s => dial control",
 		},
-		"system messages arrive once and in order": { // R061
+		"system messages arrive once and in order": {
 			"knock 1 7 => welcome 1; peer 7", "system 1 7 1 => deliver 1; reply 1 ack 1", "system 1 7 3 => reply 1 nack 1",
 			"system 1 7 2 => deliver 2; reply 1 ack 2", "system 1 7 2 => reply 1 ack 2", "system 1 7 3 => deliver 3; reply 1 ack 3", "system 1 8 4 =>",
 		},
@@ -280,7 +280,7 @@ func TestAssociation(t *testing.T) {
 		"our goodbye on all lanes, then control": append(known[:2:2],
 			"demand ordinary => dial ordinary", "up ordinary 7 => open ordinary to 7", "demand second => dial ordinary 1", "up second 7 => open ordinary 1 to 7",
 			"leave => write ordinary goodbye; write ordinary 1 goodbye", "left second =>", "left ordinary => write control goodbye", "left control => left"),
-		"large messages wait until it is known that the peer takes them": { // R043
+		"large messages wait until it is known that the peer takes them": {
 			"takes 1000", "wanted large", "demand large => dial control", "demand large =>", "up control 7 => peer 7; open control to 7", "after 0s => dial large", "up large 7 => open large to 7",
 		},
 		"large messages for a peer that takes none are dropped": {
@@ -351,7 +351,7 @@ func TestAWatchedPeerIsInUse(t *testing.T) {
 	}
 }
 
-func TestDetection(t *testing.T) { // R063
+func TestDetection(t *testing.T) {
 	s := newScript(t, testLimits())
 	s.a.lim.Phi = phi.Settings{FirstEstimate: time.Second, AcceptablePause: 3 * time.Second}
 	s.do("demand control")
@@ -411,7 +411,7 @@ func TestDetection(t *testing.T) { // R063
 }
 
 // TestReliableStream sends over a stream that loses and repeats messages, and breaks. Everything
-// arrives once and in order (R061).
+// arrives once and in order.
 func TestReliableStream(t *testing.T) {
 	for seed := range uint64(30) {
 		rnd := rand.New(rand.NewPCG(seed, 1))

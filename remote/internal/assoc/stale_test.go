@@ -133,7 +133,7 @@ func (w *staleWorld) check(what string) {
 }
 
 // TestNothingStaleGetsThroughAnAssociation: frames that are late, repeated, out of order or from
-// another incarnation are ignored (RM-3, RM-5, RM-7).
+// another incarnation are ignored.
 func TestNothingStaleGetsThroughAnAssociation(t *testing.T) {
 	for seed := range uint64(300) {
 		w := newStaleWorld(t, seed)

@@ -32,7 +32,7 @@ func TestHandshakeRoundTrip(t *testing.T) {
 	require.Equal(t, r, gotR)
 }
 
-func TestJudge(t *testing.T) { // R023
+func TestJudge(t *testing.T) {
 	good := Hello{Version: 1, Oldest: 1, From: goldenPeer, To: goldenSelf.Addr}
 	good.From.Cluster = goldenSelf.Cluster
 	self := goldenSelf

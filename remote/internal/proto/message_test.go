@@ -16,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-func TestMessagesInAllForms(t *testing.T) { // R001
+func TestMessagesInAllForms(t *testing.T) {
 	senders := []actor.Location{
 		{}, {System: "shop", Addr: goldenSelf.Addr, UID: goldenSelf.UID, Path: "/user/b", ID: 2}, {System: "shop", Addr: goldenSelf.Addr, Path: "/user/b"},
 		{System: "shop", Addr: "x:1", UID: 3, Path: "/user/c", ID: 4}, {System: "shop", Path: "/entity/account/alice"},
@@ -207,7 +207,7 @@ func extrasFrame(extras []byte) []byte {
 
 func extra(kind byte, value string) []byte { return wire.AppendString([]byte{kind}, value) }
 
-func TestExtras(t *testing.T) { // R003
+func TestExtras(t *testing.T) {
 	long := strings.Repeat("x", wire.TraceMax)
 	for title, c := range map[string]struct {
 		extras []byte

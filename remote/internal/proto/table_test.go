@@ -32,7 +32,7 @@ func senderKey(from actor.Location) string {
 	return string(AppendSenderKey(nil, goldenSelf, from))
 }
 
-// TestTally checks which keys get an index (R080, R082).
+// TestTally checks which keys get an index.
 func TestTally(t *testing.T) {
 	come := func(y *Tally, words ...string) ([TableKinds][]string, bool) {
 		for _, w := range words {
@@ -94,7 +94,7 @@ func TestTally(t *testing.T) {
 	})
 }
 
-func TestTablesAreChecked(t *testing.T) { // R081
+func TestTablesAreChecked(t *testing.T) {
 	entries := func(kind byte, keys ...string) []byte {
 		b := []byte{1, kind}
 		for _, k := range keys {

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-func TestLane(t *testing.T) { // R005
+func TestLane(t *testing.T) {
 	l := NewLane(proto.LaneOrdinary, 200, nil, nil)
 	frame := func(uid uint64, path string) []byte {
 		return proto.EndFrame(proto.AppendMessage(nil, testSelf, proto.BareForm, actor.Location{UID: uid, Path: path}, actor.Location{}, 0, "m"), 0)
@@ -40,7 +40,7 @@ func TestLane(t *testing.T) { // R005
 }
 
 // TestTablesEndWithTheirStream: waiting messages were encoded with the indexes of one or several
-// tables. On the next stream they go out by name (R034).
+// tables. On the next stream they go out by name.
 func TestTablesEndWithTheirStream(t *testing.T) {
 	for seed := range uint64(200) {
 		rnd := rand.New(rand.NewPCG(seed, 4))

@@ -17,7 +17,7 @@ func largeMessage(n int) []byte {
 
 // TestLargeMessagesOverAStream sends messages of all sizes through both halves. They come out whole
 // and in order, and no more bytes are on their way than were granted.
-func TestLargeMessagesOverAStream(t *testing.T) { // R043
+func TestLargeMessagesOverAStream(t *testing.T) {
 	for seed := range uint64(20) {
 		rnd := rand.New(rand.NewPCG(seed, 3))
 		l := NewLarge(64<<20, nil)

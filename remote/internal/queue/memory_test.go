@@ -12,9 +12,8 @@ import (
 )
 
 // TestMemoryOfALane puts a lane through everything that may happen to it, while it is always full.
-// The memory that it holds is bounded: waiting frames, frames being written, and room to grow
-// (RM-9).
-func TestMemoryOfALane(t *testing.T) { // RM-9
+// The memory that it holds is bounded: waiting frames, frames being written, and room to grow.
+func TestMemoryOfALane(t *testing.T) {
 	const size = 512 << 10
 	most := 0
 	for seed := range uint64(3) {

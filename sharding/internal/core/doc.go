@@ -5,11 +5,11 @@
 // # Guarantees
 //
 //   - Under each grant, at most one region hosts the shard, and every grant has a higher
-//     epoch than all before it (SH-2). Regions obey only the newest coordinator that they
+//     epoch than all before it. Regions obey only the newest coordinator that they
 //     have heard of, so an old one can't grant anything.
 //   - A coordinator grants nothing until it knows what every live host hosts under the
-//     newest term, so it never grants a shard that has an owner (SH-1, SH-4).
-//   - Messages held back during a hand-off arrive after those sent before it (SH-3):
+//     newest term, so it never grants a shard that has an owner.
+//   - Messages held back during a hand-off arrive after those sent before it:
 //     every region sends the old owner a marker after its last message, and the owner
 //     gives up the shards when it has all markers. Hand-offs are numbered, so the markers
 //     of an abandoned one don't count for the next.

@@ -21,7 +21,7 @@ func (s *sim) able(proxies bool) []*simNode {
 	return all
 }
 
-// settle waits until nothing moves, then checks SH-5.
+// settle waits until nothing moves, then checks that all shards run and are balanced.
 func (s *sim) settle() {
 	s.loss, s.stale = 0, 0
 	if len(s.able(false)) == 0 {
@@ -37,7 +37,7 @@ func (s *sim) settle() {
 	s.run(20 * time.Second)
 	for _, n := range s.able(true) {
 		for i, slot := range n.slots {
-			s.require(len(slot.held) == 0, "SH-5 seed %d: %d messages for %d wait at %v; %+v", s.seed, len(slot.held), i, n.node, n.region.places[i])
+			s.require(len(slot.held) == 0, "seed %d: %d messages for %d wait at %v; %+v", s.seed, len(slot.held), i, n.node, n.region.places[i])
 		}
 	}
 	least, most, all := simShards, 0, 0
@@ -51,8 +51,8 @@ func (s *sim) settle() {
 		all += hosted
 		least, most = min(least, hosted), max(most, hosted)
 	}
-	s.require(all == simShards, "SH-5 seed %d: %d shards run", s.seed, all)
-	s.require(most-least <= 1, "SH-5 seed %d: from %d to %d shards at a region", s.seed, least, most)
+	s.require(all == simShards, "seed %d: %d shards run", s.seed, all)
+	s.require(most-least <= 1, "seed %d: from %d to %d shards at a region", s.seed, least, most)
 	for _, n := range s.able(true) {
 		c, ok := n.region.Coordinator()
 		s.require(ok && c == s.able(false)[0].node, "seed %d: %v knows coordinator %v", s.seed, n.node, c)
@@ -70,7 +70,7 @@ func (s *sim) begin() {
 }
 
 // Nodes join and leave, coordinators are replaced, and messages of the protocol get lost. No
-// message of a user does (SH-3, R-05, H9, H11, H14).
+// message of a user does.
 func TestNoMessageIsLostWhileNobodyDies(t *testing.T) {
 	for seed := range *histories {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -88,7 +88,7 @@ func TestNoMessageIsLostWhileNobodyDies(t *testing.T) {
 						s.leave(hosts[s.random.IntN(len(hosts))])
 					}
 				case 3:
-					for _, n := range hosts[:s.random.IntN(max(1, len(hosts)))] {
+					for _, n := range hosts[:s.random.IntN(max(1, len(hosts)))] {
 						s.leave(n)
 					}
 				case 4:
@@ -99,14 +99,14 @@ func TestNoMessageIsLostWhileNobodyDies(t *testing.T) {
 			s.settle()
 			s.run(10 * time.Second)
 			s.events = nil
-			s.require(s.lost == 0, "SH-3 seed %d: %d lost", seed, s.lost)
+			s.require(s.lost == 0, "seed %d: %d lost", seed, s.lost)
 			require.InDelta(t, s.total, s.done, 40, "only messages on their way aren't handled yet")
 		})
 	}
 }
 
-// Nodes also crash, and are wrongly declared dead: SH-1, SH-2, the order of messages, and
-// progress (SH-5, R-06, R-12, F-01, F-02, H1, H2).
+// Nodes also crash, and are wrongly declared dead: one host per shard, growing epochs, the order of messages, and
+// progress (F-01, F-02).
 func TestOneOwnerUnderRandomHistories(t *testing.T) {
 	for seed := range *histories {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -171,7 +171,7 @@ func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
 	case s.owner == p && e.Older(s.epoch):
 		c.lost(now, p.node, hosted.Grant)
 	case s.epoch.Older(e):
-		// SH-4: of two claims, the one with the newer grant wins.
+		// Of two claims, the one with the newer grant wins.
 		c.note(true, s.owner.node, int(id), "two regions claim the shard; the one at %v has the newer grant %v and keeps it", p.node, e)
 		if s.owner != p {
 			c.lost(now, s.owner.node, Grant{Shard: id, Epoch: s.epoch})

@@ -67,7 +67,7 @@ type simNode struct {
 }
 
 // sim is a cluster of regions and a coordinator in which messages are late or lost and nodes
-// die, at random. It checks SH-1, SH-2 and SH-3 at every step.
+// die, at random. At every step it checks hosts, epochs and the order of messages.
 type sim struct {
 	apart    time.Time // until then, a leave may have to wait for the lease of a node that was cut off
 	t        *testing.T
@@ -372,7 +372,7 @@ func (s *sim) startCoordinator(n *simNode) {
 }
 
 // restartCoordinator replaces the coordinator by a new one on the same node. In half of the
-// cases the old one keeps running, because it doesn't know.
+// cases the old one keeps running, because it doesn't know.
 func (s *sim) restartCoordinator() {
 	for _, n := range s.nodes {
 		if n.coord != nil && !n.going {
@@ -464,13 +464,13 @@ func (s *sim) effect(n *simNode, e Effect) {
 	}
 }
 
-// started checks SH-1 and SH-2.
+// started checks that the shard has one host, and that its epochs grow.
 func (s *sim) started(n *simNode, g Grant) {
 	s.note("%v hosts %d under %v", n.node.Addr, g.Shard, g.Epoch)
 	for _, o := range s.nodes {
-		s.require(!o.alive || !s.runs(o, g.Shard), "SH-1 seed %d: %v hosts shard %d while %v begins to", s.seed, o.node, g.Shard, n.node)
+		s.require(!o.alive || !s.runs(o, g.Shard), "seed %d: %v hosts shard %d while %v begins to", s.seed, o.node, g.Shard, n.node)
 	}
-	s.require(s.leased || s.newest[g.Shard].Older(g.Epoch), "SH-2 seed %d: shard %d under %v after %v", s.seed, g.Shard, g.Epoch, s.newest[g.Shard])
+	s.require(s.leased || s.newest[g.Shard].Older(g.Epoch), "seed %d: shard %d under %v after %v", s.seed, g.Shard, g.Epoch, s.newest[g.Shard])
 	s.newest[g.Shard] = g.Epoch
 	slot := &n.slots[g.Shard]
 	slot.hosted, slot.accepting, slot.epoch, slot.session = true, true, g.Epoch, n.session

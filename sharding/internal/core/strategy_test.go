@@ -96,7 +96,7 @@ func TestOtherShardsMoveInPlaceOfThoseThatCan(t *testing.T) {
 	require.Equal(t, []int{1, 2}, LeastShards{Relative: 1}.Rebalance(l.owners, l.hosts))
 }
 
-// SH-5: it ends, and then the shares of two hosts differ by at most one.
+// It ends, and then the shares of two hosts differ by at most one.
 func TestRebalanceEnds(t *testing.T) {
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 3))

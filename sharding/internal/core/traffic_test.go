@@ -87,10 +87,10 @@ func (s *sim) arrive(n *simNode, m userMsg) {
 	s.dispatch(n, m)
 }
 
-// handle checks SH-3: in order and at most once.
+// handle checks that messages arrive in order and at most once.
 func (s *sim) handle(m userMsg) {
 	key := fmt.Sprintf("%s>%d", m.sender, m.shard)
-	s.require(s.leased || m.n > s.handled[key], "SH-3 seed %d: %s handled %d after %d", s.seed, key, m.n, s.handled[key])
+	s.require(s.leased || m.n > s.handled[key], "seed %d: %s handled %d after %d", s.seed, key, m.n, s.handled[key])
 	s.handled[key] = m.n
 	s.done++
 }
