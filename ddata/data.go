@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Data is one node's copy of the shared data. Make it with [Start]. All methods are safe
@@ -79,7 +80,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	if _, err := sys.Internal().Spawn("ddata-"+cfg.name(), func() actor.Actor { return &replicator{d: d, cluster: cl} }); err != nil {
 		return nil, err
 	}
-	if err := d.add(); err != nil {
+	if err := started.Put(sys, cfg.name(), d); err != nil {
 		return nil, err
 	}
 	return d, cl.Declare(cluster.Declaration{

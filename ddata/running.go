@@ -1,48 +1,14 @@
 package ddata
 
 import (
-	"slices"
-	"strings"
-	"sync"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
+	"github.com/troupe-go/troupe/internal/started"
 )
-
-// started has the shared data of a system, sorted by name.
-type started struct {
-	mu  sync.Mutex
-	all []*Data
-}
-
-func startedOn(sys *actor.System) (*started, error) {
-	return actor.Extension(sys, func(*actor.System) (*started, error) { return &started{}, nil })
-}
-
-// add makes [Running] return d.
-func (d *Data) add() error {
-	s, err := startedOn(d.sys)
-	if err != nil {
-		return err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.all = append(s.all, d)
-	slices.SortFunc(s.all, func(a, b *Data) int { return strings.Compare(a.Name(), b.Name()) })
-	return nil
-}
 
 // Running returns all shared data that was started on a system, sorted by name. That of
 // package receptionist is named "receptionist".
-func Running(sys *actor.System) []*Data {
-	s, err := startedOn(sys)
-	if err != nil {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return slices.Clone(s.all)
-}
+func Running(sys *actor.System) []*Data { return started.All[*Data](sys) }
 
 // Name returns the data's name, see [Config.Name].
 func (d *Data) Name() string { return d.cfg.name() }

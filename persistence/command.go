@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -188,7 +189,7 @@ func (a *sourced[S, C, E]) repeat(ctx *actor.Context, command C, o outcome) {
 			ctx.Reply(msg)
 		}
 	}
-	if len(o.answers) == 0 && wire.IsAskPath(ctx.Sender().Location().Path) { // others may expect no answer
+	if len(o.answers) == 0 && asker.Is(ctx.Sender()) { // others may expect no answer
 		ctx.Reply(actor.Failure{Err: ErrRepeated})
 	}
 }

@@ -10,7 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
@@ -93,7 +93,7 @@ func (sh *shard) deliver(h held, at **record) error {
 		}
 		return r.pid.TellFrom(h.msg, h.from)
 	}
-	if r != nil && r.state == resting && !r.ready && r.x.why != nil && wire.IsAskPath(h.from.Location().Path) {
+	if r != nil && r.state == resting && !r.ready && r.x.why != nil && asker.Is(h.from) {
 		return sh.engine.table.refuse(h, r.x.why)
 	}
 	queued := 0
@@ -400,7 +400,7 @@ func (sh *shard) ended(ctx *actor.Context, pid actor.PID, failure error) {
 			why = failure
 			r.extras().why = why
 			r.held = slices.DeleteFunc(r.held, func(h held) bool {
-				ask := wire.IsAskPath(h.from.Location().Path)
+				ask := asker.Is(h.from)
 				if ask {
 					asks = append(asks, h)
 				}

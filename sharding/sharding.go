@@ -56,10 +56,9 @@ type engine struct {
 	region actor.PID    // by path, because it is needed before the actor exists
 	inbox  actor.PID    // takes messages from other nodes' regions
 
-	config   Config[any] // in force
-	settings settings
-	leases   *leases // of nodes; nil: none needed
-	drained  bool    // by an operator; owned by the region's turn
+	config  Config[any] // in force
+	leases  *leases     // of nodes; nil: none needed
+	drained bool        // by an operator; owned by the region's turn
 	// shardLeases is nil unless each shard needs a lease.
 	shardLeases *shardLeases
 	remember    EntityStore
@@ -114,11 +113,11 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 	if err := checkMessages[M](cl.System().Registry()); err != nil {
 		return fail(err)
 	}
-	started, err := registryOf(cl.System())
+	types, err := registryOf(cl.System())
 	if err != nil {
 		return fail(err)
 	}
-	e, err := started.start(cfg.Name, settingsOf(cfg), func() (*engine, error) {
+	e, err := types.Start(cfg.Name, settingsOf(cfg), func() (*engine, error) {
 		if cfg.RemovalMargin, err = cl.RemovalMargin(cfg.RemovalMargin); err != nil {
 			return nil, err
 		}

@@ -3,11 +3,10 @@ package sharding
 import (
 	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // ShardState describes a shard on the node that hosts it.
@@ -81,16 +80,10 @@ type Region interface {
 
 // Regions returns all types of entities that were started on a system, sorted by name.
 func Regions(sys *actor.System) []Region {
-	started, err := startedOn(sys)
-	if err != nil {
-		return nil
-	}
 	var all []Region
-	started.Range(func(_, e any) bool { //det:ok sorted below
-		all = append(all, &Sharding[any]{engine: e.(*engine)})
-		return true
-	})
-	slices.SortFunc(all, func(a, b Region) int { return strings.Compare(a.Name(), b.Name()) })
+	for _, e := range started.All[*engine](sys) {
+		all = append(all, &Sharding[any]{engine: e})
+	}
 	return all
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -188,11 +189,7 @@ func (t *table) drop(h held, reason actor.DropReason) error {
 // cause if the message is an ask.
 func (t *table) refuse(h held, cause error) error {
 	err := fmt.Errorf("entity %s/%s: %w", t.name, h.id, cause)
-	if wire.IsAskPath(h.from.Location().Path) {
-		h.from.Tell(actor.Failure{Err: err})
-		h.from = actor.PID{} // the sender has been answered already
-	}
-	t.sys.Drop(t.entity(h.id), h.msg, h.from, actor.DropStopped)
+	asker.Refuse(t.sys, t.entity(h.id), h.msg, h.from, actor.DropStopped, err)
 	return err
 }
 

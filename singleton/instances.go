@@ -2,11 +2,10 @@ package singleton
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Instance says where the instance of a singleton runs.
@@ -25,19 +24,12 @@ type Instance struct {
 // node doesn't know where an instance is, it asks the others, and blocks until they have
 // answered or ctx ends. Limit ctx: while an instance can't run anywhere, nobody answers.
 func Instances(ctx context.Context, sys *actor.System) []Instance {
-	r, err := registryOf(sys)
-	if err != nil {
-		return nil
-	}
-	r.mu.Lock()
-	started := maps.Clone(r.started)
-	r.mu.Unlock()
 	var all []Instance
 	var looks []*look
-	for _, name := range slices.Sorted(maps.Keys(started)) {
+	for _, e := range started.All[entry](sys) {
 		l := &look{}
-		started[name].agent.Tell(l)
-		looks, all = append(looks, l), append(all, Instance{Name: name, Role: started[name].common.role})
+		e.agent.Tell(l)
+		looks, all = append(looks, l), append(all, Instance{Name: e.config.Name, Role: e.config.Role})
 	}
 	for i, l := range looks {
 		_ = sys.Wait(ctx, &l.done) // without an answer, the location stays unknown
@@ -51,14 +43,8 @@ func Instances(ctx context.Context, sys *actor.System) []Instance {
 // Configs returns the settings in force of all singletons that were started on a system, sorted by
 // name and without their functions and options. It doesn't block.
 func Configs(sys *actor.System) (all []Config[any]) {
-	r, err := registryOf(sys)
-	if err != nil {
-		return nil
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(r.started)) {
-		all = append(all, r.started[name].config)
+	for _, e := range started.All[entry](sys) {
+		all = append(all, e.config)
 	}
 	return all
 }

@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/internal/asker"
 )
 
 // ProxyConfig says which singleton of another zone to reach. Name is required.
@@ -57,10 +57,6 @@ func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
 		}
 	}
 	err := fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)
-	if wire.IsAskPath(from.Location().Path) {
-		from.Tell(actor.Failure{Err: err})
-		from = actor.PID{} // the sender has been answered already
-	}
-	sys.Drop(p.self, msg, from, actor.DropUnreachable)
+	asker.Refuse(sys, p.self, msg, from, actor.DropUnreachable, err)
 	return err
 }

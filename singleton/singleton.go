@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Config describes a singleton. Name and either New or NewWithEpoch are required; all
@@ -124,20 +125,23 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 			return fail(err) // else it would fail only when a second node joins
 		}
 	}
-	started, err := registryOf(sys)
+	if err := Register(sys.Registry()); err != nil {
+		return fail(err)
+	}
+	singletons, err := started.On[entry](sys)
 	if err != nil {
 		return fail(err)
 	}
-	pid, err := started.start(cfg.Name, commonOf(cfg), func() (actor.PID, Config[any], error) { return cfg.start(cl) })
+	e, err := singletons.Start(cfg.Name, settingsOf(cfg), func() (entry, error) { return cfg.start(cl) })
 	if err != nil {
 		return fail(err)
 	}
-	return actor.Narrow[M](pid), nil
+	return actor.Narrow[M](e.agent), nil
 }
 
 // start spawns the agent, and returns the settings in force. If it fails, nothing is left running.
-func (c Config[M]) start(cl *cluster.Cluster) (actor.PID, Config[any], error) {
-	fail := func(err error) (actor.PID, Config[any], error) { return actor.PID{}, Config[any]{}, err }
+func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
+	fail := func(err error) (entry, error) { return entry{}, err }
 	sys := cl.System()
 	phase := sys.PhaseTimeout(actor.PhaseClusterExiting)
 	if most := phase * 8 / 10; c.StopTimeout > most {
@@ -186,7 +190,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (actor.PID, Config[any], error) {
 		return fail(err)
 	}
 	cl.Audit().Add("singleton "+c.Name, s.owned.claims)
-	return pid, c.inForce(s), nil
+	return entry{c.inForce(s), pid}, nil
 }
 
 // inForce returns the settings with what setup has filled in. New and Options are left out.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Metrics knows how busy the nodes of a cluster are. Make it with [Start]. All methods are
@@ -25,13 +26,6 @@ type Metrics struct {
 type Changed struct {
 	// Loads is what [Metrics.Loads] returns.
 	Loads []NodeLoad
-}
-
-// started holds the Metrics of a system.
-type started struct{ atomic.Pointer[Metrics] }
-
-func startedOn(sys *actor.System) (*started, error) {
-	return actor.Extension(sys, func(*actor.System) (*started, error) { return &started{}, nil })
 }
 
 // Start begins to measure how busy this node is, and to exchange that with other nodes. A
@@ -55,27 +49,22 @@ func start(cl *cluster.Cluster, cfg Config) (*Metrics, error) {
 	if cfg.Sample == nil {
 		cfg.Sample = machineOf(sys).sample
 	}
-	mine, err := startedOn(sys)
-	if err != nil {
-		return nil, err
-	}
 	m := &Metrics{cl: cl, cfg: cfg, dispatchers: sys.Dispatchers}
 	m.loads.Store(&[]NodeLoad{})
 	c := newCollector(m) // the same after a restart, with all that it knows
+	var err error
 	if m.collector, err = sys.Internal().Spawn(collectorName, func() actor.Actor { return c }); err != nil {
 		return nil, err
 	}
-	mine.Store(m)
-	return m, nil
+	return m, started.Put(sys, collectorName, m)
 }
 
 // Of returns what was started on a system, or nil.
 func Of(sys *actor.System) *Metrics {
-	mine, err := startedOn(sys)
-	if err != nil {
-		return nil
+	if all := started.All[*Metrics](sys); len(all) > 0 {
+		return all[0]
 	}
-	return mine.Load()
+	return nil
 }
 
 // Loads returns the load of this node and of all others that take part and are Up or

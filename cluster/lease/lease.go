@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Settings configure a [Lease]. Name and Owner are required.
@@ -90,7 +91,7 @@ func New(sys *actor.System, store Store, s Settings) (*Lease, error) {
 		return nil, fmt.Errorf("lease %s: no store: pass one, such as NewFiles", s.Name)
 	}
 	l := &Lease{sys: sys, store: WithTimeout(sys, store, s.Timeout), Settings: s}
-	if err := l.show(); err != nil {
+	if err := started.Put(sys, s.Name, l); err != nil {
 		return nil, fmt.Errorf("lease %s: %w", s.Name, err)
 	}
 	sys.Stopped().Notify(func() {

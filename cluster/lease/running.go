@@ -1,12 +1,10 @@
 package lease
 
 import (
-	"maps"
-	"slices"
-	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // State is what an owner knows about a lease, without asking the store.
@@ -37,39 +35,11 @@ func (l *Lease) State() State {
 	return s
 }
 
-// leases are those that were made on a system, by name. Of several with the same name it has the
-// latest.
-type leases struct {
-	mu  sync.Mutex
-	all map[string]*Lease
-}
-
-func leasesOf(sys *actor.System) (*leases, error) {
-	return actor.Extension(sys, func(*actor.System) (*leases, error) { return &leases{all: map[string]*Lease{}}, nil })
-}
-
-// show makes [Running] return l.
-func (l *Lease) show() error {
-	s, err := leasesOf(l.sys)
-	if err == nil {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.all[l.Name] = l
-	}
-	return err
-}
-
 // Running returns the states of all leases that were made on a system, sorted by name. It
-// doesn't block.
+// doesn't block. Of several leases with the same name it reports the latest.
 func Running(sys *actor.System) (all []State) {
-	s, err := leasesOf(sys)
-	if err != nil {
-		return nil
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, name := range slices.Sorted(maps.Keys(s.all)) {
-		all = append(all, s.all[name].State())
+	for _, l := range started.All[*Lease](sys) {
+		all = append(all, l.State())
 	}
 	return all
 }

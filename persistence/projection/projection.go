@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/started"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -82,7 +83,7 @@ func (p *projection) PostStop(ctx *actor.Context) {
 	}
 	p.drain(ctx)
 	if p.running != nil {
-		p.running.remove(ctx.Self())
+		started.Remove[entry](ctx.System(), registryKey(p.cfg.Name, ctx.Self()))
 	}
 }
 
@@ -112,7 +113,8 @@ func (p *projection) Receive(ctx *actor.Context, command Command) {
 
 // show makes [Running] return the current status.
 func (p *projection) show(ctx *actor.Context) {
-	p.running.show(entry{Instance{p.cfg.Name, actor.Narrow[Command](p.self), p.report(ctx)}, lag{p.since, p.task}})
+	e := entry{Instance{p.cfg.Name, actor.Narrow[Command](p.self), p.report(ctx)}, lag{p.since, p.task}}
+	_ = started.Put(ctx.System(), registryKey(p.cfg.Name, p.self), e) // after an error, only Running misses this status
 }
 
 // report returns the status as it is now.

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Instance is a projection that runs on this node.
@@ -22,10 +22,9 @@ type Instance struct {
 	Status Status
 }
 
-// instances are the projections that run on a system, sorted by name.
+// instances are the projections of a system that use a name in a store of progress.
 type instances struct {
 	mu      sync.Mutex
-	all     []entry
 	holders []*holder
 }
 
@@ -93,7 +92,7 @@ func (l lag) in(s Status, now time.Time) Status {
 
 func instancesOn(sys *actor.System) *instances {
 	i, err := actor.Extension(sys, func(*actor.System) (*instances, error) { return &instances{}, nil })
-	if err != nil { // the system didn't answer in time: only Running misses something
+	if err != nil { // the system didn't answer in time: only the check for a name in use is skipped
 		return &instances{}
 	}
 	return i
@@ -102,12 +101,10 @@ func instancesOn(sys *actor.System) *instances {
 // Running returns the projections that run on a system, sorted by name. It doesn't ask them,
 // so it doesn't block.
 func Running(sys *actor.System) []Instance {
-	i := instancesOn(sys)
-	i.mu.Lock()
-	defer i.mu.Unlock()
 	now := sys.Clock().Now()
-	all := make([]Instance, len(i.all))
-	for n, one := range i.all {
+	entries := started.All[entry](sys)
+	all := make([]Instance, len(entries))
+	for n, one := range entries {
 		one.Status = one.lag.in(one.Status, now)
 		all[n] = one.Instance
 	}
@@ -127,26 +124,5 @@ func Stopped(sys *actor.System) error {
 	return errors.Join(errs...)
 }
 
-// show adds an instance, or updates its status.
-func (i *instances) show(one entry) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if at := i.find(one.Ref.PID()); at >= 0 {
-		i.all[at] = one
-		return
-	}
-	i.all = append(i.all, one)
-	slices.SortStableFunc(i.all, func(a, b entry) int { return strings.Compare(a.Name, b.Name) })
-}
-
-func (i *instances) remove(ref actor.PID) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if at := i.find(ref); at >= 0 {
-		i.all = slices.Delete(i.all, at, at+1)
-	}
-}
-
-func (i *instances) find(ref actor.PID) int {
-	return slices.IndexFunc(i.all, func(o entry) bool { return o.Ref.PID() == ref })
-}
+// registryKey sorts by name, and keeps apart the instances that have the same name.
+func registryKey(name string, self actor.PID) string { return name + "\x00" + self.String() }

@@ -7,8 +7,8 @@ import (
 )
 
 // layers: a package belongs to the longest entry that contains it. It may import only entries
-// of a lower layer, layer 0, and its own entry. Some entries are for packages that don't exist
-// yet.
+// of a lower layer, layer 0, and its own entry. An entry in internal is at the bottom of its
+// layer, so the public entries of that layer may import it too.
 var layers = map[string]int{
 	"codec":    0,
 	"internal": 0,
@@ -26,6 +26,9 @@ var layers = map[string]int{
 	"cluster/downing": 2,
 	"cluster/lease":   2,
 	"internal/roster": 2,
+
+	"internal/asker":   2,
+	"internal/started": 2,
 
 	"cluster":              3,
 	"fencing":              3,
@@ -93,6 +96,7 @@ func checkLayers(all []*source) []finding {
 			case !ok:
 				out = append(out, s.found(spec, "import of %s, which has no layer", p))
 			case theirs == mine || layers[theirs] == 0 || layers[theirs] < layers[mine]:
+			case layers[theirs] == layers[mine] && within(theirs, "internal") && !within(mine, "internal"):
 			case s.isDeprecated() && layers[theirs] == layers[mine]: // an alias for a name that has moved sideways
 			default:
 				out = append(out, s.found(spec, "%s (layer %d) imports %s (layer %d): import only lower layers; define an interface where it is used, or move the type down",

@@ -1,0 +1,18 @@
+package asker
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Is reports whether the sender of a message is an ask, on this node or another.
+func Is(sender actor.PID) bool { return wire.IsAskPath(sender.Location().Path) }
+
+// Refuse makes a message a dead letter. If its sender is an ask, the ask fails with cause.
+func Refuse(sys *actor.System, to actor.PID, msg any, sender actor.PID, reason actor.DropReason, cause error) {
+	if Is(sender) {
+		sender.Tell(actor.Failure{Err: cause})
+		sender = actor.PID{} // Drop would answer a second time
+	}
+	sys.Drop(to, msg, sender, reason)
+}

@@ -1,0 +1,101 @@
+package started
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Registry holds the components of type T of one system. It is safe for concurrent use, and
+// readers don't wait for a start that is in progress.
+type Registry[T any] struct {
+	starting sync.Mutex
+	entries  sync.Map // name → entry[T]
+}
+
+type entry[T any] struct {
+	component T
+	settings  Settings
+}
+
+// Settings are what two starts of the same name must agree on.
+type Settings struct {
+	Messages reflect.Type // the type of the component's messages
+	Config   string       // the rest of its configuration, as text
+}
+
+// On returns the system's registry for T.
+func On[T any](sys *actor.System) (*Registry[T], error) {
+	return actor.Extension(sys, func(*actor.System) (*Registry[T], error) { return &Registry[T]{}, nil })
+}
+
+// All returns the system's components of type T, sorted by name.
+func All[T any](sys *actor.System) []T {
+	r, err := On[T](sys)
+	if err != nil {
+		return nil
+	}
+	byName := map[string]T{}
+	r.entries.Range(func(name, e any) bool { //det:ok sorted below
+		byName[name.(string)] = e.(entry[T]).component
+		return true
+	})
+	var all []T
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		all = append(all, byName[name])
+	}
+	return all
+}
+
+// Put adds a component to the system's registry, or replaces the component of that name.
+func Put[T any](sys *actor.System, name string, component T) error {
+	r, err := On[T](sys)
+	if err == nil {
+		r.entries.Store(name, entry[T]{component: component})
+	}
+	return err
+}
+
+// Remove removes a component from the system's registry.
+func Remove[T any](sys *actor.System, name string) {
+	if r, err := On[T](sys); err == nil {
+		r.entries.Delete(name)
+	}
+}
+
+// Get returns the component with a name.
+func (r *Registry[T]) Get(name string) (component T, ok bool) {
+	e, ok := r.entries.Load(name)
+	if !ok {
+		return component, false
+	}
+	return e.(entry[T]).component, true
+}
+
+// Start returns the component with a name, and calls start if there is none. It fails if the
+// component was started with other settings. A start that fails leaves the name free.
+func (r *Registry[T]) Start(name string, s Settings, start func() (T, error)) (T, error) {
+	var none T
+	r.starting.Lock()
+	defer r.starting.Unlock()
+	if found, ok := r.entries.Load(name); ok {
+		switch e := found.(entry[T]); {
+		case e.settings.Messages != s.Messages:
+			return none, fmt.Errorf("it is started already, with messages of type %v in place of %v", e.settings.Messages, s.Messages)
+		case e.settings.Config != s.Config:
+			return none, fmt.Errorf("it is started already, with other settings: %s in place of %s", e.settings.Config, s.Config)
+		default:
+			return e.component, nil
+		}
+	}
+	component, err := start()
+	if err != nil {
+		return none, err
+	}
+	r.entries.Store(name, entry[T]{component, s})
+	return component, nil
+}
