@@ -178,11 +178,11 @@ func (e *explorer) towardsBest(size int) int {
 	if known {
 		above++
 	}
-	near := sizes[max(0, at-e.Range/2):min(len(sizes), above+e.Range/2)]
-	best := slices.MinFunc(near, func(a, b int) int { return cmp.Compare(e.perMessage[a], e.perMessage[b]) })
-	way := float64(best-size) / 2
-	if way < 0 {
-		return int(math.Floor(way))
+	candidates := sizes[max(0, at-e.Range/2):min(len(sizes), above+e.Range/2)]
+	best := slices.MinFunc(candidates, func(a, b int) int { return cmp.Compare(e.perMessage[a], e.perMessage[b]) })
+	dispatch := float64(best-size) / 2
+	if dispatch < 0 {
+		return int(math.Floor(dispatch))
 	}
-	return int(math.Ceil(way))
+	return int(math.Ceil(dispatch))
 }

@@ -31,7 +31,7 @@ func (b Balancing) check(pool bool) error {
 	return nil
 }
 
-func (Balancing) over([]actor.PID, Picker, *rand.Rand) Picker { return nil }
+func (Balancing) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil }
 
 // sweepEvery is how often a queue with waiting messages looks for workers that are free but
 // haven't reported it. That happens if their last message never reached their handler,
@@ -63,11 +63,11 @@ type worker struct {
 }
 
 // put gives an item to a free worker, or queues it.
-func (q *queue) put(e envelope, f *front) error {
+func (q *queue) put(e envelope, ref *routingRef) error {
 	q.mu.Lock()
 	if !q.running {
 		q.mu.Unlock()
-		return f.wait(e)
+		return ref.buffer(e)
 	}
 	if n := len(q.free); n > 0 {
 		w := q.free[n-1]
@@ -78,7 +78,7 @@ func (q *queue) put(e envelope, f *front) error {
 	}
 	if q.max > 0 && len(q.waiting) >= q.max {
 		q.mu.Unlock()
-		f.sys.Drop(f.self, e.msg, e.from, actor.DropMailboxFull)
+		ref.sys.Drop(ref.self, e.msg, e.from, actor.DropMailboxFull)
 		return actor.ErrMailboxFull
 	}
 	q.waiting = append(q.waiting, e)
@@ -199,14 +199,14 @@ func (q *queue) sweep() {
 	}
 }
 
-// post is a routee's place in a balancing pool. It survives restarts.
-type post struct {
+// workerSlot is a routee's place in a balancing pool. It survives restarts.
+type workerSlot struct {
 	queue  *queue
 	worker *worker // the current incarnation
 }
 
-// around intercepts every message of a worker, to tell the queue when an item is done.
-func (p *post) around(ctx *actor.Context, msg any, next func(any)) {
+// intercept sees every message of a worker, to tell the queue when an item is done.
+func (p *workerSlot) intercept(ctx *actor.Context, msg any, next func(any)) {
 	w, returned := p.worker, false
 	given, isItem := p.queue.isItem(w, envelope{msg: msg, from: ctx.Sender()})
 	defer func() {
@@ -226,17 +226,17 @@ func (p *post) around(ctx *actor.Context, msg any, next func(any)) {
 	returned = true
 }
 
-// member wraps the user's actor: it joins the queue when the actor starts and leaves when
+// balancedActor wraps the user's actor: it joins the queue when the actor starts and leaves when
 // it ends. The user's hooks run as usual.
-type member struct {
-	post    *post
-	worker  *worker
-	hooks   any // the user's actor, or receiver
-	receive func(*actor.Context)
+type balancedActor struct {
+	workerSlot *workerSlot
+	worker     *worker
+	hooks      any // the user's actor, or receiver
+	receive    func(*actor.Context)
 }
 
 // Receive lets the user's actor handle the message.
-func (m *member) Receive(ctx *actor.Context) { m.receive(ctx) }
+func (m *balancedActor) Receive(ctx *actor.Context) { m.receive(ctx) }
 
 // isItem reports whether a message is the item that the queue has given to the worker. It
 // can't tell an equal message from the same sender apart; then the worker gets its next
@@ -256,20 +256,20 @@ func (q *queue) isItem(w *worker, e envelope) (given uint64, is bool) {
 }
 
 // PreStart runs the user's hook and joins the queue.
-func (m *member) PreStart(ctx *actor.Context) error {
+func (m *balancedActor) PreStart(ctx *actor.Context) error {
 	if h, ok := m.hooks.(actor.PreStarter); ok {
 		if err := h.PreStart(ctx); err != nil {
 			return err
 		}
 	}
 	m.worker = &worker{pid: ctx.Self()}
-	m.post.worker = m.worker
-	m.post.queue.join(m.worker)
+	m.workerSlot.worker = m.worker
+	m.workerSlot.queue.join(m.worker)
 	return nil
 }
 
 // PreRestart leaves the queue and runs the user's hook.
-func (m *member) PreRestart(ctx *actor.Context, cause error) {
+func (m *balancedActor) PreRestart(ctx *actor.Context, cause error) {
 	m.leave()
 	switch h := m.hooks.(type) {
 	case actor.PreRestarter:
@@ -280,11 +280,13 @@ func (m *member) PreRestart(ctx *actor.Context, cause error) {
 }
 
 // PostStop leaves the queue and runs the user's hook.
-func (m *member) PostStop(ctx *actor.Context) {
+func (m *balancedActor) PostStop(ctx *actor.Context) {
 	m.leave()
 	if h, ok := m.hooks.(actor.PostStopper); ok {
 		h.PostStop(ctx)
 	}
 }
 
-func (m *member) leave() { m.post.queue.leave(func(w *worker) bool { return w == m.worker }) }
+func (m *balancedActor) leave() {
+	m.workerSlot.queue.leave(func(w *worker) bool { return w == m.worker })
+}

@@ -228,8 +228,8 @@ func TestBalancingWithFewerWorkers(t *testing.T) {
 			pool.Tell(RemoveRoutee{r})
 		}
 		close(j.release)
-		p, head := watching(t, sys, pool)
-		p.ExpectTerminated(head)
+		p, watched := watching(t, sys, pool)
+		p.ExpectTerminated(watched)
 		require.Equal(t, 11, done.count())
 	})
 }
@@ -239,12 +239,12 @@ func TestBalancingPoisonDrains(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		pool, done := labour(sys, 3, Balancing{})
-		p, head := watching(t, sys, pool)
+		p, watched := watching(t, sys, pool)
 		for range 20 {
 			pool.Tell(time.Second)
 		}
 		pool.Tell(Broadcast{actor.PoisonPill{}})
-		p.ExpectTerminated(head)
+		p.ExpectTerminated(watched)
 		require.Equal(t, 20, done.count())
 	})
 }
@@ -256,9 +256,9 @@ func TestBroadcastGoesPastTheQueue(t *testing.T) {
 		pool.Tell(Broadcast{"all"})
 		settle()
 		require.Len(t, done.by, 3)
-		outsider := testkit.Must(sys.Spawn("outsider", newEcho))
-		pool.Tell(AddRoutee{outsider})
-		require.NotContains(t, routees(t, pool), outsider)
+		externalRoutee := testkit.Must(sys.Spawn("outsider", newEcho))
+		pool.Tell(AddRoutee{externalRoutee})
+		require.NotContains(t, routees(t, pool), externalRoutee)
 	})
 }
 
@@ -301,7 +301,7 @@ func TestTheSharedQueueAtTheEndOfAPool(t *testing.T) {
 		close(jobs[1].release)
 		settle()
 		require.Equal(t, 9, done.count())
-		p, head := watching(t, sys, pool)
+		p, watched := watching(t, sys, pool)
 		jobs = nil
 		for range 2 {
 			j := newJob()
@@ -312,11 +312,11 @@ func TestTheSharedQueueAtTheEndOfAPool(t *testing.T) {
 		for i := range 5 {
 			pool.Tell(i)
 		}
-		stopped(sys, head)
+		stopped(sys, watched)
 		time.Sleep(time.Second) // until the executor has started a spare worker
 		close(jobs[0].release)
 		close(jobs[1].release)
-		p.ExpectTerminated(head)
+		p.ExpectTerminated(watched)
 		require.Equal(t, uint64(5), sys.Dropped(actor.DropStopped))
 		require.ErrorIs(t, pool.TryTell("late"), actor.ErrStopped)
 	})

@@ -20,7 +20,7 @@ func BenchmarkRoute(b *testing.B) {
 	} {
 		for _, n := range []int{4, 32} {
 			b.Run(logic.name+"/"+strconv.Itoa(n), func(b *testing.B) {
-				refs, _ := standIns(sys, n)
+				refs, _ := countingRefs(sys, n)
 				f := testkit.Must(spawn(sys, "", config{source: Refs(refs), logic: logic.logic}, nil))
 				untilOpen(b, f.self, f)
 				b.ReportAllocs()

@@ -39,6 +39,6 @@
 // which end it with the routees it has spawned. [Broadcast] goes to all routees,
 // and [Keyed] carries a key to route by.
 //
-// Reading order: logic, weighted, hash, router, pool, group, front, head,
+// Reading order: logic, weighted, hash, router, pool, group, ref, actor,
 // message, session, balancing, resizer, adaptiveresizer, random, service.
 package router

@@ -57,7 +57,7 @@ func Group(parent actor.Spawner, name string, source Source, logic Logic, opts .
 	if isNil(source) {
 		return actor.PID{}, errors.New("spawn router: no source of routees")
 	}
-	return ref(spawn(parent, name, config{logic: logic, source: source}, opts))
+	return pidOf(spawn(parent, name, config{logic: logic, source: source}, opts))
 }
 
 // GroupTyped is [Group] for routees that accept messages of type M, which isn't checked.

@@ -115,7 +115,7 @@ func TestManagementOfAGroup(t *testing.T) {
 		require.Len(t, routees(t, group), 3)
 		group.Tell(RemoveRoutee{refs[0]})
 		require.Equal(t, refs[1:], routees(t, group))
-		time.Sleep(grace)
+		time.Sleep(removalDelay)
 		require.Equal(t, []string{"a"}, names(t, refs[0], 1), "a group doesn't stop its routees")
 		source.publish(refs[:2]...)
 		require.Equal(t, []actor.PID{refs[1], refs[2], refs[0]}, unsorted(routees(t, group), refs[1], refs[2], refs[0]),
@@ -153,9 +153,9 @@ func TestAGroupLeavesItsSource(t *testing.T) {
 		synctest.Wait()
 		require.Equal(t, 1, source.cancelled())
 		require.Equal(t, []string{"a"}, names(t, group, 1), "the next incarnation follows it again")
-		p, head := watching(t, sys, group)
-		stopped(sys, head)
-		p.ExpectTerminated(head)
+		p, watched := watching(t, sys, group)
+		stopped(sys, watched)
+		p.ExpectTerminated(watched)
 		require.Equal(t, 2, source.cancelled())
 		source.publish()
 		require.Zero(t, sys.Dropped(actor.DropStopped), "the source has no follower any more")
@@ -170,8 +170,8 @@ func (closed) Follow(func([]actor.PID)) (func(), error) { return nil, errors.New
 func TestAGroupThatCannotFollowItsSourceEnds(t *testing.T) {
 	sys := testkit.New(t)
 	group := testkit.Must(Group(sys, "group", closed{}, RoundRobin{}))
-	p, head := watching(t, sys, group)
-	p.ExpectTerminated(head)
+	p, watched := watching(t, sys, group)
+	p.ExpectTerminated(watched)
 	require.ErrorIs(t, group.TryTell("m"), actor.ErrStopped)
 }
 
@@ -221,10 +221,10 @@ func TestLocalRouteesArePreferred(t *testing.T) {
 	sys := testkit.New(t)
 	wire := &far{}
 	testkit.Must(sys.Attach("10.0.0.1:2551", func(actor.Location) actor.Link { return wire }))
-	near := echoes(sys, "near")[0]
+	candidates := echoes(sys, "near")[0]
 	away := sys.RefAt("10.0.0.2:2551", "/user/away")
 	source := &byHand{}
-	source.publish(away, near)
+	source.publish(away, candidates)
 	group, _ := spawned(t, sys, config{source: source, logic: RoundRobin{}}, PreferLocal{})
 	require.Equal(t, []string{"near", "near", "near"}, names(t, group, 3))
 	require.Zero(t, wire.n.Load())

@@ -64,7 +64,7 @@ func (c ConsistentHash) check(bool) error {
 	return nil
 }
 
-func (c ConsistentHash) over(routees []actor.PID, _ Picker, _ *rand.Rand) Picker {
+func (c ConsistentHash) newPicker(routees []actor.PID, _ Picker, _ *rand.Rand) Picker {
 	return &hashed{key: c.Key, nodes: newRing(namesOf(routees), cmp.Or(c.VirtualNodes, virtualNodesDefault))}
 }
 
@@ -79,7 +79,7 @@ type Rendezvous struct {
 
 func (Rendezvous) check(bool) error { return nil }
 
-func (r Rendezvous) over(routees []actor.PID, _ Picker, _ *rand.Rand) Picker {
+func (r Rendezvous) newPicker(routees []actor.PID, _ Picker, _ *rand.Rand) Picker {
 	return &hashed{key: r.Key, nodes: newRanks(namesOf(routees))}
 }
 

@@ -145,8 +145,8 @@ func TestWhereKeysComeFrom(t *testing.T) {
 		{"none: the function panics", ConsistentHash{Key: func(m any) string { return m.(string) }}, 17, ""},
 	} {
 		t.Run(test.title, func(t *testing.T) {
-			refs, _ := standIns(testkit.New(t), 3)
-			p := test.logic.over(refs, nil, nil).(*hashed)
+			refs, _ := countingRefs(testkit.New(t), 3)
+			p := test.logic.newPicker(refs, nil, nil).(*hashed)
 			require.Equal(t, test.want, p.keyOf(test.msg))
 			if test.want == "" {
 				require.Equal(t, -1, p.Pick(test.msg))

@@ -21,8 +21,8 @@ type counter struct{ n atomic.Int64 }
 
 func (c *counter) Deliver(any, actor.PID) error { c.n.Add(1); return nil }
 
-// standIns returns n refs that lead to counters.
-func standIns(sys *actor.System, n int) ([]actor.PID, []*counter) {
+// countingRefs returns n refs that lead to counters.
+func countingRefs(sys *actor.System, n int) ([]actor.PID, []*counter) {
 	refs, counters := make([]actor.PID, n), make([]*counter, n)
 	for i := range refs {
 		counters[i] = &counter{}

@@ -19,9 +19,9 @@ import (
 type Logic interface {
 	// check returns an error for invalid settings.
 	check(pool bool) error
-	// over returns the picker for at least one routee. before is the previous picker, or
+	// newPicker returns the picker for at least one routee. before is the previous picker, or
 	// nil.
-	over(routees []actor.PID, before Picker, random *rand.Rand) Picker
+	newPicker(routees []actor.PID, before Picker, random *rand.Rand) Picker
 }
 
 // Picker chooses among a fixed list of routees.
@@ -32,17 +32,17 @@ type Picker interface {
 	Pick(msg any) int
 }
 
-// way says how messages get to the routees.
-type way uint8
+// dispatch says how messages get to the routees.
+type dispatch uint8
 
 const (
-	toOne  way = iota // the sender's goroutine sends to the picked routee
-	toAll             // the sender's goroutine sends to all routees
-	asking            // a session asks them on behalf of the sender
-	queued            // the next free routee takes it from a queue
+	toOne  dispatch = iota // the sender's goroutine sends to the picked routee
+	toAll                  // the sender's goroutine sends to all routees
+	asking                 // a session asks them on behalf of the sender
+	queued                 // the next free routee takes it from a queue
 )
 
-func wayOf(l Logic) way {
+func dispatchOf(l Logic) dispatch {
 	switch l.(type) {
 	case FanOut:
 		return toAll
@@ -60,7 +60,7 @@ type RoundRobin struct{}
 
 func (RoundRobin) check(bool) error { return nil }
 
-func (RoundRobin) over(routees []actor.PID, before Picker, _ *rand.Rand) Picker {
+func (RoundRobin) newPicker(routees []actor.PID, before Picker, _ *rand.Rand) Picker {
 	p := &roundRobin{routees: routees}
 	if old, ok := before.(*roundRobin); ok {
 		p.next.Store(old.position(routees))
@@ -97,7 +97,7 @@ type Random struct{}
 
 func (Random) check(bool) error { return nil }
 
-func (Random) over(routees []actor.PID, _ Picker, random *rand.Rand) Picker {
+func (Random) newPicker(routees []actor.PID, _ Picker, random *rand.Rand) Picker {
 	return randomPicker{len(routees), random}
 }
 
@@ -117,7 +117,7 @@ type SmallestMailbox struct{}
 
 func (SmallestMailbox) check(bool) error { return nil }
 
-func (SmallestMailbox) over(routees []actor.PID, _ Picker, random *rand.Rand) Picker {
+func (SmallestMailbox) newPicker(routees []actor.PID, _ Picker, random *rand.Rand) Picker {
 	return smallest{
 		n: len(routees), random: random,
 		load: func(i int) Load { return loadOf(routees[i]) },
@@ -175,7 +175,7 @@ type FanOut struct{}
 
 func (FanOut) check(bool) error { return nil }
 
-func (FanOut) over([]actor.PID, Picker, *rand.Rand) Picker { return nil }
+func (FanOut) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil }
 
 // Custom is your own logic. The function is called whenever the routees have changed, with
 // at least one routee, and returns a [Picker] for them. Keep state in the Picker. A panic
@@ -189,11 +189,11 @@ func (c Custom) check(bool) error {
 	return nil
 }
 
-func (c Custom) over(routees []actor.PID, _ Picker, _ *rand.Rand) Picker {
+func (c Custom) newPicker(routees []actor.PID, _ Picker, _ *rand.Rand) Picker {
 	if p := c(slices.Clone(routees)); p != nil {
 		return guarded{p}
 	}
-	return nobody{}
+	return emptyPicker{}
 }
 
 // guarded protects the sender from a panic in a user's Pick.
@@ -209,10 +209,10 @@ func (g guarded) Pick(msg any) (i int) {
 	return g.p.Pick(msg)
 }
 
-type nobody struct{}
+type emptyPicker struct{}
 
 // Pick returns -1: no routee.
-func (nobody) Pick(any) int { return -1 }
+func (emptyPicker) Pick(any) int { return -1 }
 
 // ScatterGather asks all routees and passes the first answer to the sender, even if it is
 // an [actor.Failure]. Later answers are ignored. If there are no routees, the answer is a
@@ -226,7 +226,7 @@ type ScatterGather struct {
 
 func (s ScatterGather) check(bool) error { return checkWithin("ScatterGather", s.Within) }
 
-func (ScatterGather) over([]actor.PID, Picker, *rand.Rand) Picker { return nil }
+func (ScatterGather) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil }
 
 // TailChopping asks one routee, and another each time Every passes without an answer, in
 // random order. The first answer goes to the sender. This shortens the longest waits if
@@ -248,7 +248,7 @@ func (t TailChopping) check(bool) error {
 	return checkWithin("TailChopping", t.Within)
 }
 
-func (TailChopping) over([]actor.PID, Picker, *rand.Rand) Picker { return nil }
+func (TailChopping) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil }
 
 func checkWithin(logic string, d time.Duration) error {
 	if d < 0 {

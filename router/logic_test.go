@@ -21,7 +21,7 @@ func picks(p Picker, n int) []int {
 
 // When routees change, round robin continues at the next one and skips none.
 func TestRoundRobinKeepsItsPlace(t *testing.T) {
-	refs, _ := standIns(testkit.New(t), 5)
+	refs, _ := countingRefs(testkit.New(t), 5)
 	a, b, c, d, e := refs[0], refs[1], refs[2], refs[3], refs[4]
 	for _, test := range []struct {
 		title         string
@@ -39,17 +39,17 @@ func TestRoundRobinKeepsItsPlace(t *testing.T) {
 		{"{a b c}, after many rounds", []actor.PID{a, b, c}, []actor.PID{a, b, c}, 301, b},
 	} {
 		t.Run(test.title, func(t *testing.T) {
-			p := RoundRobin{}.over(test.before, nil, nil)
+			p := RoundRobin{}.newPicker(test.before, nil, nil)
 			picks(p, test.picked)
-			p = RoundRobin{}.over(test.after, p, nil)
+			p = RoundRobin{}.newPicker(test.after, p, nil)
 			require.Equal(t, test.next, test.after[p.Pick("m")])
 		})
 	}
 }
 
 func TestRoundRobinWraps(t *testing.T) {
-	refs, _ := standIns(testkit.New(t), 3)
-	p := RoundRobin{}.over(refs, nil, nil).(*roundRobin)
+	refs, _ := countingRefs(testkit.New(t), 3)
+	p := RoundRobin{}.newPicker(refs, nil, nil).(*roundRobin)
 	require.Equal(t, []int{0, 1, 2, 0, 1}, picks(p, 5))
 	p.next.Store(1<<63 - 1) // a signed number would overflow here
 	for _, i := range picks(p, 4) {
@@ -60,8 +60,8 @@ func TestRoundRobinWraps(t *testing.T) {
 // Random reaches all routees about equally often.
 func TestRandomSpreads(t *testing.T) {
 	sys := testkit.New(t, actor.Config{Seed: 7})
-	refs, _ := standIns(sys, 10)
-	p := Random{}.over(refs, nil, newRandom(sys, "test"))
+	refs, _ := countingRefs(sys, 10)
+	p := Random{}.newPicker(refs, nil, newRandom(sys, "test"))
 	counts := make([]int, len(refs))
 	for _, i := range picks(p, 10_000) {
 		counts[i]++
@@ -153,8 +153,8 @@ func TestCustomLogic(t *testing.T) {
 		{"no picker: no routee", func([]actor.PID) Picker { return nil }, -1},
 	} {
 		t.Run(test.title, func(t *testing.T) {
-			refs, _ := standIns(testkit.New(t), 2)
-			require.Equal(t, test.want, test.logic.over(refs, nil, nil).Pick("m"))
+			refs, _ := countingRefs(testkit.New(t), 2)
+			require.Equal(t, test.want, test.logic.newPicker(refs, nil, nil).Pick("m"))
 		})
 	}
 }

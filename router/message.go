@@ -35,16 +35,16 @@ type RemoveRoutee struct{ Ref actor.PID }
 // the message unhandled.
 type AdjustPoolSize struct{ Change int }
 
-// Messages of a head to itself.
+// Messages of a router actor to itself.
 type (
-	opened struct{ by *head }
+	opened struct{ by *routerActor }
 
-	weighed struct {
-		by     *head
+	weightsPublished struct {
+		by     *routerActor
 		weight func(actor.PID) float64
 	}
-	listed struct {
-		by   *head
+	routeesPublished struct {
+		by   *routerActor
 		refs []actor.PID
 	}
 	resizeDue struct{}

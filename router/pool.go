@@ -18,7 +18,7 @@ import (
 // Pool fails if the name is bad or taken, the parent has stopped, or a setting is invalid.
 // Then nothing has been started.
 func Pool(parent actor.Spawner, name string, n int, factory func() actor.Actor, logic Logic, opts ...Option) (actor.PID, error) {
-	routee := func(p *post) func() actor.Actor {
+	routee := func(p *workerSlot) func() actor.Actor {
 		if p == nil {
 			return factory
 		}
@@ -27,7 +27,7 @@ func Pool(parent actor.Spawner, name string, n int, factory func() actor.Actor, 
 			if isNil(a) {
 				return a // the runtime reports the nil actor
 			}
-			return &member{post: p, hooks: a, receive: a.Receive}
+			return &balancedActor{workerSlot: p, hooks: a, receive: a.Receive}
 		}
 	}
 	return pool(parent, name, n, factory == nil, routee, logic, opts)
@@ -37,7 +37,7 @@ func Pool(parent actor.Spawner, name string, n int, factory func() actor.Actor, 
 // else; its PID also accepts [Broadcast], [GetRoutees] and the other messages of this
 // package.
 func PoolTyped[M any](parent actor.Spawner, name string, n int, factory func() actor.Receiver[M], logic Logic, opts ...Option) (actor.Ref[M], error) {
-	routee := func(p *post) func() actor.Actor {
+	routee := func(p *workerSlot) func() actor.Actor {
 		if p == nil {
 			return untyped(factory)
 		}
@@ -46,19 +46,19 @@ func PoolTyped[M any](parent actor.Spawner, name string, n int, factory func() a
 			if isNil(r) {
 				return nil
 			}
-			return &member{post: p, hooks: r, receive: func(ctx *actor.Context) { receive(ctx, r) }}
+			return &balancedActor{workerSlot: p, hooks: r, receive: func(ctx *actor.Context) { receive(ctx, r) }}
 		}
 	}
 	pid, err := pool(parent, name, n, factory == nil, routee, logic, opts)
 	return actor.Narrow[M](pid), err
 }
 
-func pool(parent actor.Spawner, name string, n int, noFactory bool, routee func(*post) func() actor.Actor, logic Logic, opts []Option) (actor.PID, error) {
+func pool(parent actor.Spawner, name string, n int, noFactory bool, routee func(*workerSlot) func() actor.Actor, logic Logic, opts []Option) (actor.PID, error) {
 	if noFactory {
 		return actor.PID{}, errors.New("spawn router: no factory for its routees")
 	}
 	cfg := config{logic: logic, n: n, routee: routee, routeeOptions: []actor.SpawnOption{escalate()}}
-	return ref(spawn(parent, name, cfg, opts))
+	return pidOf(spawn(parent, name, cfg, opts))
 }
 
 // escalate is the default supervision of routees. After a failed start, a kill or a death
@@ -75,16 +75,16 @@ func escalate() actor.Supervise {
 
 // untyped converts a typed factory in the same way as actor.SpawnTyped.
 func untyped[M any](factory func() actor.Receiver[M]) func() actor.Actor {
-	var c catcher
+	var c factoryRecorder
 	_, _ = actor.SpawnTyped(&c, "", factory) // spawns nothing
 	return c.factory
 }
 
-// catcher is a Spawner that only records the factory.
-type catcher struct{ factory func() actor.Actor }
+// factoryRecorder is a Spawner that only records the factory.
+type factoryRecorder struct{ factory func() actor.Actor }
 
 // Spawn records the factory.
-func (c *catcher) Spawn(_ string, factory func() actor.Actor, _ ...actor.SpawnOption) (actor.PID, error) {
+func (c *factoryRecorder) Spawn(_ string, factory func() actor.Actor, _ ...actor.SpawnOption) (actor.PID, error) {
 	c.factory = factory
 	return actor.PID{}, nil
 }

@@ -50,7 +50,7 @@ func TestAPoolEndsWithItsLastRoutee(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
 		pool := testkit.Must(Pool(sys, "pool", 3, newEcho, RoundRobin{}))
-		p, head := watching(t, sys, pool)
+		p, watched := watching(t, sys, pool)
 		all := routees(t, pool)
 		require.Len(t, all, 3)
 		stopped(sys, all[0])
@@ -60,7 +60,7 @@ func TestAPoolEndsWithItsLastRoutee(t *testing.T) {
 			require.NotEqual(t, "routee-1", name)
 		}
 		stopped(sys, all[1:]...)
-		p.ExpectTerminated(head)
+		p.ExpectTerminated(watched)
 	})
 }
 
@@ -85,7 +85,7 @@ func TestAPoolWithAResizerRefills(t *testing.T) {
 		stopped(sys, first...)
 		synctest.Wait()
 		require.Len(t, routees(t, pool), 1, "the first was replaced at once")
-		time.Sleep(refillFirst)
+		time.Sleep(time.Second)
 		synctest.Wait()
 		second := routees(t, pool)
 		require.Len(t, second, 2)
@@ -125,9 +125,9 @@ func TestTheSupervisorOfThePoolDecides(t *testing.T) {
 	pool := testkit.Must(Pool(sys, "pool", 3, newEcho, RoundRobin{}, RouterOptions{actor.Supervise{
 		Decide: func(err error) actor.Directive { cause.Store(err); return actor.Stop },
 	}}))
-	p, head := watching(t, sys, pool)
+	p, watched := watching(t, sys, pool)
 	pool.Tell(fail{})
-	p.ExpectTerminated(head)
+	p.ExpectTerminated(watched)
 	require.ErrorContains(t, cause.Load().(error), "told to")
 }
 
@@ -148,8 +148,8 @@ func (stillborn) PreStart(*actor.Context) error { return errors.New("no database
 func TestAPoolWhoseRouteesCannotStartEnds(t *testing.T) {
 	sys := testkit.New(t)
 	pool := testkit.Must(Pool(sys, "pool", 3, func() actor.Actor { return stillborn{} }, RoundRobin{}))
-	p, head := watching(t, sys, pool)
-	p.ExpectTerminated(head)
+	p, watched := watching(t, sys, pool)
+	p.ExpectTerminated(watched)
 }
 
 // greedy sends its parent a message when it starts.
@@ -209,29 +209,29 @@ func TestManagementOfAPool(t *testing.T) {
 		}
 		pool.Tell(AdjustPoolSize{-2})
 		require.Equal(t, all[:3], size(3), "the newest are removed first")
-		time.Sleep(grace)
+		time.Sleep(removalDelay)
 		gone := []actor.PID{testkit.ExpectAs[actor.Terminated](p).Ref, testkit.ExpectAs[actor.Terminated](p).Ref}
 		require.ElementsMatch(t, all[3:], gone, "and stopped")
 
 		pool.Tell(RemoveRoutee{all[1]})
 		require.Equal(t, []actor.PID{all[0], all[2]}, size(2))
 		all[1].Tell("still taken")
-		time.Sleep(grace)
+		time.Sleep(removalDelay)
 		p.ExpectTerminated(all[1])
 
-		outsider := testkit.Must(sys.Spawn("outsider", newEcho))
-		pool.Tell(AddRoutee{outsider})
-		pool.Tell(AddRoutee{outsider}) // adding it twice has no effect
-		pool.Tell(AddRoutee{})         // ignored
-		require.Contains(t, size(3), outsider)
+		externalRoutee := testkit.Must(sys.Spawn("outsider", newEcho))
+		pool.Tell(AddRoutee{externalRoutee})
+		pool.Tell(AddRoutee{externalRoutee}) // adding it twice has no effect
+		pool.Tell(AddRoutee{})               // ignored
+		require.Contains(t, size(3), externalRoutee)
 		require.Contains(t, names(t, pool, 3), "outsider")
-		pool.Tell(RemoveRoutee{outsider})
+		pool.Tell(RemoveRoutee{externalRoutee})
 		size(2)
-		time.Sleep(grace)
-		require.Equal(t, []string{"outsider"}, names(t, outsider, 1), "the pool doesn't stop routees that it hasn't spawned")
+		time.Sleep(removalDelay)
+		require.Equal(t, []string{"outsider"}, names(t, externalRoutee, 1), "the pool doesn't stop routees that it hasn't spawned")
 
-		pool.Tell(AddRoutee{outsider})
-		stopped(sys, outsider)
+		pool.Tell(AddRoutee{externalRoutee})
+		stopped(sys, externalRoutee)
 		synctest.Wait()
 		size(2)
 		pool.Tell(AdjustPoolSize{-100})
@@ -249,9 +249,9 @@ func TestManagementWithinTheBoundsOfAResizer(t *testing.T) {
 	require.Len(t, routees(t, pool), 2)
 	pool.Tell(AdjustPoolSize{100})
 	require.Len(t, routees(t, pool), 4)
-	outsider := testkit.Must(sys.Spawn("outsider", newEcho))
-	pool.Tell(AddRoutee{outsider})
-	require.NotContains(t, routees(t, pool), outsider)
+	externalRoutee := testkit.Must(sys.Spawn("outsider", newEcho))
+	pool.Tell(AddRoutee{externalRoutee})
+	require.NotContains(t, routees(t, pool), externalRoutee)
 	pool.Tell(AdjustPoolSize{-100})
 	require.Len(t, routees(t, pool), 2)
 }
@@ -278,7 +278,7 @@ func TestTheSizeStaysWithinBounds(t *testing.T) {
 				}
 			}
 			synctest.Wait()
-			time.Sleep(3 * refillFirst)
+			time.Sleep(3 * time.Second)
 			synctest.Wait()
 			size := len(routees(t, pool))
 			require.GreaterOrEqual(t, size, 2)
@@ -305,7 +305,7 @@ func TestAPoolFollowsItsLoad(t *testing.T) {
 			settle()
 		}
 		require.Len(t, routees(t, pool), 1)
-		time.Sleep(grace)
+		time.Sleep(removalDelay)
 	})
 }
 
@@ -359,7 +359,7 @@ func TestPoisonEndsTheRouter(t *testing.T) {
 		sys := testkit.New(t)
 		b := block{begun: make(chan struct{}), release: make(chan struct{})}
 		pool := testkit.Must(Pool(sys, "pool", 1, newEcho, RoundRobin{}))
-		p, head := watching(t, sys, pool)
+		p, watched := watching(t, sys, pool)
 		pool.Tell(b)
 		<-b.begun
 		for range 5 {
@@ -370,7 +370,7 @@ func TestPoisonEndsTheRouter(t *testing.T) {
 		require.Zero(t, sys.Dropped(actor.DropStopped))
 		_ = pool.TellFrom(GetRoutees{}, p.PID()) // behind the pill
 		close(b.release)
-		p.ExpectTerminated(head)
+		p.ExpectTerminated(watched)
 		require.Equal(t, uint64(6), sys.Dropped(actor.DropStopped))
 		require.ErrorIs(t, pool.TryTell("late"), actor.ErrStopped)
 	})
@@ -515,7 +515,7 @@ func TestRoutersThatCannotBe(t *testing.T) {
 		{"no source", func() (actor.PID, error) { return Group(sys, "a", nil, RoundRobin{}) }, "no source"},
 		{"name taken", func() (actor.PID, error) { return Pool(sys, "taken", 1, newEcho, RoundRobin{}) }, "name is taken"},
 		{"bad name", func() (actor.PID, error) { return Pool(sys, "a/b", 1, newEcho, RoundRobin{}) }, "bad actor name"},
-		{"bad parent", func() (actor.PID, error) { return Pool(&catcher{}, "a", 1, newEcho, RoundRobin{}) }, "*actor.Context or its Group"},
+		{"bad parent", func() (actor.PID, error) { return Pool(&factoryRecorder{}, "a", 1, newEcho, RoundRobin{}) }, "*actor.Context or its Group"},
 		{"two resizers", func() (actor.PID, error) {
 			return Pool(sys, "a", 1, newEcho, RoundRobin{}, Resize{}, AdaptiveResizer{})
 		}, "2 resizers"},
@@ -547,7 +547,7 @@ func TestARemovedRouteeHandlesLateMessages(t *testing.T) {
 		pool.Tell(AdjustPoolSize{Change: -1})
 		require.Len(t, routees(t, pool), 1)
 		require.Equal(t, []string{"routee-2"}, names(t, last, 1))
-		time.Sleep(2 * grace)
+		time.Sleep(2 * removalDelay)
 		p := testkit.NewProbe(t, sys)
 		p.Watch(last)
 		p.ExpectTerminated(last)

@@ -126,33 +126,33 @@ func (r Resize) decide(_ time.Time, loads []Load, _ uint64, _ *rand.Rand) int {
 	return min(max(size+r.delta(r.pressure(loads), known, size), lower), upper) - size
 }
 
-func (h *head) loads() []Load {
-	loads := make([]Load, len(h.members))
-	for i, m := range h.members {
+func (a *routerActor) loads() []Load {
+	loads := make([]Load, len(a.members))
+	for i, m := range a.members {
 		loads[i] = loadOf(m.ref)
 	}
 	return loads
 }
 
 // resize asks the resizer for a change and carries it out.
-func (h *head) resize(ctx *actor.Context) {
-	h.front.resizing.Store(false)
-	if h.decider == nil {
+func (a *routerActor) resize(ctx *actor.Context) {
+	a.ref.resizing.Store(false)
+	if a.decider == nil {
 		return
 	}
-	change := h.decider.decide(ctx.Now(), h.loads(), h.front.received.Load(), h.front.random)
-	if lower, _ := h.cfg.resizer.bounds(); len(h.members) < lower {
-		h.refill(ctx)
+	change := a.decider.decide(ctx.Now(), a.loads(), a.ref.received.Load(), a.ref.random)
+	if lower, _ := a.cfg.resizer.bounds(); len(a.members) < lower {
+		a.refill(ctx)
 		return
 	}
 	if change > 0 {
-		if h.front.pace.rest(ctx.Now()) > 0 {
+		if a.ref.respawn.remaining(ctx.Now()) > 0 {
 			return // the latest routees have died
 		}
-		h.front.pace.spawned(ctx.Now())
+		a.ref.respawn.spawned(ctx.Now())
 	}
 	if change != 0 {
-		ctx.Log().Debug().Int("size", len(h.members)).Int("change", change).Msg("pool resized")
-		h.grow(ctx, change)
+		ctx.Log().Debug().Int("size", len(a.members)).Int("change", change).Msg("pool resized")
+		a.grow(ctx, change)
 	}
 }

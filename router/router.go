@@ -58,8 +58,8 @@ type BroadcastIf func(msg any) bool
 
 func (b BroadcastIf) apply(c *config) { c.broadcastIf = b }
 
-// holds calls b and returns false if it panics.
-func (b BroadcastIf) holds(msg any) (yes bool) {
+// matches calls b and returns false if it panics.
+func (b BroadcastIf) matches(msg any) (yes bool) {
 	defer func() {
 		if recover() != nil {
 			yes = false
@@ -71,9 +71,9 @@ func (b BroadcastIf) holds(msg any) (yes bool) {
 // config has the settings that are fixed when a router is spawned.
 type config struct {
 	logic         Logic
-	n             int                              // of a pool
-	routee        func(p *post) func() actor.Actor // of a pool; p is nil unless it is balancing
-	source        Source                           // of a group
+	n             int                                    // of a pool
+	routee        func(p *workerSlot) func() actor.Actor // of a pool; p is nil unless it is balancing
+	source        Source                                 // of a group
 	routeeOptions []actor.SpawnOption
 	routerOptions []actor.SpawnOption
 	resizers      []Resizer
@@ -113,8 +113,8 @@ func systemOf(parent actor.Spawner) (*actor.System, error) {
 }
 
 // spawn starts a router.
-func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*front, error) {
-	fail := func(err error) (*front, error) {
+func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routingRef, error) {
+	fail := func(err error) (*routingRef, error) {
 		return nil, fmt.Errorf("spawn router %q: %w", name, err)
 	}
 	sys, err := systemOf(parent)
@@ -133,28 +133,28 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*front
 	if err := Register(sys.Registry()); err != nil {
 		return fail(err)
 	}
-	f := &front{sys: sys}
+	routing := &routingRef{sys: sys}
 	if b, ok := cfg.logic.(Balancing); ok {
-		f.queue = &queue{max: b.QueueMax, clock: sys.Clock()}
+		routing.queue = &queue{max: b.QueueMax, clock: sys.Clock()}
 	}
-	f.mu.Lock() // makes the head's first turn wait until the fields are set
-	defer f.mu.Unlock()
-	f.head, err = parent.Spawn(name, func() actor.Actor { return &head{front: f, cfg: cfg} }, cfg.routerOptions...)
+	routing.mu.Lock() // makes the router actor's first turn wait until the fields are set
+	defer routing.mu.Unlock()
+	routing.actor, err = parent.Spawn(name, func() actor.Actor { return &routerActor{ref: routing, cfg: cfg} }, cfg.routerOptions...)
 	if err != nil {
 		return fail(err)
 	}
-	path := f.head.Path()
-	f.random = newRandom(sys, path)
-	f.self = sys.NewRef(path, f)
-	return f, nil
+	path := routing.actor.Path()
+	routing.random = newRandom(sys, path)
+	routing.self = sys.NewRef(path, routing)
+	return routing, nil
 }
 
-// ref returns the ref that users get.
-func ref(f *front, err error) (actor.PID, error) {
+// pidOf returns the ref that users get.
+func pidOf(routing *routingRef, err error) (actor.PID, error) {
 	if err != nil {
 		return actor.PID{}, err
 	}
-	return f.self, nil
+	return routing.self, nil
 }
 
 // check returns an error for invalid settings, and selects the resizer.
@@ -189,7 +189,7 @@ func (c *config) check(sys *actor.System) error {
 	default:
 		return fmt.Errorf("%d resizers: a pool has one at most", len(c.resizers))
 	}
-	if wayOf(c.logic) == queued {
+	if dispatchOf(c.logic) == queued {
 		return errors.New("a Balancing pool has no resizer: its routees share one queue")
 	}
 	return c.resizer.check()

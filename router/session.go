@@ -19,38 +19,38 @@ const sessionsMax = 10_000
 
 // openSession starts an actor that asks the routees on behalf of the sender of the current
 // message.
-func (h *head) openSession(ctx *actor.Context, msg any, asker actor.PID) {
+func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) {
 	refuse := func(err error) {
 		if asker.IsZero() {
-			_ = h.front.nobody(h.table, msg, asker)
+			_ = a.ref.noRoutee(a.table, msg, asker)
 			return
 		}
 		_ = asker.TellFrom(actor.WithTrace(actor.Failure{Err: err}, ctx.Trace()), ctx.Self()) // if the asker has stopped, it needs no answer
 	}
-	if len(h.table.routees) == 0 {
+	if len(a.table.routees) == 0 {
 		refuse(ErrNoRoutee)
 		return
 	}
-	if h.front.sessions.Load() >= sessionsMax {
+	if a.ref.sessions.Load() >= sessionsMax {
 		refuse(fmt.Errorf("%w: %d are open", ErrBusy, sessionsMax))
 		return
 	}
-	s := &session{front: h.front, msg: bare(msg), trace: ctx.Trace(), asker: asker, routees: h.table.near}
-	switch l := h.cfg.logic.(type) {
+	s := &session{ref: a.ref, msg: withoutKey(msg), trace: ctx.Trace(), asker: asker, routees: a.table.candidates}
+	switch l := a.cfg.logic.(type) {
 	case ScatterGather:
 		s.within = cmp.Or(l.Within, withinDefault)
 	case TailChopping:
 		s.within, s.every = cmp.Or(l.Within, withinDefault), cmp.Or(l.Every, everyDefault)
-		s.routees = make([]actor.PID, len(h.table.near))
-		for i, at := range h.front.random.Perm(len(s.routees)) {
-			s.routees[i] = h.table.near[at]
+		s.routees = make([]actor.PID, len(a.table.candidates))
+		for i, at := range a.ref.random.Perm(len(s.routees)) {
+			s.routees[i] = a.table.candidates[at]
 		}
 	}
-	h.front.sessions.Add(1)
+	a.ref.sessions.Add(1)
 	_, err := ctx.Spawn("", func() actor.Actor { return s },
 		actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }})
 	if err != nil {
-		h.front.sessions.Add(-1)
+		a.ref.sessions.Add(-1)
 		refuse(err)
 	}
 }
@@ -59,7 +59,7 @@ func (h *head) openSession(ctx *actor.Context, msg any, asker actor.PID) {
 // until all answers have arrived or the time is up, so that later answers don't become dead
 // letters.
 type session struct {
-	front   *front
+	ref     *routingRef
 	msg     any
 	trace   actor.Trace
 	asker   actor.PID
@@ -87,7 +87,7 @@ func (s *session) PreStart(ctx *actor.Context) error {
 }
 
 // PostStop updates the number of open sessions.
-func (s *session) PostStop(*actor.Context) { s.front.sessions.Add(-1) }
+func (s *session) PostStop(*actor.Context) { s.ref.sessions.Add(-1) }
 
 // Receive handles answers and timers.
 func (s *session) Receive(ctx *actor.Context) {

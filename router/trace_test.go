@@ -11,13 +11,13 @@ import (
 )
 
 // routeeOf returns the routee field of a config, also for a balancing pool.
-func routeeOf(handle func(*actor.Context)) func(*post) func() actor.Actor {
-	return func(p *post) func() actor.Actor {
+func routeeOf(handle func(*actor.Context)) func(*workerSlot) func() actor.Actor {
+	return func(p *workerSlot) func() actor.Actor {
 		return func() actor.Actor {
 			if p == nil {
 				return actor.Func(handle)
 			}
-			return &member{post: p, receive: handle}
+			return &balancedActor{workerSlot: p, receive: handle}
 		}
 	}
 }
@@ -73,7 +73,7 @@ func TestTracesReachTheRoutee(t *testing.T) {
 			reaches(one, "to all by itself", "to all by itself", "c")
 			reaches(sender, "ask", "question", "")
 			require.Equal(t, [2]any{"answer", actor.Trace("")}, next(t, seen))
-			if wayOf(logic) != asking { // sessions need a sender to answer
+			if dispatchOf(logic) != asking { // sessions need a sender to answer
 				reaches(one, "direct", "direct", "d")
 				reaches(sender, "by way of an actor", "by way of an actor", "e")
 				reaches(one, "none", "none", "")
@@ -82,7 +82,7 @@ func TestTracesReachTheRoutee(t *testing.T) {
 	}
 }
 
-// TestWaitingMessagesKeepTheirTraces covers the queue of a pool and messages held by the front.
+// TestWaitingMessagesKeepTheirTraces covers the queue of a pool and messages held by the routing ref.
 func TestWaitingMessagesKeepTheirTraces(t *testing.T) {
 	sys := testkit.New(t)
 	seen, release := make(chan [2]any, 10), make(chan struct{})
@@ -103,7 +103,7 @@ func TestWaitingMessagesKeepTheirTraces(t *testing.T) {
 		require.Equal(t, want, next(t, seen))
 	}
 	table := f.table.Swap(nil)
-	f.hold()
+	f.startBuffering()
 	queue.Tell(actor.WithTrace("is held", "c"))
 	f.open(table)
 	require.Equal(t, [2]any{"is held", actor.Trace("c")}, next(t, seen))

@@ -51,7 +51,7 @@ func (w Weighted) check(bool) error {
 	return nil
 }
 
-func (w Weighted) over(routees []actor.PID, _ Picker, random *rand.Rand) Picker {
+func (w Weighted) newPicker(routees []actor.PID, _ Picker, random *rand.Rand) Picker {
 	p := weightedPicker{limits: make([]float64, len(routees)), random: random}
 	for i, r := range routees {
 		if w.weight != nil {

@@ -27,7 +27,7 @@ func TestWeightsAreShares(t *testing.T) {
 		w := Weighted{Weights: c.weights}
 		_, err := c.weights.FollowWeights(func(f func(actor.PID) float64) { w.weight = f })
 		require.NoError(t, err)
-		p := w.over(routees, nil, rand.New(rand.NewPCG(1, 2)))
+		p := w.newPicker(routees, nil, rand.New(rand.NewPCG(1, 2)))
 		var got [4]float64
 		const n = 20_000
 		for range n {
@@ -42,13 +42,13 @@ func TestWeightsAreShares(t *testing.T) {
 
 // weightsNow is a source whose publish function the test calls.
 type weightsNow struct {
-	publish func(func(actor.PID) float64)
-	over    bool
+	publish   func(func(actor.PID) float64)
+	newPicker bool
 }
 
 func (w *weightsNow) FollowWeights(publish func(func(actor.PID) float64)) (func(), error) {
 	w.publish = publish
-	return func() { w.over = true }, nil
+	return func() { w.newPicker = true }, nil
 }
 
 func TestWeightsThatChange(t *testing.T) {
@@ -79,5 +79,5 @@ func TestWeightsThatChange(t *testing.T) {
 	}
 	sys.StopActor(group)
 	testkit.NewProbe(t, sys).ExpectTerminated(group)
-	require.True(t, source.over)
+	require.True(t, source.newPicker)
 }

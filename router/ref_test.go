@@ -12,9 +12,9 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-// untilOpen waits until senders route by the table. The head answers the first request when it
-// knows its routees. Before the second one, it handles the message that opens the front.
-func untilOpen(t testing.TB, router actor.PID, f *front) {
+// untilOpen waits until senders route by the table. The router actor answers the first request when it
+// knows its routees. Before the second one, it handles the message that opens the routing ref.
+func untilOpen(t testing.TB, router actor.PID, f *routingRef) {
 	t.Helper()
 	routees(t, router)
 	routees(t, router)
@@ -22,7 +22,7 @@ func untilOpen(t testing.TB, router actor.PID, f *front) {
 }
 
 // spawned starts a pool or group and also returns its front, which users don't see.
-func spawned(t *testing.T, sys *actor.System, cfg config, opts ...Option) (actor.PID, *front) {
+func spawned(t *testing.T, sys *actor.System, cfg config, opts ...Option) (actor.PID, *routingRef) {
 	t.Helper()
 	f := testkit.Must(spawn(sys, "router", cfg, opts))
 	untilOpen(t, f.self, f)
@@ -43,7 +43,7 @@ func TestRoutingAllocatesNothing(t *testing.T) {
 		"custom":           Custom(func([]actor.PID) Picker { return pickerFunc(func(any) int { return 1 }) }),
 	} {
 		t.Run(title, func(t *testing.T) {
-			refs, counters := standIns(sys, 8)
+			refs, counters := countingRefs(sys, 8)
 			sys := testkit.New(t)
 			pid, _ := spawned(t, sys, config{source: Refs(refs), logic: logic})
 			require.Zero(t, testing.AllocsPerRun(1000, func() {
@@ -64,10 +64,10 @@ func TestRoutingAllocatesNothing(t *testing.T) {
 // its sender, and costs no allocation.
 func TestRoutingWithinATurn(t *testing.T) {
 	sys := testkit.New(t)
-	pool, f := spawned(t, sys, config{n: 4, logic: RoundRobin{}, routee: func(*post) func() actor.Actor { return newEcho }}, Resize{Lower: 4, Upper: 4})
+	pool, f := spawned(t, sys, config{n: 4, logic: RoundRobin{}, routee: func(*workerSlot) func() actor.Actor { return newEcho }}, Resize{Lower: 4, Upper: 4})
 	hashed := testkit.Must(Group(sys, "hashed", Refs{pool}, ConsistentHash{}))
 	routees(t, hashed)
-	standIn, counters := standIns(sys, 3)
+	standIn, counters := countingRefs(sys, 3)
 	group, _ := spawned(t, testkit.New(t), config{source: Refs(standIn), logic: Random{}})
 	names, allocated := make(chan any, 100), make(chan float64, 1)
 	sender := testkit.Must(sys.Spawn("sender", func() actor.Actor {
@@ -118,13 +118,13 @@ func TestRoutingWithinATurn(t *testing.T) {
 
 func TestResizingCostsNoAllocation(t *testing.T) {
 	sys := testkit.New(t)
-	pid, f := spawned(t, sys, config{n: 2, routee: func(*post) func() actor.Actor {
+	pid, f := spawned(t, sys, config{n: 2, routee: func(*workerSlot) func() actor.Actor {
 		return func() actor.Actor { return actor.Func(func(*actor.Context) {}) }
 	}, logic: RoundRobin{}}, AdaptiveResizer{})
 	f.resizing.Store(true)
 	table := *f.table.Load()
-	refs, _ := standIns(sys, 2)
-	table.routees, table.near = refs, refs
+	refs, _ := countingRefs(sys, 2)
+	table.routees, table.candidates = refs, refs
 	f.table.Store(&table)
 	before := f.received.Load()
 	var msg any = "m"
@@ -158,8 +158,8 @@ func (o *inOrder) Receive(ctx *actor.Context) {
 	}
 }
 
-// Messages that are sent while a router opens don't overtake earlier ones, neither in the head's
-// mailbox nor in the front.
+// Messages that are sent while a router opens don't overtake earlier ones, neither in the router actor's
+// mailbox nor in the routing ref.
 func TestOrderIsKeptWhileARouterOpens(t *testing.T) {
 	const senders, each, rounds = 4, 500, 20
 	for round := range rounds {
@@ -248,28 +248,28 @@ func TestMessagesWaitForTheRestart(t *testing.T) {
 func TestHeldMessagesAreBounded(t *testing.T) {
 	sys := testkit.New(t)
 	_, f := spawned(t, sys, config{source: Refs{}, logic: RoundRobin{}})
-	f.divert()
-	f.hold()
-	for i := range heldMax {
+	f.close()
+	f.startBuffering()
+	for i := range bufferMax {
 		require.NoError(t, f.self.TryTell(i))
 	}
 	require.ErrorIs(t, f.self.TryTell("one more"), actor.ErrMailboxFull)
 	require.Equal(t, uint64(1), sys.Dropped(actor.DropBufferFull))
-	require.Len(t, f.held, heldMax)
+	require.Len(t, f.buffered, bufferMax)
 }
 
 // When a router stops, each held message becomes one dead letter.
 func TestHeldMessagesOfAStoppedRouter(t *testing.T) {
 	sys := testkit.New(t)
 	pid, f := spawned(t, sys, config{source: Refs{}, logic: RoundRobin{}})
-	f.divert()
-	f.hold()
+	f.close()
+	f.startBuffering()
 	for i := range 5 {
 		pid.Tell(strconv.Itoa(i))
 	}
-	p, head := watching(t, sys, pid)
-	sys.StopActor(head)
-	p.ExpectTerminated(head)
+	p, watched := watching(t, sys, pid)
+	sys.StopActor(watched)
+	p.ExpectTerminated(watched)
 	require.Equal(t, uint64(5), sys.Dropped(actor.DropStopped))
 	require.ErrorIs(t, pid.TryTell("late"), actor.ErrStopped)
 	require.Equal(t, uint64(6), sys.Dropped(actor.DropStopped))
@@ -281,9 +281,9 @@ func TestARouterMaySubscribeToDeadLetters(t *testing.T) {
 	pid, _ := spawned(t, sys, config{source: Refs{}, logic: RoundRobin{}})
 	actor.Subscribe[actor.DeadLetter](sys, pid)
 	require.ErrorIs(t, pid.TryTell("nowhere to go"), ErrNoRoutee)
-	p, head := watching(t, sys, pid)
-	sys.StopActor(head)
-	p.ExpectTerminated(head)
+	p, watched := watching(t, sys, pid)
+	sys.StopActor(watched)
+	p.ExpectTerminated(watched)
 	require.ErrorIs(t, pid.TryTell("stopped"), actor.ErrStopped)
 }
 
@@ -298,10 +298,10 @@ func (u unspoken) Follow(publish func([]actor.PID)) (func(), error) {
 // TestMessagesOfAFormerHeadAreIgnored: the next head may receive the last messages of the
 // previous one.
 func TestMessagesOfAFormerHeadAreIgnored(t *testing.T) {
-	sys, former := testkit.New(t), &head{}
+	sys, former := testkit.New(t), &routerActor{}
 	a, b := testkit.NewProbe(t, sys), testkit.NewProbe(t, sys)
 	source := make(unspoken, 1)
-	var f *front
+	var f *routingRef
 	var early atomic.Int64
 	logic := Custom(func([]actor.PID) Picker {
 		return pickFunc(func(msg any) int {
@@ -312,12 +312,12 @@ func TestMessagesOfAFormerHeadAreIgnored(t *testing.T) {
 		})
 	})
 	f = testkit.Must(spawn(sys, "group", config{source: source, logic: logic}, nil))
-	f.head.Tell(opened{by: former})
+	f.actor.Tell(opened{by: former})
 	f.self.Tell("waits")
 	(<-source)([]actor.PID{a.PID()})
 	a.Expect("waits")
 	require.Zero(t, early.Load(), "a message overtook a waiting one")
-	f.head.Tell(listed{by: former, refs: []actor.PID{b.PID()}})
+	f.actor.Tell(routeesPublished{by: former, refs: []actor.PID{b.PID()}})
 	require.Equal(t, []actor.PID{a.PID()}, routees(t, f.self))
 }
 

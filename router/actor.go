@@ -1,0 +1,470 @@
+package router
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// removalDelay is the time between the removal of a routee and its stop, because senders may
+// still be using the previous table.
+const removalDelay = 100 * time.Millisecond
+
+// respawnBackoff limits how often a pool with a Resizer replaces dead routees. The first
+// replacement is immediate; after that the delay doubles while routees keep dying. It survives
+// restarts of the router actor.
+type respawnBackoff struct {
+	until   time.Time // no spawns before this time
+	attempt int
+	lost    bool // routees have died since the last spawn
+}
+
+// remaining returns how long to wait before spawning routees.
+func (b *respawnBackoff) remaining(now time.Time) time.Duration { return max(b.until.Sub(now), 0) }
+
+// spawned records that routees were spawned.
+func (b *respawnBackoff) spawned(now time.Time) {
+	if !b.lost {
+		return
+	}
+	b.lost = false
+	backoff := actor.Backoff{Min: time.Second, Max: 30 * time.Second}
+	if now.Sub(b.until) > backoff.Delay(b.attempt, nil) {
+		b.attempt = 0 // the last routees have lived for a while
+	} else {
+		b.attempt++
+	}
+	b.until = now.Add(backoff.Delay(b.attempt, nil))
+}
+
+// routerActor is the router's actor. It supervises the routees of a pool, follows the source of a
+// group, and publishes the table by which senders route.
+type routerActor struct {
+	ref *routingRef
+	cfg config
+
+	members []routee
+	names   int // how many names were given out
+	table   *table
+	known   bool // the routees are known; in a group, after its source has published
+	open    bool // senders use the table
+	decider decider
+	weight  func(actor.PID) float64 // of a Weighted router; nil until its source has published
+	cancels []func()                // unsubscribe from the sources
+}
+
+// routee is the router actor's record of a routee.
+type routee struct {
+	ref     actor.PID
+	child   bool // spawned by the pool
+	watched bool
+	listed  bool // published by the source of a group
+}
+
+// PreStart subscribes to the routees of a group, or spawns those of a pool.
+func (a *routerActor) PreStart(ctx *actor.Context) error {
+	a.ref.awaitSpawn()
+	if w, ok := a.cfg.logic.(Weighted); ok {
+		if err := a.followWeights(ctx, w.Weights); err != nil {
+			return err
+		}
+	}
+	if a.cfg.source != nil {
+		return a.follow(ctx)
+	}
+	if delay := a.ref.respawn.remaining(ctx.Now()); a.cfg.resizer != nil && delay > 0 {
+		ctx.After(delay, refillDue{}) // messages wait until then
+		return nil
+	}
+	return a.fill(ctx)
+}
+
+// fill spawns the first routees of a pool.
+func (a *routerActor) fill(ctx *actor.Context) error {
+	n := a.cfg.n
+	if a.cfg.resizer != nil {
+		a.ref.respawn.spawned(ctx.Now())
+		a.decider = a.cfg.resizer.start()
+		n = a.cfg.resizer.first(n)
+		if _, d := a.cfg.resizer.due(); d > 0 {
+			ctx.Every(d, resizeDue{})
+		}
+	}
+	if a.ref.queue != nil {
+		a.ref.queue.start()
+	}
+	for range n {
+		if err := a.spawn(ctx); err != nil {
+			return fmt.Errorf("pool: %w", err)
+		}
+	}
+	ctx.UnstashAll()
+	a.begin(ctx)
+	return nil
+}
+
+// follow subscribes to the source of a group.
+func (a *routerActor) follow(ctx *actor.Context) error {
+	self, cancelled := ctx.Self(), &atomic.Bool{}
+	cancel, err := a.cfg.source.Follow(func(refs []actor.PID) {
+		if !cancelled.Load() {
+			self.Tell(routeesPublished{by: a, refs: refs})
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("group: follow its source: %w", err)
+	}
+	a.cancelOnEnd(cancelled, cancel)
+	return nil
+}
+
+// followWeights subscribes to the source of the weights.
+func (a *routerActor) followWeights(ctx *actor.Context, source WeightSource) error {
+	self, cancelled := ctx.Self(), &atomic.Bool{}
+	cancel, err := source.FollowWeights(func(weight func(actor.PID) float64) {
+		if !cancelled.Load() {
+			self.Tell(weightsPublished{by: a, weight: weight})
+		}
+	})
+	if err != nil {
+		return fmt.Errorf("follow the weights of its routees: %w", err)
+	}
+	a.cancelOnEnd(cancelled, cancel)
+	return nil
+}
+
+// cancelOnEnd registers a subscription to be cancelled when the router actor ends.
+func (a *routerActor) cancelOnEnd(cancelled *atomic.Bool, cancel func()) {
+	a.cancels = append(a.cancels, func() {
+		cancelled.Store(true)
+		if cancel != nil {
+			cancel()
+		}
+	})
+}
+
+// begin publishes the first table once the router actor has routed all messages in its mailbox.
+func (a *routerActor) begin(ctx *actor.Context) {
+	a.known = true
+	a.publish()
+	a.ref.startBuffering()
+	ctx.Tell(ctx.Self(), opened{a})
+}
+
+// PreRestart lets messages wait in the mailbox for the next incarnation.
+func (a *routerActor) PreRestart(*actor.Context, error) {
+	a.ref.respawn.lost = true
+	a.end()
+}
+
+// PostStop lets later messages become dead letters.
+func (a *routerActor) PostStop(*actor.Context) { a.end() }
+
+func (a *routerActor) end() {
+	for _, cancel := range a.cancels {
+		cancel()
+	}
+	a.cancels = nil
+	a.ref.close()
+}
+
+// Receive manages routees, and routes the messages that arrive in the mailbox.
+func (a *routerActor) Receive(ctx *actor.Context) {
+	if !a.known && !handledBeforeStart(ctx.Message()) {
+		_ = ctx.Stash() // until there are routees; if the stash is full, the message becomes a dead letter
+		return
+	}
+	switch m := ctx.Message().(type) {
+	case opened:
+		if m.by == a {
+			a.open = true
+			a.ref.open(a.table)
+		}
+	case routeesPublished:
+		if m.by == a {
+			a.list(ctx, m.refs)
+		}
+	case weightsPublished:
+		if m.by != a {
+			return
+		}
+		if a.weight = m.weight; a.known {
+			a.publish()
+		}
+	case GetRoutees:
+		actor.Reply(ctx, m, Routees{Refs: a.refs()})
+	case AddRoutee:
+		a.add(ctx, m.Ref)
+	case RemoveRoutee:
+		a.remove(ctx, m.Ref)
+	case AdjustPoolSize:
+		a.adjust(ctx, m.Change)
+	case actor.Terminated:
+		a.routeeStopped(ctx, m.Ref)
+	case resizeDue:
+		a.resize(ctx)
+	case refillDue:
+		if !a.known {
+			ctx.Fail(a.fill(ctx))
+			return
+		}
+		a.refill(ctx)
+	case retireDue:
+		m.ref.Tell(actor.PoisonPill{})
+	default:
+		a.route(ctx, m)
+	}
+}
+
+// handledBeforeStart reports whether a message is handled before the routees are known.
+func handledBeforeStart(msg any) bool {
+	switch msg.(type) {
+	case routeesPublished, weightsPublished, refillDue:
+		return true
+	}
+	return false
+}
+
+// route routes a message from the mailbox.
+func (a *routerActor) route(ctx *actor.Context, msg any) {
+	all := a.table.toAll != nil && a.table.toAll.matches(withoutKey(msg))
+	if _, broadcast := msg.(Broadcast); !all && !broadcast && a.table.dispatch == asking {
+		a.openSession(ctx, msg, ctx.Sender())
+		return
+	}
+	_ = a.ref.route(a.table, msg, ctx.Sender(), ctx.Trace()) // if this fails, the message becomes a dead letter
+}
+
+// spawn starts a routee of a pool.
+func (a *routerActor) spawn(ctx *actor.Context) error {
+	a.names++
+	var slot *workerSlot
+	opts := a.cfg.routeeOptions
+	if a.ref.queue != nil {
+		slot = &workerSlot{queue: a.ref.queue}
+		opts = append([]actor.SpawnOption{actor.Intercept(slot.intercept)}, opts...)
+	}
+	ref, err := ctx.Spawn("routee-"+strconv.Itoa(a.names), a.cfg.routee(slot), opts...)
+	if err != nil {
+		return err
+	}
+	ctx.Watch(ref)
+	a.members = append(a.members, routee{ref: ref, child: true, watched: true})
+	return nil
+}
+
+// add adds an existing actor as a routee.
+func (a *routerActor) add(ctx *actor.Context, ref actor.PID) {
+	most := routeesMax
+	if a.cfg.resizer != nil {
+		_, most = a.cfg.resizer.bounds()
+	}
+	if ref.IsZero() || a.ref.queue != nil || len(a.members) >= most {
+		ctx.Unhandled()
+		return
+	}
+	if a.index(ref) < 0 {
+		a.members = append(a.members, a.externalRoutee(ctx, ref))
+		a.publish()
+	}
+}
+
+// externalRoutee returns a routee that the router hasn't spawned. It is watched if the ref
+// identifies one incarnation of an actor; a ref by path alone never terminates.
+func (a *routerActor) externalRoutee(ctx *actor.Context, ref actor.PID) routee {
+	m := routee{ref: ref, watched: ref.Location().ID != 0}
+	if m.watched {
+		ctx.Watch(ref)
+	}
+	return m
+}
+
+func (a *routerActor) remove(ctx *actor.Context, ref actor.PID) {
+	if i := a.index(ref); i >= 0 {
+		a.retire(ctx, i, i+1)
+		a.publish()
+		a.checkEmpty(ctx)
+	}
+}
+
+// retire removes the members with the indexes from to to-1.
+func (a *routerActor) retire(ctx *actor.Context, from, to int) {
+	for _, m := range a.members[from:to] {
+		if m.watched {
+			ctx.Unwatch(m.ref)
+		}
+		if !m.child {
+			continue
+		}
+		if a.ref.queue != nil {
+			a.ref.queue.leave(func(w *worker) bool { return w.pid == m.ref })
+		}
+		ctx.After(removalDelay, retireDue{m.ref})
+	}
+	a.members = slices.Delete(a.members, from, to)
+}
+
+// adjust changes the size of a pool on request.
+func (a *routerActor) adjust(ctx *actor.Context, change int) {
+	if a.cfg.source != nil {
+		if s, ok := a.cfg.source.(interface{ AdjustPoolSize(change int) }); ok {
+			s.AdjustPoolSize(change)
+		} else {
+			ctx.Unhandled()
+		}
+		return
+	}
+	lower, upper := 1, routeesMax
+	if a.cfg.resizer != nil {
+		lower, upper = a.cfg.resizer.bounds()
+	}
+	size := len(a.members)
+	change = min(max(change, -routeesMax), routeesMax)
+	a.grow(ctx, min(max(size+change, lower), upper)-size)
+}
+
+// grow changes the size of a pool. The newest routees are removed first.
+func (a *routerActor) grow(ctx *actor.Context, change int) {
+	for range change {
+		if err := a.spawn(ctx); err != nil {
+			ctx.Log().Error().Err(err).Msg("pool can't grow")
+			break
+		}
+	}
+	if size := len(a.members); change < 0 {
+		a.retire(ctx, max(0, size+change), size)
+	}
+	if change != 0 {
+		a.publish()
+	}
+}
+
+// routeeStopped removes a routee that has stopped.
+func (a *routerActor) routeeStopped(ctx *actor.Context, ref actor.PID) {
+	i := a.index(ref)
+	if i < 0 {
+		return
+	}
+	a.ref.respawn.lost = a.ref.respawn.lost || a.members[i].child
+	a.members = slices.Delete(a.members, i, i+1)
+	a.publish()
+	a.checkEmpty(ctx)
+}
+
+// checkEmpty stops a pool without routees, unless it will get new ones.
+func (a *routerActor) checkEmpty(ctx *actor.Context) {
+	switch {
+	case a.cfg.source != nil:
+	case a.cfg.resizer != nil:
+		a.refill(ctx)
+	case len(a.members) == 0 && !a.cfg.keepEmpty:
+		ctx.Stop(ctx.Self())
+	}
+}
+
+// refill brings a pool with a Resizer back to its lower bound.
+func (a *routerActor) refill(ctx *actor.Context) {
+	lower, _ := a.cfg.resizer.bounds()
+	missing := lower - len(a.members)
+	if missing <= 0 {
+		return
+	}
+	if delay := a.ref.respawn.remaining(ctx.Now()); delay > 0 {
+		ctx.AfterKey("refill", delay, refillDue{})
+		return
+	}
+	a.ref.respawn.lost = true // even if they were removed by request
+	a.ref.respawn.spawned(ctx.Now())
+	a.grow(ctx, missing)
+}
+
+// list applies the routees that the source of a group has published.
+func (a *routerActor) list(ctx *actor.Context, refs []actor.PID) {
+	wanted := make(map[actor.PID]bool, len(refs))
+	for _, r := range refs {
+		if !r.IsZero() && len(wanted) < routeesMax {
+			wanted[r] = true
+		}
+	}
+	for i := len(a.members) - 1; i >= 0; i-- {
+		if m := a.members[i]; m.listed && !wanted[m.ref] {
+			a.retire(ctx, i, i+1)
+		}
+	}
+	for i, m := range a.members {
+		a.members[i].listed = m.listed || wanted[m.ref]
+		delete(wanted, m.ref)
+	}
+	for _, r := range refs {
+		if wanted[r] {
+			delete(wanted, r)
+			m := a.externalRoutee(ctx, r)
+			m.listed = true
+			a.members = append(a.members, m)
+		}
+	}
+	slices.SortStableFunc(a.members, func(a, b routee) int {
+		x, y := a.ref.Location(), b.ref.Location()
+		return cmp.Or(cmp.Compare(x.Addr, y.Addr), cmp.Compare(x.Path, y.Path), cmp.Compare(x.ID, y.ID))
+	})
+	if a.known {
+		a.publish()
+		return
+	}
+	ctx.UnstashAll()
+	a.begin(ctx)
+}
+
+// publish creates a new table and gives it to the senders.
+func (a *routerActor) publish() {
+	t := &table{routees: a.refs(), dispatch: dispatchOf(a.cfg.logic), toAll: a.cfg.broadcastIf}
+	t.candidates = t.routees
+	if candidates := slices.DeleteFunc(a.refs(), elsewhere); a.cfg.preferLocal && len(candidates) > 0 {
+		t.candidates = candidates
+	}
+	if a.cfg.resizer != nil {
+		t.resizeEvery, _ = a.cfg.resizer.due()
+	}
+	if len(t.routees) > 0 {
+		t.picker = a.logic().newPicker(t.candidates, a.picker(), a.ref.random)
+	}
+	a.table = t
+	if a.open {
+		a.ref.table.Store(t)
+	}
+}
+
+// logic returns the router's logic, with the current weights if it needs them.
+func (a *routerActor) logic() Logic {
+	if w, ok := a.cfg.logic.(Weighted); ok {
+		w.weight = a.weight
+		return w
+	}
+	return a.cfg.logic
+}
+
+func elsewhere(r actor.PID) bool { return !r.IsLocal() }
+
+func (a *routerActor) picker() Picker {
+	if a.table == nil {
+		return nil
+	}
+	return a.table.picker
+}
+
+func (a *routerActor) refs() []actor.PID {
+	refs := make([]actor.PID, len(a.members))
+	for i, m := range a.members {
+		refs[i] = m.ref
+	}
+	return refs
+}
+
+func (a *routerActor) index(ref actor.PID) int {
+	return slices.IndexFunc(a.members, func(m routee) bool { return m.ref == ref })
+}

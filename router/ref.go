@@ -1,0 +1,264 @@
+package router
+
+import (
+	"math/rand/v2"
+	"sync"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// routingRef is the senders' side of a router. It routes on their goroutines, using a table that
+// the router actor publishes. A message takes one of three paths:
+//
+//	closed      there is no table: the router actor routes the message from its mailbox
+//	buffering   the router actor is still working through its mailbox: the message waits here
+//	open        the message is routed by the table
+//
+// This keeps the order of messages from one sender to one routee when routing begins. If
+// the router stops, the messages in its mailbox become dead letters like those of any actor.
+// Buffering ends when the router actor opens the ref, or ends.
+type routingRef struct {
+	sys    *actor.System
+	self   actor.PID // the ref that users hold
+	actor  actor.PID
+	random *rand.Rand
+	queue  *queue // of a balancing pool
+
+	table    atomic.Pointer[table]
+	received atomic.Uint64 // only counted for a pool with a Resizer
+	resizing atomic.Bool   // the router actor has been told to check the size
+	sessions atomic.Int64
+	respawn  respawnBackoff // used only by the router actor
+
+	mu        sync.Mutex // guards the fields below, and the order of messages to the router actor
+	buffering bool
+	buffered  []envelope
+}
+
+// envelope is a waiting message.
+type envelope struct {
+	msg   any
+	from  actor.PID
+	trace actor.Trace
+}
+
+// send sends the message to an actor.
+func (e envelope) send(to actor.PID) error { return send(to, e.msg, e.from, e.trace) }
+
+// send is TellFrom with a trace, if there is one.
+func send(to actor.PID, msg any, from actor.PID, trace actor.Trace) error {
+	if trace != "" {
+		msg = actor.WithTrace(msg, trace)
+	}
+	return to.TellFrom(msg, from)
+}
+
+// bufferMax limits how many messages are buffered while a router starts to route.
+const bufferMax = 10_000
+
+// table is the data for routing. It is immutable.
+type table struct {
+	routees    []actor.PID
+	candidates []actor.PID // the ones to pick from
+	picker     Picker      // nil without routees, and for logics that pick none
+	dispatch   dispatch
+	toAll      BroadcastIf // nil: none
+	// resizeEvery is the number of messages after which the router actor checks the size. 0 means
+	// never; a negative value means never, but messages are counted.
+	resizeEvery int
+}
+
+// awaitSpawn waits until spawn has set the refs, because the router actor may run before spawn returns.
+func (r *routingRef) awaitSpawn() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+}
+
+// Actor returns the router actor. It receives watches and stops of the router, and messages from
+// other nodes.
+func (r *routingRef) Actor() actor.PID { return r.actor }
+
+// Deliver routes one message. Messages for the router itself go to the router actor.
+func (r *routingRef) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
+
+// DeliverTraced is Deliver for a message with a trace.
+func (r *routingRef) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
+	switch msg.(type) {
+	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.PoisonPill, actor.Kill, actor.Identify:
+		return send(r.actor, msg, from, trace)
+	}
+	if t := r.table.Load(); t != nil {
+		return r.route(t, msg, from, trace)
+	}
+	return r.buffer(envelope{msg, from, trace})
+}
+
+// Pick returns the routee to which Deliver would send the message, and false if Deliver
+// would do anything else.
+func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
+	t := r.table.Load()
+	if t == nil || t.dispatch != toOne || t.picker == nil {
+		return to, nil, false
+	}
+	switch msg.(type) {
+	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.PoisonPill, actor.Kill, actor.Identify, Broadcast:
+		return to, nil, false
+	}
+	if t.toAll != nil && t.toAll.matches(withoutKey(msg)) {
+		return to, nil, false
+	}
+	i := t.picker.Pick(msg)
+	if uint(i) >= uint(len(t.candidates)) {
+		return to, nil, false
+	}
+	if t.resizeEvery != 0 {
+		r.count(t)
+	}
+	return t.candidates[i], withoutKey(msg), true
+}
+
+// route sends a message to the routees that the table selects.
+func (r *routingRef) route(t *table, msg any, from actor.PID, trace actor.Trace) error {
+	if t.resizeEvery != 0 {
+		r.count(t)
+	}
+	if m, ok := msg.(Broadcast); ok {
+		return r.toAll(t, m.Message, from, trace)
+	}
+	if t.toAll != nil && t.toAll.matches(withoutKey(msg)) {
+		return r.toAll(t, withoutKey(msg), from, trace)
+	}
+	switch t.dispatch {
+	case toAll:
+		return r.toAll(t, withoutKey(msg), from, trace)
+	case asking:
+		return send(r.actor, msg, from, trace)
+	case queued:
+		return r.queue.put(envelope{withoutKey(msg), from, trace}, r)
+	}
+	if t.picker != nil {
+		if i := t.picker.Pick(msg); uint(i) < uint(len(t.candidates)) {
+			return send(t.candidates[i], withoutKey(msg), from, trace)
+		}
+	}
+	return r.noRoutee(t, msg, from)
+}
+
+// withoutKey returns the message inside a Keyed, and other messages unchanged.
+func withoutKey(msg any) any {
+	if k, ok := msg.(Keyed); ok {
+		return k.Message
+	}
+	return msg
+}
+
+func (r *routingRef) toAll(t *table, msg any, from actor.PID, trace actor.Trace) error {
+	if len(t.routees) == 0 {
+		return r.noRoutee(t, msg, from)
+	}
+	if _, last := msg.(actor.PoisonPill); last && r.queue != nil {
+		r.queue.poison()
+		return nil
+	}
+	if trace != "" {
+		msg = actor.WithTrace(msg, trace) // only once for all routees
+	}
+	var first error
+	for _, to := range t.routees {
+		if err := to.TellFrom(msg, from); err != nil && first == nil {
+			first = err
+		}
+	}
+	return first
+}
+
+// noRoutee drops a message that no routee can take.
+func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
+	r.sys.Drop(r.self, withoutKey(msg), from, actor.DropNoRoutee)
+	if _, byKey := t.picker.(*hashed); byKey {
+		return ErrNoKey
+	}
+	return ErrNoRoutee
+}
+
+// count counts a message. Every resizeEvery messages it makes the router actor check the size of
+// the pool, unless a check is already due.
+func (r *routingRef) count(t *table) {
+	n := r.received.Add(1)
+	if t.resizeEvery > 0 && n%uint64(t.resizeEvery) == 0 && r.resizing.CompareAndSwap(false, true) {
+		r.actor.Tell(resizeDue{})
+	}
+}
+
+// buffer handles a message while there is no table.
+func (r *routingRef) buffer(e envelope) error {
+	if _, event := e.msg.(actor.DeadLetter); event {
+		// Dropping a message below publishes a DeadLetter event. If this router subscribes
+		// to them, the event arrives here again and must not need the lock.
+		return e.send(r.actor)
+	}
+	r.mu.Lock()
+	if t := r.table.Load(); t != nil {
+		r.mu.Unlock()
+		return r.route(t, e.msg, e.from, e.trace)
+	}
+	defer r.mu.Unlock()
+	switch {
+	case !r.buffering:
+		return e.send(r.actor)
+	case len(r.buffered) < bufferMax:
+		r.buffered = append(r.buffered, e)
+		return nil
+	}
+	r.sys.Drop(r.self, withoutKey(e.msg), e.from, actor.DropBufferFull)
+	return actor.ErrMailboxFull
+}
+
+// startBuffering makes messages wait in the routing ref instead of the router actor's mailbox.
+func (r *routingRef) startBuffering() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.buffering = true
+}
+
+// open routes the buffered messages by t, and publishes t for all later ones.
+func (r *routingRef) open(t *table) {
+	const passes = 8 // after that, senders must wait for the rest
+	for range passes {
+		r.mu.Lock()
+		buffered := r.buffered
+		r.buffered = nil
+		r.mu.Unlock()
+		if len(buffered) == 0 {
+			break
+		}
+		r.routeBuffered(t, buffered)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.routeBuffered(t, r.buffered)
+	r.buffered, r.buffering = nil, false
+	r.table.Store(t)
+}
+
+func (r *routingRef) routeBuffered(t *table, buffered []envelope) {
+	for _, e := range buffered {
+		_ = r.route(t, e.msg, e.from, e.trace) // if this fails, the message becomes a dead letter
+	}
+}
+
+// close sends all messages through the router actor again, beginning with the buffered ones.
+func (r *routingRef) close() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.table.Store(nil)
+	buffered := r.buffered
+	r.buffered, r.buffering = nil, false
+	if r.queue != nil {
+		buffered = append(r.queue.stop(), buffered...)
+	}
+	for _, e := range buffered {
+		_ = e.send(r.actor) // if this fails, the message becomes a dead letter
+	}
+}
