@@ -10,30 +10,30 @@ import (
 )
 
 const (
-	// grace is how long a removed routee keeps running, to handle messages that senders
+	// removalDelay is how long a removed routee keeps running, to handle messages that senders
 	// were about to send to it.
-	grace = 100 * time.Millisecond
-	// gather is how long changes of single routees are collected before the router is
+	removalDelay = 100 * time.Millisecond
+	// publishDelay is how long changes of single routees are collected before the router is
 	// told, so that a pool of thousands starts with a few new routing tables and not with
 	// thousands.
-	gather = 10 * time.Millisecond
+	publishDelay = 10 * time.Millisecond
 )
 
 // deployment decides on which nodes the routees of a pool run. For each routee it has a
 // child, a slot, that keeps the routee running.
 type deployment struct {
-	vacancy
+	nodeSelector
 	pool    *pool
 	publish func([]actor.PID)
 
-	nodes   []membership.Node // that may have routees
-	slots   []*place
-	spoken  bool // the router has been given routees
-	telling bool // a tellDue is on its way
+	nodes          []membership.Node // that may have routees
+	slots          []*slotState
+	published      bool // the router has been given routees
+	publishPending bool // a publishDue is on its way
 }
 
-// place is a slot as seen by the deployment.
-type place struct {
+// slotState is a slot as seen by the deployment.
+type slotState struct {
 	node   membership.Node
 	slot   actor.PID
 	routee actor.PID // zero: not running
@@ -42,8 +42,8 @@ type place struct {
 
 type (
 	// running says that a slot's routee runs, or with a zero routee that it doesn't.
-	running struct{ slot, routee actor.PID }
-	tellDue struct{}
+	running    struct{ slot, routee actor.PID }
+	publishDue struct{}
 	// adjust changes the number of routees.
 	adjust  struct{ change int }
 	stopDue struct{ slot actor.PID }
@@ -62,21 +62,21 @@ func (d *deployment) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case cluster.Change:
 		d.nodes = d.nodesIn(ctx, m.View)
-		d.arrange(ctx)
+		d.reconcile(ctx)
 	case adjust:
 		d.adjust(ctx, m.change)
-	case vacant:
+	case noNodesDue:
 		d.report(ctx, d.pool.cfg.Cluster)
 	case running:
 		for _, p := range d.slots {
 			if p.slot == m.slot {
 				p.routee, p.tried = m.routee, true
-				d.tellSoon(ctx)
+				d.publishSoon(ctx)
 			}
 		}
-	case tellDue:
-		d.telling = false
-		d.tell()
+	case publishDue:
+		d.publishPending = false
+		d.publishRoutees()
 	case stopDue:
 		ctx.Stop(m.slot)
 	default:
@@ -88,12 +88,12 @@ func (d *deployment) Receive(ctx *actor.Context) {
 // starts again without routees: a restarted slot wouldn't know its old routee.
 var escalate = actor.Supervise{Decide: func(error) actor.Directive { return actor.Escalate }}
 
-// arrange drops the slots on nodes that no longer qualify, and fills the remaining nodes.
-func (d *deployment) arrange(ctx *actor.Context) {
-	d.drop(ctx, func(p *place) bool { return !slices.Contains(d.nodes, p.node) })
+// reconcile drops the slots on nodes that no longer qualify, and fills the remaining nodes.
+func (d *deployment) reconcile(ctx *actor.Context) {
+	d.drop(ctx, func(p *slotState) bool { return !slices.Contains(d.nodes, p.node) })
 	count := d.count()
 	for len(d.slots) < int(d.pool.total.Load()) {
-		n, ok := emptiest(d.nodes, count, d.pool.cfg.PerNode)
+		n, ok := leastLoaded(d.nodes, count, d.pool.cfg.PerNode)
 		if !ok {
 			return
 		}
@@ -103,22 +103,22 @@ func (d *deployment) arrange(ctx *actor.Context) {
 			return
 		}
 		count[n]++
-		d.slots = append(d.slots, &place{node: n, slot: slot})
+		d.slots = append(d.slots, &slotState{node: n, slot: slot})
 	}
 }
 
 // drop removes slots, and stops them soon.
-func (d *deployment) drop(ctx *actor.Context, which func(*place) bool) {
+func (d *deployment) drop(ctx *actor.Context, which func(*slotState) bool) {
 	before := len(d.slots)
-	d.slots = slices.DeleteFunc(d.slots, func(p *place) bool {
+	d.slots = slices.DeleteFunc(d.slots, func(p *slotState) bool {
 		gone := which(p)
 		if gone {
-			ctx.After(grace, stopDue{p.slot})
+			ctx.After(removalDelay, stopDue{p.slot})
 		}
 		return gone
 	})
 	if len(d.slots) < before || len(d.nodes) == 0 {
-		d.tell()
+		d.publishRoutees()
 	}
 }
 
@@ -137,10 +137,10 @@ func (d *deployment) adjust(ctx *actor.Context, change int) {
 	change = min(max(change, -totalDefault), totalDefault)
 	total := min(max(len(d.slots)+change, 1), totalDefault)
 	d.pool.total.Store(int64(total))
-	excess := map[*place]bool{}
+	excess := map[*slotState]bool{}
 	count := d.count()
 	for len(d.slots)-len(excess) > total {
-		var fullest *place
+		var fullest *slotState
 		for _, p := range d.slots {
 			if !excess[p] && (fullest == nil || count[p.node] >= count[fullest.node]) {
 				fullest = p
@@ -149,17 +149,17 @@ func (d *deployment) adjust(ctx *actor.Context, change int) {
 		excess[fullest] = true
 		count[fullest.node]--
 	}
-	d.drop(ctx, func(p *place) bool { return excess[p] })
-	d.arrange(ctx)
+	d.drop(ctx, func(p *slotState) bool { return excess[p] })
+	d.reconcile(ctx)
 	if len(d.slots) < total {
 		ctx.Log().Warn().Str("router", d.name).Int("wanted", total).Int("routees", len(d.slots)).Int("nodes", len(d.nodes)).Int("per_node", d.pool.cfg.PerNode).
 			Msg("the pool can't grow further: every node has as many routees as PerNode allows; raise PerNode, or start more nodes")
 	}
 }
 
-// emptiest returns the node with the fewest routees, the first in case of a tie; false if
+// leastLoaded returns the node with the fewest routees, the first in case of a tie; false if
 // all nodes are full.
-func emptiest(nodes []membership.Node, count map[membership.Node]int, perNode int) (best membership.Node, ok bool) {
+func leastLoaded(nodes []membership.Node, count map[membership.Node]int, perNode int) (best membership.Node, ok bool) {
 	fewest := perNode
 	for _, n := range nodes {
 		if count[n] < fewest {
@@ -169,16 +169,16 @@ func emptiest(nodes []membership.Node, count map[membership.Node]int, perNode in
 	return best, ok
 }
 
-func (d *deployment) tellSoon(ctx *actor.Context) {
-	if !d.telling {
-		d.telling = true
-		ctx.After(gather, tellDue{})
+func (d *deployment) publishSoon(ctx *actor.Context) {
+	if !d.publishPending {
+		d.publishPending = true
+		ctx.After(publishDelay, publishDue{})
 	}
 }
 
-// tell publishes the running routees. At the start it waits for the first one, so that
+// publishRoutees publishes the running routees. At the start it waits for the first one, so that
 // the router keeps its first messages, unless no routee can be started.
-func (d *deployment) tell() {
+func (d *deployment) publishRoutees() {
 	refs, starting := make([]actor.PID, 0, len(d.slots)), false
 	for _, p := range d.slots {
 		if !p.routee.IsZero() {
@@ -186,9 +186,9 @@ func (d *deployment) tell() {
 		}
 		starting = starting || !p.tried
 	}
-	if len(refs) == 0 && starting && !d.spoken {
+	if len(refs) == 0 && starting && !d.published {
 		return
 	}
-	d.spoken = true
+	d.published = true
 	d.publish(refs)
 }

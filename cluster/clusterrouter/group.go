@@ -59,7 +59,7 @@ func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logi
 		cfg.Total = totalDefault
 	}
 	return router.Group(parent, name, source{cfg.Cluster, func(publish func([]actor.PID)) actor.Actor {
-		return &lookup{cfg: cfg, vacancy: vacancy{name: name, filter: filter{cfg.Roles, cfg.RemoteOnly, cfg.OtherZones}}, publish: publish}
+		return &lookup{cfg: cfg, nodeSelector: nodeSelector{name: name, filter: filter{cfg.Roles, cfg.RemoteOnly, cfg.OtherZones}}, publish: publish}
 	}}, logic, opts...)
 }
 
@@ -72,11 +72,11 @@ func GroupTyped[M any](parent actor.Spawner, name string, cfg GroupConfig, logic
 
 // lookup is the actor that publishes the routees of a group whenever they change.
 type lookup struct {
-	vacancy
-	cfg     GroupConfig
-	publish func([]actor.PID)
-	told    bool
-	nodes   []membership.Node // that have routees
+	nodeSelector
+	cfg       GroupConfig
+	publish   func([]actor.PID)
+	published bool
+	nodes     []membership.Node // that have routees
 }
 
 // PreStart subscribes to the cluster.
@@ -93,10 +93,10 @@ func (l *lookup) Receive(ctx *actor.Context) {
 		return
 	}
 	nodes := l.nodesIn(ctx, change.View)
-	if l.told && slices.Equal(nodes, l.nodes) {
+	if l.published && slices.Equal(nodes, l.nodes) {
 		return
 	}
-	l.told, l.nodes = true, nodes
+	l.published, l.nodes = true, nodes
 	l.publish(l.routees(ctx.System()))
 }
 

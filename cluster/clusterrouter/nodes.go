@@ -45,9 +45,9 @@ func (f filter) inZone(v membership.View) []membership.Node {
 	var members []membership.Member
 	for _, m := range v.Members() {
 		works := m.Status == membership.Up || m.Status == membership.WeaklyUp
-		cut := slices.ContainsFunc(unreachable, func(u membership.Member) bool { return u.Node == m.Node })
+		isUnreachable := slices.ContainsFunc(unreachable, func(u membership.Member) bool { return u.Node == m.Node })
 		lacks := slices.ContainsFunc(f.roles, func(role string) bool { return !m.HasRole(role) })
-		if works && !cut && !lacks && (!f.remoteOnly || m.Node != v.Self) {
+		if works && !isUnreachable && !lacks && (!f.remoteOnly || m.Node != v.Self) {
 			members = append(members, m)
 		}
 	}
@@ -60,35 +60,35 @@ func (f filter) inZone(v membership.View) []membership.Node {
 	return nodes
 }
 
-// vacantFor is how long a router may have no node for its routees before it says why.
-const vacantFor = 10 * time.Second
+// noNodesWarnAfter is how long a router may have no node for its routees before it says why.
+const noNodesWarnAfter = 10 * time.Second
 
-// vacant says that vacantFor is over.
-type vacant struct{}
+// noNodesDue says that noNodesWarnAfter is over.
+type noNodesDue struct{}
 
-// vacancy selects the nodes of a router's routees, and says why there are none.
-type vacancy struct {
+// nodeSelector selects the nodes of a router's routees, and says why there are none.
+type nodeSelector struct {
 	name string // of the router
 	filter
 	empty bool // no node qualifies
 }
 
-// nodesIn returns the nodes that may have routees. If there are none, a vacant follows.
-func (v *vacancy) nodesIn(ctx *actor.Context, view membership.View) []membership.Node {
+// nodesIn returns the nodes that may have routees. If there are none, a noNodesDue follows.
+func (v *nodeSelector) nodesIn(ctx *actor.Context, view membership.View) []membership.Node {
 	nodes := v.nodes(view)
 	switch was := v.empty; {
 	case len(nodes) > 0:
 		v.empty = false
-		ctx.CancelKey(vacant{})
+		ctx.CancelKey(noNodesDue{})
 	case !was:
 		v.empty = true
-		ctx.AfterKey(vacant{}, vacantFor, vacant{})
+		ctx.AfterKey(noNodesDue{}, noNodesWarnAfter, noNodesDue{})
 	}
 	return nodes
 }
 
 // report logs why no node qualifies.
-func (v *vacancy) report(ctx *actor.Context, cl *cluster.Cluster) {
+func (v *nodeSelector) report(ctx *actor.Context, cl *cluster.Cluster) {
 	ctx.Log().Warn().Str("router", v.name).Msg("the router has no routees, and its messages become dead letters: " + v.why(cl.State()))
 }
 
