@@ -13,9 +13,9 @@ import (
 // Client is the access to a cluster. Make one with [Start]. All methods are safe for
 // concurrent use.
 type Client struct {
-	sys   *actor.System
-	agent actor.PID
-	out   *outbox
+	sys       *actor.System
+	connector actor.PID
+	out       *outbox
 }
 
 // Start starts a client of a cluster. It returns at once: messages wait until the client
@@ -26,23 +26,23 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 	}
 	cfg = cfg.withDefaults()
 	out := newOutbox(sys, cfg.BufferMax)
-	pid, err := sys.Internal().Spawn("", func() actor.Actor { return newAgent(sys, cfg, out) })
+	pid, err := sys.Internal().Spawn("", func() actor.Actor { return newConnector(sys, cfg, out) })
 	if err != nil {
 		return nil, fmt.Errorf("start client: %w", err)
 	}
-	return &Client{sys: sys, agent: pid, out: out}, nil
+	return &Client{sys: sys, connector: pid, out: out}, nil
 }
 
 // Close ends the client. Requests without an answer fail with [ErrClosed], and messages that
 // wait become dead letters. Close waits until that is done, or until ctx ends. Closing again
 // does nothing.
-func (c *Client) Close(ctx context.Context) error { return actor.GracefulStop(ctx, c.agent) }
+func (c *Client) Close(ctx context.Context) error { return actor.GracefulStop(ctx, c.connector) }
 
 // Actor returns the ref to the actor with a path, such as "/user/api", on whichever node
 // the client is connected to. The ref can be watched. Its actor also counts as ended when the
 // client turns to another node.
 func Actor[M any](c *Client, path string) actor.Ref[M] {
-	r := &actorRef{remoteRef{out: c.out, target: core.Target{Kind: core.Actor, Name: path}}, c.agent}
+	r := &actorRef{remoteRef{out: c.out, target: core.Target{Kind: core.Actor, Name: path}}, c.connector}
 	r.pid = c.sys.NewRef("/client/"+r.target.String(), r)
 	return actor.Narrow[M](r.pid)
 }
@@ -75,13 +75,13 @@ func Subscribe[M any](c *Client, topic pubsub.Topic[M], who actor.Ref[M]) error 
 		return fmt.Errorf("subscribe %v to topic %q: only an actor of this process can: %w", who, string(topic), actor.ErrNoRecipient)
 	}
 	c.out.subscribe(true, subscription{topic: string(topic), who: who.PID()})
-	return c.agent.TryTell(subscriber{who.PID()})
+	return c.connector.TryTell(subscriber{who.PID()})
 }
 
 // Unsubscribe ends a subscription.
 func Unsubscribe[M any](c *Client, topic pubsub.Topic[M], who actor.Ref[M]) error {
 	c.out.subscribe(false, subscription{topic: string(topic), who: who.PID()})
-	return c.agent.TryTell(subscriber{who.PID()})
+	return c.connector.TryTell(subscriber{who.PID()})
 }
 
 func ref[M any](c *Client, t core.Target) actor.Ref[M] {

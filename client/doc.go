@@ -47,10 +47,10 @@
 // [Connected], [Disconnected], [ContactsChanged], [Refused] and [Closed] are published on
 // the system's event stream.
 //
-// An actor, the agent, owns the connection. Messages don't pass through it: the outbox sends them
+// An actor, the connector, owns the connection. Messages don't pass through it: the outbox sends them
 // on the goroutines of their senders, and the inbox passes on what arrives. Clients don't use
 // package remote, whose nodes dial each other: one connection carries both directions.
 //
-// Reading order: config, events, client, refs, queue, outbox, inbox, agent, watch; then internal/core, which has
-// the protocol as values, and internal/line, which carries its frames.
+// Reading order: config, events, client, refs, queue, outbox, inbox, connector, watch; then internal/core, which has
+// the protocol as values, and internal/framing, which carries its frames.
 package client

@@ -7,22 +7,22 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/client/internal/line"
+	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
 )
 
-// inbox passes on what arrives on a line, on the goroutine that reads: messages and answers to
-// those who get them, everything about the connection to the agent.
+// inbox passes on what arrives on a connection, on the goroutine that reads: messages and answers to
+// those who get them, everything about the connection to the connector.
 type inbox struct {
-	agent   actor.PID
-	out     *outbox
-	refs    *refs
-	stopped *atomic.Bool // the agent doesn't listen any more
-	scope   codec.Scope  // resolves refs to the cluster
-	line    *line.Line
+	connector actor.PID
+	out       *outbox
+	refs      *refs
+	stopped   *atomic.Bool // the connector doesn't listen any more
+	scope     codec.Scope  // resolves refs to the cluster
+	conn      *framing.Conn
 }
 
-// Frame implements [line.Handler].
+// Frame implements [framing.Handler].
 func (i *inbox) Frame(b []byte) error {
 	if i.stopped.Load() {
 		return ErrClosed
@@ -39,10 +39,10 @@ func (i *inbox) Frame(b []byte) error {
 		i.deliver(f)
 		return nil
 	case core.Ping:
-		return nil // the line has counted it
+		return nil // the connection has counted it
 	}
 	f.Actor, f.Body = nil, nil // b is valid during the call only
-	return i.agent.TryTell(incoming{i.line, f})
+	return i.connector.TryTell(incoming{i.conn, f})
 }
 
 func (i *inbox) answer(f core.Frame) {
@@ -55,7 +55,7 @@ func (i *inbox) answer(f core.Frame) {
 
 // deliver passes a message from the cluster to an actor of this process.
 func (i *inbox) deliver(f core.Frame) {
-	if f.Target.Kind == core.Subscription && !i.out.isOpen(i.line) {
+	if f.Target.Kind == core.Subscription && !i.out.isOpen(i.conn) {
 		return // the next gateway brings what is published
 	}
 	msg, _, err := i.scope.Registry.Read(i.scope, f.Body)
@@ -67,9 +67,9 @@ func (i *inbox) deliver(f core.Frame) {
 	_ = i.refs.sys.RefOf(loc).TellFrom(msg, i.refs.sender(f.Text)) // drops are counted
 }
 
-// Closed implements [line.Handler].
+// Closed implements [framing.Handler].
 func (i *inbox) Closed(cause error) {
 	if !i.stopped.Load() {
-		_ = i.agent.TryTell(ended{i.line, cause}) // a drop has been counted
+		_ = i.connector.TryTell(ended{i.conn, cause}) // a drop has been counted
 	}
 }

@@ -7,20 +7,20 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/client/internal/line"
+	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
 )
 
 // outbox sends messages to the cluster on the goroutines of their senders, and passes on the
-// answers. Without a connection the messages wait. The agent opens it when a gateway has let the
-// client in, and shuts it when that connection is over.
+// answers. Without a connection the messages wait. The connector opens it when a gateway has let the
+// client in, and disconnects it when that connection is over.
 type outbox struct {
 	sys *actor.System
 	max int // Config.BufferMax
 
 	mu            sync.Mutex
-	line          *line.Line // nil: there is no connection
-	closed        bool       // the client has ended
+	conn          *framing.Conn // nil: there is no connection
+	closed        bool          // the client has ended
 	queue         queue
 	asks          map[uint64]pendingAsk
 	lastAsk       uint64
@@ -41,14 +41,14 @@ func (s subscription) frame(kind core.Kind) []byte {
 type pendingAsk struct {
 	from     actor.PID
 	deadline time.Time
-	line     *line.Line
+	conn     *framing.Conn
 }
 
 func newOutbox(sys *actor.System, bufferMax int) *outbox {
 	return &outbox{sys: sys, max: bufferMax, queue: queue{max: bufferMax}, asks: map[uint64]pendingAsk{}, subscriptions: map[subscription]bool{}}
 }
 
-const bodyRoom = 128 // the encoded form of most messages is shorter
+const bodyCapacity = 128 // the encoded form of most messages is shorter
 
 // send sends a message to the cluster, or keeps it until there is a connection.
 func (o *outbox) send(to *remoteRef, msg any, from actor.PID, trace actor.Trace) error {
@@ -59,19 +59,19 @@ func (o *outbox) send(to *remoteRef, msg any, from actor.PID, trace actor.Trace)
 		q.frame.Actor = from.Location().Append(nil)
 	}
 	var err error
-	if q.frame.Body, err = o.sys.Registry().Append(o.sys.Scope(), make([]byte, 0, bodyRoom), msg); err != nil {
+	if q.frame.Body, err = o.sys.Registry().Append(o.sys.Scope(), make([]byte, 0, bodyCapacity), msg); err != nil {
 		return o.drop(q, actor.DropEncode, err)
 	}
 	if n := len(q.frame.Body); n > core.MessageMax {
 		return o.drop(q, actor.DropTooLarge, fmt.Errorf("%w: %d bytes; %d may travel between a client and a cluster", codec.ErrTooLarge, n, core.MessageMax))
 	}
-	return o.post(q)
+	return o.submit(q)
 }
 
-func (o *outbox) post(q queued) error {
+func (o *outbox) submit(q queued) error {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
-	l := o.line
+	l := o.conn
 	switch {
 	case o.closed:
 		o.mu.Unlock()
@@ -93,12 +93,12 @@ func (o *outbox) post(q queued) error {
 	return nil
 }
 
-// put adds a message to the line. The caller holds the lock, which keeps the order.
-func (o *outbox) put(l *line.Line, q queued, now time.Time) {
+// put adds a message to the connection. The caller holds the lock, which keeps the order.
+func (o *outbox) put(l *framing.Conn, q queued, now time.Time) {
 	if q.frame.Kind == core.Ask {
 		o.lastAsk++
 		q.frame.Number, q.frame.Within = o.lastAsk, q.deadline.Sub(now)
-		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, line: l}
+		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, conn: l}
 	}
 	l.Put(q.frame.Append(nil))
 }
@@ -116,7 +116,7 @@ func (o *outbox) drop(q queued, reason actor.DropReason, cause error) error {
 	return cause
 }
 
-// start makes messages wait for a connection, also after the agent was restarted.
+// start makes messages wait for a connection, also after the connector was restarted.
 func (o *outbox) start() {
 	o.mu.Lock()
 	o.closed = false
@@ -124,7 +124,7 @@ func (o *outbox) start() {
 }
 
 // open sends what has waited, and from now on everything at once.
-func (o *outbox) open(l *line.Line) {
+func (o *outbox) open(l *framing.Conn) {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
 	for s := range o.subscriptions { //det:ok subscriptions don't depend on each other
@@ -135,29 +135,29 @@ func (o *outbox) open(l *line.Line) {
 			o.put(l, q, now)
 		}
 	}
-	o.line = l
+	o.conn = l
 	o.mu.Unlock()
 	l.Flush()
 }
 
-// shut makes messages wait. Those that were sent may still be answered.
-func (o *outbox) shut() {
+// disconnect makes messages wait. Those that were sent may still be answered.
+func (o *outbox) disconnect() {
 	o.mu.Lock()
-	o.line = nil
+	o.conn = nil
 	o.mu.Unlock()
 }
 
-// isOpen reports whether messages go to a line.
-func (o *outbox) isOpen(l *line.Line) bool {
+// isOpen reports whether messages go to a connection.
+func (o *outbox) isOpen(l *framing.Conn) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.line == l
+	return o.conn == l
 }
 
 // close gives up what waits, and everything that comes later.
 func (o *outbox) close() {
 	o.mu.Lock()
-	o.line, o.closed = nil, true
+	o.conn, o.closed = nil, true
 	waiting := o.queue.take()
 	o.mu.Unlock()
 	o.fail(nil, ErrClosed)
@@ -198,12 +198,12 @@ func (o *outbox) answered(number uint64, answer any) {
 	_ = ask.from.TryTell(answer) // the asker may have given up
 }
 
-// fail answers the requests that were sent on a line; nil means all lines.
-func (o *outbox) fail(on *line.Line, err error) {
+// fail answers the requests that were sent on a connection; nil means all connections.
+func (o *outbox) fail(on *framing.Conn, err error) {
 	var askers []actor.PID
 	o.mu.Lock()
 	for n, ask := range o.asks { //det:ok each asker gets one answer, in any order
-		if on == nil || ask.line == on {
+		if on == nil || ask.conn == on {
 			delete(o.asks, n)
 			askers = append(askers, ask.from)
 		}
@@ -218,7 +218,7 @@ func (o *outbox) fail(on *line.Line, err error) {
 // sender.
 func (o *outbox) subscribe(yes bool, all ...subscription) {
 	o.mu.Lock()
-	l := o.line
+	l := o.conn
 	for _, s := range all {
 		if o.subscriptions[s] == yes {
 			continue

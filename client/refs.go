@@ -9,10 +9,10 @@ import (
 // refs resolves the refs in messages from the cluster. Refs to the same actor are equal, as long
 // as one of them is in use.
 type refs struct {
-	sys   *actor.System
-	agent actor.PID
-	out   *outbox
-	all   intern.Map[actor.Location, actorRef]
+	sys       *actor.System
+	connector actor.PID
+	out       *outbox
+	all       intern.Map[actor.Location, actorRef]
 }
 
 // RefOf returns the ref by which the client reaches what has a location in the cluster.
@@ -24,7 +24,7 @@ func (r *refs) RefOf(at actor.Location) actor.PID {
 		return r.sys.RefOf(own) // an actor of this process, whose ref comes back
 	}
 	return r.all.GetOrMake(at, func() *actorRef {
-		ref := &actorRef{remoteRef{out: r.out, target: core.RefTo(at)}, r.agent}
+		ref := &actorRef{remoteRef{out: r.out, target: core.RefTo(at)}, r.connector}
 		ref.pid = r.sys.NewRef(core.RefPath(at), ref)
 		return ref
 	}).pid

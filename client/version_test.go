@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/client"
 	"github.com/troupe-go/troupe/client/gateway"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/client/internal/line"
+	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit"
@@ -21,20 +21,20 @@ import (
 const otherVersion = "the client speaks protocol 1, and the gateway speaks protocol 2 (Troupe v2.0.0): upgrade Troupe on the client"
 
 // futureGateway refuses the client's version.
-type futureGateway struct{ line *line.Line }
+type futureGateway struct{ conn *framing.Conn }
 
 func (g *futureGateway) Closed(error) {}
 func (g *futureGateway) Frame([]byte) error {
-	g.line.Send(core.Frame{Kind: core.Refused, Number: 2, Text: otherVersion}.Append(nil))
-	g.line.CloseWritten()
+	g.conn.Send(core.Frame{Kind: core.Refused, Number: 2, Text: otherVersion}.Append(nil))
+	g.conn.CloseWritten()
 	return nil
 }
 
 func (p pair) serveFuture(t *testing.T, addr string) transport.Listener {
 	listener, err := p.net.Node(addr).Listen(addr, func(conn transport.Conn) {
 		g := &futureGateway{}
-		g.line = line.New(core.HelloMax, g)
-		g.line.Attach(conn)
+		g.conn = framing.New(core.HelloMax, g)
+		g.conn.Attach(conn)
 	})
 	require.NoError(t, err)
 	return listener

@@ -58,7 +58,7 @@ func (a *announcer) Receive(ctx *actor.Context) {
 			addrs = append(addrs, addr)
 		}
 	}
-	a.gateway.know(nodes)
+	a.gateway.setNodes(nodes)
 	if a.gateway.cfg.Advertise != "" {
 		a.gateway.announce(addrs)
 	}

@@ -32,8 +32,8 @@ func (s *session) ask(f core.Frame) {
 		s.answer(client, answer)
 		s.finish(func() { delete(s.asks, number) })
 	})
-	s.waits(number, asker)
-	if err := to.pass(letter{f.Target.ID, msg, asker.PID(), actor.Trace(f.Text)}); err != nil {
+	s.track(number, asker)
+	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), actor.Trace(f.Text)}); err != nil {
 		asker.Fail(err)
 	}
 }
@@ -50,15 +50,15 @@ func (s *session) begin() (number uint64, err error) {
 	return s.lastAsk, nil
 }
 
-// waits notes the promise of a request, unless it has ended already. The end of the session ends it.
-func (s *session) waits(number uint64, asker actor.Promise) {
+// track notes the promise of a request, unless it has ended already. The end of the session ends it.
+func (s *session) track(number uint64, asker actor.Promise) {
 	s.mu.Lock()
-	over := s.over
-	if _, waits := s.asks[number]; waits {
+	ended := s.ended
+	if _, track := s.asks[number]; track {
 		s.asks[number] = asker
 	}
 	s.mu.Unlock()
-	if over {
+	if ended {
 		asker.Fail(errClosed)
 	}
 }

@@ -17,7 +17,7 @@
 // # Duties
 //
 //   - Start it after what it allows, so that the first messages find it.
-//   - Treat clients as strangers: check what they send. A ref inside a message is data, and
+//   - Treat clients as untrusted: check what they send. A ref inside a message is data, and
 //     may point at any actor.
 //   - If clients get refs to actors of other nodes, start a gateway and package receptionist on
 //     all nodes. So gateways know which addresses are nodes, some seconds after a node has joined;

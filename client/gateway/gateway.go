@@ -39,13 +39,13 @@ type Gateway struct {
 	helpers  []actor.PID
 	tunnels  atomic.Uint64 // how many there were, for their names
 
-	mu        sync.Mutex
-	open      bool
-	strangers []*session // haven't said hello yet, the oldest first
-	clients   map[*session]bool
-	contacts  string          // the addresses of all gateways, or empty
-	nodes     map[string]bool // the addresses of all nodes with a gateway
-	idle      chan struct{}   // closed when there are no sessions; nil: nobody waits
+	mu          sync.Mutex
+	open        bool
+	handshaking []*session // haven't said hello yet, the oldest first
+	clients     map[*session]bool
+	contacts    string          // the addresses of all gateways, or empty
+	nodes       map[string]bool // the addresses of all nodes with a gateway
+	idle        chan struct{}   // closed when there are no sessions; nil: nobody waits
 
 	nextVersionWarning time.Time
 }
@@ -156,7 +156,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 	case <-ctx.Done():
 	}
 	for _, s := range sessions {
-		s.line.Close(errClosed)
+		s.conn.Close(errClosed)
 	}
 	return fmt.Errorf("close the gateway for clients: not all requests were answered in time: %w", context.Cause(ctx))
 }
@@ -169,51 +169,51 @@ func (g *Gateway) stopHelpers() {
 
 // sessions returns all sessions. The caller holds the lock.
 func (g *Gateway) sessions() []*session {
-	all := slices.Clone(g.strangers)
+	all := slices.Clone(g.handshaking)
 	for s := range g.clients { //det:ok they don't depend on each other
 		all = append(all, s)
 	}
 	return all
 }
 
-// strangersMax is how many connections may be open that haven't said hello yet.
-const strangersMax = 512
+// handshakingMax is how many connections may be open that haven't said hello yet.
+const handshakingMax = 512
 
 // accept begins a session. If too many connections haven't said hello, it closes the oldest of
 // them.
-func (g *Gateway) accept(conn transport.Conn) {
-	s := newSession(g, conn.Peer())
+func (g *Gateway) accept(stream transport.Conn) {
+	s := newSession(g, stream.Peer())
 	g.mu.Lock()
 	open := g.open
 	if open {
-		g.strangers = append(g.strangers, s)
+		g.handshaking = append(g.handshaking, s)
 	}
 	var oldest *session
-	if len(g.strangers) > strangersMax {
-		oldest = g.strangers[0]
+	if len(g.handshaking) > handshakingMax {
+		oldest = g.handshaking[0]
 	}
 	g.mu.Unlock()
 	if !open {
-		s.line.Close(errClosed)
+		s.conn.Close(errClosed)
 	}
 	if oldest != nil {
-		oldest.line.Close(errors.New("too many connections without a hello"))
+		oldest.conn.Close(errors.New("too many connections without a hello"))
 	}
-	s.start(conn)
+	s.start(stream)
 }
 
-// admit makes a stranger a client.
+// admit counts a session as a client after its hello.
 func (g *Gateway) admit(s *session) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	at := slices.Index(g.strangers, s)
+	at := slices.Index(g.handshaking, s)
 	switch {
 	case !g.open || at < 0:
 		return errClosed
 	case len(g.clients) >= g.cfg.ClientsMax:
 		return fmt.Errorf("%d clients are connected to this gateway, and it takes no more", len(g.clients))
 	}
-	g.strangers = slices.Delete(g.strangers, at, at+1)
+	g.handshaking = slices.Delete(g.handshaking, at, at+1)
 	g.clients[s] = true
 	return nil
 }
@@ -224,16 +224,16 @@ func (g *Gateway) remove(s *session) (client bool) {
 	defer g.mu.Unlock()
 	client = g.clients[s]
 	delete(g.clients, s)
-	g.strangers = slices.DeleteFunc(g.strangers, func(other *session) bool { return other == s })
-	if g.idle != nil && len(g.clients)+len(g.strangers) == 0 {
+	g.handshaking = slices.DeleteFunc(g.handshaking, func(other *session) bool { return other == s })
+	if g.idle != nil && len(g.clients)+len(g.handshaking) == 0 {
 		close(g.idle)
 		g.idle = nil
 	}
 	return client
 }
 
-// know notes which nodes have a gateway.
-func (g *Gateway) know(nodes map[string]bool) {
+// setNodes notes which nodes have a gateway.
+func (g *Gateway) setNodes(nodes map[string]bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.nodes = nodes

@@ -15,7 +15,7 @@ import (
 	"github.com/troupe-go/troupe/client"
 	"github.com/troupe-go/troupe/client/gateway"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/client/internal/line"
+	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit"
@@ -43,22 +43,22 @@ func inBubble(t *testing.T, cfg gateway.Config, receive func(ctx *actor.Context)
 	})
 }
 
-// stranger speaks the protocol by hand.
-type stranger struct {
-	line   *line.Line
+// rawClient speaks the protocol by hand.
+type rawClient struct {
+	conn   *framing.Conn
 	frames chan core.Frame
 	closed chan error
 	hold   chan struct{} // while it contains a value, nothing is read
 }
 
-func dial(net *memnet.Network, from string) *stranger {
-	s := &stranger{frames: make(chan core.Frame, 1000), closed: make(chan error, 1), hold: make(chan struct{}, 1)}
-	s.line = line.New(core.FrameMax, s)
-	s.line.Dial(net.Node(from), "gate:1")
+func dial(net *memnet.Network, from string) *rawClient {
+	s := &rawClient{frames: make(chan core.Frame, 1000), closed: make(chan error, 1), hold: make(chan struct{}, 1)}
+	s.conn = framing.New(core.FrameMax, s)
+	s.conn.Dial(net.Node(from), "gate:1")
 	return s
 }
 
-func (s *stranger) Frame(b []byte) error {
+func (s *rawClient) Frame(b []byte) error {
 	f, err := core.Decode(append([]byte(nil), b...))
 	s.hold <- struct{}{}
 	s.frames <- f
@@ -66,14 +66,14 @@ func (s *stranger) Frame(b []byte) error {
 	return err
 }
 
-func (s *stranger) Closed(cause error) { s.closed <- cause }
+func (s *rawClient) Closed(cause error) { s.closed <- cause }
 
-func (s *stranger) send(f core.Frame) { s.line.Send(f.Append(nil)) }
+func (s *rawClient) send(f core.Frame) { s.conn.Send(f.Append(nil)) }
 
 var hello = core.Frame{Kind: core.Hello, Number: core.Version, Within: time.Second}
 
 // next returns the next frame that isn't a ping.
-func (s *stranger) next() core.Frame {
+func (s *rawClient) next() core.Frame {
 	for f := range s.frames {
 		if f.Kind != core.Ping {
 			return f
@@ -84,16 +84,16 @@ func (s *stranger) next() core.Frame {
 
 func TestStrangers(t *testing.T) {
 	for name, try := range map[string]struct {
-		do     func(s *stranger)
+		do     func(s *rawClient)
 		within time.Duration
 	}{
-		"says nothing":         {func(*stranger) {}, 5 * time.Second},
-		"doesn't say hello":    {func(s *stranger) { s.send(core.Frame{Kind: core.Tell}) }, 0},
-		"says nonsense":        {func(s *stranger) { s.line.Send([]byte{1, 0xff}) }, 0},
-		"says too much":        {func(s *stranger) { s.line.Send(make([]byte, core.HelloMax+1)) }, 0},
-		"has another version":  {func(s *stranger) { s.send(core.Frame{Kind: core.Hello, Number: 99}) }, 0},
-		"falls silent later":   {func(s *stranger) { s.send(hello) }, 21 * time.Second},
-		"talks nonsense later": {func(s *stranger) { s.send(hello); s.line.Send([]byte{byte(core.Ask), 0xff}) }, 0},
+		"says nothing":         {func(*rawClient) {}, 5 * time.Second},
+		"doesn't say hello":    {func(s *rawClient) { s.send(core.Frame{Kind: core.Tell}) }, 0},
+		"says nonsense":        {func(s *rawClient) { s.conn.Send([]byte{1, 0xff}) }, 0},
+		"says too much":        {func(s *rawClient) { s.conn.Send(make([]byte, core.HelloMax+1)) }, 0},
+		"has another version":  {func(s *rawClient) { s.send(core.Frame{Kind: core.Hello, Number: 99}) }, 0},
+		"falls silent later":   {func(s *rawClient) { s.send(hello) }, 21 * time.Second},
+		"talks nonsense later": {func(s *rawClient) { s.send(hello); s.conn.Send([]byte{byte(core.Ask), 0xff}) }, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			inBubble(t, gateway.Config{}, func(*actor.Context) {}, func(t *testing.T, net *memnet.Network, g *gateway.Gateway) {
@@ -156,7 +156,7 @@ func TestManyStrangersDontKeepClientsOut(t *testing.T) {
 		second.send(hello)
 		require.Contains(t, second.next().Text, "it takes no more")
 		require.Error(t, <-second.closed)
-		client.line.Close(context.Canceled)
+		client.conn.Close(context.Canceled)
 	})
 }
 
@@ -174,7 +174,7 @@ func TestOneClientCantAskForEverything(t *testing.T) {
 		ask.Number = 3
 		s.send(ask)
 		require.Equal(t, uint64(3), s.next().Number)
-		s.line.Close(context.Canceled)
+		s.conn.Close(context.Canceled)
 	})
 }
 

@@ -16,13 +16,13 @@ type refs struct{ *session }
 // RefOf returns a ref by which the cluster reaches an actor of the client, or what a ref that the
 // client was given leads to. All other refs are those of this node's system.
 func (r refs) RefOf(at actor.Location) actor.PID {
-	if behind, ok := core.Behind(at); ok {
-		return r.gateway.sys.RefOf(behind)
+	if target, ok := core.TargetOfRef(at); ok {
+		return r.gateway.sys.RefOf(target)
 	}
 	if r.self == (actor.Location{}) || at.Addr != r.self.Addr || at.UID != r.self.UID {
 		return r.gateway.sys.RefOf(at)
 	}
-	pid, err := r.tunnel(string(at.Append(nil)), refLooks)
+	pid, err := r.tunnel(string(at.Append(nil)), refIdleChecks)
 	if err != nil {
 		r.gateway.sys.Log().Warn().Str("client", r.addr).Err(err).Msg("a ref in a message of a client leads nowhere")
 	}
@@ -96,8 +96,8 @@ func (g *Gateway) isNode(addr string) bool {
 	return g.nodes[addr]
 }
 
-// means reports whether a pattern of Actor stands for a path.
-func means(pattern, at string) bool {
+// matches reports whether a pattern of Actor stands for a path.
+func matches(pattern, at string) bool {
 	ok, _ := path.Match(pattern, at) // Validate has checked the pattern
 	return ok || pattern == at
 }

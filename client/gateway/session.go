@@ -13,16 +13,16 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/client/internal/line"
+	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
 const (
-	helloTimeout = 5 * time.Second       // how long a stranger may take to say hello
-	signMin      = 25 * time.Millisecond // the shortest and the longest time between pings
-	signMax      = 10 * time.Second      //
+	helloTimeout = 5 * time.Second       // how long a new connection may take to say hello
+	pingMin      = 25 * time.Millisecond // the shortest and the longest time between pings
+	pingMax      = 10 * time.Second      //
 	silentMax    = 20                    // times between pings after which a silent client is gone
 	refusalsMax  = 10                    // refusals on one connection that are logged and reported
 	actorsMax    = 1000                  // actors of one client that can be answered, and as many subscriptions
@@ -40,97 +40,97 @@ var (
 // take has to wait.
 type session struct {
 	gateway *Gateway
-	line    *line.Line
+	conn    *framing.Conn
 	addr    string
 	scope   codec.Scope // lacks all permissions
 
-	greeted  bool           // used by Frame only
-	refusals int            // used by Frame only
-	self     actor.Location // of the client; used by Frame only
+	helloReceived bool           // used by Frame only
+	refusals      int            // used by Frame only
+	self          actor.Location // of the client; used by Frame only
 
 	mu            sync.Mutex
-	over          bool
+	ended         bool
 	timer         actor.Timer
-	signEvery     time.Duration            // between pings; 0: it hasn't said hello
+	pingEvery     time.Duration            // between pings; 0: it hasn't said hello
 	received      uint64                   // bytes at the last ping
 	silent        int                      // pings since then
 	asks          map[uint64]actor.Promise // requests without an answer
 	lastAsk       uint64
-	farewell      bool // the client asks nothing more
+	saidGoodbye   bool // the client asks nothing more
 	tunnels       map[string]*replyTunnel
 	subscriptions map[string]actor.PID
-	sentinels     map[uint64]actor.PID             // by the number of the client's watch
+	watchers      map[uint64]actor.PID             // by the number of the client's watch
 	askers        *simplelru.LRU[string, struct{}] // locations of asks that wait for the client, the latest ones
 }
 
 // replyTunnel is a tunnel for answers, and how often it was used.
 type replyTunnel struct {
-	pid   actor.PID
-	used  uint64
-	idle  int // looks since it was last used
-	looks int // how many of them it may be idle
+	pid     actor.PID
+	used    uint64
+	idle    int // checks since it was last used
+	idleMax int // the number of idle checks after which it ends
 }
 
 func newSession(g *Gateway, addr string) *session {
 	s := &session{
 		gateway: g, addr: addr, scope: g.sys.Scope().WithDialect(codec.DialectCurrent),
-		asks: map[uint64]actor.Promise{}, tunnels: map[string]*replyTunnel{}, subscriptions: map[string]actor.PID{}, sentinels: map[uint64]actor.PID{},
+		asks: map[uint64]actor.Promise{}, tunnels: map[string]*replyTunnel{}, subscriptions: map[string]actor.PID{}, watchers: map[uint64]actor.PID{},
 	}
 	s.askers, _ = simplelru.NewLRU[string, struct{}](actorsMax, nil) // fails only for a size below 1
 	s.scope.System = refs{s}
 	s.scope.Denied = codec.PermissionMember | codec.PermissionStop | codec.PermissionSelect | codec.PermissionSpawn
-	s.line = line.New(core.HelloMax, s)
+	s.conn = framing.New(core.HelloMax, s)
 	return s
 }
 
-func (s *session) start(conn transport.Conn) {
+func (s *session) start(stream transport.Conn) {
 	s.schedule(helloTimeout)
-	s.line.Attach(conn)
+	s.conn.Attach(stream)
 }
 
 // schedule calls tick after a while.
 func (s *session) schedule(d time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.over {
+	if !s.ended {
 		s.timer = s.gateway.sys.Clock().AfterFunc(d, s.tick)
 	}
 }
 
-// tick sends a sign of life and expects one.
+// tick sends a heartbeat and expects one.
 func (s *session) tick() {
 	s.mu.Lock()
-	every := s.signEvery
-	if now := s.line.Received(); now != s.received {
+	every := s.pingEvery
+	if now := s.conn.Received(); now != s.received {
 		s.received, s.silent = now, 0
 	} else {
 		s.silent++
 	}
-	silent := s.silent >= silentMax && !s.farewell // a client that has said goodbye only waits for answers
+	silent := s.silent >= silentMax && !s.saidGoodbye // a client that has said goodbye only waits for answers
 	s.mu.Unlock()
 	switch {
 	case every == 0:
-		s.line.Close(errNoHello)
+		s.conn.Close(errNoHello)
 	case silent:
-		s.line.Close(errSilent)
+		s.conn.Close(errSilent)
 	default:
 		s.send(core.Frame{Kind: core.Ping})
 		s.schedule(every)
 	}
 }
 
-// Frame implements [line.Handler].
+// Frame implements [framing.Handler].
 func (s *session) Frame(b []byte) error {
 	f, err := core.Decode(b)
-	if !s.greeted && f.Kind == core.Hello && f.Number != 0 && f.Number != core.Version { // its other fields may have another layout
+	if !s.helloReceived && f.Kind == core.Hello && f.Number != 0 && f.Number != core.Version { // its other fields may have another layout
 		s.refuseVersion(f)
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	if !s.greeted {
-		return s.greet(f)
+	if !s.helloReceived {
+		return s.handshake(f)
 	}
 	switch f.Kind {
 	case core.Tell:
@@ -148,19 +148,19 @@ func (s *session) Frame(b []byte) error {
 	case core.Unwatch:
 		s.unwatch(f.Number)
 	case core.Goodbye:
-		s.finish(func() { s.farewell = true })
+		s.finish(func() { s.saidGoodbye = true })
 	}
 	return nil
 }
 
-// greet lets a client in.
-func (s *session) greet(f core.Frame) error {
+// handshake lets a client in.
+func (s *session) handshake(f core.Frame) error {
 	if f.Kind != core.Hello || f.Number != core.Version {
 		return errors.New("it doesn't begin with a hello")
 	}
 	if err := s.gateway.admit(s); err != nil {
 		s.send(core.Frame{Kind: core.Refused, Text: err.Error()})
-		s.line.CloseWritten()
+		s.conn.CloseWritten()
 		return nil
 	}
 	if len(f.Actor) > 0 {
@@ -168,13 +168,13 @@ func (s *session) greet(f core.Frame) error {
 			return err
 		}
 	}
-	s.greeted = true
-	s.line.Limit(core.FrameMax)
+	s.helloReceived = true
+	s.conn.Limit(core.FrameMax)
 	s.send(core.Frame{Kind: core.Welcome})
 	s.announce()
-	every := min(max(f.Within, signMin), signMax)
+	every := min(max(f.Within, pingMin), pingMax)
 	s.mu.Lock()
-	s.signEvery = every
+	s.pingEvery = every
 	s.timer.Stop()
 	s.mu.Unlock()
 	s.schedule(every)
@@ -194,10 +194,10 @@ func (s *session) announce() {
 // which it sends nothing more.
 func (s *session) goodbye() {
 	s.mu.Lock()
-	stranger := s.signEvery == 0
+	handshaking := s.pingEvery == 0
 	s.mu.Unlock()
-	if stranger {
-		s.line.Close(errClosed)
+	if handshaking {
+		s.conn.Close(errClosed)
 		return
 	}
 	s.send(core.Frame{Kind: core.Goodbye})
@@ -208,10 +208,10 @@ func (s *session) goodbye() {
 func (s *session) finish(change func()) {
 	s.mu.Lock()
 	change()
-	done := s.farewell && len(s.asks) == 0
+	done := s.saidGoodbye && len(s.asks) == 0
 	s.mu.Unlock()
 	if done {
-		s.line.CloseWritten()
+		s.conn.CloseWritten()
 	}
 }
 
@@ -231,10 +231,10 @@ func (s *session) tell(f core.Frame) {
 	to, msg, err := s.read(f)
 	var from actor.PID
 	if err == nil && len(f.Actor) > 0 {
-		from, err = s.tunnel(string(f.Actor), senderLooks)
+		from, err = s.tunnel(string(f.Actor), senderIdleChecks)
 	}
 	if err == nil {
-		err = to.pass(letter{f.Target.ID, msg, from, actor.Trace(f.Text)})
+		err = to.pass(envelope{f.Target.ID, msg, from, actor.Trace(f.Text)})
 	}
 	if err != nil {
 		s.refuse(f.Target, err)
@@ -243,7 +243,7 @@ func (s *session) tell(f core.Frame) {
 
 // pass sends a message. The way to a target can lead through functions of the program, such
 // as one that finds the shard of an entity: if one panics, only this message fails.
-func (r route) pass(m letter) (err error) {
+func (r route) pass(m envelope) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = &actor.PanicError{Value: p}
@@ -269,7 +269,7 @@ func (s *session) subscribe(f core.Frame) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	key := subscriptionKey(f)
-	if !s.subscriptions[key].IsZero() || s.over {
+	if !s.subscriptions[key].IsZero() || s.ended {
 		return nil
 	}
 	if len(s.subscriptions) >= actorsMax {
@@ -296,22 +296,22 @@ func (s *session) unsubscribe(f core.Frame) {
 }
 
 // tunnel returns the ref that stands for an actor of the client. It lasts until it wasn't used
-// for so many looks.
-func (s *session) tunnel(to string, looks int) (actor.PID, error) {
+// for so many idle checks.
+func (s *session) tunnel(to string, idleMax int) (actor.PID, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if l := s.tunnels[to]; l != nil {
 		l.used++
-		l.looks = max(l.looks, looks)
+		l.idleMax = max(l.idleMax, idleMax)
 		return l.pid, nil
 	}
-	if len(s.tunnels) >= actorsMax || s.over {
+	if len(s.tunnels) >= actorsMax || s.ended {
 		return actor.PID{}, errMany
 	}
 	name := core.ProxyName(s.gateway.tunnels.Add(1), []byte(to))
 	pid, err := s.spawn(name, &tunnel{session: s, to: []byte(to), key: to})
 	if err == nil {
-		s.tunnels[to] = &replyTunnel{pid: pid, used: 1, looks: looks}
+		s.tunnels[to] = &replyTunnel{pid: pid, used: 1, idleMax: idleMax}
 	}
 	return pid, err
 }
@@ -322,7 +322,7 @@ func (s *session) spawn(name string, t *tunnel) (actor.PID, error) {
 
 // expire ends a tunnel that wasn't used for too long. It was used if busy is true, or if the
 // client has sent something since seen.
-func (s *session) expire(key string, seen uint64, busy bool) (used uint64, over bool) {
+func (s *session) expire(key string, seen uint64, busy bool) (used uint64, ended bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	l := s.tunnels[key]
@@ -332,7 +332,7 @@ func (s *session) expire(key string, seen uint64, busy bool) (used uint64, over 
 	if l.idle++; busy || l.used != seen {
 		l.idle = 0
 	}
-	if l.idle >= l.looks {
+	if l.idle >= l.idleMax {
 		delete(s.tunnels, key)
 		return 0, true
 	}
@@ -363,17 +363,17 @@ func (s *session) encode(msg any) ([]byte, error) {
 
 // send writes a frame. A client that doesn't read is disconnected.
 func (s *session) send(f core.Frame) {
-	if s.line.Waiting() > s.gateway.cfg.BufferMax {
-		s.line.Close(errSlow)
+	if s.conn.Waiting() > s.gateway.cfg.BufferMax {
+		s.conn.Close(errSlow)
 		return
 	}
-	s.line.Send(f.Append(nil))
+	s.conn.Send(f.Append(nil))
 }
 
-// Closed implements [line.Handler].
+// Closed implements [framing.Handler].
 func (s *session) Closed(cause error) {
 	s.mu.Lock()
-	s.over = true
+	s.ended = true
 	if s.timer != nil {
 		s.timer.Stop()
 	}
@@ -383,7 +383,7 @@ func (s *session) Closed(cause error) {
 	for _, pid := range s.subscriptions { //det:ok they don't depend on each other
 		s.gateway.sys.StopActor(pid)
 	}
-	for _, pid := range s.sentinels { //det:ok they don't depend on each other
+	for _, pid := range s.watchers { //det:ok they don't depend on each other
 		s.gateway.sys.StopActor(pid)
 	}
 	asks := slices.Collect(maps.Values(s.asks)) //det:ok they don't depend on each other

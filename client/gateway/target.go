@@ -23,7 +23,7 @@ type Target struct {
 // route is the way to a target.
 type route struct {
 	// send sends a message to the target. nil: it takes no messages.
-	send func(m letter) error
+	send func(m envelope) error
 	// find returns the way to a ref that the client was given, if the target includes what it
 	// leads to. nil: the target includes no refs.
 	find func(at actor.Location) (route, bool)
@@ -37,8 +37,8 @@ type route struct {
 	helper actor.PID
 }
 
-// letter is a message of a client on its way to a target.
-type letter struct {
+// envelope is a message of a client on its way to a target.
+type envelope struct {
 	id    string // of the entity, if the target is a type of entities
 	msg   any
 	from  actor.PID
@@ -55,7 +55,7 @@ func Actor(path string) Target {
 			r = toActor(sys.RefAt("", path))
 		}
 		r.find = func(at actor.Location) (route, bool) {
-			if !means(path, at.Path) {
+			if !matches(path, at.Path) {
 				return route{}, false
 			}
 			return toActor(sys.RefOf(at)), true
@@ -90,7 +90,7 @@ func Entities[M any](s *sharding.Sharding[M]) Target {
 	return Target{core.Target{Kind: core.Entity, Name: s.Name()}, func(sys *actor.System) (route, error) {
 		root := strings.TrimSuffix(s.Ref("any").Path(), "any") // of all refs to these entities
 		return route{
-			send: func(m letter) error { return send(s.Ref(m.id), m) },
+			send: func(m envelope) error { return send(s.Ref(m.id), m) },
 			find: func(at actor.Location) (route, bool) {
 				if at.Addr != "" || !strings.HasPrefix(at.Path, root) {
 					return route{}, false
@@ -113,7 +113,7 @@ func Service[M any](key receptionist.ServiceKey[M]) Target {
 // Publish lets clients publish to a topic.
 func Publish[M any](topic pubsub.Topic[M]) Target {
 	return Target{core.Target{Kind: core.Publication, Name: string(topic)}, func(sys *actor.System) (route, error) {
-		publish := func(m letter) error {
+		publish := func(m envelope) error {
 			msg, err := narrow[M](m.msg)
 			if err != nil {
 				return err
@@ -132,10 +132,10 @@ func Subscribe[M any](topic pubsub.Topic[M]) Target {
 }
 
 func routeTo[M any](ref actor.Ref[M]) route {
-	return route{send: func(m letter) error { return send(ref, m) }}
+	return route{send: func(m envelope) error { return send(ref, m) }}
 }
 
-func send[M any](to actor.Ref[M], m letter) error {
+func send[M any](to actor.Ref[M], m envelope) error {
 	msg, err := narrow[M](m.msg)
 	if err != nil {
 		return err
@@ -159,7 +159,7 @@ type providers[M any] struct {
 
 var errNoProvider = errors.New("no actor offers this service at the moment")
 
-func (p *providers[M]) send(m letter) error {
+func (p *providers[M]) send(m envelope) error {
 	refs := p.refs.Load()
 	if refs == nil || len(*refs) == 0 {
 		return errNoProvider

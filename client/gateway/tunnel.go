@@ -17,17 +17,17 @@ type tunnel struct {
 	// while. It is empty for a subscription.
 	key string
 
-	used uint64 // how often the session had used it when it last looked
+	used uint64 // how often the session had used it when it last checked
 	busy bool   // it has passed on something since then
 }
 
-// tunnelIdle is the time between two looks whether a tunnel is in use.
+// tunnelIdle is the time between two checks whether a tunnel is in use.
 const tunnelIdle = 30 * time.Second
 
-// The looks after which a tunnel without use ends.
+// The idle checks after which a tunnel without use ends.
 const (
-	senderLooks = 1  // a client's actor has sent a message
-	refLooks    = 20 // a message contained a ref to it, which somebody may keep
+	senderIdleChecks = 1  // a client's actor has sent a message
+	refIdleChecks    = 20 // a message contained a ref to it, which somebody may keep
 )
 
 type expire struct{}
@@ -43,13 +43,13 @@ func (t *tunnel) PreStart(ctx *actor.Context) error {
 // Receive passes everything on.
 func (t *tunnel) Receive(ctx *actor.Context) {
 	msg := ctx.Message()
-	if _, look := msg.(expire); !look {
+	if _, check := msg.(expire); !check {
 		t.busy = true
 		t.session.deliver(t.topic, t.to, msg, ctx.Sender())
 		return
 	}
-	used, over := t.session.expire(t.key, t.used, t.busy)
-	if t.used, t.busy = used, false; over {
+	used, ended := t.session.expire(t.key, t.used, t.busy)
+	if t.used, t.busy = used, false; ended {
 		ctx.Stop(ctx.Self())
 	}
 }

@@ -21,7 +21,7 @@ func (s *session) refuseVersion(hello core.Frame) {
 		g.sys.Log().Warn().Str("client", s.addr).Msg("client refused: " + text)
 	}
 	s.send(core.Frame{Kind: core.Refused, Number: core.Version, Text: text})
-	s.line.CloseWritten()
+	s.conn.CloseWritten()
 }
 
 func (g *Gateway) versionWarningDue() bool {

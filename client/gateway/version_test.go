@@ -25,9 +25,9 @@ func TestHellosOfEarlierAndLaterReleasesAreWelcome(t *testing.T) {
 	inBubble(t, gateway.Config{}, func(*actor.Context) {}, func(t *testing.T, net *memnet.Network, _ *gateway.Gateway) {
 		for _, frame := range [][]byte{first, later.Append(nil)} {
 			s := dial(net, "home:1")
-			s.line.Send(frame)
+			s.conn.Send(frame)
 			require.Equal(t, core.Welcome, s.next().Kind)
-			s.line.Close(io.EOF)
+			s.conn.Close(io.EOF)
 		}
 	})
 }
@@ -49,7 +49,7 @@ func TestGatewayNamesBothVersions(t *testing.T) {
 			{[]byte{byte(core.Hello), 3, 0xff}, "the client speaks protocol 3" + remedy}, // another layout
 		} {
 			s := dial(net, "home:1")
-			s.line.Send(c.hello)
+			s.conn.Send(c.hello)
 			no := s.next()
 			require.Equal(t, core.Refused, no.Kind)
 			require.EqualValues(t, core.Version, no.Number)

@@ -8,21 +8,21 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// sentinel watches an actor for a client.
-type sentinel struct {
+// watcher watches an actor for a client.
+type watcher struct {
 	session *session
 	number  uint64
 	ref     actor.PID
 }
 
 // PreStart begins to watch.
-func (s *sentinel) PreStart(ctx *actor.Context) error {
+func (s *watcher) PreStart(ctx *actor.Context) error {
 	ctx.Watch(s.ref)
 	return nil
 }
 
 // Receive tells the client that the actor has ended.
-func (s *sentinel) Receive(ctx *actor.Context) {
+func (s *watcher) Receive(ctx *actor.Context) {
 	if _, ended := ctx.Message().(actor.Terminated); ended {
 		s.session.watchEnded(s.number)
 		ctx.Stop(ctx.Self())
@@ -37,7 +37,7 @@ func (s *session) watch(f core.Frame) {
 	if to.actor.IsZero() {
 		err = fmt.Errorf("%w: clients may not watch it; the gateway's Config.Allow would have to name the actor", codec.ErrDenied)
 	} else {
-		err = s.spawnSentinel(f.Number, to.actor)
+		err = s.spawnWatcher(f.Number, to.actor)
 	}
 	if err != nil {
 		s.refuse(f.Target, err)
@@ -45,25 +45,25 @@ func (s *session) watch(f core.Frame) {
 	}
 }
 
-func (s *session) spawnSentinel(number uint64, ref actor.PID) error {
+func (s *session) spawnWatcher(number uint64, ref actor.PID) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.sentinels[number].IsZero() || s.over {
+	if !s.watchers[number].IsZero() || s.ended {
 		return nil
 	}
-	if len(s.sentinels) >= actorsMax {
+	if len(s.watchers) >= actorsMax {
 		return errMany
 	}
-	pid, err := s.gateway.sys.Internal().Spawn("", func() actor.Actor { return &sentinel{s, number, ref} })
+	pid, err := s.gateway.sys.Internal().Spawn("", func() actor.Actor { return &watcher{s, number, ref} })
 	if err == nil {
-		s.sentinels[number] = pid
+		s.watchers[number] = pid
 	}
 	return err
 }
 
 func (s *session) watchEnded(number uint64) {
 	s.mu.Lock()
-	delete(s.sentinels, number)
+	delete(s.watchers, number)
 	s.mu.Unlock()
 	s.send(core.Frame{Kind: core.Ended, Number: number})
 }
@@ -71,8 +71,8 @@ func (s *session) watchEnded(number uint64) {
 func (s *session) unwatch(number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if pid := s.sentinels[number]; !pid.IsZero() {
-		delete(s.sentinels, number)
+	if pid := s.watchers[number]; !pid.IsZero() {
+		delete(s.watchers, number)
 		s.gateway.sys.StopActor(pid)
 	}
 }

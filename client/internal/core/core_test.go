@@ -104,13 +104,13 @@ func TestRefsComeBack(t *testing.T) {
 		{System: "shop", Addr: "a:1", UID: 7, Path: "/user/desk/ada", ID: 9},
 		{System: "shop", Path: "/sharding/account/a%2Fb"},
 	} {
-		back, ok := core.Behind(actor.Location{System: "phone", Path: core.RefPath(at)})
+		back, ok := core.TargetOfRef(actor.Location{System: "phone", Path: core.RefPath(at)})
 		require.True(t, ok)
 		require.Equal(t, at, back)
 		require.Contains(t, core.RefTo(at).String(), at.Path)
 	}
 	for _, other := range []string{"/client", "/client/", "/client/x", "/client/AAAA", "/client/actor \"/user/api\"", "/user/x"} {
-		_, ok := core.Behind(actor.Location{Path: other})
+		_, ok := core.TargetOfRef(actor.Location{Path: other})
 		require.False(t, ok, other)
 	}
 }

@@ -17,7 +17,7 @@ const Version = 1
 const (
 	MessageMax = 1 << 20               // an encoded message
 	FrameMax   = MessageMax + HelloMax // any frame
-	HelloMax   = 4 << 10               // the first frame, which a stranger may have sent
+	HelloMax   = 4 << 10               // the first frame, which anybody may have sent
 	ActorMax   = 1 << 10               // the location of an actor of the client
 )
 
@@ -38,7 +38,7 @@ const (
 	Gateways                    // from the gateway: Text has the addresses of all gateways, separated by commas
 	Goodbye                     // from the gateway: it stops soon, and only finishes what it was asked
 	Refused                     // from the gateway: Text says why it didn't accept something for Target; Number is its version if the Hello had another
-	Ping                        // a sign of life
+	Ping                        // a heartbeat
 	Watch                       // from the client: it wants to know when the actor at Target ends; it chooses the Number
 	Unwatch                     // from the client: the Number of the Watch
 	Ended                       // from the gateway: the Number of the Watch; there is no such actor any more

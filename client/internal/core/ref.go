@@ -29,8 +29,8 @@ func RefPath(at actor.Location) string {
 	return refRoot + at.Path + "/" + base64.RawURLEncoding.EncodeToString(at.Append(nil))
 }
 
-// Behind returns what a ref made with RefPath leads to. ok is false for other refs.
-func Behind(ref actor.Location) (at actor.Location, ok bool) {
+// TargetOfRef returns what a ref made with RefPath leads to. ok is false for other refs.
+func TargetOfRef(ref actor.Location) (at actor.Location, ok bool) {
 	if ref.Addr != "" || !strings.HasPrefix(ref.Path, refRoot+"/") {
 		return at, false
 	}

@@ -1,4 +1,4 @@
-package line_test
+package framing_test
 
 import (
 	"bytes"
@@ -9,12 +9,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/client/internal/line"
+	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// end records what a line hands over.
+// end records what a connection hands over.
 type end struct {
 	frames chan []byte
 	closed chan error
@@ -34,14 +34,14 @@ func (e *end) Frame(b []byte) error {
 
 func (e *end) Closed(cause error) { e.closed <- cause }
 
-// connected runs f with both ends of a line.
-func connected(t *testing.T, f func(t *testing.T, net *memnet.Network, a, b *line.Line, atA, atB *end)) {
+// connected runs f with both ends of a connection.
+func connected(t *testing.T, f func(t *testing.T, net *memnet.Network, a, b *framing.Conn, atA, atB *end)) {
 	synctest.Test(t, func(t *testing.T) {
 		net, atA, atB := memnet.New(), newEnd(), newEnd()
-		a, b := line.New(1<<20, atA), line.New(1000, atB)
-		l, err := net.Node("b:1").Listen("b:1", b.Attach)
+		a, b := framing.New(1<<20, atA), framing.New(1000, atB)
+		c, err := net.Node("b:1").Listen("b:1", b.Attach)
 		require.NoError(t, err)
-		defer l.Close()
+		defer c.Close()
 		a.Send([]byte("early")) // waits for the connection
 		a.Dial(net.Node("a:1"), "b:1")
 		require.Equal(t, "early", string(<-atB.frames))
@@ -57,7 +57,7 @@ func connected(t *testing.T, f func(t *testing.T, net *memnet.Network, a, b *lin
 }
 
 func TestFramesArriveWholeAndInOrder(t *testing.T) {
-	connected(t, func(t *testing.T, _ *memnet.Network, a, b *line.Line, atA, atB *end) {
+	connected(t, func(t *testing.T, _ *memnet.Network, a, b *framing.Conn, atA, atB *end) {
 		for n := 1; n <= 1000; n++ {
 			a.Send(bytes.Repeat([]byte{byte(n)}, n))
 		}
@@ -73,7 +73,7 @@ func TestFramesArriveWholeAndInOrder(t *testing.T) {
 
 func TestFramesHaveALimit(t *testing.T) {
 	for _, size := range []int{0, 1001} {
-		connected(t, func(t *testing.T, _ *memnet.Network, a, _ *line.Line, _, atB *end) {
+		connected(t, func(t *testing.T, _ *memnet.Network, a, _ *framing.Conn, _, atB *end) {
 			a.Send(make([]byte, size))
 			a.Send([]byte("after it"))
 			err := <-atB.closed
@@ -85,7 +85,7 @@ func TestFramesHaveALimit(t *testing.T) {
 }
 
 func TestAnErrorOfTheHandlerClosesTheLine(t *testing.T) {
-	connected(t, func(t *testing.T, _ *memnet.Network, a, _ *line.Line, _, atB *end) {
+	connected(t, func(t *testing.T, _ *memnet.Network, a, _ *framing.Conn, _, atB *end) {
 		a.Send([]byte("nonsense"))
 		a.Send([]byte("sense"))
 		err := <-atB.closed
@@ -96,7 +96,7 @@ func TestAnErrorOfTheHandlerClosesTheLine(t *testing.T) {
 }
 
 func TestCloseWritten(t *testing.T) {
-	connected(t, func(t *testing.T, net *memnet.Network, a, _ *line.Line, atA, atB *end) {
+	connected(t, func(t *testing.T, net *memnet.Network, a, _ *framing.Conn, atA, atB *end) {
 		net.Stall("a:1", "b:1")
 		a.Send([]byte("last words"))
 		a.CloseWritten()
@@ -122,13 +122,13 @@ func (never) Dial(_ string, done func(transport.Conn, error)) func() {
 func TestALineThatNeverConnects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		at := newEnd()
-		line.New(1000, at).Dial(memnet.New().Node("a:1"), "nobody:1")
+		framing.New(1000, at).Dial(memnet.New().Node("a:1"), "nobody:1")
 		require.ErrorContains(t, <-at.closed, "nobody:1")
 
 		at = newEnd()
-		l, enough := line.New(1000, at), errors.New("enough")
-		l.Dial(never{}, "b:1")
-		l.Close(enough)
+		c, enough := framing.New(1000, at), errors.New("enough")
+		c.Dial(never{}, "b:1")
+		c.Close(enough)
 		require.Equal(t, enough, <-at.closed)
 	})
 }

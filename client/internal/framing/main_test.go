@@ -1,4 +1,4 @@
-package line_test
+package framing_test
 
 import (
 	"testing"

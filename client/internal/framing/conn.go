@@ -1,0 +1,257 @@
+package framing
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/remote/transport"
+)
+
+const (
+	lengthSize = 4
+	keepMax    = 64 << 10 // larger buffers are released when they are empty
+)
+
+var (
+	errEnded  = errors.New("the other end closed the connection")
+	errExited = errors.New("the decoder of a message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
+)
+
+// Handler gets what happens on a connection. Its calls don't overlap.
+type Handler interface {
+	// Frame handles one frame, which is valid during the call only. Nothing more is read
+	// while it runs. An error closes the connection.
+	Frame(frame []byte) error
+	// Closed reports the end of the connection, and why it ended.
+	Closed(cause error)
+}
+
+// Conn is one end of a connection. Make one with [New]. Its methods are safe for concurrent
+// use.
+type Conn struct {
+	handler  Handler
+	received atomic.Uint64
+	frameMax atomic.Int64
+	in       []byte // the beginning of a frame; used by Data only
+	// idle is true while the last frame that came was alone, and nothing has been sent since.
+	// Then no other frame is about to follow, and waking a goroutine takes longer than writing.
+	idle atomic.Bool
+
+	mu               sync.Mutex
+	stream           transport.Conn // nil: not connected yet
+	cancel           func()         // ends the attempt to connect
+	out              []byte         // waits for the transport
+	writing          []byte         // is being written
+	pieces           [1][]byte      // the bytes of writing, for the transport to consume
+	cause            error          // why the connection was closed here
+	closeWhenWritten bool           // it ends when everything is written
+}
+
+// New returns a Conn without a stream. What is sent on it waits for one.
+func New(frameMax int, h Handler) *Conn {
+	c := &Conn{handler: h}
+	c.Limit(frameMax)
+	return c
+}
+
+// Limit sets the size of the largest frame that is accepted.
+func (c *Conn) Limit(frameMax int) { c.frameMax.Store(int64(frameMax)) }
+
+// Dial opens a stream to addr.
+func (c *Conn) Dial(t transport.Transport, addr string) {
+	cancel := t.Dial(addr, func(stream transport.Conn, err error) {
+		if err != nil {
+			c.Closed(err)
+			return
+		}
+		c.Attach(stream)
+	})
+	c.mu.Lock()
+	c.cancel = cancel
+	ended := c.cause != nil
+	c.mu.Unlock()
+	if ended {
+		cancel()
+	}
+}
+
+// Attach uses a stream that was accepted or dialed.
+func (c *Conn) Attach(stream transport.Conn) {
+	c.mu.Lock()
+	c.stream = stream
+	ended := c.cause != nil
+	c.mu.Unlock()
+	stream.Start(c)
+	if ended {
+		stream.Close()
+		return
+	}
+	stream.Flush()
+}
+
+func (c *Conn) closed() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.cause != nil
+}
+
+// Send sends a frame. After the end of the connection it does nothing.
+func (c *Conn) Send(frame []byte) {
+	c.Put(frame)
+	c.Flush()
+}
+
+// Put adds a frame to those that the next [Conn.Flush] sends.
+func (c *Conn) Put(frame []byte) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.cause == nil && !c.closeWhenWritten {
+		c.out = binary.BigEndian.AppendUint32(c.out, uint32(len(frame)))
+		c.out = append(c.out, frame...)
+	}
+}
+
+// Flush sends the frames that wait. It doesn't block.
+func (c *Conn) Flush() {
+	c.mu.Lock()
+	stream, nothing := c.stream, len(c.out) == 0
+	c.mu.Unlock()
+	if stream == nil || nothing {
+		return
+	}
+	if inline, ok := stream.(transport.InlineConn); ok && c.idle.Swap(false) {
+		inline.FlushInline()
+		return
+	}
+	stream.Flush()
+}
+
+// Waiting returns how many bytes the network hasn't taken yet.
+func (c *Conn) Waiting() int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.out) + len(c.writing)
+}
+
+// Received returns how many bytes have arrived. If it doesn't grow, the other end is silent.
+func (c *Conn) Received() uint64 { return c.received.Load() }
+
+// Close ends the connection at once. The first cause counts.
+func (c *Conn) Close(cause error) {
+	c.mu.Lock()
+	if c.cause == nil {
+		c.cause = cause
+	}
+	stream, cancel := c.stream, c.cancel
+	c.mu.Unlock()
+	switch {
+	case stream != nil:
+		stream.Close()
+	case cancel != nil:
+		cancel()
+	}
+}
+
+// CloseWritten ends the connection when everything that was sent is written.
+func (c *Conn) CloseWritten() {
+	c.mu.Lock()
+	c.closeWhenWritten = true
+	stream := c.stream
+	c.mu.Unlock()
+	if stream != nil {
+		stream.Flush()
+	}
+}
+
+// Data implements [transport.Handler].
+func (c *Conn) Data(b []byte) {
+	c.received.Add(uint64(len(b)))
+	if c.closed() {
+		return
+	}
+	c.in = append(c.in, b...)
+	cause := errExited
+	defer func() {
+		if cause != nil {
+			c.in = nil
+			c.Close(cause)
+		}
+	}()
+	cause = c.handleFrames()
+}
+
+// handleFrames passes the complete frames to the handler, and keeps the rest.
+func (c *Conn) handleFrames() error {
+	rest := c.in
+	for {
+		frame, after, err := c.next(rest)
+		if err == nil && frame != nil {
+			c.idle.Store(len(after) == 0 && len(rest) == len(c.in))
+			err = c.handler.Frame(frame)
+		}
+		if err != nil {
+			return err
+		}
+		if frame == nil {
+			break
+		}
+		rest = after
+	}
+	if c.in = append(c.in[:0], rest...); len(rest) == 0 && cap(c.in) > keepMax {
+		c.in = nil
+	}
+	return nil
+}
+
+// next returns the first frame in b, or nil if it isn't complete.
+func (c *Conn) next(b []byte) (frame, after []byte, err error) {
+	if len(b) < lengthSize {
+		return nil, b, nil
+	}
+	n, frameMax := int64(binary.BigEndian.Uint32(b)), c.frameMax.Load()
+	if n == 0 || n > frameMax {
+		return nil, nil, fmt.Errorf("a frame of %d bytes; from 1 to %d are allowed", n, frameMax)
+	}
+	if b = b[lengthSize:]; int64(len(b)) < n {
+		return nil, b, nil
+	}
+	return b[:n:n], b[n:], nil
+}
+
+// Outgoing implements [transport.Handler].
+func (c *Conn) Outgoing() [][]byte {
+	c.mu.Lock()
+	if cap(c.writing) > keepMax {
+		c.writing = nil
+	}
+	c.writing, c.out = c.out, c.writing[:0]
+	c.pieces[0] = c.writing
+	none := len(c.writing) == 0
+	ended := none && c.closeWhenWritten
+	stream := c.stream
+	c.mu.Unlock()
+	if ended {
+		stream.Close()
+	}
+	if none {
+		return nil
+	}
+	return c.pieces[:]
+}
+
+// Closed implements [transport.Handler].
+func (c *Conn) Closed(err error) {
+	c.mu.Lock()
+	if c.cause == nil {
+		if c.cause = err; err == nil {
+			c.cause = errEnded
+		}
+	}
+	cause := c.cause
+	c.out, c.writing = nil, nil
+	c.mu.Unlock()
+	c.handler.Closed(cause)
+}
