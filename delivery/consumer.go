@@ -34,7 +34,7 @@ type Delivery[M any] struct {
 // Confirming twice has no effect.
 func (d Delivery[M]) Confirm() {
 	if d.consumer != nil && d.consumer.confirm(d.number) {
-		d.consumer.pid.Tell(carryOn{})
+		d.consumer.pid.Tell(afterConfirm{})
 	}
 }
 
@@ -81,14 +81,14 @@ func consume[M any](ctx *actor.Context, name string, producer actor.Addressable,
 		if cfg.Window == 0 {
 			c.Growing()
 		}
-		return &consumer{core: c, producer: producer.PID(), retryEvery: cfg.retryEvery(), envelope: enclose[M], entity: flow != 0}
+		return &consumer{core: c, producer: producer.PID(), retryEvery: cfg.retryEvery(), wrap: newDelivery[M], entity: flow != 0}
 	}, stopOnFailure)
 }
 
 // typeOf returns the name by which producers and consumers compare their types.
 func typeOf[M any]() string { return reflect.TypeFor[M]().String() }
 
-func enclose[M any](d *core.Delivery, c *consumer) (any, error) {
+func newDelivery[M any](d *core.Delivery, c *consumer) (any, error) {
 	if problem, ok := d.Msg.(core.Problem); ok {
 		return nil, fmt.Errorf("message %d of %v can't be decoded: %s", d.ID, c.producer, problem)
 	}
@@ -99,13 +99,13 @@ func enclose[M any](d *core.Delivery, c *consumer) (any, error) {
 	return Delivery[M]{m, d.ID, d.Source, c, c.delivered}, nil
 }
 
-// envelope makes the Delivery of a message.
-type envelope func(d *core.Delivery, c *consumer) (any, error)
+// wrapFunc makes the Delivery of a message.
+type wrapFunc func(d *core.Delivery, c *consumer) (any, error)
 
 // Messages to the consumer from its own node.
 type (
-	tick    struct{}
-	carryOn struct{} // there is something to do after a confirmation
+	tick         struct{}
+	afterConfirm struct{} // there is something to do after a confirmation
 )
 
 // consumer is the actor that exchanges messages with the producer for its parent. A
@@ -114,7 +114,7 @@ type (
 type consumer struct {
 	producer   actor.PID
 	retryEvery time.Duration
-	envelope   envelope
+	wrap       wrapFunc
 	entity     bool // the parent is an entity, which gets the messages of a producer in order
 	pid        actor.PID
 	parent     actor.PID
@@ -138,7 +138,7 @@ func (c *consumer) PreStart(ctx *actor.Context) error {
 		ctx.Watch(c.producer)
 	}
 	ctx.Every(c.retryEvery, tick{})
-	c.do(ctx, func() { c.take(c.core.Tick()) })
+	c.update(ctx, func() { c.take(c.core.Tick()) })
 	return nil
 }
 
@@ -146,23 +146,23 @@ func (c *consumer) PreStart(ctx *actor.Context) error {
 func (c *consumer) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case core.Joined, core.Refused, core.Dismissed, core.Gone, core.Items:
-		c.do(ctx, func() { c.take(c.core.Step(m)) })
-	case carryOn:
-		c.do(ctx, func() {})
+		c.update(ctx, func() { c.take(c.core.Step(m)) })
+	case afterConfirm:
+		c.update(ctx, func() {})
 	case tick:
-		c.do(ctx, func() {
+		c.update(ctx, func() {
 			c.deliver(c.waiting)
 			c.take(c.core.Tick())
 		})
 	case actor.Terminated:
-		c.do(ctx, func() { c.ending = true })
+		c.update(ctx, func() { c.ending = true })
 	default:
 		ctx.Unhandled()
 	}
 }
 
-// do changes the state, and carries out what follows.
-func (c *consumer) do(ctx *actor.Context, change func()) {
+// update changes the state, and carries out what follows.
+func (c *consumer) update(ctx *actor.Context, change func()) {
 	failure, done := c.report(ctx, change)
 	switch {
 	case failure != nil:
@@ -205,7 +205,7 @@ func (c *consumer) confirm(number uint64) bool {
 	return len(c.reports) > 0 || c.failure != nil || c.ending && !c.core.Busy()
 }
 
-// take delivers the next message, and keeps the rest of the core's output for do. The caller
+// take delivers the next message, and keeps the rest of the core's output for update. The caller
 // must hold mu.
 func (c *consumer) take(out core.Result) {
 	c.reports = append(c.reports, out.Sends...)
@@ -216,7 +216,7 @@ func (c *consumer) take(out core.Result) {
 	case next == nil:
 	default:
 		c.delivered, c.stream, c.seq = c.delivered+1, next.Stream, next.Seq
-		d, err := c.envelope(next, c)
+		d, err := c.wrap(next, c)
 		if err != nil {
 			c.failure = err
 			return

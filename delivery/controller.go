@@ -46,18 +46,18 @@ type controller struct {
 	pid      actor.PID
 	entities entities // nil: the consumers join by themselves
 
-	mu         sync.Mutex // guards the fields below
-	core       *core.Producer[actor.PID]
-	queue      *queue          // nil: messages are only in memory
-	waking     bool            // the actor will be told to carry out the core's output
-	senders    []*waiter       // wait for demand, in order
-	flushing   []*waiter       // wait until all messages are confirmed
-	notes      map[uint64]note // who wants to know what becomes of messages, by ID
-	subscriber actor.PID
-	wanting    bool  // the subscriber must be told of the next demand
-	closed     error // why it takes no more messages, or nil
-	closing    bool  // Close was called
-	ended      bool  // its actor has stopped
+	mu           sync.Mutex // guards the fields below
+	core         *core.Producer[actor.PID]
+	queue        *queue                 // nil: messages are only in memory
+	wakePending  bool                   // the actor will be told to carry out the core's output
+	senders      []*waiter              // wait for demand, in order
+	flushing     []*waiter              // wait until all messages are confirmed
+	outcomes     map[uint64]outcomeFunc // who wants to know what becomes of messages, by ID
+	subscriber   actor.PID
+	demandWanted bool  // the subscriber must be told of the next demand
+	closed       error // why it takes no more messages, or nil
+	closing      bool  // Close was called
+	ended        bool  // its actor has stopped
 }
 
 // entities returns the ref to the entity with an id.
@@ -76,7 +76,7 @@ func newController(parent actor.Spawner, name string, settings core.Settings, d 
 		return nil, err
 	}
 	settings.Source = d.ID
-	c := &controller{sys: sys, entities: entities, core: core.NewProducer[actor.PID](settings), notes: map[uint64]note{}}
+	c := &controller{sys: sys, entities: entities, core: core.NewProducer[actor.PID](settings), outcomes: map[uint64]outcomeFunc{}}
 	if d.Store != nil {
 		c.queue = &queue{cfg: d}
 		if c.queue.numbering, err = numberingOf(sys); err != nil {
@@ -99,16 +99,16 @@ func systemOf(parent actor.Spawner) (*actor.System, error) {
 	return nil, errors.New("there is no parent: give the system or an actor's Context")
 }
 
-// note is called, once, when the fate of a message is known.
-type note func(id uint64, err error)
+// outcomeFunc is called, once, when the outcome of a message is known.
+type outcomeFunc func(id uint64, err error)
 
-// waiter is a goroutine that waits. If it is a sender, item, msg and note are set.
+// waiter is a goroutine that waits. If it is a sender, item, msg and outcome are set.
 type waiter struct {
-	item core.Item
-	msg  any
-	note note
-	done actor.Latch
-	err  error
+	item    core.Item
+	msg     any
+	outcome outcomeFunc
+	done    actor.Latch
+	err     error
 }
 
 func (w *waiter) end(err error) {
@@ -128,8 +128,8 @@ func (c *controller) check(entity string, msg any) (err error) {
 }
 
 // sender returns the waiter for a message.
-func (c *controller) sender(entity string, msg any, n note) (w *waiter, err error) {
-	w = &waiter{item: core.Item{Entity: entity, Ack: n != nil, Msg: msg}, msg: msg, note: n}
+func (c *controller) sender(entity string, msg any, n outcomeFunc) (w *waiter, err error) {
+	w = &waiter{item: core.Item{Entity: entity, Ack: n != nil, Msg: msg}, msg: msg, outcome: n}
 	if c.queue != nil {
 		w.item.Msg, err = encode(c.sys, msg) // consumers get what is stored
 	}
@@ -141,8 +141,8 @@ var errNil = errors.New("the message is nil")
 // wake tells the actor to carry out the core's output. If the system is short of memory and
 // drops the message, the next report of a consumer does the same. The caller must hold mu.
 func (c *controller) wake() {
-	if !c.waking {
-		c.waking = c.pid.TryTell(wakeUp{}) == nil // never blocks: the mailbox has no bound
+	if !c.wakePending {
+		c.wakePending = c.pid.TryTell(wakeUp{}) == nil // never blocks: the mailbox has no bound
 	}
 }
 
@@ -153,19 +153,19 @@ func (c *controller) accept(w *waiter) bool {
 		return false
 	}
 	w.item.ID = id
-	if w.note != nil {
-		c.notes[id] = w.note
+	if w.outcome != nil {
+		c.outcomes[id] = w.outcome
 	}
 	if c.queue != nil {
-		c.queue.fresh = append(c.queue.fresh, w) // it goes on when the message is stored
+		c.queue.unstored = append(c.queue.unstored, w) // it goes on when the message is stored
 	} else {
 		w.end(nil)
 	}
 	return true
 }
 
-// pass sends a message without a waiter, if it needn't be stored and nobody is before it.
-func (c *controller) pass(entity string, msg any) bool {
+// sendDirect sends a message without a waiter, if it needn't be stored and nobody is before it.
+func (c *controller) sendDirect(entity string, msg any) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.queue != nil || c.closed != nil || len(c.senders) > 0 {
@@ -178,11 +178,11 @@ func (c *controller) pass(entity string, msg any) bool {
 	return ok
 }
 
-func (c *controller) send(ctx context.Context, entity string, msg any, n note) error {
+func (c *controller) send(ctx context.Context, entity string, msg any, n outcomeFunc) error {
 	if err := c.check(entity, msg); err != nil {
 		return err
 	}
-	if n == nil && c.pass(entity, msg) {
+	if n == nil && c.sendDirect(entity, msg) {
 		return nil
 	}
 	w, err := c.sender(entity, msg, n)
@@ -251,7 +251,7 @@ func (c *controller) admit() {
 	})
 }
 
-func (c *controller) trySend(entity string, msg any, n note) (id uint64, err error) {
+func (c *controller) trySend(entity string, msg any, n outcomeFunc) (id uint64, err error) {
 	if err := c.check(entity, msg); err != nil {
 		return 0, err
 	}
@@ -266,7 +266,7 @@ func (c *controller) trySend(entity string, msg any, n note) (id uint64, err err
 	}
 	first := !slices.ContainsFunc(c.senders, func(o *waiter) bool { return o.item.Entity == entity })
 	ok := first && c.accept(w)
-	c.wanting = c.wanting || !ok || c.core.Full()
+	c.demandWanted = c.demandWanted || !ok || c.core.Full()
 	if !ok {
 		return 0, ErrNoDemand
 	}
@@ -285,7 +285,7 @@ func (c *controller) trySendConfirmed(entity string, msg any, to actor.Addressab
 func (c *controller) subscribe(who actor.PID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.subscriber, c.wanting = who, true
+	c.subscriber, c.demandWanted = who, true
 	if c.closed == nil {
 		c.wake()
 	}

@@ -26,12 +26,12 @@ type (
 		change core.Change
 	}
 	written struct {
-		number uint64
-		taken  bool // nothing was stored, because another producer has written to the queue
+		number   uint64
+		conflict bool // nothing was stored, because another producer has written to the queue
 	}
 )
 
-var errTaken = fmt.Errorf("%w: another producer has stored messages under the same Durable.ID; "+
+var errConflict = fmt.Errorf("%w: another producer has stored messages under the same Durable.ID; "+
 	"give each producer its own ID, or set Durable.Epoch so that a successor fences its predecessor", persistence.ErrConflict)
 
 var errOtherKind = fmt.Errorf("%w: it has unconfirmed messages of the other kind of producer (NewProducer or NewEntityProducer), "+
@@ -57,7 +57,7 @@ func (q storedQueue) Decide(b core.Backlog, command any) persistence.Effect[core
 		// Messages after those that the producer knows of are its own only if they are exactly this
 		// write, which was in doubt or is repeated.
 		if b.Last > m.after && (q.conflict.Load() || !b.EndsWith(m.change.Sent)) {
-			return persistence.Reply(q.None(), m, written{number: m.number, taken: true})
+			return persistence.Reply(q.None(), m, written{number: m.number, conflict: true})
 		}
 		effect := q.None()
 		if news := b.News(m.change); !news.IsEmpty() {
@@ -86,11 +86,11 @@ type queue struct {
 	numbering *numbering
 	last      uint64    // the ID of the last message in the store
 	ref       actor.PID // of the storedQueue
-	fresh     []*waiter // accepted and not stored yet, by ID
+	unstored  []*waiter // accepted and not stored yet, by ID
 	confirmed []uint64  // confirmed, which isn't stored yet
 	pending   any       // the command that has no answer yet
 	number    uint64    // of the last write
-	waits     int       // ticks since the command was sent
+	ticks     int       // ticks since the command was sent
 
 	// failure is the last failure of its actor since an answer. It needs no lock.
 	failure atomic.Pointer[error]
@@ -131,7 +131,7 @@ func (q *queue) spawn(ctx *actor.Context) (err error) {
 
 // idle reports whether everything is stored.
 func (q *queue) idle() bool {
-	return q == nil || q.pending == nil && len(q.fresh)+len(q.confirmed) == 0
+	return q == nil || q.pending == nil && len(q.unstored)+len(q.confirmed) == 0
 }
 
 // next returns the next command, or nil if there is nothing to store or the last one has no
@@ -143,24 +143,24 @@ func (q *queue) next() any {
 	q.number++
 	n := min(len(q.confirmed), confirmedMax)
 	w := write{number: q.number, after: q.last, change: core.Change{Confirmed: q.confirmed[:n:n]}}
-	for size, at := 0, 0; at < len(q.fresh) && size < writeMax; at++ {
-		item := q.fresh[at].item
+	for size, at := 0, 0; at < len(q.unstored) && size < writeMax; at++ {
+		item := q.unstored[at].item
 		w.change.Sent = append(w.change.Sent, item)
 		size += len(item.Msg.(core.Stored))
 	}
-	q.confirmed, q.pending, q.waits = q.confirmed[n:], w, 0
+	q.confirmed, q.pending, q.ticks = q.confirmed[n:], w, 0
 	return w
 }
 
-// again returns the command that has had no answer for too long, or nil.
-func (q *queue) again() any {
+// retry returns the command that has had no answer for too long, or nil.
+func (q *queue) retry() any {
 	if q == nil || q.pending == nil {
 		return nil
 	}
-	if q.waits++; q.waits < answerTicks {
+	if q.ticks++; q.ticks < answerTicks {
 		return nil
 	}
-	q.waits = 0
+	q.ticks = 0
 	return q.pending
 }
 
@@ -175,7 +175,7 @@ func (q *queue) stored(number uint64) (done []*waiter) {
 		q.last = w.change.Sent[n-1].ID
 	}
 	q.failure.Store(nil)
-	done, q.fresh, q.pending = q.fresh[:n:n], q.fresh[n:], nil
+	done, q.unstored, q.pending = q.unstored[:n:n], q.unstored[n:], nil
 	return done
 }
 

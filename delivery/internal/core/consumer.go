@@ -14,15 +14,15 @@ type Consumer struct {
 	source  string // the name of the producer's stored queue, if it has one
 	shared  bool   // other consumers could take the messages, too
 
-	ready     [][]Item        // arrived in order and not delivered yet, as they came
-	early     map[uint64]Item // arrived after one that is missing, by number
-	front     uint64          // everything up to here has arrived
-	last      uint64          // the highest number that has arrived
-	confirmed uint64
-	asked     uint64 // the missing number that was asked for last
-	quiet     bool   // nothing has arrived since the last tick
+	ready      [][]Item        // arrived in order and not delivered yet, as they came
+	outOfOrder map[uint64]Item // arrived after one that is missing, by number
+	contiguous uint64          // everything up to here has arrived
+	last       uint64          // the highest number that has arrived
+	confirmed  uint64
+	asked      uint64 // the missing number that was asked for last
+	quiet      bool   // nothing has arrived since the last tick
 
-	room    uint64 // the current window
+	current uint64 // the current window
 	size    int    // bytes of a large message
 	granted uint64 // the producer may send up to here
 	before  uint64 // what was granted before that
@@ -78,9 +78,9 @@ func (c *Consumer) reset(s Stream) {
 	if c.stream = s; s == (Stream{}) {
 		c.attempt++
 	}
-	c.ready, c.early = nil, map[uint64]Item{}
-	c.front, c.last, c.confirmed, c.asked, c.quiet = 0, 0, 0, 0, false
-	c.room, c.granted, c.before, c.size = c.window, c.window, c.window, 0
+	c.ready, c.outOfOrder = nil, map[uint64]Item{}
+	c.contiguous, c.last, c.confirmed, c.asked, c.quiet = 0, 0, 0, 0, false
+	c.current, c.granted, c.before, c.size = c.window, c.window, c.window, 0
 }
 
 // Busy reports whether a delivery waits for its confirmation.
@@ -130,28 +130,28 @@ func (c *Consumer) take(m Items, out *Result) {
 	}
 	c.quiet = false
 	c.size = max(c.size, m.Size/len(m.Items))
-	if m.Seq == c.front+1 && len(c.early) == 0 && m.last() <= c.granted { // the usual case
-		c.front, c.last = m.last(), m.last()
+	if m.Seq == c.contiguous+1 && len(c.outOfOrder) == 0 && m.last() <= c.granted { // the usual case
+		c.contiguous, c.last = m.last(), m.last()
 		c.ready = append(c.ready, m.Items)
 	} else {
 		for at, i := range m.Items {
 			c.arrive(m.Seq+uint64(at), i)
 		}
 	}
-	if c.gap() && c.asked != c.front+1 {
+	if c.gap() && c.asked != c.contiguous+1 {
 		c.ask(out)
 	}
 	c.deliver(out)
 }
 
 func (c *Consumer) arrive(seq uint64, i Item) {
-	if seq <= c.front || seq > c.granted {
+	if seq <= c.contiguous || seq > c.granted {
 		return
 	}
-	c.early[seq], c.last = i, max(c.last, seq)
-	for next, ok := c.early[c.front+1]; ok; next, ok = c.early[c.front+1] {
-		c.front++
-		delete(c.early, c.front)
+	c.outOfOrder[seq], c.last = i, max(c.last, seq)
+	for next, ok := c.outOfOrder[c.contiguous+1]; ok; next, ok = c.outOfOrder[c.contiguous+1] {
+		c.contiguous++
+		delete(c.outOfOrder, c.contiguous)
 		c.ready = append(c.ready, []Item{next})
 	}
 }
@@ -163,7 +163,7 @@ func (c *Consumer) Confirm(s Stream, seq uint64) (out Result) {
 		return out
 	}
 	if c.busy = false; s == c.stream {
-		c.pass(c.delivered.Ack, &out)
+		c.advance(c.delivered.Ack, &out)
 	}
 	c.deliver(&out)
 	return out
@@ -185,7 +185,7 @@ func (c *Consumer) deliver(out *Result) {
 			c.ready = slices.Delete(c.ready, 0, 1)
 		}
 		if i.Skip {
-			c.pass(i.Ack, out)
+			c.advance(i.Ack, out)
 			continue
 		}
 		c.busy, c.delivered = true, Delivery{c.stream, c.confirmed + 1, c.source, i}
@@ -193,15 +193,15 @@ func (c *Consumer) deliver(out *Result) {
 	}
 }
 
-// pass counts a message as confirmed. It reports that at once if the producer waits for
+// advance counts a message as confirmed. It reports that at once if the producer waits for
 // it or has nothing more on its way, and otherwise after every half window.
-func (c *Consumer) pass(ack bool, out *Result) {
+func (c *Consumer) advance(ack bool, out *Result) {
 	c.confirmed++
-	idle := c.front == c.confirmed
+	idle := c.contiguous == c.confirmed
 	if idle {
 		c.grow()
 	}
-	if ack || idle || c.confirmed+c.room >= c.granted+(c.room+1)/2 {
+	if ack || idle || c.confirmed+c.current >= c.granted+(c.current+1)/2 {
 		c.pull(out, 0, 0)
 	}
 }
@@ -209,26 +209,26 @@ func (c *Consumer) pass(ack bool, out *Result) {
 // grow doubles the window if the consumer is idle although the producer has sent all that it
 // was allowed before the last report, which is probably still on its way.
 func (c *Consumer) grow() {
-	if !c.growing || c.front < c.before {
+	if !c.growing || c.contiguous < c.before {
 		return
 	}
 	most := uint64(growMax)
 	if c.shared {
 		most = sharedMax
 	}
-	c.room = max(c.window, min(2*c.room, most, uint64(growSize/max(c.size, 1))))
+	c.current = max(c.window, min(2*c.current, most, uint64(growSize/max(c.size, 1))))
 }
 
 // gap reports whether a message is missing before one that has arrived.
-func (c *Consumer) gap() bool { return c.last > c.front }
+func (c *Consumer) gap() bool { return c.last > c.contiguous }
 
 // ask asks for the first messages that are missing: those of the gap or, without one, all
 // that the producer has sent since.
 func (c *Consumer) ask(out *Result) {
-	from, before := c.front+1, uint64(0)
+	from, before := c.contiguous+1, uint64(0)
 	if c.gap() {
 		for before = from + 1; before <= c.last; before++ {
-			if _, ok := c.early[before]; ok {
+			if _, ok := c.outOfOrder[before]; ok {
 				break
 			}
 		}
@@ -238,7 +238,7 @@ func (c *Consumer) ask(out *Result) {
 }
 
 func (c *Consumer) pull(out *Result, from, before uint64) {
-	if upTo := c.confirmed + c.room; upTo > c.granted {
+	if upTo := c.confirmed + c.current; upTo > c.granted {
 		c.before, c.granted = c.granted, upTo
 	}
 	out.Sends = append(out.Sends, Pull{Stream: c.stream, Confirmed: c.confirmed, UpTo: c.granted, From: from, Before: before})

@@ -65,8 +65,8 @@ type Invitation struct {
 	Tries int
 }
 
-// pause returns how many ticks to wait after so many invitations without success.
-func pause(tries int) int { return 1 << min(tries, tryMax) }
+// inviteBackoff returns how many ticks to wait after so many invitations without success.
+func inviteBackoff(tries int) int { return 1 << min(tries, tryMax) }
 
 func (p *Producer[P]) invite(f *flow[P]) {
 	if !p.forEntities() {
@@ -74,7 +74,7 @@ func (p *Producer[P]) invite(f *flow[P]) {
 	}
 	f.wait = keepAlive
 	if len(f.streams) == 0 {
-		f.wait = pause(f.tries)
+		f.wait = inviteBackoff(f.tries)
 		f.tries++
 	}
 	p.out.Invitations = append(p.out.Invitations, Invitation{f.entity, Invite{p.cfg.ID, f.number, p.cfg.Type}, f.tries})

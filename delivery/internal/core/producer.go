@@ -257,7 +257,7 @@ func (p *Producer[P]) Ended(peer P) {
 		if f.tries == 0 {
 			p.invite(f)
 		} else { // it has confirmed nothing, so perhaps it can't
-			f.wait = pause(f.tries)
+			f.wait = inviteBackoff(f.tries)
 		}
 	}
 	p.assign(f)

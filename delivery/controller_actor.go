@@ -18,9 +18,9 @@ type (
 // tickEvery is the time between the ticks of a producer that sends to entities or is durable.
 const tickEvery = time.Second
 
-// unanswered is how many invitations an entity may leave without an answer before that is
+// unansweredMax is how many invitations an entity may leave without an answer before that is
 // logged: about half a minute.
-const unanswered = 6
+const unansweredMax = 6
 
 // controllerActor exchanges messages with the consumers.
 type controllerActor struct{ *controller }
@@ -42,26 +42,26 @@ func (c controllerActor) PreStart(ctx *actor.Context) error {
 func (c controllerActor) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case wakeUp:
-		c.do(ctx, func() { c.waking = false })
+		c.update(ctx, func() { c.wakePending = false })
 	case core.Join:
 		ctx.Watch(ctx.Sender()) // a consumer that has ended is reported at once
-		c.do(ctx, func() { c.core.Join(ctx.Sender(), m) })
+		c.update(ctx, func() { c.core.Join(ctx.Sender(), m) })
 	case core.Pull:
-		c.do(ctx, func() { c.core.Pull(ctx.Sender(), m) })
+		c.update(ctx, func() { c.core.Pull(ctx.Sender(), m) })
 	case producerTick:
 		c.tick(ctx)
 	case loaded:
 		if slices.ContainsFunc(m.items, func(i core.Item) bool { return (i.Entity == "") != (c.entities == nil) }) {
-			c.lostQueue(ctx, errOtherKind)
+			c.queueFailed(ctx, errOtherKind)
 			return
 		}
-		c.do(ctx, func() { c.restore(ctx, m) })
+		c.update(ctx, func() { c.restore(ctx, m) })
 	case written:
-		if m.taken {
-			c.lostQueue(ctx, errTaken)
+		if m.conflict {
+			c.queueFailed(ctx, errConflict)
 			return
 		}
-		c.do(ctx, func() { c.stored(ctx, m) })
+		c.update(ctx, func() { c.stored(ctx, m) })
 	case actor.Failure: // the next ticks repeat the write
 		ctx.Log().Warn().Str("queue", c.queue.cfg.ID).Err(m.Err).Msg("messages could not be stored")
 	case actor.Terminated:
@@ -70,10 +70,10 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 			if failure := c.queue.failure.Load(); failure != nil {
 				cause = *failure
 			}
-			c.lostQueue(ctx, cause)
+			c.queueFailed(ctx, cause)
 			return
 		}
-		c.do(ctx, func() { c.core.Ended(m.Ref) })
+		c.update(ctx, func() { c.core.Ended(m.Ref) })
 	default:
 		ctx.Unhandled()
 	}
@@ -81,9 +81,9 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 
 func (c controllerActor) tick(ctx *actor.Context) {
 	var command any
-	c.do(ctx, func() {
+	c.update(ctx, func() {
 		c.core.Tick()
-		command = c.queue.again()
+		command = c.queue.retry()
 	})
 	if command != nil {
 		ctx.Tell(c.queue.ref, command)
@@ -117,8 +117,8 @@ func (c controllerActor) stored(ctx *actor.Context, m written) {
 	c.queue.numbering.used(c.queue.cfg.ID, c.queue.last, ctx.Now())
 }
 
-// lostQueue ends the producer, because its stored queue has another owner or can't be used.
-func (c controllerActor) lostQueue(ctx *actor.Context, cause error) {
+// queueFailed ends the producer, because its stored queue has another owner or can't be used.
+func (c controllerActor) queueFailed(ctx *actor.Context, cause error) {
 	err := fmt.Errorf("%w: its queue %q has stopped: %w", ErrClosed, c.queue.cfg.ID, cause)
 	c.mu.Lock()
 	c.closeSenders(err)
@@ -126,15 +126,15 @@ func (c controllerActor) lostQueue(ctx *actor.Context, cause error) {
 	ctx.Fail(err)
 }
 
-// do changes the state, and carries out what follows.
-func (c controllerActor) do(ctx *actor.Context, change func()) {
+// update changes the state, and carries out what follows.
+func (c controllerActor) update(ctx *actor.Context, change func()) {
 	c.mu.Lock()
 	change()
 	out := c.core.Take()
 	c.admit() // those who go on have more to send, and wake the actor for all of it
-	var notes []note
-	if len(c.notes) > 0 {
-		notes = c.taken(out.Confirmed)
+	var outcomes []outcomeFunc
+	if len(c.outcomes) > 0 {
+		outcomes = c.takeOutcomes(out.Confirmed)
 	}
 	var command any
 	if c.queue != nil {
@@ -143,9 +143,9 @@ func (c controllerActor) do(ctx *actor.Context, change func()) {
 	}
 	c.flushed()
 	subscriber, demand := c.subscriber, 0
-	if c.wanting && len(c.senders) == 0 && c.closed == nil && !subscriber.IsZero() {
+	if c.demandWanted && len(c.senders) == 0 && c.closed == nil && !subscriber.IsZero() {
 		demand = c.core.Demand("")
-		c.wanting = demand == 0
+		c.demandWanted = demand == 0
 	}
 	c.mu.Unlock()
 
@@ -156,9 +156,9 @@ func (c controllerActor) do(ctx *actor.Context, change func()) {
 		c.invite(ctx, i)
 	}
 	for _, s := range out.Sends {
-		c.carry(ctx, s)
+		c.sendTo(ctx, s)
 	}
-	for at, n := range notes {
+	for at, n := range outcomes {
 		if n != nil {
 			n(out.Confirmed[at], nil)
 		}
@@ -168,18 +168,18 @@ func (c controllerActor) do(ctx *actor.Context, change func()) {
 	}
 }
 
-// taken removes and returns the notes about messages. The caller must hold mu.
-func (c *controller) taken(ids []uint64) []note {
-	notes := make([]note, len(ids))
+// takeOutcomes removes and returns the callbacks for messages. The caller must hold mu.
+func (c *controller) takeOutcomes(ids []uint64) []outcomeFunc {
+	outcomes := make([]outcomeFunc, len(ids))
 	for at, id := range ids {
-		notes[at] = c.notes[id]
-		delete(c.notes, id)
+		outcomes[at] = c.outcomes[id]
+		delete(c.outcomes, id)
 	}
-	return notes
+	return outcomes
 }
 
 func (c controllerActor) invite(ctx *actor.Context, i core.Invitation) {
-	if i.Tries == unanswered {
+	if i.Tries == unansweredMax {
 		ctx.Log().Warn().Str("entity", i.Entity).Str("messages", i.Invite.Type).
 			Msg("an entity doesn't take its messages; it needs delivery.Accept for their type in the Options of its sharding.Config")
 	}
@@ -188,8 +188,8 @@ func (c controllerActor) invite(ctx *actor.Context, i core.Invitation) {
 	}
 }
 
-// carry sends a message to a consumer.
-func (c controllerActor) carry(ctx *actor.Context, s core.Send[actor.PID]) {
+// sendTo sends a message to a consumer.
+func (c controllerActor) sendTo(ctx *actor.Context, s core.Send[actor.PID]) {
 	m, ok := s.Msg.(core.Items)
 	switch {
 	case !ok:
@@ -197,20 +197,20 @@ func (c controllerActor) carry(ctx *actor.Context, s core.Send[actor.PID]) {
 	case s.To.IsLocal():
 		m.Items = slices.Clone(m.Items)
 		for at, i := range m.Items {
-			m.Items[at] = c.opened(i)
+			m.Items[at] = c.decoded(i)
 		}
 		ctx.Tell(s.To, m)
 	default:
-		c.ship(ctx, s.To, m)
+		c.sendRemote(ctx, s.To, m)
 	}
 }
 
-// shipMax is how many bytes of messages are sent together. A larger one travels alone.
-const shipMax = 128 << 10
+// batchMax is how many bytes of messages are sent together. A larger one travels alone.
+const batchMax = 128 << 10
 
-// ship sends messages to a consumer on another node. They are encoded here, so that one that
+// sendRemote sends messages to a consumer on another node. They are encoded here, so that one that
 // can't be is passed over, and doesn't hold up those behind it.
-func (c controllerActor) ship(ctx *actor.Context, to actor.PID, m core.Items) {
+func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Items) {
 	scope, first := c.sys.Scope(), 0
 	var b []byte
 	send := func(before, end int) {
@@ -225,7 +225,7 @@ func (c controllerActor) ship(ctx *actor.Context, to actor.PID, m core.Items) {
 			skipped := i.Skipped()
 			b, _ = skipped.Append(scope, b) // has nothing that could fail
 		}
-		if at > first && len(b) > shipMax {
+		if at > first && len(b) > batchMax {
 			send(at, start)
 		}
 	}
@@ -238,8 +238,8 @@ func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, er
 	ctx.System().Drop(to, i.Msg, ctx.Self(), actor.DropEncode)
 	id := i.ID
 	c.mu.Lock()
-	n := c.notes[id]
-	delete(c.notes, id)
+	n := c.outcomes[id]
+	delete(c.outcomes, id)
 	c.core.Skip(to, id)
 	c.mu.Unlock()
 	if n != nil {
@@ -247,8 +247,8 @@ func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, er
 	}
 }
 
-// opened decodes a stored message for a consumer of this node.
-func (c controllerActor) opened(i core.Item) core.Item {
+// decoded decodes a stored message for a consumer of this node.
+func (c controllerActor) decoded(i core.Item) core.Item {
 	if body, ok := i.Msg.(core.Stored); ok {
 		var err error
 		if i.Msg, _, err = c.sys.Registry().Read(c.sys.Scope(), body); err != nil {
@@ -268,14 +268,14 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 	for _, i := range left {
 		ids = append(ids, i.ID)
 	}
-	notes := c.taken(ids)
+	outcomes := c.takeOutcomes(ids)
 	var lost []any
 	if c.queue != nil {
-		for _, w := range c.queue.fresh {
+		for _, w := range c.queue.unstored {
 			lost = append(lost, w.msg)
 			w.end(c.closed)
 		}
-		c.queue.fresh = nil
+		c.queue.unstored = nil
 	} else {
 		for _, i := range left {
 			if !i.Skip {
@@ -290,7 +290,7 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 	for _, msg := range lost {
 		ctx.System().Drop(ctx.Self(), msg, actor.PID{}, actor.DropStopped)
 	}
-	for at, n := range notes {
+	for at, n := range outcomes {
 		if n != nil {
 			n(ids[at], why)
 		}
