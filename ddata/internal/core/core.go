@@ -45,7 +45,7 @@ type Core struct {
 	weak    []membership.Node // those that aren't up yet, as far as this node knows
 	members []membership.Node // these and this node, those that aren't up yet, and those of other zones, sorted
 	entries treap.Map[*entry]
-	news    news         // deltas not sent to the others yet
+	deltas  deltaBuffer  // deltas not sent to the others yet
 	ops     []*operation // by ascending number
 	unsent  []*operation // those that Flush will ask other nodes about
 	// requests are what other nodes were asked, by ascending number.
@@ -55,25 +55,25 @@ type Core struct {
 	gossip   time.Time         // when the next comparison is due
 	source   membership.Node   // the node from which a new node copies the data
 	pulled   bool              // all data has been copied
-	fresh    []membership.Node // peers that were as new as this node when it asked them
+	newPeers []membership.Node // peers that were as new as this node when it asked them
 	after    string            // the last key copied so far
 	asked    time.Time         // when the current page was requested
 
-	past      crdt.Past // the former replicas to which values refer
-	inventory inventory
-	census    *census // nil: none
-	promised  uint64  // the set of the last census that this node has answered
-	abroad    abroad
-	disk      disk
-	limits    []*limited
+	retired   crdt.RetiredSets // the retired replicas to which values refer
+	scan      replicaScan
+	round     *pruneRound // nil: none
+	promised  uint64      // the set of the last pruning round that this node has answered
+	crossZone crossZone
+	store     storeState
+	limits    []*expiryState
 	sizes     sizes
 }
 
 // New returns the core of a node without data.
 func New(cfg Config) *Core {
-	c := &Core{cfg: cfg, disk: disk{records: map[string]stored{}}}
+	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}}}
 	for _, e := range cfg.Expire {
-		c.limits = append(c.limits, &limited{Expiry: e})
+		c.limits = append(c.limits, &expiryState{Expiry: e})
 	}
 	return c
 }
@@ -135,8 +135,8 @@ type Members struct {
 	Joining []membership.Node
 	// Zones are the other zones.
 	Zones []Zone
-	// Envoys are the nodes that exchange data with them, oldest first.
-	Envoys []membership.Node
+	// Gateways are the nodes that exchange data with them, oldest first.
+	Gateways []membership.Node
 	// ZonesUnknown says that there are other zones, but that this node hasn't heard of any yet.
 	ZonesUnknown bool
 }
@@ -145,12 +145,12 @@ type Members struct {
 func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	c.up, c.peers, c.leaving, c.weak = m.Up, slices.Clone(m.Peers), slices.Clone(m.Leaving), slices.Concat(m.Weak, m.Joining)
 	slices.SortFunc(c.peers, membership.Node.Compare)
-	exports := c.abroad.exports
-	c.abroad = abroadOf(m)
-	c.abroad.exports = exports
-	c.members = slices.Concat(m.Peers, m.Weak, m.Joining, []membership.Node{c.cfg.Self}, c.abroad.nodes)
+	exports := c.crossZone.exports
+	c.crossZone = crossZoneOf(m)
+	c.crossZone.exports = exports
+	c.members = slices.Concat(m.Peers, m.Weak, m.Joining, []membership.Node{c.cfg.Self}, c.crossZone.nodes)
 	slices.SortFunc(c.members, membership.Node.Compare)
-	c.census = nil
+	c.round = nil
 	if !slices.Contains(c.peers, c.source) {
 		c.source = membership.Node{}
 	}
@@ -201,42 +201,42 @@ func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Lev
 	if err := c.merge(now, delta, true, &out); err != nil {
 		return 0, true, out, err
 	}
-	c.pass(c.cfg.Self, delta)
+	c.forward(c.cfg.Self, delta)
 	if !level.Local() || c.durable(delta.Key) {
 		op = c.begin(now, &operation{deadline: deadline, level: level, key: delta.Key, writing: true, version: c.version(delta.Key)}, &out)
 	}
-	c.announce(delta)
+	c.buffer(delta)
 	return op, true, out, nil
 }
 
 // Unsent reports whether Flush has something to send, and whether an operation waits for it.
 func (c *Core) Unsent() (any, awaited bool) {
 	awaited = len(c.unsent) > 0
-	return awaited || len(c.news.items) > 0, awaited
+	return awaited || len(c.deltas.items) > 0, awaited
 }
 
-// announce adds a delta to those that Flush sends.
-func (c *Core) announce(delta Item) {
+// buffer adds a delta to those that Flush sends.
+func (c *Core) buffer(delta Item) {
 	if len(c.peers)+len(c.weak)+len(c.unsent) == 0 {
 		return // nodes that come later copy everything
 	}
-	c.news.add(delta, &c.past)
+	c.deltas.add(delta, &c.retired)
 }
 
 // Flush sends everything that is new: the deltas to all nodes, and the reads.
 func (c *Core) Flush(now time.Time) (out Output) {
-	items, from := c.news.take(), 0
+	items, from := c.deltas.take(), 0
 	var b []byte // measures them
 	for at, i := range items {
 		// Answers about durable keys wait for the store, so these travel apart.
 		if at > from && (len(b) >= pageBytes || c.durable(i.Key) != c.durable(items[from].Key)) {
-			c.spread(now, items[from:at:at], &out)
+			c.broadcast(now, items[from:at:at], &out)
 			from, b = at, b[:0]
 		}
 		b = i.append(b)
 	}
 	if from < len(items) {
-		c.spread(now, items[from:], &out)
+		c.broadcast(now, items[from:], &out)
 	}
 	for _, o := range c.unsent {
 		if !o.writing && !o.ended {
@@ -249,24 +249,24 @@ func (c *Core) Flush(now time.Time) (out Output) {
 	return out
 }
 
-// spread sends deltas, sorted by key, to all nodes. If an operation waits for one of them, they
+// broadcast sends deltas, sorted by key, to all nodes. If an operation waits for one of them, they
 // are acknowledged.
-func (c *Core) spread(now time.Time, items []Item, out *Output) {
+func (c *Core) broadcast(now time.Time, items []Item, out *Output) {
 	var waiting []*operation
 	for _, o := range c.unsent {
 		if o.writing && !o.ended && o.request == nil && o.key <= items[len(items)-1].Key {
 			waiting = append(waiting, o)
 		}
 	}
-	silent := c.weak
+	unacknowledged := c.weak
 	if len(waiting) > 0 {
 		r := c.request(waiting...)
 		r.msg = Write{r.number, items}
 		c.ask(now, r, out)
 	} else {
-		silent = slices.Concat(c.peers, c.weak)
+		unacknowledged = slices.Concat(c.peers, c.weak)
 	}
-	for _, peer := range silent {
+	for _, peer := range unacknowledged {
 		out.send(peer, Changes{items})
 	}
 }
@@ -279,10 +279,10 @@ func (c *Core) merge(now time.Time, i Item, own bool, out *Output) error {
 		return nil
 	}
 	if !known {
-		e = &entry{Item: i, version: c.disk.records[i.Key].version + 1}
+		e = &entry{Item: i, version: c.store.records[i.Key].version + 1}
 		if i.Value == nil {
 			e.deleted = now
-		} else if whole, err := crdt.Whole(i.Value, &c.past); err != nil {
+		} else if whole, err := crdt.Whole(i.Value, &c.retired); err != nil {
 			return err
 		} else {
 			e.Value = whole
@@ -299,7 +299,7 @@ func (c *Core) merge(now time.Time, i Item, own bool, out *Output) error {
 		}
 		return nil
 	}
-	changed, err := e.merge(i, now, &c.past)
+	changed, err := e.merge(i, now, &c.retired)
 	if own && err == nil {
 		e.own++
 	}
@@ -310,12 +310,12 @@ func (c *Core) merge(now time.Time, i Item, own bool, out *Output) error {
 	return err
 }
 
-// take merges an item from another node.
-func (c *Core) take(now time.Time, from membership.Node, i Item, out *Output) error {
+// mergeRemote merges an item from another node.
+func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Output) error {
 	changed := len(out.Changed)
 	err := c.merge(now, i, false, out)
 	if len(out.Changed) > changed {
-		c.pass(from, i)
+		c.forward(from, i)
 	}
 	return err
 }
@@ -325,8 +325,8 @@ func (c *Core) take(now time.Time, from membership.Node, i Item, out *Output) er
 func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {
 	complete = true
 	for _, i := range items {
-		var unknown *crdt.UnknownPastError
-		err := c.take(now, from, i, out)
+		var unknown *crdt.UnknownSetError
+		err := c.mergeRemote(now, from, i, out)
 		switch {
 		case !errors.As(err, &unknown):
 			if err != nil {
@@ -334,7 +334,7 @@ func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *
 			}
 		case complete:
 			complete = false
-			askPast(from, err, out)
+			requestRetired(from, err, out)
 		}
 	}
 	return complete
@@ -358,7 +358,7 @@ func (c *Core) Tick(now time.Time) (out Output) {
 		c.gossip = now.Add(c.cfg.GossipEvery)
 		c.forget(now, &out)
 		c.checkSizes(&out)
-		c.takeInventory(now, &out)
+		c.scanReplicas(now, &out)
 		c.compare(now, &out)
 		c.compareZones(&out)
 	}
@@ -377,7 +377,7 @@ func (c *Core) forget(now time.Time, out *Output) {
 	}
 }
 
-// Step handles messages from another node. It ignores nodes that aren't members: see endCensus.
+// Step handles messages from another node. It ignores nodes that aren't members: see endPruning.
 // Messages that come too early are sent again.
 func (c *Core) Step(now time.Time, from membership.Node, msgs ...Message) (out Output) {
 	if _, ok := slices.BinarySearchFunc(c.members, from, membership.Node.Compare); !ok {
@@ -386,7 +386,7 @@ func (c *Core) Step(now time.Time, from membership.Node, msgs ...Message) (out O
 	for _, msg := range msgs {
 		c.step(now, from, msg, &out)
 	}
-	c.passImports(&out)
+	c.forwardImports(&out)
 	return out
 }
 
@@ -395,9 +395,9 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Changes:
 		c.mergeAll(now, from, m.Items, out)
 	case Imports:
-		exports := c.abroad.exports
+		exports := c.crossZone.exports
 		c.mergeAll(now, from, m.Items, out)
-		c.abroad.exports = exports // other zones have sent them
+		c.crossZone.exports = exports // other zones have sent them
 	case Sums:
 		c.answerSums(now, from, m, out)
 	case Write:
@@ -416,27 +416,27 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Found:
 		c.found(now, from, m, out)
 	case Digests:
-		c.answer(now, from, m, out)
+		c.answerDigests(now, from, m, out)
 	case Want:
 		out.send(from, Changes{c.items(m.Keys)})
 	case Pull:
 		out.send(from, c.page(m.After))
 	case Page:
-		c.turn(now, from, m, out)
+		c.mergePage(now, from, m, out)
 	case Count:
-		c.answerCensus(from, m, out)
+		c.answerCount(from, m, out)
 	case Counted:
 		c.counted(from, m, out)
 	case Prune:
 		if m.Set == c.promised {
 			c.prune(m.Set)
 		}
-	case WantPast:
-		if replicas, err := c.past.Get(m.Set); err == nil {
-			out.send(from, Past{replicas})
+	case WantRetired:
+		if replicas, err := c.retired.Get(m.Set); err == nil {
+			out.send(from, Retired{replicas})
 		}
-	case Past:
-		c.past.Add(m.Replicas)
+	case Retired:
+		c.retired.Add(m.Replicas)
 	}
 }
 
@@ -454,7 +454,7 @@ func (c *Core) items(keys []string) (items []Item) {
 	return items
 }
 
-func (c *Core) has(peer membership.Node) bool {
+func (c *Core) isPeer(peer membership.Node) bool {
 	_, ok := slices.BinarySearchFunc(c.peers, peer, membership.Node.Compare)
 	return ok
 }

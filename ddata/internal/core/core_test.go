@@ -423,7 +423,7 @@ func TestMessagesComeBackEqual(t *testing.T) {
 		core.Changes{Items: items}, core.Imports{Items: items}, core.Sums{Sums: []uint64{1, 2}}, core.Write{Request: 1, Items: items}, core.Written{Request: 2, Refused: []core.Refusal{{Key: "a", Why: "no"}}}, core.Read{Request: 3, Key: "a"},
 		core.Found{Request: 4, Known: true, Item: items[0]}, core.Found{Request: 5}, core.Digests{Part: 1, Parts: 2, Keys: []core.Digest{{Key: "a", Sum: 7}}},
 		core.Want{Keys: []string{"a", "b"}}, core.Pull{After: "a"}, core.Page{Items: items, More: true},
-		core.Count{Replicas: []crdt.Replica{1, 2}, Members: 3}, core.Counted{Set: 4, Trace: 5}, core.Prune{Set: 6}, core.WantPast{Set: 7}, core.Past{Replicas: []crdt.Replica{8}},
+		core.Count{Replicas: []crdt.Replica{1, 2}, Members: 3}, core.Counted{Set: 4, Trace: 5}, core.Prune{Set: 6}, core.WantRetired{Set: 7}, core.Retired{Replicas: []crdt.Replica{8}},
 	} {
 		name, b, err := reg.Encode(codec.Scope{Registry: reg}, nil, msg)
 		require.NoError(t, err)

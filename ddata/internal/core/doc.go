@@ -20,17 +20,17 @@
 // # What removed nodes leave behind
 //
 // Counters, sets and maps remember which node has changed them. When a node has been gone
-// for long enough, the first member takes a census: it asks all members for a digest of
+// for long enough, the first member begins a pruning round: it asks all members for a digest of
 // what that node has left. If it is the same everywhere, all of them prune their data, see
 // [crdt.Prune].
 //
 // # Zones
 //
-// Reads and writes count only the nodes of their own zone. The first envoy of each zone collects
+// Reads and writes count only the nodes of their own zone. The first gateway of each zone collects
 // its changes for a tenth of a second, and sends them to the first one of every other zone,
-// which passes them on. Lost ones are found because all envoys compare sums with other zones.
+// which passes them on. Lost ones are found because all gateways compare sums with other zones.
 //
-// A node is gone when its own zone has removed it, but the census includes the members of all
+// A node is gone when its own zone has removed it, but the pruning round includes the members of all
 // zones. If each zone pruned alone, the sums of two zones could contain different nodes, or
 // different changes of the same one. The larger sum would then win, and what only the other
 // contains would be lost. So nothing is pruned while a zone is cut off, nor while all nodes of a
@@ -42,6 +42,6 @@
 // such as the answer to a write or to a read, waits until that value is stored. Other
 // messages don't wait. Changes that arrive during a call of the store go into the next one.
 //
-// Read item.go, message.go, level.go, core.go, operation.go, gossip.go, prune.go, disk.go,
+// Read item.go, message.go, level.go, core.go, operation.go, gossip.go, prune.go, store.go,
 // expire.go, page.go, size.go, zones.go.
 package core

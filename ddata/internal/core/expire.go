@@ -20,15 +20,15 @@ type Expiry struct {
 	KeysMax int
 }
 
-// limited is an Expiry with what a node knows about its keys.
-type limited struct {
+// expiryState is an Expiry with what a node knows about its keys.
+type expiryState struct {
 	Expiry
 	keys   int   // number of keys
 	cutoff int64 // while there is no room, keys set until then aren't taken
 }
 
 // limit returns the limits of a key, or nil.
-func (c *Core) limit(key string) *limited {
+func (c *Core) limit(key string) *expiryState {
 	for _, l := range c.limits {
 		if strings.HasPrefix(key, l.Prefix) {
 			return l
@@ -38,13 +38,13 @@ func (c *Core) limit(key string) *limited {
 }
 
 // refuses reports whether a value is too old to be taken.
-func (l *limited) refuses(v crdt.Value, now time.Time) bool {
+func (l *expiryState) refuses(v crdt.Value, now time.Time) bool {
 	r, ok := v.(crdt.Register)
 	return ok && (l.After > 0 && r.Time <= now.Add(-l.After).UnixNano() || l.KeysMax > 0 && l.keys >= l.KeysMax && r.Time <= l.cutoff)
 }
 
 // expire forgets the keys that are too old, and those for which there is no room.
-func (c *Core) expire(now time.Time, l *limited, out *Output) {
+func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
 	type old struct {
 		key string
 		set int64

@@ -39,22 +39,22 @@ func (c *Core) parts() uint32 { return uint32(c.entries.Len()/digestsMax + 1) }
 func (c *Core) digests(now time.Time, part, parts uint32) Digests {
 	m := Digests{Part: part, Parts: parts}
 	for key, e := range c.entries.All() {
-		if (parts == 1 || partOf(key, parts) == part) && c.tells(now, e) {
+		if (parts == 1 || partOf(key, parts) == part) && c.advertises(now, e) {
 			m.Keys = append(m.Keys, Digest{key, e.sum()})
 		}
 	}
 	return m
 }
 
-// tells reports whether nodes that don't know a key should hear of it. If it was deleted long ago,
+// advertises reports whether nodes that don't know a key should hear of it. If it was deleted long ago,
 // they have already forgotten the deletion, as this node soon will. They must not begin anew.
-func (c *Core) tells(now time.Time, e *entry) bool {
+func (c *Core) advertises(now time.Time, e *entry) bool {
 	return e.Value != nil || now.Sub(e.deleted) < c.cfg.DeletedFor/2
 }
 
-// answer compares the digests of another node with this node's data. It sends the values
+// answerDigests compares the digests of another node with this node's data. It sends the values
 // that differ, and asks for the other node's.
-func (c *Core) answer(now time.Time, from membership.Node, m Digests, out *Output) {
+func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out *Output) {
 	theirs := make(map[string]uint64, len(m.Keys))
 	var want, differ []string
 	for _, d := range m.Keys {
@@ -68,7 +68,7 @@ func (c *Core) answer(now time.Time, from membership.Node, m Digests, out *Outpu
 			continue
 		}
 		sum, ok := theirs[key]
-		if ok && sum != e.sum() || !ok && c.tells(now, e) {
+		if ok && sum != e.sum() || !ok && c.advertises(now, e) {
 			differ = append(differ, key)
 		}
 	}
@@ -86,7 +86,7 @@ func (c *Core) pull(now time.Time, out *Output) {
 	if c.pulled || len(c.peers) == 0 || c.source != (membership.Node{}) && now.Sub(c.asked) < c.cfg.ResendEvery {
 		return
 	}
-	others := slices.DeleteFunc(slices.Clone(c.peers), func(n membership.Node) bool { return slices.Contains(c.fresh, n) })
+	others := slices.DeleteFunc(slices.Clone(c.peers), func(n membership.Node) bool { return slices.Contains(c.newPeers, n) })
 	if len(others) == 0 {
 		c.pulled = true
 		return
@@ -117,13 +117,13 @@ func (c *Core) page(after string) Page {
 	return p
 }
 
-// turn merges a page and asks for the next one.
-func (c *Core) turn(now time.Time, from membership.Node, m Page, out *Output) {
+// mergePage merges a page and asks for the next one.
+func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Output) {
 	if c.pulled || from != c.source {
 		return
 	}
 	if m.New {
-		c.fresh, c.source = append(c.fresh, from), membership.Node{}
+		c.newPeers, c.source = append(c.newPeers, from), membership.Node{}
 		c.pull(now, out)
 		c.checkAll(now, out)
 		return

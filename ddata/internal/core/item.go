@@ -37,25 +37,25 @@ func readItem(r *wire.Reader) (i Item) {
 	return i
 }
 
-// and returns the item with a later change of the same key.
-func (i Item) and(later Item, past *crdt.Past) Item {
+// join returns the item with a later change of the same key.
+func (i Item) join(later Item, retired *crdt.RetiredSets) Item {
 	if i.Value != nil && later.Value != nil {
-		if both, err := i.Value.Merge(later.Value, past); err == nil {
+		if both, err := i.Value.Merge(later.Value, retired); err == nil {
 			later.Value = both
 		}
 	}
 	return later
 }
 
-// news are the changes that weren't sent yet, one for each key.
-type news struct {
+// deltaBuffer has the changes that weren't sent yet, one for each key.
+type deltaBuffer struct {
 	items []Item
 	at    map[string]int // in items, by key
 }
 
-func (n *news) add(i Item, past *crdt.Past) {
+func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
 	if at, known := n.at[i.Key]; known {
-		n.items[at] = n.items[at].and(i, past)
+		n.items[at] = n.items[at].join(i, retired)
 		return
 	}
 	if n.at == nil {
@@ -66,7 +66,7 @@ func (n *news) add(i Item, past *crdt.Past) {
 }
 
 // take returns all changes, sorted by key, and leaves none.
-func (n *news) take() []Item {
+func (n *deltaBuffer) take() []Item {
 	all := n.items
 	if n.items = nil; len(all) > 1000 {
 		n.at = nil // a large map takes long to clear
@@ -97,7 +97,7 @@ func (e *entry) sum() uint64 {
 }
 
 // merge merges i into e, and returns whether that changed the value.
-func (e *entry) merge(i Item, now time.Time, past *crdt.Past) (changed bool, err error) {
+func (e *entry) merge(i Item, now time.Time, retired *crdt.RetiredSets) (changed bool, err error) {
 	switch {
 	case e.Value == nil: // deleted keys stay deleted until the deletion is forgotten
 		return false, nil
@@ -108,7 +108,7 @@ func (e *entry) merge(i Item, now time.Time, past *crdt.Past) (changed bool, err
 	case e.Type != i.Type:
 		return false, fmt.Errorf("key %q is %s here and %s there: use a key for one type only", e.Key, e.Type, i.Type)
 	}
-	merged, err := e.Value.Merge(i.Value, past)
+	merged, err := e.Value.Merge(i.Value, retired)
 	if err != nil {
 		return false, fmt.Errorf("key %q: %w", e.Key, err)
 	}

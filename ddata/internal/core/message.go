@@ -66,7 +66,7 @@ type (
 		Items     []Item
 		More, New bool
 	}
-	// Count asks what is left of former replicas. It is answered with a [Counted] if the
+	// Count asks what is left of retired replicas. It is answered with a [Counted] if the
 	// receiver knows the same members.
 	Count struct {
 		Replicas []crdt.Replica
@@ -77,28 +77,28 @@ type (
 	Counted struct{ Set, Trace uint64 }
 	// Prune says that all members have sent the same Counted.
 	Prune struct{ Set uint64 }
-	// WantPast asks for a set of former replicas, and is answered with a [Past].
-	WantPast struct{ Set uint64 }
-	// Past is a set of former replicas to which values refer.
-	Past struct{ Replicas []crdt.Replica }
+	// WantRetired asks for a set of retired replicas, and is answered with a [Retired].
+	WantRetired struct{ Set uint64 }
+	// Retired is a set of retired replicas to which values refer.
+	Retired struct{ Replicas []crdt.Replica }
 )
 
-func (Changes) isMessage()  {}
-func (Imports) isMessage()  {}
-func (Sums) isMessage()     {}
-func (Write) isMessage()    {}
-func (Written) isMessage()  {}
-func (Read) isMessage()     {}
-func (Found) isMessage()    {}
-func (Digests) isMessage()  {}
-func (Want) isMessage()     {}
-func (Pull) isMessage()     {}
-func (Page) isMessage()     {}
-func (Count) isMessage()    {}
-func (Counted) isMessage()  {}
-func (Prune) isMessage()    {}
-func (WantPast) isMessage() {}
-func (Past) isMessage()     {}
+func (Changes) isMessage()     {}
+func (Imports) isMessage()     {}
+func (Sums) isMessage()        {}
+func (Write) isMessage()       {}
+func (Written) isMessage()     {}
+func (Read) isMessage()        {}
+func (Found) isMessage()       {}
+func (Digests) isMessage()     {}
+func (Want) isMessage()        {}
+func (Pull) isMessage()        {}
+func (Page) isMessage()        {}
+func (Count) isMessage()       {}
+func (Counted) isMessage()     {}
+func (Prune) isMessage()       {}
+func (WantRetired) isMessage() {}
+func (Retired) isMessage()     {}
 
 // Same reports whether two messages are one that goes to several nodes. If it can't tell cheaply, it
 // returns false.
@@ -114,7 +114,7 @@ func Same(a, b Message) bool {
 	return false
 }
 
-// IsChange reports whether a message has news about keys, not a question or an answer.
+// IsChange reports whether a message has changes of keys, not a question or an answer.
 func IsChange(m Message) bool {
 	switch m.(type) {
 	case Changes, Imports, Write:
@@ -143,8 +143,8 @@ func RegisterTypes(reg *codec.Registry) error {
 		codec.Register[Count](reg, "troupe.ddata.Count.v1", codec.PermissionMember, codec.MaxSize(messageMax)),
 		codec.Register[Counted](reg, "troupe.ddata.Counted.v1", codec.PermissionMember),
 		codec.Register[Prune](reg, "troupe.ddata.Prune.v1", codec.PermissionMember),
-		codec.Register[WantPast](reg, "troupe.ddata.WantPast.v1", codec.PermissionMember),
-		codec.Register[Past](reg, "troupe.ddata.Past.v1", codec.PermissionMember, codec.MaxSize(messageMax)),
+		codec.Register[WantRetired](reg, "troupe.ddata.WantPast.v1", codec.PermissionMember),
+		codec.Register[Retired](reg, "troupe.ddata.Past.v1", codec.PermissionMember, codec.MaxSize(messageMax)),
 	} {
 		if err != nil {
 			return fmt.Errorf("register the messages of distributed data: %w", err)
@@ -392,24 +392,24 @@ func (m *Prune) DecodeWire(_ codec.Scope, b []byte) error {
 }
 
 // AppendWire implements codec's encoding.
-func (m WantPast) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+func (m WantRetired) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendUint64(b, m.Set), nil
 }
 
 // DecodeWire implements codec's decoding.
-func (m *WantPast) DecodeWire(_ codec.Scope, b []byte) error {
+func (m *WantRetired) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Set = r.Uint64()
 	return r.Err()
 }
 
 // AppendWire implements codec's encoding.
-func (m Past) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+func (m Retired) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendReplicas(b, m.Replicas), nil
 }
 
 // DecodeWire implements codec's decoding.
-func (m *Past) DecodeWire(_ codec.Scope, b []byte) error {
+func (m *Retired) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Replicas = readReplicas(r)
 	return r.Err()

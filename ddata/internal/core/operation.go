@@ -47,7 +47,7 @@ func (c *Core) Query(now, deadline time.Time, key string, level Level) (op uint6
 func (c *Core) Cancel(op uint64) {
 	if at, ok := slices.BinarySearchFunc(c.ops, op, compareOps); ok {
 		c.ops[at].ended = true
-		c.leave(c.ops[at])
+		c.detach(c.ops[at])
 		c.ops = slices.Delete(c.ops, at, at+1)
 	}
 }
@@ -68,15 +68,15 @@ func (c *Core) request(waiting ...*operation) *request {
 	c.last++
 	r := &request{number: c.last, waiting: waiting, open: len(waiting)}
 	for _, o := range waiting {
-		c.leave(o)
+		c.detach(o)
 		o.request = r
 	}
 	c.requests = append(c.requests, r)
 	return r
 }
 
-// leave takes an operation out of its request, which ends with the last one.
-func (c *Core) leave(o *operation) {
+// detach takes an operation out of its request, which ends with the last one.
+func (c *Core) detach(o *operation) {
 	r := o.request
 	if o.request = nil; r == nil {
 		return
@@ -115,17 +115,17 @@ func (c *Core) count(o *operation) (have, need, all int) {
 		have = 1
 	}
 	for _, peer := range o.answered() {
-		if c.has(peer) {
+		if c.isPeer(peer) {
 			have++
 		}
 	}
 	return have, o.level.Of(all), all
 }
 
-// stays reports whether a majority of the nodes that aren't leaving has answered, too.
+// hasStayingMajority reports whether a majority of the nodes that aren't leaving has answered, too.
 // Otherwise, of the two sides of a partition, one might acknowledge changes with the votes of
 // nodes that leave, and then be declared dead by the other.
-func (c *Core) stays(o *operation) bool {
+func (c *Core) hasStayingMajority(o *operation) bool {
 	if !o.level.Majority {
 		return true
 	}
@@ -152,7 +152,7 @@ func (c *Core) check(now time.Time, o *operation, out *Output) {
 	have, need, all := c.count(o)
 	switch {
 	case all == 0 && !o.level.Local(): // this node doesn't know the others yet
-	case have >= need && c.stays(o):
+	case have >= need && c.hasStayingMajority(o):
 		if !o.writing && c.disagree(o) {
 			c.repair(now, o, out)
 			return
@@ -175,12 +175,12 @@ func (c *Core) timeOut(o *operation, out *Output) {
 	switch {
 	case all == 0 && !o.level.Local():
 		c.end(o, fmt.Errorf("%w: this node hasn't joined the cluster yet", ErrNotEnough), out)
-	case have >= need && !c.stays(o):
+	case have >= need && !c.hasStayingMajority(o):
 		c.end(o, fmt.Errorf("%w: they are no majority without those that are leaving", ErrNotEnough), out)
 	case have < need:
 		c.end(o, fmt.Errorf("%w: %d of %d", ErrNotEnough, have, need), out)
-	case c.disk.failure != nil:
-		c.end(o, fmt.Errorf("%w: %w", ErrNotStored, c.disk.failure), out)
+	case c.store.failure != nil:
+		c.end(o, fmt.Errorf("%w: %w", ErrNotStored, c.store.failure), out)
 	default:
 		c.end(o, ErrNotStored, out)
 	}
@@ -201,7 +201,7 @@ func (c *Core) checkAll(now time.Time, out *Output) {
 // answers returns the request that a node answers, or nil if that is no longer needed.
 func (c *Core) answers(number uint64, from membership.Node) *request {
 	at, ok := slices.BinarySearchFunc(c.requests, number, func(r *request, n uint64) int { return cmp.Compare(r.number, n) })
-	if !ok || !c.has(from) || slices.Contains(c.requests[at].answered, from) {
+	if !ok || !c.isPeer(from) || slices.Contains(c.requests[at].answered, from) {
 		return nil
 	}
 	return c.requests[at]
@@ -211,9 +211,9 @@ func (c *Core) answers(number uint64, from membership.Node) *request {
 func (c *Core) write(now time.Time, from membership.Node, m Write, out *Output) {
 	answer, complete := Written{Request: m.Request}, true
 	for _, i := range m.Items {
-		if err := c.take(now, from, i, out); err == nil {
+		if err := c.mergeRemote(now, from, i, out); err == nil {
 			continue
-		} else if complete = complete && !askPast(from, err, out); complete {
+		} else if complete = complete && !requestRetired(from, err, out); complete {
 			answer.Refused = append(answer.Refused, Refusal{i.Key, err.Error()})
 		}
 	}
@@ -247,7 +247,7 @@ func (c *Core) found(now time.Time, from membership.Node, m Found, out *Output) 
 	}
 	o, sum := r.waiting[0], uint64(0)
 	if m.Known {
-		if err := c.take(now, from, m.Item, out); askPast(from, err, out) {
+		if err := c.mergeRemote(now, from, m.Item, out); requestRetired(from, err, out) {
 			return // it will be asked again
 		} else if err != nil {
 			c.end(o, err, out)

@@ -120,7 +120,7 @@ func TestPruningWaitsForAll(t *testing.T) {
 // carriesData reports whether a message can tell others of changes.
 func carriesData(f flight) bool {
 	switch f.msg.(type) {
-	case core.Count, core.Counted, core.Prune, core.WantPast, core.Past:
+	case core.Count, core.Counted, core.Prune, core.WantRetired, core.Retired:
 		return false
 	}
 	return true

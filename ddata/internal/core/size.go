@@ -31,7 +31,7 @@ func (l Large) String() string {
 	}
 	text := strings.Join(keys, ", ")
 	if l.All {
-		return fmt.Sprintf("the shared data takes %.1f MiB on every node, and more in memory; of the largest keys, %s", float64(l.Bytes)/mib, text)
+		return fmt.Sprintf("the distributed data takes %.1f MiB on every node, and more in memory; of the largest keys, %s", float64(l.Bytes)/mib, text)
 	}
 	return fmt.Sprintf("the key %s; more than %d MiB can't reach other nodes as a whole, so divide it among several keys", text, messageMax/mib)
 }
@@ -52,15 +52,15 @@ func (c *Core) checkSizes(out *Output) {
 		if e.size < c.cfg.KeyBytes {
 			continue
 		}
-		told := was.keys[key]
-		if e.size >= 2*told && len(out.Large) < largeMax { // the others follow in the next round
+		reported := was.keys[key]
+		if e.size >= 2*reported && len(out.Large) < largeMax { // the others follow in the next round
 			out.Large = append(out.Large, Large{Bytes: e.size, Keys: []KeyInfo{e.info()}})
-			told = e.size
+			reported = e.size
 		}
 		if c.sizes.keys == nil {
 			c.sizes.keys = map[string]int{}
 		}
-		c.sizes.keys[key] = told
+		c.sizes.keys[key] = reported
 	}
 	switch {
 	case all < c.cfg.AllBytes:

@@ -43,12 +43,12 @@ func TestLargeDataIsReported(t *testing.T) {
 	texts := reports()
 	require.Len(t, texts, 2)
 	require.Contains(t, texts[0], `"cart" (set) takes 2.2 MiB`)
-	require.Contains(t, texts[1], `the shared data takes 4.3 MiB on every node, and more in memory; of the largest keys, "cart" (set) takes 2.2 MiB, "room" (set) takes 1.2 MiB, "small"`)
+	require.Contains(t, texts[1], `the distributed data takes 4.3 MiB on every node, and more in memory; of the largest keys, "cart" (set) takes 2.2 MiB, "room" (set) takes 1.2 MiB, "small"`)
 	require.Empty(t, reports())
 	for i := range 12 { // more than are reported at a time
 		grow(fmt.Sprint("many ", i), 11)
 	}
 	texts = reports()
 	require.Len(t, texts, 13)
-	require.Contains(t, texts[5], "the shared data takes")
+	require.Contains(t, texts[5], "the distributed data takes")
 }

@@ -57,8 +57,8 @@ var golden = []wiretest.Message{
 	{"troupe.ddata.Count.v1", core.Count{Replicas: []crdt.Replica{7, 8}, Members: 9}, "02000000000000000700000000000000080000000000000009"},
 	{"troupe.ddata.Counted.v1", core.Counted{Set: 1, Trace: 2}, "00000000000000010000000000000002"},
 	{"troupe.ddata.Prune.v1", core.Prune{Set: 1}, "0000000000000001"},
-	{"troupe.ddata.WantPast.v1", core.WantPast{Set: 1}, "0000000000000001"},
-	{"troupe.ddata.Past.v1", core.Past{Replicas: []crdt.Replica{7, 8}}, "0200000000000000070000000000000008"},
+	{"troupe.ddata.WantPast.v1", core.WantRetired{Set: 1}, "0000000000000001"},
+	{"troupe.ddata.Past.v1", core.Retired{Replicas: []crdt.Replica{7, 8}}, "0200000000000000070000000000000008"},
 }
 
 func TestWireFormIsPinned(t *testing.T) {

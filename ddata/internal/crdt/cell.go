@@ -23,7 +23,7 @@ func (c cells) find(dot Dot) (at int, ok bool) {
 
 // merge returns the cells that neither side has removed: those on both sides, and those on
 // one side that the other has never seen.
-func (c cells) merge(seen Context, o cells, oSeen Context, p *Past) (cells, error) {
+func (c cells) merge(seen Context, o cells, oSeen Context, p *RetiredSets) (cells, error) {
 	var merged cells
 	for _, x := range c {
 		at, both := o.find(x.dot)
@@ -46,40 +46,40 @@ func (c cells) merge(seen Context, o cells, oSeen Context, p *Past) (cells, erro
 	if added {
 		slices.SortFunc(merged, func(a, b cell) int { return compareDots(a.dot, b.dot) })
 	}
-	return merged, merged.level(p)
+	return merged, merged.align(p)
 }
 
-// level makes all counters refer to the same past, so that they merge without a [Past]. It
+// align makes all counters refer to the same retired set, so that they merge without a [RetiredSets]. It
 // changes c.
-func (c cells) level(p *Past) (err error) {
-	var past uint64
+func (c cells) align(p *RetiredSets) (err error) {
+	var retired uint64
 	for _, x := range c {
 		if count, ok := x.value.(Counter); ok && err == nil {
-			past, err = p.join(past, count.past)
+			retired, err = p.join(retired, count.retired)
 		}
 	}
 	for i, x := range c {
-		if count, ok := x.value.(Counter); ok && err == nil && count.past != past {
-			c[i].value, err = count.lift(past, p)
+		if count, ok := x.value.(Counter); ok && err == nil && count.retired != retired {
+			c[i].value, err = count.compactTo(retired, p)
 		}
 	}
 	return err
 }
 
-// prune returns the cells with pruned counters. Each gets what the others know of the past:
+// prune returns the cells with pruned counters. Each gets what the others know of the retired set:
 // after it has been summed up, they couldn't add what they miss.
-func (c cells) prune(set uint64, p *Past) (cells, error) {
+func (c cells) prune(set uint64, p *RetiredSets) (cells, error) {
 	value, err := c.value()
 	count, ok := value.(Counter)
 	if err != nil || !ok || !count.traces(set, p) {
 		return c, err
 	}
-	if count, err = count.lift(set, p); err != nil {
+	if count, err = count.compactTo(set, p); err != nil {
 		return c, err
 	}
 	pruned := slices.Clone(c)
 	for i, x := range c {
-		if pruned[i].value, err = x.value.Merge(count.ofPast(), p); err != nil {
+		if pruned[i].value, err = x.value.Merge(count.ofRetired(), p); err != nil {
 			return c, err
 		}
 	}

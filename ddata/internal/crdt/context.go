@@ -15,9 +15,9 @@ type Context struct {
 	first dots
 	// rest has the changes after a gap, because deltas may arrive in any order.
 	rest dots
-	// past is the set of replicas, known to a Past, all of whose changes are in the set. They
+	// retired is the set of replicas, known to a RetiredSets, all of whose changes are in the set. They
 	// have no dots in first and rest.
-	past uint64
+	retired uint64
 }
 
 func (c Context) upTo(replica Replica) (n uint64, at int, ok bool) {
@@ -29,7 +29,9 @@ func (c Context) upTo(replica Replica) (n uint64, at int, ok bool) {
 }
 
 // Has reports whether a change is in the set.
-func (c Context) Has(dot Dot, p *Past) bool { return c.lists(dot) || p.has(c.past, dot.Replica) }
+func (c Context) Has(dot Dot, p *RetiredSets) bool {
+	return c.lists(dot) || p.has(c.retired, dot.Replica)
+}
 
 // lists reports whether a change is in first or rest.
 func (c Context) lists(dot Dot) bool {
@@ -60,27 +62,27 @@ func (c Context) With(dot Dot) Context {
 }
 
 // Join returns the changes of both sets.
-func (c Context) Join(o Context, p *Past) (Context, error) {
-	past, err := p.join(c.past, o.past)
+func (c Context) Join(o Context, p *RetiredSets) (Context, error) {
+	retired, err := p.join(c.retired, o.retired)
 	if err != nil {
 		return c, err
 	}
-	return c.union(o).prune(past, p), nil
+	return c.union(o).prune(retired, p), nil
 }
 
-// prune returns the set with a past that includes its own.
-func (c Context) prune(past uint64, p *Past) Context {
-	if past == 0 {
+// prune returns the set with a retired set that includes its own.
+func (c Context) prune(retired uint64, p *RetiredSets) Context {
+	if retired == 0 {
 		return c
 	}
 	without := func(d dots) dots {
-		gone := func(dot Dot) bool { return p.has(past, dot.Replica) }
+		gone := func(dot Dot) bool { return p.has(retired, dot.Replica) }
 		if !slices.ContainsFunc(d, gone) {
 			return d
 		}
 		return slices.DeleteFunc(slices.Clone(d), gone)
 	}
-	return Context{without(c.first), without(c.rest), past}
+	return Context{without(c.first), without(c.rest), retired}
 }
 
 // union returns the changes that one of the sets lists.
@@ -138,11 +140,11 @@ func (c Context) compact() Context {
 			first = slices.Insert(first, at, dot)
 		}
 	}
-	return Context{first, rest, c.past}
+	return Context{first, rest, c.retired}
 }
 
 func (c Context) append(b []byte) []byte {
-	return wire.AppendUvarint(c.rest.append(c.first.append(b)), c.past)
+	return wire.AppendUvarint(c.rest.append(c.first.append(b)), c.retired)
 }
 
 func readContext(r *wire.Reader) Context {

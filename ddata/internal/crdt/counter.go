@@ -10,9 +10,9 @@ import (
 // Counter is a number that replicas increase and decrease. The zero Counter is 0.
 type Counter struct {
 	parts []part
-	// past is a set of replicas, known to a Past, that have no parts of their own. What they
+	// retired is a set of replicas, known to a RetiredSets, that have no parts of their own. What they
 	// have added is in the part of replica 0.
-	past uint64
+	retired uint64
 }
 
 // part is the sum that one replica has added and the sum that it has subtracted. Both only
@@ -40,7 +40,7 @@ func (c Counter) Add(replica Replica, n int64) (next, delta Counter) {
 	} else {
 		parts = slices.Insert(parts, at, p)
 	}
-	return Counter{parts, c.past}, Counter{parts: parts[at : at+1 : at+1]}
+	return Counter{parts, c.retired}, Counter{parts: parts[at : at+1 : at+1]}
 }
 
 // Count returns the number, modulo 2⁶⁴.
@@ -56,22 +56,22 @@ func (c Counter) Count() int64 {
 func (Counter) Kind() Kind { return KindCounter }
 
 // Merge implements [Value].
-func (c Counter) Merge(other Value, p *Past) (Value, error) {
+func (c Counter) Merge(other Value, p *RetiredSets) (Value, error) {
 	o, ok := other.(Counter)
 	if !ok {
 		return nil, mismatch(c, other)
 	}
-	if c.past == o.past && o.covers(c) {
+	if c.retired == o.retired && o.covers(c) {
 		return other, nil
 	}
-	past, err := p.join(c.past, o.past)
+	retired, err := p.join(c.retired, o.retired)
 	if err != nil {
 		return nil, err
 	}
-	if c, err = c.lift(past, p); err != nil {
+	if c, err = c.compactTo(retired, p); err != nil {
 		return nil, err
 	}
-	if o, err = o.lift(past, p); err != nil {
+	if o, err = o.compactTo(retired, p); err != nil {
 		return nil, err
 	}
 	a, b := c.parts, o.parts
@@ -87,10 +87,10 @@ func (c Counter) Merge(other Value, p *Past) (Value, error) {
 			a, b = a[1:], b[1:]
 		}
 	}
-	return Counter{merged, past}, nil
+	return Counter{merged, retired}, nil
 }
 
-// covers reports whether a counter with the same past has nothing that o doesn't have. That is
+// covers reports whether a counter with the same retired set has nothing that o doesn't have. That is
 // common: many counters are only changed by one node.
 func (c Counter) covers(o Counter) bool {
 	b := c.parts
@@ -105,14 +105,14 @@ func (c Counter) covers(o Counter) bool {
 	return true
 }
 
-// lift returns the counter with another past, which must include its own. The parts of the
+// compactTo returns the counter with another retired set, which must include its own. The parts of the
 // replicas in it are added up. Nodes that have the same parts get the same sum; with older
 // parts it is smaller, so that it loses when they merge.
-func (c Counter) lift(past uint64, p *Past) (Counter, error) {
-	if c.past == past {
+func (c Counter) compactTo(retired uint64, p *RetiredSets) (Counter, error) {
+	if c.retired == retired {
 		return c, nil
 	}
-	replicas, err := p.Get(past)
+	replicas, err := p.Get(retired)
 	if err != nil {
 		return c, err
 	}
@@ -128,24 +128,24 @@ func (c Counter) lift(past uint64, p *Past) (Counter, error) {
 	if sum != (part{}) {
 		parts = slices.Insert(parts, 0, sum)
 	}
-	return Counter{parts, past}, nil
+	return Counter{parts, retired}, nil
 }
 
-// ofPast returns only what the replicas of the past have added.
-func (c Counter) ofPast() Counter {
+// ofRetired returns only what the retired replicas have added.
+func (c Counter) ofRetired() Counter {
 	if len(c.parts) > 0 && c.parts[0].replica == 0 {
-		return Counter{c.parts[:1], c.past}
+		return Counter{c.parts[:1], c.retired}
 	}
-	return Counter{past: c.past}
+	return Counter{retired: c.retired}
 }
 
 // traces reports whether pruning would change the counter.
-func (c Counter) traces(set uint64, p *Past) bool {
-	return c.past != 0 || slices.ContainsFunc(c.parts, func(x part) bool { return p.has(set, x.replica) })
+func (c Counter) traces(set uint64, p *RetiredSets) bool {
+	return c.retired != 0 || slices.ContainsFunc(c.parts, func(x part) bool { return p.has(set, x.replica) })
 }
 
-func (c Counter) trace(b []byte, set uint64, p *Past) []byte {
-	b = wire.AppendUvarint(b, c.past)
+func (c Counter) trace(b []byte, set uint64, p *RetiredSets) []byte {
+	b = wire.AppendUvarint(b, c.retired)
 	for _, x := range c.parts {
 		if x.replica == 0 || p.has(set, x.replica) {
 			b = x.append(b)
@@ -156,7 +156,7 @@ func (c Counter) trace(b []byte, set uint64, p *Past) []byte {
 
 // Append implements [Value].
 func (c Counter) Append(b []byte) []byte {
-	b = wire.AppendUvarint(wire.AppendUvarint(b, c.past), uint64(len(c.parts)))
+	b = wire.AppendUvarint(wire.AppendUvarint(b, c.retired), uint64(len(c.parts)))
 	for _, p := range c.parts {
 		b = p.append(b)
 	}
@@ -168,7 +168,7 @@ func (p part) append(b []byte) []byte {
 }
 
 func readCounter(r *wire.Reader) Counter {
-	c := Counter{past: r.Uvarint()}
+	c := Counter{retired: r.Uvarint()}
 	for range r.Count(10) {
 		p := part{Replica(r.Uint64()), r.Uvarint(), r.Uvarint()}
 		if n := len(c.parts); n > 0 && c.parts[n-1].replica >= p.replica {

@@ -26,5 +26,5 @@
 // Every replica that changes a value leaves a trace in it. [Prune] removes the traces of
 // those that are gone.
 //
-// Read dot.go, context.go, value.go, counter.go, register.go, grow.go, keyed.go, cell.go, past.go.
+// Read dot.go, context.go, value.go, counter.go, register.go, grow.go, keyed.go, cell.go, retired.go.
 package crdt

@@ -43,7 +43,7 @@ func (g Grow) All() iter.Seq[string] {
 func (Grow) Kind() Kind { return KindGrow }
 
 // Merge implements [Value].
-func (g Grow) Merge(other Value, _ *Past) (Value, error) {
+func (g Grow) Merge(other Value, _ *RetiredSets) (Value, error) {
 	o, ok := other.(Grow)
 	if !ok {
 		return nil, mismatch(g, other)

@@ -118,7 +118,7 @@ func (k Keyed) From(first string) iter.Seq[string] {
 func (Keyed) Kind() Kind { return KindKeyed }
 
 // Merge implements [Value].
-func (k Keyed) Merge(other Value, p *Past) (Value, error) {
+func (k Keyed) Merge(other Value, p *RetiredSets) (Value, error) {
 	o, ok := other.(Keyed)
 	if !ok {
 		return nil, mismatch(k, other)
@@ -177,10 +177,10 @@ func (k Keyed) counters() iter.Seq2[string, cells] {
 
 // prune implements [Prune]. The elements keep their dots: it is enough that the context no
 // longer lists them.
-func (k Keyed) prune(set uint64, p *Past) (Value, error) {
+func (k Keyed) prune(set uint64, p *RetiredSets) (Value, error) {
 	pruned := k
 	gone := func(dot Dot) bool { return p.has(set, dot.Replica) }
-	if k.seen.past != 0 || slices.ContainsFunc(k.seen.first, gone) || slices.ContainsFunc(k.seen.rest, gone) {
+	if k.seen.retired != 0 || slices.ContainsFunc(k.seen.first, gone) || slices.ContainsFunc(k.seen.rest, gone) {
 		pruned.seen = k.seen.prune(set, p)
 	}
 	for key, was := range k.counters() {

@@ -24,14 +24,14 @@ func (g Register) Set(replica Replica, time int64, content string) Register {
 	return Register{time, replica, content}
 }
 
-// nobody is the replica of registers that were cleared.
-const nobody = ^Replica(0)
+// cleared stands for the replica in registers without a content.
+const cleared = ^Replica(0)
 
 // Clear returns a register without a content. It is its own delta.
-func (g Register) Clear(time int64) Register { return Register{Time: time, Replica: nobody} }
+func (g Register) Clear(time int64) Register { return Register{Time: time, Replica: cleared} }
 
 // IsSet reports whether the register has a content.
-func (g Register) IsSet() bool { return g != Register{} && g.Replica != nobody }
+func (g Register) IsSet() bool { return g != Register{} && g.Replica != cleared }
 
 func (g Register) compare(o Register) int {
 	return cmp.Or(cmp.Compare(g.Time, o.Time), cmp.Compare(o.Replica, g.Replica), strings.Compare(g.Content, o.Content))
@@ -41,7 +41,7 @@ func (g Register) compare(o Register) int {
 func (Register) Kind() Kind { return KindRegister }
 
 // Merge implements [Value].
-func (g Register) Merge(other Value, _ *Past) (Value, error) {
+func (g Register) Merge(other Value, _ *RetiredSets) (Value, error) {
 	o, ok := other.(Register)
 	switch {
 	case !ok:

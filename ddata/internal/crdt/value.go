@@ -23,16 +23,16 @@ type Value interface {
 	// Kind returns the type.
 	Kind() Kind
 	// Merge returns a value with the changes of both. It fails if o is of another kind, and
-	// with an [UnknownPastError] if p misses a set to which only one of them refers. Without
+	// with an [UnknownSetError] if p misses a set to which only one of them refers. Without
 	// such sets, p may be nil.
-	Merge(o Value, p *Past) (Value, error)
+	Merge(o Value, p *RetiredSets) (Value, error)
 	// Append appends the encoded value to b. Equal values have equal bytes.
 	Append(b []byte) []byte
 }
 
 // Whole returns a value that a node can store. For a delta, this is the delta merged into
-// an empty value. It fails with an [UnknownPastError] if p misses a set to which v refers.
-func Whole(v Value, p *Past) (whole Value, err error) {
+// an empty value. It fails with an [UnknownSetError] if p misses a set to which v refers.
+func Whole(v Value, p *RetiredSets) (whole Value, err error) {
 	if k, ok := v.(Keyed); ok && k.partial {
 		return Keyed{}.Merge(k, p)
 	}
@@ -50,7 +50,7 @@ func Same(a, b Value) bool {
 	switch a := a.(type) {
 	case Counter:
 		b, ok := b.(Counter)
-		return ok && a.past == b.past && slices.Equal(a.parts, b.parts)
+		return ok && a.retired == b.retired && slices.Equal(a.parts, b.parts)
 	case Register:
 		return a == b
 	case Grow:
@@ -58,7 +58,7 @@ func Same(a, b Value) bool {
 		return ok && a.elements.Same(b.elements)
 	case Keyed:
 		b, ok := b.(Keyed)
-		return ok && a.entries.Same(b.entries) && a.seen.past == b.seen.past && slices.Equal(a.seen.first, b.seen.first) && slices.Equal(a.seen.rest, b.seen.rest)
+		return ok && a.entries.Same(b.entries) && a.seen.retired == b.seen.retired && slices.Equal(a.seen.first, b.seen.first) && slices.Equal(a.seen.rest, b.seen.rest)
 	}
 	return false
 }

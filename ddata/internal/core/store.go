@@ -38,20 +38,20 @@ var ErrNotStored = errors.New("the change isn't stored yet")
 
 // Limits for one call of the store, and for answers that wait for it.
 const (
-	saveKeys   = 1000
-	saveBytes  = 1 << 20
-	retryAfter = time.Second
-	heldMax    = 10_000
+	saveKeys    = 1000
+	saveBytes   = 1 << 20
+	retryAfter  = time.Second
+	deferredMax = 10_000
 )
 
-// disk is what a node knows about its store.
-type disk struct {
-	records map[string]stored   // by key
-	unsaved treap.Map[struct{}] // keys that have changed since
-	writing []writing           // what the store is writing now
-	retry   time.Time           // when to write again after a failure
-	failure error               // of the last call; nil: it succeeded
-	held    []held
+// storeState is what a node knows about its store.
+type storeState struct {
+	records  map[string]stored   // by key
+	unsaved  treap.Map[struct{}] // keys that have changed since
+	writing  []writing           // what the store is writing now
+	retry    time.Time           // when to write again after a failure
+	failure  error               // of the last call; nil: it succeeded
+	deferred []deferredReply
 }
 
 type stored struct {
@@ -64,8 +64,8 @@ type writing struct {
 	stored
 }
 
-// held is an answer to another node that waits until versions of some keys are stored.
-type held struct {
+// deferredReply is an answer to another node that waits until versions of some keys are stored.
+type deferredReply struct {
 	versions []version
 	send     Send
 }
@@ -75,7 +75,7 @@ type version struct {
 	number uint64
 }
 
-// Sets of former replicas are stored, too, and stay: another node that uses the same store
+// Sets of retired replicas are stored, too, and stay: another node that uses the same store
 // may need them. Their keys end with *, which keys of users don't, and are written first.
 const setPrefix = "\x00"
 
@@ -96,7 +96,7 @@ func (c *Core) Load(now time.Time, records []Record) error {
 			if err := c.loadSet(r); err != nil {
 				return err
 			}
-			c.disk.records[r.Key] = stored{revision: r.Revision}
+			c.store.records[r.Key] = stored{revision: r.Revision}
 		}
 	}
 	var out Output
@@ -125,7 +125,7 @@ func (e *entry) record() []byte { return e.append([]byte{recordFormat}) }
 
 func (c *Core) loadSet(r Record) error {
 	reader := readRecord(r)
-	c.past.Add(readReplicas(reader))
+	c.retired.Add(readReplicas(reader))
 	if err := reader.Done(); err != nil {
 		return fmt.Errorf("the stored set %q: %w", r.Key, err)
 	}
@@ -144,14 +144,14 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 		return fmt.Errorf("the stored key %q: %w", r.Key, err)
 	}
 	e, ok := c.entries.Get(r.Key) // not if it has expired
-	was := stored{r.Revision, c.disk.records[r.Key].version}
+	was := stored{r.Revision, c.store.records[r.Key].version}
 	if ok && c.cfg.Durable(r.Key) && bytes.Equal(e.record(), r.Value) {
 		was.version = e.version
-		c.disk.unsaved = c.disk.unsaved.Delete(r.Key)
+		c.store.unsaved = c.store.unsaved.Delete(r.Key)
 	} else {
-		c.disk.unsaved = c.disk.unsaved.Set(r.Key, struct{}{})
+		c.store.unsaved = c.store.unsaved.Set(r.Key, struct{}{})
 	}
-	c.disk.records[r.Key] = was
+	c.store.records[r.Key] = was
 	return nil
 }
 
@@ -164,7 +164,7 @@ func (c *Core) set(key string, e *entry) {
 // unsaved notes that a key has changed.
 func (c *Core) unsaved(key string) {
 	if c.durable(key) {
-		c.disk.unsaved = c.disk.unsaved.Set(key, struct{}{})
+		c.store.unsaved = c.store.unsaved.Set(key, struct{}{})
 	}
 }
 
@@ -172,7 +172,7 @@ func (c *Core) durable(key string) bool { return c.cfg.Durable != nil && c.cfg.D
 
 // isStored reports whether a version of a key is stored, or needn't be.
 func (c *Core) isStored(key string, version uint64) bool {
-	return !c.durable(key) || c.disk.records[key].version >= version
+	return !c.durable(key) || c.store.records[key].version >= version
 }
 
 func (c *Core) version(key string) uint64 {
@@ -196,14 +196,14 @@ func (c *Core) reply(to membership.Node, about []Item, msg Message, out *Output)
 	}
 	if len(wait) == 0 {
 		out.send(to, msg)
-	} else if len(c.disk.held) < heldMax { // else the other node asks again
-		c.disk.held = append(c.disk.held, held{wait, Send{to, msg}})
+	} else if len(c.store.deferred) < deferredMax { // else the other node asks again
+		c.store.deferred = append(c.store.deferred, deferredReply{wait, Send{to, msg}})
 	}
 }
 
 // Save returns what the store must write now. Call [Core.Saved] when it has done so.
 func (c *Core) Save(now time.Time) (batch []Replacement) {
-	d := &c.disk
+	d := &c.store
 	if c.cfg.Durable == nil || len(d.writing) > 0 || now.Before(d.retry) || d.unsaved.Len() == 0 {
 		return nil
 	}
@@ -216,9 +216,9 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 		batch = append(batch, r)
 		d.writing = append(d.writing, writing{key, stored{r.Revision, version}})
 	}
-	for _, set := range c.past.Sets() {
+	for _, set := range c.retired.Sets() {
 		if d.records[setKey(set)].revision == 0 {
-			replicas, _ := c.past.Get(set) // can't fail: the set is there
+			replicas, _ := c.retired.Get(set) // can't fail: the set is there
 			add(setKey(set), 0, appendReplicas([]byte{recordFormat}, replicas))
 		}
 	}
@@ -245,7 +245,7 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 // Saved takes the result of the store: an error, or the records that were there in place of
 // those that it should replace, because another node uses the same store.
 func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
-	d := &c.disk
+	d := &c.store
 	written := d.writing
 	if len(written) == 0 {
 		return out
@@ -262,7 +262,7 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 	}
 	for _, w := range written {
 		if r, ok := there[w.key]; ok {
-			c.merged(now, r, &out)
+			c.mergeConflict(now, r, &out)
 			continue
 		}
 		if d.records[w.key] = w.stored; w.revision == 0 {
@@ -279,9 +279,9 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 	return out
 }
 
-// merged merges a record that another node has stored.
-func (c *Core) merged(now time.Time, r Record, out *Output) {
-	d := &c.disk
+// mergeConflict merges a record that another node has stored.
+func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
+	d := &c.store
 	_, set := setOf(r.Key)
 	var err error
 	switch {
@@ -294,7 +294,7 @@ func (c *Core) merged(now time.Time, r Record, out *Output) {
 	default:
 		err = c.loadRecord(now, r, out)
 	}
-	var unknown *crdt.UnknownPastError
+	var unknown *crdt.UnknownSetError
 	if errors.As(err, &unknown) { // read that set, and then this record again
 		d.unsaved = d.unsaved.Set(setKey(unknown.Set), struct{}{})
 	} else if err != nil { // the record stays: it may be from a newer version
@@ -304,8 +304,8 @@ func (c *Core) merged(now time.Time, r Record, out *Output) {
 
 // release sends the answers and ends the operations that have waited for the store.
 func (c *Core) release(now time.Time, out *Output) {
-	var left []held
-	for _, h := range c.disk.held {
+	var left []deferredReply
+	for _, h := range c.store.deferred {
 		h.versions = slices.DeleteFunc(h.versions, func(v version) bool { return c.isStored(v.key, v.number) })
 		if len(h.versions) == 0 {
 			out.Sends = append(out.Sends, h.send)
@@ -313,6 +313,6 @@ func (c *Core) release(now time.Time, out *Output) {
 			left = append(left, h)
 		}
 	}
-	c.disk.held = left
+	c.store.deferred = left
 	c.checkAll(now, out)
 }

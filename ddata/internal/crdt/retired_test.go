@@ -18,19 +18,19 @@ type twin struct{ pruned, full crdt.Value }
 
 // history has some replicas that change a value, and everything that they ever had or sent.
 type history struct {
-	t      *testing.T
-	past   crdt.Past
-	twins  map[crdt.Replica]twin
-	living []crdt.Replica
-	gone   []crdt.Replica
-	sent   []twin
+	t       *testing.T
+	retired crdt.RetiredSets
+	twins   map[crdt.Replica]twin
+	living  []crdt.Replica
+	gone    []crdt.Replica
+	sent    []twin
 }
 
 func (h *history) merge(a, b twin) twin {
 	h.t.Helper()
-	pruned, err := a.pruned.Merge(b.pruned, &h.past)
+	pruned, err := a.pruned.Merge(b.pruned, &h.retired)
 	require.NoError(h.t, err)
-	full, err := a.full.Merge(b.full, &h.past)
+	full, err := a.full.Merge(b.full, &h.retired)
 	require.NoError(h.t, err)
 	return twin{pruned, full}
 }
@@ -58,7 +58,7 @@ func (h *history) prune(by crdt.Replica, all bool) {
 			h.twins[other] = v
 		}
 	}
-	pruned, err := crdt.Prune(v.pruned, h.past.Add(h.gone), &h.past)
+	pruned, err := crdt.Prune(v.pruned, h.retired.Add(h.gone), &h.retired)
 	require.NoError(h.t, err)
 	crdt.Origins(pruned, func(r crdt.Replica) {
 		require.NotContains(h.t, h.gone, r, "its traces are gone")
@@ -140,24 +140,24 @@ func TestPruningChangesNothing(t *testing.T) {
 
 // A value that was pruned elsewhere can't be merged before it is known what was pruned.
 func TestUnknownPast(t *testing.T) {
-	var past crdt.Past
+	var retired crdt.RetiredSets
 	set, _ := crdt.Keyed{}.Put(1, "pen", nil)
 	count, _ := crdt.Counter{}.Add(1, 3)
-	gone := past.Add([]crdt.Replica{1})
+	gone := retired.Add([]crdt.Replica{1})
 	for _, v := range []crdt.Value{set, count} {
-		pruned, err := crdt.Prune(v, gone, &past)
+		pruned, err := crdt.Prune(v, gone, &retired)
 		require.NoError(t, err)
-		var unknown *crdt.UnknownPastError
-		_, err = v.Merge(pruned, &crdt.Past{})
+		var unknown *crdt.UnknownSetError
+		_, err = v.Merge(pruned, &crdt.RetiredSets{})
 		require.ErrorAs(t, err, &unknown)
 		require.Equal(t, gone, unknown.Set)
-		_, err = crdt.Whole(pruned, &crdt.Past{})
+		_, err = crdt.Whole(pruned, &crdt.RetiredSets{})
 		require.ErrorAs(t, err, &unknown)
-		both, err := v.Merge(pruned, &past)
+		both, err := v.Merge(pruned, &retired)
 		require.NoError(t, err)
 		require.Equal(t, bytes(pruned), bytes(both))
 	}
-	past.Keep(func(uint64) bool { return false })
-	_, err := past.Get(gone)
+	retired.Keep(func(uint64) bool { return false })
+	_, err := retired.Get(gone)
 	require.Error(t, err)
 }

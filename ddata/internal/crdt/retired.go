@@ -10,23 +10,23 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Past knows sets of replicas that will never make another change. Values refer to such a
+// RetiredSets knows sets of replicas that will never make another change. Values refer to such a
 // set by its number, instead of having an entry for each of its replicas, see [Prune]. The
-// same set has the same number everywhere; 0 is the empty set. The zero Past knows only
+// same set has the same number everywhere; 0 is the empty set. The zero RetiredSets knows only
 // that one.
-type Past struct{ sets map[uint64][]Replica }
+type RetiredSets struct{ sets map[uint64][]Replica }
 
-// UnknownPastError says that a value refers to a set that a [Past] doesn't know. The node
+// UnknownSetError says that a value refers to a set that a [RetiredSets] doesn't know. The node
 // that has sent the value does.
-type UnknownPastError struct{ Set uint64 }
+type UnknownSetError struct{ Set uint64 }
 
 // Error returns the error as text.
-func (e *UnknownPastError) Error() string {
-	return fmt.Sprintf("the set %x of former replicas is unknown", e.Set)
+func (e *UnknownSetError) Error() string {
+	return fmt.Sprintf("the set %x of retired replicas is unknown", e.Set)
 }
 
 // Add adds a set of replicas, and returns its number.
-func (p *Past) Add(replicas []Replica) (set uint64) {
+func (p *RetiredSets) Add(replicas []Replica) (set uint64) {
 	if len(replicas) == 0 {
 		return 0
 	}
@@ -47,8 +47,8 @@ func (p *Past) Add(replicas []Replica) (set uint64) {
 	return set
 }
 
-// Get returns the replicas of a set, sorted. It fails with an [UnknownPastError].
-func (p *Past) Get(set uint64) ([]Replica, error) {
+// Get returns the replicas of a set, sorted. It fails with an [UnknownSetError].
+func (p *RetiredSets) Get(set uint64) ([]Replica, error) {
 	if set == 0 {
 		return nil, nil
 	}
@@ -57,14 +57,14 @@ func (p *Past) Get(set uint64) ([]Replica, error) {
 			return replicas, nil
 		}
 	}
-	return nil, &UnknownPastError{set}
+	return nil, &UnknownSetError{set}
 }
 
 // Sets returns the numbers of all sets, sorted.
-func (p *Past) Sets() []uint64 { return slices.Sorted(maps.Keys(p.sets)) }
+func (p *RetiredSets) Sets() []uint64 { return slices.Sorted(maps.Keys(p.sets)) }
 
 // Keep forgets all sets but those that keep returns true for.
-func (p *Past) Keep(keep func(set uint64) bool) {
+func (p *RetiredSets) Keep(keep func(set uint64) bool) {
 	for set := range p.sets { //det:ok each set is judged alone
 		if !keep(set) {
 			delete(p.sets, set)
@@ -72,14 +72,14 @@ func (p *Past) Keep(keep func(set uint64) bool) {
 	}
 }
 
-func (p *Past) has(set uint64, replica Replica) bool {
+func (p *RetiredSets) has(set uint64, replica Replica) bool {
 	replicas, _ := p.Get(set)
 	_, ok := slices.BinarySearch(replicas, replica)
 	return ok
 }
 
 // join returns the number of the union of two sets.
-func (p *Past) join(a, b uint64) (uint64, error) {
+func (p *RetiredSets) join(a, b uint64) (uint64, error) {
 	switch {
 	case a == b:
 		return a, nil
@@ -107,27 +107,27 @@ func (p *Past) join(a, b uint64) (uint64, error) {
 // every change of its replicas that any other value has. Then it is safe to merge the
 // result with values that weren't pruned. For maps of counters, the others must have these
 // changes too.
-func Prune(v Value, set uint64, p *Past) (Value, error) {
+func Prune(v Value, set uint64, p *RetiredSets) (Value, error) {
 	switch v := v.(type) {
 	case Counter:
 		if !v.traces(set, p) {
 			return v, nil
 		}
-		return v.lift(set, p)
+		return v.compactTo(set, p)
 	case Keyed:
 		return v.prune(set, p)
 	}
 	return v, nil
 }
 
-// Trace appends what is left of the replicas of a set in a value. If it is the same on two
+// Trace appends the metadata of the replicas of a set in a value. If it is the same on two
 // nodes, they have the same changes of these replicas.
-func Trace(b []byte, v Value, set uint64, p *Past) []byte {
+func Trace(b []byte, v Value, set uint64, p *RetiredSets) []byte {
 	switch v := v.(type) {
 	case Counter:
 		return v.trace(b, set, p)
 	case Keyed:
-		b = wire.AppendUvarint(b, v.seen.past)
+		b = wire.AppendUvarint(b, v.seen.retired)
 		for _, d := range [2]dots{v.seen.first, v.seen.rest} {
 			for _, dot := range d {
 				if p.has(set, dot.Replica) {
@@ -150,14 +150,14 @@ func Trace(b []byte, v Value, set uint64, p *Past) []byte {
 func Origins(v Value, replica func(Replica), set func(uint64)) {
 	switch v := v.(type) {
 	case Counter:
-		set(v.past)
+		set(v.retired)
 		for _, part := range v.parts {
 			if part.replica != 0 {
 				replica(part.replica)
 			}
 		}
 	case Keyed:
-		set(v.seen.past)
+		set(v.seen.retired)
 		for _, dot := range v.seen.first {
 			replica(dot.Replica)
 		}
