@@ -11,9 +11,9 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 )
 
-// Config configures shared data. The zero value is fit for production.
+// Config configures distributed data. The zero value is fit for production.
 type Config struct {
-	// Name distinguishes the data from other shared data in the cluster. It must be the
+	// Name distinguishes the data from other distributed data in the cluster. It must be the
 	// same on all nodes. Default "data".
 	Name string
 	// Role is the role of the nodes that have the data; empty for all nodes. Start fails on
@@ -118,4 +118,14 @@ func (c Config) Validate() error {
 		}
 	}
 	return nil
+}
+
+// durable reports whether a key is kept in the store.
+func (c Config) durable(key string) bool {
+	return slices.ContainsFunc(c.Durable, func(prefix string) bool { return strings.HasPrefix(key, prefix) })
+}
+
+// expires reports whether a key has limits.
+func (c Config) expires(key string) bool {
+	return slices.ContainsFunc(c.Expire, func(e Expiry) bool { return strings.HasPrefix(key, e.Prefix) })
 }

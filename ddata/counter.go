@@ -8,11 +8,11 @@ import (
 // PNCounter is a number that every node can add to. The zero PNCounter is 0.
 type PNCounter struct{ v view }
 
-func (c PNCounter) with(v view) PNCounter               { return PNCounter{v} }
-func (PNCounter) kind() crdt.Kind                       { return crdt.KindCounter }
-func (c PNCounter) look() view                          { return c.v }
-func (c PNCounter) use(*codec.Registry) (string, error) { return "PNCounter", nil }
-func (c PNCounter) plain() any                          { return c.Value() }
+func (c PNCounter) wrap(v view) PNCounter                    { return PNCounter{v} }
+func (PNCounter) kind() crdt.Kind                            { return crdt.KindCounter }
+func (c PNCounter) unwrap() view                             { return c.v }
+func (c PNCounter) typeName(*codec.Registry) (string, error) { return "PNCounter", nil }
+func (c PNCounter) render() any                              { return c.Value() }
 
 // Add returns the counter increased by n, or decreased if n is negative.
 func (c PNCounter) Add(n int64) PNCounter {
@@ -29,11 +29,11 @@ func (c PNCounter) Value() int64 { return as[crdt.Counter](c.v).Count() }
 // GCounter is a number that only grows. The zero GCounter is 0.
 type GCounter struct{ v view }
 
-func (c GCounter) with(v view) GCounter                { return GCounter{v} }
-func (GCounter) kind() crdt.Kind                       { return crdt.KindCounter }
-func (c GCounter) look() view                          { return c.v }
-func (c GCounter) use(*codec.Registry) (string, error) { return "GCounter", nil }
-func (c GCounter) plain() any                          { return c.Value() }
+func (c GCounter) wrap(v view) GCounter                     { return GCounter{v} }
+func (GCounter) kind() crdt.Kind                            { return crdt.KindCounter }
+func (c GCounter) unwrap() view                             { return c.v }
+func (c GCounter) typeName(*codec.Registry) (string, error) { return "GCounter", nil }
+func (c GCounter) render() any                              { return c.Value() }
 
 // Add returns the counter increased by n.
 func (c GCounter) Add(n uint32) GCounter {

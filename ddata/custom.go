@@ -28,14 +28,14 @@ type Custom[V Merger[V]] struct{ v view }
 // A Custom is a set of parts, each an encoded V, whose merged value is the one that users see.
 // So the nodes need no Go type to merge it. A change replaces the parts that it has merged.
 
-func (c Custom[V]) with(v view) Custom[V] { return Custom[V]{v} }
+func (c Custom[V]) wrap(v view) Custom[V] { return Custom[V]{v} }
 func (Custom[V]) kind() crdt.Kind         { return crdt.KindKeyed }
-func (c Custom[V]) look() view            { return c.v }
-func (c Custom[V]) use(reg *codec.Registry) (string, error) {
+func (c Custom[V]) unwrap() view          { return c.v }
+func (c Custom[V]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[V](reg)
 	return "Custom of " + name, err
 }
-func (c Custom[V]) plain() any { return c.Value() }
+func (c Custom[V]) render() any { return c.Value() }
 
 // Value returns the value.
 func (c Custom[V]) Value() (value V) {

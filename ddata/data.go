@@ -7,34 +7,32 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
-	"github.com/troupe-go/troupe/internal/started"
 )
 
-// Data is one node's copy of the shared data. Make it with [Start]. All methods are safe
+// Data is one node's copy of the distributed data. Make it with [Start]. All methods are safe
 // for concurrent use.
 type Data struct {
 	sys  *actor.System
 	cfg  Config
 	self membership.Node
-	path string    // of the replicator on every node
 	pid  actor.PID // the replicator on this node
 
-	mu       sync.Mutex // guards the fields below
-	core     *core.Core
-	waiting  map[uint64]*waiter // by operation
-	watching map[string][]*actor.Latch
-	flushing bool                            // the replicator has been told to send new changes
-	asked    bool                            // callers have sent requests since the last message of another node
-	followed bool                            // there are subscriptions, so the replicator wants to know what has changed
-	shows    map[string]func(crdt.Value) any // by type: how Value shows it
+	mu             sync.Mutex // guards the fields below
+	core           *core.Core
+	waiting        map[uint64]*waiter // by operation
+	watching       map[string][]*actor.Latch
+	batching       batching
+	hasSubscribers bool                            // there are subscriptions, so the replicator wants to know what has changed
+	renderers      map[string]func(crdt.Value) any // by type: how Value shows it
 
+	sender sender
 	counts counts
 }
 
@@ -44,54 +42,6 @@ type waiter struct {
 	err  error
 	item core.Item // what a read has found
 }
-
-// Start begins to share data on this node. It blocks until the durable keys are read from
-// the store, for up to two minutes. The node then copies the existing data from another node,
-// see [Data.Ready]. Sharing ends with the system.
-func Start(cl *cluster.Cluster, cfg Config) (*Data, error) {
-	d, err := start(cl, cfg)
-	if err != nil {
-		return nil, fmt.Errorf("start shared data %q: %w", cfg.name(), err)
-	}
-	return d, nil
-}
-
-func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
-	if err := errors.Join(cfg.Validate(), Register(cl.System().Registry())); err != nil {
-		return nil, err
-	}
-	sys := cl.System()
-	coreConfig := core.Config{
-		Self: cl.Self(), GossipEvery: cfg.gossipEvery(), ResendEvery: resendEvery,
-		DeletedFor: cfg.deletedFor(), PruneAfter: cfg.pruneAfter(), Expire: cfg.Expire,
-		KeyBytes: cfg.keyBytes(), AllBytes: cfg.allBytes(), Random: sys.Rand("ddata " + cfg.name()),
-	}
-	if cfg.Store != nil {
-		coreConfig.Durable = cfg.durable
-	}
-	d := &Data{
-		sys: sys, cfg: cfg, self: cl.Self(), path: "/system/ddata-" + cfg.name(),
-		waiting: map[uint64]*waiter{}, watching: map[string][]*actor.Latch{}, core: core.New(coreConfig),
-	}
-	if err := d.load(); err != nil {
-		return nil, err
-	}
-	d.pid = sys.RefAt("", d.path)
-	if _, err := sys.Internal().Spawn("ddata-"+cfg.name(), func() actor.Actor { return &replicator{d: d, cluster: cl} }); err != nil {
-		return nil, err
-	}
-	if err := started.Put(sys, cfg.name(), d); err != nil {
-		return nil, err
-	}
-	return d, cl.Declare(cluster.Declaration{
-		Kind: "shared data", Name: cfg.name(), Role: cfg.Role, Everywhere: true,
-		Should: cfg.compared(),
-	})
-}
-
-// resendEvery is how often a read or a write repeats its request to nodes that haven't
-// answered.
-const resendEvery = 500 * time.Millisecond
 
 // Ready reports whether this node has received all data that existed when it joined. Until
 // then a local read may find nothing.
@@ -108,53 +58,36 @@ func (d *Data) Keys(prefix string) []string {
 	return d.core.Keys(prefix)
 }
 
-// do runs f on the core, and carries out the output, with all that is new on this node. Only
-// the replicator calls it.
-func (d *Data) do(f func(c *core.Core, now time.Time) core.Output) {
-	d.run(f, func(_, awaited bool) bool {
-		d.asked, d.flushing = awaited, false
-		return true
-	})
-}
-
-// ask is do for callers who want a level. Local changes go out when the replicator has its next
-// turn. Whoever waits for other nodes asks them at once; but if others already wait, when the next
-// message of another node arrives, or at the next tick: by then there are often more requests, and
-// they need only one message.
-func (d *Data) ask(level Level, f func(c *core.Core, now time.Time) core.Output) {
-	wake := false
-	d.run(f, func(unsent, awaited bool) (now bool) {
-		if awaited && !core.Level(level).Local() {
-			now, d.asked = !d.asked, true
-			return now
-		}
-		wake = unsent && !d.flushing
-		d.flushing = d.flushing || wake
-		return false
-	})
-	if wake {
-		d.pid.Tell(sendNews{})
+// driver returns the driver that a caller with this level is.
+func (l Level) driver() driver {
+	if core.Level(l).Local() {
+		return byLocalCaller
 	}
+	return byQuorumCaller
 }
 
-// run runs f on the core and carries out the output. flush decides whether that includes what
-// the core hasn't sent yet.
-func (d *Data) run(f func(c *core.Core, now time.Time) core.Output, flush func(unsent, awaited bool) bool) {
+// run runs f on the core and dispatches the output, with the core's buffer if [batching] says so.
+func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 	now := d.sys.Clock().Now()
 	d.mu.Lock()
 	out := f(d.core, now)
-	if flush(d.core.Unsent()) {
+	unsent, awaited := d.core.Unsent()
+	flush := d.batching.next(by, unsent, awaited)
+	if flush == flushNow {
 		out.Sends = append(out.Sends, d.core.Flush(now).Sends...)
 	}
 	d.finish(out)
 	batch := d.core.Save(now)
-	if !d.followed {
+	if !d.hasSubscribers {
 		out.Changed = nil
 	}
 	d.mu.Unlock()
-	d.carryOut(out)
+	d.dispatch(out)
 	if len(batch) > 0 {
 		d.pid.Tell(save{batch})
+	}
+	if flush == wakeReplicator {
+		d.pid.Tell(flushDeltas{})
 	}
 }
 
@@ -176,8 +109,8 @@ func (d *Data) finish(out core.Output) {
 	}
 }
 
-func (d *Data) carryOut(out core.Output) {
-	d.send(out.Sends)
+func (d *Data) dispatch(out core.Output) {
+	out.Problems = append(out.Problems, d.sender.send(out.Sends)...)
 	for _, err := range out.Problems {
 		d.pid.Tell(problem{err})
 	}
@@ -189,8 +122,8 @@ func (d *Data) carryOut(out core.Output) {
 	}
 }
 
-// look returns this node's value of a key.
-func (d *Data) look(key string) (item core.Item, own uint64, ok bool) {
+// lookup returns this node's value of a key.
+func (d *Data) lookup(key string) (item core.Item, own uint64, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core.Get(key)
@@ -209,7 +142,7 @@ func (d *Data) deadline(ctx context.Context, now time.Time) time.Time {
 func (d *Data) change(ctx context.Context, delta core.Item, own uint64, level Level) (item core.Item, ok bool, err error) {
 	var op uint64
 	var w *waiter
-	d.ask(level, func(c *core.Core, now time.Time) (out core.Output) {
+	d.run(level.driver(), func(c *core.Core, now time.Time) (out core.Output) {
 		op, ok, out, err = c.Change(now, d.deadline(ctx, now), delta, own, core.Level(level))
 		w = d.wait(op)
 		if ok && err == nil {
@@ -239,7 +172,7 @@ func (d *Data) wait(op uint64) *waiter {
 func (d *Data) query(ctx context.Context, key string, level Level) (core.Item, error) {
 	var op uint64
 	var w *waiter
-	d.ask(level, func(c *core.Core, now time.Time) (out core.Output) {
+	d.run(level.driver(), func(c *core.Core, now time.Time) (out core.Output) {
 		op, out = c.Query(now, d.deadline(ctx, now), key, core.Level(level))
 		w = d.wait(op)
 		return out
@@ -293,3 +226,18 @@ func checkName(name string) error {
 }
 
 const keyMax = 1024
+
+// counts are the counters of [Stats].
+type counts struct{ updates, found, missing, failed atomic.Uint64 }
+
+// countGet counts a call of [Key.Get].
+func (c *counts) countGet(found bool, err error) {
+	switch {
+	case err != nil && !errors.Is(err, ErrDeleted):
+		c.failed.Add(1)
+	case found:
+		c.found.Add(1)
+	default:
+		c.missing.Add(1)
+	}
+}

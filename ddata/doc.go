@@ -1,6 +1,6 @@
-// Package ddata shares data between the nodes of a cluster. Every node has all of it in
-// memory and may change it at any time, even while it can't reach the others. The changes
-// merge.
+// Package ddata is distributed data: CRDTs (conflict-free replicated data types) under keys, replicated
+// among the nodes of a cluster. Every node has all of the data in memory and may change it at any
+// time, even while it can't reach the others. The changes merge.
 //
 // # Guarantees
 //
@@ -52,7 +52,7 @@
 // [Data.Page], [Data.Value] and [Data.Stats] show what there is. An [Entity] keeps such a value as
 // the state of an event-sourced entity that has replicas in several places.
 //
-// Read data.go, config.go, settings.go, level.go, key.go, replicator.go, view.go, set.go, counter.go, register.go,
-// map.go, maps.go, custom.go, version.go, store.go, memory.go, sql.go, wire.go, encoding.go, entity.go,
-// errors.go, running.go, stats.go, value.go.
+// Read level.go, errors.go, store.go, config.go, settings.go, view.go, set.go, counter.go, register.go, map.go, maps.go,
+// custom.go, version.go, encoding.go, entity.go, wire.go, messages.go, batching.go, data.go, value.go, key.go,
+// subscriptions.go, saver.go, replicator.go, start.go, memory.go, sql.go, running.go, stats.go.
 package ddata

@@ -42,11 +42,11 @@ func NewEntity[T Type[T]](sys *actor.System, replica string) Entity[T] {
 // returns the new value and must be pure. If it changes nothing, nothing is stored. An element
 // that can't be encoded is refused.
 func (e Entity[T]) Update(value T, modify func(T) T) persistence.Effect[T, Change] {
-	name, err := value.use(e.scope.Registry)
+	name, err := value.typeName(e.scope.Registry)
 	if err != nil {
 		return e.Refuse(err)
 	}
-	v := modify(value.with(e.view(value.look().value))).look()
+	v := modify(value.wrap(e.view(value.unwrap().value))).unwrap()
 	switch {
 	case v.err != nil:
 		return e.Refuse(v.err)
@@ -58,14 +58,14 @@ func (e Entity[T]) Update(value T, modify func(T) T) persistence.Effect[T, Chang
 
 // Evolve merges a change of this or another replica. The order makes no difference.
 func (e Entity[T]) Evolve(value T, c Change, _ replicated.Origin) T {
-	merged, err := merge(value.look().value, c.Delta)
-	if name, _ := value.use(e.scope.Registry); err == nil && name != c.Type {
+	merged, err := merge(value.unwrap().value, c.Delta)
+	if name, _ := value.typeName(e.scope.Registry); err == nil && name != c.Type {
 		err = fmt.Errorf("it is a change of %s, not of %s", c.Type, name)
 	}
 	if err != nil {
 		panic(fmt.Errorf("merge a change: %w", err)) // the recovery or the write fails with it
 	}
-	return value.with(e.view(merged))
+	return value.wrap(e.view(merged))
 }
 
 func (e Entity[T]) view(value crdt.Value) view { return view{value: value, me: e.me, scope: e.scope} }

@@ -8,7 +8,7 @@ import (
 // Traces returns the UIDs of the nodes that have left traces in a key.
 func (d *Data) Traces(key string) map[uint64]bool {
 	found := map[uint64]bool{}
-	item, _, _ := d.look(key)
+	item, _, _ := d.lookup(key)
 	crdt.Origins(item.Value, func(r crdt.Replica) { found[uint64(r)] = true }, func(uint64) {})
 	return found
 }
@@ -38,7 +38,7 @@ func (r Replicated[T]) content() crdt.Value {
 // Change changes the value on a replica.
 func (r Replicated[T]) Change(reg *codec.Registry, replica int, modify func(T) T) (next, delta Replicated[T]) {
 	var zero T
-	v := modify(zero.with(view{value: r.value, me: crdt.Replica(replica), scope: codec.Scope{Registry: reg}})).look()
+	v := modify(zero.wrap(view{value: r.value, me: crdt.Replica(replica), scope: codec.Scope{Registry: reg}})).unwrap()
 	if v.err != nil {
 		panic(v.err)
 	}

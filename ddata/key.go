@@ -8,27 +8,11 @@ import (
 	"iter"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Type is one of the types of this package, such as [ORSet] or [PNCounter]. Their values
-// are immutable: a change returns a new value.
-type Type[T any] interface {
-	// with returns the value for a view.
-	with(v view) T
-	// look returns the view of the value.
-	look() view
-	// kind returns how the value is represented.
-	kind() crdt.Kind
-	// use returns the name of the type, including the types of its elements.
-	use(reg *codec.Registry) (string, error)
-	// plain returns the value for people: a number, a list, a map with text as keys.
-	plain() any
-}
-
-// Key is the name of shared data of one type. Make it with [Use]. It is safe for concurrent
+// Key is the name of distributed data of one type. Make it with [Use]. It is safe for concurrent
 // use.
 type Key[T Type[T]] struct {
 	data *Data
@@ -44,7 +28,7 @@ type Key[T Type[T]] struct {
 // they log this and don't merge each other's values.
 func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 	var zero T
-	typ, err := zero.use(d.sys.Registry())
+	typ, err := zero.typeName(d.sys.Registry())
 	if err == nil {
 		err = checkName(name)
 	}
@@ -55,7 +39,7 @@ func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 		return Key[T]{}, fmt.Errorf("use %q: %w", name, err)
 	}
 	k := Key[T]{d, name, typ}
-	d.canShow(typ, func(value crdt.Value) any { return zero.with(k.view(value)).plain() })
+	d.addRenderer(typ, func(value crdt.Value) any { return zero.wrap(k.view(value)).render() })
 	return k, nil
 }
 
@@ -71,13 +55,13 @@ func (k Key[T]) value(i core.Item, ok bool) (value T, err error) {
 	var zero T
 	switch {
 	case !ok:
-		return zero.with(k.view(nil)), nil
+		return zero.wrap(k.view(nil)), nil
 	case i.Value == nil:
 		return zero, ErrDeleted
 	case i.Type != k.typ:
 		return zero, fmt.Errorf("it is used for %s, not for %s", i.Type, k.typ)
 	}
-	return zero.with(k.view(i.Value)), nil
+	return zero.wrap(k.view(i.Value)), nil
 }
 
 // Get returns the value of the key, or the empty value if it was never set. With [Local] it
@@ -89,10 +73,10 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 		item, err = k.data.query(ctx, k.name, level)
 	}
 	if core.Level(level).Local() || err != nil {
-		item, _, _ = k.data.look(k.name)
+		item, _, _ = k.data.lookup(k.name)
 	}
 	value, wrong := k.value(item, item.Key != "")
-	k.data.counts.got(item.Value != nil, cmp.Or(err, wrong))
+	k.data.counts.countGet(item.Value != nil, cmp.Or(err, wrong))
 	if err == nil {
 		err = wrong
 	}
@@ -110,11 +94,11 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (value T, err error) {
 	fail := func(err error) (T, error) { return value, fmt.Errorf("update %q: %w", k.name, err) }
 	for {
-		item, own, ok := k.data.look(k.name)
+		item, own, ok := k.data.lookup(k.name)
 		if value, err = k.value(item, ok); err != nil {
 			return fail(err)
 		}
-		v := modify(value).look()
+		v := modify(value).unwrap()
 		switch {
 		case v.err != nil:
 			return fail(v.err)
@@ -138,7 +122,7 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 // Delete removes the key, on all nodes. It can't be used again for [Config.DeletedFor].
 func (k Key[T]) Delete(ctx context.Context, level Level) error {
 	for {
-		_, own, _ := k.data.look(k.name)
+		_, own, _ := k.data.lookup(k.name)
 		if _, done, err := k.data.change(ctx, core.Item{Key: k.name, Type: k.typ}, own, level); err != nil {
 			return fmt.Errorf("delete %q: %w", k.name, err)
 		} else if done {
@@ -154,7 +138,7 @@ func (k Key[T]) Changes(ctx context.Context) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		for {
 			latch, stop := k.data.watch(k.name)
-			item, _, ok := k.data.look(k.name)
+			item, _, ok := k.data.lookup(k.name)
 			value, err := k.value(item, ok)
 			if err != nil || !yield(value) || k.data.sys.Wait(ctx, latch) != nil {
 				stop()

@@ -45,7 +45,7 @@ func TestTheLogWarnsOfLargeKeys(t *testing.T) {
 			require.NoError(t, err)
 		}
 		w.Until("it warns of the key and of all", time.Minute, func() bool {
-			return l.has(`the key \"room\" (GSet of string) takes`) && l.has("the shared data takes")
+			return l.has(`the key \"room\" (GSet of string) takes`) && l.has("the distributed data takes")
 		})
 		_, err := ddata.Start(n.Cluster, ddata.Config{Name: "other", KeyBytes: -1})
 		require.ErrorContains(t, err, "KeyBytes")

@@ -15,22 +15,22 @@ import (
 // is empty.
 type ORMap[K any, V Type[V]] struct{ v view }
 
-func (m ORMap[K, V]) with(v view) ORMap[K, V] { return ORMap[K, V]{v} }
+func (m ORMap[K, V]) wrap(v view) ORMap[K, V] { return ORMap[K, V]{v} }
 func (ORMap[K, V]) kind() crdt.Kind           { return crdt.KindKeyed }
-func (m ORMap[K, V]) look() view              { return m.v }
-func (m ORMap[K, V]) use(reg *codec.Registry) (string, error) {
+func (m ORMap[K, V]) unwrap() view            { return m.v }
+func (m ORMap[K, V]) typeName(reg *codec.Registry) (string, error) {
 	key, err := nameOf[K](reg)
 	if err != nil {
 		return "", err
 	}
 	var zero V
-	value, err := zero.use(reg)
+	value, err := zero.typeName(reg)
 	return "ORMap of " + key + " to " + value, err
 }
-func (m ORMap[K, V]) plain() any {
+func (m ORMap[K, V]) render() any {
 	all := map[string]any{}
 	for key, value := range m.All() {
-		all[textOf(key)] = value.plain()
+		all[textOf(key)] = value.render()
 	}
 	return all
 }
@@ -63,7 +63,7 @@ func (m ORMap[K, V]) at(path string) V {
 	} else {
 		v.value, _, _ = all.Get(path) // can't fail: all values are of the same kind
 	}
-	return zero.with(v)
+	return zero.wrap(v)
 }
 
 // Update returns the map with the value of a key changed. modify gets the current value, or
@@ -74,7 +74,7 @@ func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
 		return m
 	}
 	path := pathOf(k)
-	changed := modify(m.at(path)).look()
+	changed := modify(m.at(path)).unwrap()
 	m.v.err = changed.err
 	if changed.delta == nil {
 		return m

@@ -11,11 +11,11 @@ import (
 // removed at the same time, it stays. The zero LWWMap is empty.
 type LWWMap[K, V any] struct{ m ORMap[K, LWWRegister[V]] }
 
-func (m LWWMap[K, V]) with(v view) LWWMap[K, V]                { return LWWMap[K, V]{m.m.with(v)} }
-func (LWWMap[K, V]) kind() crdt.Kind                           { return crdt.KindKeyed }
-func (m LWWMap[K, V]) look() view                              { return m.m.v }
-func (m LWWMap[K, V]) use(reg *codec.Registry) (string, error) { return m.m.use(reg) }
-func (m LWWMap[K, V]) plain() any                              { return m.m.plain() }
+func (m LWWMap[K, V]) wrap(v view) LWWMap[K, V]                     { return LWWMap[K, V]{m.m.wrap(v)} }
+func (LWWMap[K, V]) kind() crdt.Kind                                { return crdt.KindKeyed }
+func (m LWWMap[K, V]) unwrap() view                                 { return m.m.v }
+func (m LWWMap[K, V]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
+func (m LWWMap[K, V]) render() any                                  { return m.m.render() }
 
 // Put returns the map with a value for a key.
 func (m LWWMap[K, V]) Put(key K, value V) LWWMap[K, V] {
@@ -47,11 +47,11 @@ func (m LWWMap[K, V]) All() iter.Seq2[K, V] {
 // PNCounterMap is empty.
 type PNCounterMap[K any] struct{ m ORMap[K, PNCounter] }
 
-func (m PNCounterMap[K]) with(v view) PNCounterMap[K]             { return PNCounterMap[K]{m.m.with(v)} }
-func (PNCounterMap[K]) kind() crdt.Kind                           { return crdt.KindKeyed }
-func (m PNCounterMap[K]) look() view                              { return m.m.v }
-func (m PNCounterMap[K]) use(reg *codec.Registry) (string, error) { return m.m.use(reg) }
-func (m PNCounterMap[K]) plain() any                              { return m.m.plain() }
+func (m PNCounterMap[K]) wrap(v view) PNCounterMap[K]                  { return PNCounterMap[K]{m.m.wrap(v)} }
+func (PNCounterMap[K]) kind() crdt.Kind                                { return crdt.KindKeyed }
+func (m PNCounterMap[K]) unwrap() view                                 { return m.m.v }
+func (m PNCounterMap[K]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
+func (m PNCounterMap[K]) render() any                                  { return m.m.render() }
 
 // Add returns the map with the number of a key increased by n, or decreased if n is
 // negative.
@@ -84,11 +84,11 @@ func (m PNCounterMap[K]) All() iter.Seq2[K, int64] {
 // empty.
 type ORMultiMap[K, E any] struct{ m ORMap[K, ORSet[E]] }
 
-func (m ORMultiMap[K, E]) with(v view) ORMultiMap[K, E]            { return ORMultiMap[K, E]{m.m.with(v)} }
-func (ORMultiMap[K, E]) kind() crdt.Kind                           { return crdt.KindKeyed }
-func (m ORMultiMap[K, E]) look() view                              { return m.m.v }
-func (m ORMultiMap[K, E]) use(reg *codec.Registry) (string, error) { return m.m.use(reg) }
-func (m ORMultiMap[K, E]) plain() any                              { return m.m.plain() }
+func (m ORMultiMap[K, E]) wrap(v view) ORMultiMap[K, E]                 { return ORMultiMap[K, E]{m.m.wrap(v)} }
+func (ORMultiMap[K, E]) kind() crdt.Kind                                { return crdt.KindKeyed }
+func (m ORMultiMap[K, E]) unwrap() view                                 { return m.m.v }
+func (m ORMultiMap[K, E]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
+func (m ORMultiMap[K, E]) render() any                                  { return m.m.render() }
 
 // Add returns the map with elements added to a key.
 func (m ORMultiMap[K, E]) Add(key K, elements ...E) ORMultiMap[K, E] {

@@ -11,14 +11,14 @@ import (
 // node has seen, whatever the clocks say.
 type LWWRegister[V any] struct{ v view }
 
-func (r LWWRegister[V]) with(v view) LWWRegister[V] { return LWWRegister[V]{v} }
+func (r LWWRegister[V]) wrap(v view) LWWRegister[V] { return LWWRegister[V]{v} }
 func (LWWRegister[V]) kind() crdt.Kind              { return crdt.KindRegister }
-func (r LWWRegister[V]) look() view                 { return r.v }
-func (r LWWRegister[V]) use(reg *codec.Registry) (string, error) {
+func (r LWWRegister[V]) unwrap() view               { return r.v }
+func (r LWWRegister[V]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[V](reg)
 	return "LWWRegister of " + name, err
 }
-func (r LWWRegister[V]) plain() any {
+func (r LWWRegister[V]) render() any {
 	if value, ok := r.Get(); ok {
 		return value
 	}

@@ -2,7 +2,6 @@ package ddata
 
 import (
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -14,33 +13,12 @@ import (
 // tickEvery is how often the core is called to do what is due.
 const tickEvery = 100 * time.Millisecond
 
-// Messages to the replicator from its own node.
-type (
-	tick     struct{}
-	sendNews struct{}
-	changed  struct{ keys []string }
-	problem  struct{ err error }
-	// subscribe makes an actor receive changes of a key, or of all keys with a prefix if
-	// key ends with *. make returns the message, or nil for none.
-	subscribe struct {
-		key  string
-		who  actor.PID
-		make func(i core.Item) any
-	}
-	unsubscribe struct {
-		key string
-		who actor.PID
-	}
-)
-
 // replicator is the actor that exchanges messages with the replicators of other nodes.
 type replicator struct {
 	d       *Data
 	cluster *cluster.Cluster
-	subs    []subscribe
-
-	saving    time.Time // since when the store has been saving; zero: it isn't
-	storeDown bool      // the last call of the store has failed, or doesn't return
+	subscriptions
+	saver
 }
 
 var errInterrupted = errors.New("the replicator has restarted")
@@ -56,16 +34,16 @@ func (r *replicator) PreStart(ctx *actor.Context) error {
 // Receive passes messages to the core.
 func (r *replicator) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case carried:
-		r.d.do(func(c *core.Core, now time.Time) core.Output { return c.Step(now, m.From, m.Msgs...) })
+	case envelope:
+		r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.Step(now, m.From, m.Msgs...) })
 	case tick:
 		r.checkStore(ctx)
-		r.d.do(func(c *core.Core, now time.Time) core.Output { return c.Tick(now) })
-	case sendNews:
-		r.d.do(func(*core.Core, time.Time) (nothing core.Output) { return nothing })
+		r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.Tick(now) })
+	case flushDeltas:
+		r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) { return nothing })
 	case cluster.Change:
 		members := r.members(m.View)
-		r.d.do(func(c *core.Core, now time.Time) core.Output { return c.SetMembers(now, members) })
+		r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.SetMembers(now, members) })
 	case save:
 		r.save(ctx, m.batch)
 	case changed:
@@ -123,71 +101,11 @@ func (r *replicator) addZones(v membership.View, all *core.Members) {
 			}
 		}
 		if !z.Unreachable {
-			zone.Envoys = there.Observers(role)
+			zone.Gateways = there.Observers(role)
 		}
 		all.Zones = append(all.Zones, zone)
 	}
 	if all.ZonesUnknown = v.Zones() == nil && len(r.cluster.Config().OtherZones) > 0; len(all.Zones) > 0 {
-		all.Envoys = v.Observers(role)
-	}
-}
-
-// subscribe adds a subscription and sends the subscriber the current values.
-func (r *replicator) subscribe(ctx *actor.Context, s subscribe) {
-	r.drop(func(o subscribe) bool { return o.key == s.key && o.who == s.who })
-	r.follow(append(r.subs, s)) // first, so that no change gets lost between this value and the next
-	ctx.Watch(s.who)
-	keys := []string{s.key}
-	if prefix, all := strings.CutSuffix(s.key, "*"); all {
-		keys = r.d.Keys(prefix)
-	}
-	for _, key := range keys {
-		if item, _, ok := r.d.look(key); ok {
-			r.send(ctx, s, item)
-		}
-	}
-}
-
-// drop removes subscriptions.
-func (r *replicator) drop(which func(s subscribe) bool) {
-	var left []subscribe
-	for _, s := range r.subs {
-		if !which(s) {
-			left = append(left, s)
-		}
-	}
-	r.follow(left)
-}
-
-// follow replaces the subscriptions.
-func (r *replicator) follow(subs []subscribe) {
-	r.subs = subs
-	r.d.mu.Lock()
-	defer r.d.mu.Unlock()
-	r.d.followed = len(subs) > 0
-}
-
-// means reports whether a subscription to name includes a key: name is the key, or ends with
-// * and begins like it.
-func means(name, key string) bool {
-	prefix, all := strings.CutSuffix(name, "*")
-	return key == name || all && strings.HasPrefix(key, prefix)
-}
-
-func (r *replicator) tell(ctx *actor.Context, key string) {
-	item, _, ok := r.d.look(key)
-	if !ok { // it has expired
-		item.Key = key
-	}
-	for _, s := range r.subs {
-		if means(s.key, key) {
-			r.send(ctx, s, item)
-		}
-	}
-}
-
-func (r *replicator) send(ctx *actor.Context, s subscribe, i core.Item) {
-	if msg := s.make(i); msg != nil {
-		ctx.Tell(s.who, msg)
+		all.Gateways = v.Observers(role)
 	}
 }

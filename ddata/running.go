@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/internal/started"
 )
 
-// Running returns all shared data that was started on a system, sorted by name. That of
+// Running returns all distributed data that was started on a system, sorted by name. That of
 // package receptionist is named "receptionist".
 func Running(sys *actor.System) []*Data { return started.All[*Data](sys) }
 

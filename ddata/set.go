@@ -11,14 +11,14 @@ import (
 // The zero ORSet is empty.
 type ORSet[E any] struct{ v view }
 
-func (s ORSet[E]) with(v view) ORSet[E] { return ORSet[E]{v} }
+func (s ORSet[E]) wrap(v view) ORSet[E] { return ORSet[E]{v} }
 func (ORSet[E]) kind() crdt.Kind        { return crdt.KindKeyed }
-func (s ORSet[E]) look() view           { return s.v }
-func (s ORSet[E]) use(reg *codec.Registry) (string, error) {
+func (s ORSet[E]) unwrap() view         { return s.v }
+func (s ORSet[E]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[E](reg)
 	return "ORSet of " + name, err
 }
-func (s ORSet[E]) plain() any { return listed(s.All()) }
+func (s ORSet[E]) render() any { return collect(s.All()) }
 
 // Add returns the set with elements added.
 func (s ORSet[E]) Add(elements ...E) ORSet[E] {
@@ -67,14 +67,14 @@ func elements[E any](v view, texts iter.Seq[string]) iter.Seq[E] {
 // GSet is a set from which elements can't be removed. The zero GSet is empty.
 type GSet[E any] struct{ v view }
 
-func (s GSet[E]) with(v view) GSet[E] { return GSet[E]{v} }
+func (s GSet[E]) wrap(v view) GSet[E] { return GSet[E]{v} }
 func (GSet[E]) kind() crdt.Kind       { return crdt.KindGrow }
-func (s GSet[E]) look() view          { return s.v }
-func (s GSet[E]) use(reg *codec.Registry) (string, error) {
+func (s GSet[E]) unwrap() view        { return s.v }
+func (s GSet[E]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[E](reg)
 	return "GSet of " + name, err
 }
-func (s GSet[E]) plain() any { return listed(s.All()) }
+func (s GSet[E]) render() any { return collect(s.All()) }
 
 // Add returns the set with elements added.
 func (s GSet[E]) Add(elements ...E) GSet[E] {
@@ -102,11 +102,11 @@ func (s GSet[E]) All() iter.Seq[E] { return elements[E](s.v, as[crdt.Grow](s.v).
 // Flag is a switch that is off at first. Once it is on, it stays on.
 type Flag struct{ v view }
 
-func (f Flag) with(v view) Flag                    { return Flag{v} }
-func (Flag) kind() crdt.Kind                       { return crdt.KindGrow }
-func (f Flag) look() view                          { return f.v }
-func (f Flag) use(*codec.Registry) (string, error) { return "Flag", nil }
-func (f Flag) plain() any                          { return f.IsOn() }
+func (f Flag) wrap(v view) Flag                         { return Flag{v} }
+func (Flag) kind() crdt.Kind                            { return crdt.KindGrow }
+func (f Flag) unwrap() view                             { return f.v }
+func (f Flag) typeName(*codec.Registry) (string, error) { return "Flag", nil }
+func (f Flag) render() any                              { return f.IsOn() }
 
 // On returns the flag turned on.
 func (f Flag) On() Flag {

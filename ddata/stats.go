@@ -1,11 +1,6 @@
 package ddata
 
-import (
-	"errors"
-	"sync/atomic"
-)
-
-// Stats has figures about shared data on this node.
+// Stats has figures about distributed data on this node.
 type Stats struct {
 	// Keys is the number of keys, with deleted ones that are still remembered; see
 	// [Config.DeletedFor].
@@ -26,22 +21,7 @@ func (d *Data) Stats() Stats {
 	d.mu.Unlock()
 	c := &d.counts
 	return Stats{
-		Keys: keys, Updates: c.updates.Load(), SentBytes: c.changes.Load(),
+		Keys: keys, Updates: c.updates.Load(), SentBytes: d.sender.changeBytes.Load(),
 		Found: c.found.Load(), Missing: c.missing.Load(), Failed: c.failed.Load(),
-	}
-}
-
-// counts are the counters of [Stats].
-type counts struct{ updates, found, missing, failed, changes atomic.Uint64 }
-
-// got counts a call of [Key.Get].
-func (c *counts) got(found bool, err error) {
-	switch {
-	case err != nil && !errors.Is(err, ErrDeleted):
-		c.failed.Add(1)
-	case found:
-		c.found.Add(1)
-	default:
-		c.missing.Add(1)
 	}
 }

@@ -1,13 +1,30 @@
 package ddata
 
 import (
+	"encoding/json"
 	"fmt"
+	"iter"
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
+
+// Type is one of the CRDTs of this package, such as [ORSet] or [PNCounter]. Their values
+// are immutable: a change returns a new value.
+type Type[T any] interface {
+	// wrap returns the value for a view.
+	wrap(v view) T
+	// unwrap returns the view of the value.
+	unwrap() view
+	// kind returns how the value is represented.
+	kind() crdt.Kind
+	// typeName returns the name of the type, including the types of its elements.
+	typeName(reg *codec.Registry) (string, error)
+	// render returns the value for people: a number, a list, a map with text as keys.
+	render() any
+}
 
 // view is one node's view of a value, with the changes made to it. Every type of this
 // package wraps one.
@@ -92,4 +109,25 @@ func nameOf[E any](reg *codec.Registry) (string, error) {
 		return "", err
 	}
 	return known.Name(), nil
+}
+
+// collect returns all elements; without any, a list that is empty in JSON, too.
+func collect[E any](all iter.Seq[E]) []E {
+	list := []E{}
+	for e := range all {
+		list = append(list, e)
+	}
+	return list
+}
+
+// textOf returns a key of a map as text: itself, or else its JSON.
+func textOf(key any) string {
+	if v := reflect.ValueOf(key); v.Kind() == reflect.String {
+		return v.String()
+	}
+	text, err := json.Marshal(key)
+	if err != nil {
+		return fmt.Sprint(key)
+	}
+	return string(text)
 }

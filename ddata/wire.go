@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -11,16 +12,16 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 )
 
-// carried has messages between replicators. It identifies its sender by node, because a ref
+// envelope has messages between replicators. It identifies its sender by node, because a ref
 // to the sender would lead to whichever node has the address now.
-type carried struct {
+type envelope struct {
 	From    membership.Node
 	Msgs    []core.Message
 	encoded []byte // instead of Msgs where it is sent
 }
 
-// carriedMax is the largest message in bytes; large messages are sent in parts.
-const carriedMax = 64 << 20
+// envelopeMax is the largest message in bytes; large messages are sent in parts.
+const envelopeMax = 64 << 20
 
 // Register registers the messages and elements of this package. [Start] calls it. If you call it before
 // the node joins a cluster, the node won't log warnings about unknown messages.
@@ -28,7 +29,7 @@ func Register(reg *codec.Registry) error {
 	if err := core.RegisterTypes(reg); err != nil {
 		return err
 	}
-	if err := codec.Register[carried](reg, "troupe.ddata.Carried.v1", codec.PermissionMember, codec.MaxSize(carriedMax)); err != nil {
+	if err := codec.Register[envelope](reg, "troupe.ddata.Carried.v1", codec.PermissionMember, codec.MaxSize(envelopeMax)); err != nil {
 		return fmt.Errorf("register the messages of distributed data: %w", err)
 	}
 	err := errors.Join(
@@ -42,12 +43,12 @@ func Register(reg *codec.Registry) error {
 }
 
 // AppendWire implements codec's encoding.
-func (c carried) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+func (c envelope) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return append(c.From.Append(b), c.encoded...), nil
 }
 
 // DecodeWire implements codec's decoding.
-func (c *carried) DecodeWire(s codec.Scope, b []byte) (err error) {
+func (c *envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 	c.From, b, err = membership.DecodeNode(b)
 	for err == nil && len(b) > 0 {
 		var msg any
@@ -66,29 +67,39 @@ func (c *carried) DecodeWire(s codec.Scope, b []byte) (err error) {
 // sendMax is how many bytes of messages are sent together. A larger one travels alone.
 const sendMax = 32 << 10
 
-// send sends messages to other nodes: those to the same one together.
-func (d *Data) send(all []core.Send) {
+// sender sends messages to the replicators of other nodes. It is safe for concurrent use.
+type sender struct {
+	sys         *actor.System
+	self        membership.Node
+	path        string        // of the replicator on every node
+	changeBytes atomic.Uint64 // see Stats.SentBytes
+}
+
+// send sends messages, those to the same node in one envelope. It returns an error for each message
+// that can't be encoded.
+func (s *sender) send(all []core.Send) (problems []error) {
 	slices.SortStableFunc(all, func(a, b core.Send) int { return a.To.Compare(b.To) })
-	e := encoder{scope: d.sys.Scope()}
+	e := encoder{scope: s.sys.Scope()}
 	var b []byte
-	for at, s := range all {
+	for at, m := range all {
 		start := len(b)
 		var err error
-		if b, err = e.append(b, s.Msg); err != nil {
-			d.pid.Tell(problem{err})
+		if b, err = e.append(b, m.Msg); err != nil {
+			problems = append(problems, err)
 		}
-		if core.IsChange(s.Msg) {
-			d.counts.changes.Add(uint64(len(b) - start))
+		if core.IsChange(m.Msg) {
+			s.changeBytes.Add(uint64(len(b) - start))
 		}
 		if start > 0 && len(b) > sendMax {
-			d.carry(s.To, b[:start])
+			s.tell(m.To, b[:start])
 			b = b[start:]
 		}
-		if len(b) > 0 && (at == len(all)-1 || all[at+1].To != s.To) {
-			d.carry(s.To, b)
+		if len(b) > 0 && (at == len(all)-1 || all[at+1].To != m.To) {
+			s.tell(m.To, b)
 			b = nil
 		}
 	}
+	return problems
 }
 
 // encoder encodes messages. One that goes to several nodes is encoded once.
@@ -110,6 +121,11 @@ func (e *encoder) append(b []byte, m core.Message) ([]byte, error) {
 	return b, err
 }
 
-func (d *Data) carry(to membership.Node, encoded []byte) {
-	d.sys.RefOf(actor.Location{System: d.sys.Name(), Addr: to.Addr, UID: to.UID, Path: d.path}).Tell(carried{From: d.self, encoded: encoded})
+func (s *sender) tell(to membership.Node, encoded []byte) {
+	s.replicatorAt(to).Tell(envelope{From: s.self, encoded: encoded})
+}
+
+// replicatorAt returns the ref of the replicator on another node.
+func (s *sender) replicatorAt(n membership.Node) actor.PID {
+	return s.sys.RefOf(actor.Location{System: s.sys.Name(), Addr: n.Addr, UID: n.UID, Path: s.path})
 }

@@ -20,12 +20,12 @@ func wireScope(t testing.TB) codec.Scope {
 	return codec.Scope{Registry: reg}
 }
 
-// goldenCarried has two messages between replicators, whose own bytes package core pins.
-const goldenCarried = "03613a310000000000000002" +
+// goldenEnvelope has two messages between replicators, whose own bytes package core pins.
+const goldenEnvelope = "03613a310000000000000002" +
 	"14" + "74726f7570652e64646174612e526561642e7631" + "04" + "ac02016b" +
 	"15" + "74726f7570652e64646174612e5072756e652e7631" + "08" + "0000000000000001"
 
-func TestCarriedMessagesArePinned(t *testing.T) {
+func TestEnvelopesArePinned(t *testing.T) {
 	s := wireScope(t)
 	var inner []byte
 	msgs := []core.Message{core.Read{Request: 300, Key: "k"}, core.Prune{Set: 1}}
@@ -35,13 +35,13 @@ func TestCarriedMessagesArePinned(t *testing.T) {
 		require.NoError(t, err)
 	}
 	from := membership.Node{Addr: "a:1", UID: 2}
-	name, b, err := s.Registry.Encode(s, nil, carried{From: from, encoded: inner})
+	name, b, err := s.Registry.Encode(s, nil, envelope{From: from, encoded: inner})
 	require.NoError(t, err)
 	require.Equal(t, "troupe.ddata.Carried.v1", name)
-	require.Equal(t, goldenCarried, hex.EncodeToString(b))
+	require.Equal(t, goldenEnvelope, hex.EncodeToString(b))
 	back, err := s.Registry.Decode(s, name, b)
 	require.NoError(t, err)
-	require.Equal(t, carried{From: from, Msgs: msgs}, back)
+	require.Equal(t, envelope{From: from, Msgs: msgs}, back)
 
 	b, err = s.Registry.Append(s, b, "a string")
 	require.NoError(t, err)
@@ -64,7 +64,7 @@ func TestTypesArePinned(t *testing.T) {
 // Any bytes are refused, or read as a message that is written the same way again and again.
 func FuzzDecode(f *testing.F) {
 	s := wireScope(f)
-	own := append([]wiretest.Message{{Name: "troupe.ddata.Carried.v1", Bytes: goldenCarried}}, golden...)
+	own := append([]wiretest.Message{{Name: "troupe.ddata.Carried.v1", Bytes: goldenEnvelope}}, golden...)
 	for _, m := range own {
 		b, err := hex.DecodeString(m.Bytes)
 		require.NoError(f, err)
@@ -90,7 +90,7 @@ func FuzzDecode(f *testing.F) {
 // sent returns the bytes of a message that was received, if it is sent on.
 func sent(t *testing.T, s codec.Scope, msg any) []byte {
 	var err error
-	if c, ok := msg.(carried); ok {
+	if c, ok := msg.(envelope); ok {
 		for _, m := range c.Msgs {
 			c.encoded, err = s.Registry.Append(s, c.encoded, m)
 			require.NoError(t, err)

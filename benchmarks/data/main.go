@@ -1,4 +1,4 @@
-// Command data measures shared data, services, topics, reliable delivery and clients beside
+// Command data measures distributed data, services, topics, reliable delivery and clients beside
 // plain tells and asks. The README of the benchmarks explains the workloads and the table.
 //
 // Every figure is the median of several runs, each in fresh processes that form a cluster

@@ -31,7 +31,7 @@ type order struct {
 
 // What a host can do.
 const (
-	fill      = "fill"      // set N keys of the shared data
+	fill      = "fill"      // set N keys of the distributed data
 	send      = "send"      // N notes to the actor To
 	greet     = "greet"     // nothing: the order only carries a ref
 	find      = "find"      // count the actors registered under as many service keys

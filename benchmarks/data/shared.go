@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 )
 
-// share starts a node, and shared data on it and the hosts. It waits until they are all up.
+// share starts a node, and distributed data on it and the hosts. It waits until they are all up.
 func (s setting) share() (*node, *ddata.Data, error) {
 	n, err := startNode(s.hosts)
 	if err != nil {
@@ -194,7 +194,7 @@ func (s sizes) newNode(full int) func(setting) (figures, error) {
 	}
 }
 
-// copied returns shared data with all keys of the hosts.
+// copied returns distributed data with all keys of the hosts.
 func (n *node) copied(_ []actor.PID, keys int) (any, error) {
 	data, err := ddata.Start(n.cluster, ddata.Config{})
 	for err == nil && !data.Ready() {

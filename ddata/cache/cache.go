@@ -52,18 +52,18 @@ type Cache[V any] struct {
 }
 
 // decoded is a value that was read before. It is read again after a change, and at the latest at a
-// certain time, because a full mailbox may have lost the news of the change.
+// certain time, because a full mailbox may have lost the notification of the change.
 type decoded[V any] struct {
 	value V
 	until time.Time
 }
 
-// trust is how long a decoded value is used.
-const trust = 10 * time.Second
+// decodedTTL is how long a decoded value is used.
+const decodedTTL = 10 * time.Second
 
 type register[V any] = ddata.LWWRegister[V]
 
-// root is the beginning of all keys in the shared data.
+// root is the beginning of all keys in the distributed data.
 const root = "/"
 
 // Start starts a cache on this node. It ends with the system.
@@ -126,7 +126,7 @@ func (c *Cache[V]) Get(key string) (value V, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if changes == c.changes { // otherwise it may be old already
-		c.decoded.Add(key, decoded[V]{value, now.Add(trust)})
+		c.decoded.Add(key, decoded[V]{value, now.Add(decodedTTL)})
 	}
 	return value, true
 }
@@ -146,21 +146,21 @@ func (c *Cache[V]) update(key string, change func(register[V]) register[V]) erro
 		return err
 	}
 	_, err = k.Update(context.Background(), ddata.Local, change)
-	c.forget(key)
+	c.invalidate(key)
 	return err
 }
 
 // changed hears of each change on any node, and of keys that expire.
 func (c *Cache[V]) changed(ctx *actor.Context) {
 	if m, ok := ctx.Message().(ddata.Changed[register[V]]); ok {
-		c.forget(m.Key[len(root):])
+		c.invalidate(m.Key[len(root):])
 		return
 	}
 	ctx.Unhandled()
 }
 
-// forget makes the next read decode the value.
-func (c *Cache[V]) forget(key string) {
+// invalidate makes the next read decode the value.
+func (c *Cache[V]) invalidate(key string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.changes++

@@ -48,7 +48,7 @@ type (
 	counts = ddata.GCounter
 )
 
-// shared is the program under test: nodes that keep changing and reading shared data.
+// shared is the program under test: nodes that keep changing and reading distributed data.
 type shared struct {
 	w       *simtest.World
 	nodes   []*simtest.Node

@@ -82,7 +82,7 @@ func newContinents(w *simtest.World, strict bool) *continents {
 	return c
 }
 
-// open starts the singleton, the entities, the services and the shared data on a node.
+// open starts the singleton, the entities, the services and the distributed data on a node.
 func (c *continents) open(zone string, n *simtest.Node, cl *cluster.Cluster) error {
 	if err := codec.Register[greeting](n.System().Registry(), "greeting"); err != nil {
 		return err
@@ -245,7 +245,7 @@ func (c *continents) reached() string {
 	return ""
 }
 
-// agreed ends the changes of the shared data, and waits until all zones have the same.
+// agreed ends the changes of the distributed data, and waits until all zones have the same.
 func (c *continents) agreed() {
 	c.data.stopped = true
 	c.w.Run(10 * time.Second)

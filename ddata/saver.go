@@ -1,0 +1,79 @@
+package ddata
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/ddata/internal/core"
+)
+
+// Limits for calls of the store.
+const (
+	loadTimeout = 2 * time.Minute
+	saveTimeout = 10 * time.Second
+)
+
+// withTimeout returns a context that also ends after some time.
+func withTimeout(ctx context.Context, clock actor.Clock, d time.Duration) (_ context.Context, end func()) {
+	limited, cancel := context.WithCancelCause(ctx)
+	timer := clock.AfterFunc(d, func() { cancel(fmt.Errorf("the store hasn't answered within %v", d)) })
+	return limited, func() { timer.Stop(); cancel(nil) }
+}
+
+// load reads the durable keys.
+func (d *Data) load() error {
+	if d.cfg.Store == nil {
+		return nil
+	}
+	ctx, end := withTimeout(context.Background(), d.sys.Clock(), loadTimeout)
+	defer end()
+	records, err := d.cfg.Store.Load(ctx, d.cfg.name())
+	if err == nil {
+		err = d.core.Load(d.sys.Clock().Now(), records)
+	}
+	if err != nil {
+		return fmt.Errorf("load the durable keys: %w", err)
+	}
+	return nil
+}
+
+// saver writes the batches of the core to the store. It belongs to the replicator.
+type saver struct {
+	d         *Data
+	saving    time.Time // since when the store has been saving; zero: it isn't
+	storeDown bool      // the last call of the store has failed, or doesn't return
+}
+
+// save writes a batch, and tells the core what has come of it.
+func (s *saver) save(ctx *actor.Context, batch []Replacement) {
+	store, data, clock := s.d.cfg.Store, s.d.cfg.name(), ctx.System().Clock()
+	s.saving = ctx.Now()
+	actor.Go(ctx, func(c context.Context) ([]Record, error) {
+		c, end := withTimeout(c, clock, saveTimeout)
+		defer end()
+		return store.Save(c, data, batch)
+	}, func(others []Record, err error) {
+		switch {
+		case err != nil && !s.storeDown:
+			ctx.Log().Error().Err(err).Str("data", data).Msg("durable keys can't be stored; trying again until it works")
+		case err == nil && s.storeDown:
+			ctx.Log().Info().Str("data", data).Msg("durable keys are stored again")
+		}
+		s.saving, s.storeDown = time.Time{}, err != nil
+		s.saved(others, err)
+	})
+}
+
+// checkStore logs if the store doesn't return although its time is over.
+func (s *saver) checkStore(ctx *actor.Context) {
+	if late := ctx.Now().Sub(s.saving); !s.saving.IsZero() && !s.storeDown && late > saveTimeout+time.Second {
+		s.storeDown = true
+		ctx.Log().Error().Str("data", s.d.cfg.name()).Msgf("Store.Save hasn't returned for %v although its context has ended; until it does, durable keys aren't stored", late)
+	}
+}
+
+func (s *saver) saved(others []Record, err error) {
+	s.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.Saved(now, others, err) })
+}
