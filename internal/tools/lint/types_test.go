@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 )
 
 // listed is the output of go list for a package.
@@ -22,8 +23,8 @@ type listed struct {
 }
 
 // typeCheck type-checks the packages of the root module from source, in dependency order, and gives
-// the files of the core packages their types. Only the other imports are compiled. It ignores
-// errors in our own packages, which the build reports.
+// the files of the core and layered packages their types. Only the other imports are compiled. It
+// ignores errors in our own packages, which the build reports.
 func typeCheck(root string, all []*source) error {
 	packages, err := goList(root, "-deps", "-json=ImportPath,GoFiles", "./...")
 	if err != nil {
@@ -107,10 +108,11 @@ func checkTypes(p listed, byPath map[string]*source, imports types.Importer) *ty
 	if len(files) == 0 {
 		return nil
 	}
-	info, isCore := newInfo(), core(relative(p.ImportPath))
-	config := types.Config{Importer: imports, IgnoreFuncBodies: !isCore, Error: func(error) {}}
+	dir := relative(p.ImportPath)
+	info, needed := newInfo(), core(dir) || slices.Contains(layeredPackages, dir)
+	config := types.Config{Importer: imports, IgnoreFuncBodies: !needed, Error: func(error) {}}
 	pkg, _ := config.Check(p.ImportPath, fset, files, info)
-	if isCore {
+	if needed {
 		for _, s := range sources {
 			s.info = info
 		}
