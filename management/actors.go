@@ -2,58 +2,22 @@ package management
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
 	"sort"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
-type (
-	actorBody struct {
-		Path          string  `json:"path"`
-		Depth         int     `json:"depth"`
-		Waiting       int     `json:"waiting"`
-		OldestSeconds float64 `json:"oldestSeconds"`
-		Busy          bool    `json:"busy"`
-		Processed     uint64  `json:"processed"`
-		Restarts      int     `json:"restarts"`
-		Children      int     `json:"children,omitempty"` // only in the order of the tree
-	}
-	actorsBody struct {
-		Actors []actorBody `json:"actors"`
-		Total  int         `json:"total"`
-		Next   int         `json:"next,omitempty"` // offset of the next page
-	}
-	inspectionBody struct {
-		actorBody
-		Type       string          `json:"type"`
-		Stashed    int             `json:"stashed"`
-		Timers     int             `json:"timers"`
-		Watching   int             `json:"watching"`
-		Watchers   int             `json:"watchers"`
-		Behaviours int             `json:"behaviours"`
-		State      json.RawMessage `json:"state,omitempty"`
-		StateError string          `json:"stateError,omitempty"`
-	}
-)
-
-func bodyOf(a actor.ActorInfo) actorBody {
-	return actorBody{a.Path, a.Depth, a.Waiting, a.Oldest.Seconds(), a.Busy, a.Processed, a.Restarts, 0}
+func actorOf(a actor.ActorInfo) adminapi.Actor {
+	return adminapi.Actor{Path: a.Path, Depth: a.Depth, Waiting: a.Waiting, OldestSeconds: a.Oldest.Seconds(), Busy: a.Busy, Processed: a.Processed, Restarts: a.Restarts}
 }
-
-// Limits of a page.
-const (
-	pageSize = 100
-	pageMax  = 1000
-)
 
 // ranks are the figures by which actors can be sorted, highest first.
 var ranks = map[string]func(actor.ActorInfo) uint64{
@@ -80,9 +44,9 @@ type selection struct {
 func selectionOf(q url.Values) (*selection, error) {
 	s := &selection{under: strings.TrimSuffix(q.Get("under"), "/")}
 	var errs [3]error
-	s.depth, errs[0] = number(q, "depth", 0, 0, 1<<20)
-	s.offset, errs[1] = number(q, "offset", 0, 0, 1<<30)
-	s.limit, errs[2] = number(q, "limit", pageSize, 1, pageMax)
+	s.depth, errs[0] = intParam(q, "depth", 0, 0, 1<<20)
+	s.offset, errs[1] = intParam(q, "offset", 0, 0, 1<<30)
+	s.limit, errs[2] = intParam(q, "limit", pageSize, 1, pageMax)
 	if err := errors.Join(errs[:]...); err != nil {
 		return nil, err
 	}
@@ -94,18 +58,6 @@ func selectionOf(q url.Values) (*selection, error) {
 		return nil, errors.New("offset needs the order of the tree: leave sort out")
 	}
 	return s, nil
-}
-
-// number returns a number from a query.
-func number(q url.Values, name string, otherwise, least, most int) (int, error) {
-	if !q.Has(name) {
-		return otherwise, nil
-	}
-	n, err := strconv.Atoi(q.Get(name))
-	if err != nil || n < least || n > most {
-		return 0, fmt.Errorf("%s is %.20q: want a number from %d to %d", name, q.Get(name), least, most)
-	}
-	return n, nil
 }
 
 func (s *selection) matches(a actor.ActorInfo) bool {
@@ -151,22 +103,25 @@ func (s *selection) add(a actor.ActorInfo) {
 	}
 }
 
-// actors answers with a page of the tree, or with those that rank highest.
-func (m *manager) actors(w http.ResponseWriter, r *http.Request) {
+// actorsHandler serves the tree of actors.
+type actorsHandler struct{ sys *actor.System }
+
+// list answers with a page of the tree, or with those that rank highest.
+func (h actorsHandler) list(w http.ResponseWriter, r *http.Request) {
 	s, err := selectionOf(r.URL.Query())
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	for a := range m.cl.System().Tree() {
+	for a := range h.sys.Tree() {
 		if r.Context().Err() != nil {
 			return // the client has gone
 		}
 		s.see(a)
 	}
-	body := actorsBody{Actors: []actorBody{}, Total: s.total}
+	body := adminapi.Actors{Actors: []adminapi.Actor{}, Total: s.total}
 	for i, a := range s.page {
-		b := bodyOf(a)
+		b := actorOf(a)
 		if s.rank == nil {
 			b.Children = s.children[i]
 		}
@@ -175,28 +130,28 @@ func (m *manager) actors(w http.ResponseWriter, r *http.Request) {
 	if end := s.offset + len(s.page); s.rank == nil && len(s.page) > 0 && end < s.total {
 		body.Next = end
 	}
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
-// inspectWithin is how long an actor may take to answer an inspection.
-const inspectWithin = 2 * time.Second
+// inspectTimeout is how long an actor may take to answer an inspection.
+const inspectTimeout = 2 * time.Second
 
-// actor answers with what one actor says about itself.
-func (m *manager) actor(w http.ResponseWriter, r *http.Request) {
-	ctx, cancel := context.WithTimeout(r.Context(), inspectWithin)
+// inspect answers with what one actor says about itself.
+func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
+	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)
 	defer cancel()
-	ref := m.cl.System().RefAt("", "/"+rest(r))
+	ref := h.sys.RefAt("", "/"+pathRest(r))
 	i, err := actor.Inspect(ctx, ref)
 	if i.Path == "" { // otherwise, the error is about its state
-		status, text := http.StatusGatewayTimeout, whyBusy(ref, err)
+		status, text := http.StatusGatewayTimeout, explainBusy(ref, err)
 		if errors.Is(err, actor.ErrStopped) {
 			status = http.StatusNotFound
 		}
-		refuse(w, r, status, text)
+		writeError(w, r, status, text)
 		return
 	}
-	body := inspectionBody{
-		actorBody: bodyOf(i.ActorInfo), Type: i.Type, Stashed: i.Stashed, Timers: i.Timers,
+	body := adminapi.Inspection{
+		Actor: actorOf(i.ActorInfo), Type: i.Type, Stashed: i.Stashed, Timers: i.Timers,
 		Watching: i.Watching, Watchers: i.Watchers, Behaviours: i.Behaviours,
 	}
 	if err == nil && i.State != nil {
@@ -205,60 +160,40 @@ func (m *manager) actor(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		body.StateError = err.Error()
 	}
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
-// whyBusy adds to an error what keeps an actor from answering.
-func whyBusy(ref actor.PID, err error) string {
+// explainBusy adds to an error what keeps an actor from answering.
+func explainBusy(ref actor.PID, err error) string {
 	if waiting, busy, _ := ref.Pending(); busy {
 		return fmt.Sprintf("%v: the actor is busy, and %d messages wait", err, waiting)
 	}
 	return err.Error()
 }
 
-// stopWithin is how long the answer to a stop waits for the actor's end.
-const stopWithin = 2 * time.Second
+// stopTimeout is how long the answer to a stop waits for the actor's end.
+const stopTimeout = 2 * time.Second
 
-// changeActor stops an actor of the program.
-func (m *manager) changeActor(w http.ResponseWriter, r *http.Request) {
-	path := "/" + rest(r)
-	ref := m.cl.System().RefAt("", path)
+// stop stops an actor of the program.
+func (h actorsHandler) stop(w http.ResponseWriter, r *http.Request) {
+	path := "/" + pathRest(r)
+	ref := h.sys.RefAt("", path)
 	_, _, runs := ref.Pending()
 	switch {
 	case !strings.EqualFold(r.FormValue("operation"), "stop"):
-		refuse(w, r, http.StatusBadRequest, "operation not supported: choose Stop")
+		writeError(w, r, http.StatusBadRequest, "operation not supported: choose Stop")
 	case !strings.HasPrefix(path, "/user/"):
-		refuse(w, r, http.StatusForbidden, "only actors below /user can be stopped: the runtime needs the others")
+		writeError(w, r, http.StatusForbidden, "only actors below /user can be stopped: the runtime needs the others")
 	case !runs:
-		refuse(w, r, http.StatusNotFound, "there is no actor "+path+", or it has failed and waits for its restart")
+		writeError(w, r, http.StatusNotFound, "there is no actor "+path+", or it has failed and waits for its restart")
 	default:
-		m.cl.System().StopActor(ref)
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), stopWithin)
+		h.sys.StopActor(ref)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), stopTimeout)
 		defer cancel()
 		if err := actor.AwaitTermination(ctx, ref); err != nil {
-			answer(w, http.StatusOK, message{"Stopping " + path + " after the message that it is handling"})
+			writeJSON(w, http.StatusOK, adminapi.Message{Message: "Stopping " + path + " after the message that it is handling"})
 			return
 		}
-		answer(w, http.StatusOK, message{"Stopped " + path})
+		writeJSON(w, http.StatusOK, adminapi.Message{Message: "Stopped " + path})
 	}
-}
-
-// stateMax limits the state of an actor in an answer, in bytes.
-const stateMax = 1 << 20
-
-// encodeState encodes a value of the program, whose methods may fail in any way.
-func encodeState(v any) (text json.RawMessage, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			text, err = nil, fmt.Errorf("as JSON: panic: %v", p)
-		}
-	}()
-	text, err = json.Marshal(v)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("as JSON: %w", err)
-	case len(text) > stateMax:
-		return nil, fmt.Errorf("as JSON it has %d bytes, which is more than %d", len(text), stateMax)
-	}
-	return text, nil
 }

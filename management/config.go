@@ -2,6 +2,7 @@ package management
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
@@ -131,4 +132,13 @@ func (c Config) Validate() error {
 		}
 	}
 	return nil
+}
+
+// Check is a condition of a node's health.
+type Check struct {
+	// Name identifies the check.
+	Name string
+	// Run returns an error if the condition isn't met. It must obey ctx: when ctx ends, the
+	// check has failed. A check that continues nevertheless keeps its goroutine.
+	Run func(ctx context.Context) error
 }

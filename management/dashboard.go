@@ -38,7 +38,7 @@ func isDashboard(path string) bool {
 	return path == "" || path == dashboardPath || strings.HasPrefix(path, dashboardPath+"/")
 }
 
-func (m *manager) dashboard(w http.ResponseWriter, r *http.Request) {
+func serveDashboard(w http.ResponseWriter, r *http.Request) {
 	name, inside := strings.CutPrefix(r.URL.Path, dashboardPath+"/")
 	if !inside {
 		w.Header().Set("Location", "dashboard/") // relative: the handler may be mounted below another path
@@ -51,7 +51,7 @@ func (m *manager) dashboard(w http.ResponseWriter, r *http.Request) {
 	text, err := dashboardFiles.ReadFile("dashboard/" + name)
 	kind := kinds[path.Ext(name)]
 	if err != nil || kind == "" {
-		refuse(w, r, http.StatusNotFound, "the dashboard has no such file")
+		writeError(w, r, http.StatusNotFound, "the dashboard has no such file")
 		return
 	}
 	h := w.Header()

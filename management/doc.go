@@ -96,8 +96,14 @@
 //
 // Command troupe in cmd/troupe makes these requests from the shell.
 //
-// Read server.go, routes.go, config.go, guard.go, socket.go, health.go, pulse.go, members.go, events.go, past.go,
-// metrics.go, peers.go, nodes.go, shards.go, remembered.go, singletons.go, ddata.go, projections.go,
-// registrations.go, messages.go, journal.go, leases.go, log.go, livelog.go, loglevels.go, actors.go, askcycles.go, deadletters.go, ring.go, associations.go, settings.go, findings.go,
-// slowturns.go, runtime.go, profiles.go, diagnostics.go, openapi.go, dashboard.go. The dashboard itself begins in dashboard/app.js.
+// Each resource has a handler type of its own, and the JSON bodies are in internal/adminapi.
+//
+// Read config.go, server.go, handler.go and routes.go for the way of a request; http.go, router.go, guard.go,
+// socket.go, stream.go, names.go and ring.go for what handlers share; peers.go and responder.go for
+// forwarding. Then the resources: health.go, liveness.go, findings.go, metrics.go, exposition.go,
+// members.go, events.go, history.go, nodes.go, shards.go, remembered.go, singletons.go, ddata.go,
+// projections.go, registrations.go, messages.go, journal.go, leases.go, log.go, livelog.go, loglevels.go,
+// actors.go, askcycles.go, deadletters.go, associations.go, settings.go, slowturns.go, runtime.go,
+// profiles.go, diagnostics.go, reports.go, openapi.go, dashboard.go. The dashboard itself begins in
+// dashboard/app.js.
 package management

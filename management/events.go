@@ -7,16 +7,10 @@ import (
 	"net/http"
 	"reflect"
 	"slices"
-	"time"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-)
-
-// Limits of a stream of events.
-const (
-	eventsWaiting = 1000             // a client that falls this far behind is dropped
-	writeLimit    = 10 * time.Second // so is one that accepts no data for this long
-	aliveEvery    = 10 * time.Second // proxies close silent streams
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // groups are names that stand for several types of events.
@@ -26,41 +20,27 @@ var groups = map[string][]string{
 	"ReachabilityEvent": {"UnreachableMember", "ReachableMember"},
 }
 
-// eventBody is an event as clients receive it.
-type eventBody struct {
-	Type   string      `json:"type"`
-	Member *memberBody `json:"member,omitempty"`
-	Role   string      `json:"role,omitempty"` // whose leader has changed
-	Text   string      `json:"text"`
-}
-
-// listens takes one of the places for listeners, which the caller gives back. If there is none, it
-// refuses the request.
-func (m *manager) listens(w http.ResponseWriter, r *http.Request) bool {
-	select {
-	case m.events <- struct{}{}:
-		return true
-	default:
-		refuse(w, r, http.StatusServiceUnavailable, "too many clients listen already")
-		return false
-	}
+// eventsHandler streams the events of the cluster.
+type eventsHandler struct {
+	cl    *cluster.Cluster
+	slots streamSlots
 }
 
 // domainEvents streams the events of the cluster until the client disconnects.
-func (m *manager) domainEvents(w http.ResponseWriter, r *http.Request) {
-	if !m.listens(w, r) {
+func (h eventsHandler) domainEvents(w http.ResponseWriter, r *http.Request) {
+	if !h.slots.acquire(w, r) {
 		return
 	}
-	defer func() { <-m.events }()
+	defer h.slots.release()
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	types := r.URL.Query()["type"]
-	texts := make(chan string, eventsWaiting)
+	texts := make(chan string, eventsBufferMax)
 	go func() {
 		defer close(texts)
-		for e := range m.cl.Events(ctx) {
+		for e := range h.cl.Events(ctx) {
 			select {
-			case texts <- m.eventBody(e).text(types):
+			case texts <- formatEvent(eventOf(h.cl, e), types):
 			default:
 				return
 			}
@@ -74,40 +54,13 @@ func (m *manager) domainEvents(w http.ResponseWriter, r *http.Request) {
 	stream(ctx, w, ": listening\n\n"+first, texts)
 }
 
-// text returns the event as it is sent, or nothing if its type isn't among types.
-func (e eventBody) text(types []string) string {
+// formatEvent returns the event as it is sent, or nothing if its type isn't among types.
+func formatEvent(e adminapi.Event, types []string) string {
 	if !wanted(e.Type, types) {
 		return ""
 	}
 	body, _ := json.Marshal(e) // this body can always be encoded
 	return fmt.Sprintf("event: %s\ndata: %s\n\n", e.Type, body)
-}
-
-// stream sends text, then texts as they come, until the client disconnects or there are no
-// more.
-func stream(ctx context.Context, w http.ResponseWriter, text string, texts <-chan string) {
-	control := http.NewResponseController(w)
-	ticks := time.NewTicker(aliveEvery)
-	defer ticks.Stop()
-	for {
-		_ = control.SetWriteDeadline(time.Now().Add(writeLimit)) // not every server supports it
-		if _, err := w.Write([]byte(text)); err != nil || control.Flush() != nil {
-			return
-		}
-		for text = ""; text == ""; {
-			var ok bool
-			select {
-			case text, ok = <-texts:
-				if !ok { // the node has ended, or the client was too slow
-					return
-				}
-			case <-ticks.C:
-				text = ":\n\n"
-			case <-ctx.Done():
-				return
-			}
-		}
-	}
 }
 
 func wanted(event string, types []string) bool {
@@ -117,9 +70,9 @@ func wanted(event string, types []string) bool {
 	return slices.ContainsFunc(types, func(t string) bool { return slices.Contains(groups[t], event) })
 }
 
-func (m *manager) eventBody(e membership.Event) eventBody {
+func eventOf(cl *cluster.Cluster, e membership.Event) adminapi.Event {
 	v := reflect.ValueOf(e)
-	body := eventBody{Type: v.Type().Name(), Text: e.String()}
+	body := adminapi.Event{Type: v.Type().Name(), Text: e.String()}
 	if e, ok := e.(membership.RoleLeaderChanged); ok {
 		body.Role = e.Role
 	}
@@ -128,7 +81,7 @@ func (m *manager) eventBody(e membership.Event) eventBody {
 			break
 		}
 		if x, ok := fieldOf(v, name); ok && x.Addr != "" {
-			member := m.memberBody(x)
+			member := memberOf(cl, x)
 			body.Member = &member
 		}
 	}

@@ -10,7 +10,7 @@ type Request struct{ Method, Path string }
 
 // Routes returns every request that needs the token.
 func Routes() (all []Request) {
-	for _, r := range routes {
+	for _, r := range new(dependencies).routes() {
 		for _, method := range slices.Sorted(maps.Keys(r.handlers)) {
 			all = append(all, Request{method, r.path})
 		}

@@ -5,17 +5,25 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/management/doctor"
 )
 
-type findingsBody struct {
-	Findings []doctor.Finding `json:"findings"`
+// doctorHandler serves the findings of the doctor.
+type doctorHandler struct {
+	cl       *cluster.Cluster
+	accepted []string
 }
 
-func (m *manager) findings() []doctor.Finding { return doctor.Examine(m.cl, m.cfg.Accepted...) }
+func (h doctorHandler) findings() []doctor.Finding { return doctor.Examine(h.cl, h.accepted...) }
 
-func (m *manager) doctor(w http.ResponseWriter, _ *http.Request) {
-	answer(w, http.StatusOK, findingsBody{m.findings()})
+func (h doctorHandler) list(w http.ResponseWriter, _ *http.Request) {
+	body := adminapi.Findings{Findings: []adminapi.Finding{}}
+	for _, f := range h.findings() {
+		body.Findings = append(body.Findings, adminapi.Finding(f))
+	}
+	writeJSON(w, http.StatusOK, body)
 }
 
 // examineAfter is when a new member is examined. By then it knows the others, and what
@@ -27,15 +35,15 @@ const examineAfter = 10 * time.Second
 type examined struct{}
 
 // examineOnce logs what the doctor finds when the node has been up for a while.
-func (m *manager) examineOnce() error {
-	_, err := actor.Extension(m.cl.System(), func(sys *actor.System) (examined, error) {
-		m.findings() // from now on, the doctor notices actors that block
-		m.cl.OnMemberUp(func() {
+func (h doctorHandler) examineOnce() error {
+	_, err := actor.Extension(h.cl.System(), func(sys *actor.System) (examined, error) {
+		h.findings() // from now on, the doctor notices actors that block
+		h.cl.OnMemberUp(func() {
 			sys.Clock().AfterFunc(examineAfter, func() {
-				if m.cl.Ended().IsOpen() {
+				if h.cl.Ended().IsOpen() {
 					return
 				}
-				for _, f := range m.findings() {
+				for _, f := range h.findings() {
 					sys.Log().Warn().Str("rule", f.Rule).Str("cure", f.Cure).Msg(f.Problem)
 				}
 			})

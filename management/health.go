@@ -7,46 +7,47 @@ import (
 	"net/netip"
 	"strings"
 	"sync"
+
+	"github.com/troupe-go/troupe/cluster"
 )
 
-// Check is a condition of a node's health.
-type Check struct {
-	// Name identifies the check.
-	Name string
-	// Run returns an error if the condition isn't met. It must obey ctx: when ctx ends, the
-	// check has failed. A check that continues nevertheless keeps its goroutine.
-	Run func(ctx context.Context) error
+// healthHandler serves the probes of load balancers and orchestrators.
+type healthHandler struct {
+	cl       *cluster.Cluster
+	cfg      Config
+	guard    guard
+	liveness *livenessProbe
 }
 
 // alive answers whether the process works at all.
-func (m *manager) alive(w http.ResponseWriter, r *http.Request) {
-	m.health(w, r, append([]Check{{"actors", m.pulse.check}}, m.cfg.Alive...))
+func (h healthHandler) alive(w http.ResponseWriter, r *http.Request) {
+	h.probe(w, r, append([]Check{{"actors", h.liveness.check}}, h.cfg.Alive...))
 }
 
 // ready answers whether the node should get requests.
-func (m *manager) ready(w http.ResponseWriter, r *http.Request) {
-	checks := []Check{{"cluster", func(context.Context) error { return m.cl.Ready() }}}
-	if journal, ok := m.cfg.Journal.(interface{ Err() error }); ok {
+func (h healthHandler) ready(w http.ResponseWriter, r *http.Request) {
+	checks := []Check{{"cluster", func(context.Context) error { return h.cl.Ready() }}}
+	if journal, ok := h.cfg.Journal.(interface{ Err() error }); ok {
 		checks = append(checks, Check{"journal", func(context.Context) error { return journal.Err() }})
 	}
-	m.health(w, r, append(checks, m.cfg.Ready...))
+	h.probe(w, r, append(checks, h.cfg.Ready...))
 }
 
-// health runs all checks concurrently.
-func (m *manager) health(w http.ResponseWriter, r *http.Request, checks []Check) {
-	ctx, cancel := context.WithTimeout(r.Context(), m.cfg.checkTimeout())
+// probe runs all checks concurrently.
+func (h healthHandler) probe(w http.ResponseWriter, r *http.Request, checks []Check) {
+	ctx, cancel := context.WithTimeout(r.Context(), h.cfg.checkTimeout())
 	defer cancel()
 	errs := make([]error, len(checks))
 	var all sync.WaitGroup
 	for i, c := range checks {
-		all.Go(func() { errs[i] = run(ctx, c) })
+		all.Go(func() { errs[i] = runCheck(ctx, c) })
 	}
 	all.Wait()
 	var failed []string
 	for i, err := range errs {
 		switch {
 		case err == nil:
-		case m.tellsWhy(r):
+		case h.showsReasons(r):
 			failed = append(failed, checks[i].Name+": "+strings.ReplaceAll(err.Error(), "\n", "; "))
 		default:
 			failed = append(failed, checks[i].Name)
@@ -60,15 +61,15 @@ func (m *manager) health(w http.ResponseWriter, r *http.Request, checks []Check)
 	_, _ = w.Write([]byte("OK\n"))
 }
 
-// tellsWhy reports whether the client may read why a check has failed. The reasons contain
+// showsReasons reports whether the client may read why a check has failed. The reasons contain
 // addresses of other nodes, so a client of another machine needs the token.
-func (m *manager) tellsWhy(r *http.Request) bool {
+func (h healthHandler) showsReasons(r *http.Request) bool {
 	from, err := netip.ParseAddrPort(r.RemoteAddr)
-	return err == nil && from.Addr().Unmap().IsLoopback() || m.cfg.Token != "" && m.authorized(r)
+	return err == nil && from.Addr().Unmap().IsLoopback() || h.guard.authorized(r)
 }
 
-// run runs a check, and stops waiting for it when ctx ends.
-func run(ctx context.Context, c Check) error {
+// runCheck runs a check, and stops waiting for it when ctx ends.
+func runCheck(ctx context.Context, c Check) error {
 	result := make(chan error, 1)
 	go func() {
 		defer func() {

@@ -5,46 +5,34 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
-type (
-	pastEventBody struct {
-		Time time.Time `json:"time"`
-		eventBody
-	}
-	pastEventsBody struct {
-		// Events are the latest, newest first. The first one ever is the state in which the
-		// node's management found the cluster.
-		Events []pastEventBody `json:"events"`
-	}
-)
-
-// past keeps the latest events of the cluster, as this node has seen them.
-type past struct {
+// eventHistory keeps the latest events of the cluster, as this node has seen them.
+type eventHistory struct {
 	mu   sync.Mutex
-	ring ring[pastEventBody]
+	ring ring[adminapi.RecordedEvent]
 }
 
-func (p *past) add(now time.Time, m *manager, c cluster.Change) {
-	for _, e := range c.Events {
-		p.keep(now, m.eventBody(e))
-	}
+// historyOf returns the history of a system. The responder fills it.
+func historyOf(sys *actor.System) (*eventHistory, error) {
+	return actor.Extension(sys, func(*actor.System) (*eventHistory, error) { return &eventHistory{}, nil })
 }
 
-func (p *past) keep(now time.Time, e eventBody) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.ring.add(pastEventBody{now.UTC(), e})
+func (h *eventHistory) add(now time.Time, e adminapi.Event) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.ring.add(adminapi.RecordedEvent{Time: now.UTC(), Event: e})
 }
 
-func (m *manager) pastEvents(w http.ResponseWriter, r *http.Request) {
-	limit, err := number(r.URL.Query(), "limit", pageSize, 1, pageMax)
+func (h *eventHistory) list(w http.ResponseWriter, r *http.Request) {
+	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, pageMax)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	m.past.mu.Lock()
-	defer m.past.mu.Unlock()
-	answer(w, http.StatusOK, pastEventsBody{m.past.ring.latest(limit)})
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	writeJSON(w, http.StatusOK, adminapi.EventHistory{Events: h.ring.latest(limit)})
 }

@@ -1,156 +1,124 @@
 package management
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
-	"time"
 
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/repair"
 )
 
-type (
-	idsBody struct {
-		IDs  []string `json:"ids"`
-		Next string   `json:"next,omitempty"` // what after has to be for the next page
-	}
-	storedBody struct {
-		Seq   uint64          `json:"seq"`
-		Name  string          `json:"name"`
-		Time  *time.Time      `json:"time,omitempty"` // by the clock of its writer
-		Tags  []string        `json:"tags,omitempty"`
-		Bytes int             `json:"bytes"`
-		Event json.RawMessage `json:"event,omitempty"`
-		// EventError says why there is no Event, for instance because this program doesn't know its type.
-		EventError string `json:"eventError,omitempty"`
-	}
-	storedEventsBody struct {
-		ID      string       `json:"id"`
-		Highest uint64       `json:"highest"` // number of the last event that was ever stored
-		Events  []storedBody `json:"events"`
-		Next    uint64       `json:"next,omitempty"`  // what from has to be for the next page
-		Error   string       `json:"error,omitempty"` // why the events end here
-	}
-)
+// journalHandler serves stored events.
+type journalHandler struct {
+	sys    *actor.System
+	reader persistence.EventReader // nil: none are shown
+}
 
-type (
-	problemBody struct {
-		ID    string      `json:"id"`
-		Kind  repair.Kind `json:"kind"`
-		Seq   uint64      `json:"seq"` // of the event or snapshot
-		Error string      `json:"error"`
-		Cure  string      `json:"cure"`
-	}
-	problemsBody struct {
-		Problems []problemBody `json:"problems"`
-		More     bool          `json:"more"` // there are others
-	}
-)
-
-// journalProblems answers with what is wrong with the stored events, as far as this program can
+// verify answers with what is wrong with the stored events, as far as this program can
 // tell. It reads all of them, until the client gives up.
-func (m *manager) journalProblems(w http.ResponseWriter, r *http.Request) {
-	journal := m.journal(w, r)
+func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
+	journal := h.journal(w, r)
 	if journal == nil {
 		return
 	}
 	store, ok := journal.(repair.Store)
 	if !ok {
-		refuse(w, r, http.StatusNotImplemented, "the journal can't be verified: it isn't a repair.Store")
+		writeError(w, r, http.StatusNotImplemented, "the journal can't be verified: it isn't a repair.Store")
 		return
 	}
-	limit, err := number(r.URL.Query(), "limit", pageSize, 1, pageMax)
+	limit, err := intParam(r.URL.Query(), "limit", pageSize, 1, pageMax)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	body := problemsBody{Problems: []problemBody{}}
-	types := repair.Types{Scope: m.cl.System().Scope()}
+	body := adminapi.JournalProblems{Problems: []adminapi.JournalProblem{}}
+	types := repair.Types{Scope: h.sys.Scope()}
 	for p, err := range repair.Verify(r.Context(), store, types, r.URL.Query().Get("prefix")) {
 		if err != nil {
-			refuse(w, r, http.StatusBadGateway, err.Error())
+			writeError(w, r, http.StatusBadGateway, err.Error())
 			return
 		}
 		if body.More = len(body.Problems) == limit; body.More {
 			break
 		}
-		body.Problems = append(body.Problems, problemBody{p.ID, p.Kind, p.Seq, p.Err.Error(), p.Cure})
+		body.Problems = append(body.Problems, adminapi.JournalProblem{ID: p.ID, Kind: string(p.Kind), Seq: p.Seq, Error: p.Err.Error(), Cure: p.Cure})
 	}
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
 // eventsBytesMax limits the events of a page, in bytes of JSON. One event always fits.
 const eventsBytesMax = 1 << 20
 
 // journal returns the journal that is shown. If there is none, it refuses the request.
-func (m *manager) journal(w http.ResponseWriter, r *http.Request) persistence.EventReader {
-	if m.cfg.Journal == nil {
-		refuse(w, r, http.StatusNotFound, "this node shows no events: its management.Config has no Journal")
+func (h journalHandler) journal(w http.ResponseWriter, r *http.Request) persistence.EventReader {
+	if h.reader == nil {
+		writeError(w, r, http.StatusNotFound, "this node shows no events: its management.Config has no Journal")
 	}
-	return m.cfg.Journal
+	return h.reader
 }
 
-// persistenceIDs answers with a page of the persistence ids in the journal.
-func (m *manager) persistenceIDs(w http.ResponseWriter, r *http.Request) {
-	journal := m.journal(w, r)
+// listIDs answers with a page of the persistence ids in the journal.
+func (h journalHandler) listIDs(w http.ResponseWriter, r *http.Request) {
+	journal := h.journal(w, r)
 	if journal == nil {
 		return
 	}
 	reader, ok := journal.(persistence.IDReader)
 	if !ok {
-		refuse(w, r, http.StatusNotImplemented, "the journal can't list its persistence ids: it isn't a persistence.IDReader")
+		writeError(w, r, http.StatusNotImplemented, "the journal can't list its persistence ids: it isn't a persistence.IDReader")
 		return
 	}
 	q := r.URL.Query()
-	limit, err := number(q, "limit", pageSize, 1, pageMax)
+	limit, err := intParam(q, "limit", pageSize, 1, pageMax)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
 	ids, err := reader.IDs(r.Context(), q.Get("prefix"), q.Get("after"), limit+1)
 	if err != nil {
-		refuse(w, r, http.StatusBadGateway, err.Error())
+		writeError(w, r, http.StatusBadGateway, err.Error())
 		return
 	}
-	body := idsBody{IDs: append([]string{}, ids[:min(limit, len(ids))]...)}
+	body := adminapi.PersistenceIDs{IDs: append([]string{}, ids[:min(limit, len(ids))]...)}
 	if len(ids) > limit {
 		body.Next = ids[limit-1]
 	}
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
-// storedEvents answers with a page of the events of one persistence id: the latest, or those from
+// listEvents answers with a page of the events of one persistence id: the latest, or those from
 // a number on.
-func (m *manager) storedEvents(w http.ResponseWriter, r *http.Request) {
-	journal := m.journal(w, r)
+func (h journalHandler) listEvents(w http.ResponseWriter, r *http.Request) {
+	journal := h.journal(w, r)
 	if journal == nil {
 		return
 	}
-	q, id := r.URL.Query(), rest(r)
-	limit, errLimit := number(q, "limit", pageSize, 1, pageMax)
+	q, id := r.URL.Query(), pathRest(r)
+	limit, errLimit := intParam(q, "limit", pageSize, 1, pageMax)
 	from, errFrom := firstOf(q)
 	if err := errors.Join(errLimit, errFrom, persistence.CheckID(id)); err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
 	highest, err := journal.HighestSeq(r.Context(), id)
 	switch {
 	case err != nil:
-		refuse(w, r, http.StatusBadGateway, err.Error())
+		writeError(w, r, http.StatusBadGateway, err.Error())
 		return
 	case highest == 0:
-		refuse(w, r, http.StatusNotFound, "the journal has no events of ["+id+"]")
+		writeError(w, r, http.StatusNotFound, "the journal has no events of ["+id+"]")
 		return
 	case from == 0:
 		from = highest - min(highest, uint64(limit)) + 1
 	}
-	body := storedEventsBody{ID: id, Highest: highest, Events: []storedBody{}}
-	m.readEvents(r, &body, journal, from, limit)
-	answer(w, http.StatusOK, body)
+	body := adminapi.StoredEvents{ID: id, Highest: highest, Events: []adminapi.StoredEvent{}}
+	h.readEvents(r, &body, journal, from, limit)
+	writeJSON(w, http.StatusOK, body)
 }
 
 // firstOf returns the number of the first event that a query asks for; 0 if it asks for the latest.
@@ -167,7 +135,7 @@ func firstOf(q url.Values) (uint64, error) {
 
 // readEvents fills a page. An error ends it, because what comes before a damaged event may
 // explain the damage.
-func (m *manager) readEvents(r *http.Request, body *storedEventsBody, journal persistence.EventReader, from uint64, limit int) {
+func (h journalHandler) readEvents(r *http.Request, body *adminapi.StoredEvents, journal persistence.EventReader, from uint64, limit int) {
 	size := 0
 	for e, err := range journal.Replay(r.Context(), body.ID, from, body.Highest) {
 		if err != nil {
@@ -178,19 +146,19 @@ func (m *manager) readEvents(r *http.Request, body *storedEventsBody, journal pe
 			body.Next = e.Seq
 			return
 		}
-		stored := m.storedBody(e)
+		stored := h.storedEventOf(e)
 		size += len(stored.Event)
 		body.Events = append(body.Events, stored)
 	}
 }
 
-func (m *manager) storedBody(e persistence.Event) storedBody {
-	b := storedBody{Seq: e.Seq, Name: e.Name, Tags: e.Tags, Bytes: len(e.Payload)}
+func (h journalHandler) storedEventOf(e persistence.Event) adminapi.StoredEvent {
+	b := adminapi.StoredEvent{Seq: e.Seq, Name: e.Name, Tags: e.Tags, Bytes: len(e.Payload)}
 	if !e.Time.IsZero() {
 		at := e.Time.UTC()
 		b.Time = &at
 	}
-	sys := m.cl.System()
+	sys := h.sys
 	asStored := (*persistence.Adapters)(nil)
 	events, err := asStored.Decode(sys.Scope(), e)
 	if err == nil && len(events) > 0 { // none for a remembered command

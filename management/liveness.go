@@ -14,24 +14,24 @@ import (
 // longer than any load explains, because a restart makes the load of the other nodes worse.
 const stuckAfter = 10 * time.Second
 
-// pulse finds out whether actors still get turns: it asks one that does nothing else.
-type pulse struct {
+// livenessProbe finds out whether actors still get turns: it asks one that does nothing else.
+type livenessProbe struct {
 	sys *actor.System
 	ask func(context.Context) error
 
 	mu    sync.Mutex
-	asked time.Time // of the question that waits for its answer; zero: there is none
+	asked time.Time // of the pending ask; zero: there is none
 }
 
-func pulseOf(sys *actor.System) *pulse {
-	return &pulse{sys: sys, ask: func(ctx context.Context) error {
+func newLivenessProbe(sys *actor.System) *livenessProbe {
+	return &livenessProbe{sys: sys, ask: func(ctx context.Context) error {
 		_, err := actor.AskAs[actor.ActorIdentity](ctx, sys.RefAt("", "/user"), actor.Identify{})
 		return err
 	}}
 }
 
-// check returns an error if the last question has waited for too long. It doesn't block.
-func (p *pulse) check(context.Context) error {
+// check returns an error if the pending ask has waited for too long. It doesn't block.
+func (p *livenessProbe) check(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.sys.Clock().Now()
@@ -47,7 +47,7 @@ func (p *pulse) check(context.Context) error {
 }
 
 // wait asks until there is an answer, or the system has stopped.
-func (p *pulse) wait() {
+func (p *livenessProbe) wait() {
 	for late := true; late; {
 		ctx, cancel := context.WithTimeout(context.Background(), stuckAfter)
 		late = errors.Is(p.ask(ctx), context.DeadlineExceeded)

@@ -17,7 +17,7 @@ func TestAProcessWhoseActorsGetNoTurnIsDead(t *testing.T) {
 		sys, err := actor.NewSystem("shop", actor.Config{Logger: zerolog.Nop()})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(context.Background())) }()
-		p, stuck := pulseOf(sys), make(chan struct{})
+		p, stuck := newLivenessProbe(sys), make(chan struct{})
 		answered := p.ask
 		p.ask = func(ctx context.Context) error {
 			select {

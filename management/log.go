@@ -16,91 +16,73 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-)
-
-type (
-	logLineBody struct {
-		Time    time.Time                  `json:"time"`
-		Node    string                     `json:"node,omitempty"` // only where lines of several nodes come together
-		Level   string                     `json:"level"`
-		Logger  string                     `json:"logger,omitempty"` // the path of the actor that logged it
-		Message string                     `json:"message"`
-		Fields  map[string]json.RawMessage `json:"fields"`
-	}
-	logBody struct {
-		// Lines are the latest, oldest first.
-		Lines []logLineBody `json:"lines"`
-		// Next is what the next request gives as after, to get only what has come since.
-		Next uint64 `json:"next"`
-		// Gap is true if lines are missing, because there were too many.
-		Gap bool `json:"gap"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 const (
-	troublesMax = 200              // warnings and errors that are always kept
-	detailsMax  = 500              // other lines, which are kept only while somebody looks
-	lookedAt    = 10 * time.Second // how long a request keeps them coming
+	warningsMax = 200              // warnings and errors that are always kept
+	verboseMax  = 500              // other lines, which are kept only while somebody looks
+	verboseFor  = 10 * time.Second // how long a request keeps them coming
 	fieldsMax   = 16 << 10         // bytes of a line
 )
 
-// keptLine is a line with its number. The numbers of a restarted node go on higher than before.
-type keptLine struct {
+// bufferedLine is a line with its number. The numbers of a restarted node go on higher than before.
+type bufferedLine struct {
 	number uint64
 	actor.LogLine
 }
 
-// logs keeps the latest lines of a system's log.
-type logs struct {
+// logBuffer keeps the latest lines of a system's log.
+type logBuffer struct {
 	sys *actor.System
 
 	mu       sync.Mutex
 	last     uint64
-	troubles ring[keptLine] // from warnings on
-	details  ring[keptLine]
+	warnings ring[bufferedLine] // from warnings on
+	verbose  ring[bufferedLine]
 	from     zerolog.Level // of the details
 	until    time.Time     // when nobody looks at them any more
 	stop     func()        // ends their collection; nil: there is none
 }
 
-// logsOf returns the log of a system, and begins to collect its warnings and errors.
-func logsOf(sys *actor.System) (*logs, error) {
-	return actor.Extension(sys, func(sys *actor.System) (*logs, error) {
-		l := &logs{sys: sys, last: uint64(sys.Clock().Now().UnixMicro()), troubles: ring[keptLine]{max: troublesMax}}
+// logBufferOf returns the log of a system, and begins to collect its warnings and errors.
+func logBufferOf(sys *actor.System) (*logBuffer, error) {
+	return actor.Extension(sys, func(sys *actor.System) (*logBuffer, error) {
+		l := &logBuffer{sys: sys, last: uint64(sys.Clock().Now().UnixMicro()), warnings: ring[bufferedLine]{max: warningsMax}}
 		sys.FollowLog(zerolog.WarnLevel, func(line actor.LogLine) {
 			l.mu.Lock()
 			defer l.mu.Unlock()
-			l.keep(&l.troubles, line)
+			l.add(&l.warnings, line)
 		})
 		return l, nil
 	})
 }
 
-func (l *logs) keep(in *ring[keptLine], line actor.LogLine) {
+func (l *logBuffer) add(in *ring[bufferedLine], line actor.LogLine) {
 	if len(line.Fields) > fieldsMax {
 		line.Fields = fmt.Appendf(nil, `{"fields":"%d bytes, too many to show"}`, len(line.Fields))
 	}
 	l.last++
-	in.add(keptLine{l.last, line})
+	in.add(bufferedLine{l.last, line})
 }
 
-// look keeps lines of at least a level coming for a while. The mutex is locked.
-func (l *logs) look(from zerolog.Level, now time.Time) {
+// collectVerbose keeps lines of at least a level coming for a while. The mutex is locked.
+func (l *logBuffer) collectVerbose(from zerolog.Level, now time.Time) {
 	if from >= zerolog.WarnLevel || l.stop != nil && from > l.from && now.Before(l.until) {
 		return // they come anyway
 	}
 	if l.stop == nil || from != l.from {
 		l.end()
-		l.from, l.details = from, ring[keptLine]{max: detailsMax}
-		l.stop = l.sys.FollowLog(from, l.detail)
+		l.from, l.verbose = from, ring[bufferedLine]{max: verboseMax}
+		l.stop = l.sys.FollowLog(from, l.addVerbose)
 	}
-	l.until = now.Add(lookedAt)
+	l.until = now.Add(verboseFor)
 }
 
-// detail takes a line that somebody may still look at. The first one after that ends it.
-func (l *logs) detail(line actor.LogLine) {
+// addVerbose takes a line that somebody may still look at. The first one after that ends it.
+func (l *logBuffer) addVerbose(line actor.LogLine) {
 	if line.Level >= zerolog.WarnLevel {
-		return // it is among the troubles
+		return // it is among the warnings
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -108,13 +90,13 @@ func (l *logs) detail(line actor.LogLine) {
 		l.end()
 		return
 	}
-	l.keep(&l.details, line)
+	l.add(&l.verbose, line)
 }
 
-func (l *logs) end() {
+func (l *logBuffer) end() {
 	if l.stop != nil {
 		l.stop()
-		l.stop, l.details = nil, ring[keptLine]{}
+		l.stop, l.verbose = nil, ring[bufferedLine]{}
 	}
 }
 
@@ -134,7 +116,7 @@ func logQueryOf(r *http.Request) (q logQuery, err error) {
 			errAfter = fmt.Errorf("after is %.20q: want next from an earlier answer", after)
 		}
 	}
-	q.limit, errLimit = number(r.Form, "limit", pageSize, 1, pageMax)
+	q.limit, errLimit = intParam(r.Form, "limit", pageSize, 1, pageMax)
 	var known bool
 	if q.from, known = levelOf(cmp.Or(r.FormValue("level"), "INFO")); !known {
 		err = errors.New("unknown level: choose TRACE, DEBUG, INFO, WARN or ERROR")
@@ -143,22 +125,22 @@ func logQueryOf(r *http.Request) (q logQuery, err error) {
 }
 
 // latest returns the latest lines that a query chooses.
-func (l *logs) latest(q logQuery) logBody {
+func (l *logBuffer) latest(q logQuery) adminapi.Log {
 	l.mu.Lock()
-	l.look(q.from, l.sys.Clock().Now())
-	body := logBody{Lines: []logLineBody{}, Next: l.last}
-	details := l.details.latest(detailsMax)
-	kept := append(l.troubles.latest(troublesMax), details...)
+	l.collectVerbose(q.from, l.sys.Clock().Now())
+	body := adminapi.Log{Lines: []adminapi.LogLine{}, Next: l.last}
+	verbose := l.verbose.latest(verboseMax)
+	kept := append(l.warnings.latest(warningsMax), verbose...)
 	l.mu.Unlock()
-	if len(details) == detailsMax && q.after > 0 && q.after < details[detailsMax-1].number {
+	if len(verbose) == verboseMax && q.after > 0 && q.after < verbose[verboseMax-1].number {
 		body.Gap = true
 	}
-	slices.SortFunc(kept, func(a, b keptLine) int { return cmp.Compare(b.number, a.number) })
+	slices.SortFunc(kept, func(a, b bufferedLine) int { return cmp.Compare(b.number, a.number) })
 	for _, line := range kept {
 		if line.number <= q.after {
 			break
 		}
-		if line.Level < q.from || q.text != "" && !line.has(q.text) {
+		if line.Level < q.from || q.text != "" && !line.contains(q.text) {
 			continue
 		}
 		shown := line.body()
@@ -175,12 +157,12 @@ func (l *logs) latest(q logQuery) logBody {
 	return body
 }
 
-func (l keptLine) has(text string) bool {
+func (l bufferedLine) contains(text string) bool {
 	return strings.Contains(strings.ToLower(l.Message), text) || bytes.Contains(bytes.ToLower(l.Fields), []byte(text))
 }
 
-func (l keptLine) body() logLineBody {
-	b := logLineBody{Time: l.Time.UTC(), Level: levelName(l.Level), Message: l.Message, Fields: map[string]json.RawMessage{}}
+func (l bufferedLine) body() adminapi.LogLine {
+	b := adminapi.LogLine{Time: l.Time.UTC(), Level: levelName(l.Level), Message: l.Message, Fields: map[string]json.RawMessage{}}
 	_ = json.Unmarshal(l.Fields, &b.Fields) // a program may log what isn't JSON; the message is there
 	_ = json.Unmarshal(b.Fields["actor"], &b.Logger)
 	for _, known := range []string{"level", "actor", "system", zerolog.TimestampFieldName} {
@@ -189,11 +171,11 @@ func (l keptLine) body() logLineBody {
 	return b
 }
 
-func (m *manager) log(w http.ResponseWriter, r *http.Request) {
+func (l *logBuffer) list(w http.ResponseWriter, r *http.Request) {
 	q, err := logQueryOf(r)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	answer(w, http.StatusOK, m.logs.latest(q))
+	writeJSON(w, http.StatusOK, l.latest(q))
 }

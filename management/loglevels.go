@@ -6,25 +6,27 @@ import (
 	"strings"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
-type logLevelsBody struct {
-	Level string            `json:"level"` // of the whole node
-	Paths map[string]string `json:"paths"` // of actors that have their own
-	// Writes is whether this node lets clients change them.
-	Writes bool `json:"writes"`
+// logLevelsHandler shows and changes log levels.
+type logLevelsHandler struct {
+	sys    *actor.System
+	writes bool
 }
 
-// logLevels answers with all levels of the node's log.
-func (m *manager) logLevels(w http.ResponseWriter, _ *http.Request) {
-	sys := m.cl.System()
-	body := logLevelsBody{levelName(sys.LogLevel("")), map[string]string{}, m.cfg.Writes}
+// list answers with all levels of the node's log.
+func (h logLevelsHandler) list(w http.ResponseWriter, _ *http.Request) {
+	sys := h.sys
+	body := adminapi.LogLevels{Level: levelName(sys.LogLevel("")), Paths: map[string]string{}, Writes: h.writes}
 	for path, level := range sys.LogLevels() {
 		if path != "" {
 			body.Paths[path] = levelName(level)
 		}
 	}
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
 // loggerOf returns the path of the actors that a request is about; empty for the whole node.
@@ -36,23 +38,23 @@ func loggerOf(r *http.Request) string {
 	return ""
 }
 
-// logLevel answers with a level, as plain text like Akka Management.
-func (m *manager) logLevel(w http.ResponseWriter, r *http.Request) {
+// get answers with a level, as plain text like Akka Management.
+func (h logLevelsHandler) get(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	_, _ = io.WriteString(w, levelName(m.cl.System().LogLevel(loggerOf(r))))
+	_, _ = io.WriteString(w, levelName(h.sys.LogLevel(loggerOf(r))))
 }
 
-func (m *manager) setLogLevel(w http.ResponseWriter, r *http.Request) {
+func (h logLevelsHandler) set(w http.ResponseWriter, r *http.Request) {
 	level, ok := levelOf(r.FormValue("level"))
 	if !ok {
-		refuse(w, r, http.StatusBadRequest, "unknown level: choose TRACE, DEBUG, INFO, WARN, ERROR, OFF, or DEFAULT to take back what was set")
+		writeError(w, r, http.StatusBadRequest, "unknown level: choose TRACE, DEBUG, INFO, WARN, ERROR, OFF, or DEFAULT to take back what was set")
 		return
 	}
-	if err := m.cl.System().SetLogLevel(loggerOf(r), level); err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+	if err := h.sys.SetLogLevel(loggerOf(r), level); err != nil {
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	m.logLevel(w, r)
+	h.get(w, r)
 }
 
 // levelNames are Akka's names of the levels.

@@ -14,24 +14,21 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// answerBody is what an actor has answered.
-type answerBody struct {
-	Type        string          `json:"type"` // the name under which it is registered, or else that in Go
-	Answer      json.RawMessage `json:"answer,omitempty"`
-	AnswerError string          `json:"answerError,omitempty"` // why there is no Answer
-}
+// askTimeout is how long an actor may take to answer a client's message.
+const askTimeout = 2 * time.Second
 
-// answerWithin is how long an actor may take to answer a client's message.
-const answerWithin = 2 * time.Second
+// messagesHandler sends the messages of clients to actors, entities and topics.
+type messagesHandler struct{ sys *actor.System }
 
 // messageOf returns the message that a client sends: type is the name under which the program has
 // registered it, and message its JSON. Clients can't send what only nodes and the runtime may.
-func (m *manager) messageOf(r *http.Request) (any, error) {
-	sys := m.cl.System()
+func (h messagesHandler) messageOf(r *http.Request) (any, error) {
+	sys := h.sys
 	typ, err := sys.Registry().Named(r.FormValue("type"))
 	if err != nil {
 		return nil, err
@@ -57,51 +54,51 @@ func (m *manager) messageOf(r *http.Request) (any, error) {
 }
 
 // askActor sends a message to an actor, and answers with its answer.
-func (m *manager) askActor(w http.ResponseWriter, r *http.Request) {
-	m.pass(w, r, m.cl.System().RefAt("", "/"+rest(r)))
+func (h messagesHandler) askActor(w http.ResponseWriter, r *http.Request) {
+	h.ask(w, r, h.sys.RefAt("", "/"+pathRest(r)))
 }
 
 // askEntity sends a message to an entity, on whichever node it is. The path has its type and its id.
-func (m *manager) askEntity(w http.ResponseWriter, r *http.Request) {
-	region, id := m.entityOf(w, r)
+func (h messagesHandler) askEntity(w http.ResponseWriter, r *http.Request) {
+	region, id := entityOf(w, r, h.sys)
 	if region == nil {
 		return
 	}
 	all, ok := region.(*sharding.Sharding[any])
 	if !ok {
-		refuse(w, r, http.StatusNotImplemented, region.Name()+" can't be asked")
+		writeError(w, r, http.StatusNotImplemented, region.Name()+" can't be asked")
 		return
 	}
-	m.pass(w, r, all.Ref(id))
+	h.ask(w, r, all.Ref(id))
 }
 
-// pass passes on the client's message, and answers with the answer. Once the message is sent, the
+// ask passes on the client's message, and answers with the answer. Once the message is sent, the
 // actor may act on it even if the client has gone.
-func (m *manager) pass(w http.ResponseWriter, r *http.Request, to actor.PID) {
-	msg, err := m.messageOf(r)
+func (h messagesHandler) ask(w http.ResponseWriter, r *http.Request, to actor.PID) {
+	msg, err := h.messageOf(r)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), answerWithin)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), askTimeout)
 	defer cancel()
 	got, err := actor.AskAs[any](ctx, to, msg)
 	letter, dropped := errors.AsType[*actor.DeadLetterError](err)
 	switch {
 	case dropped && letter.Reason == actor.DropStopped:
-		refuse(w, r, http.StatusNotFound, err.Error())
+		writeError(w, r, http.StatusNotFound, err.Error())
 	case errors.Is(err, actor.ErrTimeout):
-		refuse(w, r, http.StatusGatewayTimeout, whyBusy(to, err)+"; it may still act on the message, and not every message has an answer")
+		writeError(w, r, http.StatusGatewayTimeout, explainBusy(to, err)+"; it may still act on the message, and not every message has an answer")
 	case err != nil:
-		refuse(w, r, http.StatusConflict, err.Error())
+		writeError(w, r, http.StatusConflict, err.Error())
 	default:
-		answer(w, http.StatusOK, m.answerBody(got))
+		writeJSON(w, http.StatusOK, h.replyOf(got))
 	}
 }
 
-func (m *manager) answerBody(got any) answerBody {
-	body := answerBody{Type: fmt.Sprintf("%T", got)}
-	if typ, err := m.cl.System().Registry().Of(got); err == nil {
+func (h messagesHandler) replyOf(got any) adminapi.Reply {
+	body := adminapi.Reply{Type: fmt.Sprintf("%T", got)}
+	if typ, err := h.sys.Registry().Of(got); err == nil {
 		body.Type = typ.Name()
 	}
 	var err error
@@ -112,21 +109,21 @@ func (m *manager) answerBody(got any) answerBody {
 }
 
 // publish publishes a client's message to a topic.
-func (m *manager) publish(w http.ResponseWriter, r *http.Request) {
-	msg, err := m.messageOf(r)
+func (h messagesHandler) publish(w http.ResponseWriter, r *http.Request) {
+	msg, err := h.messageOf(r)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), keysWithin)
+	ctx, cancel := context.WithTimeout(r.Context(), receptionistTimeout)
 	defer cancel()
-	heard, err := pubsub.PublishTo(ctx, m.cl.System(), rest(r), msg)
+	heard, err := pubsub.PublishTo(ctx, h.sys, pathRest(r), msg)
 	switch {
 	case err != nil:
-		refuse(w, r, http.StatusGatewayTimeout, err.Error())
+		writeError(w, r, http.StatusGatewayTimeout, err.Error())
 	case !heard:
-		refuse(w, r, http.StatusNotFound, fmt.Sprintf("nobody subscribes to a topic [%s] for %T", rest(r), msg))
+		writeError(w, r, http.StatusNotFound, fmt.Sprintf("nobody subscribes to a topic [%s] for %T", pathRest(r), msg))
 	default:
-		answer(w, http.StatusOK, message{"Published to " + rest(r)})
+		writeJSON(w, http.StatusOK, adminapi.Message{Message: "Published to " + pathRest(r)})
 	}
 }

@@ -1,14 +1,10 @@
 package management
 
 import (
-	"bytes"
-	"fmt"
 	"maps"
-	"net/http"
 	"runtime"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -80,18 +76,18 @@ func (m *metrics) counter(name, help string, samples ...Sample) {
 	*m = append(*m, Metric{Name: name, Help: help, Counter: true, Samples: samples})
 }
 
-// amount is a sample without labels.
-func amount[N int | int64 | uint64](n N) Sample { return Sample{Value: float64(n)} }
+// sampleValue is a sample without labels.
+func sampleValue[N int | int64 | uint64](n N) Sample { return Sample{Value: float64(n)} }
 
-func flag(b bool) Sample {
+func sampleFlag(b bool) Sample {
 	if b {
-		return amount(1)
+		return sampleValue(1)
 	}
-	return amount(0)
+	return sampleValue(0)
 }
 
 func (m *metrics) ofActors(sys *actor.System) {
-	m.gauge("actors", "Actors on this node, with those of the runtime.", amount(sys.Actors()))
+	m.gauge("actors", "Actors on this node, with those of the runtime.", sampleValue(sys.Actors()))
 	m.ofTypes(sys.TypeStats())
 	m.ofDispatchers(sys.Dispatchers())
 	var dropped []Sample
@@ -99,21 +95,21 @@ func (m *metrics) ofActors(sys *actor.System) {
 		dropped = append(dropped, Sample{float64(sys.Dropped(r)), []string{"reason", r.String()}})
 	}
 	m.counter("dead_letters_total", "Messages that were not delivered.", dropped...)
-	m.gauge("mailbox_bytes", "Bytes in all mailboxes that are accounted for.", amount(sys.MailboxBytes()))
-	m.counter("actor_failures_total", "Failures of actors.", amount(sys.Failures()))
+	m.gauge("mailbox_bytes", "Bytes in all mailboxes that are accounted for.", sampleValue(sys.MailboxBytes()))
+	m.counter("actor_failures_total", "Failures of actors.", sampleValue(sys.Failures()))
 	counts := sys.Counts()
-	m.counter("actor_restarts_total", "Restarts of actors.", amount(counts.Restarts))
-	m.gauge("actor_stash_size", "Messages in the stashes of actors.", amount(counts.Stashed))
-	m.counter("unhandled_total", "Messages that their actors didn't handle.", amount(counts.Unhandled))
-	m.counter("ask_timeouts_total", "Asks that got no answer in time.", amount(counts.AskTimeouts))
+	m.counter("actor_restarts_total", "Restarts of actors.", sampleValue(counts.Restarts))
+	m.gauge("actor_stash_size", "Messages in the stashes of actors.", sampleValue(counts.Stashed))
+	m.counter("unhandled_total", "Messages that their actors didn't handle.", sampleValue(counts.Unhandled))
+	m.counter("ask_timeouts_total", "Asks that got no answer in time.", sampleValue(counts.AskTimeouts))
 	var lines []Sample
 	for level := zerolog.TraceLevel; level <= zerolog.PanicLevel; level++ {
 		lines = append(lines, Sample{float64(counts.Logged[level]), []string{"level", level.String()}})
 	}
 	m.counter("log_events_total", "Lines of the log.", lines...)
 	var slow []Sample
-	if turns, err := slowTurnsOf(sys); err == nil {
-		slow = append(slow, amount(turns.total.Load()))
+	if turns, err := slowTurnLogOf(sys); err == nil {
+		slow = append(slow, sampleValue(turns.total.Load()))
 	}
 	m.counter("slow_turns_total", "Messages that took an actor too long.", slow...)
 }
@@ -187,13 +183,13 @@ func (m *metrics) ofCluster(cl *cluster.Cluster) {
 	}
 	leader, ok := v.Leader()
 	m.gauge("cluster_members", "Members of the cluster, as this node sees it.", members...)
-	m.gauge("cluster_unreachable", "Members that somebody can't reach.", amount(len(v.Unreachable())))
-	m.gauge("cluster_is_leader", "Whether this node is the leader.", flag(ok && leader.Node == v.Self))
-	m.gauge("cluster_ready", "Whether this node is ready.", flag(cl.Ready() == nil))
+	m.gauge("cluster_unreachable", "Members that somebody can't reach.", sampleValue(len(v.Unreachable())))
+	m.gauge("cluster_is_leader", "Whether this node is the leader.", sampleFlag(ok && leader.Node == v.Self))
+	m.gauge("cluster_ready", "Whether this node is ready.", sampleFlag(cl.Ready() == nil))
 	stats := cl.Stats()
-	m.counter("cluster_gossip_sent_total", "Messages about members, to other nodes.", amount(stats.GossipSent))
-	m.counter("cluster_gossip_received_total", "Messages about members, from other nodes.", amount(stats.GossipReceived))
-	m.counter("cluster_convergences_total", "Changes that all members have seen, as counted by the leader.", amount(stats.Convergences))
+	m.counter("cluster_gossip_sent_total", "Messages about members, to other nodes.", sampleValue(stats.GossipSent))
+	m.counter("cluster_gossip_received_total", "Messages about members, from other nodes.", sampleValue(stats.GossipReceived))
+	m.counter("cluster_convergences_total", "Changes that all members have seen, as counted by the leader.", sampleValue(stats.Convergences))
 	m.counter("cluster_convergence_seconds_total", "Time until all members had seen these changes.", Sample{Value: stats.Converging.Seconds()})
 	var decisions, phi []Sample
 	for _, v := range slices.Sorted(maps.Keys(stats.Decisions)) {
@@ -208,8 +204,8 @@ func (m *metrics) ofCluster(cl *cluster.Cluster) {
 
 // ofOwners adds what went wrong with singletons, shards and their entities.
 func (m *metrics) ofOwners(cl *cluster.Cluster) {
-	m.counter("cluster_claimed_twice_total", "Singletons and shards that ran on two nodes, as found by this node.", amount(cl.Audit().Found()))
-	m.counter("fenced_total", "Writes that were refused because there is a newer owner.", amount(persistence.Fenced(cl.System()).Load()))
+	m.counter("cluster_claimed_twice_total", "Singletons and shards that ran on two nodes, as found by this node.", sampleValue(cl.Audit().Found()))
+	m.counter("fenced_total", "Writes that were refused because there is a newer owner.", sampleValue(persistence.Fenced(cl.System()).Load()))
 }
 
 // ofSharding adds the figures of each type of entities.
@@ -227,36 +223,36 @@ func (m *metrics) ofSharding(sys *actor.System) {
 		}
 		return all
 	}
-	m.gauge("shards", "Shards on this node.", each(func(s sharding.Stats) Sample { return amount(s.Shards) })...)
-	m.gauge("shard_entities", "Entities that run on this node.", each(func(s sharding.Stats) Sample { return amount(s.Entities) })...)
-	m.gauge("shard_messages_waiting", "Messages that wait for a shard or an entity to start.", each(func(s sharding.Stats) Sample { return amount(s.Waiting) })...)
-	m.counter("shard_messages_delivered_total", "Messages that entities on this node were sent.", each(func(s sharding.Stats) Sample { return amount(s.Delivered) })...)
-	m.counter("shard_entities_started_total", "Starts of entities.", each(func(s sharding.Stats) Sample { return amount(s.Activated) })...)
-	m.counter("shard_entities_passivated_total", "Entities that were stopped because they were idle or asked for it.", each(func(s sharding.Stats) Sample { return amount(s.Passivated) })...)
-	m.counter("shard_entities_failed_total", "Entities that failed.", each(func(s sharding.Stats) Sample { return amount(s.Failed) })...)
-	m.counter("shards_started_total", "Shards that this node has begun to host.", each(func(s sharding.Stats) Sample { return amount(s.ShardsStarted) })...)
-	m.counter("shards_stopped_total", "Shards that this node has given up, mostly because they moved.", each(func(s sharding.Stats) Sample { return amount(s.ShardsStopped) })...)
-	m.counter("shard_homes_found_total", "Times that messages waited for the home of a shard.", each(func(s sharding.Stats) Sample { return amount(s.Homes) })...)
+	m.gauge("shards", "Shards on this node.", each(func(s sharding.Stats) Sample { return sampleValue(s.Shards) })...)
+	m.gauge("shard_entities", "Entities that run on this node.", each(func(s sharding.Stats) Sample { return sampleValue(s.Entities) })...)
+	m.gauge("shard_messages_waiting", "Messages that wait for a shard or an entity to start.", each(func(s sharding.Stats) Sample { return sampleValue(s.Waiting) })...)
+	m.counter("shard_messages_delivered_total", "Messages that entities on this node were sent.", each(func(s sharding.Stats) Sample { return sampleValue(s.Delivered) })...)
+	m.counter("shard_entities_started_total", "Starts of entities.", each(func(s sharding.Stats) Sample { return sampleValue(s.Activated) })...)
+	m.counter("shard_entities_passivated_total", "Entities that were stopped because they were idle or asked for it.", each(func(s sharding.Stats) Sample { return sampleValue(s.Passivated) })...)
+	m.counter("shard_entities_failed_total", "Entities that failed.", each(func(s sharding.Stats) Sample { return sampleValue(s.Failed) })...)
+	m.counter("shards_started_total", "Shards that this node has begun to host.", each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStarted) })...)
+	m.counter("shards_stopped_total", "Shards that this node has given up, mostly because they moved.", each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStopped) })...)
+	m.counter("shard_homes_found_total", "Times that messages waited for the home of a shard.", each(func(s sharding.Stats) Sample { return sampleValue(s.Homes) })...)
 	m.counter("shard_home_seconds_total", "Time that they waited.", each(func(s sharding.Stats) Sample { return Sample{Value: s.FindingHomes.Seconds()} })...)
-	m.counter("shard_hand_offs_total", "Shards that this node has stopped so that they could move.", each(func(s sharding.Stats) Sample { return amount(s.HandOffs) })...)
+	m.counter("shard_hand_offs_total", "Shards that this node has stopped so that they could move.", each(func(s sharding.Stats) Sample { return sampleValue(s.HandOffs) })...)
 	m.counter("shard_hand_off_seconds_total", "Time that their entities took to stop.", each(func(s sharding.Stats) Sample { return Sample{Value: s.HandingOff.Seconds()} })...)
-	m.counter("shards_stuck_total", "Shards that could not be stopped to move.", each(func(s sharding.Stats) Sample { return amount(s.ShardsStuck) })...)
+	m.counter("shards_stuck_total", "Shards that could not be stopped to move.", each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStuck) })...)
 }
 
 // ofPersistence adds what event-sourced actors do.
 func (m *metrics) ofPersistence(sys *actor.System) {
 	s := persistence.StatsOf(sys)
-	m.counter("persistence_writes_total", "Writes to the journal.", amount(s.Writes))
+	m.counter("persistence_writes_total", "Writes to the journal.", sampleValue(s.Writes))
 	m.counter("persistence_write_seconds_total", "Time that these writes took.", Sample{Value: s.Writing.Seconds()})
-	m.counter("persistence_events_total", "Events that were written.", amount(s.Events))
-	m.counter("persistence_recoveries_total", "Actors that have read their state.", amount(s.Recoveries))
+	m.counter("persistence_events_total", "Events that were written.", sampleValue(s.Events))
+	m.counter("persistence_recoveries_total", "Actors that have read their state.", sampleValue(s.Recoveries))
 	m.counter("persistence_recovery_seconds_total", "Time that this took.", Sample{Value: s.Recovering.Seconds()})
-	m.counter("persistence_recovery_events_total", "Events that they have read.", amount(s.Replayed))
-	m.gauge("persistence_recovery_waiting", "Actors that wait for a permit to read their state.", amount(s.Waiting))
-	m.gauge("persistence_recovery_running", "Actors that are reading their state.", amount(s.Reading))
+	m.counter("persistence_recovery_events_total", "Events that they have read.", sampleValue(s.Replayed))
+	m.gauge("persistence_recovery_waiting", "Actors that wait for a permit to read their state.", sampleValue(s.Waiting))
+	m.gauge("persistence_recovery_running", "Actors that are reading their state.", sampleValue(s.Reading))
 	m.counter("persistence_snapshots_total", "Snapshots, by whether they were saved.",
 		Sample{float64(s.Snapshots), []string{"result", "saved"}}, Sample{float64(s.FailedSnapshots), []string{"result", "failed"}})
-	m.counter("persistence_failures_total", "Event-sourced actors that failed because of the journal or an event.", amount(s.Failures))
+	m.counter("persistence_failures_total", "Event-sourced actors that failed because of the journal or an event.", sampleValue(s.Failures))
 }
 
 // ofProjections adds the figures of projections that run on this node.
@@ -265,7 +261,7 @@ func (m *metrics) ofProjections(sys *actor.System) {
 	for _, p := range projection.Running(sys) {
 		s, of := p.Status, []string{"projection", p.Name}
 		events, skipped = append(events, Sample{float64(s.Handled), of}), append(skipped, Sample{float64(s.Skipped), of})
-		behind, failing = append(behind, Sample{s.Behind.Seconds(), of}), append(failing, Sample{flag(s.Trouble != "").Value, of})
+		behind, failing = append(behind, Sample{s.Behind.Seconds(), of}), append(failing, Sample{sampleFlag(s.Trouble != "").Value, of})
 		offset, missed = append(offset, Sample{float64(s.Offset.Commit), of}), append(missed, Sample{float64(s.Missed), of})
 	}
 	m.counter("projection_events_total", "Events that a projection has handled.", events...)
@@ -282,7 +278,7 @@ func (m *metrics) ofData(sys *actor.System) {
 	for _, d := range ddata.Running(sys) {
 		of := []string{"data", d.Name()}
 		replicas = append(replicas, Sample{float64(d.Replicas()), of})
-		ready = append(ready, Sample{flag(d.Ready()).Value, of})
+		ready = append(ready, Sample{sampleFlag(d.Ready()).Value, of})
 		s := d.Stats()
 		keys, updates, sent = append(keys, Sample{float64(s.Keys), of}), append(updates, Sample{float64(s.Updates), of}), append(sent, Sample{float64(s.SentBytes), of})
 		gets = append(gets, Sample{float64(s.Found), append(of, "result", "found")},
@@ -322,26 +318,26 @@ func (m *metrics) ofLoad(cl *cluster.Cluster) {
 }
 
 func (m *metrics) ofRemote(s remote.Stats) {
-	m.gauge("remote_connections", "Open connections with other nodes.", amount(s.Connections))
-	m.counter("remote_messages_sent_total", "Messages to other nodes.", amount(s.Sent))
-	m.counter("remote_messages_received_total", "Messages from other nodes.", amount(s.Received))
-	m.counter("remote_bytes_sent_total", "Bytes to other nodes.", amount(s.SentBytes))
-	m.counter("remote_bytes_received_total", "Bytes from other nodes.", amount(s.ReceivedBytes))
+	m.gauge("remote_connections", "Open connections with other nodes.", sampleValue(s.Connections))
+	m.counter("remote_messages_sent_total", "Messages to other nodes.", sampleValue(s.Sent))
+	m.counter("remote_messages_received_total", "Messages from other nodes.", sampleValue(s.Received))
+	m.counter("remote_bytes_sent_total", "Bytes to other nodes.", sampleValue(s.SentBytes))
+	m.counter("remote_bytes_received_total", "Bytes from other nodes.", sampleValue(s.ReceivedBytes))
 	m.counter("remote_encoding_seconds_total", "Time for encoding messages, measured for one in 256.", Sample{Value: s.Encoding.Total.Seconds()})
-	m.counter("remote_encoding_measured_total", "Messages for which that was measured.", amount(s.Encoding.Samples))
+	m.counter("remote_encoding_measured_total", "Messages for which that was measured.", sampleValue(s.Encoding.Samples))
 	m.counter("remote_decoding_seconds_total", "Time for decoding messages, measured for one in 256.", Sample{Value: s.Decoding.Total.Seconds()})
-	m.counter("remote_decoding_measured_total", "Messages for which that was measured.", amount(s.Decoding.Samples))
-	m.gauge("remote_queue_size", "Messages that wait to be sent.", amount(s.Queued))
-	m.gauge("remote_queue_bytes", "Bytes that wait to be sent.", amount(s.QueuedBytes))
-	m.counter("remote_reconnects_total", "Connections that were opened again after a failure.", amount(s.Reconnects))
-	m.counter("remote_in_doubt_total", "Messages on connections that broke: they may have arrived or not.", amount(s.InDoubt))
-	m.counter("remote_quarantined_total", "Incarnations of nodes that this one has declared gone.", amount(s.Quarantined))
-	m.counter("remote_denied_total", "Messages and requests that the class of a node doesn't permit.", amount(s.Denied))
-	m.counter("remote_refused_total", "Handshakes that were refused.", amount(s.Refused))
-	m.gauge("remote_overloaded", "Whether new work from other nodes is refused because memory is short.", flag(s.Overloaded))
+	m.counter("remote_decoding_measured_total", "Messages for which that was measured.", sampleValue(s.Decoding.Samples))
+	m.gauge("remote_queue_size", "Messages that wait to be sent.", sampleValue(s.Queued))
+	m.gauge("remote_queue_bytes", "Bytes that wait to be sent.", sampleValue(s.QueuedBytes))
+	m.counter("remote_reconnects_total", "Connections that were opened again after a failure.", sampleValue(s.Reconnects))
+	m.counter("remote_in_doubt_total", "Messages on connections that broke: they may have arrived or not.", sampleValue(s.InDoubt))
+	m.counter("remote_quarantined_total", "Incarnations of nodes that this one has declared gone.", sampleValue(s.Quarantined))
+	m.counter("remote_denied_total", "Messages and requests that the class of a node doesn't permit.", sampleValue(s.Denied))
+	m.counter("remote_refused_total", "Handshakes that were refused.", sampleValue(s.Refused))
+	m.gauge("remote_overloaded", "Whether new work from other nodes is refused because memory is short.", sampleFlag(s.Overloaded))
 	var expires []Sample
 	if !s.CertificateExpires.IsZero() {
-		expires = append(expires, amount(s.CertificateExpires.Unix()))
+		expires = append(expires, sampleValue(s.CertificateExpires.Unix()))
 	}
 	m.gauge("remote_certificate_expires_seconds", "End of the certificate in use, in Unix time.", expires...)
 }
@@ -351,57 +347,14 @@ func (m *metrics) ofProcess(of actor.Memory) {
 	runtime.ReadMemStats(&now)
 	var limit []Sample
 	if most := of.Limit(); most > 0 {
-		limit = append(limit, amount(most))
+		limit = append(limit, sampleValue(most))
 	}
-	m.gauge("go_goroutines", "Goroutines of the process.", amount(runtime.NumGoroutine()))
-	m.gauge("go_heap_bytes", "Bytes of the heap in use.", amount(now.HeapAlloc))
-	m.gauge("go_heap_live_bytes", "Bytes of the heap that the last garbage collection could not free.", amount(memory.LiveHeap()))
-	m.gauge("go_live_bytes", "Bytes that the process needs: what the last garbage collection could not free, stacks, and the memory of the runtime itself.", amount(of.Live()))
+	m.gauge("go_goroutines", "Goroutines of the process.", sampleValue(runtime.NumGoroutine()))
+	m.gauge("go_heap_bytes", "Bytes of the heap in use.", sampleValue(now.HeapAlloc))
+	m.gauge("go_heap_live_bytes", "Bytes of the heap that the last garbage collection could not free.", sampleValue(memory.LiveHeap()))
+	m.gauge("go_live_bytes", "Bytes that the process needs: what the last garbage collection could not free, stacks, and the memory of the runtime itself.", sampleValue(of.Live()))
 	m.gauge("go_limit_bytes", "Bytes that the process may use.", limit...)
-	m.counter("go_allocated_bytes_total", "Bytes that were allocated.", amount(now.TotalAlloc))
-	m.counter("go_collections_total", "Garbage collections.", amount(uint64(now.NumGC)))
+	m.counter("go_allocated_bytes_total", "Bytes that were allocated.", sampleValue(now.TotalAlloc))
+	m.counter("go_collections_total", "Garbage collections.", sampleValue(uint64(now.NumGC)))
 	m.counter("go_pause_seconds_total", "Time for which garbage collections stopped the process.", Sample{Value: float64(now.PauseTotalNs) / 1e9})
-}
-
-// page is a text in Prometheus' exposition format, version 0.0.4.
-type page struct{ bytes.Buffer }
-
-// escaped has all escapes of the format.
-var escaped = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
-
-func (p *page) add(m Metric) {
-	if len(m.Samples) == 0 {
-		return
-	}
-	name, kind := m.Name, "gauge"
-	switch {
-	case m.Histogram:
-		name, kind = strings.TrimSuffix(m.Name, "_bucket"), "histogram"
-	case m.Counter:
-		kind = "counter"
-	}
-	if !m.Histogram || name != m.Name { // the parts of a histogram follow its buckets
-		fmt.Fprintf(p, "# HELP troupe_%s %s\n# TYPE troupe_%s %s\n", name, m.Help, name, kind)
-	}
-	for _, s := range m.Samples {
-		var labels []string
-		for i := 0; i+1 < len(s.Labels); i += 2 {
-			labels = append(labels, s.Labels[i]+`="`+escaped.Replace(s.Labels[i+1])+`"`)
-		}
-		text := ""
-		if len(labels) > 0 {
-			text = "{" + strings.Join(labels, ",") + "}"
-		}
-		fmt.Fprintf(p, "troupe_%s%s %v\n", m.Name, text, s.Value)
-	}
-}
-
-// metrics answers with the metrics of this node.
-func (m *manager) metrics(w http.ResponseWriter, _ *http.Request) {
-	var p page
-	for _, one := range Metrics(m.cl) {
-		p.add(one)
-	}
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
-	_, _ = w.Write(p.Bytes())
 }

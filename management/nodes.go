@@ -8,50 +8,25 @@ import (
 	"net/http"
 	"runtime"
 	"sync"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/sharding"
 )
 
-type (
-	// figuresBody has the figures of one node. Those that only grow count from its start.
-	figuresBody struct {
-		Time          time.Time `json:"time"` // by the node's own clock, for rates
-		Version       string    `json:"version,omitempty"`
-		Warnings      []string  `json:"warnings"`
-		Shards        int       `json:"shards"`
-		Entities      int       `json:"entities"`
-		Waiting       int       `json:"waiting"`
-		Sent          uint64    `json:"sent"`
-		Received      uint64    `json:"received"`
-		SentBytes     uint64    `json:"sentBytes"`
-		ReceivedBytes uint64    `json:"receivedBytes"`
-		QueuedBytes   int       `json:"queuedBytes"`
-		DeadLetters   uint64    `json:"deadLetters"`
-		MailboxBytes  int64     `json:"mailboxBytes"`
-		HeapBytes     uint64    `json:"heapBytes"`
-		Goroutines    int       `json:"goroutines"`
-		// CPU is the share of processor time in use, if package clustermetrics measures it.
-		CPU *float64 `json:"cpu,omitempty"`
-	}
-	nodeBody struct {
-		Node    string          `json:"node"`
-		Figures json.RawMessage `json:"figures"`         // null: there is an error
-		Error   string          `json:"error,omitempty"` // why the node didn't answer
-	}
-	nodesBody struct {
-		Nodes []nodeBody `json:"nodes"`
-		Total int        `json:"total"`
-		Next  int        `json:"next,omitempty"` // offset of the next page
-	}
-)
+// nodesHandler serves the figures of nodes.
+type nodesHandler struct {
+	cl     *cluster.Cluster
+	peers  *peers
+	doctor doctorHandler
+}
 
 // figures answers with the figures of this node.
-func (m *manager) figures(w http.ResponseWriter, _ *http.Request) {
-	sys := m.cl.System()
-	body := figuresBody{
-		Time: sys.Clock().Now().UTC(), Version: m.cl.State().SelfMember().AppVersion, Warnings: m.warnings(),
+func (h nodesHandler) figures(w http.ResponseWriter, _ *http.Request) {
+	sys := h.cl.System()
+	body := adminapi.Figures{
+		Time: sys.Clock().Now().UTC(), Version: h.cl.State().SelfMember().AppVersion, Warnings: h.warnings(),
 		MailboxBytes: sys.MailboxBytes(), Goroutines: runtime.NumGoroutine(),
 	}
 	for _, region := range sharding.Regions(sys) {
@@ -61,58 +36,58 @@ func (m *manager) figures(w http.ResponseWriter, _ *http.Request) {
 	for r := actor.DropStopped; r <= actor.DropOverloaded; r++ {
 		body.DeadLetters += sys.Dropped(r)
 	}
-	if r := m.cl.Remote(); r != nil {
+	if r := h.cl.Remote(); r != nil {
 		s := r.Stats()
 		body.Sent, body.Received, body.SentBytes, body.ReceivedBytes, body.QueuedBytes = s.Sent, s.Received, s.SentBytes, s.ReceivedBytes, s.QueuedBytes
 	}
-	if load, ok := loadOf(m.cl); ok {
+	if load, ok := loadOf(h.cl); ok {
 		body.CPU = &load.CPU
 	}
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
 	body.HeapBytes = memory.HeapAlloc
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
 // warnings returns what an operator should look into on this node.
-func (m *manager) warnings() []string {
+func (h nodesHandler) warnings() []string {
 	all := []string{}
-	for _, f := range m.findings() {
+	for _, f := range h.doctor.findings() {
 		all = append(all, f.Problem)
 	}
 	return all
 }
 
-// nodes answers with the figures of a page of members. It asks them all at once.
-func (m *manager) nodes(w http.ResponseWriter, r *http.Request) {
-	offset, errOffset := number(r.URL.Query(), "offset", 0, 0, 1<<30)
-	limit, errLimit := number(r.URL.Query(), "limit", pageSize, 1, pageSize)
+// list answers with the figures of a page of members. It asks them all at once.
+func (h nodesHandler) list(w http.ResponseWriter, r *http.Request) {
+	offset, errOffset := intParam(r.URL.Query(), "offset", 0, 0, 1<<30)
+	limit, errLimit := intParam(r.URL.Query(), "limit", pageSize, 1, pageSize)
 	if err := errors.Join(errOffset, errLimit); err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	members := m.cl.Members()
+	members := h.cl.Members()
 	from := min(offset, len(members))
 	to := min(from+limit, len(members))
-	body := nodesBody{Nodes: make([]nodeBody, to-from), Total: len(members)}
+	body := adminapi.Nodes[json.RawMessage]{Nodes: make([]adminapi.Node[json.RawMessage], to-from), Total: len(members)}
 	if to < len(members) {
 		body.Next = to
 	}
 	var asked sync.WaitGroup
 	for i, x := range members[from:to] {
-		asked.Go(func() { body.Nodes[i] = m.figuresOf(r.Context(), x.Addr) })
+		asked.Go(func() { body.Nodes[i] = h.figuresOf(r.Context(), x.Addr) })
 	}
 	asked.Wait()
-	answer(w, http.StatusOK, body)
+	writeJSON(w, http.StatusOK, body)
 }
 
-func (m *manager) figuresOf(ctx context.Context, addr string) nodeBody {
-	r, err := m.ask(ctx, addr, question{Path: "/api/v1/figures"})
+func (h nodesHandler) figuresOf(ctx context.Context, addr string) adminapi.Node[json.RawMessage] {
+	r, err := h.peers.ask(ctx, addr, peerRequest{Path: "/api/v1/figures"})
 	switch {
 	case err != nil:
-		return nodeBody{Node: addr, Error: err.Error()}
+		return adminapi.Node[json.RawMessage]{Node: addr, Error: err.Error()}
 	case r.Status != http.StatusOK || !json.Valid(r.Body):
-		return nodeBody{Node: addr, Error: fmt.Sprintf("%s answers %d", addr, r.Status)}
+		return adminapi.Node[json.RawMessage]{Node: addr, Error: fmt.Sprintf("%s answers %d", addr, r.Status)}
 	}
-	return nodeBody{Node: addr, Figures: r.Body}
+	return adminapi.Node[json.RawMessage]{Node: addr, Figures: r.Body}
 }

@@ -12,20 +12,19 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/codec"
 )
 
 // Nodes ask each other through remoting, not HTTP: it knows where the others are and who
 // they are, whatever their management listens on.
 type (
-	// question asks the management of another node for one of its answers. Path is the path of a
+	// peerRequest asks the management of another node for one of its answers. Path is the path of a
 	// request as it was sent, and Query its query.
-	question struct{ Path, Query string }
-	// change is a question that asks the other node to change something about itself.
-	change question
-	// reply is the answer: a status of HTTP, a content type, and a body.
-	reply struct {
+	peerRequest struct{ Path, Query string }
+	// peerChange is a request that asks the other node to change something about itself.
+	peerChange peerRequest
+	// peerResponse has an HTTP status, a content type, and a body.
+	peerResponse struct {
 		Status int
 		Kind   string
 		Body   []byte
@@ -33,110 +32,54 @@ type (
 )
 
 const (
-	agentName   = "management"
-	replyWithin = 3 * time.Second // more than inspectWithin
-	replyMax    = 4 << 20
-	// bodyOfReplyMax leaves room for the rest of a reply.
-	bodyOfReplyMax = replyMax - 1<<10
-	questionsMax   = 16 // that a node answers at the same time
+	responderName  = "management"
+	forwardTimeout = 3 * time.Second // more than inspectTimeout
+	responseMax    = 4 << 20
+	// responseBodyMax leaves room for the rest of a reply.
+	responseBodyMax = responseMax - 1<<10
+	peerRequestsMax = 16 // that a node answers at the same time
 )
 
 func registerTypes(reg *codec.Registry) error {
 	return errors.Join(
-		codec.Register[question](reg, "troupe.management.Question.v1", codec.PermissionMember),
-		codec.Register[change](reg, "troupe.management.Change.v1", codec.PermissionMember),
-		codec.Register[reply](reg, "troupe.management.Reply.v1", codec.PermissionMember, codec.MaxSize(replyMax)),
+		codec.Register[peerRequest](reg, "troupe.management.Question.v1", codec.PermissionMember),
+		codec.Register[peerChange](reg, "troupe.management.Change.v1", codec.PermissionMember),
+		codec.Register[peerResponse](reg, "troupe.management.Reply.v1", codec.PermissionMember, codec.MaxSize(responseMax)),
 	)
 }
 
-// agent is the management's actor: it answers other nodes, and follows the events of the
-// cluster.
-type agent struct {
-	m    *manager
-	past *past
-	busy int
+// peers sends requests to the management of any member, this node included.
+type peers struct {
+	cl     *cluster.Cluster
+	routes routeTable
+	writes bool // whether other nodes may change this node
 }
 
-// pastOf returns the events of a node's cluster, and starts the agent that follows them.
-// However many managements a system has, there is one agent.
-func (m *manager) pastOf() (*past, error) {
-	return actor.Extension(m.cl.System(), func(sys *actor.System) (*past, error) {
-		a := &agent{m: m, past: &past{}}
-		err := registerTypes(sys.Registry())
-		if err == nil {
-			_, err = sys.Internal().Spawn(agentName, func() actor.Actor { return a })
-		}
-		return a.past, err
-	})
-}
-
-func (a *agent) PreStart(ctx *actor.Context) error {
-	a.busy = 0 // a restart takes the results away
-	a.m.cl.Subscribe(ctx.Self())
-	return actor.Subscribe[downing.Decision](ctx.System(), ctx.Self())
-}
-
-func (a *agent) Receive(ctx *actor.Context) {
-	switch e := ctx.Message().(type) {
-	case cluster.Change:
-		a.past.add(ctx.System().Clock().Now(), a.m, e)
-	case downing.Decision:
-		a.past.keep(ctx.Now(), eventBody{Type: "DowningDecision", Text: e.String()})
-	case question:
-		a.answer(ctx, http.MethodGet, e)
-	case change:
-		ctx.Log().Warn().Str("from", ctx.Sender().Location().Addr).Str("path", e.Path).Str("form", details(&http.Request{URL: &url.URL{RawQuery: e.Query}})).Msg("management: another node requests a change")
-		a.answer(ctx, http.MethodPut, question(e))
-	default:
-		ctx.Unhandled()
-	}
-}
-
-// answer answers a question outside of the actor's turn, because an inspection takes time.
-func (a *agent) answer(ctx *actor.Context, method string, q question) {
-	if a.busy == questionsMax {
-		ctx.Reply(reply{Status: http.StatusServiceUnavailable, Kind: "text/plain", Body: []byte("too many nodes ask at the same time")})
-		return
-	}
-	a.busy++
-	actor.Go(ctx, func(work context.Context) (reply, error) { return a.m.reply(work, method, q), nil }, func(r reply, err error) {
-		a.busy--
-		if err != nil {
-			r = reply{Status: http.StatusInternalServerError, Kind: "text/plain", Body: []byte(err.Error())}
-		}
-		if len(r.Body) > bodyOfReplyMax {
-			why := fmt.Sprintf("the answer has %d bytes, and nodes pass on %d at most: ask the management of that node itself", len(r.Body), bodyOfReplyMax)
-			r = reply{Status: http.StatusInsufficientStorage, Kind: "text/plain", Body: []byte(why)}
-		}
-		ctx.Reply(r)
-	})
-}
-
-// reply answers a question, or makes a change, as the route would over HTTP. Only routes about
+// serveLocally handles a request as the route would over HTTP. Only routes about
 // a single node can be asked for.
-func (m *manager) reply(ctx context.Context, method string, q question) reply {
-	w := &recorder{header: http.Header{}, reply: reply{Status: http.StatusOK}}
+func (p *peers) serveLocally(ctx context.Context, method string, q peerRequest) peerResponse {
+	w := &recorder{header: http.Header{}, peerResponse: peerResponse{Status: http.StatusOK}}
 	r, err := http.NewRequestWithContext(ctx, method, q.Path+"?"+q.Query, nil)
 	if err != nil {
-		return reply{Status: http.StatusBadRequest, Body: []byte(err.Error())}
+		return peerResponse{Status: http.StatusBadRequest, Body: []byte(err.Error())}
 	}
-	found, rest := m.route(q.Path)
+	found, rest := p.routes.find(q.Path)
 	switch {
-	case found == nil || !found.ofNode || found.handlers[method] == nil:
-		refuse(w, r, http.StatusNotFound, "this node doesn't answer other nodes here")
-	case method != http.MethodGet && !m.cfg.Writes:
-		refuse(w, r, http.StatusForbidden, m.cl.Self().Addr+" was started without writes")
+	case found == nil || !found.perNode || found.handlers[method] == nil:
+		writeError(w, r, http.StatusNotFound, "this node doesn't answer other nodes here")
+	case method != http.MethodGet && !p.writes:
+		writeError(w, r, http.StatusForbidden, p.cl.Self().Addr+" was started without writes")
 	default:
-		r.SetPathValue(restName, rest)
-		found.handlers[method](m, w, r)
+		r.SetPathValue(pathRestKey, rest)
+		found.handlers[method](w, r)
 	}
 	w.Kind, w.Body = w.header.Get("Content-Type"), w.body.Bytes()
-	return w.reply
+	return w.peerResponse
 }
 
 // recorder is a response that stays in memory.
 type recorder struct {
-	reply
+	peerResponse
 	header http.Header
 	body   bytes.Buffer
 }
@@ -146,26 +89,26 @@ func (w *recorder) WriteHeader(status int)      { w.Status = status }
 func (w *recorder) Write(b []byte) (int, error) { return w.body.Write(b) }
 
 // ask returns the answer of the node at addr, which may be this one.
-func (m *manager) ask(ctx context.Context, addr string, q question) (reply, error) {
-	return m.request(ctx, addr, http.MethodGet, q)
+func (p *peers) ask(ctx context.Context, addr string, q peerRequest) (peerResponse, error) {
+	return p.request(ctx, addr, http.MethodGet, q)
 }
 
 // request is ask for GET, and makes the node change something for PUT.
-func (m *manager) request(ctx context.Context, addr, method string, q question) (reply, error) {
-	if addr == m.cl.Self().Addr {
-		return m.reply(ctx, method, q), nil
+func (p *peers) request(ctx context.Context, addr, method string, q peerRequest) (peerResponse, error) {
+	if addr == p.cl.Self().Addr {
+		return p.serveLocally(ctx, method, q), nil
 	}
-	if slices.ContainsFunc(m.cl.Unreachable(), func(u cluster.Unreachable) bool { return u.Member.Addr == addr }) {
-		return reply{}, fmt.Errorf("%s can't be reached", addr) // asking it would only take time
+	if slices.ContainsFunc(p.cl.Unreachable(), func(u cluster.Unreachable) bool { return u.Member.Addr == addr }) {
+		return peerResponse{}, fmt.Errorf("%s can't be reached", addr) // asking it would only take time
 	}
 	// If the client goes, this waits nevertheless: the answer would become a dead letter.
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), q.patience())
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), p.timeout(q))
 	defer cancel()
 	message := any(q)
 	if method != http.MethodGet {
-		message = change(q)
+		message = peerChange(q)
 	}
-	r, err := actor.AskAs[reply](ctx, m.cl.System().RefAt(addr, "/system/"+agentName), message)
+	r, err := actor.AskAs[peerResponse](ctx, p.cl.System().RefAt(addr, "/system/"+responderName), message)
 	switch {
 	case errors.Is(err, codec.ErrUnregistered):
 		return r, fmt.Errorf("%s has no management with a Token: start one there, too", addr)
@@ -179,18 +122,28 @@ func (m *manager) request(ctx context.Context, addr, method string, q question) 
 }
 
 // forward answers a request with the answer of another node.
-func (m *manager) forward(w http.ResponseWriter, r *http.Request, node, path string) {
-	x, ok := m.find(node)
+func (p *peers) forward(w http.ResponseWriter, r *http.Request, node, path string) {
+	x, ok := findMember(p.cl, node)
 	if !ok {
-		refuse(w, r, http.StatusNotFound, "there is no member "+node)
+		writeError(w, r, http.StatusNotFound, "there is no member "+node)
 		return
 	}
-	got, err := m.request(r.Context(), x.Addr, r.Method, question{path, r.Form.Encode()})
+	got, err := p.request(r.Context(), x.Addr, r.Method, peerRequest{path, r.Form.Encode()})
 	if err != nil {
-		refuse(w, r, http.StatusBadGateway, err.Error())
+		writeError(w, r, http.StatusBadGateway, err.Error())
 		return
 	}
 	w.Header().Set("Content-Type", got.Kind)
 	w.WriteHeader(got.Status)
 	_, _ = w.Write(got.Body)
+}
+
+// timeout returns how long another node may take to respond.
+func (p *peers) timeout(q peerRequest) time.Duration {
+	found, _ := p.routes.find(q.Path)
+	if found == nil || found.duration == nil {
+		return forwardTimeout
+	}
+	query, _ := url.ParseQuery(q.Query) // the other node refuses what is wrong
+	return forwardTimeout + found.duration(query)
 }

@@ -12,8 +12,9 @@ import (
 	"runtime"
 	"runtime/pprof"
 	"runtime/trace"
-	"strings"
 	"time"
+
+	"github.com/troupe-go/troupe/actor"
 )
 
 const (
@@ -28,32 +29,38 @@ const (
 
 var errProfileTooLarge = errors.New("the recording is larger than 64 MiB; choose fewer seconds")
 
-// profile records a profile of this process, or a trace of its execution.
-func (m *manager) profile(w http.ResponseWriter, r *http.Request) {
-	seconds, err := number(r.URL.Query(), "seconds", profileSeconds, 1, profileLongest)
+// profilesHandler records profiles of the process.
+type profilesHandler struct {
+	sys       *actor.System
+	recording chan struct{} // limits profiles to one at a time
+}
+
+// record records a profile of this process, or a trace of its execution.
+func (h profilesHandler) record(w http.ResponseWriter, r *http.Request) {
+	seconds, err := intParam(r.URL.Query(), "seconds", profileSeconds, 1, profileLongest)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	record := recordings[rest(r)]
+	record := recordings[pathRest(r)]
 	if record == nil {
-		refuse(w, r, http.StatusNotFound, fmt.Sprintf("there is no profile %.20q: %s", rest(r), profileKindText))
+		writeError(w, r, http.StatusNotFound, fmt.Sprintf("there is no profile %.20q: %s", pathRest(r), profileKindText))
 		return
 	}
 	select {
-	case m.recording <- struct{}{}:
-		defer func() { <-m.recording }()
+	case h.recording <- struct{}{}:
+		defer func() { <-h.recording }()
 	default:
-		refuse(w, r, http.StatusConflict, "another profile is being recorded; try again when it has ended")
+		writeError(w, r, http.StatusConflict, "another profile is being recorded; try again when it has ended")
 		return
 	}
-	m.cl.System().Log().Warn().Str("from", cmp.Or(clientOf(r), "another node")).Str("profile", rest(r)).Int("seconds", seconds).Msg("management: a client records a profile")
-	out := &limited{max: profileMax}
+	h.sys.Log().Warn().Str("from", cmp.Or(clientOf(r), "another node")).Str("profile", pathRest(r)).Int("seconds", seconds).Msg("management: a client records a profile")
+	out := &limitedBuffer{max: profileMax}
 	if err = record(r.Context(), out, time.Duration(seconds)*time.Second); err == nil && out.full {
 		err = errProfileTooLarge
 	}
 	if err != nil {
-		refuse(w, r, http.StatusConflict, err.Error())
+		writeError(w, r, http.StatusConflict, err.Error())
 		return
 	}
 	w.Header().Set("Content-Type", "application/octet-stream")
@@ -67,39 +74,39 @@ var recordings = map[string]func(context.Context, io.Writer, time.Duration) erro
 			return err
 		}
 		defer pprof.StopCPUProfile()
-		return pause(ctx, during)
+		return sleep(ctx, during)
 	},
 	"trace": func(ctx context.Context, out io.Writer, during time.Duration) error {
 		if err := trace.Start(out); err != nil {
 			return err
 		}
 		defer trace.Stop()
-		return pause(ctx, during)
+		return sleep(ctx, during)
 	},
 	"mutex": func(ctx context.Context, out io.Writer, during time.Duration) error {
 		if before := runtime.SetMutexProfileFraction(-1); before == 0 { // otherwise the program records them anyway
 			runtime.SetMutexProfileFraction(mutexFraction)
 			defer runtime.SetMutexProfileFraction(0)
 		}
-		return errors.Join(pause(ctx, during), pprof.Lookup("mutex").WriteTo(out, 0))
+		return errors.Join(sleep(ctx, during), pprof.Lookup("mutex").WriteTo(out, 0))
 	},
 	"block": func(ctx context.Context, out io.Writer, during time.Duration) error {
 		runtime.SetBlockProfileRate(blockedRate) // Go doesn't tell what it was before
 		defer runtime.SetBlockProfileRate(0)
-		return errors.Join(pause(ctx, during), pprof.Lookup("block").WriteTo(out, 0))
+		return errors.Join(sleep(ctx, during), pprof.Lookup("block").WriteTo(out, 0))
 	},
-	"heap":      atOnce("heap"),
-	"goroutine": atOnce("goroutine"),
+	"heap":      snapshot("heap"),
+	"goroutine": snapshot("goroutine"),
 }
 
-func atOnce(name string) func(context.Context, io.Writer, time.Duration) error {
+func snapshot(name string) func(context.Context, io.Writer, time.Duration) error {
 	return func(_ context.Context, out io.Writer, _ time.Duration) error {
 		return pprof.Lookup(name).WriteTo(out, 0)
 	}
 }
 
-// pause waits, or returns the error of ctx if that ends earlier.
-func pause(ctx context.Context, d time.Duration) error {
+// sleep waits, or returns the error of ctx if that ends earlier.
+func sleep(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
@@ -110,29 +117,22 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// patience returns how long the answer to a question may take.
-func (q question) patience() time.Duration {
-	if strings.HasPrefix(q.Path, rememberedPath) {
-		return replyWithin + verifyWithin
-	}
-	if !strings.HasPrefix(q.Path, profilesPath) {
-		return replyWithin
-	}
-	query, _ := url.ParseQuery(q.Query)
-	seconds, _ := number(query, "seconds", profileSeconds, 1, profileLongest) // the other node refuses what is wrong
-	return replyWithin + time.Duration(seconds)*time.Second
-}
-
-// limited keeps what is written until it is too much.
-type limited struct {
+// limitedBuffer keeps what is written until it is too much.
+type limitedBuffer struct {
 	bytes.Buffer
 	max  int
 	full bool
 }
 
-func (l *limited) Write(b []byte) (int, error) {
+func (l *limitedBuffer) Write(b []byte) (int, error) {
 	if l.full = l.full || l.Len()+len(b) > l.max; l.full {
 		return 0, errProfileTooLarge
 	}
 	return l.Buffer.Write(b)
+}
+
+// profileDuration returns how long the profile that a query asks for is recorded.
+func profileDuration(query url.Values) time.Duration {
+	seconds, _ := intParam(query, "seconds", profileSeconds, 1, profileLongest) // the handler refuses what is wrong
+	return time.Duration(seconds) * time.Second
 }

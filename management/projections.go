@@ -15,70 +15,52 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
 
-type (
-	projectionBody struct {
-		Name          string  `json:"name"`
-		Node          string  `json:"node"`
-		Path          string  `json:"path"` // of its actor
-		Paused        bool    `json:"paused"`
-		Offset        string  `json:"offset"`
-		BehindSeconds float64 `json:"behindSeconds"`
-		Handled       uint64  `json:"handled"`
-		Skipped       uint64  `json:"skipped"`
-		Trouble       string  `json:"trouble,omitempty"` // why it doesn't get on, or doesn't answer
-		Stopped       bool    `json:"stopped,omitempty"` // it waits for an operator
-		Missed        uint64  `json:"missed,omitempty"`
-		FailingID     string  `json:"failingId,omitempty"`
-		FailingSeq    uint64  `json:"failingSeq,omitempty"`
-	}
-	unaskedBody struct {
-		Node  string `json:"node"`
-		Error string `json:"error"`
-	}
-	projectionsBody struct {
-		Projections []projectionBody `json:"projections"`
-		Unasked     []unaskedBody    `json:"unasked"` // nodes that didn't answer
-	}
-)
-
 const (
 	projectionsPath = "/api/v1/projections"
-	// statusWithin is how long the projections of a node may take to answer together.
-	statusWithin = 2 * time.Second
+	// statusTimeout is how long the projections of a node may take to answer together.
+	statusTimeout = 2 * time.Second
 )
 
-// projections answers with the projections of all nodes, or with those of this one if the
-// request names a node: other nodes have been asked instead of this one by then.
-func (m *manager) projections(w http.ResponseWriter, r *http.Request) {
-	if r.FormValue("node") != "" {
-		answer(w, http.StatusOK, projectionsBody{m.ownProjections(r.Context()), []unaskedBody{}})
-		return
-	}
-	answer(w, http.StatusOK, m.allProjections(r.Context()))
+// projectionsHandler shows and controls projections.
+type projectionsHandler struct {
+	cl    *cluster.Cluster
+	peers *peers
 }
 
-func (m *manager) ownProjections(ctx context.Context) []projectionBody {
-	ctx, cancel := context.WithTimeout(ctx, statusWithin)
+// list answers with the projections of all nodes, or with those of this one if the
+// request names a node: other nodes have been asked instead of this one by then.
+func (h projectionsHandler) list(w http.ResponseWriter, r *http.Request) {
+	if r.FormValue("node") != "" {
+		writeJSON(w, http.StatusOK, adminapi.Projections{Projections: h.local(r.Context()), Unasked: []adminapi.NodeError{}})
+		return
+	}
+	writeJSON(w, http.StatusOK, h.all(r.Context()))
+}
+
+func (h projectionsHandler) local(ctx context.Context) []adminapi.Projection {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	all := []projectionBody{}
-	for _, p := range projection.Running(m.cl.System()) {
+	all := []adminapi.Projection{}
+	for _, p := range projection.Running(h.cl.System()) {
 		s, err := actor.Ask(ctx, p.Ref, projection.GetStatus{})
-		all = append(all, m.projectionBody(p, s, err))
+		all = append(all, h.statusOf(p, s, err))
 	}
 	return all
 }
 
-func (m *manager) projectionBody(p projection.Instance, s projection.Status, err error) projectionBody {
+func (h projectionsHandler) statusOf(p projection.Instance, s projection.Status, err error) adminapi.Projection {
 	if err != nil { // what was last known is better than nothing
 		s = p.Status
 	}
-	b := projectionBody{
-		Name: p.Name, Node: m.cl.Self().Addr, Path: p.Ref.Path(), Paused: s.Paused, Offset: s.Offset.String(),
+	b := adminapi.Projection{
+		Name: p.Name, Node: h.cl.Self().Addr, Path: p.Ref.Path(), Paused: s.Paused, Offset: s.Offset.String(),
 		BehindSeconds: s.Behind.Seconds(), Handled: s.Handled, Skipped: s.Skipped, Trouble: s.Trouble,
 		Stopped: s.Stopped, Missed: s.Missed, FailingID: s.Failing.ID, FailingSeq: s.Failing.Seq,
 	}
@@ -88,29 +70,29 @@ func (m *manager) projectionBody(p projection.Instance, s projection.Status, err
 	return b
 }
 
-// allProjections asks all members, 100 at a time.
-func (m *manager) allProjections(ctx context.Context) projectionsBody {
-	body := projectionsBody{[]projectionBody{}, []unaskedBody{}}
-	for page := range slices.Chunk(m.cl.Members(), pageSize) {
-		found, errs := make([]projectionsBody, len(page)), make([]error, len(page))
+// all asks all members, 100 at a time.
+func (h projectionsHandler) all(ctx context.Context) adminapi.Projections {
+	body := adminapi.Projections{Projections: []adminapi.Projection{}, Unasked: []adminapi.NodeError{}}
+	for page := range slices.Chunk(h.cl.Members(), pageSize) {
+		found, errs := make([]adminapi.Projections, len(page)), make([]error, len(page))
 		var asked sync.WaitGroup
 		for i, x := range page {
-			asked.Go(func() { found[i], errs[i] = m.projectionsOf(ctx, x) })
+			asked.Go(func() { found[i], errs[i] = h.projectionsOf(ctx, x) })
 		}
 		asked.Wait()
 		for i, x := range page {
 			body.Projections = append(body.Projections, found[i].Projections...)
 			if errs[i] != nil {
-				body.Unasked = append(body.Unasked, unaskedBody{x.Addr, errs[i].Error()})
+				body.Unasked = append(body.Unasked, adminapi.NodeError{Node: x.Addr, Error: errs[i].Error()})
 			}
 		}
 	}
-	slices.SortStableFunc(body.Projections, func(a, b projectionBody) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(body.Projections, func(a, b adminapi.Projection) int { return cmp.Compare(a.Name, b.Name) })
 	return body
 }
 
-func (m *manager) projectionsOf(ctx context.Context, x membership.Member) (body projectionsBody, err error) {
-	r, err := m.ask(ctx, x.Addr, question{projectionsPath, url.Values{"node": {x.Addr}}.Encode()})
+func (h projectionsHandler) projectionsOf(ctx context.Context, x membership.Member) (body adminapi.Projections, err error) {
+	r, err := h.peers.ask(ctx, x.Addr, peerRequest{projectionsPath, url.Values{"node": {x.Addr}}.Encode()})
 	if err == nil && r.Status != http.StatusOK {
 		err = fmt.Errorf("%s answers %d; does it run an older version?", x.Addr, r.Status)
 	}
@@ -120,54 +102,54 @@ func (m *manager) projectionsOf(ctx context.Context, x membership.Member) (body 
 	return body, err
 }
 
-// changeProjection pauses, resumes or rewinds a projection, or skips an event. Without a node in the
+// change pauses, resumes or rewinds a projection, or skips an event. Without a node in the
 // request, it first finds out where the projection runs.
-func (m *manager) changeProjection(w http.ResponseWriter, r *http.Request) {
+func (h projectionsHandler) change(w http.ResponseWriter, r *http.Request) {
 	command, err := changeOf(r)
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, err.Error())
+		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	name := rest(r)
+	name := pathRest(r)
 	if r.FormValue("node") == "" {
-		node, status, err := m.nodeOf(r.Context(), name)
+		node, status, err := h.nodeOf(r.Context(), name)
 		if err != nil {
-			refuse(w, r, status, err.Error())
+			writeError(w, r, status, err.Error())
 			return
 		}
 		r.Form.Set("node", node)
-		m.forward(w, r, node, projectionsPath+"/"+url.PathEscape(name))
+		h.peers.forward(w, r, node, projectionsPath+"/"+url.PathEscape(name))
 		return
 	}
-	for _, p := range projection.Running(m.cl.System()) {
+	for _, p := range projection.Running(h.cl.System()) {
 		if p.Name == name {
-			m.command(w, r, p, command)
+			h.command(w, r, p, command)
 			return
 		}
 	}
-	refuse(w, r, http.StatusNotFound, "no projection ["+name+"] runs on "+m.cl.Self().Addr)
+	writeError(w, r, http.StatusNotFound, "no projection ["+name+"] runs on "+h.cl.Self().Addr)
 }
 
 // command sends a command to a projection of this node, and answers with the new status.
-func (m *manager) command(w http.ResponseWriter, r *http.Request, p projection.Instance, c actor.Request[projection.Status]) {
-	ctx, cancel := context.WithTimeout(r.Context(), statusWithin)
+func (h projectionsHandler) command(w http.ResponseWriter, r *http.Request, p projection.Instance, c actor.Request[projection.Status]) {
+	ctx, cancel := context.WithTimeout(r.Context(), statusTimeout)
 	defer cancel()
 	s, err := actor.Ask(ctx, p.Ref, c)
 	if err != nil && ctx.Err() == nil && !errors.Is(err, actor.ErrTimeout) {
-		refuse(w, r, http.StatusConflict, err.Error())
+		writeError(w, r, http.StatusConflict, err.Error())
 		return
 	}
 	if err != nil {
-		refuse(w, r, http.StatusGatewayTimeout, fmt.Sprintf("%s has got the command, but hasn't carried it out yet; it first finishes its batch: %v", p.Name, err))
+		writeError(w, r, http.StatusGatewayTimeout, fmt.Sprintf("%s has got the command, but hasn't carried it out yet; it first finishes its batch: %v", p.Name, err))
 		return
 	}
-	answer(w, http.StatusOK, m.projectionBody(p, s, nil))
+	writeJSON(w, http.StatusOK, h.statusOf(p, s, nil))
 }
 
 // nodeOf returns the only node that runs a projection, or the status of the refusal.
-func (m *manager) nodeOf(ctx context.Context, name string) (node string, status int, err error) {
-	all := m.allProjections(ctx)
-	found := slices.DeleteFunc(all.Projections, func(p projectionBody) bool { return p.Name != name })
+func (h projectionsHandler) nodeOf(ctx context.Context, name string) (node string, status int, err error) {
+	all := h.all(ctx)
+	found := slices.DeleteFunc(all.Projections, func(p adminapi.Projection) bool { return p.Name != name })
 	switch {
 	case len(found) == 1:
 		return found[0].Node, 0, nil

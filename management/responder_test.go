@@ -16,25 +16,24 @@ func TestAnswersOfOtherNodesThatMakeNoSense(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a, b, c := w.Open("a:1"), w.Open("b:1"), w.Open("c:1")
 		w.AwaitUp(time.Minute)
-		fails := func(*manager, http.ResponseWriter, *http.Request) { panic("boom") }
-		for _, m := range []*manager{{cl: a}, {cl: b, routes: []route{{"/x", handlers{http.MethodGet: fails}, ofNode}}}} {
-			_, err := m.pastOf()
-			require.NoError(t, err)
+		fails := func(http.ResponseWriter, *http.Request) { panic("boom") }
+		for _, p := range []*peers{{cl: a}, {cl: b, routes: routeTable{nodeRoute("/x", handlers{get: fails})}}} {
+			require.NoError(t, startResponder(p.cl, p, &eventHistory{}))
 		}
-		_, err := c.System().Internal().Spawn(agentName, func() actor.Actor {
-			return actor.Func(func(ctx *actor.Context) { ctx.Reply(reply{Status: 7}) })
+		_, err := c.System().Internal().Spawn(responderName, func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) { ctx.Reply(peerResponse{Status: 7}) })
 		})
 		require.NoError(t, err)
 		require.NoError(t, registerTypes(c.System().Registry()))
 
-		m := &manager{cl: a}
-		for range questionsMax + 1 { // none of them counts as busy for good
-			r, err := m.ask(t.Context(), "b:1", question{Path: "/x"})
+		p := &peers{cl: a}
+		for range peerRequestsMax + 1 { // none of them counts as busy for good
+			r, err := p.ask(t.Context(), "b:1", peerRequest{Path: "/x"})
 			require.NoError(t, err)
 			require.Equal(t, http.StatusInternalServerError, r.Status)
 			require.Contains(t, string(r.Body), "boom")
 		}
-		_, err = m.ask(t.Context(), "c:1", question{Path: "/x"})
+		_, err = p.ask(t.Context(), "c:1", peerRequest{Path: "/x"})
 		require.ErrorContains(t, err, "status 7")
 	})
 }

@@ -2,89 +2,110 @@ package management
 
 import (
 	"net/http"
-	"net/url"
-	"strings"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 )
 
-// handlers are the functions behind a path, by method.
-type handlers map[string]func(*manager, http.ResponseWriter, *http.Request)
+// dependencies are what the handlers of one management are built from. Each handler gets only
+// those that it needs.
+type dependencies struct {
+	cl        *cluster.Cluster
+	sys       *actor.System
+	cfg       Config
+	peers     *peers
+	slots     streamSlots
+	doctor    doctorHandler
+	slowTurns *slowTurnLog
 
-// route is a path that needs the token. If the path ends in a slash, more has to follow,
-// such as the address of a member. Handlers find it with [rest].
-type route struct {
-	path     string
-	handlers handlers
-	ofNode   bool // the answer is about a single node: with ?node=…, another one's
+	// These are nil without a token.
+	deadLetters *deadLetterLog
+	log         *logBuffer
+	history     *eventHistory
+	askCycles   *askCycleLog
 }
 
-const ofNode = true
+const (
+	get = http.MethodGet
+	put = http.MethodPut
+)
 
-var routes = []route{
-	{"/cluster", handlers{http.MethodPut: (*manager).changeAll}, !ofNode},
-	{"/cluster/members", handlers{http.MethodGet: (*manager).members, http.MethodPost: (*manager).join}, ofNode},
-	{"/cluster/members/", handlers{http.MethodGet: (*manager).member, http.MethodDelete: (*manager).leave, http.MethodPut: (*manager).change}, !ofNode},
-	{"/cluster/domain-events", handlers{http.MethodGet: (*manager).domainEvents}, !ofNode},
-	{"/cluster/shards", handlers{http.MethodGet: (*manager).entityTypes}, !ofNode},
-	{"/cluster/shards/", handlers{http.MethodGet: (*manager).localShards}, !ofNode},
-	{"/bootstrap/seed-nodes", handlers{http.MethodGet: (*manager).seedNodes}, !ofNode},
-	{"/loglevel/", handlers{http.MethodGet: (*manager).logLevel, http.MethodPut: (*manager).setLogLevel}, ofNode},
-	{"/api/v1/nodes", handlers{http.MethodGet: (*manager).nodes}, !ofNode},
-	{"/api/v1/events", handlers{http.MethodGet: (*manager).pastEvents}, ofNode},
-	{"/api/v1/figures", handlers{http.MethodGet: (*manager).figures}, ofNode},
-	{"/api/v1/actors", handlers{http.MethodGet: (*manager).actors}, ofNode},
-	{"/api/v1/actors/", handlers{http.MethodGet: (*manager).actor, http.MethodPut: (*manager).changeActor}, ofNode},
-	{"/api/v1/asks/", handlers{http.MethodPut: (*manager).askActor}, ofNode},
-	{"/api/v1/dead-letters", handlers{http.MethodGet: (*manager).deadLetters}, ofNode},
-	{"/api/v1/shards", handlers{http.MethodGet: (*manager).regions}, ofNode},
-	{"/api/v1/shards/", handlers{http.MethodGet: (*manager).allShards, http.MethodPut: (*manager).changeRegion}, ofNode},
-	{rememberedPath, handlers{http.MethodGet: (*manager).verifyRemembered, http.MethodPut: (*manager).rebuildRemembered}, ofNode},
-	{"/api/v1/entities/", handlers{http.MethodGet: (*manager).entity, http.MethodPut: (*manager).askEntity}, ofNode},
-	{"/api/v1/singletons", handlers{http.MethodGet: (*manager).singletons}, ofNode},
-	{"/api/v1/ddata", handlers{http.MethodGet: (*manager).allData}, ofNode},
-	{"/api/v1/ddata/", handlers{http.MethodGet: (*manager).data}, ofNode},
-	{"/api/v1/projections", handlers{http.MethodGet: (*manager).projections}, ofNode},
-	{"/api/v1/projections/", handlers{http.MethodPut: (*manager).changeProjection}, ofNode},
-	{"/api/v1/services", handlers{http.MethodGet: (*manager).services}, ofNode},
-	{"/api/v1/topics", handlers{http.MethodGet: (*manager).topics}, ofNode},
-	{"/api/v1/topics/", handlers{http.MethodPut: (*manager).publish}, ofNode},
-	{"/api/v1/persistence", handlers{http.MethodGet: (*manager).persistenceIDs}, ofNode},
-	{"/api/v1/persistence/", handlers{http.MethodGet: (*manager).storedEvents}, ofNode},
-	{"/api/v1/persistence-problems", handlers{http.MethodGet: (*manager).journalProblems}, ofNode},
-	{"/api/v1/leases", handlers{http.MethodGet: (*manager).leases}, ofNode},
-	{"/api/v1/log", handlers{http.MethodGet: (*manager).log}, ofNode},
-	{"/api/v1/log/live", handlers{http.MethodGet: (*manager).liveLog}, !ofNode},
-	{"/api/v1/log-levels", handlers{http.MethodGet: (*manager).logLevels}, ofNode},
-	{"/api/v1/associations", handlers{http.MethodGet: (*manager).associations}, ofNode},
-	{"/api/v1/doctor", handlers{http.MethodGet: (*manager).doctor}, ofNode},
-	{"/api/v1/slow-turns", handlers{http.MethodGet: (*manager).slowTurns}, ofNode},
-	{"/api/v1/ask-cycles", handlers{http.MethodGet: (*manager).askCycles}, ofNode},
-	{"/api/v1/runtime", handlers{http.MethodGet: (*manager).runtime}, ofNode},
-	{profilesPath, handlers{http.MethodGet: (*manager).profile}, ofNode},
-	{"/api/v1/goroutines", handlers{http.MethodGet: (*manager).goroutines}, ofNode},
-	{"/api/v1/metrics", handlers{http.MethodGet: (*manager).metrics}, ofNode},
-	{"/api/v1/build", handlers{http.MethodGet: (*manager).build}, ofNode},
-	{"/api/v1/diagnostics", handlers{http.MethodGet: (*manager).diagnostics}, !ofNode},
-	{"/api/v1/config", handlers{http.MethodGet: (*manager).config}, ofNode},
-	{"/api/v1/openapi.yaml", handlers{http.MethodGet: (*manager).openAPI}, !ofNode},
+// clusterRoute makes a route that any node serves itself.
+func clusterRoute(path string, h handlers) route { return route{path: path, handlers: h} }
+
+// nodeRoute makes a route about a single node, which ?node=… chooses.
+func nodeRoute(path string, h handlers) route { return route{path: path, handlers: h, perNode: true} }
+
+func (d *dependencies) routes() routeTable {
+	return slices.Concat(d.akkaRoutes(), d.applicationRoutes(), d.nodeRoutes())
 }
 
-// route returns the route for a path as it was sent, and what follows it.
-func (m *manager) route(path string) (found *route, rest string) {
-	for i := range m.routes {
-		r := &m.routes[i]
-		if path == r.path {
-			return r, ""
-		}
-		if rest, ok := strings.CutPrefix(path, r.path); ok && strings.HasSuffix(r.path, "/") {
-			if rest, err := url.PathUnescape(rest); err == nil {
-				return r, rest
-			}
-		}
+// akkaRoutes are the routes that Akka Management has, too.
+func (d *dependencies) akkaRoutes() routeTable {
+	members, shards, levels := membersHandler{d.cl}, shardsHandler{d.cl}, logLevelsHandler{d.sys, d.cfg.Writes}
+	return routeTable{
+		clusterRoute("/cluster", handlers{put: members.changeCluster}),
+		nodeRoute("/cluster/members", handlers{get: members.list, http.MethodPost: members.join}),
+		clusterRoute("/cluster/members/", handlers{get: members.get, http.MethodDelete: members.leave, put: members.change}),
+		clusterRoute("/cluster/domain-events", handlers{get: eventsHandler{d.cl, d.slots}.domainEvents}),
+		clusterRoute("/cluster/shards", handlers{get: shards.entityTypes}),
+		clusterRoute("/cluster/shards/", handlers{get: shards.localShards}),
+		clusterRoute("/bootstrap/seed-nodes", handlers{get: members.seedNodes}),
+		nodeRoute("/loglevel/", handlers{get: levels.get, put: levels.set}),
 	}
-	return nil, ""
 }
 
-const restName = "rest"
+// applicationRoutes are about what the program runs and stores.
+func (d *dependencies) applicationRoutes() routeTable {
+	actors, messages, shards := actorsHandler{d.sys}, messagesHandler{d.sys}, shardsHandler{d.cl}
+	remembered, registrations := rememberedHandler{d.cl}, registrationsHandler{d.cl}
+	data, journal, projections := dataHandler{d.sys, d.cfg.Values}, journalHandler{d.sys, d.cfg.Journal}, projectionsHandler{d.cl, d.peers}
+	return routeTable{
+		nodeRoute("/api/v1/actors", handlers{get: actors.list}),
+		nodeRoute("/api/v1/actors/", handlers{get: actors.inspect, put: actors.stop}),
+		nodeRoute("/api/v1/asks/", handlers{put: messages.askActor}),
+		nodeRoute("/api/v1/shards", handlers{get: shards.regions}),
+		nodeRoute("/api/v1/shards/", handlers{get: shards.allocation, put: shards.changeRegion}),
+		{path: rememberedPath, handlers: handlers{get: remembered.verify, put: remembered.rebuild}, perNode: true, duration: verifyDuration},
+		nodeRoute("/api/v1/entities/", handlers{get: shards.locate, put: messages.askEntity}),
+		nodeRoute("/api/v1/singletons", handlers{get: singletonsHandler{d.sys}.list}),
+		nodeRoute("/api/v1/ddata", handlers{get: data.list}),
+		nodeRoute("/api/v1/ddata/", handlers{get: data.get}),
+		nodeRoute("/api/v1/projections", handlers{get: projections.list}),
+		nodeRoute("/api/v1/projections/", handlers{put: projections.change}),
+		nodeRoute("/api/v1/services", handlers{get: registrations.services}),
+		nodeRoute("/api/v1/topics", handlers{get: registrations.topics}),
+		nodeRoute("/api/v1/topics/", handlers{put: messages.publish}),
+		nodeRoute("/api/v1/persistence", handlers{get: journal.listIDs}),
+		nodeRoute("/api/v1/persistence/", handlers{get: journal.listEvents}),
+		nodeRoute("/api/v1/persistence-problems", handlers{get: journal.verify}),
+		nodeRoute("/api/v1/leases", handlers{get: leasesHandler{d.sys}.list}),
+	}
+}
 
-// rest returns the part of the path that follows the route.
-func rest(r *http.Request) string { return r.PathValue(restName) }
+// nodeRoutes are about the state of nodes and their processes.
+func (d *dependencies) nodeRoutes() routeTable {
+	nodes, profiles := nodesHandler{d.cl, d.peers, d.doctor}, profilesHandler{d.sys, make(chan struct{}, 1)}
+	return routeTable{
+		clusterRoute("/api/v1/nodes", handlers{get: nodes.list}),
+		nodeRoute("/api/v1/figures", handlers{get: nodes.figures}),
+		nodeRoute("/api/v1/events", handlers{get: d.history.list}),
+		nodeRoute("/api/v1/dead-letters", handlers{get: d.deadLetters.list}),
+		nodeRoute("/api/v1/log", handlers{get: d.log.list}),
+		clusterRoute("/api/v1/log/live", handlers{get: liveLogHandler{d.cl, d.peers, d.slots}.tail}),
+		nodeRoute("/api/v1/log-levels", handlers{get: logLevelsHandler{d.sys, d.cfg.Writes}.list}),
+		nodeRoute("/api/v1/associations", handlers{get: associationsHandler{d.cl}.list}),
+		nodeRoute("/api/v1/doctor", handlers{get: d.doctor.list}),
+		nodeRoute("/api/v1/slow-turns", handlers{get: d.slowTurns.list}),
+		nodeRoute("/api/v1/ask-cycles", handlers{get: d.askCycles.list}),
+		nodeRoute("/api/v1/runtime", handlers{get: runtimeHandler{d.sys}.get}),
+		{path: profilesPath, handlers: handlers{get: profiles.record}, perNode: true, duration: profileDuration},
+		nodeRoute("/api/v1/goroutines", handlers{get: serveGoroutines}),
+		nodeRoute("/api/v1/metrics", handlers{get: metricsHandler{d.cl}.scrape}),
+		nodeRoute("/api/v1/build", handlers{get: serveBuild}),
+		clusterRoute("/api/v1/diagnostics", handlers{get: diagnosticsHandler{d.cl, d.peers}.download}),
+		nodeRoute("/api/v1/config", handlers{get: settingsHandler{d.cl, d.cfg}.get}),
+		clusterRoute("/api/v1/openapi.yaml", handlers{get: serveOpenAPI}),
+	}
+}

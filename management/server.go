@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -86,13 +85,13 @@ func (s *Server) Addr() string { return s.listener.Addr().String() }
 // on which it listens. Register it where nodes look for their cluster.
 func (s *Server) Advertised() string { return s.known }
 
-// closeWithin is how long pending answers may take when the server closes.
-const closeWithin = time.Second
+// closeTimeout is how long pending answers may take when the server closes.
+const closeTimeout = time.Second
 
 // Close stops the server. It waits for pending answers, for one second at most. Closing it
 // again does nothing.
 func (s *Server) Close() error {
-	ctx, cancel := context.WithTimeout(context.Background(), closeWithin)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	err := s.http.Shutdown(ctx)
 	if err != nil {
@@ -102,115 +101,4 @@ func (s *Server) Close() error {
 		err = errors.Join(err, s.socket.remove())
 	}
 	return err
-}
-
-// manager handles requests about a node.
-type manager struct {
-	cl        *cluster.Cluster
-	cfg       Config
-	routes    []route
-	events    chan struct{} // limits the number of event listeners
-	recording chan struct{} // limits profiles to one at a time
-	letters   *letters      // nil without a token, as are logs, past and cycles
-	logs      *logs
-	slow      *slowTurns
-	pulse     *pulse
-	past      *past
-	cycles    *askCycles
-}
-
-// Handler returns the handler for programs that already have a server. To mount it below a
-// path, use http.StripPrefix.
-func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
-	if err := cfg.Validate(); err != nil {
-		return nil, err
-	}
-	m := &manager{
-		cl: cl, cfg: cfg, routes: routes, pulse: pulseOf(cl.System()),
-		events: make(chan struct{}, cfg.eventsMax()), recording: make(chan struct{}, 1),
-	}
-	if err := m.examineOnce(); err != nil {
-		return nil, err
-	}
-	var err error
-	if m.slow, err = slowTurnsOf(cl.System()); err != nil { // metrics count them
-		return nil, err
-	}
-	if cfg.Token != "" { // otherwise, nobody could read them
-		if m.letters, err = lettersOf(cl.System()); err != nil {
-			return nil, err
-		}
-		if m.logs, err = logsOf(cl.System()); err != nil {
-			return nil, err
-		}
-		if m.past, err = m.pastOf(); err != nil {
-			return nil, err
-		}
-		if m.cycles, err = askCyclesOf(cl.System()); err != nil {
-			return nil, err
-		}
-		if cfg.ReportsIn != "" {
-			if err := m.planReport(); err != nil {
-				return nil, err
-			}
-			m.reportOnSignal()
-		}
-	}
-	return m, nil
-}
-
-// ServeHTTP finds the route by the path as it was sent. An http.ServeMux would merge the
-// slashes in an address like akka://shop@10.0.0.1:2551, and redirect.
-func (m *manager) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	h := w.Header()
-	h.Set("Cache-Control", "no-store")
-	h.Set("X-Content-Type-Options", "nosniff")
-	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	h.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
-	r.Body = http.MaxBytesReader(w, r.Body, bodyMax)
-	path := strings.TrimSuffix(r.URL.EscapedPath(), "/")
-	if open := m.open(path); open != nil {
-		if r.Method != http.MethodGet && r.Method != http.MethodHead {
-			refuse(w, r, http.StatusMethodNotAllowed, "only GET is allowed here")
-			return
-		}
-		open(w, r)
-		return
-	}
-	if !m.admitted(w, r) {
-		return
-	}
-	found, rest := m.route(path)
-	if found == nil {
-		refuse(w, r, http.StatusNotFound, "there is nothing here")
-		return
-	}
-	r.SetPathValue(restName, rest)
-	if node := r.FormValue("node"); node != "" && found.ofNode && found.handlers[r.Method] != nil && (r.Method == http.MethodGet || r.Method == http.MethodPut) {
-		m.forward(w, r, node, path)
-		return
-	}
-	m.dispatch(w, r, found.handlers)
-}
-
-const bodyMax = 64 << 10
-
-// open returns the handler of a path that doesn't need the token, if there is one.
-func (m *manager) open(path string) http.HandlerFunc {
-	if isDashboard(path) {
-		return m.dashboard
-	}
-	switch path {
-	case "/alive":
-		return m.alive
-	case "/ready", "/startup":
-		return m.ready
-	case "/metrics":
-		return m.metrics
-	case bootstrap.Path:
-		if b := bootstrap.Of(m.cl); b != nil && b.Addr() == "" {
-			return b.ServeHTTP
-		}
-	}
-	return nil
 }

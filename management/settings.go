@@ -2,60 +2,57 @@ package management
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"reflect"
-	"runtime/debug"
 	"strings"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
 )
 
-type configBody struct {
-	Settings map[string]string `json:"settings"`
+// flatConfig has the values of a configuration by their keys.
+type flatConfig map[string]string
+
+// settingsHandler serves the effective configuration.
+type settingsHandler struct {
+	cl  *cluster.Cluster
+	cfg Config
 }
 
-// config answers with the configuration in force.
-func (m *manager) config(w http.ResponseWriter, _ *http.Request) {
-	own := m.cfg
+// get answers with the configuration in force.
+func (h settingsHandler) get(w http.ResponseWriter, _ *http.Request) {
+	own := h.cfg
 	own.Token, own.Listen = "***", own.listen()
 	own.CheckTimeout, own.EventsMax = own.checkTimeout(), own.eventsMax()
-	body := configBody{map[string]string{}}
-	body.add("system", reflect.ValueOf(m.cl.System().Config()))
-	body.add("cluster", reflect.ValueOf(m.cl.Config()))
+	body := flatConfig{}
+	body.add("system", reflect.ValueOf(h.cl.System().Config()))
+	body.add("cluster", reflect.ValueOf(h.cl.Config()))
 	body.add("management", reflect.ValueOf(own))
-	for _, r := range sharding.Regions(m.cl.System()) {
+	for _, r := range sharding.Regions(h.cl.System()) {
 		body.add("sharding."+r.Name(), reflect.ValueOf(r.Config()))
 	}
-	for _, c := range singleton.Configs(m.cl.System()) {
+	for _, c := range singleton.Configs(h.cl.System()) {
 		if !strings.HasPrefix(c.Name, "sharding-") { // shard coordinators follow the settings above
 			body.add("singletons."+c.Name, reflect.ValueOf(c))
 		}
 	}
-	answer(w, http.StatusOK, body)
-}
-
-// build answers with the versions of Go, of the program and of its modules.
-func (m *manager) build(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-	if info, ok := debug.ReadBuildInfo(); ok {
-		_, _ = io.WriteString(w, info.String())
-	}
+	writeJSON(w, http.StatusOK, adminapi.Settings{Settings: body})
 }
 
 // add adds a field, or all fields of a struct, under the names that they have in configuration
 // files. Behind interfaces and pointers there may be passwords and keys, so it only names their
 // type.
-func (b configBody) add(name string, v reflect.Value) {
+func (b flatConfig) add(name string, v reflect.Value) {
 	if s, ok := v.Interface().(downing.Strategy); ok {
-		b.Settings[name] = s.String()
+		b[name] = s.String()
 		return
 	}
 	if s, ok := v.Interface().(fmt.Stringer); ok && v.Kind() == reflect.Struct { // a secret shows as ***
-		b.Settings[name] = s.String()
+		b[name] = s.String()
 		return
 	}
 	switch v.Kind() {
@@ -73,16 +70,16 @@ func (b configBody) add(name string, v reflect.Value) {
 		}
 	case reflect.Interface, reflect.Pointer:
 		if !v.IsNil() {
-			b.Settings[name] = fmt.Sprintf("%T", v.Interface())
+			b[name] = fmt.Sprintf("%T", v.Interface())
 		}
 	case reflect.Func, reflect.Chan, reflect.UnsafePointer:
 	default:
-		b.Settings[name] = fmt.Sprint(v.Interface())
+		b[name] = fmt.Sprint(v.Interface())
 	}
 }
 
 // addAll adds the elements of a slice: texts in one line, structs one by one.
-func (b configBody) addAll(name string, v reflect.Value) {
+func (b flatConfig) addAll(name string, v reflect.Value) {
 	var texts []string
 	for i := range v.Len() {
 		if e := v.Index(i); e.Kind() == reflect.Struct {
@@ -92,6 +89,6 @@ func (b configBody) addAll(name string, v reflect.Value) {
 		}
 	}
 	if texts != nil || v.Len() == 0 {
-		b.Settings[name] = strings.Join(texts, ", ")
+		b[name] = strings.Join(texts, ", ")
 	}
 }

@@ -17,9 +17,9 @@ func TestWireFormIsPinned(t *testing.T) {
 		msg   any
 		bytes string
 	}{
-		{"troupe.management.Question.v1", question{"/api/v1/figures", "limit=1"}, "\x82\xa4Path\xaf/api/v1/figures\xa5Query\xa7limit=1"},
-		{"troupe.management.Change.v1", change{"/loglevel/troupe", "level=INFO"}, "\x82\xa4Path\xb0/loglevel/troupe\xa5Query\xaalevel=INFO"},
-		{"troupe.management.Reply.v1", reply{200, "text/plain", []byte("hi")}, "\x83\xa6Status\xcc\xc8\xa4Kind\xaatext/plain\xa4Body\xc4\x02hi"},
+		{"troupe.management.Question.v1", peerRequest{"/api/v1/figures", "limit=1"}, "\x82\xa4Path\xaf/api/v1/figures\xa5Query\xa7limit=1"},
+		{"troupe.management.Change.v1", peerChange{"/loglevel/troupe", "level=INFO"}, "\x82\xa4Path\xb0/loglevel/troupe\xa5Query\xaalevel=INFO"},
+		{"troupe.management.Reply.v1", peerResponse{200, "text/plain", []byte("hi")}, "\x83\xa6Status\xcc\xc8\xa4Kind\xaatext/plain\xa4Body\xc4\x02hi"},
 	} {
 		name, b, err := s.Registry.Encode(s, nil, c.msg)
 		require.NoError(t, err)

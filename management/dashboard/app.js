@@ -9,7 +9,7 @@ import { address, shortener } from "./format.js";
 import * as actors from "./pages/actors.js";
 import * as data from "./pages/data.js";
 import * as journal from "./pages/journal.js";
-import * as letters from "./pages/letters.js";
+import * as letters from "./pages/deadletters.js";
 import * as log from "./pages/log.js";
 import * as network from "./pages/network.js";
 import * as overview from "./pages/overview.js";

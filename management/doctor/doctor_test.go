@@ -31,10 +31,10 @@ func healthy(addrs ...string) *facts {
 			Heartbeat: cluster.Heartbeat{Every: 500 * time.Millisecond, AcceptablePause: 3 * time.Second, Threshold: 8, MonitoredBy: 9},
 			Remote:    remote.Config{LargeMax: 64 << 20, BufferMax: 4 << 20, ControlBufferMax: 8 << 20},
 		},
-		remote:  remote.Stats{MemoryMax: 1 << 30},
-		process: process{threads: 4, processors: 4, memoryLimit: 900 << 20, groupMemory: 1 << 30, collects: true, openFiles: 1 << 20},
-		leaving: 15 * time.Second,
-		work:    work{waiting: map[string]int{"cart": 0}},
+		remote:       remote.Stats{MemoryMax: 1 << 30},
+		process:      process{threads: 4, processors: 4, memoryLimit: 900 << 20, groupMemory: 1 << 30, gcEnabled: true, openFiles: 1 << 20},
+		leaveTimeout: 15 * time.Second,
+		work:         work{waiting: map[string]int{"cart": 0}},
 	}
 	f.join(addrs, "", "web")
 	return f
@@ -71,7 +71,7 @@ var sick = map[string]func(f *facts){
 	},
 
 	"not-ready":     func(f *facts) { f.ready = errors.New("the coordinator is away") },
-	"unreachable":   func(f *facts) { f.lost = f.members[1:2] },
+	"unreachable":   func(f *facts) { f.unreachable = f.members[1:2] },
 	"one-seed":      func(f *facts) { f.config.Seeds = three[:1] },
 	"seeds-gone":    func(f *facts) { f.config.Seeds = []string{"10.0.0.8:2551", "10.0.0.9:2551"} },
 	"form-quorum":   func(f *facts) { f.config.Membership.FormQuorum = 1 },
@@ -86,7 +86,7 @@ var sick = map[string]func(f *facts){
 		f.config.Heartbeat.AcceptablePause, f.config.Heartbeat.Every = 500*time.Millisecond, 100*time.Millisecond
 	},
 	"pause-long":      func(f *facts) { f.config.Heartbeat.AcceptablePause = time.Minute },
-	"phases-short":    func(f *facts) { f.leaving = 8 * time.Second },
+	"phases-short":    func(f *facts) { f.leaveTimeout = 8 * time.Second },
 	"heartbeats-rare": func(f *facts) { f.config.Heartbeat.Every = 2 * time.Second },
 	"threshold-low":   func(f *facts) { f.config.Heartbeat.Threshold = 1 },
 	"monitors-few":    func(f *facts) { f.config.Heartbeat.MonitoredBy = 1 },
@@ -106,7 +106,7 @@ var sick = map[string]func(f *facts){
 	"gc-off":            func(f *facts) { f.process = process{threads: 4} },
 	"open-files":        func(f *facts) { f.process.openFiles = 1024 },
 
-	"runs-twice":     func(f *facts) { f.work.twice = 1 },
+	"runs-twice":     func(f *facts) { f.work.duplicates = 1 },
 	"actors-blocked": func(f *facts) { f.work.blocked = []string{"/user/mail"} },
 	"entities-wait":  func(f *facts) { f.work.waiting["cart"] = 7 },
 	"shards-stuck":   func(f *facts) { f.work.stuck = map[string]int{"cart": 1} },
@@ -114,7 +114,7 @@ var sick = map[string]func(f *facts){
 		f.work.roles = map[string]string{"sharding-cart": "wbe", "cashier": "web", "clock": ""}
 	},
 	"mailboxes-unlimited": func(f *facts) { f.work.unbounded = true },
-	"mailboxes-full":      func(f *facts) { f.work.overflown = 12 },
+	"mailboxes-full":      func(f *facts) { f.work.mailboxDrops = 12 },
 }
 
 func TestEachRuleFindsItsFault(t *testing.T) {
@@ -199,10 +199,10 @@ func TestReadingTheLimitsOfTheProcess(t *testing.T) {
 	p := processOf(read, memory(5))
 	require.Positive(t, p.threads)
 	p.threads = 0
-	require.Equal(t, process{processors: 1.5, memoryLimit: 5, groupMemory: 1 << 30, collects: true, openFiles: 20000}, p)
+	require.Equal(t, process{processors: 1.5, memoryLimit: 5, groupMemory: 1 << 30, gcEnabled: true, openFiles: 20000}, p)
 	clear(files)
 	files["/sys/fs/cgroup/memory.max"] = "max\n"
 	p = processOf(read, memory(0))
 	p.threads = 0
-	require.Equal(t, process{collects: true}, p, "nothing is known, or there are no limits")
+	require.Equal(t, process{gcEnabled: true}, p, "nothing is known, or there are no limits")
 }

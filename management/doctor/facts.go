@@ -22,16 +22,16 @@ import (
 
 // facts are what the rules judge.
 type facts struct {
-	now     time.Time
-	ready   error          // why the node isn't ready
-	config  cluster.Config // in force
-	self    membership.Node
-	members []membership.Member
-	lost    []membership.Member // members that can't be reached
-	remote  remote.Stats
-	process process
-	work    work
-	leaving time.Duration // how long this node waits for the others when it leaves
+	now          time.Time
+	ready        error          // why the node isn't ready
+	config       cluster.Config // in force
+	self         membership.Node
+	members      []membership.Member
+	unreachable  []membership.Member // members that can't be reached
+	remote       remote.Stats
+	process      process
+	work         work
+	leaveTimeout time.Duration // how long this node waits for the others when it leaves
 }
 
 // process has the limits of this process, and of what it runs in. 0 means no limit.
@@ -40,15 +40,15 @@ type process struct {
 	processors  float64 // of the control group
 	memoryLimit int64   // GOMEMLIMIT
 	groupMemory int64   // of the control group
-	collects    bool    // garbage is collected before the memory limit is reached
+	gcEnabled   bool    // garbage is collected before the memory limit is reached
 	openFiles   int
 }
 
 // work is what the node does.
 type work struct {
 	waiting, stuck map[string]int    // messages that wait for entities, and shards that can't be stopped, by type
-	overflown      uint64            // messages lost because mailboxes were full
-	twice          uint64            // singletons and shards that were found to run twice
+	mailboxDrops   uint64            // messages lost because mailboxes were full
+	duplicates     uint64            // singletons and shards that were found to run twice
 	roles          map[string]string // that singletons need, by their names; a type of entities has one, too
 	unbounded      bool              // nothing limits what waits in all mailboxes
 	remembered     []string          // types of entities that must always run
@@ -59,12 +59,12 @@ func factsOf(cl *cluster.Cluster) *facts {
 	sys := cl.System()
 	f := &facts{
 		now: sys.Clock().Now(), ready: cl.Ready(), config: cl.Config(), remote: cl.Remote().Stats(),
-		leaving: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
-		self:    cl.Self(), members: cl.Members(), lost: cl.State().Unreachable(),
+		leaveTimeout: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
+		self:         cl.Self(), members: cl.Members(), unreachable: cl.State().Unreachable(),
 		process: processOf(os.ReadFile, sys.Memory()),
 		work: work{
-			waiting: map[string]int{}, stuck: map[string]int{}, twice: cl.Audit().Found(),
-			overflown: sys.Dropped(actor.DropMailboxFull) + sys.Dropped(actor.DropOverBudget),
+			waiting: map[string]int{}, stuck: map[string]int{}, duplicates: cl.Audit().Found(),
+			mailboxDrops: sys.Dropped(actor.DropMailboxFull) + sys.Dropped(actor.DropOverBudget),
 		},
 	}
 	most := sys.Config().MailboxBytes
@@ -93,12 +93,12 @@ func processOf(read func(string) ([]byte, error), memory actor.Memory) process {
 	groupMemory, _ := strconv.ParseInt(strings.TrimSpace(cgroup.Text(read, "memory.max")), 10, 64)
 	return process{
 		threads: runtime.GOMAXPROCS(0), processors: cgroup.Processors(cgroup.Text(read, "cpu.max")),
-		memoryLimit: memory.Limit(), groupMemory: groupMemory, collects: collects(), openFiles: openFiles(string(limits)),
+		memoryLimit: memory.Limit(), groupMemory: groupMemory, gcEnabled: gcEnabled(), openFiles: openFiles(string(limits)),
 	}
 }
 
-// collects reports whether GOGC is on.
-func collects() bool {
+// gcEnabled reports whether GOGC is on.
+func gcEnabled() bool {
 	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	metrics.Read(s)
 	return s[0].Value.Kind() != metrics.KindUint64 || s[0].Value.Uint64() != math.MaxUint64

@@ -35,7 +35,7 @@ func Known(name string) bool {
 type rule struct {
 	name     string
 	critical bool
-	cure     string
+	fix      string
 	check    func(*facts) string
 }
 
@@ -48,7 +48,7 @@ func examine(f *facts) []Finding {
 	findings := []Finding{}
 	for _, r := range all() {
 		if problem := r.check(f); problem != "" {
-			findings = append(findings, Finding{r.name, r.critical, problem, r.cure})
+			findings = append(findings, Finding{r.name, r.critical, problem, r.fix})
 		}
 	}
 	slices.SortStableFunc(findings, func(a, b Finding) int {

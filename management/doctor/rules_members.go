@@ -24,7 +24,7 @@ var memberRules = []rule{
 	}},
 	{"unreachable", true, "restart them, or look at the network between them", func(f *facts) string {
 		var all []string
-		for _, m := range f.lost {
+		for _, m := range f.unreachable {
 			all = append(all, m.Addr)
 		}
 		if all == nil {
@@ -98,8 +98,8 @@ var memberRules = []rule{
 		if _, off := s.(downing.Off); off || h.AcceptablePause > pauseLong {
 			return ""
 		}
-		if gone := h.Every + h.AcceptablePause + t.StableAfter; gone > f.leaving {
-			return fmt.Sprintf("a crashed member is declared dead after %v, and a node that leaves meanwhile waits %v for the others: it ends before they have let it go, and counts as dead, too", gone, f.leaving)
+		if gone := h.Every + h.AcceptablePause + t.StableAfter; gone > f.leaveTimeout {
+			return fmt.Sprintf("a crashed member is declared dead after %v, and a node that leaves meanwhile waits %v for the others: it ends before they have let it go, and counts as dead, too", gone, f.leaveTimeout)
 		}
 		return ""
 	}},

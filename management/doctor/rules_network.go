@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// certificateSoon is how long before its end a certificate should be replaced.
-const certificateSoon = 14 * 24 * time.Hour
+// certificateMargin is how long before its end a certificate should be replaced.
+const certificateMargin = 14 * 24 * time.Hour
 
 // networkRules judge the connections between nodes.
 var networkRules = []rule{
@@ -17,7 +17,7 @@ var networkRules = []rule{
 		return "other machines can connect, and nothing is encrypted"
 	}},
 	{"certificate", true, "replace the certificate's files; the node loads them by itself", func(f *facts) string {
-		if end := f.remote.CertificateExpires; !end.IsZero() && end.Sub(f.now) < certificateSoon {
+		if end := f.remote.CertificateExpires; !end.IsZero() && end.Sub(f.now) < certificateMargin {
 			return "the certificate ends on " + end.UTC().Format(time.DateOnly)
 		}
 		return ""

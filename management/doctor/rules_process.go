@@ -5,9 +5,9 @@ import (
 	"math"
 )
 
-// openFilesLeast is how many open files a node with a hundred members and some clients
+// openFilesMin is how many open files a node with a hundred members and some clients
 // gets by with.
-const openFilesLeast = 4096
+const openFilesMin = 4096
 
 // processRules judge the limits of the process.
 var processRules = []rule{
@@ -36,13 +36,13 @@ var processRules = []rule{
 		return ""
 	}},
 	{"gc-off", true, "set GOMEMLIMIT, or don't set GOGC", func(f *facts) string {
-		if f.process.collects || f.process.memoryLimit > 0 {
+		if f.process.gcEnabled || f.process.memoryLimit > 0 {
 			return ""
 		}
 		return "GOGC is off without GOMEMLIMIT: garbage is never collected"
 	}},
 	{"open-files", false, "raise the limit (ulimit -n, or LimitNOFILE)", func(f *facts) string {
-		if n := f.process.openFiles; n > 0 && n < openFilesLeast {
+		if n := f.process.openFiles; n > 0 && n < openFilesMin {
 			return fmt.Sprintf("the process may have %d files and connections open; when there are no more, nobody can connect", n)
 		}
 		return ""

@@ -10,10 +10,10 @@ import (
 // workRules judge what the node does at the moment.
 var workRules = []rule{
 	{"runs-twice", true, "look for the alarm in the log, which names both nodes", func(f *facts) string {
-		if f.work.twice == 0 {
+		if f.work.duplicates == 0 {
 			return ""
 		}
-		return fmt.Sprintf("singletons or shards ran on two nodes at once, %d times since the start", f.work.twice)
+		return fmt.Sprintf("singletons or shards ran on two nodes at once, %d times since the start", f.work.duplicates)
 	}},
 	{"actors-blocked", true, "troupe slowturns shows where they are. Bound the calls that they make, or use actor.Go", func(f *facts) string {
 		shown := f.work.blocked[:min(len(f.work.blocked), 3)]
@@ -27,10 +27,10 @@ var workRules = []rule{
 		return text
 	}},
 	{"entities-wait", false, "troupe shard show says where the shards are; the log says why an entity doesn't start", func(f *facts) string {
-		return positive("messages wait for entities", f.work.waiting)
+		return nonZero("messages wait for entities", f.work.waiting)
 	}},
 	{"shards-stuck", false, "find the entity that doesn't return: the log has its stack", func(f *facts) string {
-		return positive("shards could not be stopped", f.work.stuck)
+		return nonZero("shards could not be stopped", f.work.stuck)
 	}},
 	{"role-missing", true, "start a node with the role, or correct the role", func(f *facts) string {
 		var all []string
@@ -51,15 +51,15 @@ var workRules = []rule{
 		return "other machines send to this node, and nothing limits what waits in its mailboxes: one slow actor can fill the memory"
 	}},
 	{"mailboxes-full", false, "troupe actor list shows which actors are behind", func(f *facts) string {
-		if f.work.overflown == 0 {
+		if f.work.mailboxDrops == 0 {
 			return ""
 		}
-		return fmt.Sprintf("%d messages were lost since the start because mailboxes were full", f.work.overflown)
+		return fmt.Sprintf("%d messages were lost since the start because mailboxes were full", f.work.mailboxDrops)
 	}},
 }
 
-// positive lists the entity types with a figure above zero.
-func positive(what string, byType map[string]int) string {
+// nonZero lists the entity types with a figure above zero.
+func nonZero(what string, byType map[string]int) string {
 	var all []string
 	for _, name := range slices.Sorted(maps.Keys(byType)) {
 		if n := byType[name]; n > 0 {

@@ -1,0 +1,79 @@
+package adminapi
+
+// Remembered compares the store of remembered entities with the entities that a node runs.
+type Remembered struct {
+	Type     string   `json:"type"`
+	Node     string   `json:"node"`
+	Entities int      `json:"entities"` // remembered ones that the node should run
+	Missing  IDSample `json:"missing"`  // run, and aren't in the store
+	Surplus  IDSample `json:"surplus"`  // are in the store, and don't run
+	Rebuilt  bool     `json:"rebuilt"`  // the store agrees with the node now
+}
+
+// IDSample is the beginning of a list of ids.
+type IDSample struct {
+	Total int      `json:"total"`
+	IDs   []string `json:"ids"` // 100 of them at most
+}
+
+// EntityTypes lists the entity types of a node, as Akka Management does.
+type EntityTypes struct {
+	EntityTypeKeys []string `json:"entityTypeKeys"`
+}
+
+// LocalShard is a shard on the node, with the field names of Akka Management.
+type LocalShard struct {
+	ShardID     string `json:"shardId"`
+	NumEntities int    `json:"numEntities"`
+}
+
+// LocalShards lists the shards of one entity type on the node.
+type LocalShards struct {
+	Regions []LocalShard `json:"regions"`
+}
+
+// Region is one entity type on one node.
+type Region struct {
+	Type          string `json:"type"`
+	Coordinator   string `json:"coordinator,omitempty"`
+	Registered    bool   `json:"registered"`
+	Shards        int    `json:"shards"`
+	Entities      int    `json:"entities"`
+	Waiting       int    `json:"waiting"`
+	Activated     uint64 `json:"activated"`
+	Passivated    uint64 `json:"passivated"`
+	Failed        uint64 `json:"failed"`
+	ShardsStarted uint64 `json:"shardsStarted"`
+	ShardsStopped uint64 `json:"shardsStopped"`
+	ShardsStuck   uint64 `json:"shardsStuck"`
+}
+
+// Regions lists the regions of a node.
+type Regions struct {
+	Types []Region `json:"types"`
+}
+
+// Allocation says which nodes host the shards of one entity type.
+type Allocation struct {
+	Type        string      `json:"type"`
+	Coordinator string      `json:"coordinator"`
+	Active      bool        `json:"active"`
+	Nodes       []ShardHost `json:"nodes"`
+}
+
+// ShardHost is a node with its shards.
+type ShardHost struct {
+	Node     string `json:"node"`
+	Shards   []int  `json:"shards"`
+	Entities *int   `json:"entities"` // null: the node didn't answer
+	PerShard []int  `json:"perShard"` // entities in each of Shards; null likewise
+}
+
+// Entity says where an entity is.
+type Entity struct {
+	Type  string `json:"type"`
+	ID    string `json:"id"`
+	Shard int    `json:"shard"`
+	Node  string `json:"node,omitempty"`
+	Why   string `json:"why"`
+}

@@ -1,0 +1,130 @@
+package management
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/bootstrap"
+)
+
+// Handler returns the handler for programs that already have a server. To mount it below a
+// path, use http.StripPrefix.
+func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
+	if err := cfg.Validate(); err != nil {
+		return nil, err
+	}
+	sys := cl.System()
+	d := dependencies{
+		cl: cl, sys: sys, cfg: cfg, slots: make(streamSlots, cfg.eventsMax()),
+		peers: &peers{cl: cl, writes: cfg.Writes}, doctor: doctorHandler{cl, cfg.Accepted},
+	}
+	if err := d.doctor.examineOnce(); err != nil {
+		return nil, err
+	}
+	if err := d.startRecording(); err != nil {
+		return nil, err
+	}
+	d.peers.routes = d.routes()
+	if err := d.startServing(); err != nil {
+		return nil, err
+	}
+	g := guard{sys, cfg}
+	return &handler{cl, g, healthHandler{cl, cfg, g, newLivenessProbe(sys)}, metricsHandler{cl}, d.peers.routes, d.peers}, nil
+}
+
+// startRecording subscribes to the events that the routes show.
+func (d *dependencies) startRecording() error {
+	var errs [5]error
+	d.slowTurns, errs[0] = slowTurnLogOf(d.sys) // the metrics count them
+	if d.cfg.Token != "" {                      // otherwise, nobody could read them
+		d.deadLetters, errs[1] = deadLetterLogOf(d.sys)
+		d.log, errs[2] = logBufferOf(d.sys)
+		d.askCycles, errs[3] = askCycleLogOf(d.sys)
+		d.history, errs[4] = historyOf(d.sys)
+	}
+	return errors.Join(errs[:]...)
+}
+
+// startServing starts what uses the routes without HTTP: the responder, and reports.
+func (d *dependencies) startServing() error {
+	if d.cfg.Token == "" {
+		return nil
+	}
+	if err := startResponder(d.cl, d.peers, d.history); err != nil || d.cfg.ReportsIn == "" {
+		return err
+	}
+	r := reporter{d.cl, diagnosticsHandler{d.cl, d.peers}, d.cfg.ReportsIn, d.cfg.ReportOn}
+	if err := r.reportOnFailure(); err != nil {
+		return err
+	}
+	r.reportOnSignal()
+	return nil
+}
+
+// handler authenticates a request and passes it to its route, or to another node.
+type handler struct {
+	cl      *cluster.Cluster
+	guard   guard
+	health  healthHandler
+	metrics metricsHandler
+	routes  routeTable
+	peers   *peers
+}
+
+const bodyMax = 64 << 10
+
+// ServeHTTP finds the route by the path as it was sent. An http.ServeMux would merge the
+// slashes in an address like akka://shop@10.0.0.1:2551, and redirect.
+func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	header := w.Header()
+	header.Set("Cache-Control", "no-store")
+	header.Set("X-Content-Type-Options", "nosniff")
+	header.Set("Cross-Origin-Resource-Policy", "same-origin")
+	header.Set("Content-Security-Policy", "default-src 'none'; frame-ancestors 'none'")
+	r.Body = http.MaxBytesReader(w, r.Body, bodyMax)
+	path := strings.TrimSuffix(r.URL.EscapedPath(), "/")
+	if public := h.public(path); public != nil {
+		if r.Method != http.MethodGet && r.Method != http.MethodHead {
+			writeError(w, r, http.StatusMethodNotAllowed, "only GET is allowed here")
+			return
+		}
+		public(w, r)
+		return
+	}
+	if !h.guard.admit(w, r) {
+		return
+	}
+	found, rest := h.routes.find(path)
+	if found == nil {
+		writeError(w, r, http.StatusNotFound, "there is nothing here")
+		return
+	}
+	r.SetPathValue(pathRestKey, rest)
+	if node := r.FormValue("node"); node != "" && found.perNode && found.handlers[r.Method] != nil && (r.Method == http.MethodGet || r.Method == http.MethodPut) {
+		h.peers.forward(w, r, node, path)
+		return
+	}
+	found.dispatch(w, r)
+}
+
+// public returns the handler of a path that doesn't need the token, if there is one.
+func (h *handler) public(path string) http.HandlerFunc {
+	if isDashboard(path) {
+		return serveDashboard
+	}
+	switch path {
+	case "/alive":
+		return h.health.alive
+	case "/ready", "/startup":
+		return h.health.ready
+	case "/metrics":
+		return h.metrics.scrape
+	case bootstrap.Path:
+		if b := bootstrap.Of(h.cl); b != nil && b.Addr() == "" {
+			return b.ServeHTTP
+		}
+	}
+	return nil
+}

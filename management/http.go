@@ -1,0 +1,87 @@
+package management
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
+)
+
+// Limits of a page.
+const (
+	pageSize = 100
+	pageMax  = 1000
+)
+
+// intParam returns a number from a query.
+func intParam(q url.Values, name string, otherwise, least, most int) (int, error) {
+	if !q.Has(name) {
+		return otherwise, nil
+	}
+	n, err := strconv.Atoi(q.Get(name))
+	if err != nil || n < least || n > most {
+		return 0, fmt.Errorf("%s is %.20q: want a number from %d to %d", name, q.Get(name), least, most)
+	}
+	return n, nil
+}
+
+const pathRestKey = "rest"
+
+// pathRest returns the part of the path that follows the route.
+func pathRest(r *http.Request) string { return r.PathValue(pathRestKey) }
+
+// auditedForm returns what a change is about, for the log, without the content of messages.
+func auditedForm(r *http.Request) string {
+	_ = r.ParseForm() // handlers refuse what is wrong
+	form := maps.Clone(r.Form)
+	form.Del("message")
+	text := form.Encode()
+	return text[:min(len(text), auditedFormMax)]
+}
+
+// auditedFormMax limits them in the log, in bytes.
+const auditedFormMax = 500
+
+// writeError says why a request isn't answered.
+func writeError(w http.ResponseWriter, r *http.Request, status int, text string) {
+	if strings.HasPrefix(r.URL.Path, "/api/") {
+		writeJSONAs(w, "application/problem+json", status, adminapi.Problem{Title: http.StatusText(status), Status: status, Detail: text})
+		return
+	}
+	writeJSON(w, status, adminapi.Message{Message: text})
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	writeJSONAs(w, "application/json", status, body)
+}
+
+func writeJSONAs(w http.ResponseWriter, kind string, status int, body any) {
+	w.Header().Set("Content-Type", kind)
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
+}
+
+// stateMax limits the state of an actor in an answer, in bytes.
+const stateMax = 1 << 20
+
+// encodeState encodes a value of the program, whose methods may fail in any way.
+func encodeState(v any) (text json.RawMessage, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			text, err = nil, fmt.Errorf("as JSON: panic: %v", p)
+		}
+	}()
+	text, err = json.Marshal(v)
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("as JSON: %w", err)
+	case len(text) > stateMax:
+		return nil, fmt.Errorf("as JSON it has %d bytes, which is more than %d", len(text), stateMax)
+	}
+	return text, nil
+}

@@ -1,0 +1,80 @@
+package management
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/internal/adminapi"
+)
+
+// responder is the management's actor: it answers other nodes, and follows the events of the
+// cluster.
+type responder struct {
+	cl      *cluster.Cluster
+	peers   *peers
+	history *eventHistory
+	busy    int
+}
+
+// startResponder starts the responder of a system, unless it runs already: if a system has several
+// managements, the first one serves the other nodes.
+func startResponder(cl *cluster.Cluster, peers *peers, history *eventHistory) error {
+	_, err := actor.Extension(cl.System(), func(sys *actor.System) (*responder, error) {
+		a := &responder{cl: cl, peers: peers, history: history}
+		err := registerTypes(sys.Registry())
+		if err == nil {
+			_, err = sys.Internal().Spawn(responderName, func() actor.Actor { return a })
+		}
+		return a, err
+	})
+	return err
+}
+
+func (a *responder) PreStart(ctx *actor.Context) error {
+	a.busy = 0 // a restart takes the results away
+	a.cl.Subscribe(ctx.Self())
+	return actor.Subscribe[downing.Decision](ctx.System(), ctx.Self())
+}
+
+func (a *responder) Receive(ctx *actor.Context) {
+	switch e := ctx.Message().(type) {
+	case cluster.Change:
+		for _, event := range e.Events {
+			a.history.add(ctx.Now(), eventOf(a.cl, event))
+		}
+	case downing.Decision:
+		a.history.add(ctx.Now(), adminapi.Event{Type: "DowningDecision", Text: e.String()})
+	case peerRequest:
+		a.respond(ctx, http.MethodGet, e)
+	case peerChange:
+		ctx.Log().Warn().Str("from", ctx.Sender().Location().Addr).Str("path", e.Path).Str("form", auditedForm(&http.Request{URL: &url.URL{RawQuery: e.Query}})).Msg("management: another node requests a change")
+		a.respond(ctx, http.MethodPut, peerRequest(e))
+	default:
+		ctx.Unhandled()
+	}
+}
+
+// respond handles a request outside of the actor's turn, because an inspection takes time.
+func (a *responder) respond(ctx *actor.Context, method string, q peerRequest) {
+	if a.busy == peerRequestsMax {
+		ctx.Reply(peerResponse{Status: http.StatusServiceUnavailable, Kind: "text/plain", Body: []byte("too many nodes ask at the same time")})
+		return
+	}
+	a.busy++
+	actor.Go(ctx, func(work context.Context) (peerResponse, error) { return a.peers.serveLocally(work, method, q), nil }, func(r peerResponse, err error) {
+		a.busy--
+		if err != nil {
+			r = peerResponse{Status: http.StatusInternalServerError, Kind: "text/plain", Body: []byte(err.Error())}
+		}
+		if len(r.Body) > responseBodyMax {
+			why := fmt.Sprintf("the answer has %d bytes, and nodes pass on %d at most: ask the management of that node itself", len(r.Body), responseBodyMax)
+			r = peerResponse{Status: http.StatusInsufficientStorage, Kind: "text/plain", Body: []byte(why)}
+		}
+		ctx.Reply(r)
+	})
+}
