@@ -1,40 +1,14 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
 	"strconv"
 	"strings"
 	"time"
-)
 
-type (
-	actor struct {
-		Path          string  `json:"path"`
-		Depth         int     `json:"depth"`
-		Waiting       int     `json:"waiting"`
-		OldestSeconds float64 `json:"oldestSeconds"`
-		Busy          bool    `json:"busy"`
-		Processed     uint64  `json:"processed"`
-		Restarts      int     `json:"restarts"`
-	}
-	actors struct {
-		Actors []actor `json:"actors"`
-		Total  int     `json:"total"`
-		Next   int     `json:"next"`
-	}
-	inspection struct {
-		actor
-		Type       string          `json:"type"`
-		Stashed    int             `json:"stashed"`
-		Timers     int             `json:"timers"`
-		Watching   int             `json:"watching"`
-		Watchers   int             `json:"watchers"`
-		State      json.RawMessage `json:"state"`
-		StateError string          `json:"stateError"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // seconds shows a time, or nothing if it is 0.
@@ -54,7 +28,7 @@ func yes(b bool) string {
 
 func actorList(c *call, _ []string) error {
 	query := url.Values{"sort": {c.sort}, "under": {c.under}, "limit": {strconv.Itoa(c.limit)}}
-	return show(c, "/api/v1/actors?"+query.Encode(), func(all actors, t *table) {
+	return show(c, "/api/v1/actors?"+query.Encode(), func(all adminapi.Actors, t *table) {
 		t.add("WAITING", "OLDEST", "BUSY", "PROCESSED", "RESTARTS", "ACTOR")
 		for _, a := range all.Actors {
 			t.add(a.Waiting, seconds(a.OldestSeconds), yes(a.Busy), a.Processed, a.Restarts, a.Path)
@@ -67,7 +41,7 @@ func actorTree(c *call, _ []string) error {
 		"under": {c.under}, "depth": {strconv.Itoa(c.depth)},
 		"limit": {strconv.Itoa(c.limit)}, "offset": {strconv.Itoa(c.offset)},
 	}
-	return show(c, "/api/v1/actors?"+query.Encode(), func(all actors, t *table) {
+	return show(c, "/api/v1/actors?"+query.Encode(), func(all adminapi.Actors, t *table) {
 		t.add("ACTOR", "WAITING", "BUSY", "PROCESSED", "RESTARTS")
 		for _, a := range all.Actors {
 			name := a.Path[strings.LastIndexByte(a.Path, '/')+1:]
@@ -89,7 +63,7 @@ func escaped(path string) string {
 }
 
 func actorShow(c *call, args []string) error {
-	return show(c, "/api/v1/actors/"+escaped(args[0]), func(a inspection, t *table) {
+	return show(c, "/api/v1/actors/"+escaped(args[0]), func(a adminapi.Inspection, t *table) {
 		t.add("path", a.Path)
 		t.add("type", a.Type)
 		t.add("waiting", a.Waiting)
@@ -119,5 +93,5 @@ func actorStop(c *call, args []string) error {
 }
 
 func actorAsk(c *call, args []string) error {
-	return c.say("/api/v1/asks/"+escaped(args[0]), args[1:])
+	return c.askActor("/api/v1/asks/"+escaped(args[0]), args[1:])
 }

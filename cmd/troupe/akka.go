@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // The verbs of akka-cluster, the script that comes with Akka. Those that ask a question print
@@ -15,18 +17,18 @@ var aliases = map[string]string{
 	"members": "cluster members", "cluster-status": "cluster status",
 }
 
-// unaliased replaces an alias by the name of its command.
-func unaliased(words []string) []string {
+// expandAlias replaces an alias by the name of its command.
+func expandAlias(words []string) []string {
 	if len(words) > 0 && aliases[words[0]] != "" {
 		return append(strings.Fields(aliases[words[0]]), words[1:]...)
 	}
 	return words
 }
 
-// tell prints one thing about the membership.
-func tell(of func(m membership) any) func(*call, []string) error {
+// printMembership prints one thing about the membership.
+func printMembership(of func(m adminapi.Members) any) func(*call, []string) error {
 	return func(c *call, _ []string) error {
-		m, _, err := read[membership](c, "/cluster/members")
+		m, _, err := read[adminapi.Members](c, "/cluster/members")
 		if err != nil {
 			return err
 		}
@@ -40,19 +42,19 @@ func tell(of func(m membership) any) func(*call, []string) error {
 }
 
 // selfStatus returns the status of the node that was asked, or Removed if it is no member.
-func (m membership) selfStatus() string {
-	if i := slices.IndexFunc(m.Members, func(x member) bool { return x.Node == m.SelfNode }); i >= 0 {
+func selfStatus(m adminapi.Members) string {
+	if i := slices.IndexFunc(m.Members, func(x adminapi.Member) bool { return x.Node == m.SelfNode }); i >= 0 {
 		return m.Members[i].Status
 	}
 	return "Removed"
 }
 
-func memberStatus(m membership) any { return m.selfStatus() }
-func leader(m membership) any       { return m.Leader }
-func isSingleton(m membership) any  { return len(m.Members) == 1 }
-func isAvailable(m membership) any  { return m.selfStatus() == "Up" || m.selfStatus() == "WeaklyUp" }
+func memberStatus(m adminapi.Members) any { return selfStatus(m) }
+func leader(m adminapi.Members) any       { return m.Leader }
+func isSingleton(m adminapi.Members) any  { return len(m.Members) == 1 }
+func isAvailable(m adminapi.Members) any  { return selfStatus(m) == "Up" || selfStatus(m) == "WeaklyUp" }
 
-func unreachableNodes(m membership) any {
+func unreachableNodes(m adminapi.Members) any {
 	all := []string{}
 	for _, u := range m.Unreachable {
 		all = append(all, u.Node)

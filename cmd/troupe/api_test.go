@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/internal/testing/frozen"
 )
 
@@ -53,7 +54,7 @@ func TestJSONOutputIsAPI(t *testing.T) {
 	var lines []string
 	for name, typ := range map[string]reflect.Type{
 		"cluster status": reflect.TypeFor[statusBody](), "doctor": reflect.TypeFor[[]examination](),
-		"shard verify": reflect.TypeFor[[]remembered](), "log show -follow": reflect.TypeFor[logLine](),
+		"shard verify": reflect.TypeFor[[]remembered](), "log show -follow": reflect.TypeFor[adminapi.LogLine](),
 	} {
 		lines = append(lines, fieldsOfType("troupe "+name+" prints ", typ)...)
 	}
@@ -89,6 +90,10 @@ func fieldsOfType(at string, t reflect.Type) (lines []string) {
 		return fieldsOfType(at+".*", t.Elem())
 	case t.Kind() == reflect.Struct:
 		for f := range t.Fields() {
+			if f.Anonymous {
+				lines = append(lines, fieldsOfType(at, f.Type)...)
+				continue
+			}
 			name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 			lines = append(lines, fieldsOfType(at+"."+name, f.Type)...)
 		}

@@ -12,6 +12,8 @@ import (
 	"net/url"
 	"os"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // call is a command in execution.
@@ -143,9 +145,12 @@ func (c *call) ask(method, path string, form url.Values) ([]byte, error) {
 
 // refusal returns the error for an answer that isn't what was asked for.
 func (c *call) refusal(path string, status int, body []byte) error {
-	var why struct{ Message, Detail string }
+	var why struct {
+		adminapi.Message
+		adminapi.Problem
+	}
 	_ = json.Unmarshal(body, &why) // something else than a node may have answered
-	switch text := why.Message + why.Detail; {
+	switch text := why.Message.Message + why.Detail; {
 	case status == http.StatusUnauthorized && c.token == "":
 		return fmt.Errorf("%s wants a token: set TROUPE_TOKEN_FILE, TROUPE_TOKEN or -token-file", c.base)
 	case status == http.StatusUnauthorized:

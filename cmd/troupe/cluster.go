@@ -11,33 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-type (
-	member struct {
-		Node    string   `json:"node"`
-		NodeUID string   `json:"nodeUid"`
-		Status  string   `json:"status"`
-		Roles   []string `json:"roles"`
-	}
-	unreachable struct {
-		Node       string   `json:"node"`
-		ObservedBy []string `json:"observedBy"`
-	}
-	zone struct {
-		Zone        string   `json:"zone"`
-		Unreachable bool     `json:"unreachable"`
-		Members     []member `json:"members"`
-	}
-	membership struct {
-		SelfNode    string        `json:"selfNode"`
-		Zone        string        `json:"zone"`
-		OtherZones  []zone        `json:"otherZones"`
-		Members     []member      `json:"members"`
-		Unreachable []unreachable `json:"unreachable"`
-		Leader      string        `json:"leader"`
-		Oldest      string        `json:"oldest"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // address returns the host:port in the name of a node.
@@ -56,16 +31,16 @@ func addresses(nodes []string) string {
 
 // statusBody is the answer to cluster status with -json.
 type statusBody struct {
-	Node        string         `json:"node"`
-	Members     int            `json:"members"`
-	ByStatus    map[string]int `json:"byStatus"`
-	Leader      string         `json:"leader"`
-	Oldest      string         `json:"oldest"`
-	Unreachable []unreachable  `json:"unreachable"`
+	Node        string                 `json:"node"`
+	Members     int                    `json:"members"`
+	ByStatus    map[string]int         `json:"byStatus"`
+	Leader      string                 `json:"leader"`
+	Oldest      string                 `json:"oldest"`
+	Unreachable []adminapi.Unreachable `json:"unreachable"`
 }
 
 func clusterStatus(c *call, _ []string) error {
-	m, _, err := read[membership](c, "/cluster/members")
+	m, _, err := read[adminapi.Members](c, "/cluster/members")
 	if err != nil {
 		return err
 	}
@@ -102,7 +77,7 @@ func clusterStatus(c *call, _ []string) error {
 }
 
 func clusterMembers(c *call, _ []string) error {
-	return show(c, "/cluster/members", func(m membership, t *table) {
+	return show(c, "/cluster/members", func(m adminapi.Members, t *table) {
 		t.add("NODE", "STATUS", "ROLES", "UID", "")
 		for _, x := range m.Members {
 			var notes []string
@@ -149,7 +124,7 @@ func clusterDown(c *call, args []string) error {
 }
 
 func clusterDownUnreachable(c *call, _ []string) error {
-	m, _, err := read[membership](c, "/cluster/members")
+	m, _, err := read[adminapi.Members](c, "/cluster/members")
 	if err != nil {
 		return err
 	}
@@ -175,7 +150,7 @@ func clusterWait(c *call, args []string) error {
 		return usage("%q: want a number of members", args[0])
 	}
 	for end := time.Now().Add(c.within); ; time.Sleep(time.Second / 2) {
-		m, _, err := read[membership](c, "/cluster/members")
+		m, _, err := read[adminapi.Members](c, "/cluster/members")
 		up := 0
 		for _, x := range m.Members {
 			if x.Status == "Up" {
@@ -217,7 +192,7 @@ func change(c *call, method, path string, form url.Values) error {
 	if c.json {
 		return c.printBody(body)
 	}
-	var done struct{ Message string }
+	var done adminapi.Message
 	if err := json.Unmarshal(body, &done); err != nil {
 		return fmt.Errorf("%s gives an answer that this version doesn't understand: %w", c.base, err)
 	}

@@ -79,12 +79,12 @@ func commands() []command {
 		{"config", "[PREFIX]", "the node's configuration", "", configuration},
 		{"metrics", "[PREFIX]", "the node's metrics", "", metrics},
 		{"health", "", "whether the node is alive and ready; exits with 3 if not", "", health},
-		{"member-status", "", "as in akka-cluster: the node's own status", "", tell(memberStatus)},
-		{"leader", "", "as in akka-cluster: the leader", "", tell(leader)},
-		{"unreachable", "", "as in akka-cluster: unreachable members", "", tell(unreachableNodes)},
-		{"is-singleton", "", "as in akka-cluster: whether the node is the only member", "", tell(isSingleton)},
-		{"is-available", "", "as in akka-cluster: whether the node is up", "", tell(isAvailable)},
-		{"lighthouse", "", "run a member on which nothing else runs, so that others can join through it", ofNode, lighthouse},
+		{"member-status", "", "as in akka-cluster: the node's own status", "", printMembership(memberStatus)},
+		{"leader", "", "as in akka-cluster: the leader", "", printMembership(leader)},
+		{"unreachable", "", "as in akka-cluster: unreachable members", "", printMembership(unreachableNodes)},
+		{"is-singleton", "", "as in akka-cluster: whether the node is the only member", "", printMembership(isSingleton)},
+		{"is-available", "", "as in akka-cluster: whether the node is up", "", printMembership(isAvailable)},
+		{"lighthouse", "", "run a member on which nothing else runs, so that others can join through it", nodeFlags, lighthouse},
 		{"new", "NAME", "write a small service to begin with into a new folder; NAME may be the path of a module", "", create},
 		{"version", "", "the version of this program", "", version},
 		{"completion", "SHELL", "a script that completes commands in a shell: bash, zsh or fish", "", completion},
@@ -244,7 +244,7 @@ func find(words []string) (cmd command, rest []string, err error) {
 	if len(words) == 0 {
 		return command{}, nil, usage("no command; see troupe help")
 	}
-	words = unaliased(words)
+	words = expandAlias(words)
 	var group []string
 	for _, c := range commands() {
 		name := strings.Fields(c.name)

@@ -1,37 +1,13 @@
 package main
 
 import (
-	"encoding/json"
 	"net/url"
-)
 
-type (
-	sharedData struct {
-		Name     string `json:"name"`
-		Ready    bool   `json:"ready"`
-		Replicas int    `json:"replicas"`
-	}
-	allData struct {
-		Data []sharedData `json:"data"`
-	}
-	dataKeys struct {
-		Keys []struct {
-			Key   string `json:"key"`
-			Type  string `json:"type"`
-			Bytes int    `json:"bytes"`
-		} `json:"keys"`
-		Next string `json:"next"`
-	}
-	dataValue struct {
-		Type       string          `json:"type"`
-		Bytes      int             `json:"bytes"`
-		Value      json.RawMessage `json:"value"`
-		ValueError string          `json:"valueError"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 func ddataList(c *call, _ []string) error {
-	return show(c, "/api/v1/ddata", func(all allData, t *table) {
+	return show(c, "/api/v1/ddata", func(all adminapi.DataList, t *table) {
 		t.add("DATA", "REPLICAS", "READY")
 		for _, d := range all.Data {
 			t.add(d.Name, d.Replicas, yes(d.Ready))
@@ -41,7 +17,7 @@ func ddataList(c *call, _ []string) error {
 
 func ddataKeys(c *call, args []string) error {
 	prefix := append(args[1:], "")[0]
-	return show(c, "/api/v1/ddata/"+url.PathEscape(args[0])+c.page("prefix", prefix), func(all dataKeys, t *table) {
+	return show(c, "/api/v1/ddata/"+url.PathEscape(args[0])+c.page("prefix", prefix), func(all adminapi.Keys, t *table) {
 		t.add("KEY", "TYPE", "BYTES")
 		for _, k := range all.Keys {
 			t.add(k.Key, k.Type, k.Bytes)
@@ -51,7 +27,7 @@ func ddataKeys(c *call, args []string) error {
 }
 
 func ddataGet(c *call, args []string) error {
-	return show(c, "/api/v1/ddata/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), func(v dataValue, t *table) {
+	return show(c, "/api/v1/ddata/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), func(v adminapi.Value, t *table) {
 		t.add("type", v.Type)
 		t.add("bytes", v.Bytes)
 		if v.ValueError != "" {

@@ -6,24 +6,20 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 type (
-	finding struct {
-		Rule     string `json:"rule"`
-		Critical bool   `json:"critical"`
-		Problem  string `json:"problem"`
-		Cure     string `json:"cure"`
-	}
 	// examination has what the doctor found on one node.
 	examination struct {
-		Node     string    `json:"node"`
-		Findings []finding `json:"findings"`
-		Error    string    `json:"error,omitempty"` // why the node wasn't examined
+		Node     string             `json:"node"`
+		Findings []adminapi.Finding `json:"findings"`
+		Error    string             `json:"error,omitempty"` // why the node wasn't examined
 	}
 	// diagnosis is a finding with all nodes that have it.
 	diagnosis struct {
-		finding
+		adminapi.Finding
 		nodes []string
 	}
 )
@@ -32,7 +28,7 @@ type (
 func examine(c *call, _ []string) error {
 	only := c.member
 	c.member = ""
-	m, _, err := read[membership](c, "/cluster/members")
+	m, _, err := read[adminapi.Members](c, "/cluster/members")
 	if err != nil {
 		return err
 	}
@@ -58,9 +54,9 @@ func examine(c *call, _ []string) error {
 }
 
 func (c *call) examine(node string) examination {
-	got, _, err := read[struct{ Findings []finding }](c, "/api/v1/doctor?"+url.Values{"node": {node}}.Encode())
+	got, _, err := read[adminapi.Findings](c, "/api/v1/doctor?"+url.Values{"node": {node}}.Encode())
 	if err != nil {
-		return examination{node, []finding{}, err.Error()}
+		return examination{node, []adminapi.Finding{}, err.Error()}
 	}
 	return examination{node, got.Findings, ""}
 }
@@ -69,18 +65,18 @@ func (c *call) examine(node string) examination {
 func diagnoses(all []examination) (found []diagnosis) {
 	for _, e := range all {
 		for _, f := range e.Findings {
-			i := slices.IndexFunc(found, func(d diagnosis) bool { return d.finding == f })
+			i := slices.IndexFunc(found, func(d diagnosis) bool { return d.Finding == f })
 			if i < 0 {
-				i, found = len(found), append(found, diagnosis{finding: f})
+				i, found = len(found), append(found, diagnosis{Finding: f})
 			}
 			found[i].nodes = append(found[i].nodes, e.Node)
 		}
 	}
-	slices.SortStableFunc(found, func(a, b diagnosis) int { return strings.Compare(b.mark(), a.mark()) })
+	slices.SortStableFunc(found, func(a, b diagnosis) int { return strings.Compare(b.severity(), a.severity()) })
 	return found
 }
 
-func (f finding) mark() string {
+func (f diagnosis) severity() string {
 	if f.Critical {
 		return "critical"
 	}
@@ -94,7 +90,7 @@ func tabulate(all []examination, found []diagnosis) *table {
 		if len(d.nodes) == len(all) && len(all) > 1 {
 			where = "all nodes"
 		}
-		t.add(strings.TrimSpace(d.Rule+" "+d.mark()) + ", " + where)
+		t.add(strings.TrimSpace(d.Rule+" "+d.severity()) + ", " + where)
 		t.add("  " + d.Problem)
 		t.add("  → " + d.Cure)
 	}

@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // clusterEvents prints events until the node ends the stream.
@@ -22,12 +24,7 @@ func clusterEvents(c *call, types []string) error {
 
 // clusterHistory prints the latest events, oldest first.
 func clusterHistory(c *call, _ []string) error {
-	type event struct {
-		Time time.Time `json:"time"`
-		Type string    `json:"type"`
-		Text string    `json:"text"`
-	}
-	return show(c, "/api/v1/events?"+url.Values{"limit": {strconv.Itoa(c.limit)}}.Encode(), func(all struct{ Events []event }, t *table) {
+	return show(c, "/api/v1/events?"+url.Values{"limit": {strconv.Itoa(c.limit)}}.Encode(), func(all adminapi.EventHistory, t *table) {
 		t.add("TIME", "EVENT", "")
 		for _, e := range slices.Backward(all.Events) {
 			t.add(e.Time.Format(time.RFC3339), e.Type, e.Text)
@@ -43,15 +40,15 @@ func (c *call) stream(path string, print func(data string) error) error {
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	patience := time.AfterFunc(c.timeout, cancel) // for the beginning of the answer; the rest may take forever
-	defer patience.Stop()
+	headerTimeout := time.AfterFunc(c.timeout, cancel) // for the beginning of the answer; the rest may take forever
+	defer headerTimeout.Stop()
 	c.client.Timeout = 0
 	answer, err := c.client.Do(r.WithContext(ctx))
 	if err != nil {
 		return exit{exitUnreachable, err}
 	}
 	defer answer.Body.Close()
-	patience.Stop()
+	headerTimeout.Stop()
 	if answer.StatusCode != http.StatusOK {
 		body, _ := io.ReadAll(io.LimitReader(answer.Body, answerMax)) // without a body, the status has to do
 		return c.refusal(path, answer.StatusCode, body)
@@ -67,7 +64,7 @@ func (c *call) stream(path string, print func(data string) error) error {
 }
 
 func (c *call) printEvent(data string) error {
-	var event struct{ Type, Text string }
+	var event adminapi.Event
 	if err := json.Unmarshal([]byte(data), &event); err != nil {
 		return fmt.Errorf("%s sends an event that this version doesn't understand: %w", c.base, err)
 	}

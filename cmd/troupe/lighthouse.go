@@ -20,8 +20,8 @@ type nodeOptions struct {
 	plaintext                                                     bool
 }
 
-// ofNode are the names of these flags.
-const ofNode = "config cluster listen advertise seeds secret plaintext management"
+// nodeFlags are the names of these flags.
+const nodeFlags = "config cluster listen advertise seeds secret plaintext management"
 
 // define adds one of these flags.
 func (o *nodeOptions) define(fs *flag.FlagSet, name string) {

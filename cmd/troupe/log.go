@@ -9,23 +9,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
-
-type logLevels struct {
-	Level string            `json:"level"`
-	Paths map[string]string `json:"paths"`
-}
-
-// logLine is a line of a node's log.
-type logLine struct {
-	Time    time.Time                  `json:"time"`
-	Node    string                     `json:"node,omitempty"`
-	Level   string                     `json:"level"`
-	Logger  string                     `json:"logger,omitempty"`
-	Message string                     `json:"message"`
-	Fields  map[string]json.RawMessage `json:"fields"`
-}
 
 // logShow prints the latest lines of the node's log, and goes on if it should follow.
 func logShow(c *call, args []string) error {
@@ -35,7 +21,7 @@ func logShow(c *call, args []string) error {
 	}
 	if c.follow {
 		if c.member == "" { // otherwise, the log of all members would come
-			self, _, err := read[membership](c, "/cluster/members")
+			self, _, err := read[adminapi.Members](c, "/cluster/members")
 			if err != nil {
 				return err
 			}
@@ -53,7 +39,7 @@ func logShow(c *call, args []string) error {
 
 // printLog prints the lines in an answer.
 func (c *call) printLog(data string) error {
-	var all struct{ Lines []logLine }
+	var all adminapi.Log
 	if err := json.Unmarshal([]byte(data), &all); err != nil {
 		return fmt.Errorf("%s sends a log that this version doesn't understand: %w", c.base, err)
 	}
@@ -75,7 +61,7 @@ func (c *call) printLog(data string) error {
 // logLevel shows the levels of the node's log, or changes one.
 func logLevel(c *call, args []string) error {
 	if len(args) == 0 {
-		return show(c, "/api/v1/log-levels", func(all logLevels, t *table) {
+		return show(c, "/api/v1/log-levels", func(all adminapi.LogLevels, t *table) {
 			t.add("LEVEL", "ACTORS")
 			t.add(all.Level, "all others")
 			for _, path := range slices.Sorted(maps.Keys(all.Paths)) {

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 var update = flag.Bool("update", false, "write what commands print into the pages that show it")
@@ -272,8 +274,9 @@ func TestDiagnostics(t *testing.T) {
 }
 
 func TestFindingsOfSingleNodes(t *testing.T) {
-	full, twice := finding{"open-files", false, "few files", "allow more"}, finding{"runs-twice", true, "two owners", "look"}
-	all := []examination{{"a:1", []finding{full}, ""}, {"b:1", []finding{full, twice}, ""}, {"c:1", nil, "c:1 can't be reached"}}
+	full := adminapi.Finding{Rule: "open-files", Problem: "few files", Cure: "allow more"}
+	twice := adminapi.Finding{Rule: "runs-twice", Critical: true, Problem: "two owners", Cure: "look"}
+	all := []examination{{"a:1", []adminapi.Finding{full}, ""}, {"b:1", []adminapi.Finding{full, twice}, ""}, {"c:1", nil, "c:1 can't be reached"}}
 	var out bytes.Buffer
 	require.NoError(t, tabulate(all, diagnoses(all)).print(&out))
 	require.Equal(t, "runs-twice critical, b:1\n  two owners\n  → look\nopen-files, a:1, b:1\n  few files\n  → allow more\nc:1 was not examined: c:1 can't be reached\n", out.String())

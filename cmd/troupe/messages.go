@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // messageForm returns the form that sends a message: the name of its type, and perhaps its JSON.
@@ -17,8 +19,8 @@ func messageForm(args []string) url.Values {
 	return form
 }
 
-// say sends a message to what is at a path, and prints the answer.
-func (c *call) say(path string, args []string) error {
+// askActor sends a message to what is at a path, and prints the answer.
+func (c *call) askActor(path string, args []string) error {
 	body, err := c.ask(http.MethodPut, path, messageForm(args))
 	if err != nil {
 		return err
@@ -26,10 +28,7 @@ func (c *call) say(path string, args []string) error {
 	if c.json {
 		return c.printBody(body)
 	}
-	var got struct {
-		Type, AnswerError string
-		Answer            json.RawMessage
-	}
+	var got adminapi.Reply
 	if err := json.Unmarshal(body, &got); err != nil {
 		return fmt.Errorf("%s gives an answer that this version doesn't understand: %w", c.base, err)
 	}

@@ -12,44 +12,16 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-type (
-	letter struct {
-		Time    time.Time `json:"time"`
-		Reason  string    `json:"reason"`
-		Message string    `json:"message"`
-		To      string    `json:"to"`
-		From    string    `json:"from"`
-	}
-	letters struct {
-		Counts  map[string]uint64 `json:"counts"`
-		Letters []letter          `json:"letters"`
-	}
-	association struct {
-		Node           string            `json:"node"`
-		Sent           uint64            `json:"sent"`
-		Received       uint64            `json:"received"`
-		SentBytes      uint64            `json:"sentBytes"`
-		ReceivedBytes  uint64            `json:"receivedBytes"`
-		Unacknowledged int               `json:"unacknowledged"`
-		Lost           uint64            `json:"lost"`
-		QueuedBytes    int               `json:"queuedBytes"`
-		Dropped        map[string]uint64 `json:"dropped"`
-		Reconnects     uint64            `json:"reconnects"`
-		Failed         uint64            `json:"failed"`
-	}
-	associationList struct {
-		Associations []association `json:"associations"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 func deadLetters(c *call, _ []string) error {
 	path := "/api/v1/dead-letters?" + url.Values{"limit": {strconv.Itoa(c.limit)}}.Encode()
 	if c.follow {
-		return c.followLetters(path)
+		return c.followDeadLetters(path)
 	}
-	all, body, err := read[letters](c, path)
+	all, body, err := read[adminapi.DeadLetters](c, path)
 	if err != nil {
 		return err
 	}
@@ -72,11 +44,11 @@ func deadLetters(c *call, _ []string) error {
 	return latest.print(c.out)
 }
 
-// followLetters prints the latest dead letters, oldest first, and then those that come, until the
+// followDeadLetters prints the latest dead letters, oldest first, and then those that come, until the
 // node doesn't answer.
-func (c *call) followLetters(path string) error {
+func (c *call) followDeadLetters(path string) error {
 	for last := (time.Time{}); ; time.Sleep(c.every) {
-		all, _, err := read[letters](c, path)
+		all, _, err := read[adminapi.DeadLetters](c, path)
 		if err != nil {
 			return err
 		}
@@ -85,7 +57,11 @@ func (c *call) followLetters(path string) error {
 				continue
 			}
 			last = l.Time
-			if err := c.printLine(l, l.Time, l.Reason, l.Message, "to", l.To); err != nil {
+			printed := struct {
+				adminapi.DeadLetter
+				From string `json:"from"` // also if it is empty
+			}{l, l.From}
+			if err := c.printLine(printed, l.Time, l.Reason, l.Message, "to", l.To); err != nil {
 				return err
 			}
 		}
@@ -93,13 +69,7 @@ func (c *call) followLetters(path string) error {
 }
 
 func askCycles(c *call, _ []string) error {
-	type cycles struct {
-		AskCycles []struct {
-			Time time.Time `json:"time"`
-			Way  string    `json:"way"`
-		} `json:"askCycles"`
-	}
-	return show(c, "/api/v1/ask-cycles", func(all cycles, t *table) {
+	return show(c, "/api/v1/ask-cycles", func(all adminapi.AskCycles, t *table) {
 		t.add("TIME", "EACH ASKS THE NEXT")
 		for _, x := range all.AskCycles {
 			t.add(x.Time.Format(time.RFC3339), x.Way)
@@ -109,15 +79,7 @@ func askCycles(c *call, _ []string) error {
 
 // slowTurns lists the messages that took too long, and prints the latest stack.
 func slowTurns(c *call, _ []string) error {
-	type turn struct {
-		Time  time.Time `json:"time"`
-		Actor string    `json:"actor"`
-		For   string    `json:"for"`
-		Stack string    `json:"stack"`
-	}
-	all, body, err := read[struct {
-		SlowTurns []turn `json:"slowTurns"`
-	}](c, "/api/v1/slow-turns")
+	all, body, err := read[adminapi.SlowTurns](c, "/api/v1/slow-turns")
 	if err != nil {
 		return err
 	}
@@ -129,7 +91,7 @@ func slowTurns(c *call, _ []string) error {
 	for _, x := range all.SlowTurns {
 		t.add(x.Time.Format(time.RFC3339), x.For, x.Actor)
 	}
-	latest := slices.IndexFunc(all.SlowTurns, func(x turn) bool { return x.Stack != "" })
+	latest := slices.IndexFunc(all.SlowTurns, func(x adminapi.SlowTurn) bool { return x.Stack != "" })
 	if err := c.print(&t); err != nil || latest < 0 || c.output == "name" {
 		return err
 	}
@@ -141,7 +103,7 @@ func slowTurns(c *call, _ []string) error {
 }
 
 func associations(c *call, _ []string) error {
-	return show(c, "/api/v1/associations", func(all associationList, t *table) {
+	return show(c, "/api/v1/associations", func(all adminapi.Associations, t *table) {
 		t.add("NODE", "SENT", "RECEIVED", "QUEUED BYTES", "DROPPED", "RECONNECTS", "FAILED")
 		t.more("SENT BYTES", "RECEIVED BYTES", "UNACKNOWLEDGED", "LOST")
 		for _, a := range all.Associations {
@@ -156,7 +118,7 @@ func associations(c *call, _ []string) error {
 }
 
 func configuration(c *call, args []string) error {
-	all, _, err := read[struct{ Settings map[string]string }](c, "/api/v1/config")
+	all, _, err := read[adminapi.Settings](c, "/api/v1/config")
 	if err != nil {
 		return err
 	}

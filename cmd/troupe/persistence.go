@@ -1,55 +1,17 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"strconv"
 	"time"
-)
 
-type (
-	persistenceIDs struct {
-		IDs  []string `json:"ids"`
-		Next string   `json:"next"`
-	}
-	storedEvents struct {
-		Highest uint64 `json:"highest"`
-		Events  []struct {
-			Seq        uint64          `json:"seq"`
-			Name       string          `json:"name"`
-			Time       *time.Time      `json:"time"`
-			Bytes      int             `json:"bytes"`
-			Event      json.RawMessage `json:"event"`
-			EventError string          `json:"eventError"`
-		} `json:"events"`
-		Next  uint64 `json:"next"`
-		Error string `json:"error"`
-	}
-	journalProblems struct {
-		Problems []struct {
-			ID    string `json:"id"`
-			Kind  string `json:"kind"`
-			Seq   uint64 `json:"seq"`
-			Error string `json:"error"`
-			Cure  string `json:"cure"`
-		} `json:"problems"`
-		More bool `json:"more"`
-	}
-	leases struct {
-		Leases []struct {
-			Name   string     `json:"name"`
-			Held   bool       `json:"held"`
-			Token  string     `json:"token"`
-			Until  *time.Time `json:"until"`
-			HeldBy string     `json:"heldBy"`
-		} `json:"leases"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 func persistenceList(c *call, args []string) error {
 	prefix := append(args, "")[0]
-	return show(c, "/api/v1/persistence"+c.page("prefix", prefix), func(all persistenceIDs, t *table) {
+	return show(c, "/api/v1/persistence"+c.page("prefix", prefix), func(all adminapi.PersistenceIDs, t *table) {
 		for _, id := range all.IDs {
 			t.add(id)
 		}
@@ -62,7 +24,7 @@ func persistenceEvents(c *call, args []string) error {
 	if c.from > 0 {
 		query.Set("from", strconv.Itoa(c.from))
 	}
-	return show(c, "/api/v1/persistence/"+url.PathEscape(args[0])+"?"+query.Encode(), func(all storedEvents, t *table) {
+	return show(c, "/api/v1/persistence/"+url.PathEscape(args[0])+"?"+query.Encode(), func(all adminapi.StoredEvents, t *table) {
 		t.add("SEQ", "TIME", "TYPE", "EVENT")
 		for _, e := range all.Events {
 			event := string(e.Event)
@@ -82,7 +44,7 @@ func persistenceEvents(c *call, args []string) error {
 
 func persistenceVerify(c *call, args []string) error {
 	found := 0
-	err := show(c, "/api/v1/persistence-problems"+c.page("prefix", append(args, "")[0]), func(all journalProblems, t *table) {
+	err := show(c, "/api/v1/persistence-problems"+c.page("prefix", append(args, "")[0]), func(all adminapi.JournalProblems, t *table) {
 		if found = len(all.Problems); found == 0 {
 			t.add("nothing is wrong")
 			return
@@ -109,7 +71,7 @@ func timeText(at *time.Time) string {
 }
 
 func leaseList(c *call, _ []string) error {
-	return show(c, "/api/v1/leases", func(all leases, t *table) {
+	return show(c, "/api/v1/leases", func(all adminapi.Leases, t *table) {
 		t.add("LEASE", "HELD", "UNTIL", "TOKEN", "HELD BY")
 		for _, l := range all.Leases {
 			t.add(l.Name, yes(l.Held), timeText(l.Until), l.Token, l.HeldBy)

@@ -5,31 +5,11 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
-type (
-	projection struct {
-		Name          string  `json:"name"`
-		Node          string  `json:"node"`
-		Paused        bool    `json:"paused"`
-		Offset        string  `json:"offset"`
-		BehindSeconds float64 `json:"behindSeconds"`
-		Handled       uint64  `json:"handled"`
-		Skipped       uint64  `json:"skipped"`
-		Trouble       string  `json:"trouble"`
-		Stopped       bool    `json:"stopped"`
-		Missed        uint64  `json:"missed"`
-	}
-	projections struct {
-		Projections []projection `json:"projections"`
-		Unasked     []struct {
-			Node  string `json:"node"`
-			Error string `json:"error"`
-		} `json:"unasked"`
-	}
-)
-
-func (t *table) addProjections(all ...projection) {
+func (t *table) addProjections(all ...adminapi.Projection) {
 	t.add("PROJECTION", "NODE", "OFFSET", "BEHIND", "HANDLED", "SKIPPED", "")
 	for _, p := range all {
 		note := p.Trouble
@@ -44,7 +24,7 @@ func (t *table) addProjections(all ...projection) {
 }
 
 func projectionList(c *call, _ []string) error {
-	return show(c, "/api/v1/projections", func(all projections, t *table) {
+	return show(c, "/api/v1/projections", func(all adminapi.Projections, t *table) {
 		t.addProjections(all.Projections...)
 		for _, u := range all.Unasked {
 			t.add(u.Node + " was not asked: " + u.Error)
@@ -83,7 +63,7 @@ func (c *call) changeProjection(name string, form url.Values) error {
 	if c.json {
 		return c.printBody(body)
 	}
-	var p projection
+	var p adminapi.Projection
 	if err := json.Unmarshal(body, &p); err != nil {
 		return fmt.Errorf("%s gives an answer that this version doesn't understand: %w", c.base, err)
 	}

@@ -5,25 +5,8 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-)
 
-type (
-	services struct {
-		Services []struct {
-			Key    string   `json:"key"`
-			Total  int      `json:"total"`
-			Actors []string `json:"actors"`
-		} `json:"services"`
-		Next string `json:"next"`
-	}
-	topics struct {
-		Topics []struct {
-			Key   string   `json:"key"`
-			Total int      `json:"total"`
-			Nodes []string `json:"nodes"`
-		} `json:"topics"`
-		Next string `json:"next"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // page returns the query for a page of what is sorted by name.
@@ -43,7 +26,7 @@ func (t *table) addNext(next string) {
 }
 
 func serviceList(c *call, _ []string) error {
-	return show(c, "/api/v1/services"+c.page(), func(all services, t *table) {
+	return show(c, "/api/v1/services"+c.page(), func(all adminapi.Services, t *table) {
 		t.add("SERVICE", "MESSAGES", "ACTORS", "")
 		for _, s := range all.Services {
 			name, messages := nameAndType(s.Key)
@@ -58,7 +41,7 @@ func serviceList(c *call, _ []string) error {
 }
 
 func topicList(c *call, _ []string) error {
-	return show(c, "/api/v1/topics"+c.page(), func(all topics, t *table) {
+	return show(c, "/api/v1/topics"+c.page(), func(all adminapi.Topics, t *table) {
 		t.add("TOPIC", "MESSAGES", "SUBSCRIBERS HERE", "OTHER NODES")
 		for _, x := range all.Topics {
 			name, messages := nameAndType(x.Key)

@@ -5,24 +5,15 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
-type (
-	ids struct {
-		Total int      `json:"total"`
-		IDs   []string `json:"ids"`
-	}
-	// remembered is how the store of remembered entities differs from those that a node runs.
-	remembered struct {
-		Type     string `json:"type"`
-		Node     string `json:"node"`
-		Entities int    `json:"entities"`
-		Missing  ids    `json:"missing"`
-		Surplus  ids    `json:"surplus"`
-		Rebuilt  bool   `json:"rebuilt"`
-		Error    string `json:"error,omitempty"` // why the node wasn't asked, or doesn't know
-	}
-)
+// remembered is the comparison of one node, or why there is none.
+type remembered struct {
+	adminapi.Remembered
+	Error string `json:"error,omitempty"`
+}
 
 func (r remembered) differences() int { return r.Missing.Total + r.Surplus.Total }
 
@@ -47,18 +38,18 @@ func shardRebuild(c *call, args []string) error {
 func (c *call) compare(method, name string, form url.Values) (differences int, err error) {
 	only := c.member
 	c.member = ""
-	all, _, err := read[shards](c, "/api/v1/shards/"+url.PathEscape(name))
+	all, _, err := read[adminapi.Allocation](c, "/api/v1/shards/"+url.PathEscape(name))
 	if err != nil {
 		return 0, err
 	}
-	answers, silent := []remembered{}, 0
+	answers, failed := []remembered{}, 0
 	for _, h := range all.Nodes {
 		if only != "" && only != h.Node || len(h.Shards) == 0 {
 			continue
 		}
 		r := c.compareOn(h.Node, method, name, form)
 		if r.Error != "" {
-			silent++
+			failed++
 		}
 		differences += r.differences()
 		answers = append(answers, r)
@@ -66,15 +57,15 @@ func (c *call) compare(method, name string, form url.Values) (differences int, e
 	switch {
 	case len(answers) == 0 && only != "":
 		return 0, fmt.Errorf("%s hosts no shards of %s", only, name)
-	case silent > 0 && silent == len(answers):
+	case failed > 0 && failed == len(answers):
 		return 0, fmt.Errorf("%s: %s", answers[0].Node, answers[0].Error)
 	case c.json:
 		err = c.printValue(answers)
 	default:
 		err = c.print(tableOf(answers))
 	}
-	if err == nil && silent > 0 {
-		err = fmt.Errorf("%d of %d nodes gave no answer", silent, len(answers))
+	if err == nil && failed > 0 {
+		err = fmt.Errorf("%d of %d nodes gave no answer", failed, len(answers))
 	}
 	return differences, err
 }
@@ -86,7 +77,8 @@ func (c *call) compareOn(node, method, name string, form url.Values) (r remember
 		err = json.Unmarshal(body, &r)
 	}
 	if err != nil {
-		return remembered{Type: name, Node: node, Missing: ids{IDs: []string{}}, Surplus: ids{IDs: []string{}}, Error: err.Error()}
+		none := adminapi.IDSample{IDs: []string{}}
+		return remembered{adminapi.Remembered{Type: name, Node: node, Missing: none, Surplus: none}, err.Error()}
 	}
 	return r
 }
@@ -112,7 +104,7 @@ func tableOf(answers []remembered) *table {
 	return t
 }
 
-func (t *table) addIDs(all ids, what string) {
+func (t *table) addIDs(all adminapi.IDSample, what string) {
 	for _, id := range all.IDs {
 		t.add(id + ": " + what)
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // minEvery is the shortest time between two samples: each makes a node walk through its actors.
@@ -80,8 +82,8 @@ func (s *screen) draw(p *page) {
 		if i > 0 {
 			b.WriteString("\r\n")
 		}
-		letters := []rune(line)
-		b.WriteString(string(letters[:min(len(letters), s.width)]) + "\x1b[K")
+		runes := []rune(line)
+		b.WriteString(string(runes[:min(len(runes), s.width)]) + "\x1b[K")
 	}
 	s.write(b.String())
 }
@@ -89,9 +91,9 @@ func (s *screen) draw(p *page) {
 // sorts are the figures to sort by, by key.
 var sorts = map[byte]string{'w': "waiting", 'o': "oldest", 'b': "processed", 'r': "restarts"}
 
-// after returns the address of the member that follows another one.
-func (m membership) after(addr string) string {
-	at := slices.IndexFunc(m.Members, func(x member) bool { return address(x.Node) == addr })
+// nextMember returns the address of the member that follows another one.
+func nextMember(m adminapi.Members, addr string) string {
+	at := slices.IndexFunc(m.Members, func(x adminapi.Member) bool { return address(x.Node) == addr })
 	return address(m.Members[(at+1)%len(m.Members)].Node)
 }
 
@@ -108,7 +110,7 @@ func live(c *call, s *screen, p *page) error {
 	ticks := time.NewTicker(c.every)
 	defer ticks.Stop()
 	sort, of, reading := p.now.sort, p.now.of, false
-	look := func() {
+	refresh := func() {
 		if !reading {
 			reading = true
 			go func() { samples <- c.sample(sort, of) }()
@@ -122,23 +124,23 @@ func live(c *call, s *screen, p *page) error {
 		case <-resized:
 			s.measure()
 		case <-ticks.C:
-			look()
+			refresh()
 		case next := <-samples:
 			reading = false
 			p.next(next)
 			if next.sort != sort || next.of != of {
-				look() // a key was pressed meanwhile
+				refresh() // a key was pressed meanwhile
 			}
 		case key := <-keys:
 			switch {
 			case key == 'q':
 				return nil
 			case key == 'n' && len(p.now.members.Members) > 0:
-				of = p.now.members.after(of)
+				of = nextMember(p.now.members, of)
 			case sorts[key] != "":
 				sort = sorts[key]
 			}
-			look()
+			refresh()
 		}
 	}
 }

@@ -5,45 +5,12 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
-)
 
-type (
-	entityType struct {
-		Type        string `json:"type"`
-		Coordinator string `json:"coordinator"`
-		Shards      int    `json:"shards"`
-		Entities    int    `json:"entities"`
-		Waiting     int    `json:"waiting"`
-		Failed      uint64 `json:"failed"`
-
-		Activated     uint64 `json:"activated"`
-		Passivated    uint64 `json:"passivated"`
-		ShardsStarted uint64 `json:"shardsStarted"`
-		ShardsStopped uint64 `json:"shardsStopped"`
-		ShardsStuck   uint64 `json:"shardsStuck"`
-	}
-	entityTypes struct {
-		Types []entityType `json:"types"`
-	}
-	host struct {
-		Node     string `json:"node"`
-		Shards   []int  `json:"shards"`
-		Entities *int   `json:"entities"`
-	}
-	shards struct {
-		Coordinator string `json:"coordinator"`
-		Active      bool   `json:"active"`
-		Nodes       []host `json:"nodes"`
-	}
-	place struct {
-		Shard int    `json:"shard"`
-		Node  string `json:"node"`
-		Why   string `json:"why"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 func shardList(c *call, _ []string) error {
-	return show(c, "/api/v1/shards", func(all entityTypes, t *table) {
+	return show(c, "/api/v1/shards", func(all adminapi.Regions, t *table) {
 		t.add("TYPE", "SHARDS HERE", "ENTITIES HERE", "WAITING", "FAILED", "COORDINATOR")
 		t.more("ACTIVATED", "PASSIVATED", "SHARDS STARTED", "STOPPED", "STUCK")
 		for _, x := range all.Types {
@@ -54,7 +21,7 @@ func shardList(c *call, _ []string) error {
 }
 
 func shardShow(c *call, args []string) error {
-	return show(c, "/api/v1/shards/"+url.PathEscape(args[0]), func(s shards, t *table) {
+	return show(c, "/api/v1/shards/"+url.PathEscape(args[0]), func(s adminapi.Allocation, t *table) {
 		t.add("NODE", "SHARDS", "ENTITIES", "")
 		t.more("WHICH")
 		for _, h := range s.Nodes {
@@ -100,7 +67,7 @@ func shardResume(c *call, args []string) error {
 }
 
 func shardLocate(c *call, args []string) error {
-	return show(c, "/api/v1/entities/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), func(p place, t *table) {
+	return show(c, "/api/v1/entities/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), func(p adminapi.Entity, t *table) {
 		t.add("shard", p.Shard)
 		t.add("node", p.Node)
 		t.add("why", p.Why)
@@ -108,7 +75,7 @@ func shardLocate(c *call, args []string) error {
 }
 
 func shardAsk(c *call, args []string) error {
-	return c.say("/api/v1/entities/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), args[2:])
+	return c.askActor("/api/v1/entities/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), args[2:])
 }
 
 func shardMove(c *call, args []string) error {

@@ -1,16 +1,9 @@
 package main
 
-type singletons struct {
-	Singletons []struct {
-		Name  string `json:"name"`
-		Role  string `json:"role"`
-		Node  string `json:"node"`
-		Epoch string `json:"epoch"`
-	} `json:"singletons"`
-}
+import "github.com/troupe-go/troupe/internal/adminapi"
 
 func singletonList(c *call, _ []string) error {
-	return show(c, "/api/v1/singletons", func(all singletons, t *table) {
+	return show(c, "/api/v1/singletons", func(all adminapi.Singletons, t *table) {
 		t.add("SINGLETON", "NODE", "ROLE", "EPOCH")
 		for _, s := range all.Singletons {
 			node := s.Node

@@ -8,59 +8,40 @@ import (
 	"strconv"
 	"strings"
 	"time"
-)
 
-type (
-	figures struct {
-		Time         time.Time `json:"time"`
-		CPU          *float64  `json:"cpu"`
-		Entities     int       `json:"entities"`
-		Waiting      int       `json:"waiting"`
-		Received     uint64    `json:"received"`
-		DeadLetters  uint64    `json:"deadLetters"`
-		MailboxBytes int64     `json:"mailboxBytes"`
-		HeapBytes    uint64    `json:"heapBytes"`
-	}
-	nodes struct {
-		Nodes []struct {
-			Node    string   `json:"node"`
-			Figures *figures `json:"figures"`
-			Error   string   `json:"error"`
-		} `json:"nodes"`
-		Total int `json:"total"`
-	}
+	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
 // sample is what top shows, read at one time.
 type sample struct {
-	members membership
-	nodes   nodes
+	members adminapi.Members
+	nodes   adminapi.Nodes[*adminapi.Figures]
 	of      string // the member whose types and actors follow
 	sort    string
-	types   entityTypes
-	actors  actors
+	types   adminapi.Regions
+	actors  adminapi.Actors
 	err     error // why the rest is missing
 }
 
-// busiestOf is how many actors are read to find the busiest ones: those that have handled most.
-const busiestOf = 1000
+// sampledActors is how many actors are read to find the busiest ones: those that have handled most.
+const sampledActors = 1000
 
 // sample reads a sample. of is the address of a member, or empty for the node that is asked.
 func (c *call) sample(sort, of string) (s sample) {
 	s.of, s.sort = of, sort
-	if s.members, _, s.err = read[membership](c, "/cluster/members"); s.err != nil {
+	if s.members, _, s.err = read[adminapi.Members](c, "/cluster/members"); s.err != nil {
 		return s
 	}
 	about := url.Values{"node": {cmp.Or(of, address(s.members.SelfNode))}}
 	s.of = about.Get("node")
-	if s.nodes, _, s.err = read[nodes](c, "/api/v1/nodes"); s.err != nil {
+	if s.nodes, _, s.err = read[adminapi.Nodes[*adminapi.Figures]](c, "/api/v1/nodes"); s.err != nil {
 		return s
 	}
-	if s.types, _, s.err = read[entityTypes](c, "/api/v1/shards?"+about.Encode()); s.err != nil {
+	if s.types, _, s.err = read[adminapi.Regions](c, "/api/v1/shards?"+about.Encode()); s.err != nil {
 		return s
 	}
-	about["sort"], about["limit"] = []string{sort}, []string{strconv.Itoa(busiestOf)}
-	s.actors, _, s.err = read[actors](c, "/api/v1/actors?"+about.Encode())
+	about["sort"], about["limit"] = []string{sort}, []string{strconv.Itoa(sampledActors)}
+	s.actors, _, s.err = read[adminapi.Actors](c, "/api/v1/actors?"+about.Encode())
 	return s
 }
 
@@ -85,13 +66,13 @@ func rate(now, before uint64, passed time.Duration) string {
 }
 
 // figuresBefore returns the previous figures of a node; they are zero if there are none.
-func (p *page) figuresBefore(node string) figures {
+func (p *page) figuresBefore(node string) adminapi.Figures {
 	for _, n := range p.before.nodes.Nodes {
 		if n.Node == node && n.Figures != nil {
 			return *n.Figures
 		}
 	}
-	return figures{}
+	return adminapi.Figures{}
 }
 
 // headline answers in one line whether the cluster is well.
@@ -111,10 +92,10 @@ func (p *page) headline() string {
 
 func (p *page) nodes() (t table) {
 	t.add("NODE", "CPU", "HEAP", "MAILBOXES", "ENTITIES", "WAITING", "RECEIVED/S", "DEAD LETTERS", "LOST/S")
-	var silent []string
+	var failed []string
 	for _, n := range p.now.nodes.Nodes {
 		if n.Figures == nil {
-			silent = append(silent, n.Error)
+			failed = append(failed, n.Error)
 			continue
 		}
 		now, before, cpu := *n.Figures, p.figuresBefore(n.Node), ""
@@ -128,7 +109,7 @@ func (p *page) nodes() (t table) {
 		t.add(n.Node, cpu, size(now.HeapBytes), size(uint64(max(now.MailboxBytes, 0))), now.Entities, now.Waiting,
 			rate(now.Received, before.Received, passed), now.DeadLetters, rate(now.DeadLetters, before.DeadLetters, passed))
 	}
-	for _, why := range silent { // last, because they would end the columns
+	for _, why := range failed { // last, because they would end the columns
 		t.add(why)
 	}
 	return t
@@ -144,7 +125,7 @@ func (p *page) types() (t table) {
 
 // handled is an actor with the number of messages that it has handled since the previous sample.
 type handled struct {
-	actor
+	adminapi.Actor
 	since uint64
 	known bool // whether the previous sample has it
 }
@@ -160,7 +141,7 @@ func (p *page) busy() (all []handled) {
 	for _, a := range p.now.actors.Actors {
 		was, known := before[a.Path]
 		known = known && was <= a.Processed // otherwise, another actor has the path
-		h := handled{actor: a, known: known}
+		h := handled{Actor: a, known: known}
 		if known {
 			h.since = a.Processed - was
 		}
@@ -249,6 +230,6 @@ func top(c *call, _ []string) error {
 	if p.next(c.sample(c.sort, of)); p.now.err != nil {
 		return p.now.err
 	}
-	_, err := fmt.Fprintln(c.out, strings.Join(p.text(busiestOf), "\n"))
+	_, err := fmt.Fprintln(c.out, strings.Join(p.text(sampledActors), "\n"))
 	return err
 }

@@ -13,6 +13,7 @@ import (
 
 	runtime "github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -40,8 +41,8 @@ func TestTopAsText(t *testing.T) {
 func TestThePageFitsTheTerminal(t *testing.T) {
 	p := page{now: sample{of: "a:1", sort: "oldest"}}
 	for range 100 {
-		p.now.types.Types = append(p.now.types.Types, entityType{Type: "cart"})
-		p.now.actors.Actors = append(p.now.actors.Actors, actor{Path: "/user/x"})
+		p.now.types.Types = append(p.now.types.Types, adminapi.Region{Type: "cart"})
+		p.now.actors.Actors = append(p.now.actors.Actors, adminapi.Actor{Path: "/user/x"})
 	}
 	lines := p.text(40)
 	require.Len(t, lines, 40)
