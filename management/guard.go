@@ -29,7 +29,7 @@ func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	case !g.authorized(r):
 		w.Header().Set("WWW-Authenticate", `Bearer, Basic realm="troupe"`)
 		writeError(w, r, http.StatusUnauthorized, "send the token as Authorization: Bearer …")
-	case writes && crossOrigin.Check(r) != nil:
+	case writes && new(http.CrossOriginProtection).Check(r) != nil:
 		writeError(w, r, http.StatusForbidden, "the request comes from another site")
 	case writes && !g.cfg.Writes:
 		writeError(w, r, http.StatusForbidden, "the node was started without writes")
@@ -41,9 +41,6 @@ func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	}
 	return false
 }
-
-// crossOrigin detects requests that a browser sends on behalf of another site.
-var crossOrigin = http.NewCrossOriginProtection()
 
 // authorized reports whether a client may read what isn't open to everybody. It takes constant time, so its duration
 // reveals nothing about the token.
