@@ -54,8 +54,8 @@ func (h *Homes) known() homes {
 	return all
 }
 
-// among returns the index of the host that each shard was on; -1 if it isn't there.
-func among(hosts []sharding.Host, known homes, shards int) []int {
+// homeIndexes returns the index of the host that each shard was on; -1 if it isn't there.
+func homeIndexes(hosts []sharding.Host, known homes, shards int) []int {
 	index := map[string]int{}
 	for i, h := range hosts {
 		index[h.Node.Addr] = i
@@ -89,13 +89,13 @@ func (h *Homes) Allocate(shard int, hosts []sharding.Host) int {
 // were elsewhere.
 func (h *Homes) Rebalance(owners []int, hosts []sharding.Host) []int {
 	known := h.known()
-	at := among(hosts, known, len(owners))
+	at := homeIndexes(hosts, known, len(owners))
 	moves := h.next.Rebalance(owners, expected(known.Len(), at, owners, hosts))
 	if len(moves) == 0 {
 		h.learn(known, at, owners, hosts)
 		return nil
 	}
-	moves = strangersFirst(at, moves, owners)
+	moves = displacedFirst(at, moves, owners)
 	for _, shard := range moves {
 		if at[shard] == owners[shard] {
 			h.sent[shard] = true // or Allocate would bring it back
@@ -123,9 +123,9 @@ func expected(shards int, at, owners []int, hosts []sharding.Host) []sharding.Ho
 	return hosts
 }
 
-// strangersFirst replaces moves by those of as many shards of the same hosts, first those whose
+// displacedFirst replaces moves by those of as many shards of the same hosts, first those whose
 // home is another host.
-func strangersFirst(at, moves, owners []int) []int {
+func displacedFirst(at, moves, owners []int) []int {
 	from := map[int]int{} // how many shards each host has to give up
 	for _, shard := range moves {
 		from[owners[shard]]++
@@ -142,9 +142,9 @@ func strangersFirst(at, moves, owners []int) []int {
 			take(shard)
 		}
 	}
-	strangers := len(chosen)
+	displaced := len(chosen)
 	for _, shard := range moves {
-		if _, found := slices.BinarySearch(chosen[:strangers], shard); !found {
+		if _, found := slices.BinarySearch(chosen[:displaced], shard); !found {
 			take(shard)
 		}
 	}
@@ -157,15 +157,15 @@ func (h *Homes) learn(known homes, at, owners []int, hosts []sharding.Host) {
 		return // that is how it looks in the middle of a rolling update
 	}
 	clear(h.sent)
-	news := moved(known, at, owners, hosts)
-	if len(news) == 0 || h.writing.Swap(true) {
+	changes := moved(known, at, owners, hosts)
+	if len(changes) == 0 || h.writing.Swap(true) {
 		return
 	}
 	h.sys.Executor().Go(func() {
 		defer h.writing.Store(false)
 		_, _ = h.key.Update(context.Background(), ddata.Local, func(all homes) homes { // if it fails, the next call repeats it
-			for _, shard := range slices.Sorted(maps.Keys(news)) {
-				all = all.Put(shard, news[shard])
+			for _, shard := range slices.Sorted(maps.Keys(changes)) {
+				all = all.Put(shard, changes[shard])
 			}
 			return all
 		})
@@ -182,8 +182,8 @@ func moved(known homes, at, owners []int, hosts []sharding.Host) map[int]string 
 	missing := len(hosts) < len(before)
 	all := map[int]string{}
 	for shard, i := range owners {
-		_, housed := known.Get(shard)
-		away := housed && at[shard] < 0
+		_, hasHome := known.Get(shard)
+		away := hasHome && at[shard] < 0
 		if i >= 0 && i != at[shard] && !(away && missing) {
 			all[shard] = hosts[i].Node.Addr
 		}

@@ -24,13 +24,13 @@ type ponger struct{}
 
 func (ponger) Receive(ctx *actor.Context, p ping) { actor.Reply(ctx, p, true) }
 
-// housed is a node that shards and keeps the homes of its shards.
-type housed struct {
+// homesNode is a node that shards and keeps the homes of its shards.
+type homesNode struct {
 	*cluster.Cluster
 	sh *sharding.Sharding[ping]
 }
 
-func openHoused(t *testing.T, w *clustertest.World, addr string, store ddata.Store) housed {
+func openHomesNode(t *testing.T, w *clustertest.World, addr string, store ddata.Store) homesNode {
 	t.Helper()
 	n := w.Open(addr)
 	require.NoError(t, codec.Register[ping](n.System().Registry(), "test.Ping"))
@@ -47,11 +47,11 @@ func openHoused(t *testing.T, w *clustertest.World, addr string, store ddata.Sto
 		New: func(*sharding.Entity) actor.Receiver[ping] { return ponger{} },
 	})
 	require.NoError(t, err)
-	return housed{n, sh}
+	return homesNode{n, sh}
 }
 
 // use sends to an entity in each shard.
-func (n housed) use(t *testing.T) {
+func (n homesNode) use(t *testing.T) {
 	t.Helper()
 	for i := range 300 {
 		_, err := actor.Ask(context.Background(), n.sh.Ref(fmt.Sprint(i)), ping{})
@@ -59,7 +59,7 @@ func (n housed) use(t *testing.T) {
 	}
 }
 
-func (n housed) shards() (all []int) {
+func (n homesNode) shards() (all []int) {
 	for _, s := range n.sh.Shards() {
 		all = append(all, s.Shard)
 	}
@@ -67,9 +67,9 @@ func (n housed) shards() (all []int) {
 }
 
 // balanced waits until each node has had its third for a while, and returns which.
-func balanced(w *clustertest.World, nodes []housed) (all [3][]int) {
+func balanced(w *clustertest.World, nodes []homesNode) (all [3][]int) {
 	w.Until("each has its share", 2*time.Minute, func() bool {
-		return !slices.ContainsFunc(nodes, func(n housed) bool { return len(n.shards()) != 10 })
+		return !slices.ContainsFunc(nodes, func(n homesNode) bool { return len(n.shards()) != 10 })
 	})
 	time.Sleep(10 * time.Second)
 	for i, n := range nodes {
@@ -81,9 +81,9 @@ func balanced(w *clustertest.World, nodes []housed) (all [3][]int) {
 func TestANodeThatComesBackGetsItsShards(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		w.Seeds = []string{"a:1"}
-		var nodes []housed
+		var nodes []homesNode
 		for _, addr := range []string{"a:1", "b:1", "c:1"} {
-			nodes = append(nodes, openHoused(t, w, addr, nil))
+			nodes = append(nodes, openHomesNode(t, w, addr, nil))
 		}
 		w.AwaitUp(time.Minute)
 		nodes[0].use(t)
@@ -91,7 +91,7 @@ func TestANodeThatComesBackGetsItsShards(t *testing.T) {
 		w.Stop(nodes[1].Cluster)
 		nodes[0].use(t)
 		time.Sleep(time.Minute) // long enough to be balanced without it
-		nodes[1] = openHoused(t, w, "b:1", nil)
+		nodes[1] = openHomesNode(t, w, "b:1", nil)
 		require.Equal(t, before, balanced(w, nodes))
 	})
 }
@@ -100,15 +100,15 @@ func TestANodeThatComesBackGetsItsShards(t *testing.T) {
 func TestANodeThatCrashesAndIsBackAtOnceGetsItsShards(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		w.Seeds = []string{"a:1", "c:1"}
-		var nodes []housed
+		var nodes []homesNode
 		for _, addr := range []string{"a:1", "b:1", "c:1"} {
-			nodes = append(nodes, openHoused(t, w, addr, nil))
+			nodes = append(nodes, openHomesNode(t, w, addr, nil))
 		}
 		w.AwaitUp(time.Minute)
 		nodes[0].use(t)
 		before := balanced(w, nodes)
 		w.Crash(nodes[1].Cluster)
-		nodes[1] = openHoused(t, w, "b:1", nil)
+		nodes[1] = openHomesNode(t, w, "b:1", nil)
 		w.AwaitUp(time.Minute, nodes[0].Cluster, nodes[1].Cluster, nodes[2].Cluster)
 		time.Sleep(20 * time.Second)
 		nodes[0].use(t)
@@ -121,9 +121,9 @@ func TestShardsAreAtHomeAfterAllNodesHaveStopped(t *testing.T) {
 		w.Seeds = []string{"a:1"}
 		addrs := []string{"a:1", "b:1", "c:1"}
 		stores := []*ddata.Memory{{}, {}, {}}
-		start := func(first string) (nodes []housed) {
+		start := func(first string) (nodes []homesNode) {
 			for i, addr := range addrs {
-				nodes = append(nodes, openHoused(t, w, addr, stores[i]))
+				nodes = append(nodes, openHomesNode(t, w, addr, stores[i]))
 			}
 			w.AwaitUp(time.Minute)
 			_, err := actor.Ask(t.Context(), nodes[0].sh.Ref(first), ping{})
@@ -163,7 +163,7 @@ func TestMovedShards(t *testing.T) {
 		{"b may come back", []int{0, 0, 0, 0}, map[string]int{"a": 4}, map[int]string{}},
 		{"another node has taken b's place", []int{0, 0, 1, 1}, map[string]int{"a": 2, "c": 2}, map[int]string{2: "c", 3: "c"}},
 	} {
-		require.Equal(t, c.want, moved(known, among(hosts(c.hosts), known, len(c.owners)), c.owners, hosts(c.hosts)), c.what)
+		require.Equal(t, c.want, moved(known, homeIndexes(hosts(c.hosts), known, len(c.owners)), c.owners, hosts(c.hosts)), c.what)
 	}
 }
 
@@ -171,8 +171,8 @@ func TestStrangersGoFirst(t *testing.T) {
 	known := homes{}.Put(0, "a").Put(1, "a").Put(2, "b").Put(3, "b").Put(4, "c")
 	all := hosts(map[string]int{"a": 4, "b": 0})
 	owners := []int{0, 0, 0, 0, 0}
-	require.Equal(t, []int{2, 3}, strangersFirst(among(all, known, 5), []int{0, 1}, owners))
-	require.Equal(t, []int{2, 3, 0}, strangersFirst(among(all, known, 5), []int{0, 1, 2}, owners))
-	require.Equal(t, []int{2}, strangersFirst(among(all, known, 5), []int{4}, owners))
-	require.Equal(t, []int{0}, strangersFirst(among(all, homes{}, 5), []int{0}, owners))
+	require.Equal(t, []int{2, 3}, displacedFirst(homeIndexes(all, known, 5), []int{0, 1}, owners))
+	require.Equal(t, []int{2, 3, 0}, displacedFirst(homeIndexes(all, known, 5), []int{0, 1, 2}, owners))
+	require.Equal(t, []int{2}, displacedFirst(homeIndexes(all, known, 5), []int{4}, owners))
+	require.Equal(t, []int{0}, displacedFirst(homeIndexes(all, homes{}, 5), []int{0}, owners))
 }

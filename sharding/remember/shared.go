@@ -25,7 +25,7 @@ type Shared struct{ data *ddata.Data }
 // the store. The default of cfg.Name is "entities". It suits shards with up to some ten thousand
 // entities: each change reads the whole list of its shard.
 func Share(cl *cluster.Cluster, cfg ddata.Config) (*Shared, error) {
-	if err := codec.Register[roll](cl.System().Registry(), "troupe.sharding.Roll.v1"); err != nil {
+	if err := codec.Register[entitySet](cl.System().Registry(), "troupe.sharding.Roll.v1"); err != nil {
 		return nil, fmt.Errorf("share the running entities: %w", err)
 	}
 	cfg.Name = cmp.Or(cfg.Name, "entities")
@@ -36,13 +36,13 @@ func Share(cl *cluster.Cluster, cfg ddata.Config) (*Shared, error) {
 	return &Shared{data}, nil
 }
 
-type sharedRoll = ddata.Custom[roll]
+type sharedSet = ddata.Custom[entitySet]
 
-func (s *Shared) key(ctx context.Context, id sharding.ShardID) (ddata.Key[sharedRoll], error) {
+func (s *Shared) key(ctx context.Context, id sharding.ShardID) (ddata.Key[sharedSet], error) {
 	if err := ctx.Err(); err != nil { // a majority of one node doesn't wait, so it wouldn't notice
-		return ddata.Key[sharedRoll]{}, err
+		return ddata.Key[sharedSet]{}, err
 	}
-	return ddata.Use[sharedRoll](s.data, fmt.Sprintf("%s/%d", id.Sharding, id.Shard))
+	return ddata.Use[sharedSet](s.data, fmt.Sprintf("%s/%d", id.Sharding, id.Shard))
 }
 
 // Open implements [sharding.EntityStore].
@@ -58,12 +58,12 @@ func (s *Shared) Open(ctx context.Context, id sharding.ShardID, epoch actor.Epoc
 	return r.running(), nil
 }
 
-// open claims the shard for an epoch, and then reads the roll. A former host reads after it has
+// open claims the shard for an epoch, and then reads the entitySet. A former host reads after it has
 // written: either it sees the claim, and fails, or this read sees what it has written.
-func open(ctx context.Context, k ddata.Key[sharedRoll], epoch actor.Epoch) (r roll, err error) {
-	if _, err = k.Update(ctx, ddata.Majority, func(c sharedRoll) sharedRoll {
+func open(ctx context.Context, k ddata.Key[sharedSet], epoch actor.Epoch) (r entitySet, err error) {
+	if _, err = k.Update(ctx, ddata.Majority, func(c sharedSet) sharedSet {
 		if c.Value().Claimed.Older(epoch) {
-			return c.Merge(roll{Claimed: epoch})
+			return c.Merge(entitySet{Claimed: epoch})
 		}
 		return c
 	}); err != nil {
@@ -73,15 +73,15 @@ func open(ctx context.Context, k ddata.Key[sharedRoll], epoch actor.Epoch) (r ro
 		return r, err
 	}
 	next := r.replaced(epoch, r.running())
-	_, err = k.Update(ctx, ddata.Majority, func(c sharedRoll) sharedRoll { return c.Merge(next) })
+	_, err = k.Update(ctx, ddata.Majority, func(c sharedSet) sharedSet { return c.Merge(next) })
 	return next, err
 }
 
-// read returns the roll that a majority knows, unless the shard has a newer host.
-func read(ctx context.Context, k ddata.Key[sharedRoll], epoch actor.Epoch) (roll, error) {
+// read returns the entitySet that a majority knows, unless the shard has a newer host.
+func read(ctx context.Context, k ddata.Key[sharedSet], epoch actor.Epoch) (entitySet, error) {
 	c, err := k.Get(ctx, ddata.Majority)
 	if err != nil {
-		return roll{}, err
+		return entitySet{}, err
 	}
 	r := c.Value()
 	if epoch.Older(r.Claimed) {
@@ -103,13 +103,13 @@ func (s *Shared) Update(ctx context.Context, id sharding.ShardID, epoch actor.Ep
 	if err != nil {
 		return sharedFailure("write", id, err)
 	}
-	if _, err = k.Update(ctx, ddata.Majority, func(c sharedRoll) sharedRoll {
+	if _, err = k.Update(ctx, ddata.Majority, func(c sharedSet) sharedSet {
 		now := c.Value()
 		if now.Epoch != epoch || epoch.Older(now.Claimed) {
 			return c // the read below tells
 		}
-		if news := now.change(started, stopped); len(news.Entities) > 0 || news.Version > now.Version {
-			return c.Merge(news)
+		if delta := now.change(started, stopped); len(delta.Entities) > 0 || delta.Version > now.Version {
+			return c.Merge(delta)
 		}
 		return c
 	}); err == nil {

@@ -43,10 +43,10 @@ func epochOf(n uint64) actor.Epoch { return actor.Epoch{Cluster: 1, Node: 1, Cou
 
 func TestRollsAreLawful(t *testing.T) {
 	reg := codec.NewRegistry()
-	require.NoError(t, codec.Register[roll](reg, "troupe.sharding.Roll.v1"))
+	require.NoError(t, codec.Register[entitySet](reg, "troupe.sharding.Roll.v1"))
 	epoch := uint64(0) // each has one host
 	hosts := map[int]uint64{}
-	ddatatest.Laws(t, reg, func(random *rand.Rand, replica int, r roll) (next, delta roll) {
+	ddatatest.Laws(t, reg, func(random *rand.Rand, replica int, r entitySet) (next, delta entitySet) {
 		if r.Epoch.IsZero() || r.Epoch.Count != hosts[replica] || random.IntN(5) == 0 {
 			epoch++
 			hosts[replica] = epoch
@@ -60,7 +60,7 @@ func TestRollsAreLawful(t *testing.T) {
 }
 
 func TestARollForgetsWhatHasStopped(t *testing.T) {
-	r := roll{}.replaced(epochOf(1), []string{"stays"})
+	r := entitySet{}.replaced(epochOf(1), []string{"stays"})
 	most := 0
 	for i := range 3000 {
 		id := []string{fmt.Sprint(i)}
@@ -75,8 +75,8 @@ func TestARollForgetsWhatHasStopped(t *testing.T) {
 // Other nodes and stores read these bytes.
 func TestTheFormOfARollIsPinned(t *testing.T) {
 	reg := codec.NewRegistry()
-	require.NoError(t, codec.Register[roll](reg, "troupe.sharding.Roll.v1"))
-	_, b, err := reg.Encode(codec.Scope{Registry: reg}, nil, roll{Claimed: epochOf(2), Epoch: epochOf(1), Version: 3, Entities: map[string]uint64{"a": 1, "b": 2}})
+	require.NoError(t, codec.Register[entitySet](reg, "troupe.sharding.Roll.v1"))
+	_, b, err := reg.Encode(codec.Scope{Registry: reg}, nil, entitySet{Claimed: epochOf(2), Epoch: epochOf(1), Version: 3, Entities: map[string]uint64{"a": 1, "b": 2}})
 	require.NoError(t, err)
 	require.Equal(t, "84a16383a7436c757374657201a44e6f646501a5436f756e7402a16583a7436c757374657201a44e6f646501a5436f756e7401a17603a16e82a16101a16202", hex.EncodeToString(b))
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// roll is which entities of a shard run, as nodes share it. Nodes merge rolls, so it can only
+// entitySet is which entities of a shard run, as nodes share it. Nodes merge sets, so a set can only
 // grow, until the host replaces it.
-type roll struct {
+type entitySet struct {
 	// Claimed is the epoch of the newest host.
 	Claimed actor.Epoch `msgpack:"c"`
 	// Epoch is that of the host that has written Entities, and Version how often it has replaced
@@ -21,7 +21,7 @@ type roll struct {
 }
 
 // Merge implements ddata.Merger.
-func (r roll) Merge(o roll) roll {
+func (r entitySet) Merge(o entitySet) entitySet {
 	claimed := r.Claimed
 	if claimed.Older(o.Claimed) {
 		claimed = o.Claimed
@@ -44,7 +44,7 @@ func (r roll) Merge(o roll) roll {
 }
 
 // running returns the entities that run, sorted.
-func (r roll) running() (ids []string) {
+func (r entitySet) running() (ids []string) {
 	for id, n := range r.Entities { //det:ok sorted below
 		if n%2 == 1 {
 			ids = append(ids, id)
@@ -54,32 +54,32 @@ func (r roll) running() (ids []string) {
 	return ids
 }
 
-// stoppedMax is how many entities that don't run a roll may have, besides as many as run.
+// stoppedMax is how many entities that don't run an entitySet may have, besides as many as run.
 const stoppedMax = 1000
 
-// change returns what is new when entities have started and stopped, or a roll that replaces this
+// change returns what is new when entities have started and stopped, or an entitySet that replaces this
 // one if it has too many that don't run.
-func (r roll) change(started, stopped []string) roll {
-	news := roll{Claimed: r.Claimed, Epoch: r.Epoch, Version: r.Version, Entities: map[string]uint64{}}
+func (r entitySet) change(started, stopped []string) entitySet {
+	delta := entitySet{Claimed: r.Claimed, Epoch: r.Epoch, Version: r.Version, Entities: map[string]uint64{}}
 	set := func(ids []string, odd uint64) {
 		for _, id := range ids {
-			if n := max(r.Entities[id], news.Entities[id]); n%2 != odd {
-				news.Entities[id] = n + 1
+			if n := max(r.Entities[id], delta.Entities[id]); n%2 != odd {
+				delta.Entities[id] = n + 1
 			}
 		}
 	}
 	set(started, 1)
 	set(stopped, 0)
-	next := r.Merge(news)
+	next := r.Merge(delta)
 	if running := next.running(); len(next.Entities) > 2*len(running)+stoppedMax {
 		return next.replaced(next.Epoch, running)
 	}
-	return news
+	return delta
 }
 
-// replaced returns the roll that a host puts in place of r.
-func (r roll) replaced(epoch actor.Epoch, running []string) roll {
-	next := roll{Claimed: r.Claimed, Epoch: epoch, Version: r.Version + 1, Entities: make(map[string]uint64, len(running))}
+// replaced returns the entitySet that a host puts in place of r.
+func (r entitySet) replaced(epoch actor.Epoch, running []string) entitySet {
+	next := entitySet{Claimed: r.Claimed, Epoch: epoch, Version: r.Version + 1, Entities: make(map[string]uint64, len(running))}
 	for _, id := range running {
 		next.Entities[id] = 1
 	}
