@@ -3,24 +3,26 @@ package sharding
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
+
+// handOffsMin is how many shards of a leaving region move at the same time, if it has so
+// many.
+const handOffsMin = 16
 
 // coordinator is the actor that drives the coordinator's core. It is the instance of a
 // singleton on the oldest host, and the instance's epoch is its term.
 type coordinator struct {
-	*engine
+	*node
+	*coordination
+	leases  *leases // nil: none needed
 	term    actor.Epoch
 	state   *core.Coordinator
 	session uint64 // of the node's lease: it acts in no other; 0: it hasn't read the leases yet
-}
-
-func newCoordinator(e *engine, term actor.Epoch) *coordinator {
-	return &coordinator{engine: e, term: term}
 }
 
 // PreStart begins a term.
@@ -31,12 +33,12 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 	c.coordinator.Store(&self)
 	v := c.view.Load()
 	if v == nil { // the singleton knows the membership before the region does
-		v = &view{roster: c.emptyRoster()}
+		v = &view{roster: roster.New(c.config.Role, c.self)}
 	}
 	c.state = core.NewCoordinator(ctx.Now(), core.CoordinatorSettings{
-		Self: c.self, Term: c.term, Shards: uint32(len(c.table.slots)), Margin: c.margin, Leased: c.leases != nil, Retry: c.retry,
-		RebalanceEvery: c.rebalanceEvery, Settle: 2 * c.retry, HoldMax: c.handOffTimeout, HandOffsMin: handOffsMin,
-		PlaceAll: c.remember != nil, Strategy: c.placement(), Count: c.count.Load(),
+		Self: c.self, Term: c.term, Shards: uint32(c.config.Shards), Margin: c.config.RemovalMargin, Leased: c.leases != nil, Retry: c.config.RetryEvery,
+		RebalanceEvery: c.config.RebalanceEvery, Settle: 2 * c.config.RetryEvery, HoldMax: c.config.HandOffTimeout, HandOffsMin: handOffsMin,
+		PlaceAll: c.config.Remember != nil, Strategy: guardedStrategy{c.node}, Count: c.lastGrant.Load(),
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)
 	ctx.Every(tickEvery, tick{})
@@ -67,7 +69,7 @@ func (c *coordinator) Receive(ctx *actor.Context, msg any) {
 		}
 	case *view:
 		c.state.Members(now, m.roster, m.unreachable)
-		ctx.After(c.margin, tick{}) // then the hosts that have gone with this change are over
+		ctx.After(c.config.RemovalMargin, tick{}) // then the hosts that have gone with this change are over
 	case tick:
 		c.state.Tick(now)
 	case core.Retired:
@@ -89,7 +91,7 @@ func (c *coordinator) mayAct() bool {
 }
 
 func (c *coordinator) carryOut(ctx *actor.Context) {
-	c.count.Store(c.state.LastCount()) // before any node hears of a grant
+	c.lastGrant.Store(c.state.LastCount()) // before any node hears of a grant
 	for _, e := range c.state.Take() {
 		switch e := e.(type) {
 		case core.Send:
@@ -97,7 +99,7 @@ func (c *coordinator) carryOut(ctx *actor.Context) {
 		case core.Probe:
 			c.probe(ctx, e.Node)
 		case core.Note:
-			c.note(ctx, e)
+			c.log(ctx, e)
 		}
 	}
 }
@@ -110,48 +112,26 @@ func (c *coordinator) probe(ctx *actor.Context, n membership.Node) {
 		case !c.mayAct():
 		case err == nil:
 			c.state.Found(n)
-		case nobodyThere(err):
+		case isAbsent(err):
 			c.state.Absent(ctx.Now(), n)
 		}
 		c.carryOut(ctx)
 	})
 }
 
-// nobodyThere reports whether err is the answer of another node that it has no such
+// isAbsent reports whether err is the answer of another node that it has no such
 // actor.
-func nobodyThere(err error) bool {
+func isAbsent(err error) bool {
 	_, said := errors.AsType[*actor.RemoteError](err)
 	letter, dropped := errors.AsType[*actor.DeadLetterError](err)
 	return said && dropped && letter.Reason == actor.DropStopped
 }
 
-// placement returns the user's strategy, guarded: if a call panics, the default strategy
-// answers instead.
-func (c *coordinator) placement() core.Strategy {
-	if c.strategy == nil {
-		return LeastShards{}
+func (c *coordinator) moveShard(ctx *actor.Context, m moveShard) {
+	if err := c.state.Move(ctx.Now(), m.Shard, m.To); err != nil {
+		ctx.Reply(actor.Failure{Err: err})
+		return
 	}
-	return guarded{c}
-}
-
-type guarded struct{ *coordinator }
-
-// Allocate calls the user's strategy.
-func (g guarded) Allocate(shard int, hosts []Host) (i int) {
-	defer g.recovered(func() { i = LeastShards{}.Allocate(shard, hosts) })
-	return g.strategy.Allocate(shard, hosts)
-}
-
-// Rebalance calls the user's strategy.
-func (g guarded) Rebalance(owners []int, hosts []Host) (moves []int) {
-	defer g.recovered(func() { moves = nil })
-	return g.strategy.Rebalance(owners, hosts)
-}
-
-func (g guarded) recovered(otherwise func()) {
-	if p := recover(); p != nil {
-		g.sys.Log().Error().Str("sharding", g.name).Str("strategy", fmt.Sprintf("%T", g.strategy)).Interface("panic", p).
-			Msg("the placement strategy panics; the shard goes to the host with the fewest, and nothing is rebalanced")
-		otherwise()
-	}
+	ctx.Log().Info().Str("sharding", c.name).Uint32("shard", m.Shard).Str("to", m.To.Addr).Msg("an operator moves a shard")
+	ctx.Reply(m)
 }

@@ -4,14 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -45,33 +44,6 @@ type Worker struct {
 type Daemon[M any] struct {
 	sharding *Sharding[M]
 	keeper   actor.Ref[any]
-}
-
-// workersMax is the maximum number of workers. Each has its own shard.
-const workersMax = 1024
-
-// scale is the number of workers, with a revision that grows with every change.
-type scale struct {
-	Revision uint64
-	Count    int
-}
-
-func (s scale) id(index int) string { return fmt.Sprintf("%d.%d.%d", s.Revision, s.Count, index) }
-
-// parseWorker parses the id of a worker.
-func parseWorker(id string) (s scale, index int, err error) {
-	parts := strings.Split(id, ".")
-	if len(parts) != 3 {
-		return s, 0, fmt.Errorf("%.40q is no worker", id)
-	}
-	var errs [3]error
-	s.Revision, errs[0] = strconv.ParseUint(parts[0], 10, 64)
-	s.Count, errs[1] = strconv.Atoi(parts[1])
-	index, errs[2] = strconv.Atoi(parts[2])
-	if err := errors.Join(errs[:]...); err != nil || index < 0 || index >= s.Count || s.Count > workersMax {
-		return s, 0, fmt.Errorf("%.40q is no worker", id)
-	}
-	return s, index, nil
 }
 
 // StartDaemon makes this node take part in running the workers. It doesn't block, and
@@ -191,16 +163,8 @@ func (d *Daemon[M]) Rescale(ctx context.Context, count int) error {
 	return nil
 }
 
-// Messages to and from the keeper.
-type (
-	getScale struct{}
-	rescale  struct{ Count int }
-	// halt stops an entity for good; the messages that wait for it become dead letters.
-	halt struct{}
-	// halted answers a halt once the entity no longer runs.
-	halted    struct{ ID string }
-	keepAlive struct{}
-)
+// keepAlive makes the keeper check the workers.
+type keepAlive struct{}
 
 // keeper is the singleton that keeps all workers running.
 type keeper struct {
@@ -246,7 +210,7 @@ func (k *keeper) keep(ctx *actor.Context) {
 		}
 	}
 	for i := range k.scale.Count {
-		_ = k.table.deliver(held{id: k.scale.id(i), msg: wake{}, from: ctx.Self()}) // if dropped, it is already counted
+		_ = k.host.Send(host.Message{ID: k.scale.id(i), Msg: host.Wake{}, From: ctx.Self()}) // if dropped, it is already counted
 	}
 }
 
@@ -274,7 +238,7 @@ func (k *keeper) Receive(ctx *actor.Context, msg any) {
 			}
 			k.halt(ctx)
 		}
-	case halted:
+	case host.Halted:
 		if !k.old[m.ID] {
 			return
 		}
@@ -290,7 +254,7 @@ func (k *keeper) Receive(ctx *actor.Context, msg any) {
 func (k *keeper) halt(ctx *actor.Context) {
 	for i := range k.scale.Count {
 		if id := k.scale.id(i); k.old[id] {
-			_ = k.table.deliver(held{id: id, msg: halt{}, from: ctx.Self()}) // if dropped, it is already counted
+			_ = k.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()}) // if dropped, it is already counted
 		}
 	}
 }

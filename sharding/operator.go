@@ -6,30 +6,23 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// moveShard asks the coordinator to move a shard. It sends the message back once it has begun.
-type moveShard struct {
-	Shard uint32
-	To    membership.Node
-}
-
-// AppendWire appends the shard and the node.
-func (m moveShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendNode(wire.AppendUvarint(b, uint64(m.Shard)), m.To), nil
-}
-
-func (m *moveShard) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	shard := r.Uvarint()
-	if shard > uint64(^uint32(0)) {
-		r.Fail("shard %d", shard)
+// Drain moves all shards away from this node. The node stays in the cluster and can still
+// send to entities. Drain blocks until the node hosts no shards, or returns ctx's error.
+// Either way, the node takes no shards until [Sharding.Resume] is called. If no other
+// host can take a shard, the shard stays and Drain keeps waiting.
+func (s *Sharding[M]) Drain(ctx context.Context) error {
+	var done actor.Latch
+	s.engine.region.Tell(drain{on: true, done: &done})
+	if err := s.engine.sys.Wait(ctx, &done); err != nil {
+		return fmt.Errorf("drain sharding %q: %d shards are still here: %w", s.engine.name, len(s.Shards()), err)
 	}
-	m.Shard, m.To = uint32(shard), readNode(r)
-	return r.Err()
+	return nil
 }
+
+// Resume lets this node host shards again after [Sharding.Drain].
+func (s *Sharding[M]) Resume() { s.engine.region.Tell(drain{}) }
 
 // Move moves a shard to another node, for instance because its entities take more than their
 // share of a busy one. It returns when the move has begun. The shard stays there for an hour, or
@@ -37,8 +30,8 @@ func (m *moveShard) DecodeWire(_ codec.Scope, b []byte) error {
 // so earlier, too, if the coordinator moves to another node. Move blocks like [actor.Ask].
 func (s *Sharding[M]) Move(ctx context.Context, shard int, to membership.Node) error {
 	fail := func(err error) error { return fmt.Errorf("move shard %d of %q: %w", shard, s.engine.name, err) }
-	if shard < 0 || shard >= len(s.engine.table.slots) {
-		return fail(fmt.Errorf("want 0 to %d", len(s.engine.table.slots)-1))
+	if shard < 0 || shard >= s.engine.config.Shards {
+		return fail(fmt.Errorf("want 0 to %d", s.engine.config.Shards-1))
 	}
 	node, registered := s.Coordinator()
 	if !registered {
@@ -50,11 +43,28 @@ func (s *Sharding[M]) Move(ctx context.Context, shard int, to membership.Node) e
 	return nil
 }
 
-func (c *coordinator) moveShard(ctx *actor.Context, m moveShard) {
-	if err := c.state.Move(ctx.Now(), m.Shard, m.To); err != nil {
-		ctx.Reply(actor.Failure{Err: err})
-		return
+// Remembered compares the store of remembered entities with those that run; see
+// [Sharding.VerifyRemembered].
+type Remembered struct {
+	// Entities is how many remembered entities this node should run.
+	Entities int
+	// Missing are the entities that run without being in the store, and Surplus those in the store
+	// that don't run. Both are sorted by shard, then by id.
+	Missing, Surplus []string
+}
+
+// VerifyRemembered reads the store of remembered entities again, and compares it with those that
+// this node runs. If rebuild is set, it also makes the store agree with them. Use that after the
+// store has lost data or was replaced by an older backup: what is missing there wouldn't start
+// again after a crash.
+//
+// It takes one shard after the other and blocks until it has seen all. Entities of that shard
+// that are to start for the first time wait meanwhile. It fails if ctx ends, there is no
+// [Config].Remember, or the store fails; the result is then about the shards before.
+func (s *Sharding[M]) VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error) {
+	if s.engine.config.Remember == nil {
+		return Remembered{}, fmt.Errorf("verify the remembered entities of %q: set Config.Remember first", s.engine.name)
 	}
-	ctx.Log().Info().Str("sharding", c.name).Uint32("shard", m.Shard).Str("to", m.To.Addr).Msg("an operator moves a shard")
-	ctx.Reply(m)
+	found, err := s.engine.host.VerifyRemembered(ctx, rebuild)
+	return Remembered(found), err
 }

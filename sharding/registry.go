@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
 // registry has the entity types that were started on a system.
@@ -41,16 +42,16 @@ func registryOf(sys *actor.System) (*registry, error) {
 		return r, errors.Join(
 			err,
 			Register(sys.Registry()),
-			sys.Resolve(refRoot, func(path string) (actor.PID, bool) {
-				name, _, _ := strings.Cut(strings.TrimPrefix(path, refRoot), "/")
+			sys.Resolve(host.RefRoot, func(path string) (actor.PID, bool) {
+				name, _, _ := strings.Cut(strings.TrimPrefix(path, host.RefRoot), "/")
 				if e, ok := r.Get(name); ok {
-					return e.refs.resolve(path)
+					return e.host.Resolve(path)
 				}
 				return actor.PID{}, false
 			}),
-			sys.Resolve(inboxRoot, func(path string) (actor.PID, bool) {
-				if e, ok := r.Get(strings.TrimPrefix(path, inboxRoot)); ok {
-					return e.inbox, true
+			sys.Resolve(host.InboxRoot, func(path string) (actor.PID, bool) {
+				if e, ok := r.Get(strings.TrimPrefix(path, host.InboxRoot)); ok {
+					return e.host.Inbox(), true
 				}
 				return actor.PID{}, false
 			}),

@@ -3,10 +3,10 @@ package sharding
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/started"
 )
 
 // ShardState describes a shard on the node that hosts it.
@@ -47,56 +47,24 @@ type State struct {
 	Regions []RegionState
 }
 
-// Region is one type of entities as seen by a node, whatever the type of their messages.
-// Every [Sharding] is one.
-//
-// Region is for Troupe's own package management. It keeps working and gets no further methods;
-// programs use [Sharding].
-type Region interface {
-	// Name returns the type of the entities; see [Sharding.Name].
-	Name() string
-	// Config returns the settings in force; see [Sharding.Config].
-	Config() Config[any]
-	// Stats returns the figures of this node; see [Sharding.Stats].
-	Stats() Stats
-	// Shards returns the shards on this node; see [Sharding.Shards].
-	Shards() []ShardState
-	// Coordinator returns the coordinator's node; see [Sharding.Coordinator].
-	Coordinator() (node membership.Node, registered bool)
-	// Locate returns where an entity is; see [Sharding.Locate].
-	Locate(id string) Place
-	// State asks the whole cluster; see [Sharding.State].
-	State(ctx context.Context) (State, error)
-	// Drain moves all shards away from this node; see [Sharding.Drain].
-	Drain(ctx context.Context) error
-	// Resume lets this node host shards again; see [Sharding.Resume].
-	Resume()
-	// Move moves a shard to another node; see [Sharding.Move].
-	Move(ctx context.Context, shard int, to membership.Node) error
-	// VerifyRemembered compares the store of remembered entities with those that run, and
-	// rebuilds it; see [Sharding.VerifyRemembered].
-	VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error)
-}
-
-// Regions returns all types of entities that were started on a system, sorted by name.
-func Regions(sys *actor.System) []Region {
-	var all []Region
-	for _, e := range started.All[*engine](sys) {
-		all = append(all, &Sharding[any]{engine: e})
-	}
-	return all
-}
-
 // Shards returns the shards that this node hosts, sorted by number. It doesn't block.
-func (s *Sharding[M]) Shards() []ShardState { return s.engine.table.counts() }
+func (s *Sharding[M]) Shards() []ShardState {
+	var shards []ShardState
+	for shard := range s.engine.config.Shards {
+		if route := s.engine.host.Route(uint32(shard)); route.Hosted {
+			shards = append(shards, ShardState{Shard: shard, Entities: route.Entities, Epoch: route.Epoch, Waits: route.WaitsForLease})
+		}
+	}
+	return shards
+}
 
 // EntityIDs returns the sorted ids of the entities of a shard; none if this node doesn't
 // host it. It doesn't block.
 func (s *Sharding[M]) EntityIDs(shard int) []string {
-	if shard < 0 || shard >= len(s.engine.table.slots) {
+	if shard < 0 || shard >= s.engine.config.Shards {
 		return nil
 	}
-	return s.engine.table.ids(uint32(shard))
+	return s.engine.host.EntityIDs(uint32(shard))
 }
 
 // Place says where an entity is, as far as this node knows.
@@ -115,34 +83,32 @@ func (s *Sharding[M]) Locate(id string) Place {
 	e := s.engine
 	p := Place{Shard: s.ShardOf(id)}
 	if p.Shard < 0 {
-		_, err := e.table.shardOf(id)
+		_, err := e.host.ShardOf(id)
 		p.Why = err.Error()
 		return p
 	}
-	if why := e.table.misfit.Load(); why != nil {
-		p.Why = (*why).Error()
+	if why := e.host.Excluded(); why != nil {
+		p.Why = why.Error()
 		return p
 	}
-	slot := &e.table.slots[p.Shard]
-	slot.mu.Lock()
-	defer slot.mu.Unlock()
+	route := e.host.Route(uint32(p.Shard))
 	_, registered := s.Coordinator()
 	switch {
-	case slot.closed:
+	case route.Closed:
 		p.Why = "this node has ended, or leaves"
-	case slot.local != nil && slot.local.stopping:
+	case route.Stopping:
 		p.Node, p.Why = e.self, "this node hosts the shard and is handing it over"
-	case slot.local != nil && !slot.local.mayRun():
+	case route.WaitsForLease:
 		p.Node, p.Why = e.self, "this node hosts the shard, which waits for its lease"
-	case slot.local != nil:
+	case route.Hosted:
 		p.Node, p.Why = e.self, "this node hosts the shard"
-	case slot.open:
-		at := slot.target.Location()
+	case route.Open:
+		at := route.Target.Location()
 		p.Node, p.Why = membership.Node{Addr: at.Addr, UID: at.UID}, "the coordinator has said so"
 	case !registered:
 		p.Why = "there is no coordinator to ask at present"
-	case len(slot.held) > 0:
-		p.Why = fmt.Sprintf("the coordinator was asked; the shard is moving, or has no host yet, and %d messages wait", len(slot.held))
+	case route.Buffered > 0:
+		p.Why = fmt.Sprintf("the coordinator was asked; the shard is moving, or has no host yet, and %d messages wait", route.Buffered)
 	default:
 		p.Why = "nobody on this node has sent anything to the shard since it moved"
 	}
@@ -151,16 +117,13 @@ func (s *Sharding[M]) Locate(id string) Place {
 
 // Waiting returns how many messages wait on this node for the home of a shard or the
 // start of an entity.
-func (s *Sharding[M]) Waiting() int { return int(s.engine.table.waiting.Load()) }
+func (s *Sharding[M]) Waiting() int { return s.engine.host.Waiting() }
 
 // Coordinator returns the node that runs the coordinator, and whether the coordinator has
 // registered this node's region. Only then can the homes of unknown shards be found.
 func (s *Sharding[M]) Coordinator() (membership.Node, bool) {
-	k := s.engine.known.Load()
-	if k == nil {
-		return membership.Node{}, false
-	}
-	return k.node, k.registered
+	at := s.engine.registration.load()
+	return at.node, at.registered
 }
 
 // State asks the coordinator and all regions for their state. It blocks until they have
@@ -210,20 +173,31 @@ func (r *RegionState) count(c counts) {
 	}
 }
 
-// regionAt returns the region on a node.
-func (e *engine) regionAt(n membership.Node) actor.PID {
-	if n == e.self {
-		return e.region
-	}
-	return e.sys.RefOf(actor.Location{System: e.sys.Name(), Addr: n.Addr, UID: n.UID, Path: "/system/" + actorName(e.name)})
+// Stats has figures about one type of entities on this node.
+type Stats struct {
+	// Shards and Entities are the numbers that this node hosts now. Waiting is how many
+	// messages wait for the home of a shard or the start of an entity.
+	Shards, Entities, Waiting int
+	// Delivered counts the messages that entities on this node were sent. One that waits for an entity
+	// while its shard moves away counts on both nodes.
+	Delivered uint64
+	// Activated counts the starts of entities since sharding has started here, Passivated
+	// the entities that were stopped because they were idle or asked for it, Failed those
+	// that failed.
+	Activated, Passivated, Failed uint64
+	// ShardsStarted and ShardsStopped count the shards that this node has started and
+	// stopped to host, ShardsStuck those that could not be stopped.
+	ShardsStarted, ShardsStopped, ShardsStuck uint64
+	// Homes counts how many times messages of this node have waited for the home of a shard,
+	// because it was unknown or the shard was moving. FindingHomes is how long the first of
+	// them have waited, in total.
+	Homes        uint64
+	FindingHomes time.Duration
+	// HandOffs counts the shards that this node was told to stop, and that have stopped.
+	// HandingOff is how long their entities took, in total.
+	HandOffs   uint64
+	HandingOff time.Duration
 }
 
-// askCoordinator passes a question to the coordinator, or fails if there is none on this
-// node.
-func (r *region) askCoordinator(ctx *actor.Context) {
-	if r.coordinator.Load() == nil {
-		ctx.Reply(actor.Failure{Err: fmt.Errorf("sharding %q: the coordinator is not on this node any more: %w", r.name, actor.ErrStopped)})
-		return
-	}
-	r.toCoordinator(ctx)
-}
+// Stats returns the current figures. It doesn't block.
+func (s *Sharding[M]) Stats() Stats { return Stats(s.engine.host.Stats()) }

@@ -7,18 +7,12 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/core"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
 
 // Messages between regions that aren't part of the core's protocol.
 type (
-	// envelope is a user's message on its way to the region that hosts the entity. Its
-	// sender is the sender of the user's message.
-	envelope struct {
-		ID   string
-		Hops uint8
-		Msg  any
-	}
 	// getAllocation asks the coordinator which region hosts which shards.
 	getAllocation struct{}
 	// allocation answers getAllocation.
@@ -48,19 +42,19 @@ func Register(reg *codec.Registry) error {
 	}
 	for _, err := range []error{
 		// The inner message has already been checked against its own limit.
-		codec.Register[envelope](reg, "troupe.sharding.Envelope.v1", codec.PermissionMember, codec.MaxSize(envelopeMax)),
+		codec.Register[host.Envelope](reg, "troupe.sharding.Envelope.v1", codec.PermissionMember, codec.MaxSize(envelopeMax)),
 		codec.Register[getAllocation](reg, "troupe.sharding.GetAllocation.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[allocation](reg, "troupe.sharding.Allocation.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[moveShard](reg, "troupe.sharding.Move.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[getCounts](reg, "troupe.sharding.GetCounts.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[counts](reg, "troupe.sharding.Counts.v1", codec.PermissionMember, codec.HighPriority),
-		codec.Register[wake](reg, "troupe.sharding.Wake.v1", codec.PermissionMember, codec.HighPriority),
-		codec.Register[halt](reg, "troupe.sharding.Halt.v1", codec.PermissionMember, codec.HighPriority),
-		codec.Register[halted](reg, "troupe.sharding.Halted.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[host.Wake](reg, "troupe.sharding.Wake.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[host.Halt](reg, "troupe.sharding.Halt.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[host.Halted](reg, "troupe.sharding.Halted.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[scale](reg, "troupe.sharding.Scale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[getScale](reg, "troupe.sharding.GetScale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[rescale](reg, "troupe.sharding.Rescale.v1", codec.PermissionMember, codec.HighPriority),
-		codec.Register[woken](reg, "troupe.sharding.Woken.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[host.Woken](reg, "troupe.sharding.Woken.v1", codec.PermissionMember, codec.HighPriority),
 	} {
 		if err != nil {
 			return fmt.Errorf("register the messages of regions: %w", err)
@@ -70,25 +64,6 @@ func Register(reg *codec.Registry) error {
 }
 
 const envelopeMax = 64 << 20
-
-// AppendWire appends the entity's id, the hops, and the message with its type name.
-func (e envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
-	b = append(wire.AppendString(b, e.ID), e.Hops)
-	return s.Registry.Append(s, b, e.Msg)
-}
-
-func (e *envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
-	r := wire.NewReader(b)
-	e.ID, e.Hops = r.String(), r.Byte()
-	if r.Err() == nil && (e.ID == "" || e.Hops == 0) {
-		r.Fail("entity %q over %d hops", e.ID, e.Hops)
-	}
-	if err := r.Err(); err != nil {
-		return err
-	}
-	e.Msg, _, err = s.Registry.Read(s, r.Rest())
-	return err
-}
 
 func (getAllocation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
 
@@ -135,70 +110,25 @@ func (c *counts) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-func (wake) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
-
-func (*wake) DecodeWire(codec.Scope, []byte) error { return nil }
-
-// AppendWire appends the id.
-func (w woken) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendString(b, w.ID), nil
+// moveShard asks the coordinator to move a shard. It sends the message back once it has begun.
+type moveShard struct {
+	Shard uint32
+	To    membership.Node
 }
 
-func (w *woken) DecodeWire(_ codec.Scope, b []byte) error {
+// AppendWire appends the shard and the node.
+func (m moveShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendNode(wire.AppendUvarint(b, uint64(m.Shard)), m.To), nil
+}
+
+func (m *moveShard) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	w.ID = r.String()
-	return r.Err()
-}
-
-func (halt) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
-
-func (*halt) DecodeWire(codec.Scope, []byte) error { return nil }
-
-// AppendWire appends the id.
-func (h halted) AppendWire(s codec.Scope, b []byte) ([]byte, error) { return woken(h).AppendWire(s, b) }
-
-func (h *halted) DecodeWire(s codec.Scope, b []byte) error { return (*woken)(h).DecodeWire(s, b) }
-
-func (getScale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
-
-func (*getScale) DecodeWire(codec.Scope, []byte) error { return nil }
-
-// AppendWire appends the revision and the count.
-func (s scale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUvarint(wire.AppendUvarint(b, s.Revision), uint64(s.Count)), nil
-}
-
-func (s *scale) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	s.Revision, s.Count = r.Uvarint(), readCount(r)
-	return r.Err()
-}
-
-func readCount(r *wire.Reader) int {
-	n := r.Uvarint()
-	if n > workersMax {
-		r.Fail("%d workers", n)
+	shard := r.Uvarint()
+	if shard > uint64(^uint32(0)) {
+		r.Fail("shard %d", shard)
 	}
-	return int(n)
-}
-
-// AppendWire appends the count.
-func (m rescale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUvarint(b, uint64(m.Count)), nil
-}
-
-func (m *rescale) DecodeWire(_ codec.Scope, b []byte) error {
-	r := wire.NewReader(b)
-	m.Count = readCount(r)
+	m.Shard, m.To = uint32(shard), readNode(r)
 	return r.Err()
-}
-
-func countsOf(shards []ShardState) (c counts) {
-	for _, s := range shards {
-		c.Shards = append(c.Shards, uint32(s.Shard))
-		c.Entities = append(c.Entities, uint32(s.Entities))
-	}
-	return c
 }
 
 func appendNumbers(b []byte, numbers []uint32) []byte {

@@ -1,18 +1,16 @@
 package sharding
 
 import (
-	"context"
 	"encoding/hex"
-	"net/url"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
 	"github.com/troupe-go/troupe/sharding/internal/core"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
 func wireScope(t testing.TB) codec.Scope {
@@ -24,7 +22,7 @@ func wireScope(t testing.TB) codec.Scope {
 // golden has the bytes of every message. Nodes of other versions read them, so a changed
 // message needs a new name.
 var golden = []wiretest.Message{
-	{"troupe.sharding.Envelope.v1", envelope{ID: "e", Hops: 1, Msg: "hi"}, "0165" + "01" + "06737472696e67" + "026869"},
+	{"troupe.sharding.Envelope.v1", host.Envelope{ID: "e", Hops: 1, Msg: "hi"}, "0165" + "01" + "06737472696e67" + "026869"},
 	{"troupe.sharding.GetAllocation.v1", getAllocation{}, ""},
 	{"troupe.sharding.Allocation.v1", allocation{
 		Coordinator: membership.Node{Addr: "a:1", UID: 2}, Active: true,
@@ -52,39 +50,3 @@ func TestMalformedMessagesAreRefused(t *testing.T) {
 }
 
 func FuzzDecode(f *testing.F) { wiretest.Fuzz(f, wireScope(f), golden) }
-
-// The names of actors come from the ids of entities. Every id must give a valid name, and different
-// ids different names.
-func FuzzEscape(f *testing.F) {
-	for _, id := range []string{"alice", "a/b", "%41", "$x", "ü", " ", "\x00"} {
-		f.Add(id)
-	}
-	sys, err := actor.NewSystem("escape", actor.Config{})
-	require.NoError(f, err)
-	f.Cleanup(func() { require.NoError(f, sys.Stop(context.Background())) })
-	f.Fuzz(func(t *testing.T, id string) {
-		name := escape(id)
-		back, err := url.PathUnescape(name)
-		require.NoError(t, err)
-		require.Equal(t, id, back)
-		if checkID(id) != nil {
-			return
-		}
-		pid, err := sys.Spawn(name, func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
-		if err != nil {
-			require.ErrorIs(t, err, actor.ErrNameTaken)
-			return
-		}
-		sys.StopActor(pid)
-	})
-}
-
-// The shard of an entity must be the same in all versions.
-func TestShardOfIsPinned(t *testing.T) {
-	tab := newTable(nil, "t", 128, 1)
-	for id, want := range map[string]uint32{"alice": 73, "bob": 59, "1/Michael": 18} {
-		shard, err := tab.shardOf(id)
-		require.NoError(t, err)
-		require.Equal(t, want, shard)
-	}
-}

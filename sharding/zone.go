@@ -6,6 +6,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
 // RefIn returns a ref to the entity of another zone. Each zone has its own entity for an id;
@@ -17,31 +18,31 @@ import (
 // doesn't know the zone, and after some seconds if the zone is cut off. The ref works on this
 // node only.
 func (s *Sharding[M]) RefIn(zone, id string) actor.Ref[M] {
-	t := s.engine.table
-	return actor.Narrow[M](t.sys.NewRef("/sharding-in/"+zone+"/"+t.name+"/"+escape(id), &abroad{s.engine, zone, id}))
+	e := s.engine
+	return actor.Narrow[M](e.sys.NewRef("/sharding-in/"+zone+"/"+e.name+"/"+host.Escape(id), &crossZoneRef{e, zone, id}))
 }
 
-// abroad is the handler behind the ref to an entity of another zone.
-type abroad struct {
+// crossZoneRef is the handler behind the ref to an entity of another zone.
+type crossZoneRef struct {
 	*engine
 	zone, id string
 }
 
 // DeliverTraced sends a message with its trace.
-func (a *abroad) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return a.Deliver(actor.WithTrace(msg, t), from)
+func (z *crossZoneRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+	return z.Deliver(actor.WithTrace(msg, t), from)
 }
 
 // Deliver sends a message to the other zone.
-func (a *abroad) Deliver(msg any, from actor.PID) error {
-	h := held{id: a.id, msg: msg, from: from}
-	if err := checkID(a.id); err != nil {
-		return a.table.refuse(h, err)
+func (z *crossZoneRef) Deliver(msg any, from actor.PID) error {
+	h := host.Message{ID: z.id, Msg: msg, From: from}
+	if err := host.CheckID(z.id); err != nil {
+		return z.host.Refuse(h, err)
 	}
-	if v, ok := a.cluster.State().InZone(a.zone); ok {
-		if n, ok := v.Entrance(a.role, xxhash.Sum64String(a.id)|1); ok {
-			return a.table.forward(a.table.inboxAt(n), h)
+	if v, ok := z.cluster.State().InZone(z.zone); ok {
+		if n, ok := v.Entrance(z.config.Role, xxhash.Sum64String(z.id)|1); ok {
+			return z.host.Forward(z.host.InboxAt(n), h)
 		}
 	}
-	return a.table.refuse(h, fmt.Errorf("no node of zone %q with the role %q is known", a.zone, a.role))
+	return z.host.Refuse(h, fmt.Errorf("no node of zone %q with the role %q is known", z.zone, z.config.Role))
 }

@@ -288,9 +288,9 @@ func TestTheNumberOfShardsFollowsThoseThatAreLeft(t *testing.T) {
 func TestAMisfitComesBackWhenItFits(t *testing.T) {
 	s := newStaleRegion(t)
 	effects := s.gets(Refused{Head: s.at(3), Shards: 64})
-	require.Contains(t, effects, Misfit{Shards: 64})
-	require.NotContains(t, s.gets(Refused{Head: s.at(3), Shards: 64}), Misfit{Shards: 64}, "it is said once")
-	require.Contains(t, s.gets(Registered{s.at(4)}), Misfit{})
+	require.Contains(t, effects, ShardCountMismatch{Shards: 64})
+	require.NotContains(t, s.gets(Refused{Head: s.at(3), Shards: 64}), ShardCountMismatch{Shards: 64}, "it is said once")
+	require.Contains(t, s.gets(Registered{s.at(4)}), ShardCountMismatch{})
 	s.gets(Refused{Head: s.at(5), Shards: 64})
 	s.Leave(s.now)
 	require.True(t, has[LeaveDone](s.Take()), "it has nothing to hand over")

@@ -181,9 +181,9 @@ type (
 	}
 	// ResumeShard continues to host a shard some of whose entities didn't stop.
 	ResumeShard struct{ Shard uint32 }
-	// Misfit says that the region takes no part, because the others have another number
+	// ShardCountMismatch says that the region takes no part, because the others have another number
 	// of shards, which is Shards; 0 means that it takes part again.
-	Misfit struct{ Shards uint32 }
+	ShardCountMismatch struct{ Shards uint32 }
 	// LeaveDone says that the region has nothing left to hand over.
 	LeaveDone struct{}
 	// Note is an event for the log.
@@ -196,14 +196,14 @@ type (
 	}
 )
 
-func (Send) isEffect()        {}
-func (Probe) isEffect()       {}
-func (Hold) isEffect()        {}
-func (Open) isEffect()        {}
-func (Close) isEffect()       {}
-func (StartShard) isEffect()  {}
-func (StopShard) isEffect()   {}
-func (ResumeShard) isEffect() {}
-func (Misfit) isEffect()      {}
-func (LeaveDone) isEffect()   {}
-func (Note) isEffect()        {}
+func (Send) isEffect()               {}
+func (Probe) isEffect()              {}
+func (Hold) isEffect()               {}
+func (Open) isEffect()               {}
+func (Close) isEffect()              {}
+func (StartShard) isEffect()         {}
+func (StopShard) isEffect()          {}
+func (ResumeShard) isEffect()        {}
+func (ShardCountMismatch) isEffect() {}
+func (LeaveDone) isEffect()          {}
+func (Note) isEffect()               {}

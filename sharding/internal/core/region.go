@@ -66,7 +66,7 @@ type Region struct {
 
 	session uint64 // number of the present lease; 0: none
 
-	misfit               bool // the other regions have another number of shards
+	mismatch             bool // the other regions have another number of shards
 	draining             bool // gives up its shards while its node stays
 	leaving, left, ended bool
 	saidProxy            bool // value of Proxy in the last registration
@@ -364,10 +364,10 @@ func (r *Region) withdraw() {
 // leaveIfEmpty ends the leave if no shard is hosted and no message is held. Held messages
 // don't count if no other node can take them.
 func (r *Region) leaveIfEmpty() {
-	if r.left || !r.withdrawn && !r.released && !r.misfit || len(r.hosted) > 0 {
+	if r.left || !r.withdrawn && !r.released && !r.mismatch || len(r.hosted) > 0 {
 		return
 	}
-	if !r.withdrawn && !r.misfit && r.wanted > 0 {
+	if !r.withdrawn && !r.mismatch && r.wanted > 0 {
 		return
 	}
 	r.left = true
@@ -438,9 +438,9 @@ func (r *Region) Receive(now time.Time, msg any) {
 	case Registered:
 		if r.admit(m.Head) && !r.registered {
 			r.registered, r.unanswered, r.warnAt = true, 0, time.Time{}
-			if r.misfit {
-				r.misfit = false
-				r.do(Misfit{})
+			if r.mismatch {
+				r.mismatch = false
+				r.do(ShardCountMismatch{})
 			}
 			r.registerAt, r.askAt = now.Add(r.Refresh), now
 			r.Tick(now)
@@ -514,11 +514,11 @@ func (r *Region) learn(home Home) {
 
 // refused handles the news that this region has another number of shards than the others.
 func (r *Region) refused(m Refused) {
-	if r.misfit {
+	if r.mismatch {
 		return
 	}
-	r.misfit = true
-	r.do(Misfit{Shards: m.Shards})
+	r.mismatch = true
+	r.do(ShardCountMismatch{Shards: m.Shards})
 	r.do(Note{Warn: true, Node: m.From, Shard: -1, Text: fmt.Sprintf(
 		"this node takes no part, and sends nothing to entities: it has %d Shards where the others have %d; start it with their number", r.Shards, m.Shards)})
 }

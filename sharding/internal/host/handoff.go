@@ -1,34 +1,47 @@
-package sharding
+package host
 
 import (
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe-go/troupe/actor"
 )
 
+// Messages about the hand-off of a shard.
+type (
+	stopShard   struct{}
+	resumeShard struct{}
+	forceStop   struct{}
+	checkStuck  struct{}
+)
+
+// stuckAfter is how long entities that were stopped by force may take before they count
+// as stuck.
+const stuckAfter = time.Second
+
 // drain stops all entities after they have handled the messages in their mailboxes. New
-// messages don't reach them: the slot holds those. There may be a million entities, so the
+// messages don't reach them: the route buffers those. There may be a million entities, so the
 // shard doesn't wait for a Terminated of each: they count themselves, see stopped.
 func (sh *shard) drain(ctx *actor.Context) {
-	ctx.AfterKey(forceStop{}, sh.engine.handOffTimeout, forceStop{})
+	ctx.AfterKey(forceStop{}, sh.settings.HandOffTimeout, forceStop{})
 	actors := ctx.Children()
 	told := map[actor.PID]bool{} // those that the shard goes on watching: have they been told to stop?
-	s := sh.slot()
-	s.mu.Lock()
-	for r := range sh.entities.all() {
+	sh.mu.Lock()
+	for r := range sh.records.all() {
 		switch {
 		case r.pid.IsZero():
-		case r.state == active && !r.over:
-			r.state, r.moving = passivating, true
-			sh.moving++
+		case r.state == active && !r.exited:
+			r.state, r.handingOff = passivating, true
+			sh.handingOff++
 		default:
 			told[r.pid] = r.state != starting
 			r.state = passivating
 		}
 	}
-	s.mu.Unlock()
+	sh.mu.Unlock()
 	for _, a := range actors {
 		done, watched := told[a]
 		if !watched {
@@ -42,29 +55,13 @@ func (sh *shard) drain(ctx *actor.Context) {
 	sh.stopIfDrained(ctx)
 }
 
-// stopped notes that an entity has stopped. It runs on the entity's turn.
-func (sh *shard) stopped(r *record) {
-	s := sh.slot()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r.over = true
-	if !r.moving {
-		return
-	}
-	r.moving, r.pid = false, actor.PID{}
-	if sh.moving--; sh.moving == 0 {
-		sh.pid.Tell(allMoved{})
-	}
-}
-
 func (sh *shard) stopIfDrained(ctx *actor.Context) {
 	if sh.running > 0 {
 		return
 	}
-	s := sh.slot()
-	s.mu.Lock()
-	drained := sh.stopping && sh.moving == 0
-	s.mu.Unlock()
+	sh.mu.Lock()
+	drained := sh.stopping && sh.handingOff == 0
+	sh.mu.Unlock()
 	if drained {
 		ctx.Stop(ctx.Self())
 	}
@@ -74,49 +71,48 @@ func (sh *shard) stopIfDrained(ctx *actor.Context) {
 // start again with their next message; the others do so once they have stopped.
 func (sh *shard) resume(ctx *actor.Context) {
 	ctx.CancelKey(forceStop{})
-	ctx.CancelKey(stuckStop{})
+	ctx.CancelKey(checkStuck{})
 	var starts []string
-	rests := map[string]time.Time{}
-	s := sh.slot()
-	s.mu.Lock()
-	for _, r := range sh.sorted(func(r *record) bool { return r.moving }) {
-		r.moving = false
+	backoffs := map[string]time.Time{}
+	sh.mu.Lock()
+	for _, r := range sh.sorted(func(r *record) bool { return r.handingOff }) {
+		r.handingOff = false
 		ctx.Watch(r.pid)
 		sh.running++
 	}
-	sh.moving = 0
-	for r := range sh.entities.all() {
+	sh.handingOff = 0
+	for r := range sh.records.all() {
 		switch {
 		case !r.pid.IsZero():
-		case r.state == resting:
-			rests[r.id] = r.x.until
-		case len(r.held) > 0 || sh.memory != nil:
+		case r.state == backingOff:
+			backoffs[r.id] = r.rare.until
+		case len(r.buffered) > 0 || sh.remembered != nil:
 			r.state = starting
 			starts = append(starts, r.id)
 		default:
 			sh.remove(r.id)
 		}
 	}
-	s.mu.Unlock()
+	sh.mu.Unlock()
 	slices.Sort(starts)
 	for _, id := range starts {
-		sh.startAgain(ctx, id)
+		sh.startID(ctx, id)
 	}
-	for _, id := range slices.Sorted(maps.Keys(rests)) {
-		ctx.After(max(0, rests[id].Sub(ctx.Now())), rested{id: id})
+	for _, id := range slices.Sorted(maps.Keys(backoffs)) {
+		ctx.After(max(0, backoffs[id].Sub(ctx.Now())), backoffOver{id: id})
 	}
 }
 
 // force stops the entities that haven't handled their messages in time.
 func (sh *shard) force(ctx *actor.Context) {
 	late := ctx.Children()
-	ctx.Log().Warn().Str("sharding", sh.engine.name).Uint32("shard", sh.number).Int("entities", len(late)).Strs("busy", firstOf(sh.busy())).
-		Stringer("after", sh.engine.handOffTimeout).
+	sh.log(ctx, zerolog.WarnLevel).Int("entities", len(late)).Strs("busy", firstOf(sh.busy())).
+		Stringer("after", sh.settings.HandOffTimeout).
 		Msg("entities have not stopped in time for the hand-off; they are stopped without what waits for them")
 	for _, a := range late {
 		ctx.Stop(a)
 	}
-	ctx.AfterKey(stuckStop{}, stuckAfter, stuckStop{})
+	ctx.AfterKey(checkStuck{}, stuckAfter, checkStuck{})
 }
 
 // reportStuck reports the entities that can't be stopped, if there are any.
@@ -125,21 +121,17 @@ func (sh *shard) reportStuck(ctx *actor.Context) {
 	if len(busy) == 0 {
 		return
 	}
-	ctx.Log().Error().Str("sharding", sh.engine.name).Uint32("shard", sh.number).Strs("busy", firstOf(busy)).
-		Stringer("after", sh.engine.handOffTimeout+stuckAfter).
+	sh.log(ctx, zerolog.ErrorLevel).Strs("busy", firstOf(busy)).Stringer("after", sh.settings.HandOffTimeout+stuckAfter).
 		Msg("entities don't return from Receive and can't be stopped; the report of their slow turns has their stacks")
-	sh.engine.shardsStuck.Add(1)
-	sh.engine.sys.Publish(ShardStuck{Sharding: sh.engine.name, Shard: int(sh.number), Epoch: sh.epoch, Entities: busy})
-	ctx.Tell(sh.engine.region, shardStuck{shard: sh.number})
+	sh.counters.shardsStuck.Add(1)
+	sh.table.region.ShardStuck(sh.number, sh.epoch, busy)
 }
 
-// stuckAfter is how long entities that were stopped by force may take before they count
-// as stuck.
-const stuckAfter = time.Second
-
 // busy returns the sorted ids of the entities that are in the middle of a turn.
-func (sh *shard) busy() (ids []string) {
-	return sh.engine.table.stuckIn(sh.number)
+func (sh *shard) busy() []string {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return sh.ids(inTurn)
 }
 
 // firstOf returns the first few ids, for the log.

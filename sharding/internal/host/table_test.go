@@ -1,4 +1,4 @@
-package sharding
+package host
 
 import (
 	"sync"
@@ -34,37 +34,44 @@ func (s sink) take() (all []any) {
 
 // newTestTable makes a table with one shard and room for eight messages. The only entity of the
 // shard, "e", is the sink.
-func newTestTable(t *testing.T) (tab *table, sh *shard, entity sink, wanted *int) {
+func newTestTable(t *testing.T) (tab *Table, sh *entitySet, entity sink, wanted *int) {
 	sys := testkit.New(t)
-	tab = newTable(sys, "t", 1, 8)
 	wanted = new(int)
-	tab.want = func(uint32) { *wanted++ }
-	tab.self = func() actor.PID { return actor.PID{} }
-	sh = newShard(&engine{table: tab}, 0, actor.Epoch{Count: 1})
+	tab = newTable(sys, Settings{Name: "t", Shards: 1, BufferMax: 8}, countingRegion{wanted: wanted})
+	sh = tab.newEntitySet(home{epoch: actor.Epoch{Count: 1}})
 	entity = sink{got: make(chan any, 100)}
 	r := sh.newRecord("e")
 	r.state, r.pid = active, sys.NewRef("/test/e", entity)
-	sh.entities.add("e", r)
+	sh.records.add("e", r)
 	return tab, sh, entity, wanted
 }
 
-func here(msg any) held  { return held{id: "e", msg: msg} }
-func there(msg any) held { return held{id: "e", msg: msg, hops: 1} }
+// countingRegion counts how often a home is wanted.
+type countingRegion struct {
+	Region
+	wanted *int
+}
+
+func (countingRegion) Ref() actor.PID    { return actor.PID{} }
+func (r countingRegion) WantHome(uint32) { *r.wanted++ }
+
+func here(msg any) Message  { return Message{ID: "e", Msg: msg} }
+func there(msg any) Message { return Message{ID: "e", Msg: msg, hops: 1} }
 
 // Messages from other nodes that arrive after the grant must not overtake those that have
 // waited here for the shard.
 func TestWhatWaitsIsNotOvertaken(t *testing.T) {
 	tab, sh, entity, wanted := newTestTable(t)
-	require.NoError(t, tab.deliver(there(1)))
-	require.NoError(t, tab.deliver(here(2)))
-	tab.host(sh)
-	require.NoError(t, tab.deliver(there(3)))
+	require.NoError(t, tab.Send(there(1)))
+	require.NoError(t, tab.Send(here(2)))
+	tab.attach(sh)
+	require.NoError(t, tab.Send(there(3)))
 	require.Empty(t, entity.take())
 	require.Equal(t, 1, *wanted, "the region is told once")
-	tab.lead(0, actor.PID{})
+	tab.Open(0, actor.PID{})
 	require.Equal(t, []any{1, 2, 3}, entity.take())
-	require.NoError(t, tab.deliver(here(4)))
-	require.NoError(t, tab.deliver(there(5)))
+	require.NoError(t, tab.Send(here(4)))
+	require.NoError(t, tab.Send(there(5)))
 	require.Equal(t, []any{4, 5}, entity.take())
 	require.Zero(t, tab.waiting.Load())
 }
@@ -72,63 +79,63 @@ func TestWhatWaitsIsNotOvertaken(t *testing.T) {
 // The stages of a hand-off on the side of the old owner.
 func TestHandOffAtTheOldOwner(t *testing.T) {
 	tab, sh, entity, _ := newTestTable(t)
-	tab.host(sh)
-	tab.lead(0, actor.PID{})
-	tab.hold(0)
-	require.NoError(t, tab.deliver(here("mine, behind the marker")))
-	require.NoError(t, tab.deliver(there("theirs, before theirs")))
+	tab.attach(sh)
+	tab.Open(0, actor.PID{})
+	tab.Hold(0)
+	require.NoError(t, tab.Send(here("mine, behind the marker")))
+	require.NoError(t, tab.Send(there("theirs, before theirs")))
 	require.Equal(t, []any{"theirs, before theirs"}, entity.take())
 	require.Same(t, sh, tab.quiesce(0))
-	require.NoError(t, tab.deliver(there("theirs, too late")))
+	require.NoError(t, tab.Send(there("theirs, too late")))
 	require.Empty(t, entity.take())
-	sh.entities.get("e").held = []held{here("waited for the entity")}
+	sh.records.get("e").buffered = []Message{here("waited for the entity")}
 	tab.waiting.Add(1)
-	tab.retire(sh)
+	tab.detach(sh)
 
 	next := sink{got: make(chan any, 100)}
-	tab.lead(0, tab.sys.NewRef("/test/next", next))
-	require.NoError(t, tab.deliver(here("straight on")))
+	tab.Open(0, tab.sys.NewRef("/test/next", next))
+	require.NoError(t, tab.Send(here("straight on")))
 	var ids []any
 	for _, m := range next.take() {
-		ids = append(ids, m.(envelope).Msg)
+		ids = append(ids, m.(Envelope).Msg)
 	}
 	require.Equal(t, []any{"waited for the entity", "mine, behind the marker", "theirs, too late", "straight on"}, ids)
 	require.Zero(t, tab.waiting.Load())
-	require.False(t, tab.wanted(0))
+	require.False(t, tab.Wanted(0))
 }
 
 func TestMessagesDoNotGoRoundForEver(t *testing.T) {
 	tab, _, _, _ := newTestTable(t)
 	next := sink{got: make(chan any, 1)}
-	tab.lead(0, tab.sys.NewRef("/test/next", next))
+	tab.Open(0, tab.sys.NewRef("/test/next", next))
 	for hops := range uint8(hopsMax) {
-		require.NoError(t, tab.deliver(held{id: "e", hops: hops}))
-		require.Equal(t, []any{envelope{ID: "e", Hops: hops + 1}}, next.take())
+		require.NoError(t, tab.Send(Message{ID: "e", hops: hops}))
+		require.Equal(t, []any{Envelope{ID: "e", Hops: hops + 1}}, next.take())
 	}
-	require.Error(t, tab.deliver(held{id: "e", hops: hopsMax}))
+	require.Error(t, tab.Send(Message{ID: "e", hops: hopsMax}))
 	require.Empty(t, next.take())
 	require.EqualValues(t, 1, tab.sys.Dropped(actor.DropUnreachable))
 }
 
-func TestAClosedSlotDeclaresWhatItDrops(t *testing.T) {
+func TestAClosedRouteDeclaresWhatItDrops(t *testing.T) {
 	tab, sh, _, _ := newTestTable(t)
-	require.NoError(t, tab.deliver(here(1)))
-	require.NoError(t, tab.deliver(here(2)))
-	tab.shut(0)
-	require.ErrorIs(t, tab.deliver(here(3)), actor.ErrStopped)
-	tab.host(sh)
-	sh.entities.get("e").held = []held{here(4)}
+	require.NoError(t, tab.Send(here(1)))
+	require.NoError(t, tab.Send(here(2)))
+	tab.Close(0)
+	require.ErrorIs(t, tab.Send(here(3)), actor.ErrStopped)
+	tab.attach(sh)
+	sh.records.get("e").buffered = []Message{here(4)}
 	tab.waiting.Add(1)
-	tab.retire(sh)
-	tab.lead(0, actor.PID{})
-	require.ErrorIs(t, tab.deliver(here(5)), actor.ErrStopped)
+	tab.detach(sh)
+	tab.Open(0, actor.PID{})
+	require.ErrorIs(t, tab.Send(here(5)), actor.ErrStopped)
 	require.EqualValues(t, 5, tab.sys.Dropped(actor.DropStopped))
 	require.Zero(t, tab.waiting.Load())
 }
 
 func TestTheInboxTakesEnvelopesOnly(t *testing.T) {
 	tab, _, _, _ := newTestTable(t)
-	require.NoError(t, inbox{tab}.Deliver(envelope{ID: "e", Hops: 1, Msg: 1}, actor.PID{}))
+	require.NoError(t, inbox{tab}.Deliver(Envelope{ID: "e", Hops: 1, Msg: 1}, actor.PID{}))
 	require.Error(t, inbox{tab}.Deliver("something else", actor.PID{}))
 	require.EqualValues(t, 1, tab.sys.Dropped(actor.DropRefused))
 	require.EqualValues(t, 1, tab.waiting.Load())
@@ -146,19 +153,19 @@ func (s tracing) DeliverTraced(msg any, _ actor.PID, t actor.Trace) error {
 // region.
 func TestTracesReachEntities(t *testing.T) {
 	tab, sh, entity, _ := newTestTable(t)
-	sh.entities.get("e").pid = tab.sys.NewRef("/test/traced", tracing{entity})
+	sh.records.get("e").pid = tab.sys.NewRef("/test/traced", tracing{entity})
 	ref := newRefs(tab).get("e")
 	ref.Tell(actor.WithTrace(1, "waits"))
-	tab.host(sh)
-	tab.lead(0, actor.PID{})
+	tab.attach(sh)
+	tab.Open(0, actor.PID{})
 	ref.Tell(actor.WithTrace(2, "at once"))
-	require.NoError(t, inbox{tab}.DeliverTraced(envelope{ID: "e", Hops: 1, Msg: 3}, actor.PID{}, "from afar"))
+	require.NoError(t, inbox{tab}.DeliverTraced(Envelope{ID: "e", Hops: 1, Msg: 3}, actor.PID{}, "from afar"))
 	ref.Tell(4)
 	require.Equal(t, []any{[]any{1, actor.Trace("waits")}, []any{2, actor.Trace("at once")}, []any{3, actor.Trace("from afar")}, 4}, entity.take())
 
 	next := sink{got: make(chan any, 1)}
-	require.NoError(t, tab.forward(tab.sys.NewRef("/test/region", tracing{next}), held{id: "e", msg: actor.WithTrace(5, "on")}))
-	require.Equal(t, []any{[]any{envelope{ID: "e", Hops: 1, Msg: 5}, actor.Trace("on")}}, next.take())
+	require.NoError(t, tab.Forward(tab.sys.NewRef("/test/region", tracing{next}), Message{ID: "e", Msg: actor.WithTrace(5, "on")}))
+	require.Equal(t, []any{[]any{Envelope{ID: "e", Hops: 1, Msg: 5}, actor.Trace("on")}}, next.take())
 }
 
 // slowLink is a connection to another node on which two messages take long to be written.
@@ -168,7 +175,7 @@ type slowLink struct {
 }
 
 func (l slowLink) Deliver(msg any, _ actor.PID) error {
-	if msg.(envelope).Msg == "slow" {
+	if msg.(Envelope).Msg == "slow" {
 		l.writing <- struct{}{}
 		<-l.free
 		l.written.Add(1)
@@ -181,20 +188,20 @@ func (l slowLink) Deliver(msg any, _ actor.PID) error {
 func TestHoldWaitsForWhatIsBeingSent(t *testing.T) {
 	tab, _, _, _ := newTestTable(t)
 	link := slowLink{writing: make(chan struct{}), free: make(chan struct{}), written: new(atomic.Int32)}
-	tab.lead(0, tab.sys.NewRef("/test/far", link))
+	tab.Open(0, tab.sys.NewRef("/test/far", link))
 	var all sync.WaitGroup
 	for range 2 {
-		all.Go(func() { _ = tab.deliver(here("slow")) })
+		all.Go(func() { _ = tab.Send(here("slow")) })
 	}
 	<-link.writing
 	<-link.writing
 	held := make(chan struct{})
 	all.Go(func() {
-		tab.hold(0)
+		tab.Hold(0)
 		close(held)
 	})
-	for !tab.wanted(0) {
-		require.NoError(t, tab.deliver(here("quick")))
+	for !tab.Wanted(0) {
+		require.NoError(t, tab.Send(here("quick")))
 	}
 	close(link.free)
 	<-held

@@ -1,7 +1,6 @@
-package sharding
+package host
 
 import (
-	"fmt"
 	"net/url"
 	"strings"
 	"sync"
@@ -12,15 +11,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// idMax is the maximum length of an entity id in bytes. Its escaped form, which is up to
-// three times as long, is the name of the entity's actor.
-const idMax = 170
-
 // refs has one ref for each entity, so that refs to the same entity are equal. It doesn't
 // keep the refs alive. It is divided by a hash of the ids, so callers rarely wait for each
 // other.
 type refs struct {
-	table  *table
+	table  *Table
 	prefix string
 	parts  [128]refsPart
 }
@@ -54,17 +49,12 @@ type entityRef struct {
 	actor.VirtualRef
 	refs  *refs
 	id    string
-	at    *record // of the entity, if it was on this node; guarded by the slot's lock
+	at    *record // of the entity, if it was on this node; guarded by the route's lock
 	err   error   // why there is no shard; nil: there is one
 	shard uint32
 }
 
-func newRefs(t *table) *refs { return &refs{table: t, prefix: refPrefix(t.name)} }
-
-// refRoot is the prefix of the paths of all refs to entities.
-const refRoot = "/sharding/"
-
-func refPrefix(name string) string { return refRoot + name + "/" }
+func newRefs(t *Table) *refs { return &refs{table: t, prefix: refPrefix(t.name)} }
 
 // get returns the ref to an entity.
 func (r *refs) get(id string) actor.PID {
@@ -75,7 +65,7 @@ func (r *refs) get(id string) actor.PID {
 		return e.PID()
 	}
 	e := &entityRef{refs: r, id: id}
-	e.shard, e.err = r.table.shardOf(id)
+	e.shard, e.err = r.table.ShardOf(id)
 	e.Init(r.table.sys, e)
 	p.keep(e)
 	return e.PID()
@@ -100,7 +90,7 @@ func (r *refs) resolve(path string) (actor.PID, bool) {
 }
 
 // Path returns the path of the ref.
-func (e *entityRef) Path() string { return e.refs.prefix + escape(e.id) }
+func (e *entityRef) Path() string { return e.refs.prefix + Escape(e.id) }
 
 // DeliverTraced sends a message with its trace to the entity.
 func (e *entityRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
@@ -109,41 +99,5 @@ func (e *entityRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error 
 
 // Deliver sends a message to the entity.
 func (e *entityRef) Deliver(msg any, from actor.PID) error {
-	return e.refs.table.deliverTo(e.shard, e.err, held{id: e.id, msg: msg, from: from}, &e.at)
-}
-
-func checkID(id string) error {
-	if id == "" || len(id) > idMax {
-		return fmt.Errorf("entity id %.40q has %d bytes: want 1 to %d", id, len(id), idMax)
-	}
-	return nil
-}
-
-// escape turns an id into the name of an actor. Characters that a path can't hold become
-// %XX, so different ids have different names. PathUnescape reverses it.
-func escape(id string) string {
-	if id == "." || id == ".." { // these have a special meaning in paths
-		return strings.ReplaceAll(id, ".", "%2E")
-	}
-	const hex = "0123456789ABCDEF"
-	plain := true
-	for i := range len(id) {
-		plain = plain && isPlain(id[i])
-	}
-	if plain {
-		return id
-	}
-	var b strings.Builder
-	for i := range len(id) {
-		if c := id[i]; isPlain(c) {
-			b.WriteByte(c)
-		} else {
-			b.Write([]byte{'%', hex[c>>4], hex[c&15]})
-		}
-	}
-	return b.String()
-}
-
-func isPlain(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("-_.+:@&=,!~", c) >= 0
+	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: msg, From: from}, &e.at)
 }

@@ -1,4 +1,4 @@
-package sharding
+package host
 
 import (
 	"iter"

@@ -1,0 +1,42 @@
+package sharding
+
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+// ByID returns a ref that forwards every message to the entity whose id extract finds in
+// it. The sender stays the same, so answers go directly to it. A message with an invalid
+// id becomes a dead letter. The ref works on this node only.
+func (s *Sharding[M]) ByID(extract func(msg M) (id string)) actor.Ref[M] {
+	e := s.engine
+	return actor.Narrow[M](e.sys.NewRef("/sharding-by-id/"+e.name, extractor[M]{e, extract}))
+}
+
+// extractor forwards messages to the entities whose ids are in them.
+type extractor[M any] struct {
+	*engine
+	id func(M) string
+}
+
+// DeliverTraced forwards a message with its trace.
+func (x extractor[M]) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+	return x.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from})
+}
+
+// Deliver forwards a message.
+func (x extractor[M]) Deliver(msg any, from actor.PID) error {
+	return x.send(msg, host.Message{Msg: msg, From: from})
+}
+
+func (x extractor[M]) send(msg any, h host.Message) error {
+	m, ok := msg.(M)
+	if !ok {
+		x.sys.Drop(x.region, msg, h.From, actor.DropRefused)
+		return fmt.Errorf("sharding %q: %T is no message of its entities", x.name, msg)
+	}
+	h.ID = x.id(m)
+	return x.host.Send(h)
+}

@@ -1,0 +1,52 @@
+package sharding
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/sharding/internal/core"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+// engine has the parts of one sharding on this node that don't depend on the type of the messages.
+// It outlives their actors.
+type engine struct {
+	*node
+	host         *host.Host
+	registration registration
+	scale        knownScale // for daemons only
+}
+
+func newEngine[M any](cl *cluster.Cluster, cfg Config[M]) *engine {
+	n := newNode(cl, cfg.inForce())
+	c := n.config
+	options, _ := cfg.options() // they were checked
+	s := host.Settings{
+		Name: c.Name, Shards: c.Shards, ShardOf: cfg.ShardOf, BufferMax: c.BufferMax,
+		Options: []actor.SpawnOption{options}, Backoff: c.Backoff, PassivateAfter: c.PassivateAfter,
+		EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, HandOffTimeout: c.HandOffTimeout, RetryEvery: c.RetryEvery,
+	}
+	if c.Remember != nil {
+		s.Store = namedStore{c.Remember, c.Name}
+	}
+	factory := func(e *host.Entity) actor.Actor { return actor.Typed(cfg.New((*Entity)(e))) }
+	return &engine{node: n, host: host.New(n.sys, s, factory, regionRef{n})}
+}
+
+func (e *engine) newRegion() *region {
+	c := e.config
+	r := &region{
+		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, scale: &e.scale,
+		leaveMax: e.sys.PhaseTimeout(actor.PhaseClusterShardingRegion) * 9 / 10,
+	}
+	switch {
+	case c.Leases == nil:
+	case c.LeasePerShard:
+		r.shardLeases = newShardLeases(e.node, c.Leases)
+	default:
+		r.leases = newLeases(e.node, c.Leases)
+	}
+	r.core = core.NewRegion(core.RegionSettings{
+		Self: e.self, Shards: uint32(c.Shards), Proxy: c.ProxyOnly, Retry: c.RetryEvery, Refresh: 4 * c.RetryEvery, Leased: r.leases != nil,
+	})
+	return r
+}

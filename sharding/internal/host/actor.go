@@ -1,0 +1,66 @@
+package host
+
+import "github.com/troupe-go/troupe/actor"
+
+// PreStart gets the shard's lease, if it needs one of its own, and starts to check for idle
+// entities.
+func (sh *shard) PreStart(ctx *actor.Context) error {
+	if sh.lease != nil {
+		sh.leaseWanted = ctx.Now()
+		sh.acquire(ctx)
+	} else {
+		sh.prepare(ctx)
+	}
+	if d := sh.settings.PassivateAfter; d > 0 {
+		ctx.Every(d/2, checkIdle{})
+	}
+	return nil
+}
+
+// PostStop returns the messages that have waited for entities to the route.
+func (sh *shard) PostStop(*actor.Context) { sh.table.detach(sh.entitySet) }
+
+// Receive starts, stops and passivates entities.
+func (sh *shard) Receive(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
+	case *record:
+		sh.start(ctx, m)
+	case retryAcquire:
+		sh.acquire(ctx)
+	case leaseLost:
+		sh.leaseLost(ctx, m.why)
+	case retryLoad:
+		sh.prepare(ctx)
+	case retryWrite:
+		sh.remembered.writing = false
+		sh.remembered.write(ctx)
+	case restoreNext:
+		sh.restore(ctx)
+	case Woken:
+		sh.forget(ctx, m.ID)
+	case verify:
+		sh.verify(ctx, m)
+	case actor.Terminated:
+		sh.terminated(ctx, m.Ref, m.Cause)
+	case backoffOver:
+		sh.endBackoff(ctx, m.id)
+	case passivateMe:
+		if id, ok := sh.idOf(ctx.Sender()); ok {
+			sh.passivate(id)
+		}
+	case checkIdle:
+		sh.passivateIdle()
+	case stopShard:
+		sh.drain(ctx)
+	case resumeShard:
+		sh.resume(ctx)
+	case allStopped:
+		sh.stopIfDrained(ctx)
+	case forceStop:
+		sh.force(ctx)
+	case checkStuck:
+		sh.reportStuck(ctx)
+	default:
+		ctx.Unhandled()
+	}
+}

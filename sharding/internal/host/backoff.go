@@ -1,0 +1,131 @@
+package host
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// terminated decides what happens after an entity's actor has stopped. failure is why it was
+// stopped, or nil.
+func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
+	sh.running--
+	id, ok := sh.idOf(pid)
+	if !ok {
+		return
+	}
+	now := ctx.Now()
+	var restart, forget bool
+	var delay time.Duration
+	var asks, waiting []Message
+	var halts []actor.PID
+	sh.with(id, func(r *record) {
+		r.pid, r.Actor = actor.PID{}, nil
+		asks = r.noteStart(failure)
+		switch {
+		case failure != nil:
+			delay = sh.backoff(now, r)
+			sh.counters.failed.Add(1)
+		case sh.remembered != nil && r.state != passivating:
+			delay = sh.backoff(now, r) // it has stopped by itself but is remembered, so it starts again
+		case r.rare != nil:
+			r.rare.failures = 0
+		}
+		switch {
+		case r.isHalted():
+			waiting, halts = r.buffered, r.rare.halts
+			sh.remove(id)
+		case sh.stopping:
+			// The waiting messages return to the route when the shard has stopped.
+		case delay > 0:
+			r.state, r.backoffOver, r.rare.until = backingOff, false, now.Add(delay)
+		case len(r.buffered) > 0:
+			r.state, restart = starting, true
+		default:
+			sh.remove(id)
+			forget = true
+		}
+	})
+	sh.halted(id, waiting, halts)
+	if forget {
+		sh.forget(ctx, id)
+	}
+	sh.buffer.refuseAll(asks, failure)
+	switch {
+	case restart:
+		sh.startID(ctx, id)
+	case delay > 0:
+		ctx.After(delay, backoffOver{id: id})
+	}
+	sh.stopIfDrained(ctx)
+}
+
+// noteStart records whether the entity's actor has stopped because it could not start. If so, told
+// messages wait for the next attempt, and noteStart removes and returns the asks, which fail at once.
+func (r *record) noteStart(failure error) (asks []Message) {
+	if r.rare != nil {
+		r.rare.startErr = nil
+	}
+	if _, unstarted := errors.AsType[*actor.StartError](failure); !unstarted {
+		return nil
+	}
+	r.rareFields().startErr = failure
+	r.buffered = slices.DeleteFunc(r.buffered, func(m Message) bool {
+		if m.isAsk() {
+			asks = append(asks, m)
+		}
+		return m.isAsk()
+	})
+	return asks
+}
+
+// backoff returns how long an entity stays stopped after a failure. It doubles with every
+// failure, and starts over once the entity has run for long enough.
+func (sh *shard) backoff(now time.Time, r *record) time.Duration {
+	b, rare := sh.settings.Backoff, r.rareFields()
+	if time.Duration(now.UnixNano()-r.since) > b.Max {
+		rare.failures = 0
+	}
+	rare.failures++
+	return b.Delay(rare.failures-1, nil)
+}
+
+// endBackoff ends the backoff of an entity. The next message starts the entity at once, but
+// its failures are remembered for as long as they count.
+func (sh *shard) endBackoff(ctx *actor.Context, id string) {
+	restart, now := false, ctx.Now()
+	var waiting []Message
+	var halts []actor.PID
+	sh.with(id, func(r *record) {
+		switch {
+		case r.isHalted() && r.state == backingOff && !sh.stopping:
+			waiting, halts = r.buffered, r.rare.halts
+			sh.remove(id)
+		case r.state != backingOff || sh.stopping || now.Before(r.rare.until):
+		case r.backoffOver:
+			sh.remove(id)
+		case len(r.buffered) > 0 || sh.remembered != nil:
+			r.state, restart = starting, true
+		default:
+			r.backoffOver, r.rare.until = true, now.Add(sh.settings.Backoff.Max)
+			ctx.After(sh.settings.Backoff.Max, backoffOver{id: id})
+		}
+	})
+	sh.halted(id, waiting, halts)
+	if restart {
+		sh.startID(ctx, id)
+	}
+}
+
+// halted drops what waits for an entity that has stopped for good, and answers its halts.
+func (sh *shard) halted(id string, waiting []Message, halts []actor.PID) {
+	if len(halts) == 0 {
+		return
+	}
+	sh.buffer.discard(waiting)
+	for _, who := range halts {
+		who.Tell(Halted{ID: id})
+	}
+}

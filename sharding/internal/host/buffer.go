@@ -1,0 +1,80 @@
+package host
+
+import (
+	"fmt"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/asker"
+)
+
+// Message is a message for an entity that is buffered, or on its way.
+type Message struct {
+	ID   string
+	Msg  any
+	From actor.PID
+	hops uint8 // number of nodes that have forwarded it
+}
+
+func (m Message) isAsk() bool { return asker.Is(m.From) }
+
+// buffer limits how many messages wait on this node, in the queues of all routes and entities
+// together, and drops those that can't be delivered.
+type buffer struct {
+	sys     *actor.System
+	name    string
+	waiting atomic.Int64
+	max     int64
+}
+
+// reserve makes room for one more message in a queue of the given length. No queue may be
+// longer than the room that is left for others, so that a single one can't keep out all
+// others.
+func (b *buffer) reserve(queued int) bool {
+	if n := b.waiting.Add(1); n > b.max || int64(queued) > b.max-n {
+		b.waiting.Add(-1)
+		return false
+	}
+	return true
+}
+
+// release frees the room of messages that no longer wait.
+func (b *buffer) release(messages []Message) { b.waiting.Add(-int64(len(messages))) }
+
+// discard drops messages that have waited in vain.
+func (b *buffer) discard(messages []Message) {
+	b.release(messages)
+	for _, m := range messages {
+		_ = b.drop(m, actor.DropStopped) // the drop is counted
+	}
+}
+
+// refuseAll refuses messages that have waited in vain.
+func (b *buffer) refuseAll(messages []Message, cause error) {
+	b.release(messages)
+	for _, m := range messages {
+		_ = b.Refuse(m, cause) // the drop is counted
+	}
+}
+
+// recipient returns the ref that names an entity in a dead letter.
+func (b *buffer) recipient(id string) actor.PID { return b.sys.RefAt("", refPrefix(b.name)+Escape(id)) }
+
+func (b *buffer) drop(m Message, reason actor.DropReason) error {
+	b.sys.Drop(b.recipient(m.ID), m.Msg, m.From, reason)
+	if reason == actor.DropBufferFull {
+		return fmt.Errorf("entity %s/%s: %w: %d messages wait on this node for shards or entities", b.name, m.ID, actor.ErrMailboxFull, b.waiting.Load())
+	}
+	return fmt.Errorf("entity %s/%s: %w", b.name, m.ID, actor.ErrStopped)
+}
+
+// Refuse drops a message because its entity isn't available, and tells the sender the
+// cause if the message is an ask.
+func (b *buffer) Refuse(m Message, cause error) error {
+	err := fmt.Errorf("entity %s/%s: %w", b.name, m.ID, cause)
+	asker.Refuse(b.sys, b.recipient(m.ID), m.Msg, m.From, actor.DropStopped, err)
+	return err
+}
+
+// Waiting returns how many messages wait on this node.
+func (b *buffer) Waiting() int { return int(b.waiting.Load()) }

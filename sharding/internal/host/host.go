@@ -1,0 +1,143 @@
+package host
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
+)
+
+// Host hosts the shards of one type of entities on one node. It outlives their actors. Methods
+// with an actor.Context belong to the turn of the region, which is the parent of the shards; the
+// others are safe for concurrent use.
+type Host struct {
+	*Table
+	settings Settings
+	factory  Factory
+	refs     *refs
+	inbox    actor.PID
+	shards   map[actor.PID]*hosted // owned by the region's turn
+}
+
+// hosted is what the region's turn knows about a shard.
+type hosted struct {
+	Grant
+	stoppedAt time.Time // when it was told to stop
+}
+
+// Grant is the right to host a shard.
+type Grant struct {
+	Shard uint32
+	Epoch actor.Epoch
+	// Leased reports whether the entities may run; nil if that needs no lease.
+	Leased func() bool
+	// Lease is the lease that the shard has to acquire first; nil if it has none of its own.
+	Lease *lease.Lease
+}
+
+// New returns a host without shards.
+func New(sys *actor.System, s Settings, factory Factory, region Region) *Host {
+	t := newTable(sys, s, region)
+	return &Host{
+		Table: t, settings: s, factory: factory, refs: newRefs(t),
+		inbox: sys.NewRef(InboxRoot+s.Name, inbox{t}), shards: map[actor.PID]*hosted{},
+	}
+}
+
+// Ref returns the ref to an entity.
+func (h *Host) Ref(id string) actor.PID { return h.refs.get(id) }
+
+// Resolve returns the ref to an entity for a path received from another node.
+func (h *Host) Resolve(path string) (actor.PID, bool) { return h.refs.resolve(path) }
+
+// Inbox returns the ref that takes messages from other nodes.
+func (h *Host) Inbox() actor.PID { return h.inbox }
+
+// StartShard spawns and watches the shard's actor before any message can reach it. The actor's name
+// differs from those of earlier grants, whose actors may still exist.
+func (h *Host) StartShard(ctx *actor.Context, g Grant) error {
+	sh := h.newShard(g)
+	name := fmt.Sprintf("%d:%d.%d", g.Shard, g.Epoch.Node, g.Epoch.Count)
+	pid, err := ctx.Spawn(name, func() actor.Actor { return sh }, actor.Supervise{MaxRestarts: -1})
+	if err != nil {
+		return err
+	}
+	sh.pid = pid
+	h.shards[pid] = &hosted{Grant: g}
+	ctx.Watch(pid)
+	h.attach(sh.entitySet)
+	h.counters.shardsStarted.Add(1)
+	h.counters.hosted.Add(1)
+	return nil
+}
+
+func (h *Host) newShard(g Grant) *shard {
+	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory})
+	if strategy := h.settings.Passivation; strategy != nil {
+		set.entitiesMax = h.settings.EntitiesMax
+		set.limit = set.share()
+		set.policy = strategy.New(set.limit)
+	}
+	sh := &shard{entitySet: set, table: h.Table, settings: &h.settings, lease: g.Lease}
+	if h.settings.Store != nil {
+		sh.remembered = &remembered{settings: &h.settings, number: g.Shard, epoch: g.Epoch, onStored: sh.startID}
+	}
+	return sh
+}
+
+// StopShard stops a shard: at once, or after its entities have handled their messages.
+func (h *Host) StopShard(ctx *actor.Context, shard uint32, now bool) {
+	set := h.quiesce(shard)
+	if set == nil {
+		return // it has stopped already, and the region will hear of it
+	}
+	if at := h.shards[set.pid]; at != nil && at.stoppedAt.IsZero() {
+		at.stoppedAt = ctx.Now()
+	}
+	if now {
+		ctx.Stop(set.pid)
+	} else {
+		ctx.Tell(set.pid, stopShard{})
+	}
+}
+
+// ResumeShard lets a shard continue that was told to stop.
+func (h *Host) ResumeShard(ctx *actor.Context, shard uint32) {
+	if set := h.resume(shard); set != nil {
+		if at := h.shards[set.pid]; at != nil {
+			at.stoppedAt = time.Time{}
+		}
+		ctx.Tell(set.pid, resumeShard{})
+	}
+}
+
+// ShardTerminated records that the actor of a shard has stopped. took is how long that took, or 0
+// if it wasn't told to. ok is false if pid is no shard.
+func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (g Grant, took time.Duration, ok bool) {
+	at := h.shards[pid]
+	if at == nil {
+		return g, 0, false
+	}
+	delete(h.shards, pid)
+	if !at.stoppedAt.IsZero() {
+		took = ctx.Now().Sub(at.stoppedAt)
+		h.counters.handOffs.Add(1)
+		h.counters.handingOff.Add(int64(took))
+	}
+	h.counters.shardsStopped.Add(1)
+	h.counters.hosted.Add(-1)
+	return at.Grant, took, true
+}
+
+// RegionStopped records that the region's actor has stopped, and with it all shards.
+func (h *Host) RegionStopped(ctx *actor.Context) {
+	h.counters.shardsStopped.Add(uint64(len(h.shards)))
+	h.counters.hosted.Store(0)
+	clear(h.shards)
+	if ctx.System().Stopping() {
+		for shard := range uint32(len(h.routes)) {
+			h.Close(shard)
+		}
+	}
+}

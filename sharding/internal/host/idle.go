@@ -1,0 +1,50 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Messages about passivation.
+type (
+	passivateMe struct{}
+	checkIdle   struct{}
+)
+
+// Passivate asks the parent of the calling actor to passivate it.
+func Passivate(ctx *actor.Context) {
+	_ = ctx.Parent().TellFrom(passivateMe{}, ctx.Self()) // not with Tell: it's no part of the message's trace
+}
+
+// passivate stops an entity after it has handled the messages in its mailbox. Later
+// messages wait for its next incarnation.
+func (sh *shard) passivate(id string) {
+	sh.with(id, func(r *record) {
+		if r.state == active && !sh.stopping {
+			sh.stop(id)
+		}
+	})
+}
+
+// passivateIdle passivates the entities that have had no message for two checks.
+func (sh *shard) passivateIdle() {
+	sh.mu.Lock()
+	var idle []string
+	for r := range sh.records.all() {
+		switch {
+		case r.state != active:
+		case r.used:
+			r.used, r.idleChecks = false, 0
+		default:
+			if r.idleChecks++; r.idleChecks >= 2 {
+				idle = append(idle, r.id)
+			}
+		}
+	}
+	sh.mu.Unlock()
+	slices.Sort(idle)
+	for _, id := range idle {
+		sh.passivate(id)
+	}
+}

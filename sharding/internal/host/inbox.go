@@ -1,0 +1,29 @@
+package host
+
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// inbox receives messages from other nodes, on the connection's goroutine.
+type inbox struct{ t *Table }
+
+// Deliver takes an envelope from another node.
+func (i inbox) Deliver(msg any, from actor.PID) error { return i.DeliverTraced(msg, from, "") }
+
+// DeliverTraced takes an envelope whose message has a trace.
+func (i inbox) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
+	e, ok := msg.(Envelope)
+	if !ok {
+		i.t.sys.Drop(i.t.region.Ref(), msg, from, actor.DropRefused)
+		return fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
+	}
+	return i.t.Send(Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, trace), From: from, hops: e.Hops})
+}
+
+// InboxAt returns the inbox of another node.
+func (t *Table) InboxAt(n membership.Node) actor.PID {
+	return t.sys.RefOf(actor.Location{System: t.sys.Name(), Addr: n.Addr, UID: n.UID, Path: InboxRoot + t.name})
+}

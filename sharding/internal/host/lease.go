@@ -1,0 +1,54 @@
+package host
+
+import (
+	"context"
+	"errors"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
+)
+
+// Messages about the lease of a shard.
+type (
+	leaseLost    struct{ why error }
+	retryAcquire struct{}
+)
+
+// acquire gets the shard's lease, and then lets its entities start.
+func (sh *shard) acquire(ctx *actor.Context) {
+	self := ctx.Self()
+	actor.Go(ctx, func(ctx context.Context) (lease.Token, error) {
+		return sh.lease.Acquire(ctx, func(why error) { self.Tell(leaseLost{why}) })
+	}, func(_ lease.Token, err error) {
+		if err == nil {
+			sh.prepare(ctx)
+			return
+		}
+		sh.logLeaseWait(ctx, err)
+		if !errors.Is(err, lease.ErrHeld) {
+			sh.table.region.LeaseStoreFailed()
+		}
+		ctx.After(sh.settings.RetryEvery, retryAcquire{})
+	})
+}
+
+// logLeaseWait logs why the shard has no lease: at first, and as a warning if that lasts longer than
+// the lease of a dead node.
+func (sh *shard) logLeaseWait(ctx *actor.Context, why error) {
+	waits := ctx.Now().Sub(sh.leaseWanted)
+	if sh.leaseWarnings > 1 || sh.leaseWarnings == 1 && waits <= sh.lease.TTL+sh.settings.RetryEvery {
+		return
+	}
+	level := []zerolog.Level{zerolog.InfoLevel, zerolog.WarnLevel}[sh.leaseWarnings]
+	sh.leaseWarnings++
+	sh.log(ctx, level).Stringer("for", waits).Err(why).Msg("the shard waits for its lease")
+}
+
+// leaseLost stops the shard at once, because it may soon start elsewhere.
+func (sh *shard) leaseLost(ctx *actor.Context, why error) {
+	sh.log(ctx, zerolog.WarnLevel).Err(why).Msg("the shard has lost its lease, and stops")
+	sh.table.region.LeaseStoreFailed()
+	ctx.Stop(ctx.Self())
+}

@@ -1,0 +1,85 @@
+package host
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// restoreNext starts the next batch of remembered entities.
+type restoreNext struct{}
+
+const (
+	// restoreEvery is the time between two batches of remembered entities that are
+	// started.
+	restoreEvery = 10 * time.Millisecond
+	// restoreRate is how many remembered entities a node starts per second at most. The
+	// limit leaves room for entities that get messages. Entities that need longer to start
+	// limit themselves: each batch of a shard waits for the one before.
+	restoreRate = 50_000
+	// restoreWait is how long a batch waits for the one before at most.
+	restoreWait = time.Second
+)
+
+// prepare reads the remembered entities, if there are any, and then lets entities start.
+func (sh *shard) prepare(ctx *actor.Context) {
+	if sh.remembered == nil {
+		sh.becomeReady(ctx)
+		return
+	}
+	sh.remembered.load(ctx, func(ids []string) {
+		sh.toRestore = ids
+		sh.becomeReady(ctx)
+		sh.restore(ctx)
+	})
+}
+
+// restore starts the remembered entities in batches.
+func (sh *shard) restore(ctx *actor.Context) {
+	if !sh.isRestoring(ctx.Now()) {
+		sh.restoreBatch(ctx)
+	}
+	if len(sh.toRestore) > 0 {
+		ctx.After(restoreEvery, restoreNext{})
+	}
+}
+
+// isRestoring reports whether the latest batch is still starting. An entity that takes too
+// long doesn't hold up the others.
+func (sh *shard) isRestoring(now time.Time) bool {
+	r := sh.lastRestored
+	if r == nil || now.UnixNano()-r.since > int64(restoreWait) {
+		return false
+	}
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	return r.state == starting
+}
+
+// restoreBatch starts the next batch. If ShardOf has changed and an entity now belongs to
+// another shard, the entity is started there, and forgotten here once it runs.
+func (sh *shard) restoreBatch(ctx *actor.Context) {
+	size := min(len(sh.toRestore), max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load()))))
+	batch := sh.toRestore[:size]
+	sh.toRestore = sh.toRestore[size:]
+	for _, id := range batch {
+		if !sh.remembered.stored[id] {
+			continue // passivated in the meantime
+		}
+		if shard, err := sh.table.ShardOf(id); err != nil || shard != sh.number {
+			_ = sh.table.Send(Message{ID: id, Msg: Wake{}, From: ctx.Self()}) // a drop is counted
+			continue
+		}
+		r := sh.newRecord(id)
+		sh.mu.Lock()
+		fresh := sh.records.get(id) == nil && !sh.stopping
+		if fresh {
+			sh.records.add(id, r)
+		}
+		sh.mu.Unlock()
+		if fresh {
+			sh.lastRestored = r
+			sh.start(ctx, r)
+		}
+	}
+}

@@ -1,0 +1,139 @@
+package host
+
+import "github.com/troupe-go/troupe/actor"
+
+// Hold buffers the messages of this node for a shard from now on. When it returns, all earlier
+// ones have been sent.
+func (t *Table) Hold(shard uint32) {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	r.open, r.target = false, actor.PID{}
+	r.mu.Unlock()
+	r.sending.Lock() // waits for the senders
+	defer r.sending.Unlock()
+}
+
+// Open sends the buffered messages to the target, or to the hosted shard if the target is
+// zero. Later messages follow directly.
+func (t *Table) Open(shard uint32, target actor.PID) {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	here := target.IsZero()
+	if r.closed || here && r.local == nil {
+		return // the shard has just ended; the region will hear of it
+	}
+	r.open, r.target = true, target
+	if here {
+		r.local.admitted = true
+	}
+	waiting := r.buffered
+	if len(waiting) > 0 {
+		t.counters.homes.Add(1)
+		t.counters.findingHomes.Add(int64(t.sys.Clock().Now().Sub(r.since)))
+	}
+	r.buffered = nil
+	t.release(waiting)
+	for _, m := range waiting {
+		if here {
+			found := r.local.records.get(m.ID)
+			_ = r.deliver(m, &found) // a drop is counted
+		} else {
+			_ = t.Forward(target, m)
+		}
+	}
+}
+
+// Close drops all messages for a shard, for good.
+func (t *Table) Close(shard uint32) {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	r.open, r.closed = false, true
+	waiting := r.buffered
+	r.buffered = nil
+	r.mu.Unlock()
+	t.discard(waiting)
+}
+
+// Exclude makes the table refuse all messages without a home, including the buffered ones;
+// with nil it ends that.
+func (t *Table) Exclude(why error) {
+	if why == nil {
+		t.excluded.Store(nil)
+		return
+	}
+	t.excluded.Store(&why)
+	for i := range t.routes {
+		r := &t.routes[i]
+		r.mu.Lock()
+		waiting := r.buffered
+		r.buffered = nil
+		r.mu.Unlock()
+		t.refuseAll(waiting, why)
+	}
+}
+
+// newEntitySet returns an empty set for a shard. It gets no messages before attach.
+func (t *Table) newEntitySet(h home) *entitySet {
+	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, mu: &t.routes[h.number].mu}
+	s.observer = s
+	return s
+}
+
+// attach puts a shard into its route. Messages only reach the shard after Open has delivered
+// those that have waited for it.
+func (t *Table) attach(s *entitySet) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t.routes[s.number].local = s
+}
+
+// quiesce buffers the messages for a hosted shard, because the shard is stopping.
+func (t *Table) quiesce(shard uint32) *entitySet {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.local != nil {
+		r.local.stopping = true
+	}
+	r.open = false
+	return r.local
+}
+
+// resume lets a shard continue that was supposed to stop. New messages only reach the
+// shard after Open has delivered those that have waited.
+func (t *Table) resume(shard uint32) *entitySet {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.local != nil {
+		r.local.stopping, r.local.admitted = false, false
+	}
+	return r.local
+}
+
+// detach takes a stopped shard out of its route. The messages that have waited for its
+// entities now wait for the shard, in front of later ones.
+func (t *Table) detach(s *entitySet) {
+	r := &t.routes[s.number]
+	r.mu.Lock()
+	if r.local != s {
+		r.mu.Unlock()
+		return
+	}
+	r.local = nil
+	r.open = r.open && !r.target.IsZero()
+	waiting := s.takeBuffered()
+	s.records = records{} // refs may cache a record, and with it the set
+	closed := r.closed
+	if !closed {
+		if len(r.buffered) == 0 {
+			r.since = t.sys.Clock().Now()
+		}
+		r.buffered = append(waiting, r.buffered...)
+	}
+	r.mu.Unlock()
+	if closed {
+		t.discard(waiting)
+	}
+}

@@ -1,0 +1,60 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/passivation"
+)
+
+// Settings are the parts of sharding.Config that concern hosting, with the defaults filled in.
+// That type documents them.
+type Settings struct {
+	Name      string
+	Shards    int
+	ShardOf   func(id string) int // nil: a hash of the id
+	BufferMax int
+
+	Options        []actor.SpawnOption
+	Backoff        actor.Backoff
+	PassivateAfter time.Duration // not positive: never
+	EntitiesMax    int
+	Passivation    passivation.Strategy // nil: any number of entities may run
+	HandOffTimeout time.Duration
+	RetryEvery     time.Duration
+	Store          Store // nil: entities aren't remembered
+}
+
+// Region is what a host needs from the region of its node. No method blocks.
+type Region interface {
+	// Ref returns the region's actor, which dead letters name if they have no entity.
+	Ref() actor.PID
+	// WantHome says that messages wait for the home of a shard.
+	WantHome(shard uint32)
+	// ShardStuck says that a shard should stop, but these entities don't return from Receive.
+	ShardStuck(shard uint32, epoch actor.Epoch, entities []string)
+	// LeaseStoreFailed says that the store of leases may not answer this node.
+	LeaseStoreFailed()
+}
+
+// Store is a sharding.EntityStore for one type of entities.
+type Store interface {
+	Open(ctx context.Context, shard uint32, epoch actor.Epoch) ([]string, error)
+	Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error
+}
+
+// ErrReplaced is what a [Store] returns to the former host of a shard.
+var ErrReplaced = errors.New("another node hosts the shard under a newer epoch")
+
+// counters count what has happened on a host.
+type counters struct {
+	hosted atomic.Int64 // shards, now
+
+	activated, passivated, failed             atomic.Uint64
+	shardsStarted, shardsStopped, shardsStuck atomic.Uint64
+	homes, handOffs                           atomic.Uint64
+	findingHomes, handingOff                  atomic.Int64 // in ns
+}

@@ -1,0 +1,159 @@
+package host
+
+import (
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// hopsMax is how often a message may be forwarded by regions that don't host its shard.
+// More than two hops mean that regions are wrong about each other.
+const hopsMax = 8
+
+// Table is the routing table: it has a route for each shard. Senders use it on their own
+// goroutines.
+type Table struct {
+	buffer
+	routes   []route
+	shardOf  func(id string) int // the user's function; nil means a hash
+	region   Region
+	counters counters
+	// excluded is the reason why this node takes no part; nil if it does.
+	excluded atomic.Pointer[error]
+}
+
+// route is a shard as its senders see it. The lock guards the route and the entity set of the
+// hosted shard. Senders keep it until a message is in a mailbox, so that messages can't
+// overtake each other between the look-up and the send. To send a message to another
+// node may take a system call: meanwhile, the sender only keeps a read lock on sending, and Hold
+// waits for all of those.
+type route struct {
+	mu        sync.Mutex
+	sending   sync.RWMutex // taken after mu
+	open      bool         // messages of this node go to the target or the hosted shard
+	closed    bool         // messages are dropped
+	since     time.Time    // when the first buffered message arrived
+	target    actor.PID
+	local     *entitySet // nil unless this node hosts the shard
+	buffered  []Message
+	delivered uint64 // messages that hosted shards have taken for their entities
+}
+
+func newTable(sys *actor.System, s Settings, region Region) *Table {
+	return &Table{
+		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax)},
+		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region,
+	}
+}
+
+// ShardOf returns the shard of an entity. For a given number of shards, it never changes.
+func (t *Table) ShardOf(id string) (uint32, error) {
+	if err := CheckID(id); err != nil {
+		return 0, err
+	}
+	if t.shardOf == nil {
+		return uint32(xxhash.Sum64String(id) % uint64(len(t.routes))), nil
+	}
+	return t.customShardOf(id)
+}
+
+// customShardOf calls the user's function.
+func (t *Table) customShardOf(id string) (_ uint32, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("Config.ShardOf(%.40q) of sharding %q panics: %v", id, t.name, p)
+		}
+	}()
+	shard := t.shardOf(id)
+	if shard < 0 || shard >= len(t.routes) {
+		return 0, fmt.Errorf("Config.ShardOf(%.40q) of sharding %q is %d: want 0 to %d", id, t.name, shard, len(t.routes)-1)
+	}
+	return uint32(shard), nil
+}
+
+// Send sends a message on its way to its entity. It is safe for concurrent use and doesn't block.
+func (t *Table) Send(m Message) error {
+	shard, err := t.ShardOf(m.ID)
+	var none *record
+	return t.deliverTo(shard, err, m, &none)
+}
+
+// deliverTo is Send for a caller that has the result of ShardOf, and caches the entity's record.
+func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error {
+	if err != nil {
+		t.sys.Drop(t.recipient(m.ID), m.Msg, m.From, actor.DropRefused)
+		return err
+	}
+	r := &t.routes[shard]
+	r.mu.Lock()
+	switch {
+	case r.closed:
+		r.mu.Unlock()
+		return t.drop(m, actor.DropStopped)
+	case r.local != nil && !r.local.stopping && (r.open || m.hops > 0 && r.local.admitted):
+		// During a hand-off, the messages of this node already wait. Those that other
+		// nodes have sent before still belong to this owner.
+		if cached := *at; cached == nil || cached.removed || cached.home != &r.local.home {
+			*at = r.local.records.get(m.ID)
+		}
+		err := r.deliver(m, at)
+		r.mu.Unlock()
+		return err
+	case r.open && r.local == nil:
+		target := r.target
+		r.sending.RLock()
+		r.mu.Unlock()
+		defer r.sending.RUnlock()
+		return t.Forward(target, m)
+	}
+	if why := t.Excluded(); why != nil {
+		r.mu.Unlock()
+		return t.Refuse(m, why)
+	}
+	if !t.reserve(len(r.buffered)) {
+		r.mu.Unlock()
+		return t.drop(m, actor.DropBufferFull)
+	}
+	r.buffered = append(r.buffered, m)
+	first := len(r.buffered) == 1
+	if first {
+		r.since = t.sys.Clock().Now()
+	}
+	r.mu.Unlock()
+	if first {
+		t.region.WantHome(shard)
+	}
+	return nil
+}
+
+// deliver passes a message to the hosted shard. The caller holds the lock.
+func (r *route) deliver(m Message, at **record) error {
+	err := r.local.deliver(m, at)
+	if err == nil {
+		r.delivered++
+	}
+	return err
+}
+
+// Forward sends a message to the inbox of another node.
+func (t *Table) Forward(inbox actor.PID, m Message) error {
+	if m.hops >= hopsMax {
+		return t.drop(m, actor.DropUnreachable)
+	}
+	msg, trace := wire.Untrace(m.Msg)
+	return inbox.TellFrom(actor.WithTrace(Envelope{ID: m.ID, Hops: m.hops + 1, Msg: msg}, actor.Trace(trace)), m.From)
+}
+
+// Excluded returns why this node takes no part in the sharding; nil if it does.
+func (t *Table) Excluded() error {
+	if why := t.excluded.Load(); why != nil {
+		return *why
+	}
+	return nil
+}

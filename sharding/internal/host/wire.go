@@ -1,0 +1,76 @@
+package host
+
+import (
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Messages that travel between nodes. Package sharding registers them.
+type (
+	// Envelope is a user's message on its way to the node that hosts the entity. Its
+	// sender is the sender of the user's message.
+	Envelope struct {
+		ID   string
+		Hops uint8
+		Msg  any
+	}
+	// Wake starts an entity without a message for it. Its sender gets a Woken when the
+	// entity runs.
+	Wake struct{}
+	// Woken answers a Wake.
+	Woken struct{ ID string }
+	// Halt stops an entity for good; the messages that wait for it become dead letters.
+	Halt struct{}
+	// Halted answers a Halt once the entity no longer runs.
+	Halted struct{ ID string }
+)
+
+// AppendWire appends the entity's id, the hops, and the message with its type name.
+func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+	b = append(wire.AppendString(b, e.ID), e.Hops)
+	return s.Registry.Append(s, b, e.Msg)
+}
+
+// DecodeWire reverses AppendWire.
+func (e *Envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
+	r := wire.NewReader(b)
+	e.ID, e.Hops = r.String(), r.Byte()
+	if r.Err() == nil && (e.ID == "" || e.Hops == 0) {
+		r.Fail("entity %q over %d hops", e.ID, e.Hops)
+	}
+	if err := r.Err(); err != nil {
+		return err
+	}
+	e.Msg, _, err = s.Registry.Read(s, r.Rest())
+	return err
+}
+
+// AppendWire appends nothing.
+func (Wake) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
+
+// DecodeWire reads nothing.
+func (*Wake) DecodeWire(codec.Scope, []byte) error { return nil }
+
+// AppendWire appends the id.
+func (w Woken) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return wire.AppendString(b, w.ID), nil
+}
+
+// DecodeWire reverses AppendWire.
+func (w *Woken) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	w.ID = r.String()
+	return r.Err()
+}
+
+// AppendWire appends nothing.
+func (Halt) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
+
+// DecodeWire reads nothing.
+func (*Halt) DecodeWire(codec.Scope, []byte) error { return nil }
+
+// AppendWire appends the id.
+func (h Halted) AppendWire(s codec.Scope, b []byte) ([]byte, error) { return Woken(h).AppendWire(s, b) }
+
+// DecodeWire reverses AppendWire.
+func (h *Halted) DecodeWire(s codec.Scope, b []byte) error { return (*Woken)(h).DecodeWire(s, b) }

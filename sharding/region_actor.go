@@ -1,0 +1,150 @@
+package sharding
+
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/sharding/internal/core"
+)
+
+// PreStart subscribes to the membership.
+func (r *region) PreStart(ctx *actor.Context) error {
+	// If this actor has failed, its shards have stopped with it. The coordinator learns
+	// that from the next registration.
+	if l := r.shardLeases; l != nil {
+		l.asking = false
+		if !l.failed.IsZero() {
+			r.askStore(ctx)
+		}
+	}
+	for _, h := range r.core.Hosted() {
+		r.releaseShard(ctx, h.Shard)
+	}
+	r.cluster.Subscribe(ctx.Self())
+	ctx.Every(tickEvery, tick{})
+	r.carryOut(ctx)
+	return nil
+}
+
+// PostStop drops the messages that still wait, if the system is stopping, and ends all
+// waits for a hand-over.
+func (r *region) PostStop(ctx *actor.Context) {
+	r.host.RegionStopped(ctx)
+	r.left()
+	for _, g := range r.drains {
+		g.Open()
+	}
+	r.drains = nil
+}
+
+// Receive handles the protocol, changes of the membership, and requests of this node.
+func (r *region) Receive(ctx *actor.Context) {
+	now := ctx.Now()
+	switch m := ctx.Message().(type) {
+	case cluster.Change:
+		r.members(ctx, m.View)
+	case tick:
+		r.core.Tick(now)
+		r.tendLeases(ctx)
+	case leaseLost:
+		r.leaseLost(ctx, m)
+	case askStore:
+		if m.again || r.shardLeases.failed.IsZero() { // else it is being asked already, however many shards complain
+			r.askStore(ctx)
+		}
+	case wantShard:
+		if r.host.Wanted(m.shard) {
+			r.core.Want(now, m.shard)
+		}
+	case core.Register, core.GetHomes, core.Started, core.Stopped, core.Kept, core.Held:
+		r.toCoordinator(ctx)
+	case core.Retired:
+		r.retire(m.From)
+		r.toCoordinator(ctx)
+	case core.Query, core.Registered, core.Refused, core.Homes, core.HostShard, core.BeginHandOff, core.HandOff, core.LastSent, core.Released:
+		r.core.Receive(now, m)
+	case actor.Terminated:
+		if g, took, ok := r.host.ShardTerminated(ctx, m.Ref); ok {
+			r.sys.Publish(ShardStopped{Sharding: r.name, Shard: int(g.Shard), Epoch: g.Epoch, After: took})
+			r.releaseShard(ctx, g.Shard)
+		}
+	case shardStuck:
+		r.core.ShardStuck(m.shard)
+	case drain:
+		if m.on {
+			r.drains = append(r.drains, m.done)
+		}
+		r.drained = m.on
+		r.drain(ctx)
+	case leaveNow:
+		r.leaving = append(r.leaving, m)
+		ctx.AfterKey(leaveLate{}, r.leaveMax, leaveLate{})
+		r.core.Leave(now)
+	case leaveLate:
+		r.core.Force()
+		ctx.After(r.leaveMax/20, leaveOver{})
+	case leaveOver:
+		for _, l := range r.leaving {
+			l.done.Open() // the waiting engine then finds what hasn't stopped
+		}
+	case scale, getScale:
+		r.scale.receive(ctx)
+	case getCounts:
+		ctx.Reply(r.counts())
+	case getAllocation, moveShard:
+		r.askCoordinator(ctx)
+	default:
+		ctx.Unhandled()
+	}
+	r.carryOut(ctx)
+}
+
+// toCoordinator forwards a message to the coordinator on this node. If there is none, the
+// message is ignored: regions repeat what isn't answered.
+func (r *region) toCoordinator(ctx *actor.Context) {
+	if c := r.coordinator.Load(); c != nil {
+		ctx.Forward(*c)
+	}
+}
+
+// members takes the current members and passes them to the coordinator.
+func (r *region) members(ctx *actor.Context, now membership.View) {
+	next := roster.New(r.config.Role, r.self)
+	if old := r.view.Load(); old != nil {
+		next = old.roster.Clone()
+	}
+	next.Update(ctx.Now(), now.Members())
+	v := &view{roster: next}
+	for _, m := range now.Unreachable() {
+		v.unreachable = append(v.unreachable, m.Node)
+	}
+	r.view.Store(v)
+	r.core.Members(ctx.Now(), next)
+	if c := r.coordinator.Load(); c != nil && now.SelfMember().Status != membership.Exiting { // then it is about to stop
+		ctx.Tell(*c, v)
+	}
+	r.tendLeases(ctx)
+}
+
+// askCoordinator passes a question to the coordinator, or fails if there is none on this
+// node.
+func (r *region) askCoordinator(ctx *actor.Context) {
+	if r.coordinator.Load() == nil {
+		ctx.Reply(actor.Failure{Err: fmt.Errorf("sharding %q: the coordinator is not on this node any more: %w", r.name, actor.ErrStopped)})
+		return
+	}
+	r.toCoordinator(ctx)
+}
+
+// counts returns the hosted shards with their numbers of entities.
+func (r *region) counts() (c counts) {
+	for shard := range uint32(r.config.Shards) {
+		if route := r.host.Route(shard); route.Hosted {
+			c.Shards, c.Entities = append(c.Shards, shard), append(c.Entities, uint32(route.Entities))
+		}
+	}
+	return c
+}

@@ -1,0 +1,145 @@
+package sharding
+
+import (
+	"context"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// tendLeases gets a lease if this node may host shards or the coordinator and has none, and
+// reads those of the others when that is due.
+func (r *region) tendLeases(ctx *actor.Context) {
+	l := r.leases
+	if l == nil || l.busy.Load() || l.ended.Load() || ctx.Now().Before(l.nextAt) {
+		return
+	}
+	v := r.view.Load()
+	if v == nil {
+		return
+	}
+	if self, ok := v.roster.Host(r.self); !ok || self.Status == membership.Down {
+		return
+	}
+	if s := l.mine.Load(); s == nil {
+		r.acquireLease(ctx)
+	} else if r.readsLeases(v) {
+		r.readLeases(ctx, s)
+	}
+}
+
+// readsLeases reports whether this node runs the coordinator or would run the next one, which
+// then knows already since when the leases of the dead haven't been renewed.
+func (r *region) readsLeases(v *view) bool {
+	older := 0
+	for _, h := range v.roster.Hosts() {
+		if h.Node == r.self {
+			break
+		}
+		if h.Status != membership.Down {
+			older++
+		}
+	}
+	return older < 2 || r.coordinator.Load() != nil
+}
+
+func (r *region) acquireLease(ctx *actor.Context) {
+	l, region, next := r.leases, r.region, r.leases.sessions+1
+	l.busy.Store(true)
+	actor.Go(ctx, func(ctx context.Context) (*lease.Lease, error) {
+		return l.acquire(ctx, func(why error) { region.Tell(leaseLost{next, why}) })
+	}, func(got *lease.Lease, err error) {
+		if err == nil {
+			_, held := got.Check()
+			if !held {
+				return // it was lost at once: try again
+			}
+			l.sessions = next
+			l.mine.Store(&session{next, got})
+			r.core.Lease(ctx.Now(), next)
+			r.carryOut(ctx)
+			return
+		}
+		l.nextAt = ctx.Now().Add(r.config.RetryEvery)
+		ctx.Log().Info().Str("sharding", r.name).Err(err).Msg("this node has no lease yet, and hosts no shards")
+	})
+}
+
+func (r *region) readLeases(ctx *actor.Context, s *session) {
+	l, begun := r.leases, ctx.Now()
+	l.busy.Store(true)
+	l.nextAt = begun.Add(s.lease.RenewEvery)
+	actor.Go(ctx, l.read, func(owners []string, err error) {
+		if c := r.coordinator.Load(); c != nil && err == nil {
+			ctx.Tell(*c, leaseOwners{s.number, begun, owners})
+		}
+	})
+}
+
+// leaseLost stops all shards at once, because they may soon start elsewhere.
+func (r *region) leaseLost(ctx *actor.Context, m leaseLost) {
+	if s := r.leases.mine.Load(); s == nil || s.number != m.session {
+		return
+	}
+	r.leases.mine.Store(nil)
+	ctx.Log().Warn().Str("sharding", r.name).Err(m.why).Msg("this node has lost its lease, and stops its shards")
+	r.core.Lease(ctx.Now(), 0)
+}
+
+// releaseShard ends the hosting of a shard that has stopped, once its lease is given back.
+func (r *region) releaseShard(ctx *actor.Context, shard uint32) {
+	var own *lease.Lease
+	if r.shardLeases != nil {
+		own = r.shardLeases.made[shard]
+	}
+	if own == nil {
+		r.stopped(ctx, shard)
+		return
+	}
+	_, held := own.Check()
+	actor.Go(ctx, func(ctx context.Context) (struct{}, error) {
+		return struct{}{}, own.Release(ctx)
+	}, func(_ struct{}, err error) {
+		if err != nil && held {
+			ctx.Log().Info().Str("sharding", r.name).Uint32("shard", shard).Err(err).Msg("the lease of the shard could not be given back; its next host waits for the TTL")
+		}
+		r.stopped(ctx, shard)
+		r.carryOut(ctx)
+	})
+}
+
+// askStore finds out whether this node reaches the store of leases. If it doesn't for so long that
+// leases have missed several renewals, the node gives up its shards: other nodes may reach the store.
+func (r *region) askStore(ctx *actor.Context) {
+	l := r.shardLeases
+	if l.asking {
+		return
+	}
+	l.asking = true
+	actor.Go(ctx, func(ctx context.Context) (lease.Record, error) {
+		return l.store.Get(ctx, l.nameOf(0))
+	}, func(_ lease.Record, err error) {
+		l.asking = false
+		switch {
+		case err == nil:
+			l.failed = time.Time{}
+		case l.failed.IsZero():
+			l.failed = ctx.Now()
+		}
+		if away := err != nil && ctx.Now().Sub(l.failed) >= l.patience(); l.away != away {
+			l.away = away
+			r.drain(ctx)
+			if away {
+				ctx.Log().Warn().Str("sharding", r.name).Err(err).Msg("this node doesn't reach the store of leases, and gives up its shards")
+			} else {
+				ctx.Log().Info().Str("sharding", r.name).Msg("this node reaches the store of leases, and hosts shards again")
+			}
+		}
+		if err != nil {
+			ctx.After(r.config.RetryEvery, askStore{again: true})
+		}
+		r.carryOut(ctx)
+	})
+}

@@ -1,0 +1,49 @@
+package sharding
+
+import (
+	"context"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/started"
+)
+
+// Region is one type of entities as seen by a node, whatever the type of their messages.
+// Every [Sharding] is one.
+//
+// Region is for Troupe's own package management. It keeps working and gets no further methods;
+// programs use [Sharding].
+type Region interface {
+	// Name returns the type of the entities; see [Sharding.Name].
+	Name() string
+	// Config returns the settings in force; see [Sharding.Config].
+	Config() Config[any]
+	// Stats returns the figures of this node; see [Sharding.Stats].
+	Stats() Stats
+	// Shards returns the shards on this node; see [Sharding.Shards].
+	Shards() []ShardState
+	// Coordinator returns the coordinator's node; see [Sharding.Coordinator].
+	Coordinator() (node membership.Node, registered bool)
+	// Locate returns where an entity is; see [Sharding.Locate].
+	Locate(id string) Place
+	// State asks the whole cluster; see [Sharding.State].
+	State(ctx context.Context) (State, error)
+	// Drain moves all shards away from this node; see [Sharding.Drain].
+	Drain(ctx context.Context) error
+	// Resume lets this node host shards again; see [Sharding.Resume].
+	Resume()
+	// Move moves a shard to another node; see [Sharding.Move].
+	Move(ctx context.Context, shard int, to membership.Node) error
+	// VerifyRemembered compares the store of remembered entities with those that run, and
+	// rebuilds it; see [Sharding.VerifyRemembered].
+	VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error)
+}
+
+// Regions returns all types of entities that were started on a system, sorted by name.
+func Regions(sys *actor.System) []Region {
+	var all []Region
+	for _, e := range started.All[*engine](sys) {
+		all = append(all, &Sharding[any]{engine: e})
+	}
+	return all
+}

@@ -1,0 +1,127 @@
+package sharding
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/singleton"
+)
+
+// Start starts sharding on this node: the node hosts entities if it has the role, and can
+// in any case send to all of them. Start doesn't block; messages wait until their shards
+// have homes. A second call with the same config returns the same Sharding.
+//
+// Start fails if the config is out of range, or if sharding of this name has been started
+// with another config; nothing is left running then. Sharding ends with the system, after
+// handing over its shards.
+func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
+	fail := func(err error) (*Sharding[M], error) {
+		return nil, fmt.Errorf("start sharding %q: %w", cfg.Name, err)
+	}
+	cfg = cfg.withFallbacks()
+	if err := cfg.Validate(); err != nil {
+		return fail(err)
+	}
+	if err := checkMessages[M](cl.System().Registry()); err != nil {
+		return fail(err)
+	}
+	types, err := registryOf(cl.System())
+	if err != nil {
+		return fail(err)
+	}
+	e, err := types.Start(cfg.Name, settingsOf(cfg), func() (*engine, error) {
+		if cfg.RemovalMargin, err = cl.RemovalMargin(cfg.RemovalMargin); err != nil {
+			return nil, err
+		}
+		if cfg.HandOffTimeout, err = cfg.handOff(cl.System().PhaseTimeout(actor.PhaseClusterShardingRegion)); err != nil {
+			return nil, err
+		}
+		e := newEngine(cl, cfg)
+		return e, e.start(cfg.declaration(cfg.RemovalMargin))
+	})
+	if err != nil {
+		return fail(err)
+	}
+	return &Sharding[M]{engine: e}, nil
+}
+
+// declaration returns what nodes compare. Its texts are a wire format.
+func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
+	return cluster.Declaration{
+		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
+		Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(c.shards())}},
+		Should: []membership.Setting{
+			{Key: "RemovalMargin", Value: margin.String()}, {Key: "HandOffTimeout", Value: c.HandOffTimeout.String()},
+			{Key: "Leases", Value: strconv.FormatBool(c.Leases != nil)}, {Key: "LeasePerShard", Value: strconv.FormatBool(c.LeasePerShard)},
+		},
+	}
+}
+
+// start spawns the region and the coordinator's singleton. If it fails, nothing is left
+// running.
+func (e *engine) start(declaration cluster.Declaration) error {
+	r := e.newRegion()
+	if err := r.checkLeases(); err != nil {
+		return err
+	}
+	cancel, err := e.addStopTasks(r.leases)
+	if err != nil {
+		return err
+	}
+	region, err := e.sys.Internal().Spawn(actorName(e.name), func() actor.Actor { return r })
+	if err == nil {
+		// Proxies start it too: a proxy may have the role and be the oldest node.
+		_, err = singleton.Start(e.cluster, singleton.Config[any]{
+			Name: actorName(e.name), Role: e.config.Role, RemovalMargin: r.coordinatorMargin(), RetryEvery: min(e.config.RetryEvery, time.Second),
+			NewWithEpoch: func(term actor.Epoch) actor.Receiver[any] {
+				return &coordinator{node: e.node, coordination: r.coordination, leases: r.leases, term: term}
+			},
+		})
+	}
+	if err == nil {
+		err = e.cluster.Declare(declaration)
+	}
+	if err == nil {
+		e.cluster.ReadyWhen("sharding "+e.name, e.ready)
+		e.cluster.Audit().Add("sharding "+e.name, e.claims)
+	}
+	if err != nil {
+		cancel()
+		if !region.IsZero() {
+			ctx, cancel := context.WithCancel(context.Background())
+			defer cancel()
+			defer e.sys.Clock().AfterFunc(abortStartMax, cancel).Stop()
+			_ = actor.GracefulStop(ctx, region) // frees the name for another attempt
+		}
+	}
+	return err
+}
+
+// checkLeases reports whether the name of the sharding is fit for the names of leases.
+func (r *region) checkLeases() error {
+	switch {
+	case r.leases != nil:
+		return lease.ValidName(r.leases.nameOf(0))
+	case r.shardLeases != nil:
+		return lease.ValidName(r.shardLeases.nameOf(uint32(r.config.Shards - 1)))
+	}
+	return nil
+}
+
+// coordinatorMargin returns the removal margin of the coordinator. With leases, a second one does
+// no harm, so none is needed.
+func (r *region) coordinatorMargin() time.Duration {
+	if r.leases != nil {
+		return -1
+	}
+	return r.config.RemovalMargin
+}
+
+// abortStartMax is how long a failed start waits for its region to stop.
+const abortStartMax = 5 * time.Second
