@@ -95,7 +95,7 @@ func (s *Store) unfinished(ctx context.Context, after string, most int) (ids []s
 	if err := s.begin(ctx); err != nil {
 		return nil, "", err
 	}
-	rows, err := s.readers.QueryContext(ctx, unfinishedSQL, after, most)
+	rows, err := s.readers.query(ctx, unfinishedSQL, after, most)
 	if err != nil {
 		return nil, "", s.readError(ctx, err)
 	}

@@ -41,6 +41,7 @@
 // releases keep working with the file until [Store.Finalize] is called. The table journal has the
 // file's random id and its owner.
 //
-// Read store.go, writer.go, transaction.go, delete.go, import.go, bulk.go, read.go, query.go, history.go, row.go, open.go, migrate.go,
+// Read store.go, writer.go, transaction.go, delete.go, import.go, bulk.go, readers.go, read.go,
+// query.go, history.go, row.go, open.go, migrate.go,
 // place.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, errors.go.
 package sqlite

@@ -23,7 +23,7 @@ func (s *Store) PendingContractions(ctx context.Context) ([]string, error) {
 	var st migration.State
 	err := s.begin(ctx)
 	if err == nil {
-		st, err = s.migrator.state(ctx, s.readers)
+		st, err = s.migrator.state(ctx, s.readers.db)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("pending contractions: %w", explain(s.path, err))

@@ -76,17 +76,6 @@ func openWriter(path string, cfg Config) (*sql.DB, error) {
 	return db, nil
 }
 
-func openReaders(path string, cfg Config) (*sql.DB, error) {
-	busy := fmt.Sprintf("busy_timeout(%d)", cfg.busyTimeout().Milliseconds())
-	db, err := sql.Open("sqlite", dsn(path, busy, "query_only(1)"))
-	if err != nil {
-		return nil, err
-	}
-	db.SetMaxOpenConns(cfg.readers() + 1) // one more for the anchor
-	db.SetMaxIdleConns(cfg.readers())
-	return db, nil
-}
-
 // patiently repeats f while another connection has the file locked, for at most limit. It
 // stops sooner if keepOn, which may be nil, returns false.
 func patiently(limit time.Duration, keepOn func() bool, f func() error) error {

@@ -33,7 +33,7 @@ const (
 	// Tags that aren't JSON select their event, so that the reader learns of the damage.
 	matchesSQL = `SELECT position, id, seq, epoch, name, payload, at, tags, crc FROM %s WHERE ` + ofIDsSQL + `
 	AND (?7 = '' OR tags IS NOT NULL AND CASE WHEN json_valid(tags) THEN EXISTS (SELECT 1 FROM json_each(tags) WHERE value = ?7) ELSE 1 END)
-	AND (?9 IS NULL OR at >= ?9) AND %s LIMIT ?8`
+	AND (?9 IS NULL OR at >= ?9) AND %s LIMIT CAST(?8 AS INTEGER)`
 	// The events of one id are found by their numbers, and the first of them by a binary search.
 	searchSQL = `WITH RECURSIVE one(key) AS (SELECT key FROM head WHERE id = ?3), search(low, high) AS (
 	SELECT 0, coalesce((SELECT max(seq) FROM event WHERE head = (SELECT key FROM one)), 0)
@@ -41,7 +41,7 @@ const (
 	middleSQL  = `high - (high - low) / 2`
 	unreadSQL  = `(SELECT position > ?1 FROM event WHERE head = (SELECT key FROM one) AND seq <= ` + middleSQL + ` ORDER BY seq DESC LIMIT 1)`
 	deletedSQL = `SELECT position, id, seq FROM deletion WHERE position > ?1 AND position <= ?2 AND (?3 = '' OR id = ?3) AND ` + ofIDsSQL + `
-	AND (?7 = '' OR tagged) AND NOT superseded ORDER BY position LIMIT ?8`
+	AND (?7 = '' OR tagged) AND NOT superseded ORDER BY position LIMIT CAST(?8 AS INTEGER)`
 )
 
 var (
@@ -70,7 +70,7 @@ func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (bool, erro
 	}
 	var issued uint64
 	// The statement is too short to interrupt, and a context that can end costs two goroutines.
-	err := s.readers.QueryRowContext(context.WithoutCancel(ctx), issuedSQL).Scan(&issued)
+	err := s.readers.queryRow(context.WithoutCancel(ctx), issuedSQL).Scan(&issued)
 	return err == nil && issued == after.Commit, s.readError(ctx, err)
 }
 
@@ -81,7 +81,7 @@ func (s *Store) survey(ctx context.Context, _ persistence.Filter, after persiste
 	}
 	var issued uint64
 	var common, end sql.Null[uint64]
-	err := s.readers.QueryRowContext(ctx, rangeSQL, int64(min(after.Commit, math.MaxInt64)), window).Scan(&issued, &common, &end)
+	err := s.readers.queryRow(ctx, rangeSQL, int64(min(after.Commit, math.MaxInt64)), window).Scan(&issued, &common, &end)
 	switch {
 	case err != nil:
 		return paging.Range{}, s.readError(ctx, err)
@@ -131,7 +131,7 @@ func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end pers
 
 // eachRow scans each row of a query and calls row, until that returns false.
 func (s *Store) eachRow(ctx context.Context, query string, args, into []any, row func() bool) error {
-	rows, err := s.readers.QueryContext(ctx, query, args...)
+	rows, err := s.readers.query(ctx, query, args...)
 	if err != nil {
 		return s.readError(ctx, err)
 	}
@@ -149,7 +149,7 @@ func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (o persiste
 		err = s.begin(ctx)
 	}
 	if err == nil {
-		err = s.readers.QueryRowContext(ctx, "SELECT position FROM event WHERE head = (SELECT key FROM head WHERE id = ?) AND seq = ?",
+		err = s.readers.queryRow(ctx, "SELECT position FROM event WHERE head = (SELECT key FROM head WHERE id = ?) AND seq = ?",
 			id, bounded(seq)).Scan(&o.Commit)
 	}
 	if errors.Is(err, sql.ErrNoRows) {

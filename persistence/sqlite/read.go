@@ -16,7 +16,7 @@ import (
 // returns a head without events in the range as one row of NULLs.
 const pageSQL = `SELECT h.highest, h.deleted_to, e.seq, e.epoch, e.name, e.payload, e.at, e.tags, e.crc
 FROM head h LEFT JOIN event e ON e.head = h.key AND e.seq BETWEEN max(?, h.deleted_to + 1) AND ?
-WHERE h.id = ? ORDER BY e.seq LIMIT ?`
+WHERE h.id = ? ORDER BY e.seq LIMIT CAST(? AS INTEGER)`
 
 // Replay implements [persistence.EventReader].
 func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
@@ -32,7 +32,7 @@ func (s *Store) page(ctx context.Context, id string, from, to uint64, most int) 
 	if err := s.begin(ctx); err != nil {
 		return paging.Page{}, err
 	}
-	rows, err := s.readers.QueryContext(ctx, pageSQL, bounded(from), bounded(to), id, most)
+	rows, err := s.readers.query(ctx, pageSQL, bounded(from), bounded(to), id, most)
 	if err != nil {
 		return paging.Page{}, s.readError(ctx, err)
 	}
@@ -78,7 +78,7 @@ func (s *Store) highest(ctx context.Context, id string) (uint64, error) {
 		return 0, err
 	}
 	var highest uint64
-	err := s.readers.QueryRowContext(ctx, "SELECT highest FROM head WHERE id = ?", id).Scan(&highest)
+	err := s.readers.queryRow(ctx, "SELECT highest FROM head WHERE id = ?", id).Scan(&highest)
 	if errors.Is(err, sql.ErrNoRows) {
 		return 0, nil
 	}
@@ -99,7 +99,7 @@ func (s *Store) ids(ctx context.Context, prefix, after string, limit int) (ids [
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
-	rows, err := s.readers.QueryContext(ctx, "SELECT id FROM head WHERE id >= ? AND id > ? AND highest > 0 ORDER BY id LIMIT ?", prefix, after, max(limit, 0))
+	rows, err := s.readers.query(ctx, "SELECT id FROM head WHERE id >= ? AND id > ? AND highest > 0 ORDER BY id LIMIT ?", prefix, after, max(limit, 0))
 	if err != nil {
 		return nil, s.readError(ctx, err)
 	}
@@ -133,7 +133,7 @@ func (s *Store) loadSnapshot(ctx context.Context, id string, toSeq uint64) (snap
 	if err := s.begin(ctx); err != nil {
 		return snap, err
 	}
-	rows, err := s.readers.QueryContext(ctx,
+	rows, err := s.readers.query(ctx,
 		`SELECT s.seq, s.epoch, s.name, s.payload, s.at, s.crc FROM snapshot s JOIN head h ON h.key = s.head
 		 WHERE h.id = ? AND s.seq <= ? ORDER BY s.seq DESC`, id, bounded(toSeq))
 	if err != nil {

@@ -34,7 +34,7 @@ func (s *Store) ReadHead(ctx context.Context, id string) (h persistence.Head, er
 	}
 	var fence []byte
 	if err == nil {
-		err = s.readers.QueryRowContext(ctx, "SELECT highest, deleted_to, fence FROM head WHERE id = ?", id).Scan(&h.Highest, &h.DeletedTo, &fence)
+		err = s.readers.queryRow(ctx, "SELECT highest, deleted_to, fence FROM head WHERE id = ?", id).Scan(&h.Highest, &h.DeletedTo, &fence)
 	}
 	if errors.Is(err, sql.ErrNoRows) {
 		return persistence.Head{}, nil

@@ -22,7 +22,7 @@ type Store struct {
 	id      string
 	repairs bool // see Config.Repair
 	place   place
-	readers *sql.DB
+	readers *readers
 	anchor  *sql.Conn // a reader that stays open, so that SQLite keeps the log
 	writer  *writer
 	purger  *purge.Purger
@@ -98,11 +98,11 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 		return nil, errors.Join(err, db.Close())
 	}
 	s := &Store{path: path, id: known.id, repairs: cfg.Repair, readers: readers, migrator: m}
-	if s.anchor, err = anchor(ctx, readers, known.id); err == nil {
+	if s.anchor, err = anchor(ctx, readers.db, known.id); err == nil {
 		s.place, err = locate(path)
 	}
 	if err != nil {
-		return nil, errors.Join(explain("", err), readers.Close(), db.Close())
+		return nil, errors.Join(explain("", err), readers.close(), db.Close())
 	}
 	s.writer = startWriter(path, cfg, db, known.id, s.place)
 	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
@@ -139,7 +139,7 @@ func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 		return 0, err
 	}
 	var fence []byte // epochs compare like their bytes
-	if err := s.readers.QueryRowContext(ctx, "SELECT max(fence) FROM head").Scan(&fence); err != nil {
+	if err := s.readers.queryRow(ctx, "SELECT max(fence) FROM head").Scan(&fence); err != nil {
 		return 0, s.readError(ctx, err)
 	}
 	if fence == nil {
@@ -157,7 +157,7 @@ func (s *Store) Close() error {
 	}
 	s.purger.Close()
 	// The writer's connection must be closed last: it empties the log file.
-	err := errors.Join(s.anchor.Close(), s.readers.Close(), s.writer.close())
+	err := errors.Join(s.anchor.Close(), s.readers.close(), s.writer.close())
 	if err != nil {
 		return fmt.Errorf("close journal %s: %w", s.path, err)
 	}

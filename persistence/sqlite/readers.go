@@ -1,0 +1,71 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"fmt"
+	"sync"
+)
+
+// readers is the pool of connections that read. Each connection prepares a query once, because parsing
+// and planning a query takes as long as reading a few hundred events.
+//
+// SQLite plans a query again whenever a bare parameter of LIMIT is bound, so queries cast that parameter.
+type readers struct {
+	db *sql.DB
+
+	mu       sync.Mutex
+	prepared map[string]*sql.Stmt // by text; all texts are constants of this package
+}
+
+func openReaders(path string, cfg Config) (*readers, error) {
+	busy := fmt.Sprintf("busy_timeout(%d)", cfg.busyTimeout().Milliseconds())
+	db, err := sql.Open("sqlite", dsn(path, busy, "query_only(1)"))
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(cfg.readers() + 1) // one more for the anchor
+	db.SetMaxIdleConns(cfg.readers())
+	return &readers{db: db, prepared: map[string]*sql.Stmt{}}, nil
+}
+
+// query runs a query that returns rows.
+func (r *readers) query(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
+	stmt, err := r.prepare(ctx, text)
+	if err != nil {
+		return nil, err
+	}
+	return stmt.QueryContext(ctx, args...)
+}
+
+// queryRow runs a query that returns at most one row.
+func (r *readers) queryRow(ctx context.Context, text string, args ...any) *sql.Row {
+	stmt, err := r.prepare(ctx, text)
+	if err != nil { // only database/sql can put an error into a Row
+		return r.db.QueryRowContext(ctx, text, args...)
+	}
+	return stmt.QueryRowContext(ctx, args...)
+}
+
+func (r *readers) prepare(ctx context.Context, text string) (*sql.Stmt, error) {
+	r.mu.Lock()
+	stmt := r.prepared[text]
+	r.mu.Unlock()
+	if stmt != nil {
+		return stmt, nil
+	}
+	stmt, err := r.db.PrepareContext(ctx, text) // may wait for a connection, so the lock isn't held
+	if err != nil {
+		return nil, err
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if first := r.prepared[text]; first != nil {
+		return first, stmt.Close()
+	}
+	r.prepared[text] = stmt
+	return stmt, nil
+}
+
+// close closes the connections, and with them their statements.
+func (r *readers) close() error { return r.db.Close() }
