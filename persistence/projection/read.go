@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -144,6 +145,9 @@ func (r reader) peek(ctx context.Context, t *task) error {
 	return err
 }
 
+// A batch that has fewEvents is likely to fill up, and reserves memory for up to reserveMax events at once.
+const fewEvents, reserveMax = 32, 1024
+
 // add decodes an event and adds it.
 func (b *batch) add(r reader, e persistence.Envelope) error {
 	values, err := r.cfg.Adapters.Decode(r.sys.Scope(), e.Event)
@@ -152,6 +156,9 @@ func (b *batch) add(r reader, e persistence.Envelope) error {
 	}
 	if b.stored == 0 {
 		b.first = e.Time
+	}
+	if b.stored == fewEvents {
+		b.events = slices.Grow(b.events, max(min(r.most, reserveMax)-fewEvents, 0))
 	}
 	b.stored, b.last = b.stored+1, e
 	for _, value := range values {

@@ -15,6 +15,9 @@ import (
 // windowMax is the most events that a store inspects for one page.
 const windowMax = 16_384
 
+// fewEvents is the size from which a page is likely to fill up, so that its memory is allocated at once.
+const fewEvents = 32
+
 // Source is a store whose events can be read in the order of their offsets.
 type Source struct {
 	// Journal and Schema identify the store, see scan.Result.
@@ -62,6 +65,9 @@ func (p *EventPage) Add(at scan.Event, e persistence.Event, err error) bool {
 	if err != nil {
 		p.unreadable, p.err = at, err
 		return false
+	}
+	if len(p.events) == fewEvents {
+		p.events = slices.Grow(p.events, max(min(p.Most, EventsMax)-fewEvents, 0))
 	}
 	p.events = append(p.events, persistence.Envelope{Event: e, Offset: persistence.Offset(at.Offset)})
 	p.size += len(e.Payload)
