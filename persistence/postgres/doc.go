@@ -36,7 +36,7 @@
 // and reminder.SQL store what belongs to the events.
 //
 // Read store.go, connect.go, commit.go, upkeep.go, writer.go, append.go, claims.go, takeover.go,
-// transaction.go, delete.go, import.go, row.go, binary.go, read.go, query.go, history.go,
+// transaction.go, delete.go, import.go, row.go, binary.go, read.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,
 // health.go, config.go, database.go, errors.go.
 package postgres

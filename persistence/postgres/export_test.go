@@ -44,3 +44,16 @@ func freeze(t *testing.T, url string, timeout time.Duration, w *write) (goOn fun
 	require.NoError(t, tx.apply(w))
 	return func() error { return tx.commit(ctx, []*write{w}) }
 }
+
+// ForgetStatements makes the server forget what the idle reading connections have prepared, as a pooler
+// does that hands out another connection. It returns the number of those statements.
+func ForgetStatements(t *testing.T, s *Store) (forgotten int) {
+	t.Helper()
+	for _, conn := range s.readers.AcquireAllIdle(t.Context()) {
+		results, err := conn.Conn().PgConn().Exec(t.Context(), "SELECT name FROM pg_prepared_statements; DEALLOCATE ALL").ReadAll()
+		conn.Release()
+		require.NoError(t, err)
+		forgotten += len(results[0].Rows)
+	}
+	return forgotten
+}

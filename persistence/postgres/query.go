@@ -38,7 +38,11 @@ const (
 	beginReadSQL = `BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY`
 	// Without statistics, as after a restore, the planner would read and sort all remaining events for each page.
 	byIndexSQL = `SELECT set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
-		set_config('enable_sort', 'off', true), set_config('jit', 'off', true), set_config('max_parallel_workers_per_gather', '0', true)`
+		set_config('enable_sort', 'off', true), set_config('jit', 'off', true), set_config('max_parallel_workers_per_gather', '0', true),
+		set_config('plan_cache_mode', $1, true)`
+	// Planning takes longer than reading a page, and only the filter on one id changes the best plan.
+	genericPlan, customPlan = "force_generic_plan", "force_custom_plan"
+
 	historySQL = `SELECT lasting, common, pg_is_in_recovery() FROM @history($1)`
 
 	// In the following statements, $1 and $2 are the offset after which to read, and $3 to $7 the filter.
@@ -120,10 +124,9 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 	var lasting, standby bool
 	var common *int64
 	var held pgtype.Int8
-	look := func(ctx context.Context) error {
-		b := &pgx.Batch{}
+	queue := func(b *pgx.Batch) {
 		b.Queue(beginReadSQL)
-		b.Queue(byIndexSQL)
+		b.Queue(byIndexSQL, genericPlan)
 		b.Queue(s.sql(horizonSQL), s.sql("@event"))
 		b.Queue(s.sql(historySQL), position).QueryRow(func(row pgx.Row) error { return row.Scan(&lasting, &common, &standby) })
 		b.Queue(s.sql(rangeSQL), selection(f, after, window)...).
@@ -137,17 +140,16 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 			})
 		}
 		b.Queue("COMMIT")
-		return s.readers.SendBatch(ctx, b).Close()
 	}
 	err = s.read(ctx, func(ctx context.Context) error {
-		if err := look(ctx); err != nil || lasting || standby {
+		if err := sendPrepared(ctx, s.readers, queue); err != nil || lasting || standby {
 			return err
 		}
 		// On another server, the horizon may lie before stored events until an era has begun.
 		if err := s.readers.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return beginEra(ctx, conn.Conn(), s.cfg) }); err != nil {
 			return err
 		}
-		return look(ctx)
+		return sendPrepared(ctx, s.readers, queue)
 	})
 	switch {
 	case err != nil:
@@ -163,17 +165,16 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 
 // fetch is paging.Source.Fetch.
 func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *paging.EventPage) error {
-	query := eventsOfAllSQL
+	query, plan := eventsOfAllSQL, genericPlan
 	if f.ID != "" {
-		query = eventsOfOneSQL
+		query, plan = eventsOfOneSQL, customPlan
 	}
 	commit, index := signed(end.Commit), signed(end.Index)
-	return s.read(ctx, func(ctx context.Context) error {
+	standby := false // the connection may lead to another server than that of the survey
+	queue := func(b *pgx.Batch) {
 		page.Reset()
-		standby := false // the connection may lead to another server than that of the survey
-		b := &pgx.Batch{}
 		b.Queue(beginReadSQL)
-		b.Queue(byIndexSQL + ", pg_is_in_recovery()").QueryRow(func(row pgx.Row) error { return row.Scan(nil, nil, nil, nil, nil, &standby) })
+		b.Queue(byIndexSQL+", pg_is_in_recovery()", plan).QueryRow(func(row pgx.Row) error { return row.Scan(nil, nil, nil, nil, nil, nil, &standby) })
 		b.Queue(s.sql(query), selection(f, after, commit, index, encodeTime(page.Since), page.Most, page.Bytes)...).Query(func(rows pgx.Rows) error {
 			events := eventReader{types: rows.Conn().TypeMap()}
 			for room := true; room && rows.Next(); {
@@ -190,7 +191,9 @@ func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end pers
 			return nil
 		})
 		b.Queue("COMMIT")
-		if err := s.readers.SendBatch(ctx, b).Close(); err != nil || !standby {
+	}
+	return s.read(ctx, func(ctx context.Context) error {
+		if err := sendPrepared(ctx, s.readers, queue); err != nil || !standby {
 			return err
 		}
 		return errStandby

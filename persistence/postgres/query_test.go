@@ -94,3 +94,19 @@ func TestCommitsOfOthersAreAnnounced(t *testing.T) {
 	until(t, "the reader listens again", next)
 	require.Zero(t, toldElsewhere.Load())
 }
+
+func TestReadsContinueWhenTheServerForgetsPreparedStatements(t *testing.T) {
+	s := open(t, pgtest.Database(t), postgres.Config{Readers: 1})
+	require.NoError(t, s.Import(t.Context(), persistencetest.Events("a", owner, 1, 3)))
+	read := func() (n int) {
+		for _, err := range s.Events(t.Context(), persistence.Filter{}, persistence.Offset{}) {
+			require.NoError(t, err)
+			n++
+		}
+		return n
+	}
+	require.Equal(t, 3, read())
+	require.Positive(t, postgres.ForgetStatements(t, s))
+	require.Equal(t, 3, read())
+	require.Zero(t, postgres.ForgetStatements(t, s), "the connection prepares nothing any more")
+}
