@@ -98,7 +98,11 @@ func (s *Store) ReadHead(ctx context.Context, id string) (h persistence.Head, er
 	return h, nil
 }
 
-// SetHead implements [persistence.Repairer].
+// setHeadTimeout replaces Config.Timeout for the statements of SetHead, whose time grows with the number of events.
+const setHeadTimeout = time.Hour
+
+// SetHead implements [persistence.Repairer]. It is one transaction, so an interrupted repair changes nothing.
+// Config.Timeout limits its waits for connections and locks; the deletion may take up to an hour.
 func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) error {
 	err := persistence.CheckID(id)
 	switch {
@@ -108,7 +112,7 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 	case !s.cfg.Repair:
 		err = errNoRepair
 	default:
-		limited, cancel := context.WithTimeout(ctx, s.cfg.timeout())
+		limited, cancel := context.WithTimeout(ctx, setHeadTimeout)
 		defer cancel()
 		err = s.writing.AcquireFunc(limited, func(conn *pgxpool.Conn) error {
 			return commitFunc(limited, conn.Conn(), s.cfg, func(tx pgx.Tx) error { return s.setHead(limited, tx, id, h) })
@@ -127,11 +131,8 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 
 // setHead makes h the head of id, and deletes what is outside of it.
 func (s *Store) setHead(ctx context.Context, tx pgx.Tx, id string, h persistence.Head) error {
-	if _, err := tx.Exec(ctx, s.sql(lockEventsSQL)); err != nil {
-		return err
-	}
-	// The same as in a take-over, see settle.
-	for _, sql := range []string{"LOCK TABLE @head IN EXCLUSIVE MODE", dismissAllSQL} {
+	// The locks are those of a takeover, see checkOwner.
+	for _, sql := range []string{"SET LOCAL statement_timeout = 0", lockEventsSQL, "LOCK TABLE @head IN EXCLUSIVE MODE", dismissAllSQL} {
 		if _, err := tx.Exec(ctx, s.sql(sql)); err != nil {
 			return err
 		}

@@ -1,8 +1,11 @@
 package postgres_test
 
 import (
+	"errors"
 	"testing"
+	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
@@ -40,4 +43,22 @@ func TestAnImportIsAtomic(t *testing.T) {
 	require.ErrorIs(t, s.Import(ctx, events), persistence.ErrConflict)
 	require.NoError(t, s.Import(ctx, events[:2]), "the refused import has stored nothing")
 	require.NoError(t, s.Append(ctx, "a", owner, persistencetest.Events("a", owner, 3, 3)))
+}
+
+func TestATruncationMayTakeLongerThanTheTimeout(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	writing := open(t, url, postgres.Config{})
+	require.NoError(t, writing.Import(t.Context(), persistencetest.Events("a", owner, 1, 3)))
+	require.NoError(t, writing.Close())
+	conn, err := pgx.Connect(t.Context(), url)
+	require.NoError(t, err)
+	_, err = conn.Exec(t.Context(), `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(2.1); RETURN NULL; END';
+		CREATE TRIGGER slow AFTER DELETE ON troupe.event FOR EACH STATEMENT EXECUTE FUNCTION slow()`)
+	require.NoError(t, errors.Join(err, conn.Close(t.Context())))
+	s := open(t, url, postgres.Config{Repair: true, Timeout: 2 * time.Second})
+	require.NoError(t, s.SetHead(t.Context(), "a", persistence.Head{Highest: 1}))
+	highest, err := s.HighestSeq(t.Context(), "a")
+	require.NoError(t, err)
+	require.EqualValues(t, 1, highest)
 }
