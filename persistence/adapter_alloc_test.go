@@ -44,9 +44,9 @@ func TestARecoveryAllocatesForDecodingOnly(t *testing.T) {
 	other, err := NewAdapters(sys.Registry(), Drop("other"))
 	require.NoError(t, err)
 	for title, adapters := range map[string]*Adapters{"none": nil, "for other events": other} {
-		a := &sourced[int, tick, tick]{behaviour: counter{}}
+		a := &eventSourced[int, tick, tick]{behaviour: counter{}}
 		a.cfg = Config[int]{ID: "c", Journal: endless{event: Event{Name: name, Payload: payload}}, Adapters: adapters}
-		l := newLimit(t.Context(), sys.Clock(), time.Hour)
+		l := newIdleTimeout(t.Context(), sys.Clock(), time.Hour)
 		const events = 1000
 		got := testing.AllocsPerRun(10, func() {
 			var r recovered[int]

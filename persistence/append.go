@@ -10,7 +10,7 @@ import (
 
 // append appends events and calls then with the result on a turn of the actor. Messages wait
 // meanwhile.
-func (a *sourced[S, C, E]) append(ctx *actor.Context, events []Event, then func(error)) {
+func (a *eventSourced[S, C, E]) append(ctx *actor.Context, events []Event, then func(error)) {
 	sys := ctx.System()
 	ended := func(_ any, err error) {
 		if errors.Is(err, errSilent) {
@@ -38,8 +38,8 @@ func (a *sourced[S, C, E]) append(ctx *actor.Context, events []Event, then func(
 
 // wait appends events and blocks until they are stored, or the time for a write is over. It runs
 // outside the actor's turns.
-func (a *sourced[S, C, E]) wait(ctx context.Context, sys *actor.System, events []Event) (any, error) {
-	return attempt(ctx, sys, a.cfg.writeTimeout(), func(l *limit) (any, error) {
+func (a *eventSourced[S, C, E]) wait(ctx context.Context, sys *actor.System, events []Event) (any, error) {
+	return attempt(ctx, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) {
 		return nil, a.cfg.Journal.Append(l, a.cfg.ID, a.cfg.Epoch, events)
 	})
 }

@@ -50,10 +50,10 @@
 // [ReadJournal] reads the events of many ids in the order of their commits.
 // [Adapters.Decode] turns them into values, and [Follow] also yields those that are still to
 // come. [WithBreaker] puts a circuit breaker in front of a journal. Package persistence/repair
-// finds and mends damage in one, and copies it into another.
+// finds and repairs damage in one, and copies it into another.
 //
-// Reading order: behaviour.go, effect.go, command.go, config.go, sourced.go, append.go, state.go, erase.go, recover.go,
-// adapter.go, snapshotting.go, limit.go, permits.go; for stores event.go, head.go,
+// Reading order: behaviour.go, effect.go, deduplication.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
+// adapter.go, snapshotting.go, timeout.go, permits.go; for stores event.go, head.go,
 // journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go, stats.go,
 // errors.go, trace.go.
 package persistence

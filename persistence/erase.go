@@ -13,7 +13,7 @@ import (
 // store or the process failed in between, the next recovery finds it and deletes it.
 
 // erase deletes everything up to an event, and then carries out the rest of e.
-func (a *sourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uint64) {
+func (a *eventSourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uint64) {
 	a.erased, a.dropped, a.kept = to, to, nil
 	if to == 0 {
 		a.finish(ctx, e)
@@ -21,7 +21,7 @@ func (a *sourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uint64) 
 	}
 	sys := ctx.System()
 	actor.Await(ctx, func(c context.Context) (any, error) {
-		return attempt(c, sys, a.cfg.writeTimeout(), func(l *limit) (any, error) { return nil, a.eraseTo(l, to) })
+		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) { return nil, a.eraseTo(l, to) })
 	}, func(_ any, err error) {
 		if err != nil {
 			a.fail(ctx, "persist", fmt.Errorf("%w: the next recovery deletes the rest: %w", ErrInDoubt, err))
@@ -32,11 +32,11 @@ func (a *sourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uint64) 
 }
 
 // eraseTo deletes the events and snapshots up to an event.
-func (a *sourced[S, C, E]) eraseTo(l *limit, to uint64) error {
+func (a *eventSourced[S, C, E]) eraseTo(l *idleTimeout, to uint64) error {
 	if err := a.cfg.Journal.DeleteTo(l, a.cfg.ID, a.cfg.Epoch, to); err != nil || a.cfg.Snapshots == nil {
 		return err
 	}
-	l.move()
+	l.progress()
 	return a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, to)
 }
 
@@ -44,18 +44,18 @@ func (a *sourced[S, C, E]) eraseTo(l *limit, to uint64) error {
 var errErased = errors.New("the actor has deleted its data meanwhile")
 
 // eraseSnapshot deletes a snapshot that was still being saved when its data was deleted.
-func (a *sourced[S, C, E]) eraseSnapshot(ctx *actor.Context, seq uint64) {
+func (a *eventSourced[S, C, E]) eraseSnapshot(ctx *actor.Context, seq uint64) {
 	sys, to := ctx.System(), a.erased
 	actor.Go(ctx, func(c context.Context) (any, error) {
-		return attempt(c, sys, a.cfg.writeTimeout(), func(l *limit) (any, error) { return nil, a.eraseTo(l, to) })
+		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) { return nil, a.eraseTo(l, to) })
 	}, func(_ any, err error) { a.snapshotEnded(ctx, seq, errors.Join(errErased, err)) })
 }
 
 // reset makes r the state after the deletion with a number. What was read before should have been deleted. If a
 // state is stored whole, only the last one is read, so there may always be something left.
-func (a *sourced[S, C, E]) reset(r *recovered[S], deletion uint64) {
+func (a *eventSourced[S, C, E]) reset(r *recovered[S], deletion uint64) {
 	if r.seq > 0 || r.skipped > 0 { // a snapshot that can't be read is data, too
 		r.erase = deletion - 1
 	}
-	r.state, r.snapshot, r.window = a.firstState(), 0, newWindow(a.cfg.RememberCommands)
+	r.state, r.snapshot, r.window = a.firstState(), 0, newDedupWindow(a.cfg.RememberCommands)
 }

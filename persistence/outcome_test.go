@@ -13,7 +13,7 @@ import (
 func TestRememberedCommandsAsBytes(t *testing.T) {
 	o := outcome{id: CommandID{Key: "till", Number: 7}, answers: []answer{{"ok", []byte{1, 2}}}}
 	require.Equal(t, "0474696c6c0701026f6b020102", hex.EncodeToString(o.append(nil)))
-	w := newWindow(2)
+	w := newDedupWindow(2)
 	w.add(outcome{id: CommandID{Key: "forgotten"}})
 	w.add(outcome{id: CommandID{Key: "a"}})
 	w.add(o)
@@ -27,7 +27,7 @@ func TestRememberedCommandsAsBytes(t *testing.T) {
 }
 
 func FuzzRememberedCommands(f *testing.F) {
-	w := newWindow(2)
+	w := newDedupWindow(2)
 	w.add(outcome{id: CommandID{Key: "till", Number: 7}, answers: []answer{{"ok", []byte{1, 2}}}})
 	f.Add(w.wrap(Snapshot{Name: "purse", Payload: []byte{9, 9}}).Payload)
 	f.Fuzz(func(t *testing.T, b []byte) {

@@ -30,7 +30,7 @@ func TestPermitsAreGrantedInOrder(t *testing.T) {
 
 // An actor that stops while it waits for a permit returns it.
 func TestAPermitIsReturned(t *testing.T) {
-	a := sourced[int, int, int]{cfg: Config[int]{Permits: NewPermits(1)}}
+	a := eventSourced[int, int, int]{cfg: Config[int]{Permits: NewPermits(1)}}
 	stopped, cancel := context.WithCancel(t.Context())
 	cancel()
 	var err error

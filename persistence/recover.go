@@ -17,18 +17,18 @@ import (
 type recovered[S any] struct {
 	state    S
 	seq      uint64
-	snapshot uint64  // the snapshot's event number; 0 without one
-	skipped  int     // damaged snapshots that were passed over
-	unread   error   // why the newest intact snapshot can't be read
-	replayed uint64  // events read after the snapshot
-	window   *window // of remembered commands
-	evolving string  // the name of the stored event that Evolve is applied to
-	erase    uint64  // what is stored up to this event should have been deleted
+	snapshot uint64       // the snapshot's event number; 0 without one
+	skipped  int          // damaged snapshots that were passed over
+	unread   error        // why the newest intact snapshot can't be read
+	replayed uint64       // events read after the snapshot
+	window   *dedupWindow // of remembered commands
+	evolving string       // the name of the stored event that Evolve is applied to
+	erase    uint64       // what is stored up to this event should have been deleted
 }
 
 // recovery waits for a permit and then recovers on a goroutine of the executor. It is work
 // for actor.AwaitCall.
-func (a *sourced[S, C, E]) recovery(sys *actor.System) func(context.Context, func(recovered[S], error)) {
+func (a *eventSourced[S, C, E]) recovery(sys *actor.System) func(context.Context, func(recovered[S], error)) {
 	return func(c context.Context, done func(recovered[S], error)) {
 		began, all := sys.Clock().Now(), countsOf(sys)
 		permits, over := a.cfg.Permits, func() {}
@@ -52,12 +52,12 @@ func (a *sourced[S, C, E]) recovery(sys *actor.System) func(context.Context, fun
 // recover rebuilds the state, and returns the permit: it shuts out older owners, loads the
 // newest intact snapshot and replays the events after it. It runs outside the actor's turns,
 // which wait for it, and reads only those fields of the actor that never change.
-func (a *sourced[S, C, E]) recover(ctx context.Context, sys *actor.System, began time.Time, permits *Permits) (r recovered[S], err error) {
+func (a *eventSourced[S, C, E]) recover(ctx context.Context, sys *actor.System, began time.Time, permits *Permits) (r recovered[S], err error) {
 	defer permits.release()
 	if err := ctx.Err(); err != nil { // the actor stopped while this waited for its permit
 		return r, err
 	}
-	r, err = attempt(ctx, sys, a.cfg.recoveryTimeout(), func(l *limit) (recovered[S], error) { return a.rebuild(l, sys) })
+	r, err = attempt(ctx, sys, a.cfg.recoveryTimeout(), func(l *idleTimeout) (recovered[S], error) { return a.rebuild(l, sys) })
 	if err == nil {
 		all := countsOf(sys)
 		all.recoveries.Add(1)
@@ -67,13 +67,13 @@ func (a *sourced[S, C, E]) recover(ctx context.Context, sys *actor.System, began
 	return r, err
 }
 
-func (a *sourced[S, C, E]) rebuild(l *limit, sys *actor.System) (r recovered[S], err error) {
+func (a *eventSourced[S, C, E]) rebuild(l *idleTimeout, sys *actor.System) (r recovered[S], err error) {
 	highest := a.cfg.RecoverTo
 	if highest == 0 { // it will write
 		if highest, err = a.cfg.Journal.Claim(l, a.cfg.ID, a.cfg.Epoch); err != nil {
 			return r, err
 		}
-		l.move()
+		l.progress()
 	}
 	if a.cfg.SkipRecovery {
 		return recovered[S]{state: a.firstState(), seq: highest}, nil
@@ -81,23 +81,23 @@ func (a *sourced[S, C, E]) rebuild(l *limit, sys *actor.System) (r recovered[S],
 	if err := a.loadSnapshot(l, sys, highest, &r); err != nil {
 		return r, err
 	}
-	l.move()
+	l.progress()
 	if a.whole && highest > 0 {
 		r.seq = highest - 1 // the last state is enough
 	}
 	if err := a.replay(l, sys, highest, &r); err != nil || r.erase == 0 || a.cfg.RecoverTo > 0 {
 		return r, err
 	}
-	l.move()
+	l.progress()
 	return r, a.eraseTo(l, r.erase)
 }
 
 // firstState returns the state before the first event.
-func (a *sourced[S, C, E]) firstState() S { return initial.State[S](a.hooks) }
+func (a *eventSourced[S, C, E]) firstState() S { return initial.State[S](a.hooks) }
 
 // loadSnapshot puts the newest snapshot into r, or the initial state if there is none.
-func (a *sourced[S, C, E]) loadSnapshot(l *limit, sys *actor.System, highest uint64, r *recovered[S]) error {
-	r.state, r.window = a.firstState(), newWindow(a.cfg.RememberCommands)
+func (a *eventSourced[S, C, E]) loadSnapshot(l *idleTimeout, sys *actor.System, highest uint64, r *recovered[S]) error {
+	r.state, r.window = a.firstState(), newDedupWindow(a.cfg.RememberCommands)
 	if a.cfg.Snapshots == nil {
 		return nil
 	}
@@ -130,13 +130,13 @@ func (a *sourced[S, C, E]) loadSnapshot(l *limit, sys *actor.System, highest uin
 		r.unread = cmp.Or(r.unread, err)
 		r.skipped++
 		to = snap.Seq - 1
-		l.move()
+		l.progress()
 	}
 	return nil
 }
 
 // readSnapshot decodes the state in a snapshot, and the remembered commands.
-func (a *sourced[S, C, E]) readSnapshot(sys *actor.System, snap Snapshot) (state S, commands []outcome, err error) {
+func (a *eventSourced[S, C, E]) readSnapshot(sys *actor.System, snap Snapshot) (state S, commands []outcome, err error) {
 	if snap, commands, err = unwrap(snap); err != nil {
 		return state, nil, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
 	}
@@ -155,7 +155,7 @@ func (a *sourced[S, C, E]) readSnapshot(sys *actor.System, snap Snapshot) (state
 const tellEvery = 10 * time.Second
 
 // replay applies every event after r's snapshot, up to highest, to r.
-func (a *sourced[S, C, E]) replay(l *limit, sys *actor.System, highest uint64, r *recovered[S]) (err error) {
+func (a *eventSourced[S, C, E]) replay(l *idleTimeout, sys *actor.System, highest uint64, r *recovered[S]) (err error) {
 	if r.seq == highest {
 		return nil
 	}
@@ -166,7 +166,7 @@ func (a *sourced[S, C, E]) replay(l *limit, sys *actor.System, highest uint64, r
 		}
 	}()
 	var events []E // what a stored event means; reused for the next one
-	told := l.move()
+	told := l.progress()
 	for stored, err := range a.cfg.Journal.Replay(l, a.cfg.ID, r.seq+1, highest) {
 		if err != nil {
 			return err
@@ -195,7 +195,7 @@ func (a *sourced[S, C, E]) replay(l *limit, sys *actor.System, highest uint64, r
 		}
 		r.evolving, r.seq = "", stored.Seq
 		r.replayed++
-		if now := l.move(); now.Sub(told) >= tellEvery {
+		if now := l.progress(); now.Sub(told) >= tellEvery {
 			told = now
 			sys.Log().Info().Str("id", a.cfg.ID).Uint64("event", r.seq).Uint64("last", highest).Msg("still recovering")
 		}
@@ -220,7 +220,7 @@ func (r *recovered[S]) remember(stored Event) error {
 }
 
 // readEvents appends what a stored event means today to events.
-func (a *sourced[S, C, E]) readEvents(sys *actor.System, events []E, stored Event) ([]E, error) {
+func (a *eventSourced[S, C, E]) readEvents(sys *actor.System, events []E, stored Event) ([]E, error) {
 	adapters, scope := a.cfg.Adapters, sys.Scope()
 	if a.whole || !adapters.reads(stored.Name) {
 		value, err := adapters.decodeOne(scope, stored.Name, stored.Payload)
@@ -241,7 +241,7 @@ func (a *sourced[S, C, E]) readEvents(sys *actor.System, events []E, stored Even
 	return events, nil
 }
 
-func (a *sourced[S, C, E]) appendEvent(events []E, stored Event, value any) ([]E, error) {
+func (a *eventSourced[S, C, E]) appendEvent(events []E, stored Event, value any) ([]E, error) {
 	event, ok := value.(E)
 	if !ok {
 		return events, fmt.Errorf("event %d (%s) is a %T, which is no event of %T", stored.Seq, stored.Name, value, a.behaviour)
@@ -249,7 +249,7 @@ func (a *sourced[S, C, E]) appendEvent(events []E, stored Event, value any) ([]E
 	return append(events, event), nil
 }
 
-func (a *sourced[S, C, E]) missing(r *recovered[S], next uint64) error {
+func (a *eventSourced[S, C, E]) missing(r *recovered[S], next uint64) error {
 	why := ""
 	if r.seq == 0 || r.skipped > 0 {
 		why = "; they were deleted, and no sound snapshot contains them"

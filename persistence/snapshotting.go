@@ -11,7 +11,7 @@ import (
 
 // snapshotDue reports whether to save a snapshot after the events of a command, before which the
 // last event had the number before.
-func (a *sourced[S, C, E]) snapshotDue(before uint64, events []E) bool {
+func (a *eventSourced[S, C, E]) snapshotDue(before uint64, events []E) bool {
 	if len(events) == 0 { // a deletion, which a recovery must see until it is complete
 		return false
 	}
@@ -25,7 +25,7 @@ func (a *sourced[S, C, E]) snapshotDue(before uint64, events []E) bool {
 // saveSnapshot encodes the state at once and stores it in the background, so that commands
 // can change the state meanwhile. Only one snapshot is saved at a time; one that falls due
 // in between is skipped.
-func (a *sourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
+func (a *eventSourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
 	if a.cfg.partial() {
 		return
 	}
@@ -40,7 +40,7 @@ func (a *sourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
 	a.saving = true
 	kept := a.kept
 	actor.Go(ctx, func(c context.Context) ([]uint64, error) {
-		return attempt(c, sys, a.cfg.writeTimeout(), func(l *limit) ([]uint64, error) { return a.store(l, sys, snap, kept) })
+		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) ([]uint64, error) { return a.store(l, sys, snap, kept) })
 	}, func(kept []uint64, err error) {
 		a.saving, a.kept = false, kept
 		if snap.Seq <= a.erased {
@@ -55,15 +55,15 @@ func (a *sourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
 // the snapshots before the kept ones and, if so configured, the events that even the oldest
 // kept one contains. kept has the snapshots known to be stored, oldest first; store returns
 // the new list.
-func (a *sourced[S, C, E]) store(l *limit, sys *actor.System, snap Snapshot, kept []uint64) ([]uint64, error) {
+func (a *eventSourced[S, C, E]) store(l *idleTimeout, sys *actor.System, snap Snapshot, kept []uint64) ([]uint64, error) {
 	if _, _, err := a.readSnapshot(sys, snap); err != nil {
 		return kept, fmt.Errorf("it could not be read again, so it isn't stored: %w", err)
 	}
-	l.move()
+	l.progress()
 	if err := a.cfg.Snapshots.SaveSnapshot(l, snap); err != nil {
 		return kept, err
 	}
-	l.move()
+	l.progress()
 	most := a.cfg.snapshotsKept()
 	if a.cfg.DeleteEvents {
 		most++ // the snapshot at which the remaining events begin stays too
@@ -81,14 +81,14 @@ func (a *sourced[S, C, E]) store(l *limit, sys *actor.System, snap Snapshot, kep
 		if err != nil {
 			return kept, err
 		}
-		l.move()
+		l.progress()
 	}
 	return kept, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, kept[0]-1)
 }
 
 // oldEnough returns the last event up to seq that Config.KeepEventsFor allows to delete; 0 for
 // none.
-func (a *sourced[S, C, E]) oldEnough(l *limit, sys *actor.System, seq uint64) (last uint64, err error) {
+func (a *eventSourced[S, C, E]) oldEnough(l *idleTimeout, sys *actor.System, seq uint64) (last uint64, err error) {
 	if a.cfg.KeepEventsFor == 0 {
 		return seq, nil
 	}
@@ -98,19 +98,19 @@ func (a *sourced[S, C, E]) oldEnough(l *limit, sys *actor.System, seq uint64) (l
 			return last, err
 		}
 		last = e.Seq
-		l.move()
+		l.progress()
 	}
 	return last, nil
 }
 
 // count adds older readable snapshots to kept, until there are enough to delete something.
-func (a *sourced[S, C, E]) count(l *limit, sys *actor.System, kept []uint64, most int) ([]uint64, error) {
+func (a *eventSourced[S, C, E]) count(l *idleTimeout, sys *actor.System, kept []uint64, most int) ([]uint64, error) {
 	for to := kept[0] - 1; len(kept) < most && to > 0; {
 		older, err := a.cfg.Snapshots.LoadSnapshot(l, a.cfg.ID, to)
 		if err != nil || older.Seq == 0 {
 			return kept, err
 		}
-		l.move()
+		l.progress()
 		if _, _, err := a.readSnapshot(sys, older); err == nil {
 			kept = append([]uint64{older.Seq}, kept...)
 		}
@@ -119,7 +119,7 @@ func (a *sourced[S, C, E]) count(l *limit, sys *actor.System, kept []uint64, mos
 	return kept, nil
 }
 
-func (a *sourced[S, C, E]) snapshotEnded(ctx *actor.Context, seq uint64, err error) {
+func (a *eventSourced[S, C, E]) snapshotEnded(ctx *actor.Context, seq uint64, err error) {
 	countsOf(ctx.System()).snapshotEnded(err)
 	switch {
 	case err == nil:

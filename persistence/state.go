@@ -43,7 +43,7 @@ func NewState[S, C any](behaviour StateBehaviour[S, C], cfg Config[S]) actor.Rec
 	if behaviour == nil {
 		return New[S, C, S](nil, cfg)
 	}
-	return &sourced[S, C, S]{behaviour: stateful[S, C]{behaviour}, hooks: behaviour, cfg: cfg, whole: true}
+	return &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}, hooks: behaviour, cfg: cfg, whole: true}
 }
 
 // stateful is a behaviour whose events are whole states.
@@ -69,14 +69,14 @@ func (c Config[S]) checkWhole() error {
 }
 
 // dropStale deletes the states before the current one when there are enough of them.
-func (a *sourced[S, C, E]) dropStale(ctx *actor.Context) {
+func (a *eventSourced[S, C, E]) dropStale(ctx *actor.Context) {
 	if !a.whole || a.saving || a.seq < a.dropped+staleMax {
 		return
 	}
 	a.saving = true
 	sys, to := ctx.System(), a.seq-1
 	actor.Go(ctx, func(c context.Context) (any, error) {
-		return attempt(c, sys, a.cfg.writeTimeout(), func(l *limit) (any, error) {
+		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) {
 			return nil, a.cfg.Journal.DeleteTo(scan.Superseded(l), a.cfg.ID, a.cfg.Epoch, to)
 		})
 	}, func(_ any, err error) {

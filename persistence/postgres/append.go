@@ -67,9 +67,9 @@ func (w *writer) append(batch []*request, deadline time.Time) (left []*request) 
 		w.committed.Tell()
 		return others
 	}
-	w.resign()
+	w.releaseClaims()
 	if unanswered(err) && !pgconn.SafeToRetry(err) {
-		w.settle(appends, true, err, deadline)
+		w.resolve(appends, true, err, deadline)
 		return others
 	}
 	for _, r := range appends {
@@ -84,8 +84,8 @@ type call struct {
 	params [11][]byte
 }
 
-// reuseMost is the size of a call, in bytes, above which its memory isn't kept for the next one.
-const reuseMost = 1 << 20
+// reuseMax is the size of a call, in bytes, above which its memory isn't kept for the next one.
+const reuseMax = 1 << 20
 
 // call calls the function in the database.
 func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (stored bool, err error) {
@@ -93,7 +93,7 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 	for _, r := range appends {
 		c.events.add(r.Write.id, r.Write.epoch, r.Write.events)
 	}
-	sql, params := qualify(appendSQL, w.cfg.schema()), c.encode(w.enlisted)
+	sql, params := qualify(appendSQL, w.cfg.schema()), c.encode(w.rowID)
 	size := len(sql) + 256
 	for _, p := range params {
 		size += len(p)
@@ -103,8 +103,8 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 		result = w.execute(ctx, conn.PgConn(), sql, params, size)
 		return result.Err
 	})
-	if size > reuseMost {
-		*c, w.loan = call{}, loan{}
+	if size > reuseMax {
+		*c, w.scratch = call{}, scratchBuffer{}
 	}
 	c.events.reset()
 	if err != nil { // perhaps of the commit, which comes after the row
@@ -130,17 +130,17 @@ func (w *writer) execute(ctx context.Context, conn *pgconn.PgConn, sql string, p
 			}
 			conn.CustomData()[name] = true
 		}
-		w.loan.give(conn.Frontend(), size)
+		w.scratch.attach(conn.Frontend(), size)
 		result := conn.ExecPrepared(ctx, name, params, inBinary, inBinary).Read()
-		w.loan.end(conn.Frontend(), result.Err)
+		w.scratch.detach(conn.Frontend(), result.Err)
 		if code(result.Err) != unknownPrepared {
 			return result
 		}
 		w.unprepared = true
 	}
-	w.loan.give(conn.Frontend(), size)
+	w.scratch.attach(conn.Frontend(), size)
 	result := conn.ExecParams(ctx, sql, params, nil, inBinary, inBinary).Read()
-	w.loan.end(conn.Frontend(), result.Err)
+	w.scratch.detach(conn.Frontend(), result.Err)
 	return result
 }
 
@@ -161,8 +161,8 @@ func (c *call) encode(writer pgtype.UUID) [][]byte {
 	return p[:]
 }
 
-// resign gives up the writer's row, and with it all claims.
-func (w *writer) resign() {
-	w.enlisted = pgtype.UUID{}
+// releaseClaims gives up the writer's row, and with it all claims.
+func (w *writer) releaseClaims() {
+	w.rowID = pgtype.UUID{}
 	w.claims.heads.Purge()
 }

@@ -30,7 +30,7 @@ func appendingOne(t *testing.T, id string, seq uint64) *request {
 // called calls the function that appends, as the writer of the events' ids would.
 func called(t *testing.T, on *pgx.Conn, s *Store, as pgtype.UUID, requests ...*request) (stored bool) {
 	t.Helper()
-	stored, err := (&writer{cfg: s.cfg, enlisted: as}).call(context.Background(), on, requests)
+	stored, err := (&writer{cfg: s.cfg, rowID: as}).call(context.Background(), on, requests)
 	require.NoError(t, err)
 	return stored
 }
@@ -72,7 +72,7 @@ func TestANewWriterWaitsForTheFormerOne(t *testing.T) {
 	s, next, conn, looking := openOn(t, url), openOn(t, url), connect(t, url), connect(t, url)
 	first := []persistence.Event{{Seq: 1, Name: "e"}}
 	require.NoError(t, s.Append(ctx, "x", epoch, first))
-	writer := s.writerOf("x").enlisted
+	writer := s.writerOf("x").rowID
 	tx, err := conn.Begin(ctx)
 	require.NoError(t, err)
 	require.True(t, called(t, conn, s, writer, appendingOne(t, "x", 2), appendingOne(t, "y", 1)))
@@ -93,7 +93,7 @@ func TestANewWriterWaitsForTheFormerOne(t *testing.T) {
 
 // idleWriter returns a writer without a goroutine.
 func idleWriter(s *Store) *writer {
-	return &writer{cfg: s.cfg, known: s.known, pool: s.writing, readers: s.readers, claims: newClaims()}
+	return &writer{cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, claims: newClaims()}
 }
 
 // A process that freezes while it takes over an entity delays no others of the former writer.
@@ -245,15 +245,15 @@ func TestAnAppendThatArrivesLate(t *testing.T) {
 		require.NoError(t, err)
 		defer release()
 		require.NoError(t, tx.apply(&write{id: "x", decide: func(h persistence.Head) (persistence.Head, error) { return h.Claim("x", epoch) }}))
-		require.NoError(t, w.carryOut(ctx, tx, nil))
+		require.NoError(t, w.applyAndCommit(ctx, tx, nil))
 	}
 	begin()
-	writer := w.enlisted
-	w.resign()
+	writer := w.rowID
+	w.releaseClaims()
 	begin()
-	require.NotEqual(t, writer, w.enlisted)
+	require.NotEqual(t, writer, w.rowID)
 	require.False(t, called(t, conn, s, writer, appendingOne(t, "x", 1)))
-	require.True(t, called(t, conn, s, w.enlisted, appendingOne(t, "x", 1)))
+	require.True(t, called(t, conn, s, w.rowID, appendingOne(t, "x", 1)))
 }
 
 // The server plans the statements of a transaction when there may be few events. They must read no others

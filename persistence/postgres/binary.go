@@ -16,20 +16,20 @@ import (
 // inBinary says that all parameters, or all columns, are in the binary format.
 var inBinary = []int16{pgtype.BinaryFormatCode}
 
-// loan is memory that a writer lends the driver for the messages of a call. By itself, the driver
+// scratchBuffer is memory that a writer lends the driver for the messages of a call. By itself, the driver
 // would make some for each call, and enlarge it with each parameter.
-type loan struct{ memory []byte }
+type scratchBuffer struct{ memory []byte }
 
-// give makes the driver write its next messages, of that size in bytes, to the memory.
-func (l *loan) give(f *pgproto3.Frontend, size int) {
+// attach makes the driver write its next messages, of that size in bytes, to the memory.
+func (l *scratchBuffer) attach(f *pgproto3.Frontend, size int) {
 	l.memory = slices.Grow(l.memory[:0], size)
 	f.Send(buffer(func(b []byte) []byte { return append(l.memory, b...) }))
 }
 
-// end takes the memory back after a call with the result err. If the driver still uses it, the
+// detach takes the memory back after a call with the result err. If the driver still uses it, the
 // driver keeps it. After an error, that can't be found out: the driver may be closing the connection
 // on another goroutine.
-func (l *loan) end(f *pgproto3.Frontend, err error) {
+func (l *scratchBuffer) detach(f *pgproto3.Frontend, err error) {
 	memory := l.memory
 	l.memory = nil
 	if err != nil {

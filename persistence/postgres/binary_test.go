@@ -11,19 +11,19 @@ import (
 // The driver returns the memory after a long message, and keeps it after a short one. It must never
 // have memory that the writer uses for another connection.
 func TestMemoryIsLent(t *testing.T) {
-	var l loan
+	var l scratchBuffer
 	for _, c := range []struct {
 		size     int
 		returned bool
 	}{{5000, true}, {3000, true}, {10, false}, {5000, true}} {
 		var sent bytes.Buffer
 		f := pgproto3.NewFrontend(nil, &sent)
-		l.give(f, c.size+10)
+		l.attach(f, c.size+10)
 		lent := &l.memory[:1][0]
 		text := string(bytes.Repeat([]byte("x"), c.size))
 		f.Send(&pgproto3.Query{String: text})
 		require.NoError(t, f.Flush())
-		l.end(f, nil)
+		l.detach(f, nil)
 		require.Equal(t, c.returned, l.memory != nil)
 		if c.returned {
 			require.Same(t, lent, &l.memory[:1][0])
@@ -35,7 +35,7 @@ func TestMemoryIsLent(t *testing.T) {
 		require.Equal(t, text, sent.String()[5:5+c.size])
 	}
 	f := pgproto3.NewFrontend(nil, &bytes.Buffer{})
-	l.give(f, 5000)
-	l.end(f, nil)
+	l.attach(f, 5000)
+	l.detach(f, nil)
 	require.Nil(t, l.memory, "the call never began, and the driver still has it")
 }

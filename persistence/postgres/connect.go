@@ -31,7 +31,7 @@ func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
 		}
 		return rereadCredentials(url, conn)
 	}
-	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error { return greet(ctx, conn, cfg) }
+	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error { return inspect(ctx, conn, cfg) }
 	c.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) { return !demoted(conn), nil }
 	conn := c.ConnConfig
 	// Prepared statements on the server don't survive a proxy that pools transactions. This mode
@@ -117,15 +117,15 @@ func sessionOf(conn *pgx.Conn) session {
 
 // A pooler makes up the process ID that it tells its clients. A direct connection takes a shared lock
 // for its lifetime, which distinguishes it from the idle connections of a pooler; see connected.
-const greetSQL = `SELECT CASE WHEN pg_backend_pid() = $1::bigint
+const inspectSQL = `SELECT CASE WHEN pg_backend_pid() = $1::bigint
 	THEN pg_advisory_lock_shared(hashtext('troupe'), hashtext($2)) IS NULL ELSE true END`
 
-// greet examines a new connection.
-func greet(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+// inspect examines a new connection.
+func inspect(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	ctx, cancel := context.WithTimeout(ctx, cfg.timeout())
 	defer cancel()
 	s := session{writable: !reportsReadOnly(conn)}
-	if err := conn.QueryRow(ctx, greetSQL, pgx.QueryExecModeExec, int64(conn.PgConn().PID()), cfg.schema()).Scan(&s.pooled); err != nil {
+	if err := conn.QueryRow(ctx, inspectSQL, pgx.QueryExecModeExec, int64(conn.PgConn().PID()), cfg.schema()).Scan(&s.pooled); err != nil {
 		return err
 	}
 	conn.PgConn().CustomData()[sessionKey] = s

@@ -62,12 +62,12 @@ func (s *Store) purgeStep(ctx context.Context, id string, after uint64, most int
 	if err != nil && ctx.Err() != nil {
 		return 0, false, ctx.Err()
 	}
-	return last, more, explain(noTime(err))
+	return last, more, explain(mapDeadline(err))
 }
 
 // unfinished is purge.Store.Unfinished.
 func (s *Store) unfinished(ctx context.Context, after string, most int) (ids []string, next string, err error) {
-	if s.known.check(s.known.id, s.cfg) != nil { // the store may only read
+	if s.metadata.check(s.metadata.id, s.cfg) != nil { // the store may only read
 		return nil, "", nil
 	}
 	err = s.read(ctx, func(ctx context.Context) error {

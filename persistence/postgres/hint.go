@@ -19,10 +19,10 @@ import (
 // readers don't have to wait for their next poll. Hints may get lost: proxies that pool
 // transactions don't pass them on, and nothing is repeated after an error.
 type hints struct {
-	cfg    Config
-	pool   *pgxpool.Pool
-	sender string      // sent along, because the server also returns the store's own hints
-	heard  notify.List // called for the hints of others
+	cfg      Config
+	pool     *pgxpool.Pool
+	sender   string      // sent along, because the server also returns the store's own hints
+	received notify.List // called for the hints of others
 
 	listening atomic.Bool
 
@@ -86,8 +86,8 @@ func (h *hints) announce() {
 	}
 }
 
-// want makes the store listen. Stores without readers need no connection for that.
-func (h *hints) want() { h.once.Do(func() { close(h.wanted) }) }
+// startListening makes the store listen. Stores without readers need no connection for that.
+func (h *hints) startListening() { h.once.Do(func() { close(h.wanted) }) }
 
 // listen listens until the store is closed.
 func (h *hints) listen() {
@@ -97,15 +97,15 @@ func (h *hints) listen() {
 		return
 	}
 	for failures := 0; h.ctx.Err() == nil; failures++ {
-		if h.hear() {
+		if h.receive() {
 			failures = 0
 		}
 		sleep(h.ctx, listenRetry.Delay(failures, nil))
 	}
 }
 
-// hear listens on a connection of its own until that breaks. It reports whether it had one.
-func (h *hints) hear() (connected bool) {
+// receive listens on a connection of its own until that breaks. It reports whether it had one.
+func (h *hints) receive() (connected bool) {
 	conn, err := connectLike(h.ctx, h.pool, func(cfg *pgx.ConnConfig) { cfg.OnNotification = nil }) // keep them for WaitForNotification
 	if err != nil {
 		return false
@@ -125,7 +125,7 @@ func (h *hints) hear() (connected bool) {
 		cancel()
 		switch {
 		case err == nil && hint.Payload != h.sender:
-			h.heard.Tell()
+			h.received.Tell()
 		case err == nil:
 		case h.ctx.Err() != nil || !pgconn.Timeout(err) || h.check(conn) != nil || demoted(conn):
 			return true

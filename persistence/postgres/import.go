@@ -41,10 +41,10 @@ func (s *Store) importEvents(ctx context.Context, events []persistence.Event) er
 	defer cancel()
 	// The store's writers would reorder the events. This one exists for one transaction and needs no claims, so
 	// its id has no row in the database.
-	w := &writer{cfg: s.cfg, known: s.known, pool: s.writing, readers: s.readers, claims: newClaims(), enlisted: pgtype.UUID{Valid: true}}
+	w := &writer{cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, claims: newClaims(), rowID: pgtype.UUID{Valid: true}}
 	tx, release, err := w.begin(limited, batch)
 	if err != nil {
-		return explain(noTime(err))
+		return explain(mapDeadline(err))
 	}
 	defer release()
 	for _, write := range writes {

@@ -66,7 +66,7 @@ func (l leases) Swap(ctx context.Context, name string, old, next lease.Record) e
 	})
 	switch {
 	case err != nil:
-		return explain(noTime(err))
+		return explain(mapDeadline(err))
 	case changed == 0:
 		return lease.ErrChanged
 	}

@@ -14,8 +14,8 @@ import (
 
 type commandTag = pgconn.CommandTag
 
-// self is the journal's record about itself.
-type self struct {
+// metadata is the journal's record about itself.
+type metadata struct {
 	id, owner string
 	// shift is added to the server's transaction numbers. Each era has its own, see beginEra.
 	shift int64
@@ -24,7 +24,7 @@ type self struct {
 	started time.Time
 }
 
-func scanSelf(row pgx.Row) (s self, err error) {
+func scanMetadata(row pgx.Row) (s metadata, err error) {
 	if err = row.Scan(&s.id, &s.owner, &s.shift, &s.started); errors.Is(err, pgx.ErrNoRows) {
 		err = fmt.Errorf("%w: the journal's record about itself is missing; restore it from a backup", persistence.ErrCorrupt)
 	}
@@ -33,21 +33,21 @@ func scanSelf(row pgx.Row) (s self, err error) {
 
 // check returns an error unless the caller may write to the journal, which had this id when
 // it was opened.
-func (s self) check(id string, cfg Config) error {
+func (s metadata) check(id string, cfg Config) error {
 	if s.id != id {
 		return fmt.Errorf("%w: another journal is in its place; stop all processes that use it and start them again", persistence.ErrUnavailable)
 	}
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
-// settle prepares the journal for writes: it begins an era if that is due, and makes cfg.Owner the
+// checkOwner prepares the journal for writes: it begins an era if that is due, and makes cfg.Owner the
 // owner, if that is allowed. It returns the journal's record about itself.
-func settle(ctx context.Context, conn *pgx.Conn, cfg Config) (s self, err error) {
+func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, err error) {
 	if err := beginEra(ctx, conn, cfg); err != nil {
 		return s, err
 	}
 	look := func(tx pgx.Tx) (ready bool, err error) {
-		s, err = scanSelf(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema())))
+		s, err = scanMetadata(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema())))
 		return cfg.Owner == "" || cfg.Owner == s.owner, err
 	}
 	err = commitFunc(ctx, conn, cfg, func(tx pgx.Tx) error {
@@ -60,7 +60,7 @@ func settle(ctx context.Context, conn *pgx.Conn, cfg Config) (s self, err error)
 		if _, err := tx.Exec(ctx, qualify("LOCK TABLE @head IN EXCLUSIVE MODE", cfg.schema())); err != nil {
 			return err
 		}
-		if _, err := tx.Exec(ctx, qualify(dismissAllSQL, cfg.schema())); err != nil {
+		if _, err := tx.Exec(ctx, qualify(revokeAllSQL, cfg.schema())); err != nil {
 			return err
 		}
 		if ready, err := look(tx); ready || err != nil {

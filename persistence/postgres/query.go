@@ -94,7 +94,7 @@ var errStandby = fmt.Errorf("%w: the server is a standby, which can't tell which
 // Events implements [persistence.ReadJournal]. On a standby it fails with persistence.ErrUnavailable.
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return paging.Source{
-		Journal: s.known.id, Schema: s.cfg.schema(), Notifies: s.hints.listening.Load(),
+		Journal: s.metadata.id, Schema: s.cfg.schema(), Notifies: s.hints.listening.Load(),
 		Survey: s.survey, AtEnd: s.atEnd, Fetch: s.fetch,
 	}.Events(ctx, f, after)
 }
@@ -230,8 +230,8 @@ func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (persistenc
 // unless a proxy that pools transactions is in between. For that the store keeps one more
 // connection open from the first call on.
 func (s *Store) Notify(f func()) (stop func()) {
-	s.hints.want()
-	own, others := s.committed.Add(f), s.hints.heard.Add(f)
+	s.hints.startListening()
+	own, others := s.committed.Add(f), s.hints.received.Add(f)
 	return func() {
 		own()
 		others()

@@ -201,7 +201,7 @@ func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) err
 	limited, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 	defer cancel()
 	err := f(limited)
-	for left := s.cfg.readers() + 1; left > 0 && (passing(err) || unanswered(err) && !explained(err) && !errors.Is(err, pgx.ErrNoRows)); left-- {
+	for left := s.cfg.readers() + 1; left > 0 && (isTransient(err) || unanswered(err) && !explained(err) && !errors.Is(err, pgx.ErrNoRows)); left-- {
 		err = f(limited)
 	}
 	switch {
@@ -210,5 +210,5 @@ func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) err
 	case errors.Is(err, pgx.ErrNoRows):
 		return err
 	}
-	return explain(noTime(err))
+	return explain(mapDeadline(err))
 }

@@ -15,12 +15,12 @@ import (
 // leaveLimit is how long a server may need to notice that a process has gone.
 const leaveLimit = time.Second
 
-// alone returns an error if another process uses the journal.
-func alone(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+// checkExclusive returns an error if another process uses the journal.
+func checkExclusive(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	for until := time.Now().Add(leaveLimit); ; time.Sleep(lockRetry) {
-		err := connected(ctx, conn, cfg)
+		err := checkConnections(ctx, conn, cfg)
 		if err == nil {
-			err = beating(ctx, conn, cfg)
+			err = checkHeartbeats(ctx, conn, cfg)
 		}
 		if !errors.Is(err, persistence.ErrUnavailable) || time.Now().After(until) {
 			return err
@@ -29,15 +29,15 @@ func alone(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 }
 
 // connectedSQL finds the other connections with the same application_name. A pooler's idle connections keep
-// the name of their last client, so through a pooler ($1) only those with the lock of greetSQL count. Otherwise
+// the name of their last client, so through a pooler ($1) only those with the lock of inspectSQL count. Otherwise
 // all do: earlier releases take no such lock.
 const connectedSQL = `SELECT count(*), coalesce(string_agg(DISTINCT host(client_addr), ', '), '') FROM pg_stat_activity a
 	WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name = current_setting('application_name')
 	AND (NOT $1 OR EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND locktype = 'advisory' AND objsubid = 2
 		AND classid = hashtext('troupe')::oid AND objid = hashtext($2)::oid))`
 
-// connected returns an error that describes the processes that are connected, if there are any.
-func connected(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+// checkConnections returns an error that describes the processes that are connected, if there are any.
+func checkConnections(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var others int
 	var whose string
 	if err := conn.QueryRow(ctx, connectedSQL, sessionOf(conn).pooled, cfg.schema()).Scan(&others, &whose); err != nil || others == 0 {
@@ -50,8 +50,8 @@ func connected(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 		persistence.ErrUnavailable, others, whose)
 }
 
-// beating returns an error if processes use the journal through a pooler.
-func beating(ctx context.Context, conn *pgx.Conn, cfg Config) error {
+// checkHeartbeats returns an error if processes use the journal through a pooler.
+func checkHeartbeats(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var others int
 	err := conn.QueryRow(ctx, qualify(heartbeatsSQL, cfg.schema()), heartbeatMaxAge).Scan(&others)
 	switch {
@@ -120,7 +120,7 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 		if errors.Is(err, errUnconfirmed) {
 			err = fmt.Errorf("%w: %w", persistence.ErrInDoubt, err)
 		} else if err != nil && ctx.Err() == nil {
-			err = explain(noTime(err))
+			err = explain(mapDeadline(err))
 		}
 	}
 	if err != nil {
@@ -132,7 +132,7 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 // setHead makes h the head of id, and deletes what is outside of it.
 func (s *Store) setHead(ctx context.Context, tx pgx.Tx, id string, h persistence.Head) error {
 	// The locks are those of a takeover, see checkOwner.
-	for _, sql := range []string{"SET LOCAL statement_timeout = 0", lockEventsSQL, "LOCK TABLE @head IN EXCLUSIVE MODE", dismissAllSQL} {
+	for _, sql := range []string{"SET LOCAL statement_timeout = 0", lockEventsSQL, "LOCK TABLE @head IN EXCLUSIVE MODE", revokeAllSQL} {
 		if _, err := tx.Exec(ctx, s.sql(sql)); err != nil {
 			return err
 		}

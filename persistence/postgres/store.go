@@ -21,16 +21,16 @@ import (
 // database. It also stores leases, see [Store.Leases]. It is safe for concurrent use. The
 // zero value is not usable; make one with [Open].
 type Store struct {
-	cfg     Config
-	known   self
-	readers *pgxpool.Pool
-	writing *pgxpool.Pool
-	writers []*writer
-	health  *health
-	hints   *hints
-	upkeep  *upkeep
-	purger  *purge.Purger
-	closed  atomic.Bool
+	cfg         Config
+	metadata    metadata
+	readers     *pgxpool.Pool
+	writing     *pgxpool.Pool
+	writers     []*writer
+	health      *health
+	hints       *hints
+	maintenance *maintenance
+	purger      *purge.Purger
+	closed      atomic.Bool
 
 	committed notify.List
 	migrator  migrator
@@ -84,14 +84,14 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 		err = s.writing.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
 			pooled = sessionOf(conn.Conn()).pooled
 			if cfg.Repair {
-				if err := alone(ctx, conn.Conn(), cfg); err != nil {
+				if err := checkExclusive(ctx, conn.Conn(), cfg); err != nil {
 					return err
 				}
 			}
 			if err := s.migrator.migrate(ctx, conn.Conn()); err != nil {
 				return err
 			}
-			s.known, err = settle(ctx, conn.Conn(), cfg)
+			s.metadata, err = checkOwner(ctx, conn.Conn(), cfg)
 			return err
 		})
 	}
@@ -103,15 +103,15 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 		return nil, explainMigration(err)
 	}
 	if cfg.Repair && cfg.Owner == "" {
-		cfg.Owner = s.known.owner
+		cfg.Owner = s.metadata.owner
 		s.cfg = cfg
 	}
 	s.health = newHealth(cfg.OnChange, s.probe)
-	s.upkeep = startUpkeep(ctx, cfg, s.readers, s.writing, pooled)
+	s.maintenance = startMaintenance(ctx, cfg, s.readers, s.writing, pooled)
 	s.hints = startHints(cfg, s.readers)
 	s.committed.Add(s.hints.committed)
 	for range cfg.writers() {
-		s.writers = append(s.writers, startWriter(cfg, s.known, s.writing, s.readers, s.health, &s.committed))
+		s.writers = append(s.writers, startWriter(cfg, s.metadata, s.writing, s.readers, s.health, &s.committed))
 	}
 	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
 	return s, nil
@@ -119,7 +119,7 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 
 // ID returns the random name that the journal got when its tables were created. No other
 // journal has the same one. Nodes that must share one journal can compare it.
-func (s *Store) ID() string { return s.known.id }
+func (s *Store) ID() string { return s.metadata.id }
 
 // Stamp returns the largest [actor.Epoch.Cluster] that the journal has seen; 0 for none.
 // The stamp of a new cluster must exceed it.
@@ -152,7 +152,7 @@ func (s *Store) probe(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 	defer cancel()
 	err := commitBatch(ctx, s.writing, s.cfg, func(b *pgx.Batch) { b.Queue(s.sql("UPDATE @journal SET probed = now()")) })
-	return explain(noTime(err))
+	return explain(mapDeadline(err))
 }
 
 // Close refuses new calls, commits and acknowledges the queued writes, and closes the
@@ -168,7 +168,7 @@ func (s *Store) Close() error {
 	}
 	s.health.close()
 	s.hints.close()
-	s.upkeep.close()
+	s.maintenance.close()
 	s.writing.Close()
 	s.readers.Close()
 	return nil

@@ -17,16 +17,16 @@ const (
 	enlistSQL = `WITH old AS (DELETE FROM @writer WHERE id IN
 			(SELECT id FROM @writer WHERE since < now() - interval '1 day' FOR UPDATE SKIP LOCKED))
 		INSERT INTO @writer DEFAULT VALUES RETURNING id`
-	// dismissSQL waits 100 ms for appends that are under way; dismissIdleSQL passes their writers over.
-	dismissSQL     = `SELECT @dismiss($1)`
+	// revokeSQL waits 100 ms for appends that are under way; dismissIdleSQL passes their writers over.
+	revokeSQL      = `SELECT @dismiss($1)`
 	dismissIdleSQL = `DELETE FROM @writer WHERE id IN (SELECT id FROM @writer WHERE id = ANY ($1) FOR UPDATE SKIP LOCKED)`
-	// dismissAllSQL leaves only the heartbeats, see upkeep.
-	dismissAllSQL = `DELETE FROM @writer WHERE server <> '-infinity'`
+	// revokeAllSQL leaves only the heartbeats, see maintenance.
+	revokeAllSQL = `DELETE FROM @writer WHERE server <> '-infinity'`
 )
 
-// queueAlone queues a statement about writers as a transaction of its own. The commit needn't wait: the rows
+// queueSeparately queues a statement about writers as a transaction of its own. The commit needn't wait: the rows
 // of writers are void after a restart, and whatever relies on the statement is later in the WAL.
-func (w *writer) queueAlone(b *pgx.Batch, sql string, args ...any) *pgx.QueuedQuery {
+func (w *writer) queueSeparately(b *pgx.Batch, sql string, args ...any) *pgx.QueuedQuery {
 	b.Queue(beginSQL)
 	b.Queue(asynchronousSQL)
 	queued := b.Queue(qualify(sql, w.cfg.schema()), args...)
@@ -38,24 +38,24 @@ func (w *writer) queueAlone(b *pgx.Batch, sql string, args ...any) *pgx.QueuedQu
 // couldn't be ended counts as locked.
 func (w *writer) open(ctx context.Context, conn *pgx.Conn, ids []string) (*transaction, error) {
 	w.claims.forget(ids)
-	if !w.enlisted.Valid {
+	if !w.rowID.Valid {
 		var row pgtype.UUID
 		b := &pgx.Batch{}
-		w.queueAlone(b, enlistSQL).QueryRow(func(r pgx.Row) error { return r.Scan(&row) })
+		w.queueSeparately(b, enlistSQL).QueryRow(func(r pgx.Row) error { return r.Scan(&row) })
 		if err := conn.SendBatch(ctx, b).Close(); err != nil {
 			return nil, err
 		}
-		w.enlisted = row
+		w.rowID = row
 	}
-	tx, err := begin(ctx, conn, &pgx.Batch{}, w.cfg, w.enlisted, ids)
+	tx, err := begin(ctx, conn, &pgx.Batch{}, w.cfg, w.rowID, ids)
 	if err != nil {
 		return tx, err
 	}
-	if former := tx.rivals(); len(former) > 0 {
-		tx, err = w.dismiss(ctx, tx, dismissSQL, former)
+	if former := tx.otherClaimants(); len(former) > 0 {
+		tx, err = w.revoke(ctx, tx, revokeSQL, former)
 		if code(err) == lockNotAvailable { // one of their appends hangs in the server
 			tx.rollback()
-			tx, err = w.dismiss(ctx, tx, dismissIdleSQL, former)
+			tx, err = w.revoke(ctx, tx, dismissIdleSQL, former)
 		}
 	}
 	for _, h := range tx.heads {
@@ -64,19 +64,19 @@ func (w *writer) open(ctx context.Context, conn *pgx.Conn, ids []string) (*trans
 	return tx, err
 }
 
-// dismiss rolls tx back, ends the claims of former writers with a statement, and begins the transaction
+// revoke rolls tx back, ends the claims of former writers with a statement, and begins the transaction
 // again. That is one round trip, so the former writers have hardly any time to renew their claims.
-func (w *writer) dismiss(ctx context.Context, tx *transaction, sql string, former []pgtype.UUID) (*transaction, error) {
+func (w *writer) revoke(ctx context.Context, tx *transaction, sql string, former []pgtype.UUID) (*transaction, error) {
 	b := &pgx.Batch{}
 	if tx.conn.PgConn().TxStatus() != 'I' {
 		b.Queue("ROLLBACK")
 	}
-	w.queueAlone(b, sql, former)
-	return begin(ctx, tx.conn, b, w.cfg, w.enlisted, tx.ids)
+	w.queueSeparately(b, sql, former)
+	return begin(ctx, tx.conn, b, w.cfg, w.rowID, tx.ids)
 }
 
-// rivals returns the other writers with claims to heads that tx has locked.
-func (tx *transaction) rivals() (rivals []pgtype.UUID) {
+// otherClaimants returns the other writers with claims to heads that tx has locked.
+func (tx *transaction) otherClaimants() (rivals []pgtype.UUID) {
 	for _, h := range tx.heads {
 		if slices.Contains(tx.former, h.writer) && !slices.Contains(rivals, h.writer) {
 			rivals = append(rivals, h.writer)

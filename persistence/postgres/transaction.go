@@ -92,14 +92,14 @@ type head struct {
 // transaction is a database transaction with its own connection, from locking the heads to
 // the commit. It takes two round trips, however many writes it carries out.
 type transaction struct {
-	conn   *pgx.Conn
-	cfg    Config
-	self   self
-	ids    []string // sorted
-	heads  map[string]*head
-	writer pgtype.UUID   // who writes: its row in the database
-	former []pgtype.UUID // other writers with claims to these heads
-	budget purge.Budget
+	conn     *pgx.Conn
+	cfg      Config
+	metadata metadata
+	ids      []string // sorted
+	heads    map[string]*head
+	writer   pgtype.UUID   // who writes: its row in the database
+	former   []pgtype.UUID // other writers with claims to these heads
+	budget   purge.Budget
 }
 
 // begin sends the statements in b, begins a transaction and locks the heads of ids, which must be sorted.
@@ -120,7 +120,7 @@ func begin(ctx context.Context, conn *pgx.Conn, b *pgx.Batch, cfg Config, writer
 	// This comes after the locks. A take-over locks all heads, so it happens either after
 	// this transaction or before this query.
 	b.Queue(tx.sql(selfSQL)).QueryRow(func(row pgx.Row) (err error) {
-		tx.self, err = scanSelf(row)
+		tx.metadata, err = scanMetadata(row)
 		return err
 	})
 	return tx, conn.SendBatch(ctx, b).Close()
@@ -214,7 +214,7 @@ func (tx *transaction) commit(ctx context.Context, writes []*write) error {
 		}
 	}
 	if count > 0 {
-		b.Queue(tx.sql(insertEventsSQL), append(events.args(), tx.self.shift)...)
+		b.Queue(tx.sql(insertEventsSQL), append(events.args(), tx.metadata.shift)...)
 	}
 	if len(deletedIDs) > 0 { // after the insert: one batch may append and delete
 		queueSuperseded(b, writes)

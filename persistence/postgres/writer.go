@@ -22,23 +22,23 @@ type request = groupcommit.Request[*write]
 // writes into one transaction, so that a hundred actors share the round trips and one disk
 // sync. After the commit it answers each write separately.
 type writer struct {
-	cfg     Config
-	known   self // the journal's record, as of the last settle
-	pool    *pgxpool.Pool
-	readers *pgxpool.Pool // reset when the server changes
-	health  *health
+	cfg      Config
+	metadata metadata // the journal's record, as of the last checkOwner
+	pool     *pgxpool.Pool
+	readers  *pgxpool.Pool // reset when the server changes
+	health   *health
 
 	committed *notify.List
 	queue     *groupcommit.Queue[*write]
 	parked    []parked        // their heads are locked by other transactions
 	reused    call            // parameters of the last call
-	loan      loan            // for the messages of a call
+	scratch   scratchBuffer   // for the messages of a call
 	seen      map[string]bool // for split
 
 	unprepared bool // the server forgets prepared statements, see execute
 
-	claims   claims      // see append
-	enlisted pgtype.UUID // the writer's row in the database
+	claims claims      // see append
+	rowID  pgtype.UUID // the writer's row in the database
 }
 
 // parked is a request that waits for a lock.
@@ -52,9 +52,9 @@ const lockRetry = 20 * time.Millisecond
 
 var errLocked = fmt.Errorf("%w: %s", persistence.ErrUnavailable, advice[lockNotAvailable])
 
-func startWriter(cfg Config, known self, pool, readers *pgxpool.Pool, health *health, committed *notify.List) *writer {
+func startWriter(cfg Config, known metadata, pool, readers *pgxpool.Pool, health *health, committed *notify.List) *writer {
 	w := &writer{
-		cfg: cfg, known: known, pool: pool, readers: readers, health: health, committed: committed,
+		cfg: cfg, metadata: known, pool: pool, readers: readers, health: health, committed: committed,
 		queue: groupcommit.New[*write](cfg.queueMax()), seen: map[string]bool{}, claims: newClaims(),
 	}
 	go w.run()
@@ -157,7 +157,7 @@ func (w *writer) transact(batch []*request, deadline time.Time) {
 	defer cancel()
 	tx, release, err := w.begin(ctx, batch)
 	if err != nil {
-		w.answer(batch, explain(noTime(err)))
+		w.answer(batch, explain(mapDeadline(err)))
 		return
 	}
 	var live []*request
@@ -169,10 +169,10 @@ func (w *writer) transact(batch []*request, deadline time.Time) {
 			live = append(live, r)
 		}
 	}
-	err = w.carryOut(ctx, tx, live)
+	err = w.applyAndCommit(ctx, tx, live)
 	release()
 	if err != nil {
-		w.settle(live, unanswered(err), err, deadline)
+		w.resolve(live, unanswered(err), err, deadline)
 	}
 }
 
@@ -218,19 +218,19 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 		return nil, nil, err
 	}
 	tx, err := w.open(ctx, conn.Conn(), ids)
-	if err == nil && !tx.self.started.Equal(w.known.started) {
+	if err == nil && !tx.metadata.started.Equal(w.metadata.started) {
 		// The server has restarted, perhaps with another copy of the data, or another server has
 		// taken its place. Readers must not stay with the former one.
 		tx.rollback()
 		w.readers.Reset()
-		if _, err = settle(ctx, conn.Conn(), w.cfg); err == nil {
-			w.known.started = tx.self.started
-			w.resign()
+		if _, err = checkOwner(ctx, conn.Conn(), w.cfg); err == nil {
+			w.metadata.started = tx.metadata.started
+			w.releaseClaims()
 			tx, err = w.open(ctx, conn.Conn(), ids)
 		}
 	}
 	if err == nil {
-		err = tx.self.check(w.known.id, w.cfg)
+		err = tx.metadata.check(w.metadata.id, w.cfg)
 	}
 	if err != nil {
 		if tx != nil && (!unanswered(err) || refused(err)) {
@@ -242,18 +242,18 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 	return tx, conn.Release, nil
 }
 
-// noTime turns a missed deadline into persistence.ErrUnavailable. The deadline is always
+// mapDeadline turns a missed deadline into persistence.ErrUnavailable. The deadline is always
 // Config.Timeout: the contexts of callers aren't used here.
-func noTime(err error) error {
+func mapDeadline(err error) error {
 	if errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("%w: the server doesn't answer within Timeout (%s)", persistence.ErrUnavailable, err.Error())
 	}
 	return err
 }
 
-// carryOut applies each request to its head, commits, and answers all requests. If it
+// applyAndCommit applies each request to its head, commits, and answers all requests. If it
 // returns an error, it has answered none.
-func (w *writer) carryOut(ctx context.Context, tx *transaction, live []*request) error {
+func (w *writer) applyAndCommit(ctx context.Context, tx *transaction, live []*request) error {
 	refusals := make([]error, len(live))
 	var writes []*write
 	for i, r := range live {
@@ -277,13 +277,13 @@ func (w *writer) carryOut(ctx context.Context, tx *transaction, live []*request)
 	return nil
 }
 
-// settle finishes requests whose transaction has failed. If doubt is true, they may be
-// stored, so settle looks for each before it writes it again. If not, the cause was one of
+// resolve finishes requests whose transaction has failed. If doubt is true, they may be
+// stored, so resolve looks for each before it writes it again. If not, the cause was one of
 // the requests or another transaction: each request is retried alone and gets its own
 // result.
-func (w *writer) settle(live []*request, doubt bool, err error, deadline time.Time) {
+func (w *writer) resolve(live []*request, doubt bool, err error, deadline time.Time) {
 	if !doubt && len(live) > 1 {
-		w.settleEach(live, false, err, deadline)
+		w.resolveEach(live, false, err, deadline)
 		return
 	}
 	if !doubt && blocked(err) {
@@ -295,7 +295,7 @@ func (w *writer) settle(live []*request, doubt bool, err error, deadline time.Ti
 	pause := func(n int) time.Duration { return actor.Backoff{Min: lockRetry, Max: time.Second}.Delay(n, nil) }
 	for n := 0; time.Now().Add(pause(n)).Before(deadline); n++ {
 		var sent bool
-		if live, sent, err = w.again(ctx, live, doubt); len(live) == 0 {
+		if live, sent, err = w.retry(ctx, live, doubt); len(live) == 0 {
 			return
 		}
 		switch {
@@ -305,18 +305,18 @@ func (w *writer) settle(live []*request, doubt bool, err error, deadline time.Ti
 		case sent && unanswered(err):
 			doubt = true
 		case sent && len(live) > 1:
-			w.settleEach(live, doubt, err, deadline)
+			w.resolveEach(live, doubt, err, deadline)
 			return
-		case !doubt && !passing(err):
-			w.end(live, explain(noTime(err)))
+		case !doubt && !isTransient(err):
+			w.answerTaken(live, explain(mapDeadline(err)))
 			return
 		}
 		time.Sleep(pause(n))
 	}
 	if doubt {
-		err = fmt.Errorf("%w: the server hasn't confirmed the commit, nor any since: %w", persistence.ErrInDoubt, noTime(err))
+		err = fmt.Errorf("%w: the server hasn't confirmed the commit, nor any since: %w", persistence.ErrInDoubt, mapDeadline(err))
 	}
-	w.end(live, explain(noTime(err)))
+	w.answerTaken(live, explain(mapDeadline(err)))
 }
 
 // park gives back requests that were taken, of which nothing is stored, and retries them later.
@@ -330,21 +330,21 @@ func (w *writer) park(live []*request, deadline time.Time) {
 // blocked reports whether err says that another transaction keeps a row locked.
 func blocked(err error) bool { return code(err) == lockNotAvailable || errors.Is(err, errLocked) }
 
-func (w *writer) settleEach(live []*request, doubt bool, err error, deadline time.Time) {
+func (w *writer) resolveEach(live []*request, doubt bool, err error, deadline time.Time) {
 	for _, r := range live {
-		w.settle([]*request{r}, doubt, err, deadline)
+		w.resolve([]*request{r}, doubt, err, deadline)
 	}
 }
 
-// again retries requests, and returns those that remain and the reason. sent reports
+// retry retries requests, and returns those that remain and the reason. sent reports
 // whether the transaction had been sent when it failed.
-func (w *writer) again(ctx context.Context, live []*request, doubt bool) (left []*request, sent bool, err error) {
+func (w *writer) retry(ctx context.Context, live []*request, doubt bool) (left []*request, sent bool, err error) {
 	tx, release, err := w.begin(ctx, live)
 	if refused(err) {
 		if doubt {
 			err = fmt.Errorf("%w: %v", persistence.ErrInDoubt, err)
 		}
-		w.end(live, err)
+		w.answerTaken(live, err)
 		return nil, false, nil
 	}
 	if err != nil {
@@ -372,7 +372,7 @@ func (w *writer) again(ctx context.Context, live []*request, doubt bool) (left [
 			missing = append(missing, r)
 		}
 	}
-	if err := w.carryOut(ctx, tx, missing); err != nil {
+	if err := w.applyAndCommit(ctx, tx, missing); err != nil {
 		return live, true, err
 	}
 	// Only now: before this commit, the events were visible but perhaps not on the standbys.
@@ -385,16 +385,16 @@ func (w *writer) again(ctx context.Context, live []*request, doubt bool) (left [
 	return nil, true, nil
 }
 
-// end answers requests that were taken.
-func (w *writer) end(live []*request, err error) {
+// answerTaken answers requests that were taken.
+func (w *writer) answerTaken(live []*request, err error) {
 	w.health.failed(err)
 	for _, r := range live {
 		r.Answer(err)
 	}
 }
 
-// passing reports whether err is due to another transaction, so that a retry helps.
-func passing(err error) bool {
+// isTransient reports whether err is due to another transaction, so that a retry helps.
+func isTransient(err error) bool {
 	switch code(err) {
 	case serializationFailure, deadlockDetected, uniqueViolation:
 		return true // uniqueViolation: another process created the head at the same moment

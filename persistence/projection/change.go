@@ -74,8 +74,8 @@ func (p *projection) refuseChange(ctx *actor.Context) {
 	}
 }
 
-// carryOut stores the first change, and finds out the lag that results.
-func (p *projection) carryOut(ctx *actor.Context) {
+// applyChange stores the first change, and finds out the lag that results.
+func (p *projection) applyChange(ctx *actor.Context) {
 	cfg, from := p.cfg, p.status.Progress
 	to := from
 	switch m := p.changes[0].command.(type) {

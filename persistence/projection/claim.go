@@ -86,7 +86,7 @@ func (p *projection) claim(ctx *actor.Context) {
 		p.unsure = p.unsure || progress.Paused // a peek ends the report of an earlier failure
 		if a := p.failures.pending; a != nil {
 			p.failures.pending = nil
-			p.judge(ctx, *a)
+			p.resolveFailure(ctx, *a)
 		}
 		p.release(ctx)
 	})

@@ -87,24 +87,24 @@ type Status struct {
 
 // Internal messages.
 type (
-	// lookAgain says that there may be new events, or that a pause after a failure is over.
-	lookAgain struct{}
+	// checkJournal says that there may be new events, or that a pause after a failure is over.
+	checkJournal struct{}
 	// tooLong says that a task has exceeded its time limit.
 	tooLong struct{ task *task }
 	// locateAgain repeats the search for the offset that somebody waits for.
 	locateAgain struct{ search *search }
 )
 
-func (Pause) isCommand()       {}
-func (Resume) isCommand()      {}
-func (Rewind) isCommand()      {}
-func (GetStatus) isCommand()   {}
-func (WaitFor) isCommand()     {}
-func (Skip) isCommand()        {}
-func (CatchUp) isCommand()     {}
-func (locateAgain) isCommand() {}
-func (lookAgain) isCommand()   {}
-func (tooLong) isCommand()     {}
+func (Pause) isCommand()        {}
+func (Resume) isCommand()       {}
+func (Rewind) isCommand()       {}
+func (GetStatus) isCommand()    {}
+func (WaitFor) isCommand()      {}
+func (Skip) isCommand()         {}
+func (CatchUp) isCommand()      {}
+func (locateAgain) isCommand()  {}
+func (checkJournal) isCommand() {}
+func (tooLong) isCommand()      {}
 
 // Skipped is published in the actor's system (actor.Subscribe) when a projection skips an
 // event; see [Config.SkipAfter], [Skip] and [AtMostOnce].

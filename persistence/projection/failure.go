@@ -16,7 +16,7 @@ type failures struct {
 	singles int                // how many events to handle one by one, because one of them has failed
 	event   *attempt           // the event that fails; nil: none is known to
 	tries   int                // of that event
-	pending *attempt           // waits for the next claim, see judge
+	pending *attempt           // waits for the next claim, see resolveFailure
 	ahead   persistence.Offset // the offset that the journal has refused
 }
 
@@ -68,7 +68,7 @@ func ahead(err error) halt {
 
 // readFailed handles a failure before the target was called. b has the event at fault, if that is known.
 func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
-	p.news, p.cursor.window = true, 0
+	p.mayHaveEvents, p.cursor.window = true, 0
 	switch {
 	case errors.Is(err, errUnclaimed):
 		p.known, p.cursor.plain = false, p.claimed.again // a journal that keeps changing its id gets no scans
@@ -97,16 +97,16 @@ func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 
 // applyFailed handles a failure of the target. The error doesn't tell what has happened: the progress
 // may have been stored nevertheless, and ErrFenced or ErrConflict may come from the handler. So the
-// progress is claimed again, and then judge decides.
+// progress is claimed again, and then resolveFailure decides.
 func (p *projection) applyFailed(a attempt) {
-	p.failures.pending, p.known, p.news = &a, false, true
+	p.failures.pending, p.known, p.mayHaveEvents = &a, false, true
 	if a.stored > 0 {
 		p.since, p.unsure = a.first, false
 	}
 }
 
-// judge decides about the pending failure, given the progress that the store has.
-func (p *projection) judge(ctx *actor.Context, a attempt) {
+// resolveFailure decides about the pending failure, given the progress that the store has.
+func (p *projection) resolveFailure(ctx *actor.Context, a attempt) {
 	_, own := errors.AsType[storeError](a.err)
 	moved, arrived := p.status.Progress != a.from, p.status.Offset == a.reached
 	switch {
@@ -115,14 +115,14 @@ func (p *projection) judge(ctx *actor.Context, a attempt) {
 			p.skipped(ctx, a)
 		}
 	case !a.consumed && moved && errors.Is(a.err, persistence.ErrConflict):
-		p.rivalled(ctx)
+		p.noteConflict(ctx)
 	case a.consumed || p.claimed.atMostOnce && arrived && a.stored > 0:
 		p.skipped(ctx, a)
 		p.retry(ctx, a.err)
 	case moved && arrived: // only the confirmation was lost
 		p.handled(ctx, a.batch)
 	case moved:
-		p.rivalled(ctx)
+		p.noteConflict(ctx)
 	case own || len(a.events) == 0:
 		p.retry(ctx, a.err)
 	case a.stored > 1: // one of the events is at fault: find it without a pause
@@ -167,7 +167,7 @@ func (p *projection) retry(ctx *actor.Context, err error) {
 		p.since, p.unsure = ctx.Now(), true
 	}
 	if len(p.changes) == 0 || p.changes[0].delayed {
-		ctx.AfterKey(pauseTimer, p.cfg.retry().Delay(f.count-1, p.random), lookAgain{})
+		ctx.AfterKey(pauseTimer, p.cfg.retry().Delay(f.count-1, p.random), checkJournal{})
 		return
 	}
 	p.changes[0].delayed = true // if the next attempt fails too, the store is at fault

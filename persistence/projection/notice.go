@@ -63,8 +63,8 @@ func (p *projection) heldBack(ctx *actor.Context, at time.Time) {
 	}
 }
 
-// rivalled records that somebody else has changed the progress. Once is normal when a part moves.
-func (p *projection) rivalled(ctx *actor.Context) {
+// noteConflict records that somebody else has changed the progress. Once is normal when a part moves.
+func (p *projection) noteConflict(ctx *actor.Context) {
 	n, now := &p.notices, ctx.Now()
 	n.rivalAt, n.rivalAgain = now, !n.rivalAt.IsZero() && now.Sub(n.rivalAt) < noticeFor
 	switch {

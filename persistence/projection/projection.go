@@ -27,21 +27,21 @@ type projection struct {
 	whole string // the name that was given to New or NewShare
 	parts int    // Share.Parts, or 0
 
-	random  *rand.Rand
-	self    actor.PID
-	running *instances
-	ended   actor.Latch // see holder
-	unsign  func()      // unsubscribes from the journal
-	signals atomic.Bool // a lookAgain from the journal is in the mailbox
+	random      *rand.Rand
+	self        actor.PID
+	running     *instances
+	ended       actor.Latch // see holder
+	unsubscribe func()      // unsubscribes from the journal
+	signals     atomic.Bool // a checkJournal from the journal is in the mailbox
 
-	status  Status // only the progress and the counters: see report
-	known   bool   // status.Progress is up to date with the store
-	claimed claimed
-	cursor  cursor
-	savedAt time.Time
-	polling time.Duration // the period of the timer
-	task    *task
-	news    bool // there may be new events
+	status        Status // only the progress and the counters: see report
+	known         bool   // status.Progress is up to date with the store
+	claimed       claimed
+	cursor        cursor
+	savedAt       time.Time
+	polling       time.Duration // the period of the timer
+	task          *task
+	mayHaveEvents bool // there may be new events
 
 	since  time.Time // the time of the oldest event that isn't handled; zero: there is none
 	unsure bool      // since is the time when that could no longer be read
@@ -60,13 +60,13 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 		return err
 	}
 	p.random = ctx.System().Rand("projection " + p.cfg.Name)
-	p.news, p.since, p.unsure = true, ctx.Now(), true
+	p.mayHaveEvents, p.since, p.unsure = true, ctx.Now(), true
 	p.self, p.running = ctx.Self(), instancesOn(ctx.System())
 	if n, ok := p.cfg.Journal.(persistence.Notifier); ok {
 		self := ctx.Self()
-		p.unsign = n.Notify(func() {
+		p.unsubscribe = n.Notify(func() {
 			if !p.signals.Swap(true) {
-				self.Tell(lookAgain{})
+				self.Tell(checkJournal{})
 			}
 		})
 	}
@@ -78,8 +78,8 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 
 // PostStop lets the batch in flight finish, and unsubscribes from the journal.
 func (p *projection) PostStop(ctx *actor.Context) {
-	if p.unsign != nil {
-		p.unsign()
+	if p.unsubscribe != nil {
+		p.unsubscribe()
 	}
 	p.drain(ctx)
 	if p.running != nil {
@@ -90,9 +90,9 @@ func (p *projection) PostStop(ctx *actor.Context) {
 // Receive handles a command.
 func (p *projection) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
-	case lookAgain:
+	case checkJournal:
 		p.signals.Store(false)
-		p.news = true
+		p.mayHaveEvents = true
 	case tooLong:
 		p.timedOut(ctx, m.task)
 	case GetStatus:
@@ -138,7 +138,7 @@ const idlePollEvery = time.Second
 func (p *projection) poll(ctx *actor.Context, every time.Duration) {
 	if p.polling != every {
 		p.polling = every
-		ctx.EveryKey("poll", every, lookAgain{})
+		ctx.EveryKey("poll", every, checkJournal{})
 	}
 }
 
@@ -154,13 +154,13 @@ func (p *projection) next(ctx *actor.Context) {
 			p.claim(ctx)
 		}
 	case len(p.changes) > 0:
-		p.carryOut(ctx)
-	case !p.news || p.halt.kind != notHalted:
+		p.applyChange(ctx)
+	case !p.mayHaveEvents || p.halt.kind != notHalted:
 	case !p.status.Paused:
-		p.news = false
+		p.mayHaveEvents = false
 		p.handle(ctx)
 	case p.since.IsZero() || p.unsure:
-		p.news = false
+		p.mayHaveEvents = false
 		p.peek(ctx)
 	}
 }
@@ -227,8 +227,8 @@ func (p *projection) handle(ctx *actor.Context) {
 		switch {
 		case err == nil:
 			p.handled(ctx, b)
-			if p.news && !b.more {
-				ctx.AfterKey(pauseTimer, gatherFor, lookAgain{})
+			if p.mayHaveEvents && !b.more {
+				ctx.AfterKey(pauseTimer, gatherFor, checkJournal{})
 			}
 		case t.entered():
 			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load()})
@@ -253,7 +253,7 @@ func (p *projection) handled(ctx *actor.Context, b batch) {
 // passed moves the cursor to the end of a batch.
 func (p *projection) passed(ctx *actor.Context, b batch) {
 	p.cursor = cursor{b.reached, b.window, b.reached == p.cursor.offset && b.held.IsZero(), p.cursor.plain || b.plain}
-	p.news = p.news || b.more
+	p.mayHaveEvents = p.mayHaveEvents || b.more
 	switch {
 	case !b.more:
 		p.since, p.unsure = b.held, false
@@ -264,7 +264,7 @@ func (p *projection) passed(ctx *actor.Context, b batch) {
 	default:
 		p.unsure = true
 	}
-	if p.cursor.idle && b.notifies && p.unsign != nil {
+	if p.cursor.idle && b.notifies && p.unsubscribe != nil {
 		p.poll(ctx, idlePollEvery)
 	} else {
 		p.poll(ctx, persistence.PollEvery)
@@ -279,5 +279,5 @@ func (p *projection) moveTo(progress Progress) {
 		p.cursor = cursor{offset: progress.Offset, plain: p.cursor.plain}
 		p.failures.event, p.failures.tries = nil, 0
 	}
-	p.status.Progress, p.news = progress, true
+	p.status.Progress, p.mayHaveEvents = progress, true
 }

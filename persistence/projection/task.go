@@ -103,7 +103,7 @@ const cancelledWait = 500 * time.Millisecond
 // drain lets the running task finish when the actor stops, and reports what is lost.
 func (p *projection) drain(ctx *actor.Context) {
 	if a := p.failures.pending; a != nil {
-		p.cutShort(ctx, *a)
+		p.reportUnfinished(ctx, *a)
 	}
 	t := p.task
 	if t == nil || t.abandon() {
@@ -118,12 +118,12 @@ func (p *projection) drain(ctx *actor.Context) {
 		err = nil
 	}
 	if b := t.batch.Load(); err != nil && b != nil {
-		p.cutShort(ctx, attempt{batch: *b, err: err, consumed: t.call.consumed.Load()})
+		p.reportUnfinished(ctx, attempt{batch: *b, err: err, consumed: t.call.consumed.Load()})
 	}
 }
 
-// cutShort reports a batch that has failed, and that this instance doesn't try again.
-func (p *projection) cutShort(ctx *actor.Context, a attempt) {
+// reportUnfinished reports a batch that has failed, and that this instance doesn't try again.
+func (p *projection) reportUnfinished(ctx *actor.Context, a attempt) {
 	switch {
 	case a.consumed:
 		p.skipped(ctx, a)

@@ -71,7 +71,7 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 		}
 		p.waiting = append(p.waiting, waiter{at, s.who})
 		if p.release(ctx); len(p.waiting) > 0 {
-			p.news = true
+			p.mayHaveEvents = true
 			p.next(ctx)
 		}
 		p.show(ctx)

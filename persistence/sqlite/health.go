@@ -34,7 +34,7 @@ func (h *health) err() error {
 // failed records an error of a write, unless the write itself was at fault. Only the writer
 // calls failed and works.
 func (h *health) failed(err error) {
-	if !troubling(err) {
+	if !affectsStore(err) {
 		return
 	}
 	if h.trouble.Swap(&err) == nil && h.onChange != nil {
@@ -42,15 +42,15 @@ func (h *health) failed(err error) {
 	}
 }
 
-// works records that a probe was written.
-func (h *health) works() {
+// recovered records that a probe was written.
+func (h *health) recovered() {
 	if h.trouble.Swap(nil) != nil && h.onChange != nil {
 		h.onChange(nil)
 	}
 }
 
-// troubling reports whether err concerns the whole store, not just one write.
-func troubling(err error) bool {
+// affectsStore reports whether err concerns the whole store, not just one write.
+func affectsStore(err error) bool {
 	switch code(err) {
 	case lib.SQLITE_TOOBIG, lib.SQLITE_CONSTRAINT, lib.SQLITE_MISMATCH, lib.SQLITE_RANGE:
 		return false
@@ -61,20 +61,20 @@ func troubling(err error) bool {
 // probe writes random data to find out whether the cause of a failure is gone. It is random
 // because SQLite doesn't write data that hasn't changed.
 func (w *writer) probe() {
-	err := w.enter(nil)
+	err := w.beginChecked(nil)
 	if err == nil {
 		_, err = w.tx.conn.ExecContext(context.Background(), "UPDATE journal SET filler = randomblob(?)", probeBytes)
 		if err != nil {
 			w.rollback(err)
 		} else {
-			err = w.seal()
+			err = w.commitChecked()
 		}
 	}
 	if err != nil {
 		w.health.failed(explain(w.path, err))
 		return
 	}
-	w.health.works()
+	w.health.recovered()
 }
 
 // Err returns why the store can't be written to, or nil; use it in readiness checks. It
@@ -84,7 +84,7 @@ func (s *Store) Err() error {
 	if s.closed.Load() {
 		return persistence.ErrClosed
 	}
-	if err := s.place.check(); err != nil {
+	if err := s.files.check(); err != nil {
 		return at(s.path, err)
 	}
 	return s.writer.health.err()

@@ -71,7 +71,7 @@ func newMigrator(cfg Config, files fs.FS) (migrator, error) {
 
 // transact runs work in a transaction that has the write lock, and retries while another process has it.
 func (m migrator) transact(ctx context.Context, db *sql.DB, work func(*sql.Conn) error) error {
-	return patiently(m.cfg.busyTimeout(), func() bool { return ctx.Err() == nil }, func() error {
+	return retryWhileBusy(m.cfg.busyTimeout(), func() bool { return ctx.Err() == nil }, func() error {
 		conn, err := db.Conn(ctx)
 		if err != nil {
 			return err

@@ -76,9 +76,9 @@ func openWriter(path string, cfg Config) (*sql.DB, error) {
 	return db, nil
 }
 
-// patiently repeats f while another connection has the file locked, for at most limit. It
+// retryWhileBusy repeats f while another connection has the file locked, for at most limit. It
 // stops sooner if keepOn, which may be nil, returns false.
-func patiently(limit time.Duration, keepOn func() bool, f func() error) error {
+func retryWhileBusy(limit time.Duration, keepOn func() bool, f func() error) error {
 	deadline := time.Now().Add(limit)
 	for n := 0; ; n++ {
 		err := f()
@@ -92,22 +92,22 @@ func patiently(limit time.Duration, keepOn func() bool, f func() error) error {
 // prepare turns the file into a journal of the current version that belongs to cfg.Owner:
 // it switches the write-ahead log on and applies the migrations, contractions aside.
 // Several processes may call it at the same time.
-func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s self, err error) {
+func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s metadata, err error) {
 	var mode string
-	err = patiently(cfg.busyTimeout(), nil, func() error {
+	err = retryWhileBusy(cfg.busyTimeout(), nil, func() error {
 		return db.QueryRowContext(ctx, "PRAGMA journal_mode=WAL").Scan(&mode)
 	})
 	if err != nil {
-		return self{}, err
+		return metadata{}, err
 	}
 	if mode != "wal" {
-		return self{}, fmt.Errorf("the write-ahead log can't be turned on (journal mode stays %q); is the file on a network volume?", mode)
+		return metadata{}, fmt.Errorf("the write-ahead log can't be turned on (journal mode stays %q); is the file on a network volume?", mode)
 	}
 	err = m.transact(ctx, db, func(conn *sql.Conn) error {
 		if err := m.apply(ctx, conn, migration.Base, migration.Expand); err != nil {
 			return err
 		}
-		s, err = settle(ctx, conn, cfg)
+		s, err = checkOwner(ctx, conn, cfg)
 		return err
 	})
 	return s, err

@@ -9,15 +9,15 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// self is the file's record about itself.
-type self struct {
+// metadata is the file's record about itself.
+type metadata struct {
 	id    string
 	owner string
 }
 
-const selectSelf = "SELECT id, owner FROM journal"
+const selectMetadata = "SELECT id, owner FROM journal"
 
-func scanSelf(row *sql.Row) (s self, err error) {
+func scanMetadata(row *sql.Row) (s metadata, err error) {
 	if err = row.Scan(&s.id, &s.owner); errors.Is(err, sql.ErrNoRows) {
 		err = fmt.Errorf("%w: the file's record about itself is missing; restore it from a backup", persistence.ErrCorrupt)
 	}
@@ -26,24 +26,24 @@ func scanSelf(row *sql.Row) (s self, err error) {
 
 // check returns an error unless the caller may write to the file, which had this id when it
 // was opened.
-func (s self) check(id string, cfg Config) error {
+func (s metadata) check(id string, cfg Config) error {
 	if s.id != id {
 		return fmt.Errorf("%w: another journal is in its place; stop all processes that use it and start them again", persistence.ErrUnavailable)
 	}
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
-// settle makes cfg.Owner the owner of the file, if that is allowed, in the open
+// checkOwner makes cfg.Owner the owner of the file, if that is allowed, in the open
 // transaction. It returns the file's record about itself.
-func settle(ctx context.Context, conn *sql.Conn, cfg Config) (self, error) {
-	s, err := scanSelf(conn.QueryRowContext(ctx, selectSelf))
+func checkOwner(ctx context.Context, conn *sql.Conn, cfg Config) (metadata, error) {
+	s, err := scanMetadata(conn.QueryRowContext(ctx, selectMetadata))
 	switch {
 	case err != nil:
-		return self{}, err
+		return metadata{}, err
 	case cfg.Owner == "" || cfg.Owner == s.owner:
 		return s, nil
 	case s.owner != "" && s.owner != cfg.TakeOverFrom:
-		return self{}, persistence.CheckOwner(s.owner, cfg.Owner)
+		return metadata{}, persistence.CheckOwner(s.owner, cfg.Owner)
 	}
 	_, err = conn.ExecContext(ctx, "UPDATE journal SET owner = ?", cfg.Owner)
 	return s, err

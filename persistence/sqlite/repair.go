@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// alone returns an error if anyone else has the file open. A connection that wants the file for
+// checkExclusive returns an error if anyone else has the file open. A connection that wants the file for
 // itself gets it only if there is no other.
-func alone(path string) (err error) {
+func checkExclusive(path string) (err error) {
 	db, err := sql.Open("sqlite", dsn(path, "busy_timeout(0)", "locking_mode(EXCLUSIVE)"))
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ type Store struct {
 	path    string
 	id      string
 	repairs bool // see Config.Repair
-	place   place
+	files   fileSet
 	readers *readers
 	anchor  *sql.Conn // a reader that stays open, so that SQLite keeps the log
 	writer  *writer
@@ -69,7 +69,7 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 		return nil, err
 	}
 	if cfg.Repair && existed {
-		if err := alone(path); err != nil {
+		if err := checkExclusive(path); err != nil {
 			return nil, err
 		}
 	}
@@ -78,12 +78,12 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 		return nil, err
 	}
 	ctx := context.Background()
-	err = patiently(cfg.busyTimeout(), nil, func() error { return db.PingContext(ctx) })
+	err = retryWhileBusy(cfg.busyTimeout(), nil, func() error { return db.PingContext(ctx) })
 	if err == nil && !existed {
 		// Set before anything is written: SQLite creates the log files with the same mode.
 		err = os.Chmod(path, 0o600)
 	}
-	var known self
+	var known metadata
 	if err == nil {
 		known, err = prepare(ctx, db, cfg, m)
 	}
@@ -99,12 +99,12 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 	}
 	s := &Store{path: path, id: known.id, repairs: cfg.Repair, readers: readers, migrator: m}
 	if s.anchor, err = anchor(ctx, readers.db, known.id); err == nil {
-		s.place, err = locate(path)
+		s.files, err = identifyFiles(path)
 	}
 	if err != nil {
 		return nil, errors.Join(explain("", err), readers.close(), db.Close())
 	}
-	s.writer = startWriter(path, cfg, db, known.id, s.place)
+	s.writer = startWriter(path, cfg, db, known.id, s.files)
 	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
 	return s, nil
 }
@@ -117,7 +117,7 @@ func anchor(ctx context.Context, readers *sql.DB, id string) (*sql.Conn, error) 
 	if err != nil {
 		return nil, err
 	}
-	s, err := scanSelf(conn.QueryRowContext(ctx, selectSelf))
+	s, err := scanMetadata(conn.QueryRowContext(ctx, selectMetadata))
 	if err == nil && s.id != id {
 		err = fmt.Errorf("%w: the file was replaced while it was opened", persistence.ErrUnavailable)
 	}
@@ -172,7 +172,7 @@ func (s *Store) begin(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	if err := s.place.check(); err != nil {
+	if err := s.files.check(); err != nil {
 		return at(s.path, err)
 	}
 	return nil

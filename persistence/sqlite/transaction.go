@@ -54,7 +54,7 @@ const prepareLimit = time.Second
 
 func newTransaction(ctx context.Context, db *sql.DB) (*transaction, error) {
 	var conn *sql.Conn
-	err := patiently(prepareLimit, nil, func() (err error) {
+	err := retryWhileBusy(prepareLimit, nil, func() (err error) {
 		conn, err = db.Conn(ctx)
 		return err
 	})
@@ -69,7 +69,7 @@ func newTransaction(ctx context.Context, db *sql.DB) (*transaction, error) {
 		heads: map[string]knownHead{},
 	}
 	for _, s := range tx.statements() {
-		err := patiently(prepareLimit, nil, func() (err error) {
+		err := retryWhileBusy(prepareLimit, nil, func() (err error) {
 			*s.stmt, err = conn.PrepareContext(ctx, s.sql)
 			return err
 		})
@@ -97,7 +97,7 @@ func (tx *transaction) statements() []statement {
 		{&tx.hasEvent, hasEventSQL},
 		{&tx.saveSnapshot, "INSERT OR REPLACE INTO snapshot (head, seq, epoch, name, payload, at, crc) VALUES (?, ?, ?, ?, ?, ?, ?)"},
 		{&tx.deleteSnapshots, dropSnapshotsSQL},
-		{&tx.selectSelf, selectSelf},
+		{&tx.selectSelf, selectMetadata},
 		{&tx.selectVersion, "PRAGMA data_version"},
 	}
 	return append(append(all, tx.events.prepared()...), tx.changed.prepared()...)
@@ -144,9 +144,9 @@ func (tx *transaction) rollback() error {
 	return err
 }
 
-// self reads the file's record about itself.
-func (tx *transaction) self() (self, error) {
-	return scanSelf(tx.selectSelf.QueryRowContext(context.Background()))
+// metadata reads the file's record about itself.
+func (tx *transaction) metadata() (metadata, error) {
+	return scanMetadata(tx.selectSelf.QueryRowContext(context.Background()))
 }
 
 // discard closes the connection for good; SQLite then undoes its open transaction.

@@ -21,7 +21,7 @@ type writer struct {
 	cfg    Config
 	db     *sql.DB
 	id     string // the journal's id
-	place  place
+	files  fileSet
 	queue  *groupcommit.Queue[func(tx *transaction) error]
 	tx     *transaction // nil: no usable connection
 	health health
@@ -31,9 +31,9 @@ type writer struct {
 
 type request = groupcommit.Request[func(tx *transaction) error]
 
-func startWriter(path string, cfg Config, db *sql.DB, id string, place place) *writer {
+func startWriter(path string, cfg Config, db *sql.DB, id string, place fileSet) *writer {
 	w := &writer{
-		path: path, cfg: cfg, db: db, id: id, place: place,
+		path: path, cfg: cfg, db: db, id: id, files: place,
 		queue:  groupcommit.New[func(tx *transaction) error](cfg.queueMax()),
 		health: health{onChange: cfg.OnChange},
 	}
@@ -44,7 +44,7 @@ func startWriter(path string, cfg Config, db *sql.DB, id string, place place) *w
 // close lets the writer finish what is queued and closes its connection.
 func (w *writer) close() error {
 	w.queue.Close()
-	if w.place.check() == nil { // otherwise the log, or the file, may belong to another database
+	if w.files.check() == nil { // otherwise the log, or the file, may belong to another database
 		// This fails if other connections use the file; they will then empty the log.
 		_, _ = w.db.ExecContext(context.Background(), "PRAGMA wal_checkpoint(TRUNCATE)")
 	}
@@ -115,7 +115,7 @@ func (w *writer) process(batch []*request) {
 		// A request in the batch, or the disk, made a statement fail. Nothing was written.
 		// Written one by one, each request gets its own result.
 		w.rollback(err)
-		w.one(live, err)
+		w.writeEach(live, err)
 		return
 	}
 	w.commit(live, results)
@@ -124,7 +124,7 @@ func (w *writer) process(batch []*request) {
 // lock begins the transaction. If another process has the lock, it waits while any caller
 // of the batch still does, for BusyTimeout at most.
 func (w *writer) lock(batch []*request) error {
-	return w.enter(func() bool {
+	return w.beginChecked(func() bool {
 		for _, r := range batch {
 			if r.Wanted() {
 				return true
@@ -134,24 +134,24 @@ func (w *writer) lock(batch []*request) error {
 	})
 }
 
-// enter begins a transaction on the file that was opened, if the file still has the same
+// beginChecked begins a transaction on the file that was opened, if the file still has the same
 // owner. If another process has the lock, it waits while wanted returns true, for
 // BusyTimeout at most. wanted may be nil.
-func (w *writer) enter(wanted func() bool) error {
-	err := w.place.check()
+func (w *writer) beginChecked(wanted func() bool) error {
+	err := w.files.check()
 	if err == nil {
 		err = w.connect()
 	}
 	if err != nil {
 		return err
 	}
-	if err := patiently(w.cfg.busyTimeout(), wanted, w.tx.begin); err != nil {
+	if err := retryWhileBusy(w.cfg.busyTimeout(), wanted, w.tx.begin); err != nil {
 		if !isBusy(err) {
 			w.drop()
 		}
 		return lockedBy(w.path, err)
 	}
-	s, err := w.tx.self()
+	s, err := w.tx.metadata()
 	if err == nil {
 		err = s.check(w.id, w.cfg)
 	}
@@ -176,11 +176,11 @@ func (w *writer) applyAll(live []*request) ([]error, error) {
 	return results, w.tx.flush()
 }
 
-// one writes the requests of a failed batch one by one.
-func (w *writer) one(live []*request, cause error) {
+// writeEach writes the requests of a failed batch one by one.
+func (w *writer) writeEach(live []*request, cause error) {
 	for _, r := range live {
 		if len(live) > 1 {
-			cause = w.alone(r)
+			cause = w.writeSingly(r)
 			if cause == nil {
 				continue
 			}
@@ -191,10 +191,10 @@ func (w *writer) one(live []*request, cause error) {
 	}
 }
 
-// alone writes one request in its own transaction. It either answers the request, or
+// writeSingly writes one request in its own transaction. It either answers the request, or
 // returns the error for the answer.
-func (w *writer) alone(r *request) error {
-	if err := w.enter(nil); err != nil {
+func (w *writer) writeSingly(r *request) error {
+	if err := w.beginChecked(nil); err != nil {
 		return err
 	}
 	results, err := w.applyAll([]*request{r})
@@ -208,7 +208,7 @@ func (w *writer) alone(r *request) error {
 
 // commit commits the transaction and answers the requests.
 func (w *writer) commit(live []*request, results []error) {
-	err := w.seal()
+	err := w.commitChecked()
 	if err != nil {
 		err = explain(w.path, err)
 		w.health.failed(err)
@@ -225,12 +225,12 @@ func (w *writer) commit(live []*request, results []error) {
 	}
 }
 
-// seal commits the transaction, and checks before and after that the files are still in
+// commitChecked commits the transaction, and checks before and after that the files are still in
 // place. If the commit itself fails, the outcome is unknown: the log may already contain
 // the transaction, and a later recovery of the file may find it. The connection is then not
 // used again.
-func (w *writer) seal() error {
-	if err := w.place.check(); err != nil {
+func (w *writer) commitChecked() error {
+	if err := w.files.check(); err != nil {
 		w.rollback(err)
 		return err
 	}
@@ -239,7 +239,7 @@ func (w *writer) seal() error {
 		w.drop()
 		return fmt.Errorf("%w: the commit failed: %w", persistence.ErrInDoubt, explain(w.path, err))
 	}
-	if err := w.place.check(); err != nil {
+	if err := w.files.check(); err != nil {
 		return fmt.Errorf("%w: it was committed, but %w", persistence.ErrInDoubt, err)
 	}
 	return nil

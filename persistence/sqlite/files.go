@@ -11,33 +11,33 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// place identifies the files of a store as they were when it was opened. A write to a file
+// fileSet identifies the files of a store as they were when it was opened. A write to a file
 // that is no longer at its path would be acknowledged and then lost, so the store fails as
 // soon as one of them is missing.
-type place struct {
-	files []placed
+type fileSet struct {
+	files []fileIdentity
 	size  *atomic.Int64 // the largest size seen of the database file
 }
 
-type placed struct {
+type fileIdentity struct {
 	path string
 	info os.FileInfo
 }
 
-// locate records the files of the database at path. All of them exist as long as a
+// identifyFiles records the files of the database at path. All of them exist as long as a
 // connection is open. SQLite keeps the log next to the target of a symbolic link.
-func locate(path string) (place, error) {
+func identifyFiles(path string) (fileSet, error) {
 	target, err := filepath.EvalSymlinks(path)
 	if err != nil {
-		return place{}, err
+		return fileSet{}, err
 	}
-	p := place{size: &atomic.Int64{}}
+	p := fileSet{size: &atomic.Int64{}}
 	for _, name := range []string{path, target + "-wal", target + "-shm"} {
 		info, err := os.Stat(name)
 		if err != nil {
-			return place{}, err
+			return fileSet{}, err
 		}
-		p.files = append(p.files, placed{name, info})
+		p.files = append(p.files, fileIdentity{name, info})
 	}
 	return p, nil
 }
@@ -45,7 +45,7 @@ func locate(path string) (place, error) {
 // check returns an error if a file is no longer at its path, or was overwritten. SQLite
 // shrinks the database file only in a vacuum, so a smaller file has probably been
 // overwritten by a copy.
-func (p place) check() error {
+func (p fileSet) check() error {
 	size := p.size.Load() // loaded before Stat, because a concurrent check may see the file grow
 	for i, f := range p.files {
 		switch info, err := os.Stat(f.path); {

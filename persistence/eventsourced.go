@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// sourced is the actor around a behaviour. Its states:
+// eventSourced is the actor around a behaviour. Its states:
 //
 //	recovering → ready        state rebuilt; RecoveryCompleted
 //	recovering → failed       a failed start: stopped, or tried again with backoff
@@ -23,7 +23,7 @@ import (
 //	any        → stopped      fenced: another actor owns the id
 //
 // While it recovers, persists or verifies, messages wait in the mailbox (actor.Await).
-type sourced[S, C, E any] struct {
+type eventSourced[S, C, E any] struct {
 	behaviour Behaviour[S, C, E]
 	hooks     any // the user's behaviour, for the optional interfaces it may implement
 	cfg       Config[S]
@@ -31,12 +31,12 @@ type sourced[S, C, E any] struct {
 
 	state   S
 	seq     uint64
-	window  *window  // of remembered commands
-	saving  bool     // a snapshot is being saved
-	dropped uint64   // whole only: states up to this one are deleted
-	erased  uint64   // everything up to this event was deleted by an Effect
-	kept    []uint64 // snapshots that are known to be stored, oldest first
-	room    int      // the size of the last event: the next one is probably as large
+	window  *dedupWindow // of remembered commands
+	saving  bool         // a snapshot is being saved
+	dropped uint64       // whole only: states up to this one are deleted
+	erased  uint64       // everything up to this event was deleted by an Effect
+	kept    []uint64     // snapshots that are known to be stored, oldest first
+	room    int          // the size of the last event: the next one is probably as large
 }
 
 // roomMax is the most room that an event gets before it is encoded.
@@ -64,11 +64,11 @@ const roomMax = 4096
 // type of the state too. If a type isn't registered, or cfg is invalid, the actor stops at
 // its start even if it has a backoff, and its callers get the cause.
 func New[S, C, E any](behaviour Behaviour[S, C, E], cfg Config[S]) actor.Receiver[C] {
-	return &sourced[S, C, E]{behaviour: behaviour, hooks: behaviour, cfg: cfg}
+	return &eventSourced[S, C, E]{behaviour: behaviour, hooks: behaviour, cfg: cfg}
 }
 
 // PreStart begins the recovery.
-func (a *sourced[S, C, E]) PreStart(ctx *actor.Context) error {
+func (a *eventSourced[S, C, E]) PreStart(ctx *actor.Context) error {
 	sys := ctx.System()
 	if err := a.check(sys.Registry()); err != nil {
 		ctx.Stop(ctx.Self()) // a retry can't fix a bug in the program
@@ -79,7 +79,7 @@ func (a *sourced[S, C, E]) PreStart(ctx *actor.Context) error {
 }
 
 // check returns an error for a mistake that would make every start fail.
-func (a *sourced[S, C, E]) check(reg *codec.Registry) error {
+func (a *eventSourced[S, C, E]) check(reg *codec.Registry) error {
 	if a.behaviour == nil {
 		return fmt.Errorf("%w: no behaviour for %q", ErrInvalid, a.cfg.ID)
 	}
@@ -99,7 +99,7 @@ func (a *sourced[S, C, E]) check(reg *codec.Registry) error {
 
 // checkTypes returns an error for a type that isn't registered. If E is an interface, its
 // implementations are checked when they first appear.
-func (a *sourced[S, C, E]) checkTypes(reg *codec.Registry) error {
+func (a *eventSourced[S, C, E]) checkTypes(reg *codec.Registry) error {
 	types := []reflect.Type{reflect.TypeFor[E]()}
 	if _, asks := a.hooks.(Snapshotter[S, E]); asks || a.cfg.SnapshotEvery > 0 {
 		types = append(types, reflect.TypeFor[S]())
@@ -115,7 +115,7 @@ func (a *sourced[S, C, E]) checkTypes(reg *codec.Registry) error {
 	return nil
 }
 
-func (a *sourced[S, C, E]) recovered(ctx *actor.Context, r recovered[S], err error) {
+func (a *eventSourced[S, C, E]) recovered(ctx *actor.Context, r recovered[S], err error) {
 	if r.skipped > 0 || r.unread != nil {
 		ctx.Log().Warn().Str("id", a.cfg.ID).Int("snapshots", r.skipped).Uint64("used", r.snapshot).AnErr("unreadable", r.unread).
 			Msg("damaged or unreadable snapshots were passed over")
@@ -136,10 +136,10 @@ func (a *sourced[S, C, E]) recovered(ctx *actor.Context, r recovered[S], err err
 }
 
 // Receive lets the behaviour decide on a command and carries out the effect.
-func (a *sourced[S, C, E]) Receive(ctx *actor.Context, command C) {
+func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	id := a.identify(command)
 	if done, ok := a.window.find(id); ok {
-		a.repeat(ctx, command, done)
+		a.handleDuplicate(ctx, command, done)
 		return
 	}
 	e := a.behaviour.Decide(a.state, command)
@@ -158,7 +158,7 @@ func (a *sourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 }
 
 // verify carries out e, which has no events, if the actor still owns its id.
-func (a *sourced[S, C, E]) verify(ctx *actor.Context, e Effect[S, E]) {
+func (a *eventSourced[S, C, E]) verify(ctx *actor.Context, e Effect[S, E]) {
 	a.append(ctx, nil, func(err error) {
 		switch {
 		case err == nil:
@@ -174,7 +174,7 @@ func (a *sourced[S, C, E]) verify(ctx *actor.Context, e Effect[S, E]) {
 // persist stores the events of e. It applies them to the state first, so that an event on
 // which Evolve fails is never stored. The new state takes effect only once the store has
 // confirmed the write.
-func (a *sourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effect[S, E]) {
+func (a *eventSourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effect[S, E]) {
 	if a.cfg.RecoverTo > 0 {
 		a.refuse(ctx, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; send the command to one without Config.RecoverTo", ErrInvalid, a.seq))
 		return
@@ -203,7 +203,7 @@ func (a *sourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effect[S,
 }
 
 // write stores the events of e, and then lets the new state take effect.
-func (a *sourced[S, C, E]) write(ctx *actor.Context, e Effect[S, E], events []E, stored []Event, next S, done *outcome) {
+func (a *eventSourced[S, C, E]) write(ctx *actor.Context, e Effect[S, E], events []E, stored []Event, next S, done *outcome) {
 	a.append(ctx, stored, func(err error) {
 		if err != nil {
 			a.fail(ctx, "persist", err)
@@ -212,7 +212,7 @@ func (a *sourced[S, C, E]) write(ctx *actor.Context, e Effect[S, E], events []E,
 		before := a.seq
 		a.state, a.seq = next, stored[len(stored)-1].Seq
 		if e.deletes {
-			a.window = newWindow(a.cfg.RememberCommands)
+			a.window = newDedupWindow(a.cfg.RememberCommands)
 		}
 		if done != nil {
 			a.window.add(*done)
@@ -234,7 +234,7 @@ func (a *sourced[S, C, E]) write(ctx *actor.Context, e Effect[S, E], events []E,
 
 // evolved returns the state after events. Evolve may have changed the old state in place
 // before it panicked, so an error ends the incarnation.
-func (a *sourced[S, C, E]) evolved(events []E) (next S, err error) {
+func (a *eventSourced[S, C, E]) evolved(events []E) (next S, err error) {
 	next = a.state
 	err = guard("evolve", func() {
 		for _, event := range events {
@@ -257,7 +257,7 @@ func guard(what string, f func()) (err error) {
 
 // encode returns events as they are stored, and as a recovery will read them. An event that
 // can't be read back, or that no store accepts, is an error.
-func (a *sourced[S, C, E]) encode(ctx *actor.Context, e Effect[S, E]) ([]Event, []E, error) {
+func (a *eventSourced[S, C, E]) encode(ctx *actor.Context, e Effect[S, E]) ([]Event, []E, error) {
 	sys := ctx.System()
 	tagger, _ := a.hooks.(Tagger[E])
 	now := ctx.Now()
@@ -293,7 +293,7 @@ func (a *sourced[S, C, E]) encode(ctx *actor.Context, e Effect[S, E]) ([]Event, 
 
 // refuse answers a command whose events can't be stored. The store was given nothing and
 // the state hasn't changed, so the actor goes on.
-func (a *sourced[S, C, E]) refuse(ctx *actor.Context, cause error) {
+func (a *eventSourced[S, C, E]) refuse(ctx *actor.Context, cause error) {
 	err := &Error{ID: a.cfg.ID, Step: "persist", Seq: a.seq, Err: cause}
 	if ctx.Sender().IsZero() {
 		ctx.Log().Warn().Str("id", a.cfg.ID).Err(err).Msg("command refused; nobody waits for its answer")
@@ -303,7 +303,7 @@ func (a *sourced[S, C, E]) refuse(ctx *actor.Context, cause error) {
 }
 
 // finish carries out the rest of the effect after its events.
-func (a *sourced[S, C, E]) finish(ctx *actor.Context, e Effect[S, E]) {
+func (a *eventSourced[S, C, E]) finish(ctx *actor.Context, e Effect[S, E]) {
 	for _, after := range e.then {
 		switch {
 		case after.run != nil:
@@ -321,7 +321,7 @@ func (a *sourced[S, C, E]) finish(ctx *actor.Context, e Effect[S, E]) {
 }
 
 // fail ends this incarnation because of an error of the store.
-func (a *sourced[S, C, E]) fail(ctx *actor.Context, step string, cause error) {
+func (a *eventSourced[S, C, E]) fail(ctx *actor.Context, step string, cause error) {
 	err := &Error{ID: a.cfg.ID, Step: step, Seq: a.seq, Err: cause}
 	if (step == "persist" || step == "verify") && !ctx.Sender().IsZero() {
 		ctx.Reply(actor.Failure{Err: err})
@@ -346,7 +346,7 @@ func (a *sourced[S, C, E]) fail(ctx *actor.Context, step string, cause error) {
 }
 
 // signal passes sig to the behaviour, if it is a [Signaler].
-func (a *sourced[S, C, E]) signal(ctx *actor.Context, sig any) bool {
+func (a *eventSourced[S, C, E]) signal(ctx *actor.Context, sig any) bool {
 	s, ok := a.hooks.(Signaler[S])
 	if ok {
 		s.Signal(ctx, a.state, sig)
@@ -355,10 +355,10 @@ func (a *sourced[S, C, E]) signal(ctx *actor.Context, sig any) bool {
 }
 
 // Behaviour returns the user's behaviour, for tools that name the actor after it.
-func (a *sourced[S, C, E]) Behaviour() any { return a.hooks }
+func (a *eventSourced[S, C, E]) Behaviour() any { return a.hooks }
 
 // Signal passes the signals of the runtime to the behaviour.
-func (a *sourced[S, C, E]) Signal(ctx *actor.Context, sig any) {
+func (a *eventSourced[S, C, E]) Signal(ctx *actor.Context, sig any) {
 	if !a.signal(ctx, sig) {
 		ctx.Unhandled()
 	}

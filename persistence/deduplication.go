@@ -94,13 +94,13 @@ func decodeOutcome(payload []byte) (outcome, error) {
 	return o, r.Err() // a newer version may add fields
 }
 
-// window has the last commands that led to events, by key. It depends only on the journal: a
+// dedupWindow has the last commands that led to events, by key. It depends only on the journal: a
 // repetition doesn't make a command more recent. A nil window remembers nothing.
-type window struct {
+type dedupWindow struct {
 	commands *simplelru.LRU[string, outcome]
 }
 
-func newWindow(size int) *window {
+func newDedupWindow(size int) *dedupWindow {
 	if size <= 0 {
 		return nil
 	}
@@ -108,11 +108,11 @@ func newWindow(size int) *window {
 	if err != nil { // only for a size below 1
 		return nil
 	}
-	return &window{commands}
+	return &dedupWindow{commands}
 }
 
 // add remembers a command, and forgets the oldest one if there are too many.
-func (w *window) add(o outcome) {
+func (w *dedupWindow) add(o outcome) {
 	if w != nil && o.id.Key != "" {
 		w.commands.Add(o.id.Key, o)
 	}
@@ -120,7 +120,7 @@ func (w *window) add(o outcome) {
 
 // find returns what is remembered about a command. Without its answers, if only later commands
 // of the same sender are remembered.
-func (w *window) find(id CommandID) (o outcome, ok bool) {
+func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {
 	if w == nil || id.Key == "" {
 		return outcome{}, false
 	}
@@ -135,7 +135,7 @@ func (w *window) find(id CommandID) (o outcome, ok bool) {
 }
 
 // wrap returns a snapshot that contains the remembered commands, too.
-func (w *window) wrap(s Snapshot) Snapshot {
+func (w *dedupWindow) wrap(s Snapshot) Snapshot {
 	if w == nil {
 		return s
 	}
@@ -165,7 +165,7 @@ func unwrap(s Snapshot) (Snapshot, []outcome, error) {
 }
 
 // identify returns the id of a command, if the actor remembers commands.
-func (a *sourced[S, C, E]) identify(command C) (id CommandID) {
+func (a *eventSourced[S, C, E]) identify(command C) (id CommandID) {
 	if a.window != nil {
 		if c, ok := any(command).(Identified); ok {
 			id = c.CommandID()
@@ -174,8 +174,8 @@ func (a *sourced[S, C, E]) identify(command C) (id CommandID) {
 	return id
 }
 
-// repeat deals with a command that had its effect before.
-func (a *sourced[S, C, E]) repeat(ctx *actor.Context, command C, o outcome) {
+// handleDuplicate deals with a command that had its effect before.
+func (a *eventSourced[S, C, E]) handleDuplicate(ctx *actor.Context, command C, o outcome) {
 	if c, ok := any(command).(interface{ Confirm() }); ok {
 		c.Confirm()
 		return
@@ -197,7 +197,7 @@ func (a *sourced[S, C, E]) repeat(ctx *actor.Context, command C, o outcome) {
 // remember adds the event that remembers the command: before the others, so that the command's last
 // event stays the last one, or after a deletion, so that it isn't deleted. It makes the replies of e
 // now, so that they can be stored, and returns e with these replies.
-func (a *sourced[S, C, E]) remember(ctx *actor.Context, id CommandID, e Effect[S, E], next S, events []Event) (_ Effect[S, E], _ *outcome, _ []Event, err error) {
+func (a *eventSourced[S, C, E]) remember(ctx *actor.Context, id CommandID, e Effect[S, E], next S, events []Event) (_ Effect[S, E], _ *outcome, _ []Event, err error) {
 	handled := Event{Seq: a.seq + 1, Name: HandledName, Time: ctx.Now()}
 	if e.deletes {
 		handled.Seq++

@@ -11,64 +11,64 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// limit is a context that ends with its parent, or after too long without progress by the
+// idleTimeout is a context that ends with its parent, or after too long without progress by the
 // system's clock.
-type limit struct {
+type idleTimeout struct {
 	context.Context
 	cancel context.CancelCauseFunc
 	clock  actor.Clock
 	idle   time.Duration
 
-	mu     sync.Mutex
-	moved  time.Time   // time of the last progress
-	timer  actor.Timer // nil: the limit has ended
-	silent bool        // ended for lack of progress
-	over   actor.Latch // opens when the limit has expired, or the work is done
+	mu           sync.Mutex
+	lastProgress time.Time   // time of the last progress
+	timer        actor.Timer // nil: the limit has ended
+	expired      bool        // ended for lack of progress
+	over         actor.Latch // opens when the limit has expired, or the work is done
 }
 
-func newLimit(parent context.Context, clock actor.Clock, idle time.Duration) *limit {
-	l := &limit{clock: clock, idle: idle, moved: clock.Now()}
+func newIdleTimeout(parent context.Context, clock actor.Clock, idle time.Duration) *idleTimeout {
+	l := &idleTimeout{clock: clock, idle: idle, lastProgress: clock.Now()}
 	l.Context, l.cancel = context.WithCancelCause(parent)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.timer = clock.AfterFunc(idle, l.due)
+	l.timer = clock.AfterFunc(idle, l.check)
 	return l
 }
 
-// move records progress and returns the time.
-func (l *limit) move() time.Time {
+// progress records progress and returns the time.
+func (l *idleTimeout) progress() time.Time {
 	now := l.clock.Now()
 	l.mu.Lock()
-	l.moved = now
+	l.lastProgress = now
 	l.mu.Unlock()
 	return now
 }
 
 // Progress is how a store reports that a long call, such as a large deletion, is advancing.
-func (l *limit) Progress() { l.move() }
+func (l *idleTimeout) Progress() { l.progress() }
 
-func (l *limit) due() {
+func (l *idleTimeout) check() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	switch left := l.idle - l.clock.Now().Sub(l.moved); {
+	switch left := l.idle - l.clock.Now().Sub(l.lastProgress); {
 	case l.timer == nil:
 	case left > 0:
-		l.timer = l.clock.AfterFunc(left, l.due)
+		l.timer = l.clock.AfterFunc(left, l.check)
 	default:
-		l.timer, l.silent = nil, true
+		l.timer, l.expired = nil, true
 		l.cancel(l.silence())
 		l.over.Open()
 	}
 }
 
-func (l *limit) silence() error { return silentFor(l.idle) }
+func (l *idleTimeout) silence() error { return silentFor(l.idle) }
 
 func silentFor(d time.Duration) error { return fmt.Errorf("%w for %v", errSilent, d) }
 
 // end ends the limit and reports whether it had already expired.
-func (l *limit) end() (silent bool) {
+func (l *idleTimeout) end() (silent bool) {
 	l.mu.Lock()
-	silent = l.silent
+	silent = l.expired
 	if l.timer != nil {
 		l.timer.Stop()
 		l.timer = nil
@@ -84,8 +84,8 @@ var errSilent = errors.New("no answer from the store")
 // attempt runs work, which calls the store, and returns its result. If work makes no
 // progress for the duration idle, the error wraps errSilent. This holds even if the store
 // ignores its context: work is then abandoned, and its result is dropped.
-func attempt[R any](parent context.Context, sys *actor.System, idle time.Duration, work func(l *limit) (R, error)) (R, error) {
-	l := newLimit(parent, sys.Clock(), idle)
+func attempt[R any](parent context.Context, sys *actor.System, idle time.Duration, work func(l *idleTimeout) (R, error)) (R, error) {
+	l := newIdleTimeout(parent, sys.Clock(), idle)
 	type result struct {
 		value R
 		err   error

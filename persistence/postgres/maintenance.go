@@ -31,8 +31,8 @@ const (
 	heartbeatMaxAge = 3 * heartbeatEvery
 )
 
-// upkeep does the periodic work of a store. It ignores errors: the next period is the retry.
-type upkeep struct {
+// maintenance does the periodic work of a store. It ignores errors: the next period is the retry.
+type maintenance struct {
 	cfg              Config
 	readers, writing *pgxpool.Pool
 	heartbeat        pgtype.UUID // null without a pooler
@@ -41,9 +41,9 @@ type upkeep struct {
 	running sync.WaitGroup
 }
 
-// startUpkeep starts the periodic work. ctx limits the first heartbeat, for which it waits.
-func startUpkeep(ctx context.Context, cfg Config, readers, writing *pgxpool.Pool, pooled bool) *upkeep {
-	u := &upkeep{cfg: cfg, readers: readers, writing: writing}
+// startMaintenance starts the periodic work. ctx limits the first heartbeat, for which it waits.
+func startMaintenance(ctx context.Context, cfg Config, readers, writing *pgxpool.Pool, pooled bool) *maintenance {
+	u := &maintenance{cfg: cfg, readers: readers, writing: writing}
 	running, stop := context.WithCancel(context.Background())
 	u.stop = stop
 	if pooled {
@@ -63,12 +63,12 @@ func startUpkeep(ctx context.Context, cfg Config, readers, writing *pgxpool.Pool
 }
 
 // uses returns a number that grows whenever the store uses the database.
-func (u *upkeep) uses() int64 {
+func (u *maintenance) uses() int64 {
 	return u.readers.Stat().AcquireCount() + u.writing.Stat().AcquireCount()
 }
 
 // every calls f periodically until ctx ends, each time with the limit Config.Timeout.
-func (u *upkeep) every(ctx context.Context, period time.Duration, f func(ctx context.Context)) {
+func (u *maintenance) every(ctx context.Context, period time.Duration, f func(ctx context.Context)) {
 	u.running.Go(func() {
 		ticks := time.NewTicker(period)
 		defer ticks.Stop()
@@ -86,14 +86,14 @@ func (u *upkeep) every(ctx context.Context, period time.Duration, f func(ctx con
 }
 
 // write runs a statement on the row of the heartbeat.
-func (u *upkeep) write(ctx context.Context, sql string) {
+func (u *maintenance) write(ctx context.Context, sql string) {
 	_ = commitBatch(ctx, u.readers, u.cfg, func(b *pgx.Batch) {
 		b.Queue(asynchronousSQL)
 		b.Queue(qualify(sql, u.cfg.schema()), u.heartbeat)
 	})
 }
 
-func (u *upkeep) close() {
+func (u *maintenance) close() {
 	u.stop()
 	u.running.Wait()
 	if u.heartbeat.Valid {
