@@ -35,7 +35,8 @@
 // scripts in migrations/ describe them. In the tables projection and reminder, projection.SQLOffsets
 // and reminder.SQL store what belongs to the events.
 //
-// Read store.go, connect.go, commit.go, maintenance.go, writer.go, append.go, claims.go, takeover.go,
+// Read store.go, connect.go, commit.go, maintenance.go, writer.go, parked.go, resolve.go,
+// append.go, claims.go, takeover.go,
 // transaction.go, delete.go, import.go, row.go, binary.go, read.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,
 // health.go, config.go, database.go, errors.go.

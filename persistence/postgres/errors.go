@@ -97,3 +97,21 @@ func unanswered(err error) bool {
 	var e *pgconn.PgError
 	return err != nil && (!errors.As(err, &e) || e.SeverityUnlocalized != "ERROR")
 }
+
+// mapDeadline turns a missed deadline into persistence.ErrUnavailable. The deadline is always
+// Config.Timeout: the contexts of callers aren't used here.
+func mapDeadline(err error) error {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return fmt.Errorf("%w: the server doesn't answer within Timeout (%s)", persistence.ErrUnavailable, err.Error())
+	}
+	return err
+}
+
+// isTransient reports whether err is due to another transaction, so that a retry helps.
+func isTransient(err error) bool {
+	switch code(err) {
+	case serializationFailure, deadlockDetected, uniqueViolation:
+		return true // uniqueViolation: another process created the head at the same moment
+	}
+	return false
+}

@@ -2,16 +2,12 @@ package postgres
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 	"github.com/troupe-go/troupe/persistence/internal/notify"
 )
@@ -40,17 +36,6 @@ type writer struct {
 	claims claims      // see append
 	rowID  pgtype.UUID // the writer's row in the database
 }
-
-// parked is a request that waits for a lock.
-type parked struct {
-	*request
-	until time.Time
-}
-
-// lockRetry is how often a write to a locked head is retried.
-const lockRetry = 20 * time.Millisecond
-
-var errLocked = fmt.Errorf("%w: %s", persistence.ErrUnavailable, advice[lockNotAvailable])
 
 func startWriter(cfg Config, known metadata, pool, readers *pgxpool.Pool, health *health, committed *notify.List) *writer {
 	w := &writer{
@@ -104,42 +89,6 @@ func (w *writer) drain(batch []*request) {
 	for len(w.parked) > 0 {
 		time.Sleep(lockRetry)
 		w.unpark()
-	}
-}
-
-// unpark retries requests that wait for a lock, and gives up those that have waited too
-// long.
-func (w *writer) unpark() {
-	was := w.parked
-	w.parked = nil
-	now := time.Now()
-	var again []*request
-	until := map[*request]time.Time{}
-	for _, p := range was {
-		switch {
-		case !p.Wanted():
-			p.Take() // answers a caller that is to be called back
-		case now.After(p.until):
-			if p.Take() {
-				p.Answer(errLocked)
-			}
-		default:
-			again = append(again, p.request)
-			until[p.request] = p.until
-		}
-	}
-	if len(again) == 0 {
-		return
-	}
-	for len(again) > 0 {
-		n := groupcommit.Fit(again, w.cfg.batchMax(), batchBytesMax)
-		w.transact(again[:n], time.Now().Add(w.cfg.timeout()))
-		again = again[n:]
-	}
-	for i, p := range w.parked {
-		if t, ok := until[p.request]; ok {
-			w.parked[i].until = t // keep the original deadline
-		}
 	}
 }
 
@@ -242,15 +191,6 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 	return tx, conn.Release, nil
 }
 
-// mapDeadline turns a missed deadline into persistence.ErrUnavailable. The deadline is always
-// Config.Timeout: the contexts of callers aren't used here.
-func mapDeadline(err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("%w: the server doesn't answer within Timeout (%s)", persistence.ErrUnavailable, err.Error())
-	}
-	return err
-}
-
 // applyAndCommit applies each request to its head, commits, and answers all requests. If it
 // returns an error, it has answered none.
 func (w *writer) applyAndCommit(ctx context.Context, tx *transaction, live []*request) error {
@@ -275,129 +215,4 @@ func (w *writer) applyAndCommit(ctx context.Context, tx *transaction, live []*re
 		w.committed.Tell()
 	}
 	return nil
-}
-
-// resolve finishes requests whose transaction has failed. If doubt is true, they may be
-// stored, so resolve looks for each before it writes it again. If not, the cause was one of
-// the requests or another transaction: each request is retried alone and gets its own
-// result.
-func (w *writer) resolve(live []*request, doubt bool, err error, deadline time.Time) {
-	if !doubt && len(live) > 1 {
-		w.resolveEach(live, false, err, deadline)
-		return
-	}
-	if !doubt && blocked(err) {
-		w.park(live, deadline)
-		return
-	}
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
-	defer cancel()
-	pause := func(n int) time.Duration { return actor.Backoff{Min: lockRetry, Max: time.Second}.Delay(n, nil) }
-	for n := 0; time.Now().Add(pause(n)).Before(deadline); n++ {
-		var sent bool
-		if live, sent, err = w.retry(ctx, live, doubt); len(live) == 0 {
-			return
-		}
-		switch {
-		case !doubt && blocked(err):
-			w.park(live, deadline)
-			return
-		case sent && unanswered(err):
-			doubt = true
-		case sent && len(live) > 1:
-			w.resolveEach(live, doubt, err, deadline)
-			return
-		case !doubt && !isTransient(err):
-			w.answerTaken(live, explain(mapDeadline(err)))
-			return
-		}
-		time.Sleep(pause(n))
-	}
-	if doubt {
-		err = fmt.Errorf("%w: the server hasn't confirmed the commit, nor any since: %w", persistence.ErrInDoubt, mapDeadline(err))
-	}
-	w.answerTaken(live, explain(mapDeadline(err)))
-}
-
-// park gives back requests that were taken, of which nothing is stored, and retries them later.
-func (w *writer) park(live []*request, deadline time.Time) {
-	for _, r := range live {
-		r.Release()
-		w.parked = append(w.parked, parked{r, deadline})
-	}
-}
-
-// blocked reports whether err says that another transaction keeps a row locked.
-func blocked(err error) bool { return code(err) == lockNotAvailable || errors.Is(err, errLocked) }
-
-func (w *writer) resolveEach(live []*request, doubt bool, err error, deadline time.Time) {
-	for _, r := range live {
-		w.resolve([]*request{r}, doubt, err, deadline)
-	}
-}
-
-// retry retries requests, and returns those that remain and the reason. sent reports
-// whether the transaction had been sent when it failed.
-func (w *writer) retry(ctx context.Context, live []*request, doubt bool) (left []*request, sent bool, err error) {
-	tx, release, err := w.begin(ctx, live)
-	if refused(err) {
-		if doubt {
-			err = fmt.Errorf("%w: %v", persistence.ErrInDoubt, err)
-		}
-		w.answerTaken(live, err)
-		return nil, false, nil
-	}
-	if err != nil {
-		return live, false, err
-	}
-	defer release()
-	for _, r := range live {
-		if tx.heads[r.Write.id].locked { // perhaps by our own transaction, which the server hasn't ended yet
-			tx.rollback()
-			return live, false, errLocked
-		}
-	}
-	var stored, missing []*request
-	for _, r := range live {
-		found := false
-		if doubt {
-			if found, err = tx.stored(ctx, r.Write); err != nil {
-				tx.rollback()
-				return live, false, err
-			}
-		}
-		if found {
-			stored = append(stored, r)
-		} else {
-			missing = append(missing, r)
-		}
-	}
-	if err := w.applyAndCommit(ctx, tx, missing); err != nil {
-		return live, true, err
-	}
-	// Only now: before this commit, the events were visible but perhaps not on the standbys.
-	for _, r := range stored {
-		r.Answer(nil)
-	}
-	if len(stored) > 0 {
-		w.committed.Tell()
-	}
-	return nil, true, nil
-}
-
-// answerTaken answers requests that were taken.
-func (w *writer) answerTaken(live []*request, err error) {
-	w.health.failed(err)
-	for _, r := range live {
-		r.Answer(err)
-	}
-}
-
-// isTransient reports whether err is due to another transaction, so that a retry helps.
-func isTransient(err error) bool {
-	switch code(err) {
-	case serializationFailure, deadlockDetected, uniqueViolation:
-		return true // uniqueViolation: another process created the head at the same moment
-	}
-	return false
 }

@@ -1,0 +1,68 @@
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
+)
+
+// parked is a request that waits for a lock.
+type parked struct {
+	*request
+	until time.Time
+}
+
+// lockRetry is how often a write to a locked head is retried.
+const lockRetry = 20 * time.Millisecond
+
+var errLocked = fmt.Errorf("%w: %s", persistence.ErrUnavailable, advice[lockNotAvailable])
+
+// park gives back requests that were taken, of which nothing is stored, and retries them later.
+func (w *writer) park(live []*request, deadline time.Time) {
+	for _, r := range live {
+		r.Release()
+		w.parked = append(w.parked, parked{r, deadline})
+	}
+}
+
+// unpark retries requests that wait for a lock, and gives up those that have waited too
+// long.
+func (w *writer) unpark() {
+	was := w.parked
+	w.parked = nil
+	now := time.Now()
+	var again []*request
+	until := map[*request]time.Time{}
+	for _, p := range was {
+		switch {
+		case !p.Wanted():
+			p.Take() // answers a caller that is to be called back
+		case now.After(p.until):
+			if p.Take() {
+				p.Answer(errLocked)
+			}
+		default:
+			again = append(again, p.request)
+			until[p.request] = p.until
+		}
+	}
+	if len(again) == 0 {
+		return
+	}
+	for len(again) > 0 {
+		n := groupcommit.Fit(again, w.cfg.batchMax(), batchBytesMax)
+		w.transact(again[:n], time.Now().Add(w.cfg.timeout()))
+		again = again[n:]
+	}
+	for i, p := range w.parked {
+		if t, ok := until[p.request]; ok {
+			w.parked[i].until = t // keep the original deadline
+		}
+	}
+}
+
+// blocked reports whether err says that another transaction keeps a row locked.
+func blocked(err error) bool { return code(err) == lockNotAvailable || errors.Is(err, errLocked) }
