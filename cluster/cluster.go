@@ -1,14 +1,13 @@
 package cluster
 
 import (
-	"context"
-	"fmt"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/audit"
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -21,6 +20,68 @@ const (
 	heartbeatPath = daemonPath + "/" + heartbeatName
 )
 
+// Config configures a node of a cluster. The zero value forms a cluster of one node on
+// the loopback interface.
+type Config struct {
+	// Name is the name of the cluster. Nodes with different names never join each
+	// other. Default: the name of the actor system.
+	Name string
+	// Listen is the address to accept connections on, and Advertise the address at which
+	// other nodes reach this one; see [remote.Config]. They override the fields of
+	// Remote.
+	Listen, Advertise string
+	// Seeds are the addresses through which a node joins, written as the nodes advertise
+	// them. List the same ones in the same order on every node: only the first seed ever
+	// forms a cluster. More seeds make joining and restarting safer; ideally, list every
+	// node that has a fixed address. Default: this node alone, which forms a cluster at
+	// once.
+	Seeds []string
+	// JoinLater makes the node wait for [Cluster.Join] instead of joining
+	// through Seeds.
+	JoinLater bool
+	// Bootstrap finds the other nodes where no address is known in advance, such as in
+	// Kubernetes. It replaces Seeds. Set it to a Config of package cluster/bootstrap.
+	// Default: none.
+	Bootstrap Bootstrapper
+	// Zone is the region or data centre of this node: at most 63 letters, digits, - and _.
+	// The nodes of a zone have seeds, a leader and a downing decision of their own, and run
+	// their own singletons and shards; a zone that is cut off from the others goes on by
+	// itself. Seeds lists nodes of this zone only. Default: all nodes are in one zone.
+	Zone string
+	// OtherZones are addresses of nodes in other zones, written as these nodes advertise
+	// them: at most 64. One that answers is enough to find all zones. Default: none.
+	OtherZones []string
+	// Roles say what this node is for: at most 32 roles of at most 64 bytes each.
+	Roles []string
+	// AppVersion is the version of the application on this node, such as "1.4.2".
+	// During a rolling update, new shards go to the newest version. Default: none. See
+	// [membership.CompareVersions].
+	AppVersion string
+	// Downing decides which nodes survive when some can't reach each other. It must be
+	// the same on all nodes. Default: [downing.KeepMajority] with its defaults.
+	Downing downing.Strategy
+	// Lease is only needed for [downing.LeaseMajority].
+	Lease Lease
+
+	// Heartbeat configures the failure detector.
+	Heartbeat Heartbeat
+	// Membership has the finer settings of the membership protocol. This package sets
+	// Self, Cluster, Roles, AppVersion, Seeds and Rand.
+	Membership membership.Config
+	// Remote has the finer settings of remoting, such as its transport. This package
+	// sets Cluster and IgnoreFailures.
+	Remote remote.Config
+}
+
+// Bootstrapper brings a node into its cluster without seeds.
+type Bootstrapper interface {
+	// Validate reports settings that are missing or wrong, before the node opens a port.
+	Validate() error
+	// Bootstrap starts the search, and returns at once. The cluster calls it once. pending
+	// says why the node isn't in a cluster yet.
+	Bootstrap(*Cluster) (pending func() string, err error)
+}
+
 // Cluster is a node of a cluster. Make one with [Start] or [Open]; an actor system can
 // have one in its life. All methods are safe for concurrent use.
 type Cluster struct {
@@ -32,9 +93,8 @@ type Cluster struct {
 	daemon actor.PID
 	audit  *audit.Audit
 
-	outOfStep lag
-	contacts  *contacts
-	figures   figures
+	contacts *contacts
+	figures  figures
 
 	view     atomic.Pointer[membership.View]  // written with feedsMu held
 	last     atomic.Pointer[membership.Ended] // written once, before ended opens
@@ -55,100 +115,10 @@ type Cluster struct {
 	feeds   []*feed
 }
 
-// Start makes the system a node of a cluster. It blocks until the node is Up, ctx is done
-// or the cluster refuses the node. It starts remoting, which must not be running yet. On
-// error the system stops, because it can join only once in its life.
-func Start(ctx context.Context, sys *actor.System, cfg Config) (*Cluster, error) {
-	c, err := Open(sys, cfg)
-	if err != nil {
-		return nil, err
-	}
-	if err := sys.Wait(ctx, &c.settled); err != nil {
-		why := c.notUp()
-		sys.BeginStop("it did not get into the cluster in time")
-		return nil, fmt.Errorf("start cluster: %w: %w", err, why)
-	}
-	if !c.up.IsOpen() {
-		return nil, fmt.Errorf("start cluster: %w", c.Err())
-	}
-	return c, nil
-}
-
-// Open is [Start] without waiting: it returns while the node is still joining.
-// [Cluster.Up] and [Cluster.Ended] report the outcome, and [Cluster.Ready] says why the
-// node isn't Up yet: what each seed has answered. Every new answer is logged.
-func Open(sys *actor.System, cfg Config) (*Cluster, error) {
-	name := cfg.Name
-	if name == "" {
-		name = sys.Name()
-	}
-	cfg = cfg.canonical()
-	if err := cfg.Validate(); err != nil {
-		return nil, fmt.Errorf("start cluster: %w", err)
-	}
-	chance := sys.Rand("cluster/membership")
-	// Find invalid settings before the port is bound.
-	trial := cfg.membership(name, membership.Node{Addr: "localhost:1", UID: 1})
-	trial.Rand = chance
-	if err := trial.Validate(); err != nil {
-		return nil, fmt.Errorf("start cluster: %w", err)
-	}
-	if err := register(sys.Registry(), cfg.zoned()); err != nil {
-		return nil, fmt.Errorf("start cluster: %w", err)
-	}
-	wire, err := remote.Start(sys, cfg.remote(name))
-	if err != nil {
-		return nil, fmt.Errorf("start cluster: %w", err)
-	}
-	c := &Cluster{sys: sys, remote: wire, name: name, cfg: cfg, self: membership.Node{Addr: wire.Addr(), UID: sys.UID()}, outOfStep: cfg.lag(), contacts: newContacts(sys.Clock(), cfg)}
-	none := c.outside()
-	c.view.Store(&none)
-	c.pending.Store(new(string))
-	mcfg := cfg.membership(name, c.self)
-	mcfg.Rand = chance
-	core, err := membership.New(mcfg)
-	if err == nil {
-		c.cfg = cfg.inForce(name, wire, core)
-		err = c.spawn(core, cfg)
-	}
-	if err != nil {
-		wire.Close()
-		return nil, fmt.Errorf("start cluster: %w", err)
-	}
-	if cfg.Bootstrap != nil {
-		if c.seeks, err = cfg.Bootstrap.Bootstrap(c); err != nil {
-			sys.BeginStop("it can't look for its cluster")
-			return nil, fmt.Errorf("start cluster: Bootstrap: %w", err)
-		}
-	}
-	return c, nil
-}
-
-// spawn registers the tasks of the coordinated shutdown before it starts the actors,
-// because the node may end before the daemon's ref is set.
-func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
-	defer c.spawned.Open()
-	d, err := newDaemon(c, core, cfg)
-	if err != nil {
-		return err
-	}
-	if err := c.planLeave(); err != nil {
-		return err
-	}
-	if c.audit, err = audit.Start(c.sys, c.self, c.State); err != nil {
-		return err
-	}
-	// A new daemon wouldn't know what the old one told other nodes, so a daemon that
-	// fails takes the node out of the cluster.
-	never := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
-	c.daemon, err = c.sys.Internal().Spawn(daemonName, func() actor.Actor { return d }, never)
-	if err != nil {
-		c.last.Store(&membership.Ended{Reason: membership.Failed, Detail: err.Error()})
-		c.ended.Open()
-		c.silent.Open()
-		c.stopped.Open()
-	}
-	return err
+// readyCheck is a condition that a component of this node has added.
+type readyCheck struct {
+	name  string
+	check func() error
 }
 
 // System returns the actor system of this node.
@@ -224,3 +194,6 @@ func (c *Cluster) guarded(name string, f func()) func() {
 func (c *Cluster) refTo(n membership.Node, path string) actor.PID {
 	return c.sys.RefOf(actor.Location{System: c.sys.Name(), Addr: n.Addr, UID: n.UID, Path: path})
 }
+
+// Stats returns the current figures. It doesn't block.
+func (c *Cluster) Stats() Stats { return c.figures.snapshot() }

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -16,7 +17,6 @@ import (
 type Command interface {
 	codec.Appender
 	check(v membership.View) error
-	carryOut(ctx *actor.Context, d *daemon)
 }
 
 type (
@@ -92,38 +92,6 @@ func (o ForgetZone) check(v membership.View) error {
 	return fmt.Errorf("forget zone %.80q: node %v knows no such zone, only %q", o.Zone, v.Self, known)
 }
 
-func (o DownMember) carryOut(ctx *actor.Context, d *daemon) {
-	d.step(ctx, membership.DownAt{Addr: o.Addr})
-}
-
-func (o LeaveMember) carryOut(ctx *actor.Context, d *daemon) {
-	d.step(ctx, membership.Leave{Addr: o.Addr})
-}
-
-func (PrepareShutdown) carryOut(ctx *actor.Context, d *daemon) {
-	d.step(ctx, membership.PrepareShutdown{})
-}
-
-func (o ForgetZone) carryOut(ctx *actor.Context, d *daemon) {
-	d.stepZones(ctx, d.zones.Forget(ctx.Now(), o.Zone))
-}
-
-// execute carries out a command and answers its sender.
-func (d *daemon) execute(ctx *actor.Context, o Command) {
-	var answer any = Accepted{}
-	if err := o.check(d.withZones(d.core.View())); err != nil {
-		answer = actor.Failure{Err: err}
-		if ctx.Sender().IsZero() {
-			ctx.Log().Warn().Err(err).Msg("a command can't be carried out")
-		}
-	} else {
-		o.carryOut(ctx, d)
-	}
-	if !ctx.Sender().IsZero() {
-		ctx.Reply(answer)
-	}
-}
-
 // registerCommands registers the commands and their answer with the codec registry.
 func registerCommands(reg *codec.Registry) error {
 	return errors.Join(
@@ -182,3 +150,7 @@ func (Accepted) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, 
 
 // DecodeWire reads the wire form.
 func (*Accepted) DecodeWire(_ codec.Scope, b []byte) error { return wire.NewReader(b).Done() }
+
+// byValue returns the command that o points to, or o itself: a pointer to a command is a
+// [Command] too.
+func byValue(o Command) any { return reflect.Indirect(reflect.ValueOf(o)).Interface() }

@@ -10,113 +10,12 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/remote"
 )
-
-// Config configures a node of a cluster. The zero value forms a cluster of one node on
-// the loopback interface.
-type Config struct {
-	// Name is the name of the cluster. Nodes with different names never join each
-	// other. Default: the name of the actor system.
-	Name string
-	// Listen is the address to accept connections on, and Advertise the address at which
-	// other nodes reach this one; see [remote.Config]. They override the fields of
-	// Remote.
-	Listen, Advertise string
-	// Seeds are the addresses through which a node joins, written as the nodes advertise
-	// them. List the same ones in the same order on every node: only the first seed ever
-	// forms a cluster. More seeds make joining and restarting safer; ideally, list every
-	// node that has a fixed address. Default: this node alone, which forms a cluster at
-	// once.
-	Seeds []string
-	// JoinLater makes the node wait for [Cluster.Join] instead of joining
-	// through Seeds.
-	JoinLater bool
-	// Bootstrap finds the other nodes where no address is known in advance, such as in
-	// Kubernetes. It replaces Seeds. Set it to a Config of package cluster/bootstrap.
-	// Default: none.
-	Bootstrap Bootstrapper
-	// Zone is the region or data centre of this node: at most 63 letters, digits, - and _.
-	// The nodes of a zone have seeds, a leader and a downing decision of their own, and run
-	// their own singletons and shards; a zone that is cut off from the others goes on by
-	// itself. Seeds lists nodes of this zone only. Default: all nodes are in one zone.
-	Zone string
-	// OtherZones are addresses of nodes in other zones, written as these nodes advertise
-	// them: at most 64. One that answers is enough to find all zones. Default: none.
-	OtherZones []string
-	// Roles say what this node is for: at most 32 roles of at most 64 bytes each.
-	Roles []string
-	// AppVersion is the version of the application on this node, such as "1.4.2".
-	// During a rolling update, new shards go to the newest version. Default: none. See
-	// [membership.CompareVersions].
-	AppVersion string
-	// Downing decides which nodes survive when some can't reach each other. It must be
-	// the same on all nodes. Default: [downing.KeepMajority] with its defaults.
-	Downing downing.Strategy
-	// Lease is only needed for [downing.LeaseMajority].
-	Lease Lease
-
-	// Heartbeat configures the failure detector.
-	Heartbeat Heartbeat
-	// Membership has the finer settings of the membership protocol. This package sets
-	// Self, Cluster, Roles, AppVersion, Seeds and Rand.
-	Membership membership.Config
-	// Remote has the finer settings of remoting, such as its transport. This package
-	// sets Cluster and IgnoreFailures.
-	Remote remote.Config
-}
-
-// Bootstrapper brings a node into its cluster without seeds.
-type Bootstrapper interface {
-	// Validate reports settings that are missing or wrong, before the node opens a port.
-	Validate() error
-	// Bootstrap starts the search, and returns at once. The cluster calls it once. pending
-	// says why the node isn't in a cluster yet.
-	Bootstrap(*Cluster) (pending func() string, err error)
-}
-
-// Heartbeat configures the failure detector. The zero value finds a crash after about
-// four seconds.
-type Heartbeat struct {
-	// Every is the time between two heartbeats to a node. Default 500 ms. A higher
-	// value finds crashes later, a lower one costs more traffic.
-	Every time.Duration
-	// AcceptablePause is how much longer than usual a node may be silent before it counts
-	// as unreachable. Default 3 s. A higher value delays the detection of crashes by as
-	// much; a lower one mistakes pauses of a process or the network for crashes. A node
-	// whose own timers run late allows up to four times as much.
-	AcceptablePause time.Duration
-	// Threshold is the level of suspicion (phi) at which a node counts as unreachable.
-	// Default 8: one false alarm in a hundred million, judging by the heartbeat intervals
-	// so far. 12 suits noisy machines.
-	Threshold float64
-	// ReapEvery is the time between two checks for silent nodes. Default 100 ms. A higher
-	// value delays the detection of crashes by up to as much.
-	ReapEvery time.Duration
-	// FirstAnswer is how long a new node may take to answer its first heartbeat before
-	// its silence starts to count. Default 750 ms.
-	FirstAnswer time.Duration
-	// Fixed replaces the adaptive detector with a plain timeout: a node is unreachable
-	// after Every plus AcceptablePause without an answer. Threshold is then ignored.
-	// Default false.
-	Fixed bool
-	// MonitoredBy is how many members monitor each member. Default 9. A higher value
-	// costs more traffic; with a lower one, fewer members notice a partition.
-	MonitoredBy int
-}
-
-func (h Heartbeat) withDefaults() Heartbeat {
-	h.Every = cmp.Or(h.Every, 500*time.Millisecond)
-	h.AcceptablePause = cmp.Or(h.AcceptablePause, 3*time.Second)
-	h.Threshold = cmp.Or(h.Threshold, 8)
-	h.ReapEvery = cmp.Or(h.ReapEvery, 100*time.Millisecond)
-	h.FirstAnswer = cmp.Or(h.FirstAnswer, 750*time.Millisecond)
-	h.MonitoredBy = cmp.Or(h.MonitoredBy, membership.MonitoredBy)
-	return h
-}
 
 // Validate reports which fields are out of range, and what they should be. Addresses are
 // only checked when the node binds them.
@@ -249,4 +148,14 @@ func (c Config) membership(name string, self membership.Node) membership.Config 
 	}
 	m.Settings = append([]membership.Setting{{Key: setting.JoinDowning, Value: strategyText(c.downing())}}, m.Settings...)
 	return m
+}
+
+func newContacts(clock actor.Clock, cfg Config) *contacts {
+	c := &contacts{clock: clock}
+	if _, off := cfg.downing().(downing.Off); !off {
+		h := cfg.Heartbeat.withDefaults()
+		// The other side may have heard this node for the last time one heartbeat earlier.
+		c.deadAfter = h.AcceptablePause + cfg.downing().Timing().OrDefaults(0).StableAfter - h.Every
+	}
+	return c
 }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
@@ -28,16 +27,6 @@ type contacts struct {
 		seq uint64
 		at  time.Time
 	}
-}
-
-func newContacts(clock actor.Clock, cfg Config) *contacts {
-	c := &contacts{clock: clock}
-	if _, off := cfg.downing().(downing.Off); !off {
-		h := cfg.Heartbeat.withDefaults()
-		// The other side may have heard this node for the last time one heartbeat earlier.
-		c.deadAfter = h.AcceptablePause + cfg.downing().Timing().OrDefaults(0).StableAfter - h.Every
-	}
-	return c
 }
 
 // sent records that this node sends heartbeats.

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/downing"
-	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -20,16 +18,14 @@ const farewellGrace = 5 * time.Second
 type daemon struct {
 	c          *Cluster
 	core       *membership.Core
-	resolver   *downing.Resolver
+	downer     *downer
 	cfg        Config
-	lease      *lease.Lease // of the cluster; nil if there is none
-	freed      *actor.Latch // opens when the last release of the lease has ended; nil before the first
 	heartbeats actor.PID
 	tickAt     time.Time
 	asked      bool // the system has been told to stop because this node leaves
 	over       bool
 	pending    string // why this node isn't in a cluster yet
-	comparison *comparison
+	comparer   comparer
 	zones      *membership.ZoneTable
 	others     []membership.Zone // what zones knows
 	putOff     time.Time         // when the log last said that a node has to wait, see mayReplace
@@ -41,22 +37,12 @@ type daemon struct {
 type (
 	// tick says that the core or the downing resolver has something due.
 	tick struct{}
-	// viewChanged gives the heartbeat actor the current view.
-	viewChanged struct{ view membership.View }
 	// compareDue says that it is time to compare declarations.
 	compareDue struct{}
 	// heartbeatStopped says that the heartbeat actor has handled all its messages.
 	heartbeatStopped struct{}
 	// shutOut ends the grace period of a member that left.
 	shutOut struct{ node membership.Node }
-	// giveUp ends a node that can't leave in order.
-	giveUp struct{ detail string }
-	// subscribe and unsubscribe come from the Cluster methods of the same name.
-	subscribe struct {
-		who  actor.PID
-		from beginning
-	}
-	unsubscribe struct{ who actor.PID }
 )
 
 const timerTick = "tick"
@@ -65,19 +51,19 @@ const timerTick = "tick"
 const putOffEvery = 10 * time.Second
 
 func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
-	d := &daemon{c: c, core: core, cfg: cfg, resolver: downing.NewResolver(cfg.downing()), comparison: newComparison(c.self)}
+	d := &daemon{c: c, core: core, cfg: cfg, comparer: comparer{c, newComparison(c.self)}}
 	zones := cfg.zoneTable(c.self)
 	zones.Rand = c.sys.Rand("cluster/zones")
 	d.zones = membership.NewZoneTable(zones)
-	if err := d.declareOwn(); err != nil {
+	if err := d.comparer.declareOwn(cfg); err != nil {
 		return nil, err
 	}
-	if cfg.Lease.Store == nil {
-		return d, nil
-	}
 	var err error
-	d.lease, err = lease.New(c.sys, cfg.Lease.Store, cfg.Lease.settings(c.Scope(), c.self))
-	return d, err
+	if d.downer, err = newDowner(c, core); err != nil {
+		return nil, err
+	}
+	d.downer.step, d.downer.arm = d.step, d.arm
+	return d, nil
 }
 
 // PreStart starts the heartbeat actor, subscribes to events of remoting and begins to
@@ -149,17 +135,19 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	case remote.Gone:
 		d.step(ctx, membership.Quarantined{Node: membership.Node{Addr: m.Addr, UID: m.UID}})
 	case declared:
-		d.declare(ctx, m.Declaration)
+		d.comparer.declare(ctx, m.Declaration)
 	case profile:
-		if d.comparison.heard(m) && !d.over {
-			d.tellProfile(m.From)
+		if d.comparer.comparison.heard(m) && !d.over {
+			d.comparer.tellProfile(m.From)
 		}
 	case compareDue:
-		d.compare(ctx)
+		if !d.over {
+			d.comparer.compare(ctx, d.core.View())
+		}
 	case heartbeatStopped:
 		d.c.silent.Open()
-	case leaseAnswer:
-		d.answered(ctx, m.err)
+	case leaseRefused:
+		d.downer.answered(ctx, errTooLate)
 	case shutOut:
 		d.c.remote.Quarantine(m.node.Addr, m.node.UID)
 	case giveUp:
@@ -203,7 +191,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 		d.carryOut(ctx, e)
 	}
 	d.converged(ctx.Now())
-	if !d.core.Ended() && d.decide(ctx, d.resolver.Step(ctx.Now(), d.core.View())) {
+	if !d.core.Ended() && d.downer.update(ctx) {
 		return
 	}
 	d.arm(ctx)
@@ -212,7 +200,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 // arm sets the timer for whatever is due next.
 func (d *daemon) arm(ctx *actor.Context) {
 	next := d.core.Next()
-	for _, at := range []time.Time{d.resolver.Next(), d.zones.Next()} {
+	for _, at := range []time.Time{d.downer.resolver.Next(), d.zones.Next()} {
 		if !at.IsZero() && (next.IsZero() || at.Before(next)) && !d.core.Ended() {
 			next = at
 		}
@@ -264,7 +252,7 @@ func (d *daemon) changed(ctx *actor.Context, e membership.Changed) {
 	for _, ev := range e.Events {
 		logEvent(ctx, ev)
 	}
-	d.comparison.setView(e.View)
+	d.comparer.comparison.setView(e.View)
 	d.tell(Change{View: e.View, Events: e.Events})
 	for _, ev := range e.Events {
 		if removed, ok := ev.(membership.MemberRemoved); ok && removed.Member.Node != d.c.self {
@@ -321,4 +309,104 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	d.c.settled.Open()
 	d.c.exiting.Open()
 	d.c.sys.BeginStop(event.String())
+}
+
+// execute carries out a command and answers its sender.
+func (d *daemon) execute(ctx *actor.Context, o Command) {
+	var answer any = Accepted{}
+	if err := o.check(d.withZones(d.core.View())); err != nil {
+		answer = actor.Failure{Err: err}
+		if ctx.Sender().IsZero() {
+			ctx.Log().Warn().Err(err).Msg("a command can't be carried out")
+		}
+	} else {
+		switch o := byValue(o).(type) {
+		case DownMember:
+			d.step(ctx, membership.DownAt{Addr: o.Addr})
+		case LeaveMember:
+			d.step(ctx, membership.Leave{Addr: o.Addr})
+		case PrepareShutdown:
+			d.step(ctx, membership.PrepareShutdown{})
+		case ForgetZone:
+			d.stepZones(ctx, d.zones.Forget(ctx.Now(), o.Zone))
+		}
+	}
+	if !ctx.Sender().IsZero() {
+		ctx.Reply(answer)
+	}
+}
+
+// withZones adds to a view what this node knows of the other zones.
+func (d *daemon) withZones(v membership.View) membership.View {
+	return v.WithZones(d.cfg.Zone, d.others)
+}
+
+// stepZones carries out what the table of the other zones asks for.
+func (d *daemon) stepZones(ctx *actor.Context, effects []membership.Effect) {
+	if d.over {
+		return
+	}
+	for _, e := range effects {
+		changed, ok := e.(membership.ZonesChanged)
+		if !ok {
+			d.carryOut(ctx, e)
+			continue
+		}
+		d.others = changed.Zones
+		for _, ev := range changed.Events {
+			logEvent(ctx, ev)
+		}
+		// The core may be ahead of what the subscribers know, and tells them next.
+		d.tell(Change{View: d.withZones(d.c.State()), Events: changed.Events})
+		for _, n := range changed.Gone {
+			// Its last messages may still be on their way, and its watchers wait no longer than
+			// they do for a member of this zone that has left.
+			ctx.After(farewellGrace, shutOut{n})
+		}
+	}
+}
+
+// converged measures how long the members take to see a change. Only the leader learns that
+// all of them have.
+func (d *daemon) converged(now time.Time) {
+	if d.changedAt.IsZero() {
+		return
+	}
+	v := d.core.View()
+	leader, ok := v.Leader()
+	switch {
+	case !ok || leader.Node != v.Self:
+	case !v.Converged():
+		return
+	default:
+		d.c.figures.convergences.Add(1)
+		d.c.figures.converging.Add(int64(now.Sub(d.changedAt)))
+	}
+	d.changedAt = time.Time{}
+}
+
+// subscribe sends the current state, and all changes from then on.
+func (d *daemon) subscribe(ctx *actor.Context, s subscribe) {
+	if !slices.Contains(d.subscribers, s.who) {
+		d.subscribers = append(d.subscribers, s.who)
+		ctx.WatchWith(s.who, unsubscribe{s.who})
+	}
+	s.who.Tell(d.introduction(s.from))
+}
+
+// introduction returns the first Change of a subscriber.
+func (d *daemon) introduction(from beginning) Change {
+	if d.over {
+		return d.c.lastChange(from)
+	}
+	v := d.withZones(d.core.View())
+	return Change{View: v, Events: from.of(v)}
+}
+
+// tell passes a change to all readers and subscribers.
+func (d *daemon) tell(c Change) {
+	d.c.publish(c.View, c.Events)
+	for _, who := range d.subscribers {
+		who.Tell(c)
+	}
 }

@@ -44,10 +44,10 @@
 // system, leaves in order: components that have something to hand over add tasks to the phases of
 // the system's coordinated shutdown.
 //
-// Reading order: config.go, cluster.go, daemon.go (drives the membership core and the
-// downing), lease.go, heartbeat_state.go and heartbeat_actor.go (failure detection), contacts.go,
-// margin.go (how long a losing side may take), zones.go (what is known of other zones),
-// ready.go, stats.go, declaration.go, settings.go, comparison.go and daemon_comparison.go (settings that nodes
-// must share), events.go, leave.go, admin.go, command.go, runner.go, wire.go,
-// errors.go.
+// Reading order: errors.go, heartbeat.go and lease.go (settings), contacts.go, stats.go, feed.go,
+// cluster.go (the config and the handle), zones.go, declaration.go, settings.go, config.go (checks and
+// defaults), margin.go (how long a losing side may take), ready.go, events.go, command.go, admin.go,
+// wire.go, leave.go, heartbeat_state.go and heartbeat_actor.go (failure detection), comparison.go and
+// comparer.go (settings that nodes must share), downing.go, daemon.go (drives the membership core),
+// start.go, runner.go.
 package cluster

@@ -20,34 +20,6 @@ type Change struct {
 	Events []membership.Event
 }
 
-// SubscribeOption is an option of [Cluster.Subscribe] and [Cluster.Events].
-type SubscribeOption interface{ applySubscribe(*beginning) }
-
-// InitialEvents makes a subscription begin with the events that lead from an empty
-// cluster to the current state, instead of a [membership.Snapshot]. A subscriber that
-// only handles events then needs no code for the initial state.
-type InitialEvents struct{}
-
-func (InitialEvents) applySubscribe(b *beginning) { b.events = true }
-
-// beginning says how a subscription begins.
-type beginning struct{ events bool }
-
-func beginningOf(opts []SubscribeOption) (b beginning) {
-	for _, o := range opts {
-		o.applySubscribe(&b)
-	}
-	return b
-}
-
-// of returns the first events of a subscription that begins with view v.
-func (b beginning) of(v membership.View) []membership.Event {
-	if b.events {
-		return membership.Diff(membership.ViewOf(membership.State{}, v.Self), v)
-	}
-	return []membership.Event{membership.Snapshot{View: v}}
-}
-
 // Subscribe sends an actor of this system a [Change] with the current state, and another
 // for every change from then on. The subscription ends with [Cluster.Unsubscribe] or when
 // the actor stops.
@@ -100,13 +72,6 @@ func (c *Cluster) Events(ctx context.Context, opts ...SubscribeOption) iter.Seq[
 			}
 		}
 	}
-}
-
-// feed is the queue between the daemon and one reader. Cluster.feedsMu guards it.
-type feed struct {
-	from  beginning
-	queue []membership.Event
-	wake  *actor.Latch // the reader waits for it
 }
 
 // follow adds a feed that begins with the current state.
@@ -168,32 +133,6 @@ func endOf(events []membership.Event) []membership.Event {
 	return events[at:]
 }
 
-// subscribe sends the current state, and all changes from then on.
-func (d *daemon) subscribe(ctx *actor.Context, s subscribe) {
-	if !slices.Contains(d.subscribers, s.who) {
-		d.subscribers = append(d.subscribers, s.who)
-		ctx.WatchWith(s.who, unsubscribe{s.who})
-	}
-	s.who.Tell(d.introduction(s.from))
-}
-
-// introduction returns the first Change of a subscriber.
-func (d *daemon) introduction(from beginning) Change {
-	if d.over {
-		return d.c.lastChange(from)
-	}
-	v := d.withZones(d.core.View())
-	return Change{View: v, Events: from.of(v)}
-}
-
-// tell passes a change to all readers and subscribers.
-func (d *daemon) tell(c Change) {
-	d.c.publish(c.View, c.Events)
-	for _, who := range d.subscribers {
-		who.Tell(c)
-	}
-}
-
 // logEvent logs events that matter to operators.
 func logEvent(ctx *actor.Context, e membership.Event) {
 	level := zerolog.InfoLevel
@@ -209,3 +148,12 @@ func logEvent(ctx *actor.Context, e membership.Event) {
 	}
 	ctx.Log().WithLevel(level).Msg(e.String())
 }
+
+type (
+	// subscribe and unsubscribe come from the Cluster methods of the same name.
+	subscribe struct {
+		who  actor.PID
+		from beginning
+	}
+	unsubscribe struct{ who actor.PID }
+)

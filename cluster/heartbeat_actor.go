@@ -21,8 +21,10 @@ type heartbeatActor struct {
 }
 
 type (
-	beatDue struct{}
-	reapDue struct{}
+	// viewChanged gives the heartbeat actor the current view.
+	viewChanged struct{ view membership.View }
+	beatDue     struct{}
+	reapDue     struct{}
 )
 
 // lateEvery bounds how often late heartbeats are logged.

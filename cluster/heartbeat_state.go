@@ -186,3 +186,12 @@ func (p *heartbeatState) fit(now time.Time) bool {
 	p.grace = min(p.grace+late, graceMax*p.cfg.AcceptablePause)
 	return false
 }
+
+// suspicions returns what the failure detector makes of the nodes that get heartbeats.
+func (p *heartbeatState) suspicions(now time.Time) []Suspicion {
+	var all []Suspicion
+	for _, n := range p.active() {
+		all = append(all, Suspicion{Node: n, Phi: p.fd.Phi(n, now)})
+	}
+	return all
+}

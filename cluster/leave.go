@@ -66,3 +66,6 @@ func (c *Cluster) planLeave() error {
 	}
 	return nil
 }
+
+// giveUp tells the daemon to end a node that can't leave in order.
+type giveUp struct{ detail string }

@@ -17,7 +17,7 @@ const marginDefault = 2750 * time.Millisecond
 // need more. It fails if want is shorter than the time for which a losing side may keep
 // running; see [Config.OutOfStep].
 func (c *Cluster) RemovalMargin(want time.Duration) (time.Duration, error) {
-	return c.outOfStep.margin(want)
+	return c.cfg.lag().margin(want)
 }
 
 // lag is how long a losing side may keep running after the other side has declared it

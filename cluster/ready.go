@@ -46,12 +46,6 @@ func (c *Cluster) ReadyWhen(name string, check func() error) {
 	c.checks = append(c.checks, readyCheck{name, check})
 }
 
-// readyCheck is a condition that a component of this node has added.
-type readyCheck struct {
-	name  string
-	check func() error
-}
-
 // notUp says why a node that hasn't ended isn't Up.
 func (c *Cluster) notUp() error {
 	switch status := c.State().SelfMember().Status; {

@@ -31,22 +31,6 @@ type Suspicion struct {
 	Phi float64
 }
 
-// Stats returns the current figures. It doesn't block.
-func (c *Cluster) Stats() Stats {
-	f := &c.figures
-	s := Stats{
-		GossipSent: f.sent.Load(), GossipReceived: f.received.Load(),
-		Convergences: f.convergences.Load(), Converging: time.Duration(f.converging.Load()), Decisions: map[downing.Verdict]uint64{},
-	}
-	for i := range f.decisions {
-		s.Decisions[downing.DownOthers+downing.Verdict(i)] = f.decisions[i].Load()
-	}
-	if now := f.suspicions.Load(); now != nil {
-		s.Suspicions = slices.Clone(*now)
-	}
-	return s
-}
-
 // figures are what [Cluster.Stats] returns. The actors of the cluster write them.
 type figures struct {
 	sent, received, convergences atomic.Uint64
@@ -58,30 +42,17 @@ type figures struct {
 // decided counts a decision that names members, or asks for the lease.
 func (f *figures) decided(v downing.Verdict) { f.decisions[v-downing.DownOthers].Add(1) }
 
-// converged measures how long the members take to see a change. Only the leader learns that
-// all of them have.
-func (d *daemon) converged(now time.Time) {
-	if d.changedAt.IsZero() {
-		return
+// snapshot returns the current values.
+func (f *figures) snapshot() Stats {
+	s := Stats{
+		GossipSent: f.sent.Load(), GossipReceived: f.received.Load(),
+		Convergences: f.convergences.Load(), Converging: time.Duration(f.converging.Load()), Decisions: map[downing.Verdict]uint64{},
 	}
-	v := d.core.View()
-	leader, ok := v.Leader()
-	switch {
-	case !ok || leader.Node != v.Self:
-	case !v.Converged():
-		return
-	default:
-		d.c.figures.convergences.Add(1)
-		d.c.figures.converging.Add(int64(now.Sub(d.changedAt)))
+	for i := range f.decisions {
+		s.Decisions[downing.DownOthers+downing.Verdict(i)] = f.decisions[i].Load()
 	}
-	d.changedAt = time.Time{}
-}
-
-// suspicions returns what the failure detector makes of the nodes that get heartbeats.
-func (p *heartbeatState) suspicions(now time.Time) []Suspicion {
-	var all []Suspicion
-	for _, n := range p.active() {
-		all = append(all, Suspicion{Node: n, Phi: p.fd.Phi(n, now)})
+	if now := f.suspicions.Load(); now != nil {
+		s.Suspicions = slices.Clone(*now)
 	}
-	return all
+	return s
 }

@@ -15,7 +15,7 @@ import (
 
 // layeredPackages are packages whose files form layers: their uses of each other have no
 // cycles. So you can read each file with only the files below it in mind.
-var layeredPackages = []string{"management", "ddata", "remote", "remote/transport", "remote/internal/queue", "sharding", "sharding/internal/host"}
+var layeredPackages = []string{"cluster", "singleton", "management", "ddata", "remote", "remote/transport", "remote/internal/queue", "sharding", "sharding/internal/host"}
 
 // checkFileLayers finds files of layered packages that use each other, directly or through
 // others.

@@ -30,6 +30,7 @@ var layers = map[string]int{
 	"internal/asker":   2,
 	"internal/started": 2,
 
+	"internal/owner":       3,
 	"cluster":              3,
 	"fencing":              3,
 	"persistence/postgres": 3,

@@ -13,11 +13,18 @@ const (
 	kindDowning = "downing strategy"
 )
 
+// comparer exchanges declarations with other nodes for the comparison, and reports the
+// differences. It runs on the turn of the cluster daemon.
+type comparer struct {
+	c          *Cluster
+	comparison *comparison
+}
+
 // declareOwn declares the cluster's own settings. The role of a downing strategy only
 // matters once nodes are cut off, so a role that no member has would otherwise go
 // unnoticed. Settings that may differ during a rolling update only cause a warning.
-func (d *daemon) declareOwn() error {
-	should := ownSettings(d.cfg.downing(), d.cfg.Heartbeat.withDefaults(), d.cfg.membership(d.c.name, d.c.self))
+func (d comparer) declareOwn(cfg Config) error {
+	should := ownSettings(cfg.downing(), cfg.Heartbeat.withDefaults(), cfg.membership(d.c.name, d.c.self))
 	own := Declaration{Kind: kindCluster, Name: d.c.name, Should: should}
 	if err := own.check(); err != nil {
 		return err
@@ -25,27 +32,26 @@ func (d *daemon) declareOwn() error {
 	if err := d.comparison.declare(own); err != nil {
 		return err
 	}
-	role := downing.RoleOf(d.cfg.downing())
+	role := downing.RoleOf(cfg.downing())
 	if role == "" {
 		return nil
 	}
-	name, _, _ := strings.Cut(strategyText(d.cfg.downing()), "(")
+	name, _, _ := strings.Cut(strategyText(cfg.downing()), "(")
 	return d.comparison.declare(Declaration{Kind: kindDowning, Name: name, Role: role})
 }
 
-func (d *daemon) declare(ctx *actor.Context, decl Declaration) {
+func (d comparer) declare(ctx *actor.Context, decl Declaration) {
 	if err := d.comparison.declare(decl); err != nil {
 		ctx.Log().Warn().Err(err).Msg("declaration")
 	}
 }
 
 // compare sends this node's declarations to its neighbours, and logs what differs.
-func (d *daemon) compare(ctx *actor.Context) {
-	v := d.core.View()
-	if d.over || v.SelfMember().Status == membership.Removed {
+func (d comparer) compare(ctx *actor.Context, v membership.View) {
+	if v.SelfMember().Status == membership.Removed {
 		return
 	}
-	neighbours := membership.HeartbeatTargets(v, d.cfg.Heartbeat.withDefaults().MonitoredBy)
+	neighbours := membership.HeartbeatTargets(v, d.c.cfg.Heartbeat.MonitoredBy)
 	for _, n := range d.comparison.due(d.comparison.withNext(neighbours)) {
 		d.tellProfile(n)
 	}
@@ -62,6 +68,6 @@ func (d *daemon) compare(ctx *actor.Context) {
 	}
 }
 
-func (d *daemon) tellProfile(n membership.Node) {
+func (d comparer) tellProfile(n membership.Node) {
 	d.c.refTo(n, daemonPath).Tell(d.comparison.profile(n))
 }

@@ -9,6 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 )
 
 // SB-1: a decision is due just when the lease of the last one is given back. If the release came
@@ -19,14 +21,15 @@ func TestALeaseThatIsAskedForAgainStaysHeld(t *testing.T) {
 		sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(t.Context())) }()
-		l, err := lease.New(sys, lease.NewMemory(), lease.Settings{Name: "downing", Owner: "a"})
+		l, err := owner.NewClient(sys, lease.NewMemory(), lease.Settings{Name: "downing", Owner: "a"})
 		require.NoError(t, err)
-		d := &daemon{c: &Cluster{sys: sys}, lease: l}
+		d := &downer{c: &Cluster{sys: sys}, lease: l}
+		d.c.last.Store(&membership.Ended{}) // the outcome of an attempt leads to no decision
 		pid, err := sys.Spawn("daemon", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
 				if _, ok := ctx.Message().(tick); ok {
-					d.freeLease(ctx)
-					d.askLease(ctx, nil)
+					d.releaseLease(ctx)
+					d.acquireLease(ctx, nil)
 				}
 			})
 		})
@@ -34,8 +37,7 @@ func TestALeaseThatIsAskedForAgainStaysHeld(t *testing.T) {
 		for range 100 { // the order of two goroutines is up to the scheduler
 			pid.Tell(tick{})
 			synctest.Wait()
-			_, held := l.Check()
-			require.True(t, held)
+			require.True(t, l.Held())
 		}
 	})
 }

@@ -1,0 +1,110 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
+)
+
+// downer drives the downing resolver, and gets the cluster's lease for it. It runs on the turn of
+// the cluster daemon.
+type downer struct {
+	c        *Cluster
+	core     *membership.Core
+	resolver *downing.Resolver
+	lease    *owner.Client // nil if the cluster has no lease
+	// step passes an input to the membership core; arm sets the daemon's timer.
+	step func(*actor.Context, membership.Input)
+	arm  func(*actor.Context)
+}
+
+func newDowner(c *Cluster, core *membership.Core) (d *downer, err error) {
+	d = &downer{c: c, core: core, resolver: downing.NewResolver(c.cfg.downing())}
+	if l := c.cfg.Lease; l.Store != nil {
+		d.lease, err = owner.NewClient(c.sys, l.Store, l.settings(c.Scope(), c.self))
+	}
+	return d, err
+}
+
+// update passes the current view to the resolver, and reports whether any node was declared dead.
+func (d *downer) update(ctx *actor.Context) bool {
+	return d.decide(ctx, d.resolver.Step(ctx.Now(), d.core.View()))
+}
+
+// decide carries out a decision of the resolver, and reports whether it declared any node dead.
+func (d *downer) decide(ctx *actor.Context, decision downing.Decision) bool {
+	switch {
+	case decision.Verdict == downing.AskLease:
+		d.report(ctx, decision, "members have been cut off for too long; the lease decides who goes on")
+		d.acquireLease(ctx, decision.Down)
+	case decision.Verdict == downing.FreeLease:
+		d.releaseLease(ctx)
+	case len(decision.Down) > 0:
+		d.report(ctx, decision, "members have been cut off for too long")
+		d.step(ctx, membership.DownNodes{Nodes: decision.Down})
+		return true
+	}
+	return false
+}
+
+func (d *downer) report(ctx *actor.Context, decision downing.Decision, text string) {
+	ctx.Log().Warn().Stringer("decision", decision).Msg(text)
+	d.c.figures.decided(decision.Verdict)
+	ctx.System().Publish(decision)
+}
+
+// errTooLate is why a node that was paused for long doesn't ask for the lease.
+var errTooLate = errors.New("this node was silent for so long that the other side may have had the lease and given it back")
+
+// leaseRefused tells the daemon that this node must not ask for the lease.
+type leaseRefused struct{}
+
+// acquireLease makes one attempt to get the lease, in order to down the nodes.
+func (d *downer) acquireLease(ctx *actor.Context, nodes []membership.Node) {
+	majority, _ := d.c.cfg.downing().(downing.LeaseMajority)
+	kept := cmp.Or(majority.ReleaseAfter, downing.ReleaseAfter)
+	if slices.ContainsFunc(nodes, func(n membership.Node) bool { return d.c.contacts.lost(n, kept) }) {
+		ctx.Self().Tell(leaseRefused{})
+		return
+	}
+	d.lease.Acquire(ctx, owner.Request{
+		Granted: func(*owner.Hold) { d.answered(ctx, nil) },
+		Failed:  func(err error) { d.answered(ctx, err) },
+	})
+}
+
+// answered passes the outcome of the attempt to the resolver.
+func (d *downer) answered(ctx *actor.Context, err error) {
+	if d.c.last.Load() != nil {
+		return // the node has ended
+	}
+	answer := downing.Granted
+	if err != nil {
+		ctx.Log().Warn().Err(err).Msg("the lease was not granted")
+		answer = downing.Refused
+		if held, ok := errors.AsType[*lease.HeldError](err); ok {
+			answer = downing.RefusedFor(held.Owner)
+		}
+	}
+	if !d.decide(ctx, d.resolver.Answer(ctx.Now(), d.core.View(), answer)) {
+		d.arm(ctx)
+	}
+}
+
+// releaseLease releases the lease if this node holds it.
+func (d *downer) releaseLease(ctx *actor.Context) {
+	if d.lease == nil || !d.lease.Held() {
+		return
+	}
+	d.lease.Release(ctx, func(err error) {
+		if err != nil {
+			ctx.Log().Warn().Err(err).Msg("the lease could not be given back; it is free after its TTL")
+		}
+	})
+}

@@ -1,0 +1,107 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/audit"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/remote"
+)
+
+// Start makes the system a node of a cluster. It blocks until the node is Up, ctx is done
+// or the cluster refuses the node. It starts remoting, which must not be running yet. On
+// error the system stops, because it can join only once in its life.
+func Start(ctx context.Context, sys *actor.System, cfg Config) (*Cluster, error) {
+	c, err := Open(sys, cfg)
+	if err != nil {
+		return nil, err
+	}
+	if err := sys.Wait(ctx, &c.settled); err != nil {
+		why := c.notUp()
+		sys.BeginStop("it did not get into the cluster in time")
+		return nil, fmt.Errorf("start cluster: %w: %w", err, why)
+	}
+	if !c.up.IsOpen() {
+		return nil, fmt.Errorf("start cluster: %w", c.Err())
+	}
+	return c, nil
+}
+
+// Open is [Start] without waiting: it returns while the node is still joining.
+// [Cluster.Up] and [Cluster.Ended] report the outcome, and [Cluster.Ready] says why the
+// node isn't Up yet: what each seed has answered. Every new answer is logged.
+func Open(sys *actor.System, cfg Config) (*Cluster, error) {
+	name := cfg.Name
+	if name == "" {
+		name = sys.Name()
+	}
+	cfg = cfg.canonical()
+	if err := cfg.Validate(); err != nil {
+		return nil, fmt.Errorf("start cluster: %w", err)
+	}
+	chance := sys.Rand("cluster/membership")
+	// Find invalid settings before the port is bound.
+	trial := cfg.membership(name, membership.Node{Addr: "localhost:1", UID: 1})
+	trial.Rand = chance
+	if err := trial.Validate(); err != nil {
+		return nil, fmt.Errorf("start cluster: %w", err)
+	}
+	if err := register(sys.Registry(), cfg.zoned()); err != nil {
+		return nil, fmt.Errorf("start cluster: %w", err)
+	}
+	wire, err := remote.Start(sys, cfg.remote(name))
+	if err != nil {
+		return nil, fmt.Errorf("start cluster: %w", err)
+	}
+	c := &Cluster{sys: sys, remote: wire, name: name, cfg: cfg, self: membership.Node{Addr: wire.Addr(), UID: sys.UID()}, contacts: newContacts(sys.Clock(), cfg)}
+	none := c.outside()
+	c.view.Store(&none)
+	c.pending.Store(new(string))
+	mcfg := cfg.membership(name, c.self)
+	mcfg.Rand = chance
+	core, err := membership.New(mcfg)
+	if err == nil {
+		c.cfg = cfg.inForce(name, wire, core)
+		err = c.spawn(core, cfg)
+	}
+	if err != nil {
+		wire.Close()
+		return nil, fmt.Errorf("start cluster: %w", err)
+	}
+	if cfg.Bootstrap != nil {
+		if c.seeks, err = cfg.Bootstrap.Bootstrap(c); err != nil {
+			sys.BeginStop("it can't look for its cluster")
+			return nil, fmt.Errorf("start cluster: Bootstrap: %w", err)
+		}
+	}
+	return c, nil
+}
+
+// spawn registers the tasks of the coordinated shutdown before it starts the actors,
+// because the node may end before the daemon's ref is set.
+func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
+	defer c.spawned.Open()
+	d, err := newDaemon(c, core, cfg)
+	if err != nil {
+		return err
+	}
+	if err := c.planLeave(); err != nil {
+		return err
+	}
+	if c.audit, err = audit.Start(c.sys, c.self, c.State); err != nil {
+		return err
+	}
+	// A new daemon wouldn't know what the old one told other nodes, so a daemon that
+	// fails takes the node out of the cluster.
+	never := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
+	c.daemon, err = c.sys.Internal().Spawn(daemonName, func() actor.Actor { return d }, never)
+	if err != nil {
+		c.last.Store(&membership.Ended{Reason: membership.Failed, Detail: err.Error()})
+		c.ended.Open()
+		c.silent.Open()
+		c.stopped.Open()
+	}
+	return err
+}

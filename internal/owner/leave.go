@@ -1,0 +1,55 @@
+package owner
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Leave is the message that asks an actor to hand over all that it owns, because its node leaves
+// the cluster. The actor keeps it in its [Leaves].
+type Leave struct {
+	answered actor.Latch // the hand-over is complete, or its time is up
+	complete actor.Latch
+}
+
+// HandOver is the body of a stop task: it sends a [Leave] to an actor and waits for the outcome.
+// If the hand-over isn't complete by then, stuck describes the work that is still running, or
+// returns "" if there is none. Such work holds up the system's shutdown until it has ended.
+func HandOver(ctx context.Context, sys *actor.System, to actor.PID, stuck func() string) error {
+	l := &Leave{}
+	to.Tell(l)
+	err := sys.Wait(ctx, &l.answered)
+	if l.complete.IsOpen() {
+		return nil
+	}
+	if why := stuck(); why != "" {
+		sys.HoldStop(&l.complete, why)
+		return errors.Join(err, fmt.Errorf("%s: this node stays in the cluster until then", why))
+	}
+	return err
+}
+
+// Leaves are the requests that an actor hasn't completed yet. The zero value has none.
+type Leaves struct{ pending []*Leave }
+
+// Add adds a request.
+func (s *Leaves) Add(l *Leave) { s.pending = append(s.pending, l) }
+
+// Expire reports that the time for the hand-over is up. The requests stay pending.
+func (s *Leaves) Expire() {
+	for _, l := range s.pending {
+		l.answered.Open()
+	}
+}
+
+// Complete reports that the actor owns nothing any more.
+func (s *Leaves) Complete() {
+	for _, l := range s.pending {
+		l.complete.Open()
+		l.answered.Open()
+	}
+	s.pending = nil
+}
