@@ -34,8 +34,7 @@
 // gives the instance its epoch. [Instances] says where all instances run. Each zone of a
 // cluster has an instance of its own; [Proxy] leads to that of another zone.
 //
-// Every node has one actor per singleton, which is both its manager and its proxy.
-// Reading order: phase (the table of phases), core (the manager and the proxy as a
-// value), wire (the messages between managers), agent (the actor), vacancy, registry, singleton,
-// instances (where they run), proxy (to other zones).
+// Every node has one actor per singleton, the manager, which also hosts the proxy. The protocol is
+// in internal/core. Reading order: wire.go, proxy.go, manager.go, registry.go, singleton.go,
+// instances.go (where they run), zone.go (to other zones).
 package singleton

@@ -25,13 +25,13 @@ type Instance struct {
 // answered or ctx ends. Limit ctx: while an instance can't run anywhere, nobody answers.
 func Instances(ctx context.Context, sys *actor.System) []Instance {
 	var all []Instance
-	var looks []*look
+	var lookups []*lookup
 	for _, e := range started.All[entry](sys) {
-		l := &look{}
-		e.agent.Tell(l)
-		looks, all = append(looks, l), append(all, Instance{Name: e.config.Name, Role: e.config.Role})
+		l := &lookup{}
+		e.manager.Tell(l)
+		lookups, all = append(lookups, l), append(all, Instance{Name: e.config.Name, Role: e.config.Role})
 	}
-	for i, l := range looks {
+	for i, l := range lookups {
 		_ = sys.Wait(ctx, &l.done) // without an answer, the location stays unknown
 		if l.done.IsOpen() {
 			all[i].Node, all[i].Epoch = l.node, l.epoch
@@ -47,40 +47,4 @@ func Configs(sys *actor.System) (all []Config[any]) {
 		all = append(all, e.config)
 	}
 	return all
-}
-
-// look asks an agent where the instance is. The agent writes the answer before it opens
-// done.
-type look struct {
-	done  actor.Latch
-	node  membership.Node
-	epoch actor.Epoch
-}
-
-// looksMax is how many looks wait for an answer. When there are more, the one that has
-// waited longest gets none.
-const looksMax = 100
-
-// look answers l as soon as the instance is found.
-func (a *agent) look(ctx *actor.Context, l *look) {
-	if a.looks = append(a.looks, l); len(a.looks) > looksMax {
-		a.looks[0].done.Open()
-		a.looks = a.looks[1:]
-	}
-	if a.found() {
-		a.show()
-		return
-	}
-	a.core.want(ctx.Now(), true)
-}
-
-// show answers those who look for the instance.
-func (a *agent) show() {
-	for _, l := range a.looks {
-		if a.found() {
-			l.node, l.epoch = a.core.proxy.host, a.core.proxy.epoch
-		}
-		l.done.Open()
-	}
-	a.looks = nil
 }

@@ -10,8 +10,8 @@ import (
 
 // entry is a singleton that was started on a system.
 type entry struct {
-	config Config[any] // in force
-	agent  actor.PID
+	config  Config[any] // in force
+	manager actor.PID
 }
 
 // settingsOf returns what two starts of the same singleton must agree on.

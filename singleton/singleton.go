@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +14,9 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
 // Config describes a singleton. Name and either New or NewWithEpoch are required; all
@@ -59,9 +62,11 @@ type Config[M any] struct {
 	// instances that may run twice. With a Lease the default is none, too.
 	RemovalMargin time.Duration
 	// Lease is a store of leases. With it, the instance starts only when its node has got
-	// the singleton's lease, and stops when the lease is lost. If all nodes use the same
-	// store, the instance never runs twice, even if a process was paused for longer than
-	// RemovalMargin; but it doesn't run while the store is unavailable.
+	// the singleton's lease, and stops when the lease is lost. The lease is checked before
+	// each message. So if all nodes use the same store, an instance begins no message after its
+	// successor has started, even if its process was paused for longer than RemovalMargin. No
+	// lease stops a handler or an [actor.Go] that the pause has interrupted; only the epoch
+	// makes that harmless. The instance doesn't run while the store is unavailable.
 	Lease lease.Store
 	// RetryEvery is the time between repeats of unanswered messages of the protocol.
 	// Default 1 s.
@@ -101,8 +106,6 @@ func (c Config[M]) Validate() error {
 	return errors.Join(errs...)
 }
 
-func actorName(name string) string { return "singleton-" + name }
-
 // Start makes this node take part in the singleton: the node runs the instance if it has
 // the role and is the oldest, and can in any case send to it through the returned ref.
 // Start doesn't block; messages wait until the instance is found. A second call with the
@@ -136,10 +139,10 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 	if err != nil {
 		return fail(err)
 	}
-	return actor.Narrow[M](e.agent), nil
+	return actor.Narrow[M](e.manager), nil
 }
 
-// start spawns the agent, and returns the settings in force. If it fails, nothing is left running.
+// start spawns the manager, and returns the settings in force. If it fails, nothing is left running.
 func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	fail := func(err error) (entry, error) { return entry{}, err }
 	sys := cl.System()
@@ -159,28 +162,24 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	s := c.setup(cl)
 	s.leaveMax = phase * 95 / 100
 	if c.Lease != nil {
-		s.lease, err = lease.New(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
+		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
 		if err != nil {
 			return fail(err)
 		}
 	}
-	agent := sys.RefAt("", "/system/"+actorName(c.Name)) // by path, because the task needs it before the actor exists
+	manager := sys.RefAt("", "/system/"+managerName(c.Name)) // by path, because the task needs it before the actor exists
 	cancel, err := sys.AddStopTask(actor.PhaseClusterExiting, "hand over singleton "+c.Name, func(ctx context.Context) error {
-		var done, gone actor.Latch
-		agent.Tell(leaveNow{done: &done, gone: &gone})
-		err := sys.Wait(ctx, &done)
-		if s.owned.Load() != nil && !gone.IsOpen() {
-			why := fmt.Sprintf("the instance of singleton %q doesn't return from Receive", c.Name)
-			sys.HoldStop(&gone, why)
-			err = errors.Join(err, fmt.Errorf("%s: this node stays in the cluster until then", why))
-		}
-		return err
+		return owner.HandOver(ctx, sys, manager, func() string {
+			if s.epoch.Load() == nil {
+				return ""
+			}
+			return fmt.Sprintf("the instance of singleton %q doesn't return from Receive", c.Name)
+		})
 	})
 	if err != nil {
 		return fail(err)
 	}
-	core := newCore(s.settings)
-	pid, err := sys.Internal().Spawn(actorName(c.Name), func() actor.Actor { return newAgent(s, core) })
+	pid, err := sys.Internal().Spawn(managerName(c.Name), func() actor.Actor { return newManager(s) })
 	if err == nil {
 		err = c.declare(cl, s)
 	}
@@ -189,25 +188,25 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 		sys.StopActor(pid)
 		return fail(err)
 	}
-	cl.Audit().Add("singleton "+c.Name, s.owned.claims)
+	cl.Audit().Add("singleton "+c.Name, s.claims)
 	return entry{c.inForce(s), pid}, nil
 }
 
 // inForce returns the settings with what setup has filled in. New and Options are left out.
-func (c Config[M]) inForce(s setup) Config[any] {
+func (c Config[M]) inForce(s *setup) Config[any] {
 	return Config[any]{
-		Name: c.Name, Role: c.Role, BufferMax: s.bufferMax, StopTimeout: s.stopMax, Backoff: s.settings.backoff,
-		RemovalMargin: s.settings.margin, Lease: c.Lease, RetryEvery: s.settings.retry,
+		Name: c.Name, Role: c.Role, BufferMax: s.bufferMax, StopTimeout: s.stopMax, Backoff: s.core.Backoff,
+		RemovalMargin: s.core.Margin, Lease: c.Lease, RetryEvery: s.core.Retry,
 	}
 }
 
 // declare makes the nodes compare how they have started the singleton. The singleton of a
 // shard coordinator is left out: package sharding declares its own settings.
-func (c Config[M]) declare(cl *cluster.Cluster, s setup) error {
+func (c Config[M]) declare(cl *cluster.Cluster, s *setup) error {
 	if strings.HasPrefix(c.Name, "sharding-") {
 		return nil
 	}
-	return cl.Declare(c.declaration(s.settings.margin))
+	return cl.Declare(c.declaration(s.core.Margin))
 }
 
 // declaration returns what nodes compare. Its texts are a wire format.
@@ -219,24 +218,21 @@ func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
 }
 
 // setup fills in the defaults.
-func (c Config[M]) setup(cl *cluster.Cluster) setup {
+func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 	backoff := actor.Backoff{Min: cmp.Or(c.Backoff.Min, 200*time.Millisecond)}
 	backoff.Max = max(backoff.Min, cmp.Or(c.Backoff.Max, 10*time.Second))
 	retry := cmp.Or(c.RetryEvery, time.Second)
 	options := append([]actor.SpawnOption{actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}}, c.Options...)
-	return setup{
-		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout, owned: &owned{},
-		settings: settings{
-			self: cl.Self(), role: c.Role, retry: retry, pauseMax: retry,
-			margin: c.RemovalMargin, backoff: backoff,
-		},
-		spawn: func(ctx *actor.Context, epoch actor.Epoch) (actor.PID, error) {
+	return &setup{
+		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
+		core: core.New(core.Settings{Self: cl.Self(), Role: c.Role, Retry: retry, PauseMax: retry, Margin: c.RemovalMargin, Backoff: backoff}),
+		spawn: func(ctx *actor.Context, epoch actor.Epoch, guards ...actor.SpawnOption) (actor.PID, error) {
 			ref, err := actor.SpawnTyped(ctx, "instance", func() actor.Receiver[M] {
 				if c.NewWithEpoch != nil {
 					return c.NewWithEpoch(epoch)
 				}
 				return c.New()
-			}, options...)
+			}, slices.Concat(guards, options)...)
 			return ref.PID(), err
 		},
 		subscribe: func(self actor.PID) { cl.Subscribe(self) },

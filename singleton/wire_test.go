@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
+	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
 var (
@@ -19,12 +20,12 @@ var (
 // golden has the bytes of every message. Nodes of other versions read them, so a changed
 // message needs a new name.
 var golden = []wiretest.Message{
-	{"troupe.singleton.HandOverToMe.v1", handOverToMe{wireNode}, "03613a310000000000000002"},
-	{"troupe.singleton.HandOverDone.v1", handOverDone{wireNode, 300}, "03613a310000000000000002ac02"},
-	{"troupe.singleton.Where.v1", where{wireNode}, "03613a310000000000000002"},
-	{"troupe.singleton.Here.v1", here{wireNode, wireEpoch}, "03613a31000000000000000200000000000000030405"},
-	{"troupe.singleton.Pause.v1", pause{wireNode, wireEpoch}, "03613a31000000000000000200000000000000030405"},
-	{"troupe.singleton.Paused.v1", paused{wireNode, wireEpoch}, "03613a31000000000000000200000000000000030405"},
+	{"troupe.singleton.HandOverToMe.v1", core.HandOverToMe{From: wireNode}, "03613a310000000000000002"},
+	{"troupe.singleton.HandOverDone.v1", core.HandOverDone{From: wireNode, UpTo: 300}, "03613a310000000000000002ac02"},
+	{"troupe.singleton.Where.v1", core.Where{From: wireNode}, "03613a310000000000000002"},
+	{"troupe.singleton.Here.v1", core.Here{From: wireNode, Epoch: wireEpoch}, "03613a31000000000000000200000000000000030405"},
+	{"troupe.singleton.Pause.v1", core.Pause{From: wireNode, Epoch: wireEpoch}, "03613a31000000000000000200000000000000030405"},
+	{"troupe.singleton.Paused.v1", core.Paused{From: wireNode, Epoch: wireEpoch}, "03613a31000000000000000200000000000000030405"},
 	{"troupe.singleton.Carried.v1", carried{"hi"}, "06737472696e67026869"},
 }
 
@@ -41,7 +42,7 @@ func FuzzDecode(f *testing.F) { wiretest.Fuzz(f, wireScope(f), golden) }
 // The answer to pause says that no more messages follow, so it must not overtake them.
 func TestPausedTravelsWithTheMessagesOfUsers(t *testing.T) {
 	reg := wireScope(t).Registry
-	for msg, control := range map[any]bool{paused{}: false, carried{Msg: "hi"}: false, pause{}: true} {
+	for msg, control := range map[any]bool{core.Paused{}: false, carried{Msg: "hi"}: false, core.Pause{}: true} {
 		typ, err := reg.Of(msg)
 		require.NoError(t, err)
 		require.Equal(t, control, typ.Control(), "%T", msg)

@@ -15,18 +15,27 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
-// managed is the agent of node a, which runs an instance if no older host is in the way.
+const simMargin = 3 * time.Second
+
+var (
+	nodeA = membership.Node{Addr: "a:1", UID: 1}
+	nodeB = membership.Node{Addr: "b:1", UID: 2}
+)
+
+// managed is the manager of node a, which runs an instance if no older host is in the way.
 type managed struct {
-	agent   actor.PID
-	lease   *lease.Lease
+	manager actor.PID
+	lease   *owner.Client
 	work    lateExecutor
 	started atomic.Int32
 	ended   atomic.Int32
 }
 
-// manage runs f with an agent, in virtual time. store has the singleton's lease; nil: it needs none.
+// manage runs f with a manager, in virtual time. store has the singleton's lease; nil: it needs none.
 func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 	synctest.Test(t, func(t *testing.T) {
 		quiet := zerolog.Nop()
@@ -34,22 +43,22 @@ func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 		sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet, Executor: &m.work})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(t.Context())) }()
-		s := setup{
-			name: "clerk", bufferMax: 10, stopMax: time.Second, leaveMax: time.Minute, owned: &owned{},
-			settings: settings{self: nodeA, margin: simMargin, retry: time.Second, pauseMax: time.Second, backoff: actor.Backoff{Min: time.Second, Max: time.Second}},
-			spawn: func(ctx *actor.Context, epoch actor.Epoch) (actor.PID, error) {
+		s := &setup{
+			name: "clerk", bufferMax: 10, stopMax: time.Second, leaveMax: time.Minute,
+			core: core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Second, Backoff: actor.Backoff{Min: time.Second, Max: time.Second}}),
+			spawn: func(ctx *actor.Context, epoch actor.Epoch, options ...actor.SpawnOption) (actor.PID, error) {
 				assert.False(t, epoch.IsZero())
 				m.started.Add(1)
-				return ctx.Spawn("", func() actor.Actor { return instance{m} })
+				return ctx.Spawn("", func() actor.Actor { return instance{m} }, options...)
 			},
 			subscribe: func(actor.PID) {},
 		}
 		if store != nil {
-			s.lease, err = lease.New(sys, store, lease.Settings{Name: "clerk", Owner: "a"})
+			s.lease, err = owner.NewClient(sys, store, lease.Settings{Name: "clerk", Owner: "a"})
 			require.NoError(t, err)
 			m.lease = s.lease
 		}
-		m.agent, err = sys.Spawn("agent", func() actor.Actor { return newAgent(s, newCore(s.settings)) })
+		m.manager, err = sys.Spawn("manager", func() actor.Actor { return newManager(s) })
 		require.NoError(t, err)
 		f(t, m)
 	})
@@ -75,13 +84,13 @@ type instance struct{ m *managed }
 func (instance) Receive(*actor.Context)    {}
 func (i instance) PostStop(*actor.Context) { i.m.ended.Add(1) }
 
-// see tells the agent which nodes are members, the oldest first. Node a has the up-number 2.
+// see tells the manager which nodes are members, the oldest first. Node a has the up-number 2.
 func (m *managed) see(older ...membership.Node) {
 	members := []membership.Member{{Node: nodeA, Status: membership.Up, UpNumber: 2}}
 	for _, n := range older {
 		members = append(members, membership.Member{Node: n, Status: membership.Up, UpNumber: 1})
 	}
-	m.agent.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, members), nodeA)})
+	m.manager.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, members), nodeA)})
 }
 
 // An older host comes into view, so the instance has to stop. That host gives the singleton up at
@@ -94,7 +103,7 @@ func TestTheNextInstanceHasItsOwnTime(t *testing.T) {
 		m.see(nodeB)
 		synctest.Wait()
 		require.EqualValues(t, 1, m.ended.Load())
-		m.agent.Tell(handOverDone{From: nodeB, UpTo: 2})
+		m.manager.Tell(core.HandOverDone{From: nodeB, UpTo: 2})
 		time.Sleep(time.Minute)
 		require.EqualValues(t, 2, m.started.Load())
 		require.EqualValues(t, 1, m.ended.Load())
@@ -121,7 +130,7 @@ func TestALeaseIsOnlyTriedForWhileTheInstanceIsWanted(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, free, now)
 
-		m.agent.Tell(handOverDone{From: nodeB, UpTo: 2})
+		m.manager.Tell(core.HandOverDone{From: nodeB, UpTo: 2})
 		time.Sleep(time.Minute)
 		require.EqualValues(t, 1, m.started.Load())
 	})
@@ -143,7 +152,7 @@ func TestALateOperationDoesNotTakeTheLeaseFromTheNextInstance(t *testing.T) {
 				m.work.delayNext(c.release)
 				m.see(nodeB)
 				synctest.Wait()
-				m.agent.Tell(handOverDone{From: nodeB, UpTo: 2})
+				m.manager.Tell(core.HandOverDone{From: nodeB, UpTo: 2})
 				m.requireLeased(t)
 			})
 		})
@@ -158,7 +167,7 @@ func TestALeavingNodeRunsNoInstanceWithoutTheLease(t *testing.T) {
 		m.see()
 		<-store.asked
 		leaving := []membership.Member{{Node: nodeA, Status: membership.Leaving, UpNumber: 2}}
-		m.agent.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, leaving), nodeA)})
+		m.manager.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, leaving), nodeA)})
 		synctest.Wait()
 		close(store.open)
 		m.requireLeased(t)
@@ -186,7 +195,7 @@ func (m *managed) requireLeased(t *testing.T) {
 	for range 600 {
 		time.Sleep(100 * time.Millisecond)
 		synctest.Wait()
-		_, held := m.lease.Check()
+		held := m.lease.Held()
 		require.True(t, held || m.started.Load() == m.ended.Load(), "an instance runs without the lease")
 	}
 	require.Equal(t, m.ended.Load()+1, m.started.Load())

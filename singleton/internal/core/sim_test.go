@@ -1,4 +1,4 @@
-package singleton
+package core
 
 import (
 	"cmp"
@@ -21,14 +21,14 @@ const simMargin = 3 * time.Second
 // simNode is a core, the version of the membership that it has seen, and the instance that
 // it runs.
 type simNode struct {
-	core  *core
+	core  *Core
 	node  membership.Node
 	seen  int
 	alive bool
 	// the instance
 	running  bool
 	epoch    actor.Epoch
-	left     bool // the core has said leaveDone
+	left     bool // the core has said LeaveDone
 	stopping bool // it has begun to leave
 }
 
@@ -114,7 +114,7 @@ func (s *sim) see(n *simNode, version int) {
 		return
 	}
 	n.seen = version
-	n.core.members(s.now, 7, s.versions[version])
+	n.core.Members(s.now, 7, s.versions[version])
 	s.carryOut(n)
 }
 
@@ -151,9 +151,9 @@ func (s *sim) remove(node membership.Node) {
 func (s *sim) join() *simNode {
 	s.upNumber++
 	n := &simNode{node: membership.Node{Addr: fmt.Sprintf("n%d:1", s.upNumber), UID: s.upNumber}, alive: true}
-	n.core = newCore(settings{
-		self: n.node, margin: simMargin, retry: time.Second, pauseMax: time.Second,
-		backoff: actor.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second},
+	n.core = New(Settings{
+		Self: n.node, Margin: simMargin, Retry: time.Second, PauseMax: time.Second,
+		Backoff: actor.Backoff{Min: 200 * time.Millisecond, Max: 10 * time.Second},
 	})
 	s.nodes = append(s.nodes, n)
 	up := s.upNumber
@@ -163,7 +163,7 @@ func (s *sim) join() *simNode {
 	var tick func()
 	tick = func() {
 		if n.alive {
-			n.core.tick(s.now)
+			n.core.Tick(s.now)
 			s.carryOut(n)
 			s.after(200*time.Millisecond, tick)
 		}
@@ -183,7 +183,7 @@ func (s *sim) leave(n *simNode) {
 		if !n.alive {
 			return
 		}
-		n.core.leave(s.now)
+		n.core.Leave(s.now)
 		s.carryOut(n)
 	})
 	var poll func()
@@ -228,23 +228,23 @@ func (s *sim) die(n *simNode) {
 }
 
 func (s *sim) carryOut(n *simNode) {
-	for _, e := range n.core.take() {
+	for _, e := range n.core.Take() {
 		switch e := e.(type) {
-		case sendTo:
-			s.send(e.to, e.msg)
-		case startInstance:
-			s.start(n, e.epoch)
-		case stopInstance:
+		case Send:
+			s.send(e.To, e.Msg)
+		case StartInstance:
+			s.start(n, e.Epoch)
+		case StopInstance:
 			lag := s.jitter(s.stopLag)
-			if e.now {
+			if e.Now {
 				lag = min(lag, 500*time.Millisecond)
 			}
 			s.after(lag, func() { s.stopped(n) })
-		case leaveDone:
+		case LeaveDone:
 			n.left = true
-		case moved:
-			s.log = append(s.log, fmt.Sprintf("%v %v %v->%v", s.now.Sub(time.Unix(1000, 0)), n.node.Addr, e.from, e.to))
-			require.True(s.t, e.from.mayBecome(e.to), "%v -> %v\n%v", e.from, e.to, s.log)
+		case PhaseChanged:
+			s.log = append(s.log, fmt.Sprintf("%v %v %v->%v", s.now.Sub(time.Unix(1000, 0)), n.node.Addr, e.From, e.To))
+			require.True(s.t, e.From.mayBecome(e.To), "%v -> %v\n%v", e.From, e.To, s.log)
 		}
 	}
 }
@@ -263,7 +263,7 @@ func (s *sim) send(to membership.Node, msg any) {
 func (s *sim) stopped(n *simNode) {
 	if n.alive && n.running {
 		n.running = false
-		n.core.stopped(s.now)
+		n.core.Stopped(s.now)
 		s.carryOut(n)
 	}
 }
@@ -271,7 +271,7 @@ func (s *sim) stopped(n *simNode) {
 func (s *sim) deliver(to membership.Node, msg any) {
 	for _, n := range s.nodes {
 		if n.node == to && n.alive {
-			n.core.message(s.now, msg)
+			n.core.Message(s.now, msg)
 			s.carryOut(n)
 		}
 	}

@@ -1,4 +1,4 @@
-package singleton
+package core
 
 // phase is the state of a node's manager. What a node does depends on what it knows about
 // older members, so the phase is computed from that knowledge, not just advanced by

@@ -1,4 +1,4 @@
-package singleton
+package core
 
 import (
 	"testing"
@@ -18,27 +18,27 @@ func TestNothingMovesBeforeAShutdownOfAll(t *testing.T) {
 		}
 		return append(out, membership.Member{Node: b, Status: second, UpNumber: 2})
 	}
-	old, next := newCore(settings{self: a, margin: simMargin, retry: time.Second}), newCore(settings{self: b, margin: simMargin, retry: time.Second})
+	old, next := New(Settings{Self: a, Margin: simMargin, Retry: time.Second}), New(Settings{Self: b, Margin: simMargin, Retry: time.Second})
 	for _, status := range []membership.Status{membership.Up, membership.PreparingForShutdown, membership.ReadyForShutdown} {
-		for _, c := range []*core{old, next} {
-			c.members(now, 7, view(status, status))
-			c.take()
+		for _, c := range []*Core{old, next} {
+			c.Members(now, 7, view(status, status))
+			c.Take()
 		}
 		require.Equal(t, isRunning, old.running, "%v: it stays where it is", status)
 		require.Equal(t, phaseYounger, next.phase)
 		now = now.Add(time.Second)
 	}
-	old.stopped(now) // it failed
+	old.Stopped(now) // it failed
 	now = now.Add(time.Minute)
-	old.tick(now)
+	old.Tick(now)
 	require.Equal(t, isRunning, old.running, "it is started again where it was")
 
-	next.members(now, 7, view(membership.Exiting, membership.ReadyForShutdown))
-	next.message(now, handOverDone{From: a, UpTo: 2})
-	next.members(now, 7, view(membership.Removed, membership.ReadyForShutdown))
-	next.tick(now.Add(time.Minute))
+	next.Members(now, 7, view(membership.Exiting, membership.ReadyForShutdown))
+	next.Message(now, HandOverDone{From: a, UpTo: 2})
+	next.Members(now, 7, view(membership.Removed, membership.ReadyForShutdown))
+	next.Tick(now.Add(time.Minute))
 	require.Equal(t, phaseYounger, next.phase)
 	require.Equal(t, notRunning, next.running, "nobody takes over")
-	next.members(now, 7, view(membership.Removed, membership.Leaving))
+	next.Members(now, 7, view(membership.Removed, membership.Leaving))
 	require.Equal(t, phaseEnded, next.phase)
 }

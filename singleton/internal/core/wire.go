@@ -1,0 +1,121 @@
+package core
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Messages between the managers of a singleton. Each names the incarnation that sent it.
+type (
+	// HandOverToMe asks an older host to hand over.
+	HandOverToMe struct{ From membership.Node }
+	// HandOverDone promises that the sender will never run the instance again. UpTo is
+	// the largest up-number that the sender has seen.
+	HandOverDone struct {
+		From membership.Node
+		UpTo uint64
+	}
+	// Where asks whether the instance runs on the receiving node.
+	Where struct{ From membership.Node }
+	// Here says that the instance runs on the sending node.
+	Here struct {
+		From  membership.Node
+		Epoch actor.Epoch
+	}
+	// Pause asks a proxy to send nothing more to the instance.
+	Pause struct {
+		From  membership.Node
+		Epoch actor.Epoch
+	}
+	// Paused answers pause. It travels behind everything that the proxy has sent before.
+	Paused struct {
+		From  membership.Node
+		Epoch actor.Epoch
+	}
+)
+
+func appendNode(b []byte, n membership.Node) []byte {
+	return wire.AppendUint64(wire.AppendString(b, n.Addr), n.UID)
+}
+
+func readNode(r *wire.Reader) membership.Node {
+	return membership.Node{Addr: r.String(), UID: r.Uint64()}
+}
+
+func decodeNode(b []byte) (membership.Node, error) {
+	r := wire.NewReader(b)
+	n := readNode(r)
+	return n, r.Err()
+}
+
+func appendAt(b []byte, n membership.Node, e actor.Epoch) ([]byte, error) {
+	return e.Append(appendNode(b, n)), nil
+}
+
+func decodeAt(b []byte) (membership.Node, actor.Epoch, error) {
+	r := wire.NewReader(b)
+	var e actor.Epoch
+	n := readNode(r)
+	r.Part(e.Decode)
+	return n, e, r.Err()
+}
+
+// AppendWire and DecodeWire implement the wire form of each message: the node as address
+// and incarnation, then the epoch. New fields go to the end.
+
+func (m HandOverToMe) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendNode(b, m.From), nil
+}
+
+func (m *HandOverToMe) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, err = decodeNode(b)
+	return err
+}
+
+func (m HandOverDone) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return wire.AppendUvarint(appendNode(b, m.From), m.UpTo), nil
+}
+
+func (m *HandOverDone) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.From, m.UpTo = readNode(r), r.Uvarint()
+	return r.Err()
+}
+
+func (m Where) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendNode(b, m.From), nil
+}
+
+func (m *Where) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, err = decodeNode(b)
+	return err
+}
+
+func (m Here) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendAt(b, m.From, m.Epoch)
+}
+
+func (m *Here) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, m.Epoch, err = decodeAt(b)
+	return err
+}
+
+func (m Pause) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendAt(b, m.From, m.Epoch)
+}
+
+func (m *Pause) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, m.Epoch, err = decodeAt(b)
+	return err
+}
+
+func (m Paused) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendAt(b, m.From, m.Epoch)
+}
+
+func (m *Paused) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, m.Epoch, err = decodeAt(b)
+	return err
+}

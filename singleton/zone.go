@@ -1,0 +1,61 @@
+package singleton
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/asker"
+)
+
+// ProxyConfig says which singleton of another zone to reach. Name is required.
+type ProxyConfig struct {
+	// Zone is the zone in which the singleton runs.
+	Zone string
+	// Name and Role are those with which the nodes of that zone have started the singleton.
+	Name, Role string
+}
+
+// Proxy returns a ref to the singleton of another zone. Every zone runs its own instance; the
+// ref that [Start] returns leads to the one of this zone.
+//
+// Messages go to the oldest node of the role in that zone, which passes them on. They become
+// dead letters while this node doesn't know the zone, and after some seconds if the zone is
+// cut off. The ref works on this node only.
+func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
+	if cfg.Name == "" {
+		return actor.Ref[M]{}, errors.New("singleton proxy: Name is empty: want the name of the singleton")
+	}
+	if err := Register(cl.System().Registry()); err != nil {
+		return actor.Ref[M]{}, fmt.Errorf("singleton proxy %q: %w", cfg.Name, err)
+	}
+	p := &zoneProxy{cluster: cl, cfg: cfg}
+	p.self = cl.System().NewRef("/singleton-proxy/"+cfg.Zone+"/"+cfg.Name, p)
+	return actor.Narrow[M](p.self), nil
+}
+
+// zoneProxy is the handler behind the ref to a singleton of another zone.
+type zoneProxy struct {
+	cluster *cluster.Cluster
+	cfg     ProxyConfig
+	self    actor.PID
+}
+
+// DeliverTraced sends a message with its trace.
+func (p *zoneProxy) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+	return p.Deliver(actor.WithTrace(msg, t), from)
+}
+
+// Deliver sends a message to the other zone.
+func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
+	sys := p.cluster.System()
+	if v, ok := p.cluster.State().InZone(p.cfg.Zone); ok {
+		if n, ok := v.Entrance(p.cfg.Role, 0); ok {
+			return managerAt(sys, n, p.cfg.Name).TellFrom(msg, from)
+		}
+	}
+	err := fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)
+	asker.Refuse(sys, p.self, msg, from, actor.DropUnreachable, err)
+	return err
+}
