@@ -8,11 +8,6 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-const (
-	kindCluster = "cluster"
-	kindDowning = "downing strategy"
-)
-
 // comparer exchanges declarations with other nodes for the comparison, and reports the
 // differences. It runs on the turn of the cluster daemon.
 type comparer struct {

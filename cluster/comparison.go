@@ -23,6 +23,11 @@ const (
 	namedMax  = 3  // nodes that a message lists by name
 )
 
+const (
+	kindCluster = "cluster"
+	kindDowning = "downing strategy"
+)
+
 // comparison compares what this node declares with what other nodes declare. It is the
 // pure part, driven by the daemon.
 type comparison struct {

@@ -35,6 +35,6 @@
 // cluster has an instance of its own; [Proxy] leads to that of another zone.
 //
 // Every node has one actor per singleton, the manager, which also hosts the proxy. The protocol is
-// in internal/core. Reading order: wire.go, proxy.go, manager.go, registry.go, singleton.go,
+// in internal/core. Reading order: wire.go, proxy.go, manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).
 package singleton

@@ -238,3 +238,17 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 		subscribe: func(self actor.PID) { cl.Subscribe(self) },
 	}
 }
+
+// entry is a singleton that was started on a system.
+type entry struct {
+	config  Config[any] // in force
+	manager actor.PID
+}
+
+// settingsOf returns what two starts of the same singleton must agree on.
+func settingsOf[M any](cfg Config[M]) started.Settings {
+	cfg.New, cfg.NewWithEpoch, cfg.Options = nil, nil, nil // functions can't be compared
+	lease := cfg.Lease
+	cfg.Lease = nil
+	return started.Settings{Messages: reflect.TypeFor[M](), Config: fmt.Sprintf("%+v, Lease %T", cfg, lease)}
+}

@@ -108,6 +108,7 @@ func (Route) isEffect()         {}
 func (LeaveDone) isEffect()     {}
 func (PhaseChanged) isEffect()  {}
 
+// New returns the core of a node that has seen no members yet.
 func New(s Settings) *Core {
 	return &Core{
 		Settings: s, Roster: roster.New(s.Role, s.Self),

@@ -62,59 +62,71 @@ func decodeAt(b []byte) (membership.Node, actor.Epoch, error) {
 	return n, e, r.Err()
 }
 
-// AppendWire and DecodeWire implement the wire form of each message: the node as address
+// The wire form of each message is the node as address
 // and incarnation, then the epoch. New fields go to the end.
 
+// AppendWire appends the wire form.
 func (m HandOverToMe) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendNode(b, m.From), nil
 }
 
+// DecodeWire reads the wire form.
 func (m *HandOverToMe) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.From, err = decodeNode(b)
 	return err
 }
 
+// AppendWire appends the wire form.
 func (m HandOverDone) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendUvarint(appendNode(b, m.From), m.UpTo), nil
 }
 
+// DecodeWire reads the wire form.
 func (m *HandOverDone) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.UpTo = readNode(r), r.Uvarint()
 	return r.Err()
 }
 
+// AppendWire appends the wire form.
 func (m Where) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendNode(b, m.From), nil
 }
 
+// DecodeWire reads the wire form.
 func (m *Where) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.From, err = decodeNode(b)
 	return err
 }
 
+// AppendWire appends the wire form.
 func (m Here) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendAt(b, m.From, m.Epoch)
 }
 
+// DecodeWire reads the wire form.
 func (m *Here) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.From, m.Epoch, err = decodeAt(b)
 	return err
 }
 
+// AppendWire appends the wire form.
 func (m Pause) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendAt(b, m.From, m.Epoch)
 }
 
+// DecodeWire reads the wire form.
 func (m *Pause) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.From, m.Epoch, err = decodeAt(b)
 	return err
 }
 
+// AppendWire appends the wire form.
 func (m Paused) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendAt(b, m.From, m.Epoch)
 }
 
+// DecodeWire reads the wire form.
 func (m *Paused) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.From, m.Epoch, err = decodeAt(b)
 	return err
