@@ -117,8 +117,9 @@ type Config[M any] struct {
 	Remember EntityStore
 	// Leases is a store of leases, one for each node. A node hosts shards only while it has
 	// its lease, and the shards of a dead node start elsewhere when its lease has run out,
-	// instead of after RemovalMargin. If all nodes use the same store, a shard never runs
-	// twice, even if a process was paused for long or has formed a cluster of its own. The
+	// instead of after RemovalMargin. The lease is checked before each message. So if all nodes
+	// use the same store, an entity begins no message after its successor has started, even if
+	// its process was paused for long or has formed a cluster of its own. The
 	// price is that sharding depends on the store: a node that can't reach it until its
 	// lease runs out stops its shards. Set Leases on all nodes or on none.
 	Leases lease.Store

@@ -9,31 +9,33 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
 
 // leases has the lease that protects all shards of this node, and reads those of the other
 // nodes. Package core has the rules.
 type leases struct {
-	node   *node
-	preset lease.Store // as configured, for this node's own lease
-	store  lease.Store // the same, with a time limit
-	mine   atomic.Pointer[session]
-	ended  atomic.Bool // the node has left, and needs none any more
+	node       *node
+	configured lease.Store // as configured, for this node's own lease
+	store      lease.Store // the same, with a time limit
+	mine       atomic.Pointer[session]
+	ended      atomic.Bool // the node has left, and needs none any more
 
 	// owned by the region's turn
 	sessions uint64
 	nextAt   time.Time
 
-	busy  atomic.Bool          // one goroutine at a time asks the store, and owns what follows
-	made  map[int]*lease.Lease // by number
-	known core.Leases
+	busy    atomic.Bool           // one goroutine at a time asks the store, and owns what follows
+	clients map[int]*owner.Client // by number
+	known   core.Leases
 }
 
 // session is the time for which this node holds a lease without a break.
 type session struct {
 	number uint64
-	lease  *lease.Lease
+	client *owner.Client
+	hold   *owner.Hold
 }
 
 type (
@@ -53,7 +55,7 @@ type (
 const storeMax = 5 * time.Second
 
 func newLeases(n *node, store lease.Store) *leases {
-	return &leases{node: n, preset: store, store: lease.WithTimeout(n.sys, store, storeMax), made: map[int]*lease.Lease{}}
+	return &leases{node: n, configured: store, store: lease.WithTimeout(n.sys, store, storeMax), clients: map[int]*owner.Client{}}
 }
 
 // nameOf returns the name of one of the leases, which are numbered from 0.
@@ -64,39 +66,35 @@ func (l *leases) nameOf(i int) string {
 // holds reports whether this node still holds the lease that it had in a session.
 func (l *leases) holds(number uint64) bool {
 	s := l.mine.Load()
-	if s == nil || s.number != number {
-		return false
-	}
-	_, ok := s.lease.Check()
-	return ok
+	return s != nil && s.number == number && s.hold.Valid()
 }
 
-// acquire gets the first lease that is free.
-func (l *leases) acquire(ctx context.Context, lost func(error)) (*lease.Lease, error) {
+// acquire gets the first lease that is free, and begins a session with it.
+func (l *leases) acquire(ctx context.Context, number uint64, lost func(error)) (*session, error) {
 	defer l.busy.Store(false) // not in the callback: a region that has restarted gets none
-	owner := l.node.self.String()
+	self := l.node.self.String()
 	for i := 0; ; i++ {
 		found, err := l.store.Get(ctx, l.nameOf(i))
 		if err != nil {
 			return nil, err
 		}
-		if found.Owner != "" && found.Owner != owner {
+		if found.Owner != "" && found.Owner != self {
 			continue
 		}
-		at := l.made[i]
+		at := l.clients[i]
 		if at == nil {
-			if at, err = lease.New(l.node.sys, l.preset, lease.Settings{Name: l.nameOf(i), Owner: owner}); err != nil {
+			if at, err = owner.NewClient(l.node.sys, l.configured, lease.Settings{Name: l.nameOf(i), Owner: self}); err != nil {
 				return nil, err
 			}
-			l.made[i] = at
+			l.clients[i] = at
 		}
-		_, err = at.Acquire(ctx, lost)
+		hold, err := at.TryAcquire(ctx, lost)
 		switch {
 		case errors.Is(err, lease.ErrHeld): // another node was faster
 		case err == nil && l.ended.Load():
-			return nil, errors.Join(actor.ErrStopped, at.Release(ctx))
+			return nil, errors.Join(actor.ErrStopped, at.ReleaseAndWait(ctx))
 		default:
-			return at, err
+			return &session{number, at, hold}, err
 		}
 	}
 }
@@ -129,11 +127,11 @@ func (l *leases) read(ctx context.Context) (owners []string, err error) {
 	return owners, nil
 }
 
-// giveBack releases this node's lease for good.
-func (l *leases) giveBack(ctx context.Context) error {
+// release releases this node's lease for good.
+func (l *leases) release(ctx context.Context) error {
 	l.ended.Store(true)
 	if s := l.mine.Swap(nil); s != nil {
-		return s.lease.Release(ctx)
+		return s.client.ReleaseAndWait(ctx)
 	}
 	return nil
 }

@@ -2,10 +2,10 @@ package sharding
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/owner"
 )
 
 // addStopTasks makes this node hand over its shards when it leaves, and then give back its
@@ -16,7 +16,7 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 		return func() { leave() }, err
 	}
 	// The coordinator needs the lease until it has been handed over, too.
-	release, err := e.sys.AddStopTask(actor.PhaseClusterExitingDone, "give back the lease of "+e.name, l.giveBack)
+	release, err := e.sys.AddStopTask(actor.PhaseClusterExitingDone, "give back the lease of "+e.name, l.release)
 	if err != nil {
 		leave()
 	}
@@ -27,16 +27,14 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 // stopped, the node stays in the cluster until they have returned, because they would start
 // elsewhere otherwise.
 func (e *engine) leave(ctx context.Context) error {
-	var done, gone actor.Latch
-	e.region.Tell(leaveNow{done: &done, gone: &gone})
-	err := e.sys.Wait(ctx, &done)
-	if stuck := e.host.Stuck(); len(stuck) > 0 {
-		why := fmt.Sprintf("entity %s/%s doesn't return from Receive", e.name, stuck[0])
-		if len(stuck) > 1 {
-			why += fmt.Sprintf(", and %d more", len(stuck)-1)
+	return owner.HandOver(ctx, e.sys, e.region, func() string {
+		switch stuck := e.host.Stuck(); len(stuck) {
+		case 0:
+			return ""
+		case 1:
+			return fmt.Sprintf("entity %s/%s doesn't return from Receive", e.name, stuck[0])
+		default:
+			return fmt.Sprintf("entity %s/%s doesn't return from Receive, and %d more", e.name, stuck[0], len(stuck)-1)
 		}
-		e.sys.HoldStop(&gone, why)
-		return errors.Join(err, fmt.Errorf("%s: this node stays in the cluster until then", why))
-	}
-	return err
+	})
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -13,9 +14,6 @@ import (
 // Messages to the region from its own node.
 type (
 	wantShard struct{ shard uint32 }
-	// leaveNow begins the hand-over of all shards. gone opens when it is over, done also
-	// when its time is up.
-	leaveNow struct{ done, gone *actor.Latch }
 	// leaveLate says that the time for the hand-over is up.
 	leaveLate struct{}
 	// leaveOver ends the wait for the shards that leaveLate has stopped.
@@ -46,7 +44,7 @@ type region struct {
 	// owned by the turn
 	core    *core.Region
 	drained bool // by an operator
-	leaving []leaveNow
+	leaves  owner.Leaves
 	drains  []*actor.Latch
 }
 
@@ -60,7 +58,7 @@ func (r regionRef) Ref() actor.PID { return r.region }
 func (r regionRef) WantHome(shard uint32) { r.region.Tell(wantShard{shard: shard}) }
 
 // LeaseStoreFailed implements host.Region.
-func (r regionRef) LeaseStoreFailed() { r.region.Tell(askStore{}) }
+func (r regionRef) LeaseStoreFailed() { r.region.Tell(probeStore{}) }
 
 // ShardStuck implements host.Region.
 func (r regionRef) ShardStuck(shard uint32, epoch actor.Epoch, entities []string) {
@@ -113,19 +111,10 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 	case core.ShardCountMismatch:
 		r.host.Exclude(r.shardCountMismatch(e.Shards))
 	case core.LeaveDone:
-		r.left()
+		r.leaves.Complete()
 	case core.Note:
 		r.log(ctx, e)
 	}
-}
-
-// left ends the wait for this node's hand-over.
-func (r *region) left() {
-	for _, l := range r.leaving {
-		l.done.Open()
-		l.gone.Open()
-	}
-	r.leaving = nil
 }
 
 // knows reports whether n is the node on which the region believes the coordinator to
@@ -157,7 +146,7 @@ func (r *region) stopped(ctx *actor.Context, shard uint32) {
 // drain gives up all shards while an operator wants that, or the store of their leases doesn't
 // answer.
 func (r *region) drain(ctx *actor.Context) {
-	r.core.Drain(ctx.Now(), r.drained || r.shardLeases != nil && r.shardLeases.away)
+	r.core.Drain(ctx.Now(), r.drained || r.shardLeases != nil && r.shardLeases.storeDown)
 }
 
 // shardCountMismatch returns why this node takes no part while the others have another number of
@@ -193,6 +182,6 @@ func (r *region) attachLease(g *host.Grant) error {
 		return nil
 	}
 	own, err := r.shardLeases.of(g.Shard)
-	g.Lease, g.Leased = own, func() bool { _, held := own.Check(); return held }
+	g.Lease, g.Leased = own, own.Held
 	return err
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
@@ -17,7 +18,7 @@ func (r *region) PreStart(ctx *actor.Context) error {
 	if l := r.shardLeases; l != nil {
 		l.asking = false
 		if !l.failed.IsZero() {
-			r.askStore(ctx)
+			r.probeStore(ctx)
 		}
 	}
 	for _, h := range r.core.Hosted() {
@@ -33,7 +34,7 @@ func (r *region) PreStart(ctx *actor.Context) error {
 // waits for a hand-over.
 func (r *region) PostStop(ctx *actor.Context) {
 	r.host.RegionStopped(ctx)
-	r.left()
+	r.leaves.Complete()
 	for _, g := range r.drains {
 		g.Open()
 	}
@@ -48,12 +49,12 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.members(ctx, m.View)
 	case tick:
 		r.core.Tick(now)
-		r.tendLeases(ctx)
+		r.maintainLeases(ctx)
 	case leaseLost:
 		r.leaseLost(ctx, m)
-	case askStore:
+	case probeStore:
 		if m.again || r.shardLeases.failed.IsZero() { // else it is being asked already, however many shards complain
-			r.askStore(ctx)
+			r.probeStore(ctx)
 		}
 	case wantShard:
 		if r.host.Wanted(m.shard) {
@@ -79,17 +80,15 @@ func (r *region) Receive(ctx *actor.Context) {
 		}
 		r.drained = m.on
 		r.drain(ctx)
-	case leaveNow:
-		r.leaving = append(r.leaving, m)
+	case *owner.Leave:
+		r.leaves.Add(m)
 		ctx.AfterKey(leaveLate{}, r.leaveMax, leaveLate{})
 		r.core.Leave(now)
 	case leaveLate:
 		r.core.Force()
 		ctx.After(r.leaveMax/20, leaveOver{})
 	case leaveOver:
-		for _, l := range r.leaving {
-			l.done.Open() // the waiting engine then finds what hasn't stopped
-		}
+		r.leaves.Expire() // the waiting engine then finds what hasn't stopped
 	case scale, getScale:
 		r.scale.receive(ctx)
 	case getCounts:
@@ -126,7 +125,7 @@ func (r *region) members(ctx *actor.Context, now membership.View) {
 	if c := r.coordinator.Load(); c != nil && now.SelfMember().Status != membership.Exiting { // then it is about to stop
 		ctx.Tell(*c, v)
 	}
-	r.tendLeases(ctx)
+	r.maintainLeases(ctx)
 }
 
 // askCoordinator passes a question to the coordinator, or fails if there is none on this

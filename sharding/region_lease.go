@@ -7,11 +7,12 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 )
 
-// tendLeases gets a lease if this node may host shards or the coordinator and has none, and
+// maintainLeases gets a lease if this node may host shards or the coordinator and has none, and
 // reads those of the others when that is due.
-func (r *region) tendLeases(ctx *actor.Context) {
+func (r *region) maintainLeases(ctx *actor.Context) {
 	l := r.leases
 	if l == nil || l.busy.Load() || l.ended.Load() || ctx.Now().Before(l.nextAt) {
 		return
@@ -48,16 +49,15 @@ func (r *region) readsLeases(v *view) bool {
 func (r *region) acquireLease(ctx *actor.Context) {
 	l, region, next := r.leases, r.region, r.leases.sessions+1
 	l.busy.Store(true)
-	actor.Go(ctx, func(ctx context.Context) (*lease.Lease, error) {
-		return l.acquire(ctx, func(why error) { region.Tell(leaseLost{next, why}) })
-	}, func(got *lease.Lease, err error) {
+	actor.Go(ctx, func(ctx context.Context) (*session, error) {
+		return l.acquire(ctx, next, func(why error) { region.Tell(leaseLost{next, why}) })
+	}, func(s *session, err error) {
 		if err == nil {
-			_, held := got.Check()
-			if !held {
+			if !s.hold.Valid() {
 				return // it was lost at once: try again
 			}
 			l.sessions = next
-			l.mine.Store(&session{next, got})
+			l.mine.Store(s)
 			r.core.Lease(ctx.Now(), next)
 			r.carryOut(ctx)
 			return
@@ -70,7 +70,7 @@ func (r *region) acquireLease(ctx *actor.Context) {
 func (r *region) readLeases(ctx *actor.Context, s *session) {
 	l, begun := r.leases, ctx.Now()
 	l.busy.Store(true)
-	l.nextAt = begun.Add(s.lease.RenewEvery)
+	l.nextAt = begun.Add(s.client.Settings().RenewEvery)
 	actor.Go(ctx, l.read, func(owners []string, err error) {
 		if c := r.coordinator.Load(); c != nil && err == nil {
 			ctx.Tell(*c, leaseOwners{s.number, begun, owners})
@@ -90,18 +90,16 @@ func (r *region) leaseLost(ctx *actor.Context, m leaseLost) {
 
 // releaseShard ends the hosting of a shard that has stopped, once its lease is given back.
 func (r *region) releaseShard(ctx *actor.Context, shard uint32) {
-	var own *lease.Lease
+	var own *owner.Client
 	if r.shardLeases != nil {
-		own = r.shardLeases.made[shard]
+		own = r.shardLeases.clients[shard]
 	}
 	if own == nil {
 		r.stopped(ctx, shard)
 		return
 	}
-	_, held := own.Check()
-	actor.Go(ctx, func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, own.Release(ctx)
-	}, func(_ struct{}, err error) {
+	held := own.Held()
+	own.Release(ctx, func(err error) {
 		if err != nil && held {
 			ctx.Log().Info().Str("sharding", r.name).Uint32("shard", shard).Err(err).Msg("the lease of the shard could not be given back; its next host waits for the TTL")
 		}
@@ -110,9 +108,9 @@ func (r *region) releaseShard(ctx *actor.Context, shard uint32) {
 	})
 }
 
-// askStore finds out whether this node reaches the store of leases. If it doesn't for so long that
+// probeStore finds out whether this node reaches the store of leases. If it doesn't for so long that
 // leases have missed several renewals, the node gives up its shards: other nodes may reach the store.
-func (r *region) askStore(ctx *actor.Context) {
+func (r *region) probeStore(ctx *actor.Context) {
 	l := r.shardLeases
 	if l.asking {
 		return
@@ -128,17 +126,17 @@ func (r *region) askStore(ctx *actor.Context) {
 		case l.failed.IsZero():
 			l.failed = ctx.Now()
 		}
-		if away := err != nil && ctx.Now().Sub(l.failed) >= l.patience(); l.away != away {
-			l.away = away
+		if storeDown := err != nil && ctx.Now().Sub(l.failed) >= l.outageMax(); l.storeDown != storeDown {
+			l.storeDown = storeDown
 			r.drain(ctx)
-			if away {
+			if storeDown {
 				ctx.Log().Warn().Str("sharding", r.name).Err(err).Msg("this node doesn't reach the store of leases, and gives up its shards")
 			} else {
 				ctx.Log().Info().Str("sharding", r.name).Msg("this node reaches the store of leases, and hosts shards again")
 			}
 		}
 		if err != nil {
-			ctx.After(r.config.RetryEvery, askStore{again: true})
+			ctx.After(r.config.RetryEvery, probeStore{again: true})
 		}
 		r.carryOut(ctx)
 	})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/owner"
 )
 
 // shardLeases has the leases of the shards that this node hosts or has hosted, see
@@ -14,25 +15,25 @@ import (
 //
 // It outlives the region's actor, and is owned by its turn.
 type shardLeases struct {
-	node   *node
-	preset lease.Store // as configured, for the leases
-	store  lease.Store // the same, with a time limit
-	made   map[uint32]*lease.Lease
+	node       *node
+	configured lease.Store // as configured, for the leases
+	store      lease.Store // the same, with a time limit
+	clients    map[uint32]*owner.Client
 
-	asking bool      // the store was asked whether it answers
-	failed time.Time // since when it hasn't answered; zero: it has
-	away   bool      // it hasn't for so long that this node gives up its shards
+	asking    bool      // the store was asked whether it answers
+	failed    time.Time // since when it hasn't answered; zero: it has
+	storeDown bool      // it hasn't for so long that this node gives up its shards
 }
 
 // Messages about the leases of shards.
 type (
-	// askStore tells the region that the store of leases may not answer this node. again is for
+	// probeStore tells the region that the store of leases may not answer this node. again is for
 	// the region's own repeats.
-	askStore struct{ again bool }
+	probeStore struct{ again bool }
 )
 
 func newShardLeases(n *node, store lease.Store) *shardLeases {
-	return &shardLeases{node: n, preset: store, store: lease.WithTimeout(n.sys, store, storeMax), made: map[uint32]*lease.Lease{}}
+	return &shardLeases{node: n, configured: store, store: lease.WithTimeout(n.sys, store, storeMax), clients: map[uint32]*owner.Client{}}
 }
 
 func (l *shardLeases) nameOf(shard uint32) string {
@@ -40,21 +41,21 @@ func (l *shardLeases) nameOf(shard uint32) string {
 }
 
 // of returns the lease of a shard.
-func (l *shardLeases) of(shard uint32) (*lease.Lease, error) {
-	if at := l.made[shard]; at != nil {
+func (l *shardLeases) of(shard uint32) (*owner.Client, error) {
+	if at := l.clients[shard]; at != nil {
 		return at, nil
 	}
-	at, err := lease.New(l.node.sys, l.preset, lease.Settings{Name: l.nameOf(shard), Owner: l.node.self.String()})
+	at, err := owner.NewClient(l.node.sys, l.configured, lease.Settings{Name: l.nameOf(shard), Owner: l.node.self.String()})
 	if err == nil {
-		l.made[shard] = at
+		l.clients[shard] = at
 	}
 	return at, err
 }
 
-// patience is how long the store may fail before this node gives up its shards.
-func (l *shardLeases) patience() time.Duration {
-	for _, at := range l.made { //det:ok all have the same settings
-		return 3 * at.RenewEvery
+// outageMax is how long the store may fail before this node gives up its shards.
+func (l *shardLeases) outageMax() time.Duration {
+	for _, at := range l.clients { //det:ok all have the same settings
+		return 3 * at.Settings().RenewEvery
 	}
 	return 0
 }

@@ -25,8 +25,6 @@ func (sh *shard) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *record:
 		sh.start(ctx, m)
-	case retryAcquire:
-		sh.acquire(ctx)
 	case leaseLost:
 		sh.leaseLost(ctx, m.why)
 	case retryLoad:

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/owner"
 )
 
 // Host hosts the shards of one type of entities on one node. It outlives their actors. Methods
@@ -33,7 +33,7 @@ type Grant struct {
 	// Leased reports whether the entities may run; nil if that needs no lease.
 	Leased func() bool
 	// Lease is the lease that the shard has to acquire first; nil if it has none of its own.
-	Lease *lease.Lease
+	Lease *owner.Client
 }
 
 // New returns a host without shards.

@@ -1,36 +1,31 @@
 package host
 
 import (
-	"context"
 	"errors"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/owner"
 )
 
-// Messages about the lease of a shard.
-type (
-	leaseLost    struct{ why error }
-	retryAcquire struct{}
-)
+// leaseLost says that another node may get the shard's lease soon.
+type leaseLost struct{ why error }
 
 // acquire gets the shard's lease, and then lets its entities start.
 func (sh *shard) acquire(ctx *actor.Context) {
 	self := ctx.Self()
-	actor.Go(ctx, func(ctx context.Context) (lease.Token, error) {
-		return sh.lease.Acquire(ctx, func(why error) { self.Tell(leaseLost{why}) })
-	}, func(_ lease.Token, err error) {
-		if err == nil {
-			sh.prepare(ctx)
-			return
-		}
-		sh.logLeaseWait(ctx, err)
-		if !errors.Is(err, lease.ErrHeld) {
-			sh.table.region.LeaseStoreFailed()
-		}
-		ctx.After(sh.settings.RetryEvery, retryAcquire{})
+	sh.lease.Acquire(ctx, owner.Request{
+		RetryEvery: sh.settings.RetryEvery,
+		Granted:    func(*owner.Hold) { sh.prepare(ctx) },
+		Lost:       func(why error) { self.Tell(leaseLost{why}) },
+		Failed: func(err error) {
+			sh.logLeaseWait(ctx, err)
+			if !errors.Is(err, lease.ErrHeld) {
+				sh.table.region.LeaseStoreFailed()
+			}
+		},
 	})
 }
 
@@ -38,7 +33,7 @@ func (sh *shard) acquire(ctx *actor.Context) {
 // the lease of a dead node.
 func (sh *shard) logLeaseWait(ctx *actor.Context, why error) {
 	waits := ctx.Now().Sub(sh.leaseWanted)
-	if sh.leaseWarnings > 1 || sh.leaseWarnings == 1 && waits <= sh.lease.TTL+sh.settings.RetryEvery {
+	if sh.leaseWarnings > 1 || sh.leaseWarnings == 1 && waits <= sh.lease.Settings().TTL+sh.settings.RetryEvery {
 		return
 	}
 	level := []zerolog.Level{zerolog.InfoLevel, zerolog.WarnLevel}[sh.leaseWarnings]

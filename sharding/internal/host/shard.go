@@ -7,7 +7,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/owner"
 )
 
 // shard is an actor that hosts the entities of one shard under one grant, and is their
@@ -25,9 +25,9 @@ type shard struct {
 	toRestore    []string    // remembered entities that are still to be started
 	lastRestored *record
 
-	lease         *lease.Lease // of this shard alone; nil: it has none
-	leaseWanted   time.Time    // when the shard has started to wait for its lease
-	leaseWarnings int          // how often the log has said that the shard has no lease
+	lease         *owner.Client // of this shard alone; nil: it has none
+	leaseWanted   time.Time     // when the shard has started to wait for its lease
+	leaseWarnings int           // how often the log has said that the shard has no lease
 }
 
 // log begins a log entry about the shard.
