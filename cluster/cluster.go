@@ -94,22 +94,22 @@ type Cluster struct {
 	audit  *audit.Audit
 
 	contacts *contacts
-	figures  figures
+	counters counters
 
-	view     atomic.Pointer[membership.View]  // written with feedsMu held
-	last     atomic.Pointer[membership.Ended] // written once, before ended opens
-	checksMu sync.Mutex
-	checks   []readyCheck             // registered by components of this node
-	faults   atomic.Pointer[[]string] // differences from other nodes that keep this one from doing its part
-	pending  atomic.Pointer[string]   // why this node isn't in a cluster yet
-	seeks    func() string            // the same from Config.Bootstrap, or nil
-	up       actor.Latch
-	ended    actor.Latch
-	settled  actor.Latch // up or ended
-	exiting  actor.Latch // exiting or ended
-	silent   actor.Latch // the heartbeat actor has stopped: no more signs of life
-	stopped  actor.Latch // the daemon has stopped
-	spawned  actor.Latch // daemon is set
+	view            atomic.Pointer[membership.View]  // written with feedsMu held
+	last            atomic.Pointer[membership.Ended] // written once, before ended opens
+	checksMu        sync.Mutex
+	checks          []readyCheck             // registered by components of this node
+	faults          atomic.Pointer[[]string] // differences from other nodes that keep this one from doing its part
+	pending         atomic.Pointer[string]   // why this node isn't in a cluster yet
+	bootstrapStatus func() string            // the same from Config.Bootstrap, or nil
+	up              actor.Latch
+	ended           actor.Latch
+	settled         actor.Latch // up or ended
+	exiting         actor.Latch // exiting or ended
+	silent          actor.Latch // the heartbeat actor has stopped: no more signs of life
+	stopped         actor.Latch // the daemon has stopped
+	spawned         actor.Latch // daemon is set
 
 	feedsMu sync.Mutex
 	feeds   []*feed
@@ -196,4 +196,4 @@ func (c *Cluster) refTo(n membership.Node, path string) actor.PID {
 }
 
 // Stats returns the current figures. It doesn't block.
-func (c *Cluster) Stats() Stats { return c.figures.snapshot() }
+func (c *Cluster) Stats() Stats { return c.counters.snapshot() }

@@ -48,7 +48,7 @@ func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	}
 	neighbours := membership.HeartbeatTargets(v, d.c.cfg.Heartbeat.MonitoredBy)
 	for _, n := range d.comparison.due(d.comparison.withNext(neighbours)) {
-		d.tellProfile(n)
+		d.sendProfile(n)
 	}
 	differs, agrees := d.comparison.look(ctx.Now())
 	for _, o := range differs {
@@ -63,6 +63,6 @@ func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	}
 }
 
-func (d comparer) tellProfile(n membership.Node) {
+func (d comparer) sendProfile(n membership.Node) {
 	d.c.refTo(n, daemonPath).Tell(d.comparison.profile(n))
 }

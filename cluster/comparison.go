@@ -17,8 +17,8 @@ const (
 	// differsFor is how long a difference must last before it is reported: a node starts
 	// its components one after the other.
 	differsFor = 3 * time.Second
-	// nobodyFor is the same for a role that no member has.
-	nobodyFor = 8 * time.Second
+	// vacantFor is the same for a role that no member has.
+	vacantFor = 8 * time.Second
 	peersMax  = 64 // nodes whose declarations are kept
 	namedMax  = 3  // nodes that a message lists by name
 )
@@ -188,7 +188,7 @@ func (a *comparison) faults() (texts []string) {
 // compare finds all current differences.
 func (a *comparison) compare() (found []difference) {
 	self := a.view.SelfMember()
-	if !works(self) {
+	if !isActive(self) {
 		return nil
 	}
 	for _, d := range a.own {
@@ -202,7 +202,7 @@ func (a *comparison) compare() (found []difference) {
 	return append(found, a.missingHere(self)...)
 }
 
-func works(m membership.Member) bool {
+func isActive(m membership.Member) bool {
 	return m.Status.IsUp() || m.Status == membership.WeaklyUp
 }
 
@@ -210,7 +210,7 @@ func works(m membership.Member) bool {
 func (a *comparison) ofRole(d Declaration) []difference {
 	hosts, proxies := 0, 0
 	for _, m := range a.view.Members() {
-		if !works(m) || !m.HasRole(d.Role) {
+		if !isActive(m) || !m.HasRole(d.Role) {
 			continue
 		}
 		hosts++
@@ -224,10 +224,10 @@ func (a *comparison) ofRole(d Declaration) []difference {
 		if d.Kind == kindDowning {
 			nobody = "nobody has a say when nodes can't reach each other, and all of them end"
 		}
-		return []difference{{about: d.title() + " hosts", wrong: true, after: nobodyFor, text: fmt.Sprintf(
+		return []difference{{about: d.title() + " hosts", wrong: true, after: vacantFor, text: fmt.Sprintf(
 			"%s is for members with the role %q, which no member has: %s; correct the role, or start nodes with it", d.title(), d.Role, nobody)}}
 	case hosts == proxies:
-		return []difference{{about: d.title() + " hosts", wrong: true, after: nobodyFor, text: fmt.Sprintf(
+		return []difference{{about: d.title() + " hosts", wrong: true, after: vacantFor, text: fmt.Sprintf(
 			"%s only sends, on all members that could run it: nobody runs it; start it on some of them without ProxyOnly", d.title())}}
 	}
 	return nil
@@ -271,7 +271,7 @@ func (a *comparison) ofSettings(d Declaration, settings []membership.Setting, mu
 			}
 		}
 		if len(odd) > 0 {
-			found = append(found, difference{about: d.title() + " " + s.Key, wrong: must && !a.prevails(s.Value, votes), after: differsFor, text: fmt.Sprintf(
+			found = append(found, difference{about: d.title() + " " + s.Key, wrong: must && !a.hasMajority(s.Value, votes), after: differsFor, text: fmt.Sprintf(
 				"%s has different settings: %s is %s on this node (%s), and %s; give all nodes the same, and restart those that differ",
 				d.title(), s.Key, setting.Show(here), a.self.Addr, some(odd))})
 		}
@@ -279,9 +279,9 @@ func (a *comparison) ofSettings(d Declaration, settings []membership.Setting, mu
 	return found
 }
 
-// prevails reports whether this value has the most votes. In a tie, the value of the
+// hasMajority reports whether this value has the most votes. In a tie, the value of the
 // oldest node wins.
-func (a *comparison) prevails(value string, votes map[string][]membership.Node) bool {
+func (a *comparison) hasMajority(value string, votes map[string][]membership.Node) bool {
 	rank := func(nodes []membership.Node) (oldest membership.Member) {
 		for i, n := range nodes {
 			if m, _ := a.view.Member(n); i == 0 || m.Older(oldest) {
@@ -308,7 +308,7 @@ func (a *comparison) missingElsewhere(d Declaration) []difference {
 	var without []string
 	for _, p := range a.peers {
 		m, _ := a.view.Member(p.node)
-		if _, ok := find(p.declarations, d); !ok && p.digest != 0 && works(m) && m.HasRole(d.Role) {
+		if _, ok := find(p.declarations, d); !ok && p.digest != 0 && isActive(m) && m.HasRole(d.Role) {
 			without = append(without, p.node.Addr)
 		}
 	}
@@ -343,7 +343,7 @@ func (a *comparison) missingHere(self membership.Member) (found []difference) {
 					oldest = m
 				}
 				with = append(with, p.node.Addr)
-			} else if works(m) && m.HasRole(d.Role) {
+			} else if isActive(m) && m.HasRole(d.Role) {
 				lacking++
 			}
 		}

@@ -63,7 +63,7 @@ func compareAll(t *testing.T, parts ...part) (all []*comparison, differs [][]dif
 	for _, a := range all {
 		first, _ := a.look(now)
 		require.Empty(t, first, "a new difference may soon be gone")
-		found, agrees := a.look(now.Add(nobodyFor))
+		found, agrees := a.look(now.Add(vacantFor))
 		require.Empty(t, agrees)
 		again, _ := a.look(now.Add(time.Hour))
 		require.Empty(t, again, "once per change")

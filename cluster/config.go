@@ -124,7 +124,7 @@ func (c Config) remote(name string) remote.Config {
 	r.Cluster = name
 	r.IgnoreFailures = true // the cluster detects and reports failures itself
 	if c.zoned() {
-		r.GiveUpAfter = cmp.Or(r.GiveUpAfter, zonesGiveUp)
+		r.GiveUpAfter = cmp.Or(r.GiveUpAfter, zoneGiveUpAfter)
 	}
 	return r
 }

@@ -9,27 +9,27 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// farewellGrace is how long the last messages of a member that left are still accepted
+// quarantineDelay is how long the last messages of a member that left are still accepted
 // before its incarnation is quarantined.
-const farewellGrace = 5 * time.Second
+const quarantineDelay = 5 * time.Second
 
 // daemon is the actor that drives this node's membership core and downing. Their inputs
 // arrive as messages, and it carries out their effects in order.
 type daemon struct {
-	c          *Cluster
-	core       *membership.Core
-	downer     *downer
-	cfg        Config
-	heartbeats actor.PID
-	tickAt     time.Time
-	asked      bool // the system has been told to stop because this node leaves
-	over       bool
-	pending    string // why this node isn't in a cluster yet
-	comparer   comparer
-	zones      *membership.ZoneTable
-	others     []membership.Zone // what zones knows
-	putOff     time.Time         // when the log last said that a node has to wait, see mayReplace
-	changedAt  time.Time         // the oldest change that some member may not have seen; zero: none
+	c                 *Cluster
+	core              *membership.Core
+	downer            *downer
+	cfg               Config
+	heartbeats        actor.PID
+	tickAt            time.Time
+	asked             bool // the system has been told to stop because this node leaves
+	over              bool
+	pending           string // why this node isn't in a cluster yet
+	comparer          comparer
+	zones             *membership.ZoneTable
+	others            []membership.Zone // what zones knows
+	joinDeferLoggedAt time.Time         // when the log last said that a node has to wait, see mayReplace
+	changedAt         time.Time         // the oldest change that some member may not have seen; zero: none
 
 	subscribers []actor.PID
 }
@@ -41,14 +41,14 @@ type (
 	compareDue struct{}
 	// heartbeatStopped says that the heartbeat actor has handled all its messages.
 	heartbeatStopped struct{}
-	// shutOut ends the grace period of a member that left.
-	shutOut struct{ node membership.Node }
+	// quarantineDue ends the grace period of a member that left.
+	quarantineDue struct{ node membership.Node }
 )
 
 const timerTick = "tick"
 
-// putOffEvery bounds how often the log says that a node has to wait: it asks twice a second.
-const putOffEvery = 10 * time.Second
+// joinDeferLogEvery bounds how often the log says that a node has to wait: it asks twice a second.
+const joinDeferLogEvery = 10 * time.Second
 
 func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 	d := &daemon{c: c, core: core, cfg: cfg, comparer: comparer{c, newComparison(c.self)}}
@@ -107,7 +107,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.stepZones(ctx, d.zones.Told(ctx.Now(), m))
 		d.arm(ctx)
 	case membership.Message:
-		d.c.figures.received.Add(1)
+		d.c.counters.received.Add(1)
 		if join, ok := m.(membership.Join); !ok || d.mayReplace(ctx, join) {
 			d.step(ctx, membership.Received{Message: m})
 		}
@@ -138,7 +138,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.comparer.declare(ctx, m.Declaration)
 	case profile:
 		if d.comparer.comparison.heard(m) && !d.over {
-			d.comparer.tellProfile(m.From)
+			d.comparer.sendProfile(m.From)
 		}
 	case compareDue:
 		if !d.over {
@@ -148,7 +148,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.c.silent.Open()
 	case leaseRefused:
 		d.downer.answered(ctx, errTooLate)
-	case shutOut:
+	case quarantineDue:
 		d.c.remote.Quarantine(m.node.Addr, m.node.UID)
 	case giveUp:
 		if !d.over {
@@ -171,10 +171,10 @@ func (d *daemon) mayReplace(ctx *actor.Context, m membership.Join) bool {
 	if !ok || old.Node == m.From || old.Status == membership.Exiting || old.Status == membership.Down || !d.c.contacts.lost(old.Node, 0) {
 		return true
 	}
-	if ctx.Now().Sub(d.putOff) < putOffEvery {
+	if ctx.Now().Sub(d.joinDeferLoggedAt) < joinDeferLogEvery {
 		return false
 	}
-	d.putOff = ctx.Now()
+	d.joinDeferLoggedAt = ctx.Now()
 	ctx.Log().Info().Stringer("node", m.From).Stringer("before", old.Node).
 		Msg("a node wants to join in the place of one that was silent for long; first it has to be clear whether the others have gone on without this node")
 	return false
@@ -219,7 +219,7 @@ func (d *daemon) arm(ctx *actor.Context) {
 func (d *daemon) carryOut(ctx *actor.Context, e membership.Effect) {
 	switch e := e.(type) {
 	case membership.Send:
-		d.c.figures.sent.Add(1)
+		d.c.counters.sent.Add(1)
 		d.c.refTo(e.To, daemonPath).Tell(e.Message)
 	case membership.Changed:
 		d.changed(ctx, e)
@@ -279,7 +279,7 @@ func (d *daemon) changed(ctx *actor.Context, e membership.Changed) {
 // that left in order gets a grace period for its last messages.
 func (d *daemon) removed(ctx *actor.Context, e membership.MemberRemoved) {
 	if e.Before == membership.Exiting || e.Before == membership.Leaving { // this node may have missed the statuses in between
-		ctx.After(farewellGrace, shutOut{e.Member.Node})
+		ctx.After(quarantineDelay, quarantineDue{e.Member.Node})
 		return
 	}
 	d.c.remote.Quarantine(e.Member.Addr, e.Member.UID)
@@ -304,7 +304,7 @@ func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail str
 	// Keep the lease: nodes that this one has declared dead may not have decided yet, and
 	// must not find it free.
 	logEvent(ctx, event)
-	d.tell(Change{View: d.c.outside(), Events: []membership.Event{event}})
+	d.tell(Change{View: d.c.emptyView(), Events: []membership.Event{event}})
 	d.c.ended.Open()
 	d.c.settled.Open()
 	d.c.exiting.Open()
@@ -361,7 +361,7 @@ func (d *daemon) stepZones(ctx *actor.Context, effects []membership.Effect) {
 		for _, n := range changed.Gone {
 			// Its last messages may still be on their way, and its watchers wait no longer than
 			// they do for a member of this zone that has left.
-			ctx.After(farewellGrace, shutOut{n})
+			ctx.After(quarantineDelay, quarantineDue{n})
 		}
 	}
 }
@@ -379,8 +379,8 @@ func (d *daemon) converged(now time.Time) {
 	case !v.Converged():
 		return
 	default:
-		d.c.figures.convergences.Add(1)
-		d.c.figures.converging.Add(int64(now.Sub(d.changedAt)))
+		d.c.counters.convergences.Add(1)
+		d.c.counters.converging.Add(int64(now.Sub(d.changedAt)))
 	}
 	d.changedAt = time.Time{}
 }
@@ -391,11 +391,11 @@ func (d *daemon) subscribe(ctx *actor.Context, s subscribe) {
 		d.subscribers = append(d.subscribers, s.who)
 		ctx.WatchWith(s.who, unsubscribe{s.who})
 	}
-	s.who.Tell(d.introduction(s.from))
+	s.who.Tell(d.initialChange(s.from))
 }
 
-// introduction returns the first Change of a subscriber.
-func (d *daemon) introduction(from beginning) Change {
+// initialChange returns the first Change of a subscriber.
+func (d *daemon) initialChange(from subscribeOptions) Change {
 	if d.over {
 		return d.c.lastChange(from)
 	}

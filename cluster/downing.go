@@ -55,7 +55,7 @@ func (d *downer) decide(ctx *actor.Context, decision downing.Decision) bool {
 
 func (d *downer) report(ctx *actor.Context, decision downing.Decision, text string) {
 	ctx.Log().Warn().Stringer("decision", decision).Msg(text)
-	d.c.figures.decided(decision.Verdict)
+	d.c.counters.decided(decision.Verdict)
 	ctx.System().Publish(decision)
 }
 

@@ -24,7 +24,7 @@ type Change struct {
 // for every change from then on. The subscription ends with [Cluster.Unsubscribe] or when
 // the actor stops.
 func (c *Cluster) Subscribe(who actor.Addressable, opts ...SubscribeOption) {
-	from := beginningOf(opts)
+	from := applyOptions(opts)
 	if c.stopped.IsOpen() {
 		who.PID().Tell(c.lastChange(from))
 		return
@@ -37,7 +37,7 @@ func (c *Cluster) Subscribe(who actor.Addressable, opts ...SubscribeOption) {
 func (c *Cluster) Unsubscribe(who actor.Addressable) { c.daemon.Tell(unsubscribe{who.PID()}) }
 
 // lastChange returns the Change for subscribers that come after the end of the node.
-func (c *Cluster) lastChange(from beginning) Change {
+func (c *Cluster) lastChange(from subscribeOptions) Change {
 	ended := membership.Ended{Reason: membership.Failed}
 	if last := c.last.Load(); last != nil {
 		ended = *last
@@ -54,7 +54,7 @@ const feedMax = 4096
 // events; actors use [Cluster.Subscribe] instead.
 func (c *Cluster) Events(ctx context.Context, opts ...SubscribeOption) iter.Seq[membership.Event] {
 	return func(yield func(membership.Event) bool) {
-		f := &feed{from: beginningOf(opts)}
+		f := &feed{from: applyOptions(opts)}
 		c.follow(f)
 		defer c.unfollow(f)
 		for {
@@ -153,7 +153,7 @@ type (
 	// subscribe and unsubscribe come from the Cluster methods of the same name.
 	subscribe struct {
 		who  actor.PID
-		from beginning
+		from subscribeOptions
 	}
 	unsubscribe struct{ who actor.PID }
 )

@@ -6,19 +6,19 @@ import (
 )
 
 // SubscribeOption is an option of [Cluster.Subscribe] and [Cluster.Events].
-type SubscribeOption interface{ applySubscribe(*beginning) }
+type SubscribeOption interface{ applySubscribe(*subscribeOptions) }
 
 // InitialEvents makes a subscription begin with the events that lead from an empty
 // cluster to the current state, instead of a [membership.Snapshot]. A subscriber that
 // only handles events then needs no code for the initial state.
 type InitialEvents struct{}
 
-func (InitialEvents) applySubscribe(b *beginning) { b.events = true }
+func (InitialEvents) applySubscribe(b *subscribeOptions) { b.events = true }
 
-// beginning says how a subscription begins.
-type beginning struct{ events bool }
+// subscribeOptions says how a subscription begins.
+type subscribeOptions struct{ events bool }
 
-func beginningOf(opts []SubscribeOption) (b beginning) {
+func applyOptions(opts []SubscribeOption) (b subscribeOptions) {
 	for _, o := range opts {
 		o.applySubscribe(&b)
 	}
@@ -26,7 +26,7 @@ func beginningOf(opts []SubscribeOption) (b beginning) {
 }
 
 // of returns the first events of a subscription that begins with view v.
-func (b beginning) of(v membership.View) []membership.Event {
+func (b subscribeOptions) of(v membership.View) []membership.Event {
 	if b.events {
 		return membership.Diff(membership.ViewOf(membership.State{}, v.Self), v)
 	}
@@ -35,7 +35,7 @@ func (b beginning) of(v membership.View) []membership.Event {
 
 // feed is the queue between the daemon and one reader. Cluster.feedsMu guards it.
 type feed struct {
-	from  beginning
+	from  subscribeOptions
 	queue []membership.Event
 	wake  *actor.Latch // the reader waits for it
 }

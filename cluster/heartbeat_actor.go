@@ -58,7 +58,7 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 			h.daemon.Tell(o)
 		}
 		suspicions := h.state.suspicions(now)
-		h.c.figures.suspicions.Store(&suspicions)
+		h.c.counters.suspicions.Store(&suspicions)
 	default:
 		ctx.Unhandled()
 	}

@@ -11,17 +11,17 @@ import (
 // heartbeatState decides which nodes get heartbeats, and which have been silent for too
 // long. It is the pure part of the heartbeat actor.
 type heartbeatState struct {
-	cfg      Heartbeat
-	self     membership.Node
-	view     membership.View
-	fd       *phi.Registry[membership.Node]
-	targets  []membership.Node             // neighbours on the ring
-	lingers  []membership.Node             // silent former targets, kept so that their return is noticed
-	expected map[membership.Node]time.Time // when silence starts to count for nodes that have never answered
-	answered map[membership.Node]uint64    // the newest heartbeat that each node has answered
-	lastBeat time.Time
-	lastReap time.Time
-	trustAt  time.Time // until then this node reports no other as unreachable, because it was paused itself
+	cfg            Heartbeat
+	self           membership.Node
+	view           membership.View
+	fd             *phi.Registry[membership.Node]
+	targets        []membership.Node             // neighbours on the ring
+	formerTargets  []membership.Node             // silent former targets, kept so that their return is noticed
+	expected       map[membership.Node]time.Time // when silence starts to count for nodes that have never answered
+	answered       map[membership.Node]uint64    // the newest heartbeat that each node has answered
+	lastBeat       time.Time
+	lastReap       time.Time
+	gracePeriodEnd time.Time // until then this node reports no other as unreachable, because it was paused itself
 	// grace is extra silence that this node allows the others because its own timers have
 	// recently run late: a node in trouble is a bad judge of others.
 	grace time.Duration
@@ -46,13 +46,13 @@ func (p *heartbeatState) setView(now time.Time, v membership.View) {
 	before := p.active()
 	p.view = v
 	p.targets = membership.HeartbeatTargets(v, p.cfg.MonitoredBy)
-	p.lingers = nil
+	p.formerTargets = nil
 	for _, n := range before {
 		_, member := v.Member(n)
 		switch {
 		case slices.Contains(p.targets, n):
 		case member && (!p.fd.Available(n, now) || p.accused(n)):
-			p.lingers = append(p.lingers, n)
+			p.formerTargets = append(p.formerTargets, n)
 		default:
 			p.forget(n)
 		}
@@ -61,7 +61,7 @@ func (p *heartbeatState) setView(now time.Time, v membership.View) {
 		// The node may have answered and left the ring before this node's own report came
 		// back in a view. Only this node can withdraw the report, so it has to go on asking.
 		if r.Observer == p.self && r.Status == membership.Unreachable && !slices.Contains(p.active(), r.Subject) {
-			p.lingers = append(p.lingers, r.Subject)
+			p.formerTargets = append(p.formerTargets, r.Subject)
 		}
 	}
 	for _, n := range p.targets {
@@ -79,7 +79,7 @@ func (p *heartbeatState) forget(n membership.Node) {
 
 // active returns all nodes that get heartbeats.
 func (p *heartbeatState) active() []membership.Node {
-	return append(slices.Clone(p.targets), p.lingers...)
+	return append(slices.Clone(p.targets), p.formerTargets...)
 }
 
 // accused reports whether this node itself has reported n as unreachable.
@@ -126,7 +126,7 @@ func (p *heartbeatState) answers(n membership.Node) bool {
 // heard takes n's answer to heartbeat seq and returns the time since its previous answer.
 // A duplicate, or an answer older than the newest one, is no sign of life.
 func (p *heartbeatState) heard(now time.Time, n membership.Node, seq uint64) time.Duration {
-	if !slices.Contains(p.targets, n) && !slices.Contains(p.lingers, n) || seq <= p.answered[n] {
+	if !slices.Contains(p.targets, n) && !slices.Contains(p.formerTargets, n) || seq <= p.answered[n] {
 		return 0
 	}
 	p.answered[n] = seq
@@ -136,7 +136,7 @@ func (p *heartbeatState) heard(now time.Time, n membership.Node, seq uint64) tim
 // reap returns which nodes this one now has to report as unreachable, and which as
 // reachable again.
 func (p *heartbeatState) reap(now time.Time) membership.Observed {
-	fit := p.fit(now)
+	mayReport := p.mayReport(now)
 	var out membership.Observed
 	for _, n := range p.active() {
 		// The last answers to different members are up to Every apart. Once one of them has
@@ -146,7 +146,7 @@ func (p *heartbeatState) reap(now time.Time) membership.Observed {
 			ahead = now.Add(p.cfg.Every)
 		}
 		switch {
-		case fit && !p.accused(n) && !p.fd.Available(n, ahead.Add(-p.grace)):
+		case mayReport && !p.accused(n) && !p.fd.Available(n, ahead.Add(-p.grace)):
 			out.Unreachable = append(out.Unreachable, n)
 		case p.accused(n) && p.fd.Monitoring(n) && p.fd.Available(n, ahead): // no grace: the node must really have answered
 			out.Reachable = append(out.Reachable, n)
@@ -159,29 +159,29 @@ const (
 	// graceMax limits the grace, in acceptable pauses: a silence of four pauses is never
 	// excused.
 	graceMax = 3
-	// graceFades sets how fast the grace shrinks: each punctual round removes
-	// 1/graceFades of it. With the defaults, half of the grace is gone after three and a
+	// graceDecay sets how fast the grace shrinks: each punctual round removes
+	// 1/graceDecay of it. With the defaults, half of the grace is gone after three and a
 	// half seconds.
-	graceFades = 50
+	graceDecay = 50
 	// lateFrom is how late a round may be in a healthy process.
 	lateFrom = 60 * time.Millisecond
 	// pausedFrom is how late a round is if the process was probably paused.
 	pausedFrom = 250 * time.Millisecond
 )
 
-// fit reports whether this node may report others as unreachable in this round, which
+// mayReport reports whether this node may report others as unreachable in this round, which
 // depends on how late the round is. After a pause of this node, the others seem silent
 // until they have had time to answer.
-func (p *heartbeatState) fit(now time.Time) bool {
+func (p *heartbeatState) mayReport(now time.Time) bool {
 	late := now.Sub(p.lastReap) - p.cfg.ReapEvery
 	first := p.lastReap.IsZero()
 	p.lastReap = now
 	switch {
 	case first || late <= lateFrom:
-		p.grace -= p.grace / graceFades
-		return !now.Before(p.trustAt)
+		p.grace -= p.grace / graceDecay
+		return !now.Before(p.gracePeriodEnd)
 	case late > pausedFrom:
-		p.trustAt = now.Add(2 * p.cfg.Every)
+		p.gracePeriodEnd = now.Add(2 * p.cfg.Every)
 	}
 	p.grace = min(p.grace+late, graceMax*p.cfg.AcceptablePause)
 	return false

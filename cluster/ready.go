@@ -49,8 +49,8 @@ func (c *Cluster) ReadyWhen(name string, check func() error) {
 // notUp says why a node that hasn't ended isn't Up.
 func (c *Cluster) notUp() error {
 	switch status := c.State().SelfMember().Status; {
-	case status == membership.Removed && c.seeks != nil:
-		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, c.seeks())
+	case status == membership.Removed && c.bootstrapStatus != nil:
+		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, c.bootstrapStatus())
 	case status == membership.Removed && *c.pending.Load() == "":
 		return fmt.Errorf("node %v is in no cluster yet: it waits to be told which to join", c.self)
 	case status == membership.Removed:

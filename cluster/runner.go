@@ -64,7 +64,7 @@ func (r Runner) Run(ctx context.Context) error {
 		switch {
 		case err == nil || errors.Is(err, ErrLeft):
 			return nil
-		case r.RestartAfter == 0 || !worthRestarting(err) || asked || ctx.Err() != nil:
+		case r.RestartAfter == 0 || !isRestartable(err) || asked || ctx.Err() != nil:
 			return fmt.Errorf("run node: %w", err)
 		}
 		if wasUp {
@@ -82,8 +82,8 @@ func (r Runner) Run(ctx context.Context) error {
 	}
 }
 
-// worthRestarting reports whether a new incarnation may succeed.
-func worthRestarting(err error) bool {
+// isRestartable reports whether a new incarnation may succeed.
+func isRestartable(err error) bool {
 	return errors.Is(err, ErrDowned) || errors.Is(err, ErrEvicted) || errors.Is(err, ErrSuperseded) || errors.Is(err, ErrFailed) || errors.Is(err, ErrNotJoined)
 }
 

@@ -41,10 +41,10 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
-	chance := sys.Rand("cluster/membership")
+	random := sys.Rand("cluster/membership")
 	// Find invalid settings before the port is bound.
 	trial := cfg.membership(name, membership.Node{Addr: "localhost:1", UID: 1})
-	trial.Rand = chance
+	trial.Rand = random
 	if err := trial.Validate(); err != nil {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
@@ -56,11 +56,11 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
 	c := &Cluster{sys: sys, remote: wire, name: name, cfg: cfg, self: membership.Node{Addr: wire.Addr(), UID: sys.UID()}, contacts: newContacts(sys.Clock(), cfg)}
-	none := c.outside()
+	none := c.emptyView()
 	c.view.Store(&none)
 	c.pending.Store(new(string))
 	mcfg := cfg.membership(name, c.self)
-	mcfg.Rand = chance
+	mcfg.Rand = random
 	core, err := membership.New(mcfg)
 	if err == nil {
 		c.cfg = cfg.inForce(name, wire, core)
@@ -71,7 +71,7 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
 	if cfg.Bootstrap != nil {
-		if c.seeks, err = cfg.Bootstrap.Bootstrap(c); err != nil {
+		if c.bootstrapStatus, err = cfg.Bootstrap.Bootstrap(c); err != nil {
 			sys.BeginStop("it can't look for its cluster")
 			return nil, fmt.Errorf("start cluster: Bootstrap: %w", err)
 		}
@@ -87,7 +87,7 @@ func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	if err != nil {
 		return err
 	}
-	if err := c.planLeave(); err != nil {
+	if err := c.addLeaveTasks(); err != nil {
 		return err
 	}
 	if c.audit, err = audit.Start(c.sys, c.self, c.State); err != nil {

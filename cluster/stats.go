@@ -31,8 +31,8 @@ type Suspicion struct {
 	Phi float64
 }
 
-// figures are what [Cluster.Stats] returns. The actors of the cluster write them.
-type figures struct {
+// counters are what [Cluster.Stats] returns. The actors of the cluster write them.
+type counters struct {
 	sent, received, convergences atomic.Uint64
 	converging                   atomic.Int64
 	decisions                    [downing.AskLease - downing.DownOthers + 1]atomic.Uint64
@@ -40,10 +40,10 @@ type figures struct {
 }
 
 // decided counts a decision that names members, or asks for the lease.
-func (f *figures) decided(v downing.Verdict) { f.decisions[v-downing.DownOthers].Add(1) }
+func (f *counters) decided(v downing.Verdict) { f.decisions[v-downing.DownOthers].Add(1) }
 
 // snapshot returns the current values.
-func (f *figures) snapshot() Stats {
+func (f *counters) snapshot() Stats {
 	s := Stats{
 		GossipSent: f.sent.Load(), GossipReceived: f.received.Load(),
 		Convergences: f.convergences.Load(), Converging: time.Duration(f.converging.Load()), Decisions: map[downing.Verdict]uint64{},

@@ -6,9 +6,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// zonesGiveUp is how long remoting waits for a node before it declares it gone for good, in a
+// zoneGiveUpAfter is how long remoting waits for a node before it declares it gone for good, in a
 // cluster with zones: a zone that is cut off for a day must be able to come back.
-const zonesGiveUp = 24 * time.Hour
+const zoneGiveUpAfter = 24 * time.Hour
 
 // zoned reports whether the configuration knows of zones.
 func (c Config) zoned() bool { return c.Zone != "" || len(c.OtherZones) > 0 }
@@ -28,7 +28,7 @@ func (c Config) zoneTable(self membership.Node) membership.ZoneConfig {
 	return membership.ZoneConfig{Self: self, Zone: c.Zone, Contacts: c.OtherZones}
 }
 
-// outside returns the view of a node that is in no cluster.
-func (c *Cluster) outside() membership.View {
+// emptyView returns the view of a node that is in no cluster.
+func (c *Cluster) emptyView() membership.View {
 	return membership.ViewOf(membership.State{}, c.self).WithZones(c.cfg.Zone, nil)
 }

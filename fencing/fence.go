@@ -11,9 +11,9 @@ type fence struct {
 	ended   chan struct{} // closed when older drops to 0; nil if nobody waits for that
 }
 
-// enter admits a call unless it returns a channel. In that case older calls are running:
+// admit admits a call unless it returns a channel. In that case older calls are running:
 // try again once the channel is closed. ok is false if the epoch is too old.
-func (f *fence) enter(epoch actor.Epoch) (wait <-chan struct{}, ok bool) {
+func (f *fence) admit(epoch actor.Epoch) (wait <-chan struct{}, ok bool) {
 	if epoch.Older(f.newest) {
 		return nil, false
 	}

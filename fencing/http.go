@@ -109,7 +109,7 @@ var errHandlerWait = errors.New("gave up after " + handlerWait.String())
 // client is going to change: the first request of an owner shuts out all older ones.
 func (m *Memory) Handler(name func(r *http.Request) string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		leave, err := m.enterRequest(name(r), r)
+		leave, err := m.admitRequest(name(r), r)
 		if err != nil {
 			if !WriteError(w, err) {
 				w.Header().Set("Retry-After", "1")
@@ -122,12 +122,12 @@ func (m *Memory) Handler(name func(r *http.Request) string, next http.Handler) h
 	})
 }
 
-func (m *Memory) enterRequest(name string, r *http.Request) (leave func(), err error) {
+func (m *Memory) admitRequest(name string, r *http.Request) (leave func(), err error) {
 	epoch, err := EpochOf(r)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithTimeoutCause(r.Context(), handlerWait, errHandlerWait)
 	defer cancel()
-	return m.enter(ctx, name, epoch)
+	return m.admit(ctx, name, epoch)
 }

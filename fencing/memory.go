@@ -42,7 +42,7 @@ const namesMax = 1_000_000
 //
 // f must not call Do with the same name and a newer epoch: that would wait for itself.
 func (m *Memory) Do(ctx context.Context, name string, epoch actor.Epoch, f func() error) error {
-	leave, err := m.enter(ctx, name, epoch)
+	leave, err := m.admit(ctx, name, epoch)
 	if err != nil {
 		return err
 	}
@@ -67,8 +67,8 @@ func (m *Memory) Forget(name string) {
 // Refusals returns how many calls were refused because their epoch was too old.
 func (m *Memory) Refusals() uint64 { return m.refused.Load() }
 
-// enter waits until the call may run. The caller calls leave at its end.
-func (m *Memory) enter(ctx context.Context, name string, epoch actor.Epoch) (leave func(), err error) {
+// admit waits until the call may run. The caller calls leave at its end.
+func (m *Memory) admit(ctx context.Context, name string, epoch actor.Epoch) (leave func(), err error) {
 	for {
 		f, wait, err := m.try(name, epoch)
 		if err != nil {
@@ -99,7 +99,7 @@ func (m *Memory) try(name string, epoch actor.Epoch) (*fence, <-chan struct{}, e
 		f = &fence{}
 		m.fences[name] = f
 	}
-	wait, ok := f.enter(epoch)
+	wait, ok := f.admit(epoch)
 	newest := f.newest
 	m.mu.Unlock()
 	if !ok { // published without the lock, because a subscriber's full mailbox may make it wait

@@ -106,7 +106,7 @@ func (a auditor) Receive(ctx *actor.Context) {
 			ctx.Reply(r)
 		}
 	case report:
-		a.core.hear(m)
+		a.core.receiveReport(m)
 	default:
 		ctx.Unhandled()
 	}
@@ -118,7 +118,7 @@ func (a auditor) round(ctx *actor.Context) {
 	oldest, _ := v.Oldest("")
 	members := reachable(v)
 	if oldest.Node != a.self || len(members) < 2 {
-		a.core.rest()
+		a.core.reset()
 		return
 	}
 	for _, twice := range a.core.next(ctx.Now(), func(n membership.Node) bool { return slices.Contains(members, n) }) {
@@ -131,7 +131,7 @@ func (a auditor) round(ctx *actor.Context) {
 	for _, n := range members {
 		if n == a.self {
 			for _, r := range a.reports(a.core.round) {
-				a.core.hear(r)
+				a.core.receiveReport(r)
 			}
 			continue
 		}

@@ -11,9 +11,9 @@ import (
 )
 
 const (
-	// lastsFor is how long two nodes must run the same thing before it is an alarm. A singleton that
+	// alarmAfter is how long two nodes must run the same thing before it is an alarm. A singleton that
 	// notices an older one and stops again may take some seconds.
-	lastsFor = 30 * time.Second
+	alarmAfter = 30 * time.Second
 	// alarmsMax limits the alarms of one round. The others follow in later rounds.
 	alarmsMax = 10
 	// claimsMax limits what the auditor compares in one round.
@@ -69,8 +69,8 @@ type suspicion struct {
 	told  bool
 }
 
-// hear takes an answer. Those to earlier rounds are ignored: what they say may be over.
-func (c *core) hear(r report) {
+// receiveReport takes an answer. Those to earlier rounds are ignored: what they say may be over.
+func (c *core) receiveReport(r report) {
 	if r.Round != c.round {
 		return
 	}
@@ -88,7 +88,7 @@ func (c *core) next(now time.Time, counts func(membership.Node) bool) (alarms []
 		if !known {
 			s.since = now
 		}
-		if !s.told && c.began.Sub(s.since) >= lastsFor && len(alarms) < alarmsMax {
+		if !s.told && c.began.Sub(s.since) >= alarmAfter && len(alarms) < alarmsMax {
 			s.told = true
 			alarms = append(alarms, twice)
 		}
@@ -114,6 +114,6 @@ func (c *core) compare(counts func(membership.Node) bool) (found []ClaimedTwice)
 	return found
 }
 
-// rest forgets everything, because another node is the auditor. Late answers still don't
+// reset forgets everything, because another node is the auditor. Late answers still don't
 // count.
-func (c *core) rest() { *c = core{round: c.round + 1} }
+func (c *core) reset() { *c = core{round: c.round + 1} }

@@ -54,7 +54,7 @@ func TestCore(t *testing.T) {
 			core.next(now, nil)
 			for i, owners := range x.rounds {
 				for _, o := range owners {
-					core.hear(report{From: o.Node, Round: core.round, What: "sharding counter", Claims: []Claim{{7, o.Epoch}, {100 + int(o.Node.UID), o.Epoch}}})
+					core.receiveReport(report{From: o.Node, Round: core.round, What: "sharding counter", Claims: []Claim{{7, o.Epoch}, {100 + int(o.Node.UID), o.Epoch}}})
 				}
 				now = now.Add(roundEvery)
 				got := core.next(now, func(n membership.Node) bool { return !slices.Contains(x.gone, n) })
@@ -69,8 +69,8 @@ func TestLateAnswersDontCount(t *testing.T) {
 	now := time.Unix(0, 0)
 	core.next(now, nil)
 	for range 12 {
-		core.hear(report{From: a, Round: core.round - 1, Claims: []Claim{{-1, owner(a, 1).Epoch}}})
-		core.hear(report{From: b, Round: core.round, Claims: []Claim{{-1, owner(b, 2).Epoch}}})
+		core.receiveReport(report{From: a, Round: core.round - 1, Claims: []Claim{{-1, owner(a, 1).Epoch}}})
+		core.receiveReport(report{From: b, Round: core.round, Claims: []Claim{{-1, owner(b, 2).Epoch}}})
 		now = now.Add(roundEvery)
 		require.Empty(t, core.next(now, func(membership.Node) bool { return true }))
 	}
@@ -89,7 +89,7 @@ func TestManyAlarms(t *testing.T) {
 			for i := range shards {
 				claims = append(claims, Claim{i, o.Epoch})
 			}
-			core.hear(report{From: o.Node, Round: core.round, Claims: claims})
+			core.receiveReport(report{From: o.Node, Round: core.round, Claims: claims})
 		}
 		now = now.Add(roundEvery)
 		alarms := core.next(now, func(membership.Node) bool { return true })

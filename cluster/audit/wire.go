@@ -57,11 +57,11 @@ func (m report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 
 // DecodeWire reads the wire form.
 func (m *report) DecodeWire(_ codec.Scope, b []byte) error {
-	from, rest, err := membership.DecodeNode(b)
+	from, reset, err := membership.DecodeNode(b)
 	if err != nil {
 		return err
 	}
-	r := wire.NewReader(rest)
+	r := wire.NewReader(reset)
 	*m = report{From: from, Round: r.Uvarint(), What: r.String()}
 	n := r.Count(1 + 8 + 1 + 1)
 	if n > reportMax {

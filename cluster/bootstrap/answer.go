@@ -52,7 +52,7 @@ func (b *Bootstrap) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if from := r.URL.Query().Get("from"); membership.ValidAddr(from) == nil && !b.settled() {
-		b.seeker.Tell(askedBy{from})
+		b.discoverer.Tell(askedBy{from})
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")

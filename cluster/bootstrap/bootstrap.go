@@ -23,11 +23,11 @@ const actorName = "bootstrap"
 // cluster.Config, and [Of] returns it. It is also the HTTP handler that answers the
 // questions of other nodes at [Path].
 type Bootstrap struct {
-	cl     *cluster.Cluster
-	cfg    Config
-	client *http.Client
-	seeker actor.PID
-	addr   string
+	cl         *cluster.Cluster
+	cfg        Config
+	client     *http.Client
+	discoverer actor.PID
+	addr       string
 
 	known   atomic.Pointer[[]string] // contact points to tell others about
 	pending atomic.Pointer[pending]
@@ -73,7 +73,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Bootstrap, error) {
 		listener, b.addr = l, l.Addr().String()
 	}
 	var err error
-	b.seeker, err = cl.System().Internal().Spawn(actorName, func() actor.Actor { return newSeeker(b) })
+	b.discoverer, err = cl.System().Internal().Spawn(actorName, func() actor.Actor { return newDiscoverer(b) })
 	if listener == nil || err != nil {
 		if listener != nil {
 			_ = listener.Close()
@@ -142,8 +142,8 @@ func (b *Bootstrap) settled() bool {
 	return b.cl.Status() != membership.Removed || b.cl.Ended().IsOpen()
 }
 
-// seeks reports whether the node asks its contact points; see [seeker].
-func (b *Bootstrap) seeks() bool {
+// discovering reports whether the node asks its contact points; see [discoverer].
+func (b *Bootstrap) discovering() bool {
 	if !b.settled() {
 		return true
 	}

@@ -83,24 +83,24 @@ func (c Config) fresh() time.Duration { return c.ProbeEvery + c.ProbeEvery/5 + c
 // contradict each other.
 func (c Config) Validate() error {
 	var errs []error
-	wrong := func(is bool, format string, args ...any) {
+	configErr := func(is bool, format string, args ...any) {
 		if is {
 			errs = append(errs, fmt.Errorf(format, args...))
 		}
 	}
-	wrong(c.Discovery == nil, "Discovery is missing: choose one, such as Kubernetes or DNS")
-	wrong(c.Required < 0, "Required %d: want 1 or more, or 0 for the default", c.Required)
-	wrong(c.Token != "" && len(c.Token) < tokenMin, "Token has %d bytes: choose at least %d, at random", len(c.Token), tokenMin)
-	wrong(c.Listen != "" && c.TLS != nil && len(c.TLS.Certificates) == 0 && c.TLS.GetCertificate == nil && c.TLS.GetConfigForClient == nil,
+	configErr(c.Discovery == nil, "Discovery is missing: choose one, such as Kubernetes or DNS")
+	configErr(c.Required < 0, "Required %d: want 1 or more, or 0 for the default", c.Required)
+	configErr(c.Token != "" && len(c.Token) < tokenMin, "Token has %d bytes: choose at least %d, at random", len(c.Token), tokenMin)
+	configErr(c.Listen != "" && c.TLS != nil && len(c.TLS.Certificates) == 0 && c.TLS.GetCertificate == nil && c.TLS.GetConfigForClient == nil,
 		"TLS has no certificate, and this node answers at %s: set Certificates or GetCertificate", c.Listen)
 	c = c.withDefaults()
 	if min(c.StableMargin, c.LookupEvery, c.LookupTimeout, c.ProbeEvery, c.ProbeTimeout) < 0 {
 		return errors.Join(append(errs, errors.New("a time is negative: want positive times, or 0 for the default"))...)
 	}
-	wrong(c.ProbeTimeout > c.ProbeEvery, "ProbeTimeout %v: want at most ProbeEvery, %v", c.ProbeTimeout, c.ProbeEvery)
-	wrong(c.LookupEvery+c.LookupTimeout > c.StableMargin, "StableMargin %v: want at least %v, which is LookupEvery and LookupTimeout",
+	configErr(c.ProbeTimeout > c.ProbeEvery, "ProbeTimeout %v: want at most ProbeEvery, %v", c.ProbeTimeout, c.ProbeEvery)
+	configErr(c.LookupEvery+c.LookupTimeout > c.StableMargin, "StableMargin %v: want at least %v, which is LookupEvery and LookupTimeout",
 		c.StableMargin, c.LookupEvery+c.LookupTimeout)
-	wrong(2*c.fresh() > c.StableMargin, "StableMargin %v: want at least %v, which is twice the time in which a contact point is asked and answers",
+	configErr(2*c.fresh() > c.StableMargin, "StableMargin %v: want at least %v, which is twice the time in which a contact point is asked and answers",
 		c.StableMargin, 2*c.fresh())
 	return errors.Join(errs...)
 }

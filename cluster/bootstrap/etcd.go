@@ -32,9 +32,9 @@ type Etcd struct {
 	transport http.RoundTripper // for tests; nil: the network
 	ttl       time.Duration     // of registrations, for tests; 0: registeredFor
 
-	once   sync.Once
-	client *platform.Etcd // it stays signed in, which costs the server far more than a lookup
-	wrong  error          // with the fields
+	once      sync.Once
+	client    *platform.Etcd // it stays signed in, which costs the server far more than a lookup
+	configErr error          // with the fields
 }
 
 // ContactPoints returns the values.
@@ -67,14 +67,14 @@ func (e *Etcd) list(ctx context.Context) ([]platform.Pair, error) {
 func (e *Etcd) connect() (*platform.Etcd, error) {
 	e.once.Do(func() {
 		if e.Prefix == "" {
-			e.wrong = errors.New("Prefix is missing: without it, all keys would be contact points")
+			e.configErr = errors.New("Prefix is missing: without it, all keys would be contact points")
 			return
 		}
 		transport := e.transport
 		if transport == nil {
 			transport = platform.Transport(e.TLS)
 		}
-		e.client, e.wrong = platform.NewEtcd(e.Endpoints, transport, e.User, e.PasswordFile)
+		e.client, e.configErr = platform.NewEtcd(e.Endpoints, transport, e.User, e.PasswordFile)
 	})
-	return e.client, e.wrong
+	return e.client, e.configErr
 }

@@ -74,8 +74,8 @@ type pod struct {
 	} `json:"status"`
 }
 
-// runs reports whether a node may answer in the pod, now or soon.
-func (p pod) runs() bool {
+// isRunning reports whether a node may answer in the pod, now or soon.
+func (p pod) isRunning() bool {
 	return p.Status.PodIP != "" && p.Metadata.DeletionTimestamp == "" && p.Status.Phase != "Succeeded" && p.Status.Phase != "Failed"
 }
 
@@ -87,7 +87,7 @@ func podsOf(ctx context.Context, api *platform.Kubernetes, selector string) ([]s
 	}
 	var all []string
 	for _, p := range pods {
-		if p.runs() {
+		if p.isRunning() {
 			all = append(all, p.Status.PodIP)
 		}
 	}

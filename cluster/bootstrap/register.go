@@ -59,12 +59,12 @@ type (
 
 // registration is the actor that keeps a key in etcd.
 type registration struct {
-	etcd       *platform.Etcd
-	key, value string
-	ttl        time.Duration // of the key; it is written again three times within that
-	writing    bool
-	end        *actor.Latch // to open when the key is gone; nil: the key stays
-	trouble    string       // of the last attempt
+	etcd        *platform.Etcd
+	key, value  string
+	ttl         time.Duration // of the key; it is written again three times within that
+	writing     bool
+	end         *actor.Latch // to open when the key is gone; nil: the key stays
+	lastFailure string       // of the last attempt
 }
 
 // PreStart writes the key.
@@ -127,16 +127,16 @@ func (r *registration) ask(ctx *actor.Context, request func(context.Context) err
 
 // log tells of a failure when it begins, and when it is over.
 func (r *registration) log(ctx *actor.Context, err error) {
-	trouble := ""
+	lastFailure := ""
 	if err != nil {
-		trouble = err.Error()
+		lastFailure = err.Error()
 	}
 	switch {
-	case trouble == r.trouble:
+	case lastFailure == r.lastFailure:
 	case err != nil:
 		ctx.Log().Warn().Str("contact point", r.value).Err(err).Msg("bootstrap can't register with etcd: other nodes may not find this one")
 	default:
 		ctx.Log().Info().Str("contact point", r.value).Msg("bootstrap is registered with etcd again")
 	}
-	r.trouble = trouble
+	r.lastFailure = lastFailure
 }

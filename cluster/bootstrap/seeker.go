@@ -19,10 +19,10 @@ type (
 	askedBy struct{ from string } // the contact point of a node that has asked this one
 )
 
-// seeker is the actor that looks for a cluster. Once the node is in one, it goes on asking
+// discoverer is the actor that looks for a cluster. Once the node is in one, it goes on asking
 // the contact points only while the cluster has fewer members than are required to form one:
 // otherwise new nodes that don't find these members could form another.
-type seeker struct {
+type discoverer struct {
 	b      *Bootstrap
 	core   *core.Core
 	random *rand.Rand
@@ -30,19 +30,19 @@ type seeker struct {
 	logged pending
 }
 
-func newSeeker(b *Bootstrap) *seeker {
-	return &seeker{b: b, core: b.core(), random: b.cl.System().Rand("cluster/bootstrap")}
+func newDiscoverer(b *Bootstrap) *discoverer {
+	return &discoverer{b: b, core: b.core(), random: b.cl.System().Rand("cluster/bootstrap")}
 }
 
 // PreStart begins to look.
-func (s *seeker) PreStart(ctx *actor.Context) error {
+func (s *discoverer) PreStart(ctx *actor.Context) error {
 	s.lookUp(ctx)
 	s.askAll(ctx)
 	return nil
 }
 
 // Receive goes on looking.
-func (s *seeker) Receive(ctx *actor.Context) {
+func (s *discoverer) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case lookUp:
 		s.lookUp(ctx)
@@ -58,8 +58,8 @@ func (s *seeker) Receive(ctx *actor.Context) {
 }
 
 // lookUp looks contact points up, and again later.
-func (s *seeker) lookUp(ctx *actor.Context) {
-	if !s.b.seeks() {
+func (s *discoverer) lookUp(ctx *actor.Context) {
+	if !s.b.discovering() {
 		ctx.After(s.b.cfg.LookupEvery, lookUp{})
 		return
 	}
@@ -94,10 +94,10 @@ func (s *seeker) lookUp(ctx *actor.Context) {
 }
 
 // askAll asks all contact points, and again later.
-func (s *seeker) askAll(ctx *actor.Context) {
+func (s *discoverer) askAll(ctx *actor.Context) {
 	every := s.b.cfg.ProbeEvery
 	ctx.After(every+time.Duration(s.random.Int64N(int64(every/5)+1)), askAll{})
-	if !s.b.seeks() {
+	if !s.b.discovering() {
 		return
 	}
 	asked, own := ctx.Now(), s.core.Own()
@@ -116,7 +116,7 @@ func (s *seeker) askAll(ctx *actor.Context) {
 }
 
 // decide does what the core decides.
-func (s *seeker) decide(ctx *actor.Context) {
+func (s *discoverer) decide(ctx *actor.Context) {
 	if s.b.settled() {
 		return
 	}
@@ -143,7 +143,7 @@ func (s *seeker) decide(ctx *actor.Context) {
 
 // logPending logs why the node waits, unless that was the last line. It is called once per
 // round of questions, not for each answer.
-func (s *seeker) logPending(ctx *actor.Context) {
+func (s *discoverer) logPending(ctx *actor.Context) {
 	if p := *s.b.pending.Load(); p != s.logged && !s.b.settled() {
 		s.logged = p
 		ctx.Log().Info().Str("why", p.why).Str("seen", p.seen).Msg("bootstrap waits")

@@ -39,11 +39,11 @@ type collector struct {
 	core        *core
 	subscribers []actor.PID
 
-	sampling  time.Time     // since when a sample is being taken; zero: none is
-	complaint string        // what the last one lacked
-	late      time.Duration // sum over the looks since the last sample
-	queue     float64       // the same
-	looks     int
+	sampling    time.Time     // since when a sample is being taken; zero: none is
+	lastWarning string        // what the last one lacked
+	late        time.Duration // sum over the looks since the last sample
+	queue       float64       // the same
+	looks       int
 }
 
 func newCollector(m *Metrics) *collector {
@@ -63,7 +63,7 @@ func (c *collector) PreStart(ctx *actor.Context) error {
 func (c *collector) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case gossip:
-		if c.core.hear(m.Reports) {
+		if c.core.merge(m.Reports) {
 			c.publish()
 		}
 	case lookDue:
@@ -76,7 +76,7 @@ func (c *collector) Receive(ctx *actor.Context) {
 		case c.sampling.IsZero():
 			c.sample(ctx)
 		case late >= sampleMax:
-			c.complain(ctx, errStuck)
+			c.logOnce(ctx, errStuck)
 		}
 	case cluster.Change:
 		if c.core.setNodes(nodes(m.View, c.m.cfg.Role)) {
@@ -120,32 +120,32 @@ func (c *collector) sample(ctx *actor.Context) {
 		return l, err
 	}, func(l Load, err error) {
 		c.sampling = time.Time{}
-		c.complain(ctx, err)
+		c.logOnce(ctx, err)
 		if err != nil && l == (Load{}) {
 			return // a node that knows nothing of itself must not look idle
 		}
 		looks := max(c.looks, 1)
 		l.Delay, l.Queue = c.late/time.Duration(looks), c.queue/float64(looks)
 		c.late, c.queue, c.looks = 0, 0, 0
-		to, news := c.core.sample(ctx.Now(), l)
+		to, gossipPayload := c.core.sample(ctx.Now(), l)
 		c.publish()
 		sys := ctx.System()
 		for _, n := range to {
-			sys.RefOf(actor.Location{System: sys.Name(), Addr: n.Addr, UID: n.UID, Path: collectorPath}).Tell(gossip{news})
+			sys.RefOf(actor.Location{System: sys.Name(), Addr: n.Addr, UID: n.UID, Path: collectorPath}).Tell(gossip{gossipPayload})
 		}
 	})
 }
 
-// complain logs what can't be measured, once.
-func (c *collector) complain(ctx *actor.Context, err error) {
+// logOnce logs what can't be measured, once.
+func (c *collector) logOnce(ctx *actor.Context, err error) {
 	text := ""
 	if err != nil {
 		text = err.Error()
 	}
-	if text != c.complaint && text != "" {
+	if text != c.lastWarning && text != "" {
 		ctx.Log().Warn().Err(err).Msg("this node's load can't be measured, or only a part of it; what is missing counts as 0")
 	}
-	c.complaint = text
+	c.lastWarning = text
 }
 
 // publish makes what is known visible, and tells the subscribers.

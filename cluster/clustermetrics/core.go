@@ -40,7 +40,7 @@ type core struct {
 }
 
 // sample adds a sample of this node. It returns which nodes to tell, and what.
-func (c *core) sample(now time.Time, l Load) (to []membership.Node, news []report) {
+func (c *core) sample(now time.Time, l Load) (to []membership.Node, gossipPayload []report) {
 	own := report{Node: c.self, Load: l.within()}
 	at, ok := c.find(c.self)
 	if ok {
@@ -50,7 +50,7 @@ func (c *core) sample(now time.Time, l Load) (to []membership.Node, news []repor
 	own.Seq++
 	c.sampled = now
 	c.put(at, ok, own)
-	return c.some(), c.news(own)
+	return c.some(), c.gossipPayload(own)
 }
 
 // some returns random peers.
@@ -60,9 +60,9 @@ func (c *core) some() []membership.Node {
 	return to[:min(len(to), fanOut)]
 }
 
-// news returns this node's report and all others, or as many of them as a message may have,
+// gossipPayload returns this node's report and all others, or as many of them as a message may have,
 // picked at random.
-func (c *core) news(own report) []report {
+func (c *core) gossipPayload(own report) []report {
 	others := slices.DeleteFunc(slices.Clone(c.known), func(r report) bool { return r.Node == c.self })
 	if len(others) >= reportsMax {
 		c.random.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
@@ -71,10 +71,10 @@ func (c *core) news(own report) []report {
 	return append([]report{own}, others...)
 }
 
-// hear takes what another node has told, and reports whether any of it was new. It ignores
+// merge takes what another node has told, and reports whether any of it was new. It ignores
 // nodes that have gone, or that this one doesn't know yet.
-func (c *core) hear(news []report) (changed bool) {
-	for _, r := range news {
+func (c *core) merge(gossipPayload []report) (changed bool) {
+	for _, r := range gossipPayload {
 		at, ok := c.find(r.Node)
 		if ok && r.Seq <= c.known[at].Seq || !ok && !c.isPeer(r.Node) || r.Node == c.self {
 			continue

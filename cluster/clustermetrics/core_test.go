@@ -31,9 +31,9 @@ func cpu(x float64) Load { return Load{CPU: x} }
 func TestReportsOfOtherNodes(t *testing.T) {
 	again := membership.Node{Addr: node(1).Addr, UID: 99}
 	for title, c := range map[string]struct {
-		news    []report
-		changed bool
-		want    []NodeLoad
+		gossipPayload []report
+		changed       bool
+		want          []NodeLoad
 	}{
 		"a first report":             {[]report{{node(2), 1, cpu(0.2)}}, true, []NodeLoad{{node(0), cpu(0)}, {node(1), cpu(0.5)}, {node(2), cpu(0.2)}}},
 		"a newer one":                {[]report{{node(1), 6, cpu(0.2)}}, true, []NodeLoad{{node(0), cpu(0)}, {node(1), cpu(0.2)}}},
@@ -46,8 +46,8 @@ func TestReportsOfOtherNodes(t *testing.T) {
 	} {
 		k := coreOf(3)
 		k.sample(time.Time{}, Load{})
-		require.True(t, k.hear([]report{{node(1), 5, cpu(0.5)}}), title)
-		require.Equal(t, c.changed, k.hear(c.news), title)
+		require.True(t, k.merge([]report{{node(1), 5, cpu(0.5)}}), title)
+		require.Equal(t, c.changed, k.merge(c.gossipPayload), title)
 		require.Equal(t, c.want, k.loads(), title)
 	}
 }
@@ -55,30 +55,30 @@ func TestReportsOfOtherNodes(t *testing.T) {
 func TestNodesThatHaveGoneAreForgotten(t *testing.T) {
 	c := coreOf(3)
 	c.sample(time.Time{}, Load{})
-	c.hear([]report{{node(1), 5, cpu(0.5)}, {node(2), 5, cpu(0.5)}})
+	c.merge([]report{{node(1), 5, cpu(0.5)}, {node(2), 5, cpu(0.5)}})
 	require.True(t, c.setNodes([]membership.Node{node(2)}))
-	require.False(t, c.hear([]report{{node(1), 9, cpu(0.5)}}), "a third node that hasn't noticed yet")
+	require.False(t, c.merge([]report{{node(1), 9, cpu(0.5)}}), "a third node that hasn't noticed yet")
 	require.Equal(t, []NodeLoad{{node(0), cpu(0)}, {node(2), cpu(0.5)}}, c.loads())
 	require.False(t, c.setNodes([]membership.Node{node(1), node(2)}))
-	require.True(t, c.hear([]report{{node(1), 5, cpu(0.5)}}), "it is back")
+	require.True(t, c.merge([]report{{node(1), 5, cpu(0.5)}}), "it is back")
 }
 
 func TestANodeTellsAFewOthersAtATime(t *testing.T) {
 	for _, n := range []int{1, 2, 4, 5, 100, 1000} {
 		c := coreOf(n)
 		for i := 1; i < n; i++ {
-			c.hear([]report{{node(i), 1, cpu(0.5)}})
+			c.merge([]report{{node(i), 1, cpu(0.5)}})
 		}
 		told := map[membership.Node]bool{}
 		for round := range 100 {
-			to, news := c.sample(time.Unix(int64(round), 0), cpu(1))
+			to, gossipPayload := c.sample(time.Unix(int64(round), 0), cpu(1))
 			require.Len(t, to, min(n-1, fanOut))
 			for _, who := range to {
 				told[who] = true
 			}
-			require.Equal(t, report{node(0), uint64(round + 1), cpu(1)}, news[0], "its own is never left out")
+			require.Equal(t, report{node(0), uint64(round + 1), cpu(1)}, gossipPayload[0], "its own is never left out")
 			about := map[membership.Node]bool{}
-			for _, r := range news {
+			for _, r := range gossipPayload {
 				about[r.Node] = true
 			}
 			require.Len(t, about, min(n, reportsMax))
@@ -108,9 +108,9 @@ func TestNewsSpreads(t *testing.T) {
 		for missing := n; missing > 0; rounds++ {
 			require.Less(t, rounds, most, "%d of %d nodes don't know all", missing, n)
 			for _, c := range cores {
-				to, news := c.sample(time.Unix(int64(rounds), 0), cpu(1))
+				to, gossipPayload := c.sample(time.Unix(int64(rounds), 0), cpu(1))
 				for _, who := range to {
-					cores[index[who]].hear(news)
+					cores[index[who]].merge(gossipPayload)
 				}
 			}
 			missing = 0

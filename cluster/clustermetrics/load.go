@@ -32,9 +32,9 @@ type NodeLoad struct {
 }
 
 const (
-	// roomLeast is the free share that a full node still counts as having, so that full nodes
+	// headroomMin is the free share that a full node still counts as having, so that full nodes
 	// differ by their other figures.
-	roomLeast = 0.01
+	headroomMin = 0.01
 	// delayHalf is the delay with which a node counts as having half the room.
 	delayHalf = 100 * time.Millisecond
 	// delayMax limits what a single pause of the process adds to the average.
@@ -51,10 +51,10 @@ const (
 func (l Load) Room() float64 { return l.FreeCPU() * l.FreeMemory() * l.Responsiveness() }
 
 // FreeCPU is the share of processor time that is free, but at least 0.01.
-func (l Load) FreeCPU() float64 { return max(1-l.CPU, roomLeast) }
+func (l Load) FreeCPU() float64 { return max(1-l.CPU, headroomMin) }
 
 // FreeMemory is the share of the memory limit that is free, but at least 0.01.
-func (l Load) FreeMemory() float64 { return max(1-l.Memory, roomLeast) }
+func (l Load) FreeMemory() float64 { return max(1-l.Memory, headroomMin) }
 
 // Responsiveness says how soon actors get their turns: 1 if at once, 0.5 with a Delay of 100 ms.
 // It ignores Queue, because a long queue of short turns delays nobody.

@@ -67,16 +67,16 @@ func TestSingleFigures(t *testing.T) {
 	half := Load{CPU: 0.7, Memory: 0.4, Delay: 100 * time.Millisecond}
 	full := Load{CPU: 1, Memory: 1, Delay: time.Second}
 	for title, c := range map[string]struct {
-		room       func(Load) float64
+		headroom   func(Load) float64
 		half, full float64
 	}{
 		"processors": {Load.FreeCPU, 0.3, 0.01},
 		"memory":     {Load.FreeMemory, 0.6, 0.01},
 		"delay":      {Load.Responsiveness, 0.5, 0.0909},
 	} {
-		require.InDelta(t, 1, c.room(Load{}), 1e-4, title)
-		require.InDelta(t, c.half, c.room(half), 1e-4, title)
-		require.InDelta(t, c.full, c.room(full), 1e-4, title)
+		require.InDelta(t, 1, c.headroom(Load{}), 1e-4, title)
+		require.InDelta(t, c.half, c.headroom(half), 1e-4, title)
+		require.InDelta(t, c.full, c.headroom(full), 1e-4, title)
 	}
 }
 
@@ -146,11 +146,11 @@ func (w *model) step(sys *actor.System, other []float64, work float64) (shares [
 		todo := w.backlog[i] + shares[i]*work*every.Seconds()
 		done := min(todo, (1-other[i])*every.Seconds())
 		w.backlog[i] = todo - done
-		to, news := c.sample(w.now, Load{CPU: other[i] + done/every.Seconds(), Delay: time.Duration(w.backlog[i] * float64(time.Second))})
+		to, gossipPayload := c.sample(w.now, Load{CPU: other[i] + done/every.Seconds(), Delay: time.Duration(w.backlog[i] * float64(time.Second))})
 		for _, peer := range w.cores {
 			for _, n := range to {
 				if peer.self == n {
-					peer.hear(news)
+					peer.merge(gossipPayload)
 				}
 			}
 		}

@@ -98,10 +98,10 @@ func TestWorkMovesAway(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a, b, c := open(t, w, "a:1").start(t, Config{}), open(t, w, "b:1").start(t, Config{}), open(t, w, "c:1").start(t, Config{})
 		w.AwaitUp(30 * time.Second)
-		all := func(m *Metrics, room func(Load) float64) []actor.PID {
+		all := func(m *Metrics, headroom func(Load) float64) []actor.PID {
 			group, err := clusterrouter.Group(a.System(), "", clusterrouter.GroupConfig{Cluster: a.Cluster, Paths: []string{"/user/worker"}}, router.Weighted{Weights: m})
 			require.NoError(t, err)
-			pool, err := clusterrouter.Pool(a.System(), "", clusterrouter.PoolConfig{Cluster: a.Cluster, Kind: "worker", PerNode: 2}, router.Weighted{Weights: m.By(room)})
+			pool, err := clusterrouter.Pool(a.System(), "", clusterrouter.PoolConfig{Cluster: a.Cluster, Kind: "worker", PerNode: 2}, router.Weighted{Weights: m.By(headroom)})
 			require.NoError(t, err)
 			return []actor.PID{group, pool}
 		}

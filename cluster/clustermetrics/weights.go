@@ -22,55 +22,55 @@ func (m *Metrics) FollowWeights(publish func(weight func(routee actor.PID) float
 // The function must be pure. A node for which it doesn't return a positive number gets no messages,
 // as long as others get any; if none does, all get equal shares, so that nothing is lost. A node
 // without a sample gets the mean weight of the others.
-func (m *Metrics) By(room func(Load) float64) router.WeightSource { return weights{m, room} }
+func (m *Metrics) By(headroom func(Load) float64) router.WeightSource { return weights{m, headroom} }
 
 type weights struct {
-	m    *Metrics
-	room func(Load) float64
+	m        *Metrics
+	headroom func(Load) float64
 }
 
 // FollowWeights implements router.WeightSource.
 func (w weights) FollowWeights(publish func(weight func(routee actor.PID) float64)) (cancel func(), err error) {
-	if w.room == nil {
+	if w.headroom == nil {
 		return nil, errors.New("Metrics.By was given no function")
 	}
 	sys := w.m.cl.System()
 	// A function that panics would do so again, so its follower isn't restarted.
 	once := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
-	pid, err := sys.Internal().Spawn("", func() actor.Actor { return &follower{w, publish} }, once)
+	pid, err := sys.Internal().Spawn("", func() actor.Actor { return &weightUpdater{w, publish} }, once)
 	if err != nil {
 		return nil, err
 	}
 	return func() { sys.StopActor(pid) }, nil
 }
 
-// follower is the actor that gives a router new weights when loads change.
-type follower struct {
+// weightUpdater is the actor that gives a router new weights when loads change.
+type weightUpdater struct {
 	weights
 	publish func(weight func(routee actor.PID) float64)
 }
 
 // PreStart subscribes to the loads.
-func (f *follower) PreStart(ctx *actor.Context) error {
+func (f *weightUpdater) PreStart(ctx *actor.Context) error {
 	f.m.Subscribe(ctx.Self())
 	return nil
 }
 
 // Receive implements actor.Actor.
-func (f *follower) Receive(ctx *actor.Context) {
+func (f *weightUpdater) Receive(ctx *actor.Context) {
 	changed, ok := ctx.Message().(Changed)
 	if !ok {
 		ctx.Unhandled()
 		return
 	}
-	f.publish(weigh(changed.Loads, f.room))
+	f.publish(weigh(changed.Loads, f.headroom))
 }
 
 // weigh returns the weight of a routee by the load of its node.
-func weigh(loads []NodeLoad, room func(Load) float64) func(routee actor.PID) float64 {
+func weigh(loads []NodeLoad, headroom func(Load) float64) func(routee actor.PID) float64 {
 	byAddr, mean := make(map[string]float64, len(loads)), 0.
 	for _, n := range loads {
-		weight := room(n.Load)
+		weight := headroom(n.Load)
 		if !(weight > 0) || math.IsInf(weight, 1) { // also if it isn't a number
 			weight = 0
 		}

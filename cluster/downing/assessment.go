@@ -11,19 +11,19 @@ import (
 // the strategy would keep. Comparing two assessments shows whether a change is a reason to
 // wait longer.
 type assessment struct {
-	graph     *graph
-	pairs     [][2]membership.Node // broken pairs of members that count
-	counted   []membership.Node    // members that count
-	downed    int                  // number of members declared dead but not removed yet
-	decision  Decision
-	survivors []membership.Node // members that count and would survive
-	loses     bool              // the viewing node counts and would not survive
-	hopeless  bool              // it would not survive whichever other links broke
+	graph         *graph
+	pairs         [][2]membership.Node // broken pairs of members that count
+	counted       []membership.Node    // members that count
+	downed        int                  // number of members declared dead but not removed yet
+	decision      Decision
+	survivors     []membership.Node // members that count and would survive
+	loses         bool              // the viewing node counts and would not survive
+	cannotSurvive bool              // it would not survive whichever other links broke
 }
 
-// look returns the assessment of a view. It only asks the strategy if something has
+// assess returns the assessment of a view. It only asks the strategy if something has
 // changed, since the search for the largest group may take long.
-func (r *Resolver) look(v membership.View) assessment {
+func (r *Resolver) assess(v membership.View) assessment {
 	if r.seen.graph.isOf(v) {
 		return r.seen
 	}
@@ -50,14 +50,14 @@ func (r *Resolver) look(v membership.View) assessment {
 		}
 	}
 	s.loses = slices.Contains(s.counted, v.Self) && !survives(v.Self)
-	s.hopeless = s.loses && r.hopeless(g, v)
+	s.cannotSurvive = s.loses && r.cannotSurvive(g, v)
 	return s
 }
 
-// hopeless reports whether the strategy would down the viewing node even in the best case:
+// cannotSurvive reports whether the strategy would down the viewing node even in the best case:
 // it can still talk to all members it reaches now, and no other members can talk to each
 // other.
-func (r *Resolver) hopeless(g *graph, v membership.View) bool {
+func (r *Resolver) cannotSurvive(g *graph, v membership.View) bool {
 	self := slices.IndexFunc(g.members, func(m membership.Member) bool { return m.Node == v.Self })
 	own, ok := g.largest([]int{self}, nil)
 	if !ok {
@@ -95,12 +95,12 @@ func (s assessment) delays(before assessment, g *graph) bool {
 	}
 	appeared := func(p [2]membership.Node) bool { return !hasPair(before.pairs, p) && matters(p) }
 	joined := func(n membership.Node) bool { return !slices.Contains(before.survivors, n) }
-	return slices.ContainsFunc(s.pairs, appeared) || slices.ContainsFunc(g.mended(before), matters) ||
+	return slices.ContainsFunc(s.pairs, appeared) || slices.ContainsFunc(g.recovered(before), matters) ||
 		slices.ContainsFunc(s.survivors, joined)
 }
 
-// mended returns the pairs that couldn't talk before and can now.
-func (g *graph) mended(before assessment) [][2]membership.Node {
+// recovered returns the pairs that couldn't talk before and can now.
+func (g *graph) recovered(before assessment) [][2]membership.Node {
 	var out [][2]membership.Node
 	now := g.pairs()
 	for _, p := range before.pairs {

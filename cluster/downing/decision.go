@@ -83,8 +83,8 @@ func (g *graph) survive(set []bool, why string) Decision {
 	return d
 }
 
-// nobody returns the decision that all members go down.
-func (g *graph) nobody(why string) Decision {
+// downAll returns the decision that all members go down.
+func (g *graph) downAll(why string) Decision {
 	d := g.survive(make([]bool, len(g.members)), why)
 	d.Verdict = DownAll
 	return d

@@ -465,7 +465,7 @@ func TestResolver(t *testing.T) { // SB-3, F-06
 		r := NewResolver(KeepMajority{}) // c and d lose to a and b only because of their addresses
 		before := view(t, sides("{c a b d e f g}"), 0, "", "ac ad bc bd")
 		r.Step(at(0), before)
-		require.False(t, r.seen.hopeless)
+		require.False(t, r.seen.cannotSurvive)
 		apart := view(t, sides("{c a b d e f g}"), 0, "", "ac ad bc bd cd")
 		require.Empty(t, r.Step(at(4), apart).Down)
 		require.Equal(t, []membership.Node{node("c"), node("d")}, r.Step(at(5), apart).Down)

@@ -89,9 +89,9 @@ func (g *graph) pairs() [][2]membership.Node {
 }
 
 // total returns how many members count.
-func (g *graph) total() int { return g.weight(g.everybody()) }
+func (g *graph) total() int { return g.weight(g.allMembers()) }
 
-func (g *graph) everybody() []bool {
+func (g *graph) allMembers() []bool {
 	all := make([]bool, len(g.members))
 	for i := range all {
 		all[i] = true

@@ -76,7 +76,7 @@ func (s LeaseMajority) decide(v membership.View) (d Decision, first []membership
 		set, ok = g.largest([]int{self}, others)
 	}
 	if !ok || self < 0 {
-		return g.nobody("too many broken links to tell who should survive"), nil
+		return g.downAll("too many broken links to tell who should survive"), nil
 	}
 	d = g.survive(set, fmt.Sprintf("%d of %d can all talk to each other", g.weight(set), g.total()))
 	d.Verdict = AskLease

@@ -13,14 +13,14 @@ import (
 //
 // Resolver is for Troupe's own packages. It keeps working, but programs don't need it.
 type Resolver struct {
-	strategy Strategy
-	seen     assessment
-	stable   time.Time // when a decision is due; zero: no pair is broken
-	doomed   time.Time // when this node goes down whatever else changes; zero: it may still survive
-	unstable time.Time // when all members go down if links keep changing
-	flapped  bool      // a link has recovered since the first change
-	due      bool      // a decision is due, but another node must make it
-	lease    leasing
+	strategy   Strategy
+	seen       assessment
+	stable     time.Time // when a decision is due; zero: no pair is broken
+	selfDownAt time.Time // when this node goes down whatever else changes; zero: it may still survive
+	unstable   time.Time // when all members go down if links keep changing
+	flapped    bool      // a link has recovered since the first change
+	due        bool      // a decision is due, but another node must make it
+	lease      leasing
 	// fresh has the members that are cut off but don't count, and since when.
 	fresh map[membership.Node]time.Time
 }
@@ -46,7 +46,7 @@ func (r *Resolver) nextDecision() time.Time {
 	if r.lease.phase == leaseAsked || r.due && !r.flapped {
 		return time.Time{} // the answer, or becoming the leader, triggers the next step
 	}
-	at := earliest(r.stable, r.doomed)
+	at := earliest(r.stable, r.selfDownAt)
 	if r.lease.phase == leaseLater && at.Before(r.lease.at) {
 		at = r.lease.at
 	}
@@ -65,7 +65,7 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 		return Decision{Verdict: FreeLease, Why: "the members declared dead have been gone for long enough"}
 	}
 	before := r.seen
-	r.seen = r.look(v)
+	r.seen = r.assess(v)
 	g := r.seen.graph
 	if g.whole() || !g.has(v.Self) {
 		r.reset()
@@ -79,21 +79,21 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	if r.stable.IsZero() {
 		r.unstable = now.Add(timing.unstableAfter(len(r.seen.counted)))
 	}
-	r.flapped = r.flapped || timing.UnstableFor >= 0 && len(g.mended(before)) > 0
+	r.flapped = r.flapped || timing.UnstableFor >= 0 && len(g.recovered(before)) > 0
 	if r.stable.IsZero() || r.seen.delays(before, g) {
 		r.stable, r.due = now.Add(timing.stableAfter(len(r.seen.counted))), false
 	}
 	switch {
-	case !r.seen.hopeless:
-		r.doomed = time.Time{}
-	case r.doomed.IsZero():
-		r.doomed = now.Add(timing.stableAfter(len(r.seen.counted)))
+	case !r.seen.cannotSurvive:
+		r.selfDownAt = time.Time{}
+	case r.selfDownAt.IsZero():
+		r.selfDownAt = now.Add(timing.stableAfter(len(r.seen.counted)))
 	}
 	switch {
 	case r.flapped && !now.Before(r.unstable):
 		r.reset()
-		return g.nobody("links have come and gone for too long")
-	case now.Before(earliest(r.stable, r.doomed)):
+		return g.downAll("links have come and gone for too long")
+	case now.Before(earliest(r.stable, r.selfDownAt)):
 		return Decision{}
 	}
 	return r.decide(now, v)
@@ -145,13 +145,13 @@ func (r *Resolver) noteFresh(now time.Time, g *graph) {
 // restart starts a new wait.
 func (r *Resolver) restart(now time.Time, members int) {
 	timing := r.strategy.Timing()
-	r.stable, r.unstable, r.doomed = now.Add(timing.stableAfter(members)), now.Add(timing.unstableAfter(members)), time.Time{}
+	r.stable, r.unstable, r.selfDownAt = now.Add(timing.stableAfter(members)), now.Add(timing.unstableAfter(members)), time.Time{}
 	r.flapped, r.due = false, false
 }
 
 func (r *Resolver) reset() {
 	r.stable, r.unstable, r.flapped, r.due = time.Time{}, time.Time{}, false, false
-	r.fresh, r.doomed = nil, time.Time{}
+	r.fresh, r.selfDownAt = nil, time.Time{}
 	r.lease.giveUp()
 }
 

@@ -97,19 +97,19 @@ func (s KeepMajority) Decide(v membership.View) Decision {
 	case g.whole():
 		return Decision{}
 	case g.total() == 0:
-		return g.nobody("nobody has the role " + s.Role)
+		return g.downAll("nobody has the role " + s.Role)
 	}
 	set, ok := g.largest(nil, nil)
 	if !ok {
-		return g.nobody("too many broken links to tell who should survive")
+		return g.downAll("too many broken links to tell who should survive")
 	}
 	own := g.weight(set)
 	if !majority(own, g.total()-own, set[g.lowest()]) {
-		return g.nobody(fmt.Sprintf("no side has a majority of %d", g.total()))
+		return g.downAll(fmt.Sprintf("no side has a majority of %d", g.total()))
 	}
 	d := g.survive(set, fmt.Sprintf("%d of %d can all talk to each other", own, g.total()))
 	if d.Verdict == DownOthers && !s.holdsWhenWorse(g, set) {
-		return g.nobody("the other side may have seen members go up or leave, and have the majority then")
+		return g.downAll("the other side may have seen members go up or leave, and have the majority then")
 	}
 	return d
 }
@@ -177,14 +177,14 @@ func (s StaticQuorum) Decide(v membership.View) Decision {
 	}
 	quorum := max(s.Size, 1)
 	if g.total() > 2*quorum-1 {
-		return g.nobody(fmt.Sprintf("%d members are too many for a quorum of %d", g.total(), quorum))
+		return g.downAll(fmt.Sprintf("%d members are too many for a quorum of %d", g.total(), quorum))
 	}
 	set, ok := g.largest(nil, nil)
 	if !ok {
-		return g.nobody("too many broken links to tell who should survive")
+		return g.downAll("too many broken links to tell who should survive")
 	}
 	if own := g.weight(set); own < quorum {
-		return g.nobody(fmt.Sprintf("no side has the quorum of %d", quorum))
+		return g.downAll(fmt.Sprintf("no side has the quorum of %d", quorum))
 	}
 	return g.survive(set, fmt.Sprintf("%d can all talk to each other, the quorum is %d", g.weight(set), quorum))
 }
@@ -219,7 +219,7 @@ func (s KeepOldest) Decide(v membership.View) Decision {
 	}
 	oldest := g.oldest(func(i int) bool { return g.counts[i] })
 	if oldest < 0 {
-		return g.nobody("nobody has the role " + s.Role)
+		return g.downAll("nobody has the role " + s.Role)
 	}
 	set, ok := g.largest([]int{oldest}, nil)
 	why := fmt.Sprintf("with the oldest, %s", g.members[oldest].Addr)
@@ -228,11 +228,11 @@ func (s KeepOldest) Decide(v membership.View) Decision {
 		why = fmt.Sprintf("the oldest, %s, is alone", g.members[oldest].Addr)
 	}
 	if !ok {
-		return g.nobody("too many broken links to tell who should survive")
+		return g.downAll("too many broken links to tell who should survive")
 	}
 	d := g.survive(set, why)
 	if d.Verdict == DownOthers && !s.holdsWhenWorse(g, set) {
-		return g.nobody("the other side may have seen members go up or leave, and decide otherwise")
+		return g.downAll("the other side may have seen members go up or leave, and decide otherwise")
 	}
 	return d
 }
@@ -293,7 +293,7 @@ func (s All) Decide(v membership.View) Decision {
 	if g.whole() {
 		return Decision{}
 	}
-	return g.nobody("somebody is unreachable")
+	return g.downAll("somebody is unreachable")
 }
 
 // Off never downs a member. An operator or an external tool has to do it, and until then

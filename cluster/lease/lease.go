@@ -133,7 +133,7 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 	if err != nil {
 		return 0, fmt.Errorf("acquire lease %s: %w: %w", l.Name, ErrUnknown, err)
 	}
-	if by := l.inTheWay(found); by != "" {
+	if by := l.otherHolder(found); by != "" {
 		return 0, fmt.Errorf("acquire lease %s: %w", l.Name, &HeldError{by})
 	}
 	next := Record{Version: found.Version + 1, Owner: l.Owner, Token: found.Token + 1, TTL: l.TTL}
@@ -143,7 +143,7 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 		if err != nil {
 			return 0, fmt.Errorf("acquire lease %s: %w: %w", l.Name, ErrHeld, err)
 		}
-		return 0, fmt.Errorf("acquire lease %s: %w", l.Name, &HeldError{l.inTheWay(found)})
+		return 0, fmt.Errorf("acquire lease %s: %w", l.Name, &HeldError{l.otherHolder(found)})
 	case err != nil:
 		l.mu.Lock()
 		l.mine = next // perhaps: a release would then give it back
@@ -153,13 +153,13 @@ func (l *Lease) Acquire(ctx context.Context, lost func(error)) (Token, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.mine, l.held, l.lost = next, true, lost
-	l.believe(start)
+	l.extend(start)
 	return next.Token, nil
 }
 
-// inTheWay returns the other owner that has, or may have, the lease. It returns "" if
+// otherHolder returns the other owner that has, or may have, the lease. It returns "" if
 // there is none.
-func (l *Lease) inTheWay(found Record) string {
+func (l *Lease) otherHolder(found Record) string {
 	if found.Owner == "" || found.Owner == l.Owner {
 		return ""
 	}

@@ -51,7 +51,7 @@ func (l *Lease) watchLater() {
 func (l *Lease) watchNow() {
 	if _, held := l.Check(); !held {
 		if found, err := l.get(context.Background()); err == nil {
-			l.inTheWay(found)
+			l.otherHolder(found)
 		}
 	}
 	l.watchLater()

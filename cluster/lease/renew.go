@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// believe makes this owner rely on the lease for validFor, counted from start. The caller
+// extend makes this owner rely on the lease for validFor, counted from start. The caller
 // holds mu.
-func (l *Lease) believe(start time.Time) {
+func (l *Lease) extend(start time.Time) {
 	clock := l.sys.Clock()
 	l.until = start.Add(l.validFor())
 	for _, t := range []actor.Timer{l.renew, l.end} {
@@ -69,7 +69,7 @@ func (l *Lease) renewNow() {
 	case err != nil: // retry soon; the end timer still runs
 		l.renew = l.sys.Clock().AfterFunc(l.RenewEvery/2, l.renewSoon)
 	default:
-		l.believe(start)
+		l.extend(start)
 	}
 }
 

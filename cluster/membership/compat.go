@@ -49,9 +49,9 @@ const (
 	Ignore
 )
 
-// clash describes the first setting in which a cluster and a joining node are
+// settingConflict describes the first setting in which a cluster and a joining node are
 // incompatible, or returns "".
-func (c Config) clash(cluster, joining []Setting) string {
+func (c Config) settingConflict(cluster, joining []Setting) string {
 	if why := preRelease(cluster, joining); why != "" {
 		return why
 	}

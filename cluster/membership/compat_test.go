@@ -57,7 +57,9 @@ func TestAMemberAnswersInTheJoiningNodesWords(t *testing.T) {
 }
 
 func TestAJoiningNodeAsksAgainInTheMembersWords(t *testing.T) {
-	refusal := func(clash string) Input { return Received{InitJoinAck{node("a"), "shop", clash, olderText}} }
+	refusal := func(settingConflict string) Input {
+		return Received{InitJoinAck{node("a"), "shop", settingConflict, olderText}}
+	}
 	begin := func(t *testing.T) *scripted {
 		joining := startScripted(t, node("b"), addrOf("a"))
 		require.Empty(t, sentAfter[Join](joining, refusal("setting cluster.downing is this in the cluster, that on the joining node")))

@@ -36,12 +36,12 @@ type Core struct {
 	exit          exitPhase
 	exitUntil     time.Time
 
-	early   early     // members that saw a value before this node
-	heat    int       // pushes left for the current news
-	pushed  time.Time // time of the last push
-	round   time.Time // time of the next periodic round
-	acked   Node      // the leader that got the last acknowledgement
-	ackHash uint64    // the value that this node acknowledged
+	early      early     // members that saw a value before this node
+	pushesLeft int       // pushes left for the current news
+	pushed     time.Time // time of the last push
+	round      time.Time // time of the next periodic round
+	acked      Node      // the leader that got the last acknowledgement
+	ackHash    uint64    // the value that this node acknowledged
 }
 
 type exitPhase uint8
@@ -150,7 +150,7 @@ func (c *Core) Next() time.Time {
 	next := c.seeding.next(c.cfg, c.now)
 	if c.joined() {
 		next = earliest(earliest(next, c.round), c.nextLook())
-		if c.heat > 0 {
+		if c.pushesLeft > 0 {
 			next = earliest(next, c.pushed.Add(c.cfg.PushEvery))
 		}
 		if c.exit == exitDone {
@@ -196,7 +196,7 @@ func (c *Core) settle() {
 	if !c.joined() || c.ended {
 		return
 	}
-	c.endNamesakes()
+	c.endOldIncarnations()
 	c.lead()
 	c.admitPending()
 	c.finishExit()
@@ -223,7 +223,7 @@ func (c *Core) adopt(s State) {
 	complete := s.seenByAll() && !c.state.seenByAll()
 	c.state, c.view = s, nil
 	if news || complete {
-		c.heat = heatOf(len(s.members))
+		c.pushesLeft = pushesFor(len(s.members))
 	}
 	if !news {
 		return
@@ -245,7 +245,7 @@ func (c *Core) lookAtSelf() {
 		c.evicted()
 	case self.Status == Down:
 		// Tell others directly, in case they don't notice that the heartbeats stop.
-		for _, m := range pick(c.cfg.Rand, gossipTargets(c.View()), lastWordFanout) {
+		for _, m := range pick(c.cfg.Rand, gossipTargets(c.View()), downedFanout) {
 			c.tell(m.Node)
 		}
 		c.end(Downed, "")
@@ -255,8 +255,8 @@ func (c *Core) lookAtSelf() {
 	}
 }
 
-// lastWordFanout is how many members a downed node tells before it shuts down.
-const lastWordFanout = 5
+// downedFanout is how many members a downed node tells before it shuts down.
+const downedFanout = 5
 
 func (c *Core) evicted() {
 	if c.exit == exitDone {
@@ -297,22 +297,22 @@ func (c *Core) lead() {
 		}
 		c.farewell(changes)
 		c.change(c.state.apply(c.me.Node, changes, c.now.UnixNano()))
-		c.tellDoubtful(changes)
+		c.requestRejoin(changes)
 	}
 	if c.ended {
 		return
 	}
 	c.leadWeakly()
 	c.endSilent()
-	c.clearTombs()
+	c.pruneTombstones()
 	if c.stuck.IsZero() && c.silent.since.IsZero() && len(c.state.tombs) == 0 { // no later decision depends on time alone
 		c.led = c.view
 	}
 }
 
-// endNamesakes records that other incarnations at this node's own address have ended.
+// endOldIncarnations records that other incarnations at this node's own address have ended.
 // Merged views may each have admitted one, and only this node knows which of them runs.
-func (c *Core) endNamesakes() {
+func (c *Core) endOldIncarnations() {
 	next := c.state
 	for _, m := range c.state.members {
 		if m.Addr == c.me.Addr && m.Node != c.me.Node && m.Status != Down {
@@ -334,8 +334,8 @@ func (c *Core) farewell(changes []Change) {
 	}
 }
 
-// tellDoubtful tells members that they can't become Up and must join again.
-func (c *Core) tellDoubtful(changes []Change) {
+// requestRejoin tells members that they can't become Up and must join again.
+func (c *Core) requestRejoin(changes []Change) {
 	for _, ch := range changes {
 		if ch.To == Down && !c.ended {
 			c.warn("%v can't become up: its up-number was promised to another member too, and the members that promised it are gone; it is declared dead and must join again", ch.Node)
@@ -370,7 +370,7 @@ const silentMax = 10 * time.Second
 // endSilent declares a joining member dead that keeps others from becoming Up, although it can
 // be reached: it answers heartbeats, and gossip doesn't get through to it.
 func (c *Core) endSilent() {
-	m, ok := c.View().holdsUp(c.cfg.Minimum)
+	m, ok := c.View().blockingJoiner(c.cfg.Minimum)
 	switch {
 	case !ok:
 		c.silent = silence{}
@@ -386,16 +386,16 @@ func (c *Core) endSilent() {
 	}
 }
 
-// clearTombs clears old tombstones once every member has seen the removal and no older
+// pruneTombstones clears old tombstones once every member has seen the removal and no older
 // message can still be on its way.
-func (c *Core) clearTombs() {
+func (c *Core) pruneTombstones() {
 	v := c.View()
 	leader, ok := v.Leader()
 	if len(c.state.tombs) == 0 || !ok || leader.Node != c.me.Node {
 		return
 	}
-	horizon := c.state.overflow(tombsKept)
-	if oldest := c.oldestTomb(); horizon == 0 && c.now.UnixNano()-oldest >= int64(c.cfg.TombstoneAfter) &&
+	horizon := c.state.overflow(tombstonesKept)
+	if oldest := c.oldestTombstone(); horizon == 0 && c.now.UnixNano()-oldest >= int64(c.cfg.TombstoneAfter) &&
 		v.Converged() && c.state.seenByAll() {
 		// Clear half of the age range at once: clearing them one by one would need a
 		// change each.
@@ -406,10 +406,10 @@ func (c *Core) clearTombs() {
 	}
 }
 
-// tombsKept bounds the state when members are removed faster than tombstones age.
-const tombsKept = 2048
+// tombstonesKept bounds the state when members are removed faster than tombstones age.
+const tombstonesKept = 2048
 
-func (c *Core) oldestTomb() int64 {
+func (c *Core) oldestTombstone() int64 {
 	oldest := c.state.tombs[0].At
 	for _, t := range c.state.tombs {
 		oldest = min(oldest, t.At)

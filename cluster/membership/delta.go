@@ -105,7 +105,7 @@ func (s State) since(base State) (part State, gone []int) {
 		}
 	}
 	for _, t := range s.tombs {
-		if j, ok := slices.BinarySearchFunc(base.tombs, t, compareTombs); !ok || base.tombs[j] != t {
+		if j, ok := slices.BinarySearchFunc(base.tombs, t, compareTombstones); !ok || base.tombs[j] != t {
 			part.tombs = append(part.tombs, t)
 		}
 	}
@@ -170,7 +170,7 @@ func (d Delta) patched(base State) (State, bool) {
 		}
 	}
 	s.reach.records = mergeSorted(same, d.Part.reach.records, compareRecords, func(_, b Record) Record { return b })
-	s.tombs = mergeSorted(base.tombs, d.Part.tombs, compareTombs, func(_, b Tombstone) Tombstone { return b })
+	s.tombs = mergeSorted(base.tombs, d.Part.tombs, compareTombstones, func(_, b Tombstone) Tombstone { return b })
 	s.tombs = slices.DeleteFunc(s.tombs, func(t Tombstone) bool { return t.At <= s.Horizon })
 	if s.digest() != d.Value {
 		return State{}, false
@@ -180,7 +180,7 @@ func (d Delta) patched(base State) (State, bool) {
 
 // AppendWire appends the wire form.
 func (m Delta) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = appendLetter(b, m.From, m.To, m.Created)
+	b = appendHeader(b, m.From, m.To, m.Created)
 	b = wire.AppendUint64(wire.AppendUint64(b, m.Base), m.Value)
 	b = wire.AppendBytes(b, m.Seen)
 	b = wire.AppendUvarint(b, uint64(len(m.Gone)))
@@ -194,7 +194,7 @@ func (m Delta) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Delta) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Delta{}
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	m.Base, m.Value = r.Uint64(), r.Uint64()
 	m.Seen = readBits(r)
 	n := r.Count(1)
@@ -229,7 +229,7 @@ func readBits(r *wire.Reader) []byte {
 
 // AppendWire appends the wire form.
 func (m Recent) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = wire.AppendUvarint(appendLetter(b, m.From, m.To, m.Created), uint64(len(m.Values)))
+	b = wire.AppendUvarint(appendHeader(b, m.From, m.To, m.Created), uint64(len(m.Values)))
 	for _, v := range m.Values {
 		b = wire.AppendUint64(b, v)
 	}
@@ -240,7 +240,7 @@ func (m Recent) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Recent) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Recent{}
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	n := r.Count(8)
 	if n > trailMax+1 {
 		r.Fail("%d values, at most %d are allowed", n, trailMax+1)

@@ -132,8 +132,8 @@ func (c *Core) receiveState(from Node, theirs State, hash uint64) {
 	news := !merged.equalValue(c.state)
 	tellAll := !merged.equalValue(theirs)
 	tellSeen := news || !theirs.Seen(c.me.Node)
-	if !news && c.heat > 0 {
-		c.heat-- // the news spreads without this node
+	if !news && c.pushesLeft > 0 {
+		c.pushesLeft-- // the news spreads without this node
 	}
 	c.adopt(merged.seenBy(c.me.Node))
 	if news && !tellAll {
@@ -145,7 +145,7 @@ func (c *Core) receiveState(from Node, theirs State, hash uint64) {
 		if hash == 0 {
 			hash = theirs.digest()
 		}
-		c.send(from, c.wordSince(past{hash, theirs}, from, c.state, c.valueHash()))
+		c.send(from, c.deltaSince(past{hash, theirs}, from, c.state, c.valueHash()))
 	case tellSeen:
 		c.sendSeen(from)
 	}
@@ -199,7 +199,7 @@ func (c *Core) receiveDigest(m Digest) {
 		}
 	case i >= 0:
 		c.past.held(m.Value, m.From)
-		c.send(m.From, c.wordSince(c.past.values[i], m.From, c.state, c.valueHash()))
+		c.send(m.From, c.deltaSince(c.past.values[i], m.From, c.state, c.valueHash()))
 	default:
 		c.sendRecent(m.From)
 	}
@@ -219,7 +219,7 @@ func (c *Core) receiveRecent(m Recent) {
 		}
 		if at := c.past.find(hash); at >= 0 {
 			c.past.held(hash, m.From)
-			c.send(m.From, c.wordSince(c.past.values[at], m.From, c.state, c.valueHash()))
+			c.send(m.From, c.deltaSince(c.past.values[at], m.From, c.state, c.valueHash()))
 			return
 		}
 	}
@@ -242,8 +242,8 @@ func (c *Core) receiveSeen(m Seen) {
 	theirs = theirs.withBits(m.By).seenBy(m.From)
 	next := c.state
 	next.seen = mergeSorted(c.state.seen, theirs.seen, compareNodes, keepFirst)
-	if len(m.By) > 0 && len(next.seen) == len(c.state.seen) && c.heat > 0 {
-		c.heat--
+	if len(m.By) > 0 && len(next.seen) == len(c.state.seen) && c.pushesLeft > 0 {
+		c.pushesLeft--
 	}
 	c.adopt(next)
 	if len(m.By) > 0 && len(next.seen) > len(theirs.seen) && !c.ended {
@@ -287,7 +287,7 @@ func (c *Core) tell(to Node) { c.tellOf(to, c.state, c.valueHash()) }
 // a digest, to find a value that both know.
 func (c *Core) tellOf(to Node, s State, hash uint64) {
 	if base, ok := c.past.latestOf(to); ok {
-		c.send(to, c.wordSince(base, to, s, hash))
+		c.send(to, c.deltaSince(base, to, s, hash))
 		return
 	}
 	if len(s.members) <= wholeMax || !c.state.equalValue(s) {
@@ -301,8 +301,8 @@ func (c *Core) tellOf(to Node, s State, hash uint64) {
 // need less. Such a state fits into one packet.
 const wholeMax = 16
 
-// wordSince returns the message that brings a member from base to s.
-func (c *Core) wordSince(base past, to Node, s State, hash uint64) Message {
+// deltaSince returns the message that brings a member from base to s.
+func (c *Core) deltaSince(base past, to Node, s State, hash uint64) Message {
 	part, gone := s.since(base.state)
 	if len(part.members) > (len(s.members)+1)/2 {
 		return Gossip{c.me.Node, to, s}
@@ -352,13 +352,13 @@ func (c *Core) acknowledge() {
 // push sends news to members that haven't seen it, at most once every PushEvery. When all
 // have seen it, it spreads that fact as well.
 func (c *Core) push() {
-	if c.heat == 0 || !c.pushed.IsZero() && c.now.Before(c.pushed.Add(c.cfg.PushEvery)) {
+	if c.pushesLeft == 0 || !c.pushed.IsZero() && c.now.Before(c.pushed.Add(c.cfg.PushEvery)) {
 		return
 	}
 	view := c.View()
 	targets := gossipTargets(view)
 	unseen := unseenTargets(view, targets)
-	c.heat--
+	c.pushesLeft--
 	c.pushed = c.now
 	switch {
 	case len(unseen) > 0:

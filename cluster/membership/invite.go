@@ -20,13 +20,13 @@ func (Invite) message() {}
 
 // AppendWire appends the wire form.
 func (m Invite) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendString(appendLetter(b, m.From, m.To, m.Created), m.Cluster), nil
+	return wire.AppendString(appendHeader(b, m.From, m.To, m.Created), m.Cluster), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	m.Cluster = readName(r)
 	return r.Err()
 }
@@ -43,9 +43,9 @@ const (
 	// lostFor is how long the address of a seed is checked, although it is a member, after
 	// a connection to it was lost or refused.
 	lostFor = 2 * time.Second
-	// calmFor is the pause before the next check of a node that was removed but still
+	// recheckAfter is the pause before the next check of a node that was removed but still
 	// runs.
-	calmFor = 10 * time.Second
+	recheckAfter = 10 * time.Second
 )
 
 // invitedNode is an incarnation that was told about this cluster.
@@ -98,7 +98,7 @@ func (c *Core) met(n Node) {
 	}
 	switch {
 	case c.state.Buried(n):
-		c.turnedAway(n)
+		c.rejectRemoved(n)
 	case !c.state.has(n):
 		if w != nil {
 			w.met, w.due = n, c.now.Add(inviteEvery)
@@ -124,11 +124,11 @@ func (c *Core) watchedAt(addr string) *watched {
 	return nil
 }
 
-// turnedAway handles contact with a node that was removed but still runs, or that has
+// rejectRemoved handles contact with a node that was removed but still runs, or that has
 // removed this one. The two will never talk to each other again.
-func (c *Core) turnedAway(n Node) {
+func (c *Core) rejectRemoved(n Node) {
 	if w := c.watchedAt(n.Addr); w != nil {
-		w.due = c.now.Add(calmFor)
+		w.due = c.now.Add(recheckAfter)
 	}
 	c.split(n)
 }

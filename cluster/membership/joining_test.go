@@ -108,21 +108,21 @@ func TestCompatibility(t *testing.T) {
 		joinerChecks    map[string]Check
 		clusterPolicy   Compatibility
 		policy          Compatibility
-		clash           string // "" means that it gets in
+		settingConflict string // "" means that it gets in
 		warned          bool
 	}{
 		{title: "equal", cluster: "1.1", joiner: "1.1"},
-		{title: "different", cluster: "1.1", joiner: "1.2", clash: `setting format is 1.1 in the cluster, 1.2 on the joining node`},
+		{title: "different", cluster: "1.1", joiner: "1.2", settingConflict: `setting format is 1.1 in the cluster, 1.2 on the joining node`},
 		{title: "missing on the joining node", cluster: "1.1"},
 		{title: "missing in the cluster", joiner: "1.1"},
 		{title: "their own check accepts", cluster: "1.1", joiner: "1.2", clusterChecks: own, joinerChecks: own},
-		{title: "their own check refuses", cluster: "1.1", joiner: "2.1", clusterChecks: own, joinerChecks: own, clash: "the first number must be the same"},
-		{title: "only the cluster knows of the looser check", cluster: "1.1", joiner: "1.2", clusterChecks: own, clash: `setting format is 1.1`},
-		{title: "only the joining node insists", joiner: "1.1", joinerChecks: must, clash: "setting format is missing in the cluster"},
-		{title: "only the cluster insists", cluster: "1.1", clusterChecks: must, clash: "setting format is missing on the joining node"},
+		{title: "their own check refuses", cluster: "1.1", joiner: "2.1", clusterChecks: own, joinerChecks: own, settingConflict: "the first number must be the same"},
+		{title: "only the cluster knows of the looser check", cluster: "1.1", joiner: "1.2", clusterChecks: own, settingConflict: `setting format is 1.1`},
+		{title: "only the joining node insists", joiner: "1.1", joinerChecks: must, settingConflict: "setting format is missing in the cluster"},
+		{title: "only the cluster insists", cluster: "1.1", clusterChecks: must, settingConflict: "setting format is missing on the joining node"},
 		{title: "warned", cluster: "1.1", joiner: "1.2", policy: Warn, warned: true},
 		{title: "ignored", cluster: "1.1", joiner: "1.2", policy: Ignore},
-		{title: "ignored by the cluster, enforced by the joining node", cluster: "1.1", joiner: "1.2", clusterPolicy: Ignore, clash: `setting format is 1.1`},
+		{title: "ignored by the cluster, enforced by the joining node", cluster: "1.1", joiner: "1.2", clusterPolicy: Ignore, settingConflict: `setting format is 1.1`},
 	} {
 		t.Run(c.title, func(t *testing.T) {
 			w := newWorld(t, 1)
@@ -130,14 +130,14 @@ func TestCompatibility(t *testing.T) {
 			w.form("a", "b")
 			w.config = func(cfg *Config) { with(cfg, c.joiner, c.joinerChecks, c.policy) }
 			x := w.start("x", "a", "b")
-			if c.clash == "" {
+			if c.settingConflict == "" {
 				w.until("cluster", 5*time.Second, w.allUp("a", "b", "x"))
 				require.Equal(t, c.warned, x.warned("doesn't suit"))
 				return
 			}
 			w.until("end", 5*time.Second, w.ended(x))
 			require.Equal(t, Incompatible, x.ended.Reason)
-			require.Contains(t, x.ended.Detail, c.clash)
+			require.Contains(t, x.ended.Detail, c.settingConflict)
 		})
 	}
 	require.NoError(t, MustMatch("", ""))

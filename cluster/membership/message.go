@@ -98,8 +98,8 @@ func (Seen) message()             {}
 func (ExitingConfirmed) message() {}
 func (Farewell) message()         {}
 
-// clashMax is the maximum length of InitJoinAck.Clash in bytes.
-const clashMax = 4 * settingSizeMax
+// conflictMax is the maximum length of InitJoinAck.Clash in bytes.
+const conflictMax = 4 * settingSizeMax
 
 // Register registers all messages with reg, under their names on the wire.
 func Register(reg *codec.Registry) error {
@@ -167,7 +167,7 @@ func readSettings(r *wire.Reader) []Setting {
 // AppendWire appends the wire form.
 func (m InitJoinAck) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendString(m.From.Append(b), m.Cluster)
-	b = wire.AppendString(b, m.Clash[:min(len(m.Clash), clashMax)])
+	b = wire.AppendString(b, m.Clash[:min(len(m.Clash), conflictMax)])
 	return appendSettings(b, m.Settings), nil
 }
 
@@ -175,7 +175,7 @@ func (m InitJoinAck) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *InitJoinAck) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = InitJoinAck{From: readNode(r), Cluster: readName(r), Clash: r.String(), Settings: readSettings(r)}
-	if len(m.Clash) > clashMax {
+	if len(m.Clash) > conflictMax {
 		r.Fail("explanation of %d bytes", len(m.Clash))
 	}
 	return r.Err()
@@ -232,7 +232,7 @@ func (m *Gossip) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire appends the wire form.
 func (m Digest) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = appendLetter(b, m.From, m.To, m.Created)
+	b = appendHeader(b, m.From, m.To, m.Created)
 	return wire.AppendUint64(wire.AppendUint64(b, m.Value), m.SeenBy), nil
 }
 
@@ -240,14 +240,14 @@ func (m Digest) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Digest) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Digest{}
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	m.Value, m.SeenBy = r.Uint64(), r.Uint64()
 	return r.Err()
 }
 
 // AppendWire appends the wire form.
 func (m Seen) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = wire.AppendUint64(appendLetter(b, m.From, m.To, m.Created), m.Value)
+	b = wire.AppendUint64(appendHeader(b, m.From, m.To, m.Created), m.Value)
 	return wire.AppendBytes(b, m.By), nil
 }
 
@@ -255,41 +255,41 @@ func (m Seen) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Seen) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	*m = Seen{}
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	m.Value, m.By = r.Uint64(), readBits(r)
 	return r.Err()
 }
 
 // AppendWire appends the wire form.
 func (m ExitingConfirmed) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendLetter(b, m.From, m.To, m.Created), nil
+	return appendHeader(b, m.From, m.To, m.Created), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *ExitingConfirmed) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	return r.Err()
 }
 
 // AppendWire appends the wire form.
 func (m Farewell) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendLetter(b, m.From, m.To, m.Created), nil
+	return appendHeader(b, m.From, m.To, m.Created), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Farewell) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	return r.Err()
 }
 
-// appendLetter appends the common start of all messages between members.
-func appendLetter(b []byte, from, to Node, created int64) []byte {
+// appendHeader appends the common start of all messages between members.
+func appendHeader(b []byte, from, to Node, created int64) []byte {
 	return wire.AppendUint64(to.Append(from.Append(b)), uint64(created))
 }
 
-func readLetter(r *wire.Reader) (from, to Node, created int64) {
+func readHeader(r *wire.Reader) (from, to Node, created int64) {
 	return readNode(r), readNode(r), int64(r.Uint64())
 }
 

@@ -54,9 +54,9 @@ func (v View) firstInLine() uint64 {
 	return first
 }
 
-// holdsUp returns the joining member that others wait for, if the viewing node leads and could
+// blockingJoiner returns the joining member that others wait for, if the viewing node leads and could
 // make them Up otherwise.
-func (v View) holdsUp(quorum Minimum) (silent Member, ok bool) {
+func (v View) blockingJoiner(quorum Minimum) (silent Member, ok bool) {
 	leader, leads := v.Leader()
 	if !leads || leader.Node != v.Self || !v.Converged() || v.Closing || !quorum.met(v) {
 		return Member{}, false
@@ -89,14 +89,14 @@ func (v View) claim(m Member) claim {
 	if m.promised == 0 {
 		return claimVoid
 	}
-	rivals, taken := v.rivals(m)
+	competingNodes, taken := v.competingNodes(m)
 	if taken {
 		return claimVoid
 	}
 	out := claimGood
-	for _, o := range rivals {
-		mayYield := v.vouched(rivals, m)
-		rivalMay := v.vouched([]Member{m}, o) || v.vouched(rivals, o)
+	for _, o := range competingNodes {
+		mayYield := v.promisedByLiveMember(competingNodes, m)
+		rivalMay := v.promisedByLiveMember([]Member{m}, o) || v.promisedByLiveMember(competingNodes, o)
 		stands := o.Status == Joining || o.Status == WeaklyUp
 		switch {
 		case !stands && rivalMay: // o was never given the number, and never will be
@@ -111,10 +111,10 @@ func (v View) claim(m Member) claim {
 	return out
 }
 
-// rivals returns the other nodes that were promised the number of m and never got a
+// competingNodes returns the other nodes that were promised the number of m and never got a
 // different one. It includes removed nodes, as members with status Removed. taken reports
 // whether one of them was given the number.
-func (v View) rivals(m Member) (out []Member, taken bool) {
+func (v View) competingNodes(m Member) (out []Member, taken bool) {
 	for _, o := range v.members {
 		if number, given := claimOf(o); o.Node != m.Node && number == m.promised {
 			out, taken = append(out, o), taken || given
@@ -128,9 +128,9 @@ func (v View) rivals(m Member) (out []Member, taken bool) {
 	return out, taken
 }
 
-// vouched reports whether a member that still works made the promise to one of the others.
+// promisedByLiveMember reports whether a member that still works made the promise to one of the others.
 // If so, o was not given the number that they share.
-func (v View) vouched(others []Member, o Member) bool {
+func (v View) promisedByLiveMember(others []Member, o Member) bool {
 	for _, r := range others {
 		if r.Node == o.Node {
 			continue

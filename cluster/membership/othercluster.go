@@ -25,14 +25,14 @@ func (MetOtherCluster) message() {}
 
 // AppendWire appends the wire form.
 func (m MetOtherCluster) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = m.Node.Append(appendLetter(b, m.From, m.To, m.Created))
+	b = m.Node.Append(appendHeader(b, m.From, m.To, m.Created))
 	return wire.AppendBool(wire.AppendUint64(b, uint64(m.Theirs)), m.Yield), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *MetOtherCluster) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.From, m.To, m.Created = readLetter(r)
+	m.From, m.To, m.Created = readHeader(r)
 	m.Node, m.Theirs, m.Yield = readNode(r), int64(r.Uint64()), r.Bool()
 	return r.Err()
 }

@@ -27,9 +27,9 @@ type seeding struct {
 
 // idleSeed is a seed known to be in no cluster.
 type idleSeed struct {
-	addr   string
-	at     time.Time // when this became known
-	saidSo bool      // the seed answered; otherwise no node runs there
+	addr           string
+	at             time.Time // when this became known
+	answeredItself bool      // the seed answered; otherwise no node runs there
 }
 
 type joinPhase uint8
@@ -199,7 +199,7 @@ func (c *Core) enoughIdle() bool {
 			continue
 		}
 		idle++
-		if s.saidSo {
+		if s.answeredItself {
 			saySo++
 		}
 	}
@@ -275,7 +275,7 @@ func (c *Core) receiveInitJoin(m InitJoin) {
 	}
 	why := ""
 	if m.Cluster == c.cfg.Cluster && c.cfg.Compatibility != Ignore {
-		why = c.cfg.clash(c.cfg.Settings, m.Settings)
+		why = c.cfg.settingConflict(c.cfg.Settings, m.Settings)
 	}
 	if why != "" {
 		c.warn("%v doesn't suit this cluster: %s", m.From, why)
@@ -303,7 +303,7 @@ func (c *Core) receiveAck(m InitJoinAck) {
 	// Check on this side too: each side may know settings that the other doesn't check.
 	why := m.Clash
 	if why == "" {
-		why = c.cfg.clash(m.Settings, c.cfg.Settings)
+		why = c.cfg.settingConflict(m.Settings, c.cfg.Settings)
 	}
 	switch {
 	case why == "" || c.cfg.Compatibility == Ignore:
@@ -327,12 +327,12 @@ func (c *Core) receiveNack(m InitJoinNack) {
 	c.seedIsIdle(m.From.Addr, true)
 }
 
-func (c *Core) seedIsIdle(addr string, saidSo bool) {
+func (c *Core) seedIsIdle(addr string, answeredItself bool) {
 	if c.seeding.phase != joinAsking || !slices.Contains(c.seeding.others, addr) {
 		return
 	}
 	c.seeding.idle = slices.DeleteFunc(c.seeding.idle, func(s idleSeed) bool { return s.addr == addr })
-	c.seeding.idle = append(c.seeding.idle, idleSeed{addr, c.now, saidSo})
+	c.seeding.idle = append(c.seeding.idle, idleSeed{addr, c.now, answeredItself})
 }
 
 // refusedForGood ends a node that a cluster admitted but declared dead before the Welcome

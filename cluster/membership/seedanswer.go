@@ -90,7 +90,7 @@ func (s seeding) pending() string {
 func (c *Core) unanswered(in NoAnswer) {
 	if c.joined() {
 		if in.Gone {
-			c.turnedAway(Node{in.Addr, in.UID})
+			c.rejectRemoved(Node{in.Addr, in.UID})
 		} else {
 			c.lost(in.Addr)
 		}

@@ -52,8 +52,8 @@ func claimOf(m Member) (number uint64, given bool) {
 	return m.promised, false
 }
 
-// joinTombs merges two tombstones of one node.
-func joinTombs(a, b Tombstone) Tombstone {
+// mergeTombstones merges two tombstones of one node.
+func mergeTombstones(a, b Tombstone) Tombstone {
 	a.At = max(a.At, b.At)
 	return a.claiming(b.number, b.given)
 }
@@ -70,7 +70,7 @@ func (t Tombstone) claiming(number uint64, given bool) Tombstone {
 	return t
 }
 
-func compareTombs(a, b Tombstone) int { return a.Node.Compare(b.Node) }
+func compareTombstones(a, b Tombstone) int { return a.Node.Compare(b.Node) }
 
 // IsZero reports whether s is the zero State, which means no cluster.
 func (s State) IsZero() bool { return s.Created == 0 }
@@ -133,7 +133,7 @@ func (s State) Roles() []string {
 
 // Buried reports whether n was removed and still has a tombstone.
 func (s State) Buried(n Node) bool {
-	_, ok := slices.BinarySearchFunc(s.tombs, Tombstone{Node: n}, compareTombs)
+	_, ok := slices.BinarySearchFunc(s.tombs, Tombstone{Node: n}, compareTombstones)
 	return ok
 }
 
@@ -158,10 +158,10 @@ func Merge(a, b State) State {
 		return a
 	}
 	out := State{Created: min(a.Created, b.Created), LastUp: max(a.LastUp, b.LastUp), Horizon: max(a.Horizon, b.Horizon), Closing: a.Closing || b.Closing}
-	out.tombs = slices.DeleteFunc(mergeSorted(a.tombs, b.tombs, compareTombs, joinTombs),
+	out.tombs = slices.DeleteFunc(mergeSorted(a.tombs, b.tombs, compareTombstones, mergeTombstones),
 		func(t Tombstone) bool { return t.At <= out.Horizon })
 	out.members = slices.DeleteFunc(mergeSorted(a.members, b.members,
-		func(x, y Member) int { return x.Node.Compare(y.Node) }, joinMember), out.bury)
+		func(x, y Member) int { return x.Node.Compare(y.Node) }, joinMember), out.recordRemoved)
 	out.forgetPromisers()
 	out.reach = a.reach.Merge(b.reach).Keep(out.has)
 	out.clock = a.clock.Merge(b.clock).Keep(out.has)
@@ -177,9 +177,9 @@ func Merge(a, b State) State {
 	return out
 }
 
-// bury reports whether m was removed, and records its up-number in the tombstone.
-func (s State) bury(m Member) bool {
-	i, ok := slices.BinarySearchFunc(s.tombs, Tombstone{Node: m.Node}, compareTombs)
+// recordRemoved reports whether m was removed, and records its up-number in the tombstone.
+func (s State) recordRemoved(m Member) bool {
+	i, ok := slices.BinarySearchFunc(s.tombs, Tombstone{Node: m.Node}, compareTombstones)
 	if ok {
 		s.tombs[i] = s.tombs[i].claiming(claimOf(m))
 	}
@@ -255,7 +255,7 @@ func (s State) without(n Node, at int64) State {
 	at = max(at, s.Horizon+1)
 	m, _ := s.Member(n)
 	number, given := claimOf(m)
-	s.tombs = mergeSorted(s.tombs, []Tombstone{{n, at, number, given}}, compareTombs, func(a, _ Tombstone) Tombstone { return a })
+	s.tombs = mergeSorted(s.tombs, []Tombstone{{n, at, number, given}}, compareTombstones, func(a, _ Tombstone) Tombstone { return a })
 	s.members = slices.DeleteFunc(slices.Clone(s.members), func(m Member) bool { return m.Node == n })
 	s.forgetPromisers()
 	s.seen = slices.DeleteFunc(slices.Clone(s.seen), func(o Node) bool { return o == n })

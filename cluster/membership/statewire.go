@@ -10,9 +10,9 @@ import (
 // Limits for a state that comes over the wire. Counts are also checked against the
 // remaining bytes before anything is allocated.
 const (
-	membersMax = 4096
-	tombsMax   = 4096
-	recordsMax = 1 << 16
+	membersMax    = 4096
+	tombstonesMax = 4096
+	recordsMax    = 1 << 16
 )
 
 // digest returns a hash of s without its seen table.
@@ -133,7 +133,7 @@ func readState(r *wire.Reader) State {
 		readMember(r, &s, words)
 	}
 	readRecords(r, &s)
-	readTombs(r, &s)
+	readTombstones(r, &s)
 	if s.Created == 0 && (n > 0 || len(s.tombs) > 0 || s.Closing) {
 		r.Fail("members without a cluster")
 	}
@@ -221,17 +221,17 @@ func readRecords(r *wire.Reader, s *State) {
 	}
 }
 
-func readTombs(r *wire.Reader, s *State) {
+func readTombstones(r *wire.Reader, s *State) {
 	n := r.Count(17)
-	if n > tombsMax {
-		r.Fail("%d tombstones, at most %d are allowed", n, tombsMax)
+	if n > tombstonesMax {
+		r.Fail("%d tombstones, at most %d are allowed", n, tombstonesMax)
 	}
 	for range n {
 		t := Tombstone{Node: readNode(r), At: int64(r.Uint64()), number: r.Uvarint(), given: r.Bool()}
 		if r.Err() != nil {
 			return
 		}
-		if last := len(s.tombs) - 1; last >= 0 && compareTombs(s.tombs[last], t) >= 0 {
+		if last := len(s.tombs) - 1; last >= 0 && compareTombstones(s.tombs[last], t) >= 0 {
 			r.Fail("tombstone of %v out of order", t.Node)
 			return
 		}

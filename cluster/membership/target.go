@@ -13,10 +13,10 @@ const (
 	unseenBias = 80
 )
 
-// heatOf returns how many pushes a node makes for one piece of news in a cluster of n. A
+// pushesFor returns how many pushes a node makes for one piece of news in a cluster of n. A
 // rumour that every member passes on that often reaches nearly all of them; the periodic
 // rounds reach the rest.
-func heatOf(n int) int { return bits.Len(uint(n))/2 + 2 }
+func pushesFor(n int) int { return bits.Len(uint(n))/2 + 2 }
 
 // gossipTargets returns the members that this node can reach. It ignores what other
 // members report about them: otherwise two members that can talk again might stay apart

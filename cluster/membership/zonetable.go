@@ -18,8 +18,8 @@ const (
 	zoneLostAfter = 10 * time.Second
 	// zonesMax is how many other zones and contacts a table has.
 	zonesMax = 64
-	// strangersMax is how many nodes with news are remembered until the next round.
-	strangersMax = 8
+	// zoneRelaysMax is how many nodes with news are remembered until the next round.
+	zoneRelaysMax = 8
 )
 
 // ZoneConfig configures a [ZoneTable]. Self and Rand are required.
@@ -41,15 +41,15 @@ type ZoneConfig struct {
 // a second, and all nodes ask the oldest of their own zone. Who knows of a zone that the
 // asker doesn't is asked back, so it is enough if one side knows an address of the other.
 type ZoneTable struct {
-	cfg       ZoneConfig
-	own       View
-	ownHash   uint64 // digest of own; 0: not computed
-	zones     []knownZone
-	contacts  []contact
-	strangers []Node    // they know of a zone that this node doesn't hear from
-	due       time.Time // of the next round
-	begun     time.Time // when the first view came; questions count from then
-	farewell  bool      // the other zones must be told that this one is shutting down
+	cfg        ZoneConfig
+	own        View
+	ownHash    uint64 // digest of own; 0: not computed
+	zones      []knownZone
+	contacts   []contact
+	zoneRelays []Node    // they know of a zone that this node doesn't hear from
+	due        time.Time // of the next round
+	begun      time.Time // when the first view came; questions count from then
+	farewell   bool      // the other zones must be told that this one is shutting down
 }
 
 type knownZone struct {
@@ -127,7 +127,7 @@ func closing(s State) bool {
 func (t *ZoneTable) SetView(now time.Time, v View) {
 	was := closing(t.own.State)
 	t.own, t.ownHash = v, 0
-	if !was && closing(v.State) && t.speaks() {
+	if !was && closing(v.State) && t.representsZone() {
 		t.farewell, t.due = true, now // the next question may come too late
 	}
 	if t.begun.IsZero() {
@@ -147,12 +147,12 @@ func (t *ZoneTable) Next() time.Time {
 // active reports whether the node has to ask about other zones.
 func (t *ZoneTable) active() bool {
 	status := t.own.SelfMember().Status
-	return status != Removed && status != Down && (t.cfg.Zone != "" || len(t.contacts)+len(t.zones)+len(t.strangers) > 0)
+	return status != Removed && status != Down && (t.cfg.Zone != "" || len(t.contacts)+len(t.zones)+len(t.zoneRelays) > 0)
 }
 
-// speaks reports whether the node may speak for its zone. One that is still joining may not
+// representsZone reports whether the node may speak for its zone. One that is still joining may not
 // know much of it.
-func (t *ZoneTable) speaks() bool {
+func (t *ZoneTable) representsZone() bool {
 	self := t.own.SelfMember()
 	return self.UpNumber > 0 && self.Status != Down
 }
@@ -198,12 +198,12 @@ func (t *ZoneTable) announceEnd() (out []Effect) {
 
 // targets returns the nodes to ask in this round.
 func (t *ZoneTable) targets(now time.Time) []Node {
-	out := t.strangers
-	t.strangers = nil
+	out := t.zoneRelays
+	t.zoneRelays = nil
 	inside := t.own.Observers("")
 	if i := slices.Index(inside, t.cfg.Self); i >= 0 {
 		inside = slices.Delete(inside, i, i+1)
-		out = append(out, t.abroad(now)...)
+		out = append(out, t.crossZoneTargets(now)...)
 	}
 	if len(inside) > 0 {
 		out = append(out, inside[t.cfg.Rand.IntN(len(inside))])
@@ -211,9 +211,9 @@ func (t *ZoneTable) targets(now time.Time) []Node {
 	return out
 }
 
-// abroad returns a member of each other zone, and the contacts that belong to no zone that
+// crossZoneTargets returns a member of each other zone, and the contacts that belong to no zone that
 // answers.
-func (t *ZoneTable) abroad(now time.Time) (out []Node) {
+func (t *ZoneTable) crossZoneTargets(now time.Time) (out []Node) {
 	answers := map[string]bool{}
 	for i := range t.zones {
 		z := &t.zones[i]
@@ -260,15 +260,15 @@ func (t *ZoneTable) valueHash() uint64 {
 
 // Asked answers a question, with the states that the asker doesn't have.
 func (t *ZoneTable) Asked(now time.Time, q ZoneQuestion) []Effect {
-	if !t.speaks() || q.From == t.cfg.Self {
+	if !t.representsZone() || q.From == t.cfg.Self {
 		return nil
 	}
 	known := func(name string) bool {
 		return name == t.cfg.Zone || slices.ContainsFunc(t.zones, func(z knownZone) bool { return z.Name == name && !z.Unreachable })
 	}
 	news := slices.ContainsFunc(q.Known, func(m ZoneMark) bool { return !known(m.Zone) })
-	if news && len(t.strangers) < strangersMax && !slices.Contains(t.strangers, q.From) {
-		t.strangers = append(t.strangers, q.From)
+	if news && len(t.zoneRelays) < zoneRelaysMax && !slices.Contains(t.zoneRelays, q.From) {
+		t.zoneRelays = append(t.zoneRelays, q.From)
 	}
 	a := ZoneAnswer{From: t.cfg.Self, To: q.From, Sent: q.Sent}
 	room := membersMax

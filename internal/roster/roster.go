@@ -84,7 +84,7 @@ func (r *Roster) Update(now time.Time, members []membership.Member) {
 	}
 	slices.SortFunc(r.hosts, membership.CompareAge)
 	r.whole = r.whole || r.selfMember.UpNumber > 0 && olderThan(members, r.selfMember) == r.selfMember.UpNumber-1
-	r.bury(now, before)
+	r.recordGone(now, before)
 }
 
 // olderThan counts the members that became Up before m.
@@ -97,9 +97,9 @@ func olderThan(members []membership.Member, m membership.Member) (n uint64) {
 	return n
 }
 
-// bury remembers the hosts that have disappeared, and forgets those that disappeared long
+// recordGone remembers the hosts that have disappeared, and forgets those that disappeared long
 // ago.
-func (r *Roster) bury(now time.Time, before []membership.Member) {
+func (r *Roster) recordGone(now time.Time, before []membership.Member) {
 	for _, m := range before {
 		if _, here := r.present[m.Node]; here {
 			continue

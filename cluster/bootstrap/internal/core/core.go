@@ -34,22 +34,22 @@ type Answer struct {
 
 // point is a contact point: an address at which a node may answer.
 type point struct {
-	addr    string
-	known   time.Time // last listed by a lookup, answered, or asked this node
-	told    time.Time // last named by another node
-	asked   time.Time // when answer was asked for; zero: never answered
-	answer  Answer
-	trouble string // why the last question has no answer
+	addr        string
+	known       time.Time // last listed by a lookup, answered, or asked this node
+	told        time.Time // last named by another node
+	asked       time.Time // when answer was asked for; zero: never answered
+	answer      Answer
+	lastFailure string // why the last question has no answer
 }
 
 // Core is what a node knows about its contact points.
 type Core struct {
-	cfg     Config
-	points  []point   // in the order of their addresses
-	looked  time.Time // end of the last successful lookup; zero: none
-	trouble string    // why the last lookup failed
-	changed time.Time // when a contact point was added, or another node answered at one
-	acted   time.Time // when this node last tried to join or form a cluster
+	cfg         Config
+	points      []point   // in the order of their addresses
+	looked      time.Time // end of the last successful lookup; zero: none
+	lastFailure string    // why the last lookup failed
+	changed     time.Time // when a contact point was added, or another node answered at one
+	acted       time.Time // when this node last tried to join or form a cluster
 }
 
 // New returns the core of a node that has found nothing yet.
@@ -57,14 +57,14 @@ func New(cfg Config) *Core { return &Core{cfg: cfg} }
 
 // Listed records the result of a lookup.
 func (c *Core) Listed(now time.Time, addrs []string) {
-	c.looked, c.trouble = now, ""
+	c.looked, c.lastFailure = now, ""
 	for _, a := range addrs {
 		c.at(now, a).known = now
 	}
 }
 
 // NotListed records that a lookup has failed.
-func (c *Core) NotListed(why string) { c.trouble = why }
+func (c *Core) NotListed(why string) { c.lastFailure = why }
 
 // AskedBy records a question from the node with the contact point from.
 func (c *Core) AskedBy(now time.Time, from string) { c.at(now, from).known = now }
@@ -75,7 +75,7 @@ func (c *Core) Answered(now, asked time.Time, addr string, a Answer) {
 	if p.answer.Node != a.Node || p.answer.Cluster != a.Cluster {
 		c.changed = now
 	}
-	p.known, p.asked, p.answer, p.trouble = now, asked, a, ""
+	p.known, p.asked, p.answer, p.lastFailure = now, asked, a, ""
 	if a.Cluster != c.cfg.Cluster {
 		return
 	}
@@ -87,7 +87,7 @@ func (c *Core) Answered(now, asked time.Time, addr string, a Answer) {
 // Silent records that a contact point hasn't answered.
 func (c *Core) Silent(addr, why string) {
 	if i, ok := c.find(addr); ok {
-		c.points[i].trouble = why
+		c.points[i].lastFailure = why
 	}
 }
 
@@ -106,7 +106,7 @@ func (c *Core) Points(now time.Time) []string {
 func (c *Core) Known(now time.Time) []string {
 	var all []string
 	for _, p := range c.points {
-		if now.Sub(p.known) <= c.cfg.Margin && !c.foreign(p) {
+		if now.Sub(p.known) <= c.cfg.Margin && !c.otherCluster(p) {
 			all = append(all, p.addr)
 		}
 	}
@@ -140,8 +140,10 @@ func (c *Core) find(addr string) (int, bool) {
 	return slices.BinarySearchFunc(c.points, addr, func(p point, addr string) int { return membership.CompareAddr(p.addr, addr) })
 }
 
-// foreign reports whether a node of another cluster answers at p.
-func (c *Core) foreign(p point) bool { return !p.asked.IsZero() && p.answer.Cluster != c.cfg.Cluster }
+// otherCluster reports whether a node of another cluster answers at p.
+func (c *Core) otherCluster(p point) bool {
+	return !p.asked.IsZero() && p.answer.Cluster != c.cfg.Cluster
+}
 
 // forget removes the contact points without a sign of life for the stable margin. While
 // lookups fail, it removes none: this node may be the one that is cut off.

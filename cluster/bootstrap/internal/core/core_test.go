@@ -39,12 +39,12 @@ func TestDecisions(t *testing.T) {
 		}
 		return cfg
 	}
-	foreign := idle(0)
-	foreign.Cluster = "bank"
+	otherCluster := idle(0)
+	otherCluster.Cluster = "bank"
 	joinOnly := idle(0)
 	joinOnly.JoinOnly = true
-	twin := idle(1)
-	twin.Node.UID = 99
+	addressConflict := idle(1)
+	addressConflict.Node.UID = 99
 	otherTwin := idle(0)
 	otherTwin.Node.UID = 99
 
@@ -84,8 +84,8 @@ func TestDecisions(t *testing.T) {
 		{name: "a cluster, but lookups fail", cfg: config(nil), listed: []string{}, answers: map[string]core.Answer{point(2): member(2, "n2:1")}, action: core.Join, seeds: []string{"n2:1"}},
 		{name: "a cluster that remembers this address", answers: map[string]core.Answer{point(2): member(2, "n1:1", "n2:1")}, action: core.Join, seeds: []string{"n2:1"}},
 		{name: "a cluster that is leaving", answers: map[string]core.Answer{point(1): idle(1), point(2): member(2)}, seconds: 60, why: "about to end"},
-		{name: "another cluster", answers: map[string]core.Answer{point(1): idle(1), point(0): foreign, point(2): idle(2)}, seconds: 6, action: core.Form},
-		{name: "another node has this address", answers: map[string]core.Answer{point(1): idle(1), point(2): twin}, seconds: 60, why: "same address"},
+		{name: "another cluster", answers: map[string]core.Answer{point(1): idle(1), point(0): otherCluster, point(2): idle(2)}, seconds: 6, action: core.Form},
+		{name: "another node has this address", answers: map[string]core.Answer{point(1): idle(1), point(2): addressConflict}, seconds: 60, why: "same address"},
 		{
 			name:    "two others share an address",
 			answers: map[string]core.Answer{point(1): idle(1), point(2): idle(0), point(3): otherTwin}, seconds: 6, action: core.Form,

@@ -31,8 +31,8 @@ const (
 	namedMax = 10 // how many contact points a text names
 )
 
-// survey is what the contact points have answered lately.
-type survey struct {
+// probeResults is what the contact points have answered lately.
+type probeResults struct {
 	nodes      []membership.Node // that answered, without duplicates, lowest first
 	candidates []membership.Node // those that may form a cluster
 	seeds      []string
@@ -40,12 +40,12 @@ type survey struct {
 	silent     []string
 }
 
-func (c *Core) survey(now time.Time) survey {
-	var s survey
+func (c *Core) probeResults(now time.Time) probeResults {
+	var s probeResults
 	for _, p := range c.points {
 		a := p.answer
 		switch {
-		case c.foreign(p):
+		case c.otherCluster(p):
 			continue
 		case p.asked.IsZero() || now.Sub(p.asked) > c.cfg.Fresh:
 			s.silent = append(s.silent, p.addr)
@@ -100,17 +100,17 @@ func (c *Core) joinable(seeds []string) []string {
 // outcome, for two margins at most.
 func (c *Core) Decide(now time.Time) Decision {
 	c.forget(now)
-	s := c.survey(now)
+	s := c.probeResults(now)
 	var d Decision
-	switch twin := c.twin(s.nodes); {
-	case twin != "":
-		d.Why = twin
+	switch addressConflict := c.addressConflict(s.nodes); {
+	case addressConflict != "":
+		d.Why = addressConflict
 	case !c.acted.IsZero() && now.Sub(c.acted) < 2*c.cfg.Margin:
 		d.Why = "it is joining a cluster"
 	case len(s.seeds) > 0:
 		d.Action, d.Seeds = Join, s.seeds
 	default:
-		if d.Why = c.obstacle(now, s); d.Why == "" {
+		if d.Why = c.whyNotForm(now, s); d.Why == "" {
 			d.Action = Form
 		}
 	}
@@ -120,13 +120,13 @@ func (c *Core) Decide(now time.Time) Decision {
 	return d
 }
 
-// obstacle returns why this node doesn't form a cluster, or "" if it should.
-func (c *Core) obstacle(now time.Time, s survey) string {
+// whyNotForm returns why this node doesn't form a cluster, or "" if it should.
+func (c *Core) whyNotForm(now time.Time, s probeResults) string {
 	switch {
 	case s.ending != "":
 		return "the cluster of " + s.ending + " is about to end and lets nobody in"
-	case !c.lookedUp(now) && c.trouble != "":
-		return "the lookup of contact points fails: " + c.trouble
+	case !c.lookedUp(now) && c.lastFailure != "":
+		return "the lookup of contact points fails: " + c.lastFailure
 	case !c.lookedUp(now):
 		return "the lookup of contact points hasn't ended"
 	case c.cfg.JoinOnly:
@@ -147,9 +147,9 @@ func (c *Core) obstacle(now time.Time, s survey) string {
 	return ""
 }
 
-// twin returns what is wrong if another node has the address of this one. If both joined,
+// addressConflict returns what is wrong if another node has the address of this one. If both joined,
 // each would replace the other.
-func (c *Core) twin(nodes []membership.Node) string {
+func (c *Core) addressConflict(nodes []membership.Node) string {
 	for _, n := range nodes {
 		if n.Addr == c.cfg.Self.Addr && n != c.cfg.Self {
 			return fmt.Sprintf("node %v has the same address as this one, %v: give each its own with Advertise", n, c.cfg.Self)
@@ -164,11 +164,11 @@ func (c *Core) Seen() string {
 	for _, p := range c.points {
 		text := p.addr
 		switch {
-		case p.trouble != "":
-			text += " (" + p.trouble + ")"
+		case p.lastFailure != "":
+			text += " (" + p.lastFailure + ")"
 		case p.asked.IsZero():
 			text += " (no answer yet)"
-		case c.foreign(p):
+		case c.otherCluster(p):
 			text += " (belongs to cluster " + p.answer.Cluster + ")"
 		case p.answer.Member:
 			text += " (in a cluster)"
