@@ -158,6 +158,7 @@ func (t *schemaType) fieldChanges(was *schemaType, note func(field string, break
 		switch {
 		case !had:
 			note(name, positional, "new, %s: zero in older messages", after.Kind)
+		case !has && !positional && was.isEmptyStruct(before): // held no data; schemas used to list markers
 		case !has:
 			note(name, positional, "gone: its values (%s) are ignored", before.Kind)
 		case before.Kind != after.Kind:
@@ -166,6 +167,12 @@ func (t *schemaType) fieldChanges(was *schemaType, note func(field string, break
 			note(name, false, "optional %v, was %v", after.Optional, before.Optional)
 		}
 	}
+}
+
+// isEmptyStruct reports whether f is a struct without fields.
+func (t *schemaType) isEmptyStruct(f Field) bool {
+	inside := func(o Field) bool { return strings.HasPrefix(o.Name, f.Name+".") }
+	return f.Kind == "struct" && !slices.ContainsFunc(t.fields, inside)
 }
 
 func byName(fields []Field) map[string]Field {

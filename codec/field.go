@@ -18,6 +18,9 @@ type field struct {
 	omitEmpty   bool
 	intern      bool // has the tag option intern, which only the legacy dialect applies
 	pointers    bool // the path contains embedded pointers, which may be nil
+	// marker is an embedded struct without fields, such as actor.Returns. It has a position in an
+	// array, but isn't written to a map. Decoders accept it in both.
+	marker bool
 }
 
 // fieldsOf lists the encoded fields of a struct, including those of embedded structs. It
@@ -39,6 +42,7 @@ func fieldsOf(typ reflect.Type, path string) (list []field, asArray bool, err er
 		if c.asArray && list[i].pointers {
 			return nil, false, fmt.Errorf("%s travels as an array and embeds a pointer, which may be nil; embed the struct itself", path)
 		}
+		list[i].marker = list[i].marker && !c.asArray
 		list[i].head = appendString(nil, list[i].name)
 	}
 	return list, c.asArray, nil
@@ -182,13 +186,15 @@ func (c *fieldCollector) embedded(t *tagged, f field, around []reflect.Type) ([]
 		return nil, nil
 	}
 	if inner != nil && !t.has("noinline") && !slices.Contains(around, inner) {
-		if list, ok, err := c.inlined(inner, around); err != nil || ok {
+		list, ok, err := c.inlined(inner, around)
+		f.marker = !pointer && t.name == "" && inner.Size() == 0
+		if err != nil || ok {
 			for i := range list {
 				list[i].index = slices.Concat(f.index, list[i].index)
 				list[i].goName = t.Name + "." + list[i].goName
 				list[i].pointers = list[i].pointers || pointer
 				if list[i].pointers {
-					list[i].omitEmpty = false // at least one field must be sent to show that the pointer isn't nil
+					list[i].omitEmpty, list[i].marker = false, false // at least one field must be sent to show that the pointer isn't nil
 				}
 			}
 			return list, err

@@ -231,6 +231,9 @@ func (pl *planner) buildStruct(p *plan, path string) error {
 		}
 		s.fields = append(s.fields, &packField{f, detectingInterned(f, to)})
 		s.sparse = s.sparse || f.omitEmpty || f.pointers
+		if !f.marker {
+			s.written = append(s.written, s.fields[len(s.fields)-1])
+		}
 	}
 	for _, f := range s.fields {
 		s.byName[f.name] = f
@@ -253,6 +256,7 @@ func (pl *planner) buildStruct(p *plan, path string) error {
 type packStruct struct {
 	typ     reflect.Type
 	fields  []*packField
+	written []*packField // to a map: all but the markers
 	byName  map[string]*packField
 	asArray bool
 	sparse  bool // fields may be omitted
@@ -297,10 +301,10 @@ func (f *packField) leftOut(v reflect.Value) bool {
 }
 
 func (s *packStruct) pack(w *packWriter, v reflect.Value) error {
-	n := len(s.fields)
+	n := len(s.written)
 	if s.sparse {
 		n = 0
-		for _, f := range s.fields {
+		for _, f := range s.written {
 			if !f.leftOut(v) {
 				n++
 			}
@@ -310,7 +314,7 @@ func (s *packStruct) pack(w *packWriter, v reflect.Value) error {
 		return err
 	}
 	w.buf = appendMapLen(w.buf, n)
-	for _, f := range s.fields {
+	for _, f := range s.written {
 		if s.sparse && f.leftOut(v) {
 			continue
 		}

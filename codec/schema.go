@@ -191,6 +191,9 @@ func (d *description) packed(prefix string, typ reflect.Type) {
 		list, asArray = layout.list, layout.asArray
 	}
 	for i, f := range list {
+		if f.marker {
+			continue
+		}
 		name := f.name
 		if asArray {
 			name = fmt.Sprintf("%d:%s", i, name)
