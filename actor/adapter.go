@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"context"
 	"reflect"
 	"sync/atomic"
 )
@@ -75,7 +74,7 @@ func (m *adapted) due(c *cell, env envelope) (envelope, bool) {
 	msg, ok := m.by.convert(m.msg)
 	env.msg = msg
 	if !ok {
-		c.ctx.msg, c.ctx.from = m.msg, env.from
+		c.msg, c.from = m.msg, env.from
 		c.sys.unhandled(&c.ctx)
 	}
 	return env, ok
@@ -97,8 +96,5 @@ func (x *extras) release(s *System) {
 	}
 	if x.life != nil {
 		x.life.Stop()
-	}
-	if x.done != nil {
-		x.done.End(context.Canceled)
 	}
 }

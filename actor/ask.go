@@ -23,11 +23,13 @@ func (Returns[R]) returns(R) {}
 // timeout if ctx has no deadline. Inside Receive it blocks the actor, but no other actor;
 // [AskThen], [Go] and [Context.Tell] don't block.
 //
-// The deadline travels with the request. A local actor that handles the request finds it
-// in [Context.Deadline], and it also limits the asks that this actor sends.
+// The deadline travels with the request, also to other nodes. The actor that handles the
+// request finds it in [Context.Deadline], and it also limits the asks that this actor sends.
 //
 // Errors:
-//   - [ErrTimeout], which is also context.DeadlineExceeded: no answer came in time
+//   - [ErrTimeout], which is also context.DeadlineExceeded: no answer came in time. The error
+//     also says if there is no connection to the actor's node, or the actor waits for a restart
+//   - [ErrStopped]: the system ended before the answer came
 //   - [ErrDeadLetter]: the request could not be delivered
 //   - [*ReplyTypeError]: the answer has another type
 //   - [ErrCallCycle]: the actors that have to answer are waiting for this one
@@ -82,7 +84,7 @@ func ask[R any](ctx context.Context, to *process, msg any) (R, error) {
 func answer[R any](to *process, msg, v any, err error) (R, error) {
 	var none R
 	if err != nil {
-		return none, fmt.Errorf("ask %v for %s: %w", PID{p: to}, typeName(msg), err)
+		return none, fmt.Errorf("ask %v for %s: %w", PID{p: to}, typeName(msg), explained(to, err))
 	}
 	if f, ok := v.(Failure); ok {
 		return none, fmt.Errorf("ask %v: %w", PID{p: to}, f.cause())
@@ -97,46 +99,60 @@ func answer[R any](to *process, msg, v any, err error) (R, error) {
 // reply is the ref behind an ask. It takes one answer.
 type reply struct {
 	process
-	gate     Latch
-	decided  atomic.Bool
-	value    any
-	err      error
-	deadline time.Time
-	asked    *process      // where the request went
-	temp     atomic.Uint64 // its name, once another node knows it
+	askScope
+	gate    Latch
+	outcome any           // the answer, or a noReply
+	asked   *process      // where the request went
+	temp    atomic.Uint64 // its name, once another node knows it
 
 	prev, next *reply // guarded by the system's askLimits
 }
 
+// noReply is the outcome of an ask that has failed.
+type noReply struct{ err error }
+
+// result returns the outcome once the gate is open.
+func (r *reply) result() (any, error) {
+	if failed, ok := r.outcome.(noReply); ok {
+		return nil, failed.err
+	}
+	return r.outcome, nil
+}
+
 // newReply returns a ref for an answer from to, which has to come within wait.
 func (s *System) newReply(to *process, wait time.Duration) *reply {
-	r := &reply{deadline: s.clock.Now().Add(wait), asked: to}
-	r.process = process{sys: s, t: r}
+	r := &reply{asked: to}
+	r.process, r.deadline = process{sys: s, t: r}, s.clock.Now().Add(wait)
 	return r
 }
 
-// expire ends the ask after wait, unless the returned timer is stopped first.
-func (r *reply) expire(wait time.Duration) Timer {
-	if _, real := r.sys.clock.(realClock); real && wait == r.sys.askTimeout {
-		r.sys.askLimits.add(r)
-		return r
+// expire ends the ask after wait or at the end of the system, unless the result is stopped first.
+// ctxExpires says that the asker's context ends at the same deadline by the machine's clock.
+func (r *reply) expire(wait time.Duration, ctxExpires bool) askExpiry {
+	_, real := r.sys.clock.(realClock)
+	e := askExpiry{reply: r, shared: real && wait == r.sys.askTimeout}
+	if !r.sys.askLimits.add(r, e.shared) {
+		r.decide(nil, errSystemEnded)
+	} else if !e.shared && !(real && ctxExpires) {
+		e.timer = r.sys.clock.AfterFunc(wait, func() { r.timeout(wait) })
 	}
-	return r.sys.clock.AfterFunc(wait, func() { r.timeout(wait) })
+	return e
 }
 
 func (r *reply) timeout(wait time.Duration) {
 	r.decide(nil, timedOut(wait))
 }
 
-// Stop cancels the deadline of the ask; see expire.
-func (r *reply) Stop() bool { return r.sys.askLimits.remove(r) }
-
 func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) {
 	if own, inTurn := ctx.(*Context); inTurn {
 		own.onTurn()
 		return own.cell.ask(to, msg)
 	}
-	wait, err := s.askWait(ctx)
+	if ctx.Err() != nil {
+		return nil, givenUp(ctx, 0)
+	}
+	deadline, limited := ctx.Deadline()
+	wait, err := s.waitUntil(deadline, limited)
 	if err != nil {
 		return nil, err
 	}
@@ -145,13 +161,14 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 	if err := to.t.deliver(envelope{msg: msg, from: &r.process}); err != nil {
 		r.decide(nil, err)
 	}
-	defer r.expire(wait).Stop()
-	if ctx.Done() != nil {
+	ends := ctx.Done() != nil
+	defer r.expire(wait, limited && ends).stop()
+	if ends {
 		stop := ending.AfterFunc(ctx, func() { r.decide(nil, givenUp(ctx, wait)) })
 		defer stop()
 	}
 	s.exec.Wait(&r.gate)
-	return r.value, r.err
+	return r.result()
 }
 
 // ask blocks the turn until the answer comes. The actor can't stop in the meantime, so
@@ -178,12 +195,12 @@ func (c *cell) ask(to *process, msg any) (any, error) {
 	} else {
 		c.ctx.send(PID{p: to}, msg, &r.process)
 	}
-	defer r.expire(wait).Stop()
-	if c.worker != nil && !r.decided.Load() {
+	defer r.expire(wait, false).stop()
+	if c.worker != nil && !r.gate.won.Load() {
 		c.worker.blocking()
 	}
 	c.sys.exec.Wait(&r.gate)
-	return r.value, r.err
+	return r.result()
 }
 
 // CallCycle is published when an [Ask] fails with [ErrCallCycle], because actors would wait for
@@ -245,13 +262,14 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 		return
 	}
 	r := c.sys.newReply(to, wait)
-	k := &continuation{incarnation: c.incarnation, detached: c.detached, msg: ctx.carry(ctx.msg), from: ctx.from, span: c.span()}
+	k := &continuation{incarnation: c.incarnation, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
 	request, answered := c.sys.traceAsk(ctx, to, msg)
-	timer := r.expire(wait)
+	expiry := r.expire(wait, false)
 	r.gate.Notify(func() {
-		timer.Stop()
+		expiry.stop()
 		c.sys.temps.remove(r)
-		v, err := answer[R](to, msg, r.value, r.err)
+		value, err := r.result()
+		v, err := answer[R](to, msg, value, err)
 		k.fn = func() { then(v, err) }
 		if answered != nil {
 			answered(err)
@@ -263,11 +281,18 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 
 // askWait returns the longest time that an ask with ctx may wait.
 func (s *System) askWait(ctx context.Context) (time.Duration, error) {
+	if own, inTurn := ctx.(*Context); inTurn && !own.cell.mailbox.isClosed() {
+		return s.waitUntil(own.cell.askDeadline()) // own may have been kept from another turn
+	}
 	if err := ctx.Err(); err != nil {
 		return 0, givenUp(ctx, 0)
 	}
-	deadline, ok := ctx.Deadline()
-	if !ok {
+	return s.waitUntil(ctx.Deadline())
+}
+
+// waitUntil returns the time until the deadline, or the ask timeout if there is none.
+func (s *System) waitUntil(deadline time.Time, limited bool) (time.Duration, error) {
+	if !limited {
 		return s.askTimeout, nil
 	}
 	wait := deadline.Sub(s.clock.Now())
@@ -280,13 +305,15 @@ func (s *System) askWait(ctx context.Context) (time.Duration, error) {
 // decide records the first outcome and wakes the asker. It reports false if there was one
 // already.
 func (r *reply) decide(value any, err error) bool {
-	if !r.decided.CompareAndSwap(false, true) {
+	if !r.gate.won.CompareAndSwap(false, true) {
 		return false
 	}
 	if _, late := err.(*timeoutError); late {
 		r.sys.counters.askTimeouts.Add(1)
 	}
-	r.value, r.err = value, err
+	if r.outcome = value; err != nil {
+		r.outcome = noReply{err}
+	}
 	r.gate.Open()
 	return true
 }

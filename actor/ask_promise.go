@@ -12,15 +12,15 @@ type Promise struct{ reply *reply }
 // block.
 func (s *System) Promise(within time.Duration, then func(answer any, err error)) Promise {
 	r := s.newReply(nil, within)
-	timer := r.expire(within)
+	expiry := r.expire(within, false)
 	r.gate.Notify(func() {
-		timer.Stop()
+		expiry.stop()
 		s.temps.remove(r)
-		if f, failed := r.value.(Failure); failed {
-			then(nil, f.cause())
-			return
+		value, err := r.result()
+		if f, failed := value.(Failure); failed {
+			value, err = nil, f.cause()
 		}
-		then(r.value, r.err)
+		s.contain("the function of a Promise", func() { then(value, err) })
 	})
 	return Promise{r}
 }
@@ -32,12 +32,10 @@ func (p Promise) PID() PID { return PID{p: &p.reply.process} }
 func (p Promise) Fail(err error) { p.reply.decide(nil, err) }
 
 // AskDeadline returns the time at which an asker gives up. It returns false if the ref isn't that
-// of an [Ask] in this system.
+// of an [Ask], or if the ask is on another node and no request has brought its deadline.
 func AskDeadline(asker PID) (time.Time, bool) {
-	if asker.p != nil {
-		if r, ok := asker.p.t.(*reply); ok {
-			return r.deadline, true
-		}
+	if a := askScopeOf(asker.p); a != nil {
+		return a.deadline, true
 	}
 	return time.Time{}, false
 }

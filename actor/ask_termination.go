@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strconv"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor/internal/ending"
 )
 
 // GracefulStop sends an actor a [PoisonPill], so that it stops after the messages that
@@ -50,6 +52,7 @@ func awaitEnd(ctx context.Context, who Addressable, request func(who, from *proc
 	request(p, &w.process)
 	timer := s.clock.AfterFunc(wait, func() { w.over.Open() })
 	defer timer.Stop()
+	defer ending.AfterFunc(s.life, func() { w.over.Open() })()
 	s.waitIn(ctx, &w.over, func() { w.over.Open() })
 	if w.ended.Load() {
 		return nil
@@ -58,10 +61,15 @@ func awaitEnd(ctx context.Context, who Addressable, request func(who, from *proc
 	if refused := w.refused.Load(); refused != nil {
 		return fmt.Errorf("await end of %v: %w", PID{p: p}, *refused)
 	}
-	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("await end of %v: %w", PID{p: p}, givenUp(ctx, wait))
+	switch {
+	case s.life.Err() != nil:
+		err = errSystemEnded
+	case ctx.Err() != nil:
+		err = givenUp(ctx, wait)
+	default:
+		err = timedOut(wait)
 	}
-	return fmt.Errorf("await end of %v: %w", PID{p: p}, timedOut(wait))
+	return fmt.Errorf("await end of %v: %w", PID{p: p}, explained(p, err))
 }
 
 // isOrIsBelow reports whether the cell is p or a descendant of p.

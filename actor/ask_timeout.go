@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"time"
-
-	"github.com/troupe-go/troupe/actor/internal/ending"
 )
 
 // timeoutError is the error of every wait that timed out, whether the clock or the
@@ -54,7 +52,7 @@ func timedOut(after time.Duration) error { return &timeoutError{after: after} }
 // givenUp returns the error of a wait that ctx ended: a timeout if a deadline was the
 // reason, otherwise the cause of ctx. after is the longest that the wait could take.
 func givenUp(ctx context.Context, after time.Duration) error {
-	cause := ending.Cause(ctx)
+	cause := context.Cause(ctx)
 	switch {
 	case errors.Is(cause, ErrTimeout):
 		return cause

@@ -6,8 +6,6 @@ import (
 	"reflect"
 	"strconv"
 	"sync/atomic"
-
-	"github.com/troupe-go/troupe/actor/internal/ending"
 )
 
 // phase is the state of a cell. The transitions:
@@ -63,36 +61,38 @@ type cell struct {
 	facts       facts
 	parentWatch parentWatch // whether the parent watches the actor
 	actor       Actor
-	ctx         Context
+	msg         any      // the message being handled
+	from        *process // its sender
+	ctx         Context  // for hooks, and for messages without a deadline or a span
 	x           *extras
-	become      func(*Context) // replaces actor.Receive, if set
-	history     *history       // earlier failures, for the parent; owned by the parent's turn
-	prev, next  *cell          // siblings, oldest first; guarded by the parent's family
+	history     *history // earlier failures, for the parent; owned by the parent's turn
+	prev, next  *cell    // siblings, oldest first; guarded by the parent's family
 }
 
 // extras are the fields that most actors never need.
 type extras struct {
 	receive   []func(*Context) // stack of behaviours; the last one is become
+	become    func(*Context)   // replaces actor.Receive, if set
 	log       *actorLog
-	done      *ending.Context
 	watching  map[*process]*watching
-	watchers  []watcher
+	watchers  watcherSet
 	stash     []envelope
 	timers    timers
-	ticking   bool // the message being handled came from a timer
-	aside     bool // the message being handled is in the stash
+	origin    origin     // of the message being handled; nil: a sender
+	stashedAt stashPlace // of the message being handled
+	round     uint32     // of the last restart that the actor's group has ordered
 	idle      idle
 	work      workContext
 	postponed []*continuation
 	adapters  map[reflect.Type]*adapter
-	unhandled *waitingSignal       // signals left over from a turn whose goroutine ended
-	failure   error                // the error of the running handler
-	cause     error                // why the actor is suspended, or has ended
-	life      Timer                // stops the actor at the end of its Lifetime
-	lane      *lane                // set when the cell is created
-	trace     Trace                // of the message being handled
-	span      atomic.Pointer[Span] // the same for the tracer; other goroutines may ask for its values
-	turnOn    atomic.Uint64        // the goroutine that runs the turn, if the cell is guarded; 0: none
+	unhandled *waitingSignal // signals left over from a turn whose goroutine ended
+	failure   error          // the error of the running handler
+	cause     error          // why the actor is suspended, or has ended
+	life      Timer          // stops the actor at the end of its Lifetime
+	lane      *lane          // set when the cell is created
+	trace     Trace          // of the message being handled
+	span      *activeSpan    // the same for the tracer
+	turnOn    atomic.Uint64  // the goroutine that runs the turn, if the cell is guarded; 0: none
 }
 
 func (c *cell) extras() *extras {
@@ -151,9 +151,9 @@ func (c *cell) past() history {
 
 // behaviours replaces the stack of behaviours.
 func (c *cell) behaviours(stack []func(*Context)) {
-	c.x.receive, c.become = stack, nil
+	c.x.receive, c.x.become = stack, nil
 	if n := len(stack); n > 0 {
-		c.become = c.around(stack[n-1])
+		c.x.become = c.around(stack[n-1])
 	}
 }
 
@@ -206,10 +206,13 @@ func (c *cell) handle(s signal) {
 	case signalTerminated:
 		c.watchedGone(s.from)
 	case signalFailed:
-		c.childFailed(s.from, s.err)
+		c.childFailed(s.from, s.err, s.round)
 	case signalChildGone:
 		c.childGone(s.from)
 	case signalRestart:
+		if s.round != 0 {
+			c.extras().round = s.round
+		}
 		c.beginRestart(s.err)
 	case signalResume:
 		c.resume()
@@ -264,6 +267,9 @@ func checkActor(a Actor) error {
 
 // begun completes a start, which failed if err isn't nil.
 func (c *cell) begun(err error) {
+	if c.x != nil {
+		c.x.endMessage()
+	}
 	if err != nil {
 		c.actor = nil // it never started, so it gets no PostStop
 		c.failed(&StartError{Path: c.path(), Err: err})
@@ -276,8 +282,9 @@ func (c *cell) begun(err error) {
 func (c *cell) goesOn() {
 	c.phase = running
 	c.facts.goOn()
-	if c.x != nil {
+	if c.x != nil && c.x.cause != nil {
 		c.x.cause = nil
+		c.sys.suspended.remove(c)
 	}
 }
 
@@ -285,19 +292,23 @@ func (c *cell) goesOn() {
 func (c *cell) failed(err error) {
 	c.takeFailure()
 	c.unfollow(err)
+	c.withdrawStashed(err)
 	if c.phase == stopping || c.phase == stopped || c.phase == failed {
 		return
 	}
 	c.phase = failed
 	c.extras().cause = err
+	if err != nil { // Abort may have been given none
+		c.sys.suspended.add(c, err)
+	}
 	c.facts.halt()
 	if err != errEnded {
 		c.sys.failures.Add(1)
 	}
-	c.sys.logFailure(c, err)
+	c.sys.contain("logging a failure", func() { c.sys.logFailure(c, err) }) // the methods of err are user code
 	c.sys.act(Activity{Kind: ActivityFailed, Actor: PID{p: &c.process}, Own: c.actor == nil, Err: err})
 	c.tellChildren(signal{kind: signalSuspend})
-	c.parent.signal(signal{kind: signalFailed, from: &c.process, err: err})
+	c.parent.signal(signal{kind: signalFailed, from: &c.process, err: err, round: c.x.round})
 }
 
 func (c *cell) resume() {
@@ -361,16 +372,17 @@ func beforeRestart(old any, ctx *Context, cause error) {
 func (c *cell) giveUp() {
 	c.incarnation++
 	c.awaiting = 0
-	c.actor, c.become = nil, nil
+	c.actor = nil
 	if c.x == nil {
 		return
 	}
-	c.x.receive = nil
+	c.x.receive, c.x.become = nil, nil
+	c.x.endMessage()
 	c.x.timers.cancelAll()
 	c.x.idle.cancel()
 	c.x.work.cancel()
 	for _, k := range c.x.postponed {
-		k.span.end(ErrStopped)
+		k.abandon()
 	}
 	c.x.postponed = nil
 }
@@ -436,7 +448,11 @@ func (c *cell) ended(err error) {
 	}
 	if c.x != nil {
 		c.x.release(c.sys)
+		if c.x.cause != nil {
+			c.sys.suspended.remove(c)
+		}
 	}
+	c.endContexts()
 	late := c.signals.close()
 	c.leaveFamily() // before the parent receives Terminated: then the name is free
 	c.tellWatchers()
@@ -446,21 +462,12 @@ func (c *cell) ended(err error) {
 	answerAllDead(late)
 }
 
-// takeStash empties the stash and returns its messages.
-func (c *cell) takeStash() (all []envelope) {
-	if c.x != nil && len(c.x.stash) > 0 {
-		all, c.x.stash = c.x.stash, nil
-		c.sys.counters.stashed.Add(-int64(len(all)))
-	}
-	return all
-}
-
 // leftovers closes the mailbox and returns the user messages that the actor has not
 // handled: the stash and the rest of the queue.
 func (c *cell) leftovers() []envelope {
 	var rest []envelope
 	for _, env := range c.takeStash() {
-		if _, tick := env.msg.(*stashedTick); !tick {
+		if _, own := env.msg.(*stashedOwn); !own {
 			rest = append(rest, env)
 		}
 	}
@@ -471,7 +478,7 @@ func (c *cell) leftovers() []envelope {
 			}
 		}
 		switch untraced(env.msg).(type) {
-		case *timer, *terminatedNote, *idleTick, *stashedTick, PoisonPill, Kill:
+		case *timer, *terminatedNote, *idleTick, *stashedOwn, PoisonPill, Kill:
 		default:
 			rest = append(rest, env)
 		}

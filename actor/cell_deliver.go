@@ -113,7 +113,7 @@ func answerDead(s signal) {
 	case signalInspect:
 		s.then.msg.(*inspection).over.Open()
 	case signalContinue:
-		s.then.span.end(ErrStopped)
+		s.then.abandon()
 	}
 }
 

@@ -24,7 +24,9 @@ const (
 // messages.
 type signal struct {
 	kind signalKind
-	from *process
+	// round is the number of a group's restart: the one to carry out, or the last one before a failure.
+	round uint32
+	from  *process
 	// as is the ref that the watcher used for the watched actor. Terminated has to
 	// contain the same one.
 	as   *process
@@ -41,8 +43,11 @@ type continuation struct {
 	fn          func()
 	msg         any
 	from        *process
-	span        *Span
+	span        *activeSpan
 }
+
+// abandon ends the span of a continuation that never runs.
+func (k *continuation) abandon() { k.span.end(ErrStopped) }
 
 // signals is the queue of a cell's signals, for many senders and one consumer. It is a
 // stack with the newest signal on top. The consumer takes all of it at once.

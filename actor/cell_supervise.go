@@ -1,24 +1,28 @@
 package actor
 
-import "fmt"
+import (
+	"fmt"
+	"sync"
+	"time"
+)
 
 // childFailed calls Supervise.Decide for a failed child and carries out its decision. It
 // does so even if the child has stopped itself in the meantime, so that the user learns
-// why it ended.
-func (c *cell) childFailed(p *process, err error) {
+// why it ended. round is the last restart of its group that the child had seen.
+func (c *cell) childFailed(p *process, err error, round uint32) {
 	child, ok := p.t.(*cell)
 	if !ok || child.parent != c || c.phase == stopping || c.phase == stopped {
 		return
 	}
 	s := child.spec.supervise
 	if s.Decide == nil {
-		c.supervise(child, s, err)
+		c.supervise(child, s, err, round)
 		return
 	}
 	verdict := Stop
 	defer func() { // even if Decide ends the goroutine
 		s.Decide = func(error) Directive { return verdict }
-		c.supervise(child, s, err)
+		c.supervise(child, s, err, round)
 	}()
 	d, broken := contained(func() (Directive, error) { return s.Decide(err), nil })
 	if broken != nil {
@@ -33,13 +37,25 @@ func (c *cell) childFailed(p *process, err error) {
 }
 
 // supervise decides what happens to a failed child, and carries it out.
-func (c *cell) supervise(child *cell, s Supervise, err error) {
-	directive, delay, h := decide(s, child.past(), c.sys.clock.Now(), err, c.sys.random)
+func (c *cell) supervise(child *cell, s Supervise, err error, round uint32) {
+	g, h := child.allForOneGroup(), child.past()
+	if g != nil {
+		if s.directive(err) == Restart && g.covers(child, round) {
+			return
+		}
+		h = g.history
+	}
+	directive, delay, h := decide(s, h, c.sys.clock.Now(), err, c.sys.random)
+	if g != nil {
+		if g.history, h = h, (history{}); directive == Stop {
+			g.history = history{} // later members start afresh
+		}
+	}
 	if directive == Stop || directive == Escalate {
 		h.cause = err
 	}
 	child.history = &h
-	c.sys.logDecision(child, err, directive, delay)
+	c.sys.contain("logging a decision", func() { c.sys.logDecision(child, err, directive, delay) }) // the methods of err are user code
 	switch directive {
 	case Escalate:
 		child.signal(signal{kind: signalStop})
@@ -51,31 +67,84 @@ func (c *cell) supervise(child *cell, s Supervise, err error) {
 	case Resume:
 		child.signal(signal{kind: signalResume})
 	case Stop:
-		c.eachAffected(child, func(m *cell) { m.signal(signal{kind: signalStop}) })
+		affected := []*cell{child}
+		if g != nil {
+			affected = g.members()
+		}
+		for _, m := range affected {
+			m.signal(signal{kind: signalStop})
+		}
 	case Restart:
-		restart := func() {
-			c.eachAffected(child, func(m *cell) { m.signal(signal{kind: signalRestart, err: err}) })
+		switch restart := (signal{kind: signalRestart, err: err}); {
+		case g != nil:
+			g.restartAfter(delay, err)
+		case delay > 0:
+			c.sys.clock.AfterFunc(delay, func() { child.signal(restart) })
+		default:
+			child.signal(restart)
 		}
-		if delay <= 0 {
-			restart()
-			return
-		}
-		c.sys.clock.AfterFunc(delay, restart)
 	}
 }
 
-// eachAffected calls f for the failed child, or for all of its group if that is
-// AllForOne.
-func (c *cell) eachAffected(child *cell, f func(*cell)) {
-	g := child.spec.group
-	if g == nil || !g.supervise.allForOne() {
-		f(child)
+// group is a set of children that are supervised together. With AllForOne it restarts in rounds,
+// and each round deals with all failures that happened before it.
+type group struct {
+	cell      *cell
+	supervise Supervise
+	history   history // of the whole group; owned by the parent's turn
+
+	mu      sync.Mutex // guards the rest: the timer of a backoff doesn't wait for the parent's turn
+	pending bool       // a restart waits for its backoff
+	round   uint32     // restarts so far
+	newest  uint64     // the highest id among the members of the last round
+}
+
+// allForOneGroup returns the group that fails together with the cell, or nil.
+func (c *cell) allForOneGroup() *group {
+	if g := c.spec.group; g != nil && g.supervise.allForOne() {
+		return g
+	}
+	return nil
+}
+
+// members returns the children of the group, oldest first.
+func (g *group) members() (all []*cell) {
+	for _, m := range g.cell.children().all() {
+		if m.spec.group == g {
+			all = append(all, m)
+		}
+	}
+	return all
+}
+
+// covers reports whether a restart is under way that deals with the failure of a member. round is
+// the last one that the member had seen when it failed.
+func (g *group) covers(member *cell, round uint32) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.pending || round != g.round && member.id <= g.newest
+}
+
+// restartAfter begins the next round after the delay.
+func (g *group) restartAfter(delay time.Duration, cause error) {
+	if delay <= 0 {
+		g.restart(cause)
 		return
 	}
-	for _, m := range c.children().all() {
-		if m.spec.group == g {
-			f(m)
-		}
+	g.mu.Lock()
+	g.pending = true
+	g.mu.Unlock()
+	g.cell.sys.clock.AfterFunc(delay, func() { g.restart(cause) })
+}
+
+func (g *group) restart(cause error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.pending = false
+	g.round++
+	for _, m := range g.members() {
+		g.newest = m.id
+		m.signal(signal{kind: signalRestart, err: cause, round: g.round})
 	}
 }
 

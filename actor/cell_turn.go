@@ -103,8 +103,9 @@ func (c *cell) batch(budget int) (handled int) {
 				c.x.timers.rearm()
 			}
 			c.failed(err)
+			c.extras().endMessage()
 		}
-		c.ctx.msg, c.ctx.from = c.arrive(nil), nil
+		c.msg, c.from = c.arrive(nil), nil
 		c.handled += uint32(handled)
 	}()
 	for handled < budget && c.receptive() && !c.signals.waiting() {
@@ -151,25 +152,30 @@ func (c *cell) one(env envelope) {
 		c.one(env)
 		return
 	}
-	c.ctx.msg, c.ctx.from = env.msg, env.from
-	if c.x != nil && c.x.trace != "" {
-		c.follow()
+	c.msg, c.from = env.msg, env.from
+	ctx := &c.ctx
+	if a := askScopeOf(env.from); a != nil {
+		ctx = c.contextOf(a)
 	}
-	c.behave()
+	if c.x != nil && c.x.trace != "" {
+		ctx = c.follow(ctx)
+	}
+	c.behave(ctx)
 	c.detached = false
 	if c.x != nil {
 		c.unfollow(nil)
 		c.x.idle.touch(c, env.msg)
 		c.x.timers.rearm()
+		c.x.endMessage()
 	}
 }
 
 // behave handles the current message with the current behaviour.
-func (c *cell) behave() {
-	if c.become != nil {
-		c.become(&c.ctx)
+func (c *cell) behave(ctx *Context) {
+	if c.x != nil && c.x.become != nil {
+		c.x.become(ctx)
 	} else {
-		c.actor.Receive(&c.ctx)
+		c.actor.Receive(ctx)
 	}
 	if c.failing() {
 		c.failed(c.x.failure)
@@ -190,14 +196,14 @@ func (c *cell) takeFailure() (err error) {
 // unwrap turns an entry of the mailbox into the message that the actor handles. It
 // returns false if the entry is obsolete, such as the tick of a cancelled timer.
 func (c *cell) unwrap(env envelope) (envelope, bool) {
-	c.x.ticking, c.x.aside = false, false
+	c.x.endMessage()
 	env.msg = c.arrive(env.msg)
 	switch m := env.msg.(type) {
 	case *timer:
 		c.mailbox.ownGone()
 		return c.unwrapOwn(m.tick(c))
-	case *stashedTick:
-		return c.unwrapOwn(m.tick(c))
+	case *stashedOwn:
+		return c.unwrapOwn(m.due(c, env.from))
 	case *idleTick:
 		c.mailbox.ownGone()
 		return c.unwrapOwn(m.tick(c))

@@ -1,39 +1,39 @@
 package actor
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
-	"github.com/troupe-go/troupe/actor/internal/ending"
 )
 
-// Context is an actor's view of itself and its surroundings. Each actor has one, which is
-// valid only on the actor's own turn: don't keep it or pass it to another goroutine. For
-// work on another goroutine, use [Go], which provides a context for it.
+// Context is an actor's view of itself and its surroundings. It is valid only on the actor's
+// own turn: don't keep it or pass it to another goroutine. For work on another goroutine, use
+// [Go], which provides a context for it.
 //
-// A Context is a context.Context that is done when the actor stops.
+// A Context is also a context.Context. It is done when the actor has stopped or, if it came with
+// the request of an ask, when the asker's deadline has passed. The methods of that interface are
+// safe on every goroutine and keep referring to the same message, so a derived context may
+// outlive the turn.
 type Context struct {
-	cell *cell
-	msg  any
-	from *process
+	cell  *cell
+	scope atomic.Pointer[scope] // nil in the cell's own Context until it is needed
 }
 
 // Message returns the message being handled.
 func (c *Context) Message() any {
 	c.onTurn()
-	return c.msg
+	return c.cell.msg
 }
 
 // Sender returns the sender of the message being handled: the actor that used
 // [Context.Tell], or the asker. It is the zero PID if there is none.
 func (c *Context) Sender() PID {
 	c.onTurn()
-	return PID{p: c.from}
+	return PID{p: c.cell.from}
 }
 
 // Self returns the actor's own ref.
@@ -75,10 +75,10 @@ func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
 }
 
 // Reply sends msg to the sender of the message being handled.
-func (c *Context) Reply(msg any) { c.send(PID{p: c.from}, msg, &c.cell.process) }
+func (c *Context) Reply(msg any) { c.send(PID{p: c.cell.from}, msg, &c.cell.process) }
 
 // Forward passes on the message being handled, with its original sender.
-func (c *Context) Forward(to Addressable) { c.send(to, c.msg, c.from) }
+func (c *Context) Forward(to Addressable) { c.send(to, c.cell.msg, c.cell.from) }
 
 // send checks the turn for its callers, so that the compiler can inline them.
 func (c *Context) send(to Addressable, msg any, from *process) {
@@ -116,7 +116,7 @@ func Reply[R any](ctx *Context, _ Request[R], r R) { ctx.Reply(r) }
 // as an [Unhandled] event. For a [Terminated] the actor fails with [ErrDeathPact] instead.
 func (c *Context) Unhandled() {
 	c.onTurn()
-	if t, ok := c.msg.(Terminated); ok {
+	if t, ok := c.cell.msg.(Terminated); ok {
 		c.Fail(&DeathPactError{Ref: t.Ref})
 		return
 	}
@@ -148,17 +148,12 @@ func (c *Context) Spawn(name string, factory func() Actor, opts ...SpawnOption) 
 }
 
 // Group returns a spawner for children that are supervised together, as s says. With
-// AllForOne, a failure of one child restarts or stops all of them. A [Supervise] among the
-// options of a single child is an error.
+// AllForOne, a failure of one child restarts or stops all of them; the group then has one
+// backoff and one count of restarts, and failures that one restart covers count once. A
+// [Supervise] among the options of a single child is an error.
 func (c *Context) Group(s Supervise) Spawner {
 	c.onTurn()
 	return &group{cell: c.cell, supervise: s}
-}
-
-// group is a set of children that are supervised together.
-type group struct {
-	cell      *cell
-	supervise Supervise
 }
 
 // System returns the system of the group's parent.
@@ -221,7 +216,7 @@ func (c *Context) WatchWith(who Addressable, msg any) {
 	c.cell.watch(who.PID().p, msg)
 }
 
-// Unwatch ends a watch. No Terminated comes after it.
+// Unwatch ends a watch. No Terminated comes after it, not even from the stash.
 func (c *Context) Unwatch(who Addressable) {
 	c.onTurn()
 	c.cell.unwatch(who.PID().p)
@@ -260,130 +255,6 @@ func (c *Context) Unbecome() {
 		x.receive[n] = nil
 		c.cell.behaviours(x.receive[:n])
 	}
-}
-
-// Stash puts the message being handled aside until [Context.UnstashAll]. If the stash
-// already holds [StashMax] messages, it returns [ErrStashFull] and the message becomes a
-// dead letter. If the message is already in the stash, it returns [ErrStashed] and does
-// nothing.
-func (c *Context) Stash() error {
-	c.onTurn()
-	x := c.cell.extras()
-	if x.aside {
-		return ErrStashed
-	}
-	env := envelope{msg: c.carry(c.msg), from: c.from}
-	full := len(x.stash) >= c.cell.spec.stashMax
-	if c.cell.sys.observer != nil && (full || !x.ticking) {
-		c.cell.sys.act(Activity{Kind: ActivityStashed, Actor: c.Self(), Other: PID{p: env.from}, Message: c.msg})
-	}
-	if full {
-		c.cell.drop(env, DropStashFull)
-		return ErrStashFull
-	}
-	if x.ticking {
-		env.msg = &stashedTick{incarnation: c.cell.incarnation, msg: c.msg, trace: x.trace}
-	}
-	x.stash, x.aside = append(x.stash, env), true
-	c.cell.sys.counters.stashed.Add(1)
-	return nil
-}
-
-// Unstash moves the n oldest messages of the stash to the front of the mailbox, in the
-// order in which they were stashed.
-func (c *Context) Unstash(n int) {
-	c.onTurn()
-	if x := c.cell.x; x != nil && n > 0 && len(x.stash) > 0 {
-		n = min(n, len(x.stash))
-		c.cell.mailbox.prepend(slices.Clone(x.stash[:n]))
-		x.stash = slices.Delete(x.stash, 0, n)
-		c.cell.sys.counters.stashed.Add(-int64(n))
-	}
-}
-
-// StashFull reports whether the stash has no room for another message.
-func (c *Context) StashFull() bool { return c.Stashed() >= c.cell.spec.stashMax }
-
-// UnstashAll moves all messages of the stash to the front of the mailbox, in the order in
-// which they were stashed. A restart does the same.
-func (c *Context) UnstashAll() {
-	c.onTurn()
-	if all := c.cell.takeStash(); len(all) > 0 {
-		c.cell.mailbox.prepend(all)
-	}
-}
-
-// Stashed returns the number of messages in the stash.
-func (c *Context) Stashed() int {
-	c.onTurn()
-	if c.cell.x == nil {
-		return 0
-	}
-	return len(c.cell.x.stash)
-}
-
-// StashedMessages yields the messages in the stash, oldest first. Don't stash or unstash
-// during the iteration.
-func (c *Context) StashedMessages() iter.Seq[any] {
-	return func(yield func(any) bool) {
-		if c.cell.x == nil {
-			return
-		}
-		for _, env := range c.cell.x.stash {
-			if !yield(unstashed(env.msg)) {
-				return
-			}
-		}
-	}
-}
-
-// DiscardStash empties the stash. Its messages become dead letters with the reason
-// [DropDiscarded]; ticks of timers just disappear.
-func (c *Context) DiscardStash() {
-	c.onTurn()
-	for _, env := range c.cell.takeStash() {
-		if _, tick := env.msg.(*stashedTick); !tick {
-			c.cell.drop(env, DropDiscarded)
-		}
-	}
-}
-
-// Detach removes the asker's deadline for the rest of the current message. The actor's
-// asks then wait as long as asks without a deadline, even in functions passed to
-// [AskThen] and [Go]. Use it for work that has to be done even if the asker has given up,
-// such as undoing half of an operation.
-func (c *Context) Detach() {
-	c.onTurn()
-	c.cell.detached = true
-}
-
-// Deadline returns the time at which the asker of the message being handled gives up. It
-// returns false if no asker in this system is waiting, and after [Context.Detach].
-func (c *Context) Deadline() (time.Time, bool) {
-	if c.cell.detached {
-		return time.Time{}, false
-	}
-	return AskDeadline(PID{p: c.from})
-}
-
-// Done returns a channel that is closed when the actor has stopped.
-func (c *Context) Done() <-chan struct{} {
-	x := c.cell.extras()
-	if x.done == nil {
-		x.done = ending.New()
-		if c.cell.phase == stopped {
-			x.done.End(context.Canceled)
-		}
-	}
-	return x.done.Done()
-}
-
-// Err returns context.Canceled when the actor has stopped.
-func (c *Context) Err() error {
-	if c.cell.phase == stopped {
-		return context.Canceled
-	}
-	return nil
 }
 
 // spawnChild is spawn on the cell's own turn.

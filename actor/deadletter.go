@@ -201,11 +201,11 @@ func ofMessages(msg any) bool {
 
 func (s *System) unhandled(c *Context) {
 	s.counters.unhandled.Add(1)
-	s.act(Activity{Kind: ActivityUnhandled, Actor: c.Self(), Other: c.Sender(), Message: c.msg})
+	s.act(Activity{Kind: ActivityUnhandled, Actor: c.Self(), Other: c.Sender(), Message: c.cell.msg})
 	if ok, unlogged := s.floods.take(c.cell.culprit(floodOfUnhandled), s.clock.Now()); ok {
-		s.Log().Debug().Str("actor", c.cell.path()).Str("type", typeName(c.msg)).Func(unlogged).Msg("unhandled message")
+		s.Log().Debug().Str("actor", c.cell.path()).Str("type", typeName(c.cell.msg)).Func(unlogged).Msg("unhandled message")
 	}
-	if !ofMessages(c.msg) {
-		s.Publish(Unhandled{Message: c.msg, From: c.Sender(), To: c.Self()})
+	if !ofMessages(c.cell.msg) {
+		s.Publish(Unhandled{Message: c.cell.msg, From: c.Sender(), To: c.Self()})
 	}
 }

@@ -96,7 +96,16 @@ func (e *eventStream) send(sub *subscription, ev any) {
 		e.forget(sub.who)
 		return
 	}
+	if v, ok := sub.who.t.(*virtualTarget); ok {
+		e.sendVirtual(v, ev)
+		return
+	}
 	_ = sub.who.t.deliver(envelope{msg: ev}) // a drop has been counted
+}
+
+// sendVirtual calls a Handler, which is user code and would run on the publisher's goroutine.
+func (e *eventStream) sendVirtual(v *virtualTarget, ev any) {
+	e.sys.isolate("Handler.Deliver", func() { _ = v.deliver(envelope{msg: ev}) })
 }
 
 // matching returns the lists of subscriptions that match a type. It returns the first one

@@ -3,9 +3,9 @@ package actor
 import "time"
 
 // Observer sees what a system does. Test kits and tracers use one. Each of its functions
-// may be nil. They are called where things happen, on the turn of an actor or on the
-// goroutine of a sender, and many at once. So they must be quick and safe for concurrent
-// use, and must not block.
+// may be nil. They are called when things happen, while an actor or a sender waits for them,
+// and many at once. So they must be quick and safe for concurrent use, and must not block. A
+// panic in Send counts as its error; one in the other functions is logged.
 //
 // Observer is for Troupe's own packages. It keeps working, but programs don't need it.
 type Observer struct {
@@ -97,14 +97,26 @@ type Activity struct {
 // act calls the observer, if there is one. On hot paths, callers check for an observer
 // first, because building an Activity takes time.
 func (s *System) act(a Activity) {
-	if s.observer == nil {
+	if s.observer != nil {
+		s.showActivity(a)
+	}
+}
+
+func (s *System) showActivity(a Activity) {
+	if a.Kind == ActivityHandled { // for every message, and where the actor's supervisor takes over
+		s.contain("Observer.Activity", func() { s.callObserver(&a) })
 		return
 	}
+	later := a // only this copy is allocated
+	s.isolate("Observer.Activity", func() { s.callObserver(&later) })
+}
+
+func (s *System) callObserver(a *Activity) {
 	if s.observer.Activity != nil {
-		s.observer.Activity(a)
+		s.observer.Activity(*a)
 	}
 	if s.observer.Act != nil {
-		s.observer.Act(a)
+		s.observer.Act(*a)
 	}
 }
 
@@ -119,7 +131,7 @@ func (s *System) observe(to *process, env envelope) (envelope, error) {
 		_, sending.Ask = env.from.t.(*reply)
 	}
 	_, sending.Answer = to.t.(*reply)
-	msg, err := s.observer.Send(sending)
+	msg, err := contained(func() (any, error) { return s.observer.Send(sending) })
 	if err != nil {
 		return env, err
 	}
@@ -139,7 +151,9 @@ func (c *cell) observeBirth(child *cell) {
 	}
 	child.extras() // with extras, each message passes unwrap, which informs the observer
 	if o.Spawn != nil {
-		child.spec.factory = o.Spawn(PID{p: &c.process}, PID{p: &child.process}, child.spec.supervise, child.spec.factory)
+		c.sys.isolate("Observer.Spawn", func() {
+			child.spec.factory = o.Spawn(PID{p: &c.process}, PID{p: &child.process}, child.spec.supervise, child.spec.factory)
+		})
 	}
 }
 
@@ -154,11 +168,16 @@ func (c *cell) observeHandling(env envelope, own bool) {
 
 // drop makes a message to the cell a dead letter.
 func (c *cell) drop(env envelope, reason DropReason) {
-	self := PID{p: &c.process}
 	var cause error
 	if reason == DropStopped && c.mailbox.isClosed() && c.x != nil {
 		cause = c.x.cause
 	}
+	c.dropBecause(env, reason, cause)
+}
+
+// dropBecause is drop with a cause for the asker. The cause may be nil.
+func (c *cell) dropBecause(env envelope, reason DropReason, cause error) {
+	self := PID{p: &c.process}
 	c.sys.dropBecause(self, env.msg, PID{p: env.from}, reason, cause)
 	if c.sys.observer != nil {
 		_, msg := plain(self, env.msg)

@@ -158,7 +158,7 @@ func (q *inspection) run(c *cell) {
 	}
 	if x := c.x; x != nil {
 		got.Stashed, got.Timers = len(x.stash), len(x.timers.live)
-		got.Watchers = len(x.watchers)
+		got.Watchers = x.watchers.len()
 		got.Behaviours = len(x.receive)
 	}
 	got.Watching = c.watches()

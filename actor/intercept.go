@@ -37,13 +37,18 @@ func (c *cell) around(receive func(*Context)) func(*Context) {
 	if len(layers) == 0 {
 		return receive
 	}
+	current := &c.ctx // of the message being handled
 	next := func(msg any) {
-		c.ctx.msg = msg
-		receive(&c.ctx)
+		c.msg = msg
+		receive(current)
 	}
 	for i := len(layers) - 1; i >= 0; i-- {
 		layer, inner := layers[i], next
-		next = func(msg any) { layer(&c.ctx, msg, inner) }
+		next = func(msg any) { layer(current, msg, inner) }
 	}
-	return func(ctx *Context) { next(ctx.msg) }
+	return func(ctx *Context) {
+		current = ctx
+		next(c.msg)
+		current = &c.ctx // doesn't keep an ask alive
+	}
 }

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/rs/zerolog"
 )
@@ -72,13 +74,67 @@ func jsonLogger(name string, clock Clock) zerolog.Logger {
 func console(out *os.File, colour bool) zerolog.ConsoleWriter {
 	return zerolog.ConsoleWriter{
 		Out: out, TimeFormat: "15:04:05.000", NoColor: !colour, FieldsExclude: []string{stackField}, FormatExtra: writeStack,
+		FormatPrepare: escapeFields,
 	}
+}
+
+// escapeFields escapes the control characters that the console writer would print as they are, so
+// that the text of a user can't forge a line or control the terminal. The writer quotes the values
+// of ordinary fields itself.
+func escapeFields(fields map[string]any) error {
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		value := fields[name]
+		switch text, isText := value.(string); {
+		case !isText:
+			value = escapeNested(value)
+		case name == zerolog.MessageFieldName, name == zerolog.LevelFieldName, name == zerolog.TimestampFieldName, name == zerolog.CallerFieldName:
+			value = escapeControls(text)
+		}
+		delete(fields, name)
+		fields[escapeControls(name)] = value
+	}
+	return nil
+}
+
+// escapeNested is escapeFields for the value of a field that is printed as JSON.
+func escapeNested(value any) any {
+	switch value.(type) {
+	case []any, map[string]any:
+		if b, err := json.Marshal(value); err == nil && strings.ContainsFunc(string(b), isControl) {
+			return string(b) // the writer quotes it
+		}
+	}
+	return value
+}
+
+// isControl reports whether r is a control character, separates lines, or changes the direction of
+// text.
+func isControl(r rune) bool {
+	return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp, unicode.Bidi_Control)
+}
+
+// escapeControls replaces control characters by their escape sequences in Go.
+func escapeControls(text string) string {
+	if !strings.ContainsFunc(text, isControl) {
+		return text
+	}
+	var b strings.Builder
+	for _, r := range text {
+		if isControl(r) {
+			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
+		} else {
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
 }
 
 func writeStack(fields map[string]any, line *bytes.Buffer) error {
 	stack, _ := fields[stackField].(string)
 	for text := range strings.Lines(stack) {
-		line.WriteString("\n    " + strings.TrimRight(text, "\n"))
+		text = strings.TrimRight(text, "\n")
+		rest := strings.TrimLeft(text, "\t")
+		line.WriteString("\n    " + text[:len(text)-len(rest)] + escapeControls(rest))
 	}
 	return nil
 }
@@ -118,8 +174,9 @@ func (w slogWriter) WriteLevel(level zerolog.Level, line []byte) (n int, err err
 	if err := readLine(line, &record); err != nil {
 		return 0, err
 	}
-	_, err = contained(func() (struct{}, error) { return struct{}{}, w.handler.Handle(ctx, record) })
-	return len(line), err
+	var refused error
+	err = isolated(func() { refused = w.handler.Handle(ctx, record) })
+	return len(line), cmp.Or(err, refused)
 }
 
 func slogLevel(level zerolog.Level) slog.Level {

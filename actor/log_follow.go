@@ -44,7 +44,7 @@ type follower struct {
 // FollowLog calls f with every line of at least a level that the system's log writes from now on,
 // until stop is called. [System.SetLogLevel] decides which lines are written at all.
 //
-// f runs on the goroutines that log, also several at a time, and delays them. So it must be quick,
+// The goroutines that log wait for f, also several at a time. So it must be quick,
 // and must not log. While nobody follows a level, its lines are only counted.
 func (s *System) FollowLog(from zerolog.Level, f func(LogLine)) (stop func()) {
 	l, one := &s.logging.followers, &follower{from, f}
@@ -89,7 +89,7 @@ func (t *tap) Run(e *zerolog.Event, level zerolog.Level, message string) {
 	line := LogLine{t.clock.Now(), level, message, fieldsOf(e)}
 	for _, one := range now.all {
 		if level >= one.from {
-			_, _ = contained(func() (struct{}, error) { one.f(line); return struct{}{}, nil }) // a failure would be logged, and so fail again
+			_ = isolated(func() { one.f(line) }) // a failure would be logged, and so fail again
 		}
 	}
 }

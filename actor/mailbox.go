@@ -307,9 +307,9 @@ func (m *mailbox) pushSpecial(env envelope) error {
 		}
 		return m.pushOwn(env)
 	}
-	priority := m.special.rank(env.msg)
+	priority, size := m.special.rank(env.msg), m.special.size(env.msg)
 	m.mu.Lock()
-	evicted, err := m.special.push(env, priority)
+	evicted, err := m.special.push(env, priority, size)
 	if err == nil && evicted == nil {
 		m.arrive(1)
 	}
@@ -427,8 +427,9 @@ func (m *mailbox) prepend(envs []envelope) {
 		m.first, m.hasFirst = envelope{}, false
 	}
 	if m.special != nil {
+		front := m.special.measured(envs)
 		m.mu.Lock()
-		m.special.prepend(envs)
+		m.special.prepend(front)
 		m.arrive(int32(len(envs)))
 		m.mu.Unlock()
 		return

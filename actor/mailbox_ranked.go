@@ -192,18 +192,29 @@ func (d *discipline) rank(msg any) (p int) {
 	return d.Priority(msg)
 }
 
+// size returns what a message costs of the budget, or 0 if there is none. It calls the user's
+// Sizer, and so runs without any lock held. If that panics, only the overhead counts.
+func (d *discipline) size(msg any) (n int64) {
+	if d.budget == nil {
+		return 0
+	}
+	defer func() {
+		if recover() != nil {
+			n = envelopeSize
+		}
+	}()
+	return sizeOf(msg)
+}
+
 // push adds a user message. evicted is the message that had to make room for it, if any.
-func (d *discipline) push(env envelope, priority int) (evicted *envelope, err error) {
+func (d *discipline) push(env envelope, priority int, size int64) (evicted *envelope, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
 		return nil, ErrStopped
 	}
-	size := int64(0)
-	if d.budget != nil {
-		if size = sizeOf(env.msg); !d.budget.take(size) {
-			return nil, errOverBudget
-		}
+	if d.budget != nil && !d.budget.take(size) {
+		return nil, errOverBudget
 	}
 	if d.Max > 0 && len(d.ranked)+len(d.front) >= d.Max {
 		if d.Overflow == DropOldest {
@@ -338,19 +349,24 @@ func (d *discipline) pop() (envelope, bool) {
 	return next, true
 }
 
+// measured returns unstashed messages with their sizes, for prepend.
+func (d *discipline) measured(envs []envelope) []ranked {
+	all := make([]ranked, len(envs))
+	for i, env := range envs {
+		all[i] = d.stamped(ranked{envelope: env, size: d.size(env.msg)})
+	}
+	return all
+}
+
 // prepend puts unstashed messages back in front. They count against the bound but are
 // never refused.
-func (d *discipline) prepend(envs []envelope) {
+func (d *discipline) prepend(front []ranked) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	front := make([]ranked, 0, len(envs)+len(d.front))
-	for _, env := range envs {
-		r := d.stamped(ranked{envelope: env})
-		if d.budget != nil {
-			r.size = sizeOf(env.msg)
+	if d.budget != nil {
+		for _, r := range front {
 			d.budget.used.Add(r.size)
 		}
-		front = append(front, r)
 	}
 	d.front = append(front, d.front...)
 }

@@ -5,6 +5,8 @@ import (
 	"runtime"
 	"runtime/debug"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/callback"
 )
 
 // errGoexit is the failure of a handler that called runtime.Goexit.
@@ -38,6 +40,20 @@ func contained[R any](f func() (R, error)) (r R, err error) {
 	r, err = f()
 	done = true
 	return r, err
+}
+
+// recovering is contained for a function without results.
+func recovering(f func()) error {
+	_, err := contained(func() (struct{}, error) { f(); return struct{}{}, nil })
+	return err
+}
+
+// isolated runs f on another goroutine and waits for it. It turns a panic or runtime.Goexit into
+// an error; a goroutine can't survive the latter.
+func isolated(f func()) error {
+	err := errGoexit
+	callback.Isolate(func() { err = recovering(f) })
+	return err
 }
 
 // panickedAt returns the place of the panic that the caller is recovering from: the

@@ -82,7 +82,7 @@ func TestDisciplineIsASortedList(t *testing.T) {
 			case n < 5:
 				order++
 				e := entry{priority: rnd.IntN(4), order: order, epoch: epoch}
-				evicted, err := d.push(envelope{msg: e}, d.rank(e))
+				evicted, err := d.push(envelope{msg: e}, d.rank(e), 0)
 				require.NoError(t, err)
 				if evicted != nil {
 					twin = slices.Delete(twin, slices.Index(twin, evicted.msg.(entry)), slices.Index(twin, evicted.msg.(entry))+1)

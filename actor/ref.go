@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Ref refers to an actor that takes messages of type M, on any node. It is one word long
@@ -142,7 +144,11 @@ func (d *deadTarget) deliver(env envelope) error {
 		tellAsker(PID{p: env.from}, env.msg, &DeadLetterError{Reason: DropStopped}) // nobody is there: that is the answer
 		return ErrStopped
 	}
-	d.sys.drop(PID{p: &d.process}, env.msg, PID{p: env.from}, DropStopped)
+	reason := DropStopped
+	if d.loc.ID != 0 && wire.IsAskPath(d.loc.Path) { // an answer from another node to an ask that has ended
+		reason = DropLateReply
+	}
+	d.sys.drop(PID{p: &d.process}, env.msg, PID{p: env.from}, reason)
 	return ErrStopped
 }
 

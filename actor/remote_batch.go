@@ -91,7 +91,13 @@ func (b *batch) deliverMany() {
 
 // deliverEach delivers messages one by one, to whatever the ref leads to by now.
 func (b *batch) deliverEach(envs []envelope) {
-	for _, env := range envs {
-		_ = b.to.t.deliver(env) // a drop has been counted
+	for len(envs) > 0 { // a Handler that panics loses one message, not the connection
+		b.to.sys.contain("Handler.Deliver", func() {
+			for len(envs) > 0 {
+				env := envs[0]
+				envs = envs[1:]
+				_ = b.to.t.deliver(env) // a drop has been counted
+			}
+		})
 	}
 }

@@ -1,6 +1,10 @@
 package actor
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+	"time"
+)
 
 // Link sends to one actor on another node. Package remote implements it. Its methods never
 // block and are safe for concurrent use.
@@ -46,11 +50,21 @@ func (s *System) Attach(addr string, link func(to Location) Link) (Port, error) 
 // an answer.
 func (p *Port) Arrived(to PID, msg any, t Trace) any {
 	if p.sys.tracer != nil && !to.IsZero() {
-		if next := p.sys.tracer.Deliver(t, to); next != "" {
-			t = next
-		}
+		p.sys.contain("Tracer.Deliver", func() { t = cmp.Or(p.sys.tracer.Deliver(t, to), t) })
 	}
 	return WithTrace(msg, t)
+}
+
+// SetAskTimeout records that an asker on another node waits for that much longer; see
+// [AskDeadline]. Only the first call for an ask counts. It does nothing for other refs.
+func (p *Port) SetAskTimeout(asker PID, remaining time.Duration) {
+	if asker.p == nil {
+		return
+	}
+	if t, ok := asker.p.t.(*remoteTarget); ok && t.ask != nil && !t.ask.claimed.Swap(true) {
+		t.ask.deadline = p.sys.clock.Now().Add(remaining)
+		t.ask.limited.Store(true)
+	}
 }
 
 // Deliver hands a user message from another node to the actor at path; id 0 means

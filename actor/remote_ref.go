@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -20,7 +21,34 @@ type remoteTarget struct {
 	process
 	loc  Location
 	link Link
-	ask  bool // it is an ask, not an actor
+	ask  *remoteAsk // nil: it is an actor
+}
+
+// remoteAsk is an ask on another node. Its deadline arrives with the request.
+type remoteAsk struct {
+	target           remoteTarget
+	claimed, limited atomic.Bool // one goroutine writes the deadline, and then publishes it
+	askScope
+}
+
+// known returns the scope if the deadline has arrived, and otherwise nil. a may be nil.
+func (a *remoteAsk) known() *askScope {
+	if a == nil || !a.limited.Load() {
+		return nil
+	}
+	return &a.askScope
+}
+
+func newRemoteTarget(s *System, loc Location, link Link) *remoteTarget {
+	var t *remoteTarget
+	if wire.IsAskPath(loc.Path) {
+		a := &remoteAsk{}
+		t, a.target.ask = &a.target, a
+	} else {
+		t = &remoteTarget{}
+	}
+	t.process, t.loc, t.link = process{sys: s, t: t}, loc, link
+	return t
 }
 
 func (t *remoteTarget) deliver(env envelope) error {
@@ -31,7 +59,7 @@ func (t *remoteTarget) deliver(env envelope) error {
 
 // outgoing returns the message to send, after the tracer has seen its trace.
 func (t *remoteTarget) outgoing(env envelope) any {
-	if t.sys.tracer == nil || t.ask {
+	if t.sys.tracer == nil || t.ask != nil {
 		return env.msg
 	}
 	m, ok := env.msg.(*traced)
@@ -43,7 +71,9 @@ func (t *remoteTarget) outgoing(env envelope) any {
 			return m
 		}
 	}
-	if next := t.sys.tracer.Send(Trace(m.Trace), PID{p: &t.process}); next != "" {
+	var next Trace
+	t.sys.contain("Tracer.Send", func() { next = t.sys.tracer.Send(Trace(m.Trace), PID{p: &t.process}) })
+	if next != "" {
 		return WithTrace(m.Msg, next)
 	}
 	return m
@@ -51,7 +81,7 @@ func (t *remoteTarget) outgoing(env envelope) any {
 
 // answer records that an ask is about to get its answer.
 func (t *remoteTarget) answer() {
-	if t.ask {
+	if t.ask != nil {
 		t.sys.remoteRefs.answered(&t.loc)
 	}
 }
@@ -179,9 +209,7 @@ func (s *System) RefOf(loc Location) PID {
 	case loc.Addr == s.Addr() && (loc.UID == s.uid || loc.UID == 0):
 	case loc.Addr != "" && wiring != nil:
 		return PID{p: s.remoteRefs.intern(loc, func() *process {
-			t := &remoteTarget{loc: loc, link: wiring.link(loc), ask: wire.IsAskPath(loc.Path)}
-			t.process = process{sys: s, t: t}
-			return &t.process
+			return &newRemoteTarget(s, loc, wiring.link(loc)).process
 		})}
 	case loc.Addr != "" && loc.Addr != s.Addr():
 		return PID{p: s.unreachable(loc, fmt.Errorf("%w: %v is on another node; see remote.Start", ErrNoRemoting, loc))}
@@ -238,7 +266,7 @@ func (s *System) unreachable(loc Location, err error) *process {
 	return &t.process
 }
 
-func (s *System) resolve(path string) (PID, bool) {
+func (s *System) resolve(path string) (pid PID, ok bool) {
 	s.resolversMu.Lock()
 	var found func(string) (PID, bool)
 	longest := -1
@@ -251,7 +279,8 @@ func (s *System) resolve(path string) (PID, bool) {
 	if found == nil {
 		return PID{}, false
 	}
-	return found(path)
+	s.contain("the function of System.Resolve", func() { pid, ok = found(path) })
+	return pid, ok
 }
 
 // local returns the actor of this system at path; id 0 means whichever incarnation has

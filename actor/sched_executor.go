@@ -1,6 +1,9 @@
 package actor
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // Task is something that an [Executor] runs: one turn of an actor.
 type Task interface {
@@ -29,6 +32,7 @@ type Executor interface {
 type Latch struct {
 	mu     sync.Mutex
 	open   bool
+	won    atomic.Bool // for owners at which goroutines race to store a result before they open it
 	done   chan struct{}
 	waiter chan struct{} // for one waiter that doesn't use done
 	notify []func()
@@ -52,10 +56,25 @@ func (g *Latch) Open() bool {
 	calls := g.notify
 	g.notify = nil
 	g.mu.Unlock()
-	for _, f := range calls {
-		f()
+	if len(calls) > 0 {
+		callAll(calls)
 	}
 	return true
+}
+
+// callAll calls the functions in order. If one panics or ends the goroutine, the others are still
+// called before that takes effect.
+func callAll(calls []func()) {
+	defer func() {
+		if len(calls) > 0 {
+			callAll(calls)
+		}
+	}()
+	for len(calls) > 0 {
+		f := calls[0]
+		calls = calls[1:]
+		f()
+	}
 }
 
 // wait blocks the goroutine until the latch is open. It takes its channel, which has room

@@ -61,7 +61,7 @@ type Supervise struct {
 	// Default false.
 	RestartOnStop bool
 	// AllForOne applies the directive for one failed member of a [Group] to all its
-	// members. It is valid only in [Context.Group].
+	// members, which share MaxRestarts and the Backoff. It is valid only in [Context.Group].
 	AllForOne bool
 
 	// Revive is the former name of RestartOnStop.

@@ -16,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/rs/zerolog"
 
+	"github.com/troupe-go/troupe/actor/internal/ending"
 	"github.com/troupe-go/troupe/codec"
 )
 
@@ -64,8 +65,10 @@ type System struct {
 	failures    atomic.Uint64
 	counters    counters
 	askLimits   askLimits
+	suspended   suspendedActors
 	shutdown    shutdown
 	gone        Latch
+	life        *ending.Context // ends after gone has opened
 	types       actorTypes
 	backlogs    backlogs
 }
@@ -99,7 +102,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		askTimeout: cfg.AskTimeout, stopTimeout: cfg.StopTimeout, turnMax: cfg.TurnMax,
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
-	s.shutdown.order, s.shutdown.cfg = order, cfg.Shutdown
+	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
 	if most := cfg.mailboxBytes(s.memory.Limit()); most > 0 {
 		s.budget = &budget{most: most}
 	}
@@ -334,8 +337,11 @@ func (s *System) Stopped() *Latch { return &s.gone }
 // terminated is called when the root has stopped.
 func (s *System) terminated() {
 	s.deadLetters.close()
-	s.askLimits.close()
-	s.gone.Open()
+	defer func() { // last: those who wait for gone may know a more precise cause
+		s.life.End(context.Canceled)
+		s.askLimits.close()
+	}()
+	s.contain("a function of Latch.Notify", func() { s.gone.Open() })
 }
 
 // alive returns the paths of up to most actors, parents before children.

@@ -32,12 +32,12 @@ func Extension[T any](s *System, create func(*System) (T, error)) (T, error) {
 	key := reflect.TypeFor[T]()
 	e, mine := s.extensions.entry(key)
 	if mine {
+		e.err = fmt.Errorf("extension %v: %w", key, errGoexit) // unless create returns
+		defer e.ready.Open()
 		v, err := contained(func() (T, error) { return create(s) })
-		if err != nil {
+		if e.value, e.err = v, nil; err != nil {
 			e.err = fmt.Errorf("extension %v: %w", key, err)
 		}
-		e.value = v
-		e.ready.Open()
 		return v, e.err
 	}
 	if !e.ready.IsOpen() {
@@ -54,7 +54,8 @@ func Extension[T any](s *System, create func(*System) (T, error)) (T, error) {
 	if e.err != nil {
 		return none, e.err
 	}
-	return e.value.(T), nil
+	v, _ := e.value.(T) // T may be an interface, and its value nil
+	return v, nil
 }
 
 // entry returns the entry for the key, and whether the caller has to create its value.

@@ -167,7 +167,7 @@ func (s *System) OnStop(p Phase, name string, task func(context.Context) error) 
 }
 
 // AddStopTask adds a task to a phase of the coordinated shutdown. The tasks of a phase
-// run concurrently. The task's context ends when the time of the phase is up. An error is
+// run concurrently. The deadline of the task's context is the end of the phase's time. An error is
 // logged, and the shutdown continues unless the phase is strict. To stop an actor in a
 // certain phase, call [GracefulStop] in the task.
 //
@@ -323,7 +323,7 @@ func (s *System) runPhase(p Phase) error {
 	}
 	r := &phaseRun{errs: make([]error, len(tasks))}
 	r.left.Store(int32(len(tasks)))
-	ctx := ending.New()
+	ctx := ending.WithDeadline(s.clock.Now().Add(cfg.timeout(p)))
 	defer ctx.End(context.Canceled)
 	limit := s.clock.AfterFunc(cfg.timeout(p), func() {
 		ctx.End(fmt.Errorf("phase %s: %w", p, timedOut(cfg.timeout(p))))
@@ -332,14 +332,17 @@ func (s *System) runPhase(p Phase) error {
 	defer limit.Stop()
 	for i, t := range tasks {
 		s.exec.Go(func() {
-			_, err := contained(func() (struct{}, error) { return struct{}{}, t.run(ctx) })
-			r.done(i, err)
-			if err != nil {
-				s.Log().Warn().Str("phase", string(p)).Str("task", t.name).Err(err).Msg("shutdown task failed")
-			}
-			if r.left.Add(-1) == 0 {
-				r.over.Open()
-			}
+			err := errGoexit
+			defer func() { // also runs if the task calls runtime.Goexit
+				r.done(i, err)
+				if err != nil {
+					s.Log().Warn().Str("phase", string(p)).Str("task", t.name).Err(err).Msg("shutdown task failed")
+				}
+				if r.left.Add(-1) == 0 {
+					r.over.Open()
+				}
+			}()
+			_, err = contained(func() (struct{}, error) { return struct{}{}, t.run(ctx) })
 		})
 	}
 	s.exec.Wait(&r.over)

@@ -83,6 +83,9 @@ func (c *Context) CancelKey(key any) bool {
 	if c.cell.x == nil {
 		return false
 	}
+	if t, ok := c.cell.x.origin.(*timer); ok && key != nil && t.key == key {
+		t.cancelled = true // the handler may still stash its tick
+	}
 	t := c.cell.x.timers.byKey[key]
 	return t != nil && TimerHandle{t}.Cancel()
 }
@@ -97,6 +100,9 @@ func (c *Context) HasTimer(key any) bool {
 func (c *Context) CancelTimers() {
 	c.onTurn()
 	if c.cell.x != nil {
+		if t, ok := c.cell.x.origin.(*timer); ok {
+			t.cancelled = true // the handler may still stash its tick
+		}
 		c.cell.x.timers.cancelAll()
 	}
 }
@@ -129,17 +135,23 @@ type timer struct {
 	every  time.Duration
 	due    time.Time // time of the next tick, at a fixed rate
 	call   Timer
-	voided bool
+	voided bool // no further tick is produced
+	// cancelled makes a tick in the stash obsolete.
+	cancelled bool
 }
 
 // TimerHandle cancels a timer of [Context.Schedule] and its short forms.
 type TimerHandle struct{ t *timer }
 
 // Cancel cancels the timer: its message is no longer received, even if it is already in
-// the mailbox. It reports whether the timer was still active. Call it only on the actor's
+// the mailbox or the stash. It reports whether the timer was still active. Call it only on the actor's
 // own turn. The zero handle cancels nothing.
 func (h TimerHandle) Cancel() bool {
-	if h.t == nil || h.t.voided {
+	if h.t == nil {
+		return false
+	}
+	if h.t.voided {
+		h.t.cancelled = true // the handler of its only tick may still stash that tick
 		return false
 	}
 	h.t.cell.x.timers.cancel(h.t)
@@ -166,10 +178,7 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	if s.FixedRate {
 		t.due = c.sys.clock.Now().Add(s.First)
 	}
-	ts.live[t] = struct{}{}
-	if s.Key != nil {
-		ts.byKey[s.Key] = t
-	}
+	ts.add(t)
 	t.arm(s.First)
 	if c.sys.observer != nil {
 		c.sys.act(Activity{Kind: ActivityTimerSet, Actor: PID{p: &c.process}, Message: msg, Schedule: s})
@@ -198,35 +207,39 @@ func (t *timer) tick(c *cell) (envelope, bool) {
 		t.due = t.due.Add(t.every)
 		t.arm(max(t.due.Sub(c.sys.clock.Now()), 0))
 	}
-	c.x.ticking, c.x.trace = true, t.trace
+	c.x.origin, c.x.trace = t, t.trace
 	return envelope{msg: t.msg, from: &c.process}, true
 }
 
-// stashedTick is a timer's message in the stash. It is dropped after a restart.
-type stashedTick struct {
-	incarnation uint32
-	msg         any
-	trace       Trace
+// restore implements origin. A single tick keeps its timer pending while it is in the stash.
+func (t *timer) restore(c *cell) {
+	switch ts := &c.x.timers; {
+	case t.every > 0 || t.cancelled || !t.voided:
+	case t.key != nil && ts.byKey[t.key] != nil:
+		t.cancelled = true // the handler has replaced it
+	default:
+		t.voided = false
+		ts.add(t)
+	}
 }
 
-// unstashed returns a message in the stash as the actor knows it.
-func unstashed(msg any) any {
-	msg = untraced(msg)
-	if s, tick := msg.(*stashedTick); tick {
-		return s.msg
+// consume implements origin.
+func (t *timer) consume(c *cell) bool {
+	if t.every <= 0 {
+		c.x.timers.forget(t)
 	}
-	return msg
+	return !t.cancelled
 }
 
-func (s *stashedTick) tick(c *cell) (envelope, bool) {
-	if s.incarnation != c.incarnation {
-		return envelope{}, false
+func (ts *timers) add(t *timer) {
+	ts.live[t] = struct{}{}
+	if t.key != nil {
+		ts.byKey[t.key] = t
 	}
-	c.x.ticking, c.x.trace = true, s.trace
-	return envelope{msg: s.msg, from: &c.process}, true
 }
 
 func (ts *timers) cancel(t *timer) {
+	t.cancelled = true
 	ts.forget(t)
 	if c := t.cell; c.sys.observer != nil {
 		s := Schedule{Key: t.key, Every: t.every, FixedRate: !t.due.IsZero()}

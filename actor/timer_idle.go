@@ -16,7 +16,7 @@ type Background interface{ BackgroundMessage() }
 // SetReceiveTimeout makes the actor receive a [ReceiveTimeout] each time that d has
 // passed since it last handled a message that isn't [Background]. The time starts now. A
 // restart turns the timeout off, and so does a d of zero or less; then a ReceiveTimeout
-// that is already in the mailbox isn't received any more.
+// that is already in the mailbox or the stash isn't received any more.
 func (c *Context) SetReceiveTimeout(d time.Duration) {
 	c.onTurn()
 	c.cell.setIdle(d)
@@ -31,7 +31,7 @@ type idle struct {
 	current *idleTick
 }
 
-// idleTick identifies the pending call, so that cancelled ones are ignored. It goes
+// idleTick identifies one call of SetReceiveTimeout, so that earlier ones are ignored. It goes
 // through the mailbox, so that messages that arrived before it count as activity.
 type idleTick struct{ _ byte }
 
@@ -44,13 +44,12 @@ func (c *cell) setIdle(d time.Duration) {
 	if d <= 0 {
 		return
 	}
-	i.after, i.last = d, c.sys.clock.Now()
+	i.after, i.last, i.current = d, c.sys.clock.Now(), &idleTick{}
 	i.arm(c, d)
 }
 
 func (i *idle) arm(c *cell, d time.Duration) {
-	tick := &idleTick{}
-	i.current = tick
+	tick := i.current
 	i.call = c.sys.clock.AfterFunc(d, func() {
 		c.deliverSelf(envelope{msg: tick, from: &c.process})
 	})
@@ -67,8 +66,15 @@ func (t *idleTick) tick(c *cell) (envelope, bool) {
 		return envelope{}, false
 	}
 	i.arm(c, i.after)
+	c.x.origin = t
 	return envelope{msg: ReceiveTimeout{After: i.after}, from: &c.process}, true
 }
+
+// restore implements origin. The timeout is still set.
+func (t *idleTick) restore(*cell) {}
+
+// consume implements origin.
+func (t *idleTick) consume(c *cell) bool { return c.x.idle.current == t }
 
 // touch records that msg was handled.
 func (i *idle) touch(c *cell, msg any) {

@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/troupe-go/troupe/actor/internal/ending"
@@ -8,7 +9,7 @@ import (
 
 // Tracer turns the traces of messages into the spans of a tracing library. Module
 // telemetry/otel has one for OpenTelemetry. Its methods are called by many goroutines at
-// once, and must be quick.
+// once, and must be quick. If one panics, the message goes on without a span.
 type Tracer interface {
 	// Handle is called on an actor's turn, before it handles a message with a [Trace]. of
 	// is the value of the actor, without wrappers. The result may be nil.
@@ -42,27 +43,38 @@ type Span struct {
 	End func(error)
 }
 
-// follow shows the tracer the message that is about to be handled, which has a trace.
-func (c *cell) follow() {
+// activeSpan is a Span that the runtime has to end.
+type activeSpan struct {
+	sys    *System
+	values context.Context // without the deadline and the cancellation of Span.Values
+	onEnd  func(error)
+}
+
+// follow shows the tracer the message that is about to be handled, which has a trace. It
+// returns the Context for the handler.
+func (c *cell) follow(ctx *Context) *Context {
 	if c.sys.tracer == nil || c.parent == c.sys.system || c.guards() {
-		return
+		return ctx
 	}
-	s := c.sys.tracer.Handle(&c.ctx, innermost(c.actor))
+	var s *Span
+	c.sys.contain("Tracer.Handle", func() { s = c.sys.tracer.Handle(ctx, innermost(c.actor)) })
 	if s == nil {
-		return
+		return ctx
 	}
 	if s.Trace != "" {
-		c.ctx.SetTrace(s.Trace)
+		ctx.SetTrace(s.Trace)
 	}
-	c.x.span.Store(s)
+	c.x.span = &activeSpan{sys: c.sys, values: context.WithoutCancel(cmp.Or(s.Values, context.Background())), onEnd: s.End}
+	deadline, _ := ctx.Deadline()
+	return c.newContext(deadline, c.x.span.values)
 }
 
 // span returns the span of the message being handled, or nil.
-func (c *cell) span() *Span {
+func (c *cell) span() *activeSpan {
 	if c.x == nil {
 		return nil
 	}
-	return c.x.span.Load()
+	return c.x.span
 }
 
 // unfollow ends the span of the current message, if there is one. err is the failure of
@@ -72,15 +84,19 @@ func (c *cell) unfollow(err error) {
 	if s == nil {
 		return
 	}
-	c.x.span.Store(nil)
+	c.x.span = nil
 	if err != nil || c.awaiting == 0 {
 		s.end(err)
 	}
 }
 
-func (s *Span) end(err error) {
-	if s != nil && s.End != nil {
-		s.End(err)
+func (s *activeSpan) end(err error) {
+	switch {
+	case s == nil || s.onEnd == nil:
+	case err == nil:
+		s.sys.contain("Span.End", func() { s.onEnd(nil) })
+	default: // in the middle of supervision or of a stop
+		s.sys.isolate("Span.End", func() { s.onEnd(err) })
 	}
 }
 
@@ -91,24 +107,16 @@ func (s *System) traceAsk(ctx context.Context, to *process, msg any) (any, func(
 		return msg, nil
 	}
 	plain, own := traceOf(msg)
-	t, answered := s.tracer.Ask(ctx, own, PID{p: to}, plain)
+	var t Trace
+	var answered func(error)
+	s.contain("Tracer.Ask", func() { t, answered = s.tracer.Ask(ctx, own, PID{p: to}, plain) })
 	if t != "" {
 		msg = WithTrace(plain, t)
 	}
-	return msg, answered
-}
-
-// Value returns what the system's [Tracer] provides for the message being handled, such
-// as the current span. So libraries that expect a span in a context find it here. Without
-// a tracer it returns nil.
-func (c *Context) Value(key any) any {
-	if c.cell.sys.tracer == nil {
-		return nil
+	if answered == nil {
+		return msg, nil
 	}
-	if s := c.cell.span(); s != nil {
-		return s.Values.Value(key)
-	}
-	return nil
+	return msg, func(err error) { s.contain("Tracer.Ask", func() { answered(err) }) }
 }
 
 // valued is the context of work that belongs to a span.

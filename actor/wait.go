@@ -9,27 +9,36 @@ import (
 // Wait blocks until l is open or ctx is done. In the latter case it returns the cause of
 // ctx, which is an [ErrTimeout] for a deadline. It waits through the system's executor,
 // so it may be called in a turn, in a shutdown task, in a function given to [Go], or
-// outside of the system.
+// outside of the system. It also works after the system has stopped, so a caller whose latch
+// depends on an actor has to open that latch when [System.Stopped] opens.
 func (s *System) Wait(ctx context.Context, l *Latch) error {
 	if l.IsOpen() {
 		return nil
 	}
-	if _, inTurn := ctx.(*Context); inTurn || ctx.Done() == nil {
+	_, inTurn := ctx.(*Context)
+	deadline, limited := ctx.Deadline()
+	if inTurn && !limited || !inTurn && ctx.Done() == nil {
 		s.waitIn(ctx, l, nil) // ctx can't end first
 		return nil
 	}
 	var woken Latch
 	l.Notify(func() { woken.Open() })
+	if inTurn {
+		defer s.clock.AfterFunc(max(deadline.Sub(s.clock.Now()), 0), func() { woken.Open() }).Stop()
+	}
 	s.waitIn(ctx, &woken, func() { woken.Open() })
 	if l.IsOpen() {
 		return nil
+	}
+	if inTurn {
+		return timedOut(0)
 	}
 	return givenUp(ctx, 0)
 }
 
 // waitIn waits for l. If ctx ends first, it calls giveUp, which must open l. In a turn,
-// ctx is the actor's own Context. It can't end during the turn, so there is nothing to
-// listen for.
+// ctx is the actor's own Context. Only its deadline can end it during the turn, and the
+// caller has a timer for that.
 func (s *System) waitIn(ctx context.Context, l *Latch, giveUp func()) {
 	if own, inTurn := ctx.(*Context); inTurn {
 		if w := own.cell.worker; w != nil && !l.IsOpen() {

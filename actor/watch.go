@@ -124,8 +124,25 @@ type watcher struct{ who, as *process }
 // terminatedNote stands for a Terminated in the watcher's mailbox, behind everything that
 // the watched actor had sent.
 type terminatedNote struct {
-	p     *process
-	entry *watching
+	p         *process
+	entry     *watching
+	unwatched bool // by the handler of the Terminated, which may still stash it
+}
+
+// restore implements origin. The watch goes on while its Terminated is in the stash.
+func (n *terminatedNote) restore(c *cell) {
+	if !n.unwatched && c.watchOf(n.p) == nil {
+		c.keepWatch(n.p, n.entry)
+	}
+}
+
+// consume implements origin: it ends the watch.
+func (n *terminatedNote) consume(c *cell) bool {
+	if c.x.watching[n.p] != n.entry {
+		return false
+	}
+	delete(c.x.watching, n.p)
+	return true
 }
 
 // watch starts watching p.
@@ -188,6 +205,11 @@ func (c *cell) keepWatch(p *process, w *watching) {
 
 // unwatch stops watching p, even if its Terminated is already in the mailbox.
 func (c *cell) unwatch(p *process) {
+	if c.x != nil {
+		if n, ok := c.x.origin.(*terminatedNote); ok && n.p == p {
+			n.unwatched = true
+		}
+	}
 	if p == nil || c.watchOf(p) == nil {
 		return
 	}
@@ -263,10 +285,10 @@ func (c *cell) watchedGone(p *process) {
 // terminatedDue is called when a terminatedNote reaches the head of the mailbox. It
 // returns the message for the actor, or false if the watch has ended since.
 func (c *cell) terminatedDue(n *terminatedNote) (envelope, bool) {
-	if c.x.watching[n.p] != n.entry {
+	if !n.consume(c) {
 		return envelope{}, false
 	}
-	delete(c.x.watching, n.p)
+	c.x.origin = n
 	if n.entry.message != nil {
 		return envelope{msg: n.entry.message, from: n.p}, true
 	}
@@ -282,18 +304,12 @@ func (c *cell) addWatcher(w watcher) {
 		w.who.t.signal(signal{kind: signalTerminated, from: w.as})
 		return
 	}
-	x := c.extras()
-	if !slices.Contains(x.watchers, w) {
-		x.watchers = append(x.watchers, w)
-	}
+	c.extras().watchers.add(w)
 }
 
 func (c *cell) removeWatcher(w watcher) {
-	if c.x == nil {
-		return
-	}
-	if i := slices.Index(c.x.watchers, w); i >= 0 {
-		c.x.watchers = slices.Delete(c.x.watchers, i, i+1)
+	if c.x != nil {
+		c.x.watchers.remove(w)
 	}
 }
 
@@ -304,9 +320,7 @@ func (c *cell) tellWatchers() {
 	if c.x == nil {
 		return
 	}
-	watchers := c.x.watchers
-	c.x.watchers = nil
-	for _, w := range watchers {
+	for _, w := range c.x.watchers.take() {
 		w.who.t.signal(signal{kind: signalTerminated, from: w.as})
 	}
 }

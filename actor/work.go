@@ -12,12 +12,12 @@ import (
 type workContext struct{ ctx *ending.Context }
 
 // get returns the context, with the values of the span if there is one.
-func (w *workContext) get(s *Span) context.Context {
+func (w *workContext) get(s *activeSpan) context.Context {
 	if w.ctx == nil {
 		w.ctx = ending.New()
 	}
 	if s != nil {
-		return valued{w.ctx, s.Values}
+		return valued{w.ctx, s.values}
 	}
 	return w.ctx
 }
@@ -69,7 +69,7 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	ctx.onTurn()
 	c := ctx.cell
 	workCtx := c.extras().work.get(c.span())
-	k := &continuation{incarnation: c.incarnation, await: await, detached: c.detached, msg: ctx.carry(ctx.msg), from: ctx.from, span: c.span()}
+	k := &continuation{incarnation: c.incarnation, await: await, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
 	if await {
 		c.awaiting++
 	}
@@ -96,7 +96,7 @@ func order[R any](ctx *Context, await bool, work func(context.Context) (R, error
 // resumed.
 func (c *cell) runContinuation(k *continuation) {
 	if k.incarnation != c.incarnation || c.phase == stopping || c.phase == stopped {
-		k.span.end(ErrStopped)
+		k.abandon()
 		return
 	}
 	if !c.active() {
@@ -106,18 +106,22 @@ func (c *cell) runContinuation(k *continuation) {
 	if k.await {
 		c.awaiting--
 	}
-	c.ctx.msg, c.ctx.from, c.detached = c.arrive(k.msg), k.from, k.detached
+	c.msg, c.from, c.detached = c.arrive(k.msg), k.from, k.detached
 	if c.x != nil {
-		c.x.ticking, c.x.aside = false, false
-		if k.span != nil {
-			c.x.span.Store(k.span)
+		c.x.endMessage()
+		c.x.span = k.span
+		if own, ok := c.msg.(*stashedOwn); ok {
+			c.msg, c.x.origin, c.x.trace = own.msg, own.origin, own.trace
 		}
 	}
 	c.protect(func() error { k.fn(); return nil }, func(err error) {
-		c.ctx.msg, c.ctx.from, c.detached = c.arrive(nil), nil, false
+		c.msg, c.from, c.detached = c.arrive(nil), nil, false
 		c.unfollow(err)
 		if err != nil {
 			c.failed(err)
+		}
+		if c.x != nil {
+			c.x.endMessage()
 		}
 	})
 }

@@ -3,6 +3,7 @@ package breaker
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -59,11 +60,12 @@ type Config struct {
 	// Jitter adds a random part to the grown timeout: 0.2 adds up to a fifth. Default 0.
 	Jitter float64
 	// IsFailure reports whether the outcome of a call counts as a failure. nil: every
-	// error does. It must be pure. A call that timed out always counts as a failure.
+	// error does. It must be pure. A call that timed out always counts as a failure, and so
+	// does one for which IsFailure panics.
 	IsFailure func(result any, err error) bool
 	// OnEvent is called for everything that happens to the breaker, in order for each
 	// caller. It runs on the goroutine of the call, so it must be fast and safe for
-	// concurrent use. nil: no events.
+	// concurrent use. A panic is logged. nil: no events.
 	OnEvent func(Event)
 }
 
@@ -268,8 +270,8 @@ func (b *Breaker) manual(o outcome) {
 }
 
 // Call runs work behind the breaker. It blocks until work returns, CallTimeout has
-// passed, or ctx is done. Work runs on its own goroutine. Its context ends when Call
-// returns, and a later result is ignored.
+// passed, or ctx is done. Work runs on its own goroutine. Its context has the values of
+// ctx and ends when Call returns, and a later result is ignored.
 //
 // Call returns an [*OpenError] if the breaker refuses the call, [actor.ErrTimeout], the
 // cause of ctx, a [*actor.PanicError], or the error of work. Inside Receive it would
@@ -282,34 +284,44 @@ func Call[R any](ctx context.Context, b *Breaker, work func(context.Context) (R,
 	if b.bad != nil {
 		return none, b.bad
 	}
-	round, err := b.begin()
+	round, trial, err := b.begin()
 	if err != nil {
 		return none, err
 	}
-	begun := b.sys.Clock().Now()
-	r, o, err := runWithin(ctx, b.sys, b.cfg.CallTimeout, work)
-	if o == callSucceeded && b.cfg.IsFailure(r, err) {
-		o = callFailed
+	begun, o := b.sys.Clock().Now(), callAbandoned
+	// Also if a callback ends the goroutine: a trial without an outcome would block all calls for good.
+	defer func() { b.ended(round, o, b.sys.Clock().Now().Sub(begun)) }()
+	if trial {
+		b.tell(Trying, 0)
 	}
-	b.ended(round, o, b.sys.Clock().Now().Sub(begun))
+	r, how, err := runWithin(ctx, b.sys, b.cfg.CallTimeout, work)
+	if how != callSucceeded {
+		o = how
+		return r, err
+	}
+	o = callFailed
+	contained(ctx, func(context.Context) (bool, error) { return b.cfg.IsFailure(r, err), nil }, func(failure bool, broken error) {
+		if broken != nil {
+			err = errors.Join(err, fmt.Errorf("breaker %q: Config.IsFailure: %w", b.cfg.Name, broken))
+		} else if !failure {
+			o = callSucceeded
+		}
+	})
 	return r, err
 }
 
-// begin admits a call and returns its round.
-func (b *Breaker) begin() (round uint64, err error) {
+// begin admits a call. It returns its round, and whether the call is a trial.
+func (b *Breaker) begin() (round uint64, trial bool, err error) {
 	now := b.sys.Clock().Now()
 	b.mu.Lock()
 	ok, remaining, trial := b.core.admit(b.cfg, now)
 	round = b.core.round
 	b.mu.Unlock()
-	if trial {
-		b.tell(Trying, 0)
-	}
 	if !ok {
 		b.tell(Refused, 0)
-		return 0, &OpenError{Breaker: b.cfg.Name, Remaining: remaining}
+		return 0, false, &OpenError{Breaker: b.cfg.Name, Remaining: remaining}
 	}
-	return round, nil
+	return round, trial, nil
 }
 
 // ended records the outcome of a call and publishes the events.
@@ -336,7 +348,13 @@ func (b *Breaker) ended(round uint64, o outcome, elapsed time.Duration) {
 }
 
 func (b *Breaker) tell(k EventKind, elapsed time.Duration) {
-	if b.cfg.OnEvent != nil {
-		b.cfg.OnEvent(Event{Breaker: b.cfg.Name, Kind: k, Elapsed: elapsed})
+	if b.cfg.OnEvent == nil {
+		return
 	}
+	defer func() {
+		if v := recover(); v != nil {
+			b.sys.Log().Error().Str("breaker", b.cfg.Name).Err(&actor.PanicError{Value: v}).Msg("Config.OnEvent failed")
+		}
+	}()
+	b.cfg.OnEvent(Event{Breaker: b.cfg.Name, Kind: k, Elapsed: elapsed})
 }

@@ -50,7 +50,7 @@ func (c *call[R]) settle(r R, err error, o outcome) {
 func runWithin[R any](ctx context.Context, s *actor.System, limit time.Duration, work func(context.Context) (R, error)) (R, outcome, error) {
 	var none R
 	c := &call[R]{}
-	inside := ending.New()
+	inside := ending.WithValues(ctx)
 	defer inside.End(context.Canceled)
 	s.Executor().Go(func() {
 		contained(inside, work, func(r R, err error) { c.settle(r, err, callSucceeded) })

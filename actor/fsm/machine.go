@@ -86,7 +86,8 @@ func (f Definition[S, D]) New() actor.Actor {
 }
 
 // Machine is a running [Definition]. Like the embedded [actor.Context], it may only be
-// used on the actor's own turn.
+// used on the actor's own turn. Derive contexts from its field Context, which is that of the
+// message being handled.
 type Machine[S comparable, D any] struct {
 	*actor.Context
 	// Data is the machine's data. If you use the before argument of Changed, D must not
@@ -187,6 +188,8 @@ func (m *Machine[S, D]) Receive(ctx *actor.Context) {
 		}
 	}
 	m.timeout.Cancel()
+	defer func(own *actor.Context) { m.Context = own }(m.Context)
+	m.Context = ctx // has the asker's deadline
 	m.handle(ctx.Message())
 }
 

@@ -12,6 +12,9 @@ import (
 // Context is a context that, when it ends, calls the registered functions on the
 // goroutine that ends it.
 type Context struct {
+	deadline time.Time       // zero: none
+	values   context.Context // nil: none
+
 	mu    sync.Mutex
 	cause error
 	done  chan struct{}
@@ -22,14 +25,38 @@ type Context struct {
 // New returns a context that has not ended.
 func New() *Context { return &Context{done: make(chan struct{})} }
 
-// Deadline reports that the context has no deadline.
-func (e *Context) Deadline() (time.Time, bool) { return time.Time{}, false }
+// WithDeadline returns a context that reports a deadline. The caller has to end it by then.
+func WithDeadline(deadline time.Time) *Context {
+	return &Context{deadline: deadline, done: make(chan struct{})}
+}
+
+// WithValues returns a context with the values of another one, but not its end.
+func WithValues(from context.Context) *Context {
+	return &Context{values: context.WithoutCancel(from), done: make(chan struct{})}
+}
+
+// Deadline returns the time given to [WithDeadline].
+func (e *Context) Deadline() (time.Time, bool) { return e.deadline, !e.deadline.IsZero() }
 
 // Done returns a channel that is closed when the context ends.
 func (e *Context) Done() <-chan struct{} { return e.done }
 
-// Value returns nil.
-func (e *Context) Value(any) any { return nil }
+// Value returns the values given to [WithValues]. It also answers to the private key by which
+// context.Cause finds the cause.
+func (e *Context) Value(key any) any {
+	if e.values != nil {
+		if v := e.values.Value(key); v != nil {
+			return v
+		}
+	}
+	cause := e.why()
+	if cause == nil || cause == context.Canceled || cause == context.DeadlineExceeded {
+		return nil
+	}
+	ended, cancel := context.WithCancelCause(context.Background())
+	cancel(cause)
+	return ended.Value(key)
+}
 
 // Err returns context.DeadlineExceeded if the cause is or wraps it, context.Canceled for
 // any other cause, and nil before the context ends.
@@ -114,12 +141,4 @@ func AfterFunc(ctx context.Context, f func()) (stop func() bool) {
 		return stop
 	}
 	return context.AfterFunc(ctx, f)
-}
-
-// Cause is context.Cause that also works for a [*Context].
-func Cause(ctx context.Context) error {
-	if e, ok := ctx.(*Context); ok {
-		return e.why()
-	}
-	return context.Cause(ctx)
 }

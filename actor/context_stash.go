@@ -1,0 +1,198 @@
+package actor
+
+import (
+	"iter"
+	"slices"
+)
+
+// Stash puts the message being handled aside until [Context.UnstashAll]. If the stash
+// already holds [StashMax] messages, it returns [ErrStashFull] and the message becomes a
+// dead letter. If the message is already in the stash, it returns [ErrStashed] and does
+// nothing.
+//
+// If the handler fails after the call, the message isn't delivered again: it becomes a dead
+// letter with the reason [DropDiscarded]. A stashed tick, [Terminated] or [ReceiveTimeout] stays
+// pending, and disappears when its timer, watch or timeout is cancelled.
+func (c *Context) Stash() error {
+	c.onTurn()
+	cell, x := c.cell, c.cell.extras()
+	if x.stashedAt != notStashed {
+		return ErrStashed
+	}
+	full := len(x.stash) >= cell.spec.stashMax
+	if cell.sys.observer != nil && (full || x.origin == nil) {
+		cell.sys.act(Activity{Kind: ActivityStashed, Actor: c.Self(), Other: PID{p: cell.from}, Message: cell.msg})
+	}
+	if full {
+		cell.drop(envelope{msg: c.carry(cell.msg), from: cell.from}, DropStashFull)
+		return ErrStashFull
+	}
+	if x.origin != nil {
+		x.origin.restore(cell)
+	}
+	x.stash, x.stashedAt = append(x.stash, envelope{msg: cell.saved(), from: cell.from}), inStash
+	cell.sys.counters.stashed.Add(1)
+	return nil
+}
+
+// Unstash moves the n oldest messages of the stash to the front of the mailbox, in the
+// order in which they were stashed.
+func (c *Context) Unstash(n int) {
+	c.onTurn()
+	switch x := c.cell.x; {
+	case x == nil || n <= 0:
+	case n >= len(x.stash):
+		c.UnstashAll()
+	default:
+		c.cell.mailbox.prepend(slices.Clone(x.stash[:n]))
+		x.stash = slices.Delete(x.stash, 0, n)
+		c.cell.sys.counters.stashed.Add(-int64(n))
+	}
+}
+
+// StashFull reports whether the stash has no room for another message.
+func (c *Context) StashFull() bool { return c.Stashed() >= c.cell.spec.stashMax }
+
+// UnstashAll moves all messages of the stash to the front of the mailbox, in the order in
+// which they were stashed. A restart does the same.
+func (c *Context) UnstashAll() {
+	c.onTurn()
+	if all := c.cell.takeStash(); len(all) > 0 {
+		c.cell.mailbox.prepend(all)
+		if x := c.cell.x; x.stashedAt == inStash {
+			x.stashedAt = stashPlace(len(all))
+		}
+	}
+}
+
+// Stashed returns the number of messages in the stash.
+func (c *Context) Stashed() int {
+	c.onTurn()
+	if c.cell.x == nil {
+		return 0
+	}
+	return len(c.cell.x.stash)
+}
+
+// StashedMessages yields the messages in the stash, oldest first. Don't stash or unstash
+// during the iteration.
+func (c *Context) StashedMessages() iter.Seq[any] {
+	return func(yield func(any) bool) {
+		if c.cell.x == nil {
+			return
+		}
+		for _, env := range c.cell.x.stash {
+			msg := untraced(env.msg)
+			if own, ok := msg.(*stashedOwn); ok {
+				msg = own.msg
+			}
+			if !yield(msg) {
+				return
+			}
+		}
+	}
+}
+
+// DiscardStash empties the stash. Its messages become dead letters with the reason
+// [DropDiscarded]; ticks of timers, [Terminated] and [ReceiveTimeout] just disappear.
+func (c *Context) DiscardStash() {
+	c.onTurn()
+	if x := c.cell.x; x != nil && x.stashedAt == inStash {
+		x.stashedAt = discarded
+	}
+	for _, env := range c.cell.takeStash() {
+		c.cell.discard(env, nil)
+	}
+}
+
+// stashPlace says where the message being handled is. A positive value is its position in the
+// mailbox, counted from 1, after the same handler has unstashed it.
+type stashPlace int32
+
+const (
+	notStashed stashPlace = -iota
+	inStash               // as the last message
+	discarded
+)
+
+// origin is the timer, watch or receive timeout that has produced a message.
+type origin interface {
+	// restore makes the origin pending again, because its message enters the stash.
+	restore(c *cell)
+	// consume is called when the message leaves the stash for good. It returns false if the
+	// origin has been cancelled.
+	consume(c *cell) bool
+}
+
+// stashedOwn is a message of the runtime that the actor has put aside.
+type stashedOwn struct {
+	origin origin
+	msg    any
+	trace  Trace
+}
+
+// due is called when the message reaches the head of the mailbox again.
+func (s *stashedOwn) due(c *cell, from *process) (envelope, bool) {
+	if !s.origin.consume(c) {
+		return envelope{}, false
+	}
+	c.x.origin, c.x.trace = s.origin, s.trace
+	return envelope{msg: s.msg, from: from}, true
+}
+
+// saved returns the message being handled with its trace and origin, for a later turn.
+func (c *cell) saved() any {
+	if x := c.x; x != nil && x.origin != nil {
+		return &stashedOwn{origin: x.origin, msg: c.msg, trace: x.trace}
+	}
+	return c.ctx.carry(c.msg)
+}
+
+// endMessage forgets what belongs to the message that has been handled.
+func (x *extras) endMessage() { x.origin, x.stashedAt = nil, notStashed }
+
+// takeStash empties the stash and returns its messages.
+func (c *cell) takeStash() (all []envelope) {
+	if c.x != nil && len(c.x.stash) > 0 {
+		all, c.x.stash = c.x.stash, nil
+		c.sys.counters.stashed.Add(-int64(len(all)))
+	}
+	return all
+}
+
+// discard disposes of a message that was taken from the stash. cause may be nil.
+func (c *cell) discard(env envelope, cause error) {
+	if own, ok := env.msg.(*stashedOwn); ok {
+		own.origin.consume(c)
+		return
+	}
+	c.dropBecause(env, DropDiscarded, cause)
+}
+
+// withdrawStashed discards the message of a handler that has stashed it and then failed.
+// Otherwise every restart would deliver the message again.
+func (c *cell) withdrawStashed(cause error) {
+	x := c.x
+	if x == nil {
+		return
+	}
+	at := x.stashedAt
+	x.stashedAt = notStashed
+	switch {
+	case at == inStash && len(x.stash) > 0:
+		last := len(x.stash) - 1
+		env := x.stash[last]
+		x.stash = slices.Delete(x.stash, last, last+1)
+		c.sys.counters.stashed.Add(-1)
+		c.discard(env, cause)
+	case at > 0:
+		front := make([]envelope, at)
+		for i := range front {
+			front[i], _ = c.mailbox.pop()
+		}
+		if at > 1 {
+			c.mailbox.prepend(front[:at-1])
+		}
+		c.discard(front[at-1], cause)
+	}
+}
