@@ -25,6 +25,8 @@ type outbox struct {
 
 	// known can be read without a lock.
 	known atomic.Pointer[incarnations]
+	// connectErr is why the last attempt to connect has failed or isn't done; nil: it succeeded.
+	connectErr atomic.Pointer[NotConnectedError]
 }
 
 // incarnations are the incarnations of the node at an address.

@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
-	"github.com/troupe-go/troupe/remote/internal/queue"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -184,6 +183,9 @@ func (p *peer) dial(lane proto.LaneID) {
 	if lane == proto.LaneProbe {
 		secret, class = p.probeSecret(p.node.secrets.Load(), p.host.classesOf(p.assoc.Knockers()))
 	}
+	if lane != proto.LaneProbe {
+		p.connectErr.CompareAndSwap(nil, &NotConnectedError{Addr: p.addr, Cause: CauseSilent, Text: textDialing})
+	}
 	o := newOutbound(p, &p.outbox, &p.open, lane, secret, class)
 	p.streams[lane] = o
 	p.live = append(p.live, o)
@@ -200,6 +202,7 @@ func (p *peer) laneUp(o *outbound, who proto.Identity) {
 			p.dialAgain(a, now, o)
 		default:
 			p.answered = who.UID
+			p.connectErr.Store(nil)
 			a.LaneUp(now, o.kind, who)
 		}
 	})
@@ -328,7 +331,7 @@ func (p *peer) settle() {
 // drain begins to replace a stream. Only a ping still goes out on it; the answer says
 // that everything before it has been read.
 func (p *peer) drain(lane proto.LaneID) {
-	o, l := p.streams[lane], p.lanes[lane].(*queue.Lane)
+	o, l := p.streams[lane], p.lanes[lane]
 	uid, open := p.assoc.IsOpen(lane)
 	if o == nil || !open || p.node.closing.Load() {
 		return
@@ -354,7 +357,7 @@ func (p *peer) drained(a *assoc.Association, now time.Time, o *outbound) {
 	case p.streams[o.kind] != o:
 		o.close()
 	case p.node.closing.Load():
-		p.lanes[o.kind].(*queue.Lane).Attach(&o.stream) // a goodbye may wait there
+		p.lanes[o.kind].Attach(&o.stream) // a goodbye may wait there
 	default:
 		p.rotating[o.kind] = true
 		a.Redial(now, o.kind)

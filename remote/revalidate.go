@@ -6,7 +6,6 @@ import (
 
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
-	"github.com/troupe-go/troupe/remote/internal/queue"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -47,7 +46,7 @@ func (p *peer) revalidate(o *outbound) bool {
 	if err == nil {
 		return false
 	}
-	if _, drains := p.lanes[o.kind].(*queue.Lane); drains && !errors.Is(err, transport.ErrRevoked) {
+	if p.lanes[o.kind] != nil && !errors.Is(err, transport.ErrRevoked) {
 		p.post(func(*assoc.Association, time.Time) {
 			if p.streams[o.kind] == o {
 				p.drain(o.kind)

@@ -6,14 +6,13 @@ import (
 
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
-	"github.com/troupe-go/troupe/remote/internal/queue"
 )
 
 // RotateConnections replaces the connections that this node has dialed by new ones, so
 // that changed certificates and secrets apply to them too. The replacements are spread
 // evenly over the time over. Nothing is lost: everything sent on a connection has arrived
-// before it ends, and new messages wait for the next connection. The connection for large
-// messages stays until it is idle. RotateConnections returns at once.
+// before it ends, and new messages wait for the next connection. A large message that is
+// partly sent starts over there. RotateConnections returns at once.
 func (r *Remote) RotateConnections(over time.Duration) {
 	type stream struct {
 		p    *peer
@@ -22,7 +21,7 @@ func (r *Remote) RotateConnections(over time.Duration) {
 	var all []stream
 	for _, p := range r.sortedPeers() {
 		for k, l := range p.lanes {
-			if _, ok := l.(*queue.Lane); ok {
+			if l != nil {
 				all = append(all, stream{p, proto.LaneID(k)})
 			}
 		}

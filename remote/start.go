@@ -11,7 +11,8 @@ import (
 )
 
 // Start binds the address, attaches remoting to the system and accepts connections. It fails if the
-// address can't be bound or the system has remoting already. When the system stops, remoting says goodbye
+// address can't be bound, the certificate of Config.Keys isn't for the advertised host, or the system has
+// remoting already. When the system stops, remoting says goodbye
 // to the other nodes and ends too.
 func Start(sys *actor.System, cfg Config) (*Remote, error) {
 	if err := cfg.Validate(); err != nil {
@@ -35,16 +36,22 @@ func Start(sys *actor.System, cfg Config) (*Remote, error) {
 	if err == nil {
 		err = cfg.checkExposed(listener.Addr(), secure)
 	}
+	releaseKeys := func() {}
+	if err == nil && cfg.Keys != nil {
+		releaseKeys, err = cfg.Keys.RequireAddr(addr)
+	}
 	if err == nil {
 		r.self = proto.Identity{System: sys.Name(), Addr: addr, UID: sys.UID(), Cluster: cfg.Cluster, Fingerprint: sys.Registry().Fingerprint(), FrameMax: cfg.FrameMax, Can: cfg.capabilities(), Release: release.Current()}
 		r.port, err = sys.Attach(addr, r.linkTo)
 	}
 	if err != nil {
+		releaseKeys()
 		listener.Close()
 		r.abandon()
 		return nil, fmt.Errorf("start remoting: %w", err)
 	}
 	r.listener = listener
+	r.closed.Notify(releaseKeys)
 	r.plaintext = !secure && isExposed(listener.Addr())
 	r.log().Info().Str("addr", addr).Str("bound", listener.Addr()).Uint64("uid", r.self.UID).Msg("remoting started" + protection(secure, len(cfg.Secrets) > 0))
 	r.open()

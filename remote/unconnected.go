@@ -25,7 +25,7 @@ type NotConnected struct {
 }
 
 // NotConnectedError is the cause of dead letters that have waited for a connection in
-// vain. Its fields are the fields of [NotConnected].
+// vain, and part of the error of an ask that has. Its fields are the fields of [NotConnected].
 type NotConnectedError NotConnected
 
 // Error names the address, the cause and the cure.
@@ -61,18 +61,22 @@ const (
 	CauseOther
 )
 
+// textDialing describes a node to which a connection is being opened.
+const textDialing = "hasn't answered the attempt to connect yet: it may be down or unreachable, or the port may belong to another program"
+
 // causeOf returns why there is no connection, or why it ended before the handshake was
 // done.
 func causeOf(err error) (Cause, string) {
 	var dns *net.DNSError
 	var timeout net.Error
 	var alert tls.AlertError
+	var op *net.OpError // an alert of the other end, which has refused this node's certificate
 	switch {
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return CauseRefused, "refuses the connection: nothing listens there"
 	case errors.As(err, &dns) && !dns.IsTimeout:
 		return CauseUnknown, fmt.Sprintf(`can't be looked up: the name "%s" is not known here (%s): correct it, or the DNS settings of this machine`, wire.Printable(dns.Name), wire.Printable(dns.Err))
-	case errors.Is(err, transport.ErrTLS) || errors.As(err, &alert):
+	case errors.Is(err, transport.ErrTLS) || errors.As(err, &alert) || errors.As(err, &op) && op.Op == "remote error":
 		return CauseTLS, "can't be talked to over TLS: " + wire.Printable(err.Error())
 	case errors.Is(err, errUnanswered) || errors.As(err, &timeout) && timeout.Timeout():
 		return CauseSilent, "doesn't answer: it is down, or something between the two drops what is sent"

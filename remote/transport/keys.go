@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -8,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -18,6 +20,8 @@ import (
 type Keys struct {
 	loadMu sync.Mutex
 	files  keyFiles
+	addrs  []string   // see RequireAddr
+	allows [][]string // the patterns given to TLS
 	loaded atomic.Pointer[loadedKeys]
 }
 
@@ -27,7 +31,8 @@ type loadedKeys struct {
 	cert        *tls.Certificate
 	authorities *x509.CertPool
 	revoked     map[serial]struct{}
-	digest      digest // of the files, taken before they were read
+	chains      [][]*x509.Certificate // from the certificate to an authority
+	digest      digest                // of the files, taken before they were read
 }
 
 type digest [sha256.Size]byte
@@ -54,18 +59,43 @@ func LoadKeys(certFile, keyFile, authoritiesFile string) (*Keys, error) {
 }
 
 // Reload reads the files again. New handshakes use the new keys; open connections stay.
-// If the files don't belong together (the key fits another certificate, the certificate
-// has expired or is of another authority) the error says why, and the previous keys stay
-// in use. To change authorities, keep both the old and the new one in the file for the
-// transition.
+//
+// If other nodes would refuse the new keys, the error says why, and the previous keys stay in
+// use: a file is incomplete, the key fits another certificate, or a new certificate is expired,
+// revoked, of another authority, not for the address given to [Keys.RequireAddr], or no longer
+// among the names given to [Keys.TLS]. To change authorities, keep both the old and the new one
+// in the file for the transition.
 func (k *Keys) Reload() error {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
 	return k.load(k.files)
 }
 
-// SetRevocationList makes the keys refuse the certificates on a revocation list: a file
-// of PEM or DER, signed by one of the authorities; PEM may hold several lists. It is read
+// RequireAddr fails unless the certificate is valid for the host of addr, a "host:port". Until
+// release is called, [Keys.Reload] refuses certificates that aren't. remote.Start calls it for
+// Config.Keys with the advertised address. release is never nil.
+func (k *Keys) RequireAddr(addr string) (release func(), err error) {
+	k.loadMu.Lock()
+	defer k.loadMu.Unlock()
+	l := k.loaded.Load()
+	if l == nil {
+		return func() {}, errors.New("the keys are empty: make them with LoadKeys")
+	}
+	if err := l.checkAddr(k.files, addr); err != nil {
+		return func() {}, err
+	}
+	k.addrs = append(k.addrs, addr)
+	return sync.OnceFunc(func() {
+		k.loadMu.Lock()
+		defer k.loadMu.Unlock()
+		at := slices.Index(k.addrs, addr)
+		k.addrs = slices.Delete(k.addrs, at, at+1)
+	}), nil
+}
+
+// SetRevocationList makes the keys refuse every certificate that is on a revocation list, or whose
+// chain has one that is. The file is PEM or DER; PEM may hold several lists. Each must be signed by
+// one of the authorities or by an intermediate of the certificate. The file is read
 // now and whenever the keys are loaded again. remote.Remote.RevalidateCertificates ends
 // open connections with certificates on it. The date of the next update in a list is
 // ignored.
@@ -81,15 +111,53 @@ func (k *Keys) SetRevocationList(file string) error {
 func (k *Keys) load(files keyFiles) error {
 	l, err := files.load()
 	if err == nil {
+		err = k.checkSuccessor(files, l)
+	}
+	if err == nil {
 		k.files = files
 		k.loaded.Store(l)
 	}
 	return err
 }
 
+// checkSuccessor returns an error if other nodes would refuse a new certificate. A list that
+// revokes the certificate in use is accepted: there is no better one to keep.
+func (k *Keys) checkSuccessor(files keyFiles, next *loadedKeys) error {
+	now := k.loaded.Load()
+	if now == nil || now.cert.Leaf.Equal(next.cert.Leaf) {
+		return nil
+	}
+	for _, addr := range k.addrs {
+		if err := next.checkAddr(files, addr); err != nil {
+			return err
+		}
+	}
+	if err := checkRevoked(next.isRevoked, next.chains...); err != nil {
+		return fmt.Errorf("%s: %w by %s; issue a new certificate", files.cert, err, files.revocations)
+	}
+	for _, allow := range k.allows {
+		if matchesAny(allow, now.cert.Leaf) && !matchesAny(allow, next.cert.Leaf) {
+			return fmt.Errorf("%s: no name in the new certificate is in TLS.Allow %q; issue it for such a name, or allow the new name on all nodes first", files.cert, allow)
+		}
+	}
+	return nil
+}
+
+func (l *loadedKeys) checkAddr(files keyFiles, addr string) error {
+	if err := verifyAddr(l.cert.Leaf, addr); err != nil {
+		return fmt.Errorf("%s: %w; issue it for that host, or advertise a host that it names", files.cert, err)
+	}
+	return nil
+}
+
+func (l *loadedKeys) isRevoked(c *x509.Certificate) bool {
+	_, revoked := l.revoked[serialOf(c)]
+	return revoked
+}
+
 func (f keyFiles) load() (*loadedKeys, error) {
 	l := &loadedKeys{digest: f.digest(), authorities: x509.NewCertPool()}
-	cert, err := tls.LoadX509KeyPair(f.cert, f.key)
+	cert, err := loadKeyPair(f.cert, f.key)
 	if err != nil {
 		return nil, fmt.Errorf("load certificate %s and key %s: %w", f.cert, f.key, err)
 	}
@@ -100,9 +168,6 @@ func (f keyFiles) load() (*loadedKeys, error) {
 	}
 	for _, a := range authorities {
 		l.authorities.AddCert(a)
-	}
-	if l.revoked, err = loadRevocations(f.revocations, authorities); err != nil {
-		return nil, err
 	}
 	if err := validateUses(l.cert); err != nil {
 		return nil, fmt.Errorf("%s: %w", f.cert, err)
@@ -115,10 +180,51 @@ func (f keyFiles) load() (*loadedKeys, error) {
 		}
 		intermediates.AddCert(c)
 	}
-	if _, err := cert.Leaf.Verify(x509.VerifyOptions{Roots: l.authorities, Intermediates: intermediates}); err != nil {
-		return nil, fmt.Errorf("certificate %s does not hold against %s: %w", f.cert, f.authorities, err)
+	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		opts := x509.VerifyOptions{Roots: l.authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use}}
+		if l.chains, err = cert.Leaf.Verify(opts); err != nil {
+			return nil, fmt.Errorf("certificate %s does not hold against %s: %w", f.cert, f.authorities, err)
+		}
+	}
+	if l.revoked, err = loadRevocations(f.revocations, slices.Concat(authorities, slices.Concat(l.chains...))); err != nil {
+		return nil, err
 	}
 	return l, nil
+}
+
+// loadKeyPair is tls.LoadX509KeyPair that refuses an incomplete chain file.
+func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+	cert, err := os.ReadFile(certFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := os.ReadFile(keyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	if _, err := pemBlocks(cert); err != nil {
+		return tls.Certificate{}, err
+	}
+	return tls.X509KeyPair(cert, key)
+}
+
+// pemBlocks returns the blocks of a PEM file. Package pem skips a block that is damaged or cut
+// off, which would silently drop an authority or a revocation list; here that is an error.
+func pemBlocks(b []byte) (all []*pem.Block, err error) {
+	b = bytes.TrimPrefix(b, []byte("\ufeff"))
+	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
+		all = append(all, block)
+	}
+	begun := 0
+	for line := range bytes.Lines(b) {
+		if bytes.HasPrefix(line, []byte("-----BEGIN")) {
+			begun++
+		}
+	}
+	if begun > len(all) {
+		return nil, fmt.Errorf("only %d of its %d PEM blocks can be read: the file is damaged, or is still being written", len(all), begun)
+	}
+	return all, nil
 }
 
 // loadAuthorities reads all certificates of a PEM file.
@@ -127,8 +233,12 @@ func loadAuthorities(file string) ([]*x509.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load authorities: %w", err)
 	}
+	blocks, err := pemBlocks(b)
+	if err != nil {
+		return nil, fmt.Errorf("load authorities %s: %w", file, err)
+	}
 	var all []*x509.Certificate
-	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
+	for _, block := range blocks {
 		if block.Type != "CERTIFICATE" {
 			continue
 		}
@@ -144,19 +254,30 @@ func loadAuthorities(file string) ([]*x509.Certificate, error) {
 	return all, nil
 }
 
-// Expires returns the end of the certificate in use.
-func (k *Keys) Expires() time.Time { return k.loaded.Load().cert.Leaf.NotAfter }
+// Expires returns the time from which other nodes refuse the certificate in use: the earliest end
+// of a certificate in its chain, including the authority. Of several chains the longest-lived counts.
+func (k *Keys) Expires() (end time.Time) {
+	for _, chain := range k.loaded.Load().chains {
+		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+		if first.NotAfter.After(end) {
+			end = first.NotAfter
+		}
+	}
+	return end
+}
 
 // TLS returns the TLS settings that make [TCP] use these keys; allow becomes TLS.Allow.
 func (k *Keys) TLS(allow ...string) *TLS {
+	k.loadMu.Lock()
+	defer k.loadMu.Unlock()
+	if len(allow) > 0 && !slices.ContainsFunc(k.allows, func(known []string) bool { return slices.Equal(known, allow) }) {
+		k.allows = append(k.allows, slices.Clone(allow))
+	}
 	return &TLS{
 		Certificate: func() (*tls.Certificate, error) { return k.loaded.Load().cert, nil },
 		Authorities: func() (*x509.CertPool, error) { return k.loaded.Load().authorities, nil },
-		Revoked: func(c *x509.Certificate) bool {
-			_, revoked := k.loaded.Load().revoked[serialOf(c)]
-			return revoked
-		},
-		Allow: allow,
+		Revoked:     func(c *x509.Certificate) bool { return k.loaded.Load().isRevoked(c) },
+		Allow:       allow,
 	}
 }
 

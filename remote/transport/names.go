@@ -50,6 +50,11 @@ func MatchesName(pattern string, leaf *x509.Certificate) bool {
 	})
 }
 
+// matchesAny reports whether one of the patterns matches a name in a certificate.
+func matchesAny(patterns []string, leaf *x509.Certificate) bool {
+	return slices.ContainsFunc(patterns, func(p string) bool { return MatchesName(p, leaf) })
+}
+
 // verifyAddr returns an error unless the holder of a certificate may call itself addr.
 func verifyAddr(leaf *x509.Certificate, addr string) error {
 	host, _, err := net.SplitHostPort(addr)

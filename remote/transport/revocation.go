@@ -5,6 +5,7 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
+	"slices"
 
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -25,29 +26,39 @@ func loadRevocations(file string, authorities []*x509.Certificate) (map[serial]s
 	if err != nil {
 		return nil, fmt.Errorf("load revocations: %w", err)
 	}
+	blocks, err := pemBlocks(b)
+	if err != nil {
+		return nil, fmt.Errorf("load revocations %s: %w", file, err)
+	}
+	if len(blocks) == 0 {
+		blocks = []*pem.Block{{Bytes: b}} // DER
+	}
 	revoked := map[serial]struct{}{}
-	lists := 0
-	for block, rest := pem.Decode(b); ; block, rest = pem.Decode(rest) {
-		der := b
-		if block != nil {
-			der = block.Bytes
-		} else if lists > 0 {
-			return revoked, nil
-		}
-		list, err := x509.ParseRevocationList(der)
+	for _, block := range blocks {
+		list, err := x509.ParseRevocationList(block.Bytes)
 		if err != nil {
 			return nil, fmt.Errorf("load revocations %s: %w", file, err)
 		}
 		if !signedByAny(list, authorities) {
-			return nil, fmt.Errorf("load revocations %s: a list of %q is not signed by one of the authorities", file, wire.Printable(list.Issuer.String()))
+			return nil, fmt.Errorf("load revocations %s: a list of %q is not signed by one of the authorities; if that is an intermediate, add it to their file",
+				file, wire.Printable(list.Issuer.String()))
 		}
 		for _, e := range list.RevokedCertificateEntries {
 			revoked[serial{string(list.RawIssuer), e.SerialNumber.String()}] = struct{}{}
 		}
-		if lists++; block == nil {
-			return revoked, nil
+	}
+	return revoked, nil
+}
+
+// checkRevoked returns an error that names the first revoked certificate in the chains.
+func checkRevoked(revoked func(*x509.Certificate) bool, chains ...[]*x509.Certificate) error {
+	for _, chain := range chains {
+		if at := slices.IndexFunc(chain, revoked); at >= 0 {
+			c := chain[at]
+			return fmt.Errorf("the certificate %q, number %v: %w", wire.Printable(c.Subject.String()), c.SerialNumber, ErrRevoked)
 		}
 	}
+	return nil
 }
 
 func signedByAny(list *x509.RevocationList, authorities []*x509.Certificate) bool {

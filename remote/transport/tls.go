@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -27,15 +28,15 @@ var ErrRevoked = errors.New("it is revoked")
 //
 // The functions are called for every handshake, from several goroutines at once. Their
 // results may change at any time; changes apply to new connections. [Keys] implements
-// them with files.
+// them with files. If one panics, that handshake fails.
 type TLS struct {
 	// Certificate returns this node's certificate with its key. Required.
 	Certificate func() (*tls.Certificate, error)
 	// Authorities returns the authorities whose certificates are trusted. Required; the
 	// system's own list is never used.
 	Authorities func() (*x509.CertPool, error)
-	// Revoked reports whether a certificate that an authority issued has been revoked.
-	// Default nil: none is.
+	// Revoked reports whether a certificate that an authority issued has been revoked. It is asked
+	// about every certificate in the other end's chain, up to the authority. Default nil: none is.
 	Revoked func(*x509.Certificate) bool
 	// Allow are patterns, one of which must match a name in the other end's certificate:
 	// a DNS name, "*.shop.internal" for any single label before it, an IP address, a
@@ -55,11 +56,11 @@ func (t *TLS) validate() error {
 			return fmt.Errorf("TLS.Allow: %w", err)
 		}
 	}
-	cert, err := t.Certificate()
+	cert, err := called(t.Certificate)
 	if err != nil {
 		return fmt.Errorf("TLS certificate: %w", err)
 	}
-	if _, err := t.Authorities(); err != nil {
+	if _, err := called(t.Authorities); err != nil {
 		return fmt.Errorf("TLS authorities: %w", err)
 	}
 	return validateUses(cert)
@@ -82,6 +83,27 @@ func validateUses(cert *tls.Certificate) error {
 	return nil
 }
 
+// called calls a function of the settings. It runs on another goroutine, so that neither a panic nor
+// runtime.Goexit harms more than one handshake.
+func called[R any](f func() (R, error)) (r R, err error) {
+	switch v, returned := callback.Isolate(func() { r, err = f() }); {
+	case v != nil:
+		err = fmt.Errorf("the function panicked: %v", v)
+	case !returned:
+		err = errors.New("the function called runtime.Goexit")
+	}
+	return r, err
+}
+
+// certificate never returns nil without an error.
+func (t *TLS) certificate() (*tls.Certificate, error) {
+	cert, err := called(t.Certificate)
+	if err == nil && cert == nil {
+		err = errors.New("there is none")
+	}
+	return cert, err
+}
+
 func (t *TLS) base() *tls.Config {
 	return &tls.Config{
 		MinVersion:             tls.VersionTLS13,
@@ -96,7 +118,7 @@ func (t *TLS) base() *tls.Config {
 func (t *TLS) server() *tls.Config {
 	outer := t.base()
 	outer.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
-		cert, err := t.Certificate()
+		cert, err := t.certificate()
 		if err != nil {
 			return nil, err
 		}
@@ -117,7 +139,7 @@ func (t *TLS) client(addr string) (*tls.Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	cert, err := t.Certificate()
+	cert, err := t.certificate()
 	if err != nil {
 		return nil, fmt.Errorf("TLS certificate: %w", err)
 	}
@@ -135,7 +157,7 @@ func (t *TLS) client(addr string) (*tls.Config, error) {
 
 // pool never returns nil, which would mean the system's own authorities.
 func (t *TLS) pool() (*x509.CertPool, error) {
-	p, err := t.Authorities()
+	p, err := called(t.Authorities)
 	if err == nil && p == nil {
 		err = errors.New("no authorities")
 	}
@@ -153,10 +175,12 @@ func (t *TLS) verify(s tls.ConnectionState) error {
 		return errors.New("the other end shows no certificate of our authorities")
 	}
 	leaf := s.PeerCertificates[0]
-	if t.Revoked != nil && slices.ContainsFunc(s.PeerCertificates, t.Revoked) {
-		return fmt.Errorf("the certificate %q, number %v: %w", wire.Printable(leaf.Subject.String()), leaf.SerialNumber, ErrRevoked)
+	if t.Revoked != nil { // a chain may have an intermediate that only this node knows
+		if _, err := called(func() (bool, error) { return false, checkRevoked(t.Revoked, s.VerifiedChains...) }); err != nil {
+			return err
+		}
 	}
-	if len(t.Allow) == 0 || slices.ContainsFunc(t.Allow, func(p string) bool { return MatchesName(p, leaf) }) {
+	if len(t.Allow) == 0 || matchesAny(t.Allow, leaf) {
 		return nil
 	}
 	return fmt.Errorf("no name in the certificate %q is in TLS.Allow", wire.Printable(leaf.Subject.String()))

@@ -23,6 +23,7 @@ type Large struct {
 	flight   []byte
 	demanded bool
 	stream   *Stream
+	detached *Stream // by Detach
 	partMax  int
 	first    []byte
 	taken    uint64 // bytes of parts on this stream
@@ -122,7 +123,7 @@ func (l *Large) convert(can proto.Capabilities) (tooLarge [][]byte) {
 func (l *Large) Grant(s *Stream, n uint64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.stream == s && n > l.granted {
+	if (l.stream == s || l.detached == s) && n > l.granted {
 		l.granted = n
 		s.conn.Flush()
 	}
@@ -134,8 +135,29 @@ func (l *Large) Close() (waiting bool, dropped [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.leave()
-	l.first, l.flight, l.own, l.at = nil, nil, nil, 0
+	l.first, l.flight, l.own, l.at, l.detached = nil, nil, nil, 0, nil
 	return len(l.waiting) > 0, nil
+}
+
+// Detach implements Queue. A message of which only a part was taken starts over on the next
+// stream, as after Close.
+func (l *Large) Detach(s *Stream) (pings uint64, ok bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.stream != s {
+		return 0, false
+	}
+	l.leave()
+	l.detached = s
+	return l.pings, true
+}
+
+// Attach implements Queue.
+func (l *Large) Attach(s *Stream) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.stream, l.detached = s, nil
+	s.conn.Flush()
 }
 
 // Load implements Queue.

@@ -18,6 +18,11 @@ type Queue interface {
 	// Close detaches the stream. It reports whether messages wait, and returns those that
 	// found no room once they named actors by path instead of by index.
 	Close() (waiting bool, dropped [][]byte)
+	// Detach takes stream s away, so that it can be drained and replaced. It returns how many
+	// pings s has taken, or false if s isn't the stream of the queue.
+	Detach(s *Stream) (pings uint64, ok bool)
+	// Attach undoes Detach.
+	Attach(s *Stream)
 	// CloseUnused detaches the stream if nothing was put since the last call, and reports
 	// whether it did. Later messages wait for another stream.
 	CloseUnused() bool
