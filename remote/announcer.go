@@ -68,7 +68,9 @@ func (a *announcer) lost(lane proto.LaneID, err error) {
 
 // notConnected reports a failed attempt to connect to the address.
 func (a *announcer) notConnected(uid uint64, cause Cause, text string) {
-	a.vain = &NotConnectedError{Addr: a.box.addr, Cause: cause, Text: text}
+	err := &NotConnectedError{Addr: a.box.addr, Cause: cause, Text: text}
+	a.vain = err
+	a.box.connectErr.Store(err)
 	a.box.node.sys.Publish(NotConnected{Addr: a.box.addr, UID: uid, Cause: cause, Text: text})
 	if cause == CauseRefused {
 		a.box.node.sys.Publish(Refused{Addr: a.box.addr})

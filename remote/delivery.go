@@ -43,7 +43,7 @@ type delivery struct {
 	exit      *decoderExit // nil, except while a goroutine ends that a decoder has ended
 }
 
-// decoderExit notes that a decoder has called runtime.Goexit, and that its message is a dead letter.
+// decoderExit notes that a decoder or a tracer has called runtime.Goexit, and that its message is dealt with.
 type decoderExit struct {
 	fatal error // ends the connection; nil: it goes on
 }
@@ -127,15 +127,37 @@ func (d *delivery) deliver(m *proto.Message) error {
 		return d.reject(m, d.undecodable(m, to, err))
 	}
 	d.delivered++
-	if len(m.Trace) > 0 {
-		msg = d.port.Arrived(to.actor, msg, actor.Trace(m.Trace))
+	if m.Timeout > 0 {
+		d.port.SetAskTimeout(from, m.Timeout)
 	}
+	if len(m.Trace) > 0 {
+		d.collectTraced(to, msg, from, actor.Trace(m.Trace))
+	} else {
+		d.collect(to, msg, from)
+	}
+	return nil
+}
+
+// collectTraced shows a message to the tracer and collects it, even if the tracer ends the goroutine.
+func (d *delivery) collectTraced(to *receiver, msg any, from actor.PID, trace actor.Trace) {
+	returned := false
+	defer func() {
+		if !returned {
+			d.exit = &decoderExit{}
+		}
+		d.collect(to, msg, from)
+	}()
+	msg = d.port.Arrived(to.actor, msg, trace)
+	returned = true
+}
+
+// collect passes a decoded message on.
+func (d *delivery) collect(to *receiver, msg any, from actor.PID) {
 	if !to.actor.IsZero() {
 		d.port.Collect(to.actor, msg, from)
 	} else if !d.port.DeliverAnswer(to.id, msg, from) {
 		d.port.Deliver(string(to.ask), to.id, msg, from)
 	}
-	return nil
 }
 
 // handOver delivers the messages that were collected.

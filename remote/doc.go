@@ -51,7 +51,7 @@
 // if there are any. Only acknowledgements travel the other way on them. [Connected], [Gone], [DeclaredDead],
 // [NotConnected] and [ConnectionLost] are published on the system's event stream.
 //
-// The package starts no goroutines. It runs inside calls of its transport (package
+// No goroutine of this package outlives a call. It runs inside calls of its transport (package
 // [github.com/troupe-go/troupe/remote/transport]), of timers and of senders, which is why the same code runs
 // on TCP, in memory (testkit/memnet) and under a seed (testkit/simtest).
 //

@@ -38,6 +38,9 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 		return nil, p.drop(l.to, msg, from, actor.DropUnreachable, errClosing)
 	}
 	d := draft{trace: actor.Trace(trace)}
+	if deadline, asks := actor.AskDeadline(from); asks {
+		d.timeout = max(deadline.Sub(r.clock.Now()), 1) // relative, because the clocks of nodes differ
+	}
 	if err := l.draft(&d, msg, from); err != nil {
 		return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 	}
@@ -103,8 +106,8 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 // encode encodes the frame into the scratch buffer.
 func (l *link) encode(s *scratchBuffer, d *draft, msg any) error {
 	b := l.appendHeader(s.buf[:0], &l.peer.node.self, d)
-	if d.trace != "" {
-		b = proto.AppendTrace(b, d.trace)
+	if d.trace != "" || d.timeout != 0 {
+		b = proto.AppendExtras(b, d.trace, d.timeout)
 	}
 	at := len(b)
 	b, err := l.peer.append(s, d.typ, b, msg)
@@ -168,6 +171,15 @@ func (l *link) sent(result *queue.Result, d *draft, msg any, from actor.PID, kno
 		p.post(func(a *assoc.Association, now time.Time) { a.Named(now, l.to.UID) })
 	}
 	return nil, nil
+}
+
+// ConnectionError returns why there is no connection to the peer, or nil. Package actor adds it to
+// the error of an ask that got no answer.
+func (l *link) ConnectionError() error {
+	if err := l.peer.connectErr.Load(); err != nil {
+		return err
+	}
+	return nil
 }
 
 // SendSystem sends a system message, which the peer acknowledges.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
@@ -182,9 +183,11 @@ func (n *node) deadLetter(to actor.Location, e proto.Envelope, author proto.Iden
 	}
 	var msg any = Undecodable{Name: string(e.Name), Size: len(e.Body)}
 	if reason != actor.DropDecode && reason != actor.DropOverloaded {
-		if m, err := n.sys.Registry().Decode(n.scope, string(e.Name), e.Body); err == nil {
-			msg = m
-		}
+		callback.Isolate(func() { // a decoder must not end the goroutine that applies the inputs of a peer
+			if m, err := n.sys.Registry().Decode(n.scope, string(e.Name), e.Body); err == nil {
+				msg = m
+			}
+		})
 	}
 	n.port.Drop(to, msg, n.sys.RefOf(e.From.Location(author)), reason, cause)
 }

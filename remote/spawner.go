@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -117,16 +118,16 @@ func (s *spawner) spawn(ctx *actor.Context, o SpawnRequest) (actor.PID, error) {
 	return pid, nil
 }
 
-// constructed calls the constructor. A panic in it becomes an error: it must not end the
-// actors that were started before.
+// constructed calls the constructor. A panic or runtime.Goexit in it becomes an error: it must not
+// end the actors that were started before.
 func constructed(c Constructor, args any) (factory func() actor.Actor, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			factory, err = nil, fmt.Errorf("its constructor panicked: %v", v)
-		}
-	}()
-	if factory, err = c(args); err == nil && factory == nil {
-		err = errors.New("its constructor made nothing")
+	switch v, returned := callback.Isolate(func() { factory, err = c(args) }); {
+	case v != nil:
+		return nil, fmt.Errorf("its constructor panicked: %v", v)
+	case !returned:
+		return nil, errors.New("its constructor called runtime.Goexit")
+	case err == nil && factory == nil:
+		return nil, errors.New("its constructor made nothing")
 	}
 	return factory, err
 }

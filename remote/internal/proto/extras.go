@@ -1,6 +1,10 @@
 package proto
 
 import (
+	"encoding/binary"
+	"math"
+	"time"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -8,29 +12,38 @@ import (
 // Extras travel with a message beside its body. Each entry has a kind, a length and its
 // bytes. Unknown kinds are skipped, so later versions can add some.
 const (
-	extraTrace = 1
-	extrasMax  = 1 << 10 // bytes in total
+	extraTrace   = 1
+	extraTimeout = 2
+	extrasMax    = 1 << 10 // bytes in total
 )
 
-// AppendTrace appends a trace to a frame that lacks only its body. The trace has at most
-// wire.TraceMax bytes.
-func AppendTrace(b []byte, t actor.Trace) []byte {
-	b[HeaderSize+1] |= withExtras
-	n := 2 // kind and length, which fits a byte up to 127
-	if len(t) > 127 {
-		n++
+// AppendExtras appends the extras, if there are any, to a frame that lacks only its body. The
+// trace has at most wire.TraceMax bytes. timeout is how much longer the asker waits; 0: none.
+func AppendExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
+	if t == "" && timeout <= 0 {
+		return b
 	}
-	b = wire.AppendUvarint(b, uint64(n+len(t)))
-	return wire.AppendString(append(b, extraTrace), string(t))
+	var room [wire.TraceMax + 2*binary.MaxVarintLen64]byte
+	extras := room[:0]
+	if t != "" {
+		extras = wire.AppendString(append(extras, extraTrace), string(t))
+	}
+	if timeout > 0 {
+		var number [binary.MaxVarintLen64]byte
+		micros := (uint64(timeout) + 999) / 1000 // rounded up: the receiver must not give up before the asker
+		extras = wire.AppendBytes(append(extras, extraTimeout), wire.AppendUvarint(number[:0], micros))
+	}
+	b[HeaderSize+1] |= withExtras
+	return wire.AppendBytes(b, extras)
 }
 
-// readExtras reads the extras of a message. It returns them as sent, and the trace among
-// them. If a kind occurs twice, the first entry counts.
-func readExtras(r *wire.Reader) (extras, trace []byte) {
+// readExtras reads the extras of a message. It returns them as sent, and the trace and the timeout
+// among them. If a kind occurs twice, the first entry counts.
+func readExtras(r *wire.Reader) (extras, trace []byte, timeout time.Duration) {
 	extras = r.Bytes()
 	if len(extras) > extrasMax {
 		r.Fail("extras of %d bytes", len(extras))
-		return nil, nil
+		return nil, nil, 0
 	}
 	in := wire.NewReader(extras)
 	for in.Len() > 0 && in.Err() == nil {
@@ -38,9 +51,12 @@ func readExtras(r *wire.Reader) (extras, trace []byte) {
 		if kind == extraTrace && trace == nil && len(value) <= wire.TraceMax {
 			trace = value
 		}
+		if micros, n := binary.Uvarint(value); kind == extraTimeout && timeout == 0 && n > 0 {
+			timeout = time.Duration(min(micros, math.MaxInt64/1000)) * time.Microsecond
+		}
 	}
 	if err := in.Err(); err != nil {
 		r.Fail("extras: %v", err)
 	}
-	return extras, trace
+	return extras, trace, timeout
 }

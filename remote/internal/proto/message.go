@@ -3,6 +3,7 @@ package proto
 import (
 	"encoding/binary"
 	"fmt"
+	"time"
 
 	"github.com/klauspost/compress/s2"
 
@@ -110,7 +111,8 @@ type Message struct {
 	Extras []byte // as they are on the wire; nil: none
 	Body   []byte // as it is on the wire
 
-	Trace []byte // part of the extras
+	Trace   []byte        // part of the extras
+	Timeout time.Duration // from the extras: how much longer the asker waits; 0: unknown
 
 	TargetAt, SenderAt, NameAt uint64 // index in the table, if by index
 }
@@ -152,7 +154,7 @@ func (m *Message) Read(b []byte) error {
 		r.Fail("no type name")
 	}
 	if m.Flags&withExtras != 0 {
-		m.Extras, m.Trace = readExtras(r)
+		m.Extras, m.Trace, m.Timeout = readExtras(r)
 	}
 	m.Body = r.Rest()
 	return r.Err()

@@ -123,7 +123,7 @@ func FuzzMessage(f *testing.F) {
 	keys := [TableKinds][]string{{targetKey(actor.Location{Path: "/a"})}, {senderKey(actor.Location{})}, {"m"}}
 	f.Add(EndFrame(append(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/a", UID: 3}, actor.Location{Path: "/b", Addr: "x"}, 0, "m"), "body"...), 0)[HeaderSize+1:])
 	f.Add([]byte{allIndexed, 0, 0, 0, 1, 2})
-	f.Add(AppendTrace(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/a"}, actor.Location{}, 0, "m"), "00-ab")[HeaderSize+1:])
+	f.Add(AppendExtras(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/a"}, actor.Location{}, 0, "m"), "00-ab", 0)[HeaderSize+1:])
 	table := NewNameTable(1, keys)
 	f.Fuzz(func(t *testing.T, b []byte) {
 		bound.Allocation(t, len(b), func() {

@@ -122,7 +122,7 @@ func TestWaitingMessagesFitTheirReader(t *testing.T) {
 	} {
 		t.Run(title, func(t *testing.T) {
 			f := &proto.Form{S2: 10}
-			b := proto.AppendTrace(proto.AppendMessage(nil, testSelf, f, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), testTrace)
+			b := proto.AppendExtras(proto.AppendMessage(nil, testSelf, f, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), testTrace, 0)
 			at := len(b)
 			b, _ = f.Compress(append(b, text...), at, nil)
 			l, large := NewLane(proto.LaneOrdinary, 1<<20, nil, nil), NewLarge(1<<20, nil)
