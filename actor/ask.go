@@ -149,7 +149,7 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 		return own.cell.ask(to, msg)
 	}
 	if ctx.Err() != nil {
-		return nil, givenUp(ctx, 0)
+		return nil, contextError(ctx, 0)
 	}
 	deadline, limited := ctx.Deadline()
 	wait, err := s.waitUntil(deadline, limited)
@@ -164,7 +164,7 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 	ends := ctx.Done() != nil
 	defer r.expire(wait, limited && ends).stop()
 	if ends {
-		stop := ending.AfterFunc(ctx, func() { r.decide(nil, givenUp(ctx, wait)) })
+		stop := ending.AfterFunc(ctx, func() { r.decide(nil, contextError(ctx, wait)) })
 		defer stop()
 	}
 	s.exec.Wait(&r.gate)
@@ -285,7 +285,7 @@ func (s *System) askWait(ctx context.Context) (time.Duration, error) {
 		return s.waitUntil(own.cell.askDeadline()) // own may have been kept from another turn
 	}
 	if err := ctx.Err(); err != nil {
-		return 0, givenUp(ctx, 0)
+		return 0, contextError(ctx, 0)
 	}
 	return s.waitUntil(ctx.Deadline())
 }

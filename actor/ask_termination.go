@@ -65,7 +65,7 @@ func awaitEnd(ctx context.Context, who Addressable, request func(who, from *proc
 	case s.life.Err() != nil:
 		err = errSystemEnded
 	case ctx.Err() != nil:
-		err = givenUp(ctx, wait)
+		err = contextError(ctx, wait)
 	default:
 		err = timedOut(wait)
 	}

@@ -49,9 +49,9 @@ func rounded(d time.Duration) time.Duration {
 // timedOut returns the error of a wait that timed out after so long.
 func timedOut(after time.Duration) error { return &timeoutError{after: after} }
 
-// givenUp returns the error of a wait that ctx ended: a timeout if a deadline was the
+// contextError returns the error of a wait that ctx ended: a timeout if a deadline was the
 // reason, otherwise the cause of ctx. after is the longest that the wait could take.
-func givenUp(ctx context.Context, after time.Duration) error {
+func contextError(ctx context.Context, after time.Duration) error {
 	cause := context.Cause(ctx)
 	switch {
 	case errors.Is(cause, ErrTimeout):

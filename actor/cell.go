@@ -58,7 +58,7 @@ type cell struct {
 	handled     uint32 // messages handled in this turn
 	incarnation uint32
 	restarts    atomic.Uint32
-	facts       facts
+	status      status
 	parentWatch parentWatch // whether the parent watches the actor
 	actor       Actor
 	msg         any      // the message being handled
@@ -111,7 +111,7 @@ func newCell(sys *System, parent *cell, name string, s spec) *cell {
 	}
 	c.mailbox.state.Store(due) // the first turn starts the actor
 	sys.mailboxOf(c)
-	if s.apart() {
+	if s.inLane() {
 		c.extras().lane = sys.lane(s.options)
 	}
 	if sys.observer != nil {
@@ -141,8 +141,8 @@ func (c *cell) ownFamily() *family {
 	return c.family.Load()
 }
 
-// past returns what the parent remembers of the actor's failures.
-func (c *cell) past() history {
+// failureHistory returns what the parent remembers of the actor's failures.
+func (c *cell) failureHistory() history {
 	if c.history == nil {
 		return history{}
 	}
@@ -275,13 +275,13 @@ func (c *cell) begun(err error) {
 		c.failed(&StartError{Path: c.path(), Err: err})
 		return
 	}
-	c.goesOn()
+	c.markRunning()
 }
 
-// goesOn marks the actor as running, after its start or a failure.
-func (c *cell) goesOn() {
+// markRunning marks the actor as running, after its start or a failure.
+func (c *cell) markRunning() {
 	c.phase = running
-	c.facts.goOn()
+	c.status.markRunning()
 	if c.x != nil && c.x.cause != nil {
 		c.x.cause = nil
 		c.sys.suspended.remove(c)
@@ -301,7 +301,7 @@ func (c *cell) failed(err error) {
 	if err != nil { // Abort may have been given none
 		c.sys.suspended.add(c, err)
 	}
-	c.facts.halt()
+	c.status.halt()
 	if err != errEnded {
 		c.sys.failures.Add(1)
 	}
@@ -316,10 +316,10 @@ func (c *cell) resume() {
 		return
 	}
 	if c.actor == nil { // the start failed, so there is no actor to resume, but perhaps children
-		c.givenUp(nil)
+		c.continueRestart(nil)
 		return
 	}
-	c.goesOn()
+	c.markRunning()
 	c.tellChildren(signal{kind: signalRelease})
 	c.flushPostponed()
 }
@@ -336,16 +336,16 @@ func (c *cell) beginRestart(cause error) {
 	if c.phase == stopping || c.phase == stopped || c.phase == restarting {
 		return
 	}
-	c.protect(func() error { beforeRestart(hooks(c.actor), &c.ctx, cause); return nil }, c.givenUp)
+	c.protect(func() error { beforeRestart(hooks(c.actor), &c.ctx, cause); return nil }, c.continueRestart)
 }
 
-// givenUp continues a restart after the hook of the old actor, which failed if err isn't
+// continueRestart continues a restart after the hook of the old actor, which failed if err isn't
 // nil.
-func (c *cell) givenUp(err error) {
+func (c *cell) continueRestart(err error) {
 	if err != nil {
 		c.sys.logHook(c, err, "hook failed before the restart")
 	}
-	c.giveUp()
+	c.endIncarnation()
 	c.forgetChildren()
 	if stashed := c.takeStash(); len(stashed) > 0 {
 		c.mailbox.prepend(stashed)
@@ -368,8 +368,8 @@ func beforeRestart(old any, ctx *Context, cause error) {
 	}
 }
 
-// giveUp ends everything that belongs to the current incarnation.
-func (c *cell) giveUp() {
+// endIncarnation ends everything that belongs to the current incarnation.
+func (c *cell) endIncarnation() {
 	c.incarnation++
 	c.awaiting = 0
 	c.actor = nil
@@ -400,8 +400,8 @@ func (c *cell) stopAsked(by *process) {
 	}
 }
 
-// heedsStopper reports whether it matters who asks the cell to stop.
-func (c *cell) heedsStopper() bool { return c.guards() || c.spec.supervise.restartsOnStop() }
+// needsStopSender reports whether it matters who asks the cell to stop.
+func (c *cell) needsStopSender() bool { return c.guards() || c.spec.supervise.restartsOnStop() }
 
 // guards reports whether the cell is the root, /user or /system.
 func (c *cell) guards() bool { return c.parent == nil || c.parent == c.sys.root }
@@ -437,10 +437,10 @@ func (c *cell) ended(err error) {
 	}
 	c.phase = stopped
 	c.sys.ended.Add(1)
-	if n := c.facts.typeNumber(); n > 0 {
+	if n := c.status.typeNumber(); n > 0 {
 		c.sys.types.counts[n].stopped.Add(1)
 	}
-	c.giveUp()
+	c.endIncarnation()
 	c.spec.factory = nil // frees the memory that it refers to
 	c.unwatchAll()
 	for _, env := range c.leftovers() {

@@ -2,7 +2,7 @@ package actor
 
 // deliver puts a user message into the mailbox and schedules a turn if necessary.
 func (c *cell) deliver(env envelope) error {
-	if c.mailbox.rouse(env) {
+	if c.mailbox.wakeUp(env) {
 		c.schedule()
 		return nil
 	}
@@ -21,7 +21,7 @@ func (c *cell) deliverAll(envs []envelope) int {
 		return 0
 	}
 	c.timeArrival()
-	if len(envs) == 1 && c.mailbox.rouse(envs[0]) {
+	if len(envs) == 1 && c.mailbox.wakeUp(envs[0]) {
 		c.schedule()
 		return 1
 	}
@@ -47,7 +47,7 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 // deliverFrom is deliver for a message that another cell sends on its turn. If the
 // receiver was idle, the worker that runs the sender queues it.
 func (c *cell) deliverFrom(env envelope, w *worker) {
-	if c.mailbox.rouse(env) {
+	if c.mailbox.wakeUp(env) {
 		c.scheduleBy(w)
 	} else if c.accept(env, w) == nil {
 		c.wake(held, w)
@@ -94,7 +94,7 @@ func (c *cell) signal(s signal) { c.signalFrom(s, nil) }
 
 // signalFrom is signal for a sender whose turn w runs.
 func (c *cell) signalFrom(s signal, w *worker) {
-	if s.kind == signalStop && !c.heedsStopper() {
+	if s.kind == signalStop && !c.needsStopSender() {
 		s.from = nil
 	}
 	if !c.signals.push(s) {
@@ -134,7 +134,7 @@ func (c *cell) wake(not uint64, w *worker) {
 // scheduleBy schedules c, which must be idle. Worker w queues it if both belong to the
 // same system.
 func (c *cell) scheduleBy(w *worker) {
-	if w == nil || w.p != c.sys.own || c.spec.apart() {
+	if w == nil || w.p != c.sys.own || c.spec.inLane() {
 		c.schedule()
 		return
 	}
@@ -143,7 +143,7 @@ func (c *cell) scheduleBy(w *worker) {
 
 // scheduleLast schedules c again, behind other cells.
 func (c *cell) scheduleLast(w *worker) {
-	if w == nil || c.spec.apart() {
+	if w == nil || c.spec.inLane() {
 		c.schedule()
 		return
 	}
@@ -152,7 +152,7 @@ func (c *cell) scheduleLast(w *worker) {
 
 // schedule queues c in its lane if it has one, otherwise with the executor.
 func (c *cell) schedule() {
-	if c.spec.apart() && c.x.lane != nil {
+	if c.spec.inLane() && c.x.lane != nil {
 		c.x.lane.push(c)
 		return
 	}

@@ -38,7 +38,7 @@ func (c *cell) childFailed(p *process, err error, round uint32) {
 
 // supervise decides what happens to a failed child, and carries it out.
 func (c *cell) supervise(child *cell, s Supervise, err error, round uint32) {
-	g, h := child.allForOneGroup(), child.past()
+	g, h := child.allForOneGroup(), child.failureHistory()
 	if g != nil {
 		if s.directive(err) == Restart && g.covers(child, round) {
 			return

@@ -95,9 +95,9 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
 		return
 	}
-	if v, ok := pid.p.t.(*virtualTarget); ok && v.picking != nil {
+	if v, ok := pid.p.t.(*virtualTarget); ok && v.pickingHandler != nil {
 		bare, own := traceOf(msg)
-		if to, what, ok := v.picking.Pick(bare); ok {
+		if to, what, ok := v.pickingHandler.Pick(bare); ok {
 			c.send(to, WithTrace(what, own), from)
 			return
 		}

@@ -35,27 +35,27 @@ type Unhandled struct {
 	To      PID
 }
 
-// deadLetterOffice counts and logs the dropped messages of a system. All of them pass
+// deadLetterLog counts and logs the dropped messages of a system. All of them pass
 // through it.
-type deadLetterOffice struct {
+type deadLetterLog struct {
 	counts [dropReasons]atomic.Uint64
 
-	mu     sync.Mutex
-	total  uint64 // without messages of protocols, which are logged at debug level
-	logged int
-	hushed time.Time // when logging stopped
-	silent int       // number of messages dropped since then
-	closed bool
+	mu           sync.Mutex
+	total        uint64 // without messages of protocols, which are logged at debug level
+	logged       int
+	suppressedAt time.Time // when logging stopped
+	silent       int       // number of messages dropped since then
+	closed       bool
 }
 
-// After deadLettersLogged lines, dead letters are not logged until deadLettersHush has
+// After deadLettersLogged lines, dead letters are not logged until deadLettersSuppressed has
 // passed.
 const (
-	deadLettersLogged = 10
-	deadLettersHush   = 5 * time.Minute
+	deadLettersLogged     = 10
+	deadLettersSuppressed = 5 * time.Minute
 )
 
-func (d *deadLetterOffice) close() {
+func (d *deadLetterLog) close() {
 	d.mu.Lock()
 	d.closed = true
 	d.mu.Unlock()
@@ -78,7 +78,7 @@ func (s *System) dropBecause(to PID, msg any, from PID, reason DropReason, cause
 		return
 	}
 	s.deadLetters.counts[reason].Add(1)
-	if ofMessages(msg) {
+	if isMessageEvent(msg) {
 		return // an undeliverable event about a message must not lead to another such event
 	}
 	s.logDrop(to, msg, from, reason)
@@ -151,7 +151,7 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 		return
 	}
 	silent := 0
-	if d.logged >= deadLettersLogged && now.Sub(d.hushed) >= deadLettersHush {
+	if d.logged >= deadLettersLogged && now.Sub(d.suppressedAt) >= deadLettersSuppressed {
 		silent, d.silent, d.logged = d.silent, 0, 0
 	}
 	d.logged++
@@ -160,7 +160,7 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 	last := d.logged == deadLettersLogged
 	quiet := d.logged > deadLettersLogged
 	if last {
-		d.hushed = now
+		d.suppressedAt = now
 	}
 	if quiet {
 		d.silent++
@@ -175,7 +175,7 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 		ev = ev.Int("unlogged", silent)
 	}
 	if last {
-		ev = ev.Stringer("quiet", deadLettersHush)
+		ev = ev.Stringer("quiet", deadLettersSuppressed)
 	}
 	ev.Msg("dead letter")
 }
@@ -188,10 +188,10 @@ func typeName(msg any) string {
 	return reflect.TypeOf(msg).String()
 }
 
-// ofMessages reports whether msg is an event about another message. If such an event is
+// isMessageEvent reports whether msg is an event about another message. If such an event is
 // dropped, that is counted but not published, and an unhandled one isn't published
 // either. Otherwise subscribers could keep each other busy forever.
-func ofMessages(msg any) bool {
+func isMessageEvent(msg any) bool {
 	switch msg.(type) {
 	case DeadLetter, Unhandled:
 		return true
@@ -202,10 +202,10 @@ func ofMessages(msg any) bool {
 func (s *System) unhandled(c *Context) {
 	s.counters.unhandled.Add(1)
 	s.act(Activity{Kind: ActivityUnhandled, Actor: c.Self(), Other: c.Sender(), Message: c.cell.msg})
-	if ok, unlogged := s.floods.take(c.cell.culprit(floodOfUnhandled), s.clock.Now()); ok {
+	if ok, unlogged := s.logLimiter.take(c.cell.logSource(logUnhandled), s.clock.Now()); ok {
 		s.Log().Debug().Str("actor", c.cell.path()).Str("type", typeName(c.cell.msg)).Func(unlogged).Msg("unhandled message")
 	}
-	if !ofMessages(c.cell.msg) {
+	if !isMessageEvent(c.cell.msg) {
 		s.Publish(Unhandled{Message: c.cell.msg, From: c.Sender(), To: c.Self()})
 	}
 }

@@ -19,7 +19,7 @@ func (r Ref[M]) Pending() (waiting int, busy, ok bool) {
 	if !isCell {
 		return 0, false, false
 	}
-	if c.facts.isHalted() || c.mailbox.isClosed() {
+	if c.status.isHalted() || c.mailbox.isClosed() {
 		return 0, false, false
 	}
 	return c.mailbox.length(), c.mailbox.busy(), true

@@ -137,7 +137,7 @@ func Inspect(ctx context.Context, who Addressable) (Inspection, error) {
 	c.sys.waitIn(ctx, over, func() { over.Open() })
 	switch {
 	case !q.over.IsOpen() && ctx.Err() != nil:
-		return Inspection{}, fmt.Errorf("inspect %v: %w", who.PID(), givenUp(ctx, wait))
+		return Inspection{}, fmt.Errorf("inspect %v: %w", who.PID(), contextError(ctx, wait))
 	case !q.over.IsOpen():
 		return Inspection{}, fmt.Errorf("inspect %v: %w", who.PID(), timedOut(wait))
 	case q.got == nil:

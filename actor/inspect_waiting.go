@@ -36,7 +36,7 @@ func (b *backlogs) addTo(all []TypeStats, root *cell, now time.Time) {
 	var visit func(c *cell)
 	visit = func(c *cell) {
 		if waiting := c.mailbox.backlog(); waiting > 0 {
-			if n := int(c.facts.typeNumber()); n < len(all) { // otherwise, the type is newer than all
+			if n := int(c.status.typeNumber()); n < len(all) { // otherwise, the type is newer than all
 				all[n].Waiting += waiting
 				all[n].Oldest = max(all[n].Oldest, b.age(c, waiting, now, marks))
 			}

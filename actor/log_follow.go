@@ -26,12 +26,12 @@ type LogLine struct {
 type followers struct {
 	clock   Clock
 	changes sync.Mutex
-	now     atomic.Pointer[audience]
+	now     atomic.Pointer[followerSet]
 	lines   lineCounts
 }
 
-// audience is who follows the log. It never changes; a new one replaces it.
-type audience struct {
+// followerSet is who follows the log. It never changes; a new one replaces it.
+type followerSet struct {
 	from zerolog.Level // the lowest that somebody wants
 	all  []*follower
 }
@@ -59,7 +59,7 @@ func (s *System) FollowLog(from zerolog.Level, f func(LogLine)) (stop func()) {
 func (l *followers) change(edit func([]*follower) []*follower) {
 	l.changes.Lock()
 	defer l.changes.Unlock()
-	next := &audience{from: math.MaxInt8}
+	next := &followerSet{from: math.MaxInt8}
 	if now := l.now.Load(); now != nil {
 		next.all = slices.Clone(now.all)
 	}
@@ -104,14 +104,14 @@ func fieldsOf(e *zerolog.Event) []byte {
 	return append(slices.Clone(buf.Bytes()), '}')
 }
 
-// outlet is a logger, and the hook for those who follow it.
-type outlet struct {
+// tappedLogger is a logger, and the hook for those who follow it.
+type tappedLogger struct {
 	log zerolog.Logger
 	tap *tap
 }
 
 // logger returns the logger with both. The hook has to be the last, because it sees only the
 // fields before it.
-func (o outlet) logger(hooks ...zerolog.Hook) zerolog.Logger {
+func (o tappedLogger) logger(hooks ...zerolog.Hook) zerolog.Logger {
 	return o.log.Hook(append(hooks, o.tap)...)
 }

@@ -14,8 +14,8 @@ import (
 
 // logging is a system's log. Its levels change while it runs.
 type logging struct {
-	given     outlet       // as configured
-	anyway    outlet       // the same, without the level of a log/slog handler
+	given     tappedLogger // as configured
+	anyway    tappedLogger // the same, without the level of a log/slog handler
 	handler   slog.Handler // nil: the logger isn't from log/slog
 	now       atomic.Pointer[levels]
 	changes   sync.Mutex
@@ -25,7 +25,7 @@ type logging struct {
 // levels are the levels in force. They never change; new ones replace them.
 type levels struct {
 	log  zerolog.Logger           // of the system itself
-	from outlet                   // for loggers of actors
+	from tappedLogger             // for loggers of actors
 	set  map[string]zerolog.Level // by path; "" is the whole system
 }
 
@@ -35,7 +35,7 @@ const logLevelsMax = 100
 // open sets the logger with which a system starts.
 func (l *logging) open(name string, given any, clock Clock) {
 	l.followers.clock = clock
-	l.given = outlet{newLogger(name, given, clock), &tap{followers: &l.followers}}
+	l.given = tappedLogger{newLogger(name, given, clock), &tap{followers: &l.followers}}
 	l.anyway = l.given
 	if s, ok := given.(*slog.Logger); ok {
 		l.handler = s.Handler()
@@ -46,8 +46,8 @@ func (l *logging) open(name string, given any, clock Clock) {
 }
 
 // at returns the outlet for lines of at least a level.
-func (l *logging) at(level zerolog.Level) outlet {
-	return outlet{l.anyway.log.Level(level), l.anyway.tap}
+func (l *logging) at(level zerolog.Level) tappedLogger {
+	return tappedLogger{l.anyway.log.Level(level), l.anyway.tap}
 }
 
 // SetLogLevel changes the level of the log at once: for the whole system if path is empty,
@@ -121,7 +121,7 @@ func (l *levels) of(path string) (level zerolog.Level, ok bool) {
 type actorLog struct {
 	of   *levels
 	log  zerolog.Logger
-	from outlet // to add hooks
+	from tappedLogger // to add hooks
 }
 
 // logOf makes the logger of an actor.

@@ -66,7 +66,7 @@ func TestAPoisonMessageDoesNotFloodTheLog(t *testing.T) {
 	poisoned.Tell("done")
 	<-done
 	require.NoError(t, sys.Stop(context.Background()))
-	require.Equal(t, floodLogged, strings.Count(log.String(), `"message":"actor failed"`), log.String())
+	require.Equal(t, linesPerSource, strings.Count(log.String(), `"message":"actor failed"`), log.String())
 	require.Equal(t, 3, strings.Count(log.String(), `"stack":`), log.String())
 }
 

@@ -21,11 +21,11 @@ type envelope struct {
 type mailbox struct {
 	state   atomic.Uint64 // flags in the low bits, the number of handled messages above them
 	mu      sync.Mutex
-	arrived int32        // messages in the senders' segments
-	own     atomic.Int32 // the runtime's own messages among all; a bound ignores them
-	in      []envelope   // the segment being filled
-	long    *backlog     // set once one segment wasn't enough
-	special *discipline  // replaces the segments if set
+	arrived int32          // messages in the senders' segments
+	own     atomic.Int32   // the runtime's own messages among all; a bound ignores them
+	in      []envelope     // the segment being filled
+	long    *backlog       // set once one segment wasn't enough
+	special *priorityQueue // replaces the segments if set
 
 	// The message that made the turn due, if hasFirst. Both fields belong to the sender
 	// that made the turn due, and then to the turn.
@@ -95,9 +95,9 @@ func emptied(segment []envelope) []envelope {
 	return nil
 }
 
-// rouse hands a message to an idle actor. If it succeeds, the caller must schedule the
+// wakeUp hands a message to an idle actor. If it succeeds, the caller must schedule the
 // turn; if not, the caller must push the message.
-func (m *mailbox) rouse(env envelope) bool {
+func (m *mailbox) wakeUp(env envelope) bool {
 	s := m.state.Load()
 	if s&flags != 0 || !m.state.CompareAndSwap(s, s|due) {
 		return false
@@ -106,7 +106,7 @@ func (m *mailbox) rouse(env envelope) bool {
 	return true
 }
 
-// beginWith is rouse for a message that the actor sends itself while it starts. It fails if
+// beginWith is wakeUp for a message that the actor sends itself while it starts. It fails if
 // the mailbox isn't empty. Many actors begin with such a message and then rest; their
 // mailboxes need no segment.
 func (m *mailbox) beginWith(env envelope) bool {

@@ -78,7 +78,7 @@ func (s *System) mailboxOf(c *cell) {
 		}
 		m = &Mailbox{Max: c.spec.mailboxMax, Priority: inOrder}
 	}
-	d := newDiscipline(*m)
+	d := newPriorityQueue(*m)
 	d.budget = s.budget
 	if s.ages {
 		d.clock = s.clock

@@ -62,9 +62,9 @@ func controlFirst(msg any) int {
 	return 1
 }
 
-// discipline is the queue behind a [Mailbox]: a heap that keeps the order of sending
+// priorityQueue is the queue behind a [Mailbox]: a heap that keeps the order of sending
 // among equals, protected by a lock. The runtime's own messages are in a separate queue.
-type discipline struct {
+type priorityQueue struct {
 	Mailbox
 	evicted func(envelope) // called with a message that was evicted
 	budget  *budget        // nil: bytes don't count
@@ -81,12 +81,12 @@ type discipline struct {
 	closed  bool
 }
 
-func newDiscipline(m Mailbox) *discipline {
+func newPriorityQueue(m Mailbox) *priorityQueue {
 	if m.Priority == nil {
 		m.Priority = controlFirst
 	}
 	m.Wait = cmp.Or(m.Wait, time.Second)
-	return &discipline{Mailbox: m}
+	return &priorityQueue{Mailbox: m}
 }
 
 type ranked struct {
@@ -182,7 +182,7 @@ func (h rankedHeap) down(i int) bool {
 
 // rank calls the user's Priority. A panic there must not reach the sender. It runs
 // without any lock held.
-func (d *discipline) rank(msg any) (p int) {
+func (d *priorityQueue) rank(msg any) (p int) {
 	defer func() {
 		if recover() != nil {
 			p = math.MaxInt
@@ -194,7 +194,7 @@ func (d *discipline) rank(msg any) (p int) {
 
 // size returns what a message costs of the budget, or 0 if there is none. It calls the user's
 // Sizer, and so runs without any lock held. If that panics, only the overhead counts.
-func (d *discipline) size(msg any) (n int64) {
+func (d *priorityQueue) size(msg any) (n int64) {
 	if d.budget == nil {
 		return 0
 	}
@@ -207,7 +207,7 @@ func (d *discipline) size(msg any) (n int64) {
 }
 
 // push adds a user message. evicted is the message that had to make room for it, if any.
-func (d *discipline) push(env envelope, priority int, size int64) (evicted *envelope, err error) {
+func (d *priorityQueue) push(env envelope, priority int, size int64) (evicted *envelope, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
@@ -232,7 +232,7 @@ func (d *discipline) push(env envelope, priority int, size int64) (evicted *enve
 }
 
 // pushOwn adds a message of the runtime, which ignores priority and bound.
-func (d *discipline) pushOwn(env envelope) error {
+func (d *priorityQueue) pushOwn(env envelope) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
@@ -252,14 +252,14 @@ func (d *discipline) pushOwn(env envelope) error {
 
 // full reports whether the mailbox is bounded and has reached its bound, counting
 // messages of all kinds.
-func (d *discipline) full() bool {
+func (d *priorityQueue) full() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.Max > 0 && len(d.ranked)+len(d.front)+len(d.own) >= d.Max
 }
 
 // left updates the counts after a ranked message was removed.
-func (d *discipline) left(r ranked) {
+func (d *priorityQueue) left(r ranked) {
 	d.pay(r.size)
 	i, _ := slices.BinarySearchFunc(d.own, r.order, func(u unranked, order uint64) int { return cmp.Compare(u.order, order) })
 	if i < len(d.own) {
@@ -270,13 +270,13 @@ func (d *discipline) left(r ranked) {
 }
 
 // pay returns bytes to the budget.
-func (d *discipline) pay(size int64) {
+func (d *priorityQueue) pay(size int64) {
 	if size > 0 {
 		d.budget.used.Add(-size)
 	}
 }
 
-func (d *discipline) stamped(r ranked) ranked {
+func (d *priorityQueue) stamped(r ranked) ranked {
 	if d.clock != nil {
 		r.since = d.clock.Now()
 	}
@@ -285,7 +285,7 @@ func (d *discipline) stamped(r ranked) ranked {
 
 // oldest returns when the oldest waiting message arrived, or the zero time if there is
 // none.
-func (d *discipline) oldest() (since time.Time) {
+func (d *priorityQueue) oldest() (since time.Time) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, waiting := range [][]ranked{d.front, d.ranked} {
@@ -303,7 +303,7 @@ func (d *discipline) oldest() (since time.Time) {
 
 // evict removes the oldest message of the lowest priority. It returns nil if there are
 // only unstashed messages, which are never evicted.
-func (d *discipline) evict() *envelope {
+func (d *priorityQueue) evict() *envelope {
 	worst := -1
 	for i, r := range d.ranked {
 		if worst < 0 || r.priority > d.ranked[worst].priority ||
@@ -319,7 +319,7 @@ func (d *discipline) evict() *envelope {
 	return &r.envelope
 }
 
-func (d *discipline) pop() (envelope, bool) {
+func (d *priorityQueue) pop() (envelope, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var next envelope
@@ -350,7 +350,7 @@ func (d *discipline) pop() (envelope, bool) {
 }
 
 // measured returns unstashed messages with their sizes, for prepend.
-func (d *discipline) measured(envs []envelope) []ranked {
+func (d *priorityQueue) measured(envs []envelope) []ranked {
 	all := make([]ranked, len(envs))
 	for i, env := range envs {
 		all[i] = d.stamped(ranked{envelope: env, size: d.size(env.msg)})
@@ -360,7 +360,7 @@ func (d *discipline) measured(envs []envelope) []ranked {
 
 // prepend puts unstashed messages back in front. They count against the bound but are
 // never refused.
-func (d *discipline) prepend(front []ranked) {
+func (d *priorityQueue) prepend(front []ranked) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.budget != nil {
@@ -371,7 +371,7 @@ func (d *discipline) prepend(front []ranked) {
 	d.front = append(front, d.front...)
 }
 
-func (d *discipline) close() []envelope {
+func (d *priorityQueue) close() []envelope {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.closed = true
@@ -397,7 +397,7 @@ func (d *discipline) close() []envelope {
 
 // await returns a latch that opens when a message has left the mailbox. It is already
 // open if there is room. For an [Identify], messages of the runtime count, too.
-func (d *discipline) await(ask bool) *Latch {
+func (d *priorityQueue) await(ask bool) *Latch {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	waiting := len(d.ranked) + len(d.front)
@@ -414,7 +414,7 @@ func (d *discipline) await(ask bool) *Latch {
 }
 
 // leave removes a sender that no longer waits for room.
-func (d *discipline) leave(g *Latch) {
+func (d *priorityQueue) leave(g *Latch) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if i := slices.Index(d.room, g); i >= 0 {

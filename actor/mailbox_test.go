@@ -25,7 +25,7 @@ func TestMailboxAgainstSlice(t *testing.T) {
 			switch n := random.IntN(20); {
 			case n < 10 || seed > 190 && i < 1500:
 				env := envelope{msg: i}
-				if m.rouse(env) {
+				if m.wakeUp(env) {
 					require.True(t, !inTurn && receptive && len(twin) == 0)
 					twin, inTurn = append(twin, i), true
 					continue
@@ -71,7 +71,7 @@ func TestMailboxAgainstSlice(t *testing.T) {
 		}
 		rest := m.close()
 		require.Len(t, rest, len(twin))
-		require.False(t, m.rouse(envelope{}))
+		require.False(t, m.wakeUp(envelope{}))
 		require.ErrorIs(t, m.push(envelope{}, 0), ErrStopped)
 	}
 }
@@ -120,7 +120,7 @@ func TestMailboxGivesTheRoomOfABurstBack(t *testing.T) {
 	for _, burst := range []int{1, 9, 64, 65, 600} {
 		for _, late := range []int{0, 1, 20} { // arrive while the burst is handled
 			var m mailbox
-			require.True(t, m.rouse(envelope{}))
+			require.True(t, m.wakeUp(envelope{}))
 			for range burst {
 				require.NoError(t, m.push(envelope{msg: burst}, 0))
 			}

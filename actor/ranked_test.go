@@ -57,7 +57,7 @@ func TestDisciplineIsASortedList(t *testing.T) {
 	}
 	for seed := range uint64(50) {
 		rnd := rand.New(rand.NewPCG(seed, 2))
-		d := newDiscipline(Mailbox{Max: 20, Overflow: DropOldest, Priority: func(msg any) int { return msg.(entry).priority }})
+		d := newPriorityQueue(Mailbox{Max: 20, Overflow: DropOldest, Priority: func(msg any) int { return msg.(entry).priority }})
 		var twin []entry
 		epoch, order := 0, 0
 		less := func(a, b entry) int {

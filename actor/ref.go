@@ -197,19 +197,19 @@ type Handler interface {
 	Deliver(msg any, from PID) error
 }
 
-// fronting is a [Handler] in front of one actor, such as a router actor. To watch or stop
+// actorHandler is a [Handler] in front of one actor, such as a router actor. To watch or stop
 // the ref is to watch or stop that actor, and other nodes receive that actor's ref.
-type fronting interface {
+type actorHandler interface {
 	Handler
 	// Actor returns the actor behind the handler. It must not block and must be safe for
 	// concurrent use.
 	Actor() PID
 }
 
-// picking is a [Handler] that usually just picks the actor that gets the message. A
+// pickingHandler is a [Handler] that usually just picks the actor that gets the message. A
 // message that an actor sends in its turn then goes straight to the picked actor, at no
 // extra cost.
-type picking interface {
+type pickingHandler interface {
 	Handler
 	// Pick returns the actor that gets the message, and the message that it gets. If ok
 	// is false, Deliver has to handle the message. Pick must not block and must be safe
@@ -217,9 +217,9 @@ type picking interface {
 	Pick(msg any) (to PID, what any, ok bool)
 }
 
-// naming is a [Handler] that knows the path of its ref. The path is only made when it is
+// pathHandler is a [Handler] that knows the path of its ref. The path is only made when it is
 // needed.
-type naming interface {
+type pathHandler interface {
 	Handler
 	Path() string
 }
@@ -227,10 +227,10 @@ type naming interface {
 // virtualTarget is the target of a virtual ref.
 type virtualTarget struct {
 	process
-	path    string // empty: the handler is asked
-	handler Handler
-	picking picking  // the handler, if it implements picking
-	watches *watches // nil: the handler isn't watchable
+	path           string // empty: the handler is asked
+	handler        Handler
+	pickingHandler pickingHandler // the handler, if it implements picking
+	watches        *watches       // nil: the handler isn't watchable
 }
 
 func (t *virtualTarget) deliver(env envelope) error {
@@ -255,7 +255,7 @@ func (t *virtualTarget) signal(s signal) {
 
 // behind returns the actor behind a fronting handler, or nil.
 func (t *virtualTarget) behind() *process {
-	if f, ok := t.handler.(fronting); ok {
+	if f, ok := t.handler.(actorHandler); ok {
 		return f.Actor().p
 	}
 	return nil
@@ -266,7 +266,7 @@ func (t *virtualTarget) location() Location {
 		return behind.t.location()
 	}
 	path := t.path
-	if n, ok := t.handler.(naming); ok && path == "" {
+	if n, ok := t.handler.(pathHandler); ok && path == "" {
 		path = n.Path()
 	}
 	return Location{System: t.sys.name, Path: path}
@@ -298,7 +298,7 @@ type VirtualRef struct{ target virtualTarget }
 func (v *VirtualRef) Init(s *System, h Handler) {
 	t := &v.target
 	t.process, t.handler = process{sys: s, t: t}, h
-	t.picking, _ = h.(picking)
+	t.pickingHandler, _ = h.(pickingHandler)
 	if w, ok := h.(watchable); ok {
 		t.watches = &watches{handler: w}
 	}

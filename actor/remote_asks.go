@@ -46,16 +46,16 @@ func (h *heldAsks) remove(loc *Location) {
 	}
 }
 
-// hold adds an ask that is not held yet. It calls giveWay for every ask that it evicts.
-func (h *heldAsks) hold(t *remoteTarget, giveWay func(*remoteTarget)) {
+// hold adds an ask that is not held yet. It calls evict for every ask that it evicts.
+func (h *heldAsks) hold(t *remoteTarget, evict func(*remoteTarget)) {
 	for !h.put(t) {
 		if len(h.places) == asksMax {
 			p := h.place(t.loc.ID, 0)
-			giveWay(*p)
+			evict(*p)
 			*p = t
 			return
 		}
-		h.grow(giveWay)
+		h.grow(evict)
 	}
 }
 
@@ -71,12 +71,12 @@ func (h *heldAsks) put(t *remoteTarget) bool {
 }
 
 // grow doubles the size of the table.
-func (h *heldAsks) grow(giveWay func(*remoteTarget)) {
+func (h *heldAsks) grow(evict func(*remoteTarget)) {
 	old := h.places
 	h.places = make([]*remoteTarget, max(2*len(old), asksFirst))
 	for _, t := range old {
 		if t != nil && !h.put(t) { // rare: all its new places are taken
-			giveWay(t)
+			evict(t)
 		}
 	}
 }

@@ -81,7 +81,7 @@ func TestHeldAsksMatchAMap(t *testing.T) {
 		rnd := rand.New(rand.NewPCG(seed, 0))
 		var table heldAsks
 		twin := map[Location]*remoteTarget{}
-		giveWay := func(other *remoteTarget) {
+		evict := func(other *remoteTarget) {
 			require.Same(t, other, twin[other.loc])
 			delete(twin, other.loc)
 		}
@@ -95,7 +95,7 @@ func TestHeldAsksMatchAMap(t *testing.T) {
 			all = append(all, loc)
 			if table.find(&loc) == nil {
 				target := &remoteTarget{loc: loc}
-				table.hold(target, giveWay)
+				table.hold(target, evict)
 				twin[loc] = target
 			}
 			if other := all[rnd.IntN(len(all))]; rnd.IntN(2) == 0 {

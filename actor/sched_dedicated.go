@@ -36,8 +36,8 @@ func (Pinned) applySpawn(o *options) { o.pinned = true }
 
 const dedicatedGoroutines = 16
 
-// apart reports whether the actor runs on a lane instead of the shared workers.
-func (o *options) apart() bool { return o.pinned || o.dedicated != nil }
+// inLane reports whether the actor runs on a lane instead of the shared workers.
+func (o *options) inLane() bool { return o.pinned || o.dedicated != nil }
 
 // lane is a queue of cells with its own goroutines.
 type lane struct {
@@ -63,7 +63,7 @@ type lanes struct {
 // if the system doesn't use its own executor.
 func (s *System) lane(o *options) *lane {
 	switch {
-	case s.own == nil || !o.apart():
+	case s.own == nil || !o.inLane():
 		return nil
 	case o.pinned:
 		return &lane{p: s.own, most: 1, pinned: true, wake: make(chan struct{}, 1)}
@@ -96,7 +96,7 @@ func (s *System) checkClass(d *Dedicated) error {
 func (l *lane) push(c *cell) {
 	l.mu.Lock()
 	l.ready.push(c)
-	start, rouse := l.running < l.most, l.idle
+	start, wakeUp := l.running < l.most, l.idle
 	if start {
 		l.usage.pass(l.running)
 		l.running++
@@ -108,7 +108,7 @@ func (l *lane) push(c *cell) {
 		l.p.Go(l.runPinned)
 	case start:
 		l.p.Go(l.run)
-	case rouse:
+	case wakeUp:
 		l.wake <- struct{}{}
 	}
 }
@@ -145,7 +145,7 @@ func (l *lane) run() {
 			alive = false
 			return
 		}
-		w.turnApart(c)
+		w.turnInLane(c)
 	}
 }
 
@@ -166,7 +166,7 @@ func (l *lane) runPinned() {
 			<-l.wake
 			continue
 		}
-		w.turnApart(c)
+		w.turnInLane(c)
 		alive = c.phase != stopped
 	}
 }

@@ -95,9 +95,9 @@ func (m *meter) addTo(all []TypeStats) {
 	}
 }
 
-// scattered returns a number from 1 to 127 that looks random. Without it, actors that take turns in a
+// jittered returns a number from 1 to 127 that looks random. Without it, actors that take turns in a
 // fixed order would always have the same one measured.
-func scattered(turn uint64) uint64 { return max(1, turn*0x9E3779B97F4A7C15>>57) }
+func jittered(turn uint64) uint64 { return max(1, turn*0x9E3779B97F4A7C15>>57) }
 
 // measured runs a turn, and notes how long it took.
 func (w *worker) measured(c *cell) {
@@ -119,7 +119,7 @@ func (w *worker) measured(c *cell) {
 		n-- // the stopwatch
 	}
 	if n > 0 {
-		w.p.meter.add(c.facts.typeNumber(), took, n)
+		w.p.meter.add(c.status.typeNumber(), took, n)
 	}
 }
 
@@ -180,7 +180,7 @@ func (s *stopwatch) deliver(envelope) error {
 	m := &s.sys.own.meter
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	t := m.ofType(s.of.facts.typeNumber())
+	t := m.ofType(s.of.status.typeNumber())
 	count(t.Waits, took, 1)
 	t.Waited += took
 	return nil

@@ -10,9 +10,9 @@ type monitor struct {
 	p      *workers
 	wake   chan struct{}
 	parked atomic.Bool
-	// summoned counts the workers that the monitor has put to work and that haven't
+	// requested counts the workers that the monitor has put to work and that haven't
 	// started yet.
-	summoned atomic.Int32
+	requested atomic.Int32
 	// period changes every second or so while there is work.
 	period atomic.Uint32
 }
@@ -21,8 +21,8 @@ const (
 	monitorPeriod = time.Millisecond
 	// After a take-over the monitor looks again sooner, because handlers that block
 	// rarely come alone.
-	monitorHurry   = 50 * time.Microsecond
-	monitorHurries = 10
+	monitorFastPeriod = 50 * time.Microsecond
+	monitorFastChecks = 10
 	// Each time in a row that the monitor finds a stalled queue, it doubles the number of
 	// cells that run on spare workers, up to monitorBurstMax.
 	monitorBurstMax = 64
@@ -33,8 +33,8 @@ const (
 	monitorLooks = 1000
 )
 
-// rouse wakes the monitor if it is parked.
-func (m *monitor) rouse() {
+// wakeUp wakes the monitor if it is parked.
+func (m *monitor) wakeUp() {
 	if m.parked.CompareAndSwap(true, false) {
 		select {
 		case m.wake <- struct{}{}:
@@ -44,7 +44,7 @@ func (m *monitor) rouse() {
 }
 
 func (m *monitor) loop() {
-	hurry, burst, looks := 0, 0, 0
+	fastChecks, burst, looks := 0, 0, 0
 	for idle := monitorIdle; ; {
 		if idle >= monitorIdle {
 			m.parked.Store(true)
@@ -57,9 +57,9 @@ func (m *monitor) loop() {
 		if m.closed() {
 			return
 		}
-		if hurry > 0 {
-			hurry--
-			time.Sleep(monitorHurry)
+		if fastChecks > 0 {
+			fastChecks--
+			time.Sleep(monitorFastPeriod)
 		} else {
 			time.Sleep(monitorPeriod)
 		}
@@ -74,10 +74,10 @@ func (m *monitor) loop() {
 		}
 		idle = 0
 		if m.look() {
-			hurry = monitorHurries
+			fastChecks = monitorFastChecks
 			burst = min(2*burst+1, monitorBurstMax)
 			m.p.runExtra(burst)
-		} else if hurry == 0 {
+		} else if fastChecks == 0 {
 			burst = 0
 		}
 	}
@@ -87,7 +87,7 @@ func (m *monitor) loop() {
 // monitor to check how long the turn takes.
 func (m *monitor) sleep() {
 	if m.p.watchdog.needed() {
-		defer time.AfterFunc(m.p.watchdog.limit/looksPerLimit, m.rouse).Stop()
+		defer time.AfterFunc(m.p.watchdog.limit/looksPerLimit, m.wakeUp).Stop()
 	}
 	<-m.wake
 }
@@ -127,7 +127,7 @@ func (m *monitor) mark() {
 // does nothing while workers that it summoned earlier are still waiting for a processor:
 // more workers wouldn't get one either.
 func (m *monitor) look() (took bool) {
-	if m.summoned.Load() > 0 {
+	if m.requested.Load() > 0 {
 		return false
 	}
 	for _, q := range m.p.queues {
@@ -153,7 +153,7 @@ func (p *workers) runExtra(n int) {
 		if w == nil {
 			return // closed: all actors have ended
 		}
-		w.aside = c // without a queue, the cells it wakes go to the inbox
+		w.assigned = c // without a queue, the cells it wakes go to the inbox
 		w.put(fresh, true)
 	}
 }

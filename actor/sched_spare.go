@@ -13,15 +13,15 @@ func (w *worker) blocking() {
 }
 
 // takeOver gives the queue of a worker that is blocked in its turn to a spare worker.
-// summon says whether the monitor asked for it.
-func (p *workers) takeOver(q *queue, from *worker, summon bool) {
+// requested says whether the monitor asked for it.
+func (p *workers) takeOver(q *queue, from *worker, requested bool) {
 	w, fresh := p.spareWorker()
 	if w == nil {
 		return
 	}
 	w.queue = q
 	if q.pass(from, w) {
-		w.put(fresh, summon)
+		w.put(fresh, requested)
 	} else if !fresh {
 		p.giveBack(w)
 	}
@@ -58,10 +58,10 @@ func (p *workers) spareWorker() (w *worker, fresh bool) {
 }
 
 // put starts a spare worker. summon says whether the monitor asked for it.
-func (w *worker) put(fresh, summon bool) {
-	if summon {
-		w.summoned = true
-		w.p.monitor.summoned.Add(1)
+func (w *worker) put(fresh, requested bool) {
+	if requested {
+		w.requested = true
+		w.p.monitor.requested.Add(1)
 	}
 	if fresh {
 		w.p.goroutines.Go(w.loop)
@@ -90,9 +90,9 @@ func (q *queue) pass(from, to *worker) bool {
 
 // come tells the monitor that a worker that it summoned has started.
 func (w *worker) come() {
-	if w.summoned {
-		w.summoned = false
-		w.p.monitor.summoned.Add(-1)
+	if w.requested {
+		w.requested = false
+		w.p.monitor.requested.Add(-1)
 	}
 }
 
@@ -114,11 +114,11 @@ func (w *worker) becomeSpare() bool {
 	return w.sleep()
 }
 
-// takeAside takes the cell that the worker should run without a queue, if there is one.
-func (w *worker) takeAside() *cell {
-	c := w.aside
+// takeAssigned takes the cell that the worker should run without a queue, if there is one.
+func (w *worker) takeAssigned() *cell {
+	c := w.assigned
 	if c != nil {
-		w.aside = nil
+		w.assigned = nil
 		w.p.watchdog.begin(w, c)
 	}
 	return c

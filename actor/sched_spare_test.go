@@ -26,15 +26,15 @@ func stuckWorkers(spares int) (*workers, *queue) {
 func TestMonitorWaitsForTheWorkersItHasPutToWork(t *testing.T) {
 	p, q := stuckWorkers(1)
 	stuck, spare := q.owner.Load(), p.spare[0]
-	p.monitor.summoned.Store(1)
+	p.monitor.requested.Store(1)
 	require.False(t, p.monitor.look())
 	require.Same(t, stuck, q.owner.Load())
-	p.monitor.summoned.Store(0)
+	p.monitor.requested.Store(0)
 	require.True(t, p.monitor.look())
 	require.Same(t, spare, q.owner.Load())
-	require.EqualValues(t, 1, p.monitor.summoned.Load())
+	require.EqualValues(t, 1, p.monitor.requested.Load())
 	require.True(t, spare.sleep())
-	require.Zero(t, p.monitor.summoned.Load())
+	require.Zero(t, p.monitor.requested.Load())
 }
 
 func TestWhoBlocksDoesNotKeepTheMonitorWaiting(t *testing.T) {
@@ -42,7 +42,7 @@ func TestWhoBlocksDoesNotKeepTheMonitorWaiting(t *testing.T) {
 	spare := p.spare[0]
 	q.owner.Load().blocking()
 	require.Same(t, spare, q.owner.Load())
-	require.Zero(t, p.monitor.summoned.Load())
+	require.Zero(t, p.monitor.requested.Load())
 }
 
 func TestSpareWorkerRunsACellAside(t *testing.T) {
@@ -50,10 +50,10 @@ func TestSpareWorkerRunsACellAside(t *testing.T) {
 	spare, waiting := p.spare[0], q.ready.cells[0]
 	p.runExtra(3)
 	require.Empty(t, p.spare)
-	require.EqualValues(t, 1, p.monitor.summoned.Load())
+	require.EqualValues(t, 1, p.monitor.requested.Load())
 	require.True(t, spare.sleep())
 	require.Same(t, waiting, spare.find())
-	require.Nil(t, spare.takeAside())
+	require.Nil(t, spare.takeAssigned())
 }
 
 func TestSpareWorkerThatIsGivenBackTooLateEnds(t *testing.T) {

@@ -49,49 +49,49 @@ func (p *workers) dispatcher(clock Clock) DispatcherStats {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.rests.clock == nil {
-		p.rests.clock, p.rests.since = clock, clock.Now()
+	if p.idleTimes.clock == nil {
+		p.idleTimes.clock, p.idleTimes.since = clock, clock.Now()
 		for _, w := range p.sleeping {
-			p.rests.begin(w.queue)
+			p.idleTimes.begin(w.queue)
 		}
 	}
-	d.Busy = p.rests.busy(p.queues)
+	d.Busy = p.idleTimes.busy(p.queues)
 	return d
 }
 
-// rests adds up how long the workers sleep, once somebody has asked: the rest of the time they are
+// idleTimes adds up how long the workers sleep, once somebody has asked: the rest of the time they are
 // busy. A worker notes the time itself, so whoever wakes it isn't held up. Times are in nanoseconds
 // after since.
-type rests struct {
+type idleTimes struct {
 	clock Clock // nil: nobody has asked; guarded by the lock of workers
 	since time.Time
 	over  atomic.Int64 // sum of the rests that have ended
 	last  time.Duration
 }
 
-func (r *rests) now() int64 { return int64(r.clock.Now().Sub(r.since)) }
+func (r *idleTimes) now() int64 { return int64(r.clock.Now().Sub(r.since)) }
 
 // begin notes that the owner of a queue goes to sleep. The caller holds the lock.
-func (r *rests) begin(q *queue) {
+func (r *idleTimes) begin(q *queue) {
 	if r.clock != nil {
-		q.resting.Store(r.now() + 1) // 0 stands for a worker that is awake
+		q.idleSince.Store(r.now() + 1) // 0 stands for a worker that is awake
 	}
 }
 
 // end notes that the owner is awake. Only the owner calls it.
-func (r *rests) end(q *queue) {
-	if began := q.resting.Load(); began > 0 {
+func (r *idleTimes) end(q *queue) {
+	if began := q.idleSince.Load(); began > 0 {
 		r.over.Add(r.now() - (began - 1))
-		q.resting.Store(0)
+		q.idleSince.Store(0)
 	}
 }
 
 // busy returns how long the owners of the queues were awake, all together. The caller holds the lock.
-func (r *rests) busy(queues []*queue) time.Duration {
+func (r *idleTimes) busy(queues []*queue) time.Duration {
 	now := r.now()
 	awake := now * int64(len(queues))
 	for _, q := range queues {
-		if began := q.resting.Load(); began > 0 {
+		if began := q.idleSince.Load(); began > 0 {
 			awake -= now - (began - 1)
 		}
 	}

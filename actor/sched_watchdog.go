@@ -29,20 +29,20 @@ type watchdog struct {
 	limit time.Duration
 
 	mu          sync.Mutex
-	apart       map[*worker]*vigil // turns on goroutines without a queue
+	inLane      map[*worker]*turnWatch // turns on goroutines without a queue
 	begun       uint64
 	profiling   bool      // a goroutine profile is being taken
 	nextProfile time.Time // the earliest time for another one
 
 	// Only the monitor uses these fields.
-	queues []vigil
-	last   time.Time // time of the last look
-	logged int       // slow turns logged since hushed
-	hushed time.Time
+	queues       []turnWatch
+	last         time.Time // time of the last look
+	logged       int       // slow turns logged since hushed
+	suppressedAt time.Time
 }
 
-// vigil is a running turn that may become a slow one.
-type vigil struct {
+// turnWatch is a running turn that may become a slow one.
+type turnWatch struct {
 	cell      *cell
 	turn      uint64
 	goroutine uint64
@@ -54,9 +54,9 @@ const (
 	// looksPerLimit is how many times the monitor looks within the limit. With 8, a slow
 	// turn is noticed at most a quarter of the limit late.
 	looksPerLimit = 8
-	// At most slowTurnsLogged slow turns are logged in each slowTurnHush.
-	slowTurnsLogged = 10
-	slowTurnHush    = time.Minute
+	// At most slowTurnsLogged slow turns are logged in each slowTurnsSuppressed.
+	slowTurnsLogged     = 10
+	slowTurnsSuppressed = time.Minute
 	// A goroutine profile costs processor time for every goroutine of the process. The next
 	// one waits for profilesApart, and for profileRest times as long as the last one took.
 	profilesApart = 10 * time.Second
@@ -70,13 +70,13 @@ func (d *watchdog) begin(w *worker, c *cell) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.apart == nil {
-		d.apart = map[*worker]*vigil{}
+	if d.inLane == nil {
+		d.inLane = map[*worker]*turnWatch{}
 	}
 	d.begun++
-	d.apart[w] = &vigil{cell: c, turn: d.begun, goroutine: w.goroutine.Load(), since: time.Now()}
+	d.inLane[w] = &turnWatch{cell: c, turn: d.begun, goroutine: w.goroutine.Load(), since: time.Now()}
 	if d.p.monitor.parked.Load() {
-		d.p.monitor.rouse() // never blocks
+		d.p.monitor.wakeUp() // never blocks
 	}
 }
 
@@ -86,7 +86,7 @@ func (d *watchdog) end(w *worker) {
 		return
 	}
 	d.mu.Lock()
-	delete(d.apart, w)
+	delete(d.inLane, w)
 	d.mu.Unlock()
 }
 
@@ -103,7 +103,7 @@ func (d *watchdog) needed() bool {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, v := range d.apart { //det:ok any one will do
+	for _, v := range d.inLane { //det:ok any one will do
 		if !v.reported {
 			return true
 		}
@@ -122,18 +122,18 @@ func (d *watchdog) look() {
 		return
 	}
 	d.last = now
-	var slow []vigil
+	var slow []turnWatch
 	for i, q := range d.p.queues {
 		current, turn, goroutine := q.running(), q.looks, q.owner.Load().goroutine.Load()
 		v := &d.queues[i]
 		if current == nil || v.cell != current || v.turn != turn {
-			*v = vigil{cell: current, turn: turn, goroutine: goroutine, since: now}
+			*v = turnWatch{cell: current, turn: turn, goroutine: goroutine, since: now}
 		} else if now.Sub(v.since) >= d.limit && !v.reported {
 			v.reported = true
 			slow = append(slow, *v)
 		}
 	}
-	slow = d.lookApart(now, slow)
+	slow = d.checkLanes(now, slow)
 	if len(slow) > 0 {
 		d.report(now, slow)
 	}
@@ -147,23 +147,23 @@ func (q *queue) running() *cell {
 	return q.current.Load()
 }
 
-func (d *watchdog) lookApart(now time.Time, slow []vigil) []vigil {
+func (d *watchdog) checkLanes(now time.Time, slow []turnWatch) []turnWatch {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, v := range d.apart { //det:ok sorted by the caller
+	for _, v := range d.inLane { //det:ok sorted by the caller
 		if !v.reported && now.Sub(v.since) >= d.limit {
 			v.reported = true
 			slow = append(slow, *v)
 		}
 	}
-	slices.SortFunc(slow, func(a, b vigil) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.cell.id, b.cell.id)) })
+	slices.SortFunc(slow, func(a, b turnWatch) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.cell.id, b.cell.id)) })
 	return slow
 }
 
-func (d *watchdog) report(now time.Time, slow []vigil) {
+func (d *watchdog) report(now time.Time, slow []turnWatch) {
 	profile := d.beginProfile(now)
-	if now.Sub(d.hushed) >= slowTurnHush {
-		d.hushed, d.logged = now, 0
+	if now.Sub(d.suppressedAt) >= slowTurnsSuppressed {
+		d.suppressedAt, d.logged = now, 0
 	}
 	loud := min(len(slow), slowTurnsLogged-d.logged)
 	d.logged += loud

@@ -34,12 +34,12 @@ type workers struct {
 	asleep    atomic.Int32 // len(sleeping)
 	searching atomic.Int32 // woken workers that have found no work yet
 
-	monitor  monitor
-	watchdog watchdog
-	meter    meter
-	lanes    lanes
-	waiters  sync.Pool // of channels; see Latch
-	rests    rests
+	monitor   monitor
+	watchdog  watchdog
+	meter     meter
+	lanes     lanes
+	waiters   sync.Pool // of channels; see Latch
+	idleTimes idleTimes
 }
 
 const (
@@ -100,7 +100,7 @@ type queue struct {
 	ready   fifo
 	waiting atomic.Int32 // length of ready; read without the lock
 
-	resting atomic.Int64 // since when the owner has been asleep; see rests
+	idleSince atomic.Int64 // since when the owner has been asleep; see idleTimes
 
 	// Only the monitor uses these fields.
 	still bool   // no turn began between the last two looks
@@ -109,17 +109,17 @@ type queue struct {
 
 // worker is a goroutine that runs cells.
 type worker struct {
-	p       *workers
-	queue   *queue // nil: a spare worker
-	wake    chan struct{}
-	sends   int    // messages sent in the current turn
-	inRow   int    // cells taken from next in a row
-	turns   uint64 // number of calls of take
-	measure uint64 // the first turn from here on is measured
-	look    bool   // the worker is counted in searching
-	aside   *cell  // to run without a queue; set before a spare worker wakes
+	p        *workers
+	queue    *queue // nil: a spare worker
+	wake     chan struct{}
+	sends    int    // messages sent in the current turn
+	inRow    int    // cells taken from next in a row
+	turns    uint64 // number of calls of take
+	measure  uint64 // the first turn from here on is measured
+	look     bool   // the worker is counted in searching
+	assigned *cell  // to run without a queue; set before a spare worker wakes
 
-	summoned bool // counted in monitor.summoned; set before a spare worker wakes
+	requested bool // counted in monitor.summoned; set before a spare worker wakes
 
 	goroutine atomic.Uint64   // the number of its goroutine in stacks
 	labels    context.Context // the profiler labels of its goroutine; nil without a watchdog
@@ -140,7 +140,7 @@ func newWorkers(slow time.Duration) *workers {
 		p.queues = append(p.queues, q)
 		p.sleeping = append(p.sleeping, w)
 	}
-	p.watchdog.queues = make([]vigil, len(p.queues))
+	p.watchdog.queues = make([]turnWatch, len(p.queues))
 	p.asleep.Store(int32(len(p.sleeping)))
 	for _, w := range p.sleeping {
 		p.goroutines.Go(func() { w.sleep(); w.loop() })
@@ -186,7 +186,7 @@ func (p *workers) close() *Latch {
 	for _, w := range all {
 		w.wake <- struct{}{}
 	}
-	p.monitor.rouse()
+	p.monitor.wakeUp()
 	over := &Latch{}
 	go func() {
 		p.goroutines.Wait()
@@ -198,7 +198,7 @@ func (p *workers) close() *Latch {
 // wakeOne wakes a sleeping worker, unless a woken one is already looking for work.
 func (p *workers) wakeOne() {
 	if p.monitor.parked.Load() {
-		p.monitor.rouse()
+		p.monitor.wakeUp()
 	}
 	if p.asleep.Load() == 0 || !p.searching.CompareAndSwap(0, 1) {
 		return
@@ -262,8 +262,8 @@ func (w *worker) turn(c *cell) {
 	c.Run()
 }
 
-// turnApart runs a cell on a goroutine that has no queue.
-func (w *worker) turnApart(c *cell) {
+// turnInLane runs a cell on a goroutine that has no queue.
+func (w *worker) turnInLane(c *cell) {
 	w.p.watchdog.begin(w, c)
 	defer w.p.watchdog.end(w)
 	w.turn(c)
@@ -276,7 +276,7 @@ func (w *worker) find() *cell {
 		if !mine {
 			w.p.watchdog.end(w)
 			w.queue = nil
-			if c = w.takeAside(); c != nil {
+			if c = w.takeAssigned(); c != nil {
 				return c
 			}
 			if !w.becomeSpare() {
@@ -318,7 +318,7 @@ func (w *worker) take() (c *cell, mine bool) {
 	}
 	if w.turns++; w.turns%64 == 0 {
 		if w.turns%meterEvery == 0 && w.p.meter.on.Load() {
-			w.measure = w.turns + scattered(w.turns)
+			w.measure = w.turns + jittered(w.turns)
 		}
 		if c := w.takeInbox(); c != nil {
 			return c, true
@@ -392,20 +392,20 @@ func (w *worker) steal() *cell {
 		if q == w.queue || q.waiting.Load() == 0 {
 			continue
 		}
-		var loot []*cell
+		var stolen []*cell
 		q.mu.Lock()
 		for range (q.ready.len() + 1) / 2 {
-			loot = append(loot, q.ready.pop())
+			stolen = append(stolen, q.ready.pop())
 		}
 		q.waiting.Store(int32(q.ready.len()))
 		q.mu.Unlock()
-		if len(loot) == 0 {
+		if len(stolen) == 0 {
 			continue
 		}
-		if len(loot) > 1 {
-			w.queue.add(loot[1:]...)
+		if len(stolen) > 1 {
+			w.queue.add(stolen[1:]...)
 		}
-		return loot[0]
+		return stolen[0]
 	}
 	return nil
 }
@@ -435,7 +435,7 @@ func (w *worker) rest() bool {
 	}
 	w.queue.busy.Store(false)
 	w.queue.current.Store(nil)
-	p.rests.begin(w.queue)
+	p.idleTimes.begin(w.queue)
 	p.sleeping = append(p.sleeping, w)
 	p.asleep.Store(int32(len(p.sleeping)))
 	p.mu.Unlock()
@@ -452,7 +452,7 @@ func (w *worker) sleep() bool {
 	w.come()
 	w.restoreLabels()
 	if w.queue != nil {
-		w.p.rests.end(w.queue)
+		w.p.idleTimes.end(w.queue)
 		w.queue.busy.Store(true)
 	}
 	return !w.p.closed.Load()
@@ -476,7 +476,7 @@ func (w *worker) push(c *cell) {
 		}
 	case old == nil:
 		if w.p.monitor.parked.Load() {
-			w.p.monitor.rouse()
+			w.p.monitor.wakeUp()
 		}
 	default:
 		q.add(old)

@@ -23,20 +23,20 @@ import (
 // System is a tree of actors with everything they share. Make one with [NewSystem]; a
 // process can have several. All methods are safe for concurrent use.
 type System struct {
-	name     string
-	config   Config
-	uid      uint64
-	seed     uint64
-	clock    Clock
-	stacks   stacks
-	floods   floods
-	exec     Executor
-	own      *workers  // exec, if the system made it itself
-	observer *Observer // nil: none
-	tracer   Tracer    // nil: none
-	logging  logging
-	registry *codec.Registry
-	random   *rand.Rand // for supervisors; locked
+	name       string
+	config     Config
+	uid        uint64
+	seed       uint64
+	clock      Clock
+	stacks     stacks
+	logLimiter logLimiter
+	exec       Executor
+	own        *workers  // exec, if the system made it itself
+	observer   *Observer // nil: none
+	tracer     Tracer    // nil: none
+	logging    logging
+	registry   *codec.Registry
+	random     *rand.Rand // for supervisors; locked
 
 	askTimeout  time.Duration
 	stopTimeout time.Duration
@@ -61,7 +61,7 @@ type System struct {
 	labels      bool
 	extensions  extensions
 	events      eventStream
-	deadLetters deadLetterOffice
+	deadLetters deadLetterLog
 	failures    atomic.Uint64
 	counters    counters
 	askLimits   askLimits
@@ -326,7 +326,7 @@ func (s *System) waitFor(ctx context.Context, d time.Duration, g *Latch) bool {
 // stopLate returns the reason why [System.Stop] no longer waits.
 func (s *System) stopLate(ctx context.Context) error {
 	if ctx.Err() != nil {
-		return givenUp(ctx, 0)
+		return contextError(ctx, 0)
 	}
 	return timedOut(s.stopTimeout)
 }
@@ -360,9 +360,9 @@ func (s *System) alive(most int) []string {
 	return paths
 }
 
-// culprit identifies the actor as the cause of log lines.
-func (c *cell) culprit(kind flood) culprit {
-	key := culprit{kind: kind, name: c.name} // generated names count as one
+// logSource identifies the actor as the cause of log lines.
+func (c *cell) logSource(kind logKind) logSource {
+	key := logSource{kind: kind, name: c.name} // generated names count as one
 	if c.parent != nil {
 		key.parent = c.parent.id
 	}
@@ -372,7 +372,7 @@ func (c *cell) culprit(kind flood) culprit {
 // logFailure logs the failure of an actor at a limited rate. It adds the stack of a
 // panic, unless the stack of one at the same place was logged recently.
 func (s *System) logFailure(c *cell, err error) {
-	due, unlogged := s.floods.take(c.culprit(floodOfFailures), s.clock.Now())
+	due, unlogged := s.logLimiter.take(c.logSource(logFailures), s.clock.Now())
 	if !due {
 		return
 	}
@@ -389,7 +389,7 @@ func (s *System) logFailure(c *cell, err error) {
 
 // logHook logs the failure of a hook. It shares the rate limit of failures.
 func (s *System) logHook(c *cell, err error, what string) {
-	if due, unlogged := s.floods.take(c.culprit(floodOfFailures), s.clock.Now()); due {
+	if due, unlogged := s.logLimiter.take(c.logSource(logFailures), s.clock.Now()); due {
 		s.Log().Error().Str("actor", c.path()).Err(err).Func(unlogged).Msg(what)
 	}
 }
@@ -399,11 +399,11 @@ func (s *System) logHook(c *cell, err error, what string) {
 func (s *System) Failures() uint64 { return s.failures.Load() }
 
 func (s *System) logDecision(child *cell, err error, d Directive, delay time.Duration) {
-	kind := floodOfDecisions
+	kind := logDecisions
 	if d == Stop || d == Escalate {
-		kind = floodOfEnds
+		kind = logEnds
 	}
-	due, unlogged := s.floods.take(child.culprit(kind), s.clock.Now())
+	due, unlogged := s.logLimiter.take(child.logSource(kind), s.clock.Now())
 	if !due {
 		return
 	}

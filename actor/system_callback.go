@@ -20,7 +20,7 @@ func (s *System) logCallback(what string, err error) {
 	if err == nil {
 		return
 	}
-	if due, unlogged := s.floods.take(culprit{kind: floodOfFailures, name: what}, s.clock.Now()); due {
+	if due, unlogged := s.logLimiter.take(logSource{kind: logFailures, name: what}, s.clock.Now()); due {
 		_ = recovering(func() { // the logger may be what has failed
 			ev := s.Log().Error().Str("callback", what).Err(err).Func(unlogged)
 			if p, ok := err.(*PanicError); ok && s.stacks.due(placeOf(nil, p), s.clock.Now()) {

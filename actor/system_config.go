@@ -80,12 +80,12 @@ type Config struct {
 
 // Validate returns an error that names the first invalid field. [NewSystem] calls it.
 func (c Config) Validate() error {
-	for _, door := range []struct {
+	for _, dependency := range []struct {
 		name string
 		v    any
 	}{{"Clock", c.Clock}, {"Executor", c.Executor}, {"Memory", c.Memory}, {"Tracer", c.Tracer}} {
-		if door.v != nil && isNil(door.v) {
-			return fmt.Errorf("Config.%s is a nil %T: leave it out for the default", door.name, door.v)
+		if dependency.v != nil && isNil(dependency.v) {
+			return fmt.Errorf("Config.%s is a nil %T: leave it out for the default", dependency.name, dependency.v)
 		}
 	}
 	if err := checkLogger(c.Logger); err != nil {

@@ -55,24 +55,24 @@ func (t *actorTypes) stats() []TypeStats {
 	return all
 }
 
-// facts are what other goroutines may know of an actor: its type, and whether it is halted, which
+// status is what other goroutines may know of an actor: its type, and whether it is halted, which
 // it is from a failure until it runs again. Only the actor's turn changes them.
-type facts struct{ atomic.Uint32 }
+type status struct{ atomic.Uint32 }
 
 const halted = 1 << 31
 
-func (f *facts) halt()          { f.Or(halted) }
-func (f *facts) goOn()          { f.And(^uint32(halted)) }
-func (f *facts) isHalted() bool { return f.Load()&halted != 0 }
+func (f *status) halt()          { f.Or(halted) }
+func (f *status) markRunning()   { f.And(^uint32(halted)) }
+func (f *status) isHalted() bool { return f.Load()&halted != 0 }
 
 // typeNumber returns the number of the actor's type; 0 if it has never started.
-func (f *facts) typeNumber() uint32 { return f.Load() &^ halted }
+func (f *status) typeNumber() uint32 { return f.Load() &^ halted }
 
 // countType notes the type of an actor that starts for the first time.
 func (c *cell) countType() {
-	if c.facts.typeNumber() == 0 {
+	if c.status.typeNumber() == 0 {
 		n := c.sys.types.number(reflect.TypeOf(innermost(c.actor)))
-		c.facts.Or(n)
+		c.status.Or(n)
 		c.sys.types.counts[n].created.Add(1)
 	}
 }

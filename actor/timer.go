@@ -119,7 +119,7 @@ type timers struct {
 func (ts *timers) rearm() {
 	t := ts.handled
 	ts.handled = nil
-	if t != nil && !t.voided {
+	if t != nil && !t.finished {
 		t.arm(t.every)
 	}
 }
@@ -127,15 +127,15 @@ func (ts *timers) rearm() {
 // timer sends messages from an actor to itself, once or repeatedly. Its fields belong to
 // the actor's turn; the pending call only puts the timer into the mailbox.
 type timer struct {
-	cell   *cell
-	number uint64 // counts the actor's timers in the order in which they started
-	key    any
-	msg    any
-	trace  Trace
-	every  time.Duration
-	due    time.Time // time of the next tick, at a fixed rate
-	call   Timer
-	voided bool // no further tick is produced
+	cell     *cell
+	number   uint64 // counts the actor's timers in the order in which they started
+	key      any
+	msg      any
+	trace    Trace
+	every    time.Duration
+	due      time.Time // time of the next tick, at a fixed rate
+	call     Timer
+	finished bool // no further tick is produced
 	// cancelled makes a tick in the stash obsolete.
 	cancelled bool
 }
@@ -150,7 +150,7 @@ func (h TimerHandle) Cancel() bool {
 	if h.t == nil {
 		return false
 	}
-	if h.t.voided {
+	if h.t.finished {
 		h.t.cancelled = true // the handler of its only tick may still stash that tick
 		return false
 	}
@@ -195,7 +195,7 @@ func (t *timer) arm(d time.Duration) {
 // tick is called when the timer's message reaches the head of the mailbox. It returns the
 // message for the actor, or false if the timer was cancelled.
 func (t *timer) tick(c *cell) (envelope, bool) {
-	if t.voided {
+	if t.finished {
 		return envelope{}, false
 	}
 	switch {
@@ -214,11 +214,11 @@ func (t *timer) tick(c *cell) (envelope, bool) {
 // restore implements origin. A single tick keeps its timer pending while it is in the stash.
 func (t *timer) restore(c *cell) {
 	switch ts := &c.x.timers; {
-	case t.every > 0 || t.cancelled || !t.voided:
+	case t.every > 0 || t.cancelled || !t.finished:
 	case t.key != nil && ts.byKey[t.key] != nil:
 		t.cancelled = true // the handler has replaced it
 	default:
-		t.voided = false
+		t.finished = false
 		ts.add(t)
 	}
 }
@@ -249,7 +249,7 @@ func (ts *timers) cancel(t *timer) {
 }
 
 func (ts *timers) forget(t *timer) {
-	t.voided = true
+	t.finished = true
 	delete(ts.live, t)
 	if t.key != nil && ts.byKey[t.key] == t {
 		delete(ts.byKey, t.key)

@@ -33,19 +33,19 @@ func (s *System) Wait(ctx context.Context, l *Latch) error {
 	if inTurn {
 		return timedOut(0)
 	}
-	return givenUp(ctx, 0)
+	return contextError(ctx, 0)
 }
 
-// waitIn waits for l. If ctx ends first, it calls giveUp, which must open l. In a turn,
+// waitIn waits for l. If ctx ends first, it calls onDone, which must open l. In a turn,
 // ctx is the actor's own Context. Only its deadline can end it during the turn, and the
 // caller has a timer for that.
-func (s *System) waitIn(ctx context.Context, l *Latch, giveUp func()) {
+func (s *System) waitIn(ctx context.Context, l *Latch, onDone func()) {
 	if own, inTurn := ctx.(*Context); inTurn {
 		if w := own.cell.worker; w != nil && !l.IsOpen() {
 			w.blocking()
 		}
 	} else if ctx.Done() != nil {
-		stop := ending.AfterFunc(ctx, giveUp)
+		stop := ending.AfterFunc(ctx, onDone)
 		defer stop()
 	}
 	s.exec.Wait(l)

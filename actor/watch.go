@@ -34,9 +34,9 @@ type watching struct {
 	noted   bool // the terminatedNote is in the mailbox
 }
 
-// plainly is the watching of all actors that are watched without a message of the
+// plainWatch is the watching of all actors that are watched without a message of the
 // watcher's own.
-var plainly = &watching{}
+var plainWatch = &watching{}
 
 // parentWatch says whether an actor's parent watches it. Parents watch many children, so this
 // takes less memory than an entry on either side, and wakes no child. Apart from the state it
@@ -162,7 +162,7 @@ func (c *cell) watch(p *process, message any) {
 	case message != nil:
 		c.keepWatch(p, &watching{message: message})
 	case child == nil:
-		c.keepWatch(p, plainly)
+		c.keepWatch(p, plainWatch)
 	}
 	if child == nil {
 		p.t.signal(signal{kind: signalWatch, from: &c.process, as: p})
@@ -190,7 +190,7 @@ func (c *cell) watchOf(p *process) *watching {
 		return c.x.watching[p]
 	}
 	if child := c.childAt(p); child != nil && child.parentWatch.by(c.incarnation) {
-		return plainly
+		return plainWatch
 	}
 	return nil
 }

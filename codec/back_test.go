@@ -69,7 +69,7 @@ func (lostInItsValue) DecodeWire(Scope, []byte) error           { return nil }
 func (v twoValues) EncodeMsgpack(enc *msgpack.Encoder) error    { return enc.EncodeMulti(v.A, v.B) }
 func (v *twoValues) DecodeMsgpack(dec *msgpack.Decoder) error   { return dec.DecodeMulti(&v.A, &v.B) }
 
-// TestLossyTypesAreRefused: registration fails, and the error names the problem and the cure.
+// TestLossyTypesAreRefused: registration fails, and the error names the problem and the fix.
 func TestLossyTypesAreRefused(t *testing.T) {
 	type beside struct {
 		A int

@@ -46,18 +46,18 @@ func Changes(before, after string) ([]Change, error) {
 	if err != nil {
 		return nil, fmt.Errorf("earlier schema: %w", err)
 	}
-	young, err := readSchema(after)
+	current, err := readSchema(after)
 	if err != nil {
 		return nil, fmt.Errorf("later schema: %w", err)
 	}
 	var out []Change
-	for _, name := range slices.Sorted(maps.Keys(union(old, young))) {
-		was, is := old[name], young[name]
+	for _, name := range slices.Sorted(maps.Keys(union(old, current))) {
+		was, is := old[name], current[name]
 		switch {
 		case was == nil:
 			out = append(out, Change{Type: name, What: "new: older nodes drop it; upgrade all nodes before one sends it"})
-		case is == nil && aliased(young, name) != "":
-			out = append(out, Change{Type: name, What: fmt.Sprintf("now sent as %s, a name that older nodes don't know", aliased(young, name))})
+		case is == nil && aliased(current, name) != "":
+			out = append(out, Change{Type: name, What: fmt.Sprintf("now sent as %s, a name that older nodes don't know", aliased(current, name))})
 		case is == nil:
 			out = append(out, Change{Type: name, What: "gone: messages and data with this name can no longer be decoded; keep the type, or give its successor a codec.Alias", Breaks: true})
 		default:
@@ -150,10 +150,10 @@ func (t *schemaType) changesSince(was *schemaType) []Change {
 }
 
 func (t *schemaType) fieldChanges(was *schemaType, note func(field string, breaks bool, format string, args ...any)) {
-	old, young := byName(was.fields), byName(t.fields)
-	for _, name := range slices.Sorted(maps.Keys(union(old, young))) {
+	old, current := byName(was.fields), byName(t.fields)
+	for _, name := range slices.Sorted(maps.Keys(union(old, current))) {
 		before, had := old[name]
-		after, has := young[name]
+		after, has := current[name]
 		positional := inList(name)
 		switch {
 		case !had:

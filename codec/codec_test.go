@@ -394,15 +394,15 @@ func TestFieldsMayComeAndGo(t *testing.T) {
 		A int
 		B string
 	}
-	old, young := NewRegistry(), NewRegistry()
+	old, current := NewRegistry(), NewRegistry()
 	require.NoError(t, Register[v1](old, "v"))
-	require.NoError(t, Register[v2](young, "v"))
+	require.NoError(t, Register[v2](current, "v"))
 	_, b, err := old.Encode(Scope{}, nil, v1{1})
 	require.NoError(t, err)
-	got, err := young.Decode(Scope{}, "v", b)
+	got, err := current.Decode(Scope{}, "v", b)
 	require.NoError(t, err)
 	require.Equal(t, v2{A: 1}, got)
-	_, b, err = young.Encode(Scope{}, nil, v2{2, "b"})
+	_, b, err = current.Encode(Scope{}, nil, v2{2, "b"})
 	require.NoError(t, err)
 	got, err = old.Decode(Scope{}, "v", b)
 	require.NoError(t, err)

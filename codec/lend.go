@@ -23,8 +23,8 @@ const (
 	framesCheckEvery = 1024
 )
 
-// loan is the state of a packReader while the library reads from it.
-type loan struct {
+// libraryState is the state of a packReader while the library reads from it.
+type libraryState struct {
 	elements int    // how many more elements arrays and maps may announce
 	codeEnd  int    // the offset after the last byte that was read alone, as format codes are
 	reads    uint32 // counts single-byte reads
@@ -38,7 +38,7 @@ func (r *packReader) lend(decode func(*msgpack.Decoder) error) error {
 		return err
 	}
 	end := r.off
-	r.buf, r.off, r.loan = all[:end], at, loan{elements: end - at, codeEnd: -1}
+	r.buf, r.off, r.libraryState = all[:end], at, libraryState{elements: end - at, codeEnd: -1}
 	err := decode(r.dec)
 	left := end - r.off
 	r.buf, r.off = all, end

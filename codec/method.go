@@ -143,19 +143,19 @@ func checkPromoted(typ reflect.Type, enc, dec method) error {
 	if m.from == nil {
 		m = dec
 	}
-	cure := fmt.Sprintf("give the struct both methods, or the field a name instead of embedding %v", m.from.Type)
+	fix := fmt.Sprintf("give the struct both methods, or the field a name instead of embedding %v", m.from.Type)
 	switch {
 	case enc.from == nil || dec.from == nil:
-		return fmt.Errorf("its %s is promoted from the embedded %v and doesn't belong to the other method; %s", m.name, m.from.Type, cure)
+		return fmt.Errorf("its %s is promoted from the embedded %v and doesn't belong to the other method; %s", m.name, m.from.Type, fix)
 	case m.from.Type.Kind() == reflect.Pointer:
-		return fmt.Errorf("its %s is promoted from the embedded %v, which may be nil; %s", m.name, m.from.Type, cure)
+		return fmt.Errorf("its %s is promoted from the embedded %v, which may be nil; %s", m.name, m.from.Type, fix)
 	case embedsTime(m.from.Type):
-		return fmt.Errorf("its %s is promoted from the embedded time.Time and keeps a time zone that depends on the machine; %s", m.name, cure)
+		return fmt.Errorf("its %s is promoted from the embedded time.Time and keeps a time zone that depends on the machine; %s", m.name, fix)
 	}
 	for i := range typ.NumField() {
 		other := typ.Field(i)
 		if other.Name != m.from.Name && other.Name != "_" && other.Tag.Get("msgpack") != "-" {
-			return fmt.Errorf("its %s is promoted from the embedded %v and would lose the field %s; %s", m.name, m.from.Type, other.Name, cure)
+			return fmt.Errorf("its %s is promoted from the embedded %v and would lose the field %s; %s", m.name, m.from.Type, other.Name, fix)
 		}
 	}
 	if inner := methodOf(m.from.Type, m.want); inner.from != nil {

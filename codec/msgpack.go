@@ -77,7 +77,7 @@ type packReader struct {
 	buf   []byte
 	off   int
 	dec   *msgpack.Decoder
-	loan
+	libraryState
 	interning interning
 	scratch   []byte // for encoding a value again
 	verdict   error  // errLegacyForm or errCurrentForm, once a value has shown the dialect of the body
@@ -218,16 +218,16 @@ func chooseMsgpack(reg *Registry, t *Type) error {
 		}
 		return nil
 	}
-	spots := sync.Pool{New: func() any { return new(reflect.New(typ).Elem()) }}
+	decodeSlots := sync.Pool{New: func() any { return new(reflect.New(typ).Elem()) }}
 	t.dec = func(s Scope, body []byte) (any, error) {
-		v, _ := spots.Get().(*reflect.Value)
+		v, _ := decodeSlots.Get().(*reflect.Value)
 		err := p.unpack(s, body, plan, *v)
 		if err != nil {
 			return nil, err // a half-decoded value must not return to the pool
 		}
 		msg := v.Interface() // this copy is the only allocation
 		v.SetZero()
-		spots.Put(v)
+		decodeSlots.Put(v)
 		return msg, nil
 	}
 	return nil

@@ -234,21 +234,21 @@ func chooseWire[T any](t *Type) {
 	}
 }
 
-// spot is a reusable place to decode values into. The message is a copy of it, which is the
+// decodeSlot is a reusable place to decode values into. The message is a copy of it, which is the
 // only allocation.
-type spot[T any] struct {
+type decodeSlot[T any] struct {
 	value *T
 	into  Decoder // the same pointer as value
 	dirty bool    // a method failed and may have left data in it
 }
 
-func newSpot[T any]() *spot[T] {
+func newDecodeSlot[T any]() *decodeSlot[T] {
 	v := new(T)
-	return &spot[T]{value: v, into: any(v).(Decoder)}
+	return &decodeSlot[T]{value: v, into: any(v).(Decoder)}
 }
 
 // decode decodes a value. Afterwards the spot is zero again, unless it is dirty.
-func (p *spot[T]) decode(s Scope, body []byte) (any, error) {
+func (p *decodeSlot[T]) decode(s Scope, body []byte) (any, error) {
 	p.dirty = true
 	if err := p.into.DecodeWire(s, body); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
@@ -262,12 +262,12 @@ func (p *spot[T]) decode(s Scope, body []byte) (any, error) {
 
 // decodeInto returns a decoding function for concurrent use.
 func decodeInto[T any]() func(Scope, []byte) (any, error) {
-	spots := sync.Pool{New: func() any { return newSpot[T]() }}
+	decodeSlots := sync.Pool{New: func() any { return newDecodeSlot[T]() }}
 	return func(s Scope, body []byte) (any, error) {
-		p := spots.Get().(*spot[T])
+		p := decodeSlots.Get().(*decodeSlot[T])
 		msg, err := p.decode(s, body)
 		if err == nil {
-			spots.Put(p)
+			decodeSlots.Put(p)
 		}
 		return msg, err
 	}
@@ -275,10 +275,10 @@ func decodeInto[T any]() func(Scope, []byte) (any, error) {
 
 // decodeAlone is decodeInto for a single goroutine, which needs only one spot.
 func decodeAlone[T any]() func(Scope, []byte) (any, error) {
-	p := newSpot[T]()
+	p := newDecodeSlot[T]()
 	return func(s Scope, body []byte) (any, error) {
 		if p.dirty {
-			p = newSpot[T]()
+			p = newDecodeSlot[T]()
 		}
 		return p.decode(s, body)
 	}

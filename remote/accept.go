@@ -42,7 +42,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 	host := hostOf(conn.Peer())
 	if !a.gate.take(a.clock.Now(), host) {
 		a.mu.Unlock()
-		a.strangers().Str("from", host).Int("rate", a.cfg.AcceptRate).Msg("more connections a second than are taken; see AcceptRate")
+		a.logUntrusted().Str("from", host).Int("rate", a.cfg.AcceptRate).Msg("more connections a second than are taken; see AcceptRate")
 		conn.Close()
 		conn.Start(nobody{})
 		return
@@ -54,7 +54,7 @@ func (a *acceptor) accept(conn transport.Conn) {
 	a.mu.Unlock()
 	a.alive.begin()
 	if evicted != nil {
-		a.strangers().Str("from", evicted.conn.Peer()).Msg("too many connections that don't say who they are; closing the oldest")
+		a.logUntrusted().Str("from", evicted.conn.Peer()).Msg("too many connections that don't say who they are; closing the oldest")
 		evicted.kill()
 	}
 	i.timer = a.clock.AfterFunc(a.cfg.HandshakeTimeout, func() {
@@ -170,7 +170,7 @@ func (a *acceptor) welcome(conn uint64) {
 		return
 	}
 	if !i.peer.admit(i.who.UID, i.class) { // the same incarnation has come in with more permissions meanwhile
-		_ = i.turnAway(&turnedAway{who: i.who, why: a.otherClass()}) // the error only says that the connection is over
+		_ = i.refuseDialer(&dialerRefusal{who: i.who, why: a.otherClass()}) // the error only says that the connection is over
 		return
 	}
 	early := false // the dialer has given up a connection that looks open from here
@@ -221,9 +221,9 @@ func (a *acceptor) closeInbound(addr string, uid uint64, gently bool) {
 	}
 }
 
-// closeLesser ends the connections of an incarnation that were let in with fewer
+// closeLessPrivileged ends the connections of an incarnation that were let in with fewer
 // permissions than class has.
-func (a *acceptor) closeLesser(addr string, uid uint64, class Class) {
+func (a *acceptor) closeLessPrivileged(addr string, uid uint64, class Class) {
 	for _, i := range a.sortedConns() {
 		if i.open.Load() && i.who.Addr == addr && i.who.UID == uid && i.class > class {
 			i.kill()

@@ -70,7 +70,7 @@ func TestLastPlacesAreForMembers(t *testing.T) {
 	}
 	for bring(Client) {
 	}
-	require.Len(t, known, strangersMax)
+	require.Len(t, known, nonMembersMax)
 	require.False(t, bring(Observer))
 	_, ok := r.peer("10.0.0.1:0", Client)
 	require.True(t, ok, "a known client is still let in")

@@ -45,12 +45,12 @@ func (n *node) watchMemory() {
 		return
 	}
 	n.overload.max.Store(limit)
-	n.lookAtMemory(&admission{max: limit}, n.clock.Now())
+	n.checkMemory(&admission{max: limit}, n.clock.Now())
 }
 
-// lookAtMemory checks the memory now, and schedules the next check. collected is when a
+// checkMemory checks the memory now, and schedules the next check. collected is when a
 // garbage collection was last started.
-func (n *node) lookAtMemory(a *admission, collected time.Time) {
+func (n *node) checkMemory(a *admission, collected time.Time) {
 	now, memory := n.clock.Now(), n.sys.Memory()
 	needed := memory.Live()
 	n.overload.needed.Store(needed)
@@ -64,7 +64,7 @@ func (n *node) lookAtMemory(a *admission, collected time.Time) {
 		collected = now
 		n.sys.Executor().Go(memory.Collect)
 	}
-	n.after(memoryEvery, func() { n.lookAtMemory(a, collected) })
+	n.after(memoryEvery, func() { n.checkMemory(a, collected) })
 }
 
 // turned publishes that this node has begun or ceased to refuse new work.

@@ -13,14 +13,14 @@ import (
 type announcer struct {
 	box *outbox
 
-	misfitSaid string    // the last logged reason why the settings don't fit
-	vain       error     // why the last attempt to connect failed; nil: it didn't
-	lossSaid   time.Time // when the last lost connection was logged at info level
+	incompatibleLogged string    // the last logged reason why the settings don't fit
+	lastFailure        error     // why the last attempt to connect failed; nil: it didn't
+	lossLoggedAt       time.Time // when the last lost connection was logged at info level
 }
 
 // met reports which incarnation is at the address.
 func (a *announcer) met(who proto.Identity) {
-	a.misfitSaid, a.vain = "", nil
+	a.incompatibleLogged, a.lastFailure = "", nil
 	a.box.node.log().Debug().Str("peer", a.box.addr).Uint64("uid", who.UID).Msg("connected")
 	a.box.node.sys.Publish(Connected{Addr: a.box.addr, UID: who.UID})
 	if who.HasOtherTypes(a.box.node.self) {
@@ -58,10 +58,10 @@ const sameLoss = time.Second
 // have arrived.
 func (a *announcer) lost(lane proto.LaneID, err error) {
 	level, now := zerolog.InfoLevel, a.box.node.clock.Now()
-	if a.box.node.closing.Load() || !a.lossSaid.IsZero() && now.Sub(a.lossSaid) < sameLoss {
+	if a.box.node.closing.Load() || !a.lossLoggedAt.IsZero() && now.Sub(a.lossLoggedAt) < sameLoss {
 		level = zerolog.DebugLevel
 	} else {
-		a.lossSaid = now
+		a.lossLoggedAt = now
 	}
 	a.box.node.log().WithLevel(level).Str("peer", a.box.addr).Stringer("lane", lane).Err(err).Msg("connection lost; messages on their way may be lost")
 }
@@ -69,7 +69,7 @@ func (a *announcer) lost(lane proto.LaneID, err error) {
 // notConnected reports a failed attempt to connect to the address.
 func (a *announcer) notConnected(uid uint64, cause Cause, text string) {
 	err := &NotConnectedError{Addr: a.box.addr, Cause: cause, Text: text}
-	a.vain = err
+	a.lastFailure = err
 	a.box.connectErr.Store(err)
 	a.box.node.sys.Publish(NotConnected{Addr: a.box.addr, UID: uid, Cause: cause, Text: text})
 	if cause == CauseRefused {
@@ -77,11 +77,11 @@ func (a *announcer) notConnected(uid uint64, cause Cause, text string) {
 	}
 }
 
-// misfit logs that the settings of the two nodes don't fit. It doesn't repeat the same
+// incompatible logs that the settings of the two nodes don't fit. It doesn't repeat the same
 // reason.
-func (a *announcer) misfit(text string) {
-	if a.misfitSaid != text {
-		a.misfitSaid = text
+func (a *announcer) incompatible(text string) {
+	if a.incompatibleLogged != text {
+		a.incompatibleLogged = text
 		a.box.node.log().Error().Str("peer", a.box.addr).Msg("can't talk to this node: it " + text)
 	}
 }

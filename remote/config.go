@@ -28,7 +28,7 @@ type Config struct {
 	// Secrets are shared by all nodes. Both ends of a connection prove to each other that
 	// they know one before they read anything else. A node proves itself with the first
 	// and accepts the second as well; see [Remote.SetSecrets]. At most two. A secret
-	// keeps strangers out but encrypts nothing. Default none: every node that reaches the
+	// keeps untrusted peers out but encrypts nothing. Default none: every node that reaches the
 	// port is let in.
 	Secrets []Secret
 	// Plaintext permits listening beyond the loopback interface with a secret but without

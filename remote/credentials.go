@@ -10,29 +10,29 @@ import (
 )
 
 const (
-	rotateOver    = time.Minute
-	reminderEvery = time.Hour
+	rotateOver            = time.Minute
+	plaintextWarningEvery = time.Hour
 )
 
-// keyKeeper watches the files of Config.Keys.
-type keyKeeper struct {
+// keyReloader watches the files of Config.Keys.
+type keyReloader struct {
 	watch  *transport.KeyWatch
 	failed string // the last logged error
 }
 
-// lookAfterKeys loads the keys again when their files have changed. A timer calls it, and
+// pollKeys loads the keys again when their files have changed. A timer calls it, and
 // it reads the files on a goroutine of the executor.
-func (r *Remote) lookAfterKeys(k *keyKeeper) {
+func (r *Remote) pollKeys(k *keyReloader) {
 	if r.closing.Load() {
 		return
 	}
 	r.sys.Executor().Go(func() {
 		r.checkKeys(k)
-		r.after(r.cfg.KeysEvery, func() { r.lookAfterKeys(k) })
+		r.after(r.cfg.KeysEvery, func() { r.pollKeys(k) })
 	})
 }
 
-func (r *Remote) checkKeys(k *keyKeeper) {
+func (r *Remote) checkKeys(k *keyReloader) {
 	loaded, err := k.watch.Check()
 	if err != nil {
 		if k.failed != err.Error() {
@@ -52,10 +52,10 @@ func (r *Remote) checkKeys(k *keyKeeper) {
 	r.sys.Publish(KeysLoaded{Expires: keys.Expires(), Ended: ended})
 }
 
-// remind warns now, and then every hour, that traffic can be read on the network.
-func (r *Remote) remind() {
+// warnPlaintext warns now, and then every hour, that traffic can be read on the network.
+func (r *Remote) warnPlaintext() {
 	r.log().Warn().Str("addr", r.self.Addr).Msg("traffic with other machines is not encrypted: anybody on the way can read and change it; set TCP.TLS")
-	r.after(reminderEvery, r.remind)
+	r.after(plaintextWarningEvery, r.warnPlaintext)
 }
 
 // SetSecrets replaces Config.Secrets. This node proves itself with the first secret, and

@@ -300,7 +300,7 @@ func (d *delivery) undecodable(m *proto.Message, to *receiver, err error) error 
 	r.warnOnce("decode "+name, func() {
 		r.log().WithLevel(level).Str("peer", d.who.Addr).Str("to", wire.Printable(to.name())).Str("error", wire.Printable(err.Error())).Msg("message can't be decoded")
 	})
-	return &rejection{reason: actor.DropDecode, cause: err, fatal: d.countGarbage(err)}
+	return &rejection{reason: actor.DropDecode, cause: err, fatal: d.countUndecodable(err)}
 }
 
 // nameOf returns the name of a message's type.
@@ -337,22 +337,22 @@ func (d *delivery) reject(m *proto.Message, err error) error {
 	return why.fatal
 }
 
-// errGarbage ends a connection on which too many messages can't be decoded.
-var errGarbage = errors.New("more than 100 messages a second can't be decoded; do both nodes have the same types under the same names?")
+// errUndecodableRate ends a connection on which too many messages can't be decoded.
+var errUndecodableRate = errors.New("more than 100 messages a second can't be decoded; do both nodes have the same types under the same names?")
 
-// countGarbage returns an error if too many messages can't be decoded. Types that aren't
+// countUndecodable returns an error if too many messages can't be decoded. Types that aren't
 // registered here don't count: a newer release may send some.
-func (d *delivery) countGarbage(err error) error {
+func (d *delivery) countUndecodable(err error) error {
 	if errors.Is(err, codec.ErrUnregistered) {
 		return nil
 	}
-	wait, over := d.peer.garbage.take(d.node.clock.Now(), d.who.UID, d.lane)
+	wait, over := d.peer.undecodable.take(d.node.clock.Now(), d.who.UID, d.lane)
 	if !over {
 		return nil
 	}
 	d.node.stats.throttled.Add(1)
 	d.node.sys.Publish(Throttled{Addr: d.peer.addr, UID: d.who.UID, Control: d.lane == proto.LaneControl, For: wait})
-	return errGarbage
+	return errUndecodableRate
 }
 
 // isRefused reports whether a message is refused because memory is short. head is its

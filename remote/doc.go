@@ -23,7 +23,7 @@
 //     ordinary messages. Nor do ordinary messages queue behind large ones.
 //   - Whatever arrives at the port, the process doesn't panic, goes on accepting others, and allocates no
 //     more than one frame and a read buffer of 256 KiB for each connection, and four large messages in all.
-//   - With [Config.Secrets] or TLS, a stranger gets no further than a greeting and a proof, each of fixed
+//   - With [Config.Secrets] or TLS, an unauthenticated peer gets no further than a greeting and a proof, each of fixed
 //     layout and at most 4 KiB. Both ends prove themselves on every connection.
 //   - Memory for each peer is bounded: twice [Config.BufferMax] and [Config.ControlBufferMax], up to four
 //     times while the messages of a broken connection are encoded again; [Config.LargeBufferMax]; and
@@ -33,7 +33,7 @@
 // # Duties
 //
 //   - Register every message type with the system's registry on both nodes.
-//   - Choose what keeps strangers out. By default nothing does, and remoting listens on the loopback
+//   - Choose what keeps untrusted peers out. By default nothing does, and remoting listens on the loopback
 //     interface only. TLS (package transport) encrypts, and makes both ends prove who they are.
 //     [Config.Secrets] makes them prove that they know a secret, and encrypts nothing. The names of clusters
 //     prevent mistakes, not attacks.
@@ -61,10 +61,10 @@
 // in its own:
 //
 //	remote     remote, spawn, close, revalidate, rotate, credentials, start, stats
-//	incoming   frame_deadline, way_back, greeting, parts, indexes, delivery, inbound, accept
+//	incoming   frame_deadline, reply_stream, greeting, parts, indexes, delivery, inbound, accept
 //	sending    header, link, peers
 //	peer       outbox, announcer, outbound, peer_class, route, peer
-//	node       gate, garbage, instruments, secret_table, node, names, admission
+//	node       gate, undecodable, instruments, secret_table, node, names, admission
 //	settings   patterns, secret, access, address, config, validate, event, unconnected, conn, nonce, budget, spawner
 //
 // Below them are the packages internal/queue (messages that wait to be sent, and when to write them) and

@@ -27,8 +27,8 @@ type unproved struct {
 	said  proto.Transcript
 }
 
-// turnedAway is the refusal of a dialer.
-type turnedAway struct {
+// dialerRefusal is the refusal of a dialer.
+type dialerRefusal struct {
 	who proto.Identity
 	why proto.Refusal
 	// note is what this node logs in place of the refusal's text, which is worded for the dialer.
@@ -36,10 +36,10 @@ type turnedAway struct {
 }
 
 // Error returns the text of the refusal.
-func (t *turnedAway) Error() string { return t.why.Text }
+func (t *dialerRefusal) Error() string { return t.why.Text }
 
 // next takes the next frame of the dialer. It returns the hello once everything about it
-// is right, or else the challenge to answer with. A [turnedAway] error is sent to the
+// is right, or else the challenge to answer with. A [dialerRefusal] error is sent to the
 // dialer.
 func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, challenge []byte, err error) {
 	if g.asked != nil {
@@ -64,14 +64,14 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 		no, ok = g.checkCertificate(h)
 	}
 	if !ok {
-		return nil, nil, &turnedAway{who: h.From, why: no}
+		return nil, nil, &dialerRefusal{who: h.From, why: no}
 	}
 	h.From.Can = g.node.self.Can.Common(h.Capabilities())
 	if len(g.node.currentSecrets()) == 0 {
 		return &h, nil, nil
 	}
 	if h.Features&proto.FeatureSecret == 0 {
-		return nil, nil, &turnedAway{who: h.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; give that one a Config.Secrets"}}
+		return nil, nil, &dialerRefusal{who: h.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "this node demands a shared secret; give that one a Config.Secrets"}}
 	}
 	c := proto.AppendChallenge(nil, proto.Challenge{Version: h.From.Can.Version, Nonce: newNonce()})
 	g.asked = &unproved{hello: h, said: proto.NewTranscript(body, c[proto.HeaderSize+1:], channelBinding(g.conn))}
@@ -79,9 +79,9 @@ func (g *greeting) next(kind proto.Kind, body []byte) (hello *proto.Hello, chall
 }
 
 // otherVersion refuses a dialer that has no version of the protocol in common with this node.
-func (g *greeting) otherVersion(addr string, theirs release.Protocol) *turnedAway {
+func (g *greeting) otherVersion(addr string, theirs release.Protocol) *dialerRefusal {
 	self := g.node.self
-	return &turnedAway{who: proto.Identity{Addr: addr}, why: proto.RefuseVersion(self, theirs), note: "that node " + proto.Mismatch(self, theirs)}
+	return &dialerRefusal{who: proto.Identity{Addr: addr}, why: proto.RefuseVersion(self, theirs), note: "that node " + proto.Mismatch(self, theirs)}
 }
 
 // proof takes the answer to the challenge. The dialer has one attempt.
@@ -93,7 +93,7 @@ func (g *greeting) proof(kind proto.Kind, body []byte) (*proto.Hello, error) {
 	g.asked = nil
 	s, class := g.node.secrets.Load().prove(a.said, body)
 	if s == nil {
-		return nil, &turnedAway{who: a.hello.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "the proof of the shared secret is wrong; give both nodes the same secret"}}
+		return nil, &dialerRefusal{who: a.hello.From, why: proto.Refusal{Code: proto.RefusedSecret, Text: "the proof of the shared secret is wrong; give both nodes the same secret"}}
 	}
 	g.session.Store(s)
 	g.class = class

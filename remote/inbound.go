@@ -24,7 +24,7 @@ type inbound struct {
 	owner inboundOwner
 	host  string      // of the other end, for counting
 	timer actor.Timer // runs until the handshake is done
-	wayBack
+	replyStream
 	greeting greeting
 
 	open atomic.Bool // the welcome was sent
@@ -69,7 +69,7 @@ func newInbound(n *node, owner inboundOwner, large *budget, id uint64, conn tran
 	i.conn = conn
 	i.greeting.node, i.greeting.conn = n, conn
 	i.node, i.port, i.from = n, n.port, conn.Peer()
-	i.parts.node, i.parts.budget, i.parts.conn, i.parts.back, i.parts.stalled = n, large, id, &i.wayBack, i.stalled
+	i.parts.node, i.parts.budget, i.parts.conn, i.parts.back, i.parts.stalled = n, large, id, &i.replyStream, i.stalled
 	return i
 }
 
@@ -135,7 +135,7 @@ func (i *inbound) finishPiece(size int, err error) {
 	i.flushPosition()
 	i.count(size)
 	if i.got-i.said >= receivedEvery {
-		i.sayReceived()
+		i.confirmReceived()
 	}
 	switch {
 	case err == nil && i.unlimited:
@@ -188,7 +188,7 @@ func (i *inbound) bad(err error, peer string) {
 		return
 	}
 	i.node.stats.badInput.Add(1)
-	i.node.strangers().Str("from", i.conn.Peer()).Str("peer", peer).Err(err).Msg("connection closed: bad input")
+	i.node.logUntrusted().Str("from", i.conn.Peer()).Str("peer", peer).Err(err).Msg("connection closed: bad input")
 	i.kill()
 }
 
@@ -261,7 +261,7 @@ func (i *inbound) frame(b []byte) error {
 		return i.number(kind, n)
 	case proto.KindGoodbye:
 		i.flushPosition()
-		i.sayReceived()
+		i.confirmReceived()
 		i.peer.post(func(a *assoc.Association, now time.Time) { a.Goodbye(now, i.id, i.who.UID, i.lane) })
 	default:
 		return i.skip(kind)
@@ -330,7 +330,7 @@ func (i *inbound) number(kind proto.Kind, n uint64) error {
 	case kind == proto.KindTableTaken:
 		return i.indexes.taken(i.node, i.who, n)
 	case n == i.node.self.UID:
-		i.sayReceived()
+		i.confirmReceived()
 		i.reply(proto.AppendNumber(nil, proto.KindPong, n))
 	}
 	return nil
@@ -341,13 +341,13 @@ func (n *node) otherClass() proto.Refusal {
 	return proto.Refusal{Code: proto.RefusedName, UID: n.self.UID, Text: "this address belongs to a node of another class"}
 }
 
-// turnAway refuses a dialer that has not yet proved who it is. One that keeps dialing for the
+// refuseDialer refuses a dialer that has not yet proved who it is. One that keeps dialing for the
 // same reason is only mentioned once.
-func (i *inbound) turnAway(t *turnedAway) error {
+func (i *inbound) refuseDialer(t *dialerRefusal) error {
 	i.node.stats.refused.Add(1)
 	peer, no := wire.Printable(t.who.Addr), t.why
 	i.node.warnOnce("refused "+peer+" "+wire.Printable(no.Text), func() {
-		i.node.strangers().Str("from", i.conn.Peer()).Str("peer", peer).Msg("connection refused: " + cmp.Or(t.note, no.Text))
+		i.node.logUntrusted().Str("from", i.conn.Peer()).Str("peer", peer).Msg("connection refused: " + cmp.Or(t.note, no.Text))
 	})
 	if len(i.node.currentSecrets()) > 0 {
 		no = no.Redacted()
@@ -359,8 +359,8 @@ func (i *inbound) turnAway(t *turnedAway) error {
 // greet continues the handshake.
 func (i *inbound) greet(kind proto.Kind, body []byte) error {
 	h, challenge, err := i.greeting.next(kind, body)
-	if no, ok := errors.AsType[*turnedAway](err); ok {
-		return i.turnAway(no)
+	if no, ok := errors.AsType[*dialerRefusal](err); ok {
+		return i.refuseDialer(no)
 	}
 	if err != nil {
 		return err
@@ -369,11 +369,11 @@ func (i *inbound) greet(kind proto.Kind, body []byte) error {
 		i.reply(challenge)
 		return nil
 	}
-	return i.knock(h)
+	return i.requestAdmission(h)
 }
 
-// knock asks the association to let the dialer in.
-func (i *inbound) knock(h *proto.Hello) error {
+// requestAdmission asks the association to let the dialer in.
+func (i *inbound) requestAdmission(h *proto.Hello) error {
 	i.class = i.greeting.classOf()
 	i.denied = i.node.cfg.Access.denied(i.class)
 	p, ok := i.owner.peerAt(h.From.Addr, i.class)
@@ -381,18 +381,18 @@ func (i *inbound) knock(h *proto.Hello) error {
 		i.refuse(proto.Refusal{Code: proto.RefusedBusy, UID: i.node.self.UID, Text: "too many peers"})
 		return errNoMore
 	}
-	if p.admitted.Load().bars(h.From.UID, i.class) {
-		return i.turnAway(&turnedAway{who: h.From, why: i.node.otherClass()})
+	if p.admitted.Load().forbids(h.From.UID, i.class) {
+		return i.refuseDialer(&dialerRefusal{who: h.From, why: i.node.otherClass()})
 	}
-	if p.garbage.isThrottled(i.node.clock.Now(), h.From.UID, h.Lane) {
-		i.refuse(proto.Refusal{Code: proto.RefusedBusy, UID: i.node.self.UID, Text: errGarbage.Error()})
+	if p.undecodable.isThrottled(i.node.clock.Now(), h.From.UID, h.Lane) {
+		i.refuse(proto.Refusal{Code: proto.RefusedBusy, UID: i.node.self.UID, Text: errUndecodableRate.Error()})
 		return errNoMore
 	}
 	i.who, i.lane, i.peer, i.pacer = h.From, h.Lane, p, p.flow.Reader()
 	if i.lane.Stream() == proto.StreamOrdinary {
 		i.indexes.tally = proto.NewTally(proto.TableMax)
 	}
-	p.post(func(a *assoc.Association, now time.Time) { a.Knock(now, i.id, h.From) })
+	p.post(func(a *assoc.Association, now time.Time) { a.Incoming(now, i.id, h.From) })
 	return nil
 }
 
@@ -463,9 +463,9 @@ func (i *inbound) system(body []byte) error {
 	return nil
 }
 
-// sayReceived tells the sender how many of its messages have been read. Only Data calls
+// confirmReceived tells the sender how many of its messages have been read. Only Data calls
 // it.
-func (i *inbound) sayReceived() {
+func (i *inbound) confirmReceived() {
 	if i.open.Load() && i.got != i.said && i.reply(proto.AppendNumber(nil, proto.KindReceived, i.got)) {
 		i.said = i.got
 	}

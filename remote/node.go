@@ -44,10 +44,10 @@ type node struct {
 	closing atomic.Bool
 	over    atomic.Bool
 
-	warned  *lru.Cache[string, struct{}] // keys that warnOnce has logged
-	linesMu sync.Mutex
-	lines   bucket // limits the log lines about strangers
-	unsaid  int
+	warned     *lru.Cache[string, struct{}] // keys that warnOnce has logged
+	linesMu    sync.Mutex
+	lines      bucket // limits the log lines about untrusted peers
+	suppressed int
 
 	timersMu   sync.Mutex
 	timers     map[uint64]func() bool // started by after
@@ -140,23 +140,23 @@ func (n *node) stopTimers() {
 	n.timers = nil
 }
 
-// strangersRate limits how many lines a second are logged about strangers.
-const strangersRate = 5
+// untrustedLogRate limits how many lines a second are logged about untrusted peers.
+const untrustedLogRate = 5
 
-// strangers begins a log line about a node that wasn't let in, or misbehaves. It returns
+// logUntrusted begins a log line about a node that wasn't let in, or misbehaves. It returns
 // nil if there are too many lines; the next line then says how many were left out.
-func (n *node) strangers() *zerolog.Event {
+func (n *node) logUntrusted() *zerolog.Event {
 	now := n.clock.Now()
 	n.linesMu.Lock()
 	defer n.linesMu.Unlock()
-	if !n.lines.take(now, strangersRate) {
-		n.unsaid++
+	if !n.lines.take(now, untrustedLogRate) {
+		n.suppressed++
 		return nil
 	}
 	e := n.log().Warn()
-	if n.unsaid > 0 {
-		e = e.Int("unsaid", n.unsaid)
-		n.unsaid = 0
+	if n.suppressed > 0 {
+		e = e.Int("unsaid", n.suppressed)
+		n.suppressed = 0
 	}
 	return e
 }

@@ -220,14 +220,14 @@ func (o *outbound) credit(body []byte) error {
 func (o *outbound) answer(kind proto.Kind, body []byte) error {
 	switch kind {
 	case proto.KindRefusal:
-		return o.turnedAway(body)
+		return o.handshakeRefused(body)
 	case proto.KindChallenge:
 		return o.challenged(body)
 	case proto.KindWelcome:
 		if !o.secret.IsZero() {
 			var ok bool
 			if body, ok = o.proven(kind, body); !ok {
-				return o.distrust("does not prove that it knows the shared secret: give both nodes the same secret")
+				return o.refuseSecret("does not prove that it knows the shared secret: give both nodes the same secret")
 			}
 		}
 		w, err := proto.ReadWelcome(body, o.box.node.self.Can.Version)
@@ -254,7 +254,7 @@ const secretDemanded = "demands a shared secret: set Config.Secrets"
 // challenged answers a challenge with a proof, once.
 func (o *outbound) challenged(body []byte) error {
 	if o.secret.IsZero() {
-		return o.distrust(secretDemanded)
+		return o.refuseSecret(secretDemanded)
 	}
 	if o.session != nil {
 		return fmt.Errorf("%w: a second challenge", proto.ErrMalformed)
@@ -278,9 +278,9 @@ func (o *outbound) proven(kind proto.Kind, answer []byte) ([]byte, bool) {
 	return o.session.Open(kind, answer)
 }
 
-// distrust ends the stream to a node that, as far as this one can tell, doesn't share the
+// refuseSecret ends the stream to a node that, as far as this one can tell, doesn't share the
 // secret.
-func (o *outbound) distrust(why string) error {
+func (o *outbound) refuseSecret(why string) error {
 	o.host.laneRefused(o, proto.Refusal{Code: proto.RefusedSecret, Text: why})
 	return errNoMore
 }
@@ -291,9 +291,9 @@ func (o *outbound) preRelease() error {
 	return errNoMore
 }
 
-// turnedAway reads a refusal in place of a welcome. If nodes share a secret, only a node
+// handshakeRefused reads a refusal in place of a welcome. If nodes share a secret, only a node
 // that knows it can declare this one dead.
-func (o *outbound) turnedAway(body []byte) error {
+func (o *outbound) handshakeRefused(body []byte) error {
 	if o.secret.IsZero() {
 		return o.refused(body)
 	}

@@ -143,9 +143,9 @@ type tooLarge struct {
 }
 
 func (e tooLarge) Error() string {
-	cure := "raise Config.LargeMax on both nodes, or send it in pieces"
+	fix := "raise Config.LargeMax on both nodes, or send it in pieces"
 	if e.control {
-		cure = "raise Config.FrameMax on both nodes, or don't send it as a control message"
+		fix = "raise Config.FrameMax on both nodes, or don't send it as a control message"
 	}
-	return fmt.Sprintf("%d bytes, and at most %d go to %s: %s", e.size, e.most, e.node, cure)
+	return fmt.Sprintf("%d bytes, and at most %d go to %s: %s", e.size, e.most, e.node, fix)
 }

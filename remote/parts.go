@@ -18,7 +18,7 @@ type parts struct {
 	node    *node
 	budget  *budget
 	conn    uint64 // the owner of memory in the budget
-	back    *wayBack
+	back    *replyStream
 	stalled func() // called when a message makes no progress for too long
 
 	mu       sync.Mutex

@@ -33,7 +33,7 @@ type peer struct {
 	unacknowledged atomic.Int64
 	phi            atomic.Uint64 // bits of a float64
 
-	garbage garbageQuotas
+	undecodable undecodableQuotas
 
 	// reached is how many messages have been read from the incoming streams.
 	reachedMu sync.Mutex
@@ -63,7 +63,7 @@ type peerHost interface {
 	classesOf(conns []uint64) []Class
 	hasInbound(addr string, uid uint64) bool
 	closeInbound(addr string, uid uint64, gently bool)
-	closeLesser(addr string, uid uint64, than Class)
+	closeLessPrivileged(addr string, uid uint64, than Class)
 
 	left() // the goodbye to a peer is over
 }
@@ -161,7 +161,7 @@ func (p *peer) tick() {
 		for k, l := range p.lanes {
 			s.Unused[k] = l != nil && a.IsIdleCheckDue(now, proto.LaneID(k)) && l.CloseUnused()
 		}
-		s.Vouched = a.IsDisuseCheckDue(now) && p.vouched()
+		s.KnownAlive = a.IsDisuseCheckDue(now) && p.knownAlive()
 		a.Tick(now, s)
 	})
 }
@@ -181,7 +181,7 @@ func (p *peer) shellState() assoc.ShellState {
 func (p *peer) dial(lane proto.LaneID) {
 	secret, class := p.secret(p.node.secrets.Load())
 	if lane == proto.LaneProbe {
-		secret, class = p.probeSecret(p.node.secrets.Load(), p.host.classesOf(p.assoc.Knockers()))
+		secret, class = p.probeSecret(p.node.secrets.Load(), p.host.classesOf(p.assoc.PendingInbounds()))
 	}
 	if lane != proto.LaneProbe {
 		p.connectErr.CompareAndSwap(nil, &NotConnectedError{Addr: p.addr, Cause: CauseSilent, Text: textDialing})
@@ -386,7 +386,7 @@ func (p *peer) carryOut(now time.Time, e assoc.Effect) {
 		p.opened(now, e)
 	case assoc.DropWaiting:
 		if e.Lane != proto.LaneProbe {
-			p.dropFrames(p.lanes[e.Lane].Drop(0), e.Reason, p.vain)
+			p.dropFrames(p.lanes[e.Lane].Drop(0), e.Reason, p.lastFailure)
 		}
 	case assoc.Write:
 		if !p.lanes[e.Lane].Write(e.Frame) {
@@ -456,8 +456,8 @@ func (p *peer) announce(e assoc.Effect) {
 		p.ended(e)
 	case assoc.DeclaredDead:
 		p.declaredDead(e)
-	case assoc.Misfit:
-		p.misfit(e.Text)
+	case assoc.Incompatible:
+		p.incompatible(e.Text)
 	}
 }
 
@@ -533,9 +533,9 @@ func (p *peer) remember(now time.Time) {
 	}
 }
 
-// vouched reports whether the present incarnation is known to be alive although this node hasn't
+// knownAlive reports whether the present incarnation is known to be alive although this node hasn't
 // used it: it is connected, or the cluster judges its members.
-func (p *peer) vouched() bool {
+func (p *peer) knownAlive() bool {
 	uid := p.assoc.Peer().UID
 	return p.node.cfg.IgnoreFailures && p.isMember(uid) || p.host.hasInbound(p.addr, uid)
 }
@@ -545,7 +545,7 @@ func (p *peer) vouched() bool {
 func (p *peer) admit(uid uint64, class Class) bool {
 	ok, impostor := p.peerClass.admit(uid, class)
 	if impostor {
-		p.host.closeLesser(p.addr, uid, class)
+		p.host.closeLessPrivileged(p.addr, uid, class)
 	}
 	return ok
 }

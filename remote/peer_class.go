@@ -21,10 +21,10 @@ type admitted struct {
 	class Class
 }
 
-// bars reports whether an incarnation must not come in as a class: it was let in with
+// forbids reports whether an incarnation must not come in as a class: it was let in with
 // more permissions before, and a node that only knows a lesser secret must not pass for
 // it.
-func (a *admitted) bars(uid uint64, class Class) bool {
+func (a *admitted) forbids(uid uint64, class Class) bool {
 	return a != nil && a.uid == uid && a.class < class
 }
 
@@ -37,7 +37,7 @@ func (c *peerClass) admit(uid uint64, class Class) (ok, impostor bool) {
 		was := c.admitted.Load()
 		same := was != nil && was.uid == uid
 		switch {
-		case was.bars(uid, class):
+		case was.forbids(uid, class):
 			return false, false
 		case same && was.class == class:
 			return true, false
@@ -80,10 +80,10 @@ func (c *peerClass) last() Class {
 // classes knock and claim to be there. At first it is the secret of the class with the
 // most permissions, so a member answers if another node has claimed its address. Then it
 // alternates with the secrets of the knockers' classes.
-func (c *peerClass) probeSecret(table *secretTable, knockers []Class) (Secret, Class) {
+func (c *peerClass) probeSecret(table *secretTable, pendingInbounds []Class) (Secret, Class) {
 	class := c.last()
 	c.probes++
-	for _, k := range knockers {
+	for _, k := range pendingInbounds {
 		if c.probes%2 == 0 {
 			class = k
 		} else {

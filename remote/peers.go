@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	peersMax     = 10_000      // addresses
-	strangersMax = 7_500       // addresses, if a client or an observer brings a new one
-	crowdedEvery = time.Minute // between two attempts to make room
+	peersMax      = 10_000      // addresses
+	nonMembersMax = 7_500       // addresses, if a client or an observer brings a new one
+	evictEvery    = time.Minute // between two attempts to make room
 )
 
 var errTooManyPeers = fmt.Errorf("%d addresses are known already, which is the limit", peersMax)
@@ -30,7 +30,7 @@ type peers struct {
 	mu        sync.RWMutex
 	kept      map[string]*peer // those about which there is something to remember
 	past      Traffic          // with peers that have been forgotten
-	crowdedAt time.Time        // the last attempt to make room
+	evictedAt time.Time        // the last attempt to make room
 }
 
 // peer returns the peer at an address. It makes a new one if there is room for a node of that
@@ -43,7 +43,7 @@ func (d *peers) peer(addr string, class Class) (*peer, bool) {
 	defer d.mu.Unlock()
 	most := peersMax
 	if class != Member {
-		most = strangersMax
+		most = nonMembersMax
 	}
 	if d.all.Len() >= most && d.all.Get(addr) == nil {
 		d.makeRoom()
@@ -90,15 +90,15 @@ func (d *peers) forget(p *peer) {
 // returns before they are.
 func (d *peers) makeRoom() {
 	now := d.clock.Now()
-	if !d.crowdedAt.IsZero() && now.Sub(d.crowdedAt) < crowdedEvery {
+	if !d.evictedAt.IsZero() && now.Sub(d.evictedAt) < evictEvery {
 		return
 	}
-	d.crowdedAt = now
+	d.evictedAt = now
 	d.after(0, func() {
 		all := d.sortedPeers()
 		d.log().Warn().Int("peers", len(all)).Msg("too many nodes are known; looking for those that aren't used")
 		for _, p := range all {
-			p.post(func(a *assoc.Association, now time.Time) { a.Crowded(now, p.vouched()) })
+			p.post(func(a *assoc.Association, now time.Time) { a.PeerLimitReached(now, p.knownAlive()) })
 		}
 	})
 }

@@ -56,15 +56,15 @@ func Start(sys *actor.System, cfg Config) (*Remote, error) {
 	r.log().Info().Str("addr", addr).Str("bound", listener.Addr()).Uint64("uid", r.self.UID).Msg("remoting started" + protection(secure, len(cfg.Secrets) > 0))
 	r.open()
 	if cfg.Keys != nil {
-		k := &keyKeeper{watch: cfg.Keys.Watch()}
-		r.after(cfg.KeysEvery, func() { r.lookAfterKeys(k) })
+		k := &keyReloader{watch: cfg.Keys.Watch()}
+		r.after(cfg.KeysEvery, func() { r.pollKeys(k) })
 	}
 	r.watchMemory()
 	if every := cfg.RotateEvery; every > 0 && (secure || len(cfg.Secrets) > 0) {
 		r.rotateEvery(every, sys.Rand("remote/rotate"))
 	}
 	if r.plaintext {
-		r.remind()
+		r.warnPlaintext()
 	}
 	sys.Stopped().Notify(func() {
 		r.beginClose()
@@ -73,7 +73,7 @@ func Start(sys *actor.System, cfg Config) (*Remote, error) {
 	return r, nil
 }
 
-// protection describes for the log what keeps strangers out.
+// protection describes for the log what keeps untrusted peers out.
 func protection(secure, secret bool) string {
 	switch {
 	case secure && secret:

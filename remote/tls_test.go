@@ -96,7 +96,7 @@ func strangers(ca authority) map[string]*tls.Config {
 // elsewhere makes a certificate for another host than the node's.
 var elsewhere = testca.For("127.0.0.2", "n1.shop.internal", "spiffe://shop/node/1")
 
-// securely puts a stranger's TLS on a connection.
+// securely puts an unauthenticated peer's TLS on a connection.
 func securely(c net.Conn, stranger *tls.Config, side func(net.Conn, *tls.Config) *tls.Conn) net.Conn {
 	if stranger == nil {
 		return c
@@ -146,7 +146,7 @@ func TestTLSRefusesStrangersThatAreDialed(t *testing.T) {
 	}
 }
 
-// requireSilent lets a node dial a stranger, and requires that the stranger gets no message.
+// requireSilent lets a node dial an unauthenticated peer, and requires that the stranger gets no message.
 func requireSilent(t *testing.T, cfg *transport.TLS, stranger *tls.Config) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

@@ -19,16 +19,16 @@ type NotConnected struct {
 	Addr  string
 	UID   uint64 // of the incarnation that has answered; 0: unknown
 	Cause Cause
-	// Text says what the node at the address did or is, and the cure: "refuses the
+	// Text says what the node at the address did or is, and the fix: "refuses the
 	// connection: nothing listens there".
 	Text string
 }
 
-// NotConnectedError is the cause of dead letters that have waited for a connection in
-// vain, and part of the error of an ask that has. Its fields are the fields of [NotConnected].
+// NotConnectedError is the cause of dead letters that have waited for a connection without
+// success, and part of the error of an ask that has. Its fields are the fields of [NotConnected].
 type NotConnectedError NotConnected
 
-// Error names the address, the cause and the cure.
+// Error names the address, the cause and the fix.
 func (e *NotConnectedError) Error() string { return e.Addr + " " + e.Text }
 
 // Cause is why a node isn't connected to another one.

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/remote"
 )
 
-// A failed attempt to connect reports its cause and the cure.
+// A failed attempt to connect reports its cause and the fix.
 func TestADialInVainTellsItsCause(t *testing.T) {
 	free, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)

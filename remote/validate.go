@@ -15,7 +15,7 @@ import (
 // clusterMax is how many bytes the name of a cluster may have.
 const clusterMax = 255
 
-// Validate returns an error that names every setting that is wrong, and the cure.
+// Validate returns an error that names every setting that is wrong, and the fix.
 func (c Config) Validate() error {
 	c = c.withFallbacks()
 	return errors.Join(c.checkSigns(), c.checkSizes(), c.checkAddresses(), c.checkTransport(), c.checkAccess())
@@ -91,7 +91,7 @@ func (c Config) checkTransport() error {
 	return nil
 }
 
-// checkAccess returns an error for what is wrong with the rules that keep strangers out.
+// checkAccess returns an error for what is wrong with the rules that keep untrusted peers out.
 func (c Config) checkAccess() error {
 	if !proto.IsPlain(c.Cluster, clusterMax) {
 		return fmt.Errorf("Cluster %.40q: at most %d visible ASCII characters", c.Cluster, clusterMax)

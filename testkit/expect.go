@@ -87,7 +87,7 @@ func (p *Probe) FishFor(hint string, judge func(msg any) FishingOutcome) []any {
 	p.t.Helper()
 	var kept []any
 	for {
-		r, ok := p.take(p.limited(patience))
+		r, ok := p.take(p.limited(defaultWait))
 		if !ok {
 			p.t.Fatalf("no message ended the fishing for %s; before: %s", hint, p.history())
 		}

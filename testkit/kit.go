@@ -53,8 +53,8 @@ func Start(t testing.TB, cfg Config) *actor.System {
 	observers := []*actor.Observer{cfg.System.Observer}
 	_, benchmark := t.(*testing.B)
 	if !cfg.Unchecked && !benchmark {
-		k.ledger, k.life = &MessageChecker{}, &LifecycleChecker{}
-		observers = append(observers, k.ledger.Observer(), k.life.Observer())
+		k.messages, k.life = &MessageChecker{}, &LifecycleChecker{}
+		observers = append(observers, k.messages.Observer(), k.life.Observer())
 	}
 	if cfg.Strict {
 		observers = append(observers, &actor.Observer{Activity: k.strict, CheckContext: true})
@@ -78,10 +78,10 @@ func Start(t testing.TB, cfg Config) *actor.System {
 
 // kit is the system of a test together with its checks.
 type kit struct {
-	t      testing.TB
-	sys    atomic.Pointer[actor.System]
-	ledger *MessageChecker
-	life   *LifecycleChecker
+	t        testing.TB
+	sys      atomic.Pointer[actor.System]
+	messages *MessageChecker
+	life     *LifecycleChecker
 
 	mu       sync.Mutex
 	stopping bool
@@ -138,9 +138,9 @@ func (k *kit) stop() {
 	for _, misuse := range k.misuses {
 		k.t.Errorf("%s", misuse)
 	}
-	if k.ledger != nil {
+	if k.messages != nil {
 		k.life.CheckEnd(k.t)
-		k.ledger.Check(k.t, sys)
+		k.messages.Check(k.t, sys)
 	}
 }
 

@@ -25,7 +25,7 @@ import (
 type LifecycleChecker struct {
 	mu         sync.Mutex
 	lives      map[actor.PID]*life
-	bearers    map[string]*life // the latest actor at each path
+	byPath     map[string]*life // the latest actor at each path
 	watches    map[watchPair]bool
 	violations []string
 }
@@ -37,8 +37,8 @@ type watchPair struct{ watcher, watched actor.PID }
 type stage uint8
 
 const (
-	unborn   stage = iota
-	starting       // PreStart is running
+	notStarted stage = iota
+	starting         // PreStart is running
 	alive
 	replaced // by a restart, which makes a new value unless the actor is stopped first
 	failed   // PreStart has failed; a restart may follow
@@ -69,7 +69,7 @@ func (m moment) String() string { return momentNames[m] }
 // this stage.
 func (s stage) next(m moment) (stage, bool) {
 	switch {
-	case m == begins && (s == unborn || s == replaced || s == failed):
+	case m == begins && (s == notStarted || s == replaced || s == failed):
 		return starting, true
 	case m == began && s == starting:
 		return alive, true
@@ -123,7 +123,7 @@ func (l *LifecycleChecker) Violations() []string {
 	return slices.Clone(l.violations)
 }
 
-func (l *LifecycleChecker) breach(format string, args ...any) {
+func (l *LifecycleChecker) violation(format string, args ...any) {
 	l.violations = append(l.violations, fmt.Sprintf(format, args...))
 }
 
@@ -141,7 +141,7 @@ func (l *LifecycleChecker) happens(ctx *actor.Context, m moment) {
 	}
 	to, ok := v.stage.next(m)
 	if !ok {
-		l.breach("%v: %v comes to an actor that is %v", self, m, v.stage)
+		l.violation("%v: %v comes to an actor that is %v", self, m, v.stage)
 		return
 	}
 	if m == ends || m == begins { // PreRestart comes before the children are stopped
@@ -157,15 +157,15 @@ func (l *LifecycleChecker) happens(ctx *actor.Context, m moment) {
 func (l *LifecycleChecker) birth(self actor.PID) *life {
 	v := &life{pid: self, path: self.Path()}
 	l.lives[self] = v
-	if l.bearers == nil {
-		l.bearers = map[string]*life{}
+	if l.byPath == nil {
+		l.byPath = map[string]*life{}
 	}
-	if old := l.bearers[v.path]; old != nil && old.lives() {
-		l.breach("%v begins while %v is %v", self, old.pid, old.stage)
+	if old := l.byPath[v.path]; old != nil && old.lives() {
+		l.violation("%v begins while %v is %v", self, old.pid, old.stage)
 	}
-	l.bearers[v.path] = v
+	l.byPath[v.path] = v
 	for up := path.Dir(v.path); up != "/" && up != "."; up = path.Dir(up) {
-		if parent := l.bearers[up]; parent != nil {
+		if parent := l.byPath[up]; parent != nil {
 			v.parent = parent
 			if parent.children == nil {
 				parent.children = map[*life]struct{}{}
@@ -187,7 +187,7 @@ func (l *LifecycleChecker) childrenHaveEnded(v *life, m moment) {
 	}
 	slices.SortFunc(left, byBirth)
 	for _, child := range left {
-		l.breach("%v of %v comes before the end of its descendant %v", m, v.pid, child)
+		l.violation("%v of %v comes before the end of its descendant %v", m, v.pid, child)
 	}
 }
 
@@ -220,11 +220,11 @@ func (l *LifecycleChecker) act(a actor.Activity) {
 		}
 	case actor.ActivityHandled:
 		if v := l.lives[a.Actor]; v != nil && v.stage != alive {
-			l.breach("%v: a message comes to an actor that is %v: %s", a.Actor, v.stage, show(a.Message))
+			l.violation("%v: a message comes to an actor that is %v: %s", a.Actor, v.stage, show(a.Message))
 		}
 		if m, ok := a.Message.(actor.Terminated); ok && a.Own {
 			if pair.watched = m.Ref; !l.watches[pair] {
-				l.breach("%v gets a Terminated for %v, which it doesn't watch or had one for", a.Actor, m.Ref)
+				l.violation("%v gets a Terminated for %v, which it doesn't watch or had one for", a.Actor, m.Ref)
 			}
 			delete(l.watches, pair)
 			l.hasEnded(a.Actor, m.Ref)
@@ -235,7 +235,7 @@ func (l *LifecycleChecker) act(a actor.Activity) {
 // hasEnded checks that the actor of a Terminated has stopped.
 func (l *LifecycleChecker) hasEnded(watcher, watched actor.PID) {
 	if v := l.lives[watched]; v != nil && v.lives() {
-		l.breach("%v gets a Terminated for %v, which is %v", watcher, watched, v.stage)
+		l.violation("%v gets a Terminated for %v, which is %v", watcher, watched, v.stage)
 	}
 }
 
@@ -252,7 +252,7 @@ func (l *LifecycleChecker) CheckEnd(t testing.TB) {
 	}
 	slices.SortFunc(pids, byBirth)
 	for _, p := range pids {
-		l.breach("%v is still %v when its system has stopped", p, l.lives[p].stage)
+		l.violation("%v is still %v when its system has stopped", p, l.lives[p].stage)
 	}
 	l.mu.Unlock()
 	if violations := l.Violations(); len(violations) > 0 {
@@ -269,7 +269,7 @@ func (l *LifecycleChecker) turn(ctx *actor.Context, busy bool) {
 		return
 	}
 	if busy && v.busy {
-		l.breach("%v is in two turns at once", ctx.Self())
+		l.violation("%v is in two turns at once", ctx.Self())
 	}
 	v.busy = busy
 }

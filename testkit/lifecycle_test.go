@@ -22,20 +22,20 @@ func TestStages(t *testing.T) {
 		"a life":                        {[]moment{begins, began, handles, handles, ends}, ended, true},
 		"with a restart":                {[]moment{begins, began, restarts, begins, began, ends}, ended, true},
 		"a start that fails, and works": {[]moment{begins, beginFailed, begins, began}, alive, true},
-		"a message before the start":    {[]moment{handles}, unborn, false},
+		"a message before the start":    {[]moment{handles}, notStarted, false},
 		"a message during the start":    {[]moment{begins, handles}, starting, false},
 		"a message after the end":       {[]moment{begins, began, ends, handles}, ended, false},
 		"two ends":                      {[]moment{begins, began, ends, ends}, ended, false},
 		"an end without a start":        {[]moment{begins, beginFailed, ends}, failed, false},
 		"two starts":                    {[]moment{begins, began, begins}, alive, false},
 		"a message after PreRestart":    {[]moment{begins, began, restarts, handles}, replaced, false},
-		"a restart before the start":    {[]moment{restarts}, unborn, false},
+		"a restart before the start":    {[]moment{restarts}, notStarted, false},
 		"a start after the end":         {[]moment{begins, began, ends, begins}, ended, false},
 		"an end during the start":       {[]moment{begins, ends}, starting, false},
 		"a restart during the start":    {[]moment{begins, restarts}, starting, false},
 	} {
 		t.Run(title, func(t *testing.T) {
-			s, ok := unborn, true
+			s, ok := notStarted, true
 			for _, m := range c.moments {
 				if s, ok = s.next(m); !ok {
 					break

@@ -69,7 +69,7 @@ func (l *Logs) Expect(n int, line LogPattern, f func()) {
 	l.mu.Unlock()
 	f()
 	got := l.count(line, from)
-	for end := time.Now().Add(patience); got < n && time.Now().Before(end); got = l.count(line, from) {
+	for end := time.Now().Add(defaultWait); got < n && time.Now().Before(end); got = l.count(line, from) {
 		time.Sleep(pollEvery)
 	}
 	if got != n {

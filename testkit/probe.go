@@ -11,9 +11,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// patience is the time after which a probe that gets no message fails the test. A test
+// defaultWait is the time after which a probe that gets no message fails the test. A test
 // that passes never waits for it.
-const patience = 10 * time.Second
+const defaultWait = 10 * time.Second
 
 // Received is a message with its sender.
 type Received struct {
@@ -128,7 +128,7 @@ func (p *Probe) Spawn(name string, factory func() actor.Actor, opts ...actor.Spa
 	if err := p.pid.TryTell(s); err != nil {
 		return actor.PID{}, err
 	}
-	limit := time.NewTimer(patience)
+	limit := time.NewTimer(defaultWait)
 	defer limit.Stop()
 	select {
 	case <-s.done:
@@ -150,7 +150,7 @@ func (p *Probe) Next() any {
 // NextReceived waits for a message and returns it with its sender.
 func (p *Probe) NextReceived() Received {
 	p.t.Helper()
-	r, ok := p.take(p.limited(patience))
+	r, ok := p.take(p.limited(defaultWait))
 	if !ok {
 		p.t.Fatalf("no message came; before: %s", p.history())
 	}

@@ -67,10 +67,10 @@ func (e *stepper) stall(what string) {
 	if inside {
 		runtime.Goexit()
 	}
-	e.blame()
+	e.reportFailure()
 }
 
-func (e *stepper) blame() {
+func (e *stepper) reportFailure() {
 	e.mu.Lock()
 	what := e.stalled
 	e.stalled = ""
@@ -136,7 +136,7 @@ func (e *stepper) run(f func(), turn bool) {
 	outermost := e.depth == 0
 	e.mu.Unlock()
 	if outermost {
-		e.blame()
+		e.reportFailure()
 	}
 }
 

@@ -142,15 +142,15 @@ func (m *Machine[S, D]) PreStart(ctx *actor.Context) error {
 	if !ok {
 		return fmt.Errorf("state machine: first state %v is not among its states", m.state)
 	}
-	var deaf []string
+	var withoutHandle []string
 	for name, s := range m.def.States { //det:ok sorted below
 		if s.Handle == nil {
-			deaf = append(deaf, fmt.Sprint(name))
+			withoutHandle = append(withoutHandle, fmt.Sprint(name))
 		}
 	}
-	if len(deaf) > 0 {
-		slices.Sort(deaf)
-		return fmt.Errorf("state machine: no Handle in the states %v", deaf)
+	if len(withoutHandle) > 0 {
+		slices.Sort(withoutHandle)
+		return fmt.Errorf("state machine: no Handle in the states %v", withoutHandle)
 	}
 	m.arm(state.Timeout)
 	return nil

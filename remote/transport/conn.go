@@ -8,7 +8,7 @@ import (
 )
 
 const (
-	readBuffer    = 1 << 10   // at first, enough for a stranger; it doubles whenever a read fills it
+	readBuffer    = 1 << 10   // at first, enough for an unauthenticated peer; it doubles whenever a read fills it
 	readBufferMax = 256 << 10 // the buffer grows no further
 	writeMax      = 256 << 10 // bytes in one write, for which there is a deadline
 	writeNowMax   = 16 << 10  // bytes that FlushInline writes on the caller's goroutine

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	goneMax     = 64 // incarnations remembered as gone
-	knockersMax = 16 // connections that wait until the address has been asked
+	goneMax            = 64 // incarnations remembered as gone
+	pendingInboundsMax = 16 // connections that wait until the address has been asked
 )
 
 // Association is everything that this node knows about one address.
@@ -23,11 +23,11 @@ type Association struct {
 	lim  Limits
 	rand *rand.Rand // spreads the waits between attempts; nil: they aren't spread
 
-	peer     proto.Identity // the present incarnation; UID 0: unknown
-	gone     []uint64       // newest last
-	knockers []knocker
-	suspect  uint64 // an incarnation, other than the known one, that messages refer to; 0: none
-	doubted  bool   // the present incarnation is asked whether it is still there
+	peer            proto.Identity // the present incarnation; UID 0: unknown
+	gone            []uint64       // newest last
+	pendingInbounds []pendingInbound
+	suspect         uint64 // an incarnation, other than the known one, that messages refer to; 0: none
+	doubted         bool   // the present incarnation is asked whether it is still there
 
 	lanes []lane // by proto.LaneID: the fixed ones and Limits.Lanes ordinary ones
 
@@ -70,9 +70,9 @@ type Limits struct {
 	Phi       phi.Settings
 }
 
-// knocker is a connection of an incarnation other than the known one. It is answered once
+// pendingInbound is a connection of an incarnation other than the known one. It is answered once
 // the address itself has been asked who is there.
-type knocker struct {
+type pendingInbound struct {
 	conn  uint64
 	from  proto.Identity
 	until time.Time
@@ -101,8 +101,8 @@ func (a *Association) Gone() []uint64 { return a.gone }
 
 func (a *Association) isGone(uid uint64) bool { return slices.Contains(a.gone, uid) }
 
-// Knock handles a connection whose hello is acceptable in general.
-func (a *Association) Knock(now time.Time, conn uint64, from proto.Identity) {
+// Incoming handles a connection whose hello is acceptable in general.
+func (a *Association) Incoming(now time.Time, conn uint64, from proto.Identity) {
 	a.Used(now)
 	switch {
 	case a.isGone(from.UID):
@@ -114,19 +114,19 @@ func (a *Association) Knock(now time.Time, conn uint64, from proto.Identity) {
 		if len(a.unsent) > 0 {
 			a.Named(now, a.unsent[0].ToUID)
 		}
-	case len(a.knockers) >= knockersMax:
+	case len(a.pendingInbounds) >= pendingInboundsMax:
 		a.emit(Refuse{Conn: conn, Code: proto.RefusedBusy, Text: "too many connections that claim this address"})
 	default:
 		// The hello may be a delayed one from a dead process. So ask the address itself
 		// who lives there.
-		a.knockers = append(a.knockers, knocker{conn: conn, from: from, until: now.Add(a.lim.Handshake)})
+		a.pendingInbounds = append(a.pendingInbounds, pendingInbound{conn: conn, from: from, until: now.Add(a.lim.Handshake)})
 		a.Probe(now)
 	}
 }
 
-// Knockers returns the connections that wait until the address has been asked.
-func (a *Association) Knockers() (conns []uint64) {
-	for _, k := range a.knockers {
+// PendingInbounds returns the connections that wait until the address has been asked.
+func (a *Association) PendingInbounds() (conns []uint64) {
+	for _, k := range a.pendingInbounds {
 		conns = append(conns, k.conn)
 	}
 	return conns
@@ -134,16 +134,16 @@ func (a *Association) Knockers() (conns []uint64) {
 
 // confirmAt is when the first knocker has waited too long for the address to answer.
 func (a *Association) confirmAt() time.Time {
-	if len(a.knockers) == 0 {
+	if len(a.pendingInbounds) == 0 {
 		return time.Time{}
 	}
-	return a.knockers[0].until
+	return a.pendingInbounds[0].until
 }
 
 func (a *Association) refuseUnconfirmed(now time.Time, _ ShellState) {
-	for len(a.knockers) > 0 && !now.Before(a.knockers[0].until) {
-		a.emit(Refuse{Conn: a.knockers[0].conn, Code: proto.RefusedStale, Text: "the address did not confirm that this incarnation lives there"})
-		a.knockers = a.knockers[1:]
+	for len(a.pendingInbounds) > 0 && !now.Before(a.pendingInbounds[0].until) {
+		a.emit(Refuse{Conn: a.pendingInbounds[0].conn, Code: proto.RefusedStale, Text: "the address did not confirm that this incarnation lives there"})
+		a.pendingInbounds = a.pendingInbounds[1:]
 	}
 }
 
@@ -173,7 +173,7 @@ func (a *Association) settle(now time.Time, there uint64) {
 	for there == a.peer.UID && len(a.unsent) > 0 {
 		a.endIncarnation(now, a.unsent[0].ToUID, Replaced)
 	}
-	for _, k := range a.knockers {
+	for _, k := range a.pendingInbounds {
 		switch {
 		case a.isGone(k.from.UID):
 			a.emit(Refuse{Conn: k.conn, Code: proto.RefusedGone, Text: "this incarnation was declared dead here; restart it"})
@@ -183,7 +183,7 @@ func (a *Association) settle(now time.Time, there uint64) {
 			a.emit(Refuse{Conn: k.conn, Code: proto.RefusedStale, Text: "another incarnation answers at this address"})
 		}
 	}
-	a.knockers, a.suspect, a.doubted = nil, 0, false
+	a.pendingInbounds, a.suspect, a.doubted = nil, 0, false
 }
 
 // learn notes which incarnation is there.

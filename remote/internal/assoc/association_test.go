@@ -76,7 +76,7 @@ func (s *script) do(line string) string {
 	case "refused": // lane, code, uid
 		s.a.LaneRefused(s.now, lanes(w[1]), proto.Refusal{Code: proto.RefusalCode(arg(2)), UID: arg(3)})
 	case "knock": // connection, uid
-		s.a.Knock(s.now, arg(1), peer(arg(2)))
+		s.a.Incoming(s.now, arg(1), peer(arg(2)))
 	case "send": // uid it is for
 		s.a.Send(s.now, proto.SystemFrame{Kind: wire.SystemWatch, ToUID: arg(1), ToPath: "/t", FromPath: "/f"})
 	case "named":
@@ -113,9 +113,9 @@ func (s *script) do(line string) string {
 	case "unused":
 		s.o.Unused[lanes(w[1])] = w[2] == "yes"
 	case "vouched":
-		s.o.Vouched = w[1] == "yes"
+		s.o.KnownAlive = w[1] == "yes"
 	case "crowded":
-		s.a.Crowded(s.now, s.o.Vouched)
+		s.a.PeerLimitReached(s.now, s.o.KnownAlive)
 	case "watched":
 		s.o.Watched = w[1] == "yes"
 	case "after": // a time
@@ -495,7 +495,7 @@ func TestAssociationSurvivesAnything(t *testing.T) {
 			}
 			require.False(t, s.a.peer.UID != 0 && s.a.isGone(s.a.peer.UID), "seed %d: %s", seed, line)
 			require.LessOrEqual(t, len(s.a.out.kept), 5)
-			require.LessOrEqual(t, len(s.a.knockers), knockersMax)
+			require.LessOrEqual(t, len(s.a.pendingInbounds), pendingInboundsMax)
 			if at, ok := s.a.Next(); ok && at.Before(s.now) {
 				s.do("after 0s")
 				at, ok = s.a.Next()

@@ -7,7 +7,7 @@ func (a *Association) Used(now time.Time) { a.usedAt = now }
 
 // quiet reports whether nothing is going on with the address.
 func (a *Association) quiet() bool {
-	if len(a.knockers)+len(a.unsent)+len(a.held)+len(a.out.kept) > 0 || a.suspect != 0 || a.watch.on || a.doubted || a.leaving != leaveNot {
+	if len(a.pendingInbounds)+len(a.unsent)+len(a.held)+len(a.out.kept) > 0 || a.suspect != 0 || a.watch.on || a.doubted || a.leaving != leaveNot {
 		return false
 	}
 	for k := range a.lanes {
@@ -38,17 +38,17 @@ func (a *Association) checkDisuse(now time.Time, s ShellState) {
 	case a.peer.UID == 0:
 		a.gone, a.usedAt = nil, time.Time{}
 		a.emit(Forget{})
-	case !s.Vouched:
+	case !s.KnownAlive:
 		a.doubted = true
 		a.Probe(now)
 	}
 }
 
-// Crowded notes that this node knows too many addresses: an address that has been unused
+// PeerLimitReached notes that this node knows too many addresses: an address that has been unused
 // for twice Limits.Idle is checked now.
-func (a *Association) Crowded(now time.Time, vouched bool) {
+func (a *Association) PeerLimitReached(now time.Time, knownAlive bool) {
 	if a.quiet() && !a.usedAt.IsZero() && !now.Before(a.usedAt.Add(2*a.lim.Idle)) {
-		a.checkDisuse(now, ShellState{Vouched: vouched})
+		a.checkDisuse(now, ShellState{KnownAlive: knownAlive})
 	}
 }
 

@@ -81,8 +81,8 @@ type (
 		UID  uint64
 		Text string
 	}
-	// Misfit reports that the two nodes can't talk to each other with their settings.
-	Misfit struct{ Text string }
+	// Incompatible reports that the two nodes can't talk to each other with their settings.
+	Incompatible struct{ Text string }
 	// Left reports that this node's goodbye is over.
 	Left struct{}
 	// Forget reports that there is nothing left to remember about the address.
@@ -102,7 +102,7 @@ func (e Met) text() string          { return fmt.Sprintf("peer %d", e.Peer.UID) 
 func (e Ended) text() string        { return fmt.Sprintf("gone %d: %v", e.UID, e.Why) }
 func (e Deliver) text() string      { return fmt.Sprintf("deliver %d", e.Message.Seq) }
 func (e DeclaredDead) text() string { return fmt.Sprintf("refused by %d", e.UID) }
-func (Misfit) text() string         { return "misfit" }
+func (Incompatible) text() string   { return "misfit" }
 func (Left) text() string           { return "left" }
 func (Forget) text() string         { return "forget" }
 

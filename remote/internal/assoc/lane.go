@@ -18,13 +18,13 @@ const (
 
 // lane is the state of a lane's connection.
 type lane struct {
-	phase    lanePhase
-	uid      uint64    // open: the incarnation at the other end
-	since    time.Time // open: since then
-	until    time.Time // dialing: give up; waiting: dial again if it is still needed; open: check whether it is used
-	attempts int
-	failing  time.Time // attempts have failed since then; zero: they don't fail
-	parting  bool      // the goodbye on it hasn't been answered yet
+	phase          lanePhase
+	uid            uint64    // open: the incarnation at the other end
+	since          time.Time // open: since then
+	until          time.Time // dialing: give up; waiting: dial again if it is still needed; open: check whether it is used
+	attempts       int
+	failing        time.Time // attempts have failed since then; zero: they don't fail
+	goodbyePending bool      // the goodbye on it hasn't been answered yet
 
 	// Lanes of user messages, while open:
 	pingAt time.Time // when to check for signs of life
@@ -106,10 +106,10 @@ func (a *Association) LaneUp(now time.Time, lane proto.LaneID, peer proto.Identi
 func (a *Association) opened(now time.Time, id proto.LaneID, uid uint64) {
 	l := &a.lanes[id]
 	again := !l.failing.IsZero()
-	*l = lane{phase: laneOpen, uid: uid, since: now, until: now.Add(a.lim.Idle), pingAt: now.Add(a.lim.Silence), parting: l.parting}
+	*l = lane{phase: laneOpen, uid: uid, since: now, until: now.Add(a.lim.Idle), pingAt: now.Add(a.lim.Silence), goodbyePending: l.goodbyePending}
 	if id == proto.LaneProbe {
 		a.toIdle(now, id, false)
-		a.answersAnew(now)
+		a.answeredOnNewConn(now)
 		return
 	}
 	a.emit(Open{Lane: id, UID: uid, Again: again})
@@ -156,7 +156,7 @@ func (a *Association) LaneRefused(now time.Time, lane proto.LaneID, r proto.Refu
 		}
 		a.coolDown(now, lane, actor.DropRefused)
 	case proto.RefusedVersion, proto.RefusedAddress, proto.RefusedCluster, proto.RefusedSelf, proto.RefusedSecret, proto.RefusedName:
-		a.emit(Misfit{Text: r.Text})
+		a.emit(Incompatible{Text: r.Text})
 		a.coolDown(now, lane, actor.DropRefused)
 	default:
 		a.LaneDown(now, lane, true)
@@ -195,7 +195,7 @@ func (a *Association) lose(now time.Time, lane proto.LaneID, wanted bool) {
 func (a *Association) needed(lane proto.LaneID, wanted bool) bool {
 	switch lane {
 	case proto.LaneProbe:
-		return len(a.knockers) > 0 || a.suspect != 0 || a.doubted || a.silence.noted && a.silence.until.IsZero()
+		return len(a.pendingInbounds) > 0 || a.suspect != 0 || a.doubted || a.silence.noted && a.silence.until.IsZero()
 	case proto.LaneControl:
 		return wanted || len(a.out.kept) > 0 || len(a.unsent) > 0 && a.peer.UID == 0
 	}

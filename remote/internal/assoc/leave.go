@@ -27,17 +27,17 @@ func (a *Association) Leave(now time.Time, s ShellState) {
 	for k := range a.lanes {
 		lane := proto.LaneID(k)
 		if lane.CarriesMessages() && (a.lanes[k].phase == laneOpen || s.Wanted[k]) {
-			a.lanes[k].parting = true
+			a.lanes[k].goodbyePending = true
 			a.emit(Write{Lane: lane, Frame: proto.AppendBare(nil, proto.KindGoodbye)})
 		}
 	}
-	a.partedOrdinary(now)
+	a.ordinaryGoodbyeDone(now)
 }
 
-// partedOrdinary continues with the control lane once all others have said goodbye.
-func (a *Association) partedOrdinary(now time.Time) {
-	parting := func(l lane) bool { return l.parting }
-	if a.leaving == leaveOrdinary && !slices.ContainsFunc(a.lanes, parting) {
+// ordinaryGoodbyeDone continues with the control lane once all others have said goodbye.
+func (a *Association) ordinaryGoodbyeDone(now time.Time) {
+	goodbyePending := func(l lane) bool { return l.goodbyePending }
+	if a.leaving == leaveOrdinary && !slices.ContainsFunc(a.lanes, goodbyePending) {
 		a.leaveNext(now)
 	}
 }
@@ -64,9 +64,9 @@ func (a *Association) GoodbyeAcked(now time.Time, lane proto.LaneID) {
 	switch {
 	case lane == proto.LaneControl && a.leaving == leaveControl:
 		a.leaveNext(now)
-	case a.lanes[lane].parting:
-		a.lanes[lane].parting = false
-		a.partedOrdinary(now)
+	case a.lanes[lane].goodbyePending:
+		a.lanes[lane].goodbyePending = false
+		a.ordinaryGoodbyeDone(now)
 	}
 }
 

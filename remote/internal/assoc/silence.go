@@ -28,8 +28,8 @@ func (a *Association) Silent(now time.Time, uid uint64) {
 	}
 }
 
-// answersAnew notes that the peer has answered on a new connection.
-func (a *Association) answersAnew(now time.Time) {
+// answeredOnNewConn notes that the peer has answered on a new connection.
+func (a *Association) answeredOnNewConn(now time.Time) {
 	if a.silence.noted && a.silence.until.IsZero() {
 		a.silence.until = now.Add(a.lim.Answer)
 	}

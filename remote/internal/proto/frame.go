@@ -13,7 +13,7 @@ const Magic = "TRP1"
 // Sizes in bytes. Those of frames don't include the header.
 const (
 	FrameMaxDefault = 256 << 10
-	SmallFrameMax   = 4 << 10   // until the handshake is done, and on the way back
+	SmallFrameMax   = 4 << 10   // until the handshake is done, and on the reply stream
 	HeaderSize      = 4         // the length before each frame
 	partialKept     = 128 << 10 // capacity for incomplete frames that is kept for reuse
 )
@@ -21,7 +21,7 @@ const (
 // Kind is the first byte of a frame. The numbers are on the wire.
 type Kind byte
 
-// The kinds of frames. "Way back" is the direction from the acceptor to the dialer.
+// The kinds of frames. The reply stream is the direction from the acceptor to the dialer.
 const (
 	KindHello      Kind = 1  // dialer: who it is and which address it wants
 	KindWelcome    Kind = 2  // acceptor: who it is
@@ -31,18 +31,18 @@ const (
 	KindPosition   Kind = 9  // how many messages came before this stream
 	KindMessage    Kind = 10 // a message for an actor
 	KindSystem     Kind = 11 // a system message, numbered
-	KindAck        Kind = 12 // way back: system messages up to n have arrived
-	KindNack       Kind = 13 // way back: the same, and the next one is missing
+	KindAck        Kind = 12 // reply stream: system messages up to n have arrived
+	KindNack       Kind = 13 // reply stream: the same, and the next one is missing
 	KindPing       Kind = 14 // asks for a sign of life
-	KindPong       Kind = 15 // way back: the answer
+	KindPong       Kind = 15 // reply stream: the answer
 	KindGoodbye    Kind = 16 // the sender's system is stopping; nothing follows
-	KindGoodbyeAck Kind = 17 // way back: everything before the goodbye has arrived
+	KindGoodbyeAck Kind = 17 // reply stream: everything before the goodbye has arrived
 	KindPart       Kind = 18 // large stream: part of a message
-	KindCredit     Kind = 19 // way back: how many bytes of parts may be sent in total
-	KindTable      Kind = 20 // way back: the names that have an index
+	KindCredit     Kind = 19 // reply stream: how many bytes of parts may be sent in total
+	KindTable      Kind = 20 // reply stream: the names that have an index
 	KindTableTaken Kind = 21 // from here on, indexes refer to that table
-	KindReceived   Kind = 22 // way back: messages up to n have been read
-	KindStopped    Kind = 23 // way back: the same, and no more will be read
+	KindReceived   Kind = 22 // reply stream: messages up to n have been read
+	KindStopped    Kind = 23 // reply stream: the same, and no more will be read
 )
 
 // Reasons to refuse input.

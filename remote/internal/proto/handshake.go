@@ -255,7 +255,7 @@ func CheckWelcome(self Identity, addr string, w Welcome) (Refusal, bool) {
 	return Refusal{}, true
 }
 
-// Redacted returns the refusal without what a stranger must not learn.
+// Redacted returns the refusal without what an unauthenticated peer must not learn.
 func (f Refusal) Redacted() Refusal {
 	switch f.Code {
 	case RefusedVersion:

@@ -18,7 +18,7 @@ const (
 const (
 	TableMax      = 256      // entries of a kind
 	tableKeyMax   = 512      // bytes of a key; longer ones are never counted
-	tableBytesMax = 24 << 10 // bytes of all keys, so that a table fits the way back
+	tableBytesMax = 24 << 10 // bytes of all keys, so that a table fits the reply stream
 	tallyMax      = 1024     // keys of a kind that are counted
 	tallyFirst    = 64       // messages before the first table
 	tallyLast     = 1 << 15  // messages between later ones
@@ -65,7 +65,7 @@ func (t *NameTable) name(name string) (int, bool) {
 }
 
 // AppendTable appends the frames that transmit a table. Each frame has entries of one
-// kind, and fits the way back; the last one has the number of entries of each kind.
+// kind, and fits the reply stream; the last one has the number of entries of each kind.
 func AppendTable(b []byte, version uint64, keys [TableKinds][]string) []byte {
 	for kind, keys := range keys {
 		for len(keys) > 0 {

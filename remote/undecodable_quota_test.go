@@ -30,7 +30,7 @@ func TestGarbageQuota(t *testing.T) {
 		"messages of the one before don't count": {{0, one, 100, 0}, {0, other, 1, 0}, {0, other, 99, 0}, {0, other, 1, time.Second}},
 	} {
 		t.Run(title, func(t *testing.T) {
-			c, now := garbageQuota{}, time.Unix(1000, 0)
+			c, now := undecodableQuota{}, time.Unix(1000, 0)
 			for k, d := range deeds {
 				now = now.Add(d.after)
 				for n := range d.count {
@@ -46,10 +46,10 @@ func TestGarbageQuota(t *testing.T) {
 			}
 		})
 	}
-	c, now := garbageQuota{}, time.Unix(1000, 0)
+	c, now := undecodableQuota{}, time.Unix(1000, 0)
 	var longest time.Duration
 	for range 20 {
-		for range garbageMax + 1 {
+		for range undecodableMax + 1 {
 			longest, _ = c.take(now, one)
 		}
 		now = c.until
@@ -58,10 +58,10 @@ func TestGarbageQuota(t *testing.T) {
 }
 
 func TestGarbageIsCountedByLane(t *testing.T) {
-	var c garbageQuotas
+	var c undecodableQuotas
 	now := time.Unix(1000, 0)
 	require.False(t, c.isThrottled(now, 7, proto.LaneOrdinary))
-	for range garbageMax + 1 {
+	for range undecodableMax + 1 {
 		c.take(now, 7, proto.LaneOrdinary)
 	}
 	require.True(t, c.isThrottled(now, 7, proto.LaneOrdinary))
@@ -70,7 +70,7 @@ func TestGarbageIsCountedByLane(t *testing.T) {
 
 func TestUnknownTypesAreNoEvidence(t *testing.T) {
 	d := &delivery{} // only unregistered types get by without the other fields
-	for range 10 * garbageMax {
-		require.NoError(t, d.countGarbage(fmt.Errorf("inside: %w", &codec.UnregisteredError{Name: "x"})))
+	for range 10 * undecodableMax {
+		require.NoError(t, d.countUndecodable(fmt.Errorf("inside: %w", &codec.UnregisteredError{Name: "x"})))
 	}
 }

@@ -14,21 +14,21 @@ import (
 )
 
 func TestOneCulpritDoesNotFillTheLog(t *testing.T) {
-	var f floods
+	var f logLimiter
 	now := time.Unix(1000, 0)
 	a, b := &cell{name: "a"}, &cell{name: "b"}
 	logged := func(c *cell) (n int) {
 		for range 1000 {
-			if due, _ := f.take(c.culprit(floodOfFailures), now); due {
+			if due, _ := f.take(c.logSource(logFailures), now); due {
 				n++
 			}
 		}
 		return n
 	}
-	require.Equal(t, floodLogged, logged(a))
-	require.Equal(t, floodLogged, logged(b), "each actor has its own limit")
-	now = now.Add(floodWindow)
-	due, unlogged := f.take(a.culprit(floodOfFailures), now)
+	require.Equal(t, linesPerSource, logged(a))
+	require.Equal(t, linesPerSource, logged(b), "each actor has its own limit")
+	now = now.Add(logWindow)
+	due, unlogged := f.take(a.logSource(logFailures), now)
 	require.True(t, due)
 	var out bytes.Buffer
 	l := zerolog.New(&out)
@@ -38,8 +38,8 @@ func TestOneCulpritDoesNotFillTheLog(t *testing.T) {
 	for i := range 1000 {
 		all += logged(&cell{name: fmt.Sprint(i)})
 	}
-	require.Equal(t, floodLoggedAll-1, all, "the limit for all actors together")
-	require.LessOrEqual(t, f.of.Len(), floodCulprits)
+	require.Equal(t, linesPerSystem-1, all, "the limit for all actors together")
+	require.LessOrEqual(t, f.of.Len(), logSourcesMax)
 }
 
 func TestARestartFloodIsLoggedAtALimitedRate(t *testing.T) {
@@ -59,7 +59,7 @@ func TestARestartFloodIsLoggedAtALimitedRate(t *testing.T) {
 		}
 		synctest.Wait()
 		n = bytes.Count(out.Bytes(), []byte("\n"))
-		require.LessOrEqual(t, n, 2*floodLogged)
+		require.LessOrEqual(t, n, 2*linesPerSource)
 		_, err = sys.Spawn("b", func() Actor { return Func(func(ctx *Context) { ctx.Fail(errors.New("boom")) }) }, Supervise{MaxRestarts: -1})
 		require.NoError(t, err)
 		sys.RefAt("", "/user/b").Tell(1)

@@ -7,14 +7,14 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-const backMax = 64 << 10 // bytes that may wait to be written
+const replyBufferMax = 64 << 10 // bytes that may wait to be written
 
-// wayBack is the direction of an inbound connection that carries answers. It is safe for
+// replyStream is the direction of an inbound connection that carries answers. It is safe for
 // concurrent use.
-type wayBack struct {
+type replyStream struct {
 	conn transport.Conn
 
-	backMu  sync.Mutex
+	replyMu sync.Mutex
 	back    []byte    // waits for the transport
 	flight  []byte    // is being written
 	pieces  [1][]byte // flight, for the transport to consume
@@ -24,37 +24,37 @@ type wayBack struct {
 
 // reply sends frames, unless too much waits already. Only frames whose loss is harmless
 // are sent this way.
-func (w *wayBack) reply(frames []byte) bool {
-	w.backMu.Lock()
+func (w *replyStream) reply(frames []byte) bool {
+	w.replyMu.Lock()
 	if !w.greeted {
 		w.greeted = true
 		w.back = append(w.back, proto.Magic...)
 	}
-	room := len(w.back)+len(frames) <= backMax
+	room := len(w.back)+len(frames) <= replyBufferMax
 	if room {
 		w.back = append(w.back, frames...)
 	}
-	w.backMu.Unlock()
+	w.replyMu.Unlock()
 	w.conn.Flush()
 	return room
 }
 
 // closeWritten ends the connection when everything is written.
-func (w *wayBack) closeWritten() {
-	w.backMu.Lock()
+func (w *replyStream) closeWritten() {
+	w.replyMu.Lock()
 	w.closing = true
-	w.backMu.Unlock()
+	w.replyMu.Unlock()
 	w.conn.Flush()
 }
 
 // Outgoing hands the waiting bytes to the transport.
-func (w *wayBack) Outgoing() [][]byte {
-	w.backMu.Lock()
+func (w *replyStream) Outgoing() [][]byte {
+	w.replyMu.Lock()
 	w.flight, w.back = w.back, w.flight[:0]
 	w.pieces[0] = w.flight
 	none := len(w.flight) == 0
 	over := w.closing && none
-	w.backMu.Unlock()
+	w.replyMu.Unlock()
 	if over {
 		w.conn.Close()
 	}
