@@ -254,9 +254,9 @@ func TestKeysRotate(t *testing.T) {
 	require.Equal(t, ends, keys.Expires(), "the previous certificate stays in use")
 
 	ca2 := newAuthority()
-	_, _, _ = ca2.write(t, dir, ca2.Issue(testca.Until(ends.Add(time.Minute))))
+	_, _, _ = ca2.write(t, dir, ca2.Issue(testca.Until(ends.Add(-time.Minute))))
 	require.NoError(t, keys.Reload())
-	require.Equal(t, ends.Add(time.Minute), keys.Expires())
+	require.Equal(t, ends.Add(-time.Minute), keys.Expires())
 	ref.Tell(ping{2}) // on the old connection
 	there.expect(ping{2})
 	c := start(t, cfg)

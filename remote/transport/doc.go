@@ -20,5 +20,5 @@
 //     With remote.Config.Keys they are reloaded whenever the files change.
 //
 // Reading order: transport, tcp, conn, yield, poller, nonblocking; tls, tlsconn, names, keys,
-// revocation.
+// pem, revocation.
 package transport

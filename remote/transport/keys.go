@@ -1,11 +1,9 @@
 package transport
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -206,25 +204,6 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 		return tls.Certificate{}, err
 	}
 	return tls.X509KeyPair(cert, key)
-}
-
-// pemBlocks returns the blocks of a PEM file. Package pem skips a block that is damaged or cut
-// off, which would silently drop an authority or a revocation list; here that is an error.
-func pemBlocks(b []byte) (all []*pem.Block, err error) {
-	b = bytes.TrimPrefix(b, []byte("\ufeff"))
-	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
-		all = append(all, block)
-	}
-	begun := 0
-	for line := range bytes.Lines(b) {
-		if bytes.HasPrefix(line, []byte("-----BEGIN")) {
-			begun++
-		}
-	}
-	if begun > len(all) {
-		return nil, fmt.Errorf("only %d of its %d PEM blocks can be read: the file is damaged, or is still being written", len(all), begun)
-	}
-	return all, nil
 }
 
 // loadAuthorities reads all certificates of a PEM file.

@@ -3,12 +3,16 @@ package transport
 import (
 	"crypto/x509"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"os"
 	"slices"
 
 	"github.com/troupe-go/troupe/internal/wire"
 )
+
+// ErrRevoked is wrapped by the error for a certificate that TLS.Revoked reports.
+var ErrRevoked = errors.New("it is revoked")
 
 // serial identifies a certificate: its number is unique for its issuer.
 type serial struct{ issuer, number string }

@@ -18,9 +18,6 @@ const alpn = "troupe/1"
 
 var errNoCertificate = errors.New("no certificate")
 
-// ErrRevoked is wrapped by the error for a certificate that TLS.Revoked reports.
-var ErrRevoked = errors.New("it is revoked")
-
 // TLS encrypts [TCP] and makes both ends of every connection prove who they are, with TLS
 // 1.3, certificates on both sides, no authorities but the given ones, and no resumption.
 // None of that can be switched off. The certificate of a node must be valid for the host
