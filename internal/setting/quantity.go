@@ -1,0 +1,136 @@
+package setting
+
+import (
+	"errors"
+	"fmt"
+	"math/big"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// ErrRange reports a value that doesn't fit into its type.
+var ErrRange = errors.New("is out of range")
+
+const decimal = `(\d+(?:_\d+)*(?:\.\d*)?|\.\d+)`
+
+var (
+	durationTerm = regexp.MustCompile(`^` + decimal + `\s*([a-zA-Zµμ]+)\s*`)
+	isoDuration  = regexp.MustCompile(`^P(\d+[WD])?(?:T((?:\d+(?:\.\d+)?[HMS])+))?$`)
+	sizeText     = regexp.MustCompile(`^([-+]?)` + decimal + `\s*([a-z]*)$`)
+
+	errDuration = errors.New("want a time with its unit, such as 500ms, 10s or 2h")
+	errSize     = errors.New("want a size with its unit, such as 512KiB or 4MiB")
+)
+
+// ParseDuration parses a duration as Go, Akka and ISO 8601 write it: 1h30m, 5 seconds, 1.5d, PT10S.
+// A day has 24 hours. Only zero needs no unit.
+func ParseDuration(s string) (time.Duration, error) {
+	s = Trim(s)
+	if d, err := time.ParseDuration(s); err == nil {
+		return d, nil
+	}
+	s, negative := strings.CutPrefix(s, "-")
+	if iso := isoDuration.FindStringSubmatch(s); iso != nil {
+		s = strings.ToLower(iso[1] + iso[2])
+	}
+	sum := new(big.Rat)
+	for {
+		term := durationTerm.FindStringSubmatch(s)
+		if term == nil || durationUnit(term[2]) == 0 {
+			return 0, errDuration
+		}
+		if term[2] == "M" {
+			return 0, errors.New("M can mean minutes or months: write m for minutes, or d for days")
+		}
+		sum.Add(sum, scale(term[1], int64(durationUnit(term[2]))))
+		if s = s[len(term[0]):]; s == "" {
+			n, err := truncate(sum, negative)
+			return time.Duration(n), err
+		}
+	}
+}
+
+// durationUnit returns 0 for an unknown name.
+func durationUnit(name string) time.Duration {
+	switch strings.ToLower(name) {
+	case "ns", "nano", "nanos", "nanosecond", "nanoseconds":
+		return time.Nanosecond
+	case "us", "µs", "μs", "micro", "micros", "microsecond", "microseconds":
+		return time.Microsecond
+	case "ms", "msec", "milli", "millis", "millisecond", "milliseconds":
+		return time.Millisecond
+	case "s", "sec", "secs", "second", "seconds":
+		return time.Second
+	case "m", "min", "mins", "minute", "minutes":
+		return time.Minute
+	case "h", "hr", "hrs", "hour", "hours":
+		return time.Hour
+	case "d", "day", "days":
+		return 24 * time.Hour
+	case "w", "week", "weeks":
+		return 7 * 24 * time.Hour
+	}
+	return 0
+}
+
+// ParseSize parses a number of bytes: 4096, 64Mi, 64 MiB, 1.5GiB. It refuses M and MB, which are
+// powers of 1000 in some tools and powers of 1024 in others.
+func ParseSize(s string) (int64, error) {
+	parts := sizeText.FindStringSubmatch(strings.ToLower(Trim(s)))
+	if parts == nil {
+		return 0, errSize
+	}
+	negative, number := parts[1] == "-", parts[2]
+	unit := strings.TrimSuffix(strings.TrimSuffix(strings.TrimSuffix(parts[3], "bytes"), "byte"), "b")
+	if unit == "" {
+		if n := scale(number, 1); n.IsInt() {
+			return truncate(n, negative)
+		}
+		return 0, errSize
+	}
+	for i, prefix := range []struct{ binary, decimal string }{{"kibi", "kilo"}, {"mebi", "mega"}, {"gibi", "giga"}, {"tebi", "tera"}} {
+		switch letter := prefix.binary[:1]; unit {
+		case letter + "i", prefix.binary:
+			return truncate(scale(number, 1<<(10*(i+1))), negative)
+		case letter, prefix.decimal:
+			return 0, fmt.Errorf("the unit can mean powers of 1000 or of 1024: write %s%siB, or a number of bytes", number, strings.ToUpper(letter))
+		}
+	}
+	return 0, errSize
+}
+
+// scale multiplies without rounding. number matches the pattern decimal.
+func scale(number string, unit int64) *big.Rat {
+	whole, fraction, _ := strings.Cut(strings.ReplaceAll(number, "_", ""), ".")
+	n, _ := new(big.Int).SetString(whole+fraction, 10)
+	divisor := new(big.Int).Exp(big.NewInt(10), big.NewInt(int64(len(fraction))), nil)
+	return new(big.Rat).SetFrac(n.Mul(n, big.NewInt(unit)), divisor)
+}
+
+func truncate(r *big.Rat, negative bool) (int64, error) {
+	n := new(big.Int).Quo(r.Num(), r.Denom())
+	if negative {
+		n.Neg(n)
+	}
+	if !n.IsInt64() {
+		return 0, ErrRange
+	}
+	return n.Int64(), nil
+}
+
+// DurationFlag is a [flag.Value] that takes what [ParseDuration] does.
+type DurationFlag time.Duration
+
+// Set implements [flag.Value].
+func (f *DurationFlag) Set(s string) error {
+	d, err := ParseDuration(s)
+	*f = DurationFlag(d)
+	return err
+}
+
+// Get implements [flag.Getter].
+func (f *DurationFlag) Get() any { return time.Duration(*f) }
+
+// String implements [flag.Value].
+func (f *DurationFlag) String() string { return time.Duration(*f).String() }

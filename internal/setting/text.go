@@ -1,0 +1,112 @@
+package setting
+
+import (
+	"errors"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// Trim removes what editors and shells leave around a value: white space, line ends and a byte
+// order mark.
+func Trim(s string) string {
+	return strings.TrimFunc(s, func(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' })
+}
+
+// Unquote removes a pair of quotes around a value, and reports whether there was one.
+func Unquote(s string) (string, bool) {
+	if len(s) < 2 || s[0] != s[len(s)-1] || s[0] != '"' && s[0] != '\'' {
+		return s, false
+	}
+	if inner, err := strconv.Unquote(s); err == nil && s[0] == '"' {
+		return inner, true
+	}
+	if inner := s[1 : len(s)-1]; !strings.Contains(inner, s[:1]) {
+		return inner, true
+	}
+	return s, false
+}
+
+// ParseBool parses the Booleans of YAML 1.1 in any case, and 1 and 0.
+func ParseBool(s string) (bool, error) {
+	switch strings.ToLower(Trim(s)) {
+	case "true", "yes", "y", "on", "1":
+		return true, nil
+	case "false", "no", "n", "off", "0":
+		return false, nil
+	}
+	return false, errors.New("want true or false")
+}
+
+// Bracketed reports whether a text is a list in brackets, and not an IPv6 address.
+func Bracketed(s string) bool {
+	if !strings.HasPrefix(s, "[") || !strings.HasSuffix(s, "]") {
+		return false
+	}
+	first, _, _ := strings.Cut(s[1:], "]")
+	ip, err := netip.ParseAddr(first)
+	return err != nil || !ip.Is6()
+}
+
+var listItem = regexp.MustCompile(`[ \t]*(?:"(?:[^"\\]|\\.)*"|'[^']*')[^,\n]*|[^,\n]+`)
+
+// SplitList returns the items of a list in one text: separated by commas or line ends, with or
+// without brackets. Items keep their quotes. Empty items are left out.
+func SplitList(s string) (items []string) {
+	if s = Trim(s); Bracketed(s) {
+		s = s[1 : len(s)-1]
+	}
+	for _, item := range listItem.FindAllString(s, -1) {
+		if item = Trim(item); item != "" {
+			items = append(items, item)
+		}
+	}
+	return items
+}
+
+var nodeURL = regexp.MustCompile(`^(?i:troupe|akka|pekko)://(?:[^@/]*@)?([^/#]+)(?:#\w+)?/?$`)
+
+// Address returns host:port for the name of a node, such as troupe://shop@10.0.0.1:2551. It only
+// trims other texts.
+func Address(s string) string {
+	s = Trim(s)
+	if parts := nodeURL.FindStringSubmatch(s); parts != nil {
+		return parts[1]
+	}
+	return s
+}
+
+// Addresses returns the addresses in a list, which may also be separated by spaces or semicolons.
+func Addresses(s string) (all []string) {
+	for _, item := range SplitList(s) {
+		item, _ = Unquote(item)
+		for addr := range strings.FieldsFuncSeq(item, func(r rune) bool { return unicode.IsSpace(r) || r == ';' || r == ',' }) {
+			all = append(all, Address(addr))
+		}
+	}
+	return all
+}
+
+// BoolFlag is a [flag.Value] that takes what [ParseBool] and package flag do.
+type BoolFlag bool
+
+// Set implements [flag.Value].
+func (f *BoolFlag) Set(s string) error {
+	b, err := strconv.ParseBool(s)
+	if err != nil {
+		b, err = ParseBool(s)
+	}
+	*f = BoolFlag(b)
+	return err
+}
+
+// Get implements [flag.Getter].
+func (f *BoolFlag) Get() any { return bool(*f) }
+
+// IsBoolFlag lets the flag stand without a value.
+func (f *BoolFlag) IsBoolFlag() bool { return true }
+
+// String implements [flag.Value].
+func (f *BoolFlag) String() string { return strconv.FormatBool(bool(*f)) }

@@ -1,0 +1,68 @@
+package setting
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestDurationsAsPeopleWriteThem(t *testing.T) {
+	for text, want := range map[string]time.Duration{
+		"0": 0, "1h30m": 90 * time.Minute, "5 seconds": 5 * time.Second, "5 s\r\n": 5 * time.Second, "5S": 5 * time.Second,
+		"1d": 24 * time.Hour, "1.5 days": 36 * time.Hour, "1d 2h": 26 * time.Hour, "-1 second": -time.Second, "010 min": 10 * time.Minute,
+		"2w": 14 * 24 * time.Hour, "1_500 millis": 1500 * time.Millisecond, "PT1M30S": 90 * time.Second, "P1DT2H": 26 * time.Hour,
+	} {
+		got, err := ParseDuration(text)
+		require.NoError(t, err, text)
+		require.Equal(t, want, got, text)
+	}
+	for text, want := range map[string]string{
+		"": "unit", "5": "unit", "1h 30": "unit", "1,5s": "unit", "1y": "unit", "P": "unit", "P1M": "unit", "1M": "months", "999999d": "out of range",
+	} {
+		_, err := ParseDuration(text)
+		require.ErrorContains(t, err, want, text)
+	}
+}
+
+func TestSizesAsPeopleWriteThem(t *testing.T) {
+	for text, want := range map[string]int64{
+		"4096": 4096, "010": 10, "-1": -1, "1_024 bytes": 1024, "7B": 7, "64Mi": 64 << 20, "64 mib": 64 << 20, "1.5GiB": 3 << 29, "2 kibibytes": 2048,
+	} {
+		got, err := ParseSize(text)
+		require.NoError(t, err, text)
+		require.Equal(t, want, got, text)
+	}
+	for text, want := range map[string]string{
+		"4MB": "write 4MiB", "4k": "write 4KiB", "1.5": "unit", "1,5GiB": "unit", "MiB": "unit", "9999999TiB": "out of range",
+	} {
+		_, err := ParseSize(text)
+		require.ErrorContains(t, err, want, text)
+	}
+}
+
+func TestListsOfAddresses(t *testing.T) {
+	for _, text := range []string{
+		"[::1]:1,b:2", "[[::1]:1, b:2]", `["[::1]:1", 'b:2']`, "[::1]:1 b:2", "[::1]:1;b:2,", "[::1]:1\r\nb:2\r\n", `"[::1]:1,b:2"`,
+		"troupe://shop@[::1]:1, troupe://shop@b:2/",
+	} {
+		require.Equal(t, []string{"[::1]:1", "b:2"}, Addresses(text), text)
+	}
+	require.Equal(t, []string{"[::1]", "[::2]"}, SplitList("[::1],[::2]"))
+	require.Equal(t, []string{`"a,b"`, "c"}, SplitList(`"a,b", c`))
+}
+
+func TestErrorsOfSecretFiles(t *testing.T) {
+	_, err := ReadSecret("/kX9vT2mQ7/Lp4ZrB8nYc")
+	require.ErrorIs(t, err, os.ErrNotExist)
+	require.NotContains(t, err.Error(), "kX9v")
+
+	path := filepath.Join(t.TempDir(), "Token")
+	_, err = ReadSecret(path)
+	require.ErrorContains(t, err, path)
+	require.NoError(t, os.WriteFile(path, make([]byte, FileMax+1), 0o600))
+	_, err = ReadSecret(path)
+	require.ErrorContains(t, err, "limit of 1 MiB")
+}
