@@ -42,6 +42,7 @@ type peer struct {
 
 	// Only the runner touches the rest.
 	announcer
+	trimSecret bool // the peer has refused the secret with the white space at its ends
 	assoc      *assoc.Association
 	remembered bool                // by the host
 	streams    []*outbound         // by proto.LaneID
@@ -186,6 +187,9 @@ func (p *peer) dial(lane proto.LaneID) {
 	if lane != proto.LaneProbe {
 		p.connectErr.CompareAndSwap(nil, &NotConnectedError{Addr: p.addr, Cause: CauseSilent, Text: textDialing})
 	}
+	if p.trimSecret && secret.trimmed != nil {
+		secret = Secret{material: secret.trimmed}
+	}
 	o := newOutbound(p, &p.outbox, &p.open, lane, secret, class)
 	p.streams[lane] = o
 	p.live = append(p.live, o)
@@ -260,6 +264,12 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 	p.post(func(a *assoc.Association, now time.Time) {
 		if p.streams[o.kind] != o {
 			return
+		}
+		if r.Code == proto.RefusedSecret {
+			if p.trimSecret = o.secret.trimmed != nil; p.trimSecret {
+				p.dialAgain(a, now, o)
+				return
+			}
 		}
 		if (r.Code == proto.RefusedName || r.Code == proto.RefusedSecret) && p.disproved(o.kind, o.class, 0) {
 			p.dialAgain(a, now, o)

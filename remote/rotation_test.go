@@ -309,6 +309,31 @@ func TestPlaintextIsSaidAtStartAndEachHour(t *testing.T) {
 
 // TestSecretsAreInNoLog lets nodes connect and refuse each other while they log at trace level, and
 // looks for the secrets in the log.
+// A secret from a variable often has the line end that a secret from a file loses.
+func TestALineEndDoesNotChangeASecret(t *testing.T) {
+	const words = "0123456789abcdefghij"
+	for _, other := range []string{words + "\n", "\uFEFF" + words + "\r\n"} {
+		synctest.Test(t, func(t *testing.T) {
+			net := memnet.New()
+			begin := func(addr, text string) *node {
+				secret, err := remote.NewSecret([]byte(text))
+				require.NoError(t, err)
+				cfg := memConfig(net, addr)
+				cfg.Secrets = []remote.Secret{secret}
+				return start(t, cfg)
+			}
+			nodes := []*node{begin("a:1", other), begin("b:1", words), begin("c:1", words+" ")}
+			for _, to := range nodes {
+				there := to.inbox("there")
+				for i, from := range nodes {
+					from.sys.RefAt(to.rem.Addr(), "/user/there").Tell(ping{i})
+					there.expect(ping{i})
+				}
+			}
+		})
+	}
+}
+
 func TestSecretsAreInNoLog(t *testing.T) {
 	const canary, wrong = "canary 7f3a91c2 never to be seen", "another 55aa0b17 never to be seen"
 	log := &locked{}

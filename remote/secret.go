@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
+	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
@@ -23,10 +23,14 @@ type Secret struct {
 	// material is a function because package fmt follows pointers, and doesn't call the
 	// methods of unexported fields.
 	material func() *proto.SecretKeys
+	// trimmed is the material of the secret without white space or a byte order mark at its ends, or
+	// nil if it has none. The first release doesn't trim, so a node proves material first.
+	trimmed func() *proto.SecretKeys
 }
 
 // NewSecret makes a secret from at least 16 bytes; use 32 random ones. It fails if b is
-// shorter, or has fewer than six different bytes.
+// shorter, or has fewer than six different bytes. Nodes whose secrets differ only in white space or a
+// byte order mark at the ends accept each other.
 func NewSecret(b []byte) (Secret, error) {
 	if len(b) < secretMin {
 		return Secret{}, fmt.Errorf("secret of %d bytes: at least %d are needed; take 32 random ones", len(b), secretMin)
@@ -42,13 +46,19 @@ func NewSecret(b []byte) (Secret, error) {
 	if err != nil {
 		return Secret{}, err
 	}
-	return Secret{func() *proto.SecretKeys { return keys }}, nil
+	s := Secret{material: func() *proto.SecretKeys { return keys }}
+	if core := setting.Trim(string(b)); len(core) < len(b) {
+		if t, err := NewSecret([]byte(core)); err == nil {
+			s.trimmed = t.material
+		}
+	}
+	return s, nil
 }
 
 // ReadSecret makes a secret from the content of a file, without white space at its ends. It
 // blocks while it reads.
 func ReadSecret(path string) (Secret, error) {
-	b, err := os.ReadFile(path)
+	b, err := setting.ReadSecret(path)
 	if err != nil {
 		return Secret{}, fmt.Errorf("read secret: %w", err)
 	}

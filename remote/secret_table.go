@@ -30,8 +30,13 @@ func (t *secretTable) first(class Class) (Secret, Class) {
 func (t *secretTable) prove(said proto.Transcript, proof []byte) (found *proto.Session, class Class) {
 	for c, secrets := range t {
 		for _, secret := range secrets {
-			if s, ok := secret.material().VerifyDialer(said, proof); ok && found == nil {
-				found, class = s, Class(c)
+			for _, material := range []func() *proto.SecretKeys{secret.material, secret.trimmed} {
+				if material == nil {
+					continue
+				}
+				if s, ok := material().VerifyDialer(said, proof); ok && found == nil {
+					found, class = s, Class(c)
+				}
 			}
 		}
 	}
