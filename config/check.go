@@ -1,15 +1,22 @@
 package config
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"net"
+	"net/netip"
 	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/management"
+	"github.com/troupe-go/troupe/remote"
 )
 
 // validation returns how a struct is checked. Its leaves may change between two calls.
@@ -19,6 +26,12 @@ func validation(of reflect.Value) func() error {
 		return nil // it is checked with the cluster's
 	case *cluster.Config:
 		return func() error { return validateCluster(*c) }
+	case *management.Config:
+		return func() error { return errors.Join(validateListen(c.Listen), c.Validate()) }
+	case *bootstrap.Config:
+		return func() error { return errors.Join(validateListen(c.Listen), c.Validate()) }
+	case *remote.Config:
+		return func() error { return errors.Join(validateListen(c.Listen), c.Validate()) }
 	case interface{ Validate() error }:
 		return c.Validate
 	}
@@ -33,11 +46,34 @@ func validateCluster(c cluster.Config) error {
 	m := c.Membership
 	m.Roles, m.AppVersion, m.Seeds = c.Roles, c.AppVersion, c.Seeds
 	m.Self, m.Cluster, m.Rand = membership.Node{Addr: "localhost:1", UID: 1}, "x", rand.New(rand.NewPCG(1, 1))
-	return errors.Join(c.Validate(), m.Validate())
+	m.Cluster = cmp.Or(c.Name, m.Cluster)
+	wire := remote.Config{Listen: c.Listen, Advertise: c.Advertise, Cluster: c.Name}
+	errs := []error{c.Validate(), m.Validate(), wire.Validate(), validateListen(c.Listen)}
+	for _, seed := range c.Seeds {
+		if _, _, err := net.SplitHostPort(seed); err != nil && membership.ValidAddr(seed) == nil {
+			errs = append(errs, fmt.Errorf("Seeds: %w; write host:port, and an IPv6 address in brackets", err))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// validateListen checks what in an address to listen on Validate leaves to the network.
+func validateListen(listen string) error {
+	host, port, err := net.SplitHostPort(listen)
+	if err != nil {
+		return nil // Validate reports it, unless the address is empty
+	}
+	if _, err := netip.ParseAddr(host); err != nil && strings.Contains(host, ".") && strings.Trim(host, "0123456789.") == "" {
+		return fmt.Errorf("Listen %q: the host is no valid IP address", listen)
+	}
+	if _, err := net.LookupPort("tcp", port); err != nil {
+		return fmt.Errorf("Listen %q: want a port from 0 to 65535", listen)
+	}
+	return nil
 }
 
 // check reports leaves whose values are out of range. Other errors may be the program's to
-// mend: it can set more fields before it uses the struct, which reports what is left then.
+// fix: it can set more fields before it uses the struct, which reports what is left then.
 //
 // So a leaf is to blame for an error if another value, that fits almost everywhere, makes the
 // error go away.
@@ -56,6 +92,7 @@ func (d *decoder) check(of reflect.Value, leaves []leaf) {
 			break
 		}
 		d.fail(l.from, "%s", l.blame(wrong))
+		d.blamed = append(d.blamed, *l)
 		l.field.SetZero() // to see what else is wrong
 	}
 	for i, l := range leaves {
@@ -76,9 +113,9 @@ func culprit(leaves []leaf, wrong []string, validate func() error) (*leaf, strin
 			had := copyOf(l.field)
 			for _, other := range substitutes(l.field) {
 				l.field.Set(other)
-				mended := !slices.Contains(messages(validate()), w)
+				fixed := !slices.Contains(messages(validate()), w)
 				l.field.Set(had)
-				if mended {
+				if fixed {
 					return &leaves[i], w
 				}
 			}
@@ -117,7 +154,7 @@ func messages(err error) (all []string) {
 		return all
 	}
 	if err != nil {
-		all = append(all, err.Error())
+		all = strings.Split(err.Error(), "\n")
 	}
 	return all
 }

@@ -1,13 +1,14 @@
 package config
 
 import (
+	"cmp"
 	_ "embed" // for the reference
 	"fmt"
-	"os"
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -23,6 +24,12 @@ type Config struct {
 	Management management.Config
 	// Sharding has what all types of entities have in common. See [Or].
 	Sharding sharding.Config[any]
+	// EntityTypes has a section for each type of entities that differs from Sharding, by the type's
+	// name. A section has the keys of Sharding, and takes from Sharding what it doesn't mention.
+	// The program applies it with config.Entities.
+	EntityTypes map[string]sharding.Config[any]
+
+	zeroed map[string][]string // by type of entities: the fields that its section sets to zero
 }
 
 //go:embed reference.yaml
@@ -40,20 +47,41 @@ func Reference() string { return allKeys }
 //
 // The error names everything that is wrong, with file and line or the variable, and into is
 // then of no use. Secrets appear in no error. Load reads the files that settings refer to, such
-// as keys, and blocks meanwhile.
+// as keys, and blocks meanwhile. No file may be larger than 1 MiB.
 func Load(file string, into any, more ...Form) error {
+	d, err := load(file, into, more)
+	if err != nil {
+		return err
+	}
+	return d.report()
+}
+
+// Check is [Load] for settings that are complete: it also reports what [actor.NewSystem],
+// [cluster.Start], [management.Start] and [sharding.Start] would refuse if the program added
+// nothing, such as an exposed address without a secret. It starts no node, so it can't tell whether
+// a port is free.
+func Check(file string, into any, more ...Form) error {
+	d, err := load(file, into, more)
+	if err != nil {
+		return err
+	}
+	d.checkStart(&value{source: cmp.Or(file, "environment")})
+	return d.report()
+}
+
+func load(file string, into any, more []Form) (*decoder, error) {
 	root := reflect.ValueOf(into)
 	if root.Kind() != reflect.Pointer || root.IsNil() || root.Elem().Kind() != reflect.Struct {
-		return fmt.Errorf("config.Load into a %T: want a pointer to a struct", into)
+		return nil, fmt.Errorf("config.Load into a %T: want a pointer to a struct", into)
 	}
 	d := newDecoder(forms.with(more), into)
 	all := &value{source: file}
 	if file != "" {
-		content, err := os.ReadFile(file)
+		content, err := setting.ReadFile(file)
 		if err != nil {
-			return fmt.Errorf("read configuration: %w", err)
+			return nil, fmt.Errorf("read configuration: %w", err)
 		}
-		doc := document{source: file, lines: true}
+		doc := document{source: file, lines: true, secrets: &d.secrets}
 		all = doc.parse(content)
 		d.errs = append(d.errs, doc.errs...)
 	}
@@ -64,12 +92,15 @@ func Load(file string, into any, more ...Form) error {
 		d.override(all)
 	}
 	d.decode(d.into, d.root, all, "")
-	return inOrder(d.errs)
+	return d, nil
 }
 
 // Or returns first with the fields of second where its own are zero, also inside of structs and
 // maps. Fields that second doesn't have with the same type stay as they are. So a program can
 // write down what it decides, and leave the rest to a file.
+//
+// Remembered entities run until they stop themselves, so a [sharding.Config] with Remember takes no
+// settings of passivation. [Entities] also applies the section of the entities' type.
 func Or[T, U any](first T, second U) T {
 	if to, from := reflect.ValueOf(&first).Elem(), reflect.ValueOf(second); to.Kind() == reflect.Struct && from.Kind() == reflect.Struct {
 		fill(to, from)
@@ -81,7 +112,7 @@ func fill(to, from reflect.Value) {
 	for i := range to.NumField() {
 		name, mine := to.Type().Field(i).Name, to.Field(i)
 		other := from.FieldByName(name)
-		if !mine.CanSet() || !other.IsValid() || other.Type() != mine.Type() {
+		if !mine.CanSet() || !other.IsValid() || other.Type() != mine.Type() || isPassivation(name) && remembers(to) {
 			continue
 		}
 		switch {

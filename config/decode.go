@@ -1,8 +1,7 @@
 package config
 
 import (
-	"encoding"
-	"errors"
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -11,19 +10,24 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
 // decoder puts values into structs.
 type decoder struct {
-	forms  catalog
-	into   reflect.Value
-	root   reflect.Type // of into
-	all    func() []place
-	errs   []error
-	leaves []leaf
-	keys   map[*transport.TLS]*transport.Keys
+	forms   catalog
+	into    reflect.Value
+	root    reflect.Type // of into
+	all     func() []place
+	errs    []error
+	leaves  []leaf
+	field   field    // whose value is being decoded
+	failed  []string // the names in Go of fields that stay unset because of an error
+	blamed  []leaf   // whose values are out of range
+	secrets redactor
+	keys    map[*transport.TLS]*transport.Keys
 }
 
 // newDecoder returns a decoder for what a pointer points to.
@@ -47,32 +51,23 @@ func (d *decoder) fail(v *value, format string, args ...any) {
 
 // decode puts v into to, as t is written: that is the type of to, or one that stands for it.
 func (d *decoder) decode(to reflect.Value, t reflect.Type, v *value, path string) {
-	if v.kind == nothing {
-		return
+	if v.kind == nothing || v.kind == text && v.text == "" && v.expanded() && t.Kind() != reflect.String {
+		return // an empty variable sets nothing
 	}
 	if all := d.forms[t]; len(all) > 0 {
 		d.form(to, all, v, path)
 		return
 	}
 	how := d.forms.styleOf(t)
-	if want := (map[style]kind{scalar: text, array: list, table: mapping, object: mapping})[how]; v.kind != want {
-		d.fail(v, "%s is %s: want %s", path, v.kind, want)
+	if want := (map[style]kind{scalar: text, table: mapping, object: mapping})[how]; how != array && v.kind != want {
+		d.fail(v, "%s is %s: want %s", cmp.Or(path, "the file"), v.kind, want)
 		return
 	}
 	switch how {
 	case scalar:
-		if err := setScalar(to, t, v.text); err != nil {
-			d.fail(v, "%s %.100q: %s", path, v.text, err)
-		}
+		d.scalar(to, t, v, path)
 	case array:
-		all := reflect.MakeSlice(to.Type(), len(v.list), len(v.list))
-		for i, item := range v.list {
-			if item.kind == nothing {
-				d.fail(item, "%s[%d] is empty", path, i)
-			}
-			d.decode(all.Index(i), t.Elem(), item, fmt.Sprintf("%s[%d]", path, i))
-		}
-		to.Set(all)
+		d.list(to, t, v, path)
 	case table:
 		d.table(to, t, v, path)
 	case object:
@@ -85,11 +80,17 @@ func (d *decoder) table(to reflect.Value, t reflect.Type, v *value, path string)
 	all := union(to, to)
 	for _, key := range v.keys {
 		at := reflect.ValueOf(key).Convert(t.Key())
-		entry := reflect.New(t.Elem()).Elem()
+		entry, written := reflect.New(t.Elem()).Elem(), v.fields[key]
+		if t.Elem() == reflect.TypeFor[zerolog.Level]() && written.text == "" && written.kind <= text {
+			continue // the zero level is debug, not "no level"
+		}
 		if had := all.MapIndex(at); had.IsValid() {
 			entry.Set(had)
 		}
-		d.inside(func() { d.decode(entry, t.Elem(), v.fields[key], path+"."+key) })
+		d.inside(func() { d.decode(entry, t.Elem(), written, path+"."+key) })
+		if d.field.name == entityTypesField {
+			d.noteZeros(key, entry, written)
+		}
 		all.SetMapIndex(at, entry)
 	}
 	to.Set(all)
@@ -103,20 +104,28 @@ func (d *decoder) inside(decode func()) {
 }
 
 func (d *decoder) object(to reflect.Value, t reflect.Type, v *value, path string) {
-	n := len(d.leaves)
+	n, enclosing := len(d.leaves), d.field
+	defer func() { d.field = enclosing }()
 	known := d.forms.branches(t)
 	for _, key := range v.keys {
+		written := v.fields[key]
 		i := slices.IndexFunc(known, func(b branch) bool { return b.key == key })
 		if i < 0 {
-			d.unknown(t, v.fields[key], path, key)
+			if definesAnchors := path == "" && (written.aliased || strings.HasPrefix(key, "x-")); !definesAnchors {
+				d.unknown(t, written, path, key)
+			}
 			continue
 		}
-		b := known[i]
-		inner, failed := join(path, key), len(d.errs)
-		at := to.FieldByIndex(b.field.index)
-		d.decode(at, b.typ, v.fields[key], inner)
-		if how := d.forms.styleOf(b.typ); (how == scalar || how == array || how == table || d.forms.isSecret(b.typ)) && len(d.errs) == failed {
-			d.leaves = append(d.leaves, leaf{inner, v.fields[key], at, b.field.name[strings.LastIndex(b.field.name, ".")+1:]})
+		b, failed := known[i], len(d.errs)
+		l := leaf{join(path, key), written, to.FieldByIndex(b.field.index), b.field.name[strings.LastIndex(b.field.name, ".")+1:]}
+		d.field = b.field
+		d.decode(l.field, b.typ, written, l.path)
+		switch {
+		case d.forms.styleOf(b.typ) == object && d.forms[b.typ] == nil:
+		case len(d.errs) > failed || written.invalid:
+			d.failed = append(d.failed, l.name)
+		default:
+			d.leaves = append(d.leaves, l)
 		}
 	}
 	if c, ok := to.Addr().Interface().(*remote.Config); ok {
@@ -145,7 +154,9 @@ func (d *decoder) form(to reflect.Value, all []form, v *value, path string) {
 	written := f.begin(to)
 	failed := len(d.errs)
 	if s, ok := written.Interface().(*secret); ok && v.kind == text {
-		if s.given = v.text; !v.ofVariable() {
+		if s.given = v.text; v.ofVariable() {
+			d.secrets.add(v.text, hiddenText)
+		} else {
 			d.fail(v, "%s has the secret itself: write {file: …} or {variable: …}, which say where it is", path)
 		}
 	} else {
@@ -164,18 +175,35 @@ func (d *decoder) form(to reflect.Value, all []form, v *value, path string) {
 
 // choose returns the form that a value names, and what is written for it; -1 if it names none.
 func choose(all []form, v *value) (int, *value) {
-	name, inner := v.text, (*value)(nil)
+	name, inner := setting.Trim(v.text), (*value)(nil)
 	if v.kind == mapping && len(v.keys) == 1 {
 		name, inner = v.keys[0], v.fields[v.keys[0]]
 	}
 	if inner == nil || inner.kind == nothing { // only the name
 		inner = &value{source: v.source, line: v.line, kind: mapping}
 	}
-	return slices.IndexFunc(all, func(f form) bool { return f.name == name }), inner
+	i := slices.IndexFunc(all, func(f form) bool { return f.name == name })
+	if i < 0 { // as logs and Akka spell it: keep-majority, down-all
+		i = slices.IndexFunc(all, func(f form) bool { return plain(f.name) == plain(strings.TrimPrefix(name, "down-")) })
+	}
+	return i, inner
 }
 
 // unknown reports a key that isn't there.
 func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
+	if t == reflect.TypeFor[secret]() && distance(key, nearest(key, []string{"file", "variable"})) > typosMax { // it may be the secret
+		d.fail(v, "%s has an unknown key: want file or variable, which say where the secret is", path)
+		return
+	}
+	if end := strings.IndexAny(key, ":= "); end > 0 && v.kind == nothing { // a secret may follow
+		d.fail(v, "unknown key %s…: write a colon and a space between a key and its value", join(path, key[:end]))
+		return
+	}
+	if first, rest, dotted := strings.Cut(key, "."); dotted && slices.ContainsFunc(d.all(), func(s place) bool { return s.path == join(path, key) }) {
+		d.fail(v, "unknown key %s: write %s indented below %s", join(path, key), rest, first)
+		return
+	}
+	key = fmt.Sprintf("%.100s", key)
 	var names []string
 	for _, f := range fieldsOf(t) {
 		if f.key == key && f.inCode != "" {
@@ -197,16 +225,4 @@ func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
 		}
 	}
 	d.fail(v, "unknown key %s: known are %s", join(path, key), strings.Join(names, ", "))
-}
-
-// setScalar puts a text into a field.
-func setScalar(to reflect.Value, t reflect.Type, s string) error {
-	if u, ok := to.Addr().Interface().(encoding.TextUnmarshaler); ok {
-		err := u.UnmarshalText([]byte(s))
-		if _, level := u.(*zerolog.Level); level && err != nil {
-			err = errors.New("want one of trace, debug, info, warn, error, disabled")
-		}
-		return err
-	}
-	return parseScalar(to, t, s)
 }

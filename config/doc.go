@@ -5,6 +5,7 @@
 //     wrong types and units, values out of range, each with its file and line.
 //   - There is one set of settings, that of the structs. A field that is added to one of them
 //     can be set by files and variables, too.
+//   - A value means the same in a file, a variable and a secret file. What is ambiguous is refused.
 //   - Secrets are never in the file, which only says where they are, and never in an error.
 //
 // Call [Load], change what your program knows better, and start the system and the cluster with
@@ -17,7 +18,8 @@
 //
 // reference.yaml, beside this file, has all keys with their defaults and comments.
 //
-// Reading order: config, value, yaml, variable (the environment), field (which keys there are),
-// form (interfaces and what else isn't plain data), secret, decode, scalar, signal_unix and
-// signal_other, check (ranges), problem.
+// Reading order: config, entities (a section for each type), value, yaml, expand (${NAME}), variable
+// (the environment), field (which keys there are), form (interfaces and what else isn't plain data),
+// secret, decode, scalar, list, signal_unix and signal_other, check (ranges), start (what [Check]
+// adds), problem, redact.
 package config

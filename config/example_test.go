@@ -43,7 +43,7 @@ func run(ctx context.Context, s settings) error {
 		return err
 	}
 	fmt.Printf("shop %s is a %s and takes %d orders\n", node.Config().AppVersion, node.Config().Roles[0], s.Shop.OrdersMax)
-	orders := config.Or(sharding.Config[placeOrder]{Name: "order", ProxyOnly: true}, s.Sharding)
+	orders := config.Entities(sharding.Config[placeOrder]{Name: "order", ProxyOnly: true}, s.Config)
 	fmt.Println("orders have", orders.Shards, "shards")
 	return node.Leave(ctx)
 }

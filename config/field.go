@@ -15,11 +15,12 @@ type byteSize int64
 
 // field is a field of a struct as it is written.
 type field struct {
-	key    string
-	index  []int
-	typ    reflect.Type
-	name   string // such as "cluster.Config.Seeds"
-	inCode string // why it can't be written; empty: it can
+	key     string
+	index   []int
+	typ     reflect.Type
+	name    string // such as "cluster.Config.Seeds"
+	builtIn bool   // its struct is Troupe's
+	inCode  string // why it can't be written; empty: it can
 }
 
 // fieldsOf returns the exported fields of a struct. Embedded structs add theirs.
@@ -31,13 +32,16 @@ func fieldsOf(t reflect.Type) (all []field) {
 		}
 		if f.Anonymous && f.Type.Kind() == reflect.Struct {
 			for _, inner := range fieldsOf(f.Type) {
+				if own, ok := t.FieldByName("EntityTypes"); ok && len(own.Index) == 1 && inner.name == entityTypesField {
+					continue // the program had this key first
+				}
 				inner.index = append([]int{i}, inner.index...)
 				all = append(all, inner)
 			}
 			continue
 		}
 		name := nameOf(t) + "." + f.Name
-		written := field{setting.Key(f.Name), []int{i}, f.Type, name, inCode[name]}
+		written := field{setting.Key(f.Name), []int{i}, f.Type, name, builtIn(t), inCode[name]}
 		switch {
 		case secrets[name]:
 			written.typ = reflect.TypeFor[secretText]()
@@ -50,6 +54,10 @@ func fieldsOf(t reflect.Type) (all []field) {
 }
 
 const module = "github.com/troupe-go/troupe/"
+
+func builtIn(t reflect.Type) bool {
+	return strings.HasPrefix(t.PkgPath(), module) && !strings.HasSuffix(t.PkgPath(), "_test")
+}
 
 // nameOf returns the name of a type with its package, such as "cluster/bootstrap.Config".
 func nameOf(t reflect.Type) string {
@@ -95,6 +103,12 @@ func (c catalog) styleOf(t reflect.Type) style {
 		}
 	}
 	return unwritten
+}
+
+// verbatim reports whether the texts of a field stay exactly as they are written. Any character may
+// matter in a program's own settings, in a password, and in what nodes compare.
+func (f field) verbatim() bool {
+	return !f.builtIn || f.name == "persistence/postgres.Database.URL" || strings.HasPrefix(f.name, "cluster/membership.Setting.")
 }
 
 // branch is a key below a type, and what is written there.
@@ -144,6 +158,17 @@ var sizes = map[string]bool{
 	"remote.Config.LargeBufferMax":   true,
 	"remote.Config.LargeMax":         true,
 	"remote.Config.MemoryMax":        true,
+}
+
+// addresses are fields with the addresses of nodes.
+var addresses = map[string]bool{
+	"client.Config.Contacts":    true,
+	"cluster.Config.Advertise":  true,
+	"cluster.Config.Listen":     true,
+	"cluster.Config.OtherZones": true,
+	"cluster.Config.Seeds":      true,
+	"remote.Config.Advertise":   true,
+	"remote.Config.Listen":      true,
 }
 
 // secrets are fields with a secret as a text.

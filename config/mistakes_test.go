@@ -24,9 +24,9 @@ func TestTextsThatAreNoConfiguration(t *testing.T) {
 	for content, want := range map[string]string{
 		"a: b: c":                 "shop.yaml:1: mapping values are not allowed in this context",
 		"cluster:\n  - x\n -y":    "shop.yaml:2: did not find expected",
-		"[a, b]":                  "shop.yaml:1:  is a list: want a mapping",
-		"cluster: *shop":          "shop.yaml: a text that begins with a star needs quotes",
-		"a: &a 1\nb: *a":          "shop.yaml:2: anchors and aliases are not supported",
+		"[a, b]":                  "shop.yaml:1: the file is a list: want a mapping",
+		"cluster: *shop":          "shop.yaml:1: an alias has no anchor before it; a text that begins with a star needs quotes",
+		"cluster: &a [*a]":        "shop.yaml:1: an alias is inside of its own anchor",
 		"system: {}\n---\nx: 1":   "shop.yaml:2: there is a second document",
 		"cluster:\n  name: ${NO}": "shop.yaml:2: the variable NO isn't set",
 	} {
@@ -56,8 +56,8 @@ func FuzzLoad(f *testing.F) {
 		if strings.Contains(content, "/") || strings.Contains(content, "files:") { // it might name a file that never ends, or make a folder
 			t.Skip()
 		}
-		doc := document{source: "fuzz", lines: true}
 		d := newDecoder(forms, new(Config))
+		doc := document{source: "fuzz", lines: true, secrets: &d.secrets}
 		d.decode(d.into, d.root, doc.parse([]byte(content)), "")
 	})
 }

@@ -49,7 +49,10 @@ func (r *reference) tables() string {
 	var out strings.Builder
 	seen := map[reflect.Type]string{}
 	for _, section := range forms.branches(reflect.TypeFor[Config]()) {
-		out.WriteString("\n### " + section.key + "\n\n| key | default | |\n|---|---|---|\n")
+		if section.key == entityTypesKey { // it has the keys of sharding
+			continue
+		}
+		out.WriteString("\n### " + section.key + "\n\n| key | default | meaning |\n|---|---|---|\n")
 		r.rows(&out, section.typ, section.key, "", seen)
 	}
 	return out.String() + "\n"

@@ -3,8 +3,10 @@ package config
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // problem is an error about a value.
@@ -16,8 +18,20 @@ type problem struct {
 // Error begins with the file and the line, or with the variable.
 func (p problem) Error() string { return p.where.at() + ": " + p.text }
 
-// inOrder joins problems in the order in which they are written, first those in the file.
-func inOrder(errs []error) error {
+// report joins the problems in the order in which they are written, first those in the file. Each has
+// one line and no secret.
+func (d *decoder) report() error {
+	var errs []error
+	seen := map[string]bool{} // aliases repeat problems
+	for _, err := range d.errs {
+		if p, ok := errors.AsType[problem](err); ok {
+			p.text = oneLine(d.secrets.redact(p.text))
+			err = p
+		}
+		if !seen[err.Error()] {
+			errs, seen[err.Error()] = append(errs, err), true
+		}
+	}
 	position := func(err error) (variable bool, source string, line int) {
 		if p, ok := errors.AsType[problem](err); ok {
 			return p.where.line == 0, p.where.source, p.where.line
@@ -35,7 +49,22 @@ func inOrder(errs []error) error {
 		}
 		return cmp.Or(strings.Compare(sourceA, sourceB), lineA-lineB)
 	})
+	if more := len(errs) - problemsMax; more > 0 {
+		errs = append(errs[:problemsMax], fmt.Errorf("and %d more problems", more))
+	}
 	return errors.Join(errs...)
+}
+
+// problemsMax bounds the report about a file that is no configuration at all.
+const problemsMax = 100
+
+func oneLine(s string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsControl(r) {
+			return ' '
+		}
+		return r
+	}, strings.ReplaceAll(s, "\n", "; "))
 }
 
 // nearest returns the name that is most like another, or "" if none is.

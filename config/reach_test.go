@@ -71,6 +71,9 @@ func TestEverythingCanBeSet(t *testing.T) {
 	for name := range sizes {
 		require.True(t, r.used[name], "sizes has %s, which is no field", name)
 	}
+	for name := range addresses {
+		require.True(t, r.used[name], "addresses has %s, which is no field", name)
+	}
 	for name := range secrets {
 		require.True(t, r.used[name], "secrets has %s, which is no field", name)
 	}

@@ -822,10 +822,11 @@ sharding:
   removalMargin:
   # leases is a store of leases, one for each node. A node hosts shards only while it has its lease,
   # and the shards of a dead node start elsewhere when its lease has run out, instead of after
-  # removalMargin. If all nodes use the same store, a shard never runs twice, even if a process was
-  # paused for long or has formed a cluster of its own. The price is that sharding depends on the
-  # store: a node that can't reach it until its lease runs out stops its shards. Set leases on all
-  # nodes or on none.
+  # removalMargin. The lease is checked before each message. So if all nodes use the same store, an
+  # entity begins no message after its successor has started, even if its process was paused for
+  # long or has formed a cluster of its own. The price is that sharding depends on the store: a node
+  # that can't reach it until its lease runs out stops its shards. Set leases on all nodes or on
+  # none.
   #leases:
   #  # One of the following.
   #  # etcd: keys in etcd.
@@ -881,3 +882,8 @@ sharding:
   # retryEvery is the time between repeats of unanswered messages of the protocol. Default 2 s. With
   # a lower value, lost messages of the protocol cost less time.
   retryEvery: 2s
+
+# entityTypes has a section for each type of entities that differs from sharding, by the type's
+# name. A section has the keys of sharding, and takes from sharding what it doesn't mention. The
+# program applies it with config.Entities.
+entityTypes:

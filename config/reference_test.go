@@ -77,6 +77,9 @@ func (r *reference) write(t reflect.Type, indent, off int) {
 		r.line(indent, off, b.key+": "+r.value(b))
 		switch how := forms.styleOf(b.typ); how {
 		case array, table:
+			if b.field.name == entityTypesField { // its keys are those of the section above
+				continue
+			}
 			r.element(b.typ, how, indent+2, max(off, indent))
 		case choice:
 			r.comment(indent+2, off, "One of the following.")
@@ -177,7 +180,7 @@ func written(t reflect.Type, v constant.Value) string {
 		for n != 0 && n%1024 == 0 {
 			n, unit = n/1024, unit+1
 		}
-		return strconv.FormatInt(n, 10) + sizeUnits[unit]
+		return strconv.FormatInt(n, 10) + []string{"B", "KiB", "MiB", "GiB", "TiB"}[unit]
 	}
 	return v.String()
 }

@@ -1,6 +1,8 @@
 package config
 
 import (
+	"cmp"
+	"encoding"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,48 +14,131 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/rs/zerolog"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/setting"
 )
 
 // signalName is how a signal is written: by its name, such as SIGUSR1.
 type signalName string
 
 func (n signalName) signal() (os.Signal, error) {
-	if s, ok := signals[string(n)]; ok {
+	if s, ok := signals["SIG"+strings.TrimPrefix(strings.ToUpper(string(n)), "SIG")]; ok {
 		return s, nil
 	}
-	return nil, fmt.Errorf("%.20q: want one of %s", n, strings.Join(slices.Sorted(maps.Keys(signals)), ", "))
+	return nil, fmt.Errorf("%.100q: want one of %s", n, strings.Join(slices.Sorted(maps.Keys(signals)), ", "))
 }
 
-// parseScalar puts a text into a number, a time, a size, a truth value or a text.
-func parseScalar(to reflect.Value, t reflect.Type, s string) error {
+// scalar decodes a text. The error quotes it as it is written, so without the values of variables.
+func (d *decoder) scalar(to reflect.Value, t reflect.Type, v *value, path string) {
+	if secretName.MatchString(path) {
+		d.secrets.add(v.text, hiddenText)
+	}
+	s, err := d.clean(t, v)
+	if err == nil {
+		err = setScalar(to, t, s)
+	}
+	if err != nil {
+		d.fail(v, "%s %.100q: %s", path, redactPatterns(v.written), err)
+	}
+}
+
+// clean returns the text of a value in the form that Troupe's structs expect.
+func (d *decoder) clean(t reflect.Type, v *value) (string, error) {
+	if d.field.verbatim() && isText(t) {
+		return v.text, nil
+	}
+	s := setting.Trim(v.text)
+	if v.expanded() {
+		s, _ = setting.Unquote(s) // docker run --env-file keeps quotes
+	}
+	switch {
+	case d.field.name == "config.secret.Variable": // secret.read explains it
+	case placeholder.MatchString(v.written) && !strings.Contains(v.written, "${"):
+		return "", errors.New("has a placeholder that nothing has replaced: write ${NAME} for an environment variable")
+	case strings.Contains(s, "-----BEGIN "):
+		return "", errors.New("want the path of a file, not its content")
+	case addresses[d.field.name]:
+		return setting.Address(s), nil
+	case d.field.name == "cluster.Config.AppVersion" && membership.ValidVersion(s) != nil && strings.IndexAny(s, "vV") == 0:
+		return s[1:], nil
+	}
+	return s, nil
+}
+
+// isText reports whether a type takes any text, or parses it by rules of its own.
+func isText(t reflect.Type) bool {
+	return t.Kind() == reflect.String || t != reflect.TypeFor[zerolog.Level]() && reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// setScalar puts a text into a field.
+func setScalar(to reflect.Value, t reflect.Type, s string) error {
+	switch u := to.Addr().Interface().(type) {
+	case *zerolog.Level:
+		synonyms := map[string]string{"all": "trace", "warning": "warn", "off": "disabled", "none": "disabled"}
+		if u.UnmarshalText([]byte(cmp.Or(synonyms[strings.ToLower(s)], s))) != nil {
+			return errors.New("want one of trace, debug, info, warn, error, off")
+		}
+		return nil
+	case encoding.TextUnmarshaler:
+		return u.UnmarshalText([]byte(s))
+	case *time.Duration:
+		d, err := setting.ParseDuration(s)
+		*u = d
+		return err
+	}
 	if names := words[t]; names != nil {
-		i := slices.Index(names, s)
+		i := slices.Index(names, strings.ToLower(s))
 		if i < 0 {
 			return fmt.Errorf("want one of %s", strings.Join(names, ", "))
 		}
 		to.SetUint(uint64(i))
 		return nil
 	}
-	switch t {
-	case reflect.TypeFor[time.Duration]():
-		d, err := time.ParseDuration(s)
+	if t == reflect.TypeFor[byteSize]() {
+		n, err := setting.ParseSize(decimalOf(s))
+		if thousands.MatchString(s) {
+			err = errors.New("want a number of bytes without a point, or a size such as 4MiB")
+		}
 		if err != nil {
-			return errors.New("want a time with its unit, such as 500ms, 10s or 2h")
+			return err
 		}
-		to.SetInt(int64(d))
-		return nil
-	case reflect.TypeFor[byteSize]():
-		n, err := parseSize(s)
-		if err == nil && to.OverflowInt(n) {
-			err = errors.New("is out of range")
-		}
-		if err == nil {
-			to.SetInt(n)
-		}
-		return err
+		s = strconv.FormatInt(n, 10)
 	}
 	return parseBasic(to, s)
 }
+
+var (
+	yamlNumber    = regexp.MustCompile(`^[-+]?[\d.][\w.+-]*$`)
+	decimalDigits = regexp.MustCompile(`^[-+]?\d[\d_]*$`)
+)
+
+// decimalOf returns a number of YAML, such as 0x10, 1e6 or 100_000, in decimal digits. Leading zeros
+// don't make it octal. Other texts stay as they are.
+func decimalOf(s string) string {
+	if decimalDigits.MatchString(s) {
+		return strings.ReplaceAll(s, "_", "")
+	}
+	var number any
+	if !yamlNumber.MatchString(s) || yaml.Unmarshal([]byte(s), &number) != nil {
+		return s
+	}
+	switch n := number.(type) {
+	case int, int64, uint64:
+		return fmt.Sprint(n)
+	case float64:
+		if !thousands.MatchString(s) {
+			return strconv.FormatFloat(n, 'f', -1, 64)
+		}
+	}
+	return s
+}
+
+// thousands matches a number such as 100.000, which is 100 in YAML and 100,000 in many countries.
+var thousands = regexp.MustCompile(`^[-+]?\d{1,3}\.000$`)
 
 func parseBasic(to reflect.Value, s string) error {
 	bits := 0
@@ -61,55 +146,36 @@ func parseBasic(to reflect.Value, s string) error {
 		bits = to.Type().Bits()
 	}
 	var err error
-	want := "want a whole number"
+	want := "want a whole number, such as 10000 or 10_000"
 	switch {
 	case to.Kind() == reflect.String:
 		to.SetString(s)
 	case to.Kind() == reflect.Bool:
-		if s != "true" && s != "false" {
-			return errors.New("want true or false")
-		}
-		to.SetBool(s == "true")
+		b, err := setting.ParseBool(s)
+		to.SetBool(b)
+		return err
 	case to.CanFloat():
 		var f float64
-		if f, err = strconv.ParseFloat(s, bits); math.IsNaN(f) || math.IsInf(f, 0) {
+		if f, err = strconv.ParseFloat(decimalOf(s), bits); math.IsNaN(f) || math.IsInf(f, 0) {
 			err = strconv.ErrSyntax
 		}
 		to.SetFloat(f)
-		want = "want a number"
+		want = "want a number, such as 0.5"
 	case to.CanUint():
 		var n uint64
-		n, err = strconv.ParseUint(s, 10, bits)
+		n, err = strconv.ParseUint(decimalOf(s), 10, bits)
 		to.SetUint(n)
 		want = "want a whole number from 0 on"
 	default:
 		var n int64
-		n, err = strconv.ParseInt(s, 10, bits)
+		n, err = strconv.ParseInt(decimalOf(s), 10, bits)
 		to.SetInt(n)
 	}
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		return errors.New("is out of range")
+		return setting.ErrRange
 	case err != nil:
 		return errors.New(want)
 	}
 	return nil
-}
-
-var (
-	sizeText  = regexp.MustCompile(`^(-?\d+)([KMGT]iB|B|)$`)
-	sizeUnits = []string{"B", "KiB", "MiB", "GiB", "TiB"}
-)
-
-func parseSize(s string) (int64, error) {
-	parts := sizeText.FindStringSubmatch(s)
-	if parts == nil {
-		return 0, errors.New("want a size with its unit, such as 512KiB or 4MiB")
-	}
-	n, err := strconv.ParseInt(parts[1], 10, 64)
-	unit := int64(1) << (10 * max(slices.Index(sizeUnits, parts[2]), 0))
-	if err != nil || n > math.MaxInt64/unit || n < math.MinInt64/unit {
-		return 0, errors.New("is out of range")
-	}
-	return n * unit, nil
 }

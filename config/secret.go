@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"regexp"
 	"strings"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -27,32 +29,52 @@ type secret struct {
 	given string // by a variable of this package
 }
 
-func (s secret) text() (secretText, error) {
+// variableName matches names that can't be mistaken for a secret.
+var variableName = regexp.MustCompile(`^(?:[A-Z][A-Z0-9]*(?:_+[A-Z0-9]+)+|[a-z]+(?:_[a-z]+)+|[A-Z]{1,15})$`)
+
+// read returns the secret with its line end and byte order mark. Remoting treats a secret with them
+// and without them as the same, and must still prove either form to nodes of the first release.
+func (s secret) read() (string, error) {
 	switch {
 	case s.given != "":
-		return secretText(s.given), nil
+		return s.given, nil
 	case (s.File == "") == (s.Variable == ""):
 		return "", errors.New("want either file or variable, which say where the secret is")
-	case s.Variable != "":
-		if os.Getenv(s.Variable) == "" {
-			return "", fmt.Errorf("the variable %s isn't set", s.Variable)
-		}
-		return secretText(os.Getenv(s.Variable)), nil
+	case s.File != "":
+		content, err := setting.ReadSecret(s.File)
+		return strings.TrimSpace(string(content)), err
+	case setting.Trim(os.Getenv(s.Variable)) != "":
+		return os.Getenv(s.Variable), nil
+	case variableName.MatchString(s.Variable):
+		return "", fmt.Errorf("the variable %s isn't set", s.Variable)
 	}
-	content, err := os.ReadFile(s.File)
-	t := strings.TrimSpace(string(content))
-	if err == nil && t == "" {
-		err = fmt.Errorf("%s is empty", s.File)
+	return "", errors.New("no variable has that name; write the name alone, as in {variable: SHOP_TOKEN}, not ${SHOP_TOKEN} or the secret")
+}
+
+func (s secret) text() (secretText, error) {
+	t, err := s.read()
+	if t = setting.Trim(t); strings.ContainsAny(t, "\x00\r\n") {
+		return "", errors.New("the secret must be one line in UTF-8, because it is sent in an HTTP header")
 	}
 	return secretText(t), err
 }
 
 func (s secret) shared() (remote.Secret, error) {
-	t, err := s.text()
+	t, err := s.read()
 	if err != nil {
 		return remote.Secret{}, err
 	}
 	return remote.NewSecret([]byte(t))
+}
+
+// checkSizes refuses files that are too large for keys, or endless, before a library reads them whole.
+func checkSizes(paths ...string) error {
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && (info.Size() > setting.FileMax || info.Mode()&os.ModeDevice != 0) {
+			return fmt.Errorf("%s is no file of at most 1 MiB; check that it is the right file", path)
+		}
+	}
+	return nil
 }
 
 // nodeFiles is how the TLS of remoting is written. The files are in PEM.
@@ -70,6 +92,9 @@ type nodeFiles struct {
 
 func nodeTLS(d *decoder, written any) (any, error) {
 	files := written.(*nodeFiles)
+	if err := checkSizes(files.Certificate, files.Key, files.Authorities); err != nil {
+		return nil, err
+	}
 	keys, err := transport.LoadKeys(files.Certificate, files.Key, files.Authorities)
 	if err == nil && files.Revocations != "" {
 		err = keys.SetRevocationList(files.Revocations)
@@ -106,6 +131,9 @@ type tlsFiles struct {
 }
 
 func (f tlsFiles) config() (*tls.Config, error) {
+	if err := checkSizes(f.Certificate, f.Key, f.Authorities); err != nil {
+		return nil, err
+	}
 	c := &tls.Config{ServerName: f.ServerName}
 	if f.Authorities != "" {
 		content, err := os.ReadFile(f.Authorities)

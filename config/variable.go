@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/setting"
 )
 
 // place is a key with the way to it from the root.
@@ -21,7 +23,7 @@ type place struct {
 // tables.
 func (c catalog) settings(t reflect.Type) (all []place) {
 	for _, b := range c.branches(t) {
-		to := step{key: b.key, alone: b.alone}
+		to := step{key: b.key, alone: b.alone || c.isSecret(t)}
 		all = append(all, place{b.key, []step{to}, b.typ, b.field})
 		for _, inner := range c.settings(b.typ) {
 			inner.path, inner.steps = b.key+"."+inner.path, append([]step{to}, inner.steps...)
@@ -45,26 +47,28 @@ func variableOf(path string) string {
 var item = regexp.MustCompile(`^_(\d\d?)(?:_(.+))?$`)
 
 // locate returns the setting among all that a variable is about; its name is without the prefix.
-func (c catalog) locate(all []place, name string) (steps []step, typ reflect.Type) {
+// The path of an item is that of its list.
+func (c catalog) locate(all []place, name string) (place, bool) {
 	for _, s := range all {
 		rest, ok := strings.CutPrefix(name, variableOf(s.path))
 		if ok && rest == "" {
-			return s.steps, s.typ
+			return s, true
 		}
 		index := item.FindStringSubmatch(rest)
 		if !ok || index == nil || c.styleOf(s.typ) != array {
 			continue
 		}
 		n, _ := strconv.Atoi(index[1])
-		steps, typ = append(slices.Clone(s.steps), step{index: n}), c.elementOf(s.typ)
+		s.steps, s.typ = append(slices.Clone(s.steps), step{index: n}), c.elementOf(s.typ)
 		if index[2] == "" {
-			return steps, typ
+			return s, true
 		}
-		if inner, found := c.locate(c.settings(typ), index[2]); found != nil {
-			return append(steps, inner...), found
+		if inner, found := c.locate(c.settings(s.typ), index[2]); found {
+			inner.steps = append(s.steps, inner.steps...)
+			return inner, true
 		}
 	}
-	return nil, nil
+	return place{}, false
 }
 
 // elementOf returns the type of the items of a list.
@@ -75,24 +79,32 @@ func (c catalog) elementOf(t reflect.Type) reflect.Type {
 	return t.Elem()
 }
 
-// foreign are variables that look like ours: those of the troupe command, and those by which
-// Kubernetes and Docker tell a container about a service called troupe, or troupe-cluster.
-var foreign = regexp.MustCompile(`^TROUPE_(TOKEN|NODE|(.*_)?SERVICE_(HOST|PORT(_.*)?)|(.*_)?PORT(_\d+_(TCP|UDP|SCTP).*)?)$`)
+// foreign matches NAME=value of variables that only look like settings: those of the troupe command,
+// and those by which Kubernetes and Docker tell a container about a service called troupe-cluster.
+var foreign = regexp.MustCompile(`^TROUPE_((TOKEN|TOKEN_FILE|NODE|(\w*_)?SERVICE_(HOST|PORT(_\w*)?)|(\w*_)?PORT_\d+_(TCP|UDP|SCTP)\w*)=|(\w*_)?PORT=(tcp|udp|sctp)://)`)
 
 // override puts what the environment says in place of what a file says.
 func (d *decoder) override(root *value) {
-	variables := slices.Sorted(slices.Values(os.Environ())) // a group comes before what is in it
+	variables := os.Environ()
+	slices.SortFunc(variables, func(a, b string) int { // a group comes before what is in it
+		return strings.Compare(strings.TrimPrefix(a, "\uFEFF"), strings.TrimPrefix(b, "\uFEFF"))
+	})
 	for _, v := range variables {
 		name, content, _ := strings.Cut(v, "=")
-		if !strings.HasPrefix(name, prefix) || content == "" {
+		if name = setting.Trim(name); !strings.HasPrefix(strings.ToUpper(name), prefix) || trimLine(content) == "" {
 			continue
 		}
-		steps, typ := d.forms.locate(d.all(), name[len(prefix):])
-		switch {
-		case typ != nil:
-			root.put(steps, d.given(name, content, typ))
-		case !foreign.MatchString(name):
-			d.unknownVariable(name)
+		at, found := d.forms.locate(d.all(), name[len(prefix):])
+		if !found || !strings.HasPrefix(name, prefix) {
+			if !foreign.MatchString(v) {
+				d.unknownVariable(name)
+			}
+			continue
+		}
+		if other := root.excludedBy(at.steps); other != "" {
+			d.fail(&value{source: name}, "%s sets this in another way: unset one of the two variables", other)
+		} else if given := d.given(name, content, at); given.kind != text || given.text != "" {
+			root.put(at.steps, given)
 		}
 	}
 }
@@ -108,10 +120,12 @@ func (d *decoder) unknownVariable(name string) {
 	for _, s := range d.all() {
 		known := prefix + variableOf(s.path)
 		names = append(names, known)
-		ours = ours || len(s.steps) == 1 && strings.HasPrefix(name, known+"_")
+		ours = ours || len(s.steps) == 1 && strings.HasPrefix(strings.ToUpper(name), known+"_")
 	}
 	near := nearest(name, names)
-	if near != "" && (ours || distance(name, near) <= typosMax) {
+	if section, ok := strings.CutSuffix(name, "_PORT"); ok && slices.Contains(names, section+"_LISTEN") {
+		d.fail(&value{source: name}, "unknown setting: the port is part of %s_LISTEN, as in 127.0.0.1:9000", section)
+	} else if near != "" && (ours || distance(name, near) <= typosMax || plain(name) == plain(near)) {
 		d.fail(&value{source: name}, "unknown setting: do you mean %s?", near)
 	} else if ours {
 		d.fail(&value{source: name}, "unknown setting")
@@ -119,20 +133,38 @@ func (d *decoder) unknownVariable(name string) {
 }
 
 // given returns the value in a variable: a text, a list with commas, or else YAML.
-func (d *decoder) given(name, content string, t reflect.Type) *value {
-	whole := &value{source: name, kind: text, text: content}
-	switch how := d.forms.styleOf(t); {
-	case how == scalar || d.forms.isSecret(t):
+func (d *decoder) given(name, content string, at place) *value {
+	doc := document{source: name, secrets: &d.secrets}
+	defer func() { d.errs = append(d.errs, doc.errs...) }()
+	whole := &value{source: name, kind: text, text: content, written: content}
+	item, isList := at.typ, d.forms.styleOf(at.typ) == array
+	if isList {
+		item = d.forms.elementOf(at.typ)
+	}
+	trimmed := setting.Trim(content)
+	inYAML := strings.HasPrefix(trimmed, "- ") || strings.HasPrefix(trimmed, "{") || setting.Bracketed(trimmed)
+	switch {
+	case d.forms.isSecret(item) && !(isList && inYAML) && !secretSource.MatchString(trimmed):
 		return whole
-	case how == array && d.forms.styleOf(d.forms.elementOf(t)) == scalar:
+	case d.forms.styleOf(item) != scalar, isList && strings.HasPrefix(trimmed, "- "):
+		if inner, quoted := setting.Unquote(trimmed); quoted {
+			content = inner
+		}
+		return doc.parse([]byte(content))
+	case !isText(item) || at.field.name == "" || !at.field.verbatim():
+		trimmed, _ = setting.Unquote(trimmed) // docker run --env-file keeps quotes
+		whole = &value{source: name}
+		doc.expandInto(whole, trimmed, 0)
+	case isList && !setting.Bracketed(trimmed):
 		whole.kind = list
 		for part := range strings.SplitSeq(content, ",") {
-			whole.list = append(whole.list, &value{source: name, kind: text, text: strings.TrimSpace(part)})
+			whole.list = append(whole.list, whole.withText(setting.Trim(part)))
 		}
-		return whole
+	default:
+		whole = whole.withText(trimLine(content))
 	}
-	doc := document{source: name}
-	v := doc.parse([]byte(content))
-	d.errs = append(d.errs, doc.errs...)
-	return v
+	return whole
 }
+
+// secretSource matches a variable that says where a secret is, as a file would.
+var secretSource = regexp.MustCompile(`^\{\s*"?(file|variable)"?\s*:.*\}$`)

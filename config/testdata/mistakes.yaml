@@ -6,14 +6,14 @@ system:
   logger: zerolog
   shutdown: {cluster-leave: {timeout: -1s}}
 cluster:
-  seeds: a:1
+  seeds: {a: 1}
   roles: [""]
   acceptablePause: 1s
   heartbeat:
     threshold: -3
     every: -1s
     monitoredBy: 99999999999999999999
-    fixed: yes
+    fixed: maybe
   downing: keepAll
   bootstrap:
     required: 2

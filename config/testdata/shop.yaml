@@ -7,6 +7,8 @@ cluster:
   heartbeat:
     acceptablePause: 5s
 sharding:
-  shards: 256
+  shards: 64
+entityTypes:
+  order: {shards: 256}
 shop:
   ordersMax: 1000

@@ -1,0 +1,105 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+
+	"github.com/troupe-go/troupe/internal/setting"
+)
+
+// nestingMax bounds references in the defaults of references.
+const nestingMax = 16
+
+// expand replaces the references to environment variables in a text, as a shell does. Errors don't
+// quote the text, which may contain a password.
+func expand(s string, secrets *redactor) (string, error) {
+	var out strings.Builder
+	for {
+		before, rest, found := strings.Cut(s, "${")
+		if !found {
+			return out.String() + s, nil
+		}
+		if literal, escaped := strings.CutSuffix(before, "$"); escaped {
+			end := strings.Index(rest, "}") + 1
+			out.WriteString(literal + "${" + rest[:end])
+			s = rest[end:]
+			continue
+		}
+		end := closingBrace(rest)
+		if end < 0 {
+			return "", errors.New("${ has no closing brace, or is nested too deeply; write $${ for these characters themselves")
+		}
+		value, err := resolve(rest[:end], secrets)
+		if err != nil {
+			return "", err
+		}
+		if out.WriteString(before + value); out.Len() > setting.FileMax {
+			return "", errors.New("variables expand to more than 1 MiB")
+		}
+		s = rest[end+1:]
+	}
+}
+
+// closingBrace returns the end of the reference whose content begins s, or -1.
+func closingBrace(s string) int {
+	for i, depth := 0, 1; i < len(s) && depth <= nestingMax; i++ {
+		if strings.HasPrefix(s[i:], "${") {
+			depth++
+		} else if s[i] == '}' {
+			if depth--; depth == 0 {
+				return i
+			}
+		}
+	}
+	return -1
+}
+
+// referenceForms match a name, an operator and its argument. Before a colon, a name may have dashes.
+var referenceForms = []*regexp.Regexp{regexp.MustCompile(`(?s)^([\w.-]+)(:[-?+])(.*)$`), regexp.MustCompile(`(?s)^([\w.]+)([-?+]|$)(.*)$`)}
+
+// resolve returns the value of what is between ${ and }.
+func resolve(reference string, secrets *redactor) (string, error) {
+	name, operator, argument, err := splitReference(reference)
+	if err != nil {
+		return "", err
+	}
+	value, set := os.LookupEnv(name)
+	value = trimLine(value)
+	secrets.addVariable(name, value)
+	if operator == "" || operator[0] == ':' {
+		set = value != ""
+	}
+	switch operator = strings.TrimPrefix(operator, ":"); {
+	case operator == "+" && set, operator == "-" && !set:
+		return expand(argument, secrets)
+	case operator == "+":
+		return "", nil
+	case set:
+		return value, nil
+	case operator == "?":
+		return "", fmt.Errorf("the variable %s isn't set: %s", name, cmp.Or(argument, "set it"))
+	}
+	return "", fmt.Errorf("the variable %s isn't set; ${%s:-x} would be x then", name, name)
+}
+
+func splitReference(reference string) (name, operator, argument string, err error) {
+	if os.Getenv(reference) != "" {
+		return reference, "", "", nil
+	}
+	for _, form := range referenceForms {
+		if parts := form.FindStringSubmatch(reference); parts != nil {
+			return parts[1], parts[2], parts[3], nil
+		}
+	}
+	return "", "", "", errors.New("unknown form of ${…}: write ${NAME}, ${NAME:-default} or ${NAME:?message}, or $${ for these characters themselves")
+}
+
+// trimLine removes the line end and the byte order mark that a variable gets from the file that set it.
+func trimLine(s string) string { return strings.TrimRight(strings.TrimPrefix(s, "\uFEFF"), "\r\n") }
+
+// placeholder matches references in the syntax of shells, Kubernetes, Windows and templates.
+var placeholder = regexp.MustCompile(`(?:^|[^$])\$\(?[A-Z_][A-Z0-9_]+\b|^%[A-Z_][A-Z0-9_]+%|\{\{.*\}\}`)

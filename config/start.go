@@ -1,0 +1,238 @@
+package config
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/remote/transport"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+// checkStart reports what the functions that start a node would refuse. whole is the place of a
+// problem that no single setting causes.
+func (d *decoder) checkStart(whole *value) {
+	for _, l := range d.blamed { // reported already
+		l.field.SetZero()
+		d.failed = append(d.failed, l.name)
+	}
+	c := d.config()
+	d.checkSection("system", whole, func() error { return c.System.Validate() })
+	d.checkSection("cluster", whole, func() error { return errors.Join(validateCluster(c.Cluster), validateBootstrap(c.Cluster)) })
+	d.checkSection("cluster", whole, func() error { return rehearseRemoting(c.Cluster) })
+	d.checkSection("management", whole, func() error { return errors.Join(c.Management.Validate(), validateServer(c)) })
+	for _, name := range slices.Sorted(maps.Keys(c.EntityTypes)) {
+		general := messages(validateEntities(c, Or(sharding.Config[any]{Name: "x"}, c.Sharding)))
+		for _, m := range messages(validateEntities(c, Entities(sharding.Config[any]{Name: name}, *c))) {
+			if !slices.Contains(general, m) && !d.follows(m) {
+				d.fail(d.sectionOf(name, whole), "%s.%s: %s", entityTypesKey, name, m)
+			}
+		}
+	}
+	d.checkSection("sharding", whole, func() error { return validateEntities(c, Or(sharding.Config[any]{Name: "x"}, c.Sharding)) })
+}
+
+// sectionOf returns the place of the section of a type of entities.
+func (d *decoder) sectionOf(name string, whole *value) *value {
+	for _, l := range d.leaves {
+		if l.path == entityTypesKey {
+			return cmp.Or(l.from.fields[name], whole)
+		}
+	}
+	return whole
+}
+
+// checkSection reports the errors of a section. It unsets the cause of each error to see the next,
+// since many checks stop at their first.
+func (d *decoder) checkSection(section string, whole *value, validate func() error) {
+	var seen []string
+	for {
+		all := messages(validate())
+		i := slices.IndexFunc(all, func(m string) bool { return !slices.Contains(seen, m) })
+		if i < 0 {
+			return
+		}
+		wrong := all[i]
+		seen = append(seen, wrong)
+		l, follows := d.cause(section, wrong, validate), d.follows(wrong)
+		if l != nil {
+			l.field.SetZero()
+			d.failed = append(d.failed, l.name)
+		}
+		switch {
+		case follows:
+		case l != nil:
+			d.fail(l.from, "%s", l.blame(wrong))
+		default:
+			d.fail(whole, "%s: %s", section, wrong)
+		}
+	}
+}
+
+var word = regexp.MustCompile(`\w+`)
+
+// follows reports whether an error is about a field that is unset because of an earlier error.
+func (d *decoder) follows(wrong string) bool {
+	return slices.ContainsFunc(word.FindAllString(wrong, -1), func(w string) bool { return slices.Contains(d.failed, w) })
+}
+
+// cause returns a setting without which an error goes away, preferably the one that it names first.
+func (d *decoder) cause(section, wrong string, validate func() error) (found *leaf) {
+	rank := func(l *leaf) uint { return uint(strings.Index(wrong, l.name)) } // not named: last
+	for i := range d.leaves {
+		l := &d.leaves[i]
+		if !slices.Contains(strings.Split(l.path, "."), section) || l.field.IsZero() || found != nil && rank(l) >= rank(found) {
+			continue
+		}
+		had := copyOf(l.field)
+		l.field.SetZero()
+		if !slices.Contains(messages(validate()), wrong) {
+			found = l
+		}
+		l.field.Set(had)
+	}
+	return found
+}
+
+// withSystem calls f with a system that logs nothing.
+func withSystem(c actor.Config, f func(*actor.System) error) error {
+	quiet := zerolog.Nop()
+	sys, err := actor.NewSystem("check", actor.Config{Logger: &quiet, Shutdown: c.Shutdown})
+	if err != nil {
+		return nil // the section system has the error
+	}
+	return errors.Join(f(sys), sys.Stop(context.Background()))
+}
+
+// rehearseRemoting starts remoting without a network, because some of its rules apply only to the
+// address that it is bound to.
+func rehearseRemoting(c cluster.Config) error {
+	r := c.Remote
+	r.Listen, r.Advertise = cmp.Or(c.Listen, r.Listen), cmp.Or(c.Advertise, r.Advertise)
+	if err := r.Validate(); err != nil {
+		return err
+	}
+	tcp, _ := r.Transport.(*transport.TCP)
+	if tcp == nil && r.Transport != nil {
+		return nil // the program's own transport
+	}
+	secure := tcp != nil && tcp.Secure()
+	if secure { // Listen checks the certificate before it finds the address invalid
+		if _, err := tcp.Listen("no address", nil); !errors.As(err, new(*net.OpError)) {
+			return fmt.Errorf("Transport: %w", err)
+		}
+	}
+	r.Transport, r.Keys = noNetwork{secure}, nil
+	return withSystem(actor.Config{}, func(sys *actor.System) error {
+		if _, err := remote.Start(sys, r); err != nil {
+			return fmt.Errorf("Listen: %w", cmp.Or(errors.Unwrap(err), err))
+		}
+		return nil
+	})
+}
+
+// noNetwork is a transport that opens no socket.
+type noNetwork struct{ secure bool }
+
+func (n noNetwork) Secure() bool { return n.secure }
+
+func (noNetwork) Dial(_ string, done func(transport.Conn, error)) (cancel func()) {
+	done(nil, errors.ErrUnsupported)
+	return func() {}
+}
+
+// lookupTimeout bounds the search for a host name. A name that is unknown here may be known where
+// the node runs, so it is no error.
+const lookupTimeout = 2 * time.Second
+
+func (noNetwork) Listen(addr string, _ func(transport.Conn)) (transport.Listener, error) {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	if ips, err := net.DefaultResolver.LookupHost(ctx, host); err == nil {
+		host = ips[0]
+	}
+	return unbound(net.JoinHostPort(host, cmp.Or(strings.TrimLeft(port, "0"), "1"))), nil
+}
+
+type unbound string
+
+func (u unbound) Addr() string { return string(u) }
+func (unbound) Close()         {}
+
+// validateBootstrap checks the address of a bootstrap, which only the network would refuse.
+func validateBootstrap(c cluster.Config) error {
+	b, _ := c.Bootstrap.(bootstrap.Config)
+	if _, _, err := net.SplitHostPort(b.Listen); err != nil && b.Listen != "" {
+		return fmt.Errorf("Bootstrap: Listen: %w; write host:port or :port", err)
+	}
+	return nil
+}
+
+// validateServer checks the management against the node's other servers.
+func validateServer(c *Config) error {
+	var errs []error
+	m := c.Management
+	if t := m.TLS; t != nil && len(t.Certificates) == 0 && t.GetCertificate == nil && t.GetConfigForClient == nil {
+		errs = append(errs, errors.New("TLS has no certificate to serve with: set certificate and key"))
+	}
+	b, bootstraps := c.Cluster.Bootstrap.(bootstrap.Config)
+	if bootstraps && b.Listen == "" && (b.TLS != nil) != (m.TLS != nil) {
+		errs = append(errs, errors.New("TLS: cluster.bootstrap asks the management of other nodes, so set tls in both sections or in neither"))
+	}
+	wire := cmp.Or(c.Cluster.Listen, c.Cluster.Remote.Listen)
+	if strings.HasPrefix(wire, ":") {
+		wire = "127.0.0.1" + wire
+	}
+	if samePort(m.Listen, wire) || samePort(m.Listen, b.Listen) {
+		errs = append(errs, fmt.Errorf("Listen %q: the cluster listens there too; choose another port", m.Listen))
+	}
+	if samePort(wire, b.Listen) {
+		errs = append(errs, errors.New("cluster.listen and cluster.bootstrap.listen have the same port; choose another port"))
+	}
+	return errors.Join(errs...)
+}
+
+// samePort reports whether only one of two addresses can be bound.
+func samePort(a, b string) bool {
+	hostA, portA, errA := net.SplitHostPort(a)
+	hostB, portB, errB := net.SplitHostPort(b)
+	everywhere := func(host string) bool {
+		ip, err := netip.ParseAddr(host)
+		return host == "" || err == nil && ip.IsUnspecified()
+	}
+	return errA == nil && errB == nil && portA == portB && portA != "0" && (hostA == hostB || everywhere(hostA) || everywhere(hostB))
+}
+
+// validateEntities checks the config of a type of entities, to which the program adds the factory.
+func validateEntities(c *Config, entities sharding.Config[any]) error {
+	entities.New = func(*sharding.Entity) actor.Receiver[any] { return nil }
+	if entities.HandOffTimeout <= 0 || entities.ProxyOnly {
+		return entities.Validate()
+	}
+	return errors.Join(entities.Validate(), withSystem(c.System, func(sys *actor.System) error {
+		const phase = actor.PhaseClusterShardingRegion
+		if most := sys.PhaseTimeout(phase) * 8 / 10; entities.HandOffTimeout > most { // the rule of sharding.Start
+			return fmt.Errorf("HandOffTimeout %v: lower it to %v, or raise system.shutdown.%s.timeout to %v",
+				entities.HandOffTimeout, most, phase, entities.HandOffTimeout*10/8)
+		}
+		return nil
+	}))
+}
