@@ -10,10 +10,10 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/setting"
 )
 
 // call is a command in execution.
@@ -25,6 +25,7 @@ type call struct {
 }
 
 func newCall(sh shell, o options) (*call, error) {
+	o.node = setting.Trim(o.node)
 	c := &call{shell: sh, options: o, base: strings.TrimSuffix(o.node, "/")}
 	if path, ok := strings.CutPrefix(o.node, "unix:"); ok {
 		c.base, c.http = "http://localhost", throughSocket(path)
@@ -67,14 +68,14 @@ func (c *call) findToken() error {
 	if c.token == "" && file == "" {
 		c.token, file = c.getenv("TROUPE_TOKEN"), c.getenv("TROUPE_TOKEN_FILE")
 	}
-	if c.token != "" || file == "" {
+	if c.token = setting.Trim(c.token); c.token != "" || file == "" {
 		return nil
 	}
-	b, err := os.ReadFile(file)
+	b, err := setting.ReadSecret(setting.Trim(file))
 	if err != nil {
 		return fmt.Errorf("read the token: %w", err)
 	}
-	c.token = strings.TrimSpace(string(b))
+	c.token = setting.Trim(string(b))
 	return nil
 }
 

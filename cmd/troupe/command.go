@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/setting"
 )
 
 // command is something that the program can do.
@@ -129,17 +131,17 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 		case "certificate":
 			fs.StringVar(&o.certificate, name, o.certificate, "PEM `file` with your own certificate and its key, if the management takes it in place of a token")
 		case "timeout":
-			fs.DurationVar(&o.timeout, name, o.timeout, "how long a request may take; 10s by default")
+			fs.Var((*setting.DurationFlag)(&o.timeout), name, "`duration` that a request may take; 10s by default")
 		case "json":
-			fs.BoolVar(&o.json, name, o.json, "print JSON instead of a table")
+			fs.Var((*setting.BoolFlag)(&o.json), name, "print JSON instead of a table")
 		case "o":
 			fs.StringVar(&o.output, name, o.output, "`format`: table, wide for a table with more columns, json, yaml, or name for the first column only")
 		case "follow":
-			fs.BoolVar(&o.follow, name, o.follow, "go on with what comes from now on")
+			fs.Var((*setting.BoolFlag)(&o.follow), name, "go on with what comes from now on")
 		case "level":
 			fs.StringVar(&o.level, name, o.level, "lowest `level`: trace, debug, info, warn or error; info by default")
 		case "yes":
-			fs.BoolVar(&o.yes, name, o.yes, "confirm it")
+			fs.Var((*setting.BoolFlag)(&o.yes), name, "confirm it")
 		case "sort":
 			fs.StringVar(&o.sort, name, o.sort, "`figure` to sort by, highest first: waiting, oldest, processed or restarts")
 		case "under":
@@ -149,9 +151,9 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 		case "from":
 			fs.IntVar(&o.from, name, o.from, "`number` of the first event")
 		case "every":
-			fs.DurationVar(&o.every, name, o.every, "`time` between two looks; 2s by default")
+			fs.Var((*setting.DurationFlag)(&o.every), name, "`time` between two looks; 2s by default")
 		case "within":
-			fs.DurationVar(&o.within, name, o.within, "`time` to wait; 1m by default")
+			fs.Var((*setting.DurationFlag)(&o.within), name, "`time` to wait; 1m by default")
 		case "depth":
 			fs.IntVar(&o.depth, name, o.depth, "`number` of levels; 0 means all")
 		case "limit":

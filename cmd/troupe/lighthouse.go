@@ -5,11 +5,11 @@ import (
 	"context"
 	"flag"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -39,7 +39,7 @@ func (o *nodeOptions) define(fs *flag.FlagSet, name string) {
 	case "secret":
 		fs.StringVar(&o.secret, name, o.secret, "`file` with the secret that all nodes share")
 	case "plaintext":
-		fs.BoolVar(&o.plaintext, name, o.plaintext, "with a secret: talk to other machines unencrypted, in a private network")
+		fs.Var((*setting.BoolFlag)(&o.plaintext), name, "with a secret: talk to other machines unencrypted, in a private network")
 	case "management":
 		fs.StringVar(&o.management, name, o.management, "`address` for operators, and for nodes that look for their cluster; 127.0.0.1:8558 by default, and none for no port")
 	}
@@ -62,12 +62,12 @@ func (c *call) lighthouse() (cluster.Runner, error) {
 	var s config.Config
 	s.Cluster.Listen, s.Cluster.Roles = "127.0.0.1:2551", []string{"lighthouse"}
 	if err := config.Load(c.nodeOptions.config, &s); err != nil {
-		return cluster.Runner{}, err
+		return cluster.Runner{}, problems{err}
 	}
-	s.Cluster.Name = cmp.Or(c.cluster, s.Cluster.Name, "cluster")
-	s.Cluster.Listen, s.Cluster.Advertise = cmp.Or(c.listen, s.Cluster.Listen), cmp.Or(c.advertise, s.Cluster.Advertise)
+	s.Cluster.Name = cmp.Or(setting.Trim(c.cluster), s.Cluster.Name, "cluster")
+	s.Cluster.Listen, s.Cluster.Advertise = cmp.Or(setting.Address(c.listen), s.Cluster.Listen), cmp.Or(setting.Address(c.advertise), s.Cluster.Advertise)
 	if c.seeds != "" {
-		s.Cluster.Seeds, s.Cluster.Bootstrap = strings.Split(c.seeds, ","), nil
+		s.Cluster.Seeds, s.Cluster.Bootstrap = setting.Addresses(c.seeds), nil
 	}
 	s.Cluster.Remote.Plaintext = s.Cluster.Remote.Plaintext || c.plaintext
 	if c.secret != "" {
@@ -77,7 +77,7 @@ func (c *call) lighthouse() (cluster.Runner, error) {
 		}
 		s.Cluster.Remote.Secrets = []remote.Secret{secret}
 	}
-	s.Management.Listen, s.Management.Token = cmp.Or(c.management, s.Management.Listen), cmp.Or(c.token, s.Management.Token)
+	s.Management.Listen, s.Management.Token = cmp.Or(setting.Trim(c.management), s.Management.Listen), cmp.Or(c.token, s.Management.Token)
 	return cluster.Runner{
 		Name: s.Cluster.Name, System: s.System, Cluster: s.Cluster, Signals: true, RestartAfter: 2 * time.Second,
 		Open: func(_ context.Context, cl *cluster.Cluster) error {

@@ -31,10 +31,13 @@ func defaults(c *call, _ []string) error {
 	return err
 }
 
-// checkFile reads a configuration file as a node would.
+// problems is an error of package config, which has a line for each problem.
+type problems struct{ error }
+
+// checkFile reports why a node could not start with a configuration file.
 func checkFile(c *call, args []string) error {
-	if err := config.Load(args[0], &config.Config{}); err != nil {
-		return err
+	if err := config.Check(args[0], &config.Config{}); err != nil {
+		return problems{err}
 	}
 	_, err := fmt.Fprintln(c.out, "nothing is wrong")
 	return err

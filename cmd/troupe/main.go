@@ -13,6 +13,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"strings"
 )
 
 // Exit codes. Scripts depend on them.
@@ -55,7 +56,13 @@ func run(sh shell, args []string) int {
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintln(sh.err, "troupe:", printable(err.Error()))
+	lines := []string{err.Error()}
+	if _, ok := errors.AsType[problems](err); ok {
+		lines = strings.Split(err.Error(), "\n")
+	}
+	for _, line := range lines {
+		fmt.Fprintln(sh.err, "troupe:", printable(line))
+	}
 	if e, ok := errors.AsType[exit](err); ok {
 		return e.code
 	}

@@ -228,10 +228,10 @@ func TestWideTables(t *testing.T) {
 
 func TestCheckingAFile(t *testing.T) {
 	good, bad := filepath.Join(t.TempDir(), "good.yaml"), filepath.Join(t.TempDir(), "bad.yaml")
-	require.NoError(t, os.WriteFile(good, []byte("cluster: {listen: 'a:1'}\n"), 0o600))
-	require.NoError(t, os.WriteFile(bad, []byte("cluster:\n  lisen: a:1\n"), 0o600))
-	require.Equal(t, "nothing is wrong\n", enter(handlers{}, "troupe config check "+good))
-	require.Regexp(t, `bad.yaml:2: .*listen.*\n`+"exit status 1\n$", enter(handlers{}, "troupe config check "+bad))
+	require.NoError(t, os.WriteFile(good, []byte("cluster: {listen: ':1'}\n"), 0o600))
+	require.NoError(t, os.WriteFile(bad, []byte("cluster:\n  lisen: a:1\nmanagement: {writes: yes}\n"), 0o600))
+	require.Equal(t, "nothing is wrong\n", enter(handlers{}, "troupe -timeout 1d -json=no config check "+good))
+	require.Regexp(t, `bad.yaml:2: .*listen.*\ntroupe: .*bad.yaml:3: management.writes .*\n`+"exit status 1\n$", enter(handlers{}, "troupe config check "+bad))
 }
 
 func TestANodeWithoutACluster(t *testing.T) {

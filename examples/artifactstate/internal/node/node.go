@@ -215,7 +215,7 @@ func (n *running) work(ctx context.Context) error {
 func (n *running) share() error {
 	events := &journal{Journal: n.store, log: n.config.Log, fenced: n.fenced}
 	self := entity{now: n.sys.Clock().Now, host: n.cluster.Self().Addr}
-	shards, err := sharding.Start(n.cluster, config.Or(sharding.Config[artifact.Command]{
+	shards, err := sharding.Start(n.cluster, config.Entities(sharding.Config[artifact.Command]{
 		Name:           entityName,
 		Role:           RoleEntity,
 		ProxyOnly:      n.config.Role != RoleEntity,
@@ -230,7 +230,7 @@ func (n *running) share() error {
 				VerifyOwner:   n.config.VerifyReads,
 			})
 		},
-	}, n.config.Settings.Sharding))
+	}, n.config.Settings))
 	if err != nil {
 		return err
 	}
