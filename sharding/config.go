@@ -23,8 +23,8 @@ type Host = core.Host
 
 // The available strategies.
 type (
-	// LeastShards gives a shard to the host with the fewest, and evens out the hosts'
-	// shares. It is the default.
+	// LeastShards gives a shard to the host with the fewest, and keeps the hosts' shares
+	// in proportion to their weights. It is the default.
 	LeastShards = core.LeastShards
 	// ConsistentHashing puts shards with the same number on the same node, across all
 	// types of entities.
@@ -97,6 +97,11 @@ type Config[M any] struct {
 	// Placement decides which hosts have which shards. Default [LeastShards]. It should
 	// be the same on all nodes, because the coordinator uses that of its own node.
 	Placement Strategy
+	// Weight is the capacity of this node relative to the other hosts, 1 to 1 048 576, such as
+	// its number of processors. Default 1. A node with twice the weight of another gets twice as
+	// many shards from [LeastShards] and [ConsistentHashing]. Unlike most settings, it may differ
+	// between nodes.
+	Weight int
 	// RebalanceEvery is how often the coordinator checks whether shards should move.
 	// After a new host has joined, it checks within RetryEvery. Default 10 s.
 	RebalanceEvery time.Duration
@@ -193,7 +198,7 @@ func (c Config[M]) inForce() Config[any] {
 		Name: c.Name, Role: c.Role, Shards: c.shards(), ProxyOnly: c.ProxyOnly,
 		PassivateAfter: c.passivate(), EntitiesMax: c.EntitiesMax, Passivation: replacement,
 		BufferMax: c.bufferMax(), HandOffTimeout: c.HandOffTimeout, Backoff: c.backoff(),
-		Placement: placement, RebalanceEvery: c.rebalance(), RemovalMargin: c.RemovalMargin,
+		Placement: placement, Weight: cmp.Or(c.Weight, 1), RebalanceEvery: c.rebalance(), RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.retry(),
 	}
 }
@@ -217,6 +222,9 @@ func (c Config[M]) Validate() error {
 	}
 	if c.New == nil && !c.ProxyOnly {
 		errs = append(errs, errors.New("New: want the factory of entities, or ProxyOnly"))
+	}
+	if c.Weight < 0 || c.Weight > core.WeightMax {
+		errs = append(errs, fmt.Errorf("Weight %d: want 1 to %d, or 0 for the default", c.Weight, core.WeightMax))
 	}
 	if c.EntitiesMax < 0 {
 		errs = append(errs, fmt.Errorf("EntitiesMax %d: want a positive number, or 0 for any number", c.EntitiesMax))

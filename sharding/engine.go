@@ -46,7 +46,8 @@ func (e *engine) newRegion() *region {
 		r.leases = newLeases(e.node, c.Leases)
 	}
 	r.core = core.NewRegion(core.RegionSettings{
-		Self: e.self, Shards: uint32(c.Shards), Proxy: c.ProxyOnly, Retry: c.RetryEvery, Refresh: 4 * c.RetryEvery, Leased: r.leases != nil,
+		Self: e.self, Shards: uint32(c.Shards), Proxy: c.ProxyOnly, Weight: uint32(c.Weight),
+		Retry: c.RetryEvery, Refresh: 4 * c.RetryEvery, Leased: r.leases != nil,
 	})
 	return r
 }

@@ -78,11 +78,20 @@ func (h *Homes) Allocate(shard int, hosts []sharding.Host) int {
 	addr, ok := known.Get(shard)
 	i := slices.IndexFunc(hosts, func(h sharding.Host) bool { return ok && h.Node.Addr == addr })
 	if i >= 0 && !h.sent[shard] && !hosts[i].Outdated {
-		if share := (known.Len() + len(hosts) - 1) / len(hosts); hosts[i].Shards < share {
+		if hosts[i].Shards < share(known.Len(), hosts, i) {
 			return i
 		}
 	}
 	return h.next.Allocate(shard, hosts)
+}
+
+// share returns how many shards a host gets for its weight, rounded up.
+func share(shards int, hosts []sharding.Host, host int) int {
+	var total int64
+	for _, h := range hosts {
+		total += int64(max(1, h.Weight))
+	}
+	return int((int64(shards)*int64(max(1, hosts[host].Weight)) + total - 1) / total)
 }
 
 // Rebalance takes as many shards from each host as the other strategy does, but first those that

@@ -9,6 +9,9 @@ import (
 // Node identifies the region too.
 type Node = membership.Node
 
+// WeightMax is the largest weight of a region.
+const WeightMax = 1 << 20
+
 // Grant is the right to host a shard.
 type Grant struct {
 	Shard uint32
@@ -60,6 +63,8 @@ type (
 		Draining bool
 		// Session numbers the leases that the region has had; 0 means that it has none now.
 		Session uint64
+		// Weight is the region's relative capacity; 0 stands for 1.
+		Weight uint32
 	}
 	// GetHomes asks where shards are, because messages wait for them.
 	GetHomes struct {

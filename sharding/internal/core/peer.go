@@ -17,6 +17,7 @@ type peer struct {
 	leaving    bool
 	draining   bool
 	session    uint64
+	weight     uint32
 	deadAt     time.Time
 
 	host      int // its index in Coordinator.hosts, or -1
@@ -66,9 +67,10 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	delete(c.absent, m.From)
 	p := c.peerOf(m.From)
 	fresh := !p.registered
-	changed := fresh || p.proxy != m.Proxy || p.leaving != m.Leaving || p.draining != m.Draining || p.session != m.Session
+	changed := fresh || p.proxy != m.Proxy || p.leaving != m.Leaving || p.draining != m.Draining || p.session != m.Session || p.weight != m.Weight
 	c.hostsStale = c.hostsStale || changed
 	p.registered, p.seq, p.proxy, p.leaving, p.draining, p.session = true, m.Seq, m.Proxy, m.Leaving, m.Draining, m.Session
+	p.weight = m.Weight
 	c.do(Send{To: m.From, Msg: Registered{c.head()}})
 	claimed := make(map[uint32]actor.Epoch, len(m.Hosted))
 	for _, h := range m.Hosted {

@@ -17,6 +17,8 @@ type RegionSettings struct {
 	Shards uint32
 	// Proxy says that this node hosts nothing, whatever its roles.
 	Proxy bool
+	// Weight is the relative capacity of this node, up to WeightMax.
+	Weight uint32
 	// Retry is the time between repeats of unanswered messages.
 	Retry time.Duration
 	// Refresh is the time between registrations without a reason.
@@ -304,7 +306,7 @@ func (r *Region) register(now time.Time) {
 
 func (r *Region) registration() Register {
 	r.saidProxy = r.proxy()
-	return Register{Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: r.Hosted(), Session: r.session}
+	return Register{Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: r.Hosted(), Session: r.session, Weight: r.Weight}
 }
 
 // proxy reports whether the region never hosts anything.

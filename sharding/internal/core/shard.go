@@ -91,7 +91,7 @@ func (c *Coordinator) candidates() []Host {
 			continue
 		}
 		p.host = len(c.hosts)
-		c.hosts, c.hostPeers = append(c.hosts, Host{Node: p.node, Shards: len(p.shards)}), append(c.hostPeers, p)
+		c.hosts, c.hostPeers = append(c.hosts, Host{Node: p.node, Shards: len(p.shards), Weight: max(1, int(p.weight))}), append(c.hostPeers, p)
 		if membership.CompareVersions(v, newest) > 0 {
 			newest = v
 		}

@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"strconv"
 
@@ -17,6 +18,22 @@ type Host struct {
 	Shards int
 	// Outdated says that another host has a newer version of the application.
 	Outdated bool
+	// Weight is its capacity relative to the other hosts, at least 1. The strategies of this
+	// package take 0 for 1.
+	Weight int
+}
+
+func (h Host) weight() int { return max(1, h.Weight) }
+
+// compareLoad compares the loads of two hosts, each with one more shard than a and b say. A load
+// is (shards - 1/2) / weight, as in the Sainte-Laguë method of apportionment, which favours neither
+// large nor small hosts.
+func compareLoad(a, b Host) int {
+	return cmp.Compare(int64(2*a.Shards+1)*int64(b.weight()), int64(2*b.Shards+1)*int64(a.weight()))
+}
+
+func equalWeights(hosts []Host) bool {
+	return !slices.ContainsFunc(hosts, func(h Host) bool { return h.weight() != hosts[0].weight() })
 }
 
 // Strategy decides which hosts have which shards. Its methods must be pure and must not
@@ -33,7 +50,8 @@ type Strategy interface {
 	Rebalance(owners []int, hosts []Host) []int
 }
 
-// LeastShards gives a shard to the host with the fewest, and evens out the hosts' shares.
+// LeastShards gives a shard to the host with the fewest for its weight, and moves shards until
+// the hosts' shares are in proportion to their weights.
 // While hosts have different versions of the application, as in a rolling update, only
 // shards without a host are placed, on hosts with the newest version, and no others move.
 // The zero value is ready to use.
@@ -60,11 +78,11 @@ func (s LeastShards) limit(total int) int {
 	return max(1, limit)
 }
 
-// Allocate returns the host with the fewest shards, the first in case of a tie.
+// Allocate returns the host with the fewest shards for its weight, the first in case of a tie.
 func (s LeastShards) Allocate(_ int, hosts []Host) int {
 	best := -1
 	for i := range hosts {
-		if !hosts[i].Outdated && (best < 0 || hosts[i].Shards < hosts[best].Shards) {
+		if !hosts[i].Outdated && (best < 0 || compareLoad(hosts[i], hosts[best]) < 0) {
 			best = i
 		}
 	}
@@ -72,7 +90,7 @@ func (s LeastShards) Allocate(_ int, hosts []Host) int {
 }
 
 // Rebalance returns the shards to move now. When it returns none, the shares of any two
-// hosts differ by at most one shard. Every call brings them closer together, so
+// hosts of equal weight differ by at most one shard. Every call brings them closer together, so
 // rebalancing comes to an end.
 func (s LeastShards) Rebalance(owners []int, hosts []Host) []int {
 	total := 0
@@ -85,23 +103,7 @@ func (s LeastShards) Rebalance(owners []int, hosts []Host) []int {
 	if total == 0 {
 		return nil
 	}
-	share := (total + len(hosts) - 1) / len(hosts)
-	above, below, excess := make([]int, len(hosts)), 0, 0
-	for i, h := range hosts {
-		above[i] = max(0, h.Shards-share)
-		excess += above[i]
-		below += max(0, share-1-h.Shards)
-	}
-	limit := min(excess, s.limit(total))
-	if excess == 0 {
-		// No host has more than the average, rounded up. Hosts with less than the
-		// average, rounded down, each get one shard from a host with the rounded-up
-		// number.
-		limit = min(below, s.limit(total))
-		for i, h := range hosts {
-			above[i] = max(0, min(1, h.Shards-share+1))
-		}
-	}
+	above, limit := s.surplus(hosts), s.limit(total)
 	var moves []int
 	for shard, i := range owners {
 		if len(moves) >= limit {
@@ -115,21 +117,49 @@ func (s LeastShards) Rebalance(owners []int, hosts []Host) []int {
 	return moves
 }
 
-// ConsistentHashing places a shard by its number and the addresses of the hosts. Shards
+// surplus returns how many shards each host must give up until no move would make the shares
+// more proportional. Each move lowers the sum of shards²/weight, so the loop ends.
+func (s LeastShards) surplus(hosts []Host) []int {
+	above := make([]int, len(hosts))
+	hosts = slices.Clone(hosts)
+	without := func(i int) Host { h := hosts[i]; h.Shards--; return h }
+	for {
+		from, to := 0, s.Allocate(0, hosts)
+		for i := range hosts {
+			if compareLoad(without(i), without(from)) > 0 {
+				from = i
+			}
+		}
+		if compareLoad(hosts[to], without(from)) >= 0 {
+			return above
+		}
+		hosts[from].Shards--
+		hosts[to].Shards++
+		above[from]++
+	}
+}
+
+// ConsistentHashing places a shard by its number and the hosts' addresses and weights. Shards
 // with the same number are on the same node, whatever their type of entities, and few
-// shards move when hosts come and go. The hosts' shares are less equal than with
+// shards move when hosts come and go. The hosts' shares follow their weights less closely than with
 // [LeastShards]. The zero value is ready to use.
 type ConsistentHashing struct {
 	// Limit is the maximum number of shards that move at a time. Default 10.
 	Limit int
 }
 
-// Allocate returns the host with the highest hash of its address and the shard.
+// Allocate returns the host with the highest hash of its address and the shard, scaled by its
+// weight (weighted rendezvous hashing).
 func (ConsistentHashing) Allocate(shard int, hosts []Host) int {
 	best, highest := -1, uint64(0)
-	name := strconv.Itoa(shard)
+	name, weighted := strconv.Itoa(shard), !equalWeights(hosts)
 	for i := range hosts {
-		if h := xxhash.Sum64String(hosts[i].Node.Addr + "/" + name); best < 0 || h > highest {
+		h := xxhash.Sum64String(hosts[i].Node.Addr + "/" + name)
+		if weighted {
+			uniform := (float64(h>>12) + 0.5) / (1 << 52)                         // in (0, 1), growing with h
+			h = math.Float64bits(float64(hosts[i].weight()) / -math.Log(uniform)) // positive numbers sort like their bits
+		}
+		if best < 0 || h > highest {
 			best, highest = i, h
 		}
 	}

@@ -68,7 +68,7 @@ func TestRebalance(t *testing.T) {
 		{"two full", free, []int{4, 4, 0}, []int{0, 4}, []int{3, 3, 2}},
 		{"after it", free, []int{3, 3, 2}, nil, []int{3, 3, 2}},
 		{"second phase", free, []int{4, 4, 2}, []int{0}, []int{3, 4, 3}},
-		{"five and five", free, []int{5, 5, 0}, []int{0, 5}, []int{4, 4, 2}},
+		{"five and five", free, []int{5, 5, 0}, []int{0, 1, 5}, []int{3, 4, 3}},
 		{"a limit", LeastShards{Absolute: 3, Relative: 1}, []int{1, 9, 0}, []int{1, 2, 3}, []int{2, 6, 2}},
 		{"a share", LeastShards{Absolute: 5, Relative: 0.3}, []int{1, 9, 0}, []int{1, 2, 3}, []int{2, 6, 2}},
 		{"the default moves a tenth", LeastShards{}, []int{30, 0, 0}, []int{0, 1, 2}, []int{27, 2, 1}},

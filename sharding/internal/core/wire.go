@@ -83,14 +83,18 @@ func (h *Head) read(r *wire.Reader) {
 // to the end; nodes that don't know them skip them.
 
 // AppendWire appends the head, the number of shards, two flags, the hosted shards, the third
-// flag, and the session.
+// flag, the session, and the weight if it is above 1.
 func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(wire.AppendBool(appendShard(m.Head.append(b), m.Shards), m.Proxy), m.Leaving)
 	b = wire.AppendUvarint(b, uint64(len(m.Hosted)))
 	for _, h := range m.Hosted {
 		b = wire.AppendBool(appendGrant(b, h.Grant), h.Stopping)
 	}
-	return wire.AppendUvarint(wire.AppendBool(b, m.Draining), m.Session), nil
+	b = wire.AppendUvarint(wire.AppendBool(b, m.Draining), m.Session)
+	if m.Weight > 1 {
+		b = wire.AppendUvarint(b, uint64(m.Weight))
+	}
+	return b, nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -105,12 +109,15 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 		}
 	}
 	m.Draining = r.Bool()
-	m.Session = readSession(r)
+	m.Session = readOptional(r)
+	if weight := readOptional(r); weight > 1 {
+		m.Weight = uint32(min(weight, WeightMax))
+	}
 	return r.Err()
 }
 
-// readSession reads the last field of a message. Older versions don't send it.
-func readSession(r *wire.Reader) uint64 {
+// readOptional reads a number at the end of a message, or 0: older versions don't send it.
+func readOptional(r *wire.Reader) uint64 {
 	if r.Len() == 0 {
 		return 0
 	}
@@ -205,7 +212,7 @@ func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
-	m.Grant, m.Session = readGrant(r), readSession(r)
+	m.Grant, m.Session = readGrant(r), readOptional(r)
 	return r.Err()
 }
 

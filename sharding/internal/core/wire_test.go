@@ -51,7 +51,11 @@ func TestWireFormIsPinned(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, g.name, name)
 		require.Equal(t, g.bytes, hex.EncodeToString(b), g.name)
-		for _, tail := range []string{"", "fields of a newer version"} {
+		newer := "fields of a newer version"
+		if _, ok := g.msg.(Register); ok {
+			newer = "\x01" + newer // they follow the weight
+		}
+		for _, tail := range []string{"", newer} {
 			back, err := reg.Decode(s, name, append(b[:len(b):len(b)], tail...))
 			require.NoError(t, err, g.name)
 			require.Equal(t, g.msg, back)
