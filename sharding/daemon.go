@@ -1,15 +1,14 @@
 package sharding
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -21,12 +20,15 @@ type DaemonConfig[M any] struct {
 	Name string
 	// Role is the role of the nodes that run workers; "" means all nodes.
 	Role string
-	// Count is the number of workers, 1 to 1024, until [Daemon.Rescale] changes it.
+	// Count is the number of workers, 1 to 1024, until [Daemon.Rescale] changes it. If a
+	// release changes Count, the workers are replaced as soon as the oldest node of the role runs
+	// that release.
 	Count int
 	// New makes a worker.
 	New func(w Worker) actor.Receiver[M]
 	// KeepAliveEvery is the time between two checks that all workers run. Default 10 s. A
-	// worker that fails is restarted after a backoff, without waiting for the next check.
+	// worker that fails or stops is restarted after a backoff, and a worker whose node has gone
+	// is started elsewhere, without waiting for the next check.
 	KeepAliveEvery time.Duration
 }
 
@@ -42,8 +44,8 @@ type Worker struct {
 // exactly once: for instance one for each partition of a topic. Make one with
 // [StartDaemon]. All methods are safe for concurrent use.
 type Daemon[M any] struct {
-	sharding *Sharding[M]
-	keeper   actor.Ref[any]
+	workers *workers
+	keeper  actor.Ref[any]
 }
 
 // StartDaemon makes this node take part in running the workers. It doesn't block, and
@@ -63,9 +65,8 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	if cfg.KeepAliveEvery == 0 {
 		cfg.KeepAliveEvery = 10 * time.Second
 	}
-	var here atomic.Pointer[engine] // workers may start before Start returns
-	sh, err := Start(cl, Config[M]{
-		Name: cfg.Name, Role: cfg.Role, Shards: workersMax, PassivateAfter: -1, Placement: inTurns{},
+	e, err := startEngine(cl, cfg.Count, Config[M]{
+		Name: cfg.Name, Role: cfg.Role, Shards: workersMax, PassivateAfter: -1, Placement: roundRobin{},
 		ShardOf: func(id string) int {
 			_, index, err := parseWorker(id)
 			if err != nil {
@@ -74,42 +75,32 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 			return index
 		},
 		New: func(en *Entity) actor.Receiver[M] {
-			s, index, err := parseWorker(en.ID())
-			if err != nil {
-				return outdated[M]{}
-			}
-			if e := here.Load(); e != nil {
-				if now := e.scale.Load(); now != nil && s.Revision < now.Revision {
-					return outdated[M]{}
-				}
-			}
+			s, index, _ := parseWorker(en.ID()) // workers.guard has checked the id
 			return cfg.New(Worker{Index: index, Count: s.Count, Epoch: en.Epoch()})
 		},
 	})
 	if err != nil {
 		return fail(err)
 	}
-	e := sh.engine
-	here.Store(e)
 	keeper, err := singleton.Start(cl, singleton.Config[any]{Name: "daemon-" + cfg.Name, Role: cfg.Role, New: func() actor.Receiver[any] {
-		return &keeper{engine: e, scale: scale{Count: cfg.Count}, every: cfg.KeepAliveEvery}
+		return &keeper{engine: e, configured: cfg.Count, every: cfg.KeepAliveEvery}
 	}})
 	if err != nil {
 		return fail(err)
 	}
-	return &Daemon[M]{sharding: sh, keeper: keeper}, nil
+	return &Daemon[M]{workers: e.workers, keeper: keeper}, nil
 }
 
-// inTurns assigns shards to the hosts in turn, by number. Whatever the number of workers,
+// roundRobin assigns shards to the hosts in turn, by number. Whatever the number of workers,
 // the shares of any two hosts differ by at most one. When a host comes or goes, many
 // workers move.
-type inTurns struct{}
+type roundRobin struct{}
 
 // Allocate implements [Strategy].
-func (inTurns) Allocate(shard int, hosts []Host) int { return shard % max(1, len(hosts)) }
+func (roundRobin) Allocate(shard int, hosts []Host) int { return shard % max(1, len(hosts)) }
 
 // Rebalance implements [Strategy].
-func (s inTurns) Rebalance(owners []int, hosts []Host) (moves []int) {
+func (s roundRobin) Rebalance(owners []int, hosts []Host) (moves []int) {
 	for _, h := range hosts {
 		if h.Outdated {
 			return nil // what moves now would move again when that node is replaced
@@ -123,138 +114,64 @@ func (s inTurns) Rebalance(owners []int, hosts []Host) (moves []int) {
 	return moves
 }
 
-// outdated takes the place of a worker from before the last change. It stops at once.
-type outdated[M any] struct{}
-
-func (outdated[M]) PreStart(ctx *actor.Context) error { ctx.Stop(ctx.Self()); return nil }
-func (outdated[M]) Receive(*actor.Context, M)         {}
-
-// Count returns the number of workers as far as this node knows; 0 until it knows.
+// Count returns the number of workers as far as this node knows; 0 until it knows. During a change
+// it is the new number.
 func (d *Daemon[M]) Count() int {
-	if s := d.sharding.engine.scale.Load(); s != nil {
-		return s.Count
+	if s := d.workers.scale.Load(); s != nil {
+		return cmp.Or(s.Count, s.Target)
 	}
 	return 0
 }
 
 // Ref returns the ref to the worker with the index. If Rescale replaces the worker, the
-// ref leads to the new one. The ref works on this node only.
+// ref leads to the new one. Up to 10 000 messages wait while this node doesn't know the number of
+// workers, or the number changes. The ref works on this node only.
 func (d *Daemon[M]) Ref(index int) actor.Ref[M] {
-	return d.sharding.ByID(func(M) string {
-		if s := d.sharding.engine.scale.Load(); s != nil && index >= 0 && index < s.Count {
-			return s.id(index)
-		}
-		return ""
-	})
+	return actor.Narrow[M](d.workers.sys.NewRef("/sharding-by-id/"+d.workers.name, workerRef[M]{d.workers, index}))
+}
+
+// workerRef is the handler behind the ref to a worker.
+type workerRef[M any] struct {
+	workers *workers
+	index   int
+}
+
+// DeliverTraced sends a message with its trace.
+func (r workerRef[M]) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+	return r.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from})
+}
+
+// Deliver sends a message.
+func (r workerRef[M]) Deliver(msg any, from actor.PID) error {
+	return r.send(msg, host.Message{Msg: msg, From: from})
+}
+
+func (r workerRef[M]) send(msg any, m host.Message) error {
+	if _, ok := msg.(M); !ok {
+		return r.workers.refuse(workerMessage{r.index, m}, actor.DropRefused, fmt.Errorf("%T is no message of the workers", msg))
+	}
+	return r.workers.send(workerMessage{r.index, m})
 }
 
 // Rescale changes the number of workers. All workers stop before the new ones start, so
 // workers with different Counts never run at the same time. Rescale blocks until the new
-// workers have been told to start. It can be repeated after a failure. The nodes remember
-// the new number but don't store it: once all nodes have stopped, the number in the
-// config applies again.
+// workers have been told to start. A change that has begun is completed even if ctx ends or a
+// node fails, and Rescale can be repeated after an error. The nodes remember the new number but
+// don't store it: the number in the config applies again once all nodes have stopped, or a
+// release has changed it.
 func (d *Daemon[M]) Rescale(ctx context.Context, count int) error {
 	if count < 1 || count > workersMax {
-		return fmt.Errorf("rescale daemon %q to %d workers: want 1 to %d", d.sharding.Name(), count, workersMax)
+		return fmt.Errorf("rescale daemon %q to %d workers: want 1 to %d", d.workers.name, count, workersMax)
 	}
-	if _, err := actor.AskAs[scale](ctx, d.keeper, any(rescale{Count: count})); err != nil {
-		return fmt.Errorf("rescale daemon %q to %d workers: %w", d.sharding.Name(), count, err)
+	s, err := actor.AskAs[scale](ctx, d.keeper, any(rescale{Count: count}))
+	if err == nil { // so that Count is the new number from here on
+		d.workers.region.Tell(s)
+		_, err = actor.AskAs[scale](ctx, d.workers.region, any(getScale{}))
+	} else if why := d.workers.whyWaiting(); why != nil {
+		err = fmt.Errorf("%w: %w", err, why)
+	}
+	if err != nil {
+		return fmt.Errorf("rescale daemon %q to %d workers: %w", d.workers.name, count, err)
 	}
 	return nil
-}
-
-// keepAlive makes the keeper check the workers.
-type keepAlive struct{}
-
-// keeper is the singleton that keeps all workers running.
-type keeper struct {
-	*engine
-	scale scale
-	every time.Duration
-
-	asked  int             // nodes that have not answered yet, plus one during PreStart
-	old    map[string]bool // workers that must stop before the next scale applies
-	next   scale
-	asking actor.PID // the sender of the rescale
-}
-
-// PreStart asks all nodes for the latest scale.
-func (k *keeper) PreStart(ctx *actor.Context) error {
-	nodes := k.cluster.State().Members()
-	k.asked = 1
-	for _, m := range nodes {
-		k.asked++
-		actor.AskAsThen(ctx, k.regionAt(m.Node), any(getScale{}), func(s scale, err error) {
-			if err == nil && s.Revision > k.scale.Revision {
-				k.scale = s
-			}
-			k.answered(ctx)
-		})
-	}
-	k.answered(ctx)
-	ctx.Every(k.every, keepAlive{})
-	return nil
-}
-
-func (k *keeper) answered(ctx *actor.Context) {
-	if k.asked--; k.asked == 0 {
-		k.keep(ctx)
-	}
-}
-
-// keep tells all nodes the number of workers, and wakes the workers.
-func (k *keeper) keep(ctx *actor.Context) {
-	for _, m := range k.cluster.State().Members() {
-		if m.Status != membership.Down {
-			k.send(ctx, m.Node, k.scale)
-		}
-	}
-	for i := range k.scale.Count {
-		_ = k.host.Send(host.Message{ID: k.scale.id(i), Msg: host.Wake{}, From: ctx.Self()}) // if dropped, it is already counted
-	}
-}
-
-// Receive keeps the workers running, and changes their number.
-func (k *keeper) Receive(ctx *actor.Context, msg any) {
-	switch m := msg.(type) {
-	case keepAlive:
-		switch {
-		case k.asked > 0:
-		case len(k.old) > 0:
-			k.halt(ctx)
-		default:
-			k.keep(ctx)
-		}
-	case rescale:
-		switch {
-		case k.asked > 0 || len(k.old) > 0:
-			ctx.Reply(actor.Failure{Err: errors.New("another change is under way; try again")})
-		case m.Count == k.scale.Count:
-			ctx.Reply(k.scale)
-		default:
-			k.next, k.asking, k.old = scale{Revision: k.scale.Revision + 1, Count: m.Count}, ctx.Sender(), map[string]bool{}
-			for i := range k.scale.Count {
-				k.old[k.scale.id(i)] = true
-			}
-			k.halt(ctx)
-		}
-	case host.Halted:
-		if !k.old[m.ID] {
-			return
-		}
-		if delete(k.old, m.ID); len(k.old) == 0 {
-			k.scale = k.next
-			k.keep(ctx)
-			k.asking.Tell(k.scale)
-		}
-	}
-}
-
-// halt stops the workers from before the change that still run.
-func (k *keeper) halt(ctx *actor.Context) {
-	for i := range k.scale.Count {
-		if id := k.scale.id(i); k.old[id] {
-			_ = k.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()}) // if dropped, it is already counted
-		}
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -124,5 +125,131 @@ func TestADaemonRunsAllTheTime(t *testing.T) {
 		all.mu.Lock()
 		defer all.mu.Unlock()
 		require.Empty(t, all.trouble)
+	})
+}
+
+// daemonWorld runs f with a way to start nodes with a daemon, and checks that no two workers of
+// different counts, or with the same index, have ever run at once.
+func daemonWorld(t *testing.T, f func(t *testing.T, w *world, all *team, start func(addr string, count int) (*node, *sharding.Daemon[command]))) {
+	inBubble(t, func(t *testing.T, w *world) {
+		all := &team{alive: map[sharding.Worker]string{}, dead: map[string]bool{}}
+		f(t, w, all, func(addr string, count int) (*node, *sharding.Daemon[command]) {
+			n := w.startWithout(addr)
+			d, err := sharding.StartDaemon(n.Cluster, sharding.DaemonConfig[command]{
+				Name: "worker", Count: count, KeepAliveEvery: time.Hour, // nothing may depend on the check
+				New: func(me sharding.Worker) actor.Receiver[command] {
+					me.Epoch = actor.Epoch{}
+					return slowWorker{&worker{all, addr, me}}
+				},
+			})
+			require.NoError(t, err)
+			w.Until("it is up", 20*time.Second, n.Up().IsOpen)
+			return n, d
+		})
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		require.Empty(t, all.trouble)
+	})
+}
+
+// slowWorker takes three seconds to stop if its index is 1.
+type slowWorker struct{ *worker }
+
+func (w slowWorker) PostStop(ctx *actor.Context) {
+	if w.me.Index == 1 {
+		time.Sleep(3 * time.Second)
+	}
+	w.worker.PostStop(ctx)
+}
+
+func (w *team) exactly(count int) func() bool {
+	return func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		for me := range w.alive {
+			if me.Count != count {
+				return false
+			}
+		}
+		return len(w.alive) == count
+	}
+}
+
+func TestMessagesDuringARescaleReachAWorkerAndReviveNone(t *testing.T) {
+	daemonWorld(t, func(t *testing.T, w *world, all *team, start func(string, int) (*node, *sharding.Daemon[command])) {
+		_, first := start("a:1", 2)
+		_, second := start("b:1", 2)
+		w.Until("two run", 10*time.Second, all.exactly(2))
+		var calls sync.WaitGroup
+		for i := range 40 {
+			calls.Go(func() {
+				time.Sleep(time.Duration(i) * 100 * time.Millisecond)
+				_, err := actor.Ask(t.Context(), second.Ref(0), get{})
+				assert.NoError(t, err)
+			})
+		}
+		calls.Go(func() { assert.NoError(t, first.Rescale(t.Context(), 3)) })
+		calls.Wait()
+		w.Until("three run", 10*time.Second, all.exactly(3))
+		_, err := actor.Ask(t.Context(), second.Ref(3), get{})
+		require.ErrorContains(t, err, "want an index from 0 to 2")
+	})
+}
+
+func TestTheNextKeeperCompletesARescale(t *testing.T) {
+	daemonWorld(t, func(t *testing.T, w *world, all *team, start func(string, int) (*node, *sharding.Daemon[command])) {
+		a, _ := start("a:1", 2)
+		_, second := start("b:1", 2)
+		start("c:1", 2)
+		time.Sleep(30 * time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		require.ErrorContains(t, second.Rescale(ctx, 5), "former workers haven't stopped yet")
+		all.mu.Lock()
+		all.dead["a:1"] = true
+		all.mu.Unlock()
+		w.crash(a)
+		w.Until("five run", time.Minute, all.exactly(5))
+	})
+}
+
+func TestAReleaseChangesTheCountAndKeepsARescale(t *testing.T) {
+	daemonWorld(t, func(t *testing.T, w *world, all *team, start func(string, int) (*node, *sharding.Daemon[command])) {
+		old, _ := start("a:1", 3)
+		w.Until("three run", 10*time.Second, all.exactly(3))
+		next, d := start("b:1", 4)
+		r, err := actor.Ask(t.Context(), d.Ref(2), get{})
+		require.NoError(t, err, "a new node finds the workers at once")
+		require.Equal(t, 3, r.Sum)
+		require.NoError(t, old.Leave(t.Context()))
+		w.Until("four run", 15*time.Second, all.exactly(4))
+
+		require.NoError(t, d.Rescale(t.Context(), 6))
+		require.Equal(t, 6, d.Count())
+		w.Seeds = []string{"b:1"}
+		start("c:1", 4)
+		time.Sleep(time.Second)
+		require.NoError(t, next.Leave(t.Context()))
+		time.Sleep(30 * time.Second)
+		require.True(t, all.exactly(6)(), "the same config leaves the number alone")
+	})
+}
+
+func TestAWorkerRestartsAfterItsBackoffAndAfterAMove(t *testing.T) {
+	daemonWorld(t, func(t *testing.T, w *world, all *team, start func(string, int) (*node, *sharding.Daemon[command])) {
+		_, d := start("a:1", 4)
+		b, _ := start("b:1", 4)
+		w.Until("they are spread", time.Minute, func() bool { n, nodes := all.workers(); return n == 4 && nodes == 2 })
+		time.Sleep(time.Minute)
+		d.Ref(0).Tell(blow{})
+		w.pass(time.Millisecond)
+		require.False(t, all.exactly(4)())
+		w.Until("it is back", time.Second, all.exactly(4))
+		require.NoError(t, b.Leave(t.Context()))
+		w.Until("all run on a", time.Second, all.exactly(4))
+
+		w.Until("a member without the daemon is up", 20*time.Second, w.startWithout("lighthouse:1").Up().IsOpen)
+		require.NoError(t, d.Rescale(t.Context(), 1))
+		w.Until("one runs", time.Second, all.exactly(1))
 	})
 }

@@ -71,8 +71,8 @@
 // [Region] is exported for Troupe's own package management. It keeps working like every other
 // exported name, but gets no further methods.
 //
-// Reading order: entity, remember, config, events; node, scale, wire, coordination, registration,
+// Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
 // lease, shardlease; placement, coordinator; region, region_lease, region_actor; engine, health, leave,
-// registry, sharding, start; byid, zone, state, operator, regions, daemon. Package internal/core has the
+// registry, sharding, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
 // protocol as values, and internal/host routes messages and runs the entities.
 package sharding

@@ -13,10 +13,10 @@ type engine struct {
 	*node
 	host         *host.Host
 	registration registration
-	scale        knownScale // for daemons only
+	workers      *workers // nil unless the entities are the workers of a daemon
 }
 
-func newEngine[M any](cl *cluster.Cluster, cfg Config[M]) *engine {
+func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
 	n := newNode(cl, cfg.inForce())
 	c := n.config
 	options, _ := cfg.options() // they were checked
@@ -29,13 +29,22 @@ func newEngine[M any](cl *cluster.Cluster, cfg Config[M]) *engine {
 		s.Store = namedStore{c.Remember, c.Name}
 	}
 	factory := func(e *host.Entity) actor.Actor { return actor.Typed(cfg.New((*Entity)(e))) }
-	return &engine{node: n, host: host.New(n.sys, s, factory, regionRef{n})}
+	e := &engine{node: n}
+	if daemon {
+		e.workers = &workers{node: n}
+		s.Store, factory = e.workers, e.workers.guard(factory)
+	}
+	e.host = host.New(n.sys, s, factory, regionRef{n})
+	if daemon {
+		e.workers.host = e.host
+	}
+	return e
 }
 
 func (e *engine) newRegion() *region {
 	c := e.config
 	r := &region{
-		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, scale: &e.scale,
+		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, workers: e.workers,
 		leaveMax: e.sys.PhaseTimeout(actor.PhaseClusterShardingRegion) * 9 / 10,
 	}
 	switch {

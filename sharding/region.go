@@ -36,7 +36,7 @@ type region struct {
 	*coordination
 	host         *host.Host
 	registration *registration
-	scale        *knownScale
+	workers      *workers     // nil unless the entities are the workers of a daemon
 	leases       *leases      // of nodes; nil: none needed
 	shardLeases  *shardLeases // nil unless each shard needs a lease
 	leaveMax     time.Duration

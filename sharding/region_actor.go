@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/sharding/internal/core"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
 // PreStart subscribes to the membership.
@@ -35,6 +36,9 @@ func (r *region) PreStart(ctx *actor.Context) error {
 func (r *region) PostStop(ctx *actor.Context) {
 	r.host.RegionStopped(ctx)
 	r.leaves.Complete()
+	if r.workers != nil && r.sys.Stopping() {
+		r.workers.close()
+	}
 	for _, g := range r.drains {
 		g.Open()
 	}
@@ -50,6 +54,7 @@ func (r *region) Receive(ctx *actor.Context) {
 	case tick:
 		r.core.Tick(now)
 		r.maintainLeases(ctx)
+		r.requestScale(ctx)
 	case leaseLost:
 		r.leaseLost(ctx, m)
 	case probeStore:
@@ -89,8 +94,8 @@ func (r *region) Receive(ctx *actor.Context) {
 		ctx.After(r.leaveMax/20, leaveOver{})
 	case leaveOver:
 		r.leaves.Expire() // the waiting engine then finds what hasn't stopped
-	case scale, getScale:
-		r.scale.receive(ctx)
+	case scale, getScale, host.Halted:
+		r.toWorkers(ctx)
 	case getCounts:
 		ctx.Reply(r.counts())
 	case getAllocation, moveShard:
@@ -99,6 +104,22 @@ func (r *region) Receive(ctx *actor.Context) {
 		ctx.Unhandled()
 	}
 	r.carryOut(ctx)
+}
+
+// toWorkers handles a message about the workers of a daemon.
+func (r *region) toWorkers(ctx *actor.Context) {
+	if r.workers == nil {
+		ctx.Unhandled()
+		return
+	}
+	r.workers.receive(ctx)
+}
+
+// requestScale asks the coordinator's node for the scale of a daemon, until this node knows it.
+func (r *region) requestScale(ctx *actor.Context) {
+	if at, registered := r.core.Coordinator(); r.workers != nil && registered && !r.workers.learned.IsOpen() {
+		r.send(ctx, at, getScale{})
+	}
 }
 
 // toCoordinator forwards a message to the coordinator on this node. If there is none, the

@@ -5,9 +5,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -15,11 +13,25 @@ import (
 // workersMax is the maximum number of workers. Each has its own shard.
 const workersMax = 1024
 
-// scale is the number of workers, with a revision that grows with every change.
-type scale struct {
+// generation is a set of workers. The revision grows with every change of their number.
+type generation struct {
 	Revision uint64
 	Count    int
 }
+
+// scale says which workers may run. A change takes two revisions. The first has the Count 0: no
+// worker starts, and messages wait. The second follows when all former workers have stopped.
+type scale struct {
+	generation
+	// Configured is the DaemonConfig.Count of the keeper; 0 if an older release has passed it on.
+	Configured int
+	// During a change, Target is the next Count, and Former are the workers that must stop.
+	Target int
+	Former generation
+}
+
+// known reports whether s says anything. A node that knows no scale answers with the zero value.
+func (s scale) known() bool { return s.generation != generation{} }
 
 // Messages about the scale of a daemon.
 type (
@@ -27,10 +39,10 @@ type (
 	rescale  struct{ Count int }
 )
 
-func (s scale) id(index int) string { return fmt.Sprintf("%d.%d.%d", s.Revision, s.Count, index) }
+func (s generation) id(index int) string { return fmt.Sprintf("%d.%d.%d", s.Revision, s.Count, index) }
 
 // parseWorker parses the id of a worker.
-func parseWorker(id string) (s scale, index int, err error) {
+func parseWorker(id string) (s generation, index int, err error) {
 	parts := strings.Split(id, ".")
 	if len(parts) != 3 {
 		return s, 0, fmt.Errorf("%.40q is no worker", id)
@@ -45,36 +57,30 @@ func parseWorker(id string) (s scale, index int, err error) {
 	return s, index, nil
 }
 
-// knownScale is the newest scale that a node has heard of. The region's turn updates it.
-type knownScale struct{ atomic.Pointer[scale] }
-
-// receive handles a scale or a getScale.
-func (k *knownScale) receive(ctx *actor.Context) {
-	known := k.Load()
-	switch m, isScale := ctx.Message().(scale); {
-	case isScale:
-		if known == nil || known.Revision < m.Revision {
-			k.Store(&m)
-		}
-	case known != nil:
-		ctx.Reply(*known)
-	default:
-		ctx.Reply(scale{})
-	}
-}
-
 func (getScale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
 
 func (*getScale) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends the revision and the count.
+// AppendWire appends the revision and the count, and then the fields that older releases skip.
 func (s scale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUvarint(wire.AppendUvarint(b, s.Revision), uint64(s.Count)), nil
+	b = wire.AppendUvarint(wire.AppendUvarint(b, s.Revision), uint64(s.Count))
+	if s.Configured == 0 {
+		return b, nil
+	}
+	for _, n := range []uint64{uint64(s.Configured), uint64(s.Target), s.Former.Revision, uint64(s.Former.Count)} {
+		b = wire.AppendUvarint(b, n)
+	}
+	return b, nil
 }
 
 func (s *scale) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	s.Revision, s.Count = r.Uvarint(), readCount(r)
+	if r.Len() > 0 {
+		if s.Configured = readCount(r); s.Configured > 0 {
+			s.Target, s.Former = readCount(r), generation{r.Uvarint(), readCount(r)}
+		}
+	}
 	return r.Err()
 }
 

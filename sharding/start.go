@@ -21,7 +21,17 @@ import (
 // with another config; nothing is left running then. Sharding ends with the system, after
 // handing over its shards.
 func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
-	fail := func(err error) (*Sharding[M], error) {
+	e, err := startEngine(cl, 0, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return &Sharding[M]{engine: e}, nil
+}
+
+// startEngine is [Start]. workerCount is the configured number of a daemon's workers, or 0 for
+// other entities.
+func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*engine, error) {
+	fail := func(err error) (*engine, error) {
 		return nil, fmt.Errorf("start sharding %q: %w", cfg.Name, err)
 	}
 	cfg = cfg.withFallbacks()
@@ -42,13 +52,16 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 		if cfg.HandOffTimeout, err = cfg.handOff(cl.System().PhaseTimeout(actor.PhaseClusterShardingRegion)); err != nil {
 			return nil, err
 		}
-		e := newEngine(cl, cfg)
-		return e, e.start(cfg.declaration(cfg.RemovalMargin))
+		e, declaration := newEngine(cl, cfg, workerCount > 0), cfg.declaration(cfg.RemovalMargin)
+		if workerCount > 0 {
+			declaration.Should = append(declaration.Should, membership.Setting{Key: "Count", Value: strconv.Itoa(workerCount)})
+		}
+		return e, e.start(declaration)
 	})
 	if err != nil {
 		return fail(err)
 	}
-	return &Sharding[M]{engine: e}, nil
+	return e, nil
 }
 
 // declaration returns what nodes compare. Its texts are a wire format.

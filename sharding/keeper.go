@@ -1,0 +1,243 @@
+package sharding
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+// keeperPhase is what a keeper waits for.
+type keeperPhase uint8
+
+const (
+	discovering keeperPhase = iota // the hosts' answers, which scale they know
+	announcing                     // the hosts' confirmations that they start no former worker
+	halting                        // the end of the former workers
+	steady
+)
+
+const (
+	// keeperRetry is the time between repeats of the keeper's unanswered messages.
+	keeperRetry = time.Second
+	// rescalesMax is how many requests for a change wait for the keeper.
+	rescalesMax = 64
+)
+
+// keepAlive makes the keeper check the workers.
+type keepAlive struct{}
+
+// keeper is the singleton that decides the scale of a daemon, tells it to all nodes, and wakes the
+// workers. Nothing is stored: a new keeper asks the hosts, and completes a change that has begun.
+type keeper struct {
+	*engine
+	configured int // DaemonConfig.Count
+	every      time.Duration
+
+	phase keeperPhase
+	scale scale
+	// reports has the scales that members have reported since the phase began. That of a member
+	// without the daemon is nil.
+	reports  map[membership.Node]*scale
+	polling  map[membership.Node]bool
+	former   []generation    // workers that must stop before the next scale applies
+	running  map[string]bool // those of them that haven't been reported as stopped
+	requests []rescaleRequest
+}
+
+type rescaleRequest struct {
+	count int
+	asker actor.PID
+}
+
+// PreStart asks all nodes for the latest scale.
+func (k *keeper) PreStart(ctx *actor.Context) error {
+	k.polling = map[membership.Node]bool{}
+	k.enter(ctx, discovering)
+	ctx.Every(k.every, keepAlive{})
+	ctx.Every(keeperRetry, tick{})
+	return nil
+}
+
+// PostStop tells those who wait for a change that they have to ask the next keeper.
+func (k *keeper) PostStop(*actor.Context) {
+	for _, r := range k.requests {
+		r.asker.Tell(actor.Failure{Err: fmt.Errorf("the node that coordinates the workers has %w during the change; try again", actor.ErrStopped)})
+	}
+}
+
+// Receive keeps the workers running, and changes their number.
+func (k *keeper) Receive(ctx *actor.Context, msg any) {
+	switch m := msg.(type) {
+	case keepAlive:
+		if k.phase == steady {
+			k.enter(ctx, steady)
+		}
+	case tick:
+		k.poll(ctx)
+		k.halt(ctx)
+	case rescale:
+		if m.Count < 1 || len(k.requests) >= rescalesMax {
+			ctx.Reply(actor.Failure{Err: fmt.Errorf("refused, with %d other changes waiting; try again", len(k.requests))})
+			return
+		}
+		k.requests = append(k.requests, rescaleRequest{m.Count, ctx.Sender()})
+	case host.Halted:
+		delete(k.running, m.ID)
+	}
+	k.advance(ctx)
+}
+
+// enter begins a phase.
+func (k *keeper) enter(ctx *actor.Context, phase keeperPhase) {
+	k.phase = phase
+	if phase == halting {
+		k.running = map[string]bool{}
+		for _, g := range k.former {
+			for i := range g.Count {
+				k.running[g.id(i)] = true
+			}
+		}
+		k.halt(ctx)
+		return
+	}
+	k.reports = map[membership.Node]*scale{}
+	k.poll(ctx)
+	if phase == steady {
+		for i := range k.scale.Count {
+			_ = k.host.Send(host.Message{ID: k.scale.id(i), Msg: host.Wake{}, From: ctx.Self()}) // if dropped, it is already counted
+		}
+	}
+}
+
+// advance goes through the phases whose conditions are met.
+func (k *keeper) advance(ctx *actor.Context) {
+	for {
+		switch {
+		case k.phase == discovering && k.allHostsReported():
+			k.adopt(ctx)
+		case k.phase == announcing && k.allHostsReported():
+			k.enter(ctx, halting)
+		case k.phase == halting && len(k.running) == 0:
+			k.scale = scale{generation: generation{k.scale.Revision + 1, k.scale.Target}, Configured: k.configured}
+			k.enter(ctx, steady)
+		case k.phase == steady && len(k.requests) > 0 && k.requests[0].count == k.scale.Count:
+			k.requests[0].asker.Tell(k.scale)
+			k.requests = k.requests[1:]
+		case k.phase == steady && len(k.requests) > 0:
+			k.change(ctx, k.requests[0].count, []generation{k.scale.generation})
+		default:
+			return
+		}
+	}
+}
+
+// adopt continues from the newest scale that a node has reported. If Config.Count is no longer what
+// it was then, a release has changed it, and the new count applies.
+func (k *keeper) adopt(ctx *actor.Context) {
+	var reports []scale
+	for _, n := range slices.SortedFunc(maps.Keys(k.reports), membership.Node.Compare) {
+		if s := k.reports[n]; s != nil && s.known() {
+			reports = append(reports, *s)
+		}
+	}
+	if len(reports) == 0 {
+		// Keepers of older releases take revision 0 to mean their own count.
+		k.scale = scale{generation: generation{1, k.configured}, Configured: k.configured}
+		k.enter(ctx, steady)
+		return
+	}
+	newest := slices.MaxFunc(reports, func(a, b scale) int {
+		return cmp.Or(cmp.Compare(a.Revision, b.Revision), cmp.Compare(a.Configured, b.Configured))
+	})
+	var former []generation // more than one if older releases have left workers of several counts
+	for _, s := range append(reports, scale{generation: newest.Former}) {
+		if s.Count > 0 && (s.Revision == newest.Revision || newest.Count == 0) && !slices.Contains(former, s.generation) {
+			former = append(former, s.generation)
+		}
+	}
+	count := cmp.Or(newest.Count, newest.Target, k.configured)
+	if newest.Revision == 0 || newest.Configured != 0 && newest.Configured != k.configured {
+		count = k.configured
+	}
+	k.scale = scale{generation: newest.generation, Configured: k.configured}
+	if count == newest.Count && len(former) == 1 {
+		k.enter(ctx, steady)
+		return
+	}
+	k.change(ctx, count, former)
+}
+
+// change begins to replace the former workers.
+func (k *keeper) change(ctx *actor.Context, count int, former []generation) {
+	ctx.Log().Info().Str("daemon", k.name).Int("count", count).Msg("the number of workers changes")
+	k.scale, k.former = scale{generation: generation{Revision: k.scale.Revision + 1}, Configured: k.configured, Target: count}, former
+	if len(former) > 0 {
+		k.scale.Former = slices.MaxFunc(former, func(a, b generation) int { return cmp.Compare(a.Revision, b.Revision) })
+	}
+	k.enter(ctx, announcing)
+}
+
+// halt tells the former workers to stop that may still run.
+func (k *keeper) halt(ctx *actor.Context) {
+	for _, id := range slices.Sorted(maps.Keys(k.running)) {
+		_ = k.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()}) // if dropped, it is already counted
+	}
+}
+
+// hasReported reports whether a member knows the keeper's scale, or doesn't run the daemon.
+func (k *keeper) hasReported(n membership.Node) bool {
+	s, ok := k.reports[n]
+	return ok && (s == nil || k.phase == discovering || s.Revision >= k.scale.Revision)
+}
+
+// allHostsReported reports whether all members that may run workers have reported.
+func (k *keeper) allHostsReported() bool {
+	return !slices.ContainsFunc(k.cluster.State().Members(), func(m membership.Member) bool {
+		return m.HasRole(k.config.Role) && m.UpNumber > 0 && m.Status != membership.Down && !k.hasReported(m.Node)
+	})
+}
+
+// poll tells the scale to the members that haven't reported it, and asks what they know. It first
+// finds out whether they run the daemon: other members would log messages that they can't read.
+func (k *keeper) poll(ctx *actor.Context) {
+	for _, m := range k.cluster.State().Members() {
+		if m.Status == membership.Down || k.polling[m.Node] || k.hasReported(m.Node) {
+			continue
+		}
+		region := k.regionAt(m.Node)
+		k.polling[m.Node] = true
+		actor.AskAsThen(ctx, region, any(actor.Identify{}), func(_ actor.ActorIdentity, err error) {
+			if err != nil {
+				k.polled(ctx, m.Node, nil, isAbsent(err))
+				return
+			}
+			if k.phase != discovering {
+				ctx.Tell(region, k.scale)
+			}
+			actor.AskAsThen(ctx, region, any(getScale{}), func(s scale, err error) { k.polled(ctx, m.Node, &s, err == nil) })
+		})
+	}
+}
+
+// polled takes the outcome of a poll.
+func (k *keeper) polled(ctx *actor.Context, n membership.Node, s *scale, answered bool) {
+	delete(k.polling, n)
+	if !answered {
+		return // the next tick tries again
+	}
+	k.reports[n] = s
+	switch {
+	case s != nil && k.phase != discovering && s.Revision > k.scale.Revision: // another keeper has run meanwhile
+		k.running = nil
+		k.enter(ctx, discovering)
+	case !k.hasReported(n): // the scale has changed during the poll
+		k.poll(ctx)
+	}
+	k.advance(ctx)
+}

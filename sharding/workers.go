@@ -1,0 +1,200 @@
+package sharding
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+// workersBufferMax is how many messages wait on a node for the number of a daemon's workers.
+const workersBufferMax = 10_000
+
+// workers is a daemon on one node. It knows the newest scale, which decides the workers that may
+// start here and those that messages go to. The region's turn updates the scale; the other methods
+// are safe for concurrent use.
+//
+// workers is also the host's store of remembered entities. So a worker starts again after its
+// backoff or a move, and none starts before the node knows the scale.
+type workers struct {
+	*node
+	host    *host.Host
+	scale   atomic.Pointer[scale] // nil until known
+	learned actor.Latch           // scale is known
+
+	routable atomic.Pointer[generation] // nil while messages wait
+	mu       sync.Mutex
+	waiting  []workerMessage
+	closed   bool
+}
+
+type workerMessage struct {
+	index int
+	host.Message
+}
+
+// receive handles a message to the region about the workers.
+func (w *workers) receive(ctx *actor.Context) {
+	known := w.scale.Load()
+	switch m := ctx.Message().(type) {
+	case getScale:
+		ctx.Reply(*cmp.Or(known, &scale{}))
+	case scale:
+		if m.known() && (known == nil || known.Revision < m.Revision) {
+			w.learn(ctx, m)
+		} else if m.Configured > 0 && known != nil && known.generation == m.generation {
+			w.scale.Store(&m)
+		}
+	}
+}
+
+func (w *workers) learn(ctx *actor.Context, s scale) {
+	w.routable.Store(nil)
+	w.scale.Store(&s)
+	w.learned.Open()
+	if s.Count == 0 {
+		return
+	}
+	// The keeper has stopped the former workers, unless it is of an older release.
+	for shard := range uint32(workersMax) {
+		for _, id := range w.host.EntityIDs(shard) {
+			if w.isOutdated(id) {
+				_ = w.host.Send(host.Message{ID: id, Msg: host.Halt{}, From: ctx.Self()}) // if dropped, it is already counted
+			}
+		}
+	}
+	for waiting := w.takeOrOpen(s.generation); len(waiting) > 0; waiting = w.takeOrOpen(s.generation) {
+		for _, m := range waiting {
+			_ = w.route(s.generation, m) // if dropped, it is already counted
+		}
+	}
+}
+
+// takeOrOpen returns the waiting messages. If there are none, later messages go directly to g.
+func (w *workers) takeOrOpen(g generation) []workerMessage {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	waiting := w.waiting
+	if w.waiting = nil; len(waiting) == 0 {
+		w.routable.Store(&g)
+	}
+	return waiting
+}
+
+// send sends a message to the current worker with its index, or buffers it.
+func (w *workers) send(m workerMessage) error {
+	if g := w.routable.Load(); g != nil {
+		return w.route(*g, m)
+	}
+	w.mu.Lock()
+	g, closed, full := w.routable.Load(), w.closed, len(w.waiting) >= workersBufferMax
+	if g == nil && !closed && !full {
+		w.waiting = append(w.waiting, m)
+	}
+	w.mu.Unlock()
+	switch {
+	case g != nil:
+		return w.route(*g, m)
+	case closed:
+		return w.refuse(m, actor.DropStopped, fmt.Errorf("this node has ended: %w", actor.ErrStopped))
+	case full:
+		return w.refuse(m, actor.DropBufferFull, fmt.Errorf("%w: %d messages wait: %w", actor.ErrMailboxFull, workersBufferMax, w.whyWaiting()))
+	}
+	return nil
+}
+
+func (w *workers) route(g generation, m workerMessage) error {
+	if m.index < 0 || m.index >= g.Count {
+		return w.refuse(m, actor.DropRefused, fmt.Errorf("no such worker: want an index from 0 to %d", g.Count-1))
+	}
+	m.ID = g.id(m.index)
+	return w.host.Send(m.Message)
+}
+
+func (w *workers) refuse(m workerMessage, reason actor.DropReason, cause error) error {
+	err := &actor.DeadLetterError{Reason: reason, Cause: fmt.Errorf("worker %d of daemon %q: %w", m.index, w.name, cause)}
+	asker.Refuse(w.sys, w.region, m.Msg, m.From, reason, err)
+	return err
+}
+
+// whyWaiting returns why messages wait for the scale, or nil if they don't.
+func (w *workers) whyWaiting() error {
+	switch s := w.scale.Load(); {
+	case s == nil:
+		return errors.New("this node doesn't know the number of workers yet; the oldest node of the role must have started the daemon")
+	case s.Count == 0:
+		return errors.New("the number of workers changes, and some former workers haven't stopped yet")
+	}
+	return nil
+}
+
+// close refuses the waiting messages and all later ones that would wait.
+func (w *workers) close() {
+	w.mu.Lock()
+	waiting := w.waiting
+	w.waiting, w.closed = nil, true
+	w.mu.Unlock()
+	for _, m := range waiting {
+		_ = w.refuse(m, actor.DropStopped, fmt.Errorf("this node has ended: %w", actor.ErrStopped))
+	}
+}
+
+// isOutdated reports whether an id names no worker that may run. A worker of a newer revision than
+// this node knows may: its id exists only since all former workers have stopped.
+func (w *workers) isOutdated(id string) bool {
+	g, _, err := parseWorker(id)
+	s := w.scale.Load()
+	return err != nil || s != nil && g != s.generation && g.Revision <= s.Revision
+}
+
+// Open implements host.Store: a shard has the current worker with its number.
+func (w *workers) Open(ctx context.Context, shard uint32, _ actor.Epoch) ([]string, error) {
+	if err := w.sys.Wait(ctx, &w.learned); err != nil {
+		return nil, errors.Join(err, w.whyWaiting())
+	}
+	if s := w.scale.Load(); int(shard) < s.Count {
+		return []string{s.id(int(shard))}, nil
+	}
+	return nil, nil
+}
+
+// Update implements host.Store. The scale alone says which workers run.
+func (*workers) Update(context.Context, uint32, actor.Epoch, []string, []string) error { return nil }
+
+// guard returns a factory that makes a forwarder in place of an outdated worker.
+func (w *workers) guard(factory host.Factory) host.Factory {
+	return func(e *host.Entity) actor.Actor {
+		if w.isOutdated(e.ID()) {
+			return forwarder{w, e.Shard()}
+		}
+		return factory(e)
+	}
+}
+
+// forwarder passes the messages that were on their way to an outdated worker to the current worker
+// with the same index, and passivates.
+type forwarder struct {
+	workers *workers
+	index   int
+}
+
+// PreStart lets the forwarder passivate, which it can only do once it has started.
+func (forwarder) PreStart(ctx *actor.Context) error {
+	ctx.After(0, tick{})
+	return nil
+}
+
+// Receive forwards a message.
+func (f forwarder) Receive(ctx *actor.Context) {
+	if _, started := ctx.Message().(tick); started {
+		host.Passivate(ctx)
+		return
+	}
+	_ = f.workers.send(workerMessage{f.index, host.Message{Msg: actor.WithTrace(ctx.Message(), ctx.Trace()), From: ctx.Sender()}}) // if dropped, it is already counted
+}
