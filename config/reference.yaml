@@ -476,7 +476,7 @@ cluster:
     advertise:
     # secrets are shared by all nodes. Both ends of a connection prove to each other that they know
     # one before they read anything else. A node proves itself with the first and accepts the second
-    # as well; see Remote.SetSecrets. At most two. A secret keeps strangers out but encrypts
+    # as well; see Remote.SetSecrets. At most two. A secret keeps untrusted peers out but encrypts
     # nothing. Default none: every node that reaches the port is let in.
     secrets:
     #  -
@@ -792,9 +792,10 @@ sharding:
   # all nodes, because the coordinator uses that of its own node.
   #placement:
   #  # One of the following.
-  #  # leastShards gives a shard to the host with the fewest, and evens out the hosts' shares. While
-  #  # hosts have different versions of the application, as in a rolling update, only shards without
-  #  # a host are placed, on hosts with the newest version, and no others move.
+  #  # leastShards gives a shard to the host with the fewest for its weight, and moves shards until
+  #  # the hosts' shares are in proportion to their weights. While hosts have different versions of
+  #  # the application, as in a rolling update, only shards without a host are placed, on hosts with
+  #  # the newest version, and no others move.
   #  leastShards:
   #    # absolute is the maximum number of shards that move at a time. 0 means that only relative
   #    # applies.
@@ -804,12 +805,18 @@ sharding:
   #    # a higher value, a new node gets its share sooner; with a lower one, fewer shards are
   #    # interrupted at a time.
   #    relative: 0.1
-  #  # consistentHashing places a shard by its number and the addresses of the hosts. Shards with the
-  #  # same number are on the same node, whatever their type of entities, and few shards move when
-  #  # hosts come and go. The hosts' shares are less equal than with LeastShards.
+  #  # consistentHashing places a shard by its number and the hosts' addresses and weights. Shards
+  #  # with the same number are on the same node, whatever their type of entities, and few shards
+  #  # move when hosts come and go. The hosts' shares follow their weights less closely than with
+  #  # LeastShards.
   #  consistentHashing:
   #    # limit is the maximum number of shards that move at a time. Default 10.
   #    limit: 10
+  # weight is the capacity of this node relative to the other hosts, 1 to 1 048 576, such as its
+  # number of processors. Default 1. A node with twice the weight of another gets twice as many
+  # shards from LeastShards and ConsistentHashing. Unlike most settings, it may differ between
+  # nodes.
+  weight: 1
   # rebalanceEvery is how often the coordinator checks whether shards should move. After a new host
   # has joined, it checks within retryEvery. Default 10 s.
   rebalanceEvery: 10s
