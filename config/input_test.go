@@ -131,6 +131,8 @@ func TestWhatIsAmbiguousIsRefusedWithItsFix(t *testing.T) {
 		{"TROUPE_CLUSTER_ZONE=$(ZONE)", "", "write ${NAME}"},
 		{"", "cluster:\n  name: {{ .Values.name }}", "render it first"},
 		{"", "cluster:\n  seeds: [${SEEDS}]", `:2: did not find expected ',' or ']': inside of brackets and braces, write "${NAME}" in quotes`},
+		{"", "cluster:\n  name:\u00a0x", ":2: there is a no-break space"},
+		{"", "```yaml\ncluster: {}\n```", "Markdown"},
 		{"", "cluster:\n\tname: x", "indent with spaces"},
 		{"", "cluster: {name: !env NAME}", "tags are not supported"},
 		{"", "cluster.seeds: [a:1]", "write seeds indented below cluster"},

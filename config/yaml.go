@@ -32,6 +32,10 @@ const copiesMax = 100_000
 func (d *document) parse(content []byte) *value {
 	d.anchored = map[*yaml.Node]*value{}
 	found := &value{source: d.source}
+	if at := noBreakSpace.FindIndex(content); at != nil {
+		d.fail(1+bytes.Count(content[:at[0]], []byte("\n")), "there is a no-break space (U+00A0), as in text from a web page: replace it with a space")
+		return found
+	}
 	for decoder := yaml.NewDecoder(bytes.NewReader(content)); ; {
 		var next yaml.Node
 		switch err := decoder.Decode(&next); {
@@ -52,11 +56,14 @@ func (d *document) parse(content []byte) *value {
 
 var (
 	yamlLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
+	// noBreakSpace matches that character in an indentation or after a key, where YAML takes it for text.
+	noBreakSpace = regexp.MustCompile(`(?m)^ *(?:[\w-]+:)?\x{A0}`)
 	// likelyCauses explain syntax errors, which the parser may notice some lines later.
 	likelyCauses = []struct {
 		line *regexp.Regexp
 		fix  string
 	}{
+		{regexp.MustCompile("^```"), "remove the fence of the Markdown code block"},
 		{regexp.MustCompile(`^ *\t\s*[^\s#]`), "indent with spaces, not tabs"},
 		{regexp.MustCompile(`^[^#"'$]*[\[{][^#"']*\$\{`), `inside of brackets and braces, write "${NAME}" in quotes`},
 	}
