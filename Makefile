@@ -50,8 +50,8 @@ kills: ## kill the processes of a bank 60 times under load, and check every acco
 	go run ./examples/bank -kills $(or $(KILLS),60)
 	cd examples && go test -timeout 2h ./bank -run OnPostgreSQL -v -drill.kills $(or $(KILLS),60)
 
-mutants: ## plant mistakes in the protocols, one at a time, and see which the tests catch (MUTANTS=sharding CHECKS=1; an hour for all)
-	nice go run ./internal/tools/mutants -jobs $(or $(JOBS),2) -cheapest $(or $(CHECKS),0) -run '$(MUTANTS)'
+mutants: ## plant mistakes in the safety rules, one at a time, and see which the tests catch (MUTANTS=sharding CHECKS=1; FIT=1 only checks their texts)
+	nice go run ./internal/tools/mutants $(if $(FIT),-fit) -jobs $(or $(JOBS),2) -cheapest $(or $(CHECKS),0) -run '$(MUTANTS)'
 
 stops: ## stop a hundred HTTP servers under load, update a cluster ten times, and make ten thousand commits of each kind fail (10 minutes)
 	cd examples && go test -timeout 20m ./artifactstate/internal/httpapi -run StopsUnderLoad -v -stops 100

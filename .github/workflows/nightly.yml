@@ -1,4 +1,4 @@
-# New seeds for the simulator, more repetitions than .ci/run has by default, and fuzzing.
+# New seeds for the simulator, more repetitions than .ci/run has by default, mutants, and fuzzing.
 name: nightly
 on:
   schedule:
@@ -42,6 +42,23 @@ jobs:
           go-version-file: go.mod
           cache-dependency-path: "**/go.sum"
       - run: .ci/run --only ${{ matrix.sections }}
+
+  mutants:
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@44694675825211faa026b3c33043df3e48a5fa00 # v6.0.0
+        with:
+          go-version-file: go.mod
+          cache-dependency-path: "**/go.sum"
+      - name: report mutants that no longer fit the code
+        run: go run ./internal/tools/mutants -fit
+      - name: plant the mutants
+        if: ${{ !cancelled() }}
+        run: make mutants
 
   fuzz:
     runs-on: ubuntu-latest

@@ -1,5 +1,5 @@
-// Command mutants tests the tests: it plants one small mistake at a time in the
-// protocols, as a tired programmer might make it, runs the tests that should notice it,
+// Command mutants tests the tests of the safety rules: epochs, fences, leases, downing, hand-off
+// and the journal. It plants one small mistake at a time, runs the tests that should notice it,
 // and prints which one did.
 //
 //	make mutants                  every mutant
@@ -9,15 +9,13 @@
 // replacement, what that breaks, and the checks that should catch it, the cheapest first.
 // It is planted through an overlay of the go command, so the tree isn't changed and the
 // build cache stays valid. If a mutant doesn't compile, or its text is no longer in the
-// file, the list is wrong and the run fails. An ordinary test reports that as soon as the
-// code changes.
+// file, the list is wrong and the run fails. The flag -fit checks only the texts, and
+// builds nothing.
 //
 // The test that caught a mutant is recorded in caught.txt, and runs first the next time. A
 // check that has caught something also runs on the unchanged code: if it fails there too, it
 // has caught nothing.
 //
 // The lists are in files named after what they break: membership.go, heartbeat.go,
-// downing.go, lease.go, remote.go, codec.go, actor.go, router.go, clustermetrics.go,
-// audit.go, singleton.go, sharding.go, persistence.go, postgres.go, ddata.go, delivery.go,
-// receptionist.go, bootstrap.go, client.go. If you write tests, don't read them first.
+// downing.go, lease.go, singleton.go, sharding.go, persistence.go, postgres.go.
 package main

@@ -34,6 +34,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	cheapest := flags.Int("cheapest", 0, "run only so many checks of each mutant, the cheapest; 0: all")
 	patience := flags.Int("patience", 1, "on a busy machine: how many times as long as usual a check may take")
 	list := flags.Bool("list", false, "say what there is, and plant nothing")
+	fit := flags.Bool("fit", false, "only check that each mutant still fits the code")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -61,6 +62,9 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if *fit {
+		return checkFit(root, mutants, out)
+	}
 	scratch, err := os.MkdirTemp("", "mutants-")
 	if err != nil {
 		return err
@@ -81,6 +85,18 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return ctx.Err()
 	}
 	return r.end(*least)
+}
+
+// checkFit returns an error for each mutant whose text is no longer in its file.
+func checkFit(root string, mutants []mutant, out io.Writer) error {
+	var errs []error
+	for _, m := range mutants {
+		if _, _, err := m.plant(root); err != nil {
+			errs = append(errs, err)
+		}
+	}
+	fmt.Fprintf(out, "%d of %d mutants fit the code\n", len(mutants)-len(errs), len(mutants))
+	return errors.Join(errs...)
 }
 
 // patient returns the checks with limits that are so many times as long.

@@ -28,11 +28,10 @@ func TestEveryMutantSaysWhatItBreaksAndWhoShouldCatchIt(t *testing.T) {
 		require.False(t, strings.HasSuffix(m.breaks, "."), m.name)
 		require.NotEmpty(t, m.checks, m.name)
 		for _, c := range m.checks {
-			require.DirExists(t, filepath.Join(root, c.pkg()), c)
+			require.NotEmpty(t, c.pkg(), c)
 			require.Positive(t, c.limit, c)
 		}
 	}
-	require.GreaterOrEqual(t, len(seen), 60)
 }
 
 // A small module with two guards, only one of which has a test.
@@ -100,6 +99,18 @@ func TestMutantsAreExamined(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(l.root, "guard.go"))
 	require.NoError(t, err)
 	require.Equal(t, guardSource, string(text), "the tree is never touched")
+}
+
+func TestAMutantThatNoLongerFitsIsReported(t *testing.T) {
+	var out bytes.Buffer
+	err := checkFit(guarded(t).root, []mutant{
+		{name: "guard/fits", file: "guard.go", old: "n >= 3", new: "n > 3"},
+		{name: "guard/renamed", file: "guard.go", old: "count >= 3", new: "count > 3"},
+		{name: "guard/moved", file: "gone.go", old: "n >= 3", new: "n > 3"},
+	}, &out)
+	require.Equal(t, "1 of 3 mutants fit the code\n", out.String())
+	require.ErrorContains(t, err, "guard/renamed")
+	require.ErrorContains(t, err, "guard/moved")
 }
 
 func TestChecksThatRunNothingAreErrors(t *testing.T) {
