@@ -197,6 +197,10 @@ func (c *cell) protect(f func() error, then func(error)) {
 
 func (c *cell) handle(s signal) {
 	switch s.kind {
+	case signalCount:
+		if c.worker != nil {
+			c.worker.p.monitor.wakeUp() // after a slow message, the watchdog has to time the next one
+		}
 	case signalStop:
 		c.stopAsked(s.from)
 	case signalWatch:
@@ -304,6 +308,7 @@ func (c *cell) failed(err error) {
 	c.status.halt()
 	if err != errEnded {
 		c.sys.failures.Add(1)
+		c.sys.failureLog.add(FailureRecord{c.path(), c.sys.clock.Now(), err})
 	}
 	c.sys.contain("logging a failure", func() { c.sys.logFailure(c, err) }) // the methods of err are user code
 	c.sys.act(Activity{Kind: ActivityFailed, Actor: PID{p: &c.process}, Own: c.actor == nil, Err: err})

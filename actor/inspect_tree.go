@@ -23,7 +23,8 @@ type ActorInfo struct {
 	// Oldest is how long the oldest message has been waiting. It is zero without
 	// Config.MessageAges.
 	Oldest time.Duration
-	// Processed is the number of messages handled, up to the end of the last turn.
+	// Processed is the number of messages handled. During a long turn it lags by up to a quarter of
+	// Config.SlowTurn.
 	Processed uint64
 	// Restarts is the number of times that the actor was restarted.
 	Restarts int

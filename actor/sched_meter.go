@@ -11,7 +11,8 @@ import (
 
 // TypeStats says how many actors of a type there are, what they do, and how long that takes.
 type TypeStats struct {
-	// Type is the type of the actors in Go.
+	// Type is the type of the actors in Go. It is unique: if two types have the same short name, the
+	// one that started later has its import path, and perhaps a number.
 	Type string
 	// Created counts the actors that have started, Stopped those that have ended. A restarted actor
 	// is still the same.

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// SlowTurn is published when one turn of an actor takes longer than Config.SlowTurn,
-// because the actor computes or blocks. It is published once per turn, possibly while the
-// turn is still running.
+// SlowTurn is published when an actor takes longer than Config.SlowTurn for one message,
+// because it computes or blocks. It is published once for that message, possibly while the
+// handler is still running. A long turn of many short messages is not slow.
 type SlowTurn struct {
 	Actor PID
-	// For is how long the turn had lasted when it was noticed.
+	// For is how long the message had taken when it was noticed.
 	For time.Duration
 	// Stack is the stack of the actor's goroutine. It can be empty: stacks are taken at
 	// most once in ten seconds, and the turn may have ended by then.
@@ -46,8 +46,29 @@ type turnWatch struct {
 	cell      *cell
 	turn      uint64
 	goroutine uint64
+	handled   uint64 // the cell's count of messages, which hasn't changed since then
 	since     time.Time
 	reported  bool
+}
+
+// settled reports whether the message that the turn is handling has been reported.
+func (v *turnWatch) settled() bool { return v.reported && v.cell.mailbox.handled() == v.handled }
+
+// turnsFound are the turns that a look has found to go on.
+type turnsFound struct {
+	slow    []turnWatch
+	running []*cell
+}
+
+// check adds a turn that was already running at the previous look.
+func (f *turnsFound) check(v *turnWatch, now time.Time, limit time.Duration) {
+	f.running = append(f.running, v.cell)
+	if handled := v.cell.mailbox.handled(); handled != v.handled {
+		v.handled, v.since, v.reported = handled, now, false
+	} else if !v.reported && now.Sub(v.since) >= limit {
+		v.reported = true
+		f.slow = append(f.slow, *v)
+	}
 }
 
 const (
@@ -74,7 +95,7 @@ func (d *watchdog) begin(w *worker, c *cell) {
 		d.inLane = map[*worker]*turnWatch{}
 	}
 	d.begun++
-	d.inLane[w] = &turnWatch{cell: c, turn: d.begun, goroutine: w.goroutine.Load(), since: time.Now()}
+	d.inLane[w] = &turnWatch{cell: c, turn: d.begun, goroutine: w.goroutine.Load(), handled: c.mailbox.handled(), since: time.Now()}
 	if d.p.monitor.parked.Load() {
 		d.p.monitor.wakeUp() // never blocks
 	}
@@ -97,14 +118,14 @@ func (d *watchdog) needed() bool {
 	}
 	for i, q := range d.p.queues {
 		current, turn := q.running(), q.looks
-		if v := &d.queues[i]; current != nil && !(v.reported && v.cell == current && v.turn == turn) {
+		if v := &d.queues[i]; current != nil && !(v.cell == current && v.turn == turn && v.settled()) {
 			return true
 		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, v := range d.inLane { //det:ok any one will do
-		if !v.reported {
+		if !v.settled() {
 			return true
 		}
 	}
@@ -122,20 +143,25 @@ func (d *watchdog) look() {
 		return
 	}
 	d.last = now
-	var slow []turnWatch
+	var found turnsFound
 	for i, q := range d.p.queues {
 		current, turn, goroutine := q.running(), q.looks, q.owner.Load().goroutine.Load()
 		v := &d.queues[i]
 		if current == nil || v.cell != current || v.turn != turn {
 			*v = turnWatch{cell: current, turn: turn, goroutine: goroutine, since: now}
-		} else if now.Sub(v.since) >= d.limit && !v.reported {
-			v.reported = true
-			slow = append(slow, *v)
+			if current != nil {
+				v.handled = current.mailbox.handled()
+			}
+		} else if now.Sub(v.since) >= d.limit/looksPerLimit {
+			found.check(v, now, d.limit)
 		}
 	}
-	slow = d.checkLanes(now, slow)
-	if len(slow) > 0 {
-		d.report(now, slow)
+	d.checkLanes(now, &found)
+	for _, c := range found.running {
+		c.requestCount()
+	}
+	if len(found.slow) > 0 {
+		d.report(now, found.slow)
 	}
 }
 
@@ -147,17 +173,15 @@ func (q *queue) running() *cell {
 	return q.current.Load()
 }
 
-func (d *watchdog) checkLanes(now time.Time, slow []turnWatch) []turnWatch {
+func (d *watchdog) checkLanes(now time.Time, found *turnsFound) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, v := range d.inLane { //det:ok sorted by the caller
-		if !v.reported && now.Sub(v.since) >= d.limit {
-			v.reported = true
-			slow = append(slow, *v)
+		if now.Sub(v.since) >= d.limit/looksPerLimit {
+			found.check(v, now, d.limit)
 		}
 	}
-	slices.SortFunc(slow, func(a, b turnWatch) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.cell.id, b.cell.id)) })
-	return slow
+	slices.SortFunc(found.slow, func(a, b turnWatch) int { return cmp.Or(a.since.Compare(b.since), cmp.Compare(a.cell.id, b.cell.id)) })
 }
 
 func (d *watchdog) report(now time.Time, slow []turnWatch) {

@@ -63,6 +63,7 @@ type System struct {
 	events      eventStream
 	deadLetters deadLetterLog
 	failures    atomic.Uint64
+	failureLog  failureLog
 	counters    counters
 	askLimits   askLimits
 	suspended   suspendedActors

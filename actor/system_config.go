@@ -26,7 +26,7 @@ type Config struct {
 	// run. Default 2048. Lower values make actors alternate more often and reduce
 	// throughput.
 	TurnMax int
-	// SlowTurn is how long an actor's turn may take before it is logged and published as
+	// SlowTurn is how long an actor may take for a message before that is logged and published as
 	// a [SlowTurn]. Default 1 s; a negative value turns this off. Lower values find more
 	// handlers that block, but also report those that are just busy. It only works with
 	// the system's own executor.

@@ -2,6 +2,8 @@ package actor
 
 import (
 	"reflect"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 )
@@ -32,7 +34,7 @@ func (t *actorTypes) number(of reflect.Type) uint32 {
 	if n, known := t.numbers.Load(of); known { // since a moment ago
 		return n.(uint32)
 	}
-	name := of.String()
+	name := t.uniqueName(of)
 	if len(t.names) == typesMax-1 {
 		name = "other"
 	}
@@ -40,6 +42,27 @@ func (t *actorTypes) number(of reflect.Type) uint32 {
 	n := uint32(len(t.names))
 	t.numbers.Store(of, n)
 	return n
+}
+
+// uniqueName returns the short name of a type. If another type has that name already, the result has the
+// import path instead of the package's name and, if even that is taken, a number. The caller holds the lock.
+func (t *actorTypes) uniqueName(of reflect.Type) string {
+	name := of.String()
+	if !slices.Contains(t.names, name) {
+		return name
+	}
+	stars := ""
+	for ; of.Kind() == reflect.Pointer && of.Name() == ""; of = of.Elem() {
+		stars += "*"
+	}
+	if of.Name() != "" {
+		name = stars + of.PkgPath() + "." + of.Name()
+	}
+	unique := name
+	for n := 2; slices.Contains(t.names, unique); n++ {
+		unique = name + "#" + strconv.Itoa(n)
+	}
+	return unique
 }
 
 // stats returns the counts of all types, by number. The first has no type.
