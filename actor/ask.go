@@ -122,7 +122,11 @@ func (r *reply) result() (any, error) {
 // newReply returns a ref for an answer from to, which has to come within wait.
 func (s *System) newReply(to *process, wait time.Duration) *reply {
 	r := &reply{asked: to}
-	r.process, r.deadline = process{sys: s, t: r}, s.clock.Now().Add(wait)
+	now := s.clock.Now()
+	r.process, r.deadline = process{sys: s, t: r}, now.Add(wait)
+	if stats := askStatsOf(to); stats != nil && stats.Sample(now) {
+		r.measure(stats, now)
+	}
 	return r
 }
 
@@ -310,6 +314,11 @@ func (r *reply) decide(value any, err error) bool {
 	}
 	if _, late := err.(*timeoutError); late {
 		r.sys.counters.askTimeouts.Add(1)
+	}
+	if _, refused := value.(Failure); refused || err != nil {
+		if stats := askStatsOf(r.asked); stats != nil {
+			stats.Fail()
+		}
 	}
 	if r.outcome = value; err != nil {
 		r.outcome = noReply{err}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/started"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -61,6 +62,7 @@ func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*e
 	if err != nil {
 		return fail(err)
 	}
+	_ = started.Put(e.sys, e.name, e.host.AskStats()) // after an error, only the metrics lack these figures
 	return e, nil
 }
 

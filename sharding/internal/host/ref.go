@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/askstats"
 )
 
 // refs has one ref for each entity, so that refs to the same entity are equal. It doesn't
@@ -88,6 +89,9 @@ func (r *refs) resolve(path string) (actor.PID, bool) {
 	}
 	return r.get(id), true
 }
+
+// AskStats makes package actor measure the asks to the entity.
+func (e *entityRef) AskStats() *askstats.Stats { return e.refs.table.asks }
 
 // Path returns the path of the ref.
 func (e *entityRef) Path() string { return e.refs.prefix + Escape(e.id) }

@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/askstats"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -24,6 +25,7 @@ type Table struct {
 	shardOf  func(id string) int // the user's function; nil means a hash
 	region   Region
 	counters counters
+	asks     *askstats.Stats
 	// excluded is the reason why this node takes no part; nil if it does.
 	excluded atomic.Pointer[error]
 }
@@ -48,9 +50,12 @@ type route struct {
 func newTable(sys *actor.System, s Settings, region Region) *Table {
 	return &Table{
 		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax)},
-		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region,
+		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region, asks: askstats.New(s.Name),
 	}
 }
+
+// AskStats returns the figures of the asks that this node sends to the entities.
+func (t *Table) AskStats() *askstats.Stats { return t.asks }
 
 // ShardOf returns the shard of an entity. For a given number of shards, it never changes.
 func (t *Table) ShardOf(id string) (uint32, error) {

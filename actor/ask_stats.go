@@ -1,0 +1,29 @@
+package actor
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/askstats"
+)
+
+// measuredHandler is the [Handler] of a virtual ref whose asks are measured.
+type measuredHandler interface{ AskStats() *askstats.Stats }
+
+// askStatsOf returns the figures for the asks to a ref, or nil if it has none.
+func askStatsOf(to *process) *askstats.Stats {
+	if to == nil {
+		return nil
+	}
+	if t, virtual := to.t.(*virtualTarget); virtual {
+		if h, ok := t.handler.(measuredHandler); ok {
+			return h.AskStats()
+		}
+	}
+	return nil
+}
+
+// measure records the latency of the ask when it ends.
+func (r *reply) measure(stats *askstats.Stats, began time.Time) {
+	clock := r.sys.clock
+	r.gate.Notify(func() { stats.Observe(clock.Now().Sub(began)) })
+}
