@@ -6,6 +6,13 @@ import (
 	"sync"
 )
 
+// delayReporter is a [Handler] that may keep messages for a while.
+type delayReporter interface {
+	// DelayCause returns why messages wait now, or nil. It must not block and must be safe for
+	// concurrent use.
+	DelayCause() error
+}
+
 // explained adds to the error of a wait for p what this node knows about the cause of the delay.
 func explained(p *process, err error) error {
 	if errors.Is(err, ErrDeadLetter) {
@@ -20,6 +27,12 @@ func explained(p *process, err error) error {
 		if cause := p.sys.suspended.cause(t); cause != nil {
 			// As text: the asker must not mistake the actor's failure for the outcome of its request.
 			return fmt.Errorf("%w: the actor has failed and hasn't been restarted yet: %v", err, cause)
+		}
+	case *virtualTarget:
+		if h, ok := t.handler.(delayReporter); ok {
+			if cause := h.DelayCause(); cause != nil {
+				return fmt.Errorf("%w: %w", err, cause)
+			}
 		}
 	case *remoteTarget:
 		if l, ok := t.link.(connectionReporter); ok {
