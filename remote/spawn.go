@@ -22,9 +22,13 @@ func (r *Remote) Offer(kind string, construct Constructor, opts ...actor.SpawnOp
 		return fmt.Errorf("offer %q: it is offered already", kind)
 	}
 	if r.offers.kinds == nil {
-		if _, err := r.sys.Spawn(spawnedName, func() actor.Actor { return &spawner{offers: &r.offers} }); err != nil {
+		parent, err := r.sys.Spawn(spawnedName, func() actor.Actor { return &spawner{offers: &r.offers} })
+		if err != nil {
 			return fmt.Errorf("offer %q: %w", kind, err)
 		}
+		_ = r.sys.OnStop(actor.PhaseClusterExiting, "finish the work of spawned actors", func(ctx context.Context) error {
+			return awaitOwned(ctx, r.sys, parent)
+		}) // fails only if the phase has begun
 		r.offers.kinds = map[string]offer{}
 	}
 	r.offers.kinds[kind] = offer{construct, opts}

@@ -1,9 +1,13 @@
 package remote
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -24,8 +28,8 @@ type SpawnRequest struct {
 	// nil.
 	Args any
 	// Owner, if set, is the actor that the new one works for. When the owner ends, or its
-	// node is gone, the new actor is stopped. Default: it lives until it stops itself, or
-	// its node stops.
+	// node is gone, the new actor handles its mailbox and stops; a node that stops waits up to
+	// 10 s for that mailbox. Default: it lives until it stops itself, or its node stops.
 	Owner actor.PID
 }
 
@@ -83,6 +87,8 @@ func (s *spawner) Receive(ctx *actor.Context) {
 			return
 		}
 		ctx.Tell(ctx.Sender(), pid)
+	case listOwned:
+		actor.Reply(ctx, m, s.listOwned())
 	case actor.Terminated:
 		s.ended(ctx, m.Ref)
 	}
@@ -132,10 +138,11 @@ func constructed(c Constructor, args any) (factory func() actor.Actor, err error
 	return factory, err
 }
 
-// ended forgets a child that has ended, or stops the children of an owner that has.
+// ended forgets a child that has ended, or stops the children of an owner that has, behind
+// their mailboxes.
 func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 	for _, child := range s.owned[who] {
-		ctx.Stop(child)
+		ctx.Tell(child, actor.PoisonPill{})
 	}
 	delete(s.owned, who)
 	owner, ok := s.alive[who]
@@ -161,4 +168,40 @@ func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 		delete(s.owned, owner)
 		ctx.Unwatch(owner)
 	}
+}
+
+// idleCheckEvery is how often a stopping node checks the mailboxes of the actors that have an owner.
+const idleCheckEvery = 10 * time.Millisecond
+
+// listOwned asks the spawner for the actors that have an owner, or have had one.
+type listOwned struct{ actor.Returns[[]actor.PID] }
+
+func (s *spawner) listOwned() (owned []actor.PID) {
+	for child, owner := range s.alive { //det:ok they are sorted
+		if !owner.IsZero() {
+			owned = append(owned, child)
+		}
+	}
+	slices.SortFunc(owned, func(a, b actor.PID) int { return cmp.Compare(a.Location().ID, b.Location().ID) })
+	return owned
+}
+
+// awaitOwned waits until each actor that has an owner has been idle once. Owners such as the pools
+// of a cluster stop sending when the node begins to leave, so no accepted message is lost.
+func awaitOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
+	busy, err := actor.Ask(ctx, spawner, listOwned{})
+	for err == nil {
+		busy = slices.DeleteFunc(busy, func(child actor.PID) bool {
+			waiting, working, _ := child.Pending()
+			return waiting == 0 && !working
+		})
+		if len(busy) == 0 {
+			return nil
+		}
+		var due actor.Latch
+		timer := sys.Clock().AfterFunc(idleCheckEvery, func() { due.Open() })
+		err = sys.Wait(ctx, &due)
+		timer.Stop()
+	}
+	return fmt.Errorf("%d actors that other nodes have started still have messages: %w", len(busy), err)
 }
