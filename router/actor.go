@@ -48,14 +48,16 @@ type routerActor struct {
 	ref *routingRef
 	cfg config
 
-	members []routee
-	names   int // how many names were given out
-	table   *table
-	known   bool // the routees are known; in a group, after its source has published
-	open    bool // senders use the table
-	decider decider
-	weight  func(actor.PID) float64 // of a Weighted router; nil until its source has published
-	cancels []func()                // unsubscribe from the sources
+	members  []routee
+	names    int // how many names were given out
+	table    *table
+	known    bool               // the routees are known; in a group, after its source has published
+	open     bool               // senders use the table
+	round    int                // counts the times that the routees became known
+	stopping map[actor.PID]bool // the children that a draining router waits for
+	decider  decider
+	weight   func(actor.PID) float64 // of a Weighted router; nil until its source has published
+	cancels  []func()                // unsubscribe from the sources
 }
 
 // routee is the router actor's record of a routee.
@@ -69,6 +71,13 @@ type routee struct {
 // PreStart subscribes to the routees of a group, or spawns those of a pool.
 func (a *routerActor) PreStart(ctx *actor.Context) error {
 	a.ref.awaitSpawn()
+	if a.ref.draining { // a failure has interrupted the drain, and the routees are gone
+		stopSelf(ctx)
+		return nil
+	}
+	if a.ref.drainWaits {
+		ctx.AfterKey(drainTimeout{}, routeesWaitMax, drainTimeout{})
+	}
 	if w, ok := a.cfg.logic.(Weighted); ok {
 		if err := a.followWeights(ctx, w.Weights); err != nil {
 			return err
@@ -151,9 +160,40 @@ func (a *routerActor) cancelOnEnd(cancelled *atomic.Bool, cancel func()) {
 // begin publishes the first table once the router actor has routed all messages in its mailbox.
 func (a *routerActor) begin(ctx *actor.Context) {
 	a.known = true
-	a.publish()
+	a.publish(ctx)
 	a.ref.startBuffering()
-	ctx.Tell(ctx.Self(), opened{a})
+	a.round++
+	enqueue(ctx, opened{a, a.round})
+}
+
+// enqueue puts a message behind those in the router actor's mailbox, even if that is full.
+func enqueue(ctx *actor.Context, msg any) {
+	if ctx.Self().Offer(msg, nil) != nil {
+		ctx.After(0, msg)
+	}
+}
+
+// openRef lets senders route by the table.
+func (a *routerActor) openRef(ctx *actor.Context, m opened) {
+	if m.by != a || m.round != a.round || !a.known {
+		return
+	}
+	defer func() {
+		if !a.open { // a buffered message has ended the turn
+			enqueue(ctx, m)
+		}
+	}()
+	a.ref.open(a.table)
+	a.open = true
+	if a.ref.drainWaits {
+		enqueue(ctx, drainRequest{}) // behind the buffered messages that need a session
+	}
+}
+
+// awaitRoutees makes messages wait until the source publishes routees again.
+func (a *routerActor) awaitRoutees() {
+	a.known, a.open = false, false
+	a.ref.close()
 }
 
 // PreRestart lets messages wait in the mailbox for the next incarnation.
@@ -163,28 +203,36 @@ func (a *routerActor) PreRestart(*actor.Context, error) {
 }
 
 // PostStop lets later messages become dead letters.
-func (a *routerActor) PostStop(*actor.Context) { a.end() }
+func (a *routerActor) PostStop(*actor.Context) {
+	a.ref.stopped.Store(true)
+	a.end()
+}
 
 func (a *routerActor) end() {
+	a.ref.close()
 	for _, cancel := range a.cancels {
-		cancel()
+		defer cancel() // even if another one panics
 	}
 	a.cancels = nil
-	a.ref.close()
 }
 
 // Receive manages routees, and routes the messages that arrive in the mailbox.
 func (a *routerActor) Receive(ctx *actor.Context) {
+	if a.ref.draining {
+		a.receiveDraining(ctx)
+		return
+	}
 	if !a.known && !handledBeforeStart(ctx.Message()) {
 		_ = ctx.Stash() // until there are routees; if the stash is full, the message becomes a dead letter
 		return
 	}
 	switch m := ctx.Message().(type) {
 	case opened:
-		if m.by == a {
-			a.open = true
-			a.ref.open(a.table)
-		}
+		a.openRef(ctx, m)
+	case drainRequest:
+		a.drain(ctx)
+	case drainTimeout:
+		stopSelf(ctx)
 	case routeesPublished:
 		if m.by == a {
 			a.list(ctx, m.refs)
@@ -194,7 +242,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 			return
 		}
 		if a.weight = m.weight; a.known {
-			a.publish()
+			a.publish(ctx)
 		}
 	case GetRoutees:
 		actor.Reply(ctx, m, Routees{Refs: a.refs()})
@@ -224,7 +272,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 // handledBeforeStart reports whether a message is handled before the routees are known.
 func handledBeforeStart(msg any) bool {
 	switch msg.(type) {
-	case routeesPublished, weightsPublished, refillDue:
+	case routeesPublished, weightsPublished, refillDue, opened, drainRequest, drainTimeout:
 		return true
 	}
 	return false
@@ -237,7 +285,7 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 		a.openSession(ctx, msg, ctx.Sender())
 		return
 	}
-	_ = a.ref.route(a.table, msg, ctx.Sender(), ctx.Trace()) // if this fails, the message becomes a dead letter
+	a.ref.routeOnTurn(a.table, envelope{msg, ctx.Sender(), ctx.Trace()})
 }
 
 // spawn starts a routee of a pool.
@@ -270,7 +318,7 @@ func (a *routerActor) add(ctx *actor.Context, ref actor.PID) {
 	}
 	if a.index(ref) < 0 {
 		a.members = append(a.members, a.externalRoutee(ctx, ref))
-		a.publish()
+		a.publish(ctx)
 	}
 }
 
@@ -286,8 +334,11 @@ func (a *routerActor) externalRoutee(ctx *actor.Context, ref actor.PID) routee {
 
 func (a *routerActor) remove(ctx *actor.Context, ref actor.PID) {
 	if i := a.index(ref); i >= 0 {
+		if pool, ok := a.cfg.source.(poolSource); ok && a.members[i].listed {
+			pool.RemoveRoutee(ref)
+		}
 		a.retire(ctx, i, i+1)
-		a.publish()
+		a.publish(ctx)
 		a.checkEmpty(ctx)
 	}
 }
@@ -340,7 +391,7 @@ func (a *routerActor) grow(ctx *actor.Context, change int) {
 		a.retire(ctx, max(0, size+change), size)
 	}
 	if change != 0 {
-		a.publish()
+		a.publish(ctx)
 	}
 }
 
@@ -351,8 +402,13 @@ func (a *routerActor) routeeStopped(ctx *actor.Context, ref actor.PID) {
 		return
 	}
 	a.ref.respawn.lost = a.ref.respawn.lost || a.members[i].child
+	replaced := a.ref.poolSource && a.members[i].listed
 	a.members = slices.Delete(a.members, i, i+1)
-	a.publish()
+	if replaced && len(a.members) == 0 {
+		a.awaitRoutees()
+		return
+	}
+	a.publish(ctx)
 	a.checkEmpty(ctx)
 }
 
@@ -412,26 +468,29 @@ func (a *routerActor) list(ctx *actor.Context, refs []actor.PID) {
 		x, y := a.ref.Location(), b.ref.Location()
 		return cmp.Or(cmp.Compare(x.Addr, y.Addr), cmp.Compare(x.Path, y.Path), cmp.Compare(x.ID, y.ID))
 	})
-	if a.known {
-		a.publish()
-		return
+	switch {
+	case a.ref.poolSource && refs == nil && len(a.members) == 0:
+		a.awaitRoutees()
+	case a.known:
+		a.publish(ctx)
+	default:
+		ctx.UnstashAll()
+		a.begin(ctx)
 	}
-	ctx.UnstashAll()
-	a.begin(ctx)
 }
 
 // publish creates a new table and gives it to the senders.
-func (a *routerActor) publish() {
+func (a *routerActor) publish(ctx *actor.Context) {
 	t := &table{routees: a.refs(), dispatch: dispatchOf(a.cfg.logic), toAll: a.cfg.broadcastIf}
 	t.candidates = t.routees
-	if candidates := slices.DeleteFunc(a.refs(), elsewhere); a.cfg.preferLocal && len(candidates) > 0 {
+	if candidates := slices.DeleteFunc(a.refs(), isRemote); a.cfg.preferLocal && len(candidates) > 0 {
 		t.candidates = candidates
 	}
 	if a.cfg.resizer != nil {
 		t.resizeEvery, _ = a.cfg.resizer.due()
 	}
 	if len(t.routees) > 0 {
-		t.picker = a.logic().newPicker(t.candidates, a.picker(), a.ref.random)
+		t.picker = a.newPicker(ctx, t.candidates)
 	}
 	a.table = t
 	if a.open {
@@ -439,23 +498,7 @@ func (a *routerActor) publish() {
 	}
 }
 
-// logic returns the router's logic, with the current weights if it needs them.
-func (a *routerActor) logic() Logic {
-	if w, ok := a.cfg.logic.(Weighted); ok {
-		w.weight = a.weight
-		return w
-	}
-	return a.cfg.logic
-}
-
-func elsewhere(r actor.PID) bool { return !r.IsLocal() }
-
-func (a *routerActor) picker() Picker {
-	if a.table == nil {
-		return nil
-	}
-	return a.table.picker
-}
+func isRemote(r actor.PID) bool { return !r.IsLocal() }
 
 func (a *routerActor) refs() []actor.PID {
 	refs := make([]actor.PID, len(a.members))

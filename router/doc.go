@@ -12,6 +12,9 @@
 //     NoRoutee, and [actor.Ref.TryTell] returns [ErrNoRoutee] or [ErrNoKey].
 //   - A routee that has stopped is removed. A pool without routees stops, unless it has
 //     [KeepEmpty] or a [Resizer]; a group carries on.
+//   - A pool that shrinks, or gets a PoisonPill on its own node, first handles the messages that it
+//     has accepted.
+//   - A panic or runtime.Goexit in a key function, a [Picker] or a weight doesn't restart the router.
 //   - A pool with a [Resizer] stays within its bounds. It replaces dead routees at most
 //     once a second, and every 30 s if they keep dying.
 //   - Routers on different nodes with the same routees agree on keys. Random choices depend
@@ -36,9 +39,10 @@
 //
 // Some messages are for the router itself: [GetRoutees], [AddRoutee],
 // [RemoveRoutee], [AdjustPoolSize]; so are [actor.PoisonPill] and [actor.Kill],
-// which end it with the routees it has spawned. [Broadcast] goes to all routees,
+// which end it with the routees it has spawned: Kill at once, PoisonPill after the earlier messages.
+// [Broadcast] goes to all routees,
 // and [Keyed] carries a key to route by.
 //
 // Reading order: logic, weighted, hash, router, pool, group, ref, actor,
-// message, session, balancing, resizer, adaptiveresizer, random, service.
+// drain, callback, message, session, balancing, resizer, adaptiveresizer, random, service.
 package router

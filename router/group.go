@@ -17,6 +17,17 @@ type Source interface {
 	Follow(publish func(routees []actor.PID)) (cancel func(), err error)
 }
 
+// poolSource is a Source that starts and stops its routees, as in the pools of package
+// cluster/clusterrouter. It publishes nil while it has no routee but is starting one; messages then
+// wait. Its methods run on turns of the router.
+type poolSource interface {
+	Source
+	// RemoveRoutee stops a routee behind its mailbox, without replacing it.
+	RemoveRoutee(routee actor.PID)
+	// Drain stops all routees behind their mailboxes, and calls done when they have ended.
+	Drain(done func())
+}
+
 // Refs is a [Source] that never changes. A routee that stops is removed.
 type Refs []actor.PID
 

@@ -37,7 +37,10 @@ type AdjustPoolSize struct{ Change int }
 
 // Messages of a router actor to itself.
 type (
-	opened struct{ by *routerActor }
+	opened struct {
+		by    *routerActor
+		round int
+	}
 
 	weightsPublished struct {
 		by     *routerActor

@@ -65,8 +65,7 @@ func pool(parent actor.Spawner, name string, n int, noFactory bool, routee func(
 // pact they stop, like any actor.
 func escalate() actor.Supervise {
 	return actor.Supervise{Decide: func(err error) actor.Directive {
-		_, start := errors.AsType[*actor.StartError](err)
-		if start || errors.Is(err, actor.ErrDeathPact) || errors.Is(err, actor.ErrKilled) {
+		if stopsByDefault(err) {
 			return actor.Stop
 		}
 		return actor.Escalate

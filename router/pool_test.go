@@ -353,7 +353,7 @@ func TestBroadcastPoisonDrains(t *testing.T) {
 	require.True(t, got[actor.Terminated{Ref: pool}])
 }
 
-// A PoisonPill to the router ends it and its routees at once.
+// A PoisonPill ends the router after the earlier messages.
 func TestPoisonEndsTheRouter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys := testkit.New(t)
@@ -363,7 +363,7 @@ func TestPoisonEndsTheRouter(t *testing.T) {
 		pool.Tell(b)
 		<-b.begun
 		for range 5 {
-			pool.Tell("never seen")
+			pool.Tell("before the pill")
 		}
 		pool.Tell(actor.PoisonPill{})
 		time.Sleep(time.Second)
@@ -371,7 +371,7 @@ func TestPoisonEndsTheRouter(t *testing.T) {
 		_ = pool.TellFrom(GetRoutees{}, p.PID()) // behind the pill
 		close(b.release)
 		p.ExpectTerminated(watched)
-		require.Equal(t, uint64(6), sys.Dropped(actor.DropStopped))
+		require.Equal(t, uint64(1), sys.Dropped(actor.DropStopped))
 		require.ErrorIs(t, pool.TryTell("late"), actor.ErrStopped)
 	})
 }

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"errors"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
@@ -19,17 +20,27 @@ import (
 // the router stops, the messages in its mailbox become dead letters like those of any actor.
 // Buffering ends when the router actor opens the ref, or ends.
 type routingRef struct {
-	sys    *actor.System
-	self   actor.PID // the ref that users hold
-	actor  actor.PID
-	random *rand.Rand
-	queue  *queue // of a balancing pool
+	sys        *actor.System
+	self       actor.PID // the ref that users hold
+	actor      actor.PID
+	random     *rand.Rand
+	queue      *queue // of a balancing pool
+	source     Source // of a group
+	poolSource bool   // the source implements poolSource
 
-	table    atomic.Pointer[table]
-	received atomic.Uint64 // only counted for a pool with a Resizer
-	resizing atomic.Bool   // the router actor has been told to check the size
-	sessions atomic.Int64
-	respawn  respawnBackoff // used only by the router actor
+	table          atomic.Pointer[table]
+	received       atomic.Uint64 // only counted for a pool with a Resizer
+	resizing       atomic.Bool   // the router actor has been told to check the size
+	sessions       atomic.Int64
+	unanswered     atomic.Int64 // sessions whose askers still wait
+	drainRequested atomic.Bool
+	stopped        atomic.Bool
+	routeFailed    atomic.Bool // the current failure of the router actor concerns one message only
+
+	// The state of the router actor that survives its restarts.
+	respawn    respawnBackoff
+	drainWaits bool // a PoisonPill waits until the ref is open
+	draining   bool
 
 	mu        sync.Mutex // guards the fields below, and the order of messages to the router actor
 	buffering bool
@@ -79,14 +90,30 @@ func (r *routingRef) awaitSpawn() {
 // other nodes.
 func (r *routingRef) Actor() actor.PID { return r.actor }
 
+// DelayCause returns why messages wait for the routees, for the error of an ask that times out.
+func (r *routingRef) DelayCause() error {
+	if r.table.Load() != nil || r.drainRequested.Load() {
+		return nil
+	}
+	if s, ok := r.source.(interface{ DelayCause() error }); ok {
+		return s.DelayCause()
+	}
+	if r.source != nil {
+		return errors.New("the router's source hasn't published routees yet")
+	}
+	return errors.New("the router is restarting")
+}
+
 // Deliver routes one message. Messages for the router itself go to the router actor.
 func (r *routingRef) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
 
 // DeliverTraced is Deliver for a message with a trace.
 func (r *routingRef) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
 	switch msg.(type) {
-	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.PoisonPill, actor.Kill, actor.Identify:
+	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.Kill, actor.Identify:
 		return send(r.actor, msg, from, trace)
+	case actor.PoisonPill:
+		return r.requestDrain(from)
 	}
 	if t := r.table.Load(); t != nil {
 		return r.route(t, msg, from, trace)
@@ -154,10 +181,14 @@ func withoutKey(msg any) any {
 }
 
 func (r *routingRef) toAll(t *table, msg any, from actor.PID, trace actor.Trace) error {
+	_, last := msg.(actor.PoisonPill)
+	if last && r.poolSource { // other nodes may refuse the pill, and the source would replace the routees
+		return r.requestDrain(from)
+	}
 	if len(t.routees) == 0 {
 		return r.noRoutee(t, msg, from)
 	}
-	if _, last := msg.(actor.PoisonPill); last && r.queue != nil {
+	if last && r.queue != nil {
 		r.queue.poison()
 		return nil
 	}
@@ -222,29 +253,46 @@ func (r *routingRef) startBuffering() {
 	r.buffering = true
 }
 
-// open routes the buffered messages by t, and publishes t for all later ones.
+// open routes the buffered messages by t, and publishes t for all later ones. If it doesn't return,
+// the remaining messages stay buffered.
 func (r *routingRef) open(t *table) {
 	const passes = 8 // after that, senders must wait for the rest
 	for range passes {
-		r.mu.Lock()
-		buffered := r.buffered
-		r.buffered = nil
-		r.mu.Unlock()
-		if len(buffered) == 0 {
+		if !r.routeBuffered(t) {
 			break
 		}
-		r.routeBuffered(t, buffered)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.routeBuffered(t, r.buffered)
+	r.routeEach(t, &r.buffered)
 	r.buffered, r.buffering = nil, false
 	r.table.Store(t)
 }
 
-func (r *routingRef) routeBuffered(t *table, buffered []envelope) {
-	for _, e := range buffered {
-		_ = r.route(t, e.msg, e.from, e.trace) // if this fails, the message becomes a dead letter
+// routeBuffered routes the messages that are buffered now, and reports whether there were any.
+func (r *routingRef) routeBuffered(t *table) bool {
+	r.mu.Lock()
+	rest := r.buffered
+	r.buffered = nil
+	r.mu.Unlock()
+	if len(rest) == 0 {
+		return false
+	}
+	defer func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.buffered = append(rest, r.buffered...)
+	}()
+	r.routeEach(t, &rest)
+	return true
+}
+
+// routeEach removes each message from the list before it routes the message.
+func (r *routingRef) routeEach(t *table, list *[]envelope) {
+	for len(*list) > 0 {
+		e := (*list)[0]
+		*list = (*list)[1:]
+		r.routeOnTurn(t, e)
 	}
 }
 

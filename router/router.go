@@ -133,13 +133,18 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 	if err := Register(sys.Registry()); err != nil {
 		return fail(err)
 	}
-	routing := &routingRef{sys: sys}
+	routing := &routingRef{sys: sys, source: cfg.source}
+	_, routing.poolSource = cfg.source.(poolSource)
+	routerOptions := cfg.routerOptions
+	if _, isContext := parent.(*actor.Context); isContext || parent == sys || parent == sys.Internal() { // a group supervises its members itself
+		routerOptions = append([]actor.SpawnOption{actor.Supervise{Decide: routing.decide}}, routerOptions...)
+	}
 	if b, ok := cfg.logic.(Balancing); ok {
 		routing.queue = &queue{max: b.QueueMax, clock: sys.Clock()}
 	}
 	routing.mu.Lock() // makes the router actor's first turn wait until the fields are set
 	defer routing.mu.Unlock()
-	routing.actor, err = parent.Spawn(name, func() actor.Actor { return &routerActor{ref: routing, cfg: cfg} }, cfg.routerOptions...)
+	routing.actor, err = parent.Spawn(name, func() actor.Actor { return &routerActor{ref: routing, cfg: cfg} }, routerOptions...)
 	if err != nil {
 		return fail(err)
 	}

@@ -1,6 +1,8 @@
 package router
 
 import (
+	"errors"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 )
@@ -20,6 +22,9 @@ type Service[M any] struct {
 
 // Follow publishes the current actors, and again after each change.
 func (s Service[M]) Follow(publish func([]actor.PID)) (func(), error) {
+	if s.System == nil {
+		return nil, errors.New("Service.System is nil: give the system whose receptionist knows the key")
+	}
 	pid, err := s.System.Internal().Spawn("", func() actor.Actor { return &follower[M]{s, publish} })
 	if err != nil {
 		return nil, err

@@ -47,10 +47,11 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 		}
 	}
 	a.ref.sessions.Add(1)
+	a.ref.unanswered.Add(1)
 	_, err := ctx.Spawn("", func() actor.Actor { return s },
 		actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }})
 	if err != nil {
-		a.ref.sessions.Add(-1)
+		s.PostStop(ctx)
 		refuse(err)
 	}
 }
@@ -87,7 +88,12 @@ func (s *session) PreStart(ctx *actor.Context) error {
 }
 
 // PostStop updates the number of open sessions.
-func (s *session) PostStop(*actor.Context) { s.ref.sessions.Add(-1) }
+func (s *session) PostStop(*actor.Context) {
+	s.ref.sessions.Add(-1)
+	if !s.answered {
+		s.ref.unanswered.Add(-1)
+	}
+}
 
 // Receive handles answers and timers.
 func (s *session) Receive(ctx *actor.Context) {
@@ -131,6 +137,7 @@ func (s *session) answer(ctx *actor.Context, msg any) {
 		return
 	}
 	s.answered = true
+	defer s.ref.unanswered.Add(-1)
 	from := ctx.Sender()
 	if s.asker.IsZero() {
 		ctx.System().Drop(s.asker, msg, from, actor.DropNoRecipient)
