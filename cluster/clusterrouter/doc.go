@@ -12,14 +12,17 @@
 //   - A pool keeps as many routees as its limits allow. It replaces a routee that stops
 //     or whose node is gone, after a pause that grows to 30 s if routees keep failing.
 //     Each new routee goes to the node that has the fewest.
-//   - When a pool or its node ends, its routees stop, wherever they run.
+//   - Members that don't have the actors of a group, or don't offer those of a pool, don't count.
+//   - Messages wait until this node has joined, and while the only routees of a pool are starting.
+//   - A routee handles its mailbox before it stops: when its pool shrinks or ends, wherever the
+//     routee runs, and for up to 10 s when its own node leaves.
 //
 // # Duties
 //
-//   - For a pool, every node must offer the routees by name (remote.Remote.Offer) and let
+//   - For a pool, the nodes offer the routees by name (remote.Remote.Offer) and let
 //     members start them (remote.Access.Spawn, which is empty by default).
-//   - For a group, every node must start the actors itself. A message to a path without
-//     an actor is a dead letter on that node.
+//   - For a group, the nodes start the actors themselves. Once a node has had one, a message to a
+//     path without an actor is a dead letter on that node.
 //
 // # Tour
 //
@@ -28,6 +31,6 @@
 // of one on each node, spawn it in a singleton. To send more work to nodes that have room,
 // route with router.Weighted and the weights of package clustermetrics.
 //
-// Reading order: group.go, pool.go, deployment.go (decides where routees are), slot.go
-// (starts one and owns it), nodes.go (which members count).
+// Reading order: group.go, lookup.go (finds the routees of a group), pool.go, deployment.go (decides
+// where those of a pool run), slot.go (starts one and owns it), nodes.go (which members count).
 package clusterrouter

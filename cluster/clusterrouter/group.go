@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -50,7 +49,8 @@ func (c GroupConfig) Validate() error {
 
 // Group spawns a router on this node whose routees are actors that the members of the
 // cluster have started themselves. For parent, name, logic and options see
-// [router.Group]. Messages wait until the members of the cluster are known.
+// [router.Group]. Messages wait until this node has joined the cluster. A member that has an
+// actor at none of the paths gets no messages, as long as another member has one.
 func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logic, opts ...router.Option) (actor.PID, error) {
 	if err := cfg.Validate(); err != nil {
 		return actor.PID{}, fmt.Errorf("spawn router %q: GroupConfig: %w", name, err)
@@ -58,7 +58,7 @@ func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logi
 	if cfg.Total == 0 {
 		cfg.Total = totalDefault
 	}
-	return router.Group(parent, name, source{cfg.Cluster, func(publish func([]actor.PID)) actor.Actor {
+	return router.Group(parent, name, source{cluster: cfg.Cluster, actor: func(publish func([]actor.PID)) actor.Actor {
 		return &lookup{cfg: cfg, nodeSelector: nodeSelector{name: name, filter: filter{cfg.Roles, cfg.RemoteOnly, cfg.OtherZones}}, publish: publish}
 	}}, logic, opts...)
 }
@@ -68,49 +68,4 @@ func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logi
 func GroupTyped[M any](parent actor.Spawner, name string, cfg GroupConfig, logic router.Logic, opts ...router.Option) (actor.Ref[M], error) {
 	pid, err := Group(parent, name, cfg, logic, opts...)
 	return actor.Narrow[M](pid), err
-}
-
-// lookup is the actor that publishes the routees of a group whenever they change.
-type lookup struct {
-	nodeSelector
-	cfg       GroupConfig
-	publish   func([]actor.PID)
-	published bool
-	nodes     []membership.Node // that have routees
-}
-
-// PreStart subscribes to the cluster.
-func (l *lookup) PreStart(ctx *actor.Context) error {
-	l.cfg.Cluster.Subscribe(ctx.Self())
-	return nil
-}
-
-// Receive implements actor.Actor.
-func (l *lookup) Receive(ctx *actor.Context) {
-	change, ok := ctx.Message().(cluster.Change)
-	if !ok {
-		l.report(ctx, l.cfg.Cluster)
-		return
-	}
-	nodes := l.nodesIn(ctx, change.View)
-	if l.published && slices.Equal(nodes, l.nodes) {
-		return
-	}
-	l.published, l.nodes = true, nodes
-	l.publish(l.routees(ctx.System()))
-}
-
-// routees returns the actors at the first path on every node, then those at the second,
-// and so on.
-func (l *lookup) routees(sys *actor.System) []actor.PID {
-	var refs []actor.PID
-	for _, path := range l.cfg.Paths {
-		for _, n := range l.nodes {
-			if len(refs) == l.cfg.Total {
-				return refs
-			}
-			refs = append(refs, sys.RefOf(actor.Location{System: sys.Name(), Addr: n.Addr, UID: n.UID, Path: path}))
-		}
-	}
-	return refs
 }

@@ -23,13 +23,8 @@ type filter struct {
 	otherZones bool
 }
 
-// nodes returns the members that may have routees now: those of this zone or, if there are
-// none and the filter permits it, those of all zones that can be reached.
-func (f filter) nodes(v membership.View) []membership.Node {
-	nodes := f.inZone(v)
-	if len(nodes) > 0 || !f.otherZones {
-		return nodes
-	}
+// inOtherZones returns the members of the other reachable zones that may have routees now.
+func (f filter) inOtherZones(v membership.View) (nodes []membership.Node) {
 	for _, z := range v.Zones() {
 		if !z.Unreachable {
 			nodes = append(nodes, f.inZone(z.View())...)
@@ -38,16 +33,19 @@ func (f filter) nodes(v membership.View) []membership.Node {
 	return nodes
 }
 
+func isUnreachable(unreachable []membership.Member, n membership.Node) bool {
+	return slices.ContainsFunc(unreachable, func(m membership.Member) bool { return m.Node == n })
+}
+
 // inZone returns the members of a view that may have routees now, oldest first, so that a new
 // member doesn't change where existing routees are.
 func (f filter) inZone(v membership.View) []membership.Node {
 	unreachable := v.Unreachable()
 	var members []membership.Member
 	for _, m := range v.Members() {
-		works := m.Status == membership.Up || m.Status == membership.WeaklyUp
-		isUnreachable := slices.ContainsFunc(unreachable, func(u membership.Member) bool { return u.Node == m.Node })
+		works := membership.WeaklyUp <= m.Status && m.Status <= membership.ReadyForShutdown
 		lacks := slices.ContainsFunc(f.roles, func(role string) bool { return !m.HasRole(role) })
-		if works && !isUnreachable && !lacks && (!f.remoteOnly || m.Node != v.Self) {
+		if works && !isUnreachable(unreachable, m.Node) && !lacks && (!f.remoteOnly || m.Node != v.Self) {
 			members = append(members, m)
 		}
 	}
@@ -70,39 +68,71 @@ type noNodesDue struct{}
 type nodeSelector struct {
 	name string // of the router
 	filter
-	empty bool // no node qualifies
+	view   membership.View
+	ended  bool // this node has ended
+	empty  bool // no node qualifies
+	warned bool // no node has qualified for noNodesWarnAfter
 }
 
-// nodesIn returns the nodes that may have routees. If there are none, a noNodesDue follows.
-func (v *nodeSelector) nodesIn(ctx *actor.Context, view membership.View) []membership.Node {
-	nodes := v.nodes(view)
-	switch was := v.empty; {
-	case len(nodes) > 0:
-		v.empty = false
+func (s *nodeSelector) changed(change cluster.Change) {
+	s.view = change.View
+	s.ended = s.ended || slices.ContainsFunc(change.Events, func(e membership.Event) bool {
+		_, ended := e.(membership.Ended)
+		return ended
+	})
+}
+
+func (s *nodeSelector) joining() bool {
+	return !s.ended && s.view.SelfMember().Status < membership.WeaklyUp
+}
+
+// incomplete reports whether the view may lack members that qualify: the node hasn't joined, or
+// hasn't heard of other zones yet.
+func (s *nodeSelector) incomplete() bool {
+	return s.joining() || s.otherZones && len(s.view.Zones()) == 0 && !s.warned && !s.ended
+}
+
+// shuttingDown reports whether the whole cluster is about to shut down.
+func (s *nodeSelector) shuttingDown() bool {
+	status := s.view.SelfMember().Status
+	return status == membership.PreparingForShutdown || status == membership.ReadyForShutdown
+}
+
+// setEmpty records whether no node qualifies. If that lasts, a noNodesDue follows.
+func (s *nodeSelector) setEmpty(ctx *actor.Context, empty bool) {
+	switch {
+	case !empty:
 		ctx.CancelKey(noNodesDue{})
-	case !was:
-		v.empty = true
+	case !s.empty:
 		ctx.AfterKey(noNodesDue{}, noNodesWarnAfter, noNodesDue{})
 	}
-	return nodes
+	s.empty = empty
 }
 
-// report logs why no node qualifies.
-func (v *nodeSelector) report(ctx *actor.Context, cl *cluster.Cluster) {
-	ctx.Log().Warn().Str("router", v.name).Msg("the router has no routees, and its messages become dead letters: " + v.why(cl.State()))
+// warn logs why the router has no routees. dropping says that it has stopped waiting for them.
+func (s *nodeSelector) warn(ctx *actor.Context, why string, dropping bool) {
+	s.warned = true
+	effect := "become dead letters"
+	if !dropping && s.joining() {
+		effect = "wait"
+	}
+	ctx.Log().Warn().Str("router", s.name).Msgf("the router has no routees, and its messages %s: %s", effect, why)
 }
 
-// why says why no node of the view qualifies.
-func (f filter) why(v membership.View) string {
-	for _, role := range f.roles {
-		if !slices.ContainsFunc(v.Members(), func(m membership.Member) bool { return m.HasRole(role) }) {
+// why says why no node qualifies.
+func (s *nodeSelector) why() string {
+	if s.joining() {
+		return "this node hasn't joined a cluster"
+	}
+	for _, role := range s.roles {
+		if !slices.ContainsFunc(s.view.Members(), func(m membership.Member) bool { return m.HasRole(role) }) {
 			return fmt.Sprintf("no member has the role %q; correct the role, or start nodes with it", role)
 		}
 	}
-	if everywhere := (filter{roles: f.roles}); f.remoteOnly && len(everywhere.nodes(v)) > 0 {
+	if everywhere := (filter{roles: s.roles}); s.remoteOnly && len(everywhere.inZone(s.view)) > 0 {
 		return "RemoteOnly leaves out this node, and no other one qualifies"
 	}
-	return fmt.Sprintf("no member that is Up and reachable has all of the roles %q", f.roles)
+	return fmt.Sprintf("no member that is Up and reachable has all of the roles %q", s.roles)
 }
 
 // source runs an actor that publishes the routees for as long as a router follows it.
@@ -113,12 +143,22 @@ type source struct {
 
 // Follow implements router.Source.
 func (s source) Follow(publish func([]actor.PID)) (cancel func(), err error) {
-	sys := s.cluster.System()
-	pid, err := sys.Internal().Spawn("", func() actor.Actor { return s.actor(publish) })
-	if err != nil {
-		return nil, err
+	_, cancel, err = s.spawn(publish)
+	return cancel, err
+}
+
+// DelayCause says why the router has no routees yet.
+func (s source) DelayCause() error {
+	if s.cluster.Status() < membership.WeaklyUp {
+		return errors.New("the router has no routees, because this node hasn't joined a cluster")
 	}
-	return func() { sys.StopActor(pid) }, nil
+	return errors.New("the router waits until its routees are started or found on the members")
+}
+
+func (s source) spawn(publish func([]actor.PID)) (pid actor.PID, cancel func(), err error) {
+	sys := s.cluster.System()
+	pid, err = sys.Internal().Spawn("", func() actor.Actor { return s.actor(publish) })
+	return pid, func() { sys.StopActor(pid) }, err
 }
 
 // checkCommon checks the fields that pools and groups share.

@@ -48,8 +48,9 @@ func (c PoolConfig) Validate() error {
 
 // Pool spawns a router on this node that starts its routees on the members of the cluster
 // and supervises them. For parent, name, logic and options see [router.Group]: the router
-// behaves like that one, except that it keeps running without routees. Messages wait
-// until the first routee has started, or has failed to.
+// behaves like a [router.Pool], except that it replaces routees and keeps running without
+// any. Messages wait until this node has joined the cluster, and while there is no routee but
+// one is starting. A node that can't start routees doesn't count for the Total.
 //
 // router.AdjustPoolSize sets the Total to the current number of routees plus Change. PerNode
 // still applies: if the nodes are full, the rest starts when other nodes join, and the log
@@ -66,7 +67,7 @@ func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic,
 	}
 	p := &pool{cfg: cfg}
 	p.total.Store(int64(cfg.Total))
-	p.source = source{cfg.Cluster, func(publish func([]actor.PID)) actor.Actor {
+	p.source = source{cluster: cfg.Cluster, actor: func(publish func([]actor.PID)) actor.Actor {
 		return &deployment{pool: p, nodeSelector: nodeSelector{name: name, filter: filter{roles: cfg.Roles, remoteOnly: cfg.RemoteOnly}}, publish: publish}
 	}}
 	return router.Group(parent, name, p, logic, opts...)
@@ -78,15 +79,23 @@ type pool struct {
 	source
 	cfg        PoolConfig
 	total      atomic.Int64 // how many routees there should be
-	deployment atomic.Pointer[actor.PID]
+	deployment actor.PID    // used on the turns of the router only
 }
 
-// AdjustPoolSize changes the number of routees.
-func (p *pool) AdjustPoolSize(change int) {
-	if d := p.deployment.Load(); d != nil {
-		d.Tell(adjust{change})
-	}
+// Follow implements router.Source.
+func (p *pool) Follow(publish func([]actor.PID)) (cancel func(), err error) {
+	p.deployment, cancel, err = p.spawn(publish)
+	return cancel, err
 }
+
+// RemoveRoutee stops a routee without replacing it.
+func (p *pool) RemoveRoutee(routee actor.PID) { p.deployment.Tell(remove{routee}) }
+
+// Drain stops all routees behind their mailboxes, and calls done when they have ended.
+func (p *pool) Drain(done func()) { p.deployment.Tell(drain{done}) }
+
+// AdjustPoolSize changes the number of routees.
+func (p *pool) AdjustPoolSize(change int) { p.deployment.Tell(adjust{change}) }
 
 // PoolTyped is [Pool] for routees that take messages of type M. The caller vouches for
 // the type.

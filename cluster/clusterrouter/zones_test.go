@@ -34,7 +34,8 @@ func TestNodesOfOtherZonesTakeOver(t *testing.T) {
 	} {
 		t.Run(c.title, func(t *testing.T) {
 			var got []string
-			for _, n := range (filter{otherZones: c.other}).nodes(c.view) {
+			l := &lookup{nodeSelector: nodeSelector{filter: filter{otherZones: c.other}, view: c.view}}
+			for _, n := range l.candidates() {
 				got = append(got, n.Addr)
 			}
 			require.Equal(t, c.want, got)

@@ -1,0 +1,182 @@
+package clusterrouter
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+const (
+	// probeTimeout is how long a node may take to say whether it has a routee. After that it is
+	// assumed to have one: the answer waits in the mailbox of a busy routee.
+	probeTimeout = 500 * time.Millisecond
+	// probeMin and probeMax limit the delay before a node without a routee is asked again.
+	probeMin, probeMax = 100 * time.Millisecond, 2 * time.Second
+)
+
+// lookup is the actor that publishes the routees of a group whenever they change. It leaves out
+// the nodes that have none of the paths, such as a lighthouse.
+type lookup struct {
+	nodeSelector
+	cfg     GroupConfig
+	publish func([]actor.PID)
+
+	probes    map[membership.Node]*probe
+	published bool
+	nodes     []membership.Node // that have routees
+}
+
+// presence says whether a node has an actor at one of the paths.
+type presence uint8
+
+const (
+	unknown presence = iota
+	present
+	absent
+)
+
+// probe is the search for routees on one node. It is repeated until it finds one.
+type probe struct {
+	node     membership.Node
+	presence presence
+	attempts int
+}
+
+type (
+	probeDue     struct{ *probe }
+	probeOverdue struct{ *probe }
+)
+
+// PreStart subscribes to the cluster.
+func (l *lookup) PreStart(ctx *actor.Context) error {
+	l.probes = map[membership.Node]*probe{}
+	l.cfg.Cluster.Subscribe(ctx.Self())
+	return nil
+}
+
+// Receive implements actor.Actor.
+func (l *lookup) Receive(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
+	case cluster.Change:
+		l.changed(m)
+		l.update(ctx)
+	case noNodesDue:
+		why := l.why()
+		if len(l.probes) > 0 {
+			why = fmt.Sprintf("no member has an actor at %q; start the routees, or correct the Paths", l.cfg.Paths)
+		}
+		l.warn(ctx, why, l.published)
+		l.update(ctx)
+	case probeDue:
+		if l.probes[m.node] == m.probe {
+			l.identify(ctx, m.probe, l.cfg.Paths)
+		}
+	case probeOverdue:
+		if m.presence == unknown {
+			m.presence = present
+			l.update(ctx)
+		}
+	default:
+		ctx.Unhandled()
+	}
+}
+
+// identify asks for the actors at the paths, one after another, until one is there.
+func (l *lookup) identify(ctx *actor.Context, p *probe, paths []string) {
+	actor.AskAsThen(ctx, routeeAt(ctx.System(), p.node, paths[0]), actor.Identify{}, func(_ actor.ActorIdentity, err error) {
+		letter, dropped := errors.AsType[*actor.DeadLetterError](err)
+		missing := dropped && letter.Reason == actor.DropStopped
+		if missing && len(paths) > 1 {
+			l.identify(ctx, p, paths[1:])
+			return
+		}
+		before := p.presence
+		if err == nil || dropped && letter.Reason == actor.DropMailboxFull {
+			p.presence = present
+		} else {
+			if missing {
+				p.presence = absent
+			}
+			ctx.After(actor.Backoff{Min: probeMin, Max: probeMax}.Delay(p.attempts, nil), probeDue{p})
+			p.attempts++
+		}
+		if p.presence != before {
+			l.update(ctx)
+		}
+	})
+}
+
+// candidates returns the members that may have routees: those of this zone and, if none of them has
+// a routee and OtherZones is set, those of the other zones.
+func (l *lookup) candidates() []membership.Node {
+	candidates := l.inZone(l.view)
+	if l.otherZones && !slices.ContainsFunc(candidates, func(n membership.Node) bool { return l.presenceOf(n) != absent }) {
+		candidates = append(candidates, l.inOtherZones(l.view)...)
+	}
+	return candidates
+}
+
+// update publishes the routees if they have changed.
+func (l *lookup) update(ctx *actor.Context) {
+	candidates := l.candidates()
+	l.probeAll(ctx, candidates)
+	nodes := slices.DeleteFunc(slices.Clone(candidates), func(n membership.Node) bool { return l.presenceOf(n) != present })
+	probing := slices.ContainsFunc(candidates, func(n membership.Node) bool { return l.presenceOf(n) == unknown })
+	l.setEmpty(ctx, len(nodes) == 0)
+	if !l.published && (probing || len(nodes) == 0 && l.incomplete()) {
+		return
+	}
+	if len(nodes) == 0 { // a routee may start at any moment, and a node without one says so to askers
+		nodes = slices.DeleteFunc(candidates, func(n membership.Node) bool { return probing && l.presenceOf(n) == absent })
+	}
+	if l.published && slices.Equal(nodes, l.nodes) {
+		return
+	}
+	l.published, l.nodes = true, nodes
+	l.publish(l.routees(ctx.System()))
+}
+
+func (l *lookup) presenceOf(n membership.Node) presence {
+	if p := l.probes[n]; p != nil {
+		return p.presence
+	}
+	return unknown
+}
+
+// probeAll begins the probes of new nodes, and forgets those of other nodes.
+func (l *lookup) probeAll(ctx *actor.Context, nodes []membership.Node) {
+	maps.DeleteFunc(l.probes, func(n membership.Node, _ *probe) bool { return !slices.Contains(nodes, n) })
+	for _, n := range nodes {
+		if l.probes[n] == nil {
+			p := &probe{node: n}
+			l.probes[n] = p
+			ctx.After(probeTimeout, probeOverdue{p})
+			l.identify(ctx, p, l.cfg.Paths)
+		}
+	}
+}
+
+// routees returns the actors at the first path on every node, then those at the second,
+// and so on.
+func (l *lookup) routees(sys *actor.System) []actor.PID {
+	var refs []actor.PID
+	for _, path := range l.cfg.Paths {
+		for _, n := range l.nodes {
+			if len(refs) == l.cfg.Total {
+				return refs
+			}
+			refs = append(refs, routeeAt(sys, n, path))
+		}
+	}
+	return refs
+}
+
+func routeeAt(sys *actor.System, n membership.Node, path string) actor.PID {
+	return sys.RefOf(actor.Location{System: sys.Name(), Addr: n.Addr, UID: n.UID, Path: path})
+}
