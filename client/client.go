@@ -2,7 +2,9 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
@@ -13,13 +15,15 @@ import (
 // Client is the access to a cluster. Make one with [Start]. All methods are safe for
 // concurrent use.
 type Client struct {
-	sys       *actor.System
-	connector actor.PID
-	out       *outbox
+	sys            *actor.System
+	connector      actor.PID
+	cancelStopTask func() bool // nil: the system was already stopping
+	out            *outbox
 }
 
 // Start starts a client of a cluster. It returns at once: messages wait until the client
-// is connected. The client ends with the system, or by [Client.Close].
+// is connected. The client ends by [Client.Close], or with the system, whose shutdown waits up
+// to Config.Timeout for the messages that were told.
 func Start(sys *actor.System, cfg Config) (*Client, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("start client: %w", err)
@@ -30,13 +34,41 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start client: %w", err)
 	}
-	return &Client{sys: sys, connector: pid, out: out}, nil
+	cancel, _ := sys.AddStopTask(actor.PhaseBeforeSystemTerminate, "send the messages of a client", func(ctx context.Context) error {
+		out.flush(ctx, cfg.Timeout)
+		return nil // the connector reports what remains
+	})
+	return &Client{sys: sys, connector: pid, out: out, cancelStopTask: cancel}, nil
 }
 
-// Close ends the client. Requests without an answer fail with [ErrClosed], and messages that
-// wait become dead letters. Close waits until that is done, or until ctx ends. Closing again
-// does nothing.
-func (c *Client) Close(ctx context.Context) error { return actor.GracefulStop(ctx, c.connector) }
+// closeMax is how long Close waits if its context has no deadline.
+const closeMax = 5 * time.Second
+
+// Close takes no more messages, waits until a gateway has acknowledged those that were told, and
+// ends the client. If necessary it waits for a connection: until ctx ends, or for 5 s if ctx has no
+// deadline. Then the remaining messages become dead letters, and requests without an answer fail
+// with [ErrClosed].
+//
+// Close returns an error with the number and the last cause if the client has ever accepted a told
+// message that was then dropped, refused by the gateway, or not acknowledged. Closing again does
+// nothing.
+func (c *Client) Close(ctx context.Context) error {
+	limit := closeMax
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = deadline.Sub(c.sys.Clock().Now())
+	}
+	c.out.beginClose()
+	c.out.flush(ctx, limit)
+	if c.cancelStopTask != nil {
+		c.cancelStopTask()
+	}
+	// The connector never blocks, and its end completes the count of losses.
+	err := actor.GracefulStop(context.WithoutCancel(ctx), c.connector)
+	if err = errors.Join(c.out.takeLosses(), err); err != nil {
+		return fmt.Errorf("close client: %w", err)
+	}
+	return nil
+}
 
 // Actor returns the ref to the actor with a path, such as "/user/api", on whichever node
 // the client is connected to. The ref can be watched. Its actor also counts as ended when the
@@ -103,4 +135,11 @@ func (r *remoteRef) Deliver(msg any, from actor.PID) error { return r.out.send(r
 // DeliverTraced is Deliver for a message with a trace.
 func (r *remoteRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return r.out.send(r, msg, from, t)
+}
+
+// DelayCause returns why there is no connection, for the error of an ask that times out.
+func (r *remoteRef) DelayCause() error {
+	r.out.mu.Lock()
+	defer r.out.mu.Unlock()
+	return r.out.offline
 }

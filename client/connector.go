@@ -67,14 +67,15 @@ type connector struct {
 	gaveUp    error
 
 	otherVersion map[string]error // the contact points whose last answer was that they speak another version
-	refusedOn    *framing.Conn    // the last connection with such an answer
-	lastFailure  error            // of an attempt to connect
+	refusedOn    *framing.Conn    // the last connection on which a gateway has refused the client
+	failures     map[string]error // why the contact points have failed since the last connection
 }
 
 func newConnector(sys *actor.System, cfg Config, out *outbox) *connector {
 	return &connector{
 		cfg: cfg, out: out, contacts: core.NewContacts(cfg.Contacts, sys.UID()), random: sys.Rand("client"),
 		conns: map[*framing.Conn]bool{}, stopped: &atomic.Bool{}, watches: map[uint64]*watch{}, otherVersion: map[string]error{},
+		failures: map[string]error{},
 	}
 }
 
@@ -124,8 +125,8 @@ func (c *connector) Receive(ctx *actor.Context) {
 		m.conn.Close(errLeaving)
 	case giveUp:
 		c.gaveUp = fmt.Errorf("none of the contact points %s has answered for %v", strings.Join(c.contacts.All(), ", "), c.cfg.GiveUpAfter)
-		if c.lastFailure != nil {
-			c.gaveUp = fmt.Errorf("%w; the last attempt: %w", c.gaveUp, c.lastFailure)
+		if len(c.failures) > 0 {
+			c.gaveUp = fmt.Errorf("%w; %w", c.gaveUp, c.offline())
 		}
 		ctx.Log().Warn().Err(c.gaveUp).Msg("the client gives up")
 		ctx.Stop(ctx.Self())
@@ -194,12 +195,9 @@ func (c *connector) failOver(ctx *actor.Context, err error) {
 		ctx.Log().Warn().Str("gateway", c.addr).Err(err).Msg("disconnected from the cluster")
 		ctx.System().Publish(Disconnected{Addr: c.addr, Err: err})
 		c.startGiveUpTimer(ctx)
+		c.out.setOffline(fmt.Errorf("the connection to the gateway at %s has ended: %w", c.addr, err))
 	} else {
-		ctx.Log().Debug().Str("gateway", c.addr).Err(err).Msg("a contact point doesn't let the client in")
-		if c.conn != c.refusedOn {
-			delete(c.otherVersion, c.addr)
-			c.lastFailure = fmt.Errorf("%s: %w", c.addr, err)
-		}
+		c.attemptFailed(ctx, err)
 	}
 	c.conn, c.connected = nil, false
 	c.endWatches(ctx, false)
@@ -209,6 +207,44 @@ func (c *connector) failOver(ctx *actor.Context, err error) {
 		return
 	}
 	c.dial(ctx)
+}
+
+// attemptFailed records why the current contact point hasn't let the client in.
+func (c *connector) attemptFailed(ctx *actor.Context, err error) {
+	if c.conn == c.refusedOn {
+		return // the gateway has said why
+	}
+	delete(c.otherVersion, c.addr)
+	switch {
+	case c.conn.Established():
+		err = fmt.Errorf("%w; the port accepts connections, but no gateway has answered: check that it is the Listen port of a gateway, and that both ends use the same TLS settings", err)
+	case errors.Is(err, errSilent):
+		err = fmt.Errorf("no connection within %v", c.cfg.Timeout)
+	}
+	c.contactFailed(ctx, err)
+}
+
+// contactFailed keeps the failure of the current contact point for askers. It warns once for each
+// contact point until the client is connected again.
+func (c *connector) contactFailed(ctx *actor.Context, err error) {
+	event := ctx.Log().Debug
+	if c.failures[c.addr] == nil {
+		event = ctx.Log().Warn
+	}
+	event().Str("gateway", c.addr).Err(err).Msg("can't connect to a contact point; the client keeps trying")
+	c.failures[c.addr] = err
+	c.out.setOffline(c.offline())
+}
+
+// offline returns why the client has no connection.
+func (c *connector) offline() error {
+	err := errors.New("the client has no connection")
+	for _, addr := range c.contacts.All() {
+		if failure := c.failures[addr]; failure != nil {
+			err = fmt.Errorf("%w; %s: %w", err, addr, failure)
+		}
+	}
+	return err
 }
 
 // arrived handles a frame from a gateway.
@@ -235,6 +271,13 @@ func (c *connector) arrived(ctx *actor.Context, m incoming) {
 			c.refusedVersion(ctx, m.frame)
 			return
 		}
+		if !c.connected {
+			c.refusedOn = c.conn
+			delete(c.otherVersion, c.addr)
+			c.contactFailed(ctx, fmt.Errorf("the gateway refuses the client: %s", m.frame.Text))
+			ctx.System().Publish(Refused{Target: m.frame.Target.String(), Reason: m.frame.Text})
+			return
+		}
 		ctx.Log().Warn().Stringer("target", m.frame.Target).Str("reason", m.frame.Text).Msg("the cluster has refused something")
 		ctx.System().Publish(Refused{Target: m.frame.Target.String(), Reason: m.frame.Text})
 	}
@@ -248,7 +291,8 @@ func (c *connector) refusedVersion(ctx *actor.Context, f core.Frame) {
 		ctx.Log().Error().Err(err).Msg("can't talk to this gateway")
 	}
 	ctx.System().Publish(Refused{Target: f.Target.String(), Reason: f.Text})
-	c.otherVersion[c.addr], c.refusedOn, c.lastFailure = err, c.conn, err
+	c.otherVersion[c.addr], c.refusedOn, c.failures[c.addr] = err, c.conn, err
+	c.out.setOffline(c.offline())
 	if !slices.ContainsFunc(c.contacts.All(), func(addr string) bool { return c.otherVersion[addr] == nil }) {
 		c.out.failWaitingAsks(err)
 	}
@@ -256,7 +300,8 @@ func (c *connector) refusedVersion(ctx *actor.Context, f core.Frame) {
 
 // welcomed sends what has waited for a connection.
 func (c *connector) welcomed(ctx *actor.Context) {
-	c.connected, c.lastFailure = true, nil
+	c.connected = true
+	clear(c.failures)
 	clear(c.otherVersion)
 	c.contacts.Succeeded()
 	ctx.CancelKey(giveUp{})

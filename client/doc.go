@@ -16,7 +16,10 @@
 //     in order answers them first, so none fails.
 //   - Messages wait while there is no connection, up to Config.BufferMax. What has no room
 //     becomes a dead letter, and an asker learns the cause.
-//   - An ask keeps its deadline, and gets the same errors as inside the cluster.
+//   - A told message is acknowledged by the gateway, or becomes a dead letter. [Client.Close] waits
+//     for the acknowledgements, and returns an error if a message was lost.
+//   - An ask keeps its deadline, and gets the same errors as inside the cluster. If it times out
+//     without a connection, the error says why there is none.
 //
 // # Duties
 //
@@ -51,6 +54,7 @@
 // on the goroutines of their senders, and the inbox passes on what arrives. Clients don't use
 // package remote, whose nodes dial each other: one connection carries both directions.
 //
-// Reading order: config, events, client, refs, queue, outbox, inbox, connector, watch; then internal/core, which has
+// Reading order: config, events, client, refs, queue, outbox, acks, inbox, connector,
+// watch; then internal/core, which has
 // the protocol as values, and internal/framing, which carries its frames.
 package client

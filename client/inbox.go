@@ -35,6 +35,9 @@ func (i *inbox) Frame(b []byte) error {
 	case core.Answer:
 		i.answer(f)
 		return nil
+	case core.Ack:
+		i.out.acknowledged(i.conn, f.Number, f.Text)
+		return nil
 	case core.Deliver:
 		i.deliver(f)
 		return nil
@@ -46,6 +49,10 @@ func (i *inbox) Frame(b []byte) error {
 }
 
 func (i *inbox) answer(f core.Frame) {
+	if f.Number == 0 { // see core.AckRequest
+		i.out.acknowledged(i.conn, 0, "")
+		return
+	}
 	answer, _, err := i.scope.Registry.Read(i.scope, f.Body)
 	if err != nil {
 		answer = actor.Failure{Err: fmt.Errorf("decode the answer: %w", err)}
@@ -62,6 +69,7 @@ func (i *inbox) deliver(f core.Frame) {
 	var loc actor.Location
 	if _, unknown := loc.Decode(f.Actor); unknown != nil || err != nil {
 		i.refs.sys.Log().Warn().Err(errors.Join(err, unknown)).Msg("can't read a message from the cluster")
+		i.refs.sys.Drop(i.refs.sys.RefOf(loc), nil, actor.PID{}, actor.DropDecode)
 		return
 	}
 	_ = i.refs.sys.RefOf(loc).TellFrom(msg, i.refs.sender(f.Text)) // drops are counted

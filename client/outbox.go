@@ -1,6 +1,7 @@
 package client
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -21,7 +22,12 @@ type outbox struct {
 	mu            sync.Mutex
 	conn          *framing.Conn // nil: there is no connection
 	closed        bool          // the client has ended
+	closing       bool          // Close was called
+	offline       error         // why there is no connection; nil if there is one
 	queue         queue
+	unacked       map[*framing.Conn]*unacked
+	lost          losses
+	flushing      *actor.Latch // see flushed; nil: nobody waits
 	asks          map[uint64]pendingAsk
 	lastAsk       uint64
 	subscriptions map[subscription]bool
@@ -45,7 +51,10 @@ type pendingAsk struct {
 }
 
 func newOutbox(sys *actor.System, bufferMax int) *outbox {
-	return &outbox{sys: sys, max: bufferMax, queue: queue{max: bufferMax}, asks: map[uint64]pendingAsk{}, subscriptions: map[subscription]bool{}}
+	return &outbox{
+		sys: sys, max: bufferMax, offline: errors.New("the client hasn't connected yet"), queue: queue{max: bufferMax},
+		unacked: map[*framing.Conn]*unacked{}, asks: map[uint64]pendingAsk{}, subscriptions: map[subscription]bool{},
+	}
 }
 
 const bodyCapacity = 128 // the encoded form of most messages is shorter
@@ -73,14 +82,14 @@ func (o *outbox) submit(q queued) error {
 	o.mu.Lock()
 	l := o.conn
 	switch {
-	case o.closed:
+	case o.closed || o.closing:
 		o.mu.Unlock()
 		return o.drop(q, actor.DropStopped, &actor.DeadLetterError{Reason: actor.DropStopped, Cause: ErrClosed})
 	case l == nil:
 		dropped := o.queue.add(q)
 		o.mu.Unlock()
-		for _, old := range dropped {
-			_ = o.drop(old, actor.DropBufferFull, ErrBufferFull)
+		if len(dropped) > 0 {
+			o.dropQueued(dropped, actor.DropBufferFull, ErrBufferFull)
 		}
 		return nil
 	case l.Waiting() > o.max:
@@ -101,6 +110,33 @@ func (o *outbox) put(l *framing.Conn, q queued, now time.Time) {
 		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, conn: l}
 	}
 	l.Put(q.frame.Append(nil))
+	if q.frame.Kind == core.Tell {
+		o.track(l, q)
+	}
+}
+
+// dropQueued gives up messages that have waited for a connection.
+func (o *outbox) dropQueued(all []queued, reason actor.DropReason, cause error) {
+	o.mu.Lock()
+	if o.offline != nil {
+		cause = fmt.Errorf("%w; %w", cause, o.offline)
+	}
+	for _, q := range all {
+		if q.frame.Kind == core.Tell {
+			o.lost.add(1, cause)
+		}
+	}
+	o.mu.Unlock()
+	for _, q := range all {
+		_ = o.drop(q, reason, cause)
+	}
+}
+
+// setOffline records why there is no connection.
+func (o *outbox) setOffline(cause error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.offline = cause
 }
 
 // drop gives up a message. An asker learns the cause; other messages become dead letters.
@@ -135,7 +171,7 @@ func (o *outbox) open(l *framing.Conn) {
 			o.put(l, q, now)
 		}
 	}
-	o.conn = l
+	o.conn, o.offline = l, nil
 	o.mu.Unlock()
 	l.Flush()
 }
@@ -143,8 +179,19 @@ func (o *outbox) open(l *framing.Conn) {
 // disconnect makes messages wait. Those that were sent may still be answered.
 func (o *outbox) disconnect() {
 	o.mu.Lock()
+	if u := o.unacked[o.conn]; u != nil {
+		u.request(o.conn) // no request may follow a goodbye
+	}
 	o.conn = nil
 	o.mu.Unlock()
+}
+
+// beginClose refuses further messages, and fails the asks that wait for a connection.
+func (o *outbox) beginClose() {
+	o.mu.Lock()
+	o.closing = true
+	o.mu.Unlock()
+	o.failWaitingAsks(ErrClosed)
 }
 
 // isOpen reports whether messages go to a connection.
@@ -160,10 +207,8 @@ func (o *outbox) close() {
 	o.conn, o.closed = nil, true
 	waiting := o.queue.take()
 	o.mu.Unlock()
+	o.dropQueued(waiting, actor.DropStopped, ErrClosed)
 	o.fail(nil, ErrClosed)
-	for _, q := range waiting {
-		_ = o.drop(q, actor.DropStopped, ErrClosed)
-	}
 }
 
 // failWaitingAsks fails the asks that wait for a connection. Other messages keep waiting.
@@ -198,7 +243,8 @@ func (o *outbox) answered(number uint64, answer any) {
 	_ = ask.from.TryTell(answer) // the asker may have given up
 }
 
-// fail answers the requests that were sent on a connection; nil means all connections.
+// fail answers the requests that were sent on a connection, and reports its unacknowledged
+// messages; nil means all connections.
 func (o *outbox) fail(on *framing.Conn, err error) {
 	var askers []actor.PID
 	o.mu.Lock()
@@ -212,6 +258,7 @@ func (o *outbox) fail(on *framing.Conn, err error) {
 	for _, who := range askers {
 		_ = who.TryTell(actor.Failure{Err: err}) // the asker may have given up
 	}
+	o.abandon(on, err)
 }
 
 // subscribe begins or ends subscriptions. Like a message, it keeps its place among those of its

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -46,4 +47,9 @@ func (s *queue) take() []queued {
 	all := s.all
 	s.all, s.size = nil, 0
 	return all
+}
+
+// hasTells reports whether a message waits that isn't an ask.
+func (s *queue) hasTells() bool {
+	return slices.ContainsFunc(s.all, func(q queued) bool { return q.frame.Kind == core.Tell })
 }

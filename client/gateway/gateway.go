@@ -48,6 +48,7 @@ type Gateway struct {
 	idle        chan struct{}   // closed when there are no sessions; nil: nobody waits
 
 	nextVersionWarning time.Time
+	cancelStopTask     func() bool
 }
 
 // Start accepts clients until the system stops, or until [Gateway.Close]. Start it after
@@ -101,11 +102,12 @@ func (g *Gateway) start() (err error) {
 		return err
 	}
 	g.helpers = append(g.helpers, a)
-	if err := g.sys.OnStop(actor.PhaseServiceUnbind, "say goodbye to clients", g.Close); err != nil {
+	cancel, err := g.sys.AddStopTask(actor.PhaseServiceUnbind, "say goodbye to clients", g.Close)
+	if err != nil {
 		return err
 	}
 	g.mu.Lock()
-	g.open = true
+	g.open, g.cancelStopTask = true, cancel
 	g.mu.Unlock()
 	return nil
 }
@@ -145,6 +147,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 	}
 	g.mu.Unlock()
 
+	g.cancelStopTask()
 	g.listener.Close()
 	g.stopHelpers()
 	for _, s := range sessions {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -47,6 +48,8 @@ type session struct {
 	helloReceived bool           // used by Frame only
 	refusals      int            // used by Frame only
 	self          actor.Location // of the client; used by Frame only
+	refusedTells  uint64         // since the last acknowledgement; used by Frame only
+	lastRefusal   string         // used by Frame only
 
 	mu            sync.Mutex
 	ended         bool
@@ -136,7 +139,11 @@ func (s *session) Frame(b []byte) error {
 	case core.Tell:
 		s.tell(f)
 	case core.Ask:
-		s.ask(f)
+		if f.IsAckRequest() {
+			s.acknowledge()
+		} else {
+			s.ask(f)
+		}
 	case core.Subscribe:
 		if err := s.subscribe(f); err != nil {
 			s.refuse(f.Target, err)
@@ -233,20 +240,39 @@ func (s *session) tell(f core.Frame) {
 	if err == nil && len(f.Actor) > 0 {
 		from, err = s.tunnel(string(f.Actor), senderIdleChecks)
 	}
-	if err == nil {
-		err = to.pass(envelope{f.Target.ID, msg, from, actor.Trace(f.Text)})
-	}
 	if err != nil {
-		s.refuse(f.Target, err)
+		err = notSent{err}
+	} else if err = to.pass(envelope{f.Target.ID, msg, from, actor.Trace(f.Text)}); err == nil {
+		return
 	}
+	if _, uncounted := errors.AsType[notSent](err); uncounted {
+		s.gateway.sys.Drop(to.actor, msg, actor.PID{}, actor.DropRefused)
+	}
+	if !s.asked(f.Target.Name) { // a late answer is no loss
+		s.refusedTells++
+		s.lastRefusal = fmt.Sprintf("%v: %.1000v", f.Target, err)
+	}
+	s.refuse(f.Target, err)
 }
+
+// acknowledge tells the client that its frames up to here are handled.
+func (s *session) acknowledge() {
+	s.send(core.Frame{Kind: core.Ack, Number: s.refusedTells, Text: s.lastRefusal})
+	s.refusedTells, s.lastRefusal = 0, ""
+}
+
+// notSent is the error for a message that has reached no ref, so no dead letter counts it yet.
+type notSent struct{ error }
+
+// Unwrap returns the cause.
+func (e notSent) Unwrap() error { return e.error }
 
 // pass sends a message. The way to a target can lead through functions of the program, such
 // as one that finds the shard of an entity: if one panics, only this message fails.
 func (r route) pass(m envelope) (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = &actor.PanicError{Value: p}
+			err = notSent{&actor.PanicError{Value: p}}
 		}
 	}()
 	return r.send(m)
@@ -348,6 +374,7 @@ func (s *session) deliver(topic core.Target, to []byte, msg any, from actor.PID)
 	var err error
 	if f.Body, err = s.encode(msg); err != nil {
 		s.gateway.sys.Log().Error().Str("client", s.addr).Err(err).Msg("can't send a message to a client")
+		asker.Refuse(s.gateway.sys, actor.PID{}, msg, from, actor.DropEncode, err)
 		return
 	}
 	s.send(f)

@@ -5,11 +5,13 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -104,7 +106,7 @@ func Entities[M any](s *sharding.Sharding[M]) Target {
 // Service lets clients send to the actors that are registered under a key. They take turns.
 func Service[M any](key receptionist.ServiceKey[M]) Target {
 	return Target{core.Target{Kind: core.Service, Name: string(key)}, func(sys *actor.System) (route, error) {
-		p := &providers[M]{}
+		p := &providers[M]{sys: sys}
 		helper, err := sys.Internal().Spawn("", func() actor.Actor { return &listener[M]{key, p} })
 		return route{send: p.send, find: p.find, helper: helper}, err
 	}}
@@ -146,25 +148,66 @@ func send[M any](to actor.Ref[M], m envelope) error {
 func narrow[M any](msg any) (M, error) {
 	m, ok := msg.(M)
 	if !ok {
-		return m, fmt.Errorf("it takes %v, and not %T", reflect.TypeFor[M](), msg)
+		return m, notSent{fmt.Errorf("it takes %v, and not %T", reflect.TypeFor[M](), msg)}
 	}
 	return m, nil
 }
 
 // providers are the actors registered under a key.
 type providers[M any] struct {
-	refs atomic.Pointer[[]actor.Ref[M]]
+	sys  *actor.System
+	refs atomic.Pointer[[]actor.Ref[M]] // nil until the first listing
 	turn atomic.Uint64
+
+	mu      sync.Mutex
+	waiting []envelope // for the first listing
 }
 
-var errNoProvider = errors.New("no actor offers this service at the moment")
+// waitingMax is how many messages may wait for the first listing of a service.
+const waitingMax = 1000
+
+var (
+	errNoProvider   = errors.New("no actor offers this service at the moment")
+	errNotListedYet = errors.New("the actors that offer this service are not known yet")
+)
 
 func (p *providers[M]) send(m envelope) error {
-	refs := p.refs.Load()
-	if refs == nil || len(*refs) == 0 {
-		return errNoProvider
+	if refs := p.refs.Load(); refs != nil {
+		return p.sendTo(*refs, m)
 	}
-	return send((*refs)[p.turn.Add(1)%uint64(len(*refs))], m)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if refs := p.refs.Load(); refs != nil {
+		return p.sendTo(*refs, m)
+	}
+	if len(p.waiting) >= waitingMax {
+		return notSent{errNotListedYet}
+	}
+	if _, err := narrow[M](m.msg); err != nil {
+		return err
+	}
+	p.waiting = append(p.waiting, m)
+	return nil
+}
+
+func (p *providers[M]) sendTo(refs []actor.Ref[M], m envelope) error {
+	if len(refs) == 0 {
+		return notSent{errNoProvider}
+	}
+	return send(refs[p.turn.Add(1)%uint64(len(refs))], m)
+}
+
+// set replaces the providers, after it has passed on the messages that waited for them.
+func (p *providers[M]) set(refs []actor.Ref[M]) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, m := range p.waiting {
+		if err, uncounted := errors.AsType[notSent](p.sendTo(refs, m)); uncounted {
+			asker.Refuse(p.sys, actor.PID{}, m.msg, m.from, actor.DropNoRecipient, err)
+		}
+	}
+	p.waiting = nil
+	p.refs.Store(&refs)
 }
 
 // find returns the way to a provider.
@@ -193,8 +236,15 @@ func (l *listener[M]) PreStart(ctx *actor.Context) error {
 // Receive gets the current listing.
 func (l *listener[M]) Receive(ctx *actor.Context) {
 	if m, ok := ctx.Message().(receptionist.Listing[M]); ok {
-		l.providers.refs.Store(&m.Refs)
+		l.providers.set(m.Refs)
 		return
 	}
 	ctx.Unhandled()
+}
+
+// PostStop drops the messages that still wait for a listing.
+func (l *listener[M]) PostStop(*actor.Context) {
+	if l.providers.refs.Load() == nil {
+		l.providers.set(nil)
+	}
 }

@@ -42,7 +42,16 @@ const (
 	Watch                       // from the client: it wants to know when the actor at Target ends; it chooses the Number
 	Unwatch                     // from the client: the Number of the Watch
 	Ended                       // from the gateway: the Number of the Watch; there is no such actor any more
+	Ack                         // from the gateway: it has handled all frames before an AckRequest; Number is how many Tells it has refused since the last Ack, Text why it refused the last
 )
+
+// AckRequest returns the frame that asks a gateway to acknowledge the frames before it. It is an Ask
+// with the number 0 and no target, so a gateway that doesn't know Ack refuses it with an Answer of
+// the number 0, which proves the same.
+func AckRequest() Frame { return Frame{Kind: Ask} }
+
+// IsAckRequest reports whether f is an [AckRequest].
+func (f Frame) IsAckRequest() bool { return f.Kind == Ask && f.Number == 0 && f.Target == Target{} }
 
 // TargetKind says what a Target names.
 type TargetKind byte

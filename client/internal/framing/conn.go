@@ -136,6 +136,13 @@ func (c *Conn) Waiting() int {
 	return len(c.out) + len(c.writing)
 }
 
+// Established reports whether there is or was a stream.
+func (c *Conn) Established() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stream != nil
+}
+
 // Received returns how many bytes have arrived. If it doesn't grow, the other end is silent.
 func (c *Conn) Received() uint64 { return c.received.Load() }
 
