@@ -1,9 +1,9 @@
 package delivery
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -64,29 +64,27 @@ func Consume[M any](ctx *actor.Context, producer actor.Addressable, cfg Consumer
 	if err := errors.Join(cfg.Validate(), Register(ctx.System().Registry())); err != nil {
 		return actor.PID{}, fmt.Errorf("consume: %w", err)
 	}
-	pid, err := consume[M](ctx, "", producer, 0, cfg)
+	pid, err := consume[M](ctx, "", producer, core.Invite{}, cfg)
 	if err != nil {
 		return actor.PID{}, fmt.Errorf("consume: %w", err)
 	}
 	return pid, nil
 }
 
-// consume spawns a consumer. The flow is that of the invitation, or 0.
-func consume[M any](ctx *actor.Context, name string, producer actor.Addressable, flow uint64, cfg ConsumerConfig) (actor.PID, error) {
+// consume spawns a consumer. The invitation is zero unless the actor is an entity.
+func consume[M any](ctx *actor.Context, name string, producer actor.Addressable, invite core.Invite, cfg ConsumerConfig) (actor.PID, error) {
 	if producer == nil || producer.PID().IsZero() {
 		return actor.PID{}, actor.ErrNoRecipient
 	}
+	typ := typeOf[M](ctx.System())
 	return ctx.Spawn(name, func() actor.Actor {
-		c := core.NewConsumer(typeOf[M](), cfg.window(), flow)
+		c := core.NewConsumer(cmp.Or(invite.Type, typ.goName()), cfg.window(), invite.Flow)
 		if cfg.Window == 0 {
 			c.Growing()
 		}
-		return &consumer{core: c, producer: producer.PID(), retryEvery: cfg.retryEvery(), wrap: newDelivery[M], entity: flow != 0}
+		return &consumer{core: c, typ: typ, producer: producer.PID(), retryEvery: cfg.retryEvery(), wrap: newDelivery[M], entity: invite.Flow != 0}
 	}, stopOnFailure)
 }
-
-// typeOf returns the name by which producers and consumers compare their types.
-func typeOf[M any]() string { return reflect.TypeFor[M]().String() }
 
 func newDelivery[M any](d *core.Delivery, c *consumer) (any, error) {
 	if problem, ok := d.Msg.(core.Problem); ok {
@@ -113,6 +111,7 @@ type (
 // that is the parent's turn, and nobody has to wait for another one.
 type consumer struct {
 	producer   actor.PID
+	typ        messageType
 	retryEvery time.Duration
 	wrap       wrapFunc
 	entity     bool // the parent is an entity, which gets the messages of a producer in order
@@ -212,7 +211,7 @@ func (c *consumer) take(out core.Result) {
 	c.ending = c.ending || out.Dismissed
 	switch next := out.Next; {
 	case out.Refused != "":
-		c.failure = fmt.Errorf("%w: %s", ErrRefused, out.Refused)
+		c.refused(out.Refused)
 	case next == nil:
 	default:
 		c.delivered, c.stream, c.seq = c.delivered+1, next.Stream, next.Seq
@@ -223,6 +222,22 @@ func (c *consumer) take(out core.Result) {
 		}
 		c.deliver(d)
 	}
+}
+
+// refused joins by another name of the type if that can succeed, and otherwise ends the consumer.
+// The caller must hold mu.
+func (c *consumer) refused(problem string) {
+	typ := core.OfferedType(problem)
+	if typ == "" {
+		typ = c.typ.goName() // a producer of an earlier release may have replaced the last one
+	}
+	if c.typ.matches(typ) {
+		if out, ok := c.core.JoinAs(typ); ok {
+			c.take(out)
+			return
+		}
+	}
+	c.failure = fmt.Errorf("%w: %s", ErrRefused, problem)
 }
 
 // deliver sends the parent a delivery. If its mailbox is full, the next tick tries again. The

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -42,9 +43,12 @@ func newID(sys *actor.System) (uint64, error) {
 // controller is what all producers share, whatever their type. Users call its methods, which
 // change the state; only its actor sends messages, so that they stay in order.
 type controller struct {
-	sys      *actor.System
-	pid      actor.PID
-	entities entities // nil: the consumers join by themselves
+	sys           *actor.System
+	pid           actor.PID
+	typ           messageType
+	producers     *producers
+	encoderExited atomic.Bool // the current failure of the actor is an encoder's
+	entities      entities    // nil: the consumers join by themselves
 
 	mu           sync.Mutex // guards the fields below
 	core         *core.Producer[actor.PID]
@@ -57,6 +61,9 @@ type controller struct {
 	demandWanted bool  // the subscriber must be told of the next demand
 	closed       error // why it takes no more messages, or nil
 	closing      bool  // Close was called
+	closeDone    bool  // a call of Close has returned
+	skipped      int   // messages that couldn't be encoded
+	skipCause    error // of the last one
 	ended        bool  // its actor has stopped
 }
 
@@ -64,7 +71,7 @@ type controller struct {
 type entities func(id string) (actor.PID, error)
 
 // newController starts a producer. It completes the settings.
-func newController(parent actor.Spawner, name string, settings core.Settings, d Durable, entities entities) (*controller, error) {
+func newController[M any](parent actor.Spawner, name string, settings core.Settings, d Durable, entities entities) (*controller, error) {
 	sys, err := systemOf(parent)
 	if err != nil {
 		return nil, err
@@ -75,16 +82,33 @@ func newController(parent actor.Spawner, name string, settings core.Settings, d 
 	if settings.ID, err = newID(sys); err != nil {
 		return nil, err
 	}
-	settings.Source = d.ID
-	c := &controller{sys: sys, entities: entities, core: core.NewProducer[actor.PID](settings), outcomes: map[uint64]outcomeFunc{}}
+	typ := typeOf[M](sys)
+	settings.Source, settings.Type = d.ID, typ.goName()
+	c := &controller{sys: sys, typ: typ, entities: entities, core: core.NewProducer[actor.PID](settings), outcomes: map[uint64]outcomeFunc{}}
+	if c.producers, err = producersOf(sys); err != nil {
+		return nil, err
+	}
 	if d.Store != nil {
 		c.queue = &queue{cfg: d}
 		if c.queue.numbering, err = numberingOf(sys); err != nil {
 			return nil, err
 		}
 	}
-	c.pid, err = parent.Spawn(name, func() actor.Actor { return controllerActor{c} }, stopOnFailure)
+	c.pid, err = parent.Spawn(name, func() actor.Actor { return controllerActor{c} }, actor.Supervise{Decide: c.decide})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err == nil && !c.ended {
+		c.producers.add(c)
+	}
 	return c, err
+}
+
+// decide stops the producer after a failure, unless an encoder has ended the goroutine.
+func (c *controller) decide(error) actor.Directive {
+	if c.encoderExited.Swap(false) {
+		return actor.Resume
+	}
+	return actor.Stop
 }
 
 func systemOf(parent actor.Spawner) (*actor.System, error) {
@@ -206,7 +230,7 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n outcome
 	if at := slices.Index(c.senders, w); at >= 0 {
 		c.senders = slices.Delete(c.senders, at, at+1)
 		c.wake() // the subscriber may be next
-		return c.queue.explain(fmt.Errorf("%w: %w", ErrNoDemand, err))
+		return c.explain(entity, fmt.Errorf("%w: %w", ErrNoDemand, err))
 	}
 	if w.done.IsOpen() { // perhaps at the last moment
 		if w.err == nil {
@@ -224,7 +248,9 @@ func (c *controller) sendConfirmed(ctx context.Context, entity string, msg any) 
 		return err
 	}
 	if err := c.sys.Wait(ctx, &w.done); err != nil {
-		return fmt.Errorf("the message is sent and not confirmed yet: %w", err)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return c.explain(entity, fmt.Errorf("the message is sent and not confirmed yet: %w", err))
 	}
 	return w.err
 }
@@ -268,7 +294,7 @@ func (c *controller) trySend(entity string, msg any, n outcomeFunc) (id uint64, 
 	ok := first && c.accept(w)
 	c.demandWanted = c.demandWanted || !ok || c.core.Full()
 	if !ok {
-		return 0, ErrNoDemand
+		return 0, c.queue.explain(ErrNoDemand)
 	}
 	c.wake()
 	return w.item.ID, nil
@@ -312,11 +338,21 @@ func (c *controller) flush(ctx context.Context) error {
 
 // unconfirmed is the error of a wait that ended too early. The caller must hold mu.
 func (c *controller) unconfirmed(cause error) error {
-	cause = c.queue.explain(cause)
-	if n := len(c.core.Unconfirmed()); n > 0 || c.queue == nil {
-		return fmt.Errorf("%d messages are not confirmed: %w", n, cause)
+	if left := c.core.Unconfirmed(); len(left) > 0 {
+		return fmt.Errorf("%d messages are not confirmed: %w", len(left), c.explain(left[0].Entity, cause))
 	}
-	return fmt.Errorf("queue %q is not stored up to its end: %w", c.queue.cfg.ID, cause)
+	if c.queue == nil {
+		return fmt.Errorf("%d senders wait for demand: %w", len(c.senders), c.explain("", cause))
+	}
+	return fmt.Errorf("queue %q is not stored up to its end: %w", c.queue.cfg.ID, c.queue.explain(cause))
+}
+
+// explain adds what is known about the cause to the error of a wait. The caller must hold mu.
+func (c *controller) explain(entity string, err error) error {
+	if obstacle := c.core.Obstacle(entity); obstacle != "" && !c.ended {
+		err = fmt.Errorf("%w; %s", err, obstacle)
+	}
+	return c.queue.explain(err)
 }
 
 // flushed ends the waits for confirmations if there are none to come. The caller must hold
@@ -338,15 +374,25 @@ func (c *controller) flushed() {
 
 func (c *controller) close(ctx context.Context) error {
 	c.mu.Lock()
-	again := c.closing
+	done, first := c.closeDone, !c.closing
 	c.closing = true
 	c.closeSenders(ErrClosed)
 	c.mu.Unlock()
-	if again {
+	if done {
 		return nil
 	}
 	err := c.flush(ctx)
+	if !first {
+		return err // the first call decides how long the messages may take
+	}
 	c.sys.StopActor(c.pid)
+	_ = actor.AwaitTermination(ctx, c.pid) // frees the name; if ctx has ended, that happens in a moment
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closeDone = true
+	if c.skipped > 0 {
+		err = errors.Join(err, fmt.Errorf("%d messages couldn't be encoded and became dead letters; the last one: %w", c.skipped, c.skipCause))
+	}
 	return err
 }
 

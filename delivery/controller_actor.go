@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -30,12 +31,16 @@ func (c controllerActor) PreStart(ctx *actor.Context) error {
 	if c.entities != nil || c.queue != nil {
 		ctx.Every(tickEvery, producerTick{})
 	}
-	if c.queue == nil {
-		return nil
+	if c.queue != nil {
+		c.mu.Lock()
+		err := c.queue.spawn(ctx)
+		c.mu.Unlock()
+		if err != nil {
+			c.PostStop(ctx) // an actor that fails to start gets none
+			return err
+		}
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.queue.spawn(ctx)
+	return nil
 }
 
 // Receive passes messages to the core.
@@ -45,7 +50,15 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 		c.update(ctx, func() { c.wakePending = false })
 	case core.Join:
 		ctx.Watch(ctx.Sender()) // a consumer that has ended is reported at once
-		c.update(ctx, func() { c.core.Join(ctx.Sender(), m) })
+		c.update(ctx, func() {
+			c.core.SetRegisteredType(c.typ.registeredName())
+			c.core.Join(ctx.Sender(), m)
+		})
+	case core.Refused:
+		c.update(ctx, func() {
+			c.core.SetRegisteredType(c.typ.registeredName())
+			c.core.InviteRefused(m.Attempt)
+		})
 	case core.Pull:
 		c.update(ctx, func() { c.core.Pull(ctx.Sender(), m) })
 	case producerTick:
@@ -155,9 +168,6 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 	for _, i := range out.Invitations {
 		c.invite(ctx, i)
 	}
-	for _, s := range out.Sends {
-		c.sendTo(ctx, s)
-	}
 	for at, n := range outcomes {
 		if n != nil {
 			n(out.Confirmed[at], nil)
@@ -165,6 +175,9 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 	}
 	if demand > 0 {
 		ctx.Tell(subscriber, Demand{ctx.Self(), demand})
+	}
+	for _, s := range out.Sends { // last, because an encoder may end the turn; consumers ask again for the rest
+		c.sendTo(ctx, s)
 	}
 }
 
@@ -217,10 +230,19 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 		ctx.Tell(to, core.Items{Stream: m.Stream, Seq: m.Seq + uint64(first), Encoded: b[:end], Count: before - first})
 		b, first = b[end:], before
 	}
+	var current *core.Item // is being encoded
+	defer func() {
+		if current != nil {
+			c.encoderExited.Store(true)
+			c.skip(ctx, to, current, errEncoderExited)
+		}
+	}()
 	for at := range m.Items {
 		i, start := &m.Items[at], len(b)
 		var err error
-		if b, err = i.Append(scope, b); err != nil {
+		current = i
+		b, err = i.Append(scope, b)
+		if current = nil; err != nil {
 			c.skip(ctx, to, i, err)
 			skipped := i.Skipped()
 			b, _ = skipped.Append(scope, b) // has nothing that could fail
@@ -232,6 +254,8 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 	send(len(m.Items), len(b))
 }
 
+var errEncoderExited = errors.New("the encoder of the message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
+
 // skip gives up a message that can't be encoded.
 func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, err error) {
 	ctx.Log().Error().Err(err).Str("consumer", to.String()).Msg("a message can't be encoded, and is left out")
@@ -241,6 +265,7 @@ func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, er
 	n := c.outcomes[id]
 	delete(c.outcomes, id)
 	c.core.Skip(to, id)
+	c.skipped, c.skipCause = c.skipped+1, err
 	c.mu.Unlock()
 	if n != nil {
 		n(id, err)
@@ -285,6 +310,7 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 	}
 	why := c.closed
 	c.ended = true
+	c.producers.remove(c.controller)
 	c.flushed()
 	c.mu.Unlock()
 	for _, msg := range lost {

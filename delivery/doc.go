@@ -18,6 +18,9 @@
 //     repetitions. New messages get higher numbers, even if the store was lost or restored.
 //   - A goroutine or an actor that sends faster than the consumers work has to wait, or gets
 //     [ErrNoDemand]. No buffer grows.
+//   - Producers and consumers match by the registered name of the message type, so a release may
+//     rename or move the Go type.
+//   - A stopping system waits for accepted messages while they are being confirmed or stored.
 //   - When a producer that isn't durable ends before all is confirmed, the remaining messages
 //     become dead letters. Senders that wait for a confirmation get an error.
 //
@@ -50,5 +53,5 @@
 // wants to send to them, so the producer invites them.
 //
 // Read config.go, producer.go, entities.go, controller.go, controller_actor.go, queue.go, numbers.go,
-// consumer.go.
+// shutdown.go, types.go, consumer.go.
 package delivery

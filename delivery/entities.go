@@ -25,8 +25,8 @@ func NewEntityProducer[M, E any](parent actor.Spawner, name string, to *sharding
 	}
 	var c *controller
 	if err == nil {
-		settings := core.Settings{Type: typeOf[M](), Max: cfg.max(), EntityMax: cfg.entityMax()}
-		c, err = newController(parent, name, settings, cfg.Durable, func(id string) (actor.PID, error) {
+		settings := core.Settings{Max: cfg.max(), EntityMax: cfg.entityMax()}
+		c, err = newController[M](parent, name, settings, cfg.Durable, func(id string) (actor.PID, error) {
 			if to.ShardOf(id) < 0 {
 				return actor.PID{}, fmt.Errorf("%.40q is no id of an entity: it must have 1 to 170 bytes", id)
 			}
@@ -80,17 +80,29 @@ func Accept[M any](sys *actor.System, cfg ConsumerConfig) (actor.SpawnOption, er
 	if err := errors.Join(cfg.Validate(), Register(sys.Registry())); err != nil {
 		return nil, fmt.Errorf("accept messages: %w", err)
 	}
+	accepted, err := acceptedTypesOf(sys)
+	if err != nil {
+		return nil, fmt.Errorf("accept messages: %w", err)
+	}
+	typ := typeOf[M](sys)
+	accepted.add(typ)
 	return actor.Intercept(func(ctx *actor.Context, msg any, next func(msg any)) {
 		m, ok := msg.(core.Invite)
-		if !ok || m.Type != typeOf[M]() {
+		if !ok || !typ.matches(m.Type) && accepted.contains(m.Type) {
 			next(msg)
 			return
+		}
+		if !typ.matches(m.Type) {
+			if _, registered := core.RegisteredName(m.Type); !registered {
+				ctx.Reply(core.Refused{Attempt: m.Flow, Problem: "the entity doesn't know the Go type " + m.Type})
+			}
+			return // the producer logs an entity that never joins
 		}
 		name := fmt.Sprintf("delivery-%x-%d", m.Producer, m.Flow)
 		if !ctx.Child(name).IsZero() {
 			return // it has joined already
 		}
-		if _, err := consume[M](ctx, name, ctx.Sender(), m.Flow, cfg); err != nil {
+		if _, err := consume[M](ctx, name, ctx.Sender(), m, cfg); err != nil {
 			ctx.Log().Error().Err(err).Msg("an entity can't take messages of a producer")
 		}
 	}), nil

@@ -36,8 +36,8 @@ type Confirmed struct {
 // NewProducer starts a producer as a child of parent: an actor's Context, whose producer ends
 // with it, or the system. Consumers find it by its ref ([Producer.PID]) or by its path.
 func NewProducer[M any](parent actor.Spawner, name string, cfg ProducerConfig) (*Producer[M], error) {
-	settings := core.Settings{Type: typeOf[M](), WorkPulling: cfg.WorkPulling}
-	c, err := newController(parent, name, settings, cfg.Durable, nil)
+	settings := core.Settings{WorkPulling: cfg.WorkPulling}
+	c, err := newController[M](parent, name, settings, cfg.Durable, nil)
 	if err != nil {
 		return nil, fmt.Errorf("start producer %q: %w", name, err)
 	}
@@ -102,5 +102,6 @@ func (p *Producer[M]) Flush(ctx context.Context) error { return p.c.flush(ctx) }
 
 // Close takes no more messages, waits until all are confirmed, and ends the producer. If ctx
 // ends first, the error says how many messages remain. They become dead letters; those of a
-// durable producer stay stored. Closing again has no effect.
+// durable producer stay stored. Close also returns an error if a message was left out because it
+// couldn't be encoded. Closing again has no effect.
 func (p *Producer[M]) Close(ctx context.Context) error { return p.c.close(ctx) }

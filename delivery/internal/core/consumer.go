@@ -83,6 +83,18 @@ func (c *Consumer) reset(s Stream) {
 	c.current, c.granted, c.before, c.size = c.window, c.window, c.window, 0
 }
 
+// JoinAs joins again after a refusal, with another name for the type. It returns false if the
+// consumer has used that name for the refused attempt.
+func (c *Consumer) JoinAs(typ string) (out Result, ok bool) {
+	if typ == c.typ {
+		return out, false
+	}
+	c.typ = typ
+	c.reset(Stream{})
+	c.join(&out)
+	return out, true
+}
+
 // Busy reports whether a delivery waits for its confirmation.
 func (c *Consumer) Busy() bool { return c.busy }
 

@@ -80,6 +80,14 @@ func (p *Producer[P]) invite(f *flow[P]) {
 	p.out.Invitations = append(p.out.Invitations, Invitation{f.entity, Invite{p.cfg.ID, f.number, p.cfg.Type}, f.tries})
 }
 
+// InviteRefused repeats an invitation with the registered type, for an entity that doesn't know the
+// Go name.
+func (p *Producer[P]) InviteRefused(flow uint64) {
+	if at, found := p.flowIndex(flow); found && p.forEntities() && p.registered != "" {
+		p.out.Invitations = append(p.out.Invitations, Invitation{Entity: p.flows[at].entity, Invite: Invite{p.cfg.ID, flow, p.registered}})
+	}
+}
+
 // Tick must be called regularly if the producer is for entities. It repeats invitations,
 // and forgets entities that have nothing to do.
 func (p *Producer[P]) Tick() {

@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -50,7 +51,8 @@ type (
 	}
 	// Dismissed ends the consumer of an entity: there is nothing more for it.
 	Dismissed struct{ Stream Stream }
-	// Refused answers a Join that can't succeed.
+	// Refused answers a Join that can't succeed. An entity also answers with it if it doesn't
+	// know the Go name in an Invite; Attempt is then the Flow of the Invite.
 	Refused struct {
 		Attempt uint64
 		Problem string
@@ -71,6 +73,26 @@ type (
 		Size int
 	}
 )
+
+// registeredPrefix marks a Type that is a registered name and not a Go name.
+const registeredPrefix = "registered as "
+
+// RegisteredType returns the Type of a [Join] or an [Invite] for a registered name.
+func RegisteredType(name string) string { return registeredPrefix + name }
+
+// RegisteredName is the inverse of [RegisteredType]. It returns false for a Go name.
+func RegisteredName(typ string) (string, bool) { return strings.CutPrefix(typ, registeredPrefix) }
+
+// offerSeparator precedes the registered type at the end of a refusal. Consumers of earlier releases
+// accept no further fields, so the type is part of the text.
+const offerSeparator = "; the producer's type is "
+
+// OfferedType returns the registered type that a producer names in its refusal, or "". A consumer
+// that decodes that type may join with it.
+func OfferedType(problem string) string {
+	_, typ, _ := strings.Cut(problem, offerSeparator)
+	return typ
+}
 
 // Item is a user's message.
 type Item struct {

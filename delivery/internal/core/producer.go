@@ -30,17 +30,19 @@ type Settings struct {
 // Producer is the sending end. P identifies its consumers. Its methods collect what the
 // caller must do; [Producer.Take] returns it.
 type Producer[P comparable] struct {
-	cfg    Settings
-	flows  []*flow[P]          // by number
-	byName map[string]*flow[P] // by entity
-	peers  map[P]*flow[P]
-	last   uint64 // number of the last flow
-	open   int    // messages that aren't confirmed
-	lastID uint64
-	stored uint64 // messages up to this one may be sent
-	ready  bool
-	due    []*stream[P] // have messages that aren't in the output yet
-	out    Output[P]
+	cfg        Settings
+	registered string              // the type by its registered name, or ""
+	refusal    string              // the last answer to a consumer of another type, since a consumer has joined
+	flows      []*flow[P]          // by number
+	byName     map[string]*flow[P] // by entity
+	peers      map[P]*flow[P]
+	last       uint64 // number of the last flow
+	open       int    // messages that aren't confirmed
+	lastID     uint64
+	stored     uint64 // messages up to this one may be sent
+	ready      bool
+	due        []*stream[P] // have messages that aren't in the output yet
+	out        Output[P]
 }
 
 // Output is what the caller of a Producer must do.
@@ -184,13 +186,41 @@ func (p *Producer[P]) add(i Item) {
 	p.assign(f)
 }
 
+// SetRegisteredType lets consumers join by a registered name too; see [RegisteredType].
+func (p *Producer[P]) SetRegisteredType(typ string) { p.registered = typ }
+
+// LastID returns the ID of the last message that was accepted.
+func (p *Producer[P]) LastID() uint64 { return p.lastID }
+
+// Obstacle says why messages for an entity, or for the consumers, get nowhere. It is empty if a
+// consumer has joined.
+func (p *Producer[P]) Obstacle(entity string) string {
+	switch f := p.byName[entity]; {
+	case f == nil || len(f.streams) > 0:
+		return ""
+	case p.forEntities():
+		return fmt.Sprintf("entity %q hasn't joined the producer; it needs a running shard, and delivery.Accept for %s", entity, p.cfg.Type)
+	case p.refusal != "":
+		return "a consumer was refused: " + p.refusal
+	}
+	return "no consumer has joined"
+}
+
+func (p *Producer[P]) flowIndex(number uint64) (int, bool) {
+	return slices.BinarySearchFunc(p.flows, number, func(f *flow[P], n uint64) int { return cmp.Compare(f.number, n) })
+}
+
 // Join gives a consumer a stream.
 func (p *Producer[P]) Join(from P, m Join) {
-	at, found := slices.BinarySearchFunc(p.flows, m.Flow, func(f *flow[P], n uint64) int { return cmp.Compare(f.number, n) })
+	at, found := p.flowIndex(m.Flow)
 	id := Stream{p.cfg.ID, m.Attempt}
 	switch {
-	case m.Type != p.cfg.Type:
-		p.send(from, Refused{m.Attempt, fmt.Sprintf("the producer has messages of type %s, and the consumer takes %s", p.cfg.Type, m.Type)})
+	case m.Type != p.cfg.Type && (m.Type != p.registered || p.registered == ""):
+		p.refusal = fmt.Sprintf("the producer has messages of type %s, and the consumer takes %s", p.cfg.Type, m.Type)
+		if p.registered != "" {
+			p.refusal += offerSeparator + p.registered
+		}
+		p.send(from, Refused{m.Attempt, p.refusal})
 		return
 	case !found && m.Flow == 0:
 		p.send(from, Refused{m.Attempt, "the producer sends to entities, which it invites by itself"})
@@ -209,6 +239,7 @@ func (p *Producer[P]) Join(from P, m Join) {
 		f.wait = keepAlive
 		p.peers[from] = f
 	}
+	p.refusal = ""
 	p.send(from, Joined{id, p.cfg.Source, p.cfg.WorkPulling})
 	p.assign(f)
 }

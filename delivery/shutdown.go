@@ -1,0 +1,123 @@
+package delivery
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+const (
+	// stallMax is how long a stopping system waits for producers that make no progress. A busy
+	// consumer reports its confirmations after two ticks at the latest.
+	stallMax = 2500 * time.Millisecond
+	// releaseAfter is how long producers may outlast the beginning of the last phase.
+	releaseAfter = time.Second
+	// progressEvery is the time between two checks of that progress.
+	progressEvery = 10 * time.Millisecond
+)
+
+// producers are the running producers of a system. They share its shutdown tasks.
+type producers struct {
+	sys *actor.System
+
+	mu      sync.Mutex
+	running map[*controller]uint64 // with their positions in the order of starts
+	started uint64
+}
+
+func producersOf(sys *actor.System) (*producers, error) {
+	return actor.Extension(sys, func(sys *actor.System) (*producers, error) {
+		p := &producers{sys: sys, running: map[*controller]uint64{}}
+		err := errors.Join(
+			sys.OnStop(actor.PhaseBeforeClusterShutdown, "finish reliable deliveries", p.finish),
+			sys.OnStop(actor.PhaseActorSystemTerminate, "release the senders of producers", p.releaseSenders),
+		)
+		if errors.Is(err, actor.ErrStopped) {
+			err = nil // the first producer starts during the shutdown, and misses the phases that have begun
+		}
+		return p, err
+	})
+}
+
+func (p *producers) add(c *controller) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.started++
+	p.running[c] = p.started
+}
+
+func (p *producers) remove(c *controller) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	delete(p.running, c)
+}
+
+func (p *producers) all() []*controller {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return slices.SortedFunc(maps.Keys(p.running), func(a, b *controller) int { return cmp.Compare(p.running[a], p.running[b]) })
+}
+
+// finish waits while accepted messages would be lost and their number falls. Messages that are
+// accepted later don't prolong the wait.
+func (p *producers) finish(ctx context.Context) error {
+	all := p.all()
+	lastIDs := make([]uint64, len(all))
+	for i, c := range all {
+		c.mu.Lock()
+		lastIDs[i] = c.core.LastID()
+		c.mu.Unlock()
+	}
+	for before, stalled := 0, time.Duration(0); stalled < stallMax; stalled += progressEvery {
+		remaining := 0
+		for i, c := range all {
+			remaining += c.volatile(lastIDs[i])
+		}
+		if remaining == 0 {
+			break
+		}
+		if remaining != before {
+			before, stalled = remaining, 0
+		}
+		var due actor.Latch
+		timer := p.sys.Clock().AfterFunc(progressEvery, func() { due.Open() })
+		if err := p.sys.Wait(ctx, &due); err != nil {
+			timer.Stop()
+			return err
+		}
+	}
+	return nil // the producers report what remains when they stop
+}
+
+// releaseSenders stops the producers that still run after releaseAfter. An actor
+// that waits for a producer in its turn can't stop, and so would never stop its child producer.
+func (p *producers) releaseSenders(context.Context) error {
+	timer := p.sys.Clock().AfterFunc(releaseAfter, func() {
+		for _, c := range p.all() {
+			p.sys.StopActor(c.pid)
+		}
+	})
+	p.sys.Stopped().Notify(func() { timer.Stop() })
+	return nil
+}
+
+// volatile returns how many messages up to an ID would be lost if the producer stopped now.
+func (c *controller) volatile(lastID uint64) (n int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.ended {
+		return 0
+	}
+	for _, i := range c.core.Unconfirmed() {
+		if i.ID <= lastID && (c.queue == nil || i.ID > c.queue.last) {
+			n++
+		}
+	}
+	return n
+}
