@@ -384,7 +384,7 @@ func (c *cell) endIncarnation() {
 	c.x.receive, c.x.become = nil, nil
 	c.x.endMessage()
 	c.x.timers.cancelAll()
-	c.x.idle.cancel()
+	c.x.idle.cancel(c)
 	c.x.work.cancel()
 	for _, k := range c.x.postponed {
 		k.abandon()

@@ -27,8 +27,9 @@ func (c *Context) Stash() error {
 		cell.drop(envelope{msg: c.carry(cell.msg), from: cell.from}, DropStashFull)
 		return ErrStashFull
 	}
-	if x.origin != nil {
-		x.origin.restore(cell)
+	if x.origin != nil && !x.origin.restore(cell) {
+		x.stashedAt = discarded
+		return nil
 	}
 	x.stash, x.stashedAt = append(x.stash, envelope{msg: cell.saved(), from: cell.from}), inStash
 	cell.sys.counters.stashed.Add(1)
@@ -81,8 +82,8 @@ func (c *Context) StashedMessages() iter.Seq[any] {
 		if c.cell.x == nil {
 			return
 		}
-		for _, env := range c.cell.x.stash {
-			msg := untraced(env.msg)
+		for i := 0; i < len(c.cell.x.stash); i++ { // cancelling a timer may shorten it
+			msg := untraced(c.cell.x.stash[i].msg)
 			if own, ok := msg.(*stashedOwn); ok {
 				msg = own.msg
 			}
@@ -117,8 +118,9 @@ const (
 
 // origin is the timer, watch or receive timeout that has produced a message.
 type origin interface {
-	// restore makes the origin pending again, because its message enters the stash.
-	restore(c *cell)
+	// restore makes the origin pending again, because its message enters the stash. It returns false
+	// if the origin has been cancelled.
+	restore(c *cell) bool
 	// consume is called when the message leaves the stash for good. It returns false if the
 	// origin has been cancelled.
 	consume(c *cell) bool
@@ -158,6 +160,22 @@ func (c *cell) takeStash() (all []envelope) {
 		c.sys.counters.stashed.Add(-int64(len(all)))
 	}
 	return all
+}
+
+// purgeStash removes the messages of an origin that is cancelled, so that Stashed and Unstash don't
+// count them. Those that are back in the mailbox are skipped when they are due.
+func (c *cell) purgeStash(cancelled func(origin) bool) {
+	x := c.x
+	obsolete := func(env envelope) bool {
+		own, ok := env.msg.(*stashedOwn)
+		return ok && cancelled(own.origin)
+	}
+	before := len(x.stash)
+	if x.stashedAt == inStash && before > 0 && obsolete(x.stash[before-1]) {
+		x.stashedAt = discarded
+	}
+	x.stash = slices.DeleteFunc(x.stash, obsolete)
+	c.sys.counters.stashed.Add(int64(len(x.stash) - before))
 }
 
 // discard disposes of a message that was taken from the stash. cause may be nil.

@@ -2,7 +2,10 @@ package actor_test
 
 import (
 	"slices"
+	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -171,4 +174,26 @@ func TestStashKeepsTheOrderOfAProtocol(t *testing.T) {
 		pid.Tell(m)
 	}
 	require.Equal(t, []any{"open", 1, 2, "close", "open", 3, "close", "open", 4}, r.next(t, 9))
+}
+
+func TestAStashedReceiveTimeoutCanBeTurnedOff(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var timeouts atomic.Int32
+		pid := spawn(t, newSystem(t), "", func(ctx *actor.Context) {
+			switch ctx.Message().(type) {
+			case string:
+				ctx.SetReceiveTimeout(time.Second)
+			case actor.ReceiveTimeout:
+				if n := timeouts.Add(1); n <= 2 && ctx.Stash() == nil {
+					if n == 2 { // the first one has come back
+						ctx.SetReceiveTimeout(0)
+					}
+					ctx.UnstashAll()
+				}
+			}
+		})
+		pid.Tell("begin")
+		time.Sleep(time.Minute)
+		require.EqualValues(t, 2, timeouts.Load())
+	})
 }

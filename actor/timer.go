@@ -138,6 +138,7 @@ type timer struct {
 	finished bool // no further tick is produced
 	// cancelled makes a tick in the stash obsolete.
 	cancelled bool
+	stashed   bool // the stash may have one of its ticks
 }
 
 // TimerHandle cancels a timer of [Context.Schedule] and its short forms.
@@ -212,7 +213,7 @@ func (t *timer) tick(c *cell) (envelope, bool) {
 }
 
 // restore implements origin. A single tick keeps its timer pending while it is in the stash.
-func (t *timer) restore(c *cell) {
+func (t *timer) restore(c *cell) bool {
 	switch ts := &c.x.timers; {
 	case t.every > 0 || t.cancelled || !t.finished:
 	case t.key != nil && ts.byKey[t.key] != nil:
@@ -221,6 +222,8 @@ func (t *timer) restore(c *cell) {
 		t.finished = false
 		ts.add(t)
 	}
+	t.stashed = true
+	return !t.cancelled
 }
 
 // consume implements origin.
@@ -241,6 +244,9 @@ func (ts *timers) add(t *timer) {
 func (ts *timers) cancel(t *timer) {
 	t.cancelled = true
 	ts.forget(t)
+	if t.stashed {
+		t.cell.purgeStash(func(o origin) bool { return o == t })
+	}
 	if c := t.cell; c.sys.observer != nil {
 		s := Schedule{Key: t.key, Every: t.every, FixedRate: !t.due.IsZero()}
 		c.sys.act(Activity{Kind: ActivityTimerCancelled, Actor: PID{p: &c.process}, Message: t.msg, Schedule: s})

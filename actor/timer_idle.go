@@ -33,11 +33,13 @@ type idle struct {
 
 // idleTick identifies one call of SetReceiveTimeout, so that earlier ones are ignored. It goes
 // through the mailbox, so that messages that arrived before it count as activity.
-type idleTick struct{ _ byte }
+type idleTick struct {
+	stashed bool // the stash may have one of its ReceiveTimeouts
+}
 
 func (c *cell) setIdle(d time.Duration) {
 	i := &c.extras().idle
-	i.cancel()
+	i.cancel(c)
 	if c.sys.observer != nil {
 		c.sys.act(Activity{Kind: ActivityReceiveTimeout, Actor: PID{p: &c.process}, After: max(d, 0)})
 	}
@@ -70,8 +72,11 @@ func (t *idleTick) tick(c *cell) (envelope, bool) {
 	return envelope{msg: ReceiveTimeout{After: i.after}, from: &c.process}, true
 }
 
-// restore implements origin. The timeout is still set.
-func (t *idleTick) restore(*cell) {}
+// restore implements origin.
+func (t *idleTick) restore(c *cell) bool {
+	t.stashed = true
+	return c.x.idle.current == t
+}
 
 // consume implements origin.
 func (t *idleTick) consume(c *cell) bool { return c.x.idle.current == t }
@@ -86,7 +91,10 @@ func (i *idle) touch(c *cell, msg any) {
 	}
 }
 
-func (i *idle) cancel() {
+func (i *idle) cancel(c *cell) {
+	if t := i.current; t != nil && t.stashed {
+		c.purgeStash(func(o origin) bool { return o == t })
+	}
 	if i.call != nil {
 		i.call.Stop()
 	}

@@ -130,10 +130,11 @@ type terminatedNote struct {
 }
 
 // restore implements origin. The watch goes on while its Terminated is in the stash.
-func (n *terminatedNote) restore(c *cell) {
+func (n *terminatedNote) restore(c *cell) bool {
 	if !n.unwatched && c.watchOf(n.p) == nil {
 		c.keepWatch(n.p, n.entry)
 	}
+	return c.x.watching[n.p] == n.entry
 }
 
 // consume implements origin: it ends the watch.
@@ -214,6 +215,9 @@ func (c *cell) unwatch(p *process) {
 		return
 	}
 	if c.x != nil {
+		if w := c.x.watching[p]; w != nil && w.noted {
+			c.purgeStash(func(o origin) bool { n, ok := o.(*terminatedNote); return ok && n.entry == w })
+		}
 		delete(c.x.watching, p)
 	}
 	c.sys.act(Activity{Kind: ActivityUnwatched, Actor: PID{p: &c.process}, Other: PID{p: p}})
