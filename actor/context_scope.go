@@ -52,25 +52,12 @@ func askScopeOf(p *process) *askScope {
 // contextOf returns the Context for the request of an ask.
 func (c *cell) contextOf(a *askScope) *Context {
 	if !a.ctx.scope.CompareAndSwap(nil, &a.scope) { // the request was forwarded or stashed
-		return c.newContext(a.deadline, nil)
+		ctx := &Context{cell: c}
+		ctx.scope.Store(&scope{deadline: a.deadline})
+		return ctx
 	}
 	a.ctx.cell = c
 	return &a.ctx
-}
-
-// newContext returns a Context with a deadline and values. Both are optional.
-func (c *cell) newContext(deadline time.Time, values context.Context) *Context {
-	ctx := &Context{cell: c}
-	ctx.scope.Store(newScope(deadline, values))
-	return ctx
-}
-
-func newScope(deadline time.Time, values context.Context) *scope {
-	s := &scope{deadline: deadline}
-	if values != nil {
-		s.state.Store(&scopeState{values: values})
-	}
-	return s
 }
 
 // askDeadline returns the deadline that limits the asks of the current turn.
@@ -92,11 +79,11 @@ func (c *Context) Detach() {
 	c.onTurn()
 	c.cell.detached = true
 	if s := c.scope.Load(); s != nil && !s.deadline.IsZero() {
-		var values context.Context
+		unlimited := &scope{}
 		if state := s.state.Load(); state != nil {
-			values = state.values
+			unlimited.state.Store(&scopeState{values: state.values})
 		}
-		c.scope.Store(newScope(time.Time{}, values))
+		c.scope.Store(unlimited)
 	}
 }
 

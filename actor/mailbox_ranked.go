@@ -41,7 +41,8 @@ type Mailbox struct {
 	// others.
 	//
 	// The function must be pure, fast and safe for concurrent use. A message for which it
-	// panics comes last. It is called for user messages only. The runtime's own messages
+	// panics comes last. It runs on the sender's goroutine, which runtime.Goexit would end.
+	// It is called for user messages only. The runtime's own messages
 	// (a [PoisonPill], a [Kill], a [Terminated], timer ticks, a [ReceiveTimeout], an
 	// [Identify]) are handled after everything that was in the mailbox before them, and
 	// no message sent after a PoisonPill or a Kill overtakes it.

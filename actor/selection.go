@@ -104,6 +104,9 @@ func checkPattern(element string) error {
 
 // String returns the pattern in the form that [System.Select] takes.
 func (s Selection) String() string {
+	if s.sys == nil {
+		return PID{}.String()
+	}
 	return Location{System: s.sys.name, Addr: s.addr, Path: s.pattern}.String()
 }
 

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -122,9 +123,9 @@ type StartError struct {
 // Error names the actor and what failed.
 func (e *StartError) Error() string {
 	if e.Path == "" {
-		return "start: " + e.Err.Error()
+		return fmt.Sprintf("start: %v", e.Err)
 	}
-	return "start of " + e.Path + ": " + e.Err.Error()
+	return fmt.Sprintf("start of %s: %v", e.Path, e.Err)
 }
 
 // Unwrap returns the cause.

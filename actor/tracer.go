@@ -45,9 +45,13 @@ type Span struct {
 
 // activeSpan is a Span that the runtime has to end.
 type activeSpan struct {
-	sys    *System
-	values context.Context // without the deadline and the cancellation of Span.Values
-	onEnd  func(error)
+	sys   *System
+	onEnd func(error)
+
+	// The handler's Context with its parts, so that a span costs one allocation.
+	ctx   Context
+	scope scope
+	state scopeState
 }
 
 // follow shows the tracer the message that is about to be handled, which has a trace. It
@@ -64,9 +68,14 @@ func (c *cell) follow(ctx *Context) *Context {
 	if s.Trace != "" {
 		ctx.SetTrace(s.Trace)
 	}
-	c.x.span = &activeSpan{sys: c.sys, values: context.WithoutCancel(cmp.Or(s.Values, context.Background())), onEnd: s.End}
-	deadline, _ := ctx.Deadline()
-	return c.newContext(deadline, c.x.span.values)
+	a := &activeSpan{sys: c.sys, onEnd: s.End}
+	a.state.values = cmp.Or(s.Values, context.Background())
+	a.scope.deadline, _ = ctx.Deadline()
+	a.scope.state.Store(&a.state)
+	a.ctx.cell = c
+	a.ctx.scope.Store(&a.scope)
+	c.x.span = a
+	return &a.ctx
 }
 
 // span returns the span of the message being handled, or nil.

@@ -17,7 +17,7 @@ func (w *workContext) get(s *activeSpan) context.Context {
 		w.ctx = ending.New()
 	}
 	if s != nil {
-		return valued{w.ctx, s.values}
+		return valued{w.ctx, context.WithoutCancel(s.state.values)}
 	}
 	return w.ctx
 }
@@ -58,10 +58,14 @@ func AwaitCall[R any](ctx *Context, start func(ctx context.Context, done func(R,
 			c.signal(signal{kind: signalContinue, then: k})
 		}
 	}
-	if _, err := contained(func() (any, error) { start(workCtx, done); return nil, nil }); err != nil {
-		var none R
-		done(none, err)
-	}
+	err := errGoexit
+	defer func() { // also if start calls runtime.Goexit: a resumed actor would wait for good
+		if err != nil {
+			var none R
+			done(none, err)
+		}
+	}()
+	err = recovering(func() { start(workCtx, done) })
 }
 
 // order prepares for the result of work that the actor starts on this turn.
