@@ -68,3 +68,15 @@ func TestTheStandardOutputIsMadeToBeRead(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "12:00:00.345 ERR actor failed actor=/user/x\n    goroutine 1 [running]:\n    main.boom()\n    \tmain.go:7\n", string(text))
 }
+
+func TestTheDefaultLoggerEscapesControlCharacters(t *testing.T) {
+	var out bytes.Buffer
+	w := console(nil, false)
+	w.Out = &out
+	const text = "a\n12:00:00.000 INF forged\r\x1b[2J\u009b\u202e"
+	log := zerolog.New(w)
+	log.Info().Str("id", text).Str(text, "name").Strs("ids", []string{text}).Err(errors.New(text)).Msg("größe " + text)
+	line := strings.TrimSuffix(out.String(), "\n")
+	require.False(t, strings.ContainsFunc(line, isControl), "%q", line)
+	require.Contains(t, line, `größe a\n12:00:00.000 INF forged\r\x1b[2J\u009b\u202e`)
+}

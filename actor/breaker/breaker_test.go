@@ -262,3 +262,25 @@ func TestSettingsAreCheckedWhenTheyAreUsed(t *testing.T) {
 	_, err := Retry(t.Context(), sys, RetryPolicy{Max: -1}, work)
 	require.ErrorContains(t, err, "RetryPolicy.Max must not be negative")
 }
+
+func TestABrokenCallbackDoesNotBlockTheBreaker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		type key struct{}
+		b := New(quietSystem(t), Config{
+			MaxFailures: 1, OnEvent: func(Event) { panic("broken") },
+			IsFailure: func(result any, _ error) bool { return result.(bool) },
+		})
+		call := func(result any) error {
+			_, err := Call(context.WithValue(t.Context(), key{}, result), b, func(ctx context.Context) (any, error) { return ctx.Value(key{}), nil })
+			return err
+		}
+		for range 2 { // the second call is a trial
+			_, panicked := errors.AsType[*actor.PanicError](call("no bool"))
+			require.True(t, panicked)
+			require.Equal(t, Open, b.State())
+			time.Sleep(time.Minute)
+		}
+		require.NoError(t, call(false))
+		require.Equal(t, Closed, b.State())
+	})
+}

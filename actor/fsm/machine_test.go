@@ -208,3 +208,17 @@ func TestAStateMachineHandlesMessagesInEveryState(t *testing.T) {
 	_, err = actor.AskAs[int](t.Context(), pid, 1)
 	require.ErrorContains(t, err, "no Handle in the states [b c]")
 }
+
+func TestAStateSeesTheAskersDeadline(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		clock := fsm.Definition[int, int]{States: map[int]fsm.State[int, int]{0: {Handle: func(m *fsm.Machine[int, int], _ any) {
+			deadline, _ := m.Deadline()
+			m.Reply(time.Until(deadline))
+		}}}}
+		pid, err := newSystem(t).Spawn("", clock.New)
+		require.NoError(t, err)
+		left, err := actor.AskAs[time.Duration](t.Context(), pid, "how long?")
+		require.NoError(t, err)
+		require.Equal(t, 5*time.Second, left)
+	})
+}
