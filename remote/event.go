@@ -86,7 +86,7 @@ type Denied struct {
 // KeysLoaded is published when the files of Config.Keys have changed and were loaded
 // again.
 type KeysLoaded struct {
-	// Expires is the end of the certificate now in use.
+	// Expires is the earliest end in the chain of the certificate now in use.
 	Expires time.Time
 	// Ended is how many connections were closed because the other end's certificate is no
 	// longer valid.

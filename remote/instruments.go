@@ -32,7 +32,8 @@ type Stats struct {
 	// Denied counts messages and requests that the class of the peer doesn't permit; see
 	// [Access].
 	Denied uint64
-	// CertificateExpires is the end of the certificate in use; zero without Config.Keys.
+	// CertificateExpires is the earliest end in the chain of the certificate in use; zero without
+	// Config.Keys.
 	// Alert on it.
 	CertificateExpires time.Time
 	// Plaintext reports whether other machines can connect while traffic isn't encrypted.

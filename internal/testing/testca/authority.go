@@ -25,6 +25,7 @@ type Authority struct {
 // unless an option changes them.
 func New(names ...string) *Authority {
 	root := template("authority")
+	root.NotAfter = root.NotAfter.Add(lifetime) // outlives the certificates that it issues
 	root.IsCA, root.BasicConstraintsValid = true, true
 	root.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	signed := new(Authority).sign(root)
@@ -40,6 +41,20 @@ func (a *Authority) Issue(options ...Option) *tls.Certificate { return a.sign(a.
 func (a *Authority) SelfSigned(options ...Option) *tls.Certificate {
 	return new(Authority).sign(a.node(options))
 }
+
+// Intermediate returns an authority whose certificate a has signed, changed by the options.
+func (a *Authority) Intermediate(options ...Option) *Authority {
+	c := template("intermediate")
+	c.IsCA, c.BasicConstraintsValid, c.KeyUsage = true, true, a.cert.KeyUsage
+	for _, change := range options {
+		change(c)
+	}
+	signed := a.sign(c)
+	return &Authority{signed.Leaf, signed.PrivateKey.(*ecdsa.PrivateKey), a.names}
+}
+
+// Certificate returns the authority's own certificate.
+func (a *Authority) Certificate() *x509.Certificate { return a.cert }
 
 // Pool returns a pool that trusts this authority.
 func (a *Authority) Pool() *x509.CertPool {

@@ -32,9 +32,13 @@ func (d Dir) Show(cert *tls.Certificate) error {
 	if err != nil {
 		return err
 	}
+	var chain []pem.Block
+	for _, c := range cert.Certificate {
+		chain = append(chain, pem.Block{Type: "CERTIFICATE", Bytes: c})
+	}
 	return errors.Join(
 		d.put(keyFile, pem.Block{Type: "PRIVATE KEY", Bytes: der}),
-		d.put(certFile, pem.Block{Type: "CERTIFICATE", Bytes: cert.Certificate[0]}))
+		d.put(certFile, chain...))
 }
 
 // Trust replaces the authorities.

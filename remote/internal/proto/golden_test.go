@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/hex"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -106,6 +107,7 @@ func goldenMessages() map[string]goldenFrame {
 		"by index":           {message(&Form{Table: NewNameTable(1, keys)}, to, here), "000000070a32000000aabb"},
 		"table": {AppendTable(nil, 1, keys), "0000001714010013011112131415161718072f757365722f61ac02" + "0000000e1401010a04072f757365722f6202" +
 			"00000005140102016d" + "00000006140103010101"},
-		"with a trace": {EndFrame(append(AppendExtras(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), "00-ab", 0), 0xaa, 0xbb), 0), "000000120a80022f7000016d" + "07010530302d6162" + "aabb"},
+		"with a timeout": {EndFrame(append(AppendExtras(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), "", 5*time.Second), 0xaa, 0xbb), 0), "000000110a80022f7000016d" + "060204c096b102" + "aabb"},
+		"with a trace":   {EndFrame(append(AppendExtras(AppendMessage(nil, goldenSelf, BareForm, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), "00-ab", 0), 0xaa, 0xbb), 0), "000000120a80022f7000016d" + "07010530302d6162" + "aabb"},
 	}
 }
