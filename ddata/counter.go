@@ -12,14 +12,12 @@ func (c PNCounter) wrap(v view) PNCounter                    { return PNCounter{
 func (PNCounter) kind() crdt.Kind                            { return crdt.KindCounter }
 func (c PNCounter) unwrap() view                             { return c.v }
 func (c PNCounter) typeName(*codec.Registry) (string, error) { return "PNCounter", nil }
+func (PNCounter) canonicalizer(codec.Scope) canonicalizer    { return nil }
 func (c PNCounter) render() any                              { return c.Value() }
 
 // Add returns the counter increased by n, or decreased if n is negative.
 func (c PNCounter) Add(n int64) PNCounter {
-	if n != 0 {
-		next, delta := as[crdt.Counter](c.v).Add(c.v.me, n)
-		c.v = c.v.changed(next, delta)
-	}
+	c.v = c.v.withCount(n)
 	return c
 }
 
@@ -33,14 +31,12 @@ func (c GCounter) wrap(v view) GCounter                     { return GCounter{v}
 func (GCounter) kind() crdt.Kind                            { return crdt.KindCounter }
 func (c GCounter) unwrap() view                             { return c.v }
 func (c GCounter) typeName(*codec.Registry) (string, error) { return "GCounter", nil }
+func (GCounter) canonicalizer(codec.Scope) canonicalizer    { return nil }
 func (c GCounter) render() any                              { return c.Value() }
 
 // Add returns the counter increased by n.
 func (c GCounter) Add(n uint32) GCounter {
-	if n != 0 {
-		next, delta := as[crdt.Counter](c.v).Add(c.v.me, int64(n))
-		c.v = c.v.changed(next, delta)
-	}
+	c.v = c.v.withCount(int64(n))
 	return c
 }
 

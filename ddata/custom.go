@@ -35,7 +35,8 @@ func (c Custom[V]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[V](reg)
 	return "Custom of " + name, err
 }
-func (c Custom[V]) render() any { return c.Value() }
+func (Custom[V]) canonicalizer(codec.Scope) canonicalizer { return nil }
+func (c Custom[V]) render() any                           { return c.Value() }
 
 // Value returns the value.
 func (c Custom[V]) Value() (value V) {

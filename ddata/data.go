@@ -19,16 +19,18 @@ import (
 // Data is one node's copy of the distributed data. Make it with [Start]. All methods are safe
 // for concurrent use.
 type Data struct {
-	sys  *actor.System
-	cfg  Config
-	self membership.Node
-	pid  actor.PID // the replicator on this node
+	sys     *actor.System
+	cfg     Config
+	self    membership.Node
+	nameSum uint64    // a hash of the name
+	pid     actor.PID // the replicator on this node
 
 	mu             sync.Mutex // guards the fields below
 	core           *core.Core
 	waiting        map[uint64]*waiter // by operation
 	watching       map[string][]*actor.Latch
 	batching       batching
+	indexes        map[string]*crdt.Index          // by key: of the version that was read last
 	hasSubscribers bool                            // there are subscriptions, so the replicator wants to know what has changed
 	renderers      map[string]func(crdt.Value) any // by type: how Value shows it
 
@@ -106,6 +108,9 @@ func (d *Data) finish(out core.Output) {
 			l.Open()
 		}
 		delete(d.watching, key)
+		if d.indexes[key] != nil && !d.core.Has(key) {
+			delete(d.indexes, key)
+		}
 	}
 }
 
@@ -127,6 +132,22 @@ func (d *Data) lookup(key string) (item core.Item, own uint64, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core.Get(key)
+}
+
+// index returns the index that was last made for a key, or nil.
+func (d *Data) index(key string) *crdt.Index {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.indexes[key]
+}
+
+// keepIndex keeps an index, so that the next read only decodes new elements.
+func (d *Data) keepIndex(key string, index *crdt.Index) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.core.Has(key) {
+		d.indexes[key] = index
+	}
 }
 
 // deadline returns the latest time at which a read or a write ends.

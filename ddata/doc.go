@@ -52,7 +52,8 @@
 // [Data.Page], [Data.Value] and [Data.Stats] show what there is. An [Entity] keeps such a value as
 // the state of an event-sourced entity that has replicas in several places.
 //
-// Read level.go, errors.go, store.go, config.go, settings.go, view.go, set.go, counter.go, register.go, map.go, maps.go,
+// Read level.go, errors.go, store.go, config.go, settings.go, view.go, identity.go, rebase.go,
+// set.go, counter.go, register.go, map.go, maps.go,
 // custom.go, version.go, encoding.go, entity.go, wire.go, messages.go, batching.go, data.go, value.go, key.go,
 // subscriptions.go, saver.go, replicator.go, start.go, memory.go, sql.go, running.go, stats.go.
 package ddata

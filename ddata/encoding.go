@@ -16,11 +16,12 @@ func (v view) append(b []byte) ([]byte, error) {
 	if v.value == nil {
 		return b, nil
 	}
-	return crdt.Append(b, v.value), nil
+	return crdt.Append(b, v.stored()), nil
 }
 
-// read reads a value of a kind, written by append.
-func (v *view) read(s codec.Scope, kind crdt.Kind, b []byte) error {
+// read reads a value of type T, written by append, into v.
+func read[T Type[T]](v *view, s codec.Scope, b []byte) error {
+	var zero T
 	*v = view{scope: s}
 	if len(b) == 0 {
 		return nil
@@ -29,10 +30,10 @@ func (v *view) read(s codec.Scope, kind crdt.Kind, b []byte) error {
 	switch {
 	case err != nil:
 		return err
-	case value.Kind() != kind || len(rest) > 0:
+	case value.Kind() != zero.kind() || len(rest) > 0:
 		return fmt.Errorf("%w: a value of another type", codec.ErrMalformed)
 	}
-	v.value = value
+	v.load(value, nil, zero.canonicalizer(s))
 	return nil
 }
 
@@ -40,62 +41,68 @@ func (v *view) read(s codec.Scope, kind crdt.Kind, b []byte) error {
 func (s ORSet[E]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return s.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (s *ORSet[E]) DecodeWire(in codec.Scope, b []byte) error { return s.v.read(in, s.kind(), b) }
+func (s *ORSet[E]) DecodeWire(in codec.Scope, b []byte) error { return read[ORSet[E]](&s.v, in, b) }
 
 // AppendWire implements codec's encoding.
 func (s GSet[E]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return s.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (s *GSet[E]) DecodeWire(in codec.Scope, b []byte) error { return s.v.read(in, s.kind(), b) }
+func (s *GSet[E]) DecodeWire(in codec.Scope, b []byte) error { return read[GSet[E]](&s.v, in, b) }
 
 // AppendWire implements codec's encoding.
 func (f Flag) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return f.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (f *Flag) DecodeWire(in codec.Scope, b []byte) error { return f.v.read(in, f.kind(), b) }
+func (f *Flag) DecodeWire(in codec.Scope, b []byte) error { return read[Flag](&f.v, in, b) }
 
 // AppendWire implements codec's encoding.
 func (c PNCounter) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return c.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (c *PNCounter) DecodeWire(in codec.Scope, b []byte) error { return c.v.read(in, c.kind(), b) }
+func (c *PNCounter) DecodeWire(in codec.Scope, b []byte) error { return read[PNCounter](&c.v, in, b) }
 
 // AppendWire implements codec's encoding.
 func (c GCounter) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return c.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (c *GCounter) DecodeWire(in codec.Scope, b []byte) error { return c.v.read(in, c.kind(), b) }
+func (c *GCounter) DecodeWire(in codec.Scope, b []byte) error { return read[GCounter](&c.v, in, b) }
 
 // AppendWire implements codec's encoding.
 func (r LWWRegister[V]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return r.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (r *LWWRegister[V]) DecodeWire(in codec.Scope, b []byte) error { return r.v.read(in, r.kind(), b) }
+func (r *LWWRegister[V]) DecodeWire(in codec.Scope, b []byte) error {
+	return read[LWWRegister[V]](&r.v, in, b)
+}
 
 // AppendWire implements codec's encoding.
 func (c Custom[V]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return c.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (c *Custom[V]) DecodeWire(in codec.Scope, b []byte) error { return c.v.read(in, c.kind(), b) }
+func (c *Custom[V]) DecodeWire(in codec.Scope, b []byte) error { return read[Custom[V]](&c.v, in, b) }
 
 // AppendWire implements codec's encoding.
 func (m ORMap[K, V]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (m *ORMap[K, V]) DecodeWire(in codec.Scope, b []byte) error { return m.v.read(in, m.kind(), b) }
+func (m *ORMap[K, V]) DecodeWire(in codec.Scope, b []byte) error {
+	return read[ORMap[K, V]](&m.v, in, b)
+}
 
 // AppendWire implements codec's encoding.
 func (m LWWMap[K, V]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.m.v.append(b) }
 
 // DecodeWire implements codec's decoding.
-func (m *LWWMap[K, V]) DecodeWire(in codec.Scope, b []byte) error { return m.m.v.read(in, m.kind(), b) }
+func (m *LWWMap[K, V]) DecodeWire(in codec.Scope, b []byte) error {
+	return read[LWWMap[K, V]](&m.m.v, in, b)
+}
 
 // AppendWire implements codec's encoding.
 func (m PNCounterMap[K]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.m.v.append(b) }
 
 // DecodeWire implements codec's decoding.
 func (m *PNCounterMap[K]) DecodeWire(s codec.Scope, b []byte) error {
-	return m.m.v.read(s, m.kind(), b)
+	return read[PNCounterMap[K]](&m.m.v, s, b)
 }
 
 // AppendWire implements codec's encoding.
@@ -103,5 +110,5 @@ func (m ORMultiMap[K, E]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { 
 
 // DecodeWire implements codec's decoding.
 func (m *ORMultiMap[K, E]) DecodeWire(s codec.Scope, b []byte) error {
-	return m.m.v.read(s, m.kind(), b)
+	return read[ORMultiMap[K, E]](&m.m.v, s, b)
 }

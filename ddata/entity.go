@@ -40,35 +40,42 @@ func NewEntity[T Type[T]](sys *actor.System, replica string) Entity[T] {
 
 // Update stores what modify changes in a value, which is the state given to Decide. modify
 // returns the new value and must be pure. If it changes nothing, nothing is stored. An element
-// that can't be encoded is refused.
+// that can't be encoded is refused, and so is a result that can't take effect, see [Key.Update].
 func (e Entity[T]) Update(value T, modify func(T) T) persistence.Effect[T, Change] {
 	name, err := value.typeName(e.scope.Registry)
 	if err != nil {
 		return e.Refuse(err)
 	}
-	v := modify(value.wrap(e.view(value.unwrap().value))).unwrap()
+	arg := e.view(value.unwrap().stored(), value)
+	v := modify(value.wrap(arg)).unwrap()
+	v.rebase(&arg, value.kind())
 	switch {
 	case v.err != nil:
 		return e.Refuse(v.err)
 	case v.delta == nil:
 		return e.None()
 	}
-	return e.Persist(Change{Type: name, Delta: crdt.Append(nil, v.delta)})
+	return e.Persist(Change{Type: name, Delta: crdt.Append(nil, v.storedChange())})
 }
 
 // Evolve merges a change of this or another replica. The order makes no difference.
 func (e Entity[T]) Evolve(value T, c Change, _ replicated.Origin) T {
-	merged, err := merge(value.unwrap().value, c.Delta)
-	if name, _ := value.typeName(e.scope.Registry); err == nil && name != c.Type {
+	merged, err := merge(value.unwrap().stored(), c.Delta)
+	if name, _ := value.typeName(e.scope.Registry); err == nil && name != c.Type && !sameType(e.scope.Registry, name, c.Type) {
 		err = fmt.Errorf("it is a change of %s, not of %s", c.Type, name)
 	}
 	if err != nil {
 		panic(fmt.Errorf("merge a change: %w", err)) // the recovery or the write fails with it
 	}
-	return value.wrap(e.view(merged))
+	return value.wrap(e.view(merged, value))
 }
 
-func (e Entity[T]) view(value crdt.Value) view { return view{value: value, me: e.me, scope: e.scope} }
+// view returns this replica's view of a value. earlier is the state from which the value was made.
+func (e Entity[T]) view(stored crdt.Value, earlier T) view {
+	v := view{me: e.me, scope: e.scope}
+	v.load(stored, earlier.unwrap().index, earlier.canonicalizer(e.scope))
+	return v
+}
 
 // merge merges an encoded change into a value, which may be nil.
 func merge(value crdt.Value, delta []byte) (crdt.Value, error) {

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"iter"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
@@ -18,6 +20,9 @@ type Key[T Type[T]] struct {
 	data *Data
 	name string
 	typ  string
+
+	origin  uint64 // see view
+	indexed bool   // the elements have several encodings
 }
 
 // Use returns the key with a name, of 1 to 1024 bytes, for data of type T:
@@ -38,16 +43,22 @@ func Use[T Type[T]](d *Data, name string) (Key[T], error) {
 	if err != nil {
 		return Key[T]{}, fmt.Errorf("use %q: %w", name, err)
 	}
-	k := Key[T]{d, name, typ}
-	d.addRenderer(typ, func(value crdt.Value) any { return zero.wrap(k.view(value)).render() })
+	k := Key[T]{d, name, typ, d.nameSum ^ xxhash.Sum64String(name), zero.canonicalizer(d.sys.Scope()) != nil}
+	d.addRenderer(typ, func(value crdt.Value) any { return k.wrap(value, nil).render() })
 	return k, nil
 }
 
 // Name returns the name of the key.
 func (k Key[T]) Name() string { return k.name }
 
-func (k Key[T]) view(value crdt.Value) view {
-	return view{value: value, me: k.data.replica(), clock: k.data.sys.Clock(), scope: k.data.sys.Scope()}
+// wrap returns a replicated value as a T. earlier is the index of another version of the value, or nil.
+func (k Key[T]) wrap(stored crdt.Value, earlier *crdt.Index) T {
+	var zero T
+	v := view{value: stored, base: stored, me: k.data.replica(), clock: k.data.sys.Clock(), scope: k.data.sys.Scope(), origin: k.origin}
+	if k.indexed {
+		v.load(stored, earlier, zero.canonicalizer(v.scope))
+	}
+	return zero.wrap(v)
 }
 
 // value returns an item's value as a T.
@@ -55,13 +66,20 @@ func (k Key[T]) value(i core.Item, ok bool) (value T, err error) {
 	var zero T
 	switch {
 	case !ok:
-		return zero.wrap(k.view(nil)), nil
+		return k.wrap(nil, nil), nil
 	case i.Value == nil:
 		return zero, ErrDeleted
-	case i.Type != k.typ:
+	case i.Type != k.typ && !sameType(k.data.sys.Registry(), i.Type, k.typ):
 		return zero, fmt.Errorf("it is used for %s, not for %s", i.Type, k.typ)
+	case !k.indexed:
+		return k.wrap(i.Value, nil), nil
 	}
-	return zero.wrap(k.view(i.Value)), nil
+	earlier := k.data.index(i.Key)
+	value = k.wrap(i.Value, earlier)
+	if index := value.unwrap().index; index != earlier {
+		k.data.keepIndex(i.Key, index)
+	}
+	return value, nil
 }
 
 // Get returns the value of the key, or the empty value if it was never set. With [Local] it
@@ -91,6 +109,10 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 // once. With [Local], Update only waits if the key is durable. After [ErrNotEnough],
 // [ErrTooFewNodes] or [ErrNotStored] the change was still made on this node, and will spread; after
 // any other error it wasn't made.
+//
+// modify should make its result from its argument. Another value, such as a zero value or that of an
+// earlier read, takes effect where the intent is clear: it replaces the content of a register, its
+// elements are added to a [GSet], and it becomes the value of an empty key. Otherwise Update fails.
 func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (value T, err error) {
 	fail := func(err error) (T, error) { return value, fmt.Errorf("update %q: %w", k.name, err) }
 	for {
@@ -98,7 +120,8 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 		if value, err = k.value(item, ok); err != nil {
 			return fail(err)
 		}
-		v := modify(value).unwrap()
+		arg, v := value.unwrap(), modify(value).unwrap()
+		v.rebase(&arg, value.kind())
 		switch {
 		case v.err != nil:
 			return fail(v.err)
@@ -108,7 +131,7 @@ func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (valu
 			}
 			return k.Get(ctx, Local)
 		}
-		item, done, err := k.data.change(ctx, core.Item{Key: k.name, Type: k.typ, Value: v.delta}, own, level)
+		item, done, err := k.data.change(ctx, core.Item{Key: k.name, Type: cmp.Or(item.Type, k.typ), Value: v.storedChange()}, own, level)
 		if err != nil {
 			value, _ = k.value(item, item.Key != "")
 			return fail(err)

@@ -1,6 +1,7 @@
 package ddata
 
 import (
+	"errors"
 	"iter"
 
 	"github.com/troupe-go/troupe/codec"
@@ -26,6 +27,28 @@ func (m ORMap[K, V]) typeName(reg *codec.Registry) (string, error) {
 	var zero V
 	value, err := zero.typeName(reg)
 	return "ORMap of " + key + " to " + value, err
+}
+func (ORMap[K, V]) canonicalizer(scope codec.Scope) canonicalizer {
+	var zero V
+	var ofRest canonicalizer
+	if zero.kind() == crdt.KindKeyed {
+		ofRest = zero.canonicalizer(scope)
+	}
+	ofKey := canonicalizerOf[K](scope)
+	if ofKey == nil && ofRest == nil {
+		return nil
+	}
+	return func(path string) string {
+		r := wire.NewReader([]byte(path))
+		key, rest := r.String(), string(r.Rest())
+		if ofKey != nil {
+			key = ofKey(key)
+		}
+		if ofRest != nil {
+			rest = ofRest(rest)
+		}
+		return pathOf(key) + rest
+	}
 }
 func (m ORMap[K, V]) render() any {
 	all := map[string]any{}
@@ -58,29 +81,38 @@ func after(prefix string) string {
 func (m ORMap[K, V]) at(path string) V {
 	var zero V
 	v, all := m.v, as[crdt.Keyed](m.v)
-	if v.delta = nil; zero.kind() == crdt.KindKeyed {
+	if v.delta, v.many = nil, false; zero.kind() == crdt.KindKeyed {
 		v.value = all.Within(path)
 	} else {
 		v.value, _, _ = all.Get(path) // can't fail: all values are of the same kind
+		v.index = nil
 	}
+	v.base = v.value
 	return zero.wrap(v)
 }
 
 // Update returns the map with the value of a key changed. modify gets the current value, or
-// an empty one.
+// an empty one, and must make its result from that value.
 func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
-	k, ok := encode(&m.v, key)
+	k, ok := identify(&m.v, key, m.has)
 	if !ok {
 		return m
 	}
 	path := pathOf(k)
-	changed := modify(m.at(path)).unwrap()
-	m.v.err = changed.err
-	if changed.delta == nil {
+	value := m.at(path)
+	arg, changed := value.unwrap(), modify(value).unwrap()
+	if value.kind() != crdt.KindCounter || changed.delta == nil { // any changed counter can replace the key's value
+		changed.rebase(&arg, value.kind())
+	}
+	if m.v.err == nil {
+		m.v.err = changed.err
+	}
+	if changed.delta == nil || errors.Is(changed.err, errUnrelated) {
 		return m
 	}
 	if next, ok := changed.value.(crdt.Keyed); ok {
 		m.v = m.v.changed(next.Leave(path), changed.delta)
+		m.v.many = m.v.many || changed.many
 	} else {
 		next, delta := as[crdt.Keyed](m.v).Put(m.v.me, path, changed.value)
 		m.v = m.v.changed(next, delta)
@@ -90,7 +122,7 @@ func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
 
 // Remove returns the map without a key.
 func (m ORMap[K, V]) Remove(key K) ORMap[K, V] {
-	if k, ok := encode(&m.v, key); ok {
+	if k, ok := identify(&m.v, key, m.has); ok {
 		path := pathOf(k)
 		for rest := range as[crdt.Keyed](m.v).Within(path).All() {
 			next, delta := as[crdt.Keyed](m.v).Remove(path + rest)
@@ -102,7 +134,7 @@ func (m ORMap[K, V]) Remove(key K) ORMap[K, V] {
 
 // Get returns the value of a key, or an empty one.
 func (m ORMap[K, V]) Get(key K) V {
-	k, ok := encode(&m.v, key)
+	k, ok := identify(&m.v, key, m.has)
 	if !ok {
 		var zero V
 		return zero
@@ -112,9 +144,14 @@ func (m ORMap[K, V]) Get(key K) V {
 
 // Has reports whether a key is in the map.
 func (m ORMap[K, V]) Has(key K) bool {
-	k, ok := encode(&m.v, key)
+	k, ok := identify(&m.v, key, m.has)
+	return ok && m.has(k)
+}
+
+// has reports whether an encoded key is in the map.
+func (m ORMap[K, V]) has(k string) bool {
 	for range as[crdt.Keyed](m.v).Within(pathOf(k)).All() {
-		return ok
+		return true
 	}
 	return false
 }

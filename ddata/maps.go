@@ -11,11 +11,12 @@ import (
 // removed at the same time, it stays. The zero LWWMap is empty.
 type LWWMap[K, V any] struct{ m ORMap[K, LWWRegister[V]] }
 
-func (m LWWMap[K, V]) wrap(v view) LWWMap[K, V]                     { return LWWMap[K, V]{m.m.wrap(v)} }
-func (LWWMap[K, V]) kind() crdt.Kind                                { return crdt.KindKeyed }
-func (m LWWMap[K, V]) unwrap() view                                 { return m.m.v }
-func (m LWWMap[K, V]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
-func (m LWWMap[K, V]) render() any                                  { return m.m.render() }
+func (m LWWMap[K, V]) wrap(v view) LWWMap[K, V]                      { return LWWMap[K, V]{m.m.wrap(v)} }
+func (LWWMap[K, V]) kind() crdt.Kind                                 { return crdt.KindKeyed }
+func (m LWWMap[K, V]) unwrap() view                                  { return m.m.v }
+func (m LWWMap[K, V]) typeName(reg *codec.Registry) (string, error)  { return m.m.typeName(reg) }
+func (m LWWMap[K, V]) canonicalizer(scope codec.Scope) canonicalizer { return m.m.canonicalizer(scope) }
+func (m LWWMap[K, V]) render() any                                   { return m.m.render() }
 
 // Put returns the map with a value for a key.
 func (m LWWMap[K, V]) Put(key K, value V) LWWMap[K, V] {
@@ -51,7 +52,10 @@ func (m PNCounterMap[K]) wrap(v view) PNCounterMap[K]                  { return 
 func (PNCounterMap[K]) kind() crdt.Kind                                { return crdt.KindKeyed }
 func (m PNCounterMap[K]) unwrap() view                                 { return m.m.v }
 func (m PNCounterMap[K]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
-func (m PNCounterMap[K]) render() any                                  { return m.m.render() }
+func (m PNCounterMap[K]) canonicalizer(scope codec.Scope) canonicalizer {
+	return m.m.canonicalizer(scope)
+}
+func (m PNCounterMap[K]) render() any { return m.m.render() }
 
 // Add returns the map with the number of a key increased by n, or decreased if n is
 // negative.
@@ -88,7 +92,10 @@ func (m ORMultiMap[K, E]) wrap(v view) ORMultiMap[K, E]                 { return
 func (ORMultiMap[K, E]) kind() crdt.Kind                                { return crdt.KindKeyed }
 func (m ORMultiMap[K, E]) unwrap() view                                 { return m.m.v }
 func (m ORMultiMap[K, E]) typeName(reg *codec.Registry) (string, error) { return m.m.typeName(reg) }
-func (m ORMultiMap[K, E]) render() any                                  { return m.m.render() }
+func (m ORMultiMap[K, E]) canonicalizer(scope codec.Scope) canonicalizer {
+	return m.m.canonicalizer(scope)
+}
+func (m ORMultiMap[K, E]) render() any { return m.m.render() }
 
 // Add returns the map with elements added to a key.
 func (m ORMultiMap[K, E]) Add(key K, elements ...E) ORMultiMap[K, E] {

@@ -18,6 +18,7 @@ func (r LWWRegister[V]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[V](reg)
 	return "LWWRegister of " + name, err
 }
+func (LWWRegister[V]) canonicalizer(codec.Scope) canonicalizer { return nil }
 func (r LWWRegister[V]) render() any {
 	if value, ok := r.Get(); ok {
 		return value
@@ -28,23 +29,15 @@ func (r LWWRegister[V]) render() any {
 // Set returns the register with another value.
 func (r LWWRegister[V]) Set(value V) LWWRegister[V] {
 	if text, ok := encode(&r.v, value); ok {
-		next := as[crdt.Register](r.v).Set(r.v.me, later(r.v, as[crdt.Register](r.v)), text)
+		next := as[crdt.Register](r.v).Set(r.v.me, r.v.after(as[crdt.Register](r.v)), text)
 		r.v = r.v.changed(next, next)
 	}
 	return r
 }
 
-// later returns a time after the one at which the current value was set.
-func later(v view, was crdt.Register) int64 {
-	if v.clock == nil {
-		return was.Time + 1
-	}
-	return max(v.clock.Now().UnixNano(), was.Time+1)
-}
-
 // Clear returns the register without a value.
 func (r LWWRegister[V]) Clear() LWWRegister[V] {
-	next := as[crdt.Register](r.v).Clear(later(r.v, as[crdt.Register](r.v)))
+	next := as[crdt.Register](r.v).Clear(r.v.after(as[crdt.Register](r.v)))
 	r.v = r.v.changed(next, next)
 	return r
 }

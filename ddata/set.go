@@ -18,12 +18,13 @@ func (s ORSet[E]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[E](reg)
 	return "ORSet of " + name, err
 }
-func (s ORSet[E]) render() any { return collect(s.All()) }
+func (ORSet[E]) canonicalizer(scope codec.Scope) canonicalizer { return canonicalizerOf[E](scope) }
+func (s ORSet[E]) render() any                                 { return collect(s.All()) }
 
 // Add returns the set with elements added.
 func (s ORSet[E]) Add(elements ...E) ORSet[E] {
 	for _, e := range elements {
-		if text, ok := encode(&s.v, e); ok {
+		if text, ok := identify(&s.v, e, s.has); ok {
 			next, delta := as[crdt.Keyed](s.v).Put(s.v.me, text, nil)
 			s.v = s.v.changed(next, delta)
 		}
@@ -34,7 +35,7 @@ func (s ORSet[E]) Add(elements ...E) ORSet[E] {
 // Remove returns the set with elements removed.
 func (s ORSet[E]) Remove(elements ...E) ORSet[E] {
 	for _, e := range elements {
-		if text, ok := encode(&s.v, e); ok && as[crdt.Keyed](s.v).Has(text) {
+		if text, ok := identify(&s.v, e, s.has); ok && s.has(text) {
 			next, delta := as[crdt.Keyed](s.v).Remove(text)
 			s.v = s.v.changed(next, delta)
 		}
@@ -44,9 +45,11 @@ func (s ORSet[E]) Remove(elements ...E) ORSet[E] {
 
 // Has reports whether an element is in the set.
 func (s ORSet[E]) Has(e E) bool {
-	text, ok := encode(&s.v, e)
-	return ok && as[crdt.Keyed](s.v).Has(text)
+	text, ok := identify(&s.v, e, s.has)
+	return ok && s.has(text)
 }
+
+func (s ORSet[E]) has(text string) bool { return as[crdt.Keyed](s.v).Has(text) }
 
 // Len returns the number of elements.
 func (s ORSet[E]) Len() int { return as[crdt.Keyed](s.v).Len() }
@@ -74,12 +77,13 @@ func (s GSet[E]) typeName(reg *codec.Registry) (string, error) {
 	name, err := nameOf[E](reg)
 	return "GSet of " + name, err
 }
-func (s GSet[E]) render() any { return collect(s.All()) }
+func (GSet[E]) canonicalizer(scope codec.Scope) canonicalizer { return canonicalizerOf[E](scope) }
+func (s GSet[E]) render() any                                 { return collect(s.All()) }
 
 // Add returns the set with elements added.
 func (s GSet[E]) Add(elements ...E) GSet[E] {
 	for _, e := range elements {
-		if text, ok := encode(&s.v, e); ok && !as[crdt.Grow](s.v).Has(text) {
+		if text, ok := identify(&s.v, e, s.has); ok && !s.has(text) {
 			next, delta := as[crdt.Grow](s.v).Add(text)
 			s.v = s.v.changed(next, delta)
 		}
@@ -89,8 +93,23 @@ func (s GSet[E]) Add(elements ...E) GSet[E] {
 
 // Has reports whether an element is in the set.
 func (s GSet[E]) Has(e E) bool {
-	text, ok := encode(&s.v, e)
-	return ok && as[crdt.Grow](s.v).Has(text)
+	text, ok := identify(&s.v, e, s.has)
+	return ok && s.has(text)
+}
+
+// has reports whether an encoded element is in the set. A GSet in a map has no index, so it is searched
+// for other encodings of the element.
+func (s GSet[E]) has(text string) bool {
+	all := as[crdt.Grow](s.v)
+	if found := all.Has(text); found || s.v.index != nil || fixedEncoding[E]() || s.v.scope.Registry == nil {
+		return found
+	}
+	for other := range all.All() {
+		if canonical[E](s.v.scope, other) == text {
+			return true
+		}
+	}
+	return false
 }
 
 // Len returns the number of elements.
@@ -106,6 +125,7 @@ func (f Flag) wrap(v view) Flag                         { return Flag{v} }
 func (Flag) kind() crdt.Kind                            { return crdt.KindGrow }
 func (f Flag) unwrap() view                             { return f.v }
 func (f Flag) typeName(*codec.Registry) (string, error) { return "Flag", nil }
+func (Flag) canonicalizer(codec.Scope) canonicalizer    { return nil }
 func (f Flag) render() any                              { return f.IsOn() }
 
 // On returns the flag turned on.

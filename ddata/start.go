@@ -5,9 +5,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata/internal/core"
+	"github.com/troupe-go/troupe/ddata/internal/crdt"
 	"github.com/troupe-go/troupe/internal/started"
 )
 
@@ -31,13 +34,15 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 		Self: cl.Self(), GossipEvery: cfg.gossipEvery(), ResendEvery: resendEvery,
 		DeletedFor: cfg.deletedFor(), PruneAfter: cfg.pruneAfter(), Expire: cfg.Expire,
 		KeyBytes: cfg.keyBytes(), AllBytes: cfg.allBytes(), Random: sys.Rand("ddata " + cfg.name()),
+		SameType: func(a, b string) bool { return sameType(sys.Registry(), a, b) },
 	}
 	if cfg.Store != nil {
 		coreConfig.Durable = cfg.durable
 	}
 	d := &Data{
-		sys: sys, cfg: cfg, self: cl.Self(), sender: sender{sys: sys, self: cl.Self(), path: "/system/ddata-" + cfg.name()},
-		waiting: map[uint64]*waiter{}, watching: map[string][]*actor.Latch{}, core: core.New(coreConfig),
+		sys: sys, cfg: cfg, self: cl.Self(), nameSum: xxhash.Sum64String("data " + cfg.name()),
+		sender:  sender{sys: sys, self: cl.Self(), path: "/system/ddata-" + cfg.name()},
+		waiting: map[uint64]*waiter{}, watching: map[string][]*actor.Latch{}, indexes: map[string]*crdt.Index{}, core: core.New(coreConfig),
 	}
 	if err := d.load(); err != nil {
 		return nil, err

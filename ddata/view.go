@@ -22,6 +22,9 @@ type Type[T any] interface {
 	kind() crdt.Kind
 	// typeName returns the name of the type, including the types of its elements.
 	typeName(reg *codec.Registry) (string, error)
+	// canonicalizer returns the function that turns an encoded element or key into this release's
+	// encoding of the same value; nil if each value has only one encoding.
+	canonicalizer(s codec.Scope) canonicalizer
 	// render returns the value for people: a number, a list, a map with text as keys.
 	render() any
 }
@@ -34,7 +37,12 @@ type view struct {
 	me    crdt.Replica
 	clock actor.Clock // of the node, for registers; nil: they have the time 0
 	scope codec.Scope
-	err   error // for the first element that couldn't be encoded
+	err   error // for the first change that couldn't be made
+
+	origin uint64      // identifies the key from which the value was read; 0: none
+	base   crdt.Value  // value before the changes
+	many   bool        // a set or a map was changed more than once, and delta has only the last change
+	index  *crdt.Index // of the value that was read; nil: each element has only one encoding
 }
 
 // as returns the value as a V, or the zero V if there is no value.
@@ -45,11 +53,58 @@ func as[V crdt.Value](v view) V {
 
 // changed returns v after a change. Deltas of one type always merge.
 func (v view) changed(next, delta crdt.Value) view {
-	if v.delta != nil {
+	if v.delta != nil && v.delta.Kind() == crdt.KindKeyed {
+		v.many = true
+	} else if v.delta != nil {
 		delta, _ = v.delta.Merge(delta, nil)
 	}
 	v.value, v.delta = next, delta
 	return v
+}
+
+// change returns the delta of all changes; nil if there are none.
+func (v *view) change() crdt.Value {
+	if !v.many {
+		return v.delta
+	}
+	base, _ := v.base.(crdt.Keyed)
+	return as[crdt.Keyed](*v).Since(base, v.me)
+}
+
+// storedChange returns the delta of all changes for the value as it is replicated.
+func (v *view) storedChange() crdt.Value {
+	if v.index == nil {
+		return v.change()
+	}
+	return v.index.Translate(v.change(), v.me)
+}
+
+// stored returns the value as it is replicated.
+func (v view) stored() crdt.Value {
+	if v.index != nil && v.delta == nil {
+		return v.index.Stored
+	}
+	return v.value
+}
+
+// canonicalizer turns an encoded element into this release's encoding of the same value.
+type canonicalizer func(text string) string
+
+// load makes v a view of a replicated value. earlier is the index of another version of the value, or
+// nil.
+func (v *view) load(stored crdt.Value, earlier *crdt.Index, canonical canonicalizer) {
+	switch {
+	case canonical == nil:
+		v.value, v.base = stored, stored
+		return
+	case earlier == nil:
+		earlier = &crdt.Index{}
+	}
+	if v.index = earlier; !crdt.Same(earlier.Stored, stored) {
+		index := earlier.Of(stored, canonical)
+		v.index = &index
+	}
+	v.value, v.base = v.index.Value, v.index.Value
 }
 
 // registry returns a scope with the system's registry. Zero values have no system; for them
@@ -130,4 +185,12 @@ func textOf(key any) string {
 		return fmt.Sprint(key)
 	}
 	return string(text)
+}
+
+// after returns a time after the one at which the current value of a register was set.
+func (v view) after(was crdt.Register) int64 {
+	if v.clock == nil {
+		return was.Time + 1
+	}
+	return max(v.clock.Now().UnixNano(), was.Time+1)
 }

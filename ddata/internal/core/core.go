@@ -31,6 +31,8 @@ type Config struct {
 	// KeyBytes and AllBytes are the sizes of a key, and of all keys together, from which on
 	// they are reported as large.
 	KeyBytes, AllBytes int
+	// SameType reports whether two different names mean one type; nil: they never do.
+	SameType func(a, b string) bool
 	// Random chooses the nodes to gossip with.
 	Random *rand.Rand
 }
@@ -176,6 +178,12 @@ func (c *Core) Get(key string) (item Item, own uint64, ok bool) {
 	return e.Item, e.own, true
 }
 
+// Has reports whether a key has a value.
+func (c *Core) Has(key string) bool {
+	e, ok := c.entries.Get(key)
+	return ok && e.Value != nil
+}
+
 // Keys returns the keys that begin with a prefix and aren't deleted, sorted.
 func (c *Core) Keys(prefix string) (keys []string) {
 	for key, e := range c.entries.From(prefix) {
@@ -298,6 +306,13 @@ func (c *Core) merge(now time.Time, i Item, own bool, out *Output) error {
 			}
 		}
 		return nil
+	}
+	if i.Type != e.Type && i.Value != nil && c.cfg.SameType != nil && c.cfg.SameType(i.Type, e.Type) {
+		if i.Type = min(i.Type, e.Type); i.Type != e.Type { // all nodes choose the same name, or digests would differ
+			e.Type = i.Type
+			e.version++
+			c.unsaved(i.Key)
+		}
 	}
 	changed, err := e.merge(i, now, &c.retired)
 	if own && err == nil {

@@ -132,3 +132,13 @@ func readCells(r *wire.Reader) cells {
 	}
 	return c
 }
+
+// same reports whether two keys have the same changes, like [Same].
+func (c cells) same(o cells) bool {
+	return slices.EqualFunc(c, o, func(a, b cell) bool { return a.dot == b.dot && sameValue(a.value, b.value) })
+}
+
+// within reports whether a context lists all the changes.
+func (c cells) within(seen Context) bool {
+	return !slices.ContainsFunc(c, func(x cell) bool { return !seen.lists(x.dot) })
+}

@@ -26,5 +26,6 @@
 // Every replica that changes a value leaves a trace in it. [Prune] removes the traces of
 // those that are gone.
 //
-// Read dot.go, context.go, value.go, counter.go, register.go, grow.go, keyed.go, cell.go, retired.go.
+// Read dot.go, context.go, value.go, counter.go, register.go, grow.go, keyed.go, cell.go, delta.go, index.go,
+// retired.go.
 package crdt

@@ -197,7 +197,7 @@ func (k Keyed) prune(set uint64, p *RetiredSets) (Value, error) {
 // [Same] relies on.
 func (k *Keyed) set(key string, was, c cells) {
 	switch {
-	case slices.EqualFunc(was, c, func(a, b cell) bool { return a.dot == b.dot && sameValue(a.value, b.value) }):
+	case was.same(c):
 	case len(c) == 0 && !k.partial:
 		k.entries = k.entries.Delete(key)
 	default:

@@ -51,6 +51,8 @@ func Same(a, b Value) bool {
 	case Counter:
 		b, ok := b.(Counter)
 		return ok && a.retired == b.retired && slices.Equal(a.parts, b.parts)
+	case nil:
+		return b == nil
 	case Register:
 		return a == b
 	case Grow:
@@ -58,7 +60,7 @@ func Same(a, b Value) bool {
 		return ok && a.elements.Same(b.elements)
 	case Keyed:
 		b, ok := b.(Keyed)
-		return ok && a.entries.Same(b.entries) && a.seen.retired == b.seen.retired && slices.Equal(a.seen.first, b.seen.first) && slices.Equal(a.seen.rest, b.seen.rest)
+		return ok && a.entries.Same(b.entries) && a.prefix == b.prefix && a.seen.retired == b.seen.retired && slices.Equal(a.seen.first, b.seen.first) && slices.Equal(a.seen.rest, b.seen.rest)
 	}
 	return false
 }

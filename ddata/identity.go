@@ -1,0 +1,60 @@
+package ddata
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+)
+
+// fixedEncoding reports whether every release encodes a value of type E in the same way.
+func fixedEncoding[E any]() bool {
+	switch any((*E)(nil)).(type) {
+	case *string, *[]byte, *bool, *int, *int8, *int16, *int32, *int64, *uint, *uint8, *uint16, *uint32, *uint64, *float32, *float64,
+		actor.Addressable:
+		return true
+	}
+	return false
+}
+
+// canonicalizerOf returns the canonicalizer for elements of type E, or nil if they need none.
+func canonicalizerOf[E any](s codec.Scope) canonicalizer {
+	if fixedEncoding[E]() {
+		return nil
+	}
+	return func(text string) string { return canonical[E](s, text) }
+}
+
+// canonical returns this release's encoding of an encoded element. Text that it can't decode stays.
+func canonical[E any](s codec.Scope, text string) string {
+	v := view{scope: s}
+	if element, ok := decode[E](v, text); ok {
+		if again, ok := encode(&v, element); ok {
+			return again
+		}
+	}
+	return text
+}
+
+// identify returns the text under which a set or a map has an element, or would have it. has reports
+// whether it has a text. Decoding may change a value, such as the zone of a time, so the element's own
+// encoding need not be canonical.
+func identify[E any](v *view, element E, has func(text string) bool) (text string, ok bool) {
+	if text, ok = encode(v, element); ok && v.index != nil && !fixedEncoding[E]() && !has(text) {
+		text = canonical[E](v.scope, text)
+	}
+	return text, ok
+}
+
+// sameType reports whether two names of a key's type differ only in aliases of registered types.
+func sameType(reg *codec.Registry, a, b string) bool {
+	return slices.EqualFunc(strings.Fields(a), strings.Fields(b), func(x, y string) bool {
+		if x == y {
+			return true
+		}
+		one, err := reg.Named(x)
+		other, _ := reg.Named(y)
+		return err == nil && one == other
+	})
+}

@@ -1,0 +1,61 @@
+package crdt
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/ddata/internal/treap"
+)
+
+// Since returns the delta of all changes that a replica has made to base to get k. The time follows
+// the size of the change. Merging the delta of each change would take quadratic time.
+func (k Keyed) Since(base Keyed, replica Replica) Keyed {
+	var entries treap.Builder[cells]
+	var seen dots
+	for d := range treap.Diff(base.entries, k.entries) {
+		if d.Old.same(d.New) {
+			continue
+		}
+		entries.Set(d.Key, d.New)
+		for _, x := range d.Old {
+			seen = append(seen, x.dot)
+		}
+	}
+	for n, end := base.seen.Next(replica).N, k.seen.Next(replica).N; n < end; n++ {
+		seen = append(seen, Dot{replica, n})
+	}
+	slices.SortFunc(seen, compareDots)
+	return Keyed{entries: entries.Map(), seen: Context{rest: slices.Compact(seen)}.compact(), partial: true}
+}
+
+// Applies reports whether a delta that a replica has made from base has its full effect on current, a
+// later value. It hasn't if it repeats the number of a change that the replica has made in between, or
+// removes a key that was put again.
+func Applies(delta, base, current Value, replica Replica) bool {
+	switch delta := delta.(type) {
+	case Counter:
+		was, _ := base.(Counter)
+		is, _ := current.(Counter)
+		return was.partOf(replica) == is.partOf(replica)
+	case Keyed:
+		was, _ := base.(Keyed)
+		is, _ := current.(Keyed)
+		if was.prefix != "" || is.prefix != "" {
+			return false
+		}
+		for key, put := range delta.entries.All() {
+			there, _ := is.entries.Get(key)
+			if len(put) > 0 && was.seen.Next(replica) != is.seen.Next(replica) || len(put) == 0 && !there.within(delta.seen) {
+				return false
+			}
+		}
+		return true
+	}
+	return false
+}
+
+func (c Counter) partOf(replica Replica) part {
+	if at := slices.IndexFunc(c.parts, func(p part) bool { return p.replica == replica }); at >= 0 {
+		return c.parts[at]
+	}
+	return part{}
+}

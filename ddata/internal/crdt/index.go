@@ -1,0 +1,142 @@
+package crdt
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/troupe-go/troupe/ddata/internal/treap"
+)
+
+// Index identifies the elements of a set, or the keys of a map, by value. Releases of a program may
+// encode one value differently, for example after a field was added. The encoding of this release is
+// the canonical one, and the others are its aliases. An Index is immutable, and the zero Index is that
+// of no value.
+type Index struct {
+	// Stored is the value as it is replicated.
+	Stored Value
+	// Value is Stored with canonical keys. Without aliases the two are the same.
+	Value Value
+
+	canonical treap.Map[string]   // by alias
+	aliases   treap.Map[[]string] // by canonical key
+}
+
+// Of returns the index of another version of the value, a [Keyed] or a [Grow]. It calls canonical only
+// for keys that are new.
+func (x Index) Of(stored Value, canonical func(key string) string) Index {
+	var touched []string
+	note := func(key string, was, is bool) {
+		name, aliased := x.canonical.Get(key)
+		switch {
+		case !was:
+			if name = canonical(key); name != key {
+				others, _ := x.aliases.Get(name)
+				x.canonical, x.aliases = x.canonical.Set(key, name), x.aliases.Set(name, append(slices.Clone(others), key))
+			}
+		case !aliased:
+			name = key
+		case !is:
+			x.forget(name, key)
+		}
+		touched = append(touched, name)
+	}
+	switch is := stored.(type) {
+	case Keyed:
+		was, _ := x.Stored.(Keyed)
+		for d := range treap.Diff(was.entries, is.entries) {
+			if !d.Old.same(d.New) {
+				note(d.Key, d.InOld, d.InNew)
+			}
+		}
+	case Grow:
+		was, _ := x.Stored.(Grow)
+		for d := range treap.Diff(was.elements, is.elements) {
+			if d.InOld != d.InNew {
+				note(d.Key, d.InOld, d.InNew)
+			}
+		}
+	default:
+		return Index{Stored: stored, Value: stored}
+	}
+	x.Stored = stored
+	x.Value = x.normalized(touched)
+	return x
+}
+
+func (x *Index) forget(name, alias string) {
+	x.canonical = x.canonical.Delete(alias)
+	others, _ := x.aliases.Get(name)
+	if len(others) == 1 {
+		x.aliases = x.aliases.Delete(name)
+	} else {
+		x.aliases = x.aliases.Set(name, slices.DeleteFunc(slices.Clone(others), func(o string) bool { return o == alias }))
+	}
+}
+
+// encodings returns a canonical key and its aliases.
+func (x Index) encodings(name string) []string {
+	aliases, _ := x.aliases.Get(name)
+	return append([]string{name}, aliases...)
+}
+
+// normalized returns Value with some canonical keys brought up to date.
+func (x Index) normalized(names []string) Value {
+	if x.aliases.Len() == 0 {
+		return x.Stored
+	}
+	if stored, ok := x.Stored.(Grow); ok {
+		g, _ := x.Value.(Grow)
+		for _, name := range names {
+			if slices.ContainsFunc(x.encodings(name), stored.Has) {
+				g, _ = g.Add(name)
+			} else {
+				g.elements = g.elements.Delete(name)
+			}
+		}
+		return g
+	}
+	stored, _ := x.Stored.(Keyed)
+	k, _ := x.Value.(Keyed)
+	k.seen = stored.seen
+	for _, name := range names {
+		var all cells
+		for _, key := range x.encodings(name) {
+			c, _ := stored.entries.Get(key)
+			both := slices.Concat(all, c)
+			if _, err := both.value(); err == nil { // counters that were pruned differently don't merge here
+				all = both
+			}
+		}
+		slices.SortFunc(all, func(a, b cell) int { return compareDots(a.dot, b.dot) })
+		was, _ := k.entries.Get(name)
+		k.set(name, was, all)
+	}
+	return k
+}
+
+// Translate turns the delta of a replica's change of Value into a delta for Stored. A removal applies
+// to all aliases. A put goes to the shortest encoding, so that earlier releases still find the key;
+// a longer alias has fields that this release doesn't know.
+func (x Index) Translate(delta Value, replica Replica) Value {
+	change, ok := delta.(Keyed)
+	if !ok || x.aliases.Len() == 0 {
+		return delta
+	}
+	base, _ := x.Stored.(Keyed)
+	k := base
+	for name, put := range change.entries.All() {
+		keys, target := x.encodings(name), ""
+		if len(put) > 0 {
+			target = slices.MinFunc(keys, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
+			if k, _ = k.Put(replica, target, put[0].value); put[0].value == nil {
+				continue // an element of a set replaces no other
+			}
+		}
+		for _, key := range keys {
+			if c, _ := k.entries.Get(key); len(put) == 0 || key != target && c.within(change.seen) {
+				k, _ = k.Remove(key)
+			}
+		}
+	}
+	return k.Since(base, replica)
+}

@@ -1,0 +1,48 @@
+package treap
+
+import "iter"
+
+// Difference is a key whose value may differ between two maps.
+type Difference[V any] struct {
+	Key          string
+	Old, New     V
+	InOld, InNew bool
+}
+
+// Diff yields, sorted by key, the keys whose memory two maps don't share. These include all keys that
+// were added, changed or deleted, and a logarithmic number of unchanged keys for each. So if one map
+// was made from the other, the time follows the change, not the size.
+func Diff[V any](old, next Map[V]) iter.Seq[Difference[V]] {
+	return func(yield func(Difference[V]) bool) { diff(old.root, next.root, yield) }
+}
+
+func diff[V any](a, b *node[V], yield func(Difference[V]) bool) bool {
+	switch {
+	case a == b:
+		return true
+	case b == nil || a != nil && a.above(b): // b lacks the key, which would be its root
+		left, right := b.split(a.key)
+		return diff(a.left, left, yield) && yield(Difference[V]{Key: a.key, Old: a.value, InOld: true}) && diff(a.right, right, yield)
+	case a == nil || b.above(a):
+		left, right := a.split(b.key)
+		return diff(left, b.left, yield) && yield(Difference[V]{Key: b.key, New: b.value, InNew: true}) && diff(right, b.right, yield)
+	}
+	return diff(a.left, b.left, yield) && yield(Difference[V]{a.key, a.value, b.value, true, true}) && diff(a.right, b.right, yield)
+}
+
+// split returns the trees with the keys before and after a key that n doesn't have.
+func (n *node[V]) split(key string) (before, after *node[V]) {
+	switch {
+	case n == nil:
+		return nil, nil
+	case key < n.key:
+		if before, after = n.left.split(key); before == nil {
+			return nil, n
+		}
+		return before, n.with(after, n.right)
+	}
+	if before, after = n.right.split(key); after == nil {
+		return n, nil
+	}
+	return n.with(n.left, before), after
+}

@@ -1,0 +1,88 @@
+package ddata
+
+import (
+	"errors"
+
+	"github.com/troupe-go/troupe/ddata/internal/crdt"
+)
+
+// errUnrelated is the error for a result that can't be turned into a change.
+var errUnrelated = errors.New("the function returned a value that wasn't made from its argument, and the difference can't be merged; " +
+	"change the argument and return the result, and call Remove to take elements out")
+
+// rebase makes v, the result of a user's function, a change of the function's argument. Usually it is
+// one already. A value of another origin, such as a zero value or an earlier read, has deltas whose
+// numbers are taken, so merges would ignore them. If the intent is clear, rebase makes the change again;
+// otherwise it sets v.err.
+func (v *view) rebase(arg *view, kind crdt.Kind) {
+	sameKey := v.origin == arg.origin && v.me == arg.me
+	switch {
+	case v.err != nil || sameKey && crdt.Same(v.base, arg.value):
+	case kind == crdt.KindRegister:
+		*v = arg.withRegister(as[crdt.Register](*v))
+	case kind == crdt.KindGrow && (sameKey || v.delta != nil || includes(as[crdt.Grow](*v), as[crdt.Grow](*arg))):
+		*v = arg.withElements(as[crdt.Grow](*v))
+	case sameKey && crdt.Applies(v.change(), v.base, arg.value, v.me):
+		v.index = arg.index
+	case kind == crdt.KindCounter && arg.value == nil:
+		*v = arg.withCount(as[crdt.Counter](*v).Count())
+	case kind == crdt.KindKeyed && as[crdt.Keyed](*arg).Len() == 0:
+		*v = arg.withEntries(as[crdt.Keyed](*v))
+	default:
+		v.err = errUnrelated
+	}
+}
+
+func includes(all, some crdt.Grow) bool {
+	for element := range some.All() {
+		if !all.Has(element) {
+			return false
+		}
+	}
+	return true
+}
+
+// withRegister returns v set to the content of another register.
+func (v view) withRegister(r crdt.Register) view {
+	was := as[crdt.Register](v)
+	next := was.Clear(v.after(was))
+	if r.IsSet() {
+		next = was.Set(v.me, next.Time, r.Content)
+	} else if v.value == nil {
+		return v
+	}
+	return v.changed(next, next)
+}
+
+// withElements returns v with the elements of another grow-only set.
+func (v view) withElements(g crdt.Grow) view {
+	for element := range g.All() {
+		if !as[crdt.Grow](v).Has(element) {
+			v = v.changed(as[crdt.Grow](v).Add(element))
+		}
+	}
+	return v
+}
+
+// withCount returns the counter v increased by n.
+func (v view) withCount(n int64) view {
+	if n == 0 {
+		return v
+	}
+	return v.changed(as[crdt.Counter](v).Add(v.me, n))
+}
+
+// withEntries returns v, an empty set or map, with the entries of another one as changes of this node.
+func (v view) withEntries(k crdt.Keyed) view {
+	for key := range k.All() {
+		value, _, _ := k.Get(key) // can't fail: all values are of the same kind
+		switch was := value.(type) {
+		case crdt.Counter:
+			value, _ = crdt.Counter{}.Add(v.me, was.Count())
+		case crdt.Register:
+			value = view{me: v.me, clock: v.clock, value: was}.withRegister(was).value
+		}
+		v = v.changed(as[crdt.Keyed](v).Put(v.me, key, value))
+	}
+	return v
+}
