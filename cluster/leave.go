@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Leave hands over what runs on this node, takes the node out of the cluster and stops
@@ -38,6 +39,9 @@ func (c *Cluster) addLeaveTasks() error {
 			return c.sys.Wait(ctx, &c.exiting)
 		}},
 		{actor.PhaseClusterExitingDone, "be removed from the cluster", func(ctx context.Context) error {
+			for _, hold := range started.All[started.ExitHold](c.sys) {
+				_ = c.sys.Wait(ctx, hold.Over) // the node leaves in any case
+			}
 			c.daemon.Tell(membership.ExitDone{})
 			if !c.exiting.IsOpen() {
 				c.daemon.Tell(giveUp{"the others could not agree to let it go in time"})

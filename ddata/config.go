@@ -16,8 +16,8 @@ type Config struct {
 	// Name distinguishes the data from other distributed data in the cluster. It must be the
 	// same on all nodes. Default "data".
 	Name string
-	// Role is the role of the nodes that have the data; empty for all nodes. Start fails on
-	// a node without it.
+	// Role is the role of the nodes that have the data. Start fails on a node without it, and
+	// a node with it that doesn't start the data is reported. Default: the nodes that call Start.
 	Role string
 	// OwnZone keeps the data in this node's zone, so that each zone has its own. It must be the
 	// same on all nodes. Default: all zones of the cluster share the data.
@@ -29,7 +29,8 @@ type Config struct {
 	// Timeout limits reads and writes whose context has no deadline. Default 5 s.
 	Timeout time.Duration
 	// DeletedFor is how long a deleted key is remembered and can't be used again. Default
-	// 24 h. A node or a zone that was cut off for half of that time may bring the key back.
+	// 24 h. A node or a zone that was cut off for half of that time may bring the key back. The
+	// time counts from the deletion, so the nodes' clocks must agree to well within half of it.
 	DeletedFor time.Duration
 	// PruneAfter is how long a node must have been removed from the cluster before its traces
 	// are removed from the data. Its changes stay. Default 1 h, or 24 h with durable
@@ -46,7 +47,8 @@ type Config struct {
 	Durable []string
 	// Store keeps the durable keys. It is required if there are any. Nodes may share one, such
 	// as a database, or each has its own, such as a file. Keys that are stored but not durable
-	// any more are read once, and then removed from it.
+	// any more stay in it until a node has run for PruneAfter. A node removes nothing from it while
+	// another node has other Durable, Expire or DeletedFor, nor for PruneAfter after that.
 	Store Store
 	// Expire limits how long keys are kept, or how many: for a cache that all nodes have. It
 	// must be the same on all nodes. Default none.

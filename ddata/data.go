@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
@@ -20,6 +22,7 @@ import (
 // for concurrent use.
 type Data struct {
 	sys     *actor.System
+	cluster *cluster.Cluster
 	cfg     Config
 	self    membership.Node
 	nameSum uint64    // a hash of the name
@@ -29,6 +32,8 @@ type Data struct {
 	core           *core.Core
 	waiting        map[uint64]*waiter // by operation
 	watching       map[string][]*actor.Latch
+	replicas       *core.Replicas
+	ended          bool // the node has ended, so nothing waits for changes
 	batching       batching
 	indexes        map[string]*crdt.Index          // by key: of the version that was read last
 	hasSubscribers bool                            // there are subscriptions, so the replicator wants to know what has changed
@@ -78,6 +83,7 @@ func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 	if flush == flushNow {
 		out.Sends = append(out.Sends, d.core.Flush(now).Sends...)
 	}
+	out.Sends = d.replicas.Hold(out.Sends)
 	d.finish(out)
 	batch := d.core.Save(now)
 	if !d.hasSubscribers {
@@ -132,6 +138,14 @@ func (d *Data) lookup(key string) (item core.Item, own uint64, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.core.Get(key)
+}
+
+// read is lookup for callers of Get. It fails if the node has only a part of the value.
+func (d *Data) read(key string) (core.Item, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	item, _, _ := d.core.Get(key)
+	return item, d.core.Incomplete(key)
 }
 
 // index returns the index that was last made for a key, or nil.
@@ -209,16 +223,51 @@ func (d *Data) await(ctx context.Context, op uint64, w *waiter) error {
 	}
 	if err := d.sys.Wait(ctx, &w.done); err != nil {
 		d.mu.Lock()
-		defer d.mu.Unlock()
 		if delete(d.waiting, op); !w.done.IsOpen() {
+			w.err = fmt.Errorf("%w: %w", d.core.Explain(op), err)
 			d.core.Cancel(op)
-			return fmt.Errorf("%w: %w", ErrNotEnough, err)
+		}
+		d.mu.Unlock()
+	}
+	if w.err != nil && errors.Is(w.err, core.ErrNotJoined) {
+		if why := d.cluster.Ready(); why != nil {
+			return fmt.Errorf("%w: %w", w.err, why)
 		}
 	}
 	return w.err
 }
 
-// watch returns a latch that opens when the value of a key changes.
+// endError returns why the node has ended.
+func (d *Data) endError() error {
+	if why := d.cluster.Err(); why != nil {
+		return fmt.Errorf("%w: %w", actor.ErrStopped, why)
+	}
+	return fmt.Errorf("%w: the system has stopped: %s", actor.ErrStopped, d.sys.StopReason())
+}
+
+// end is called when the node is no member any more. It ends all waits for other nodes and for changes.
+func (d *Data) end() { d.endWith((*core.Core).End) }
+
+// stop is called when the replicator has stopped. It also ends the waits for the store.
+func (d *Data) stop() { d.endWith((*core.Core).Stop) }
+
+func (d *Data) endWith(end func(c *core.Core, now time.Time, why error) core.Output) {
+	now, why := d.sys.Clock().Now(), d.endError()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	out := end(d.core, now, why)
+	d.ended, out.Changed = true, slices.Sorted(maps.Keys(d.watching))
+	d.finish(out)
+}
+
+// hasEnded reports whether the node has ended.
+func (d *Data) hasEnded() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.ended
+}
+
+// watch returns a latch that opens when the value of a key changes, or the node ends.
 func (d *Data) watch(key string) (l *actor.Latch, stop func()) {
 	l = new(actor.Latch)
 	d.mu.Lock()

@@ -12,6 +12,12 @@
 //     may take a few seconds; after all had stopped, until they are back.
 //   - A change of a durable key is stored before Update returns, on as many nodes as the
 //     [Level] requires.
+//   - Members that don't run the data count for no [Level], from about two seconds after they
+//     are up. A member that doesn't answer counts until it is removed.
+//   - A node that leaves in order hands its changes to a node that stays, in another zone if its
+//     own ends. Later changes fail. Every wait ends when the node ends.
+//   - Elements of sets and keys of maps are identified by value, also if a release adds a field
+//     to their type.
 //   - A node that missed the deletion of a key can't bring the key back, unless it was cut
 //     off for half of [Config.DeletedFor].
 //   - Nodes that were removed from the cluster leave nothing behind but their changes and 8
@@ -27,7 +33,8 @@
 //     durable keys are left, see [Config.Durable].
 //   - Use each key with one type, the same on all nodes, and register the types of elements
 //     with the system's registry.
-//   - Functions given to [Key.Update] must be pure: they may run more than once.
+//   - Functions given to [Key.Update] must be pure: they may run more than once. They should
+//     make their result from their argument.
 //
 // # Which type
 //
@@ -55,5 +62,5 @@
 // Read level.go, errors.go, store.go, config.go, settings.go, view.go, identity.go, rebase.go,
 // set.go, counter.go, register.go, map.go, maps.go,
 // custom.go, version.go, encoding.go, entity.go, wire.go, messages.go, batching.go, data.go, value.go, key.go,
-// subscriptions.go, saver.go, replicator.go, start.go, memory.go, sql.go, running.go, stats.go.
+// subscriptions.go, saver.go, members.go, replicator.go, running.go, leave.go, start.go, memory.go, sql.go, stats.go.
 package ddata

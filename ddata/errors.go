@@ -4,7 +4,8 @@ import "github.com/troupe-go/troupe/ddata/internal/core"
 
 // Errors of reads and writes. Test for them with errors.Is.
 var (
-	// ErrNotEnough: too few nodes had answered at the deadline. A write has still changed
+	// ErrNotEnough: too few nodes had answered at the deadline, or when this node ended.
+	// A write has still changed
 	// this node's data, and will spread.
 	ErrNotEnough = core.ErrNotEnough
 	// ErrTooFewNodes: the cluster has fewer nodes than the [Level] requires. A write has

@@ -90,7 +90,9 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 	if !core.Level(level).Local() {
 		item, err = k.data.query(ctx, k.name, level)
 	}
-	if core.Level(level).Local() || err != nil {
+	if core.Level(level).Local() {
+		item, err = k.data.read(k.name)
+	} else if err != nil {
 		item, _, _ = k.data.lookup(k.name)
 	}
 	value, wrong := k.value(item, item.Key != "")
@@ -108,7 +110,8 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 // gets the current value and returns the new one; it must be pure, because it may run more than
 // once. With [Local], Update only waits if the key is durable. After [ErrNotEnough],
 // [ErrTooFewNodes] or [ErrNotStored] the change was still made on this node, and will spread; after
-// any other error it wasn't made.
+// any other error it wasn't made. Once the node has handed over its data to leave the cluster, or has
+// ended, the error wraps [actor.ErrStopped] and says why.
 //
 // modify should make its result from its argument. Another value, such as a zero value or that of an
 // earlier read, takes effect where the intent is clear: it replaces the content of a register, its
@@ -155,20 +158,29 @@ func (k Key[T]) Delete(ctx context.Context, level Level) error {
 }
 
 // Changes yields the current value of the key, and then each new value, until ctx or the
-// system ends or the key is deleted. It blocks until there is a new value. If values change
+// node ends or the key is deleted. It blocks until there is a new value. If values change
 // faster than they are consumed, only the latest is yielded.
 func (k Key[T]) Changes(ctx context.Context) iter.Seq[T] {
 	return func(yield func(T) bool) {
-		for {
-			latch, stop := k.data.watch(k.name)
-			item, _, ok := k.data.lookup(k.name)
-			value, err := k.value(item, ok)
-			if err != nil || !yield(value) || k.data.sys.Wait(ctx, latch) != nil {
-				stop()
-				return
-			}
+		var last core.Item
+		for first := true; k.yieldNext(ctx, yield, &last, first); first = false {
 		}
 	}
+}
+
+// yieldNext yields the current value and waits for a change. It returns false if the iteration is over. last
+// is the item that was yielded before, unless this is the first.
+func (k Key[T]) yieldNext(ctx context.Context, yield func(T) bool, last *core.Item, first bool) bool {
+	latch, stop := k.data.watch(k.name)
+	defer stop()
+	ended := k.data.hasEnded()
+	item, _, ok := k.data.lookup(k.name)
+	value, err := k.value(item, ok)
+	if err != nil || ended && !first && crdt.Same(last.Value, item.Value) {
+		return false
+	}
+	*last = item
+	return yield(value) && !ended && k.data.sys.Wait(ctx, latch) == nil
 }
 
 // Changed is the message that subscribers get.

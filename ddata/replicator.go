@@ -13,51 +13,71 @@ import (
 // tickEvery is how often the core is called to do what is due.
 const tickEvery = 100 * time.Millisecond
 
-// replicator is the actor that exchanges messages with the replicators of other nodes.
+// replicator is the actor that exchanges messages with the replicators of other nodes. It keeps its
+// state when it restarts.
 type replicator struct {
-	d       *Data
-	cluster *cluster.Cluster
+	d        *Data
+	topology topology
 	subscriptions
 	saver
+}
+
+func newReplicator(d *Data) *replicator {
+	return &replicator{
+		d: d, subscriptions: newSubscriptions(d), saver: saver{d: d},
+		topology: topology{cfg: d.cfg, self: d.self, expectsZones: len(d.cluster.Config().OtherZones) > 0, isAbsent: d.replicas.IsAbsent},
+	}
 }
 
 var errInterrupted = errors.New("the replicator has restarted")
 
 // PreStart subscribes to the membership.
 func (r *replicator) PreStart(ctx *actor.Context) error {
+	r.saving = time.Time{}
 	r.saved(nil, errInterrupted) // if a former incarnation was writing
-	r.cluster.Subscribe(ctx.Self())
+	r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) {
+		r.d.replicas.ForgetProbes()
+		return nothing
+	})
+	r.d.cluster.Subscribe(ctx.Self())
 	ctx.Every(tickEvery, tick{})
 	return nil
+}
+
+// PostStop ends all waits when the system stops.
+func (r *replicator) PostStop(ctx *actor.Context) {
+	if ctx.System().Stopping() {
+		r.d.stop()
+	}
 }
 
 // Receive passes messages to the core.
 func (r *replicator) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case envelope:
-		r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.Step(now, m.From, m.Msgs...) })
+		r.step(m)
 	case tick:
 		r.checkStore(ctx)
-		r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.Tick(now) })
+		r.probe(ctx, func(c *core.Core, now time.Time) core.Output { return c.Tick(now) })
 	case flushDeltas:
 		r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) { return nothing })
 	case cluster.Change:
-		members := r.members(m.View)
-		r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.SetMembers(now, members) })
+		r.topology.view = m.View
+		r.probe(ctx, r.setMembers)
 	case save:
 		r.save(ctx, m.batch)
 	case changed:
 		for _, key := range m.keys {
-			r.tell(ctx, key)
+			r.notify(ctx, key)
 		}
 	case subscribe:
 		r.subscribe(ctx, m)
 	case unsubscribe:
-		r.drop(func(s subscribe) bool { return s.key == m.key && s.who == m.who })
+		r.unsubscribe(ctx, m.who, m.key)
 	case actor.Terminated:
-		r.drop(func(s subscribe) bool { return s.who == m.Ref })
+		r.unsubscribeAll(ctx, m.Ref)
 	case problem:
-		ctx.Log().Error().Err(m.err).Str("data", r.d.cfg.name()).Msg("a change of another node can't be merged")
+		ctx.Log().Error().Err(m.err).Str("data", r.d.cfg.name()).Msg("a change can't be merged, sent or stored")
 	case core.Large:
 		ctx.Log().Warn().Str("data", r.d.cfg.name()).Int("bytes", m.Bytes).Msg(m.String())
 	default:
@@ -65,47 +85,65 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	}
 }
 
-// members returns the nodes that have the data. They count from when they are up until they
-// are removed.
-func (r *replicator) members(v membership.View) (all core.Members) {
-	for _, m := range v.Members() {
-		if m.Status == membership.Leaving || m.Status == membership.Exiting {
-			all.Leaving = append(all.Leaving, m.Node)
+// step handles the messages of another replicator. The core learns first that their sender has the data.
+func (r *replicator) step(m envelope) {
+	r.d.run(byReplicator, func(c *core.Core, now time.Time) (out core.Output) {
+		r.d.replicas.Heard(now, m.From, m.Msgs, &out)
+		if !r.d.replicas.TakeChange() && len(out.Sends) == 0 {
+			return c.Step(now, m.From, m.Msgs...)
 		}
-		switch {
-		case r.d.cfg.Role != "" && !m.HasRole(r.d.cfg.Role):
-		case m.Node == r.d.self:
-			all.Up = m.UpNumber > 0
-		case m.UpNumber > 0:
-			all.Peers = append(all.Peers, m.Node)
-		case m.Status == membership.WeaklyUp:
-			all.Weak = append(all.Weak, m.Node)
-		default:
-			all.Joining = append(all.Joining, m.Node)
-		}
-	}
-	if !r.d.cfg.OwnZone {
-		r.addZones(v, &all)
-	}
-	return all
+		out.Add(r.setMembers(c, now))
+		out.Add(c.Step(now, m.From, m.Msgs...))
+		return out
+	})
 }
 
-// addZones adds the nodes of other zones that have the data.
-func (r *replicator) addZones(v membership.View, all *core.Members) {
-	role := r.d.cfg.Role
-	for _, z := range v.Zones() {
-		there, zone := z.View(), core.Zone{}
-		for _, m := range there.Members() {
-			if m.HasRole(role) {
-				zone.Nodes = append(zone.Nodes, m.Node)
-			}
-		}
-		if !z.Unreachable {
-			zone.Gateways = there.Observers(role)
-		}
-		all.Zones = append(all.Zones, zone)
+// setMembers tells the core who has the data. The caller must hold Data.mu.
+func (r *replicator) setMembers(c *core.Core, now time.Time) core.Output {
+	all := r.topology.members()
+	r.d.replicas.SetCandidates(now, r.topology.candidates(all))
+	r.d.replicas.Describe(&all)
+	return c.SetMembers(now, all)
+}
+
+// probe runs f on the core, and then asks the members that are due whether they have a replicator.
+func (r *replicator) probe(ctx *actor.Context, f func(c *core.Core, now time.Time) core.Output) {
+	var due []membership.Node
+	r.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output {
+		out := f(c, now)
+		due = r.d.replicas.Due(now, &out)
+		return out
+	})
+	for _, n := range due {
+		actor.AskAsThen(ctx, r.d.sender.replicatorAt(n), any(actor.Identify{}), func(_ actor.ActorIdentity, err error) {
+			r.probed(ctx, n, probeResult(err))
+		})
 	}
-	if all.ZonesUnknown = v.Zones() == nil && len(r.cluster.Config().OtherZones) > 0; len(all.Zones) > 0 {
-		all.Gateways = v.Observers(role)
+}
+
+func (r *replicator) probed(ctx *actor.Context, n membership.Node, result core.Probe) {
+	absent := false
+	r.d.run(byReplicator, func(c *core.Core, now time.Time) (out core.Output) {
+		if r.d.replicas.Probed(now, n, result, &out); r.d.replicas.TakeChange() {
+			absent = r.d.replicas.IsAbsent(n)
+			out.Add(r.setMembers(c, now))
+		}
+		return out
+	})
+	if absent {
+		ctx.Log().Info().Str("data", r.d.cfg.name()).Str("member", n.Addr).Msg("a member doesn't run this distributed data, and doesn't count for it")
 	}
+}
+
+// probeResult interprets the outcome of an Identify. Only the member's own word makes it absent.
+func probeResult(err error) core.Probe {
+	_, remote := errors.AsType[*actor.RemoteError](err)
+	letter, dropped := errors.AsType[*actor.DeadLetterError](err)
+	switch {
+	case err == nil:
+		return core.Running
+	case remote && dropped && letter.Reason == actor.DropStopped:
+		return core.NotRunning
+	}
+	return core.NoAnswer
 }

@@ -2,6 +2,7 @@ package ddata
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -22,14 +23,36 @@ func withTimeout(ctx context.Context, clock actor.Clock, d time.Duration) (_ con
 	return limited, func() { timer.Stop(); cancel(nil) }
 }
 
-// load reads the durable keys.
+// readStore returns all records of the store. A panic of the store is an error.
+func (d *Data) readStore(ctx context.Context) (records []Record, err error) {
+	ctx, end := withTimeout(ctx, d.sys.Clock(), loadTimeout)
+	defer end()
+	defer func() {
+		if v := recover(); v != nil {
+			err = fmt.Errorf("the store has panicked in Load: %v", v)
+		}
+	}()
+	records, err = d.cfg.Store.Load(ctx, d.cfg.name())
+	return records, withCause(ctx, err)
+}
+
+// withCause adds to the error of a store why its context has ended.
+func withCause(ctx context.Context, err error) error {
+	if cause := context.Cause(ctx); err != nil && cause != nil && !errors.Is(err, cause) {
+		return fmt.Errorf("%w: %w", cause, err)
+	}
+	return err
+}
+
+// load reads the durable keys. It gives up when the node ends.
 func (d *Data) load() error {
 	if d.cfg.Store == nil {
 		return nil
 	}
-	ctx, end := withTimeout(context.Background(), d.sys.Clock(), loadTimeout)
-	defer end()
-	records, err := d.cfg.Store.Load(ctx, d.cfg.name())
+	ctx, cancel := context.WithCancelCause(context.Background())
+	defer cancel(nil)
+	d.cluster.Ended().Notify(func() { cancel(d.endError()) })
+	records, err := d.readStore(ctx)
 	if err == nil {
 		err = d.core.Load(d.sys.Clock().Now(), records)
 	}
@@ -53,16 +76,17 @@ func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 	actor.Go(ctx, func(c context.Context) ([]Record, error) {
 		c, end := withTimeout(c, clock, saveTimeout)
 		defer end()
-		return store.Save(c, data, batch)
+		others, err := store.Save(c, data, batch)
+		return others, withCause(c, err)
 	}, func(others []Record, err error) {
+		failure := s.saved(others, err)
 		switch {
 		case err != nil && !s.storeDown:
 			ctx.Log().Error().Err(err).Str("data", data).Msg("durable keys can't be stored; trying again until it works")
-		case err == nil && s.storeDown:
+		case failure == nil && s.storeDown:
 			ctx.Log().Info().Str("data", data).Msg("durable keys are stored again")
 		}
-		s.saving, s.storeDown = time.Time{}, err != nil
-		s.saved(others, err)
+		s.saving, s.storeDown = time.Time{}, failure != nil
 	})
 }
 
@@ -74,6 +98,12 @@ func (s *saver) checkStore(ctx *actor.Context) {
 	}
 }
 
-func (s *saver) saved(others []Record, err error) {
-	s.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output { return c.Saved(now, others, err) })
+// saved gives the core the result of a batch. It returns an error while keys of a failed batch aren't stored.
+func (s *saver) saved(others []Record, err error) (failure error) {
+	s.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output {
+		out := c.Saved(now, others, err)
+		failure = c.StoreFailure()
+		return out
+	})
+	return failure
 }

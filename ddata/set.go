@@ -8,7 +8,7 @@ import (
 )
 
 // ORSet is a set. If an element is added and removed at the same time, the addition wins.
-// The zero ORSet is empty.
+// Elements are equal if they decode to the same value. The zero ORSet is empty.
 type ORSet[E any] struct{ v view }
 
 func (s ORSet[E]) wrap(v view) ORSet[E] { return ORSet[E]{v} }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cespare/xxhash/v2"
+
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/setting"
 )
@@ -27,6 +29,16 @@ func (c Config) compared() []membership.Setting {
 		{Key: "Expire", Value: summary("%s", expire)},
 		{Key: setting.ValueKey("Expire"), Value: summary("%s", expireValue)},
 	}
+}
+
+// retentionDigest returns a digest of the settings that decide what is removed from a store. Nodes
+// compare it, so it must not change.
+func (c Config) retentionDigest() uint64 {
+	text := fmt.Sprintf("%q %d", effectivePrefixes(c.Durable), c.deletedFor())
+	for _, e := range effectiveExpiries(c.Expire) {
+		text += fmt.Sprintf(" %q %d %d", e.Prefix, e.After, e.KeysMax)
+	}
+	return xxhash.Sum64String(text)
 }
 
 // effectivePrefixes returns the prefixes sorted, without those that another prefix covers.

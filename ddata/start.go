@@ -3,6 +3,7 @@ package ddata
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -29,7 +30,29 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	if err := errors.Join(cfg.Validate(), Register(cl.System().Registry())); err != nil {
 		return nil, err
 	}
-	sys := cl.System()
+	if cfg.Role != "" && !slices.Contains(cl.Config().Roles, cfg.Role) {
+		return nil, fmt.Errorf("the data is for nodes with the role %q, and this node has the roles %q; start it only on those nodes", cfg.Role, cl.Config().Roles)
+	}
+	d := newData(cl, cfg)
+	if err := d.load(); err != nil {
+		return nil, err
+	}
+	r := newReplicator(d)
+	if _, err := d.sys.Internal().Spawn("ddata-"+cfg.name(), func() actor.Actor { return r }); err != nil {
+		return nil, err
+	}
+	cl.Ended().Notify(d.end)
+	if err := errors.Join(d.planLeave(), started.Put(d.sys, cfg.name(), d)); err != nil {
+		return nil, err
+	}
+	return d, cl.Declare(cluster.Declaration{
+		Kind: declaredKind, Name: cfg.name(), Role: cfg.Role, Everywhere: cfg.Role != "",
+		Should: cfg.compared(),
+	})
+}
+
+func newData(cl *cluster.Cluster, cfg Config) *Data {
+	sys, path := cl.System(), "/system/ddata-"+cfg.name()
 	coreConfig := core.Config{
 		Self: cl.Self(), GossipEvery: cfg.gossipEvery(), ResendEvery: resendEvery,
 		DeletedFor: cfg.deletedFor(), PruneAfter: cfg.pruneAfter(), Expire: cfg.Expire,
@@ -39,27 +62,11 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	if cfg.Store != nil {
 		coreConfig.Durable = cfg.durable
 	}
-	d := &Data{
-		sys: sys, cfg: cfg, self: cl.Self(), nameSum: xxhash.Sum64String("data " + cfg.name()),
-		sender:  sender{sys: sys, self: cl.Self(), path: "/system/ddata-" + cfg.name()},
-		waiting: map[uint64]*waiter{}, watching: map[string][]*actor.Latch{}, indexes: map[string]*crdt.Index{}, core: core.New(coreConfig),
+	return &Data{
+		sys: sys, cluster: cl, cfg: cfg, self: cl.Self(), nameSum: xxhash.Sum64String("data " + cfg.name()), pid: sys.RefAt("", path),
+		core: core.New(coreConfig), replicas: core.NewReplicas(cfg.retentionDigest()), sender: sender{sys: sys, self: cl.Self(), path: path},
+		waiting: map[uint64]*waiter{}, watching: map[string][]*actor.Latch{}, indexes: map[string]*crdt.Index{},
 	}
-	if err := d.load(); err != nil {
-		return nil, err
-	}
-	d.pid = sys.RefAt("", d.sender.path)
-	if _, err := sys.Internal().Spawn("ddata-"+cfg.name(), func() actor.Actor {
-		return &replicator{d: d, cluster: cl, subscriptions: subscriptions{d: d}, saver: saver{d: d}}
-	}); err != nil {
-		return nil, err
-	}
-	if err := started.Put(sys, cfg.name(), d); err != nil {
-		return nil, err
-	}
-	return d, cl.Declare(cluster.Declaration{
-		Kind: declaredKind, Name: cfg.name(), Role: cfg.Role, Everywhere: true,
-		Should: cfg.compared(),
-	})
 }
 
 // resendEvery is how often a read or a write repeats its request to nodes that haven't

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -146,4 +147,76 @@ func TestAStoreThatNeverReturnsIsReported(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, 1, logs.Count(testkit.LogPattern{Level: zerolog.InfoLevel, Message: "stored again"}))
 	})
+}
+
+func TestANodeWithOtherSettingsRemovesNothingFromASharedStore(t *testing.T) {
+	for name, odd := range map[string]ddata.Config{
+		"fewer prefixes": {Durable: []string{"count"}},
+		"an expiry":      {Durable: []string{"page/"}, Expire: []ddata.Expiry{{Prefix: "page/", After: time.Second}}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+				odd.Store = &ddata.Memory{}
+				n := startWith(t, w, ddata.Config{Durable: []string{"page/"}, Store: odd.Store}, "a:1")[0]
+				update(t, n, "page/1", func(p page) page { return p.Set("before") })
+				startWith(t, w, odd, "b:1")
+				update(t, n, "page/2", func(p page) page { return p.Set("beside") })
+				time.Sleep(5 * time.Second)
+				w.Cut(n.Cluster) // so it doesn't repair the store when it stops
+				time.Sleep(time.Second)
+				records, err := odd.Store.Load(t.Context(), "data")
+				require.NoError(t, err)
+				require.Len(t, records, 2)
+				w.Heal(n.Cluster)
+			})
+		})
+	}
+}
+
+// picky is a store that fails for one key.
+type picky struct {
+	ddata.Memory
+	fail func()
+}
+
+func (p *picky) Save(ctx context.Context, data string, changes []ddata.Replacement) ([]ddata.Record, error) {
+	if slices.ContainsFunc(changes, func(c ddata.Replacement) bool { return c.Key == "set/bad" }) {
+		p.fail()
+	}
+	return p.Memory.Save(ctx, data, changes)
+}
+
+type panicky struct{ ddata.Memory }
+
+func (*panicky) Load(context.Context, string) ([]ddata.Record, error) { panic("no table") }
+
+func TestUserCodeThatFailsHarmsOnlyItsKey(t *testing.T) {
+	for name, fail := range map[string]func(){"panic": func() { panic("bad") }, "Goexit": runtime.Goexit} {
+		t.Run(name, func(t *testing.T) {
+			clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+				n := startWith(t, w, ddata.Config{Durable: []string{"set/"}, Store: &picky{fail: fail}}, "a:1")[0]
+				_, err := use[words](t, n, "set/bad").Update(t.Context(), ddata.Local, adding("pen"))
+				require.ErrorIs(t, err, ddata.ErrNotStored)
+				require.ErrorContains(t, err, name)
+
+				key := use[words](t, n, "set/good")
+				var callers sync.WaitGroup
+				for _, call := range []func(){
+					func() { _, _ = key.Update(t.Context(), ddata.Local, func(s words) words { fail(); return s }) },
+					func() { key.Changes(t.Context())(func(words) bool { fail(); return true }) },
+				} {
+					callers.Go(func() {
+						defer func() { _ = recover() }()
+						call()
+					})
+				}
+				callers.Wait()
+				for _, name := range []string{"set/a", "set/good", "set/z"} {
+					update(t, n, name, adding("pen"))
+				}
+				_, err = ddata.Start(n.Cluster, ddata.Config{Name: "other", Store: &panicky{}})
+				require.ErrorContains(t, err, "no table")
+			})
+		})
+	}
 }

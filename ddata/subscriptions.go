@@ -1,74 +1,105 @@
 package ddata
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
+	"github.com/troupe-go/troupe/ddata/internal/treap"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // subscriptions sends changes to the actors that have subscribed. It belongs to the replicator.
 type subscriptions struct {
-	d    *Data
-	subs []subscribe
+	d       *Data
+	byName  map[string]treap.Map[subscribe] // by key, or by prefix and *; then by position
+	byActor map[actor.PID]map[string]string // the position of each subscription, by name
+	lengths []int                           // of all prefixes so far, sorted
+	last    uint64                          // the last position
 }
 
-// subscribe adds a subscription and sends the subscriber the current values.
-func (r *subscriptions) subscribe(ctx *actor.Context, s subscribe) {
-	r.drop(func(o subscribe) bool { return o.key == s.key && o.who == s.who })
-	r.follow(append(r.subs, s)) // first, so that no change gets lost between this value and the next
-	ctx.Watch(s.who)
-	keys := []string{s.key}
-	if prefix, all := strings.CutSuffix(s.key, "*"); all {
-		keys = r.d.Keys(prefix)
+func newSubscriptions(d *Data) subscriptions {
+	return subscriptions{d: d, byName: map[string]treap.Map[subscribe]{}, byActor: map[actor.PID]map[string]string{}}
+}
+
+// subscribe adds or replaces a subscription, and sends the subscriber the current values.
+func (s *subscriptions) subscribe(ctx *actor.Context, m subscribe) {
+	if s.byActor[m.who] == nil {
+		s.byActor[m.who] = map[string]string{}
+		ctx.Watch(m.who)
+	}
+	position, known := s.byActor[m.who][m.key]
+	if !known {
+		s.last++
+		position = string(wire.AppendUint64(nil, s.last))
+	}
+	s.byActor[m.who][m.key], s.byName[m.key] = position, s.byName[m.key].Set(position, m)
+	s.publishDemand() // first, so that no change gets lost between this value and the next
+	keys := []string{m.key}
+	if prefix, all := strings.CutSuffix(m.key, "*"); all {
+		if at, known := slices.BinarySearch(s.lengths, len(prefix)); !known {
+			s.lengths = slices.Insert(s.lengths, at, len(prefix))
+		}
+		keys = s.d.Keys(prefix)
 	}
 	for _, key := range keys {
-		if item, _, ok := r.d.lookup(key); ok {
-			r.send(ctx, s, item)
+		if item, _, ok := s.d.lookup(key); ok {
+			m.send(ctx, item)
 		}
 	}
 }
 
-// drop removes subscriptions.
-func (r *subscriptions) drop(which func(s subscribe) bool) {
-	var left []subscribe
-	for _, s := range r.subs {
-		if !which(s) {
-			left = append(left, s)
-		}
+// unsubscribe removes a subscription, if it exists.
+func (s *subscriptions) unsubscribe(ctx *actor.Context, who actor.PID, name string) {
+	position, known := s.byActor[who][name]
+	if !known {
+		return
 	}
-	r.follow(left)
+	if s.byName[name] = s.byName[name].Delete(position); s.byName[name].Len() == 0 {
+		delete(s.byName, name)
+	}
+	if delete(s.byActor[who], name); len(s.byActor[who]) == 0 {
+		delete(s.byActor, who)
+		ctx.Unwatch(who)
+		s.publishDemand()
+	}
 }
 
-// follow replaces the subscriptions.
-func (r *subscriptions) follow(subs []subscribe) {
-	r.subs = subs
-	r.d.mu.Lock()
-	defer r.d.mu.Unlock()
-	r.d.hasSubscribers = len(subs) > 0
+func (s *subscriptions) unsubscribeAll(ctx *actor.Context, who actor.PID) {
+	for name := range s.byActor[who] { //det:ok all are removed, and nothing is sent
+		s.unsubscribe(ctx, who, name)
+	}
 }
 
-// matches reports whether a subscription to name includes a key: name is the key, or ends with
-// * and begins like it.
-func matches(name, key string) bool {
-	prefix, all := strings.CutSuffix(name, "*")
-	return key == name || all && strings.HasPrefix(key, prefix)
+// publishDemand tells the callers of the core whether the replicator wants to hear of changes.
+func (s *subscriptions) publishDemand() {
+	s.d.mu.Lock()
+	defer s.d.mu.Unlock()
+	s.d.hasSubscribers = len(s.byActor) > 0
 }
 
-func (r *subscriptions) tell(ctx *actor.Context, key string) {
-	item, _, ok := r.d.lookup(key)
+// notify sends the value of a key to its subscribers.
+func (s *subscriptions) notify(ctx *actor.Context, key string) {
+	item, _, ok := s.d.lookup(key)
 	if !ok { // it has expired
 		item.Key = key
 	}
-	for _, s := range r.subs {
-		if matches(s.key, key) {
-			r.send(ctx, s, item)
+	for _, m := range s.byName[key].All() {
+		m.send(ctx, item)
+	}
+	for _, n := range s.lengths {
+		if n > len(key) {
+			break
+		}
+		for _, m := range s.byName[key[:n]+"*"].All() {
+			m.send(ctx, item)
 		}
 	}
 }
 
-func (r *subscriptions) send(ctx *actor.Context, s subscribe, i core.Item) {
-	if msg := s.make(i); msg != nil {
-		ctx.Tell(s.who, msg)
+func (m subscribe) send(ctx *actor.Context, i core.Item) {
+	if msg := m.make(i); msg != nil {
+		ctx.Tell(m.who, msg)
 	}
 }

@@ -19,8 +19,8 @@ import (
 type Config struct {
 	// Name distinguishes the cache from others in the cluster. Default "cache".
 	Name string
-	// Role is the role of the nodes that have the cache; empty for all nodes. Start fails on a node
-	// without it.
+	// Role is the role of the nodes that have the cache. Start fails on a node without it. Default:
+	// the nodes that call Start.
 	Role string
 	// After is how long a value is kept, counted from when it was set. It is forgotten up to two
 	// seconds later. Default 10 min. With a higher value, fewer reads miss; with a lower one, an old

@@ -2,5 +2,5 @@
 // singletons, distributed data, leases, projections. A system has one [Registry] for each Go type
 // of component. Management reads the registries, and a second start of a name finds the first.
 //
-// Read registry.go.
+// Read registry.go, exit.go.
 package started

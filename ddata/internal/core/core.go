@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 )
 
-// Config configures a core. All fields are required.
+// Config configures a core. Fields are required unless they say otherwise.
 type Config struct {
 	// Self is this node.
 	Self membership.Node
@@ -31,6 +31,8 @@ type Config struct {
 	// KeyBytes and AllBytes are the sizes of a key, and of all keys together, from which on
 	// they are reported as large.
 	KeyBytes, AllBytes int
+	// ItemBytes is the size of the largest item that is sent; 0: what fits into a message.
+	ItemBytes int
 	// SameType reports whether two different names mean one type; nil: they never do.
 	SameType func(a, b string) bool
 	// Random chooses the nodes to gossip with.
@@ -46,10 +48,16 @@ type Core struct {
 	leaving []membership.Node // the peers that are about to leave, and perhaps this node
 	weak    []membership.Node // those that aren't up yet, as far as this node knows
 	members []membership.Node // these and this node, those that aren't up yet, and those of other zones, sorted
-	entries treap.Map[*entry]
-	deltas  deltaBuffer  // deltas not sent to the others yet
-	ops     []*operation // by ascending number
-	unsent  []*operation // those that Flush will ask other nodes about
+	// absent, unreachable and greeted are sorted, see Members.
+	absent, unreachable, greeted []membership.Node
+
+	entries   treap.Map[*entry]
+	slots     []slot                     // the entries again, for scans
+	deletions treap.Map[struct{}]        // the deleted keys, by deletionKey
+	omitted   map[string]membership.Node // keys that were too large to copy, and who said so
+	deltas    deltaBuffer                // deltas not sent to the others yet
+	ops       []*operation               // by ascending number
+	unsent    []*operation               // those that Flush will ask other nodes about
 	// requests are what other nodes were asked, by ascending number.
 	requests []*request
 	last     uint64            // the last number of an operation or a request
@@ -57,6 +65,7 @@ type Core struct {
 	gossip   time.Time         // when the next comparison is due
 	source   membership.Node   // the node from which a new node copies the data
 	pulled   bool              // all data has been copied
+	admitted bool              // a node that has the data has answered, so it knows of this one
 	newPeers []membership.Node // peers that were as new as this node when it asked them
 	after    string            // the last key copied so far
 	asked    time.Time         // when the current page was requested
@@ -69,11 +78,17 @@ type Core struct {
 	store     storeState
 	limits    []*expiryState
 	sizes     sizes
+	handOver  *handOver // nil: none
+	closed    error     // why changes are refused; nil: they aren't
+	sealed    bool      // see Seal
+	ended     error     // why the node is no member any more; nil: it hasn't ended
 }
 
 // New returns the core of a node without data.
 func New(cfg Config) *Core {
-	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}}}
+	c := &Core{cfg: cfg, store: storeState{records: map[string]stored{}, failed: map[string]bool{}}}
+	c.store.removals = removals{orphans: map[string]bool{}, pause: cfg.PruneAfter}
+	c.cfg.ItemBytes = cmp.Or(cfg.ItemBytes, itemMax)
 	for _, e := range cfg.Expire {
 		c.limits = append(c.limits, &expiryState{Expiry: e})
 	}
@@ -87,7 +102,7 @@ type Output struct {
 	Done []Result
 	// Changed are the keys whose values have changed.
 	Changed []string
-	// Problems are messages that could not be merged.
+	// Problems are changes that could not be merged, sent or stored.
 	Problems []error
 	// Large says that there is a lot of data, or a large key.
 	Large []Large
@@ -108,6 +123,12 @@ type Result struct {
 	Item Item
 }
 
+// Add adds a later output.
+func (o *Output) Add(later Output) {
+	o.Sends, o.Done, o.Changed = append(o.Sends, later.Sends...), append(o.Done, later.Done...), append(o.Changed, later.Changed...)
+	o.Problems, o.Large = append(o.Problems, later.Problems...), append(o.Large, later.Large...)
+}
+
 func (o *Output) send(to membership.Node, msg Message) { o.Sends = append(o.Sends, Send{to, msg}) }
 
 // Errors of reads and writes.
@@ -120,49 +141,9 @@ var (
 	ErrNotEnough = errors.New("not enough nodes have answered")
 	// ErrDeleted: the key was deleted, and can't be used again for [Config.DeletedFor].
 	ErrDeleted = errors.New("the key was deleted")
+	// ErrNotJoined comes with ErrNotEnough if this node doesn't know the others yet.
+	ErrNotJoined = errors.New("this node hasn't joined the cluster yet")
 )
-
-// Members are the nodes that have the data. All but Zones belong to the zone of this node.
-type Members struct {
-	// Up says that this node is up.
-	Up bool
-	// Peers are the other nodes that are up, until they are removed.
-	Peers []membership.Node
-	// Leaving are the Peers that are about to leave, and perhaps this node.
-	Leaving []membership.Node
-	// Weak are nodes that are weakly up. They get changes, but don't count for a [Level].
-	Weak []membership.Node
-	// Joining are all others. They get changes, too: they may be up already, and have copied the
-	// data, before this node hears of it.
-	Joining []membership.Node
-	// Zones are the other zones.
-	Zones []Zone
-	// Gateways are the nodes that exchange data with them, oldest first.
-	Gateways []membership.Node
-	// ZonesUnknown says that there are other zones, but that this node hasn't heard of any yet.
-	ZonesUnknown bool
-}
-
-// SetMembers sets the members.
-func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
-	c.up, c.peers, c.leaving, c.weak = m.Up, slices.Clone(m.Peers), slices.Clone(m.Leaving), slices.Concat(m.Weak, m.Joining)
-	slices.SortFunc(c.peers, membership.Node.Compare)
-	exports := c.crossZone.exports
-	c.crossZone = crossZoneOf(m)
-	c.crossZone.exports = exports
-	c.members = slices.Concat(m.Peers, m.Weak, m.Joining, []membership.Node{c.cfg.Self}, c.crossZone.nodes)
-	slices.SortFunc(c.members, membership.Node.Compare)
-	c.round = nil
-	if !slices.Contains(c.peers, c.source) {
-		c.source = membership.Node{}
-	}
-	if c.up && len(c.peers) == 0 {
-		c.pulled = true // no other node could have data
-	}
-	c.pull(now, &out)
-	c.checkAll(now, &out)
-	return out
-}
 
 // Ready reports whether this node has received all data that existed when it joined.
 func (c *Core) Ready() bool { return c.pulled }
@@ -201,10 +182,17 @@ func (c *Core) Keys(prefix string) (keys []string) {
 // false if another change was made on this node since own was read; then Change does
 // nothing. The operation ends when as many nodes have the change as the level requires.
 func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Level) (op uint64, ok bool, out Output, err error) {
-	if e, known := c.entries.Get(delta.Key); known && e.own != own || !known && own != 0 {
+	switch e, known := c.entries.Get(delta.Key); {
+	case c.closed != nil:
+		return 0, true, out, c.closed
+	case known && e.own != own || !known && own != 0:
 		return 0, false, out, nil
-	} else if known && e.Value == nil && delta.Value != nil {
+	case known && e.Value == nil && delta.Value != nil:
 		return 0, true, out, ErrDeleted
+	case known && e.Value == nil:
+		delta.Deleted = e.Deleted
+	case delta.Value == nil:
+		delta.Deleted = now.UnixNano()
 	}
 	if err := c.merge(now, delta, true, &out); err != nil {
 		return 0, true, out, err
@@ -217,149 +205,11 @@ func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Lev
 	return op, true, out, nil
 }
 
-// Unsent reports whether Flush has something to send, and whether an operation waits for it.
-func (c *Core) Unsent() (any, awaited bool) {
-	awaited = len(c.unsent) > 0
-	return awaited || len(c.deltas.items) > 0, awaited
-}
-
-// buffer adds a delta to those that Flush sends.
-func (c *Core) buffer(delta Item) {
-	if len(c.peers)+len(c.weak)+len(c.unsent) == 0 {
-		return // nodes that come later copy everything
-	}
-	c.deltas.add(delta, &c.retired)
-}
-
-// Flush sends everything that is new: the deltas to all nodes, and the reads.
-func (c *Core) Flush(now time.Time) (out Output) {
-	items, from := c.deltas.take(), 0
-	var b []byte // measures them
-	for at, i := range items {
-		// Answers about durable keys wait for the store, so these travel apart.
-		if at > from && (len(b) >= pageBytes || c.durable(i.Key) != c.durable(items[from].Key)) {
-			c.broadcast(now, items[from:at:at], &out)
-			from, b = at, b[:0]
-		}
-		b = i.append(b)
-	}
-	if from < len(items) {
-		c.broadcast(now, items[from:], &out)
-	}
-	for _, o := range c.unsent {
-		if !o.writing && !o.ended {
-			r := c.request(o)
-			r.msg = Read{r.number, o.key}
-			c.ask(now, r, &out)
-		}
-	}
-	c.unsent = nil
-	return out
-}
-
-// broadcast sends deltas, sorted by key, to all nodes. If an operation waits for one of them, they
-// are acknowledged.
-func (c *Core) broadcast(now time.Time, items []Item, out *Output) {
-	var waiting []*operation
-	for _, o := range c.unsent {
-		if o.writing && !o.ended && o.request == nil && o.key <= items[len(items)-1].Key {
-			waiting = append(waiting, o)
-		}
-	}
-	unacknowledged := c.weak
-	if len(waiting) > 0 {
-		r := c.request(waiting...)
-		r.msg = Write{r.number, items}
-		c.ask(now, r, out)
-	} else {
-		unacknowledged = slices.Concat(c.peers, c.weak)
-	}
-	for _, peer := range unacknowledged {
-		out.send(peer, Changes{items})
-	}
-}
-
-// merge merges an item into its key. own says that the change was made on this node.
-func (c *Core) merge(now time.Time, i Item, own bool, out *Output) error {
-	e, known := c.entries.Get(i.Key)
-	l := c.limit(i.Key)
-	if l != nil && !own && l.refuses(i.Value, now) {
-		return nil
-	}
-	if !known {
-		e = &entry{Item: i, version: c.store.records[i.Key].version + 1}
-		if i.Value == nil {
-			e.deleted = now
-		} else if whole, err := crdt.Whole(i.Value, &c.retired); err != nil {
-			return err
-		} else {
-			e.Value = whole
-		}
-		if own {
-			e.own = 1
-		}
-		c.set(i.Key, e)
-		out.Changed = append(out.Changed, i.Key)
-		if l != nil {
-			if l.keys++; l.KeysMax > 0 && l.keys > l.KeysMax+l.KeysMax/8+1 { // otherwise it waits for forget
-				c.expire(now, l, out)
-			}
-		}
-		return nil
-	}
-	if i.Type != e.Type && i.Value != nil && c.cfg.SameType != nil && c.cfg.SameType(i.Type, e.Type) {
-		if i.Type = min(i.Type, e.Type); i.Type != e.Type { // all nodes choose the same name, or digests would differ
-			e.Type = i.Type
-			e.version++
-			c.unsaved(i.Key)
-		}
-	}
-	changed, err := e.merge(i, now, &c.retired)
-	if own && err == nil {
-		e.own++
-	}
-	if changed {
-		c.unsaved(i.Key)
-		out.Changed = append(out.Changed, i.Key)
-	}
-	return err
-}
-
-// mergeRemote merges an item from another node.
-func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Output) error {
-	changed := len(out.Changed)
-	err := c.merge(now, i, false, out)
-	if len(out.Changed) > changed {
-		c.forward(from, i)
-	}
-	return err
-}
-
-// mergeAll merges items from another node. complete is false if some of them must be sent
-// again.
-func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {
-	complete = true
-	for _, i := range items {
-		var unknown *crdt.UnknownSetError
-		err := c.mergeRemote(now, from, i, out)
-		switch {
-		case !errors.As(err, &unknown):
-			if err != nil {
-				out.Problems = append(out.Problems, err)
-			}
-		case complete:
-			complete = false
-			requestRetired(from, err, out)
-		}
-	}
-	return complete
-}
-
 // Tick does everything that is due: timeouts, repeated requests and gossip.
 func (c *Core) Tick(now time.Time) (out Output) {
 	for _, o := range slices.Clone(c.ops) {
 		if !now.Before(o.deadline) {
-			c.timeOut(o, &out)
+			c.end(o, c.explain(o), &out)
 		}
 	}
 	for _, r := range c.requests {
@@ -369,9 +219,12 @@ func (c *Core) Tick(now time.Time) (out Output) {
 	}
 	c.pull(now, &out)
 	c.export(&out)
+	c.forgetDeletions(now)
+	c.continueHandOver(now, &out)
 	if !now.Before(c.gossip) {
 		c.gossip = now.Add(c.cfg.GossipEvery)
-		c.forget(now, &out)
+		c.expireAll(now, &out)
+		c.releaseObsolete(now)
 		c.checkSizes(&out)
 		c.scanReplicas(now, &out)
 		c.compare(now, &out)
@@ -380,22 +233,10 @@ func (c *Core) Tick(now time.Time) (out Output) {
 	return out
 }
 
-// forget drops keys that were deleted long ago, or have expired.
-func (c *Core) forget(now time.Time, out *Output) {
-	for key, e := range c.entries.All() {
-		if e.Value == nil && now.Sub(e.deleted) >= c.cfg.DeletedFor {
-			c.drop(key)
-		}
-	}
-	for _, l := range c.limits {
-		c.expire(now, l, out)
-	}
-}
-
 // Step handles messages from another node. It ignores nodes that aren't members: see endPruning.
 // Messages that come too early are sent again.
 func (c *Core) Step(now time.Time, from membership.Node, msgs ...Message) (out Output) {
-	if _, ok := slices.BinarySearchFunc(c.members, from, membership.Node.Compare); !ok {
+	if !contains(c.members, from) {
 		return out
 	}
 	for _, msg := range msgs {
@@ -418,22 +259,19 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Write:
 		c.write(now, from, m, out)
 	case Written:
-		c.written(now, from, m, out)
+		if !c.writtenForHandOver(now, m, out) {
+			c.written(now, from, m, out)
+		}
 	case Read:
-		if !c.pulled {
-			return // the other node will ask again
-		}
-		answer := Found{Request: m.Request}
-		if e, ok := c.entries.Get(m.Key); ok {
-			answer.Known, answer.Item = true, e.Item
-		}
-		c.reply(from, []Item{{Key: m.Key}}, answer, out)
+		c.answerRead(from, m, out)
 	case Found:
 		c.found(now, from, m, out)
 	case Digests:
 		c.answerDigests(now, from, m, out)
 	case Want:
-		out.send(from, Changes{c.items(m.Keys)})
+		if !c.wantedByHandOver(now, from, m, out) {
+			c.sendValues(from, m.Keys, out)
+		}
 	case Pull:
 		out.send(from, c.page(m.After))
 	case Page:
@@ -453,25 +291,6 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Retired:
 		c.retired.Add(m.Replicas)
 	}
-}
-
-// items returns the whole values of keys, up to the size of one message.
-func (c *Core) items(keys []string) (items []Item) {
-	size := 0
-	for _, key := range keys {
-		if e, ok := c.entries.Get(key); ok {
-			e.sum()
-			if items, size = append(items, e.Item), size+e.size; size >= pageBytes {
-				break
-			}
-		}
-	}
-	return items
-}
-
-func (c *Core) isPeer(peer membership.Node) bool {
-	_, ok := slices.BinarySearchFunc(c.peers, peer, membership.Node.Compare)
-	return ok
 }
 
 func compareOps(o *operation, n uint64) int { return cmp.Compare(o.number, n) }

@@ -181,7 +181,7 @@ func TestAChangeDuringAWriteIsStoredToo(t *testing.T) {
 	require.True(t, m.has(m.nodes[0], "durable/k", "y"))
 }
 
-// A key that is no longer durable is read once more, and then removed.
+// A key that is no longer durable is still read, and removed after PruneAfter.
 func TestKeysThatAreNoLongerDurable(t *testing.T) {
 	m := newMesh(t, 1, 0)
 	d := newDisk()
@@ -195,8 +195,10 @@ func TestKeysThatAreNoLongerDurable(t *testing.T) {
 	d.records = map[string]core.Record{"k": record}
 	m.restart(1)
 	require.True(t, m.has(m.nodes[0], "k", "x"))
-	m.settle(time.Second)
-	require.Empty(t, d.records)
+	m.settle(30 * time.Second)
+	require.Len(t, d.records, 1, "this node may be the one with the wrong settings")
+	m.settle(40 * time.Second)
+	require.NotContains(t, d.records, "k")
 }
 
 // Right after a majority has acknowledged a write, all nodes end, and the disk of the writer is

@@ -42,6 +42,17 @@
 // such as the answer to a write or to a read, waits until that value is stored. Other
 // messages don't wait. Changes that arrive during a call of the store go into the next one.
 //
-// Read item.go, message.go, level.go, core.go, operation.go, gossip.go, prune.go, store.go,
-// expire.go, page.go, size.go, zones.go.
+// # Members without the data
+//
+// [Replicas] finds out which members run the data. The others count for no level, are no gateways, and
+// take no part in pruning.
+//
+// # Large values
+//
+// Sets and maps with many entries have a fingerprint, a digest whose cost follows the change. A read
+// compares fingerprints, and whole values travel only if these keep differing.
+//
+// Read item.go, message.go, level.go, core.go, members.go, replicas.go, merge.go, deletion.go, flush.go,
+// operation.go, read.go, gossip.go, pull.go, prune.go, store.go, removal.go, expire.go, page.go, size.go,
+// zones.go, handover.go.
 package core

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ type Expiry struct {
 type expiryState struct {
 	Expiry
 	keys   int   // number of keys
+	oldest int64 // no key was set before
 	cutoff int64 // while there is no room, keys set until then aren't taken
 }
 
@@ -43,6 +45,25 @@ func (l *expiryState) refuses(v crdt.Value, now time.Time) bool {
 	return ok && (l.After > 0 && r.Time <= now.Add(-l.After).UnixNano() || l.KeysMax > 0 && l.keys >= l.KeysMax && r.Time <= l.cutoff)
 }
 
+// countLimited counts a new key of a limit.
+func (c *Core) countLimited(now time.Time, l *expiryState, v crdt.Value, out *Output) {
+	if r, ok := v.(crdt.Register); ok {
+		l.oldest = min(l.oldest, r.Time)
+	}
+	if l.keys++; l.KeysMax > 0 && l.keys > l.KeysMax+l.KeysMax/8+1 { // otherwise it waits for expireAll
+		c.expire(now, l, out)
+	}
+}
+
+// expireAll applies the limits under which a key may be due.
+func (c *Core) expireAll(now time.Time, out *Output) {
+	for _, l := range c.limits {
+		if l.oldest == math.MinInt64 || l.After > 0 && l.oldest <= now.Add(-l.After).UnixNano() || l.KeysMax > 0 && l.keys > l.KeysMax {
+			c.expire(now, l, out)
+		}
+	}
+}
+
 // expire forgets the keys that are too old, and those for which there is no room.
 func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
 	type old struct {
@@ -50,6 +71,7 @@ func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
 		set int64
 	}
 	var kept []old
+	l.oldest = math.MaxInt64
 	for key, e := range c.entries.From(l.Prefix) {
 		if !strings.HasPrefix(key, l.Prefix) {
 			break
@@ -61,7 +83,7 @@ func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
 			c.drop(key)
 			out.Changed = append(out.Changed, key)
 		default:
-			kept = append(kept, old{key, r.Time})
+			kept, l.oldest = append(kept, old{key, r.Time}), min(l.oldest, r.Time)
 		}
 	}
 	l.keys = len(kept)
@@ -75,10 +97,4 @@ func (c *Core) expire(now time.Time, l *expiryState, out *Output) {
 		l.cutoff = k.set
 	}
 	l.keys = l.KeysMax
-}
-
-// drop forgets a key.
-func (c *Core) drop(key string) {
-	c.entries = c.entries.Delete(key)
-	c.unsaved(key)
 }

@@ -95,6 +95,8 @@ func TestStoredKeysExpire(t *testing.T) {
 	m.now = m.now.Add(time.Minute)
 	m.restart(1)
 	require.Empty(t, m.cores[m.nodes[0]].Keys(""))
-	m.settle(5 * time.Second)
+	m.settle(30 * time.Second)
+	require.Len(t, d.records, 1, "this node may be the one with the wrong settings")
+	m.settle(40 * time.Second)
 	require.Empty(t, d.records)
 }

@@ -1,10 +1,8 @@
 package core
 
 import (
-	"slices"
+	"iter"
 	"time"
-
-	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/cluster/membership"
 )
@@ -16,8 +14,6 @@ const (
 	pageBytes  = 1 << 20
 )
 
-func partOf(key string, parts uint32) uint32 { return uint32(xxhash.Sum64String(key) % uint64(parts)) }
-
 // compare sends another node the digests of one part of the keys. The next call uses the
 // next part.
 func (c *Core) compare(now time.Time, out *Output) {
@@ -26,119 +22,128 @@ func (c *Core) compare(now time.Time, out *Output) {
 	}
 	parts := c.parts()
 	c.part = (c.part + 1) % parts
-	digests := c.digests(now, c.part, parts) // which also measures the values, see checkSizes
-	if len(c.peers) > 0 {
-		out.send(c.peers[c.cfg.Random.IntN(len(c.peers))], digests)
+	if len(c.peers) == 0 {
+		for e := range c.inPart(c.part, parts) {
+			e.measure() // see checkSizes
+		}
+		return
+	}
+	peer := c.peers[c.cfg.Random.IntN(len(c.peers))]
+	out.send(peer, c.digests(now, peer, c.part, parts))
+}
+
+// inPart yields the entries of one part of the keys.
+func (c *Core) inPart(part, parts uint32) iter.Seq[*entry] {
+	return func(yield func(*entry) bool) {
+		for _, s := range c.slots {
+			if s.hash%uint64(parts) == uint64(part) && !yield(s.entry) {
+				return
+			}
+		}
 	}
 }
 
 // parts returns into how many parts this node divides its keys.
 func (c *Core) parts() uint32 { return uint32(c.entries.Len()/digestsMax + 1) }
 
-// digests returns the digests of one part of the keys.
-func (c *Core) digests(now time.Time, part, parts uint32) Digests {
-	m := Digests{Part: part, Parts: parts}
-	for key, e := range c.entries.All() {
-		if (parts == 1 || partOf(key, parts) == part) && c.advertises(now, e) {
-			m.Keys = append(m.Keys, Digest{key, e.sum()})
+// digests returns the digests of one part of the keys for a node.
+func (c *Core) digests(now time.Time, to membership.Node, part, parts uint32) Digests {
+	m, incremental := Digests{Part: part, Parts: parts}, contains(c.greeted, to)
+	for e := range c.inPart(part, parts) {
+		if c.advertises(now, e) {
+			m.Keys = append(m.Keys, Digest{e.Key, e.digestFor(incremental)})
 		}
 	}
 	return m
 }
 
-// advertises reports whether nodes that don't know a key should hear of it. If it was deleted long ago,
-// they have already forgotten the deletion, as this node soon will. They must not begin anew.
+// advertises reports whether nodes that don't know a key should hear of it. Nodes of earlier releases
+// count from when they learn of a tombstone, so a fading one would begin anew there.
 func (c *Core) advertises(now time.Time, e *entry) bool {
-	return e.Value != nil || now.Sub(e.deleted) < c.cfg.DeletedFor/2
+	return e.Value != nil || !c.isFading(now, e.Deleted)
 }
 
 // answerDigests compares the digests of another node with this node's data. It sends the values
 // that differ, and asks for the other node's.
 func (c *Core) answerDigests(now time.Time, from membership.Node, m Digests, out *Output) {
-	theirs := make(map[string]uint64, len(m.Keys))
-	var want, differ []string
+	type theirs struct {
+		sum      uint64
+		compared bool
+	}
+	known, incremental := make(map[string]theirs, len(m.Keys)), contains(c.greeted, from)
 	for _, d := range m.Keys {
-		theirs[d.Key] = d.Sum
-		if e, ok := c.entries.Get(d.Key); !ok || e.sum() != d.Sum {
-			want = append(want, d.Key)
+		known[d.Key] = theirs{sum: d.Sum}
+	}
+	var want, differ []string
+	for e := range c.inPart(m.Part, m.Parts) {
+		t, ok := known[e.Key]
+		switch {
+		case m.Parts == handOverParts: // its keys are listed, and its sender wants no values
+			continue
+		case !ok && c.advertises(now, e):
+			differ = append(differ, e.Key)
+		case ok && c.needsExchange(e, from, t.sum == e.digestFor(incremental)):
+			want, differ = append(want, e.Key), append(differ, e.Key)
+		}
+		if ok {
+			known[e.Key] = theirs{compared: true}
 		}
 	}
-	for key, e := range c.entries.All() {
-		if m.Parts > 1 && partOf(key, m.Parts) != m.Part {
+	for _, d := range m.Keys {
+		if known[d.Key].compared {
 			continue
 		}
-		sum, ok := theirs[key]
-		if ok && sum != e.sum() || !ok && c.advertises(now, e) {
-			differ = append(differ, key)
+		if e, ok := c.entries.Get(d.Key); !ok || e.digestFor(incremental) != d.Sum {
+			want = append(want, d.Key)
 		}
 	}
 	if len(want) > 0 {
 		out.send(from, Want{want})
 	}
-	if items := c.items(differ); len(items) > 0 {
-		out.send(from, Changes{items})
-	}
+	c.sendValues(from, differ, out)
 }
 
-// pull asks another node for the next page of its data, if this node is new. If all are,
-// there is nothing from before that it must have.
-func (c *Core) pull(now time.Time, out *Output) {
-	if c.pulled || len(c.peers) == 0 || c.source != (membership.Node{}) && now.Sub(c.asked) < c.cfg.ResendEvery {
-		return
+// mismatchesMax is how many comparisons in a row must find a difference in a large value that keeps
+// changing before nodes exchange it.
+const mismatchesMax = 3
+
+// needsExchange reports whether two nodes must exchange a value, given whether their digests are equal.
+// If a large value is changing, a delta in flight is the likely cause of a difference.
+func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
+	if source, ok := c.omitted[e.Key]; ok && equal && (source == from || !contains(c.members, source)) {
+		delete(c.omitted, e.Key)
 	}
-	others := slices.DeleteFunc(slices.Clone(c.peers), func(n membership.Node) bool { return slices.Contains(c.newPeers, n) })
-	if len(others) == 0 {
-		c.pulled = true
-		return
+	l := e.large
+	if l == nil {
+		return !equal
 	}
-	// If the last node didn't answer, this probably picks another one.
-	c.source = others[c.cfg.Random.IntN(len(others))]
-	c.asked = now
-	out.send(c.source, Pull{c.after})
+	changing := l.compared != e.version
+	l.compared = e.version
+	if l.mismatches++; !equal && changing && l.mismatches < mismatchesMax {
+		return false
+	}
+	l.mismatches = 0
+	return !equal
 }
 
-func (c *Core) page(after string) Page {
-	p := Page{New: !c.pulled}
-	if p.New {
-		return p
-	}
+// sendValues sends whole values: as many small ones as fit into a message, and one of the others. So
+// no key can keep the others from being repaired.
+func (c *Core) sendValues(to membership.Node, keys []string, out *Output) {
+	var small, large []Item
 	size := 0
-	for key, e := range c.entries.From(after) {
-		if key == after {
-			continue
+	for _, key := range keys {
+		switch e, ok := c.entries.Get(key); {
+		case !ok || e.measure() > c.cfg.ItemBytes:
+		case e.size >= pageBytes:
+			large = append(large, e.Item)
+		case c.fits(size, e.size):
+			small, size = append(small, e.Item), size+e.size
 		}
-		if len(p.Items) == pageKeys || size >= pageBytes {
-			p.More = true
-			break
-		}
-		e.sum()
-		p.Items, size = append(p.Items, e.Item), size+e.size
 	}
-	return p
-}
-
-// mergePage merges a page and asks for the next one.
-func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Output) {
-	if c.pulled || from != c.source {
-		return
+	if len(small) > 0 {
+		out.send(to, Changes{Items: small})
 	}
-	if m.New {
-		c.newPeers, c.source = append(c.newPeers, from), membership.Node{}
-		c.pull(now, out)
-		c.checkAll(now, out)
-		return
+	if len(large) > 0 {
+		out.send(to, Changes{Items: []Item{large[c.cfg.Random.IntN(len(large))]}})
 	}
-	if !c.mergeAll(now, from, m.Items, out) {
-		return // and ask for the page again
-	}
-	if len(m.Items) > 0 {
-		c.after = m.Items[len(m.Items)-1].Key
-	}
-	if !m.More {
-		c.pulled = true
-		c.checkAll(now, out)
-		return
-	}
-	c.asked = now
-	out.send(from, Pull{c.after})
 }

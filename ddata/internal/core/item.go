@@ -2,9 +2,8 @@ package core
 
 import (
 	"fmt"
-	"slices"
+	"strconv"
 	"strings"
-	"time"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -19,9 +18,19 @@ type Item struct {
 	Type string
 	// Value is the whole value or a delta; nil if the key was deleted.
 	Value crdt.Value
+	// Deleted is when the key was deleted, in Unix nanoseconds; 0 if it has a value, or if the time
+	// is unknown.
+	Deleted int64
 }
 
+// deletedMark separates the type of a deleted key from the time of the deletion. Releases that don't
+// know the time ignore the type of a deleted key, and pass it on, in messages and in stores.
+const deletedMark = "\x00deleted "
+
 func (i Item) append(b []byte) []byte {
+	if i.Deleted != 0 {
+		i.Type += deletedMark + strconv.FormatInt(i.Deleted, 10)
+	}
 	b = wire.AppendString(wire.AppendString(b, i.Key), i.Type)
 	if b = wire.AppendBool(b, i.Value != nil); i.Value != nil {
 		b = crdt.Append(b, i.Value)
@@ -33,6 +42,10 @@ func readItem(r *wire.Reader) (i Item) {
 	i.Key, i.Type = r.String(), r.String()
 	if r.Bool() {
 		i.Value = crdt.ReadFrom(r)
+	} else if typ, text, ok := strings.Cut(i.Type, deletedMark); ok {
+		if at, err := strconv.ParseInt(text, 10, 64); err == nil && at != 0 {
+			i.Type, i.Deleted = typ, at
+		}
 	}
 	return i
 }
@@ -47,65 +60,76 @@ func (i Item) join(later Item, retired *crdt.RetiredSets) Item {
 	return later
 }
 
-// deltaBuffer has the changes that weren't sent yet, one for each key.
-type deltaBuffer struct {
-	items []Item
-	at    map[string]int // in items, by key
-}
-
-func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
-	if at, known := n.at[i.Key]; known {
-		n.items[at] = n.items[at].join(i, retired)
-		return
-	}
-	if n.at == nil {
-		n.at = map[string]int{}
-	}
-	n.at[i.Key] = len(n.items)
-	n.items = append(n.items, i)
-}
-
-// take returns all changes, sorted by key, and leaves none.
-func (n *deltaBuffer) take() []Item {
-	all := n.items
-	if n.items = nil; len(all) > 1000 {
-		n.at = nil // a large map takes long to clear
-	}
-	clear(n.at)
-	slices.SortFunc(all, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
-	return all
-}
-
 // entry is this node's data for a key.
 type entry struct {
 	Item
-	own     uint64    // counts changes made on this node
-	version uint64    // counts all changes
-	deleted time.Time // when this node learned of the deletion; zero: not deleted
-	digest  uint64    // of the value at version hashed
+	own     uint64 // counts changes made on this node
+	version uint64 // counts all changes
+	slot    int    // in Core.slots
+	digest  uint64 // of the encoding at version hashed
 	hashed  uint64
-	size    int // in bytes, at version hashed
+	size    int         // in bytes, when it was last measured
+	large   *largeValue // nil if the value wasn't large then
 }
 
-// sum returns the digest of the value. Equal values have equal digests.
+// largeValue is the state of comparisons of a value for which [crdt.IsLarge] holds.
+type largeValue struct {
+	fingerprint crdt.Fingerprint
+	digest      uint64 // at version hashed
+	hashed      uint64
+	compared    uint64 // the version at the last comparison with another node
+	mismatches  int    // comparisons in a row that have found a difference
+}
+
+// sum returns the digest that all releases compare. Equal values have equal digests.
 func (e *entry) sum() uint64 {
 	if e.hashed != e.version {
-		b := e.append(nil)
+		b := Item{Key: e.Key, Type: e.Type, Value: e.Value}.append(nil)
 		e.digest, e.hashed, e.size = xxhash.Sum64(b), e.version, len(b)
 	}
 	return e.digest
 }
 
-// merge merges i into e, and returns whether that changed the value.
-func (e *entry) merge(i Item, now time.Time, retired *crdt.RetiredSets) (changed bool, err error) {
+// fingerprint returns the incremental digest of a large value, or 0 for any other.
+func (e *entry) fingerprint() uint64 {
 	switch {
-	case e.Value == nil: // deleted keys stay deleted until the deletion is forgotten
-		return false, nil
-	case i.Value == nil:
-		e.Value, e.deleted = nil, now
-		e.version++
-		return true, nil
-	case e.Type != i.Type:
+	case e.large != nil && e.large.hashed == e.version:
+		return e.large.digest
+	case !crdt.IsLarge(e.Value):
+		e.large = nil
+		return 0
+	case e.large == nil:
+		e.large = &largeValue{}
+	}
+	k, _ := e.Value.(crdt.Keyed)
+	digest, size := e.large.fingerprint.Update(k)
+	header := Item{Key: e.Key, Type: e.Type}.append(nil)
+	e.large.digest, e.large.hashed, e.size = max(digest+xxhash.Sum64(header), 1), e.version, len(header)+1+size
+	return e.large.digest
+}
+
+// digestFor returns the digest to compare with another node. incremental says that the node knows
+// fingerprints.
+func (e *entry) digestFor(incremental bool) uint64 {
+	if incremental {
+		if digest := e.fingerprint(); digest != 0 {
+			return digest
+		}
+	}
+	return e.sum()
+}
+
+// measure returns the length of the item's encoding.
+func (e *entry) measure() int {
+	if e.hashed != e.version {
+		e.digestFor(true)
+	}
+	return e.size
+}
+
+// merge merges the value of i into that of e, and returns whether that changed the value.
+func (e *entry) merge(i Item, retired *crdt.RetiredSets) (changed bool, err error) {
+	if e.Type != i.Type {
 		return false, fmt.Errorf("key %q is %s here and %s there: use a key for one type only", e.Key, e.Type, i.Type)
 	}
 	merged, err := e.Value.Merge(i.Value, retired)
@@ -114,7 +138,6 @@ func (e *entry) merge(i Item, now time.Time, retired *crdt.RetiredSets) (changed
 	}
 	if changed = !crdt.Same(e.Value, merged); changed {
 		e.Value = merged
-		e.version++
 	}
 	return changed, nil
 }

@@ -11,10 +11,33 @@ import (
 // Message is a message between replicators.
 type Message interface{ isMessage() }
 
-// The messages.
+// Comparison is the result of comparing fingerprints; 0: none was made.
+type Comparison byte
+
+// The results of a comparison.
+const (
+	Equal Comparison = 1 + iota
+	Different
+)
+
+// The messages. Optional fields are at the end, and are only written if they are set. Earlier releases
+// ignore them.
 type (
 	// Changes are deltas or whole values. There is no answer.
-	Changes struct{ Items []Item }
+	Changes struct {
+		Items []Item
+		Hello *Hello // optional; for [Replicas]
+	}
+	// Hello introduces a replicator. It follows the items of a Changes, where earlier releases stop
+	// reading; they would log a message of a new type as an error. Its sender knows fingerprints.
+	Hello struct {
+		// Settings is a digest of the settings that decide what is removed from a store.
+		Settings uint64
+		// Ask says that the sender wants a Hello in return.
+		Ask bool
+		// Replicas are the UIDs of the nodes of the sender's zone that are known to run the data.
+		Replicas []crdt.Replica
+	}
 	// Imports are changes that the sender has got from another zone, for its own zone. There is
 	// no answer.
 	Imports struct{ Items []Item }
@@ -38,12 +61,16 @@ type (
 	Read struct {
 		Request uint64
 		Key     string
+		// Fingerprint is that of the sender's value if it is large, and otherwise 0. Optional.
+		Fingerprint uint64
 	}
 	// Found answers a Read. Known is false if the node doesn't have the key.
 	Found struct {
 		Request uint64
 		Known   bool
 		Item    Item
+		// Comparison answers a fingerprint in place of the Item. Optional.
+		Comparison Comparison
 	}
 	// Digests has the digests of one part of the sender's keys. The receiver answers with
 	// the values that differ.
@@ -65,6 +92,8 @@ type (
 	Page struct {
 		Items     []Item
 		More, New bool
+		// Omitted are keys whose values fit into no message. Optional.
+		Omitted []string
 	}
 	// Count asks what is left of retired replicas. It is answered with a [Counted] if the
 	// receiver knows the same members.
@@ -116,8 +145,10 @@ func Same(a, b Message) bool {
 
 // IsChange reports whether a message has changes of keys, not a question or an answer.
 func IsChange(m Message) bool {
-	switch m.(type) {
-	case Changes, Imports, Write:
+	switch m := m.(type) {
+	case Changes:
+		return len(m.Items) > 0
+	case Imports, Write:
 		return true
 	}
 	return false
@@ -153,6 +184,11 @@ func RegisterTypes(reg *codec.Registry) error {
 	return nil
 }
 
+// optional is the byte before an optional field. Later fields need other tags.
+const optional = 1
+
+func hasOptional(r *wire.Reader) bool { return r.Len() > 0 && r.Byte() == optional }
+
 func appendItems(b []byte, items []Item) []byte {
 	b = wire.AppendUvarint(b, uint64(len(items)))
 	for _, i := range items {
@@ -171,13 +207,18 @@ func readItems(r *wire.Reader) []Item {
 
 // AppendWire implements codec's encoding.
 func (m Changes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendItems(b, m.Items), nil
+	if b = appendItems(b, m.Items); m.Hello != nil {
+		b = appendReplicas(wire.AppendBool(wire.AppendUint64(append(b, optional), m.Hello.Settings), m.Hello.Ask), m.Hello.Replicas)
+	}
+	return b, nil
 }
 
 // DecodeWire implements codec's decoding.
 func (m *Changes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Items = readItems(r)
+	if m.Items = readItems(r); hasOptional(r) {
+		m.Hello = &Hello{r.Uint64(), r.Bool(), readReplicas(r)}
+	}
 	return r.Err()
 }
 
@@ -247,13 +288,18 @@ func (m *Written) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire implements codec's encoding.
 func (m Read) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendString(wire.AppendUvarint(b, m.Request), m.Key), nil
+	if b = wire.AppendString(wire.AppendUvarint(b, m.Request), m.Key); m.Fingerprint != 0 {
+		b = wire.AppendUint64(append(b, optional), m.Fingerprint)
+	}
+	return b, nil
 }
 
 // DecodeWire implements codec's decoding.
 func (m *Read) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.Request, m.Key = r.Uvarint(), r.String()
+	if m.Request, m.Key = r.Uvarint(), r.String(); hasOptional(r) {
+		m.Fingerprint = r.Uint64()
+	}
 	return r.Err()
 }
 
@@ -261,6 +307,8 @@ func (m *Read) DecodeWire(_ codec.Scope, b []byte) error {
 func (m Found) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	if b = wire.AppendBool(wire.AppendUvarint(b, m.Request), m.Known); m.Known {
 		b = m.Item.append(b)
+	} else if m.Comparison != 0 {
+		b = append(b, optional, byte(m.Comparison))
 	}
 	return b, nil
 }
@@ -270,6 +318,10 @@ func (m *Found) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	if m.Request, m.Known = r.Uvarint(), r.Bool(); m.Known {
 		m.Item = readItem(r)
+	} else if hasOptional(r) {
+		if m.Comparison = Comparison(r.Byte()); m.Comparison > Different {
+			r.Fail("comparison %d", m.Comparison)
+		}
 	}
 	return r.Err()
 }
@@ -299,19 +351,28 @@ func (m *Digests) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire implements codec's encoding.
 func (m Want) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = wire.AppendUvarint(b, uint64(len(m.Keys)))
-	for _, key := range m.Keys {
+	return appendKeys(b, m.Keys), nil
+}
+
+func appendKeys(b []byte, keys []string) []byte {
+	b = wire.AppendUvarint(b, uint64(len(keys)))
+	for _, key := range keys {
 		b = wire.AppendString(b, key)
 	}
-	return b, nil
+	return b
+}
+
+func readKeys(r *wire.Reader) (keys []string) {
+	for range r.Count(1) {
+		keys = append(keys, r.String())
+	}
+	return keys
 }
 
 // DecodeWire implements codec's decoding.
 func (m *Want) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	for range r.Count(1) {
-		m.Keys = append(m.Keys, r.String())
-	}
+	m.Keys = readKeys(r)
 	return r.Err()
 }
 
@@ -329,13 +390,18 @@ func (m *Pull) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire implements codec's encoding.
 func (m Page) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendItems(wire.AppendBool(wire.AppendBool(b, m.More), m.New), m.Items), nil
+	if b = appendItems(wire.AppendBool(wire.AppendBool(b, m.More), m.New), m.Items); len(m.Omitted) > 0 {
+		b = appendKeys(append(b, optional), m.Omitted)
+	}
+	return b, nil
 }
 
 // DecodeWire implements codec's decoding.
 func (m *Page) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	m.More, m.New, m.Items = r.Bool(), r.Bool(), readItems(r)
+	if m.More, m.New, m.Items = r.Bool(), r.Bool(), readItems(r); hasOptional(r) {
+		m.Omitted = readKeys(r)
+	}
 	return r.Err()
 }
 

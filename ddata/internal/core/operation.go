@@ -2,6 +2,7 @@ package core
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -13,15 +14,16 @@ import (
 // values, it becomes a write, because enough nodes must have the result before it is
 // returned.
 type operation struct {
-	number   uint64
-	deadline time.Time
-	level    Level
-	key      string
-	writing  bool
-	version  uint64   // of the key; if it is durable, the operation waits until this is stored
-	found    Item     // the value that a read returns
-	request  *request // nil: not sent yet
-	ended    bool
+	number      uint64
+	deadline    time.Time
+	level       Level
+	key         string
+	writing     bool
+	version     uint64   // of the key; if it is durable, the operation waits until this is stored
+	found       Item     // the value that a read returns
+	request     *request // nil: not sent yet
+	ended       bool
+	comparisons int // how often a read has sent a fingerprint
 }
 
 // request is a message to all other nodes. It is repeated to those that don't answer, as long
@@ -34,6 +36,10 @@ type request struct {
 	open     int               // how many of them haven't ended
 	answered []membership.Node // nodes that have stored the changes, or have sent their value
 	sums     []uint64          // digests of the values they sent, in the order of answered
+	// A Read with a fingerprint has the value that it compares, its version, and the nodes that have it.
+	compared Item
+	version  uint64
+	equal    []membership.Node
 }
 
 // Query begins a read of a key from as many nodes as the level requires. When it has ended,
@@ -131,7 +137,7 @@ func (c *Core) hasStayingMajority(o *operation) bool {
 	}
 	votes, all := 0, 0
 	vote := func(n membership.Node, answered bool) {
-		if slices.Contains(c.leaving, n) {
+		if c.isLeaving(n) {
 			return
 		}
 		if all++; answered {
@@ -151,39 +157,94 @@ func (c *Core) hasStayingMajority(o *operation) bool {
 func (c *Core) check(now time.Time, o *operation, out *Output) {
 	have, need, all := c.count(o)
 	switch {
+	case !o.level.Local() && (c.ended != nil || !o.writing && c.Incomplete(o.key) != nil):
+		c.end(o, c.explain(o), out)
 	case all == 0 && !o.level.Local(): // this node doesn't know the others yet
+	case c.awaitsAdmission(o):
 	case have >= need && c.hasStayingMajority(o):
 		if !o.writing && c.disagree(o) {
 			c.repair(now, o, out)
 			return
 		}
-		if o.version == 0 {
+		if r := o.request; o.version == 0 && r != nil && r.allEqual() { // this node's value may be newer by now
+			o.found, o.version = r.compared, r.version
+		} else if o.version == 0 {
 			o.found, _, _ = c.Get(o.key)
 			o.version = c.version(o.key)
 		}
 		if c.isStored(o.key, o.version) {
 			c.end(o, nil, out)
+		} else if c.store.stopped != nil {
+			c.end(o, fmt.Errorf("%w: %w", ErrNotStored, c.store.stopped), out)
 		}
 	case need > all:
 		c.end(o, fmt.Errorf("%w: it takes %d, and there are %d", ErrTooFewNodes, need, all), out)
 	}
 }
 
-// timeOut ends an operation at its deadline.
-func (c *Core) timeOut(o *operation, out *Output) {
-	have, need, all := c.count(o)
-	switch {
-	case all == 0 && !o.level.Local():
-		c.end(o, fmt.Errorf("%w: this node hasn't joined the cluster yet", ErrNotEnough), out)
-	case have >= need && !c.hasStayingMajority(o):
-		c.end(o, fmt.Errorf("%w: they are no majority without those that are leaving", ErrNotEnough), out)
-	case have < need:
-		c.end(o, fmt.Errorf("%w: %d of %d", ErrNotEnough, have, need), out)
-	case c.store.failure != nil:
-		c.end(o, fmt.Errorf("%w: %w", ErrNotStored, c.store.failure), out)
-	default:
-		c.end(o, ErrNotStored, out)
+// awaitsAdmission reports whether an operation needs a majority, but no node that has the data is known to
+// count this one. Until then, those nodes may take the new ones for absent, and be a majority without them.
+func (c *Core) awaitsAdmission(o *operation) bool {
+	return o.level.Majority && !c.pulled && !c.admitted
+}
+
+// Explain returns why an operation hasn't ended yet, or nil if it has.
+func (c *Core) Explain(op uint64) error {
+	if at, ok := slices.BinarySearchFunc(c.ops, op, compareOps); ok {
+		return c.explain(c.ops[at])
 	}
+	if c.handOver != nil && c.handOver.op == op {
+		return c.handOver.explain()
+	}
+	return nil
+}
+
+func (c *Core) explain(o *operation) error {
+	have, need, all := c.count(o)
+	var why error
+	switch {
+	case o.level.Local():
+	case c.ended != nil:
+		why = c.ended
+	case !o.writing && c.Incomplete(o.key) != nil:
+		why = c.Incomplete(o.key)
+	case all == 0:
+		why = ErrNotJoined
+	case have < need:
+		why = fmt.Errorf("%d of %d%s", have, need, c.missing(o))
+	case !c.hasStayingMajority(o):
+		why = errors.New("they are no majority without those that are leaving")
+	case c.awaitsAdmission(o):
+		why = errors.New("this node is new, and no node that has the data has answered it yet")
+	}
+	if why != nil {
+		return fmt.Errorf("%w: %w", ErrNotEnough, why)
+	}
+	return c.notStored()
+}
+
+// missing describes the answers that an operation lacks.
+func (c *Core) missing(o *operation) (text string) {
+	const most = 5
+	silent := without(c.peers, func(n membership.Node) bool { return slices.Contains(o.answered(), n) })
+	for _, n := range silent[:min(len(silent), most)] {
+		if c.isUnreachable(n) {
+			text += "; " + n.Addr + " is unreachable"
+		} else {
+			text += "; no answer from " + n.Addr
+		}
+	}
+	switch e, ok := c.entries.Get(o.key); {
+	case !c.up:
+		text += "; this node isn't up yet"
+	case !c.pulled:
+		text += "; this node hasn't copied the data yet"
+	case ok && c.checkFits(e) != nil:
+		text += "; " + c.checkFits(e).Error()
+	case c.durable(o.key) && c.store.failure != nil:
+		text += "; the store fails: " + c.store.failure.Error()
+	}
+	return text
 }
 
 func (c *Core) end(o *operation, err error, out *Output) {
@@ -211,9 +272,14 @@ func (c *Core) answers(number uint64, from membership.Node) *request {
 func (c *Core) write(now time.Time, from membership.Node, m Write, out *Output) {
 	answer, complete := Written{Request: m.Request}, true
 	for _, i := range m.Items {
-		if err := c.mergeRemote(now, from, i, out); err == nil {
+		err := c.mergeRemote(now, from, i, out)
+		if err == nil {
+			err = c.overruled(from, i, out)
+		}
+		if err == nil {
 			continue
-		} else if complete = complete && !requestRetired(from, err, out); complete {
+		}
+		if complete = complete && !requestRetired(from, err, out); complete {
 			answer.Refused = append(answer.Refused, Refusal{i.Key, err.Error()})
 		}
 	}
@@ -232,52 +298,12 @@ func (c *Core) written(now time.Time, from membership.Node, m Written, out *Outp
 		at := slices.IndexFunc(m.Refused, func(x Refusal) bool { return x.Key == o.key })
 		switch {
 		case o.ended:
+		case at >= 0 && m.Refused[at].Why == ErrDeleted.Error():
+			c.end(o, ErrDeleted, out)
 		case at >= 0:
 			c.end(o, fmt.Errorf("%s: %s", from.Addr, m.Refused[at].Why), out)
 		default:
 			c.check(now, o, out)
 		}
 	}
-}
-
-func (c *Core) found(now time.Time, from membership.Node, m Found, out *Output) {
-	r := c.answers(m.Request, from)
-	if r == nil || r.waiting[0].writing {
-		return
-	}
-	o, sum := r.waiting[0], uint64(0)
-	if m.Known {
-		if err := c.mergeRemote(now, from, m.Item, out); requestRetired(from, err, out) {
-			return // it will be asked again
-		} else if err != nil {
-			c.end(o, err, out)
-			return
-		}
-		theirs := entry{Item: m.Item, version: 1}
-		sum = theirs.sum()
-	}
-	r.answered, r.sums = append(r.answered, from), append(r.sums, sum)
-	c.check(now, o, out)
-}
-
-// disagree reports whether a node has answered a read with a value that differs from the
-// merged one.
-func (c *Core) disagree(o *operation) bool {
-	e, ok := c.entries.Get(o.key)
-	return ok && o.request != nil && slices.ContainsFunc(o.request.sums, func(sum uint64) bool { return sum != e.sum() })
-}
-
-// repair turns a read into a write of the merged value to the nodes that don't have it.
-func (c *Core) repair(now time.Time, o *operation, out *Output) {
-	e, _ := c.entries.Get(o.key)
-	var same []membership.Node
-	for i, peer := range o.request.answered {
-		if o.request.sums[i] == e.sum() {
-			same = append(same, peer)
-		}
-	}
-	o.writing, o.version, o.found = true, e.version, e.Item
-	r := c.request(o)
-	r.msg, r.answered = Write{r.number, []Item{e.Item}}, same
-	c.ask(now, r, out)
 }

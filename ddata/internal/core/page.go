@@ -23,7 +23,7 @@ func (c *Core) Page(prefix, after string, limit int) (page []KeyInfo, more bool)
 		case len(page) == limit:
 			return page, true
 		default:
-			e.sum() // which also measures it
+			e.measure()
 			page = append(page, e.info())
 		}
 	}

@@ -51,7 +51,7 @@ func (c *Core) scanReplicas(now time.Time, out *Output) {
 	}
 	// Messages on their way may still refer to sets that this node has just given up.
 	c.retired.Keep(func(set uint64) bool { return c.scan.sets[set] || was.sets[set] || set == c.promised })
-	before := func(n membership.Node) bool { return n.Compare(c.cfg.Self) < 0 }
+	before := func(n membership.Node) bool { return n.Compare(c.cfg.Self) < 0 && !c.isAbsent(n) }
 	if c.up && !slices.ContainsFunc(c.peers, before) && !slices.ContainsFunc(c.crossZone.nodes, before) && !c.crossZone.unknown {
 		c.beginPruning(now, out)
 	}
@@ -78,7 +78,7 @@ func (c *Core) beginPruning(now time.Time, out *Output) {
 	c.round = &pruneRound{set: set, trace: c.trace(set)}
 	gone, _ = c.retired.Get(set)
 	for _, n := range c.members {
-		if n != c.cfg.Self {
+		if n != c.cfg.Self && !c.isAbsent(n) {
 			c.round.pending = append(c.round.pending, n)
 			out.send(n, Count{Replicas: gone, Members: c.memberSum()})
 		}
@@ -138,7 +138,7 @@ func (c *Core) endPruning(out *Output) {
 		return
 	}
 	for _, n := range c.members {
-		if n != c.cfg.Self {
+		if n != c.cfg.Self && !c.isAbsent(n) {
 			out.send(n, Prune{c.round.set})
 		}
 	}
@@ -155,10 +155,9 @@ func (c *Core) prune(set uint64) {
 		}
 		value, err := crdt.Prune(e.Value, set, &c.retired)
 		if err == nil && !crdt.Same(e.Value, value) {
-			next := *e
-			next.Value = value
-			next.version++
-			c.set(key, &next)
+			e.Value = value
+			e.version++
+			c.unsaved(key)
 		}
 	}
 }

@@ -47,12 +47,12 @@ type sizes struct {
 func (c *Core) checkSizes(out *Output) {
 	was, all := c.sizes, 0
 	c.sizes.keys = nil
-	for key, e := range c.entries.All() {
+	for _, e := range c.slots {
 		all += e.size
 		if e.size < c.cfg.KeyBytes {
 			continue
 		}
-		reported := was.keys[key]
+		reported := was.keys[e.Key]
 		if e.size >= 2*reported && len(out.Large) < largeMax { // the others follow in the next round
 			out.Large = append(out.Large, Large{Bytes: e.size, Keys: []KeyInfo{e.info()}})
 			reported = e.size
@@ -60,7 +60,7 @@ func (c *Core) checkSizes(out *Output) {
 		if c.sizes.keys == nil {
 			c.sizes.keys = map[string]int{}
 		}
-		c.sizes.keys[key] = reported
+		c.sizes.keys[e.Key] = reported
 	}
 	switch {
 	case all < c.cfg.AllBytes:
@@ -85,3 +85,32 @@ func (c *Core) largest() (keys []KeyInfo) {
 }
 
 func (e *entry) info() KeyInfo { return KeyInfo{e.Key, e.Type, e.size} }
+
+// itemMax is the size of the largest item that fits into a message and its envelope.
+const itemMax = messageMax - 64<<10
+
+// fits reports whether a message with items of some size has room for another item.
+func (c *Core) fits(size, next int) bool { return size < pageBytes && size+next <= c.cfg.ItemBytes }
+
+// oversized returns the error for a value or a change that fits into no message.
+func (c *Core) oversized(key string, size int) error {
+	return fmt.Errorf("%.1f MiB of the key %.100q can't be sent to other nodes, because the limit is %.1f MiB; divide the value among several keys",
+		float64(size)/mib, key, float64(c.cfg.ItemBytes)/mib)
+}
+
+// checkFits returns an error if an entry is known to fit into no message.
+func (c *Core) checkFits(e *entry) error {
+	if e.size > c.cfg.ItemBytes && e.measure() > c.cfg.ItemBytes {
+		return c.oversized(e.Key, e.size)
+	}
+	return nil
+}
+
+// Incomplete returns an error if this node lacks the value of a key because it was too large to copy.
+func (c *Core) Incomplete(key string) error {
+	if from, ok := c.omitted[key]; ok {
+		return fmt.Errorf("the value of the key %.100q is too large to be copied from %s, so this node has only later changes; "+
+			"shrink it there and divide it among several keys", key, from.Addr)
+	}
+	return nil
+}

@@ -2,8 +2,10 @@ package core
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strconv"
 	"strings"
@@ -50,13 +52,23 @@ type storeState struct {
 	unsaved  treap.Map[struct{}] // keys that have changed since
 	writing  []writing           // what the store is writing now
 	retry    time.Time           // when to write again after a failure
-	failure  error               // of the last call; nil: it succeeded
+	failure  error               // of the last call that failed, until its keys are stored
+	failed   map[string]bool     // those keys
 	deferred []deferredReply
+	stopped  error // why nothing is stored any more
+
+	// A store may refuse a batch for one of its keys. So batches are halved after a failure, and each
+	// begins after the last one.
+	limit  int // of keys in a batch; 0: saveKeys
+	cursor string
+
+	removals
 }
 
 type stored struct {
-	revision int64
-	version  uint64 // of the entry
+	revision  int64
+	version   uint64 // of the entry
+	inherited bool   // the record is as this node found it when it started
 }
 
 type writing struct {
@@ -91,6 +103,7 @@ func setOf(key string) (set uint64, ok bool) {
 
 // Load adds the records of the store, before anything else happens.
 func (c *Core) Load(now time.Time, records []Record) error {
+	c.store.loaded = now
 	for _, r := range records {
 		if _, ok := setOf(r.Key); ok {
 			if err := c.loadSet(r); err != nil {
@@ -105,6 +118,9 @@ func (c *Core) Load(now time.Time, records []Record) error {
 			if err := c.loadRecord(now, r, &out); err != nil {
 				return err
 			}
+			was := c.store.records[r.Key]
+			was.inherited = true
+			c.store.records[r.Key] = was
 		}
 	}
 	return nil
@@ -144,9 +160,13 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 		return fmt.Errorf("the stored key %q: %w", r.Key, err)
 	}
 	e, ok := c.entries.Get(r.Key) // not if it has expired
-	was := stored{r.Revision, c.store.records[r.Key].version}
-	if ok && c.cfg.Durable(r.Key) && bytes.Equal(e.record(), r.Value) {
+	was := stored{revision: r.Revision, version: c.store.records[r.Key].version}
+	if !c.durable(r.Key) {
+		c.store.orphans[r.Key] = true
+	}
+	if ok && bytes.Equal(e.record(), r.Value) {
 		was.version = e.version
+		delete(c.store.failed, r.Key)
 		c.store.unsaved = c.store.unsaved.Delete(r.Key)
 	} else {
 		c.store.unsaved = c.store.unsaved.Set(r.Key, struct{}{})
@@ -155,15 +175,9 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 	return nil
 }
 
-// set replaces the entry of a key.
-func (c *Core) set(key string, e *entry) {
-	c.entries = c.entries.Set(key, e)
-	c.unsaved(key)
-}
-
 // unsaved notes that a key has changed.
 func (c *Core) unsaved(key string) {
-	if c.durable(key) {
+	if c.isKept(key) {
 		c.store.unsaved = c.store.unsaved.Set(key, struct{}{})
 	}
 }
@@ -214,7 +228,7 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 			r.Revision = 1 + c.cfg.Random.Int64N(1<<62)
 		}
 		batch = append(batch, r)
-		d.writing = append(d.writing, writing{key, stored{r.Revision, version}})
+		d.writing = append(d.writing, writing{key, stored{revision: r.Revision, version: version}})
 	}
 	for _, set := range c.retired.Sets() {
 		if d.records[setKey(set)].revision == 0 {
@@ -222,24 +236,45 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 			add(setKey(set), 0, appendReplicas([]byte{recordFormat}, replicas))
 		}
 	}
-	size := 0
-	for key := range d.unsaved.All() {
-		if len(batch) >= saveKeys || size >= saveBytes {
+	size, limit := 0, len(batch)+cmp.Or(d.limit, saveKeys)
+	for key := range d.inTurn() {
+		if len(batch) >= limit || size >= saveBytes {
 			break
 		}
+		d.cursor = key
 		if _, set := setOf(key); set { // to see what is there: it doesn't replace anything
 			batch = append(batch, Replacement{Record: Record{Key: key}})
 			d.writing = append(d.writing, writing{key: key})
 			continue
 		}
 		var value []byte
-		if e, ok := c.entries.Get(key); ok && c.durable(key) {
+		if e, ok := c.entries.Get(key); ok && c.isKept(key) {
 			value = e.record()
+		} else if !c.mayRemove(now, key) {
+			d.postpone(key)
+			continue
 		}
 		size += len(value)
 		add(key, c.version(key), value)
 	}
 	return batch
+}
+
+// inTurn yields the unsaved keys, beginning after the cursor.
+func (d *storeState) inTurn() iter.Seq[string] {
+	unsaved, cursor := d.unsaved, d.cursor
+	return func(yield func(string) bool) {
+		for key := range unsaved.From(cursor + "\x00") {
+			if !yield(key) {
+				return
+			}
+		}
+		for key := range unsaved.All() {
+			if key > cursor || !yield(key) {
+				return
+			}
+		}
+	}
 }
 
 // Saved takes the result of the store: an error, or the records that were there in place of
@@ -251,11 +286,16 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 		return out
 	}
 	before := d.failure
-	d.writing, d.failure = nil, err
-	if err != nil {
-		d.retry = now.Add(retryAfter)
+	if d.writing = nil; err != nil {
+		d.failure, d.retry, d.limit = err, now.Add(retryAfter), max(len(written)/2, 1)
+		for _, w := range written {
+			if _, set := setOf(w.key); !set {
+				d.failed[w.key] = true
+			}
+		}
 		return out
 	}
+	d.limit = min(2*d.limit, saveKeys)
 	there := map[string]Record{}
 	for _, r := range others {
 		there[r.Key] = r
@@ -265,12 +305,17 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 			c.mergeConflict(now, r, &out)
 			continue
 		}
+		delete(d.failed, w.key)
 		if d.records[w.key] = w.stored; w.revision == 0 {
 			delete(d.records, w.key)
+			delete(d.orphans, w.key)
 		}
 		if c.version(w.key) == w.version {
 			d.unsaved = d.unsaved.Delete(w.key)
 		}
+	}
+	if len(d.failed) == 0 {
+		d.failure = nil
 	}
 	if d.failure != nil && (before == nil || before.Error() != d.failure.Error()) {
 		out.Problems = append(out.Problems, d.failure)
@@ -286,11 +331,12 @@ func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 	var err error
 	switch {
 	case r.Revision == 0: // it was removed: write it again
-		d.records[r.Key] = stored{0, d.records[r.Key].version}
+		d.records[r.Key] = stored{version: d.records[r.Key].version}
 	case set:
 		err = c.loadSet(r)
 		d.records[r.Key] = stored{revision: r.Revision}
 		d.unsaved = d.unsaved.Delete(r.Key)
+		delete(d.failed, r.Key)
 	default:
 		err = c.loadRecord(now, r, out)
 	}
@@ -298,7 +344,7 @@ func (c *Core) mergeConflict(now time.Time, r Record, out *Output) {
 	if errors.As(err, &unknown) { // read that set, and then this record again
 		d.unsaved = d.unsaved.Set(setKey(unknown.Set), struct{}{})
 	} else if err != nil { // the record stays: it may be from a newer version
-		d.failure, d.retry = err, now.Add(retryAfter)
+		d.failure, d.retry, d.failed[r.Key] = err, now.Add(retryAfter), true
 	}
 }
 
@@ -315,4 +361,42 @@ func (c *Core) release(now time.Time, out *Output) {
 	}
 	c.store.deferred = left
 	c.checkAll(now, out)
+}
+
+// StoreFailure returns the error of the store, as long as the keys that it concerns aren't stored.
+func (c *Core) StoreFailure() error { return c.store.failure }
+
+// notStored returns the error for a change that waits for the store.
+func (c *Core) notStored() error {
+	if c.store.failure != nil {
+		return fmt.Errorf("%w: %w", ErrNotStored, c.store.failure)
+	}
+	return fmt.Errorf("%w: the store hasn't answered", ErrNotStored)
+}
+
+// Unsaved returns an error if changes wait for the store.
+func (c *Core) Unsaved() error {
+	if n := c.store.unsaved.Len(); n > 0 {
+		return fmt.Errorf("%d keys: %w", n, c.notStored())
+	}
+	return nil
+}
+
+// Verify compares the durable keys with all records of the store. It has those written again that the
+// store has lost, for example because it was restored from a backup.
+func (c *Core) Verify(records []Record) {
+	there := make(map[string][]byte, len(records))
+	for _, r := range records {
+		there[r.Key] = r.Value
+	}
+	for _, set := range c.retired.Sets() {
+		if there[setKey(set)] == nil {
+			delete(c.store.records, setKey(set))
+		}
+	}
+	for _, s := range c.slots {
+		if c.durable(s.Key) && !bytes.Equal(there[s.Key], s.record()) {
+			c.unsaved(s.Key)
+		}
+	}
 }

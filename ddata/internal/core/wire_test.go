@@ -67,6 +67,18 @@ func TestWireFormIsPinned(t *testing.T) {
 	wiretest.Complete(t, core.RegisterTypes, golden)
 }
 
+// A message with an optional field begins with its bytes without the field, which is all that
+// earlier releases read. The time of a deletion is part of the type.
+func TestOptionalFieldsArePinned(t *testing.T) {
+	wiretest.Pinned(t, wireScope(t), []wiretest.Message{
+		{"troupe.ddata.Changes.v1", core.Changes{Hello: &core.Hello{Settings: 2, Ask: true, Replicas: []crdt.Replica{7}}}, "00" + "01" + "0000000000000002" + "01" + "010000000000000007"},
+		{"troupe.ddata.Changes.v1", core.Changes{Items: []core.Item{{Key: "k", Type: "Flag", Deleted: 12}}}, "01016b" + "0f466c6167" + "0064656c65746564203132" + "00"},
+		{"troupe.ddata.Read.v1", core.Read{Request: 300, Key: "k", Fingerprint: 5}, "ac02016b" + "01" + "0000000000000005"},
+		{"troupe.ddata.Found.v1", core.Found{Request: 300, Comparison: core.Different}, "ac0200" + "01" + "02"},
+		{"troupe.ddata.Page.v1", core.Page{Omitted: []string{"k"}}, "000000" + "01" + "01016b"},
+	})
+}
+
 func TestMalformedMessagesAreRefused(t *testing.T) {
 	s := wireScope(t)
 	for name, text := range map[string]string{

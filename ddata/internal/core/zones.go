@@ -36,10 +36,7 @@ func crossZoneOf(m Members) crossZone {
 	return a
 }
 
-func (a *crossZone) has(n membership.Node) bool {
-	_, ok := slices.BinarySearchFunc(a.nodes, n, membership.Node.Compare)
-	return ok
-}
+func (a *crossZone) has(n membership.Node) bool { return contains(a.nodes, n) }
 
 // reachable returns the zones that can be reached.
 func (a *crossZone) reachable() (zones []Zone) {
@@ -69,8 +66,10 @@ func (c *Core) forwardImports(out *Output) {
 	if len(c.crossZone.imports) == 0 {
 		return
 	}
-	for _, peer := range slices.Concat(c.peers, c.weak) {
-		out.send(peer, Imports{c.crossZone.imports})
+	for items := range c.batches(c.crossZone.imports, out) {
+		for _, peer := range slices.Concat(c.peers, c.weak) {
+			out.send(peer, Imports{items})
+		}
 	}
 	c.crossZone.imports = nil
 }
@@ -82,8 +81,10 @@ func (c *Core) export(out *Output) {
 	}
 	items := values(c.crossZone.exports)
 	c.crossZone.exports = treap.Map[Item]{}
-	for _, z := range c.crossZone.reachable() {
-		out.send(z.Gateways[0], Changes{items})
+	for batch := range c.batches(items, out) {
+		for _, z := range c.crossZone.reachable() {
+			out.send(z.Gateways[0], Changes{Items: batch})
+		}
 	}
 }
 
@@ -98,16 +99,17 @@ func (c *Core) compareZones(out *Output) {
 		return
 	}
 	gateways := zones[c.cfg.Random.IntN(len(zones))].Gateways
-	out.send(gateways[c.cfg.Random.IntN(len(gateways))], Sums{c.sums(c.parts())})
+	to := gateways[c.cfg.Random.IntN(len(gateways))]
+	out.send(to, Sums{c.sums(to, c.parts())})
 }
 
 // sums returns a sum of the values for each part of the keys. Deleted keys don't count, since
 // nodes forget them at different times.
-func (c *Core) sums(parts uint32) []uint64 {
-	sums := make([]uint64, parts)
-	for key, e := range c.entries.All() {
-		if e.Value != nil {
-			sums[partOf(key, parts)] += e.sum()
+func (c *Core) sums(to membership.Node, parts uint32) []uint64 {
+	sums, incremental := make([]uint64, parts), contains(c.greeted, to)
+	for _, s := range c.slots {
+		if s.Value != nil {
+			sums[s.hash%uint64(parts)] += s.digestFor(incremental)
 		}
 	}
 	return sums
@@ -117,18 +119,18 @@ func (c *Core) sums(parts uint32) []uint64 {
 func (c *Core) answerSums(now time.Time, from membership.Node, m Sums, out *Output) {
 	parts := uint32(len(m.Sums))
 	if own := c.parts(); own > parts { // its parts are too large for this node's keys
-		out.send(from, Sums{c.sums(own)})
+		out.send(from, Sums{c.sums(from, own)})
 		return
 	}
 	var differ []uint32
-	for part, sum := range c.sums(parts) {
+	for part, sum := range c.sums(from, parts) {
 		if sum != m.Sums[part] {
 			differ = append(differ, uint32(part))
 		}
 	}
 	c.cfg.Random.Shuffle(len(differ), func(i, j int) { differ[i], differ[j] = differ[j], differ[i] })
 	for _, part := range differ[:min(len(differ), partsMax)] {
-		out.send(from, c.digests(now, part, parts))
+		out.send(from, c.digests(now, from, part, parts))
 	}
 }
 

@@ -27,5 +27,5 @@
 // those that are gone.
 //
 // Read dot.go, context.go, value.go, counter.go, register.go, grow.go, keyed.go, cell.go, delta.go, index.go,
-// retired.go.
+// fingerprint.go, retired.go.
 package crdt

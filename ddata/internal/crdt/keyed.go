@@ -207,12 +207,15 @@ func (k *Keyed) set(key string, was, c cells) {
 
 // Append implements [Value].
 func (k Keyed) Append(b []byte) []byte {
-	b = k.seen.append(wire.AppendBool(b, k.partial))
-	b = wire.AppendUvarint(b, uint64(k.entries.Len()))
+	b = k.appendHeader(b)
 	for key, c := range k.entries.All() {
 		b = c.append(wire.AppendString(b, key))
 	}
 	return b
+}
+
+func (k Keyed) appendHeader(b []byte) []byte {
+	return wire.AppendUvarint(k.seen.append(wire.AppendBool(b, k.partial)), uint64(k.entries.Len()))
 }
 
 func readKeyed(r *wire.Reader) Keyed {

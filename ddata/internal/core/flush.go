@@ -1,0 +1,126 @@
+package core
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/ddata/internal/crdt"
+)
+
+// deltaBuffer has the changes that weren't sent yet, one for each key.
+type deltaBuffer struct {
+	items []Item
+	at    map[string]int // in items, by key
+}
+
+func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
+	if at, known := n.at[i.Key]; known {
+		n.items[at] = n.items[at].join(i, retired)
+		return
+	}
+	if n.at == nil {
+		n.at = map[string]int{}
+	}
+	n.at[i.Key] = len(n.items)
+	n.items = append(n.items, i)
+}
+
+// take returns all changes, sorted by key, and leaves none.
+func (n *deltaBuffer) take() []Item {
+	all := n.items
+	if n.items = nil; len(all) > 1000 {
+		n.at = nil // a large map takes long to clear
+	}
+	clear(n.at)
+	slices.SortFunc(all, func(a, b Item) int { return strings.Compare(a.Key, b.Key) })
+	return all
+}
+
+// Unsent reports whether Flush has something to send, and whether an operation waits for it.
+func (c *Core) Unsent() (any, awaited bool) {
+	awaited = len(c.unsent) > 0
+	return awaited || len(c.deltas.items) > 0, awaited
+}
+
+// buffer adds a delta to those that Flush sends.
+func (c *Core) buffer(delta Item) {
+	if len(c.peers)+len(c.weak)+len(c.unsent) == 0 {
+		return // nodes that come later copy everything
+	}
+	c.deltas.add(delta, &c.retired)
+}
+
+// Flush sends everything that is new: the deltas to all nodes, and the reads.
+func (c *Core) Flush(now time.Time) (out Output) {
+	for items := range c.batches(c.deltas.take(), &out) {
+		c.broadcast(now, items, &out)
+	}
+	for _, o := range c.unsent {
+		if !o.writing && !o.ended {
+			c.read(now, o, &out)
+		}
+	}
+	c.unsent = nil
+	return out
+}
+
+// batches cuts items into the contents of messages. It leaves out each item that fits into no message,
+// and ends the writes that wait for it.
+func (c *Core) batches(items []Item, out *Output) iter.Seq[[]Item] {
+	return func(yield func([]Item) bool) {
+		from, size := 0, 0
+		var b []byte // measures them
+		for at, i := range items {
+			b = i.append(b[:0])
+			// Answers about durable keys wait for the store, so these travel apart.
+			if at > from && (!c.fits(size, len(b)) || c.durable(i.Key) != c.durable(items[from].Key)) {
+				if !yield(items[from:at:at]) {
+					return
+				}
+				from, size = at, 0
+			}
+			if size += len(b); len(b) > c.cfg.ItemBytes {
+				c.refuseOversized(i.Key, len(b), out)
+				from, size = at+1, 0
+			}
+		}
+		if from < len(items) {
+			yield(items[from:])
+		}
+	}
+}
+
+func (c *Core) refuseOversized(key string, size int, out *Output) {
+	err := c.oversized(key, size)
+	out.Problems = append(out.Problems, err)
+	for _, o := range c.unsent {
+		if o.writing && !o.ended && o.key == key {
+			c.end(o, fmt.Errorf("%w: %w", ErrNotEnough, err), out)
+		}
+	}
+}
+
+// broadcast sends deltas, sorted by key, to all nodes. If an operation waits for one of them, they
+// are acknowledged.
+func (c *Core) broadcast(now time.Time, items []Item, out *Output) {
+	var waiting []*operation
+	for _, o := range c.unsent {
+		if o.writing && !o.ended && o.request == nil && o.key <= items[len(items)-1].Key {
+			waiting = append(waiting, o)
+		}
+	}
+	unacknowledged := c.weak
+	if len(waiting) > 0 {
+		r := c.request(waiting...)
+		r.msg = Write{r.number, items}
+		c.ask(now, r, out)
+	} else {
+		unacknowledged = slices.Concat(c.peers, c.weak)
+	}
+	for _, peer := range unacknowledged {
+		out.send(peer, Changes{Items: items})
+	}
+}

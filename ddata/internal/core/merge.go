@@ -1,0 +1,115 @@
+package core
+
+import (
+	"errors"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/ddata/internal/crdt"
+)
+
+// slot has an entry with the hash of its key. Scans of a slice take a small part of the time that walking
+// the tree takes.
+type slot struct {
+	hash uint64
+	*entry
+}
+
+// insert adds the entry of a new key.
+func (c *Core) insert(key string) *entry {
+	e := &entry{Item: Item{Key: key}, version: c.store.records[key].version, slot: len(c.slots)}
+	c.entries, c.slots = c.entries.Set(key, e), append(c.slots, slot{xxhash.Sum64String(key), e})
+	return e
+}
+
+// drop forgets a key.
+func (c *Core) drop(key string) {
+	e, _ := c.entries.Get(key)
+	last := len(c.slots) - 1
+	c.slots[last].slot = e.slot
+	c.slots[e.slot], c.slots[last] = c.slots[last], slot{}
+	c.entries, c.slots = c.entries.Delete(key), c.slots[:last]
+	c.unsaved(key)
+}
+
+// changed notes that an entry has changed.
+func (c *Core) changed(e *entry, out *Output) {
+	e.version++
+	c.unsaved(e.Key)
+	out.Changed = append(out.Changed, e.Key)
+}
+
+// merge merges an item into its key. own says that the change was made on this node.
+func (c *Core) merge(now time.Time, i Item, own bool, out *Output) (err error) {
+	e, known := c.entries.Get(i.Key)
+	l := c.limit(i.Key)
+	switch {
+	case i.Value == nil:
+		e = c.mergeDeletion(now, e, i, out)
+	case l != nil && !own && l.refuses(i.Value, now):
+	case known && e.Value != nil:
+		err = c.mergeValue(e, i, out)
+	case !known || c.isFading(now, e.Deleted):
+		if i.Value, err = crdt.Whole(i.Value, &c.retired); err != nil {
+			return err
+		}
+		if known {
+			c.deletions = c.deletions.Delete(deletionKey(e.Item))
+		} else {
+			e = c.insert(i.Key)
+		}
+		e.Item = i
+		if c.changed(e, out); l != nil {
+			c.countLimited(now, l, i.Value, out)
+		}
+	}
+	if own && err == nil && e != nil {
+		e.own++
+	}
+	return err
+}
+
+func (c *Core) mergeValue(e *entry, i Item, out *Output) error {
+	renamed := false
+	if i.Type != e.Type && c.cfg.SameType != nil && c.cfg.SameType(i.Type, e.Type) {
+		i.Type = min(i.Type, e.Type) // all nodes choose the same name, or their digests would differ
+		e.Type, renamed = i.Type, i.Type != e.Type
+	}
+	changed, err := e.merge(i, &c.retired)
+	if changed || renamed {
+		c.changed(e, out)
+	}
+	return err
+}
+
+// mergeRemote merges an item from another node.
+func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Output) error {
+	changed := len(out.Changed)
+	err := c.merge(now, i, false, out)
+	if len(out.Changed) > changed {
+		c.forward(from, i)
+	}
+	return err
+}
+
+// mergeAll merges items from another node. complete is false if some of them must be sent
+// again.
+func (c *Core) mergeAll(now time.Time, from membership.Node, items []Item, out *Output) (complete bool) {
+	complete = true
+	for _, i := range items {
+		var unknown *crdt.UnknownSetError
+		err := c.mergeRemote(now, from, i, out)
+		switch {
+		case !errors.As(err, &unknown):
+			if err != nil {
+				out.Problems = append(out.Problems, err)
+			}
+		case complete:
+			complete = false
+			requestRetired(from, err, out)
+		}
+	}
+	return complete
+}

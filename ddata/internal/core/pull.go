@@ -1,0 +1,97 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// pull asks another node for the next page of its data, if this node is new. If all are,
+// there is nothing from before that it must have.
+func (c *Core) pull(now time.Time, out *Output) {
+	if c.pulled || len(c.peers) == 0 || c.source != (membership.Node{}) && now.Sub(c.asked) < c.cfg.ResendEvery {
+		return
+	}
+	others := without(c.peers, func(n membership.Node) bool { return slices.Contains(c.newPeers, n) })
+	if len(others) == 0 {
+		c.pulled = true
+		return
+	}
+	if reachable := without(others, c.isUnreachable); len(reachable) > 0 {
+		others = reachable
+	}
+	// If the last node didn't answer, this probably picks another one.
+	c.source = others[c.cfg.Random.IntN(len(others))]
+	c.asked = now
+	out.send(c.source, Pull{c.after})
+}
+
+// page returns the items after a key. It names those that fit into no message, and goes on.
+func (c *Core) page(after string) Page {
+	p := Page{New: !c.pulled}
+	if p.New {
+		return p
+	}
+	size := 0
+	for key, e := range c.entries.From(after) {
+		switch {
+		case key == after:
+		case e.measure() > c.cfg.ItemBytes:
+			p.Omitted = append(p.Omitted, key)
+		case len(p.Items) == pageKeys || !c.fits(size, e.size):
+			p.More = true
+			return p
+		default:
+			p.Items, size = append(p.Items, e.Item), size+e.size
+		}
+	}
+	p.Omitted = append(p.Omitted, slices.Sorted(maps.Keys(c.omitted))...)
+	return p
+}
+
+// mergePage merges a page and asks for the next one.
+func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Output) {
+	if c.pulled || from != c.source {
+		return
+	}
+	if m.New {
+		c.newPeers, c.source = append(c.newPeers, from), membership.Node{}
+		c.pull(now, out)
+		c.checkAll(now, out)
+		return
+	}
+	for _, key := range m.Omitted {
+		c.omit(key, from, out)
+	}
+	if !c.admitted {
+		c.admitted = true
+		defer c.checkAll(now, out)
+	}
+	if !c.mergeAll(now, from, m.Items, out) {
+		return // and ask for the page again
+	}
+	if len(m.Items) > 0 {
+		c.after = m.Items[len(m.Items)-1].Key
+	}
+	if !m.More {
+		c.pulled = true
+		c.checkAll(now, out)
+		return
+	}
+	c.asked = now
+	out.send(from, Pull{c.after})
+}
+
+// omit notes that another node can't send the value of a key.
+func (c *Core) omit(key string, from membership.Node, out *Output) {
+	if _, known := c.omitted[key]; known {
+		return
+	}
+	if c.omitted == nil {
+		c.omitted = map[string]membership.Node{}
+	}
+	c.omitted[key] = from
+	out.Problems = append(out.Problems, c.Incomplete(key))
+}
