@@ -71,6 +71,8 @@ func TestFiguresMove(t *testing.T) {
 		require.NoError(t, codec.Register[saved](n.sys.Registry(), "bank.Saved"))
 		data, err := ddata.Start(n.cl, ddata.Config{})
 		require.NoError(t, err)
+		_, err = ddata.Start(nodes[1].cl, ddata.Config{}) // changes are only sent to nodes that run the data
+		require.NoError(t, err)
 		_, err = actor.SpawnTyped(n.sys, "totals", func() actor.Receiver[projection.Command] {
 			return projection.New(projection.Config{Name: "totals", Journal: journal, Target: projection.AtLeastOnce(&projection.Memory{},
 				func(context.Context, []projection.Event) error { return nil })})
