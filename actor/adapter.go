@@ -52,9 +52,12 @@ type adapted struct {
 	msg any
 }
 
-func (a *adapter) deliver(env envelope) error {
+func (a *adapter) deliver(env envelope) error { return a.owner.deliver(a.wrap(env)) }
+
+// wrap returns the envelope for the owner's mailbox.
+func (a *adapter) wrap(env envelope) envelope {
 	msg, trace := traceOf(env.msg)
-	return a.owner.deliver(envelope{msg: WithTrace(&adapted{by: a, msg: msg}, trace), from: env.from})
+	return envelope{msg: WithTrace(&adapted{by: a, msg: msg}, trace), from: env.from}
 }
 
 // signal passes watches on to the owner and ignores all other signals.

@@ -8,11 +8,22 @@ func (r Ref[M]) Offer(msg M, sender Addressable) error {
 		return ErrNoRecipient
 	}
 	env := envelope{msg: msg, from: processOf(sender)}
-	c, ok := r.p.t.(*cell)
-	if !ok || c.mailbox.special == nil || c.mailbox.special.Overflow != BlockSender {
-		return r.p.t.deliver(env)
+	return offerTo(r.p.t, env)
+}
+
+// offerTo follows paths and adapters to the mailbox behind them.
+func offerTo(to target, env envelope) error {
+	switch t := to.(type) {
+	case *cell:
+		if t.mailbox.special != nil && t.mailbox.special.Overflow == BlockSender {
+			return t.offer(env)
+		}
+	case *pathTarget:
+		return offerTo(t.find(), env)
+	case *adapter:
+		return offerTo(t.owner, t.wrap(env))
 	}
-	return c.offer(env)
+	return to.deliver(env)
 }
 
 // offer is deliver for a mailbox with BlockSender, without the wait.

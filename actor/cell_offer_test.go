@@ -19,6 +19,7 @@ func TestOffer(t *testing.T) {
 		begun := time.Now()
 		require.NoError(t, pid.Offer(1, pid))
 		require.ErrorIs(t, pid.Offer(2, pid), actor.ErrMailboxFull)
+		require.ErrorIs(t, sys.RefAt("", pid.Path()).Offer(2, pid), actor.ErrMailboxFull, "also by its path")
 		require.Equal(t, begun, time.Now())
 		close(release)
 		require.Equal(t, []any{1}, r.next(t, 1))
