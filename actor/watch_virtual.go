@@ -15,6 +15,17 @@ type watchable interface {
 	Watched(yes bool) bool
 }
 
+// IsWatchable reports whether a watch on the ref lasts until an actor stops. It is false for the
+// zero Ref, and for a virtual ref without an actor behind it, such as the ref of an entity: a
+// watch on such a ref ends at once, although messages to the ref still arrive.
+func (r Ref[M]) IsWatchable() bool {
+	if r.p == nil {
+		return false
+	}
+	t, virtual := r.p.t.(*virtualTarget)
+	return !virtual || t.watches != nil || t.behind() != nil
+}
+
 // watches are the watchers of a virtual ref.
 type watches struct {
 	handler watchable

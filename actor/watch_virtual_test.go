@@ -73,3 +73,15 @@ func TestWatchAVirtualRef(t *testing.T) {
 		require.Equal(t, 3, ended, "there is nothing to watch")
 	})
 }
+
+type unwatchable struct{}
+
+func (unwatchable) Deliver(any, actor.PID) error { return nil }
+
+func TestWhichRefsAreWatchable(t *testing.T) {
+	sys := newSystem(t)
+	require.True(t, sys.RefAt("", "/user/anybody").IsWatchable())
+	require.True(t, sys.NewRef("/distant", &distant{}).IsWatchable())
+	require.False(t, sys.NewRef("/virtual", unwatchable{}).IsWatchable())
+	require.False(t, actor.PID{}.IsWatchable())
+}
