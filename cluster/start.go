@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/directory"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -70,6 +71,7 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 		wire.Close()
 		return nil, fmt.Errorf("start cluster: %w", err)
 	}
+	directory.NoteCluster(sys)
 	if cfg.Bootstrap != nil {
 		if c.bootstrapStatus, err = cfg.Bootstrap.Bootstrap(c); err != nil {
 			sys.BeginStop("it can't look for its cluster")

@@ -3,6 +3,7 @@ package management
 import (
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -69,10 +70,10 @@ func (h registrationsHandler) topics(w http.ResponseWriter, r *http.Request) {
 	for _, t := range page {
 		nodes, here := []string{}, []actor.PID{}
 		for _, ref := range t.Refs {
-			if at := ref.Location(); at.UID != h.cl.System().UID() {
-				nodes = append(nodes, at.Addr)
-			} else {
+			if ref.IsLocal() {
 				here = append(here, ref)
+			} else if addr := ref.Location().Addr; !slices.Contains(nodes, addr) {
+				nodes = append(nodes, addr)
 			}
 		}
 		body.Topics = append(body.Topics, adminapi.Topic{Key: t.Key, Total: len(here), Subscribers: h.refNames(here), Nodes: nodes})

@@ -6,8 +6,12 @@
 //   - A message reaches each subscriber at most once, and the messages of one publisher stay in
 //     order. Of each group, one subscriber gets it.
 //   - A message that nobody has subscribed to becomes a dead letter.
-//   - Topics are typed: a subscriber only gets messages of its own type.
-//   - A subscriber that stops is unsubscribed from all topics.
+//   - Topics are typed: a subscriber only gets messages of its own type. Between nodes, the
+//     registered name identifies the type.
+//   - A subscriber that stops is unsubscribed from all topics. An entity or a singleton stays
+//     subscribed until it is unsubscribed, and a publication starts the entity wherever it lives.
+//   - A slow subscriber delays neither the publisher nor other subscribers. If its mailbox is full,
+//     its copy becomes a dead letter.
 //   - In a cluster, other nodes learn of a subscription within milliseconds, or within seconds if a
 //     message was lost. A publication travels once to each node with subscribers, however many
 //     they are, and once for each group.
@@ -17,8 +21,8 @@
 //
 // # Duties
 //
-//   - Call receptionist.Start on every node of a cluster, before anything subscribes. Without it, a
-//     topic reaches the subscribers in its own process.
+//   - Call receptionist.Start on every node of a cluster that uses topics, before the first use.
+//     Without it, a topic reaches the subscribers in its own process, and the log says so.
 //   - Register the messages with the system's registry if they leave the process.
 //
 // # Tour

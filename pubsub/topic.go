@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
-	"github.com/troupe-go/troupe/internal/topics"
+	"github.com/troupe-go/troupe/internal/directory"
 )
 
 // Topic is a name under which messages of type M are published to all current subscribers.
@@ -16,69 +16,115 @@ import (
 //	const prices = pubsub.Topic[Price]("prices")
 type Topic[M any] string
 
-func (t Topic[M]) key() string { return topics.Key(string(t), reflect.TypeFor[M]()) }
+func (t Topic[M]) key(s *actor.System) directory.Key {
+	return directory.NewKey(s.Registry(), directory.Topic, string(t), reflect.TypeFor[M]())
+}
 
 // Publish sends msg to all subscribers, and to one of each group. If there is nobody, it becomes
-// a dead letter.
-func (t Topic[M]) Publish(s *actor.System, msg M) error {
-	return send(s, topics.Publish{Key: t.key(), Message: msg})
-}
+// a dead letter. Publish never waits for a subscriber: the copy for a full mailbox becomes a dead
+// letter. Like [actor.Ref.Tell], it waits for a full connection as long as that node keeps
+// accepting messages.
+func (t Topic[M]) Publish(s *actor.System, msg M) error { return publish(s, t.key(s), msg) }
 
 // Subscribe makes ref receive the published messages until it unsubscribes or stops. The
 // zero Ref is an [actor.ErrNoRecipient].
+//
+// The ref of an entity or a singleton stays subscribed until it is unsubscribed, wherever it runs. A
+// publication starts an entity that isn't running.
 func (t Topic[M]) Subscribe(s *actor.System, ref actor.Ref[M]) error {
-	if ref.IsZero() {
-		return fmt.Errorf("subscribe to topic %q: %w", string(t), actor.ErrNoRecipient)
+	if err := subscribe(s, t.key(s), ref.PID()); err != nil {
+		return fmt.Errorf("subscribe to topic %.100q: %w", string(t), err)
 	}
-	return send(s, receptionist.RegisterService{Key: t.key(), Ref: ref.PID()})
+	return nil
 }
 
 // Unsubscribe ends a subscription.
 func (t Topic[M]) Unsubscribe(s *actor.System, ref actor.Ref[M]) error {
-	return send(s, receptionist.DeregisterService{Key: t.key(), Ref: ref.PID()})
+	return unsubscribe(s, t.key(s), ref.PID())
 }
 
 // SubscribeGroup makes ref a subscriber that shares the work with others: of each published
-// message, one subscriber of a group gets a copy, by chance. A topic can have many groups beside
+// message, one random subscriber of a group gets a copy. A topic can have many groups beside
 // its other subscribers, and an actor can be in several.
 func (t Topic[M]) SubscribeGroup(s *actor.System, group string, ref actor.Ref[M]) error {
-	if ref.IsZero() {
-		return fmt.Errorf("subscribe to topic %q in group %q: %w", string(t), group, actor.ErrNoRecipient)
+	if err := subscribe(s, t.key(s).InGroup(group), ref.PID()); err != nil {
+		return fmt.Errorf("subscribe to topic %.100q in group %.100q: %w", string(t), group, err)
 	}
-	return send(s, receptionist.RegisterService{Key: topics.GroupKey(t.key(), group), Ref: ref.PID()})
+	return nil
 }
 
 // UnsubscribeGroup ends a subscription of [Topic.SubscribeGroup].
 func (t Topic[M]) UnsubscribeGroup(s *actor.System, group string, ref actor.Ref[M]) error {
-	return send(s, receptionist.DeregisterService{Key: topics.GroupKey(t.key(), group), Ref: ref.PID()})
+	return unsubscribe(s, t.key(s).InGroup(group), ref.PID())
 }
 
 // Count says who hears a topic.
 type Count struct {
-	// Subscribers is the number of subscribers on this node, those of groups included.
+	// Subscribers is the number of subscribers on this node, those of groups included. Entities and
+	// singletons count on every node.
 	Subscribers int
 	// Nodes is the number of reachable nodes with subscribers, this one included.
 	Nodes int
 }
 
-// Count counts the subscribers. It blocks like [actor.Ask].
+// Count counts the subscribers. It blocks like [actor.Ask]. A node that hasn't received the cluster's
+// subscriptions yet doesn't report none: it waits for them until the deadline of ctx, or for 10 s
+// without one.
 func (t Topic[M]) Count(ctx context.Context, s *actor.System) (Count, error) {
-	desk, err := receptionist.Ref(s)
-	if err != nil {
-		return Count{}, err
-	}
-	count, err := actor.AskAs[topics.Counted](ctx, desk, any(topics.Count{Key: t.key()}))
+	counted, err := count(ctx, s, t.key(s))
 	if err != nil {
 		return Count{}, fmt.Errorf("count the subscribers of topic %q: %w", string(t), err)
 	}
-	return Count(count), nil
+	return Count(counted), nil
 }
 
-// send sends a message to the system's receptionist, which keeps the subscriptions.
-func send(s *actor.System, msg any) error {
-	desk, err := receptionist.Ref(s)
-	if err != nil {
+// The functions below call the system's directory, or send a message to the receptionist that the
+// program has chosen instead.
+
+func publish(s *actor.System, key directory.Key, msg any) error {
+	d, custom, err := directory.Open(s, receptionist.Ref)
+	switch {
+	case err != nil:
 		return err
+	case d == nil:
+		return custom.TryTell(directory.Publish{Key: key.Text(), Message: msg})
 	}
-	return desk.TryTell(msg)
+	d.Broadcast(key, msg, actor.PID{})
+	return nil
+}
+
+func subscribe(s *actor.System, key directory.Key, ref actor.PID) error {
+	if ref.IsZero() {
+		return actor.ErrNoRecipient
+	}
+	d, custom, err := directory.Open(s, receptionist.Ref)
+	switch {
+	case err != nil:
+		return err
+	case d == nil:
+		return custom.TryTell(receptionist.RegisterService{Key: key.Text(), Ref: ref})
+	}
+	return d.Register(key, ref)
+}
+
+func unsubscribe(s *actor.System, key directory.Key, ref actor.PID) error {
+	d, custom, err := directory.Open(s, receptionist.Ref)
+	switch {
+	case err != nil:
+		return err
+	case d == nil:
+		return custom.TryTell(receptionist.DeregisterService{Key: key.Text(), Ref: ref})
+	}
+	return d.Deregister(key, ref)
+}
+
+func count(ctx context.Context, s *actor.System, key directory.Key) (directory.Counted, error) {
+	d, custom, err := directory.Open(s, receptionist.Ref)
+	switch {
+	case err != nil:
+		return directory.Counted{}, err
+	case d == nil:
+		return actor.AskAs[directory.Counted](ctx, custom, any(directory.Count{Key: key.Text()}))
+	}
+	return d.Count(ctx, key)
 }

@@ -1,15 +1,24 @@
 package receptionist
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/directory"
 )
 
-const actorName = "cluster-receptionist"
+// The actors of each node. Other nodes know their paths.
+const (
+	replicatorName = "cluster-receptionist"
+	relayName      = "cluster-relay"
+	replicatorPath = "/system/" + replicatorName
+	relayPath      = "/system/" + relayName
+)
 
 // Start connects the services and topics of this node with those of the cluster. It fails
 // with actor.ErrNameTaken if something was registered before, because that starts the local
@@ -26,13 +35,37 @@ func start(cl *cluster.Cluster) error {
 	if err := registerTypes(sys.Registry()); err != nil {
 		return err
 	}
-	if err := local.Replace(sys, sys.RefAt("", "/system/"+actorName)); err != nil {
+	if pid, err := local.Started(sys); err != nil {
 		return err
+	} else if !pid.IsZero() {
+		return fmt.Errorf("%w: the system already has %v; call Start once, before any use of a topic or a service key", actor.ErrNameTaken, pid)
+	}
+	dir, custom, err := directory.Open(sys, local.Ref)
+	if dir == nil {
+		return cmp.Or(err, fmt.Errorf("%w: the system already has %v", actor.ErrNameTaken, custom))
 	}
 	data, err := ddata.Start(cl, ddata.Config{Name: "receptionist"})
 	if err != nil {
 		return err
 	}
-	_, err = sys.Internal().Spawn(actorName, func() actor.Actor { return newReceptionist(cl, data) })
-	return err
+	// The relay exists before the replicator, or a probe would take this node for a legacy node.
+	relay, err := sys.Internal().Spawn(relayName, func() actor.Actor { return relayActor{dir} })
+	if err != nil {
+		return err
+	}
+	r := newReplicator(cl, data, dir, relay)
+	if err := dir.Replicate(link{cl, sys.RefAt("", replicatorPath)}, r.members.forDirectory); err != nil {
+		return err
+	}
+	// A restart keeps the state, which describes what is in the directory and in the distributed data.
+	if _, err := sys.Internal().Spawn(replicatorName, func() actor.Actor { return r }); err != nil {
+		return err
+	}
+	cl.Ended().Notify(func() { dir.Ended(cmp.Or(cl.Err(), actor.ErrStopped)) })
+	// Entries of entities and singletons outlive the node, so they must be written before it leaves.
+	return sys.OnStop(actor.PhaseClusterLeave, "replicate the last registrations", func(ctx context.Context) error {
+		var written actor.Latch
+		sys.RefAt("", replicatorPath).Tell(syncDue{&written})
+		return sys.Wait(ctx, &written)
+	})
 }

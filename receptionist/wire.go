@@ -10,13 +10,14 @@ import (
 )
 
 // relay is a message that was published on another node, for the subscribers on this node.
+// Key is an encoded key, or its text if one of the two nodes is a legacy node.
 type relay struct {
 	Key string
 	Msg any
 }
 
-// entering registers or deregisters an actor on its own node.
-type entering struct {
+// registration registers or deregisters an actor on its own node. Key is as in [relay].
+type registration struct {
 	Key      string
 	Ref      actor.PID
 	Register bool
@@ -27,7 +28,7 @@ const relayMax = 64 << 20
 func registerTypes(reg *codec.Registry) error {
 	err := errors.Join(
 		codec.Register[relay](reg, "troupe.receptionist.Relay.v1", codec.PermissionMember, codec.MaxSize(relayMax)),
-		codec.Register[entering](reg, "troupe.receptionist.Entering.v1", codec.PermissionMember),
+		codec.Register[registration](reg, "troupe.receptionist.Entering.v1", codec.PermissionMember),
 	)
 	if err != nil {
 		return fmt.Errorf("register the messages of the receptionist: %w", err)
@@ -54,12 +55,12 @@ func (m *relay) DecodeWire(s codec.Scope, b []byte) (err error) {
 }
 
 // AppendWire implements codec's encoding.
-func (m entering) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+func (m registration) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return m.Ref.AppendWire(s, wire.AppendString(wire.AppendBool(b, m.Register), m.Key))
 }
 
 // DecodeWire implements codec's decoding.
-func (m *entering) DecodeWire(s codec.Scope, b []byte) error {
+func (m *registration) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	if m.Register, m.Key = r.Bool(), r.String(); r.Err() != nil {
 		return r.Err()

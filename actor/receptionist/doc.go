@@ -1,18 +1,25 @@
 // Package receptionist finds actors in a process by the service that they offer.
 //
 // Actors register under a [ServiceKey]. Others look them up there, or subscribe to be
-// told of every change. Keys are typed: a key for messages of one type never yields an
-// actor that takes another type.
+// told of every change.
 //
-// An actor that stops is deregistered everywhere. Each system has one actor that keeps
-// the directory, the receptionist; [Replace] replaces it. The receptionist also keeps the
-// subscriptions to the topics of package pubsub.
+// # Guarantees
 //
-// [Services] shows operators what there is.
+//   - Keys are typed: a key for messages of one type never yields an actor that takes another
+//     type, even if both types have the same name.
+//   - An actor that stops is deregistered everywhere. An entity or a singleton stays registered until
+//     it is deregistered.
+//   - Registering, deregistering and sending to one actor take constant time, and don't wait for
+//     look-ups or for a full mailbox.
 //
-// [Replace], [Started], [ToOne] and the messages from [RegisterService] to [SendService] are
-// exported for Troupe's own receptionist for clusters. They keep working like every other
-// exported name, but get no new features.
+// # Tour
 //
-// Reading order: key, receptionist, directory, list.
+// [ServiceKey] is all that most programs need. [Services] shows operators what there is.
+//
+// Each system has one receptionist, an actor that watches the registered actors and the subscribers
+// of package pubsub. [Replace] chooses another actor, which then gets every call as a message, from
+// [RegisterService] to [SendService]. These names, [Started] and [ToOne] keep working like every
+// other exported name, but get no new features.
+//
+// Reading order: key, receptionist, default, list.
 package receptionist

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/directory"
 )
 
 // ServiceKey is a name under which actors that take messages of type M can be found. Keys
@@ -13,15 +14,16 @@ import (
 //
 //	const printers = receptionist.ServiceKey[PrintJob]("printers")
 //
-// The system's receptionist keeps the registrations. By default it is an actor below
-// /system that only knows actors of this process; [Replace] replaces it.
+// A key knows the actors of this process, or of the whole cluster after Start of the top-level
+// package receptionist. Between nodes, M is identified by its registered name.
 type ServiceKey[M any] string
 
 // Listing lists the actors that are currently registered under a key.
 type Listing[M any] struct {
 	Key ServiceKey[M]
-	// Refs are the registered actors that can be reached, in the order in which they registered. In a cluster with
-	// zones they are those of this node's zone, or if it has none, those of all others.
+	// Refs are the registered actors that can be reached, those of this node first, in the order in which they
+	// registered. In a cluster with zones they are those of this node's zone, or if it has none, those of all
+	// others.
 	Refs []actor.Ref[M]
 	// Unreachable are registered actors on nodes that can't be reached, or that are leaving. Those
 	// that can't be reached may come back.
@@ -39,34 +41,53 @@ type Zone[Ref any] struct {
 	Refs []Ref
 }
 
-// id is the key in messages to the receptionist.
-func (k ServiceKey[M]) id() string {
-	return servicePrefix + string(k) + " " + reflect.TypeFor[M]().String()
+func (k ServiceKey[M]) key(s *actor.System) directory.Key {
+	return directory.NewKey(s.Registry(), directory.Service, string(k), reflect.TypeFor[M]())
 }
 
 // Register registers ref under the key until it is deregistered or stops. Every later
 // [ServiceKey.Find] returns it. Registering it again has no effect. The zero Ref is an
 // [actor.ErrNoRecipient].
+//
+// The ref of an entity or a singleton stays registered until it is deregistered, wherever it
+// runs, and even while it doesn't.
 func (k ServiceKey[M]) Register(s *actor.System, ref actor.Ref[M]) error {
 	if ref.IsZero() {
 		return fmt.Errorf("register under %q: %w", string(k), actor.ErrNoRecipient)
 	}
-	return send(s, RegisterService{Key: k.id(), Ref: ref.PID()})
+	d, custom, err := directory.Open(s, Ref)
+	if d == nil {
+		return tellCustom(custom, err, RegisterService{Key: k.key(s).Text(), Ref: ref.PID()})
+	}
+	if err := d.Register(k.key(s), ref.PID()); err != nil {
+		return fmt.Errorf("register under %.100q: %w", string(k), err)
+	}
+	return nil
 }
 
 // Deregister removes the registration of ref under this key. Its registrations under
 // other keys stay.
 func (k ServiceKey[M]) Deregister(s *actor.System, ref actor.Ref[M]) error {
-	return send(s, DeregisterService{Key: k.id(), Ref: ref.PID()})
+	d, custom, err := directory.Open(s, Ref)
+	if d == nil {
+		return tellCustom(custom, err, DeregisterService{Key: k.key(s).Text(), Ref: ref.PID()})
+	}
+	return d.Deregister(k.key(s), ref.PID())
 }
 
-// Find returns the registered actors. It blocks like [actor.Ask].
+// Find returns the registered actors. It blocks like [actor.Ask]. A node that hasn't received the
+// cluster's registrations yet doesn't return an empty listing: it waits for them until the deadline
+// of ctx, or for 10 s without one.
 func (k ServiceKey[M]) Find(ctx context.Context, s *actor.System) (Listing[M], error) {
-	desk, err := Ref(s)
-	if err != nil {
-		return Listing[M]{}, err
+	var found Found
+	d, custom, err := directory.Open(s, Ref)
+	if d != nil {
+		var f directory.Found
+		f, err = d.Find(ctx, k.key(s))
+		found = foundOf(f)
+	} else if err == nil {
+		found, err = actor.AskAs[Found](ctx, custom, any(FindService{Key: k.key(s).Text()}))
 	}
-	found, err := actor.AskAs[Found](ctx, desk, any(FindService{Key: k.id()}))
 	if err != nil {
 		return Listing[M]{}, fmt.Errorf("find %q: %w", string(k), err)
 	}
@@ -74,34 +95,63 @@ func (k ServiceKey[M]) Find(ctx context.Context, s *actor.System) (Listing[M], e
 }
 
 // Subscribe makes who receive a [Listing] of the key now and after every change, until it
-// unsubscribes or stops. If who is nil or a zero Ref, the error is an
-// [actor.ErrNoRecipient].
+// unsubscribes or stops. If the key has more than 64 actors, one listing may cover several changes.
+// If who is nil or a zero Ref, the error is an [actor.ErrNoRecipient].
 func (k ServiceKey[M]) Subscribe(s *actor.System, who actor.Addressable) error {
 	subscriber := pidOf(who)
 	if subscriber.IsZero() {
 		return fmt.Errorf("subscribe to %q: %w", string(k), actor.ErrNoRecipient)
 	}
-	return send(s, SubscribeService{
-		Key: k.id(), Subscriber: subscriber, Listing: func(found Found) any { return k.listing(found) },
-	})
+	d, custom, err := directory.Open(s, Ref)
+	if d == nil {
+		listing := func(found Found) any { return k.listing(found) }
+		return tellCustom(custom, err, SubscribeService{Key: k.key(s).Text(), Subscriber: subscriber, Listing: listing})
+	}
+	d.Listen(k.key(s), subscriber, func(f directory.Found) any { return k.listing(foundOf(f)) })
+	return nil
 }
 
 // Unsubscribe ends a subscription.
 func (k ServiceKey[M]) Unsubscribe(s *actor.System, who actor.Addressable) error {
-	return send(s, UnsubscribeService{Key: k.id(), Subscriber: pidOf(who)})
+	d, custom, err := directory.Open(s, Ref)
+	if d == nil {
+		return tellCustom(custom, err, UnsubscribeService{Key: k.key(s).Text(), Subscriber: pidOf(who)})
+	}
+	d.Unlisten(k.key(s), pidOf(who))
+	return nil
 }
 
-// Send sends msg to one of the registered actors: to one on this node, if there is any, and
-// otherwise to one on another node, by chance. If there is none at all, msg becomes a dead letter.
-// For other ways to choose, or many messages, use a router.Service.
+// Send sends msg to a random one of the registered actors: to one on this node, if there is any, and
+// otherwise to one on another node. If there is none at all, msg becomes a dead letter.
+// For other ways to choose, use a router.Service.
 func (k ServiceKey[M]) Send(s *actor.System, msg M) error {
-	return send(s, SendService{Key: k.id(), Message: msg})
+	d, custom, err := directory.Open(s, Ref)
+	if d == nil {
+		return tellCustom(custom, err, SendService{Key: k.key(s).Text(), Message: msg})
+	}
+	d.Send(k.key(s), msg, actor.PID{})
+	return nil
 }
 
 // SendToAll sends msg to all registered actors that can be reached, on all nodes. If there is none,
-// msg becomes a dead letter.
+// msg becomes a dead letter. It doesn't wait for a full mailbox, but like [actor.Ref.Tell] for a
+// full connection.
 func (k ServiceKey[M]) SendToAll(s *actor.System, msg M) error {
-	return send(s, SendService{Key: k.id(), Message: msg, All: true})
+	d, custom, err := directory.Open(s, Ref)
+	if d == nil {
+		return tellCustom(custom, err, SendService{Key: k.key(s).Text(), Message: msg, All: true})
+	}
+	d.Broadcast(k.key(s), msg, actor.PID{})
+	return nil
+}
+
+// tellCustom sends a request to the receptionist that the program has chosen, unless err says that
+// there is none.
+func tellCustom(custom actor.PID, err error, request any) error {
+	if err != nil {
+		return err
+	}
+	return custom.TryTell(request)
 }
 
 // pidOf returns the PID of who, or the zero PID for nil.

@@ -8,10 +8,11 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/directory"
 )
 
 // servicePrefix begins the keys of services in messages to the receptionist.
-const servicePrefix = "service "
+const servicePrefix = string(directory.Service) + " "
 
 // Registration is what is registered under a key.
 type Registration struct {
@@ -25,11 +26,11 @@ type Registration struct {
 // key after, limit at most. It is for operators: programs use [ServiceKey.Find]. It doesn't
 // start a receptionist, and blocks like [actor.Ask].
 func Services(ctx context.Context, s *actor.System, after string, limit int) ([]Registration, error) {
-	desk, err := Started(s)
-	if err != nil || desk.IsZero() {
+	pid, err := Started(s)
+	if err != nil || pid.IsZero() {
 		return nil, err
 	}
-	page, err := actor.AskAs[[]Registration](ctx, desk, any(ListKeys{Prefix: servicePrefix, After: after, Limit: limit}))
+	page, err := actor.AskAs[[]Registration](ctx, pid, any(ListKeys{Prefix: servicePrefix, After: after, Limit: limit}))
 	if err != nil {
 		return nil, fmt.Errorf("list the services: %w", err)
 	}
@@ -50,28 +51,27 @@ func (l ListKeys) Page(keys []string) []string {
 //
 // Started is for Troupe's own packages. It keeps working, but programs don't need it.
 func Started(s *actor.System) (actor.PID, error) {
-	o, err := openOn(s)
+	started, err := startedOn(s)
 	if err != nil {
 		return actor.PID{}, err
 	}
-	if desk := o.desk.Load(); desk != nil {
-		return *desk, nil
+	if pid := started.pid.Load(); pid != nil {
+		return *pid, nil
 	}
 	return actor.PID{}, nil
 }
 
-// open has the system's receptionist, if there is one.
-type open struct{ desk atomic.Pointer[actor.PID] }
+// started has the system's receptionist, if there is one.
+type started struct{ pid atomic.Pointer[actor.PID] }
 
-func openOn(s *actor.System) (*open, error) {
-	return actor.Extension(s, func(*actor.System) (*open, error) { return &open{}, nil })
+func startedOn(s *actor.System) (*started, error) {
+	return actor.Extension(s, func(*actor.System) (*started, error) { return &started{}, nil })
 }
 
-// opened notes the receptionist of a system.
-func opened(s *actor.System, desk actor.PID) error {
-	o, err := openOn(s)
+func setStarted(s *actor.System, pid actor.PID) error {
+	started, err := startedOn(s)
 	if err == nil {
-		o.desk.Store(&desk)
+		started.pid.Store(&pid)
 	}
 	return err
 }

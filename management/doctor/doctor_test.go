@@ -113,8 +113,9 @@ var sick = map[string]func(f *facts){
 	"role-missing": func(f *facts) {
 		f.work.roles = map[string]string{"sharding-cart": "wbe", "cashier": "web", "clock": ""}
 	},
-	"mailboxes-unlimited": func(f *facts) { f.work.unbounded = true },
-	"mailboxes-full":      func(f *facts) { f.work.mailboxDrops = 12 },
+	"receptionist-missing": func(f *facts) { f.work.unreplicated = "topic news string" },
+	"mailboxes-unlimited":  func(f *facts) { f.work.unbounded = true },
+	"mailboxes-full":       func(f *facts) { f.work.mailboxDrops = 12 },
 }
 
 func TestEachRuleFindsItsFault(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/cgroup"
+	"github.com/troupe-go/troupe/internal/directory"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -46,6 +47,7 @@ type process struct {
 
 // work is what the node does.
 type work struct {
+	unreplicated   string            // a topic or service that is used without the cluster's receptionist
 	waiting, stuck map[string]int    // messages that wait for entities, and shards that can't be stopped, by type
 	mailboxDrops   uint64            // messages lost because mailboxes were full
 	duplicates     uint64            // singletons and shards that were found to run twice
@@ -77,6 +79,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 	}
 	if b, err := blockedOf(sys); err == nil { // it fails only when the system has stopped
 		f.work.blocked = b.paths(f.now)
+	}
+	if d, err := directory.Of(sys); err == nil {
+		f.work.unreplicated = d.Unreplicated()
 	}
 	for _, region := range sharding.Regions(sys) {
 		s := region.Stats()

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/directory"
 )
 
 // workRules judge what the node does at the moment.
@@ -43,6 +45,12 @@ var workRules = []rule{
 			return ""
 		}
 		return "no member has the role that these need, so they run nowhere: " + strings.Join(all, ", ")
+	}},
+	{"receptionist-missing", false, directory.UnreplicatedCure, func(f *facts) string {
+		if f.work.unreplicated == "" {
+			return ""
+		}
+		return fmt.Sprintf("topics and services of this node, such as %.100q, don't reach other nodes", f.work.unreplicated)
 	}},
 	{"mailboxes-unlimited", false, "set GOMEMLIMIT, or MailboxBytes in actor.Config", func(f *facts) string {
 		if !f.work.unbounded || isLoopback(f.self.Addr) {

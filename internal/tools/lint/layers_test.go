@@ -65,6 +65,9 @@ var layers = map[string]int{
 
 // layerOf returns the entry for a package's folder.
 func layerOf(dir string) (entry string, ok bool) {
+	if within(dir, "internal/directory") { // it lies between actor and actor/receptionist
+		return "actor", true
+	}
 	for e := range layers {
 		if within(dir, e) && len(e) > len(entry) {
 			entry, ok = e, true

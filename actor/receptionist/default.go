@@ -1,0 +1,68 @@
+package receptionist
+
+import (
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/directory"
+)
+
+// receptionist is the default receptionist. It watches and notifies for the system's directory, and
+// translates the messages of the protocol into calls of the directory.
+type receptionist struct{ directory *directory.Directory }
+
+// PreStart connects the actor with the directory.
+func (r receptionist) PreStart(ctx *actor.Context) error {
+	r.directory.Start(ctx)
+	return nil
+}
+
+// PostStop releases what the directory still holds.
+func (r receptionist) PostStop(*actor.Context) { r.directory.Stop() }
+
+// Receive handles the protocol, and the directory's own messages.
+func (r receptionist) Receive(ctx *actor.Context) {
+	d := r.directory
+	var err error
+	switch m := ctx.Message().(type) {
+	case RegisterService:
+		err = d.Register(directory.ParseText(m.Key), m.Ref)
+	case DeregisterService:
+		err = d.Deregister(directory.ParseText(m.Key), m.Ref)
+	case SubscribeService:
+		if m.Listing != nil {
+			d.Listen(directory.ParseText(m.Key), m.Subscriber, func(f directory.Found) any { return m.Listing(foundOf(f)) })
+		}
+	case UnsubscribeService:
+		d.Unlisten(directory.ParseText(m.Key), m.Subscriber)
+	case FindService:
+		ctx.Reply(foundOf(d.Lookup(directory.ParseText(m.Key))))
+	case ListKeys:
+		var page []Registration
+		for _, key := range m.Page(d.Keys()) {
+			page = append(page, Registration{strings.TrimPrefix(key, m.Prefix), d.Everywhere(directory.ParseText(key))})
+		}
+		ctx.Reply(page)
+	case SendService:
+		if m.All {
+			d.Broadcast(directory.ParseText(m.Key), m.Message, ctx.Sender())
+		} else {
+			d.Send(directory.ParseText(m.Key), m.Message, ctx.Sender())
+		}
+	default:
+		if !d.Receive(ctx) {
+			ctx.Unhandled()
+		}
+	}
+	if err != nil {
+		ctx.Log().Error().Err(err).Msg("a registration was refused")
+	}
+}
+
+func foundOf(f directory.Found) Found {
+	found := Found{Refs: f.Refs, Unreachable: f.Unreachable}
+	for _, z := range f.Zones {
+		found.Zones = append(found.Zones, Zone[actor.PID](z))
+	}
+	return found
+}

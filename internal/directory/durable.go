@@ -1,0 +1,242 @@
+package directory
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Durable is an entity or a singleton. It belongs to no node, so its entries outlive the node that
+// made them, and end only by deregistration. Each zone has its own instance.
+type Durable struct {
+	Zone string
+	// Path leads to the instance on every node of the zone that has a proxy for it.
+	Path string
+}
+
+// The paths of refs to entities and singletons. The first two are part of the wire format.
+const (
+	entityRoot        = "/sharding/"
+	singletonRoot     = "/system/singleton-"
+	zoneEntityRoot    = "/sharding-in/"
+	zoneSingletonRoot = "/singleton-proxy/"
+)
+
+// KeyMax is the size in bytes of the longest name, with its group, that is replicated.
+const KeyMax = 4096
+
+// durableRefs are the entities and singletons of one zone in an entry.
+type durableRefs struct {
+	zone  string
+	paths set[string]
+}
+
+// proxies knows which nodes can pass messages on to entities and singletons. A family is a
+// singleton or a type of entities, see [Durable.Family].
+type proxies struct {
+	families   map[string]*set[string] // the registered paths of this zone, by family
+	uses       map[string]int          // the number of entries with such a path
+	singletons map[string]actor.PID    // the refs that the program has registered, by path
+	nodes      map[string][]Node       // that have a proxy, sorted, by family
+}
+
+// Family returns the path of a singleton, or the prefix of the paths of an entity's type.
+func (r Durable) Family() string {
+	if strings.HasPrefix(r.Path, entityRoot) {
+		return r.Path[:strings.LastIndexByte(r.Path, '/')+1]
+	}
+	return r.Path
+}
+
+func isSingletonName(name string) bool { return strings.HasPrefix(name, "singleton-") }
+
+// durableAt returns the entity or singleton that a ref leads to.
+func (d *Directory) durableAt(at actor.Location) (Durable, bool) {
+	if rest, ok := strings.CutPrefix(at.Path, zoneEntityRoot); ok {
+		zone, entity, _ := strings.Cut(rest, "/")
+		return Durable{zone, entityRoot + entity}, true
+	}
+	if rest, ok := strings.CutPrefix(at.Path, zoneSingletonRoot); ok {
+		zone, name, _ := strings.Cut(rest, "/")
+		return Durable{zone, singletonRoot + name}, true
+	}
+	name, singleton := strings.CutPrefix(at.Path, singletonRoot)
+	if !strings.HasPrefix(at.Path, entityRoot) && (!singleton || strings.Contains(name, "/")) {
+		return Durable{}, false
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	members := d.replication.members
+	if member, ok := members.Nodes[at.UID]; ok {
+		return Durable{member.Zone, at.Path}, true
+	}
+	foreign := at.Addr != "" && at.Addr != d.sys.Addr() // of a process outside the cluster
+	return Durable{members.zone(), at.Path}, !foreign
+}
+
+func (d *Directory) updateDurable(key Key, r Durable, ref actor.PID, add bool) error {
+	if size := len(key.Name) + len(key.Group); add && size > KeyMax {
+		return fmt.Errorf("the name has %d bytes; for an entity or a singleton, choose one of at most %d", size, KeyMax)
+	}
+	d.mu.Lock()
+	defer d.unlock()
+	d.startup.deferRemoval(key, r, !add)
+	if !add {
+		d.removeMatchingDurable(key, r)
+		return nil
+	}
+	if _, isActor := d.sys.Info(ref); isActor {
+		d.proxies.singletons[r.Path] = ref
+	}
+	key.Type = key.Type.portable()
+	d.recordDurable(key, r, true) // also if it is known: the addition then wins over a concurrent removal
+	d.addDurable(key, r)
+	return nil
+}
+
+func (d *Directory) removeMatchingDurable(key Key, r Durable) {
+	for e := range d.matching(key) {
+		if d.removeDurable(e, r) {
+			d.recordDurable(e.key, r, false)
+		}
+	}
+}
+
+// SetDurable applies a change that another node has made, unless this node has made a later one.
+func (d *Directory) SetDurable(key Key, r Durable, present bool) {
+	d.mu.Lock()
+	defer d.unlock()
+	switch e := d.find(key); {
+	case d.replication.unshared[durableEntry{key, r}]:
+	case present:
+		d.addDurable(key, r)
+	case e != nil:
+		d.removeDurable(e, r)
+	}
+}
+
+func (e *entry) durableIn(zone string) (at int, ok bool) {
+	return slices.BinarySearchFunc(e.durable, zone, func(r *durableRefs, zone string) int { return cmp.Compare(r.zone, zone) })
+}
+
+func (d *Directory) addDurable(key Key, r Durable) {
+	e := d.ensure(key)
+	at, ok := e.durableIn(r.Zone)
+	if !ok {
+		e.durable = slices.Insert(e.durable, at, &durableRefs{zone: r.Zone})
+	}
+	if !e.durable[at].paths.add(r.Path) {
+		return
+	}
+	if r.Zone == d.replication.members.zone() {
+		d.proxies.uses[r.Path]++
+		addTo(d.proxies.families, r.Family(), r.Path)
+	}
+	d.changed(e)
+}
+
+func (d *Directory) removeDurable(e *entry, r Durable) bool {
+	at, ok := e.durableIn(r.Zone)
+	if !ok || !e.durable[at].paths.remove(r.Path) {
+		return false
+	}
+	if e.durable[at].paths.size == 0 {
+		e.durable = slices.Delete(e.durable, at, at+1)
+	}
+	if r.Zone == d.replication.members.zone() {
+		if d.proxies.uses[r.Path]--; d.proxies.uses[r.Path] <= 0 {
+			delete(d.proxies.uses, r.Path)
+			removeFrom(d.proxies.families, r.Family(), r.Path)
+		}
+	}
+	d.changed(e)
+	return true
+}
+
+// LocalProxies returns the families with entries for which this node has a proxy, sorted.
+func (d *Directory) LocalProxies() (families []string) {
+	var samples []Durable
+	d.mu.Lock()
+	for _, family := range slices.Sorted(maps.Keys(d.proxies.families)) {
+		samples = append(samples, Durable{Path: d.proxies.families[family].pick(d.random)})
+	}
+	d.mu.Unlock()
+	for _, r := range samples {
+		if _, ok := d.localProxy(r.Path); ok {
+			families = append(families, r.Family())
+		}
+	}
+	return families
+}
+
+// SetProxy records whether a node has a proxy for a family.
+func (d *Directory) SetProxy(family string, node Node, present bool) {
+	d.mu.Lock()
+	defer d.unlock()
+	nodes := d.proxies.nodes[family]
+	switch at, known := slices.BinarySearchFunc(nodes, node, Node.Compare); {
+	case present && !known:
+		d.proxies.nodes[family] = slices.Insert(nodes, at, node)
+	case !present && known && len(nodes) == 1:
+		delete(d.proxies.nodes, family)
+	case !present && known:
+		d.proxies.nodes[family] = slices.Delete(nodes, at, at+1)
+	}
+	d.reachabilityChanged()
+}
+
+// gateway returns the node that passes on messages from nodes without a proxy. All nodes with the
+// same view choose the same one, and keep it, so that the messages of a sender stay in order.
+func (d *Directory) gateway(r Durable) (Node, bool) {
+	for _, node := range d.proxies.nodes[r.Family()] {
+		if member := d.replication.members.Nodes[node.UID]; member.Reachable && member.Zone == r.Zone {
+			return node, true
+		}
+	}
+	return Node{}, false
+}
+
+// localProxy returns this node's ref for a path. The caller must not hold the lock.
+func (d *Directory) localProxy(path string) (ref actor.PID, ok bool) {
+	if strings.HasPrefix(path, entityRoot) {
+		ref = d.sys.RefOf(actor.Location{System: d.sys.Name(), Path: path})
+		return ref, !ref.IsWatchable() // without the type of entities, it is the ref of a path
+	}
+	d.mu.Lock()
+	ref = d.proxies.singletons[path]
+	d.mu.Unlock()
+	if _, _, ok = ref.Pending(); !ok {
+		ref = d.sys.RefAt("", path)
+		_, _, ok = ref.Pending()
+	}
+	return ref, ok
+}
+
+// resolve returns a ref that leads to an entity or singleton. If no node that can be reached has a
+// proxy, ok is false, and the ref only names it. The caller must not hold the lock.
+func (d *Directory) resolve(r Durable) (ref actor.PID, ok bool) {
+	d.mu.Lock()
+	own := r.Zone == d.replication.members.zone()
+	node, found := d.gateway(r)
+	d.mu.Unlock()
+	if own {
+		if ref, ok = d.localProxy(r.Path); ok {
+			return ref, true
+		}
+	}
+	switch {
+	case found && node.UID != d.sys.UID():
+		return d.sys.RefOf(actor.Location{System: d.sys.Name(), Addr: node.Addr, UID: node.UID, Path: r.Path}), true
+	case own:
+		return ref, false
+	}
+	path := zoneEntityRoot + r.Zone + "/" + strings.TrimPrefix(r.Path, entityRoot)
+	if name, singleton := strings.CutPrefix(r.Path, singletonRoot); singleton {
+		path = zoneSingletonRoot + r.Zone + "/" + name
+	}
+	return d.sys.RefOf(actor.Location{System: d.sys.Name(), Path: path}), false
+}

@@ -1,0 +1,102 @@
+package directory
+
+import (
+	"strconv"
+	"strings"
+)
+
+// encodedMark begins an encoded key. No text of a service or a topic begins with it.
+const encodedMark = "2 "
+
+// Encode returns the key as nodes exchange it.
+func (k Key) Encode() string {
+	return encodedMark + Quote(string(k.Kind), k.Name, k.Group, k.Type.Registered, k.Type.Short, k.Type.Package)
+}
+
+// Decode reads what [Key.Encode] wrote. It ignores further fields.
+func Decode(encoded string) (k Key, ok bool) {
+	fields, ok := strings.CutPrefix(encoded, encodedMark)
+	if ok {
+		_, ok = Unquote(fields, (*string)(&k.Kind), &k.Name, &k.Group, &k.Type.Registered, &k.Type.Short, &k.Type.Package)
+	}
+	return k, ok
+}
+
+// Quote joins fields as quoted strings, which operators can read.
+func Quote(fields ...string) string {
+	b := make([]byte, 0, 128)
+	for i, f := range fields {
+		if i > 0 {
+			b = append(b, ' ')
+		}
+		b = strconv.AppendQuote(b, f)
+	}
+	return string(b)
+}
+
+// Unquote reads the first fields that [Quote] joined, and returns what follows them.
+func Unquote(text string, fields ...*string) (rest string, ok bool) {
+	for _, f := range fields {
+		if *f, text, ok = cutQuoted(text); !ok {
+			return "", false
+		}
+	}
+	return text, true
+}
+
+func cutQuoted(text string) (field, rest string, ok bool) {
+	quoted, err := strconv.QuotedPrefix(text)
+	if err != nil {
+		return "", "", false
+	}
+	field, err = strconv.Unquote(quoted)
+	return field, strings.TrimPrefix(text[len(quoted):], " "), err == nil
+}
+
+// Text returns the key with only the short Go name of its type. Operators see this form, the
+// receptionist's messages carry it, and nodes of commit 4eae7729 know no other.
+func (k Key) Text() string {
+	switch k.Kind {
+	case Service, Topic:
+		return string(k.Kind) + " " + k.Name + " " + k.Type.Short
+	case Group:
+		return "group " + strconv.Quote(k.Group) + " topic " + k.Name + " " + k.Type.Short
+	}
+	return k.Name
+}
+
+// ParseText returns the key whose [Key.Text] is text.
+func ParseText(text string) Key {
+	var k Key
+	kind, rest, _ := strings.Cut(text, " ")
+	if k.Kind = Kind(kind); k.Kind == Group {
+		k.Group, rest, _ = cutQuoted(rest)
+		rest = strings.TrimPrefix(rest, "topic ")
+	}
+	if at := spaceBeforeType(rest); at >= 0 {
+		k.Name, k.Type.Short = rest[:at], rest[at+1:]
+	}
+	if k.Kind != Service && !k.IsSubscription() || k.Text() != text {
+		return Key{Address: Address{Kind: Opaque, Name: text}}
+	}
+	return k
+}
+
+// spaceBeforeType finds the space between a name and a Go type, which can both contain spaces. In
+// the type of a message they are within brackets, or before the brace of a struct or an interface.
+func spaceBeforeType(text string) int {
+	depth := 0
+	for i := len(text) - 1; i >= 0; i-- {
+		switch text[i] {
+		case ']', '}', ')':
+			depth++
+		case '[', '{', '(':
+			depth--
+		case ' ':
+			if depth == 0 && !strings.HasPrefix(text[i+1:], "{") {
+				return i
+			}
+		}
+	}
+	return -1
+}

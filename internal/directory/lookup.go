@@ -1,0 +1,262 @@
+package directory
+
+import (
+	"context"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Found has the actors under a key.
+type Found struct {
+	// Refs are those of this zone that can be reached, or those of the other zones if there are none.
+	Refs        []actor.PID
+	Unreachable []actor.PID
+	// Zones are the zones with actors that can be reached. It is nil in a cluster without zones.
+	Zones []Zone
+}
+
+// Zone has the actors of one zone.
+type Zone struct {
+	Name string
+	Refs []actor.PID
+}
+
+// Counted has the number of subscribers on this node, and of reachable nodes with subscribers.
+type Counted struct{ Subscribers, Nodes int }
+
+// snapshot is what a key has at one moment. It is taken under the lock, and turned into a [Found]
+// without it.
+type snapshot struct {
+	members     Members
+	refs        []Zone // the slices are shared
+	unreachable [][]actor.PID
+	durable     []Durable
+}
+
+func (s snapshot) empty() bool { return len(s.refs)+len(s.unreachable)+len(s.durable) == 0 }
+
+func (d *Directory) snapshot(key Key) snapshot {
+	s := snapshot{members: d.replication.members}
+	for e := range d.matching(key) {
+		if e.local.size > 0 {
+			s.refs = append(s.refs, Zone{s.members.zone(), e.local.all()})
+		}
+	}
+	for e := range d.matching(key) {
+		for _, r := range e.remote {
+			if member, known := s.members.Nodes[r.node.UID]; member.Reachable {
+				s.refs = append(s.refs, Zone{member.Zone, r.refs.all()})
+			} else if known {
+				s.unreachable = append(s.unreachable, r.refs.all())
+			}
+		}
+	}
+	s.durable = d.durablesOf(key)
+	return s
+}
+
+// durablesOf returns the entities and singletons under a key in the zones that can be reached, each once.
+func (d *Directory) durablesOf(key Key) (all []Durable) {
+	entries := 0
+	for e := range d.matching(key) {
+		entries += min(len(e.durable), 1)
+		for _, in := range e.durable {
+			if slices.Contains(d.replication.members.Zones, in.zone) {
+				for _, path := range in.paths.all() {
+					all = append(all, Durable{in.zone, path})
+				}
+			}
+		}
+	}
+	if entries > 1 {
+		return distinct(all)
+	}
+	return all
+}
+
+// distinct removes repetitions in place, and keeps the order.
+func distinct[T comparable](all []T) []T {
+	seen := make(map[T]bool, len(all))
+	return slices.DeleteFunc(all, func(e T) bool {
+		repeated := seen[e]
+		seen[e] = true
+		return repeated
+	})
+}
+
+// byZone returns the actors of a snapshot. The caller must not hold the lock.
+func (d *Directory) byZone(s snapshot) (zones []Zone, unreachable []actor.PID) {
+	refs := map[string][]actor.PID{}
+	for _, z := range s.refs {
+		refs[z.Name] = append(refs[z.Name], z.Refs...)
+	}
+	for _, part := range s.unreachable {
+		unreachable = append(unreachable, part...)
+	}
+	for _, r := range s.durable {
+		if ref, ok := d.resolve(r); ok {
+			refs[r.Zone] = append(refs[r.Zone], ref)
+		} else {
+			unreachable = append(unreachable, ref)
+		}
+	}
+	for _, name := range s.members.Zones {
+		if len(refs[name]) > 0 {
+			zones = append(zones, Zone{name, refs[name]})
+		}
+	}
+	return zones, unreachable
+}
+
+func refsOf(zones []Zone) (refs []actor.PID) {
+	for _, z := range zones {
+		refs = append(refs, z.Refs...)
+	}
+	return refs
+}
+
+func (d *Directory) found(s snapshot) (f Found) {
+	zones, unreachable := d.byZone(s)
+	if f.Unreachable = unreachable; s.members.Zoned {
+		f.Zones = zones
+	}
+	if len(zones) > 0 && zones[0].Name == s.members.zone() {
+		zones = zones[:1]
+	}
+	f.Refs = refsOf(zones)
+	return f
+}
+
+// Lookup returns the actors that are known under a key now.
+func (d *Directory) Lookup(key Key) Found {
+	d.mu.Lock()
+	s := d.snapshot(key)
+	d.mu.Unlock()
+	return d.found(s)
+}
+
+// Find is [Directory.Lookup] for programs: see [settled].
+func (d *Directory) Find(ctx context.Context, key Key) (Found, error) {
+	d.reportUnreplicated(key)
+	return settled(ctx, d, func() (Found, bool) {
+		f := d.Lookup(key)
+		return f, len(f.Refs)+len(f.Unreachable) > 0
+	})
+}
+
+// Count counts the subscribers of a topic: see [settled]. Entities and singletons count as
+// subscribers on this node.
+func (d *Directory) Count(ctx context.Context, topic Key) (Counted, error) {
+	return settled(ctx, d, func() (Counted, bool) {
+		c := d.count(topic)
+		return c, c.Nodes > 0
+	})
+}
+
+// CountTopics returns the number of topics with subscribers on any node: see [settled].
+func (d *Directory) CountTopics(ctx context.Context) (int, error) {
+	return settled(ctx, d, func() (int, bool) {
+		n := d.countTopics()
+		return n, n > 0
+	})
+}
+
+// settled reads after the receptionist has removed the actors of whose end it has been told. If read
+// finds nothing, and the entries of other nodes haven't arrived yet, settled waits for them.
+func settled[T any](ctx context.Context, d *Directory, read func() (result T, found bool)) (result T, err error) {
+	if _, err = actor.AskAs[barrier](ctx, *d.receptionist.Load(), any(barrier{})); err != nil {
+		return result, err
+	}
+	starting := d.starting()
+	result, found := read()
+	if found || !starting {
+		return result, nil
+	}
+	if err = d.awaitSynchronized(ctx); err != nil {
+		return result, err
+	}
+	result, _ = read()
+	return result, nil
+}
+
+func (d *Directory) count(topic Key) (c Counted) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	nodes := map[uint64]bool{}
+	for _, key := range slices.AppendSeq([]Key{topic}, d.groupsOf(topic)) {
+		c.Subscribers += len(d.durablesOf(key))
+		for e := range d.matching(key) {
+			c.Subscribers += e.local.size
+			for _, r := range e.remote {
+				if d.replication.members.Nodes[r.node.UID].Reachable {
+					nodes[r.node.UID] = true
+				}
+			}
+		}
+	}
+	c.Nodes = len(nodes) + min(c.Subscribers, 1)
+	return c
+}
+
+func (d *Directory) countTopics() (n int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for at := range d.entries { //det:ok it counts
+		if at.Kind == Topic && d.groups[at.Name] == nil {
+			n += d.countTypes(at.Name)
+		}
+	}
+	for name := range d.groups { //det:ok it counts
+		n += d.countTypes(name)
+	}
+	return n
+}
+
+// countTypes returns the number of topics with a name.
+func (d *Directory) countTypes(name string) int {
+	topic, types := Key{Address: Address{Kind: Topic, Name: name}}, make([]Type, 0, 2)
+	add := func(at Address) {
+		for _, e := range d.entries[at] {
+			if e.hasActors() && !slices.ContainsFunc(types, func(t Type) bool { return d.types.matches(t, e.key.Type) }) {
+				types = append(types, e.key.Type)
+			}
+		}
+	}
+	add(topic.Address)
+	for group := range d.groupsOf(topic) {
+		add(group.Address)
+	}
+	return len(types)
+}
+
+// Keys returns the sorted texts of all keys with actors.
+func (d *Directory) Keys() []string { return d.texts((*entry).hasActors) }
+
+func (d *Directory) texts(wanted func(*entry) bool) (texts []string) {
+	var keys []*Key
+	d.mu.Lock()
+	for _, entries := range d.entries { //det:ok sorted below
+		for _, e := range entries {
+			if wanted(e) {
+				keys = append(keys, &e.key)
+			}
+		}
+	}
+	d.mu.Unlock()
+	for _, key := range keys {
+		texts = append(texts, key.Text())
+	}
+	slices.Sort(texts)
+	return slices.Compact(texts)
+}
+
+// Everywhere returns the actors under a key that can be reached, in all zones. For a subscription,
+// other nodes are represented by their relays.
+func (d *Directory) Everywhere(key Key) []actor.PID {
+	d.mu.Lock()
+	s := d.snapshot(key)
+	d.mu.Unlock()
+	zones, _ := d.byZone(s)
+	return refsOf(zones)
+}

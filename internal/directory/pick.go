@@ -1,0 +1,117 @@
+package directory
+
+import (
+	"math/rand/v2"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// pool is a set of recipients from which one is picked.
+type pool struct {
+	weight   int
+	refs     *set[actor.PID]
+	relayKey string
+	durable  *durableRefs
+}
+
+// sendToOne picks a recipient in constant time. Only if that one refuses, it tries all others.
+func (m *delivery) sendToOne(key Key, r reach) bool {
+	d := m.d
+	d.mu.Lock()
+	tiers := d.tiers(key, r)
+	var first target
+	if len(tiers) > 0 {
+		first = pick(tiers[0], d.random)
+	}
+	d.mu.Unlock()
+	if len(tiers) == 0 {
+		return false
+	}
+	sent := d.try(first, m.msg, m.sender)
+	if !sent {
+		var all []target
+		d.mu.Lock()
+		for _, tier := range d.tiers(key, r) {
+			all = append(all, shuffled(tier, d.random)...)
+		}
+		d.mu.Unlock()
+		sent = slices.ContainsFunc(all, func(t target) bool { return t != first && d.try(t, m.msg, m.sender) })
+	}
+	m.heard = m.heard || sent
+	return sent
+}
+
+// tiers returns the recipients under a key by preference, without empty tiers: for a service this
+// node, this zone, and the other zones. For a group, this node is one of the nodes of its zone, and
+// all nodes have the same weight.
+func (d *Directory) tiers(key Key, r reach) [][]pool {
+	const node, zone, otherZones = 0, 1, 2
+	members, tiers := d.replication.members, make([][]pool, 3)
+	add := func(tier int, p pool) {
+		if key.Kind == Group {
+			tier = max(tier, zone)
+			if p.durable == nil {
+				p.weight = 1
+			}
+		}
+		tiers[tier] = append(tiers[tier], p)
+	}
+	tierOf := func(name string) int {
+		if name == members.zone() {
+			return zone
+		}
+		return otherZones
+	}
+	for e := range d.matching(key) {
+		if r.local && e.local.size > 0 {
+			add(node, pool{weight: e.local.size, refs: &e.local})
+		}
+		if !r.others {
+			continue
+		}
+		for _, in := range e.remote {
+			if member := members.Nodes[in.node.UID]; member.Reachable {
+				add(tierOf(member.Zone), pool{weight: in.refs.size, refs: &in.refs, relayKey: in.relayKey})
+			}
+		}
+		for _, in := range e.durable {
+			if slices.Contains(members.Zones, in.zone) {
+				add(tierOf(in.zone), pool{weight: in.paths.size, durable: in})
+			}
+		}
+	}
+	return slices.DeleteFunc(tiers, func(tier []pool) bool { return len(tier) == 0 })
+}
+
+func pick(pools []pool, random *rand.Rand) target {
+	total := 0
+	for _, p := range pools {
+		total += p.weight
+	}
+	n := random.IntN(total)
+	for n >= pools[0].weight {
+		n, pools = n-pools[0].weight, pools[1:]
+	}
+	p := pools[0]
+	if p.durable != nil {
+		return target{durable: Durable{p.durable.zone, p.durable.paths.pick(random)}}
+	}
+	return target{ref: p.refs.pick(random), relayKey: p.relayKey}
+}
+
+func shuffled(pools []pool, random *rand.Rand) (all []target) {
+	for _, p := range pools {
+		if p.durable != nil {
+			for _, path := range p.durable.paths.all() {
+				all = append(all, target{durable: Durable{p.durable.zone, path}})
+			}
+			continue
+		}
+		for _, ref := range p.refs.all() {
+			all = append(all, target{ref: ref, relayKey: p.relayKey})
+		}
+	}
+	random.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all
+}

@@ -1,0 +1,51 @@
+package directory
+
+import "github.com/troupe-go/troupe/actor"
+
+// Relayed passes a publication from another node to the local subscribers. key is encoded, or is the
+// text from a node that knows no durable entries: then the gateways of those serve them.
+func (d *Directory) Relayed(key string, msg any) {
+	k, encoded := Decode(key)
+	if !encoded {
+		k = ParseText(key)
+	}
+	var targets []target
+	var local [][]actor.PID
+	var durable []Durable
+	mismatch := false
+	d.mu.Lock()
+	for _, e := range d.entries[k.Address] {
+		if encoded && e.key.Type.portable() != k.Type || !encoded && e.key.Type.Short != k.Type.Short {
+			continue
+		}
+		if !e.key.Type.accepts(msg) {
+			mismatch = true
+			continue
+		}
+		if e.local.size > 0 && k.Kind == Group {
+			targets = append(targets, target{ref: e.local.pick(d.random)})
+		} else if e.local.size > 0 {
+			local = append(local, e.local.all())
+		}
+		if !encoded {
+			durable = append(durable, d.gatewayFor(e)...)
+		}
+	}
+	for _, r := range distinct(durable) {
+		targets = append(targets, target{durable: r})
+	}
+	if k.Kind == Group && len(targets) > 0 {
+		targets = []target{targets[d.random.IntN(len(targets))]}
+	}
+	d.mu.Unlock()
+
+	m := delivery{d: d, key: k, msg: msg}
+	if k.Kind == Group {
+		m.heard = len(targets) > 0 && (d.try(targets[0], msg, actor.PID{}) || m.sendToOne(k, reach{local: true}))
+		m.finish(actor.DropNoRecipient)
+		return
+	}
+	d.deliverAll(local, targets, msg)
+	m.heard = !mismatch || len(local)+len(targets) > 0
+	m.finish(actor.DropNoRecipient)
+}

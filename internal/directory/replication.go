@@ -1,0 +1,221 @@
+package directory
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Replicator connects a directory with those of other nodes. Its methods are called on any
+// goroutine, without the lock.
+type Replicator interface {
+	// Wake says that [Directory.TakeChanges] has something new. It must not block.
+	Wake()
+	// Forward registers or deregisters a remote actor on its own node.
+	Forward(key Key, ref actor.PID, add bool)
+	// Relay returns the message that carries a publication to another node.
+	Relay(key string, msg any) any
+	// Waiting says why the entries of other nodes haven't arrived yet.
+	Waiting() error
+}
+
+// Node is an incarnation of a node.
+type Node struct {
+	Addr string
+	UID  uint64
+}
+
+// Compare orders nodes in the same way on every node.
+func (n Node) Compare(o Node) int {
+	return cmp.Or(cmp.Compare(n.Addr, o.Addr), cmp.Compare(n.UID, o.UID))
+}
+
+// Member is a member of the cluster.
+type Member struct {
+	Node
+	Zone string
+	// Reachable is also false for a member that is exiting or down.
+	Reachable bool
+	// NoReceptionist says that the member is known not to run the cluster's receptionist.
+	NoReceptionist bool
+}
+
+// Members is a view of the cluster. It is immutable.
+type Members struct {
+	// Zoned says that the cluster has zones.
+	Zoned bool
+	// Zones are the zones that can be reached, beginning with this node's.
+	Zones []string
+	// Nodes are the members of these zones, by UID.
+	Nodes map[uint64]Member
+}
+
+func (m Members) zone() string { return m.Zones[0] }
+
+// Change is an addition or a removal that other nodes have to learn.
+type Change struct {
+	// Key is the same pointer in the addition and the removal of a local actor.
+	Key *Key
+	Add bool
+	// Ref is the actor of a service. It is zero for a subscription: other nodes only learn of the
+	// first and the last local subscriber.
+	Ref actor.PID
+	// Durable is set for an entity or a singleton.
+	Durable Durable
+}
+
+// Remote is what another node has under a key.
+type Remote struct {
+	Node Node
+	// Ref is the actor of a service, or the actor that relays publications to the node's subscribers.
+	Ref actor.PID
+	// RelayKey is the key in the form that this relay understands.
+	RelayKey string
+}
+
+// remoteRefs are the actors of one other node in an entry.
+type remoteRefs struct {
+	node     Node
+	relayKey string
+	refs     set[actor.PID]
+}
+
+type durableEntry struct {
+	key Key
+	ref Durable
+}
+
+// replication is the directory's side of the exchange with its [Replicator].
+type replication struct {
+	replicator Replicator // nil: there is none
+	members    Members
+	changes    []Change
+	unshared   map[durableEntry]bool // those in changes
+	woken      bool                  // the replicator knows that there are changes
+}
+
+// wake reports whether the replicator has to be woken.
+func (r *replication) wake() bool {
+	if r.woken || len(r.changes) == 0 {
+		return false
+	}
+	r.woken = true
+	return true
+}
+
+// Replicate attaches a replicator to a directory that is still empty. Until [Directory.Synchronized],
+// the directory doesn't conclude from a missing entry that there is none.
+func (d *Directory) Replicate(r Replicator, members Members) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.replication.replicator != nil || len(d.entries) > 0 {
+		return fmt.Errorf("%w: the directory is in use", actor.ErrNameTaken)
+	}
+	d.replication = replication{replicator: r, members: members}
+	d.startup.active = true
+	d.unreplicated.settled.Store(true)
+	return nil
+}
+
+// TakeChanges returns the local changes since the last call, in order.
+func (d *Directory) TakeChanges() []Change {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	r := &d.replication
+	changes := r.changes
+	r.changes, r.unshared, r.woken = nil, nil, false
+	return changes
+}
+
+// recordLocal notes a change of e.local for the replicator.
+func (d *Directory) recordLocal(e *entry, ref actor.PID, add bool) {
+	r := &d.replication
+	switch {
+	case r.replicator == nil:
+	case !e.key.IsSubscription():
+		r.changes = append(r.changes, Change{Key: &e.key, Add: add, Ref: ref})
+	case add && e.local.size == 1, !add && e.local.size == 0:
+		r.changes = append(r.changes, Change{Key: &e.key, Add: add})
+	}
+}
+
+func (d *Directory) recordDurable(key Key, ref Durable, add bool) {
+	r := &d.replication
+	if r.replicator == nil {
+		return
+	}
+	if r.unshared == nil {
+		r.unshared = map[durableEntry]bool{}
+	}
+	r.unshared[durableEntry{key, ref}] = true
+	r.changes = append(r.changes, Change{Key: &key, Add: add, Durable: ref})
+}
+
+// SetMembers replaces the view of the cluster. Entries of nodes that aren't in it are ignored.
+func (d *Directory) SetMembers(members Members) {
+	d.mu.Lock()
+	defer d.unlock()
+	d.replication.members = members
+	d.reachabilityChanged()
+}
+
+// SetRemote adds or removes an actor of another node.
+func (d *Directory) SetRemote(key Key, r Remote, present bool) {
+	d.mu.Lock()
+	defer d.unlock()
+	e := d.ensure(key)
+	at, known := slices.BinarySearchFunc(e.remote, r.Node, func(o *remoteRefs, n Node) int { return o.node.Compare(n) })
+	if present && !known {
+		e.remote = slices.Insert(e.remote, at, &remoteRefs{node: r.Node, relayKey: r.RelayKey})
+	}
+	switch {
+	case present && e.remote[at].refs.add(r.Ref):
+	case !present && known && e.remote[at].refs.remove(r.Ref):
+		if e.remote[at].refs.size == 0 {
+			e.remote = slices.Delete(e.remote, at, at+1)
+		}
+	default:
+		d.prune(e)
+		return
+	}
+	d.changed(e)
+}
+
+// Owned returns what this node stands for under a key, for nodes that know no durable entries: its
+// local actors, and the entities and singletons whose gateway it is. refs leaves out the entities,
+// which have no address.
+func (d *Directory) Owned(key Key) (refs []actor.PID, owned bool) {
+	var durable []Durable
+	d.mu.Lock()
+	for e := range d.matching(key) {
+		refs = append(refs, e.local.all()...)
+		durable = append(durable, d.gatewayFor(e)...)
+	}
+	d.mu.Unlock()
+	owned = len(refs)+len(durable) > 0
+	for _, r := range durable {
+		if ref, ok := d.localProxy(r.Path); ok && ref.IsWatchable() {
+			refs = append(refs, ref)
+		}
+	}
+	return refs, owned
+}
+
+// gatewayFor returns the entities and singletons of an entry whose gateway this node is.
+func (d *Directory) gatewayFor(e *entry) (durable []Durable) {
+	for _, in := range e.durable {
+		for _, path := range in.paths.all() {
+			if node, ok := d.gateway(Durable{in.zone, path}); ok && node.UID == d.sys.UID() {
+				durable = append(durable, Durable{in.zone, path})
+			}
+		}
+	}
+	return durable
+}
+
+// OwnedKeys returns the sorted texts of the keys under which this node may stand for something.
+func (d *Directory) OwnedKeys() []string {
+	return d.texts(func(e *entry) bool { return e.local.size+len(e.durable) > 0 })
+}

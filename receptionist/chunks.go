@@ -1,0 +1,203 @@
+package receptionist
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/directory"
+)
+
+// A node keeps its entries in chunks: keys of the distributed data that only this node writes, with
+// at most chunkMax elements. A change then costs every node constant time, and an entry that ends
+// frees its place for another, whereas a key for each topic would stay for ever.
+const (
+	chunkPrefix = "node/"
+	chunkMax    = 64
+)
+
+// The kinds of elements in a chunk. Unknown kinds are ignored.
+const (
+	kindPresence    = "presence"    // the node runs this version of the receptionist
+	kindActor       = "actor"       // an actor of a service, with path and id
+	kindSubscribers = "subscribers" // the node has subscribers of a topic or a group
+	kindProxy       = "proxy"       // the node has a proxy for a family of durable entries
+)
+
+func chunkName(zone string, node directory.Node, number int) string {
+	return fmt.Sprintf("%s%s/%x/%d/%s", chunkPrefix, zone, node.UID, number, node.Addr)
+}
+
+func parseChunkName(name string) (zone string, node directory.Node, ok bool) {
+	parts := strings.SplitN(strings.TrimPrefix(name, chunkPrefix), "/", 4)
+	if len(parts) < 4 {
+		return "", node, false
+	}
+	uid, err := strconv.ParseUint(parts[1], 16, 64)
+	return parts[0], directory.Node{Addr: parts[3], UID: uid}, err == nil
+}
+
+func presenceElement() string           { return directory.Quote(kindPresence, "", "") }
+func proxyElement(family string) string { return directory.Quote(kindProxy, family, "") }
+
+func subscribersElement(key directory.Key) string {
+	return directory.Quote(kindSubscribers, "", "") + " " + key.Encode()
+}
+
+func actorElement(key directory.Key, at actor.Location) string {
+	return directory.Quote(kindActor, at.Path, strconv.FormatUint(at.ID, 10)) + " " + key.Encode()
+}
+
+// ownChunks places this node's elements in chunks.
+type ownChunks struct {
+	zone   string
+	self   directory.Node
+	next   int                   // the number of the next new chunk
+	places map[string]*placement // by element
+	shared map[localEntry]string // the element of each local entry; a stopped actor may have no location
+	spare  []*chunk              // those with room
+	dirty  []*chunk              // those with pending changes
+	byName map[string]*chunk
+}
+
+type localEntry struct {
+	key *directory.Key
+	ref actor.PID
+}
+
+// placement counts the entries behind an element: different refs can have the same location.
+type placement struct {
+	chunk *chunk
+	count int
+}
+
+type chunk struct {
+	name    string
+	size    int
+	pending map[string]bool // true: add the element
+}
+
+func newOwnChunks(zone string, self directory.Node) ownChunks {
+	return ownChunks{zone: zone, self: self, places: map[string]*placement{}, shared: map[localEntry]string{}, byName: map[string]*chunk{}}
+}
+
+func (o *ownChunks) add(element string) {
+	p := o.places[element]
+	if p == nil {
+		p = &placement{chunk: o.place(element)}
+		o.places[element] = p
+	}
+	p.count++
+}
+
+func (o *ownChunks) place(element string) *chunk {
+	if len(o.spare) == 0 {
+		c := &chunk{name: chunkName(o.zone, o.self, o.next)}
+		o.next, o.spare, o.byName[c.name] = o.next+1, append(o.spare, c), c
+	}
+	c := o.spare[len(o.spare)-1]
+	if c.size++; c.size == chunkMax {
+		o.spare = o.spare[:len(o.spare)-1]
+	}
+	o.note(c, element, true)
+	return c
+}
+
+func (o *ownChunks) remove(element string) {
+	p := o.places[element]
+	if p.count--; p.count > 0 {
+		return
+	}
+	delete(o.places, element)
+	if p.chunk.size == chunkMax {
+		o.spare = append(o.spare, p.chunk)
+	}
+	p.chunk.size--
+	o.note(p.chunk, element, false)
+}
+
+// note records a change. Changes of an element alternate, so two of them cancel out.
+func (o *ownChunks) note(c *chunk, element string, add bool) {
+	if c.pending == nil {
+		c.pending, o.dirty = map[string]bool{}, append(o.dirty, c)
+	}
+	if _, opposite := c.pending[element]; opposite {
+		delete(c.pending, element)
+		return
+	}
+	c.pending[element] = add
+}
+
+// rewrite makes every element a pending change. No other change may be pending, or follow before
+// they are written.
+func (o *ownChunks) rewrite() {
+	for _, element := range slices.Sorted(maps.Keys(o.places)) {
+		o.note(o.places[element].chunk, element, true)
+	}
+}
+
+// evacuate moves the elements out of a chunk that another node has deleted, because it had never
+// heard that this node is a member.
+func (o *ownChunks) evacuate(name string) {
+	deleted := o.byName[name]
+	if deleted == nil {
+		return
+	}
+	delete(o.byName, name)
+	o.spare = slices.DeleteFunc(o.spare, func(c *chunk) bool { return c == deleted })
+	clear(deleted.pending)
+	for _, element := range slices.Sorted(maps.Keys(o.places)) {
+		if p := o.places[element]; p.chunk == deleted {
+			p.chunk = o.place(element)
+		}
+	}
+}
+
+// share records a change of a local actor for other nodes.
+func (r *replicator) share(ctx *actor.Context, c directory.Change) {
+	entry := localEntry{c.Key, c.Ref}
+	if !c.Add {
+		if element, ok := r.own.shared[entry]; ok {
+			delete(r.own.shared, entry)
+			r.own.remove(element)
+		}
+		return
+	}
+	if size := len(c.Key.Name) + len(c.Key.Group); size > directory.KeyMax {
+		r.logUnshared(ctx, c.Key.Text(), fmt.Errorf("the name has %d bytes, so only this node knows the entry; choose one of at most %d", size, directory.KeyMax))
+		return
+	}
+	element := ""
+	if c.Ref.IsZero() {
+		element = subscribersElement(*c.Key)
+	} else if at := c.Ref.Location(); at.Addr == r.self.Addr {
+		element = actorElement(*c.Key, at)
+	} else {
+		return // a virtual ref that only this process can use
+	}
+	r.own.shared[entry] = element
+	r.own.add(element)
+}
+
+// writeChunks writes the pending changes to the distributed data.
+func (r *replicator) writeChunks(ctx *actor.Context) {
+	for len(r.own.dirty) > 0 {
+		c := r.own.dirty[0]
+		changes := c.pending
+		r.own.dirty, c.pending = r.own.dirty[1:], nil
+		if len(changes) == 0 {
+			continue
+		}
+		err := update(r.data, c.name, func(s elements) elements { return apply(s, changes) })
+		if errors.Is(err, ddata.ErrDeleted) {
+			r.own.evacuate(c.name)
+			continue
+		}
+		r.logUnshared(ctx, c.name, err)
+	}
+}

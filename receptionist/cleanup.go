@@ -1,0 +1,77 @@
+package receptionist
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/ddata"
+)
+
+// unknownNodeGrace is how long the data of a node stays if this node has never seen it as a member.
+// Its data can arrive before the news that it has joined.
+const unknownNodeGrace = time.Minute
+
+// cleanUp removes what nodes that are no members have left in the distributed data. The directory
+// ignores these entries anyway. A zone removes only its own nodes and those of zones that have
+// ended, because it learns late who joins another zone.
+func (r *replicator) cleanUp(ctx *actor.Context) {
+	if !r.members.joined {
+		return
+	}
+	now, absent := ctx.System().Clock().Now(), map[uint64]time.Time{}
+	note := func(uid uint64) {
+		if _, member := r.members.all[uid]; member {
+			return
+		}
+		since, known := r.absent[uid]
+		if !known {
+			since = now
+		}
+		absent[uid] = since
+	}
+	for uid, p := range r.peers { //det:ok a set
+		if _, known := r.members.view.InZone(p.zone); p.zone == r.zone || !known {
+			note(uid)
+		}
+	}
+	for uid := range r.legacy.ownZone { //det:ok a set
+		note(uid)
+	}
+	if r.absent = absent; len(absent) == 0 || !r.isCleaner() {
+		return
+	}
+	for _, uid := range slices.Sorted(maps.Keys(absent)) {
+		if now.Sub(absent[uid]) >= unknownNodeGrace {
+			r.deleteChunks(ctx, uid)
+			r.removeLegacy(ctx, uid)
+		}
+	}
+}
+
+// isCleaner reports whether this node is the first of its zone that runs the receptionist and can be
+// reached. The leader may be a lighthouse.
+func (r *replicator) isCleaner() bool {
+	for uid := range r.peers { //det:ok only whether there is one counts
+		if m := r.members.all[uid]; m.Reachable && m.Zone == r.zone && m.Compare(r.self) < 0 {
+			return false
+		}
+	}
+	return true
+}
+
+func (r *replicator) deleteChunks(ctx *actor.Context, uid uint64) {
+	p := r.peers[uid]
+	if p == nil {
+		return
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.chunks)) {
+		key, err := ddata.Use[elements](r.data, name)
+		if err == nil {
+			err = key.Delete(context.Background(), ddata.Local)
+		}
+		r.logUnshared(ctx, name, err)
+	}
+}

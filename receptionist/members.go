@@ -1,0 +1,68 @@
+package receptionist
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/directory"
+)
+
+// members is what the replicator knows of the cluster.
+type members struct {
+	view         membership.View
+	joined       bool
+	all          map[uint64]directory.Member // also those of zones that can't be reached
+	forDirectory directory.Members
+}
+
+func membersOf(v membership.View, lacksReceptionist func(uid uint64) bool) members {
+	m := members{view: v, all: map[uint64]directory.Member{}, forDirectory: directory.Members{
+		Zoned: v.Zone() != "" || len(v.Zones()) > 0, Nodes: map[uint64]directory.Member{},
+	}}
+	add := func(zone string, view membership.View, reachable bool) {
+		unreachable := view.Unreachable()
+		for _, n := range view.Members() {
+			member := directory.Member{
+				Node: directory.Node{Addr: n.Addr, UID: n.UID}, Zone: zone, NoReceptionist: lacksReceptionist(n.UID),
+				Reachable: reachable && n.Status != membership.Exiting && n.Status != membership.Down &&
+					!slices.ContainsFunc(unreachable, func(o membership.Member) bool { return o.Node == n.Node }),
+			}
+			if m.all[n.UID] = member; reachable {
+				m.forDirectory.Nodes[n.UID] = member
+			}
+		}
+		if reachable {
+			m.forDirectory.Zones = append(m.forDirectory.Zones, zone)
+		}
+	}
+	add(v.Zone(), v, true)
+	for _, z := range v.Zones() {
+		add(z.Name, z.View(), !z.Unreachable)
+	}
+	_, m.joined = m.all[v.Self.UID]
+	return m
+}
+
+// setMembers takes a new view of the cluster, or new results of probes.
+func (r *replicator) setMembers(ctx *actor.Context, v membership.View) {
+	before := r.members
+	r.members = membersOf(v, r.lacksReceptionist)
+	if was, now := before.forDirectory, r.members.forDirectory; was.Zoned != now.Zoned ||
+		!slices.Equal(was.Zones, now.Zones) || !maps.Equal(was.Nodes, now.Nodes) {
+		r.dir.SetMembers(now)
+		r.mirrorAll(ctx) // the gateways may have changed
+	}
+	r.planProbes(ctx)
+	removed := false
+	for uid, member := range before.all { //det:ok a set
+		if _, stays := r.members.all[uid]; !stays && member.Zone == r.zone {
+			r.absent[uid], removed = time.Time{}, true // no grace period
+		}
+	}
+	if removed {
+		r.cleanUp(ctx)
+	}
+}

@@ -1,0 +1,81 @@
+package receptionist
+
+import (
+	"errors"
+	"slices"
+	"strconv"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/directory"
+)
+
+// peer is another node with chunks.
+type peer struct {
+	node   directory.Node
+	zone   string
+	chunks map[string][]string // their elements when they were last read, by name
+	// counts says in how many chunks an element is: its removal from one chunk and its addition to
+	// another can arrive in either order.
+	counts map[string]int
+}
+
+// readChunk applies the changes of a chunk to the directory.
+func (r *replicator) readChunk(ctx *actor.Context, name string) {
+	zone, node, ok := parseChunkName(name)
+	if !ok {
+		return
+	}
+	value, err := read[elements](r.data, name)
+	deleted := errors.Is(err, ddata.ErrDeleted)
+	if node == r.self && deleted {
+		r.own.evacuate(name)
+	}
+	p := r.peers[node.UID]
+	if node == r.self || err != nil && !deleted || deleted && p == nil {
+		return
+	}
+	if p == nil {
+		p = &peer{node: node, zone: zone, chunks: map[string][]string{}, counts: map[string]int{}}
+		r.peers[node.UID] = p
+		r.rereadLegacy(ctx, node.UID)
+		r.endProbe(ctx, node.UID)
+	}
+	before, now := p.chunks[name], slices.Collect(value.All())
+	for _, element := range now {
+		if p.counts[element]++; p.counts[element] == 1 {
+			r.applyElement(ctx, p, element, true)
+		}
+	}
+	for _, element := range before {
+		if p.counts[element]--; p.counts[element] == 0 {
+			delete(p.counts, element)
+			r.applyElement(ctx, p, element, false)
+		}
+	}
+	if p.chunks[name] = now; deleted {
+		if delete(p.chunks, name); len(p.chunks) == 0 {
+			delete(r.peers, node.UID)
+		}
+	}
+}
+
+func (r *replicator) applyElement(ctx *actor.Context, p *peer, element string, present bool) {
+	var kind, path, id string
+	encoded, _ := directory.Unquote(element, &kind, &path, &id)
+	key, hasKey := directory.Decode(encoded)
+	at := actor.Location{System: r.sys.Name(), Addr: p.node.Addr, UID: p.node.UID, Path: path}
+	switch {
+	case kind == kindProxy:
+		r.dir.SetProxy(path, p.node, present)
+		r.mirrorAll(ctx) // the gateway may have changed
+	case kind == kindSubscribers && hasKey:
+		at.Path = relayPath
+		r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at), RelayKey: encoded}, present)
+	case kind == kindActor && hasKey:
+		var err error
+		if at.ID, err = strconv.ParseUint(id, 10, 64); err == nil {
+			r.dir.SetRemote(key, directory.Remote{Node: p.node, Ref: r.sys.RefOf(at)}, present)
+		}
+	}
+}

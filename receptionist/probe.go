@@ -1,0 +1,117 @@
+package receptionist
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// A member without chunks runs no receptionist, or that of commit 4eae7729, which leaves no trace
+// until it registers something. A probe asks the member for its actors: such a legacy node has a
+// replicator and no relay. Members without a receptionist are asked again, because they may start one.
+const (
+	probeBackoffMin, probeBackoffMax = 50 * time.Millisecond, 5 * time.Second
+	probeTimeout                     = 5 * time.Second
+	// otherZoneProbeDelay lets the chunks of another zone arrive first, which saves a connection.
+	otherZoneProbeDelay = 2 * time.Second
+)
+
+// probe is what is known about a member without chunks.
+type probe struct {
+	lacksReceptionist bool
+	legacy            bool
+	backoff           time.Duration
+}
+
+type (
+	probeDue    struct{ uid uint64 }
+	probeResult struct {
+		uid  uint64
+		path string
+		err  error
+	}
+)
+
+func (r *replicator) lacksReceptionist(uid uint64) bool {
+	return r.probes[uid] != nil && r.probes[uid].lacksReceptionist
+}
+
+// planProbes begins to probe the new members, and forgets those that have gone.
+func (r *replicator) planProbes(ctx *actor.Context) {
+	legacyNodes := false
+	maps.DeleteFunc(r.probes, func(uid uint64, _ *probe) bool {
+		_, member := r.members.all[uid]
+		return !member
+	})
+	for _, uid := range slices.Sorted(maps.Keys(r.members.all)) {
+		switch p := r.probes[uid]; {
+		case p != nil:
+			legacyNodes = legacyNodes || p.legacy
+		case uid == r.self.UID || r.peers[uid] != nil:
+		case r.members.all[uid].Zone == r.zone:
+			r.probes[uid] = &probe{}
+			r.sendProbe(ctx, uid, replicatorPath)
+		default:
+			r.probes[uid] = &probe{}
+			ctx.After(otherZoneProbeDelay, probeDue{uid})
+		}
+	}
+	r.setMirroring(ctx, legacyNodes)
+}
+
+// endProbe follows the arrival of a member's first chunk.
+func (r *replicator) endProbe(ctx *actor.Context, uid uint64) {
+	if r.probes[uid] != nil {
+		delete(r.probes, uid)
+		r.setMembers(ctx, r.members.view)
+	}
+}
+
+func (r *replicator) sendProbe(ctx *actor.Context, uid uint64, path string) {
+	member, self := r.members.all[uid], ctx.Self()
+	switch {
+	case r.probes[uid] == nil:
+	case !member.Reachable || r.sys.Stopping():
+		r.probeLater(ctx, uid)
+	default:
+		answer := r.sys.Promise(probeTimeout, func(_ any, err error) {
+			if !r.sys.Stopping() {
+				self.Tell(probeResult{uid, path, err})
+			}
+		})
+		to := r.sys.RefOf(actor.Location{System: r.sys.Name(), Addr: member.Addr, UID: uid, Path: path})
+		_ = to.TellFrom(actor.Identify{}, answer.PID()) // a refusal fails the promise
+	}
+}
+
+func (r *replicator) probeLater(ctx *actor.Context, uid uint64) {
+	p := r.probes[uid]
+	p.backoff = min(max(2*p.backoff, probeBackoffMin), probeBackoffMax)
+	ctx.After(p.backoff, probeDue{uid})
+}
+
+func (r *replicator) probed(ctx *actor.Context, m probeResult) {
+	p := r.probes[m.uid]
+	if p == nil {
+		return
+	}
+	var dead *actor.DeadLetterError
+	missing, before := errors.As(m.err, &dead) && dead.Reason == actor.DropStopped, *p
+	switch {
+	case m.err == nil && m.path == replicatorPath:
+		p.lacksReceptionist = false
+		r.sendProbe(ctx, m.uid, relayPath)
+	case m.err == nil: // its chunks are on their way
+	case missing && m.path == relayPath:
+		p.legacy = true
+	default:
+		p.lacksReceptionist = p.lacksReceptionist || missing
+		r.probeLater(ctx, m.uid)
+	}
+	if p.legacy != before.legacy || p.lacksReceptionist != before.lacksReceptionist {
+		r.setMembers(ctx, r.members.view)
+	}
+}

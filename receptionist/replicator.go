@@ -1,0 +1,290 @@
+package receptionist
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/directory"
+)
+
+// elements is the value of a chunk or a bucket in the distributed data.
+type elements = ddata.ORSet[string]
+
+const (
+	// maintainEvery is the interval of the clean-up, and of the search for proxies that have started.
+	maintainEvery = time.Second
+	// The bounds of the backoff with which a node that is Up checks whether it has the data.
+	readyCheckMin, readyCheckMax = 2 * time.Millisecond, 250 * time.Millisecond
+)
+
+// Messages to the replicator from its own node.
+type (
+	syncDue     struct{ done *actor.Latch } // done may be nil
+	maintainDue struct{}
+	readyCheck  struct{ after time.Duration }
+	forward     struct {
+		key directory.Key
+		ref actor.PID
+		add bool
+	}
+)
+
+// replicator is the actor that writes the changes of the directory to the distributed data, and
+// applies the changes of other nodes to the directory.
+type replicator struct {
+	cluster *cluster.Cluster
+	sys     *actor.System
+	data    *ddata.Data
+	dir     *directory.Directory
+	relay   actor.PID
+	self    directory.Node
+	zone    string
+
+	members members
+	own     ownChunks
+	peers   map[uint64]*peer           // the other nodes that have chunks, by UID
+	buckets map[string]map[string]bool // the durable elements that the directory has, by bucket
+	proxies []string                   // the families for which this node has announced a proxy
+	probes  map[uint64]*probe          // of the members without chunks, by UID
+	legacy  legacy
+	absent  map[uint64]time.Time // since when a node that has left data is no member
+
+	changed      map[string]bool // keys of the distributed data to read
+	syncPending  bool            // a syncDue is on its way
+	checking     bool            // a readyCheck is on its way
+	synchronized bool
+}
+
+func newReplicator(cl *cluster.Cluster, data *ddata.Data, dir *directory.Directory, relay actor.PID) *replicator {
+	r := &replicator{
+		cluster: cl, sys: cl.System(), data: data, dir: dir, relay: relay,
+		self: directory.Node{Addr: cl.Self().Addr, UID: cl.Self().UID}, zone: cl.State().Zone(),
+		peers: map[uint64]*peer{}, buckets: map[string]map[string]bool{}, probes: map[uint64]*probe{},
+		legacy: newLegacy(), absent: map[uint64]time.Time{}, changed: map[string]bool{},
+	}
+	r.members = membersOf(cl.State(), r.lacksReceptionist)
+	r.own = newOwnChunks(r.zone, r.self)
+	r.own.add(presenceElement())
+	return r
+}
+
+// PreStart subscribes to the members and to the distributed data.
+func (r *replicator) PreStart(ctx *actor.Context) error {
+	for _, prefix := range []string{chunkPrefix, bucketPrefix} {
+		all, err := ddata.Use[elements](r.data, prefix)
+		if err != nil {
+			return err
+		}
+		all.SubscribePrefix(ctx.Self())
+	}
+	all, err := ddata.Use[legacyRefs](r.data, legacyPrefix)
+	if err != nil {
+		return err
+	}
+	all.SubscribePrefix(ctx.Self())
+	r.cluster.Subscribe(ctx.Self())
+	ctx.Every(maintainEvery, maintainDue{})
+	r.checking, r.legacy.timerSet = false, false // a restart ends the timers
+	for _, uid := range slices.Sorted(maps.Keys(r.probes)) {
+		ctx.After(0, probeDue{uid})
+	}
+	r.sync(ctx)
+	return nil
+}
+
+// Receive handles changes on this node and on others.
+func (r *replicator) Receive(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
+	case ddata.Changed[elements]:
+		r.readSoon(ctx, m.Key)
+	case ddata.Changed[legacyRefs]:
+		r.readSoon(ctx, m.Key)
+	case syncDue:
+		if r.sync(ctx); m.done != nil {
+			m.done.Open()
+		}
+	case cluster.Change:
+		r.setMembers(ctx, m.View)
+		r.checkReady(ctx, readyCheckMin)
+	case readyCheck:
+		r.checking = false
+		r.checkReady(ctx, min(2*m.after, readyCheckMax))
+	case maintainDue:
+		r.announceProxies(ctx)
+		r.writeChunks(ctx)
+		r.cleanUp(ctx)
+	case forward:
+		r.forward(ctx, m)
+	case registration:
+		r.register(ctx, m)
+	case probeDue:
+		r.sendProbe(ctx, m.uid, replicatorPath)
+	case probeResult:
+		r.probed(ctx, m)
+	case mirrorDue:
+		r.mirror(ctx)
+	default:
+		ctx.Unhandled()
+	}
+}
+
+// readSoon combines the changes of a key that are in the mailbox.
+func (r *replicator) readSoon(ctx *actor.Context, name string) {
+	r.changed[name] = true
+	if !r.syncPending {
+		r.syncPending = true
+		ctx.Tell(ctx.Self(), syncDue{})
+	}
+}
+
+// sync writes the local changes, and then reads the keys that have changed.
+func (r *replicator) sync(ctx *actor.Context) {
+	r.syncPending = false
+	var durable []directory.Change
+	for _, c := range r.dir.TakeChanges() {
+		if c.Durable != (directory.Durable{}) {
+			durable = append(durable, c)
+		} else {
+			r.share(ctx, c)
+		}
+		r.mirrorSoon(ctx, *c.Key)
+	}
+	r.writeBuckets(ctx, durable)
+	names := slices.Sorted(maps.Keys(r.changed))
+	r.changed = map[string]bool{}
+	slices.Reverse(names) // the chunks first: they tell which legacy entries are mirrors
+	durableChanged := false
+	for _, name := range names {
+		switch {
+		case strings.HasPrefix(name, chunkPrefix):
+			r.readChunk(ctx, name)
+		case strings.HasPrefix(name, bucketPrefix):
+			r.readBucket(ctx, name)
+			durableChanged = true
+		case strings.HasPrefix(name, legacyPrefix):
+			r.readLegacy(ctx, name)
+		}
+	}
+	if durableChanged {
+		r.announceProxies(ctx)
+	}
+	r.writeChunks(ctx)
+}
+
+// checkReady tells the directory when it has everything that existed when this node joined.
+func (r *replicator) checkReady(ctx *actor.Context, again time.Duration) {
+	switch {
+	case r.synchronized:
+	case r.data.Ready():
+		for _, name := range r.data.Keys("") {
+			r.changed[name] = true
+		}
+		r.sync(ctx)
+		r.own.rewrite() // others ignore the changes of a node that they don't know, and would wait for gossip
+		r.writeChunks(ctx)
+		r.synchronized = true
+		r.dir.Synchronized()
+	case !r.checking && r.members.joined:
+		r.checking = true
+		ctx.After(again, readyCheck{again})
+	}
+}
+
+// forward sends a registration to the node of its actor.
+func (r *replicator) forward(ctx *actor.Context, m forward) {
+	at, key := m.ref.Location(), m.key.Text()
+	if r.peers[at.UID] != nil {
+		key = m.key.Encode()
+	}
+	ctx.Tell(r.sys.RefAt(at.Addr, replicatorPath), registration{key, m.ref, m.add})
+}
+
+// register carries out a registration that another node has forwarded.
+func (r *replicator) register(ctx *actor.Context, m registration) {
+	if !m.Ref.IsLocal() {
+		return
+	}
+	key, encoded := directory.Decode(m.Key)
+	if !encoded {
+		key = directory.ParseText(m.Key)
+	}
+	change := r.dir.Deregister
+	if m.Register {
+		change = r.dir.Register
+	}
+	if err := change(key, m.Ref); err != nil {
+		ctx.Log().Error().Err(err).Msg("a registration from another node was refused")
+	}
+}
+
+// read returns this node's value of a key.
+func read[T ddata.Type[T]](data *ddata.Data, name string) (value T, err error) {
+	key, err := ddata.Use[T](data, name)
+	if err != nil {
+		return value, err
+	}
+	return key.Get(context.Background(), ddata.Local)
+}
+
+// update changes a key without waiting for other nodes.
+func update[T ddata.Type[T]](data *ddata.Data, name string, change func(T) T) error {
+	key, err := ddata.Use[T](data, name)
+	if err == nil {
+		_, err = key.Update(context.Background(), ddata.Local, change)
+	}
+	return err
+}
+
+// apply returns the set with the elements added for which changes is true, and the others removed.
+func apply(s elements, changes map[string]bool) elements {
+	var added, removed []string
+	for _, element := range slices.Sorted(maps.Keys(changes)) {
+		if changes[element] {
+			added = append(added, element)
+		} else {
+			removed = append(removed, element)
+		}
+	}
+	return s.Remove(removed...).Add(added...)
+}
+
+// logUnshared reports that a key can't be written, unless the node is ending anyway.
+func (r *replicator) logUnshared(ctx *actor.Context, name string, err error) {
+	if err != nil && !r.cluster.Ended().IsOpen() {
+		ctx.Log().Error().Str("key", name[:min(len(name), 200)]).Err(err).Msg("registrations can't be replicated to other nodes")
+	}
+}
+
+// link is the directory's way to the replicator.
+type link struct {
+	cluster    *cluster.Cluster
+	replicator actor.PID
+}
+
+// Wake implements [directory.Replicator].
+func (l link) Wake() {
+	if !l.cluster.Ended().IsOpen() { // otherwise nobody listens, and the replicator is about to stop
+		l.replicator.Tell(syncDue{})
+	}
+}
+
+// Forward implements [directory.Replicator].
+func (l link) Forward(key directory.Key, ref actor.PID, add bool) {
+	l.replicator.Tell(forward{key, ref, add})
+}
+
+// Relay implements [directory.Replicator].
+func (link) Relay(key string, msg any) any { return relay{key, msg} }
+
+var errNoCopy = errors.New("no other member has sent its copy of the distributed data")
+
+// Waiting implements [directory.Replicator].
+func (l link) Waiting() error { return cmp.Or(l.cluster.Ready(), errNoCopy) }
