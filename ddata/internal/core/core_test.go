@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
+	"github.com/troupe-go/troupe/internal/testing/coresim"
 )
 
 // mesh is some cores and the messages between them, under one seed.
@@ -23,7 +24,7 @@ type mesh struct {
 	now    time.Time
 	nodes  []membership.Node
 	cores  map[membership.Node]*core.Core
-	wire   []flight
+	wire   coresim.Wire[flight]
 	loss   int // of a hundred messages
 	cut    map[[2]membership.Node]bool
 	done   map[membership.Node]map[uint64]error
@@ -102,11 +103,7 @@ func (m *mesh) step() {
 		}
 		return
 	}
-	at := m.random.IntN(len(m.wire))
-	f := m.wire[at]
-	if m.random.IntN(10) > 0 { // else it comes again
-		m.wire = slices.Delete(m.wire, at, at+1)
-	}
+	f := m.wire.Take(m.random)
 	if m.lose != nil && m.lose(f) {
 		return
 	}

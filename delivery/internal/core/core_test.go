@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/testing/coresim"
 )
 
 // mesh is a producer, its consumers, and the messages between them, under one seed. The
@@ -21,7 +22,7 @@ type mesh struct {
 	producer *core.Producer[int]
 	epoch    uint64 // of the producer
 	workers  map[int]*worker
-	wire     []flight
+	wire     coresim.Wire[flight]
 
 	sent      []uint64 // by the current producer
 	confirmed map[uint64]bool
@@ -131,11 +132,7 @@ func (m *mesh) step() {
 		}
 		return
 	}
-	at := m.random.IntN(len(m.wire))
-	f := m.wire[at]
-	if m.random.IntN(10) > 0 { // else it comes again
-		m.wire = slices.Delete(m.wire, at, at+1)
-	}
+	f := m.wire.Take(m.random)
 	switch w := m.workers[f.consumer]; {
 	case m.random.IntN(100) < m.loss:
 	case f.down && w != nil:

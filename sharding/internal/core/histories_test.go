@@ -23,18 +23,18 @@ func (s *sim) able(proxies bool) []*simNode {
 
 // settle waits until nothing moves, then checks that all shards run and are balanced.
 func (s *sim) settle() {
-	s.loss, s.stale = 0, 0
+	s.Loss, s.Stale = 0, 0
 	if len(s.able(false)) == 0 {
 		s.join(false)
 	}
-	s.run(90 * time.Second)
+	s.Run(90 * time.Second)
 	s.quiet = true
 	for shard := range uint32(simShards) {
 		for _, n := range s.able(true) {
 			s.tell(n, shard)
 		}
 	}
-	s.run(20 * time.Second)
+	s.Run(20 * time.Second)
 	for _, n := range s.able(true) {
 		for i, slot := range n.slots {
 			s.require(len(slot.held) == 0, "seed %d: %d messages for %d wait at %v; %+v", s.seed, len(slot.held), i, n.node, n.region.places[i])
@@ -61,12 +61,12 @@ func (s *sim) settle() {
 
 func (s *sim) begin() {
 	s.watchSingleton()
-	for i := range 2 + s.random.IntN(4) {
+	for i := range 2 + s.Random.IntN(4) {
 		s.join(i == 2)
 	}
-	s.run(3 * time.Second)
+	s.Run(3 * time.Second)
 	s.traffic()
-	s.run(5 * time.Second)
+	s.Run(5 * time.Second)
 }
 
 // Nodes join and leave, coordinators are replaced, and messages of the protocol get lost. No
@@ -75,30 +75,30 @@ func TestNoMessageIsLostWhileNobodyDies(t *testing.T) {
 	for seed := range *histories {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newSim(t, seed)
-			s.loss = []float64{0, 0.02, 0.2}[s.random.IntN(3)]
-			s.stale = []float64{0, 0.05, 0.4}[s.random.IntN(3)]
+			s.Loss = []float64{0, 0.02, 0.2}[s.Random.IntN(3)]
+			s.Stale = []float64{0, 0.05, 0.4}[s.Random.IntN(3)]
 			s.begin()
-			for range 3 + s.random.IntN(6) {
+			for range 3 + s.Random.IntN(6) {
 				hosts := s.able(false)
-				switch s.random.IntN(5) {
+				switch s.Random.IntN(5) {
 				case 0, 1:
-					s.join(s.random.IntN(4) == 0)
+					s.join(s.Random.IntN(4) == 0)
 				case 2:
 					if len(hosts) > 1 {
-						s.leave(hosts[s.random.IntN(len(hosts))])
+						s.leave(hosts[s.Random.IntN(len(hosts))])
 					}
 				case 3:
-					for _, n := range hosts[:s.random.IntN(max(1, len(hosts)))] {
+					for _, n := range hosts[:s.Random.IntN(max(1, len(hosts)))] {
 						s.leave(n)
 					}
 				case 4:
 					s.restartCoordinator()
 				}
-				s.run(s.jitter(12 * time.Second))
+				s.Run(s.Jitter(12 * time.Second))
 			}
 			s.settle()
-			s.run(10 * time.Second)
-			s.events = nil
+			s.Run(10 * time.Second)
+			s.Clear()
 			s.require(s.lost == 0, "seed %d: %d lost", seed, s.lost)
 			require.InDelta(t, s.total, s.done, 40, "only messages on their way aren't handled yet")
 		})
@@ -111,19 +111,19 @@ func TestOneOwnerUnderRandomHistories(t *testing.T) {
 	for seed := range *histories {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newSim(t, seed)
-			s.loss = []float64{0, 0.02, 0.2}[s.random.IntN(3)]
-			s.stale = []float64{0, 0.05, 0.4}[s.random.IntN(3)]
+			s.Loss = []float64{0, 0.02, 0.2}[s.Random.IntN(3)]
+			s.Stale = []float64{0, 0.05, 0.4}[s.Random.IntN(3)]
 			s.begin()
-			for range 3 + s.random.IntN(8) {
+			for range 3 + s.Random.IntN(8) {
 				hosts := s.able(false)
 				if len(hosts) == 0 {
 					s.join(false)
 					continue
 				}
-				n := hosts[s.random.IntN(len(hosts))]
-				switch s.random.IntN(6) {
+				n := hosts[s.Random.IntN(len(hosts))]
+				switch s.Random.IntN(6) {
 				case 0:
-					s.join(s.random.IntN(4) == 0)
+					s.join(s.Random.IntN(4) == 0)
 				case 1:
 					s.leave(n)
 				case 2:
@@ -135,7 +135,7 @@ func TestOneOwnerUnderRandomHistories(t *testing.T) {
 				case 5:
 					s.crash(hosts[0]) // the coordinator's
 				}
-				s.run(s.jitter(10 * time.Second))
+				s.Run(s.Jitter(10 * time.Second))
 			}
 			s.settle()
 		})
@@ -151,17 +151,17 @@ func TestTheCoordinatorMayDieAtEveryMessage(t *testing.T) {
 		for range 3 {
 			s.join(false)
 		}
-		s.run(3 * time.Second)
+		s.Run(3 * time.Second)
 		s.traffic()
-		s.run(5 * time.Second)
+		s.Run(5 * time.Second)
 		before := s.heard
 		if fatal > 0 {
 			s.fatal = before + fatal
 		}
 		s.join(false)
-		s.run(12 * time.Second)
+		s.Run(12 * time.Second)
 		s.leave(s.nodes[1])
-		s.run(5 * time.Second)
+		s.Run(5 * time.Second)
 		heard := s.heard - before
 		s.settle()
 		return heard

@@ -39,8 +39,8 @@ func (s *sim) margin() time.Duration {
 
 // awake runs f, on a frozen node only when that wakes up.
 func (s *sim) awake(n *simNode, f func()) {
-	if d := n.wake.Sub(s.now); d > 0 {
-		s.after(d, func() { s.awake(n, f) })
+	if d := n.wake.Sub(s.Now); d > 0 {
+		s.After(d, func() { s.awake(n, f) })
 		return
 	}
 	f()
@@ -56,7 +56,7 @@ func (s *sim) runs(n *simNode, shard uint32) bool {
 }
 
 func (s *sim) during(n *simNode, session uint64) bool {
-	return !s.leased || session == n.session && s.now.Before(n.until)
+	return !s.leased || session == n.session && s.Now.Before(n.until)
 }
 
 // coordinators returns those of a node that may act.
@@ -81,13 +81,13 @@ func (s *sim) rent(n *simNode) {
 		return
 	}
 	s.every(n, simTTL/10, func() {
-		if n.session != 0 && !s.now.Before(n.until) {
+		if n.session != 0 && !s.Now.Before(n.until) {
 			s.note("%v has lost its lease", n.node.Addr)
 			n.session = 0
-			n.region.Lease(s.now, 0)
+			n.region.Lease(s.Now, 0)
 			s.carryOut(n)
 		}
-		if !n.busy && s.now.After(n.blind) {
+		if !n.busy && s.Now.After(n.blind) {
 			n.busy = true
 			s.ask(n, s.renew(n))
 			s.ask(n, s.look(n))
@@ -97,14 +97,14 @@ func (s *sim) rent(n *simNode) {
 
 // ask does something at the store, and then what it returns at the node.
 func (s *sim) ask(n *simNode, there func() (here func())) {
-	s.after(s.jitter(300*time.Millisecond), func() {
+	s.After(s.Jitter(300*time.Millisecond), func() {
 		here := there()
-		s.after(s.jitter(300*time.Millisecond), func() { s.awake(n, here) })
+		s.After(s.Jitter(300*time.Millisecond), func() { s.awake(n, here) })
 	})
 }
 
 func (s *sim) renew(n *simNode) func() func() {
-	begun, session, owner := s.now, n.session, n.node.String()
+	begun, session, owner := s.Now, n.session, n.node.String()
 	return func() func() {
 		i, ok := n.slot, session != 0
 		if ok {
@@ -122,11 +122,11 @@ func (s *sim) renew(n *simNode) func() func() {
 			n.busy = false
 			until := begun.Add(simTTL * 9 / 10)
 			switch {
-			case !ok || !n.alive || session != n.session || !s.now.Before(until):
+			case !ok || !n.alive || session != n.session || !s.Now.Before(until):
 			case session == 0:
 				n.sessions++
 				n.session, n.slot, n.until = n.sessions, i, until
-				n.region.Lease(s.now, n.session)
+				n.region.Lease(s.Now, n.session)
 				s.carryOut(n)
 			default:
 				n.until = until
@@ -136,14 +136,14 @@ func (s *sim) renew(n *simNode) func() func() {
 }
 
 func (s *sim) look(n *simNode) func() func() {
-	begun, session := s.now, n.session
+	begun, session := s.Now, n.session
 	return func() func() {
 		found := slices.Clone(s.store)
 		return func() {
 			if !n.alive || session == 0 || !s.during(n, session) {
 				return
 			}
-			for _, i := range n.leases.Read(s.now, found) {
+			for _, i := range n.leases.Read(s.Now, found) {
 				if s.store[i] == found[i] {
 					s.note("%v ends the lease of %v", n.node.Addr, found[i].Owner)
 					s.store[i].Owner, found[i].Owner = "", ""
@@ -160,7 +160,7 @@ func (s *sim) look(n *simNode) func() func() {
 				n.acting = session
 			}
 			for _, c := range s.coordinators(n) {
-				c.Owners(s.now, begun, owners)
+				c.Owners(s.Now, begun, owners)
 			}
 			s.carryOut(n)
 		}
@@ -175,26 +175,26 @@ func (s *sim) part(n *simNode) {
 	}
 	s.note("%v is cut off", n.node.Addr)
 	n.going, n.apart = true, true
-	s.apart = s.now.Add(40*time.Second + 60*time.Second) // it lives for 40 s at most
-	if s.random.IntN(2) == 0 {
-		n.wake = s.now.Add(s.jitter(15 * time.Second))
+	s.apart = s.Now.Add(40*time.Second + 60*time.Second) // it lives for 40 s at most
+	if s.Random.IntN(2) == 0 {
+		n.wake = s.Now.Add(s.Jitter(15 * time.Second))
 	}
-	s.after(s.jitter(3*time.Second), func() {
+	s.After(s.Jitter(3*time.Second), func() {
 		s.set(n.node, membership.Down)
 		s.remove(n.node)
 	})
-	s.after(s.jitter(3*time.Second), func() {
+	s.After(s.Jitter(3*time.Second), func() {
 		s.awake(n, func() {
 			if !n.alive {
 				return
 			}
 			n.seen = math.MaxInt
-			n.roster.Update(s.now, []membership.Member{n.roster.Self()})
-			n.region.Members(s.now, n.roster)
+			n.roster.Update(s.Now, []membership.Member{n.roster.Self()})
+			n.region.Members(s.Now, n.roster)
 			s.startCoordinator(n)
 		})
 	})
-	s.after(s.jitter(40*time.Second), func() { s.die(n) })
+	s.After(s.Jitter(40*time.Second), func() { s.die(n) })
 }
 
 // With leases, one owner needs no margin: nodes are cut off and frozen, wake up, go on in clusters
@@ -204,19 +204,19 @@ func TestLeasesAloneKeepOneOwner(t *testing.T) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newSim(t, seed)
 			s.leased = true
-			s.loss = []float64{0, 0.02, 0.2}[s.random.IntN(3)]
-			s.stale = []float64{0, 0.05, 0.4}[s.random.IntN(3)]
+			s.Loss = []float64{0, 0.02, 0.2}[s.Random.IntN(3)]
+			s.Stale = []float64{0, 0.05, 0.4}[s.Random.IntN(3)]
 			s.begin()
-			for range 3 + s.random.IntN(8) {
+			for range 3 + s.Random.IntN(8) {
 				hosts := s.able(false)
 				if len(hosts) == 0 {
 					s.join(false)
 					continue
 				}
-				n := hosts[s.random.IntN(len(hosts))]
-				switch s.random.IntN(8) {
+				n := hosts[s.Random.IntN(len(hosts))]
+				switch s.Random.IntN(8) {
 				case 0, 1:
-					s.join(s.random.IntN(4) == 0)
+					s.join(s.Random.IntN(4) == 0)
 				case 2:
 					s.leave(n)
 				case 3:
@@ -228,11 +228,11 @@ func TestLeasesAloneKeepOneOwner(t *testing.T) {
 				case 6:
 					s.part(hosts[0]) // the coordinator's
 				case 7:
-					for _, n := range hosts[:1+s.random.IntN(len(hosts))] {
-						n.blind = s.now.Add(s.jitter(10 * time.Second))
+					for _, n := range hosts[:1+s.Random.IntN(len(hosts))] {
+						n.blind = s.Now.Add(s.Jitter(10 * time.Second))
 					}
 				}
-				s.run(s.jitter(10 * time.Second))
+				s.Run(s.Jitter(10 * time.Second))
 			}
 			s.settle()
 		})

@@ -1,9 +1,7 @@
 package core
 
 import (
-	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -14,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/roster"
+	"github.com/troupe-go/troupe/internal/testing/coresim"
 )
 
 const (
@@ -69,19 +68,14 @@ type simNode struct {
 // sim is a cluster of regions and a coordinator in which messages are late or lost and nodes
 // die, at random. At every step it checks hosts, epochs and the order of messages.
 type sim struct {
+	*coresim.Loop
+	stops    int       // orders to stop an entity
 	apart    time.Time // until then, a leave may have to wait for the lease of a node that was cut off
 	t        *testing.T
 	seed     uint64
-	random   *rand.Rand
-	now      time.Time
 	versions [][]membership.Member
 	nodes    []*simNode
-	events   []simEvent
-	seq      int
 	ups      uint64
-	loss     float64
-	stale    float64              // the chance that a protocol message arrives again, or for the first time, much later
-	lane     map[string]time.Time // user messages keep their order per pair of nodes
 
 	sent, handled map[string]int // per sender and shard: the last number
 	lost          int
@@ -98,19 +92,13 @@ type sim struct {
 	store  []lease.Record
 }
 
-type simEvent struct {
-	at  time.Time
-	seq int
-	f   func()
-}
-
 func newSim(t *testing.T, seed uint64) *sim {
-	return &sim{t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 2)), now: time.Unix(1000, 0), versions: [][]membership.Member{nil},
-		lane: map[string]time.Time{}, sent: map[string]int{}, handled: map[string]int{}}
+	return &sim{t: t, seed: seed, Loop: coresim.NewLoop(seed, 2), versions: [][]membership.Member{nil},
+		sent: map[string]int{}, handled: map[string]int{}}
 }
 
 func (s *sim) note(format string, args ...any) {
-	s.log = append(s.log, fmt.Sprintf("%8.3f ", s.now.Sub(time.Unix(1000, 0)).Seconds())+fmt.Sprintf(format, args...))
+	s.log = append(s.log, fmt.Sprintf("%8.3f ", s.Now.Sub(time.Unix(1000, 0)).Seconds())+fmt.Sprintf(format, args...))
 }
 
 func (s *sim) require(ok bool, format string, args ...any) {
@@ -124,48 +112,13 @@ func (s *sim) require(ok bool, format string, args ...any) {
 	}
 }
 
-func (s *sim) after(d time.Duration, f func()) {
-	s.seq++
-	s.events = append(s.events, simEvent{s.now.Add(d), s.seq, f})
-}
-
-func (s *sim) jitter(most time.Duration) time.Duration {
-	return time.Duration(s.random.Int64N(int64(most) + 1))
-}
-
-func (s *sim) run(d time.Duration) {
-	end := s.now.Add(d)
-	for len(s.events) > 0 {
-		i := 0
-		for j, e := range s.events {
-			if cmp.Or(e.at.Compare(s.events[i].at), cmp.Compare(e.seq, s.events[i].seq)) < 0 {
-				i = j
-			}
-		}
-		e := s.events[i]
-		if e.at.After(end) {
-			break
-		}
-		s.events = slices.Delete(s.events, i, i+1)
-		s.now = e.at
-		e.f()
-	}
-	s.now = end
-}
-
-// late draws how long a message is on its way: mostly some seconds, sometimes so long that its
-// subject no longer exists.
-func (s *sim) late() time.Duration {
-	return s.jitter(time.Second << s.random.IntN(7))
-}
-
 // ---- membership
 
 func (s *sim) publish(change func([]membership.Member) []membership.Member) {
 	s.versions = append(s.versions, change(slices.Clone(s.versions[len(s.versions)-1])))
 	at := len(s.versions) - 1
 	for _, n := range s.nodes {
-		s.after(s.jitter(time.Second), func() { s.awake(n, func() { s.see(n, at) }) })
+		s.After(s.Jitter(time.Second), func() { s.awake(n, func() { s.see(n, at) }) })
 	}
 }
 
@@ -174,10 +127,10 @@ func (s *sim) see(n *simNode, version int) {
 		return
 	}
 	n.seen = version
-	n.roster.Update(s.now, s.versions[version])
-	n.region.Members(s.now, n.roster)
+	n.roster.Update(s.Now, s.versions[version])
+	n.region.Members(s.Now, n.roster)
 	if n.coord != nil {
-		n.coord.Members(s.now, n.roster, nil)
+		n.coord.Members(s.Now, n.roster, nil)
 	}
 	s.carryOut(n)
 }
@@ -203,7 +156,7 @@ func (s *sim) remove(node Node) {
 	try = func() {
 		for _, n := range s.nodes {
 			if n.alive && !n.apart && n.node != node && n.seen < want {
-				s.after(200*time.Millisecond, try)
+				s.After(200*time.Millisecond, try)
 				return
 			}
 		}
@@ -228,9 +181,9 @@ func (s *sim) join(proxy bool) *simNode {
 		return append(ms, membership.Member{Node: n.node, Status: membership.Up, UpNumber: up, Roles: role})
 	})
 	s.every(n, 250*time.Millisecond, func() {
-		n.region.Tick(s.now)
+		n.region.Tick(s.Now)
 		for _, c := range s.coordinators(n) {
-			c.Tick(s.now)
+			c.Tick(s.Now)
 		}
 		s.carryOut(n)
 	})
@@ -244,11 +197,11 @@ func (s *sim) every(n *simNode, d time.Duration, f func()) {
 		s.awake(n, func() {
 			if n.alive {
 				f()
-				s.after(d, tick)
+				s.After(d, tick)
 			}
 		})
 	}
-	s.after(s.jitter(d), tick)
+	s.After(s.Jitter(d), tick)
 }
 
 func (s *sim) leave(n *simNode) {
@@ -257,20 +210,20 @@ func (s *sim) leave(n *simNode) {
 	}
 	n.going = true
 	s.set(n.node, membership.Leaving)
-	s.after(s.jitter(2*time.Second), func() {
+	s.After(s.Jitter(2*time.Second), func() {
 		if n.alive {
-			n.region.Leave(s.now)
+			n.region.Leave(s.Now)
 			s.carryOut(n)
 		}
 	})
-	deadline := s.now.Add(60 * time.Second)
+	deadline := s.Now.Add(60 * time.Second)
 	var poll func()
 	poll = func() {
 		switch {
 		case !n.alive:
 		case !n.left:
-			s.require(s.now.Before(deadline) || s.now.Before(s.apart), "seed %d: %v can't leave", s.seed, n.node)
-			s.after(100*time.Millisecond, poll)
+			s.require(s.Now.Before(deadline) || s.Now.Before(s.apart), "seed %d: %v can't leave", s.seed, n.node)
+			s.After(100*time.Millisecond, poll)
 		default:
 			if n.coord != nil { // the hand-over of the singleton
 				n.count, n.coord = n.coord.LastCount(), nil
@@ -279,10 +232,10 @@ func (s *sim) leave(n *simNode) {
 			s.set(n.node, membership.Exiting)
 			s.remove(n.node)
 			// It keeps running for a while, and forwards messages that arrive late.
-			s.after(8*time.Second, func() { s.die(n) })
+			s.After(8*time.Second, func() { s.die(n) })
 		}
 	}
-	s.after(100*time.Millisecond, poll)
+	s.After(100*time.Millisecond, poll)
 }
 
 func (s *sim) crash(n *simNode) {
@@ -292,7 +245,7 @@ func (s *sim) crash(n *simNode) {
 	n.going = true
 	s.note("%v crashes", n.node.Addr)
 	s.die(n)
-	s.after(s.jitter(3*time.Second), func() {
+	s.After(s.Jitter(3*time.Second), func() {
 		s.set(n.node, membership.Down)
 		s.remove(n.node)
 	})
@@ -306,7 +259,7 @@ func (s *sim) cut(n *simNode) {
 	n.going = true
 	s.set(n.node, membership.Down)
 	down := len(s.versions) - 1
-	s.after(s.jitter(1500*time.Millisecond), func() { s.see(n, down) })
+	s.After(s.Jitter(1500*time.Millisecond), func() { s.see(n, down) })
 	s.remove(n.node)
 }
 
@@ -328,7 +281,7 @@ func (s *sim) die(n *simNode) {
 // watchSingleton plays the singleton of the coordinator. It runs on the oldest living host that
 // is Up. The next one starts when the one before has left, or has been dead for the margin.
 func (s *sim) watchSingleton() {
-	s.after(300*time.Millisecond, s.watchSingleton)
+	s.After(300*time.Millisecond, s.watchSingleton)
 	for _, n := range s.nodes {
 		if n.apart {
 			continue
@@ -347,7 +300,7 @@ func (s *sim) watchSingleton() {
 					return
 				}
 			}
-			for _, g := range n.roster.Gone(s.now, s.margin()) {
+			for _, g := range n.roster.Gone(s.Now, s.margin()) {
 				if g.Older(n.roster.Self()) && !slices.Contains(n.quit, g.Node) {
 					return
 				}
@@ -363,11 +316,11 @@ func (s *sim) startCoordinator(n *simNode) {
 	term := actor.Epoch{Cluster: 7, Node: n.up, Count: n.starts}
 	s.note("coordinator %v at %v", term, n.node.Addr)
 	n.acting = 0
-	n.coord = NewCoordinator(s.now, CoordinatorSettings{
+	n.coord = NewCoordinator(s.Now, CoordinatorSettings{
 		Self: n.node, Term: term, Shards: simShards, Margin: s.margin(), Leased: s.leased, Retry: simRetry,
 		RebalanceEvery: 5 * time.Second, HoldMax: 60 * time.Second, Settle: 8 * time.Second, HandOffsMin: 4, Count: n.count,
 	}, n.roster, n.quit)
-	n.coord.Tick(s.now)
+	n.coord.Tick(s.Now)
 	s.carryOut(n)
 }
 
@@ -377,7 +330,7 @@ func (s *sim) restartCoordinator() {
 	for _, n := range s.nodes {
 		if n.coord != nil && !n.going {
 			n.count = n.coord.LastCount()
-			if s.random.IntN(2) == 0 {
+			if s.Random.IntN(2) == 0 {
 				n.zombie, n.formerly = n.coord, n.acting
 			}
 			s.startCoordinator(n)
@@ -404,7 +357,7 @@ func (s *sim) effect(n *simNode, e Effect) {
 	case Send:
 		s.send(n, e.To, e.Msg)
 	case Probe:
-		s.after(s.jitter(150*time.Millisecond), func() {
+		s.After(s.Jitter(150*time.Millisecond), func() {
 			for _, c := range s.coordinators(n) {
 				if slices.ContainsFunc(s.nodes, func(o *simNode) bool { return o.node == e.Node && o.alive }) {
 					c.Found(e.Node)
@@ -431,25 +384,26 @@ func (s *sim) effect(n *simNode, e Effect) {
 	case StopShard:
 		slot := &n.slots[e.Shard]
 		slot.accepting, slot.resumed = false, false
-		stop := s.seq
+		s.stops++
+		stop := s.stops
 		slot.stop = stop
-		d := s.jitter(600 * time.Millisecond)
+		d := s.Jitter(600 * time.Millisecond)
 		if e.Now {
 			d = 0
-		} else if s.random.IntN(12) == 0 { // an entity in it doesn't return
+		} else if s.Random.IntN(12) == 0 { // an entity in it doesn't return
 			d = 3 * time.Second
-			s.after(time.Second, func() {
+			s.After(time.Second, func() {
 				if n.alive && slot.hosted && slot.stop == stop && !slot.accepting && !slot.resumed {
 					n.region.ShardStuck(e.Shard)
 					s.carryOut(n)
 				}
 			})
 		}
-		s.after(d, func() {
+		s.After(d, func() {
 			s.awake(n, func() {
 				if n.alive && slot.hosted && slot.stop == stop && !slot.accepting && !slot.resumed {
 					slot.hosted = false
-					n.region.ShardStopped(s.now, e.Shard)
+					n.region.ShardStopped(s.Now, e.Shard)
 					s.carryOut(n)
 				}
 			})
@@ -494,32 +448,10 @@ func (s *sim) send(n *simNode, to Node, msg any) {
 		return
 	}
 	if _, marker := msg.(LastSent); marker {
-		s.inLane(n.node.Addr+">"+to.Addr, 150*time.Millisecond, deliver)
+		s.SendInOrder(n.node.Addr+">"+to.Addr, 150*time.Millisecond, deliver)
 		return
 	}
-	if s.random.Float64() < s.stale { // it arrives again, perhaps in another term
-		s.after(s.late(), deliver)
-	}
-	for range 1 + s.random.IntN(20)/19 {
-		switch {
-		case s.random.Float64() < s.loss:
-		case s.random.Float64() < s.stale/2:
-			s.after(s.late(), deliver)
-		case s.random.IntN(10) == 0: // on a new connection, while others are still on the old one
-			s.after(s.jitter(200*time.Millisecond), deliver)
-		default:
-			s.inLane("control "+n.node.Addr+">"+to.Addr, 80*time.Millisecond, deliver)
-		}
-	}
-}
-
-func (s *sim) inLane(key string, most time.Duration, f func()) {
-	at := s.now.Add(s.jitter(most))
-	if at.Before(s.lane[key]) {
-		at = s.lane[key]
-	}
-	s.lane[key] = at
-	s.after(at.Sub(s.now), f)
+	s.Send("control "+n.node.Addr+">"+to.Addr, 80*time.Millisecond, deliver)
 }
 
 func (s *sim) receive(o *simNode, msg any) {
@@ -532,15 +464,15 @@ func (s *sim) receive(o *simNode, msg any) {
 			}
 		}
 		for _, c := range s.coordinators(o) {
-			c.Receive(s.now, msg)
+			c.Receive(s.Now, msg)
 		}
 	case Retired:
 		o.quit = append(o.quit, m.From)
 		if o.coord != nil {
-			o.coord.Retire(s.now, m.From)
+			o.coord.Retire(s.Now, m.From)
 		}
 	default:
-		o.region.Receive(s.now, msg)
+		o.region.Receive(s.Now, msg)
 	}
 	s.carryOut(o)
 }

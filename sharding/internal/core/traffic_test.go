@@ -7,21 +7,21 @@ import (
 
 // traffic sends a message now and then.
 func (s *sim) traffic() {
-	s.after(s.jitter(60*time.Millisecond), s.traffic)
+	s.After(s.Jitter(60*time.Millisecond), s.traffic)
 	all := s.able(true)
 	for _, n := range s.nodes {
-		if n.apart && n.alive && s.now.After(n.wake) {
+		if n.apart && n.alive && s.Now.After(n.wake) {
 			all = append(all, n)
 		}
 	}
 	if len(all) > 0 && !s.quiet {
-		s.tell(all[s.random.IntN(len(all))], uint32(s.random.IntN(simShards)))
+		s.tell(all[s.Random.IntN(len(all))], uint32(s.Random.IntN(simShards)))
 	}
 }
 
 // tell sends a numbered message from one of the two senders of a node.
 func (s *sim) tell(n *simNode, shard uint32) {
-	sender := fmt.Sprintf("%s/%d", n.node.Addr, s.random.IntN(2))
+	sender := fmt.Sprintf("%s/%d", n.node.Addr, s.Random.IntN(2))
 	key := fmt.Sprintf("%s>%d", sender, shard)
 	s.sent[key]++
 	s.total++
@@ -40,7 +40,7 @@ func (s *sim) dispatch(n *simNode, m userMsg) {
 		return // it is a dead letter: no node is left that could take it
 	}
 	slot.held = append(slot.held, m)
-	n.region.Want(s.now, m.shard)
+	n.region.Want(s.Now, m.shard)
 }
 
 func (s *sim) straight(n *simNode, m userMsg) {
@@ -61,7 +61,7 @@ func (s *sim) straight(n *simNode, m userMsg) {
 		return
 	}
 	to := slot.target
-	s.inLane(n.node.Addr+">"+to.Addr, 150*time.Millisecond, func() {
+	s.SendInOrder(n.node.Addr+">"+to.Addr, 150*time.Millisecond, func() {
 		for _, o := range s.nodes {
 			if o.node == to && o.alive && s.reaches(n, to) {
 				s.awake(o, func() {

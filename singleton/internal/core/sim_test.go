@@ -1,9 +1,7 @@
 package core
 
 import (
-	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -12,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/testing/coresim"
 )
 
 // simMargin is the margin of the simulated cluster. A living node that is declared dead
@@ -36,66 +35,22 @@ type simNode struct {
 // version some time after it was made. A version that removes a node is made only when all
 // living nodes have seen the reason.
 type sim struct {
+	*coresim.Loop
 	t        *testing.T
-	random   *rand.Rand
-	now      time.Time
 	versions [][]membership.Member
 	nodes    []*simNode
-	events   []simEvent
-	seq      int
 	upNumber uint64
 	newest   actor.Epoch
 	stopLag  time.Duration
-	loss     float64
-	stale    float64 // the chance that a message arrives again, or for the first time, much later
 	log      []string
 }
 
-type simEvent struct {
-	at  time.Time
-	seq int
-	f   func()
-}
-
 func newSim(t *testing.T, seed uint64) *sim {
-	s := &sim{t: t, random: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1000, 0), versions: [][]membership.Member{nil}}
-	s.stopLag = time.Duration(s.random.IntN(800)) * time.Millisecond
-	s.loss = []float64{0, 0, 0.05, 0.3}[s.random.IntN(4)]
-	s.stale = []float64{0, 0.1, 0.5}[s.random.IntN(3)]
+	s := &sim{t: t, Loop: coresim.NewLoop(seed, 1), versions: [][]membership.Member{nil}}
+	s.stopLag = time.Duration(s.Random.IntN(800)) * time.Millisecond
+	s.Loss = []float64{0, 0, 0.05, 0.3}[s.Random.IntN(4)]
+	s.Stale = []float64{0, 0.1, 0.5}[s.Random.IntN(3)]
 	return s
-}
-
-func (s *sim) after(d time.Duration, f func()) {
-	s.seq++
-	s.events = append(s.events, simEvent{s.now.Add(d), s.seq, f})
-}
-
-func (s *sim) jitter(most time.Duration) time.Duration {
-	return time.Duration(s.random.Int64N(int64(most) + 1))
-}
-
-// run lets the time d pass.
-func (s *sim) run(d time.Duration) {
-	end := s.now.Add(d)
-	for {
-		if len(s.events) == 0 {
-			break
-		}
-		i := 0
-		for j, e := range s.events {
-			if cmp.Or(e.at.Compare(s.events[i].at), cmp.Compare(e.seq, s.events[i].seq)) < 0 {
-				i = j
-			}
-		}
-		e := s.events[i]
-		if e.at.After(end) {
-			break
-		}
-		s.events = slices.Delete(s.events, i, i+1)
-		s.now = e.at
-		e.f()
-	}
-	s.now = end
 }
 
 func (s *sim) latest() []membership.Member { return s.versions[len(s.versions)-1] }
@@ -105,7 +60,7 @@ func (s *sim) publish(change func([]membership.Member) []membership.Member, lag 
 	s.versions = append(s.versions, change(slices.Clone(s.latest())))
 	at := len(s.versions) - 1
 	for _, n := range s.nodes {
-		s.after(s.jitter(lag), func() { s.see(n, at) })
+		s.After(s.Jitter(lag), func() { s.see(n, at) })
 	}
 }
 
@@ -114,7 +69,7 @@ func (s *sim) see(n *simNode, version int) {
 		return
 	}
 	n.seen = version
-	n.core.Members(s.now, 7, s.versions[version])
+	n.core.Members(s.Now, 7, s.versions[version])
 	s.carryOut(n)
 }
 
@@ -139,7 +94,7 @@ func (s *sim) remove(node membership.Node) {
 	try = func() {
 		for _, n := range s.nodes {
 			if n.alive && n.node != node && n.seen < want {
-				s.after(200*time.Millisecond, try)
+				s.After(200*time.Millisecond, try)
 				return
 			}
 		}
@@ -163,12 +118,12 @@ func (s *sim) join() *simNode {
 	var tick func()
 	tick = func() {
 		if n.alive {
-			n.core.Tick(s.now)
+			n.core.Tick(s.Now)
 			s.carryOut(n)
-			s.after(200*time.Millisecond, tick)
+			s.After(200*time.Millisecond, tick)
 		}
 	}
-	s.after(s.jitter(200*time.Millisecond), tick)
+	s.After(s.Jitter(200*time.Millisecond), tick)
 	return n
 }
 
@@ -179,11 +134,11 @@ func (s *sim) leave(n *simNode) {
 	}
 	n.stopping = true
 	s.set(n.node, membership.Leaving)
-	s.after(s.jitter(3*time.Second), func() {
+	s.After(s.Jitter(3*time.Second), func() {
 		if !n.alive {
 			return
 		}
-		n.core.Leave(s.now)
+		n.core.Leave(s.Now)
 		s.carryOut(n)
 	})
 	var poll func()
@@ -191,23 +146,23 @@ func (s *sim) leave(n *simNode) {
 	poll = func() {
 		if tries++; !n.alive || !n.left && tries < 150 {
 			if n.alive {
-				s.after(100*time.Millisecond, poll)
+				s.After(100*time.Millisecond, poll)
 			}
 			return
 		}
 		require.True(s.t, n.left, "%v doesn't finish its hand-over", n.node)
 		s.set(n.node, membership.Exiting)
 		s.remove(n.node)
-		s.after(s.jitter(time.Second), func() { s.die(n) })
+		s.After(s.Jitter(time.Second), func() { s.die(n) })
 	}
-	s.after(100*time.Millisecond, poll)
+	s.After(100*time.Millisecond, poll)
 }
 
 // crash ends a node, which the others notice after a while.
 func (s *sim) crash(n *simNode) {
 	n.stopping = true
 	s.die(n)
-	s.after(2*time.Second+s.jitter(3*time.Second), func() {
+	s.After(2*time.Second+s.Jitter(3*time.Second), func() {
 		s.set(n.node, membership.Down)
 		s.remove(n.node)
 	})
@@ -218,7 +173,7 @@ func (s *sim) cut(n *simNode) {
 	n.stopping = true
 	s.set(n.node, membership.Down)
 	down := len(s.versions) - 1
-	s.after(s.jitter(1500*time.Millisecond), func() { s.see(n, down) })
+	s.After(s.Jitter(1500*time.Millisecond), func() { s.see(n, down) })
 	s.remove(n.node)
 }
 
@@ -231,39 +186,33 @@ func (s *sim) carryOut(n *simNode) {
 	for _, e := range n.core.Take() {
 		switch e := e.(type) {
 		case Send:
-			s.send(e.To, e.Msg)
+			s.send(n.node, e.To, e.Msg)
 		case StartInstance:
 			s.start(n, e.Epoch)
 		case StopInstance:
-			lag := s.jitter(s.stopLag)
+			lag := s.Jitter(s.stopLag)
 			if e.Now {
 				lag = min(lag, 500*time.Millisecond)
 			}
-			s.after(lag, func() { s.stopped(n) })
+			s.After(lag, func() { s.stopped(n) })
 		case LeaveDone:
 			n.left = true
 		case PhaseChanged:
-			s.log = append(s.log, fmt.Sprintf("%v %v %v->%v", s.now.Sub(time.Unix(1000, 0)), n.node.Addr, e.From, e.To))
+			s.log = append(s.log, fmt.Sprintf("%v %v %v->%v", s.Now.Sub(time.Unix(1000, 0)), n.node.Addr, e.From, e.To))
 			require.True(s.t, e.From.mayBecome(e.To), "%v -> %v\n%v", e.From, e.To, s.log)
 		}
 	}
 }
 
 // send delivers a message. It may get lost, come late or twice, and be overtaken.
-func (s *sim) send(to membership.Node, msg any) {
-	deliver := func() { s.deliver(to, msg) }
-	if s.random.Float64() < s.stale {
-		s.after(s.jitter(time.Second<<s.random.IntN(6)), deliver)
-	}
-	if s.random.Float64() >= s.loss+s.stale/4 {
-		s.after(s.jitter(300*time.Millisecond), deliver)
-	}
+func (s *sim) send(from, to membership.Node, msg any) {
+	s.Send(from.Addr+">"+to.Addr, 300*time.Millisecond, func() { s.deliver(to, msg) })
 }
 
 func (s *sim) stopped(n *simNode) {
 	if n.alive && n.running {
 		n.running = false
-		n.core.Stopped(s.now)
+		n.core.Stopped(s.Now)
 		s.carryOut(n)
 	}
 }
@@ -271,7 +220,7 @@ func (s *sim) stopped(n *simNode) {
 func (s *sim) deliver(to membership.Node, msg any) {
 	for _, n := range s.nodes {
 		if n.node == to && n.alive {
-			n.core.Message(s.now, msg)
+			n.core.Message(s.Now, msg)
 			s.carryOut(n)
 		}
 	}
@@ -305,24 +254,24 @@ func TestAtMostOneInstanceUnderRandomHistories(t *testing.T) {
 	for seed := range uint64(1000) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newSim(t, seed)
-			for range 1 + s.random.IntN(4) {
+			for range 1 + s.Random.IntN(4) {
 				s.join()
 			}
-			s.run(3 * time.Second)
-			for range 3 + s.random.IntN(8) {
+			s.Run(3 * time.Second)
+			for range 3 + s.Random.IntN(8) {
 				s.disturb()
-				s.run(s.jitter(6 * time.Second))
+				s.Run(s.Jitter(6 * time.Second))
 			}
 			if _, able := s.runners(); len(able) == 0 {
 				s.join()
 			}
-			s.run(40 * time.Second)
+			s.Run(40 * time.Second)
 			runners, able := s.runners()
 			require.Len(t, runners, 1, "one instance runs in the end: %v", s.log)
 			require.Equal(t, able[0], runners[0], "it is on the oldest")
 			at := runners[0].epoch
 			s.join()
-			s.run(10 * time.Second)
+			s.Run(10 * time.Second)
 			require.Equal(t, at, s.newest, "a younger host changes nothing")
 		})
 	}
@@ -331,16 +280,16 @@ func TestAtMostOneInstanceUnderRandomHistories(t *testing.T) {
 func (s *sim) disturb() {
 	runners, able := s.runners()
 	pick := func() *simNode {
-		if len(runners) > 0 && s.random.IntN(2) == 0 && !runners[0].stopping {
+		if len(runners) > 0 && s.Random.IntN(2) == 0 && !runners[0].stopping {
 			return runners[0]
 		}
-		return able[s.random.IntN(len(able))]
+		return able[s.Random.IntN(len(able))]
 	}
 	if len(able) == 0 {
 		s.join()
 		return
 	}
-	switch s.random.IntN(6) {
+	switch s.Random.IntN(6) {
 	case 0:
 		s.join()
 	case 1:
@@ -350,7 +299,7 @@ func (s *sim) disturb() {
 	case 3:
 		s.cut(pick())
 	case 4: // several at once
-		for _, n := range able[:1+s.random.IntN(len(able))] {
+		for _, n := range able[:1+s.Random.IntN(len(able))] {
 			s.leave(n)
 		}
 	case 5:

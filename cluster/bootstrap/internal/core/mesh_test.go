@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/testing/coresim"
 )
 
 // The times of the default settings.
@@ -38,12 +39,10 @@ type process struct {
 // mesh is some processes, a directory of their contact points, and the requests under way,
 // under one seed.
 type mesh struct {
+	*coresim.Loop
 	t        *testing.T
-	random   *rand.Rand
-	now      time.Time
 	all      []*process
 	required int
-	later    []event // in the order of their times
 	clusters int
 	seed     uint64
 	loss     int // percent of questions that get no answer in time
@@ -54,49 +53,12 @@ type mesh struct {
 	unlisted map[string]time.Time // records of processes that are gone, and when they vanish
 }
 
-type event struct {
-	at time.Time
-	do func()
-}
-
-func (m *mesh) after(d time.Duration, do func()) {
-	at := m.now.Add(d)
-	i, _ := slices.BinarySearchFunc(m.later, at, func(e event, at time.Time) int {
-		if e.at.After(at) {
-			return 1
-		}
-		return -1
-	})
-	m.later = slices.Insert(m.later, i, event{at, do})
-}
-
-func (m *mesh) upTo(d time.Duration) time.Duration {
-	return time.Duration(m.random.Int64N(int64(d) + 1))
-}
-
-// run lets time pass until holds returns true, and reports whether it did.
-func (m *mesh) run(d time.Duration, holds func() bool) bool {
-	if holds != nil && holds() {
-		return true
-	}
-	for end := m.now.Add(d); len(m.later) > 0 && m.later[0].at.Before(end); {
-		next := m.later[0]
-		m.later = m.later[1:]
-		m.now = next.at
-		next.do()
-		if holds != nil && holds() {
-			return true
-		}
-	}
-	return false
-}
-
 // start starts a process at a place, which is a port of a host: two share each host.
 func (m *mesh) start(place int) *process {
 	host, port := fmt.Sprintf("10.0.0.%d", place/2), place%2
 	p := &process{
 		self:  membership.Node{Addr: fmt.Sprintf("%s:%d", host, 2551+port), UID: uint64(len(m.all) + 1)},
-		point: fmt.Sprintf("%s:%d", host, 8558+port), alive: true, listed: m.now.Add(m.upTo(2 * time.Second)),
+		point: fmt.Sprintf("%s:%d", host, 8558+port), alive: true, listed: m.Now.Add(m.Jitter(2 * time.Second)),
 	}
 	p.core = core.New(core.Config{
 		Self: p.self, Cluster: "shop", Required: m.required, Margin: margin,
@@ -109,8 +71,8 @@ func (m *mesh) start(place int) *process {
 }
 
 func (m *mesh) kill(p *process) {
-	p.alive, p.died = false, m.now
-	m.unlisted[p.point] = m.now.Add(m.upTo(3 * time.Second))
+	p.alive, p.died = false, m.Now
+	m.unlisted[p.point] = m.Now.Add(m.Jitter(3 * time.Second))
 }
 
 func (m *mesh) living() []*process {
@@ -124,7 +86,7 @@ const detection = 4 * time.Second
 func (m *mesh) looks(p *process) bool {
 	members := 0
 	for _, o := range m.all {
-		if o.cluster == p.cluster && (o.alive || m.now.Sub(o.died) < detection) {
+		if o.cluster == p.cluster && (o.alive || m.Now.Sub(o.died) < detection) {
 			members++
 		}
 	}
@@ -135,10 +97,10 @@ func (m *mesh) looks(p *process) bool {
 // for ten seconds.
 func (m *mesh) shows(p, o *process) bool {
 	if m.stale {
-		window := uint64(m.now.Unix() / 10)
+		window := uint64(m.Now.Unix() / 10)
 		return rand.New(rand.NewPCG(m.seed<<32|p.self.UID<<16|o.self.UID, window)).IntN(100) < m.shown
 	}
-	return m.random.IntN(100) < m.shown
+	return m.Random.IntN(100) < m.shown
 }
 
 // lookUp returns some of the records as they were when it began.
@@ -149,19 +111,19 @@ func (m *mesh) lookUp(p *process) {
 	}
 	var records []string
 	for _, o := range m.all {
-		gone := !o.alive && !m.now.Before(m.unlisted[o.point])
-		if !gone && !m.now.Before(o.listed) && m.shows(p, o) {
+		gone := !o.alive && !m.Now.Before(m.unlisted[o.point])
+		if !gone && !m.Now.Before(o.listed) && m.shows(p, o) {
 			records = append(records, o.point)
 		}
 	}
-	m.after(m.upTo(m.lookup), func() {
+	m.After(m.Jitter(m.lookup), func() {
 		if !p.alive {
 			return
 		}
-		if m.random.IntN(100) < m.failing {
+		if m.Random.IntN(100) < m.failing {
 			p.core.NotListed("server misbehaving")
 		} else {
-			p.core.Listed(m.now, records)
+			p.core.Listed(m.Now, records)
 		}
 		m.again(p, lookupEvery, m.lookUp)
 		m.decide(p)
@@ -170,31 +132,31 @@ func (m *mesh) lookUp(p *process) {
 
 func (m *mesh) again(p *process, d time.Duration, do func(*process)) {
 	if p.alive {
-		m.after(d, func() { do(p) })
+		m.After(d, func() { do(p) })
 	}
 }
 
 func (m *mesh) askAll(p *process) {
-	m.again(p, probeEvery+m.upTo(probeEvery/5), m.askAll)
+	m.again(p, probeEvery+m.Jitter(probeEvery/5), m.askAll)
 	if !m.looks(p) {
 		return
 	}
-	own, asked := p.core.Own(), m.now
-	for _, addr := range p.core.Points(m.now) {
-		there, back := m.upTo(probeTimeout/2), m.upTo(probeTimeout/2)
-		if m.random.IntN(100) < m.loss {
+	own, asked := p.core.Own(), m.Now
+	for _, addr := range p.core.Points(m.Now) {
+		there, back := m.Jitter(probeTimeout/2), m.Jitter(probeTimeout/2)
+		if m.Random.IntN(100) < m.loss {
 			there = probeTimeout // too late
 		}
-		m.after(there, func() {
+		m.After(there, func() {
 			i := slices.IndexFunc(m.all, func(o *process) bool { return o.alive && o.point == addr })
 			if i < 0 || there == probeTimeout {
-				m.after(0, func() { p.core.Silent(addr, "refused") })
+				m.After(0, func() { p.core.Silent(addr, "refused") })
 				return
 			}
 			answer := m.answer(m.all[i], own)
-			m.after(back, func() {
+			m.After(back, func() {
 				if p.alive {
-					p.core.Answered(m.now, asked, addr, answer)
+					p.core.Answered(m.Now, asked, addr, answer)
 					m.decide(p)
 				}
 			})
@@ -207,9 +169,9 @@ func (m *mesh) answer(p *process, from string) core.Answer {
 	a := core.Answer{Node: p.self, Cluster: "shop", Member: p.cluster != 0}
 	if !a.Member {
 		if from != "" {
-			p.core.AskedBy(m.now, from)
+			p.core.AskedBy(m.Now, from)
 		}
-		a.Points = p.core.Known(m.now)
+		a.Points = p.core.Known(m.Now)
 		return a
 	}
 	for _, o := range m.living() {
@@ -224,7 +186,7 @@ func (m *mesh) decide(p *process) {
 	if !p.alive || p.cluster != 0 {
 		return
 	}
-	switch d := p.core.Decide(m.now); d.Action {
+	switch d := p.core.Decide(m.Now); d.Action {
 	case core.Form:
 		for _, o := range m.living() {
 			require.Zero(m.t, o.cluster, "seed %d: %v forms a second cluster, beside the one of %v; seen: %s", m.seed, p.self, o.self, p.core.Seen())
@@ -232,7 +194,7 @@ func (m *mesh) decide(p *process) {
 		m.clusters++
 		p.cluster = m.clusters
 	case core.Join:
-		m.after(m.upTo(time.Second), func() { m.join(p, d.Seeds) })
+		m.After(m.Jitter(time.Second), func() { m.join(p, d.Seeds) })
 	}
 }
 
@@ -248,7 +210,7 @@ func (m *mesh) join(p *process, seeds []string) {
 			return
 		}
 	}
-	m.after(time.Second, func() { m.join(p, seeds) })
+	m.After(time.Second, func() { m.join(p, seeds) })
 }
 
 var (
@@ -262,39 +224,39 @@ var (
 func TestOneCluster(t *testing.T) {
 	var longest time.Duration
 	for seed := *meshFirst; seed < *meshFirst+*meshSeeds; seed++ {
-		m := &mesh{t: t, seed: seed, random: rand.New(rand.NewPCG(seed, 17)), now: time.Unix(1000, 0), unlisted: map[string]time.Time{}}
-		places := 2 + m.random.IntN(6)
+		m := &mesh{t: t, seed: seed, Loop: coresim.NewLoop(seed, 17), unlisted: map[string]time.Time{}}
+		places := 2 + m.Random.IntN(6)
 		m.required = places/2 + 1
-		m.shown = []int{100, 50}[m.random.IntN(2)]
-		replaced := m.random.IntN(2) * m.random.IntN(15) // how many processes end and are replaced
+		m.shown = []int{100, 50}[m.Random.IntN(2)]
+		replaced := m.Random.IntN(2) * m.Random.IntN(15) // how many processes end and are replaced
 		m.stale = replaced == 0
-		m.lookup = []time.Duration{10 * time.Millisecond, lookupTimeout}[m.random.IntN(2)]
-		m.failing = []int{0, 30}[m.random.IntN(2)]
-		m.loss = []int{0, 2, 30}[m.random.IntN(3)]
+		m.lookup = []time.Duration{10 * time.Millisecond, lookupTimeout}[m.Random.IntN(2)]
+		m.failing = []int{0, 30}[m.Random.IntN(2)]
+		m.loss = []int{0, 2, 30}[m.Random.IntN(3)]
 		at := make([]*process, places)
 		for place := range at {
 			at[place] = m.start(place)
-			m.run(m.upTo(time.Second), nil)
+			m.Run(m.Jitter(time.Second))
 		}
-		pause := []time.Duration{2 * time.Second, 15 * time.Second}[m.random.IntN(2)]
+		pause := []time.Duration{2 * time.Second, 15 * time.Second}[m.Random.IntN(2)]
 		for range replaced {
-			m.run(m.upTo(pause), nil)
-			place := m.random.IntN(places)
+			m.Run(m.Jitter(pause))
+			place := m.Random.IntN(places)
 			m.kill(at[place])
-			m.run(m.upTo(pause/2), nil)
+			m.Run(m.Jitter(pause / 2))
 			at[place] = m.start(place)
 		}
-		m.run(m.upTo(20*time.Second), nil)
+		m.Run(m.Jitter(20 * time.Second))
 		m.stale, m.failing, m.loss = false, 0, 0
-		m.run(3*time.Second, nil) // until the records of the dead are gone
-		calm := m.now
-		together := m.run(inOneClusterWithin, func() bool {
+		m.Run(3 * time.Second) // until the records of the dead are gone
+		calm := m.Now
+		together := m.Until(inOneClusterWithin, func() bool {
 			return !slices.ContainsFunc(m.living(), func(p *process) bool { return p.cluster == 0 })
 		})
-		longest = max(longest, m.now.Sub(calm))
+		longest = max(longest, m.Now.Sub(calm))
 		for _, p := range m.living() {
 			if !together || p.cluster != m.living()[0].cluster {
-				t.Errorf("seed %d: %v is in cluster %d: %s; %s", seed, p.self, p.cluster, p.core.Decide(m.now).Why, p.core.Seen())
+				t.Errorf("seed %d: %v is in cluster %d: %s; %s", seed, p.self, p.cluster, p.core.Decide(m.Now).Why, p.core.Seen())
 			}
 		}
 		require.False(t, t.Failed())
