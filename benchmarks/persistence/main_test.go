@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
@@ -47,7 +48,7 @@ func TestEveryWorkloadRuns(t *testing.T) {
 func TestWants(t *testing.T) {
 	count := func(only string) (n int) {
 		for _, w := range workloads(1) {
-			if (options{only: only}).wants(w) {
+			if (options{Flags: compare.Flags{Only: only}}).wants(w) {
 				n++
 			}
 		}

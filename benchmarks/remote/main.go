@@ -18,7 +18,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -28,58 +27,45 @@ import (
 
 // options are the flags.
 type options struct {
-	runs, scale int
-	only, svg   string
+	compare.Flags
 
-	one, to, serve, keys string // for the processes that this one starts
-	rate                 float64
+	to, serve, keys string // for the processes that this one starts
+	rate            float64
 }
 
 func main() {
 	var o options
-	flag.IntVar(&o.runs, "runs", 5, "runs of every workload and contender, each in fresh processes")
-	flag.IntVar(&o.scale, "scale", 1, "divide the sizes of the workloads")
-	flag.StringVar(&o.only, "only", "", "comma-separated ids, or their first letters, of the workloads to run; empty: all")
-	flag.StringVar(&o.svg, "svg", "", "write a chart of the ratios to this file")
-	flag.StringVar(&o.one, "one", "", "internal: run this workload,contender against the process at -to")
+	o.Define("comma-separated ids, or their first letters, of the workloads to run")
+	o.DefineChart()
 	flag.StringVar(&o.to, "to", "", "internal: the addresses of the other process")
 	flag.StringVar(&o.serve, "serve", "", "internal: be this other process")
 	flag.StringVar(&o.keys, "keys", "", "internal: the directory of the certificate")
 	flag.Float64Var(&o.rate, "rate", 0, "internal: thousands of messages a second")
-	flag.Parse()
-	if err := o.do(); err != nil {
-		fmt.Fprintln(os.Stderr, "remote:", err)
-		os.Exit(1)
-	}
+	os.Exit(o.Main("remote", o.do))
 }
 
-func (o options) do() error {
-	all := workloads(o.scale)
+func (o *options) do() error {
+	all := workloads(o.Scale)
 	switch {
 	case o.serve != "":
 		return o.serveAs()
-	case o.one != "":
-		id, name, _ := strings.Cut(o.one, ",")
+	case o.One != "":
+		id, name, _ := strings.Cut(o.One, ",")
 		return o.runOne(all[slices.IndexFunc(all, func(w workload) bool { return w.id == id })], name)
 	}
 	rows, err := o.measure(slices.DeleteFunc(all, func(w workload) bool { return !o.wants(w) }))
 	if err != nil {
 		return err
 	}
-	if o.svg != "" {
-		if err := os.WriteFile(o.svg, compare.Chart(rows), 0o644); err != nil {
-			return err
-		}
-	}
-	return compare.Table(os.Stdout, rows)
+	return o.Print(rows)
 }
 
 // wants reports whether the workload is among those to run.
 func (o options) wants(w workload) bool {
-	if o.only == "" {
+	if o.Only == "" {
 		return true
 	}
-	for _, id := range strings.Split(o.only, ",") {
+	for _, id := range strings.Split(o.Only, ",") {
 		if id == w.id || id == w.id[:1] {
 			return true
 		}
@@ -137,39 +123,26 @@ func (o options) measure(all []workload) ([]compare.Row, error) {
 		return nil, err
 	}
 	o.keys = dir
-	var rows []compare.Row
-	for _, w := range all {
-		samples, err := compare.InTurn(o.runs, w.contenders, func(name string) (figures, error) { return o.sample(w, name) })
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", w.id, err)
-		}
-		for _, figure := range figureOrder {
-			if samples[figure] != nil {
-				rows = append(rows, w.row(figure, samples[figure]))
-			}
-		}
-		fmt.Fprint(os.Stderr, w.id, " ")
-	}
-	fmt.Fprintln(os.Stderr)
-	return rows, nil
+	return compare.Measure(all, func(w workload) string { return w.id }, o.rows)
 }
 
-// procs returns how many processors each of the two processes gets.
-func (w workload) procs() int {
-	all := runtime.GOMAXPROCS(0)
-	if w.whole {
-		return all
+func (o options) rows(w workload) (rows []compare.Row, err error) {
+	samples, err := compare.InTurn(o.Runs, w.contenders, func(name string) (figures, error) { return o.sample(w, name) })
+	for _, figure := range figureOrder {
+		if samples[figure] != nil {
+			rows = append(rows, w.row(figure, samples[figure]))
+		}
 	}
-	return max(all/2, 1)
+	return rows, err
 }
 
 // sample runs one workload once, in two fresh processes.
 func (o options) sample(w workload, name string) (figures, error) {
-	env := []string{fmt.Sprintf("GOMAXPROCS=%d", w.procs())}
+	env := compare.Processors(!w.whole)
 	addrs, stop, err := compare.Start(env, "-serve", cmp.Or(w.serve, name), "-keys", o.keys)
 	if err != nil {
 		return nil, err
 	}
 	defer stop()
-	return compare.Run(env, "-scale", fmt.Sprint(o.scale), "-one", w.id+","+name, "-to", addrs, "-keys", o.keys, "-rate", fmt.Sprint(w.rate))
+	return compare.Run(env, "-scale", fmt.Sprint(o.Scale), "-one", w.id+","+name, "-to", addrs, "-keys", o.keys, "-rate", fmt.Sprint(w.rate))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/keys"
 )
 
@@ -88,7 +89,7 @@ func TestRows(t *testing.T) {
 func TestOnly(t *testing.T) {
 	var ids []string
 	for _, w := range workloads(1) {
-		if (options{only: "T,R2,O"}).wants(w) {
+		if (options{Flags: compare.Flags{Only: "T,R2,O"}}).wants(w) {
 			ids = append(ids, w.id)
 		}
 	}

@@ -9,10 +9,10 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -21,97 +21,78 @@ import (
 
 // options are the flags.
 type options struct {
-	runs, scale, entities int
-	only, svg             string
+	compare.Flags
+	entities int
 
-	one, to string // for the processes that this one starts
-	serve   bool
+	to    string // for the processes that this one starts
+	serve bool
 }
 
 func main() {
 	var o options
-	flag.IntVar(&o.runs, "runs", 5, "runs of every workload and contender, each in fresh processes")
-	flag.IntVar(&o.scale, "scale", 1, "divide the sizes of the workloads")
+	o.Define("comma-separated ids of the workloads to run")
+	o.DefineChart()
 	flag.IntVar(&o.entities, "entities", 100_000, "entities on the host that leaves")
-	flag.StringVar(&o.only, "only", "", "comma-separated ids of the workloads to run; empty: all")
-	flag.StringVar(&o.svg, "svg", "", "write a chart of the ratios to this file")
-	flag.StringVar(&o.one, "one", "", "internal: run this workload,contender")
 	flag.StringVar(&o.to, "to", "", "internal: the addresses of the hosts")
 	flag.BoolVar(&o.serve, "serve", false, "internal: be a host")
-	flag.Parse()
-	if err := o.do(); err != nil {
-		fmt.Fprintln(os.Stderr, "sharding:", err)
-		os.Exit(1)
-	}
+	os.Exit(o.Main("sharding", o.do))
 }
 
-func (o options) do() error {
-	if o.runs < 1 || o.scale < 1 || o.entities < 1 {
-		return fmt.Errorf("-runs, -scale and -entities must be above zero")
+func (o *options) do() error {
+	if o.entities < 1 {
+		return errors.New("-entities must be above zero")
 	}
 	if o.serve {
-		return host(addrsOf(o.to))
+		return host(compare.Addrs(o.to))
 	}
-	all, err := chosen(workloads(sizes(o.scale), o.entities), o.only)
+	all, err := chosen(workloads(sizes(o.Scale), o.entities), o.Only)
 	if err != nil {
 		return err
 	}
-	if o.one != "" {
-		_, contender, _ := strings.Cut(o.one, ",")
-		f, err := all[0].run(setting{contender: contender, hosts: addrsOf(o.to)})
+	if o.One != "" {
+		_, contender, _ := strings.Cut(o.One, ",")
+		f, err := all[0].run(setting{contender: contender, hosts: compare.Addrs(o.to)})
 		if err != nil {
 			return err
 		}
 		return compare.Report(f)
 	}
-	rows, err := o.measure(all)
+	rows, err := compare.Measure(all, idOf, o.rows)
 	if err != nil {
 		return err
 	}
-	if o.svg != "" {
-		if err := os.WriteFile(o.svg, compare.Chart(rows), 0o644); err != nil {
-			return err
-		}
-	}
-	return compare.Table(os.Stdout, rows)
+	return o.Print(rows)
 }
 
-func addrsOf(list string) []string {
-	return strings.FieldsFunc(list, func(r rune) bool { return r == ',' })
-}
+func idOf(w workload) string { return w.id }
 
 // chosen returns the workloads whose ids are in the list.
 func chosen(all []workload, only string) ([]workload, error) {
-	return compare.Chosen(all, only, func(w workload) string { return w.id })
+	return compare.Chosen(all, only, idOf)
 }
 
-func (o options) measure(all []workload) ([]compare.Row, error) {
-	var rows []compare.Row
-	for _, w := range all {
-		samples, err := compare.InTurn(o.runs, w.contenders, func(c string) (figures, error) { return o.sample(w, c) })
-		if err != nil {
-			return nil, fmt.Errorf("%s: %w", w.id, err)
-		}
-		for _, f := range w.figures {
-			rows = append(rows, w.row(f, samples[f.name]))
-			if f.slowest {
-				slowest := map[string][]float64{}
-				for contender, all := range samples[f.name] {
-					slowest[contender] = []float64{slices.Max(all)}
-				}
-				f.what = fmt.Sprintf("the slowest of %d", o.runs)
-				rows = append(rows, w.row(f, slowest))
-			}
-		}
-		fmt.Fprint(os.Stderr, w.id, " ")
+func (o options) rows(w workload) (rows []compare.Row, err error) {
+	samples, err := compare.InTurn(o.Runs, w.contenders, func(c string) (figures, error) { return o.sample(w, c) })
+	if err != nil {
+		return nil, err
 	}
-	fmt.Fprintln(os.Stderr)
+	for _, f := range w.figures {
+		rows = append(rows, w.row(f, samples[f.name]))
+		if f.slowest {
+			slowest := map[string][]float64{}
+			for contender, all := range samples[f.name] {
+				slowest[contender] = []float64{slices.Max(all)}
+			}
+			f.what = fmt.Sprintf("the slowest of %d", o.Runs)
+			rows = append(rows, w.row(f, slowest))
+		}
+	}
 	return rows, nil
 }
 
 // sample runs one workload once. Its hosts and the process that measures are a cluster.
 func (o options) sample(w workload, contender string) (figures, error) {
-	env := []string{fmt.Sprintf("GOMAXPROCS=%d", w.procs())}
+	env := compare.Processors(w.hosts == 1)
 	if variable := w.leases[contender]; variable != "" {
 		dir, err := os.MkdirTemp("", "leases")
 		if err != nil {
@@ -120,24 +101,5 @@ func (o options) sample(w workload, contender string) (figures, error) {
 		defer os.RemoveAll(dir)
 		env = append(env, variable+"="+dir)
 	}
-	var hosts []string
-	for range w.hosts {
-		addr, stop, err := compare.Start(env, "-serve", "-to", strings.Join(hosts, ","))
-		if err != nil {
-			return nil, err
-		}
-		defer stop()
-		hosts = append(hosts, addr)
-	}
-	return compare.Run(env, "-scale", fmt.Sprint(o.scale), "-entities", fmt.Sprint(o.entities),
-		"-only", w.id, "-one", w.id+","+contender, "-to", strings.Join(hosts, ","))
-}
-
-// procs returns how many processors each process gets. If one host is asked by one other
-// process, they stand for two machines, and each gets half.
-func (w workload) procs() int {
-	if w.hosts == 1 {
-		return max(runtime.GOMAXPROCS(0)/2, 1)
-	}
-	return runtime.GOMAXPROCS(0)
+	return compare.RunWithHosts(w.hosts, env, "-scale", fmt.Sprint(o.Scale), "-entities", fmt.Sprint(o.entities), "-only", w.id, "-one", w.id+","+contender)
 }

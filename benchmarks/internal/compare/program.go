@@ -1,0 +1,115 @@
+package compare
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/pprof"
+	"strings"
+)
+
+// Flags are the flags that all benchmarks with contenders have.
+type Flags struct {
+	Runs, Scale int
+	Only        string
+	// One is the workload and the contender that a child process runs, separated by commas.
+	One string
+
+	svg string
+}
+
+// Define defines the flags. only is the help of -only.
+func (f *Flags) Define(only string) {
+	flag.IntVar(&f.Runs, "runs", 5, "runs of every workload and contender, each in fresh processes")
+	flag.IntVar(&f.Scale, "scale", 1, "divide the sizes of the workloads")
+	flag.StringVar(&f.Only, "only", "", only+"; empty: all")
+	flag.StringVar(&f.One, "one", "", "internal: run this workload,contender and print its figures")
+}
+
+// DefineChart defines -svg, for programs that call [Flags.Print].
+func (f *Flags) DefineChart() {
+	flag.StringVar(&f.svg, "svg", "", "write a chart of the ratios to this file")
+}
+
+// Main parses the flags and runs the program. It returns the exit code.
+func (f *Flags) Main(name string, program func() error) int {
+	flag.Parse()
+	err := errors.New("-runs and -scale must be above zero")
+	if f.Runs > 0 && f.Scale > 0 {
+		err = program()
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
+		return 1
+	}
+	return 0
+}
+
+// Print prints the table, and writes the chart if -svg asks for one.
+func (f *Flags) Print(rows []Row) error {
+	if f.svg != "" {
+		if err := os.WriteFile(f.svg, Chart(rows), 0o644); err != nil {
+			return err
+		}
+	}
+	return Table(os.Stdout, rows)
+}
+
+// Measure returns the rows of all workloads, and shows its progress by their ids.
+func Measure[W, R any](all []W, id func(W) string, measure func(W) ([]R, error)) (rows []R, err error) {
+	for _, w := range all {
+		more, err := measure(w)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", strings.TrimSpace(id(w)), err)
+		}
+		rows = append(rows, more...)
+		fmt.Fprint(os.Stderr, id(w), " ")
+	}
+	fmt.Fprintln(os.Stderr)
+	return rows, nil
+}
+
+// Processors returns the environment of a child process. Two processes that stand for two machines
+// get half of the processors each.
+func Processors(half bool) []string {
+	n := runtime.GOMAXPROCS(0)
+	if half {
+		n = max(n/2, 1)
+	}
+	return []string{fmt.Sprintf("GOMAXPROCS=%d", n)}
+}
+
+// RunWithHosts is [Run] for a process that joins a cluster of hosts. All processes get args, and with
+// -to the addresses of the hosts before them. The hosts also get -serve.
+func RunWithHosts(hosts int, env []string, args ...string) (Figures, error) {
+	var addrs []string
+	for range hosts {
+		addr, stop, err := Start(env, append([]string{"-serve", "-to", strings.Join(addrs, ",")}, args...)...)
+		if err != nil {
+			return nil, err
+		}
+		defer stop()
+		addrs = append(addrs, addr)
+	}
+	return Run(env, append([]string{"-to", strings.Join(addrs, ",")}, args...)...)
+}
+
+// Addrs returns the addresses in the value of -to.
+func Addrs(to string) []string {
+	return strings.FieldsFunc(to, func(r rune) bool { return r == ',' })
+}
+
+// Profile starts a CPU profile in dir, unless dir is empty.
+func Profile(dir, name string) (stop func() error, err error) {
+	if dir == "" {
+		return func() error { return nil }, nil
+	}
+	file, err := os.Create(filepath.Join(dir, name+".pprof"))
+	if err != nil {
+		return nil, err
+	}
+	return func() error { pprof.StopCPUProfile(); return file.Close() }, pprof.StartCPUProfile(file)
+}
