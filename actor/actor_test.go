@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -15,58 +14,24 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/actortest"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-func newSystem(t *testing.T) *actor.System {
-	t.Helper()
-	quiet := zerolog.Nop()
-	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, sys.Stop(context.Background())) })
-	return sys
-}
+func newSystem(t *testing.T) *actor.System { return actortest.NewSystem(t) }
 
 // recorder records everything it receives.
-type recorder struct {
-	mu   sync.Mutex
-	seen []any
-	news chan struct{}
-}
+type recorder struct{ *actortest.Recorder }
 
-func newRecorder() *recorder { return &recorder{news: make(chan struct{}, 1000)} }
+func newRecorder() *recorder { return &recorder{actortest.NewRecorder()} }
 
-func (r *recorder) Receive(ctx *actor.Context) { r.add(ctx.Message()) }
+func (r *recorder) add(v any)  { r.Add(v) }
+func (r *recorder) count() int { return r.Count() }
 
-func (r *recorder) add(v any) {
-	r.mu.Lock()
-	r.seen = append(r.seen, v)
-	r.mu.Unlock()
-	r.news <- struct{}{}
-}
-
-func (r *recorder) count() int {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.seen)
-}
-
-// next waits for n more entries and returns everything so far.
 func (r *recorder) next(t *testing.T, n int) []any {
 	t.Helper()
-	for range n {
-		select {
-		case <-r.news:
-		case <-time.After(time.Minute):
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			require.FailNow(t, "nothing more came", "so far: %v", r.seen)
-		}
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return append([]any(nil), r.seen...)
+	return r.Next(t, n)
 }
 
 func spawn(t *testing.T, s actor.Spawner, name string, f func(*actor.Context), opts ...actor.SpawnOption) actor.PID {
@@ -78,10 +43,8 @@ func spawn(t *testing.T, s actor.Spawner, name string, f func(*actor.Context), o
 
 func spawnRecorder(t *testing.T, s actor.Spawner, name string) (*recorder, actor.PID) {
 	t.Helper()
-	r := newRecorder()
-	pid, err := s.Spawn(name, func() actor.Actor { return r })
-	require.NoError(t, err)
-	return r, pid
+	r, pid := actortest.SpawnRecorder(t, s, name)
+	return &recorder{r}, pid
 }
 
 type ask struct{ actor.Returns[int] }

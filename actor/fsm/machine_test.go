@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/fsm"
+	"github.com/troupe-go/troupe/internal/testing/actortest"
 )
 
 // lock opens for a second after the right digits.
@@ -29,7 +30,7 @@ const (
 	open   lockState = "open"
 )
 
-func newLock(r *recorder) fsm.Definition[lockState, lockData] {
+func newLock(r *actortest.Recorder) fsm.Definition[lockState, lockData] {
 	type machine = fsm.Machine[lockState, lockData]
 	common := func(m *machine, msg any) {
 		switch msg := msg.(type) {
@@ -78,13 +79,13 @@ func newLock(r *recorder) fsm.Definition[lockState, lockData] {
 				m.Reply(m.History())
 				return
 			}
-			r.add(fmt.Sprintf("%v has no use for %v", m.State(), msg))
+			r.Add(fmt.Sprintf("%v has no use for %v", m.State(), msg))
 		},
 		Changed: func(m *machine, from, to lockState, before lockData) {
-			r.add(fmt.Sprintf("%v to %v, %q to %q, still %v", from, to, before.soFar, m.Data.soFar, m.State()))
+			r.Add(fmt.Sprintf("%v to %v, %q to %q, still %v", from, to, before.soFar, m.Data.soFar, m.State()))
 		},
 		Ended: func(m *machine, reason error) {
-			r.add(fmt.Sprintf("ended in %v, %q: %v", m.State(), m.Data.soFar, reason))
+			r.Add(fmt.Sprintf("ended in %v, %q: %v", m.State(), m.Data.soFar, reason))
 		},
 	}
 }
@@ -117,8 +118,8 @@ func TestFSM(t *testing.T) {
 	} {
 		t.Run(title, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				sys := newSystem(t)
-				r := newRecorder()
+				sys := actortest.NewSystem(t)
+				r := actortest.NewRecorder()
 				pid, err := sys.Spawn("lock", newLock(r).New)
 				require.NoError(t, err)
 				for _, in := range c.inputs {
@@ -129,7 +130,7 @@ func TestFSM(t *testing.T) {
 					}
 					synctest.Wait()
 				}
-				require.Equal(t, c.want, append([]any(nil), r.next(t, 0)...))
+				require.Equal(t, c.want, append([]any(nil), r.Next(t, 0)...))
 				// the cleanup stops the system, and with it the machine
 			})
 		})
@@ -138,19 +139,19 @@ func TestFSM(t *testing.T) {
 
 func TestFSMSubscribers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sys := newSystem(t)
-		pid, err := sys.Spawn("lock", newLock(newRecorder()).New)
+		sys := actortest.NewSystem(t)
+		pid, err := sys.Spawn("lock", newLock(actortest.NewRecorder()).New)
 		require.NoError(t, err)
-		first, firstPID := spawnRecorder(t, sys, "first")
-		second, secondPID := spawnRecorder(t, sys, "second")
+		first, firstPID := actortest.SpawnRecorder(t, sys, "first")
+		second, secondPID := actortest.SpawnRecorder(t, sys, "second")
 		pid.Tell(fsm.SubscribeTransitions{Subscriber: firstPID})
 		pid.Tell(fsm.SubscribeTransitions{Subscriber: secondPID})
 		pid.Tell('4')
 		pid.Tell('2')
 		opened := fsm.Transition[lockState]{Machine: pid, From: locked, To: open}
 		want := []any{fsm.CurrentState[lockState]{Machine: pid, State: locked}, opened}
-		require.Equal(t, want, first.next(t, 2))
-		require.Equal(t, want, second.next(t, 2))
+		require.Equal(t, want, first.Next(t, 2))
+		require.Equal(t, want, second.Next(t, 2))
 
 		pid.Tell(fsm.UnsubscribeTransitions{Subscriber: firstPID})
 		require.NoError(t, actor.GracefulStop(t.Context(), secondPID), "the machine survives the end of a subscriber")
@@ -160,12 +161,12 @@ func TestFSMSubscribers(t *testing.T) {
 		entries, err := actor.AskAs[[]fsm.HistoryEntry[lockState]](t.Context(), pid, any("history"))
 		require.NoError(t, err)
 		require.Equal(t, []fsm.HistoryEntry[lockState]{{locked, "int32"}, {locked, "int32"}, {open, "string"}}, entries)
-		require.Equal(t, 2, first.count())
+		require.Equal(t, 2, first.Count())
 	})
 }
 
 func TestFSMWithoutItsFirstState(t *testing.T) {
-	sys := newSystem(t)
+	sys := actortest.NewSystem(t)
 	pid, err := sys.Spawn("x", fsm.Definition[string, int]{Start: "nowhere"}.New)
 	require.NoError(t, err)
 	require.NoError(t, actor.AwaitTermination(t.Context(), pid))
@@ -174,8 +175,8 @@ func TestFSMWithoutItsFirstState(t *testing.T) {
 // A machine can use named timers like any actor.
 func TestFSMTimers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sys := newSystem(t)
-		r := newRecorder()
+		sys := actortest.NewSystem(t)
+		r := actortest.NewRecorder()
 		begun := time.Now()
 		type machine = fsm.Machine[string, int]
 		pid, err := sys.Spawn("x", fsm.Definition[string, int]{
@@ -189,17 +190,17 @@ func TestFSMTimers(t *testing.T) {
 						m.AfterKey("t", 2*time.Second, "tick") // set again in its own handler
 					}
 				}
-				r.add(fmt.Sprint(msg, time.Since(begun)))
+				r.Add(fmt.Sprint(msg, time.Since(begun)))
 			}}},
 		}.New)
 		require.NoError(t, err)
 		pid.Tell("start")
-		require.Equal(t, []any{"start0s", "tick2s", "tick4s", "tick6s", "{} 9s"}, r.next(t, 5))
+		require.Equal(t, []any{"start0s", "tick2s", "tick4s", "tick6s", "{} 9s"}, r.Next(t, 5))
 	})
 }
 
 func TestAStateMachineHandlesMessagesInEveryState(t *testing.T) {
-	sys := newSystem(t)
+	sys := actortest.NewSystem(t)
 	machine := fsm.Definition[string, int]{Start: "a", States: map[string]fsm.State[string, int]{
 		"a": {Handle: func(*fsm.Machine[string, int], any) {}}, "c": {}, "b": {},
 	}}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/internal/testing/actortest"
 )
 
 const (
@@ -23,9 +24,9 @@ func refs(n ...actor.PID) (all []actor.Ref[int]) {
 }
 
 func TestReceptionist(t *testing.T) {
-	sys := newSystem(t)
-	_, pid1 := spawnRecorder(t, sys, "1")
-	_, pid2 := spawnRecorder(t, sys, "2")
+	sys := actortest.NewSystem(t)
+	_, pid1 := actortest.SpawnRecorder(t, sys, "1")
+	_, pid2 := actortest.SpawnRecorder(t, sys, "2")
 	one, two := actor.Narrow[int](pid1), actor.Narrow[int](pid2)
 	found := func(k receptionist.ServiceKey[int]) []actor.Ref[int] {
 		l, err := k.Find(t.Context(), sys)
@@ -54,10 +55,10 @@ func TestReceptionist(t *testing.T) {
 
 func TestReceptionistTellsOfChanges(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sys := newSystem(t)
-		_, service := spawnRecorder(t, sys, "service")
-		r, subscriber := spawnRecorder(t, sys, "subscriber")
-		quits, quitter := spawnRecorder(t, sys, "quitter")
+		sys := actortest.NewSystem(t)
+		_, service := actortest.SpawnRecorder(t, sys, "service")
+		r, subscriber := actortest.SpawnRecorder(t, sys, "subscriber")
+		quits, quitter := actortest.SpawnRecorder(t, sys, "quitter")
 		listing := func(k receptionist.ServiceKey[int], pids ...actor.PID) any {
 			return receptionist.Listing[int]{Key: k, Refs: refs(pids...)}
 		}
@@ -66,34 +67,34 @@ func TestReceptionistTellsOfChanges(t *testing.T) {
 		require.NoError(t, printers.Register(sys, actor.Narrow[int](service)))
 		require.NoError(t, scanners.Register(sys, actor.Narrow[int](service)))
 		require.NoError(t, scanners.Subscribe(sys, subscriber))
-		require.Equal(t, []any{listing(printers), listing(printers, service), listing(scanners, service)}, r.next(t, 3))
+		require.Equal(t, []any{listing(printers), listing(printers, service), listing(scanners, service)}, r.Next(t, 3))
 		require.NoError(t, scanners.Unsubscribe(sys, subscriber))
 		require.NoError(t, actor.GracefulStop(t.Context(), quitter))
 		require.NoError(t, actor.GracefulStop(t.Context(), service))
-		require.Equal(t, listing(printers), r.next(t, 1)[3], "a stopped actor is deregistered")
+		require.Equal(t, listing(printers), r.Next(t, 1)[3], "a stopped actor is deregistered")
 		synctest.Wait()
-		require.Equal(t, 4, r.count())
-		require.Equal(t, 2, quits.count())
+		require.Equal(t, 4, r.Count())
+		require.Equal(t, 2, quits.Count())
 	})
 }
 
 func TestAnotherReceptionist(t *testing.T) {
-	sys := newSystem(t)
-	r, desk := spawnRecorder(t, sys, "desk")
+	sys := actortest.NewSystem(t)
+	r, desk := actortest.SpawnRecorder(t, sys, "desk")
 	require.NoError(t, receptionist.Replace(sys, desk))
 	require.NoError(t, receptionist.Replace(sys, desk), "setting the same one again is allowed")
 	ref := actor.Narrow[int](desk)
 	require.NoError(t, printers.Register(sys, ref))
-	require.Equal(t, desk, r.next(t, 1)[0].(receptionist.RegisterService).Ref)
+	require.Equal(t, desk, r.Next(t, 1)[0].(receptionist.RegisterService).Ref)
 
-	other := newSystem(t)
+	other := actortest.NewSystem(t)
 	_, err := printers.Find(t.Context(), other)
 	require.NoError(t, err)
 	require.ErrorIs(t, receptionist.Replace(other, desk), actor.ErrNameTaken)
 }
 
 func TestNobodyCannotRegisterOrSubscribe(t *testing.T) {
-	sys := newSystem(t)
+	sys := actortest.NewSystem(t)
 	key := receptionist.ServiceKey[string]("k")
 	for _, err := range []error{
 		key.Register(sys, actor.Ref[string]{}), key.Subscribe(sys, nil), key.Subscribe(sys, actor.PID{}),
@@ -103,7 +104,7 @@ func TestNobodyCannotRegisterOrSubscribe(t *testing.T) {
 }
 
 func TestKeysAreListed(t *testing.T) {
-	sys := newSystem(t)
+	sys := actortest.NewSystem(t)
 	services := func(after string, limit int) (keys []string) {
 		page, err := receptionist.Services(t.Context(), sys, after, limit)
 		require.NoError(t, err)
@@ -116,7 +117,7 @@ func TestKeysAreListed(t *testing.T) {
 	require.Empty(t, services("", 10))
 	_, err := printers.Find(t.Context(), sys)
 	require.NoError(t, err)
-	_, pid := spawnRecorder(t, sys, "one")
+	_, pid := actortest.SpawnRecorder(t, sys, "one")
 	ref := actor.Narrow[int](pid)
 	for _, key := range []receptionist.ServiceKey[int]{"c", "a", "b"} {
 		require.NoError(t, key.Register(sys, ref))
@@ -127,24 +128,24 @@ func TestKeysAreListed(t *testing.T) {
 
 func TestSendingToAService(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		sys := newSystem(t)
-		a, aPID := spawnRecorder(t, sys, "a")
-		b, bPID := spawnRecorder(t, sys, "b")
-		dead, deadPID := spawnRecorder(t, sys, "dead")
+		sys := actortest.NewSystem(t)
+		a, aPID := actortest.SpawnRecorder(t, sys, "a")
+		b, bPID := actortest.SpawnRecorder(t, sys, "b")
+		dead, deadPID := actortest.SpawnRecorder(t, sys, "dead")
 		actor.Subscribe[actor.DeadLetter](sys, deadPID)
 		require.NoError(t, printers.Send(sys, 1))
 		require.NoError(t, printers.SendToAll(sys, 2))
-		require.Equal(t, 2, dead.next(t, 2)[1].(actor.DeadLetter).Message)
+		require.Equal(t, 2, dead.Next(t, 2)[1].(actor.DeadLetter).Message)
 		require.NoError(t, printers.Register(sys, actor.Narrow[int](aPID)))
 		require.NoError(t, printers.Register(sys, actor.Narrow[int](bPID)))
 		for range 20 {
 			require.NoError(t, printers.Send(sys, 1))
 		}
 		synctest.Wait()
-		require.Equal(t, 20, a.count()+b.count())
-		require.NotZero(t, a.count()*b.count())
+		require.Equal(t, 20, a.Count()+b.Count())
+		require.NotZero(t, a.Count()*b.Count())
 		require.NoError(t, printers.SendToAll(sys, 1))
 		synctest.Wait()
-		require.Equal(t, 22, a.count()+b.count())
+		require.Equal(t, 22, a.Count()+b.Count())
 	})
 }

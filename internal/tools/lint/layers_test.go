@@ -27,6 +27,8 @@ var layers = map[string]int{
 	"cluster/lease":   2,
 	"internal/roster": 2,
 
+	"internal/testing/actortest": 2,
+
 	"internal/asker":   2,
 	"internal/started": 2,
 
@@ -146,7 +148,7 @@ func checkPure(all []*source) []finding {
 var foreign = map[string][]string{
 	"github.com/vmihailenco/msgpack/v5":    {"codec", "actor"},
 	"github.com/vmihailenco/tagparser/v2":  {"codec"}, // msgpack needs it anyway
-	"github.com/rs/zerolog":                {"actor", "remote", "cluster", "singleton", "sharding", "persistence", "router", "testkit", "examples", "benchmarks", "cmd", "config", "management", "internal/testing/clustertest"},
+	"github.com/rs/zerolog":                {"actor", "remote", "cluster", "singleton", "sharding", "persistence", "router", "testkit", "examples", "benchmarks", "cmd", "config", "management", "internal/testing/actortest", "internal/testing/clustertest"},
 	"github.com/hashicorp/golang-lru/v2":   {"actor", "sharding", "remote", "persistence", "client", "ddata"},
 	"github.com/cespare/xxhash/v2":         {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
 	"github.com/stretchr/testify":          {"testkit", "persistence/persistencetest", "cluster/lease", "remote/transport/transporttest", "examples/internal/process"},
