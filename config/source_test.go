@@ -1,19 +1,11 @@
 package config
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
-	"fmt"
 	"go/ast"
 	"go/constant"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -21,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/golist"
 )
 
 // sources are what the code says about types and fields, which are named as by nameOf.
@@ -68,32 +62,19 @@ func readSources(root reflect.Type, further ...string) (sources, error) {
 	for _, path := range further {
 		wanted[path] = true
 	}
-	args := append([]string{"list", "-deps", "-export", "-json=ImportPath,Dir,Export,GoFiles", "."}, further...)
-	out, err := exec.Command("go", args...).Output()
+	fset, patterns := token.NewFileSet(), append([]string{"-deps", "."}, further...)
+	packages, err := golist.List(".", patterns...)
 	if err != nil {
-		return s, fmt.Errorf("go list: %w", err)
+		return s, err
 	}
-	type listed struct {
-		ImportPath, Dir, Export string
-		GoFiles                 []string
+	imports, err := golist.Compiled(".", fset, patterns...)
+	if err != nil {
+		return s, err
 	}
-	var ours []listed
-	exports := map[string]string{}
-	for d := json.NewDecoder(bytes.NewReader(out)); ; {
-		var p listed
-		if err := d.Decode(&p); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return s, err
+	for _, p := range packages {
+		if !wanted[p.ImportPath] {
+			continue
 		}
-		exports[p.ImportPath] = p.Export
-		if wanted[p.ImportPath] {
-			ours = append(ours, p)
-		}
-	}
-	fset := token.NewFileSet()
-	imports := importer.ForCompiler(fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
-	for _, p := range ours {
 		var files []*ast.File
 		for _, name := range p.GoFiles {
 			f, err := parser.ParseFile(fset, filepath.Join(p.Dir, name), nil, parser.ParseComments)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/testing/frozen"
+	"github.com/troupe-go/troupe/internal/testing/golist"
 )
 
 const (
@@ -29,7 +30,7 @@ var private = regexp.MustCompile(`/(internal|examples|benchmarks)(/|$)`)
 
 // crossing returns the internal packages that another module imports. A user can combine an old
 // version of the importing module with a new root module, so these packages are frozen too.
-func crossing(all []listed) map[string]bool {
+func crossing(all []golist.Package) map[string]bool {
 	moduleOf, found := map[string]string{}, map[string]bool{}
 	for _, p := range all {
 		moduleOf[p.ImportPath] = p.Module.Path

@@ -1,36 +1,28 @@
 package api
 
 import (
-	"bytes"
-	"encoding/json"
 	"go/ast"
-	"go/importer"
 	"go/parser"
 	"go/token"
 	"go/types"
-	"io"
-	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
-)
 
-// listed is the output of go list for a package.
-type listed struct {
-	ImportPath, Name, Dir, Export string
-	GoFiles, Imports              []string
-	Module                        struct{ Path string }
-}
+	"github.com/troupe-go/troupe/internal/testing/golist"
+)
 
 func ours(importPath string) bool { return strings.HasPrefix(importPath+"/", module) }
 
 // list returns the packages of all modules that users import.
-func list(t *testing.T) (all []listed) {
+func list(t *testing.T) (all []golist.Package) {
 	t.Helper()
-	for _, p := range goList(t, "-json=ImportPath,Name,Dir,GoFiles,Imports,Module", "work") {
+	packages, err := golist.List(root, "work")
+	require.NoError(t, err)
+	for _, p := range packages {
 		if !private.MatchString(p.Module.Path) {
 			all = append(all, p)
 		}
@@ -38,48 +30,29 @@ func list(t *testing.T) (all []listed) {
 	return all
 }
 
-// goList runs go list in the root of the repository.
-func goList(t *testing.T, args ...string) (all []listed) {
-	t.Helper()
-	cmd := exec.Command("go", append([]string{"list"}, args...)...)
-	cmd.Dir = root
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
-	require.NoError(t, err, stderr.String())
-	for d := json.NewDecoder(bytes.NewReader(out)); d.More(); {
-		var p listed
-		require.NoError(t, d.Decode(&p))
-		all = append(all, p)
-	}
-	return all
-}
-
-// loader type-checks the declarations of Troupe's packages from source, which takes a small part
-// of the time that compiling them takes. Other packages come from the compiler's export data.
+// loader type-checks the declarations of Troupe's packages from source.
+// Other packages come from the compiler's export data.
 type loader struct {
 	fset     *token.FileSet
-	sources  map[string]listed
+	sources  map[string]golist.Package
 	checked  map[string]*types.Package
 	compiled types.Importer
 }
 
-func newLoader(t *testing.T, all []listed) *loader {
-	l := &loader{fset: token.NewFileSet(), sources: map[string]listed{}, checked: map[string]*types.Package{}}
-	args, exports := []string{"-export", "-json=ImportPath,Export"}, map[string]string{}
+func newLoader(t *testing.T, all []golist.Package) *loader {
+	l := &loader{fset: token.NewFileSet(), sources: map[string]golist.Package{}, checked: map[string]*types.Package{}}
+	var others []string
 	for _, p := range all {
 		l.sources[p.ImportPath] = p
 		for _, imported := range p.Imports {
-			if _, seen := exports[imported]; !seen && !ours(imported) {
-				exports[imported] = ""
-				args = append(args, imported)
+			if !ours(imported) && !slices.Contains(others, imported) {
+				others = append(others, imported)
 			}
 		}
 	}
-	for _, p := range goList(t, args...) {
-		exports[p.ImportPath] = p.Export
-	}
-	l.compiled = importer.ForCompiler(l.fset, "gc", func(path string) (io.ReadCloser, error) { return os.Open(exports[path]) })
+	var err error
+	l.compiled, err = golist.Compiled(root, l.fset, others...)
+	require.NoError(t, err)
 	return l
 }
 
