@@ -128,6 +128,7 @@ func TestWhatIsAmbiguousIsRefusedWithItsFix(t *testing.T) {
 		{"", `cluster: {name: "${NAME"}`, "no closing brace"},
 		{"", `cluster: {name: "${UNSET:?ask the admin}"}`, "UNSET isn't set: ask the admin"},
 		{"", `cluster: {name: $NAME}`, "write ${NAME}"},
+		{"TROUPE_MANAGEMENT_TOKEN=$(SHOP_ADMIN_TOKEN)", "", "write {variable: NAME}"},
 		{"TROUPE_CLUSTER_ZONE=$(ZONE)", "", "write ${NAME}"},
 		{"", "cluster:\n  name: {{ .Values.name }}", "render it first"},
 		{"", "cluster:\n  seeds: [${SEEDS}]", `:2: did not find expected ',' or ']': inside of brackets and braces, write "${NAME}" in quotes`},

@@ -32,10 +32,15 @@ type secret struct {
 // variableName matches names that can't be mistaken for a secret.
 var variableName = regexp.MustCompile(`^(?:[A-Z][A-Z0-9]*(?:_+[A-Z0-9]+)+|[a-z]+(?:_[a-z]+)+|[A-Z]{1,15})$`)
 
+// unreplaced matches a reference that a deployment has failed to expand. As a secret, anybody could guess it.
+var unreplaced = regexp.MustCompile(`^\$(?:\{\w+\}|\(\w+\))$`)
+
 // read returns the secret with its line end and byte order mark. Remoting treats a secret with them
 // and without them as the same, and must still prove either form to nodes of the first release.
 func (s secret) read() (string, error) {
 	switch {
+	case unreplaced.MatchString(setting.Trim(s.given)):
+		return "", errors.New("has a placeholder that nothing has replaced; to name another variable, write {variable: NAME}")
 	case s.given != "":
 		return s.given, nil
 	case (s.File == "") == (s.Variable == ""):
