@@ -30,9 +30,9 @@ system:
   # turnMax is how many messages an actor handles at most before other actors get to run. Default
   # 2048. Lower values make actors alternate more often and reduce throughput.
   turnMax: 2048
-  # slowTurn is how long an actor's turn may take before it is logged and published as a SlowTurn.
-  # Default 1 s; a negative value turns this off. Lower values find more handlers that block, but
-  # also report those that are just busy. It only works with the system's own executor.
+  # slowTurn is how long an actor may take for a message before that is logged and published as a
+  # SlowTurn. Default 1 s; a negative value turns this off. Lower values find more handlers that
+  # block, but also report those that are just busy. It only works with the system's own executor.
   slowTurn: 1s
   # mailboxBytes limits the total size of the messages waiting in all mailboxes, in bytes. The size
   # of a message is estimated from its type, or given by its Sizer. A message beyond the limit
