@@ -216,7 +216,7 @@ func TestAStateSeesTheAskersDeadline(t *testing.T) {
 			deadline, _ := m.Deadline()
 			m.Reply(time.Until(deadline))
 		}}}}
-		pid, err := newSystem(t).Spawn("", clock.New)
+		pid, err := actortest.NewSystem(t).Spawn("", clock.New)
 		require.NoError(t, err)
 		left, err := actor.AskAs[time.Duration](t.Context(), pid, "how long?")
 		require.NoError(t, err)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
-	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -18,9 +17,16 @@ func NewSystem(t *testing.T) *actor.System {
 	t.Helper()
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, sys.Stop(context.Background())) })
+	check(t, err)
+	t.Cleanup(func() { check(t, sys.Stop(context.Background())) })
 	return sys
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
 }
 
 // Recorder records the messages that it receives, and the values that are added.
@@ -38,7 +44,7 @@ func SpawnRecorder(t *testing.T, s actor.Spawner, name string) (*Recorder, actor
 	t.Helper()
 	r := NewRecorder()
 	pid, err := s.Spawn(name, func() actor.Actor { return r })
-	require.NoError(t, err)
+	check(t, err)
 	return r, pid
 }
 
@@ -74,7 +80,7 @@ func (r *Recorder) Next(t *testing.T, n int) []any {
 		select {
 		case <-r.news:
 		case <-time.After(time.Minute):
-			require.FailNow(t, "nothing more came", "so far: %v", r.Seen())
+			t.Fatalf("nothing more came; so far: %v", r.Seen())
 		}
 	}
 	return r.Seen()
