@@ -63,7 +63,8 @@ type routerActor struct {
 // routee is the router actor's record of a routee.
 type routee struct {
 	ref     actor.PID
-	child   bool // spawned by the pool
+	slot    *workerSlot // in a balancing pool
+	child   bool        // spawned by the pool
 	watched bool
 	listed  bool // published by the source of a group
 }
@@ -302,7 +303,7 @@ func (a *routerActor) spawn(ctx *actor.Context) error {
 		return err
 	}
 	ctx.Watch(ref)
-	a.members = append(a.members, routee{ref: ref, child: true, watched: true})
+	a.members = append(a.members, routee{ref: ref, slot: slot, child: true, watched: true})
 	return nil
 }
 
@@ -353,7 +354,7 @@ func (a *routerActor) retire(ctx *actor.Context, from, to int) {
 			continue
 		}
 		if a.ref.queue != nil {
-			a.ref.queue.leave(func(w *worker) bool { return w.pid == m.ref })
+			a.ref.queue.retire(m.slot)
 		}
 		ctx.After(removalDelay, retireDue{m.ref})
 	}

@@ -54,7 +54,8 @@ type queue struct {
 
 // worker is one incarnation of a routee in a balancing pool.
 type worker struct {
-	pid actor.PID
+	pid  actor.PID
+	slot *workerSlot
 	// item is the last message it was given.
 	item envelope
 	// given counts the items. swept is its value at the last sweep that found the worker
@@ -116,6 +117,10 @@ func (q *queue) done(w *worker, given uint64) {
 func (q *queue) next(w *worker) {
 	q.mu.Lock()
 	w.item = envelope{}
+	if w.slot.retired { // it has started or restarted after its removal
+		q.mu.Unlock()
+		return
+	}
 	if len(q.waiting) == 0 && q.poisoned {
 		q.mu.Unlock()
 		w.pid.Tell(actor.PoisonPill{})
@@ -142,6 +147,14 @@ func (q *queue) leave(gone func(*worker) bool) {
 	defer q.mu.Unlock()
 	q.free = slices.DeleteFunc(q.free, gone)
 	q.busy = slices.DeleteFunc(q.busy, gone)
+}
+
+// retire gives a routee no more items, in this incarnation and in later ones.
+func (q *queue) retire(slot *workerSlot) {
+	q.mu.Lock()
+	slot.retired = true
+	q.mu.Unlock()
+	q.leave(func(w *worker) bool { return w.slot == slot })
 }
 
 // start makes the queue accept messages.
@@ -201,8 +214,9 @@ func (q *queue) sweep() {
 
 // workerSlot is a routee's place in a balancing pool. It survives restarts.
 type workerSlot struct {
-	queue  *queue
-	worker *worker // the current incarnation
+	queue   *queue
+	worker  *worker // the current incarnation
+	retired bool    // removed from the pool; guarded by the queue's lock
 }
 
 // intercept sees every message of a worker, to tell the queue when an item is done.
@@ -262,7 +276,7 @@ func (m *balancedActor) PreStart(ctx *actor.Context) error {
 			return err
 		}
 	}
-	m.worker = &worker{pid: ctx.Self()}
+	m.worker = &worker{pid: ctx.Self(), slot: m.workerSlot}
 	m.workerSlot.worker = m.worker
 	m.workerSlot.queue.join(m.worker)
 	return nil

@@ -370,3 +370,19 @@ func TestBalancingPassesHooksOn(t *testing.T) {
 		require.Equal(t, []string{"start", "stop"}, calls)
 	})
 }
+
+func TestAPoisonPillLetsABalancingPoolEmptyItsQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t)
+		pool, done := labour(sys, 3, Balancing{})
+		for range 9 {
+			pool.Tell(time.Second)
+		}
+		pool.Tell(AdjustPoolSize{Change: -1})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		require.NoError(t, actor.GracefulStop(ctx, pool))
+		require.Equal(t, 9, done.count())
+		require.Zero(t, sys.Dropped(actor.DropStopped))
+	})
+}

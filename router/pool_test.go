@@ -553,3 +553,36 @@ func TestARemovedRouteeHandlesLateMessages(t *testing.T) {
 		p.ExpectTerminated(last)
 	})
 }
+
+func TestAPoolThatFailsWhileItDrainsStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t)
+		b := block{begun: make(chan struct{}), release: make(chan struct{})}
+		pool := testkit.Must(Pool(sys, "pool", 1, newEcho, RoundRobin{}))
+		p, watched := watching(t, sys, pool)
+		pool.Tell(b)
+		<-b.begun
+		pool.Tell(fail{})
+		pool.Tell(actor.PoisonPill{})
+		settle()
+		close(b.release)
+		p.ExpectTerminated(watched)
+	})
+}
+
+func TestACustomLogicThatPanicsDoesNotRestartThePool(t *testing.T) {
+	sys := testkit.New(t)
+	pool := testkit.Must(Pool(sys, "pool", 2, newEcho, Custom(func(routees []actor.PID) Picker {
+		if len(routees) == 3 {
+			panic("three")
+		}
+		return &roundRobin{routees: routees}
+	})))
+	before := routees(t, pool)
+	pool.Tell(AdjustPoolSize{Change: 1})
+	require.Equal(t, before, routees(t, pool)[:2])
+	require.ErrorIs(t, pool.TryTell("lost"), ErrNoRoutee)
+	pool.Tell(AdjustPoolSize{Change: 1})
+	require.Len(t, routees(t, pool), 4)
+	require.Len(t, names(t, pool, 1), 1)
+}

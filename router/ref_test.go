@@ -1,10 +1,12 @@
 package router
 
 import (
+	"runtime"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -324,3 +326,25 @@ func TestMessagesOfAFormerHeadAreIgnored(t *testing.T) {
 type pickFunc func(msg any) int
 
 func (f pickFunc) Pick(msg any) int { return f(msg) }
+
+func TestMessagesBufferedBehindAKeyFunctionThatExitsAreRouted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t)
+		p, release := testkit.NewProbe(t, sys), make(chan struct{})
+		key := func(msg any) string {
+			if msg == "exit" {
+				runtime.Goexit()
+			}
+			return "key"
+		}
+		keepBuffering := actor.Intercept(func(_ *actor.Context, msg any, next func(any)) { <-release; next(msg) })
+		pool := testkit.Must(Pool(sys, "pool", 1, newEcho, Rendezvous{Key: key}, RouterOptions{keepBuffering}))
+		synctest.Wait()
+		for _, msg := range []string{"first", "exit", "second"} {
+			require.NoError(t, pool.TellFrom(msg, p.PID()))
+		}
+		close(release)
+		p.Expect("first")
+		p.Expect("second")
+	})
+}
