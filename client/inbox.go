@@ -48,6 +48,21 @@ func (i *inbox) Frame(b []byte) error {
 	return i.connector.TryTell(incoming{i.conn, f})
 }
 
+// Aborted implements [framing.AbortHandler].
+func (i *inbox) Aborted(b []byte, cause error) {
+	f, _ := core.Decode(b) // Frame has decoded it before
+	if f.Kind == core.Answer {
+		i.out.answered(f.Number, actor.Failure{Err: fmt.Errorf("decode the answer: %w", cause)})
+		return
+	}
+	i.undecodable(actor.PID{}, cause)
+}
+
+func (i *inbox) undecodable(to actor.PID, cause error) {
+	i.refs.sys.Log().Warn().Err(cause).Msg("can't read a message from the cluster")
+	i.refs.sys.Drop(to, nil, actor.PID{}, actor.DropDecode)
+}
+
 func (i *inbox) answer(f core.Frame) {
 	if f.Number == 0 { // see core.AckRequest
 		i.out.acknowledged(i.conn, 0, "")
@@ -68,8 +83,7 @@ func (i *inbox) deliver(f core.Frame) {
 	msg, _, err := i.scope.Registry.Read(i.scope, f.Body)
 	var loc actor.Location
 	if _, unknown := loc.Decode(f.Actor); unknown != nil || err != nil {
-		i.refs.sys.Log().Warn().Err(errors.Join(err, unknown)).Msg("can't read a message from the cluster")
-		i.refs.sys.Drop(i.refs.sys.RefOf(loc), nil, actor.PID{}, actor.DropDecode)
+		i.undecodable(i.refs.sys.RefOf(loc), errors.Join(err, unknown))
 		return
 	}
 	_ = i.refs.sys.RefOf(loc).TellFrom(msg, i.refs.sender(f.Text)) // drops are counted

@@ -95,14 +95,28 @@ func (*quitter) DecodeWire(codec.Scope, []byte) error {
 	return nil
 }
 
-func TestTheClientReconnectsAfterADecoderHasEndedItsGoroutine(t *testing.T) {
+func TestADecoderThatEndsItsGoroutineFailsOnlyItsMessage(t *testing.T) {
 	inBubble(t, func(t *testing.T, p pair) {
 		for _, sys := range []*actor.System{p.inside, p.outside} {
 			require.NoError(t, codec.Register[quitter](sys.Registry(), "quitter"))
 		}
-		p.serveAPI(t)
+		p.spawn(t, "api", func(ctx *actor.Context) {
+			if ctx.Message() == "quit" {
+				ctx.Reply(quitter{})
+			} else {
+				ctx.Reply("hello")
+			}
+		})
+		p.serve(t, allowAPI)
+		disconnected := testkit.NewEventProbe[client.Disconnected](t, p.outside)
 		c := p.connect(t, client.Config{})
-		require.ErrorIs(t, askAPI(c, quitter{}), client.ErrDisconnected)
+		for range 3 { // they arrive together with the ask
+			client.Actor[any](c, "/user/api").Tell(quitter{})
+		}
 		require.NoError(t, askAPI(c, "hello"))
+		require.ErrorContains(t, askAPI(c, quitter{}), "runtime.Goexit")
+		require.ErrorContains(t, askAPI(c, "quit"), "runtime.Goexit")
+		disconnected.ExpectNoMessage(time.Second)
+		require.ErrorContains(t, c.Close(context.Background()), "3 messages")
 	})
 }

@@ -29,8 +29,8 @@ func (s *session) ask(f core.Frame) {
 		if err != nil {
 			answer = actor.Failure{Err: err}
 		}
+		defer s.finish(func() { delete(s.asks, number) }) // even if the encoder ends the goroutine
 		s.answer(client, answer)
-		s.finish(func() { delete(s.asks, number) })
 	})
 	s.track(number, asker)
 	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), actor.Trace(f.Text)}); err != nil {

@@ -160,6 +160,17 @@ func (s *session) Frame(b []byte) error {
 	return nil
 }
 
+// Aborted implements [framing.AbortHandler].
+func (s *session) Aborted(b []byte, cause error) {
+	f, _ := core.Decode(b) // Frame has decoded it before
+	switch f.Kind {
+	case core.Tell:
+		s.refuseTell(f, actor.PID{}, nil, notSent{cause})
+	case core.Ask:
+		s.answer(f.Number, actor.Failure{Err: cause})
+	}
+}
+
 // handshake lets a client in.
 func (s *session) handshake(f core.Frame) error {
 	if f.Kind != core.Hello || f.Number != core.Version {
@@ -245,8 +256,13 @@ func (s *session) tell(f core.Frame) {
 	} else if err = to.pass(envelope{f.Target.ID, msg, from, actor.Trace(f.Text)}); err == nil {
 		return
 	}
+	s.refuseTell(f, to.actor, msg, err)
+}
+
+// refuseTell reports a told message that wasn't delivered.
+func (s *session) refuseTell(f core.Frame, to actor.PID, msg any, err error) {
 	if _, uncounted := errors.AsType[notSent](err); uncounted {
-		s.gateway.sys.Drop(to.actor, msg, actor.PID{}, actor.DropRefused)
+		s.gateway.sys.Drop(to, msg, actor.PID{}, actor.DropRefused)
 	}
 	if !s.asked(f.Target.Name) { // a late answer is no loss
 		s.refusedTells++

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -17,7 +18,7 @@ const (
 
 var (
 	errEnded  = errors.New("the other end closed the connection")
-	errExited = errors.New("the decoder of a message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
+	errExited = errors.New("a decoder or another function of the program has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
 )
 
 // Handler gets what happens on a connection. Its calls don't overlap.
@@ -29,6 +30,13 @@ type Handler interface {
 	Closed(cause error)
 }
 
+// AbortHandler is a [Handler] that can go on after Frame has ended its goroutine. For other handlers
+// that closes the connection.
+type AbortHandler interface {
+	// Aborted reports the frame whose handling has ended the goroutine.
+	Aborted(frame []byte, cause error)
+}
+
 // Conn is one end of a connection. Make one with [New]. Its methods are safe for concurrent
 // use.
 type Conn struct {
@@ -36,6 +44,8 @@ type Conn struct {
 	received atomic.Uint64
 	frameMax atomic.Int64
 	in       []byte // the beginning of a frame; used by Data only
+	unread   []byte // the end of in that the handler hasn't seen; used by Data only
+	current  []byte // the frame that the handler has; used by Data only
 	// idle is true while the last frame that came was alone, and nothing has been sent since.
 	// Then no other frame is about to follow, and waking a goroutine takes longer than writing.
 	idle atomic.Bool
@@ -180,37 +190,62 @@ func (c *Conn) Data(b []byte) {
 		return
 	}
 	c.in = append(c.in, b...)
-	cause := errExited
+	c.unread = c.in
+	returned := false
 	defer func() {
-		if cause != nil {
-			c.in = nil
-			c.Close(cause)
+		for !returned { // the handler has ended the goroutine; the other frames must not suffer
+			var panicked any
+			if panicked, returned = callback.Isolate(c.resume); panicked != nil {
+				c.fail(fmt.Errorf("handling a frame: panic: %v", panicked))
+				return
+			}
 		}
 	}()
-	cause = c.handleFrames()
+	c.handleFrames()
+	returned = true
+}
+
+// resume goes on after a frame whose handling has ended the goroutine.
+func (c *Conn) resume() {
+	h, ok := c.handler.(AbortHandler)
+	if !ok {
+		c.fail(errExited)
+		return
+	}
+	if frame := c.current; frame != nil {
+		c.current = nil
+		h.Aborted(frame, errExited)
+	}
+	c.handleFrames()
 }
 
 // handleFrames passes the complete frames to the handler, and keeps the rest.
-func (c *Conn) handleFrames() error {
-	rest := c.in
+func (c *Conn) handleFrames() {
 	for {
-		frame, after, err := c.next(rest)
+		frame, after, err := c.next(c.unread)
 		if err == nil && frame != nil {
-			c.idle.Store(len(after) == 0 && len(rest) == len(c.in))
+			c.idle.Store(len(after) == 0 && len(c.unread) == len(c.in))
+			c.current, c.unread = frame, after
 			err = c.handler.Frame(frame)
+			c.current = nil
 		}
 		if err != nil {
-			return err
+			c.fail(err)
+			return
 		}
 		if frame == nil {
 			break
 		}
-		rest = after
 	}
-	if c.in = append(c.in[:0], rest...); len(rest) == 0 && cap(c.in) > keepMax {
+	if c.in = append(c.in[:0], c.unread...); len(c.in) == 0 && cap(c.in) > keepMax {
 		c.in = nil
 	}
-	return nil
+	c.unread = nil
+}
+
+func (c *Conn) fail(cause error) {
+	c.in, c.unread, c.current = nil, nil, nil
+	c.Close(cause)
 }
 
 // next returns the first frame in b, or nil if it isn't complete.
