@@ -2,10 +2,13 @@ package clusterrouter
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/router"
 )
 
 func TestNodesOfOtherZonesTakeOver(t *testing.T) {
@@ -27,7 +30,7 @@ func TestNodesOfOtherZonesTakeOver(t *testing.T) {
 		other bool
 		want  []string
 	}{
-		{"the own zone comes first", view(membership.Up, false), true, []string{"e:1"}},
+		{"the local zone comes first", view(membership.Up, false), true, []string{"e:1"}},
 		{"nobody is left in it", view(membership.Leaving, false), true, []string{"a:1", "u:1", "t:1"}},
 		{"and one of the others is cut off", view(membership.Leaving, true), true, []string{"a:1"}},
 		{"other zones aren't wanted", view(membership.Leaving, false), false, nil},
@@ -41,4 +44,29 @@ func TestNodesOfOtherZonesTakeOver(t *testing.T) {
 			require.Equal(t, c.want, got)
 		})
 	}
+}
+
+// The router's zone has only the router's node, and the other zone has a lighthouse.
+func TestAGroupReachesTheRouteesOfAnotherZoneFromItsStart(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		j := &jobs{}
+		us := func(c *clustertest.Config) { c.Zone, c.Seeds = "us", []string{"lighthouse:1"} }
+		w.Open("lighthouse:1", us)
+		j.openWorker(t, w, "back:1", us)
+		w.AwaitUp(10 * time.Second)
+		front := w.Open("front:1", func(c *clustertest.Config) {
+			c.Zone, c.Seeds, c.OtherZones = "eu", []string{"front:1"}, []string{"lighthouse:1"}
+		})
+		group, err := Group(front.System(), "group", GroupConfig{Cluster: front, Paths: []string{"/user/w1"}, OtherZones: true}, router.RoundRobin{})
+		require.NoError(t, err)
+		f := fixture{j, t, w, front, group}
+		f.tell(10, 0)
+		f.awaitDone(10)
+
+		_, err = front.System().Spawn("w1", j.newWorker)
+		require.NoError(t, err)
+		time.Sleep(3 * time.Second)
+		require.Len(t, f.routees(), 1)
+		require.True(t, f.routees()[0].IsLocal(), "the local zone takes over again")
+	})
 }
