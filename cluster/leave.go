@@ -3,6 +3,8 @@ package cluster
 import (
 	"context"
 	"errors"
+	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -16,7 +18,8 @@ import (
 //
 // Leave follows the system's coordinated shutdown. Shards are handed over in
 // [actor.PhaseClusterShardingRegion]. The node becomes Leaving in
-// [actor.PhaseClusterLeave], and Exiting when the others agree. Singletons are handed
+// [actor.PhaseClusterLeave], and Exiting when the others agree. If there are other zones, it
+// then goes on forwarding their messages for 2.5 s, until they know. Singletons are handed
 // over in [actor.PhaseClusterExiting]. The node is removed in
 // [actor.PhaseClusterExitingDone]. If the others can't agree in time, because some are
 // unreachable, the node leaves anyway, and the rest declares it dead later. While an entity
@@ -33,7 +36,11 @@ func (c *Cluster) addLeaveTasks() error {
 	}{
 		{actor.PhaseClusterLeave, "leave the cluster", func(ctx context.Context) error {
 			c.daemon.Tell(membership.Leave{Addr: c.self.Addr})
-			return c.sys.Wait(ctx, &c.exiting)
+			if err := c.sys.Wait(ctx, &c.exiting); err != nil {
+				return err
+			}
+			c.awaitOtherZones(ctx)
+			return nil
 		}},
 		{actor.PhaseClusterExiting, "wait until all others know", func(ctx context.Context) error {
 			return c.sys.Wait(ctx, &c.exiting)
@@ -69,6 +76,23 @@ func (c *Cluster) addLeaveTasks() error {
 		}
 	}
 	return nil
+}
+
+// zoneNoticeMax is how long other zones take to learn that a member leaves. Their observers ask this
+// zone once a second, and their other members ask the observers once a second.
+const zoneNoticeMax = 2500 * time.Millisecond
+
+// awaitOtherZones waits while other zones may still send this node their messages for singletons
+// and entities. It doesn't wait if no member stays that could handle such messages.
+func (c *Cluster) awaitOtherZones(ctx context.Context) {
+	v := c.State()
+	stays := slices.ContainsFunc(v.Members(), func(m membership.Member) bool { return m.Status == membership.Up })
+	if !stays || !slices.ContainsFunc(v.Zones(), func(z membership.Zone) bool { return !z.Unreachable }) {
+		return
+	}
+	var due actor.Latch
+	defer c.sys.Clock().AfterFunc(min(zoneNoticeMax, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2), func() { due.Open() }).Stop()
+	_ = c.sys.Wait(ctx, &due) // the end of the phase only shortens the wait
 }
 
 // giveUp tells the daemon to end a node that can't leave in order.

@@ -61,3 +61,36 @@ func (s stationed) Receive(ctx *actor.Context, msg any) {
 		actor.Reply(ctx, m, answer{Node: string(s)})
 	}
 }
+
+// Another zone learns only after some time that the node to which it sends has left.
+func TestAHandOverLosesNoMessageOfAnotherZone(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		configure := w.Configure
+		w.Configure = func(c *clustertest.Config) {
+			configure(c)
+			c.Zone, c.Seeds = "eu", []string{"a:1"}
+			if c.Listen == "far:1" {
+				c.Zone, c.OtherZones, c.Seeds = "us", []string{"a:1"}, []string{"far:1"}
+			}
+		}
+		nodes := w.up("a:1", "b:1")
+		far := w.Open("far:1")
+		w.Until("the zones know each other", 10*time.Second, func() bool {
+			eu, ok := far.State().InZone("eu")
+			return ok && len(eu.ByAge("work")) == 2 && len(nodes[0].State().Zones()) == 1
+		})
+		to, err := singleton.Proxy[any](far, singleton.ProxyConfig{Zone: "eu", Name: "clerk", Role: "work"})
+		require.NoError(t, err)
+		time.AfterFunc(100*time.Millisecond, func() { _ = nodes[0].Leave(context.Background()) })
+		var sent []int
+		for i := range 300 {
+			sent = append(sent, i)
+			to.Tell(order{i})
+			time.Sleep(20 * time.Millisecond)
+		}
+		nodes[1].mustBe("b:1")
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		require.Equal(t, sent, w.got)
+	})
+}
