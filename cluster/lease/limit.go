@@ -2,6 +2,7 @@ package lease
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -16,8 +17,8 @@ type limited struct {
 }
 
 // WithTimeout returns a store whose operations fail after some time, even if store ignores its
-// context: then an operation continues in the background, and its result is dropped. It uses
-// the clock and the executor of sys.
+// context: then an operation continues in the background, and its result is dropped. A panic of the
+// store becomes an error. WithTimeout uses the clock and the executor of sys.
 func WithTimeout(sys *actor.System, store Store, most time.Duration) Store {
 	return limited{sys, store, most}
 }
@@ -59,7 +60,16 @@ func (l limited) do(ctx context.Context, op func(context.Context) error) error {
 		end(late)
 	})
 	defer timer.Stop()
-	l.sys.Executor().Go(func() { end(op(during)) })
+	l.sys.Executor().Go(func() {
+		err := errors.New("the store has called runtime.Goexit")
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("the store has panicked: %v", p)
+			}
+			end(err)
+		}()
+		err = op(during)
+	})
 	if err := l.sys.Wait(ctx, &done); err != nil {
 		return err
 	}

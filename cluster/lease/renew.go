@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/callback"
 )
 
 // extend makes this owner rely on the lease for validFor, counted from start. The caller
@@ -93,8 +94,11 @@ func (l *Lease) lose(why error) {
 	lost, held := l.lost, l.held
 	l.stop()
 	l.mu.Unlock()
-	if held && lost != nil {
-		lost(why)
+	if !held || lost == nil {
+		return
+	}
+	if panicked, returned := callback.Isolate(func() { lost(why) }); !returned {
+		l.sys.Log().Error().Str("lease", l.Name).Str("panic", fmt.Sprint(panicked)).Msg("the function that hears of a lost lease has panicked or called runtime.Goexit")
 	}
 }
 
