@@ -157,29 +157,39 @@ func (c *cell) one(env envelope) {
 	if a := askScopeOf(env.from); a != nil {
 		ctx = c.contextOf(a)
 	}
-	if c.x != nil && c.x.trace != "" {
-		ctx = c.follow(ctx)
+	if c.x == nil {
+		c.actor.Receive(ctx)
+	} else {
+		c.behave(ctx)
 	}
-	c.behave(ctx)
 	c.detached = false
 	if c.x != nil {
-		c.unfollow(nil)
-		c.x.idle.touch(c, env.msg)
-		c.x.timers.rearm()
-		c.x.endMessage()
+		c.finishMessage(env.msg)
 	}
 }
 
-// behave handles the current message with the current behaviour.
+// behave handles the current message of an actor with extras, which may have a trace or another
+// behaviour than Receive.
 func (c *cell) behave(ctx *Context) {
-	if c.x != nil && c.x.become != nil {
+	if c.x.trace != "" {
+		ctx = c.follow(ctx)
+	}
+	if c.x.become != nil {
 		c.x.become(ctx)
 	} else {
 		c.actor.Receive(ctx)
 	}
+}
+
+// finishMessage does what is due after a handler of an actor with extras has returned.
+func (c *cell) finishMessage(msg any) {
 	if c.failing() {
 		c.failed(c.x.failure)
 	}
+	c.unfollow(nil)
+	c.x.idle.touch(c, msg)
+	c.x.timers.rearm()
+	c.x.endMessage()
 }
 
 // failing reports whether the running handler has failed without a panic.
