@@ -9,6 +9,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/askstats"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -92,7 +93,7 @@ func (t *Table) Send(m Message) error {
 // deliverTo is Send for a caller that has the result of ShardOf, and caches the entity's record.
 func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error {
 	if err != nil {
-		t.sys.Drop(t.recipient(m.ID), m.Msg, m.From, actor.DropRefused)
+		asker.Refuse(t.sys, t.recipient(m.ID), m.Msg, m.From, actor.DropRefused, &actor.DeadLetterError{Reason: actor.DropRefused, Cause: err})
 		return err
 	}
 	r := &t.routes[shard]

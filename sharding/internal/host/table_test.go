@@ -3,7 +3,9 @@ package host
 import (
 	"sync"
 	"sync/atomic"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -207,4 +209,14 @@ func TestHoldWaitsForWhatIsBeingSent(t *testing.T) {
 	<-held
 	require.EqualValues(t, 2, link.written.Load())
 	all.Wait()
+}
+
+func TestAnAskerLearnsWhyItsIDIsRefused(t *testing.T) {
+	tab, _, _, _ := newTestTable(t)
+	var got error
+	ask := tab.sys.Promise(time.Hour, func(_ any, err error) { got = err })
+	require.Error(t, tab.Send(Message{ID: strings.Repeat("x", idMax+1), Msg: 1, From: ask.PID()}))
+	require.ErrorIs(t, got, actor.ErrDeadLetter)
+	require.ErrorContains(t, got, "bytes: want 1 to")
+	require.EqualValues(t, 1, tab.sys.Dropped(actor.DropRefused))
 }
