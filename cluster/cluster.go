@@ -62,6 +62,12 @@ type Config struct {
 	Downing downing.Strategy
 	// Lease is only needed for [downing.LeaseMajority].
 	Lease Lease
+	// LogGossip logs every message of the membership protocol that this node sends or receives, at
+	// the level info. Default false. It writes several lines a second.
+	LogGossip bool
+	// LogHeartbeats logs every heartbeat and every answer that this node receives, at the level info.
+	// Default false. It writes about four lines a second for each monitored member.
+	LogHeartbeats bool
 
 	// Heartbeat configures the failure detector.
 	Heartbeat Heartbeat

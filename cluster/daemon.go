@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
@@ -107,6 +109,7 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.stepZones(ctx, d.zones.Told(ctx.Now(), m))
 		d.arm(ctx)
 	case membership.Message:
+		d.logReceived(ctx, m)
 		d.c.counters.received.Add(1)
 		if join, ok := m.(membership.Join); !ok || d.mayReplace(ctx, join) {
 			d.step(ctx, membership.Received{Message: m})
@@ -220,6 +223,9 @@ func (d *daemon) carryOut(ctx *actor.Context, e membership.Effect) {
 	switch e := e.(type) {
 	case membership.Send:
 		d.c.counters.sent.Add(1)
+		if d.cfg.LogGossip {
+			ctx.Log().Info().Type("type", e.Message).Str("to", e.To.Addr).Msg("membership message sent")
+		}
 		d.c.refTo(e.To, daemonPath).Tell(e.Message)
 	case membership.Changed:
 		d.changed(ctx, e)
@@ -409,4 +415,16 @@ func (d *daemon) tell(c Change) {
 	for _, who := range d.subscribers {
 		who.Tell(c)
 	}
+}
+
+// logReceived logs a message of another node, if Config.LogGossip is set.
+func (d *daemon) logReceived(ctx *actor.Context, m membership.Message) {
+	if !d.cfg.LogGossip {
+		return
+	}
+	line := ctx.Log().Info().Type("type", m)
+	if v := reflect.Indirect(reflect.ValueOf(m)); v.Kind() == reflect.Struct && v.FieldByName("From").IsValid() {
+		line = line.Str("from", fmt.Sprint(v.FieldByName("From")))
+	}
+	line.Msg("membership message received")
 }

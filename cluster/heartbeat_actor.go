@@ -38,10 +38,12 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 	now := ctx.Now()
 	switch m := ctx.Message().(type) {
 	case heartbeat:
+		h.logReceived(ctx, "heartbeat received", m.From, m.Seq)
 		if h.state.answers(m.From) {
 			h.c.refTo(m.From, heartbeatPath).Tell(heartbeatAck{h.c.self, m.Seq})
 		}
 	case heartbeatAck:
+		h.logReceived(ctx, "heartbeat answered", m.From, m.Seq)
 		if m.Seq <= h.seq { // else it answers a heartbeat of this actor's predecessor
 			h.heard(ctx, m.From, m.Seq)
 			h.c.contacts.answered(m.From, m.Seq)
@@ -101,5 +103,12 @@ func (h *heartbeatActor) heard(ctx *actor.Context, n membership.Node, seq uint64
 		h.late = ctx.Now()
 		ctx.Log().Warn().Stringer("node", n).Stringer("after", interval).
 			Msg("a heartbeat came late: one of the two nodes, or the network between them, is overloaded or was paused")
+	}
+}
+
+// logReceived logs a message of another node, if Config.LogHeartbeats is set.
+func (h *heartbeatActor) logReceived(ctx *actor.Context, text string, from membership.Node, seq uint64) {
+	if h.c.cfg.LogHeartbeats {
+		ctx.Log().Info().Stringer("from", from).Uint64("seq", seq).Msg(text)
 	}
 }

@@ -368,6 +368,12 @@ cluster:
     name:
     # ttl is how long the lease stays taken after its owner has died. Default 30 s.
     ttl: 30s
+  # logGossip logs every message of the membership protocol that this node sends or receives, at the
+  # level info. Default false. It writes several lines a second.
+  logGossip: false
+  # logHeartbeats logs every heartbeat and every answer that this node receives, at the level info.
+  # Default false. It writes about four lines a second for each monitored member.
+  logHeartbeats: false
   # heartbeat configures the failure detector.
   heartbeat:
     # every is the time between two heartbeats to a node. Default 500 ms. A higher value finds
