@@ -140,7 +140,7 @@ const inspectTimeout = 2 * time.Second
 func (h actorsHandler) inspect(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)
 	defer cancel()
-	ref := h.sys.RefAt("", "/"+pathRest(r))
+	ref := actorAt(h.sys, "/"+pathRest(r))
 	i, err := actor.Inspect(ctx, ref)
 	if i.Path == "" { // otherwise, the error is about its state
 		status, text := http.StatusGatewayTimeout, explainBusy(ref, err)
@@ -174,26 +174,32 @@ func explainBusy(ref actor.PID, err error) string {
 // stopTimeout is how long the answer to a stop waits for the actor's end.
 const stopTimeout = 2 * time.Second
 
-// stop stops an actor of the program.
+// stop stops an actor of the program, or an entity.
 func (h actorsHandler) stop(w http.ResponseWriter, r *http.Request) {
 	path := "/" + pathRest(r)
-	ref := h.sys.RefAt("", path)
+	ref := actorAt(h.sys, path)
+	_, isEntity := parseEntityPath(ref.Path())
 	_, _, runs := ref.Pending()
 	switch {
 	case !strings.EqualFold(r.FormValue("operation"), "stop"):
 		writeError(w, r, http.StatusBadRequest, "operation not supported: choose Stop")
-	case !strings.HasPrefix(path, "/user/"):
-		writeError(w, r, http.StatusForbidden, "only actors below /user can be stopped: the runtime needs the others")
+	case !strings.HasPrefix(path, "/user/") && !strings.HasPrefix(path, entityRefRoot) && !isEntity:
+		writeError(w, r, http.StatusForbidden, "only actors below /user can be stopped, and entities: the runtime needs the others")
 	case !runs:
 		writeError(w, r, http.StatusNotFound, "there is no actor "+path+", or it has failed and waits for its restart")
 	default:
-		h.sys.StopActor(ref)
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), stopTimeout)
-		defer cancel()
-		if err := actor.AwaitTermination(ctx, ref); err != nil {
-			writeJSON(w, http.StatusOK, adminapi.Message{Message: "Stopping " + path + " after the message that it is handling"})
-			return
-		}
-		writeJSON(w, http.StatusOK, adminapi.Message{Message: "Stopped " + path})
+		stopActor(w, r, h.sys, ref, path)
 	}
+}
+
+// stopActor stops an actor, and waits a moment for its end.
+func stopActor(w http.ResponseWriter, r *http.Request, sys *actor.System, ref actor.PID, name string) {
+	sys.StopActor(ref)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), stopTimeout)
+	defer cancel()
+	if err := actor.AwaitTermination(ctx, ref); err != nil {
+		writeJSON(w, http.StatusOK, adminapi.Message{Message: "Stopping " + name + " after the message that it is handling"})
+		return
+	}
+	writeJSON(w, http.StatusOK, adminapi.Message{Message: "Stopped " + name})
 }

@@ -57,8 +57,12 @@ type Config struct {
 	Certificates []string
 	// Ready and Alive are the program's own health checks, in addition to those of the
 	// cluster. A node that isn't ready gets no requests; a node that isn't alive is
-	// restarted.
+	// restarted. The probes run them, and so do the metrics and the doctor.
 	Ready, Alive []Check
+	// Metrics returns the program's own metrics, which /metrics serves after those of Troupe. Their
+	// names get no prefix, and must not begin with troupe_. Each scrape calls the function, and waits
+	// for CheckTimeout at most. An invalid metric is logged and left out. Default: none.
+	Metrics func() []Metric
 	// Accepted are rules of the doctor that this node may break, such as "one-seed"; see package
 	// management/doctor. Default: none.
 	Accepted []string

@@ -2,6 +2,7 @@ package management
 
 import (
 	"archive/zip"
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -16,6 +17,9 @@ var archiveFiles = []struct {
 	peerRequest
 }{
 	{"doctor.json", peerRequest{"/api/v1/doctor", ""}},
+	{"health.json", peerRequest{"/api/v1/health", ""}},
+	{"log.json", peerRequest{"/api/v1/log", "limit=1000"}},
+	{"projections.json", peerRequest{"/api/v1/projections", "node=self"}}, // with any node, the answer is about one
 	{"members.json", peerRequest{"/cluster/members", ""}},
 	{"events.json", peerRequest{"/api/v1/events", "limit=1000"}},
 	{"figures.json", peerRequest{"/api/v1/figures", ""}},
@@ -39,14 +43,14 @@ type diagnosticsHandler struct {
 	peers *peers
 }
 
-// download answers with a ZIP archive that has a folder for each member. It asks one
+// download answers with a ZIP archive that has a folder for each member, and for this node. It asks one
 // after the other, so that the answers of only one are in memory.
 func (h diagnosticsHandler) download(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/zip")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+h.archiveName()+`"`)
 	archive := zip.NewWriter(w)
-	for _, x := range h.cl.Members() {
-		if r.Context().Err() != nil || h.addNode(r.Context(), archive, x.Addr) != nil {
+	for _, addr := range knownNodes(h.cl) {
+		if r.Context().Err() != nil || h.addNode(r.Context(), archive, addr) != nil {
 			return // the client has gone, and an archive without an end can't be mistaken for a whole one
 		}
 	}
@@ -62,24 +66,30 @@ func folderOf(addr string) string {
 	return strings.NewReplacer(":", "_", "[", "", "]", "").Replace(addr)
 }
 
-// addNode writes the folder of a node. What the node doesn't answer becomes error.txt.
+// addNode writes the folder of a node. What is missing is explained in error.txt.
 func (h diagnosticsHandler) addNode(ctx context.Context, archive *zip.Writer, addr string) error {
-	for _, d := range archiveFiles {
-		got, err := h.peers.ask(ctx, addr, d.peerRequest)
-		if err == nil && got.Status != http.StatusOK {
-			err = fmt.Errorf("%s answers %d: %s", d.Path, got.Status, got.Body)
+	add := func(file string, body []byte) error {
+		w, err := archive.Create(folderOf(addr) + "/" + file)
+		if err == nil {
+			_, err = w.Write(body)
 		}
-		file, body := d.file, got.Body
-		if err != nil {
-			file, body = "error.txt", []byte(err.Error()+"\n")
+		return err
+	}
+	var missing []byte
+	for _, f := range archiveFiles {
+		got, err := h.peers.ask(ctx, addr, f.peerRequest)
+		if err != nil { // each further request would wait as long
+			missing = fmt.Appendln(missing, err)
+			break
 		}
-		w, failed := archive.Create(folderOf(addr) + "/" + file)
-		if failed == nil {
-			_, failed = w.Write(body)
-		}
-		if failed != nil || err != nil {
-			return failed // after an error the node isn't asked again
+		if got.Status != http.StatusOK {
+			missing = fmt.Appendf(missing, "%s answers %d: %s\n", f.Path, got.Status, bytes.TrimSpace(got.Body))
+		} else if err := add(f.file, got.Body); err != nil {
+			return err
 		}
 	}
-	return nil
+	if missing == nil {
+		return nil
+	}
+	return add("error.txt", missing)
 }

@@ -11,6 +11,10 @@
 //     configured. Only the questions of
 //     nodes that look for their cluster have a token of their own. The files of the dashboard are open,
 //     because they say nothing about the node.
+//   - The probes, the doctor, the metrics, the dashboard and the diagnostics show the same health; see
+//     package management/doctor. All of them work on a node that isn't a member.
+//   - A request that can't be read completely is refused and has no effect. The fields of a change
+//     may come in the query, or as a form, a multipart form or a JSON object.
 //   - One node answers for all: it asks the others through remoting. They answer only
 //     members, and only if their own management has a token.
 //   - Nothing can be changed unless [Config.Writes] is set. A node that changes something
@@ -66,7 +70,8 @@
 //	GET    /api/v1/remembered/{type}       whether the store of remembered entities is complete
 //	PUT    /api/v1/remembered/{type}       operation=Rebuild: writes it again
 //	GET    /api/v1/entities/{type}/{id}    where an entity is, and why
-//	PUT    /api/v1/entities/{type}/{id}    the same for an entity
+//	PUT    /api/v1/entities/{type}/{id}    the same for an entity; operation=Stop
+//	GET    /api/v1/busiest                 the entities and shards that handle the most messages
 //	GET    /api/v1/singletons              where each singleton runs, with its epoch
 //	GET    /api/v1/ddata[/{name}[/{key}]]  distributed data; its keys with types and sizes; a value
 //	PUT    /api/v1/shards/{type}           operation=Drain or Resume, for one node; Move, for one shard
@@ -80,7 +85,8 @@
 //	GET    /api/v1/log[/live]              the latest lines of the log, or those from now on
 //	GET    /api/v1/log-levels              all levels of the log
 //	GET    /api/v1/associations            traffic with each other node
-//	GET    /api/v1/doctor                  what should be changed about the node
+//	GET    /api/v1/health                  alive, ready and the findings of the doctor
+//	GET    /api/v1/doctor                  present trouble, and settings that should be changed
 //	GET    /api/v1/slow-turns              actors that took too long for a message, with stacks
 //	GET    /api/v1/ask-cycles              actors that would have waited for each other
 //	GET    /api/v1/runtime                 goroutines, memory, garbage collection, limits
@@ -98,10 +104,11 @@
 //
 // Each resource has a handler type of its own, and the JSON bodies are in internal/adminapi.
 //
-// Read config.go, server.go, handler.go and routes.go for the way of a request; http.go, router.go, guard.go,
+// Read config.go, server.go, handler.go and routes.go for the way of a request; http.go, form.go, router.go, guard.go,
 // socket.go, stream.go, names.go and ring.go for what handlers share; peers.go and responder.go for
-// forwarding. Then the resources: health.go, liveness.go, findings.go, metrics.go, exposition.go,
-// members.go, events.go, history.go, nodes.go, shards.go, remembered.go, singletons.go, ddata.go,
+// forwarding. Then the resources: health.go, liveness.go, findings.go, metric.go, metrics.go, exposition.go,
+// members.go, events.go, history.go, nodes.go, shards.go, entitypaths.go, entities.go, busiest.go,
+// remembered.go, singletons.go, ddata.go,
 // projections.go, registrations.go, messages.go, journal.go, leases.go, log.go, livelog.go, loglevels.go,
 // actors.go, askcycles.go, deadletters.go, associations.go, settings.go, slowturns.go, runtime.go,
 // profiles.go, diagnostics.go, reports.go, openapi.go, dashboard.go. The dashboard itself begins in

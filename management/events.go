@@ -1,12 +1,15 @@
 package management
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"reflect"
 	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -17,7 +20,8 @@ import (
 var groups = map[string][]string{
 	"MemberEvent": {"MemberJoined", "MemberWeaklyUp", "MemberUp", "MemberLeft", "MemberExited", "MemberDowned", "MemberRemoved",
 		"MemberPreparingForShutdown", "MemberReadyForShutdown"},
-	"ReachabilityEvent": {"UnreachableMember", "ReachableMember"},
+	"ReachabilityEvent":           {"UnreachableMember", "ReachableMember"},
+	"DataCenterReachabilityEvent": {"UnreachableDataCenter", "ReachableDataCenter"},
 }
 
 // eventsHandler streams the events of the cluster.
@@ -38,9 +42,15 @@ func (h eventsHandler) domainEvents(w http.ResponseWriter, r *http.Request) {
 	texts := make(chan string, eventsBufferMax)
 	go func() {
 		defer close(texts)
+		first := true
 		for e := range h.cl.Events(ctx) {
+			var text strings.Builder
+			for _, body := range domainEventsOf(h.cl, e, first) {
+				text.WriteString(formatEvent(body, types))
+			}
+			first = false
 			select {
-			case texts <- formatEvent(eventOf(h.cl, e), types):
+			case texts <- text.String():
 			default:
 				return
 			}
@@ -55,7 +65,7 @@ func (h eventsHandler) domainEvents(w http.ResponseWriter, r *http.Request) {
 }
 
 // formatEvent returns the event as it is sent, or nothing if its type isn't among types.
-func formatEvent(e adminapi.Event, types []string) string {
+func formatEvent(e adminapi.DomainEvent, types []string) string {
 	if !wanted(e.Type, types) {
 		return ""
 	}
@@ -69,6 +79,42 @@ func wanted(event string, types []string) bool {
 	}
 	return slices.ContainsFunc(types, func(t string) bool { return slices.Contains(groups[t], event) })
 }
+
+// domainEventsOf returns what a stream sends for an event: the event itself, and those by which Akka
+// Management says the same. The first snapshot is followed by the events that lead to it.
+func domainEventsOf(cl *cluster.Cluster, e membership.Event, first bool) []adminapi.DomainEvent {
+	plain := eventOf(cl, e)
+	all := []adminapi.DomainEvent{{Type: plain.Type, Role: plain.Role, Text: plain.Text}}
+	body := &all[0]
+	if m := plain.Member; m != nil {
+		uid, _ := strconv.ParseUint(m.NodeUID, 10, 64) // memberOf has formatted it
+		body.Member = &adminapi.EventMember{Member: *m, UniqueAddress: adminapi.UniqueAddress{Address: m.Node, LongUID: uid}, DataCenter: dataCenter(cl.Config().Zone)}
+	}
+	switch e := e.(type) {
+	case membership.LeaderChanged, membership.RoleLeaderChanged:
+		if plain.Member != nil {
+			body.Address = plain.Member.Node
+		}
+	case membership.MemberRemoved:
+		body.PreviousStatus = statusName(e.Before)
+	case membership.UnreachableZone:
+		all = append(all, adminapi.DomainEvent{Type: "UnreachableDataCenter", Text: plain.Text, DataCenter: dataCenter(e.Zone)})
+	case membership.ReachableZone:
+		all = append(all, adminapi.DomainEvent{Type: "ReachableDataCenter", Text: plain.Text, DataCenter: dataCenter(e.Zone)})
+	case membership.Ended: // which stays the last event
+		all = slices.Insert(all, 0, adminapi.DomainEvent{Type: "ClusterShuttingDown", Text: plain.Text})
+	case membership.Snapshot:
+		if first {
+			for _, initial := range membership.Diff(membership.ViewOf(membership.State{}, e.View.Self), e.View) {
+				all = append(all, domainEventsOf(cl, initial, false)...)
+			}
+		}
+	}
+	return all
+}
+
+// dataCenter returns Akka's name for a zone.
+func dataCenter(zone string) string { return cmp.Or(zone, "default") }
 
 func eventOf(cl *cluster.Cluster, e membership.Event) adminapi.Event {
 	v := reflect.ValueOf(e)

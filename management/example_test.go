@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync/atomic"
 
 	"github.com/rs/zerolog"
 
@@ -45,4 +46,18 @@ func Example() {
 	http.DefaultClient.CloseIdleConnections()
 	// Output: 200 OK OK
 	// <nil>
+}
+
+// A program adds its own metrics to those of Troupe.
+func ExampleConfig_metrics() {
+	var orders atomic.Int64
+	cfg := management.Config{Metrics: func() []management.Metric {
+		return []management.Metric{{
+			Name: "shop_orders_total", Help: "Orders that were placed.", Counter: true,
+			Samples: []management.Sample{{Value: float64(orders.Load()), Labels: []string{"channel", "web"}}},
+		}}
+	}}
+	orders.Add(3)
+	fmt.Println(cfg.Validate(), cfg.Metrics()[0].Samples[0].Value)
+	// Output: <nil> 3
 }

@@ -2,32 +2,43 @@ package management
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/management/internal/health"
 )
 
 // exposition is a text in Prometheus' exposition format, version 0.0.4.
-type exposition struct{ bytes.Buffer }
+type exposition struct {
+	bytes.Buffer
+	family string // of the last metric; the parts of a histogram share their header
+}
 
-// labelEscaper has all escapes of the format.
-var labelEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+var (
+	labelEscaper = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+	helpEscaper  = strings.NewReplacer(`\`, `\\`, "\n", `\n`)
+)
 
-func (p *exposition) add(m Metric) {
+func (p *exposition) add(prefix string, m Metric) {
 	if len(m.Samples) == 0 {
 		return
 	}
-	name, kind := m.Name, "gauge"
+	kind := "gauge"
 	switch {
 	case m.Histogram:
-		name, kind = strings.TrimSuffix(m.Name, "_bucket"), "histogram"
+		kind = "histogram"
 	case m.Counter:
 		kind = "counter"
 	}
-	if !m.Histogram || name != m.Name { // the parts of a histogram follow its buckets
-		fmt.Fprintf(p, "# HELP troupe_%s %s\n# TYPE troupe_%s %s\n", name, m.Help, name, kind)
+	if family := prefix + m.family(); family != p.family {
+		p.family = family
+		fmt.Fprintf(p, "# HELP %s %s\n# TYPE %s %s\n", family, helpEscaper.Replace(m.Help), family, kind)
 	}
 	for _, s := range m.Samples {
 		var labels []string
@@ -38,19 +49,57 @@ func (p *exposition) add(m Metric) {
 		if len(labels) > 0 {
 			text = "{" + strings.Join(labels, ",") + "}"
 		}
-		fmt.Fprintf(p, "troupe_%s%s %v\n", m.Name, text, s.Value)
+		fmt.Fprintf(p, "%s%s%s %v\n", prefix, m.Name, text, s.Value)
 	}
 }
 
 // metricsHandler serves the metrics to Prometheus.
-type metricsHandler struct{ cl *cluster.Cluster }
+type metricsHandler struct {
+	cl          *cluster.Cluster
+	application func() []Metric // nil: the program has none
+	timeout     time.Duration
+
+	logged atomic.Pointer[string] // the last error of application, which each scrape would repeat
+}
 
 // scrape answers with the metrics of this node.
-func (h metricsHandler) scrape(w http.ResponseWriter, _ *http.Request) {
+func (h *metricsHandler) scrape(w http.ResponseWriter, r *http.Request) {
 	var p exposition
-	for _, one := range Metrics(h.cl) {
-		p.add(one)
+	for _, m := range Metrics(h.cl) {
+		p.add(metricPrefix, m)
+	}
+	if h.application != nil {
+		own, err := h.applicationMetrics(r.Context())
+		for _, m := range own {
+			p.add("", m)
+		}
+		text := fmt.Sprint(err)
+		if last := h.logged.Swap(&text); err != nil && (last == nil || *last != text) {
+			h.cl.System().Log().Error().Err(err).Msg("management: metrics of Config.Metrics are left out")
+		}
 	}
 	w.Header().Set("Content-Type", "text/plain; version=0.0.4; charset=utf-8")
 	_, _ = w.Write(p.Bytes())
+}
+
+// applicationMetrics returns the valid metrics of the program, and what is wrong with the others.
+func (h *metricsHandler) applicationMetrics(ctx context.Context) (valid []Metric, err error) {
+	ctx, cancel := context.WithTimeout(ctx, h.timeout)
+	defer cancel()
+	all, err := health.Call(ctx, func() ([]Metric, error) { return h.application(), nil })
+	taken, last := map[string]bool{}, Metric{}
+	for _, m := range all {
+		invalid := m.validate()
+		continues := m.Histogram && last.Histogram && m.family() == last.family()
+		if invalid == nil && (taken[m.Name] || taken[m.family()] && !continues) {
+			invalid = fmt.Errorf("metric %q appears twice: put all its samples into one Metric", m.Name)
+		}
+		if invalid != nil {
+			err = errors.Join(err, invalid)
+			continue
+		}
+		taken[m.Name], taken[m.family()], last = true, true, m
+		valid = append(valid, m.normalized())
+	}
+	return valid, err
 }

@@ -20,7 +20,7 @@ type guard struct {
 // admit reports whether a request may proceed. It refuses requests without credentials
 // or for another host, and writes that another site has made a browser send.
 func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
-	writes := r.Method != http.MethodGet && r.Method != http.MethodHead
+	writes := isWrite(r)
 	switch {
 	case !g.allowsHost(r.Host):
 		writeError(w, r, http.StatusMisdirectedRequest, "this node isn't known as "+r.Host+"; name it in Hosts")
@@ -34,9 +34,6 @@ func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	case writes && !g.cfg.Writes:
 		writeError(w, r, http.StatusForbidden, "the node was started without writes")
 	default:
-		if writes {
-			g.sys.Log().Warn().Str("from", clientOf(r)).Str("method", r.Method).Str("path", r.URL.EscapedPath()).Str("form", auditedForm(r)).Msg("management: a client requests a change")
-		}
 		return true
 	}
 	return false
@@ -76,4 +73,11 @@ func (g guard) allowsHost(host string) bool {
 	host = strings.Trim(host, "[]")
 	advertised, _, _ := net.SplitHostPort(g.cfg.Advertise)
 	return net.ParseIP(host) != nil || host == "localhost" || host != "" && host == advertised || slices.Contains(g.cfg.Hosts, host)
+}
+
+// audit logs a request for a change. Its form has been read.
+func (g guard) audit(r *http.Request) {
+	if isWrite(r) {
+		g.sys.Log().Warn().Str("from", clientOf(r)).Str("method", r.Method).Str("path", r.URL.EscapedPath()).Str("form", auditedForm(r)).Msg("management: a client requests a change")
+	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/management/internal/health"
 )
 
 // Handler returns the handler for programs that already have a server. To mount it below a
@@ -19,6 +20,7 @@ func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
 	d := dependencies{
 		cl: cl, sys: sys, cfg: cfg, slots: make(streamSlots, cfg.eventsMax()),
 		peers: &peers{cl: cl, writes: cfg.Writes}, doctor: doctorHandler{cl, cfg.Accepted},
+		metrics: &metricsHandler{cl: cl, application: cfg.Metrics, timeout: cfg.checkTimeout()},
 	}
 	if err := d.doctor.examineOnce(); err != nil {
 		return nil, err
@@ -30,8 +32,9 @@ func Handler(cl *cluster.Cluster, cfg Config) (http.Handler, error) {
 	if err := d.startServing(); err != nil {
 		return nil, err
 	}
-	g := guard{sys, cfg}
-	return &handler{cl, g, healthHandler{cl, cfg, g, newLivenessProbe(sys)}, metricsHandler{cl}, d.peers.routes, d.peers}, nil
+	g, probes := guard{sys, cfg}, newProbes(sys, cfg)
+	health.Of(cl).Add(probes)
+	return &handler{cl, g, probesHandler{cl, probes, g}, d.metrics, d.peers.routes, d.peers}, nil
 }
 
 // startRecording subscribes to the events that the routes show.
@@ -67,13 +70,11 @@ func (d *dependencies) startServing() error {
 type handler struct {
 	cl      *cluster.Cluster
 	guard   guard
-	health  healthHandler
-	metrics metricsHandler
+	probes  probesHandler
+	metrics *metricsHandler
 	routes  routeTable
 	peers   *peers
 }
-
-const bodyMax = 64 << 10
 
 // ServeHTTP finds the route by the path as it was sent. An http.ServeMux would merge the
 // slashes in an address like akka://shop@10.0.0.1:2551, and redirect.
@@ -102,11 +103,21 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	r.SetPathValue(pathRestKey, rest)
-	if node := r.FormValue("node"); node != "" && found.perNode && found.handlers[r.Method] != nil && (r.Method == http.MethodGet || r.Method == http.MethodPut) {
-		h.peers.forward(w, r, node, path)
+	if err := readForm(r, found.takesMessage); err != nil {
+		writeError(w, r, statusOf(err), err.Error())
 		return
 	}
-	found.dispatch(w, r)
+	h.guard.audit(r)
+	switch node := r.FormValue("node"); {
+	case node == "" || !found.perNode || found.handlers[r.Method] == nil:
+		found.dispatch(w, r)
+	case r.Method == http.MethodGet || r.Method == http.MethodPut:
+		h.peers.forward(w, r, node, path)
+	case addressOf(node) == h.cl.Self().Addr:
+		found.dispatch(w, r)
+	default:
+		writeError(w, r, http.StatusBadRequest, r.Method+" isn't forwarded to other nodes: send it to the management of "+node)
+	}
 }
 
 // public returns the handler of a path that doesn't need the token, if there is one.
@@ -116,9 +127,9 @@ func (h *handler) public(path string) http.HandlerFunc {
 	}
 	switch path {
 	case "/alive":
-		return h.health.alive
+		return h.probes.alive
 	case "/ready", "/startup":
-		return h.health.ready
+		return h.probes.ready
 	case "/metrics":
 		return h.metrics.scrape
 	case bootstrap.Path:

@@ -37,7 +37,7 @@ func pathRest(r *http.Request) string { return r.PathValue(pathRestKey) }
 
 // auditedForm returns what a change is about, for the log, without the content of messages.
 func auditedForm(r *http.Request) string {
-	_ = r.ParseForm() // handlers refuse what is wrong
+	_ = r.ParseForm() // for the requests of other nodes, which have only a query
 	form := maps.Clone(r.Form)
 	form.Del("message")
 	text := form.Encode()
@@ -85,3 +85,5 @@ func encodeState(v any) (text json.RawMessage, err error) {
 	}
 	return text, nil
 }
+
+func isWrite(r *http.Request) bool { return r.Method != http.MethodGet && r.Method != http.MethodHead }

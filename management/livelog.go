@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
@@ -48,12 +47,12 @@ func (h liveLogHandler) tail(w http.ResponseWriter, r *http.Request) {
 	}
 	node := r.FormValue("node")
 	if node != "" {
-		x, ok := findMember(h.cl, node)
+		addr, ok := findNode(h.cl, node)
 		if !ok {
 			writeError(w, r, http.StatusNotFound, "there is no member "+node)
 			return
 		}
-		node = x.Addr
+		node = addr
 	}
 	if !h.slots.acquire(w, r) {
 		return
@@ -93,28 +92,28 @@ func (f *logTail) run(ctx context.Context, texts chan<- string) {
 
 // ask asks all nodes at once.
 func (f *logTail) ask(ctx context.Context) adminapi.LiveLog {
-	members := slices.DeleteFunc(slices.Clone(f.cl.Members()), func(x membership.Member) bool { return f.node != "" && x.Addr != f.node })
+	members := slices.DeleteFunc(knownNodes(f.cl), func(addr string) bool { return f.node != "" && addr != f.node })
 	members = members[:min(len(members), tailedMax)]
 	answers, errs := make([]adminapi.Log, len(members)), make([]error, len(members))
 	var asked sync.WaitGroup
-	for i, x := range members {
-		query := url.Values{"after": {strconv.FormatUint(f.after[x.Addr], 10)}}
+	for i, addr := range members {
+		query := url.Values{"after": {strconv.FormatUint(f.after[addr], 10)}}
 		for name, values := range f.query {
 			query[name] = values
 		}
-		asked.Go(func() { answers[i], errs[i] = f.logOf(ctx, x.Addr, query) })
+		asked.Go(func() { answers[i], errs[i] = f.logOf(ctx, addr, query) })
 	}
 	asked.Wait()
 	body := adminapi.LiveLog{Lines: []adminapi.LogLine{}, Silent: map[string]string{}}
-	for i, x := range members {
+	for i, addr := range members {
 		if errs[i] != nil {
-			body.Silent[x.Addr] = errs[i].Error()
+			body.Silent[addr] = errs[i].Error()
 			continue
 		}
-		f.after[x.Addr] = answers[i].Next
+		f.after[addr] = answers[i].Next
 		body.Gap = body.Gap || answers[i].Gap
 		for _, line := range answers[i].Lines {
-			line.Node = x.Addr
+			line.Node = addr
 			body.Lines = append(body.Lines, line)
 		}
 	}

@@ -35,6 +35,9 @@ func (p *livenessProbe) check(context.Context) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := p.sys.Clock().Now()
+	if p.sys.Stopping() {
+		return nil // the guardian may have stopped already
+	}
 	if p.asked.IsZero() {
 		p.asked = now
 		p.sys.Executor().Go(p.wait)

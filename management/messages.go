@@ -2,15 +2,16 @@ package management
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
+	"maps"
 	"net/http"
 	"reflect"
+	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -28,6 +29,11 @@ type messagesHandler struct{ sys *actor.System }
 // messageOf returns the message that a client sends: type is the name under which the program has
 // registered it, and message its JSON. Clients can't send what only nodes and the runtime may.
 func (h messagesHandler) messageOf(r *http.Request) (any, error) {
+	for _, name := range slices.Sorted(maps.Keys(r.Form)) {
+		if name != "type" && name != "message" && name != "node" { // a misspelt field must not leave the message empty
+			return nil, fmt.Errorf("unknown field %.40q: send type, and message with its value percent-encoded", name)
+		}
+	}
 	sys := h.sys
 	typ, err := sys.Registry().Named(r.FormValue("type"))
 	if err != nil {
@@ -40,11 +46,20 @@ func (h messagesHandler) messageOf(r *http.Request) (any, error) {
 	if err := (codec.JSON{}).Check(typ.GoType()); err != nil {
 		return fail(err)
 	}
-	text := []byte(cmp.Or(r.FormValue("message"), "{}"))
+	text := []byte("{}")
+	if r.Form.Has("message") {
+		text = bytes.TrimSpace([]byte(r.Form.Get("message")))
+	}
+	if len(text) == 0 || string(text) == "null" || !utf8.Valid(text) {
+		return fail(errors.New("the message is empty, null or not UTF-8; send {} for one without fields"))
+	}
 	strict := json.NewDecoder(bytes.NewReader(text))
 	strict.DisallowUnknownFields() // a misspelt field must not become a zero value
-	if err := strict.Decode(reflect.New(typ.GoType()).Interface()); err != nil && !errors.Is(err, io.EOF) {
+	if err := strict.Decode(reflect.New(typ.GoType()).Interface()); err != nil {
 		return fail(err)
+	}
+	if strict.InputOffset() < int64(len(text)) {
+		return fail(errors.New("something follows the first value"))
 	}
 	msg, err := codec.JSON{}.Decode(sys.Scope(), typ.GoType(), text)
 	if err != nil {

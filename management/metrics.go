@@ -1,11 +1,10 @@
 package management
 
 import (
+	"context"
 	"maps"
 	"runtime"
 	"slices"
-	"strconv"
-	"time"
 
 	"github.com/rs/zerolog"
 
@@ -13,48 +12,30 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clustermetrics"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/internal/askstats"
 	"github.com/troupe-go/troupe/internal/memory"
+	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/management/doctor"
+	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// Metric is one of the node's figures.
-type Metric struct {
-	// Name is the name at /metrics, without troupe_ in front.
-	Name string
-	// Help says what it is, in one sentence.
-	Help string
-	// Counter says that the figure only grows while the process lives. Otherwise it is
-	// a gauge.
-	Counter bool
-	// Histogram says that the figure is a part of a histogram: its name ends with _bucket, _sum or
-	// _count. Then it is a counter, too. The three follow each other in this order. Samples of
-	// _bucket have the label le last, and those of a series end with +Inf. The series come in the
-	// same order in all three.
-	Histogram bool
-	// Samples are the values. There may be none.
-	Samples []Sample
-}
-
-// Sample is a value of a [Metric].
-type Sample struct {
-	// Value is in the unit that the metric's name ends with, or else a number.
-	Value float64
-	// Labels are names, each followed by its value.
-	Labels []string
-}
-
-// Metrics returns what /metrics serves, so that it can be exported in another way. The figures are
-// collected anyway; a call only adds them up. The metrics and their order are the same in every
-// call for one node.
+// Metrics returns Troupe's own metrics as /metrics serves them, so that they can be exported in
+// another way. The figures are collected anyway; a call adds them up, and runs the health checks of
+// the node's management for Config.CheckTimeout at most. The metrics and their order are the same in
+// every call for one node.
 func Metrics(cl *cluster.Cluster) []Metric {
 	var all metrics
+	state := examine(context.Background(), cl, health.Of(cl).Accepted())
+	all.ofHealth(state)
 	all.ofActors(cl.System())
-	all.ofCluster(cl)
+	all.ofCluster(cl, len(state.checks.NotReady()) == 0)
 	all.ofOwners(cl)
 	all.ofSharding(cl.System())
+	all.ofAsks(askStatsOf(cl.System()))
 	all.ofPersistence(cl.System())
 	all.ofProjections(cl.System())
 	all.ofData(cl.System())
@@ -63,27 +44,53 @@ func Metrics(cl *cluster.Cluster) []Metric {
 		all.ofRemote(r.Stats())
 	}
 	all.ofProcess(cl.System().Memory())
+	for i, m := range all {
+		all[i] = m.normalized()
+	}
 	return all
 }
 
-type metrics []Metric
-
-func (m *metrics) gauge(name, help string, samples ...Sample) {
-	*m = append(*m, Metric{Name: name, Help: help, Samples: samples})
-}
-
-func (m *metrics) counter(name, help string, samples ...Sample) {
-	*m = append(*m, Metric{Name: name, Help: help, Counter: true, Samples: samples})
-}
-
-// sampleValue is a sample without labels.
-func sampleValue[N int | int64 | uint64](n N) Sample { return Sample{Value: float64(n)} }
-
-func sampleFlag(b bool) Sample {
-	if b {
-		return sampleValue(1)
+// ofHealth adds the findings of the doctor.
+func (m *metrics) ofHealth(e examination) {
+	var conditions, since []Sample
+	for _, rule := range doctor.Rules() {
+		kind := "state"
+		if rule.Setting {
+			kind = "setting"
+		}
+		at := slices.IndexFunc(e.findings, func(f doctor.Finding) bool { return f.Rule == rule.Name })
+		conditions = append(conditions, Sample{sampleFlag(at >= 0).Value, []string{"rule", rule.Name, "severity", severityOf(rule.Critical), "kind", kind}})
+		if at >= 0 {
+			since = append(since, Sample{float64(e.findings[at].Since.Unix()), []string{"rule", rule.Name}})
+		}
 	}
-	return sampleValue(0)
+	m.gauge("health_status", "The worst finding of the doctor: 0 for none, 1 for a warning, 2 for a critical one.", sampleValue(slices.Index([]string{statusOK, statusWarning, statusCritical}, e.status())))
+	m.gauge("health_condition", "Whether the doctor has a finding for a rule.", conditions...)
+	m.gauge("health_condition_since_seconds", "Start of a present finding, in Unix time.", since...)
+}
+
+// askStatsOf returns the figures of the asks that this node sends to each type of entities.
+func askStatsOf(sys *actor.System) (all []askstats.Snapshot) {
+	for _, s := range started.All[*askstats.Stats](sys) {
+		all = append(all, s.Snapshot())
+	}
+	return all
+}
+
+func (m *metrics) ofAsks(all []askstats.Snapshot) {
+	var failed []Sample
+	var latency histogram
+	bounds := append(askstats.Bounds(), 0)
+	for _, s := range all {
+		failed = append(failed, Sample{float64(s.Failed), []string{"type", s.Name}})
+		var times []actor.HandlingTime
+		for i, n := range s.Buckets {
+			times = append(times, actor.HandlingTime{Within: bounds[i], Messages: n})
+		}
+		latency.add(s.Name, times, s.Sum)
+	}
+	m.counter("shard_asks_failed_total", "Asks of this node to entities that timed out, were not delivered, or were answered with a failure.", failed...)
+	m.histogram("shard_ask_seconds", "Time until asks of this node to entities end, measured for one ask in each millisecond at most.", latency)
 }
 
 func (m *metrics) ofActors(sys *actor.System) {
@@ -118,7 +125,10 @@ func (m *metrics) ofActors(sys *actor.System) {
 // actors, and how long actors take for them.
 func (m *metrics) ofTypes(all []actor.TypeStats) {
 	var created, stopped, waiting, oldest []Sample
+	var waits, times histogram
 	for _, t := range all {
+		waits.add(t.Type, t.Waits, t.Waited)
+		times.add(t.Type, t.Times, t.Busy)
 		label := []string{"type", t.Type}
 		created, stopped = append(created, Sample{float64(t.Created), label}), append(stopped, Sample{float64(t.Stopped), label})
 		waiting, oldest = append(waiting, Sample{float64(t.Waiting), label}), append(oldest, Sample{t.Oldest.Seconds(), label})
@@ -127,10 +137,8 @@ func (m *metrics) ofTypes(all []actor.TypeStats) {
 	m.counter("actor_stopped_total", "Actors that have stopped.", stopped...)
 	m.gauge("actor_mailbox_size", "Messages in the mailboxes of actors.", waiting...)
 	m.gauge("actor_mailbox_oldest_seconds", "How long the oldest of these messages has been waiting, counted from the scrape that first found it.", oldest...)
-	m.histogram("actor_mailbox_seconds", "Time that messages wait in the mailbox, measured for about one in 128.", all,
-		func(t actor.TypeStats) ([]actor.HandlingTime, time.Duration) { return t.Waits, t.Waited })
-	m.histogram("actor_processing_seconds", "Time that actors take for a message, measured for one turn in 128.", all,
-		func(t actor.TypeStats) ([]actor.HandlingTime, time.Duration) { return t.Times, t.Busy })
+	m.histogram("actor_mailbox_seconds", "Time that messages wait in the mailbox, measured for about one in 128.", waits)
+	m.histogram("actor_processing_seconds", "Time that actors take for a message, measured for one turn in 128.", times)
 }
 
 // ofDispatchers adds how busy the goroutines are that run actors.
@@ -146,32 +154,7 @@ func (m *metrics) ofDispatchers(all []actor.DispatcherStats) {
 	m.counter("dispatcher_busy_seconds_total", "Time that the goroutines of a dispatcher were busy, all together.", busy...)
 }
 
-// histogram adds a histogram for each type of actors. of returns its buckets and its sum.
-func (m *metrics) histogram(name, help string, all []actor.TypeStats, of func(actor.TypeStats) ([]actor.HandlingTime, time.Duration)) {
-	var buckets, sums, counts []Sample
-	for _, t := range all {
-		label, within := []string{"type", t.Type}, uint64(0)
-		times, sum := of(t)
-		if len(times) == 0 {
-			continue // nothing was measured
-		}
-		for _, x := range times {
-			within += x.Messages
-			most := "+Inf"
-			if x.Within > 0 {
-				most = strconv.FormatFloat(x.Within.Seconds(), 'g', -1, 64)
-			}
-			buckets = append(buckets, Sample{float64(within), append(slices.Clip(label), "le", most)})
-		}
-		sums, counts = append(sums, Sample{sum.Seconds(), label}), append(counts, Sample{float64(within), label})
-	}
-	*m = append(*m,
-		Metric{Name: name + "_bucket", Help: help, Counter: true, Histogram: true, Samples: buckets},
-		Metric{Name: name + "_sum", Help: help, Counter: true, Histogram: true, Samples: sums},
-		Metric{Name: name + "_count", Help: help, Counter: true, Histogram: true, Samples: counts})
-}
-
-func (m *metrics) ofCluster(cl *cluster.Cluster) {
+func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 	v := cl.State()
 	byStatus := map[string]int{}
 	for _, x := range v.Members() {
@@ -184,8 +167,12 @@ func (m *metrics) ofCluster(cl *cluster.Cluster) {
 	leader, ok := v.Leader()
 	m.gauge("cluster_members", "Members of the cluster, as this node sees it.", members...)
 	m.gauge("cluster_unreachable", "Members that somebody can't reach.", sampleValue(len(v.Unreachable())))
-	m.gauge("cluster_is_leader", "Whether this node is the leader.", sampleFlag(ok && leader.Node == v.Self))
-	m.gauge("cluster_ready", "Whether this node is ready.", sampleFlag(cl.Ready() == nil))
+	leads := sampleFlag(ok && leader.Node == v.Self)
+	if zone := cl.Config().Zone; zone != "" {
+		leads.Labels = []string{"cluster_zone", zone} // Prometheus itself often adds a label zone
+	}
+	m.gauge("cluster_is_leader", "Whether this node is the leader. Each zone has one.", leads)
+	m.gauge("cluster_ready", "Whether this node is ready, as at /ready.", sampleFlag(ready))
 	stats := cl.Stats()
 	m.counter("cluster_gossip_sent_total", "Messages about members, to other nodes.", sampleValue(stats.GossipSent))
 	m.counter("cluster_gossip_received_total", "Messages about members, from other nodes.", sampleValue(stats.GossipReceived))

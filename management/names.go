@@ -1,9 +1,11 @@
 package management
 
 import (
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -70,4 +72,40 @@ func truncated(name string) string {
 		name = strings.ToValidUTF8(name[:refMax], "") + "…"
 	}
 	return name
+}
+
+// findNode returns the address of a node whose management can be asked: a member, or this node even
+// if it is no member.
+func findNode(cl *cluster.Cluster, name string) (addr string, ok bool) {
+	addr = addressOf(name)
+	return addr, slices.Contains(knownNodes(cl), addr)
+}
+
+// knownNodes returns the addresses of all members, and of this node even if it is no member.
+func knownNodes(cl *cluster.Cluster) (addrs []string) {
+	for _, x := range cl.Members() {
+		addrs = append(addrs, x.Addr)
+	}
+	if self := cl.Self().Addr; !slices.Contains(addrs, self) {
+		addrs = append(addrs, self)
+	}
+	return slices.Compact(addrs) // an address may have two incarnations
+}
+
+// validText spells bytes that aren't UTF-8 as \xNN, so that different texts stay different.
+func validText(text string) string {
+	if utf8.ValidString(text) {
+		return text
+	}
+	var b strings.Builder
+	for len(text) > 0 {
+		r, size := utf8.DecodeRuneInString(text)
+		if r == utf8.RuneError && size == 1 {
+			fmt.Fprintf(&b, `\x%02x`, text[0])
+		} else {
+			b.WriteString(text[:size])
+		}
+		text = text[size:]
+	}
+	return b.String()
 }

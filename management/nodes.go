@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"runtime"
+	"slices"
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/askstats"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -23,21 +25,30 @@ type nodesHandler struct {
 }
 
 // figures answers with the figures of this node.
-func (h nodesHandler) figures(w http.ResponseWriter, _ *http.Request) {
+func (h nodesHandler) figures(w http.ResponseWriter, r *http.Request) {
 	sys := h.cl.System()
 	body := adminapi.Figures{
-		Time: sys.Clock().Now().UTC(), Version: h.cl.State().SelfMember().AppVersion, Warnings: h.warnings(),
+		Time: sys.Clock().Now().UTC(), Version: h.cl.State().SelfMember().AppVersion, Warnings: []string{},
+		Findings: h.doctor.examine(r).findingBodies(), Types: []adminapi.TypeFigures{},
 		MailboxBytes: sys.MailboxBytes(), Goroutines: runtime.NumGoroutine(),
 	}
+	for _, f := range body.Findings {
+		body.Warnings = append(body.Warnings, f.Problem)
+	}
+	for _, t := range sys.TypeStats() {
+		body.MailboxMessages += t.Waiting
+	}
+	asks := askStatsOf(sys)
 	for _, region := range sharding.Regions(sys) {
 		s := region.Stats()
+		body.Types = append(body.Types, typeFiguresOf(region.Name(), s, asks))
 		body.Shards, body.Entities, body.Waiting = body.Shards+s.Shards, body.Entities+s.Entities, body.Waiting+s.Waiting
 	}
-	for r := actor.DropStopped; r <= actor.DropOverloaded; r++ {
-		body.DeadLetters += sys.Dropped(r)
+	for reason := actor.DropStopped; reason <= actor.DropOverloaded; reason++ {
+		body.DeadLetters += sys.Dropped(reason)
 	}
-	if r := h.cl.Remote(); r != nil {
-		s := r.Stats()
+	if remoting := h.cl.Remote(); remoting != nil {
+		s := remoting.Stats()
 		body.Sent, body.Received, body.SentBytes, body.ReceivedBytes, body.QueuedBytes = s.Sent, s.Received, s.SentBytes, s.ReceivedBytes, s.QueuedBytes
 	}
 	if load, ok := loadOf(h.cl); ok {
@@ -49,15 +60,6 @@ func (h nodesHandler) figures(w http.ResponseWriter, _ *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// warnings returns what an operator should look into on this node.
-func (h nodesHandler) warnings() []string {
-	all := []string{}
-	for _, f := range h.doctor.findings() {
-		all = append(all, f.Problem)
-	}
-	return all
-}
-
 // list answers with the figures of a page of members. It asks them all at once.
 func (h nodesHandler) list(w http.ResponseWriter, r *http.Request) {
 	offset, errOffset := intParam(r.URL.Query(), "offset", 0, 0, 1<<30)
@@ -66,7 +68,7 @@ func (h nodesHandler) list(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	members := h.cl.Members()
+	members := knownNodes(h.cl)
 	from := min(offset, len(members))
 	to := min(from+limit, len(members))
 	body := adminapi.Nodes[json.RawMessage]{Nodes: make([]adminapi.Node[json.RawMessage], to-from), Total: len(members)}
@@ -74,8 +76,8 @@ func (h nodesHandler) list(w http.ResponseWriter, r *http.Request) {
 		body.Next = to
 	}
 	var asked sync.WaitGroup
-	for i, x := range members[from:to] {
-		asked.Go(func() { body.Nodes[i] = h.figuresOf(r.Context(), x.Addr) })
+	for i, addr := range members[from:to] {
+		asked.Go(func() { body.Nodes[i] = h.figuresOf(r.Context(), addr) })
 	}
 	asked.Wait()
 	writeJSON(w, http.StatusOK, body)
@@ -90,4 +92,20 @@ func (h nodesHandler) figuresOf(ctx context.Context, addr string) adminapi.Node[
 		return adminapi.Node[json.RawMessage]{Node: addr, Error: fmt.Sprintf("%s answers %d", addr, r.Status)}
 	}
 	return adminapi.Node[json.RawMessage]{Node: addr, Figures: r.Body}
+}
+
+func typeFiguresOf(name string, s sharding.Stats, asks []askstats.Snapshot) adminapi.TypeFigures {
+	t := adminapi.TypeFigures{Type: name, Entities: s.Entities, Delivered: s.Delivered, Failed: s.Failed, Latency: []adminapi.LatencyBucket{}}
+	at := slices.IndexFunc(asks, func(a askstats.Snapshot) bool { return a.Name == name })
+	if at < 0 {
+		return t
+	}
+	t.AsksFailed = asks[at].Failed
+	bounds := append(askstats.Bounds(), 0)
+	for i, n := range asks[at].Buckets {
+		if n > 0 {
+			t.Latency = append(t.Latency, adminapi.LatencyBucket{UpToSeconds: bounds[i].Seconds(), Asks: n})
+		}
+	}
+	return t
 }

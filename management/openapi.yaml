@@ -5,7 +5,8 @@ info:
   description: >-
     Paths outside of /api are those of Akka Management. Bodies get new fields, but lose none.
     Health and metrics need no credentials, everything else needs the token. Requests that change
-    something are refused unless the node was started with Writes.
+    something are refused unless the node was started with Writes. Their fields may be sent in the query,
+    as a form, as multipart/form-data or as a JSON object.
 servers:
   - url: http://127.0.0.1:8558
 security:
@@ -54,11 +55,11 @@ paths:
       responses: {"200": {$ref: "#/components/responses/message"}, default: {$ref: "#/components/responses/message"}}
   /cluster/domain-events:
     get:
-      summary: What happens in the cluster from now on
+      summary: The present members as events, and then what happens in the cluster
       parameters:
-        - {name: type, in: query, description: "A type of event, MemberEvent or ReachabilityEvent. May be repeated", schema: {type: string}, example: MemberEvent}
+        - {name: type, in: query, description: "A type of event, MemberEvent, ReachabilityEvent or DataCenterReachabilityEvent. May be repeated", schema: {type: string}, example: MemberEvent}
       responses:
-        "200": {description: Server-sent events whose data is an Event, content: {text/event-stream: {schema: {type: string}}}}
+        "200": {description: "Server-sent events whose data is an Event, with these fields of Akka Management: member.uniqueAddress, member.dataCenter, address, previousStatus, dataCenter", content: {text/event-stream: {schema: {type: string}}}}
         default: {$ref: "#/components/responses/message"}
   /cluster/shards:
     get:
@@ -212,14 +213,23 @@ paths:
         "200": {description: The place, content: {application/json: {schema: {$ref: "#/components/schemas/Place"}}}}
         default: {$ref: "#/components/responses/problem"}
     put:
-      summary: Sends a message to an entity and waits for its answer
+      summary: Sends a message to an entity and waits for its answer, or stops the entity
       parameters:
         - {$ref: "#/components/parameters/type"}
         - {name: id, in: path, required: true, schema: {type: string}, example: ada}
         - {$ref: "#/components/parameters/node"}
-      requestBody: {$ref: "#/components/requestBodies/send"}
+      requestBody: {$ref: "#/components/requestBodies/sendOrStop"}
       responses:
-        "200": {description: Its answer, content: {application/json: {schema: {$ref: "#/components/schemas/Answer"}}}}
+        "200": {description: "Its answer; for Stop, a Message instead", content: {application/json: {schema: {$ref: "#/components/schemas/Answer"}}}}
+        default: {$ref: "#/components/responses/problem"}
+  /api/v1/busiest:
+    get:
+      summary: The 20 entities and shards of this node that handle the most messages, measured for a second
+      parameters: [{$ref: "#/components/parameters/node"}]
+      responses:
+        "200":
+          description: The busiest first
+          content: {application/json: {schema: {type: object, required: [node, entities, shards], properties: {node: {type: string}, entities: {type: array, items: {$ref: "#/components/schemas/Load"}}, shards: {type: array, items: {$ref: "#/components/schemas/Load"}}}}}}
         default: {$ref: "#/components/responses/problem"}
   /api/v1/singletons:
     get:
@@ -390,9 +400,16 @@ paths:
           description: The associations
           content: {application/json: {schema: {type: object, required: [associations], properties: {associations: {type: array, items: {$ref: "#/components/schemas/Association"}}}}}}
         default: {$ref: "#/components/responses/problem"}
+  /api/v1/health:
+    get:
+      summary: The probes of this node, and the findings of the doctor
+      parameters: [{$ref: "#/components/parameters/node"}]
+      responses:
+        "200": {description: "The health, whether it is good or not", content: {application/json: {schema: {$ref: "#/components/schemas/Health"}}}}
+        default: {$ref: "#/components/responses/problem"}
   /api/v1/doctor:
     get:
-      summary: What should be changed about this node
+      summary: The present trouble of this node, and settings that should be changed
       parameters: [{$ref: "#/components/parameters/node"}]
       responses:
         "200":
@@ -503,6 +520,16 @@ components:
             required: [type]
             properties: {type: {type: string, description: "The name under which the program has registered the message"}, message: {type: string, description: "The message as JSON; {} if it is missing"}}
           example: {type: test.Add, message: "{}"}
+    sendOrStop:
+      content:
+        application/x-www-form-urlencoded:
+          schema:
+            type: object
+            properties:
+              type: {type: string, description: "The name under which the program has registered the message; needed unless there is an operation"}
+              message: {type: string, description: "The message as JSON; {} if it is missing"}
+              operation: {type: string, enum: [Stop]}
+          example: {type: test.Add, message: "{}"}
     drain:
       content:
         application/x-www-form-urlencoded:
@@ -601,6 +628,36 @@ components:
         heapBytes: {type: integer}
         goroutines: {type: integer}
         cpu: {type: number, description: "The share of processor time in use, if the node measures it"}
+        mailboxMessages: {type: integer, description: The messages in all mailboxes}
+        findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
+        types: {type: array, items: {$ref: "#/components/schemas/TypeFigures"}}
+    TypeFigures:
+      type: object
+      required: [type, entities, delivered, failed, asksFailed, latency]
+      properties:
+        type: {type: string}
+        entities: {type: integer}
+        delivered: {type: integer, description: Messages to entities on this node}
+        failed: {type: integer, description: Failures of entities on this node}
+        asksFailed: {type: integer, description: "Asks of this node that timed out, were not delivered, or were answered with a failure"}
+        latency:
+          type: array
+          description: The sampled asks of this node by their latency, without empty buckets
+          items: {type: object, required: [upToSeconds, asks], properties: {upToSeconds: {type: number, description: "0 for the last bucket, which has no bound"}, asks: {type: integer}}}
+    Load:
+      type: object
+      required: [type, shard, perSecond, waiting]
+      properties: {type: {type: string}, shard: {type: integer}, id: {type: string}, path: {type: string}, perSecond: {type: number}, waiting: {type: integer}}
+    Probe: {type: object, required: [ok, detail], properties: {ok: {type: boolean}, detail: {type: string, description: Why the probe fails}}}
+    Health:
+      type: object
+      required: [node, status, alive, ready, findings]
+      properties:
+        node: {type: string}
+        status: {type: string, description: "The worst finding: ok, warning or critical"}
+        alive: {$ref: "#/components/schemas/Probe"}
+        ready: {$ref: "#/components/schemas/Probe"}
+        findings: {type: array, items: {$ref: "#/components/schemas/Finding"}}
     Actor:
       type: object
       required: [path, depth, waiting, oldestSeconds, busy, processed, restarts]
@@ -877,7 +934,7 @@ components:
     Finding:
       type: object
       required: [rule, critical, problem, cure]
-      properties: {rule: {type: string}, critical: {type: boolean}, problem: {type: string}, cure: {type: string}}
+      properties: {rule: {type: string}, critical: {type: boolean}, problem: {type: string}, cure: {type: string}, setting: {type: boolean, description: "It is about the configuration, not about present trouble"}, since: {type: string}}
     AskCycle:
       type: object
       required: [time, way]

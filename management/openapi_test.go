@@ -263,7 +263,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 	require.Len(t, changes, 12)
 	inShop(t, func(_ []*node, d *description) {
 		for name := range d.all["components"].(object)["schemas"].(object) {
-			require.True(t, name == "Unreachable" || seen["#/components/schemas/"+name], "no answer has a %s", name)
+			require.True(t, name == "Unreachable" || name == "Load" || seen["#/components/schemas/"+name], "no answer has a %s", name)
 		}
 	})
 }

@@ -59,7 +59,10 @@ type peers struct {
 // a single node can be asked for.
 func (p *peers) serveLocally(ctx context.Context, method string, q peerRequest) peerResponse {
 	w := &recorder{header: http.Header{}, peerResponse: peerResponse{Status: http.StatusOK}}
-	r, err := http.NewRequestWithContext(ctx, method, q.Path+"?"+q.Query, nil)
+	r, err := http.NewRequestWithContext(ctx, method, q.Path+"?"+q.Query, http.NoBody)
+	if err == nil {
+		err = readForm(r, false)
+	}
 	if err != nil {
 		return peerResponse{Status: http.StatusBadRequest, Body: []byte(err.Error())}
 	}
@@ -123,12 +126,12 @@ func (p *peers) request(ctx context.Context, addr, method string, q peerRequest)
 
 // forward answers a request with the answer of another node.
 func (p *peers) forward(w http.ResponseWriter, r *http.Request, node, path string) {
-	x, ok := findMember(p.cl, node)
+	addr, ok := findNode(p.cl, node)
 	if !ok {
 		writeError(w, r, http.StatusNotFound, "there is no member "+node)
 		return
 	}
-	got, err := p.request(r.Context(), x.Addr, r.Method, peerRequest{path, r.Form.Encode()})
+	got, err := p.request(r.Context(), addr, r.Method, peerRequest{path, r.Form.Encode()})
 	if err != nil {
 		writeError(w, r, http.StatusBadGateway, err.Error())
 		return

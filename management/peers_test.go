@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/management"
 )
 
@@ -17,6 +18,9 @@ type nodesBody struct {
 			Time                                                  time.Time
 			Version                                               string
 			Warnings                                              []string
+			MailboxMessages                                       int
+			Findings                                              []adminapi.Finding
+			Types                                                 []adminapi.TypeFigures
 			Shards, Entities, Waiting, QueuedBytes, Goroutines    int
 			Sent, Received, SentBytes, ReceivedBytes, DeadLetters uint64
 			HeapBytes                                             uint64

@@ -16,7 +16,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -73,17 +72,17 @@ func (h projectionsHandler) statusOf(p projection.Instance, s projection.Status,
 // all asks all members, 100 at a time.
 func (h projectionsHandler) all(ctx context.Context) adminapi.Projections {
 	body := adminapi.Projections{Projections: []adminapi.Projection{}, Unasked: []adminapi.NodeError{}}
-	for page := range slices.Chunk(h.cl.Members(), pageSize) {
+	for page := range slices.Chunk(knownNodes(h.cl), pageSize) {
 		found, errs := make([]adminapi.Projections, len(page)), make([]error, len(page))
 		var asked sync.WaitGroup
-		for i, x := range page {
-			asked.Go(func() { found[i], errs[i] = h.projectionsOf(ctx, x) })
+		for i, addr := range page {
+			asked.Go(func() { found[i], errs[i] = h.projectionsOf(ctx, addr) })
 		}
 		asked.Wait()
-		for i, x := range page {
+		for i, addr := range page {
 			body.Projections = append(body.Projections, found[i].Projections...)
 			if errs[i] != nil {
-				body.Unasked = append(body.Unasked, adminapi.NodeError{Node: x.Addr, Error: errs[i].Error()})
+				body.Unasked = append(body.Unasked, adminapi.NodeError{Node: addr, Error: errs[i].Error()})
 			}
 		}
 	}
@@ -91,10 +90,10 @@ func (h projectionsHandler) all(ctx context.Context) adminapi.Projections {
 	return body
 }
 
-func (h projectionsHandler) projectionsOf(ctx context.Context, x membership.Member) (body adminapi.Projections, err error) {
-	r, err := h.peers.ask(ctx, x.Addr, peerRequest{projectionsPath, url.Values{"node": {x.Addr}}.Encode()})
+func (h projectionsHandler) projectionsOf(ctx context.Context, addr string) (body adminapi.Projections, err error) {
+	r, err := h.peers.ask(ctx, addr, peerRequest{projectionsPath, url.Values{"node": {addr}}.Encode()})
 	if err == nil && r.Status != http.StatusOK {
-		err = fmt.Errorf("%s answers %d; does it run an older version?", x.Addr, r.Status)
+		err = fmt.Errorf("%s answers %d; does it run an older version?", addr, r.Status)
 	}
 	if err == nil {
 		err = json.Unmarshal(r.Body, &body)

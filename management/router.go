@@ -15,9 +15,10 @@ type handlers map[string]http.HandlerFunc
 // route is a path that needs the token. If the path ends in a slash, more has to follow,
 // such as the address of a member. Handlers find it with [pathRest].
 type route struct {
-	path     string
-	handlers handlers
-	perNode  bool // the response is about a single node, so ?node=… forwards the request
+	path         string
+	handlers     handlers
+	perNode      bool // the response is about a single node, so ?node=… forwards the request
+	takesMessage bool // a PUT sends a message, which may be the whole body
 	// duration returns how long the handler itself may work. nil: less than the forwarding timeout.
 	duration func(query url.Values) time.Duration
 }

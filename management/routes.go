@@ -17,6 +17,7 @@ type dependencies struct {
 	peers     *peers
 	slots     streamSlots
 	doctor    doctorHandler
+	metrics   *metricsHandler
 	slowTurns *slowTurnLog
 
 	// These are nil without a token.
@@ -36,6 +37,11 @@ func clusterRoute(path string, h handlers) route { return route{path: path, hand
 
 // nodeRoute makes a route about a single node, which ?node=… chooses.
 func nodeRoute(path string, h handlers) route { return route{path: path, handlers: h, perNode: true} }
+
+// messageRoute is nodeRoute for a route that sends messages.
+func messageRoute(path string, h handlers) route {
+	return route{path: path, handlers: h, perNode: true, takesMessage: true}
+}
 
 func (d *dependencies) routes() routeTable {
 	return slices.Concat(d.akkaRoutes(), d.applicationRoutes(), d.nodeRoutes())
@@ -59,16 +65,18 @@ func (d *dependencies) akkaRoutes() routeTable {
 // applicationRoutes are about what the program runs and stores.
 func (d *dependencies) applicationRoutes() routeTable {
 	actors, messages, shards := actorsHandler{d.sys}, messagesHandler{d.sys}, shardsHandler{d.cl}
+	entities := entitiesHandler{d.cl, d.peers, messages}
 	remembered, registrations := rememberedHandler{d.cl}, registrationsHandler{d.cl}
 	data, journal, projections := dataHandler{d.sys, d.cfg.Values}, journalHandler{d.sys, d.cfg.Journal}, projectionsHandler{d.cl, d.peers}
 	return routeTable{
 		nodeRoute("/api/v1/actors", handlers{get: actors.list}),
 		nodeRoute("/api/v1/actors/", handlers{get: actors.inspect, put: actors.stop}),
-		nodeRoute("/api/v1/asks/", handlers{put: messages.askActor}),
+		messageRoute("/api/v1/asks/", handlers{put: messages.askActor}),
 		nodeRoute("/api/v1/shards", handlers{get: shards.regions}),
 		nodeRoute("/api/v1/shards/", handlers{get: shards.allocation, put: shards.changeRegion}),
 		{path: rememberedPath, handlers: handlers{get: remembered.verify, put: remembered.rebuild}, perNode: true, duration: verifyDuration},
-		nodeRoute("/api/v1/entities/", handlers{get: shards.locate, put: messages.askEntity}),
+		messageRoute(entitiesPath, handlers{get: shards.locate, put: entities.change}),
+		{path: "/api/v1/busiest", handlers: handlers{get: (&busiestHandler{sys: d.sys}).list}, perNode: true, duration: busiestDuration},
 		nodeRoute("/api/v1/singletons", handlers{get: singletonsHandler{d.sys}.list}),
 		nodeRoute("/api/v1/ddata", handlers{get: data.list}),
 		nodeRoute("/api/v1/ddata/", handlers{get: data.get}),
@@ -76,7 +84,7 @@ func (d *dependencies) applicationRoutes() routeTable {
 		nodeRoute("/api/v1/projections/", handlers{put: projections.change}),
 		nodeRoute("/api/v1/services", handlers{get: registrations.services}),
 		nodeRoute("/api/v1/topics", handlers{get: registrations.topics}),
-		nodeRoute("/api/v1/topics/", handlers{put: messages.publish}),
+		messageRoute("/api/v1/topics/", handlers{put: messages.publish}),
 		nodeRoute("/api/v1/persistence", handlers{get: journal.listIDs}),
 		nodeRoute("/api/v1/persistence/", handlers{get: journal.listEvents}),
 		nodeRoute("/api/v1/persistence-problems", handlers{get: journal.verify}),
@@ -96,13 +104,14 @@ func (d *dependencies) nodeRoutes() routeTable {
 		clusterRoute("/api/v1/log/live", handlers{get: liveLogHandler{d.cl, d.peers, d.slots}.tail}),
 		nodeRoute("/api/v1/log-levels", handlers{get: logLevelsHandler{d.sys, d.cfg.Writes}.list}),
 		nodeRoute("/api/v1/associations", handlers{get: associationsHandler{d.cl}.list}),
+		nodeRoute("/api/v1/health", handlers{get: d.doctor.health}),
 		nodeRoute("/api/v1/doctor", handlers{get: d.doctor.list}),
 		nodeRoute("/api/v1/slow-turns", handlers{get: d.slowTurns.list}),
 		nodeRoute("/api/v1/ask-cycles", handlers{get: d.askCycles.list}),
 		nodeRoute("/api/v1/runtime", handlers{get: runtimeHandler{d.sys}.get}),
 		{path: profilesPath, handlers: handlers{get: profiles.record}, perNode: true, duration: profileDuration},
 		nodeRoute("/api/v1/goroutines", handlers{get: serveGoroutines}),
-		nodeRoute("/api/v1/metrics", handlers{get: metricsHandler{d.cl}.scrape}),
+		nodeRoute("/api/v1/metrics", handlers{get: d.metrics.scrape}),
 		nodeRoute("/api/v1/build", handlers{get: serveBuild}),
 		clusterRoute("/api/v1/diagnostics", handlers{get: diagnosticsHandler{d.cl, d.peers}.download}),
 		nodeRoute("/api/v1/config", handlers{get: settingsHandler{d.cl, d.cfg}.get}),

@@ -7,6 +7,16 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} doesn't answer"}
+      - alert: TroupeCriticalCondition
+        expr: troupe_health_condition{kind="state",severity="critical"} == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} has the condition {{ $labels.rule }}; troupe doctor says more"}
+      - alert: TroupeWarningCondition
+        expr: troupe_health_condition{kind="state",severity="warning"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} has the condition {{ $labels.rule }}; troupe doctor says more"}
       - alert: TroupeMemberUnreachable
         expr: max by (job) (troupe_cluster_unreachable) > 0
         for: 1m
@@ -18,7 +28,7 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} isn't ready"}
       - alert: TroupeNotOneLeader
-        expr: sum by (job) (troupe_cluster_is_leader) != 1
+        expr: sum by (job, cluster_zone) (troupe_cluster_is_leader) != 1
         for: 2m
         labels: {severity: critical}
         annotations: {summary: "{{ $value }} leaders instead of one"}

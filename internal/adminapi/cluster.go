@@ -119,3 +119,27 @@ type Singleton struct {
 type Singletons struct {
 	Singletons []Singleton `json:"singletons"`
 }
+
+// DomainEvent is an Event with the fields that Akka Management sends.
+type DomainEvent struct {
+	Type           string       `json:"type"`
+	Member         *EventMember `json:"member,omitempty"`
+	Role           string       `json:"role,omitempty"`
+	Text           string       `json:"text"`
+	Address        string       `json:"address,omitempty"`        // of the new leader
+	PreviousStatus string       `json:"previousStatus,omitempty"` // of a removed member
+	DataCenter     string       `json:"dataCenter,omitempty"`     // the zone whose reachability has changed
+}
+
+// EventMember is a Member with the fields that Akka Management sends in events.
+type EventMember struct {
+	Member
+	UniqueAddress UniqueAddress `json:"uniqueAddress"`
+	DataCenter    string        `json:"dataCenter"`
+}
+
+// UniqueAddress identifies one incarnation of a node.
+type UniqueAddress struct {
+	Address string `json:"address"`
+	LongUID uint64 `json:"longUid"`
+}

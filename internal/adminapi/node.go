@@ -21,6 +21,11 @@ type Figures struct {
 	Goroutines    int       `json:"goroutines"`
 	// CPU is the share of processor time in use, if package clustermetrics measures it.
 	CPU *float64 `json:"cpu,omitempty"`
+	// MailboxMessages is the number of messages in all mailboxes.
+	MailboxMessages int `json:"mailboxMessages"`
+	// Findings are those of the doctor; Warnings has their problems.
+	Findings []Finding     `json:"findings"`
+	Types    []TypeFigures `json:"types"`
 }
 
 // Node has the figures of one member. The server passes them on undecoded, so that the
@@ -67,10 +72,12 @@ type Runtime struct {
 
 // Finding is the JSON form of a finding of the doctor.
 type Finding struct {
-	Rule     string `json:"rule"`
-	Critical bool   `json:"critical"`
-	Problem  string `json:"problem"`
-	Cure     string `json:"cure"`
+	Rule     string    `json:"rule"`
+	Critical bool      `json:"critical"`
+	Problem  string    `json:"problem"`
+	Cure     string    `json:"cure"`
+	Setting  bool      `json:"setting,omitempty"`
+	Since    time.Time `json:"since,omitzero"`
 }
 
 // Findings lists the findings of one node, critical findings first.
@@ -81,4 +88,19 @@ type Findings struct {
 // Settings is the effective configuration of a node, by configuration key.
 type Settings struct {
 	Settings map[string]string `json:"settings"`
+}
+
+// Health is the state of one node.
+type Health struct {
+	Node     string    `json:"node"`
+	Status   string    `json:"status"` // ok, warning or critical: the worst finding
+	Alive    Probe     `json:"alive"`
+	Ready    Probe     `json:"ready"`
+	Findings []Finding `json:"findings"`
+}
+
+// Probe is the result of /alive or /ready.
+type Probe struct {
+	OK     bool   `json:"ok"`
+	Detail string `json:"detail"` // why not
 }

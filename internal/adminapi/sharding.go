@@ -77,3 +77,37 @@ type Entity struct {
 	Node  string `json:"node,omitempty"`
 	Why   string `json:"why"`
 }
+
+// TypeFigures are the counters of one entity type on one node.
+type TypeFigures struct {
+	Type      string `json:"type"`
+	Entities  int    `json:"entities"`
+	Delivered uint64 `json:"delivered"` // messages to entities on this node
+	Failed    uint64 `json:"failed"`    // entities
+	// AsksFailed and Latency are about the asks that this node has sent. Empty buckets are left out.
+	AsksFailed uint64          `json:"asksFailed"`
+	Latency    []LatencyBucket `json:"latency"`
+}
+
+// LatencyBucket counts the sampled asks with a latency between the previous bound and this one.
+type LatencyBucket struct {
+	UpToSeconds float64 `json:"upToSeconds"` // 0: the last bucket, which has no bound
+	Asks        uint64  `json:"asks"`
+}
+
+// Busiest lists the entities and shards of one node that handle the most messages.
+type Busiest struct {
+	Node     string `json:"node"`
+	Entities []Load `json:"entities"`
+	Shards   []Load `json:"shards"`
+}
+
+// Load is the work of an entity or a shard.
+type Load struct {
+	Type      string  `json:"type"`
+	Shard     int     `json:"shard"`
+	ID        string  `json:"id,omitempty"` // only of an entity, as is Path
+	Path      string  `json:"path,omitempty"`
+	PerSecond float64 `json:"perSecond"` // handled messages
+	Waiting   int     `json:"waiting"`
+}

@@ -28,14 +28,6 @@ const (
 	blockedAfter = 10 * time.Second
 )
 
-// blockedOf returns the suspects of a system, and begins to collect them.
-func blockedOf(sys *actor.System) (*blocked, error) {
-	return actor.Extension(sys, func(sys *actor.System) (*blocked, error) {
-		b := &blocked{sys: sys}
-		return b, actor.Subscribe[actor.SlowTurn](sys, sys.NewRef("/management/doctor", b))
-	})
-}
-
 // Deliver takes the event of a slow turn.
 func (b *blocked) Deliver(event any, _ actor.PID) error {
 	e, ok := event.(actor.SlowTurn)

@@ -1,13 +1,18 @@
-// Package doctor examines a node: settings that make sense one by one and are dangerous
-// together, or dangerous for the cluster or the machine that the node runs in.
+// Package doctor is the model of a node's health. Its findings are the present conditions of the node,
+// such as a journal that is down or an actor in a crash loop, and the settings that are dangerous
+// together, or for the cluster or the machine. The command line, the metrics, the alerts, the dashboard
+// and the diagnostics archive all show these findings.
 //
 // # Guarantees
 //
 //   - Examining changes nothing, and sends nothing to other nodes.
-//   - Every finding has the name of its rule, says what is wrong with the values of this
-//     node, and how to cure it. docs/operate/doctor.md explains each rule.
-//   - It is cheap enough to run each second: of all actors, it looks only at those that took too
-//     long for a message.
+//   - Every finding has the name of its rule, its severity and its start. It says what is wrong with
+//     the values of this node, and what to do. docs/operate/doctor.md explains each rule.
+//   - A finding disappears with its cause. If the cause is a series of events, such as failures or
+//     lost messages, the finding disappears some time after the last event.
+//   - A node whose readiness or liveness probe fails has a finding that says why.
+//   - Examining is cheap enough to run each second. The mailboxes of all actors are sampled in the
+//     background, every two seconds or more rarely, so that this takes 0.5 % of one processor at most.
 //
 // # Tour
 //
@@ -15,6 +20,6 @@
 // what it finds; "troupe doctor" asks all nodes. Settings that can't work at all are no
 // matter for the doctor: the node refuses them when it starts.
 //
-// Read finding.go, facts.go, blocked.go, rules_downing.go, rules_members.go, rules_network.go,
-// rules_process.go, rules_work.go.
+// Read finding.go, facts.go, monitor.go, blocked.go, backlogs.go, failures.go, rules_node.go, rules_work.go,
+// rules_downing.go, rules_members.go, rules_network.go, rules_process.go.
 package doctor

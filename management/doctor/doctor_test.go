@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,6 +17,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -70,7 +73,7 @@ var sick = map[string]func(f *facts){
 		f.config.Downing, f.config.Lease = downing.LeaseMajority{}, cluster.Lease{TTL: time.Hour}
 	},
 
-	"not-ready":     func(f *facts) { f.ready = errors.New("the coordinator is away") },
+	"not-ready":     func(f *facts) { f.checks.Cluster = errors.New("the coordinator is away") },
 	"unreachable":   func(f *facts) { f.unreachable = f.members[1:2] },
 	"one-seed":      func(f *facts) { f.config.Seeds = three[:1] },
 	"seeds-gone":    func(f *facts) { f.config.Seeds = []string{"10.0.0.8:2551", "10.0.0.9:2551"} },
@@ -95,7 +98,7 @@ var sick = map[string]func(f *facts){
 	"certificate":    func(f *facts) { f.remote.CertificateExpires = now.Add(24 * time.Hour) },
 	"loopback":       func(f *facts) { *f = *healthy("127.0.0.1:1", three[1], three[2]) },
 	"overloaded":     func(f *facts) { f.remote.Overloaded = true },
-	"undecodable":    func(f *facts) { f.remote.Undecodable = 3 },
+	"undecodable":    func(f *facts) { f.work.undecodable = 3 },
 	"large-messages": func(f *facts) { f.remote.MemoryMax = 300 << 20 },
 	"buffers":        func(f *facts) { f.config.Remote.BufferMax = 400 << 20 },
 
@@ -105,6 +108,16 @@ var sick = map[string]func(f *facts){
 	"memory-limit-high": func(f *facts) { f.process.memoryLimit = 1 << 30 },
 	"gc-off":            func(f *facts) { f.process = process{threads: 4} },
 	"open-files":        func(f *facts) { f.process.openFiles = 1024 },
+
+	"journal-down":       func(f *facts) { f.work.journalErr = "store is unavailable" },
+	"not-alive":          func(f *facts) { f.checks.Alive = []health.Failure{{Name: "actors", Reason: "no turn"}} },
+	"shutting-down":      func(f *facts) { f.shutdown, f.checks.Cluster = "SIGTERM", cluster.ErrNotReady },
+	"zone-unreachable":   func(f *facts) { f.unreachableZones = []string{"us"} },
+	"crash-loop":         func(f *facts) { f.work.crashing = []string{"/user/mail (boom)"} },
+	"mailboxes-growing":  func(f *facts) { f.work.overloaded = []string{"/user/mail (900 wait)"} },
+	"projection-stuck":   withProjection(projection.Status{Trouble: "unknown currency"}),
+	"projection-stopped": withProjection(projection.Status{Trouble: "stopped after 3 tries", Stopped: true}),
+	"projection-behind":  withProjection(projection.Status{Behind: time.Hour}),
 
 	"runs-twice":     func(f *facts) { f.work.duplicates = 1 },
 	"actors-blocked": func(f *facts) { f.work.blocked = []string{"/user/mail"} },
@@ -116,6 +129,51 @@ var sick = map[string]func(f *facts){
 	"receptionist-missing": func(f *facts) { f.work.unreplicated = "topic news string" },
 	"mailboxes-unlimited":  func(f *facts) { f.work.unbounded = true },
 	"mailboxes-full":       func(f *facts) { f.work.mailboxDrops = 12 },
+}
+
+func withProjection(s projection.Status) func(*facts) {
+	return func(f *facts) { f.work.projections = []projection.Instance{{Name: "sales", Status: s}} }
+}
+
+func TestANodeOutsideAClusterDoesNotJudgeTheMembers(t *testing.T) {
+	f := healthy(three...)
+	f.members, f.config.Downing, f.work.roles = nil, downing.StaticQuorum{Size: 2, Role: "web"}, map[string]string{"cashier": "web"}
+	require.Empty(t, examine(f))
+}
+
+func TestAnEpisodeEndsWhenItsCounterStandsStill(t *testing.T) {
+	var e episode
+	for _, step := range []struct{ second, total, want uint64 }{{0, 0, 0}, {2, 3, 3}, {20, 5, 5}, {49, 5, 5}, {50, 5, 0}, {90, 6, 1}} {
+		require.Equal(t, step.want, e.update(step.total, now.Add(time.Duration(step.second)*time.Second), 30*time.Second), "at %d s", step.second)
+	}
+}
+
+func TestCrashLoops(t *testing.T) {
+	for name, c := range map[string]struct {
+		path     func(i int) string
+		count    int
+		gap, ago time.Duration
+		want     bool
+	}{
+		"few failures":              {nil, 4, time.Second, 0, false},
+		"in quick succession":       {nil, 5, time.Millisecond, 9 * time.Second, true},
+		"that have ended":           {nil, 50, time.Millisecond, 10 * time.Second, false},
+		"with the longest backoff":  {nil, 5, 30 * time.Second, 35 * time.Second, true},
+		"rare failures":             {nil, 50, time.Minute, 0, false},
+		"of actors without a name":  {func(i int) string { return "/user/pool/$" + strconv.Itoa(i) }, 5, time.Second, 0, true},
+		"once each in a few actors": {func(i int) string { return "/user/" + strconv.Itoa(i) }, 19, time.Millisecond, 0, false},
+		"once each in many actors":  {func(i int) string { return "/user/" + strconv.Itoa(i) }, 20, time.Millisecond, 0, true},
+	} {
+		var all []actor.FailureRecord
+		for i := range c.count {
+			f := actor.FailureRecord{Path: "/user/mail", Time: now.Add(-c.ago - time.Duration(c.count-1-i)*c.gap), Err: errors.New("boom")}
+			if c.path != nil {
+				f.Path = c.path(i)
+			}
+			all = append(all, f)
+		}
+		require.Equal(t, c.want, crashLoops(all, now) != nil, name)
+	}
 }
 
 func TestEachRuleFindsItsFault(t *testing.T) {
@@ -147,8 +205,8 @@ func TestBlockedActors(t *testing.T) {
 		sys, err := actor.NewSystem("shop", actor.Config{Logger: &log})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(context.Background())) }()
-		b, err := blockedOf(sys)
-		require.NoError(t, err)
+		b := &blocked{sys: sys}
+		require.NoError(t, actor.Subscribe[actor.SlowTurn](sys, sys.NewRef("/doctor", b)))
 		for name, takes := range map[string]time.Duration{"mail": 20 * time.Second, "till": 2 * time.Second} {
 			pid, err := sys.Spawn(name, func() actor.Actor { return actor.Func(func(*actor.Context) { time.Sleep(takes) }) })
 			require.NoError(t, err)

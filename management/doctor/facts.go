@@ -1,7 +1,7 @@
 package doctor
 
 import (
-	"context"
+	"cmp"
 	"math"
 	"os"
 	"runtime"
@@ -16,6 +16,8 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/cgroup"
 	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -23,16 +25,19 @@ import (
 
 // facts are what the rules judge.
 type facts struct {
-	now          time.Time
-	ready        error          // why the node isn't ready
-	config       cluster.Config // in force
-	self         membership.Node
-	members      []membership.Member
-	unreachable  []membership.Member // members that can't be reached
-	remote       remote.Stats
-	process      process
-	work         work
-	leaveTimeout time.Duration // how long this node waits for the others when it leaves
+	now              time.Time
+	checks           health.Result
+	shutdown         string // why the node stops in order; empty: it doesn't
+	status           membership.Status
+	unreachableZones []string
+	config           cluster.Config // in force
+	self             membership.Node
+	members          []membership.Member
+	unreachable      []membership.Member // members that can't be reached
+	remote           remote.Stats
+	process          process
+	work             work
+	leaveTimeout     time.Duration // how long this node waits for the others when it leaves
 }
 
 // process has the limits of this process, and of what it runs in. 0 means no limit.
@@ -45,53 +50,59 @@ type process struct {
 	openFiles   int
 }
 
-// work is what the node does.
+// work is what the node does. Counts are those of a present or recent episode, see [episode].
 type work struct {
 	unreplicated   string            // a topic or service that is used without the cluster's receptionist
 	waiting, stuck map[string]int    // messages that wait for entities, and shards that can't be stopped, by type
 	mailboxDrops   uint64            // messages lost because mailboxes were full
+	undecodable    uint64            // messages from other nodes
 	duplicates     uint64            // singletons and shards that were found to run twice
 	roles          map[string]string // that singletons need, by their names; a type of entities has one, too
 	unbounded      bool              // nothing limits what waits in all mailboxes
 	remembered     []string          // types of entities that must always run
 	blocked        []string          // actors that haven't returned from a message for long
+	overloaded     []string          // actors whose messages wait for long, with their figures
+	crashing       []string          // actors that fail again and again, with their errors
+	journalErr     string            // why event-sourced actors can't use their store
+	projections    []projection.Instance
 }
 
+// factsOf returns the facts that need no history.
 func factsOf(cl *cluster.Cluster) *facts {
-	sys := cl.System()
+	sys, view := cl.System(), cl.State()
 	f := &facts{
-		now: sys.Clock().Now(), ready: cl.Ready(), config: cl.Config(), remote: cl.Remote().Stats(),
+		now: sys.Clock().Now(), checks: health.Of(cl).Latest(), config: cl.Config(), remote: cl.Remote().Stats(),
 		leaveTimeout: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
-		self:         cl.Self(), members: cl.Members(), unreachable: cl.State().Unreachable(),
+		self:         cl.Self(), status: view.SelfMember().Status, members: view.Members(), unreachable: view.Unreachable(),
 		process: processOf(os.ReadFile, sys.Memory()),
-		work: work{
-			waiting: map[string]int{}, stuck: map[string]int{}, duplicates: cl.Audit().Found(),
-			mailboxDrops: sys.Dropped(actor.DropMailboxFull) + sys.Dropped(actor.DropOverBudget),
-		},
+		work:    work{roles: map[string]string{}, projections: projection.Running(sys)},
+	}
+	if health.ShuttingDown(cl) {
+		f.shutdown = cmp.Or(sys.StopReason(), "stop")
+	}
+	for _, z := range view.Zones() {
+		if z.Unreachable {
+			f.unreachableZones = append(f.unreachableZones, cmp.Or(z.Name, `""`))
+		}
 	}
 	most := sys.Config().MailboxBytes
 	f.work.unbounded = most < 0 || most == 0 && sys.Memory().Limit() == 0
-	f.work.roles = map[string]string{}
-	asked, cancel := context.WithCancel(context.Background())
-	cancel() // only their roles matter here, not where they are
-	for _, i := range singleton.Instances(asked, sys) {
-		f.work.roles[i.Name] = i.Role
-	}
-	if b, err := blockedOf(sys); err == nil { // it fails only when the system has stopped
-		f.work.blocked = b.paths(f.now)
+	for _, c := range singleton.Configs(sys) {
+		f.work.roles[c.Name] = c.Role
 	}
 	if d, err := directory.Of(sys); err == nil {
 		f.work.unreplicated = d.Unreplicated()
 	}
 	for _, region := range sharding.Regions(sys) {
-		s := region.Stats()
 		if region.Config().Remember != nil {
 			f.work.remembered = append(f.work.remembered, region.Name())
 		}
-		f.work.waiting[region.Name()], f.work.stuck[region.Name()] = s.Waiting, int(s.ShardsStuck)
 	}
 	return f
 }
+
+// joined reports whether the node knows a cluster. Until then, it can't judge the members.
+func (f *facts) joined() bool { return len(f.members) > 0 }
 
 func processOf(read func(string) ([]byte, error), memory actor.Memory) process {
 	limits, _ := read("/proc/self/limits")

@@ -2,28 +2,55 @@ package doctor
 
 import (
 	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// Finding is something about a node that should be changed.
+// Finding is a present condition of a node, or a setting that should be changed.
 type Finding struct {
 	// Rule is the name of the rule, such as "one-seed". It doesn't change between versions.
 	Rule string `json:"rule"`
-	// Critical findings can cost the whole cluster, or let something run twice.
+	// Critical findings keep the node or a part of its work from running, can cost the whole
+	// cluster, or can let something run twice. All others are warnings.
 	Critical bool `json:"critical"`
 	// Problem says what is wrong, and Cure what to do.
 	Problem string `json:"problem"`
 	Cure    string `json:"cure"`
+	// Setting says that the finding is about the configuration or the deployment, and not about
+	// present trouble.
+	Setting bool `json:"setting,omitempty"`
+	// Since is when the node first noticed the finding, by its own clock.
+	Since time.Time `json:"since,omitzero"`
 }
 
 // String returns problem and cure in one line.
 func (f Finding) String() string { return f.Problem + ": " + f.Cure }
 
-// Examine returns what should be changed about the node, critical findings first. Rules
-// named in accepted are left out. It doesn't block, and is safe to call from anywhere.
+// Examine returns the findings of a node: critical ones first, and present trouble before settings.
+// Rules named in accepted are left out. It doesn't block, and is safe to call from anywhere.
+//
+// It includes the latest results of the checks in management.Config, and runs them again in the
+// background. From the first call on, the node samples its mailboxes and counters.
 func Examine(cl *cluster.Cluster, accepted ...string) []Finding {
-	return slices.DeleteFunc(examine(factsOf(cl)), func(f Finding) bool { return slices.Contains(accepted, f.Rule) })
+	health.Of(cl).RefreshLater()
+	return slices.DeleteFunc(monitorOf(cl).examine(), func(f Finding) bool { return slices.Contains(accepted, f.Rule) })
+}
+
+// Rule describes a rule of the doctor.
+type Rule struct {
+	// Name, Critical and Setting are what the findings of the rule have as Rule, Critical and Setting.
+	Name              string
+	Critical, Setting bool
+}
+
+// Rules returns all rules.
+func Rules() (rules []Rule) {
+	for _, r := range all() {
+		rules = append(rules, Rule{r.name, r.critical, r.isSetting()})
+	}
+	return rules
 }
 
 // Known reports whether there is a rule with this name.
@@ -39,25 +66,28 @@ type rule struct {
 	check    func(*facts) string
 }
 
-// all returns the rules in the order in which docs/operate/doctor.md explains them.
+// isSetting reports whether the rule is about the configuration or the deployment.
+func (r rule) isSetting() bool {
+	return !slices.ContainsFunc(slices.Concat(nodeRules, workRules), func(o rule) bool { return o.name == r.name })
+}
+
 func all() []rule {
-	return slices.Concat(downingRules, memberRules, networkRules, processRules, workRules)
+	return slices.Concat(nodeRules, workRules, downingRules, memberRules, networkRules, processRules)
 }
 
 func examine(f *facts) []Finding {
-	findings := []Finding{}
+	var critical, warnings []Finding
 	for _, r := range all() {
-		if problem := r.check(f); problem != "" {
-			findings = append(findings, Finding{r.name, r.critical, problem, r.fix})
+		problem := r.check(f)
+		if problem == "" {
+			continue
+		}
+		found := Finding{Rule: r.name, Critical: r.critical, Problem: problem, Cure: r.fix, Setting: r.isSetting()}
+		if r.critical {
+			critical = append(critical, found)
+		} else {
+			warnings = append(warnings, found)
 		}
 	}
-	slices.SortStableFunc(findings, func(a, b Finding) int {
-		if a.Critical == b.Critical {
-			return 0
-		} else if a.Critical {
-			return -1
-		}
-		return 1
-	})
-	return findings
+	return append(append([]Finding{}, critical...), warnings...)
 }

@@ -48,7 +48,7 @@ var downingRules = []rule{
 		return fmt.Sprintf("the StaticQuorum is %d, and there are no more members: if one crashes, all stop", size)
 	})},
 	{"downing-role", true, "correct Role in Downing, or give the role to more than half of the nodes", func(f *facts) string {
-		if _, role, _ := f.downing(); role != "" && f.voters(role) == 0 {
+		if _, role, _ := f.downing(); role != "" && f.joined() && f.voters(role) == 0 {
 			return fmt.Sprintf("only members with the role %q decide who survives, and there are none: if a member becomes unreachable, all stop", role)
 		}
 		return ""
@@ -92,7 +92,7 @@ var downingRules = []rule{
 // quorum makes a check for clusters with a StaticQuorum.
 func quorum(check func(size, members int) string) func(*facts) string {
 	return func(f *facts) string {
-		if s, ok := f.config.Downing.(downing.StaticQuorum); ok {
+		if s, ok := f.config.Downing.(downing.StaticQuorum); ok && f.joined() {
 			return check(s.Size, f.voters(s.Role))
 		}
 		return ""

@@ -16,22 +16,6 @@ const pauseLong = 15 * time.Second
 
 // memberRules judge how nodes find and watch each other.
 var memberRules = []rule{
-	{"not-ready", true, "do what it says; docs/operate/troubleshoot.md has more", func(f *facts) string {
-		if f.ready == nil {
-			return ""
-		}
-		return f.ready.Error()
-	}},
-	{"unreachable", true, "restart them, or look at the network between them", func(f *facts) string {
-		var all []string
-		for _, m := range f.unreachable {
-			all = append(all, m.Addr)
-		}
-		if all == nil {
-			return ""
-		}
-		return "members can't be reached: " + strings.Join(all, ", ")
-	}},
 	{"one-seed", false, "list at least two seeds, the same ones in the same order on all nodes", func(f *facts) string {
 		if f.config.Bootstrap != nil || len(f.config.Seeds) != 1 || f.voters("") < 2 {
 			return ""
@@ -39,7 +23,7 @@ var memberRules = []rule{
 		return fmt.Sprintf("%s is the only seed: while it is down, nobody can join", f.config.Seeds[0])
 	}},
 	{"seeds-gone", false, "update Seeds to addresses of members", func(f *facts) string {
-		if f.config.Bootstrap != nil || len(f.config.Seeds) == 0 || f.config.JoinLater || slices.ContainsFunc(f.members, func(m membership.Member) bool { return slices.Contains(f.config.Seeds, m.Addr) }) {
+		if f.config.Bootstrap != nil || len(f.config.Seeds) == 0 || f.config.JoinLater || !f.joined() || slices.ContainsFunc(f.members, func(m membership.Member) bool { return slices.Contains(f.config.Seeds, m.Addr) }) {
 			return ""
 		}
 		return fmt.Sprintf("no seed is a member (%s): new nodes can't join, and if the first seed starts alone, it forms a second cluster", strings.Join(f.config.Seeds, ", "))

@@ -1,12 +1,6 @@
 package doctor
 
-import (
-	"fmt"
-	"time"
-)
-
-// certificateMargin is how long before its end a certificate should be replaced.
-const certificateMargin = 14 * 24 * time.Hour
+import "fmt"
 
 // networkRules judge the connections between nodes.
 var networkRules = []rule{
@@ -15,12 +9,6 @@ var networkRules = []rule{
 			return ""
 		}
 		return "other machines can connect, and nothing is encrypted"
-	}},
-	{"certificate", true, "replace the certificate's files; the node loads them by itself", func(f *facts) string {
-		if end := f.remote.CertificateExpires; !end.IsZero() && end.Sub(f.now) < certificateMargin {
-			return "the certificate ends on " + end.UTC().Format(time.DateOnly)
-		}
-		return ""
 	}},
 	{"loopback", true, "set Advertise to an address that the other machines reach", func(f *facts) string {
 		if !isLoopback(f.self.Addr) {
@@ -33,20 +21,8 @@ var networkRules = []rule{
 		}
 		return ""
 	}},
-	{"overloaded", true, "add nodes or memory; troupe actor list shows what is behind", func(f *facts) string {
-		if !f.remote.Overloaded {
-			return ""
-		}
-		return "memory is short: new work from other nodes is refused"
-	}},
-	{"undecodable", false, "register the type that the log names on this node, too", func(f *facts) string {
-		if f.remote.Undecodable == 0 {
-			return ""
-		}
-		return fmt.Sprintf("%d messages from other nodes could not be decoded since the start", f.remote.Undecodable)
-	}},
 	{"large-messages", false, "lower Remote.LargeMax, or raise GOMEMLIMIT", func(f *facts) string {
-		if limit, large := f.remote.MemoryMax, int64(f.config.Remote.LargeMax); limit > 0 && 4*large > limit/2 {
+		if limit, large := f.remote.MemoryMax, int64(f.config.Remote.LargeMax); limit > 0 && 4*large > limit/4*3 {
 			return fmt.Sprintf("four messages of LargeMax, %s each, may arrive at a time, and the process has %s", size(large), size(limit))
 		}
 		return ""

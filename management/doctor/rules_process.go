@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"math"
+
+	"github.com/troupe-go/troupe/internal/directory"
 )
 
 // openFilesMin is how many open files a node with a hundred members and some clients
@@ -30,7 +32,7 @@ var processRules = []rule{
 		return ""
 	}},
 	{"memory-limit-high", true, "set GOMEMLIMIT to 90 % of the container's memory", func(f *facts) string {
-		if p := f.process; p.groupMemory > 0 && p.memoryLimit > p.groupMemory/100*95 {
+		if p := f.process; p.groupMemory > 0 && p.memoryLimit > p.groupMemory/100*96 {
 			return fmt.Sprintf("GOMEMLIMIT is %s, and the container has %s: the kernel may kill the process", size(p.memoryLimit), size(p.groupMemory))
 		}
 		return ""
@@ -46,5 +48,17 @@ var processRules = []rule{
 			return fmt.Sprintf("the process may have %d files and connections open; when there are no more, nobody can connect", n)
 		}
 		return ""
+	}},
+	{"receptionist-missing", false, directory.UnreplicatedCure, func(f *facts) string {
+		if f.work.unreplicated == "" {
+			return ""
+		}
+		return fmt.Sprintf("topics and services of this node, such as %.100q, don't reach other nodes", f.work.unreplicated)
+	}},
+	{"mailboxes-unlimited", false, "set GOMEMLIMIT, or MailboxBytes in actor.Config", func(f *facts) string {
+		if !f.work.unbounded || isLoopback(f.self.Addr) {
+			return ""
+		}
+		return "other machines send to this node, and nothing limits what waits in its mailboxes: one slow actor can fill the memory"
 	}},
 }

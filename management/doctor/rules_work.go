@@ -5,9 +5,13 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/persistence/projection"
 )
+
+// projectionLagMax is also the limit of the alert TroupeProjectionBehind.
+const projectionLagMax = 5 * time.Minute
 
 // workRules judge what the node does at the moment.
 var workRules = []rule{
@@ -15,18 +19,37 @@ var workRules = []rule{
 		if f.work.duplicates == 0 {
 			return ""
 		}
-		return fmt.Sprintf("singletons or shards ran on two nodes at once, %d times since the start", f.work.duplicates)
+		return fmt.Sprintf("singletons or shards ran on two nodes at once, %d times", f.work.duplicates)
 	}},
 	{"actors-blocked", true, "troupe slowturns shows where they are. Bound the calls that they make, or use actor.Go", func(f *facts) string {
-		shown := f.work.blocked[:min(len(f.work.blocked), 3)]
-		if len(shown) == 0 {
+		return listed(fmt.Sprintf("actors have been busy with a single message for more than %v", blockedAfter), f.work.blocked)
+	}},
+	{"crash-loop", true, "the log has the errors with their stacks; fix the handler, or stop the sender of the failing messages", func(f *facts) string {
+		return listed("actors fail again and again", f.work.crashing)
+	}},
+	{"projection-stuck", true, "fix the handler or its store, or skip the event: troupe projection skip NAME ID SEQ -yes", projections("projections are stuck", func(s projection.Status) string {
+		if s.Stopped || s.Trouble == "" {
 			return ""
 		}
-		text := fmt.Sprintf("actors have been busy with a single message for more than %v: %s", blockedAfter, strings.Join(shown, ", "))
-		if more := len(f.work.blocked) - len(shown); more > 0 {
-			text += fmt.Sprintf(" and %d more", more)
+		return failingAt(s) + s.Trouble
+	})},
+	{"projection-stopped", true, "fix the cause, then run troupe projection resume, skip or rewind", projections("projections wait for an operator", func(s projection.Status) string {
+		if !s.Stopped {
+			return ""
 		}
-		return text
+		return failingAt(s) + s.Trouble
+	})},
+	{"projection-behind", false, "resume it if it is paused; otherwise make its handler faster, or split it into more parts", projections("projections are behind", func(s projection.Status) string {
+		switch {
+		case s.Trouble != "" || s.Behind <= projectionLagMax:
+			return ""
+		case s.Paused:
+			return "paused, " + s.Behind.Round(time.Minute).String()
+		}
+		return s.Behind.Round(time.Minute).String()
+	})},
+	{"mailboxes-growing", false, "make the handler faster, spread the work over more actors, or slow the senders down; troupe actor list shows all mailboxes", func(f *facts) string {
+		return listed("actors are overloaded, and their messages wait", f.work.overloaded)
 	}},
 	{"entities-wait", false, "troupe shard show says where the shards are; the log says why an entity doesn't start", func(f *facts) string {
 		return nonZero("messages wait for entities", f.work.waiting)
@@ -37,7 +60,7 @@ var workRules = []rule{
 	{"role-missing", true, "start a node with the role, or correct the role", func(f *facts) string {
 		var all []string
 		for _, name := range slices.Sorted(maps.Keys(f.work.roles)) {
-			if role := f.work.roles[name]; role != "" && f.voters(role) == 0 {
+			if role := f.work.roles[name]; role != "" && f.joined() && f.voters(role) == 0 {
 				all = append(all, fmt.Sprintf("%s (%s)", strings.TrimPrefix(name, "sharding-"), role))
 			}
 		}
@@ -46,23 +69,11 @@ var workRules = []rule{
 		}
 		return "no member has the role that these need, so they run nowhere: " + strings.Join(all, ", ")
 	}},
-	{"receptionist-missing", false, directory.UnreplicatedCure, func(f *facts) string {
-		if f.work.unreplicated == "" {
-			return ""
-		}
-		return fmt.Sprintf("topics and services of this node, such as %.100q, don't reach other nodes", f.work.unreplicated)
-	}},
-	{"mailboxes-unlimited", false, "set GOMEMLIMIT, or MailboxBytes in actor.Config", func(f *facts) string {
-		if !f.work.unbounded || isLoopback(f.self.Addr) {
-			return ""
-		}
-		return "other machines send to this node, and nothing limits what waits in its mailboxes: one slow actor can fill the memory"
-	}},
 	{"mailboxes-full", false, "troupe actor list shows which actors are behind", func(f *facts) string {
 		if f.work.mailboxDrops == 0 {
 			return ""
 		}
-		return fmt.Sprintf("%d messages were lost since the start because mailboxes were full", f.work.mailboxDrops)
+		return fmt.Sprintf("%d messages were lost because mailboxes were full", f.work.mailboxDrops)
 	}},
 }
 
@@ -78,4 +89,43 @@ func nonZero(what string, byType map[string]int) string {
 		return ""
 	}
 	return what + ": " + strings.Join(all, ", ")
+}
+
+// projections makes a check that lists the projections for which describe returns a text.
+func projections(what string, describe func(projection.Status) string) func(*facts) string {
+	return func(f *facts) string {
+		var all []string
+		for _, p := range f.work.projections {
+			if text := describe(p.Status); text != "" {
+				all = append(all, p.Name+" ("+excerpt(text)+")")
+			}
+		}
+		return listed(what, all)
+	}
+}
+
+// failingAt names the event at which a projection fails, as troupe projection skip takes it.
+func failingAt(s projection.Status) string {
+	if s.Failing.ID == "" {
+		return ""
+	}
+	return fmt.Sprintf("at %s %d: ", s.Failing.ID, s.Failing.Seq)
+}
+
+// listed names the first few items, or returns "" if there are none.
+func listed(what string, all []string) string {
+	const shown = 3
+	switch {
+	case len(all) == 0:
+		return ""
+	case len(all) > shown:
+		return fmt.Sprintf("%s: %s and %d more", what, strings.Join(all[:shown], ", "), len(all)-shown)
+	}
+	return what + ": " + strings.Join(all, ", ")
+}
+
+// excerpt returns the beginning of an error text.
+func excerpt(text string) string {
+	line, _, _ := strings.Cut(text, "\n")
+	return fmt.Sprintf("%.400s", line)
 }

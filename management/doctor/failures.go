@@ -1,0 +1,99 @@
+package doctor
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+const (
+	// An actor is in a crash loop after crashesMin failures, each within crashGapMax of the previous
+	// one. The gap allows for the longest default backoff.
+	crashesMin, crashGapMax = 5, 45 * time.Second
+	// The loop has ended if the actor hasn't failed for three of its last gaps, but at least for
+	// crashQuietMin and at most for crashGapMax.
+	crashQuietMin = 10 * time.Second
+	// So many failures within crashQuietMin are a loop even if each is that of another actor.
+	massFailuresMin = 20
+)
+
+// crashLoops describes the actors that keep failing. failures are in the order of time.
+func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
+	type streak struct {
+		count int
+		gap   time.Duration
+		last  actor.FailureRecord
+	}
+	streaks, recent := map[string]streak{}, 0
+	for _, f := range failures {
+		path := f.Path
+		if at := strings.LastIndex(path, "/$"); at >= 0 && !strings.Contains(path[at+1:], "/") {
+			path = path[:at] + "/$*" // the replacement of an actor without a name has another path
+		}
+		next := streak{count: 1, last: f}
+		if s, ok := streaks[path]; ok && f.Time.Sub(s.last.Time) <= crashGapMax {
+			next.count, next.gap = s.count+1, f.Time.Sub(s.last.Time)
+		}
+		streaks[path] = next
+		if now.Sub(f.Time) < crashQuietMin {
+			recent++
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(streaks)) {
+		if s := streaks[path]; s.count >= crashesMin && now.Sub(s.last.Time) < min(max(3*s.gap, crashQuietMin), crashGapMax) {
+			all = append(all, fmt.Sprintf("%s (%s)", s.last.Path, excerpt(fmt.Sprint(s.last.Err))))
+		}
+	}
+	if all == nil && recent >= massFailuresMin {
+		last := failures[len(failures)-1]
+		return []string{fmt.Sprintf("many different ones, last %s (%s)", last.Path, excerpt(fmt.Sprint(last.Err)))}
+	}
+	return all
+}
+
+// journalFailures notices that event-sourced actors can't use their store, also on nodes whose
+// management doesn't know the journal.
+type journalFailures struct {
+	sys *actor.System
+
+	mu        sync.Mutex
+	err       error // of the last failure; nil: the store has worked since
+	at        time.Time
+	successes uint64 // at that time
+}
+
+// Deliver takes the event of a failure.
+func (j *journalFailures) Deliver(event any, _ actor.PID) error {
+	e, ok := event.(persistence.Failed)
+	if ok && (errors.Is(e.Err, persistence.ErrUnavailable) || errors.Is(e.Err, persistence.ErrInDoubt) || errors.Is(e.Err, persistence.ErrClosed)) {
+		successes := j.countSuccesses()
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.err, j.at, j.successes = e.Err, j.sys.Clock().Now(), successes
+	}
+	return nil
+}
+
+func (j *journalFailures) countSuccesses() uint64 {
+	s := persistence.StatsOf(j.sys)
+	return s.Writes + s.Recoveries
+}
+
+// reason returns the last failure, unless the store has worked since, or nobody has tried for long.
+func (j *journalFailures) reason(now time.Time) string {
+	successes := j.countSuccesses()
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.err == nil || successes > j.successes || now.Sub(j.at) > crashGapMax {
+		j.err = nil
+		return ""
+	}
+	return excerpt(fmt.Sprint(j.err))
+}

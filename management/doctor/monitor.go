@@ -1,0 +1,171 @@
+package doctor
+
+import (
+	"cmp"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+const (
+	// sampleInterval is the shortest time between two samples. If a sample takes long because there
+	// are many actors, the next one waits for samplePauseFactor times as long.
+	sampleInterval    = 2 * time.Second
+	samplePauseFactor = 200
+	// examineEvery is the number of samples after which the node examines itself, so that the start
+	// of a finding is known even if nobody asks.
+	examineEvery = 5
+	// episodeEnd is how long a counter must stand still until its finding disappears.
+	episodeEnd = 30 * time.Second
+	// duplicatesEnd is the same for owners that ran twice, which an operator must not miss.
+	duplicatesEnd = 10 * time.Minute
+	// waitingMax is how long messages may wait for entities without a break.
+	waitingMax = 5 * time.Second
+)
+
+// monitor keeps the history that tells a lasting condition from a moment. A system has one.
+type monitor struct {
+	cl      *cluster.Cluster
+	blocked *blocked
+	journal *journalFailures
+
+	mu       sync.Mutex
+	timer    actor.Timer
+	since    map[string]time.Time // of the present findings, by rule
+	backlogs backlogs
+	regions  map[string]*regionHistory
+
+	mailboxDrops, undecodable, duplicates episode
+}
+
+type regionHistory struct {
+	waitingSince time.Time // zero: nothing waits
+	stuck        episode
+}
+
+// episode turns a counter that only grows into a condition that ends.
+type episode struct {
+	before, total uint64 // the counter before the episode, and now
+	changed       time.Time
+}
+
+// update takes the counter, and returns its increase during the episode. The episode ends when the
+// counter has stood still for quiet.
+func (e *episode) update(total uint64, now time.Time, quiet time.Duration) uint64 {
+	if now.Sub(e.changed) >= quiet {
+		e.before = e.total
+	}
+	if total > e.total {
+		e.total, e.changed = total, now
+	}
+	return e.total - e.before
+}
+
+// monitorOf returns the monitor of a node, and starts it if necessary.
+func monitorOf(cl *cluster.Cluster) *monitor {
+	sys := cl.System()
+	m, err := actor.Extension(sys, func(*actor.System) (*monitor, error) {
+		m := newMonitor(cl)
+		m.schedule(sampleInterval, 1)
+		sys.Stopped().Notify(m.stop)
+		return m, errors.Join(
+			actor.Subscribe[actor.SlowTurn](sys, sys.NewRef("/management/doctor", m.blocked)),
+			actor.Subscribe[persistence.Failed](sys, sys.NewRef("/management/doctor-journal", m.journal)))
+	})
+	if err != nil { // another goroutine is stalled in the function above
+		return newMonitor(cl)
+	}
+	return m
+}
+
+func newMonitor(cl *cluster.Cluster) *monitor {
+	sys := cl.System()
+	return &monitor{cl: cl, blocked: &blocked{sys: sys}, journal: &journalFailures{sys: sys}, regions: map[string]*regionHistory{}}
+}
+
+// schedule plans the nth sample.
+func (m *monitor) schedule(after time.Duration, n int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if sys := m.cl.System(); !sys.Stopped().IsOpen() {
+		m.timer = sys.Clock().AfterFunc(after, func() { m.sample(n) })
+	}
+}
+
+func (m *monitor) stop() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.timer != nil {
+		m.timer.Stop()
+	}
+}
+
+func (m *monitor) sample(n int) {
+	sys := m.cl.System()
+	began := sys.Clock().Now()
+	fullest := fullestMailboxes(sys)
+	took := sys.Clock().Now().Sub(began)
+	m.mu.Lock()
+	m.backlogs.track(fullest, began)
+	m.addHistory(&work{}, began)
+	m.mu.Unlock()
+	if n%examineEvery == 0 {
+		m.examine()
+	}
+	m.schedule(min(max(sampleInterval, samplePauseFactor*took), episodeEnd), n+1)
+}
+
+// addHistory brings the history up to date, and adds the facts that follow from it. The caller
+// holds the lock.
+func (m *monitor) addHistory(w *work, now time.Time) {
+	sys := m.cl.System()
+	w.mailboxDrops = m.mailboxDrops.update(sys.Dropped(actor.DropMailboxFull)+sys.Dropped(actor.DropOverBudget), now, episodeEnd)
+	w.undecodable = m.undecodable.update(m.cl.Remote().Stats().Undecodable, now, episodeEnd)
+	w.duplicates = m.duplicates.update(m.cl.Audit().Found(), now, duplicatesEnd)
+	w.journalErr = m.journal.reason(now)
+	w.blocked, w.overloaded = m.backlogs.classify(sys, now, m.blocked.paths(now))
+	w.waiting, w.stuck = map[string]int{}, map[string]int{}
+	for _, region := range sharding.Regions(sys) {
+		name, stats := region.Name(), region.Stats()
+		h := m.regions[name]
+		if h == nil {
+			h = &regionHistory{}
+			m.regions[name] = h
+		}
+		switch {
+		case stats.Waiting == 0:
+			h.waitingSince = time.Time{}
+		case h.waitingSince.IsZero():
+			h.waitingSince = now
+		case now.Sub(h.waitingSince) >= waitingMax:
+			w.waiting[name] = stats.Waiting
+		}
+		if slices.ContainsFunc(w.blocked, func(path string) bool { return strings.HasPrefix(path, "/system/sharding-"+name+"/") }) && h.stuck.total > h.stuck.before {
+			h.stuck.changed = now // the entity still hasn't returned
+		}
+		w.stuck[name] = int(h.stuck.update(stats.ShardsStuck, now, episodeEnd))
+	}
+}
+
+// examine returns all present findings.
+func (m *monitor) examine() []Finding {
+	f := factsOf(m.cl)
+	f.work.crashing = crashLoops(m.cl.System().RecentFailures(), f.now)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.addHistory(&f.work, f.now)
+	findings, since := examine(f), map[string]time.Time{}
+	for i, found := range findings {
+		findings[i].Since = cmp.Or(m.since[found.Rule], f.now.UTC())
+		since[found.Rule] = findings[i].Since
+	}
+	m.since = since
+	return findings
+}

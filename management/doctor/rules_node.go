@@ -1,0 +1,84 @@
+package doctor
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/management/internal/health"
+)
+
+// certificateMargin is how long before its end a certificate should be replaced.
+const certificateMargin = 14 * 24 * time.Hour
+
+// nodeRules judge the present state of the node and of its connections.
+var nodeRules = []rule{
+	{"journal-down", true, "look at the database and the way to it; the node recovers by itself", func(f *facts) string {
+		if len(f.checks.Journal) > 0 {
+			return "the journal is down: " + f.checks.Journal[0].Reason
+		}
+		if f.work.journalErr != "" {
+			return "the journal is down: " + f.work.journalErr
+		}
+		return ""
+	}},
+	{"not-ready", true, "do what it says; docs/operate/troubleshoot.md has more", func(f *facts) string {
+		failed := f.checks
+		switch {
+		case f.shutdown != "":
+			return ""
+		case failed.Cluster != nil && len(failed.NotReady()) == 1:
+			return failed.Cluster.Error()
+		case len(failed.NotReady()) > 0:
+			return "the node is not ready: " + health.Describe(failed.NotReady())
+		}
+		return ""
+	}},
+	{"not-alive", true, "restart the process; troupe diagnostics first keeps its stacks", func(f *facts) string {
+		if len(f.checks.Alive) == 0 {
+			return ""
+		}
+		return "the node is not alive: " + health.Describe(f.checks.Alive)
+	}},
+	{"shutting-down", false, "nothing, if this is meant; if it takes long, the log names the phase and its task", func(f *facts) string {
+		if f.shutdown != "" {
+			return "the node is shutting down, and is not ready: " + f.shutdown
+		}
+		if f.status == membership.PreparingForShutdown || f.status == membership.ReadyForShutdown {
+			return "the cluster is shutting down: nobody can join, and shards and singletons don't move"
+		}
+		return ""
+	}},
+	{"unreachable", true, "restart them, or look at the network between them", func(f *facts) string {
+		var all []string
+		for _, m := range f.unreachable {
+			all = append(all, m.Addr)
+		}
+		if all == nil {
+			return ""
+		}
+		return "members can't be reached: " + strings.Join(all, ", ")
+	}},
+	{"zone-unreachable", true, "look at the network between the zones; if a zone has ended for good: troupe cluster forget-zone", func(f *facts) string {
+		return listed("zones can't be reached", f.unreachableZones)
+	}},
+	{"certificate", true, "replace the certificate's files; the node loads them by itself", func(f *facts) string {
+		if end := f.remote.CertificateExpires; !end.IsZero() && end.Sub(f.now) < certificateMargin {
+			return "the certificate ends on " + end.UTC().Format(time.DateOnly)
+		}
+		return ""
+	}},
+	{"overloaded", true, "add nodes or memory; troupe actor list shows what is behind", func(f *facts) string {
+		if !f.remote.Overloaded {
+			return ""
+		}
+		return "memory is short: new work from other nodes is refused"
+	}},
+	{"undecodable", false, "register the type that the log names on this node, too", func(f *facts) string {
+		if f.work.undecodable == 0 {
+			return ""
+		}
+		return fmt.Sprintf("%d messages from other nodes could not be decoded", f.work.undecodable)
+	}},
+}

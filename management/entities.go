@@ -1,0 +1,69 @@
+package management
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+const entitiesPath = "/api/v1/entities/"
+
+// entitiesHandler stops entities, on whichever node they are.
+type entitiesHandler struct {
+	cl       *cluster.Cluster
+	peers    *peers
+	messages messagesHandler
+}
+
+// change stops an entity or, without an operation, sends it a message.
+func (h entitiesHandler) change(w http.ResponseWriter, r *http.Request) {
+	switch operation := r.FormValue("operation"); {
+	case !r.Form.Has("operation"):
+		h.messages.askEntity(w, r)
+	case strings.EqualFold(operation, "stop"):
+		h.stop(w, r)
+	default:
+		writeError(w, r, http.StatusBadRequest, "operation not supported: choose Stop, or leave it out to send a message")
+	}
+}
+
+func (h entitiesHandler) stop(w http.ResponseWriter, r *http.Request) {
+	sys := h.cl.System()
+	region, id := entityOf(w, r, sys)
+	if region == nil {
+		return
+	}
+	place, name := region.Locate(id), "entity "+id+" of "+region.Name()
+	if place.Shard < 0 {
+		writeError(w, r, http.StatusBadRequest, place.Why)
+		return
+	}
+	if ref, ok := entityActor(sys, region, id); ok {
+		stopActor(w, r, sys, ref, name)
+		return
+	}
+	if r.FormValue("node") != "" { // the request is for this node alone, so it can't go round in circles
+		writeError(w, r, http.StatusNotFound, name+" doesn't run on "+h.cl.Self().Addr)
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), allocationTimeout)
+	defer cancel()
+	state, err := region.State(ctx)
+	if err != nil {
+		writeError(w, r, http.StatusServiceUnavailable, err.Error())
+		return
+	}
+	at := slices.IndexFunc(state.Regions, func(s sharding.RegionState) bool { return slices.Contains(s.Shards, place.Shard) })
+	if at < 0 {
+		writeError(w, r, http.StatusNotFound, name+" doesn't run: its shard has no host")
+		return
+	}
+	node := state.Regions[at].Node.Addr
+	r.Form.Set("node", node)
+	h.peers.forward(w, r, node, entitiesPath+url.PathEscape(region.Name())+"/"+url.PathEscape(id))
+}
