@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -27,18 +28,19 @@ func yes(b bool) string {
 }
 
 func actorList(c *call, _ []string) error {
-	query := url.Values{"sort": {c.sort}, "under": {c.under}, "limit": {strconv.Itoa(c.limit)}}
+	query := url.Values{"sort": {c.sort}, "under": {c.actorPath(c.under)}, "limit": {strconv.Itoa(c.limit)}}
 	return show(c, "/api/v1/actors?"+query.Encode(), func(all adminapi.Actors, t *table) {
 		t.add("WAITING", "OLDEST", "BUSY", "PROCESSED", "RESTARTS", "ACTOR")
 		for _, a := range all.Actors {
 			t.add(a.Waiting, seconds(a.OldestSeconds), yes(a.Busy), a.Processed, a.Restarts, a.Path)
+			t.name(a.Path)
 		}
 	})
 }
 
 func actorTree(c *call, _ []string) error {
 	query := url.Values{
-		"under": {c.under}, "depth": {strconv.Itoa(c.depth)},
+		"under": {c.actorPath(c.under)}, "depth": {strconv.Itoa(c.depth)},
 		"limit": {strconv.Itoa(c.limit)}, "offset": {strconv.Itoa(c.offset)},
 	}
 	return show(c, "/api/v1/actors?"+query.Encode(), func(all adminapi.Actors, t *table) {
@@ -46,11 +48,30 @@ func actorTree(c *call, _ []string) error {
 		for _, a := range all.Actors {
 			name := a.Path[strings.LastIndexByte(a.Path, '/')+1:]
 			t.add(strings.Repeat("  ", a.Depth)+name, a.Waiting, yes(a.Busy), a.Processed, a.Restarts)
+			t.name(a.Path)
 		}
 		if all.Next > 0 {
 			t.add(fmt.Sprintf("%d more: -offset %d", all.Total-all.Next, all.Next))
 		}
 	})
+}
+
+// actorPath returns the path in the name of an actor. Other commands print names such as
+// troupe://shop@10.0.0.2:2551/user/mail#7; the call is then about that member.
+func (c *call) actorPath(name string) string {
+	if _, rest, ok := strings.Cut(name, "://"); ok {
+		node, path, _ := strings.Cut(rest, "/")
+		if _, addr, ok := strings.Cut(node, "@"); ok {
+			addr, _, _ = strings.Cut(addr, "#")
+			c.member = cmp.Or(addr, c.member)
+		}
+		name = "/" + path
+	}
+	name, _, _ = strings.Cut(name, "#")
+	if name != "" && name[0] != '/' {
+		name = "/" + name
+	}
+	return name
 }
 
 // escaped returns the path of an actor as it stands in a URL.
@@ -63,7 +84,7 @@ func escaped(path string) string {
 }
 
 func actorShow(c *call, args []string) error {
-	return show(c, "/api/v1/actors/"+escaped(args[0]), func(a adminapi.Inspection, t *table) {
+	return show(c, "/api/v1/actors/"+escaped(c.actorPath(args[0])), func(a adminapi.Inspection, t *table) {
 		t.add("path", a.Path)
 		t.add("type", a.Type)
 		t.add("waiting", a.Waiting)
@@ -89,9 +110,9 @@ func actorStop(c *call, args []string) error {
 	if !c.yes {
 		return usage("%s would stop, with the actors below it, and what waits for it would be lost. If you mean it, add -yes", args[0])
 	}
-	return change(c, http.MethodPut, "/api/v1/actors/"+escaped(args[0]), url.Values{"operation": {"Stop"}})
+	return change(c, http.MethodPut, "/api/v1/actors/"+escaped(c.actorPath(args[0])), url.Values{"operation": {"Stop"}})
 }
 
 func actorAsk(c *call, args []string) error {
-	return c.askActor("/api/v1/asks/"+escaped(args[0]), args[1:])
+	return c.askActor("/api/v1/asks/"+escaped(c.actorPath(args[0])), args[1:])
 }

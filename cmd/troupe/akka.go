@@ -61,3 +61,40 @@ func unreachableNodes(m adminapi.Members) any {
 	}
 	return strings.Join(all, ",")
 }
+
+func memberNodes(m adminapi.Members) any {
+	var all []string
+	for _, x := range m.Members {
+		all = append(all, x.Node)
+	}
+	return strings.Join(all, ",")
+}
+
+// akkaStatus is what cluster-status prints in akka-cluster, and here with -o akka.
+type (
+	akkaStatus struct {
+		Self        string            `json:"self-address"`
+		Members     []akkaMember      `json:"members"`
+		Unreachable []akkaUnreachable `json:"unreachable"`
+	}
+	akkaMember struct {
+		Address string   `json:"address"`
+		Status  string   `json:"status"`
+		Roles   []string `json:"roles"`
+	}
+	akkaUnreachable struct {
+		Node       string   `json:"node"`
+		ObservedBy []string `json:"observed-by"`
+	}
+)
+
+func akkaStatusOf(m adminapi.Members) akkaStatus {
+	s := akkaStatus{m.SelfNode, []akkaMember{}, []akkaUnreachable{}}
+	for _, x := range m.Members {
+		s.Members = append(s.Members, akkaMember{x.Node, x.Status, x.Roles})
+	}
+	for _, u := range m.Unreachable {
+		s.Unreachable = append(s.Unreachable, akkaUnreachable(u))
+	}
+	return s
+}

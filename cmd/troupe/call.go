@@ -27,6 +27,7 @@ type call struct {
 func newCall(sh shell, o options) (*call, error) {
 	o.node = setting.Trim(o.node)
 	c := &call{shell: sh, options: o, base: strings.TrimSuffix(o.node, "/")}
+	c.member = address(o.member)
 	if path, ok := strings.CutPrefix(o.node, "unix:"); ok {
 		c.base, c.http = "http://localhost", throughSocket(path)
 	}

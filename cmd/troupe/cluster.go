@@ -15,10 +15,9 @@ import (
 	"github.com/troupe-go/troupe/internal/adminapi"
 )
 
-// address returns the host:port in the name of a node.
+// address returns the host:port in the name of a node, which may have a scheme and a system or not.
 func address(node string) string {
-	_, at, _ := strings.Cut(node, "@")
-	return at
+	return node[strings.IndexByte(node, '@')+1:]
 }
 
 func addresses(nodes []string) string {
@@ -43,6 +42,9 @@ func clusterStatus(c *call, _ []string) error {
 	m, _, err := read[adminapi.Members](c, "/cluster/members")
 	if err != nil {
 		return err
+	}
+	if c.output == "akka" {
+		return c.printValue(akkaStatusOf(m))
 	}
 	s := statusBody{m.SelfNode, len(m.Members), map[string]int{}, m.Leader, m.Oldest, m.Unreachable}
 	for _, x := range m.Members {
@@ -76,7 +78,10 @@ func clusterStatus(c *call, _ []string) error {
 	return nil
 }
 
-func clusterMembers(c *call, _ []string) error {
+func clusterMembers(c *call, args []string) error {
+	if c.output == "akka" {
+		return printMembership(memberNodes)(c, args)
+	}
 	return show(c, "/cluster/members", func(m adminapi.Members, t *table) {
 		t.add("NODE", "STATUS", "ROLES", "UID", "")
 		for _, x := range m.Members {

@@ -23,7 +23,10 @@ type command struct {
 }
 
 // commands returns all commands, in the order in which the help lists them.
-func commands() []command {
+func commands() []command { return append(clusterCommands(), nodeCommands()...) }
+
+// clusterCommands are about the members and what they run together.
+func clusterCommands() []command {
 	return []command{
 		{"cluster status", "", "members by status, leader, oldest, who is unreachable; exits with 3 if somebody is", "", clusterStatus},
 		{"cluster members", "", "every member with its roles", "", clusterMembers},
@@ -40,6 +43,8 @@ func commands() []command {
 		{"shard show", "TYPE", "which nodes host the shards of a type", "", shardShow},
 		{"shard locate", "TYPE ID", "where an entity is", "", shardLocate},
 		{"shard ask", "TYPE ID MESSAGE [JSON]", "send a message to an entity, and show its answer; MESSAGE is the name under which your program has registered its type", "", shardAsk},
+		{"shard stop", "TYPE ID", "stop an entity after the message that it is handling; the next message starts it again", "yes", shardStop},
+		{"shard busiest", "", "the entities and shards of the node that handle the most messages", "", shardBusiest},
 		{"shard move", "TYPE SHARD ADDRESS", "move a shard to the member at ADDRESS, which keeps it for an hour", "", shardMove},
 		{"shard drain", "TYPE", "move all shards of a type away from the node, which takes none until it is resumed", "", shardDrain},
 		{"shard resume", "TYPE", "let the node host shards again", "", shardResume},
@@ -61,6 +66,12 @@ func commands() []command {
 		{"projection resume", "NAME", "go on", "", projectionResume},
 		{"projection rewind", "NAME OFFSET", "handle all events after OFFSET again; 0.0 is the beginning", "yes", projectionRewind},
 		{"projection skip", "NAME ID SEQ", "skip the event at which it fails: number SEQ of the persistence id ID", "yes", projectionSkip},
+	}
+}
+
+// nodeCommands are about single nodes, or need none.
+func nodeCommands() []command {
+	return []command{
 		{"actor list", "", "the actors of the node that are furthest behind", "sort under limit", actorList},
 		{"actor tree", "", "the actors of the node as a tree", "under depth limit offset", actorTree},
 		{"actor show", "PATH", "one actor, with its own view of itself", "", actorShow},
@@ -71,7 +82,7 @@ func commands() []command {
 		{"askcycles", "", "asks on the node that failed because actors would have waited for each other", "", askCycles},
 		{"slowturns", "", "messages that took an actor of the node too long, and the latest stack", "", slowTurns},
 		{"associations", "", "traffic between the node and each other one", "", associations},
-		{"doctor", "", "what should be changed about each node; exits with 3 if there is something", "", examine},
+		{"doctor", "", "present trouble and dangerous settings of each node; exits with 3 if there is something, or if a node wasn't examined", "", examine},
 		{"diagnostics", "FILE", "write what is known about all nodes into a ZIP archive, without secrets", "", diagnostics},
 		{"profile", "KIND FILE [SECONDS]", "record a profile of the node's process for go tool pprof: cpu, heap, goroutine, mutex or block; or a trace for go tool trace", "", profile},
 		{"log show", "[PATH]", "the latest lines of the node's log: of the actor at PATH and those below it, or of all", "level limit follow", logShow},
@@ -80,7 +91,7 @@ func commands() []command {
 		{"config check", "FILE", "whether a node could start with a configuration file. Settings that your program adds are unknown here", "", checkFile},
 		{"config", "[PREFIX]", "the node's configuration", "", configuration},
 		{"metrics", "[PREFIX]", "the node's metrics", "", metrics},
-		{"health", "", "whether the node is alive and ready; exits with 3 if not", "", health},
+		{"health", "", "whether the node is alive and ready, and its present trouble; exits with 3 if it isn't alive or ready", "", health},
 		{"member-status", "", "as in akka-cluster: the node's own status", "", printMembership(memberStatus)},
 		{"leader", "", "as in akka-cluster: the leader", "", printMembership(leader)},
 		{"unreachable", "", "as in akka-cluster: unreachable members", "", printMembership(unreachableNodes)},
@@ -135,7 +146,7 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 		case "json":
 			fs.Var((*setting.BoolFlag)(&o.json), name, "print JSON instead of a table")
 		case "o":
-			fs.StringVar(&o.output, name, o.output, "`format`: table, wide for a table with more columns, json, yaml, or name for the first column only")
+			fs.StringVar(&o.output, name, o.output, "`format`: table, wide for a table with more columns, json, yaml, or name for only the names, which other commands take")
 		case "follow":
 			fs.Var((*setting.BoolFlag)(&o.follow), name, "go on with what comes from now on")
 		case "level":

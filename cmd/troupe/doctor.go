@@ -6,6 +6,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/adminapi"
 )
@@ -24,7 +26,11 @@ type (
 	}
 )
 
-// examine asks all nodes through the one that it is connected to.
+// examinedAtOnce limits the nodes that are asked at the same time.
+const examinedAtOnce = 16
+
+// examine asks all members through the node that it is connected to, and that node even if it is no
+// member.
 func examine(c *call, _ []string) error {
 	only := c.member
 	c.member = ""
@@ -32,51 +38,78 @@ func examine(c *call, _ []string) error {
 	if err != nil {
 		return err
 	}
-	var all []examination
-	for _, x := range m.Members {
-		if only == "" || only == address(x.Node) {
-			all = append(all, c.examine(address(x.Node)))
+	var nodes []string
+	for _, x := range append(m.Members, adminapi.Member{Node: m.SelfNode}) {
+		if node := address(x.Node); (only == "" || only == node) && !slices.Contains(nodes, node) {
+			nodes = append(nodes, node)
 		}
 	}
-	if all == nil {
-		return fmt.Errorf("%s is no member", cmp.Or(only, "the node"))
+	if nodes == nil {
+		return fmt.Errorf("%s is no member", only)
 	}
+	all := make([]examination, len(nodes))
+	var asking sync.WaitGroup
+	slots := make(chan struct{}, examinedAtOnce)
+	for i, node := range nodes {
+		slots <- struct{}{}
+		asking.Go(func() { all[i] = c.examine(node, address(m.SelfNode)); <-slots })
+	}
+	asking.Wait()
 	found := diagnoses(all)
 	if c.json {
 		err = c.printValue(all)
 	} else {
 		err = tabulate(all, found).print(c.out)
 	}
-	if err == nil && len(found) > 0 {
-		err = unhealthy("the doctor has findings")
+	switch {
+	case err != nil:
+		return err
+	case len(found) > 0:
+		return unhealthy("the doctor has findings")
+	case !allExamined(all):
+		return unhealthy("not all nodes were examined")
 	}
-	return err
+	return nil
 }
 
-func (c *call) examine(node string) examination {
-	got, _, err := read[adminapi.Findings](c, "/api/v1/doctor?"+url.Values{"node": {node}}.Encode())
+func allExamined(all []examination) bool {
+	return !slices.ContainsFunc(all, func(e examination) bool { return e.Error != "" })
+}
+
+func (c *call) examine(node, self string) examination {
+	path := "/api/v1/doctor"
+	if node != self { // older versions don't know their own address while they are no member
+		path += "?" + url.Values{"node": {node}}.Encode()
+	}
+	got, _, err := read[adminapi.Findings](c, path)
 	if err != nil {
 		return examination{node, []adminapi.Finding{}, err.Error()}
 	}
 	return examination{node, got.Findings, ""}
 }
 
-// diagnoses merges what several nodes have in common, critical findings first.
+// diagnoses merges what several nodes have in common: critical findings first, and present trouble before
+// settings. A merged finding has the earliest start.
 func diagnoses(all []examination) (found []diagnosis) {
 	for _, e := range all {
 		for _, f := range e.Findings {
-			i := slices.IndexFunc(found, func(d diagnosis) bool { return d.Finding == f })
+			i := slices.IndexFunc(found, func(d diagnosis) bool { return d.Rule == f.Rule && d.Problem == f.Problem })
 			if i < 0 {
 				i, found = len(found), append(found, diagnosis{Finding: f})
+			}
+			if !f.Since.IsZero() && f.Since.Before(found[i].Since) {
+				found[i].Since = f.Since
 			}
 			found[i].nodes = append(found[i].nodes, e.Node)
 		}
 	}
-	slices.SortStableFunc(found, func(a, b diagnosis) int { return strings.Compare(b.severity(), a.severity()) })
+	slices.SortStableFunc(found, func(a, b diagnosis) int {
+		return cmp.Or(strings.Compare(severity(b.Finding), severity(a.Finding)), strings.Compare(yes(a.Setting), yes(b.Setting)))
+	})
 	return found
 }
 
-func (f diagnosis) severity() string {
+func severity(f adminapi.Finding) string {
 	if f.Critical {
 		return "critical"
 	}
@@ -90,7 +123,10 @@ func tabulate(all []examination, found []diagnosis) *table {
 		if len(d.nodes) == len(all) && len(all) > 1 {
 			where = "all nodes"
 		}
-		t.add(strings.TrimSpace(d.Rule+" "+d.severity()) + ", " + where)
+		if !d.Setting && !d.Since.IsZero() {
+			where += ", since " + d.Since.Format(time.RFC3339)
+		}
+		t.add(strings.TrimSpace(d.Rule+" "+severity(d.Finding)) + ", " + where)
 		t.add("  " + d.Problem)
 		t.add("  → " + d.Cure)
 	}
@@ -99,7 +135,7 @@ func tabulate(all []examination, found []diagnosis) *table {
 			t.add(e.Node + " was not examined: " + e.Error)
 		}
 	}
-	if len(found) == 0 {
+	if len(found) == 0 && allExamined(all) {
 		t.add("nothing to change")
 	}
 	return t

@@ -17,7 +17,7 @@ import (
 func logShow(c *call, args []string) error {
 	query := url.Values{"level": {strings.ToUpper(c.level)}}
 	if len(args) > 0 {
-		query["logger"] = args
+		query.Set("logger", c.logger(args[0]))
 	}
 	if c.follow {
 		if c.member == "" { // otherwise, the log of all members would come
@@ -71,7 +71,7 @@ func logLevel(c *call, args []string) error {
 	}
 	form := url.Values{"level": args[:1]}
 	if len(args) > 1 {
-		form["logger"] = args[1:]
+		form.Set("logger", c.logger(args[1]))
 	}
 	level, err := c.ask(http.MethodPut, "/loglevel/troupe", form)
 	if err != nil {
@@ -82,4 +82,12 @@ func logLevel(c *call, args []string) error {
 	}
 	_, err = fmt.Fprintln(c.out, printable(string(level)))
 	return err
+}
+
+// logger returns the logger that an argument names: the path of an actor, or Akka's ROOT.
+func (c *call) logger(name string) string {
+	if strings.Contains(name, "://") {
+		return c.actorPath(name)
+	}
+	return name
 }

@@ -208,9 +208,10 @@ func TestAnotherMember(t *testing.T) {
 		require.Contains(t, ask("cluster members"), "2002  self\n")
 		require.Contains(t, ask("top"), "\nON 10.0.0.2:2551 ")
 		require.Contains(t, ask("doctor"), "one-seed, 10.0.0.2:2551\n")
+		require.Equal(t, "alive  yes\nready  yes\n", ask("health"))
 		require.Equal(t, "DEBUG\n", ask("log level DEBUG"))
 		require.Contains(t, ask("metrics troupe_projection_events_total"), `projection="sales"`)
-		for _, line := range []string{"health", "cluster leave 10.0.0.3:2551 -yes", "cluster join 10.0.0.3:2551", "diagnostics " + filepath.Join(t.TempDir(), "d.zip")} {
+		for _, line := range []string{"cluster leave 10.0.0.3:2551 -yes", "cluster join 10.0.0.3:2551", "diagnostics " + filepath.Join(t.TempDir(), "d.zip")} {
 			require.Contains(t, ask(line), "leave out -member\nexit status 2\n")
 		}
 		require.Contains(t, enter(s.managements, "troupe doctor -member 10.0.0.9:2551"), "10.0.0.9:2551 is no member\nexit status 1\n")

@@ -2,12 +2,9 @@ package main
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"maps"
 	"net/http"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -29,6 +26,12 @@ func deadLetters(c *call, _ []string) error {
 		return c.printBody(body)
 	}
 	var counts, latest table
+	if c.output == "name" {
+		for _, l := range all.Letters {
+			latest.name(l.To)
+		}
+		return c.print(&latest)
+	}
 	counts.add("REASON", "COUNT")
 	for _, reason := range slices.Sorted(maps.Keys(all.Counts)) {
 		counts.add(reason, all.Counts[reason])
@@ -90,6 +93,7 @@ func slowTurns(c *call, _ []string) error {
 	t.add("TIME", "NOTICED AFTER", "ACTOR")
 	for _, x := range all.SlowTurns {
 		t.add(x.Time.Format(time.RFC3339), x.For, x.Actor)
+		t.name(x.Actor)
 	}
 	latest := slices.IndexFunc(all.SlowTurns, func(x adminapi.SlowTurn) bool { return x.Stack != "" })
 	if err := c.print(&t); err != nil || latest < 0 || c.output == "name" {
@@ -165,56 +169,4 @@ func printPairs[V any](c *call, all map[string]V, prefix []string) error {
 		t.add(name, all[name])
 	}
 	return c.print(&t)
-}
-
-func health(c *call, _ []string) error {
-	type check struct {
-		OK     bool   `json:"ok"`
-		Detail string `json:"detail"`
-	}
-	checks, failed := map[string]check{}, []string{}
-	var t table
-	for _, name := range []string{"alive", "ready"} {
-		status, body, err := c.send(http.MethodGet, "/"+name, nil)
-		if err != nil {
-			return err
-		}
-		text := strings.TrimSpace(string(body))
-		switch status {
-		case http.StatusOK:
-			checks[name] = check{true, ""}
-			t.add(name, "yes")
-		case http.StatusInternalServerError:
-			why := strings.TrimPrefix(text, "not healthy: ")
-			checks[name] = check{false, why}
-			t.add(name, "no", why)
-			failed = append(failed, name)
-		default:
-			return fmt.Errorf("%s/%s answers %d %s: is this the management of a node?", c.base, name, status, http.StatusText(status))
-		}
-	}
-	print := func() error { return c.print(&t) }
-	if c.json {
-		print = func() error { return c.printValue(checks) }
-	}
-	if err := print(); err != nil {
-		return err
-	}
-	if len(failed) > 0 {
-		return unhealthy("the node is not %s", strings.Join(failed, " and not "))
-	}
-	return nil
-}
-
-func diagnostics(c *call, args []string) error {
-	archive, err := c.ask(http.MethodGet, "/api/v1/diagnostics", nil)
-	if err != nil {
-		return err
-	}
-	f, err := os.OpenFile(args[0], os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.Write(archive)
-	return errors.Join(err, f.Close())
 }

@@ -15,17 +15,21 @@ func (o *options) checkOutput() error {
 	switch o.output {
 	case "json", "yaml":
 		o.json = true
-	case "", "table", "wide", "name":
+	case "", "table", "wide", "name", "akka":
 	default:
 		return usage("-o is %q: want table, wide, json, yaml or name", o.output)
 	}
 	return nil
 }
 
-// print prints a table, or only the names in its first column.
+// print prints a table, or only its names.
 func (c *call) print(t *table) error {
 	if c.output != "name" {
 		return t.print(c.out)
+	}
+	if t.names != nil {
+		_, err := fmt.Fprintln(c.out, strings.Join(t.names, "\n"))
+		return err
 	}
 	for i, line := range t.lines {
 		name, _, more := strings.Cut(line, "\t")

@@ -14,6 +14,7 @@ func persistenceList(c *call, args []string) error {
 	return show(c, "/api/v1/persistence"+c.page("prefix", prefix), func(all adminapi.PersistenceIDs, t *table) {
 		for _, id := range all.IDs {
 			t.add(id)
+			t.name(id)
 		}
 		t.addNext(all.Next)
 	})

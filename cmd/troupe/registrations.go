@@ -21,7 +21,7 @@ func (c *call) page(more ...string) string {
 // addNext says how to get the next page, if there is one.
 func (t *table) addNext(next string) {
 	if next != "" {
-		t.add("there are more: -after '" + next + "'")
+		t.add("there are more: -after " + quoted(next))
 	}
 }
 

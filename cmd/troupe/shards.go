@@ -1,8 +1,11 @@
 package main
 
 import (
+	"cmp"
+	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -80,4 +83,23 @@ func shardAsk(c *call, args []string) error {
 
 func shardMove(c *call, args []string) error {
 	return change(c, http.MethodPut, "/api/v1/shards/"+url.PathEscape(args[0]), url.Values{"operation": {"Move"}, "shard": {args[1]}, "to": {args[2]}})
+}
+
+func shardStop(c *call, args []string) error {
+	if !c.yes {
+		return usage("entity %s of %s would stop, and the messages in its mailbox would be lost. If you mean it, add -yes", args[1], args[0])
+	}
+	return change(c, http.MethodPut, "/api/v1/entities/"+url.PathEscape(args[0])+"/"+url.PathEscape(args[1]), url.Values{"operation": {"Stop"}})
+}
+
+func shardBusiest(c *call, _ []string) error {
+	return show(c, "/api/v1/busiest", func(b adminapi.Busiest, t *table) {
+		t.add("TYPE", "SHARD", "ENTITY", "HANDLED/S", "WAITING")
+		for _, l := range slices.Concat(b.Entities, b.Shards) {
+			t.add(l.Type, l.Shard, cmp.Or(l.ID, "all of the shard"), fmt.Sprintf("%.1f", l.PerSecond), l.Waiting)
+			if l.Path != "" {
+				t.name(l.Path)
+			}
+		}
+	})
 }

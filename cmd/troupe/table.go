@@ -12,11 +12,15 @@ import (
 // table has lines of cells in columns.
 type table struct {
 	lines []string
-	wide  bool // with the columns that -o wide adds
+	names []string // what -o name prints; nil: the first column
+	wide  bool     // with the columns that -o wide adds
 }
 
 // add adds a line.
 func (t *table) add(cells ...any) { t.lines = append(t.lines, line(cells)) }
+
+// name says what -o name prints for the last line, if that isn't its first cell.
+func (t *table) name(name string) { t.names = append(t.names, printable(name)) }
 
 // more adds cells to the last line, if the table is wide.
 func (t *table) more(cells ...any) {
@@ -64,3 +68,6 @@ func printable(text string) string {
 		return unicode.ReplacementChar
 	}, text)
 }
+
+// quoted returns a text as one word for the shell.
+func quoted(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }

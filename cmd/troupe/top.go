@@ -87,7 +87,17 @@ func (p *page) headline() string {
 	if gone := len(p.now.members.Unreachable); gone > 0 {
 		text += fmt.Sprintf(", %d unreachable", gone)
 	}
-	return printable(text + ", leader " + cmp.Or(address(p.now.members.Leader), "none"))
+	text += ", leader " + cmp.Or(address(p.now.members.Leader), "none")
+	var all []examination
+	for _, n := range p.now.nodes.Nodes {
+		if n.Figures != nil {
+			all = append(all, examination{Node: n.Node, Findings: slices.DeleteFunc(slices.Clone(n.Figures.Findings), func(f adminapi.Finding) bool { return f.Setting })})
+		}
+	}
+	if found := diagnoses(all); len(found) > 0 {
+		text += fmt.Sprintf("; %s on %s: %s", cmp.Or(severity(found[0].Finding), "warning"), found[0].nodes[0], found[0].Problem)
+	}
+	return printable(text)
 }
 
 func (p *page) nodes() (t table) {
