@@ -14,3 +14,4 @@ cluster:
 management:
   listen: ${ADDRESS}:8558
   token: {file: /etc/artifactstate/management-token}
+  accepted: [plaintext] # the network is private

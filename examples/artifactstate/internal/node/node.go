@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"os"
+	"slices"
 	"strconv"
 	"time"
 
@@ -161,6 +162,9 @@ func (n *running) manage() (err error) {
 	c := config.Or(management.Config{Listen: n.config.Dashboard, Token: n.config.Token}, n.config.Settings.Management)
 	if n.store != nil && c.Token != "" {
 		c.Journal = n.store // operators may read the events
+	}
+	if n.config.Remote.Plaintext { // the operator has declared the network private
+		c.Accepted = append(slices.Clone(c.Accepted), "plaintext")
 	}
 	switch {
 	case c.Token == "":
