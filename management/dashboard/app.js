@@ -7,6 +7,7 @@ import { Refused, follow, get, token } from "./api.js";
 import { h, mark, patch, svg } from "./dom.js";
 import { address, shortener } from "./format.js";
 import * as actors from "./pages/actors.js";
+import * as busiest from "./pages/busiest.js";
 import * as data from "./pages/data.js";
 import * as journal from "./pages/journal.js";
 import * as letters from "./pages/deadletters.js";
@@ -20,7 +21,7 @@ import * as shards from "./pages/shards.js";
 import * as signin from "./pages/signin.js";
 import * as timeline from "./pages/timeline.js";
 
-const pages = { overview, shards, actors, timeline, network, log, letters, services, data, journal, projections, runtime };
+const pages = { overview, busiest, shards, actors, timeline, network, log, letters, services, data, journal, projections, runtime };
 const bar = document.getElementById("bar");
 const main = document.getElementById("main");
 
@@ -47,12 +48,13 @@ function go(change) {
 // describe puts the members into the form that the pages need.
 function describe(body) {
 	const members = body.members.map((m) => ({ ...m, address: address(m.node) }));
+	const nodes = [...new Set([...members.map((m) => m.address), address(body.selfNode)])]; // this node may be no member
 	const unreachable = new Map(body.unreachable.map((u) => [address(u.node), u.observedBy.map(address)]));
 	return {
 		name: body.selfNode.match(/([^/]*)@/)[1],
 		self: address(body.selfNode), leader: address(body.leader ?? ""), oldest: address(body.oldest ?? ""),
 		oldestPerRole: Object.fromEntries(Object.entries(body.oldestPerRole).map(([role, node]) => [role, address(node)])),
-		members, unreachable, short: shortener(members.map((m) => m.address)),
+		members, nodes, unreachable, short: shortener(nodes),
 	};
 }
 

@@ -45,3 +45,15 @@ export function ranges(numbers) {
 	}
 	return out.map(([a, b]) => (a === b ? `${a}` : b === a + 1 ? `${a}, ${b}` : `${a}–${b}`)).join(", ");
 }
+
+// latency writes a short time, given in seconds.
+export const latency = (s) => (s === undefined ? "–" : s === Infinity ? "over 5 s" : s < 1e-3 ? `${+(s * 1e6).toFixed(0)} µs` : s < 1 ? `${+(s * 1e3).toFixed(1)} ms` : `${+s.toFixed(1)} s`);
+
+// unescaped reverses the escapes in the name of an actor. Those that aren't UTF-8 stay as they are.
+export function unescaped(name) {
+	try {
+		return decodeURIComponent(name);
+	} catch {
+		return name;
+	}
+}

@@ -2,7 +2,7 @@
 
 import { get } from "../api.js";
 import { h, mark, table } from "../dom.js";
-import { count, plural, rate, seconds } from "../format.js";
+import { count, plural, rate, seconds, unescaped } from "../format.js";
 import { nodePicker } from "./parts.js";
 
 export const title = "Actors";
@@ -22,7 +22,7 @@ const stepMax = 1000;
 
 let node = "";
 let open = new Map(); // path of each open actor → how many of its children are shown
-let handled = new Map(); // path → messages handled at the last look
+let handled = new Map(); // path → messages handled at the last look, and since when that number holds
 let seen = 0; // when that was
 
 let shown; // the actor in detail
@@ -77,8 +77,13 @@ async function tree(at, signal) {
 // speeds adds how many messages each actor handles in a second.
 function speeds(rows) {
 	const time = (Date.now() - seen) / 1000;
-	for (const row of rows) if (!row.missing && handled.has(row.path)) row.speed = Math.max(0, row.processed - handled.get(row.path)) / time;
-	handled = new Map(rows.map((r) => [r.path, r.processed]));
+	for (const row of rows) {
+		const before = handled.get(row.path);
+		if (before && !row.missing) row.speed = Math.max(0, row.processed - before.processed) / time;
+		row.since = row.speed === 0 && row.busy ? before.since : Date.now();
+		row.stalled = Date.now() - row.since >= 5000;
+	}
+	handled = new Map(rows.map((r) => [r.path, r]));
 	seen = Date.now();
 }
 
@@ -89,12 +94,12 @@ function toggle(path, look) {
 }
 
 // work says that an actor has more to do than it gets done. It is stuck if it hasn't finished a
-// message since the last look.
-const work = (row) => row.busy && row.waiting > 0 && h("span", { class: "tag" }, mark("warn"), row.speed === 0 ? " stuck" : " busy");
+// message for five seconds.
+const work = (row) => row.busy && row.waiting > 0 && h("span", { class: "tag" }, mark("warn"), row.stalled ? " stuck" : " busy");
 
 // name is the first cell of a row: in the tree only the last part of the path.
 function name(row, { query, go, look }) {
-	const label = query.sort ? row.path : decodeURIComponent(row.path.slice(row.path.lastIndexOf("/") + 1));
+	const label = query.sort ? row.path : unescaped(row.path.slice(row.path.lastIndexOf("/") + 1));
 	const link = h("a", { href: "#", onclick: (e) => { e.preventDefault(); go({ path: row.path }); }, "aria-current": row.path === query.path ? "true" : undefined }, h("code", {}, label));
 	if (query.sort) return [link, work(row)];
 	if (row.missing) {

@@ -11,7 +11,7 @@ export const every = 1;
 const nodesMax = 24;
 
 export async function load({ cluster, query, signal }) {
-	const nodes = query.node ? [query.node] : cluster.members.slice(0, nodesMax).map((m) => m.address);
+	const nodes = query.node ? [query.node] : cluster.nodes.slice(0, nodesMax);
 	const silent = [];
 	const answers = await Promise.all(nodes.map((node) => get("api/v1/dead-letters", { node, limit: query.node ? 1000 : 200 }, signal).catch((error) => {
 		if (signal.aborted) throw error;

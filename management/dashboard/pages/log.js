@@ -35,7 +35,7 @@ const knownFor = 5000;
 async function inForce({ cluster, query, signal }) {
 	const key = query.node ?? "";
 	if (known.key === key && Date.now() - known.at < knownFor) return known;
-	const nodes = query.node ? [query.node] : cluster.members.slice(0, nodesMax).map((m) => m.address);
+	const nodes = query.node ? [query.node] : cluster.nodes.slice(0, nodesMax);
 	const ask = (node) => get("api/v1/log-levels", { node }, signal).catch((error) => {
 		if (signal.aborted) throw error;
 		return null;

@@ -12,7 +12,7 @@ let last = new Map(); // "from to" → the previous figures
 let seen = 0;
 
 export async function load({ cluster, signal }) {
-	const members = cluster.members.slice(0, nodesMax).map((m) => m.address);
+	const members = cluster.nodes.slice(0, nodesMax);
 	const answers = await Promise.all(members.map((node) => get("api/v1/associations", { node }, signal).catch((error) => {
 		if (signal.aborted) throw error;
 		return { associations: [] };

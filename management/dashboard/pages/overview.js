@@ -2,7 +2,7 @@
 
 import { get } from "../api.js";
 import { h, line, mark, table } from "../dom.js";
-import { bytes, count, plural, rate } from "../format.js";
+import { bytes, clock, count, latency, plural, rate } from "../format.js";
 import { eventLine, status } from "./parts.js";
 
 export const title = "Overview";
@@ -27,7 +27,16 @@ function rates(before, after) {
 	const time = before ? (Date.parse(after.time) - Date.parse(before.time)) / 1000 : 0;
 	if (time <= 0 || after.sent < before.sent) return {}; // another process has the address now
 	const per = (name) => (after[name] - before[name]) / time;
-	return { sentRate: per("sent"), receivedRate: per("received"), lettersRate: per("deadLetters") };
+	return { sentRate: per("sent"), receivedRate: per("received"), lettersRate: per("deadLetters"), types: after.types?.map((t) => typeRates(before.types?.find((b) => b.type === t.type), t, time)) };
+}
+
+// typeRates adds to the figures of an entity type its rates, and the latencies between the two samples.
+function typeRates(before, after, time) {
+	if (!before) return after;
+	const per = (name) => (after[name] - before[name]) / time;
+	const earlier = new Map(before.latency.map((b) => [b.upToSeconds, b.asks]));
+	const latencies = after.latency.map((b) => [b.upToSeconds || Infinity, b.asks - (earlier.get(b.upToSeconds) ?? 0)]);
+	return { ...after, deliveredRate: per("delivered"), failedRate: per("failed"), asksFailedRate: per("asksFailed"), latencies };
 }
 
 const sum = (all, name) => all.reduce((total, n) => total + (n[name] ?? 0), 0);
@@ -41,29 +50,95 @@ function sample(all) {
 	if (samples.length > samplesMax) samples.shift();
 }
 
-// concerns returns the problems that somebody should look into, worst first.
-function concerns({ nodes, now }, cluster) {
-	const all = [];
-	const warnings = new Map(); // text → the nodes that say so
-	for (const [node, by] of cluster.unreachable) all.push(["bad", node, `can't be reached by ${by.length === cluster.members.length - 1 ? "any other member" : by.join(", ")}`]);
-	for (const m of cluster.members) if (m.status === "Down") all.push(["bad", m.address, "was declared dead and is being removed"]);
-	if (!cluster.leader) all.push(["warn", "", "There is no leader: members can't join or leave"]);
-	for (const n of nodes.nodes) {
-		if (n.error && !cluster.unreachable.has(n.node)) all.push(["warn", n.node, "shows no figures: its program starts no management with a token"]);
-		for (const text of n.figures?.warnings ?? []) warnings.set(text, [...(warnings.get(text) ?? []), n.node]);
-		const lost = now.get(n.node)?.lettersRate;
-		if (lost >= 1) all.push(["warn", n.node, `loses ${rate(lost)} messages a second`]);
+// conditions returns what somebody should look into: critical ones first, and present trouble before
+// settings. What several nodes report is listed once.
+function conditions({ nodes, now }, cluster) {
+	const all = new Map();
+	const add = (node, c) => {
+		const key = c.rule + c.problem, known = all.get(key) ?? { ...c, key, nodes: [] };
+		if (node) known.nodes.push(node);
+		if (c.since < known.since) known.since = c.since;
+		all.set(key, known);
+	};
+	for (const [node, by] of cluster.unreachable) {
+		add("", { rule: "unreachable", critical: true, cure: "restart it, or look at the network", problem: `${node} can't be reached by ${by.length === cluster.members.length - 1 ? "any other member" : by.join(", ")}` });
 	}
-	for (const [text, at] of warnings) all.push(["warn", "", `${at.length === 1 ? at[0] : plural(at.length, "member")}: ${text}`]);
-	return all;
+	for (const m of cluster.members) if (m.status === "Down") add("", { rule: "down", critical: true, problem: `${m.address} was declared dead and is being removed` });
+	for (const n of nodes.nodes) {
+		if (n.error && !cluster.unreachable.has(n.node)) add("", { rule: "not-examined", problem: `${n.node} was not examined`, cure: n.error });
+		// Nodes of older versions send only the texts.
+		for (const f of n.figures?.findings ?? n.figures?.warnings.map((problem) => ({ rule: "", problem })) ?? []) {
+			if (f.rule !== "unreachable" || cluster.unreachable.size === 0) add(n.node, f);
+		}
+		const lost = now.get(n.node)?.lettersRate;
+		if (lost >= 1) add(n.node, { rule: "dead-letters", problem: `${rate(lost)} messages a second are lost`, cure: "Dead letters says why" });
+	}
+	if (nodes.next) add("", { rule: "not-examined", problem: `${plural(nodes.total - nodes.next, "member")} were not examined`, cure: "troupe doctor asks all" });
+	if (!cluster.leader && cluster.members.length) add("", { rule: "no-leader", problem: "there is no leader: members can't join or leave" });
+	const rank = (c) => (c.critical ? 0 : 2) + (c.setting ? 1 : 0);
+	return [...all.values()].sort((a, b) => rank(a) - rank(b));
 }
 
-// headline answers whether the cluster is well.
-function headline(cluster) {
+// membership sums up the members.
+function membership(cluster) {
 	const up = cluster.members.filter((m) => m.status === "Up" && !cluster.unreachable.has(m.address)).length;
-	const rest = cluster.members.length - up;
-	if (cluster.unreachable.size) return [mark("warn"), `${plural(cluster.unreachable.size, "member")} can't be reached, ${count(up)} up`];
-	return [mark(rest ? "moving" : "good"), rest ? `${count(up)} of ${plural(cluster.members.length, "member")} up` : `${plural(up, "member")} up, all reachable`];
+	if (cluster.members.length === 0) return ["bad", "This node is in no cluster"];
+	if (cluster.unreachable.size) return ["bad", `${plural(cluster.unreachable.size, "member")} can't be reached, ${count(up)} up`];
+	return up < cluster.members.length ? ["moving", `${count(up)} of ${plural(cluster.members.length, "member")} up`] : ["good", `${plural(up, "member")} up, all reachable`];
+}
+
+// sentence begins a text with a capital letter.
+const sentence = (text) => text.charAt(0).toUpperCase() + text.slice(1);
+
+// headline shows the worst condition, without its details, or else the members.
+function headline(all, cluster) {
+	const [sign, members] = membership(cluster), worst = all[0];
+	if (!worst) return h("header", {}, h("h1", { class: "state" }, mark(sign), members));
+	const critical = all.filter((c) => c.critical).length;
+	const counts = [critical > 0 && `${count(critical)} critical`, all.length > critical && plural(all.length - critical, "warning")].filter(Boolean).join(", ");
+	return h("header", {},
+		h("h1", { class: worst.critical ? "state bad" : "state" }, mark(worst.critical ? "bad" : "warn"), h("span", {}, sentence(worst.problem.split(": ")[0]))),
+		h("p", { class: "soft" }, `${members} · ${counts}`));
+}
+
+function condition(c, cluster) {
+	const where = c.nodes.length > 1 && c.nodes.length === cluster.members.length ? "all members" : c.nodes.length > 3 ? plural(c.nodes.length, "member") : c.nodes.join(", ");
+	return h("li", { key: c.key, class: c.critical ? "state critical" : "state" }, mark(c.critical ? "bad" : "warn"),
+		h("div", {},
+			h("p", {}, c.critical && h("strong", {}, "Critical: "), sentence(c.problem)),
+			h("p", { class: "soft" }, [c.rule, where, c.since && !c.setting && `since ${clock(c.since)}`].filter(Boolean).join(" · "), c.cure && ` → ${c.cure}`)));
+}
+
+// typeTotals adds up the rates and latencies of each entity type over all nodes.
+function typeTotals(now) {
+	const all = new Map();
+	for (const t of [...now.values()].flatMap((n) => n.types ?? [])) {
+		const total = all.get(t.type) ?? { key: t.type, entities: 0, latencies: new Map() };
+		total.entities += t.entities;
+		for (const name of ["deliveredRate", "failedRate", "asksFailedRate"]) if (t[name] !== undefined) total[name] = (total[name] ?? 0) + t[name];
+		for (const [bound, n] of t.latencies ?? []) total.latencies.set(bound, (total.latencies.get(bound) ?? 0) + n);
+		all.set(t.type, total);
+	}
+	return [...all.values()];
+}
+
+// quantile returns the bound of the bucket in which a share of the asks is reached.
+function quantile(latencies, share) {
+	let left = share * [...latencies.values()].reduce((a, b) => a + b, 0);
+	return [...latencies].sort(([a], [b]) => a - b).find(([, n]) => n > 0 && (left -= n) <= 0)?.[0];
+}
+
+function types(now) {
+	const failures = (n) => h("span", { class: n > 0 ? "bad" : undefined }, rate(n));
+	return table("Entity types", [
+		{ head: "Type", class: "first", cell: (t) => h("a", { href: "#shards?" + new URLSearchParams({ type: t.key }) }, t.key) },
+		{ head: "Entities", class: "n", cell: (t) => count(t.entities) },
+		{ head: "Requests/s", class: "n", cell: (t) => rate(t.deliveredRate) },
+		{ head: "Failed asks/s", class: "n", cell: (t) => failures(t.asksFailedRate) },
+		{ head: "Failed entities/s", class: "n", cell: (t) => failures(t.failedRate) },
+		{ head: "Half of asks within", class: "n", cell: (t) => latency(quantile(t.latencies, 0.5)) },
+		{ head: "99 % within", class: "n", cell: (t) => latency(quantile(t.latencies, 0.99)) },
+	], typeTotals(now), "No node has started a type of entities.");
 }
 
 function figure(name, value, note, values) {
@@ -89,11 +164,12 @@ function members(now, cluster) {
 		{ head: "Status", cell: (m) => status(m, cluster) },
 		{ head: "Roles", cell: (m) => m.roles.join(", ") || "–" },
 		{ head: "Entities", class: "n", cell: (m) => count(now.get(m.address)?.entities) },
+		{ head: "In mailboxes", class: "n", cell: (m) => count(now.get(m.address)?.mailboxMessages) },
 		{ head: "Sent/s", class: "n", cell: (m) => rate(now.get(m.address)?.sentRate) },
 		{ head: "Received/s", class: "n", cell: (m) => rate(now.get(m.address)?.receivedRate) },
 		{ head: "Dead letters", class: "n", cell: (m) => count(now.get(m.address)?.deadLetters) },
 		{ head: "Heap", class: "n", cell: (m) => bytes(now.get(m.address)?.heapBytes) },
-	], cluster.members.map((m) => ({ ...m, key: m.node + m.nodeUid })));
+	], cluster.members.map((m) => ({ ...m, key: m.node + m.nodeUid })), "This node knows no members.");
 }
 
 function roles(cluster) {
@@ -106,12 +182,12 @@ function roles(cluster) {
 }
 
 export function view(data, { cluster }) {
-	const worries = concerns(data, cluster);
+	const all = conditions(data, cluster);
 	return [
-		h("h1", { class: "state" }, headline(cluster)),
-		worries.length > 0 && h("section", { class: "concerns", "aria-label": "Warnings" }, h("ul", {}, worries.map(([kind, node, text]) =>
-			h("li", { class: "state" }, mark(kind), h("span", {}, node && h("code", {}, node), " ", text))))),
+		headline(all, cluster),
+		all.length > 0 && h("section", { class: "concerns", "aria-label": "Conditions" }, h("ul", {}, all.map((c) => condition(c, cluster)))),
 		figures(),
+		h("section", {}, h("h2", {}, "Entity types"), types(data.now)),
 		h("section", {}, h("h2", {}, "Members"), members(data.now, cluster),
 			data.nodes.next && h("p", { class: "soft" }, `Figures are those of the first ${data.nodes.next} members.`)),
 		h("div", { class: "pair" },

@@ -70,5 +70,5 @@ export function nodePicker({ cluster, query, go }, all) {
 	const chosen = query.node ?? (all ? "" : cluster.self);
 	return h("label", {}, "Node ", h("select", { onchange: change },
 		all && h("option", { value: "", selected: chosen === "" }, all),
-		cluster.members.map((m) => h("option", { value: m.address, selected: chosen === m.address }, m.address))));
+		cluster.nodes.map((node) => h("option", { value: node, selected: chosen === node }, node))));
 }

@@ -30,7 +30,8 @@ func TestPages(t *testing.T) {
 	b.signIn(s.url)
 	b.sees(soon, "4 members up, all reachable")
 	for _, page := range []struct{ name, address, want string }{
-		{"overview", "overview", "Latest events"},
+		{"overview", "overview", "Projections are stuck"},
+		{"busiest", "busiest", "Slow turns"},
 		{"shards", "shards?id=cart-49", "64 shards, 300 entities"},
 		{"actors", "actors?path=/user/checkout", "EUR"},
 		{"top", "actors?sort=oldest", "stuck"},
