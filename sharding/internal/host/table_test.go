@@ -1,9 +1,9 @@
 package host
 
 import (
+	"strings"
 	"sync"
 	"sync/atomic"
-	"strings"
 	"testing"
 	"time"
 
