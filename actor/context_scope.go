@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe-go/troupe/actor/internal/ending"
+	"github.com/troupe-go/troupe/internal/ending"
 )
 
 // scope is the part of a [Context] that makes it a context.Context.

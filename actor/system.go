@@ -16,8 +16,8 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/actor/internal/ending"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/ending"
 )
 
 // System is a tree of actors with everything they share. Make one with [NewSystem]; a

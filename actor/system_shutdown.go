@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe-go/troupe/actor/internal/ending"
+	"github.com/troupe-go/troupe/internal/ending"
 )
 
 // Phase is a step of the coordinated shutdown. The phases run in the order in which they

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/troupe-go/troupe/actor/internal/ending"
+	"github.com/troupe-go/troupe/internal/ending"
 )
 
 // Tracer turns the traces of messages into the spans of a tracing library. Module

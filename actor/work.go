@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/actor/internal/ending"
+	"github.com/troupe-go/troupe/internal/ending"
 )
 
 // workContext provides the context for work that an actor starts. The context ends with

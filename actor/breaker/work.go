@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/actor/internal/ending"
+	"github.com/troupe-go/troupe/internal/ending"
 )
 
 // errGoexit is the error of work that called runtime.Goexit.
