@@ -267,6 +267,7 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 	}
 	r := c.sys.newReply(to, wait)
 	k := &continuation{incarnation: c.incarnation, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
+	c.acceptWork(k)
 	request, answered := c.sys.traceAsk(ctx, to, msg)
 	expiry := r.expire(wait, false)
 	r.gate.Notify(func() {

@@ -34,6 +34,11 @@ func explained(p *process, err error) error {
 				return fmt.Errorf("%w: %w", err, cause)
 			}
 		}
+		if h, ok := t.handler.(hopReporter); ok {
+			if next := h.NextHop(); next.p != nil {
+				return explained(next.p, err)
+			}
+		}
 	case *remoteTarget:
 		if l, ok := t.link.(connectionReporter); ok {
 			if cause := l.ConnectionError(); cause != nil {
@@ -42,6 +47,12 @@ func explained(p *process, err error) error {
 		}
 	}
 	return err
+}
+
+// hopReporter is a [Handler] that knows the ref to which it passes its messages.
+type hopReporter interface {
+	// NextHop returns that ref, or zero while the handler keeps the messages.
+	NextHop() PID
 }
 
 // connectionReporter is a [Link] that knows why its messages wait.

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strconv"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // phase is the state of a cell. The transitions:
@@ -53,7 +55,9 @@ type cell struct {
 	phase       phase
 	guarded     bool   // check uses of the Context; see Observer.CheckContext
 	detached    bool   // ignore the asker's deadline while handling this message
-	suspends    int32  // failed ancestors that haven't been resumed yet
+	background  bool   // the running continuation belongs to work that a Drain ignores
+	accepted    uint16 // results of work that a Drain waits for
+	suspends    int16  // failed ancestors that haven't been resumed yet
 	awaiting    int32  // results of Await that have to come before the next message
 	handled     uint32 // messages handled in this turn
 	incarnation uint32
@@ -81,6 +85,8 @@ type extras struct {
 	origin    origin     // of the message being handled; nil: a sender
 	stashedAt stashPlace // of the message being handled
 	round     uint32     // of the last restart that the actor's group has ordered
+	done      bool       // see lifecycle.End.Done
+	drain     *draining  // nil until a Drain has to wait
 	idle      idle
 	work      workContext
 	postponed []*continuation
@@ -290,6 +296,7 @@ func (c *cell) markRunning() {
 		c.x.cause = nil
 		c.sys.suspended.remove(c)
 	}
+	c.continueDrain()
 }
 
 // failed suspends the cell and its descendants until the parent has decided.
@@ -376,7 +383,7 @@ func beforeRestart(old any, ctx *Context, cause error) {
 // endIncarnation ends everything that belongs to the current incarnation.
 func (c *cell) endIncarnation() {
 	c.incarnation++
-	c.awaiting = 0
+	c.awaiting, c.accepted = 0, 0
 	c.actor = nil
 	if c.x == nil {
 		return
@@ -445,14 +452,16 @@ func (c *cell) ended(err error) {
 	if n := c.status.typeNumber(); n > 0 {
 		c.sys.types.counts[n].stopped.Add(1)
 	}
+	last := c.actor
 	c.endIncarnation()
 	c.spec.factory = nil // frees the memory that it refers to
 	c.unwatchAll()
-	for _, env := range c.leftovers() {
+	for _, env := range c.salvage(last) {
 		c.drop(env, DropStopped)
 	}
 	if c.x != nil {
 		c.x.release(c.sys)
+		c.x.drain.stop()
 		if c.x.cause != nil {
 			c.sys.suspended.remove(c)
 		}
@@ -483,7 +492,7 @@ func (c *cell) leftovers() []envelope {
 			}
 		}
 		switch untraced(env.msg).(type) {
-		case *timer, *terminatedNote, *idleTick, *stashedOwn, PoisonPill, Kill:
+		case *timer, *terminatedNote, *idleTick, *stashedOwn, PoisonPill, Kill, lifecycle.Drain:
 		default:
 			rest = append(rest, env)
 		}

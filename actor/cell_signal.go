@@ -40,6 +40,7 @@ type continuation struct {
 	incarnation uint32
 	await       bool // messages wait until it has run
 	detached    bool // ignore the asker's deadline
+	background  bool // a Drain doesn't wait for it
 	fn          func()
 	msg         any
 	from        *process

@@ -1,5 +1,7 @@
 package actor
 
+import "github.com/troupe-go/troupe/internal/lifecycle"
+
 // Run is one turn: signals first, then messages, then signals again. Only the executor
 // calls it.
 func (c *cell) Run() {
@@ -136,6 +138,9 @@ func (c *cell) one(env envelope) {
 			c.beginStop()
 			return
 		}
+	case lifecycle.Drain:
+		c.drain(env.msg.(lifecycle.Drain))
+		return
 	case Kill:
 		if !c.guards() {
 			if c.spec.mailboxMax > 0 {
@@ -190,6 +195,9 @@ func (c *cell) finishMessage(msg any) {
 	c.x.idle.touch(c, msg)
 	c.x.timers.rearm()
 	c.x.endMessage()
+	if c.x.drain != nil {
+		c.continueDrain()
+	}
 }
 
 // failing reports whether the running handler has failed without a panic.
@@ -222,6 +230,9 @@ func (c *cell) unwrap(env envelope) (envelope, bool) {
 		return c.unwrapOwn(c.terminatedDue(m))
 	case *adapted:
 		return m.due(c, env)
+	}
+	if c.x.done {
+		c.unmarkDone(env)
 	}
 	c.observeHandling(env, false)
 	return env, true

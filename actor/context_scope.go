@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // scope is the part of a [Context] that makes it a context.Context.
@@ -113,6 +114,9 @@ func (c *Context) Err() error {
 // as the current span. So libraries that expect a span in a context find it here. Without
 // a tracer it returns nil.
 func (c *Context) Value(key any) any {
+	if key == (lifecycle.MarkerKey{}) {
+		return doneMarker{c.cell}
+	}
 	s := c.scope.Load()
 	if s == nil {
 		return nil

@@ -122,7 +122,7 @@ func (s *System) callObserver(a *Activity) {
 
 // observe shows a message to the observer's Send and returns the one to deliver.
 func (s *System) observe(to *process, env envelope) (envelope, error) {
-	if s.observer.Send == nil {
+	if s.observer.Send == nil || isDrain(env.msg) {
 		return env, nil
 	}
 	sending := Sending{To: PID{p: to}, From: PID{p: env.from}}
@@ -159,7 +159,7 @@ func (c *cell) observeBirth(child *cell) {
 
 // observeHandling informs the observer that the cell is about to handle a message.
 func (c *cell) observeHandling(env envelope, own bool) {
-	if c.sys.observer == nil {
+	if c.sys.observer == nil || isDrain(env.msg) {
 		return
 	}
 	_, msg := plain(PID{}, env.msg)
@@ -179,7 +179,7 @@ func (c *cell) drop(env envelope, reason DropReason) {
 func (c *cell) dropBecause(env envelope, reason DropReason, cause error) {
 	self := PID{p: &c.process}
 	c.sys.dropBecause(self, env.msg, PID{p: env.from}, reason, cause)
-	if c.sys.observer != nil {
+	if c.sys.observer != nil && !isDrain(env.msg) {
 		_, msg := plain(self, env.msg)
 		c.sys.act(Activity{Kind: ActivityDropped, Actor: self, Other: PID{p: env.from}, Message: msg, Reason: reason})
 	}

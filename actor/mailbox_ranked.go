@@ -6,6 +6,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // Overflow says what happens to a message that arrives at a full mailbox.
@@ -111,7 +113,7 @@ type unranked struct {
 // endsActor reports whether a message tells the actor to end.
 func endsActor(msg any) bool {
 	switch untraced(msg).(type) {
-	case PoisonPill, Kill:
+	case PoisonPill, Kill, lifecycle.Drain:
 		return true
 	}
 	return false

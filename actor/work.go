@@ -74,6 +74,7 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	c := ctx.cell
 	workCtx := c.extras().work.get(c.span())
 	k := &continuation{incarnation: c.incarnation, await: await, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
+	c.acceptWork(k)
 	if await {
 		c.awaiting++
 	}
@@ -107,6 +108,9 @@ func (c *cell) runContinuation(k *continuation) {
 		c.extras().postponed = append(c.extras().postponed, k)
 		return
 	}
+	if c.background = k.background; !k.background {
+		c.accepted--
+	}
 	if k.await {
 		c.awaiting--
 	}
@@ -119,13 +123,14 @@ func (c *cell) runContinuation(k *continuation) {
 		}
 	}
 	c.protect(func() error { k.fn(); return nil }, func(err error) {
-		c.msg, c.from, c.detached = c.arrive(nil), nil, false
+		c.msg, c.from, c.detached, c.background = c.arrive(nil), nil, false, false
 		c.unfollow(err)
 		if err != nil {
 			c.failed(err)
 		}
 		if c.x != nil {
 			c.x.endMessage()
+			c.continueDrain()
 		}
 	})
 }

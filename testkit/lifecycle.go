@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // LifecycleChecker checks what the runtime guarantees about the life of an actor:
@@ -219,7 +220,7 @@ func (l *LifecycleChecker) act(a actor.Activity) {
 			v.stage = failed
 		}
 	case actor.ActivityHandled:
-		if v := l.lives[a.Actor]; v != nil && v.stage != alive {
+		if v := l.lives[a.Actor]; v != nil && v.stage != alive && a.Message != (lifecycle.Salvaged{}) {
 			l.violation("%v: a message comes to an actor that is %v: %s", a.Actor, v.stage, show(a.Message))
 		}
 		if m, ok := a.Message.(actor.Terminated); ok && a.Own {

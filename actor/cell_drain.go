@@ -1,0 +1,165 @@
+package actor
+
+import (
+	"math"
+
+	"github.com/troupe-go/troupe/internal/lifecycle"
+)
+
+// draining is the state of an actor that has received a lifecycle.Drain.
+type draining struct {
+	waiting     bool // for work or the stash; no Drain is in the mailbox
+	ignoreStash bool
+	rounds      int // times in a row that the Drain has gone behind other messages
+	timers      []Timer
+}
+
+// drainRoundsMax is how often a Drain goes behind the messages that have arrived since. An actor
+// that keeps its own mailbox busy must still stop.
+const drainRoundsMax = 16
+
+// stashExpired is the Drain that ends the wait for the stash.
+func stashExpired() lifecycle.Drain { return lifecycle.Drain{StashWithin: -1} }
+
+// drain stops the actor if it has finished its accepted work. Otherwise the Drain comes again later.
+func (c *cell) drain(m lifecycle.Drain) {
+	if c.spec.mailboxMax > 0 {
+		c.mailbox.ownGone()
+	}
+	if !c.hasAcceptedWork() && !c.mailbox.any() {
+		c.beginStop()
+		return
+	}
+	d := c.extras().drain
+	if d == nil {
+		d = c.beginDrain(m)
+	}
+	d.ignoreStash = d.ignoreStash || m == stashExpired()
+	switch d.waiting = c.hasAcceptedWork(); {
+	case d.waiting:
+		d.rounds = 0
+	case c.mailbox.any() && d.rounds < drainRoundsMax: // it may have the result of the work
+		d.rounds++
+		_ = c.deliver(envelope{msg: lifecycle.Drain{}}) // the mailbox is open, and a Drain ignores its bound
+	default:
+		c.beginStop()
+	}
+}
+
+func (c *cell) beginDrain(m lifecycle.Drain) *draining {
+	d := &draining{}
+	c.x.drain = d
+	if m.Within > 0 {
+		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.Within, func() { c.signal(signal{kind: signalStop}) }))
+	}
+	if m.StashWithin > 0 {
+		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.StashWithin, func() { _ = c.deliver(envelope{msg: stashExpired()}) }))
+	}
+	return d
+}
+
+// stop stops the timers. d may be nil.
+func (d *draining) stop() {
+	if d == nil {
+		return
+	}
+	for _, t := range d.timers {
+		t.Stop()
+	}
+}
+
+func (c *cell) hasAcceptedWork() bool {
+	return c.accepted > 0 || c.x != nil && len(c.x.stash) > 0 && (c.x.drain == nil || !c.x.drain.ignoreStash)
+}
+
+// continueDrain repeats the Drain of an actor that has just finished what the Drain waits for.
+func (c *cell) continueDrain() {
+	if c.x == nil || c.x.drain == nil || !c.x.drain.waiting || c.hasAcceptedWork() {
+		return
+	}
+	c.x.drain.waiting = false
+	_ = c.deliver(envelope{msg: lifecycle.Drain{}}) // an actor that has stopped needs none
+}
+
+// acceptWork counts the work that k waits for, unless it is background work.
+func (c *cell) acceptWork(k *continuation) {
+	k.background = c.background || c.phase != running || c.x != nil && c.x.drain != nil && c.x.origin != nil ||
+		c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
+	if !k.background {
+		c.accepted++
+	}
+}
+
+// doneMarker is the lifecycle.Marker of a cell.
+type doneMarker struct{ c *cell }
+
+// MarkDone implements lifecycle.Marker.
+func (m doneMarker) MarkDone() { m.c.extras().done = true }
+
+// unmarkDone takes back MarkDone if env comes from outside of the actor and its children.
+func (c *cell) unmarkDone(env envelope) {
+	if _, identify := env.msg.(Identify); identify || endsActor(env.msg) {
+		return
+	}
+	if env.from != nil {
+		if from, ok := env.from.t.(*cell); ok && (from == c || from.parent == c) {
+			return
+		}
+	}
+	c.x.done = false
+}
+
+// salvage closes the mailbox, offers the messages that the actor hasn't handled to its last
+// incarnation, and returns those that are left.
+func (c *cell) salvage(last Actor) []envelope {
+	s := salvagerIn(last)
+	if s == nil {
+		return c.leftovers()
+	}
+	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0}
+	stashed := 0
+	if c.x != nil {
+		end.Failure, end.Done = c.x.cause, c.x.done
+		for _, env := range c.x.stash {
+			if _, own := env.msg.(*stashedOwn); !own {
+				stashed++
+			}
+		}
+	}
+	var rest []envelope
+	for i, env := range c.leftovers() {
+		if _, adapts := untraced(env.msg).(*adapted); adapts || env.from == &c.process {
+			rest = append(rest, env)
+		} else {
+			end.Messages = append(end.Messages, lifecycle.Message[PID]{Msg: env.msg, From: PID{p: env.from}, Stashed: i < stashed})
+		}
+	}
+	s.Salvage(end)
+	for _, m := range end.Messages {
+		if env := (envelope{msg: m.Msg, from: m.From.p}); m.Taken {
+			c.observeHandling(envelope{msg: lifecycle.Salvaged{}, from: env.from}, false)
+		} else {
+			rest = append(rest, env)
+		}
+	}
+	return rest
+}
+
+// salvagerIn returns the Salvager among an actor and those that it wraps, or nil.
+func salvagerIn(a Actor) lifecycle.Salvager[PID] {
+	for {
+		switch h := hooks(a).(type) {
+		case lifecycle.Salvager[PID]:
+			return h
+		case interface{ Wrapped() Actor }:
+			a = h.Wrapped()
+		default:
+			return nil
+		}
+	}
+}
+
+func isDrain(msg any) bool {
+	_, ok := untraced(msg).(lifecycle.Drain)
+	return ok
+}

@@ -1,0 +1,60 @@
+package lifecycle
+
+import "time"
+
+// Drain is a PoisonPill that also waits for the work that earlier messages have caused: functions of
+// actor.Go and actor.AskThen, their results, and the stash. The actor handles further messages
+// meanwhile, so stop sending to it first. Drain doesn't travel to other nodes.
+//
+// Background work isn't waited for: what PreStart has started, and what timers and watches start
+// after Drain has arrived.
+type Drain struct {
+	// Within is how long the actor may go on once Drain has reached the head of its mailbox. With
+	// 0 there is no limit, and the sender has to stop the actor if it takes too long.
+	Within time.Duration
+	// StashWithin is how long a stash alone keeps the actor running, for a [Salvager] that passes
+	// the stash on. 0 means as long as Within.
+	StashWithin time.Duration
+}
+
+// Salvager is an actor that can pass on the messages that it hasn't handled when it stops. P is
+// actor.PID.
+type Salvager[P any] interface {
+	// Salvage is called after PostStop, when the mailbox is closed, and before the parent hears of
+	// the end.
+	Salvage(End[P])
+}
+
+// End describes the end of an actor.
+type End[P any] struct {
+	// Failure is the failure for which the actor was stopped, or nil.
+	Failure error
+	// Handled says that the actor has taken a message from its mailbox.
+	Handled bool
+	// Done says that the actor has called [Marker.MarkDone], and has handled no message of another
+	// actor since. Ticks, and messages of its children and of itself, don't count.
+	Done bool
+	// Messages are the stash and then the mailbox, without what the actor has sent to itself or
+	// what was sent to its adapters. Those that Salvage doesn't take become dead letters.
+	Messages []Message[P]
+}
+
+// Message is a message that an actor hasn't handled.
+type Message[P any] struct {
+	Msg     any // with its trace
+	From    P
+	Stashed bool
+	Taken   bool // set by Salvage
+}
+
+// Salvaged is what observers see an actor handle, after its end, in place of a message that it has passed on.
+type Salvaged struct{}
+
+// MarkerKey is the key under which an actor.Context has a [Marker] as a value.
+type MarkerKey struct{}
+
+// Marker belongs to the turn of its actor.
+type Marker interface {
+	// MarkDone says that the actor has nothing left to do; see [End.Done].
+	MarkDone()
+}
