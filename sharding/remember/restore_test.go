@@ -37,7 +37,6 @@ func TestAHostWritesAgainWhatTheJournalHasLost(t *testing.T) {
 	}
 	require.NoError(t, store.Update(ctx, shard, epoch, []string{"lost"}, []string{"stopped"}))
 	j.Journal = standby
-	require.ErrorIs(t, store.Update(ctx, shard, epoch, []string{"new"}, nil), persistence.ErrConflict)
 	require.NoError(t, store.Update(ctx, shard, epoch, []string{"new"}, nil))
 	running, err := remember.New(standby).Open(ctx, shard, actor.Epoch{Count: 2})
 	require.NoError(t, err)

@@ -31,19 +31,21 @@ const (
 	// idsMax is how many ids go into one event. Even with the longest ids, that is less
 	// than the maximum size of a payload.
 	idsMax = 5000
+	// attemptsMax is how often an update is tried while other calls write to the same shard.
+	attemptsMax = 100
 )
 
 // Store is a [sharding.EntityStore] over a journal. Make one with [New].
 type Store struct {
 	journal persistence.Journal
 
+	// mu is never held while the journal is called: a simulation runs one goroutine at a time.
 	mu     sync.Mutex
-	shards map[sharding.ShardID]*shard
+	shards map[sharding.ShardID]*shard // those that no call is using
 }
 
-// shard caches the state of a shard that this process has opened.
+// shard caches the state of a shard that this process has opened. One call uses it at a time.
 type shard struct {
-	mu     sync.Mutex
 	epoch  actor.Epoch
 	last   uint64 // sequence number of the last event
 	events int    // number of events that aren't deleted
@@ -61,22 +63,32 @@ func idOf(s sharding.ShardID) string {
 	return fmt.Sprintf("troupe-entities/%s/%d", s.Sharding, s.Shard)
 }
 
-func (s *Store) shard(id sharding.ShardID) *shard {
+// take returns the cache of a shard for the use of one call. A call that overlaps with another gets an
+// empty cache; the journal's epochs and sequence numbers keep the two apart.
+func (s *Store) take(id sharding.ShardID) *shard {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	found := s.shards[id]
 	if found == nil {
-		found = &shard{stale: true}
-		s.shards[id] = found
+		return &shard{stale: true}
 	}
+	delete(s.shards, id)
 	return found
+}
+
+// putBack keeps the cache of a shard, unless an overlapping call has left a newer one.
+func (s *Store) putBack(id sharding.ShardID, sh *shard) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if other := s.shards[id]; other == nil || other.epoch.Older(sh.epoch) || other.epoch == sh.epoch && other.last <= sh.last {
+		s.shards[id] = sh
+	}
 }
 
 // Open implements [sharding.EntityStore].
 func (s *Store) Open(ctx context.Context, id sharding.ShardID, epoch actor.Epoch) ([]string, error) {
-	sh := s.shard(id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
+	sh := s.take(id)
+	defer s.putBack(id, sh)
 	if err := s.read(ctx, id, sh, epoch); err != nil {
 		return nil, err
 	}
@@ -130,9 +142,17 @@ func failure(what string, id sharding.ShardID, err error) error {
 
 // Update implements [sharding.EntityStore].
 func (s *Store) Update(ctx context.Context, id sharding.ShardID, epoch actor.Epoch, started, stopped []string) error {
-	sh := s.shard(id)
-	sh.mu.Lock()
-	defer sh.mu.Unlock()
+	sh := s.take(id)
+	defer s.putBack(id, sh)
+	for attempt := 1; ; attempt++ {
+		err := s.update(ctx, id, sh, epoch, started, stopped)
+		if !errors.Is(err, persistence.ErrConflict) || attempt == attemptsMax { // else another call has written in between
+			return err
+		}
+	}
+}
+
+func (s *Store) update(ctx context.Context, id sharding.ShardID, sh *shard, epoch actor.Epoch, started, stopped []string) error {
 	if sh.stale || sh.epoch != epoch {
 		if err := s.reread(ctx, id, sh, epoch); err != nil {
 			return err
@@ -180,14 +200,15 @@ func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, start
 	}
 	add(startedName, started)
 	add(stoppedName, stopped)
+	sh.stale = true // unless all appends return nil
 	for first := true; first || len(events) > 0; first = false {
 		n := min(len(events), appendMax)
 		if err := s.journal.Append(ctx, idOf(id), sh.epoch, events[:n]); err != nil {
-			sh.stale = true
 			return failure("write", id, err)
 		}
 		sh.last, sh.events, events = sh.last+uint64(n), sh.events+n, events[n:]
 	}
+	sh.stale = false
 	for _, n := range started {
 		sh.ids[n] = true
 	}
