@@ -258,6 +258,9 @@ func (r *Region) Tick(now time.Time) {
 		r.withdraw()
 		r.leaveIfEmpty()
 	}
+	if r.left && r.wanted > 0 {
+		r.seekSuccessor()
+	}
 	if !now.Before(r.registerAt) {
 		r.register(now)
 	}
@@ -301,6 +304,16 @@ func (r *Region) register(now time.Time) {
 				Text: "no shard coordinator has answered yet; messages to entities wait. Is sharding of this name started on every node of its role?"})
 		}
 		r.warnAt = now.Add(10 * time.Second)
+	}
+}
+
+// seekSuccessor registers with the nodes that may have taken over from the coordinator. A region that
+// has left still forwards messages, but a new coordinator doesn't ask it.
+func (r *Region) seekSuccessor() {
+	for _, n := range r.roster.Candidates() {
+		if n != r.coordinator {
+			r.do(Send{To: n, Msg: r.registration()})
+		}
 	}
 }
 
