@@ -1,15 +1,17 @@
 package sharding
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
 // ByID returns a ref that forwards every message to the entity whose id extract finds in
 // it. The sender stays the same, so answers go directly to it. A message with an invalid
-// id becomes a dead letter. The ref works on this node only.
+// id, or on which extract panics, becomes a dead letter. The ref works on this node only.
 func (s *Sharding[M]) ByID(extract func(msg M) (id string)) actor.Ref[M] {
 	e := s.engine
 	return actor.Narrow[M](e.sys.NewRef("/sharding-by-id/"+e.name, extractor[M]{e, extract}))
@@ -37,6 +39,25 @@ func (x extractor[M]) send(msg any, h host.Message) error {
 		x.sys.Drop(x.region, msg, h.From, actor.DropRefused)
 		return fmt.Errorf("sharding %q: %T is no message of its entities", x.name, msg)
 	}
-	h.ID = x.id(m)
+	var err error
+	if h.ID, err = x.extract(m); err != nil {
+		asker.Refuse(x.sys, x.region, msg, h.From, actor.DropRefused, err)
+		return err
+	}
 	return x.host.Send(h)
+}
+
+// extract calls the user's function.
+func (x extractor[M]) extract(m M) (_ string, err error) {
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("sharding %q: the function of ByID panics on a %T: %v", x.name, m, p)
+		}
+	}()
+	return x.id(m), nil
+}
+
+// DelayCause tells an asker that has given up what may delay all entities.
+func (x extractor[M]) DelayCause() error {
+	return cmp.Or(x.registration.load().missing(x.name), x.host.StoreErr())
 }

@@ -46,7 +46,7 @@ type Config[M any] struct {
 	// Shards is the number of shards that the entities are divided into. Default 128. Ten
 	// times the largest number of hosts is a good value: with fewer, hosts get unequal
 	// shares; with many more, the coordinator has more to do. It can't be changed while
-	// any node of the cluster is running.
+	// any node of the cluster is running; remembered entities survive a change between runs.
 	Shards int
 	// New makes an entity. It is called when a message arrives for an entity that isn't
 	// running, and when a remembered entity starts.
@@ -60,8 +60,8 @@ type Config[M any] struct {
 	// often.
 	PassivateAfter time.Duration
 	// EntitiesMax is how many entities may run on this node. Default 0: any number. To
-	// start one more, the node stops another, chosen by Passivation. The limit is divided
-	// equally among the node's shards. A higher value means that more messages find their
+	// start one more, the node stops another, chosen by Passivation, and waits for that. The
+	// limit is divided equally among the node's shards. A higher value means that more messages find their
 	// entity running, but takes more memory.
 	EntitiesMax int
 	// Passivation chooses the entity to stop when EntitiesMax is reached. Default
@@ -69,7 +69,8 @@ type Config[M any] struct {
 	Passivation passivation.Strategy
 	// ShardOf returns the shard of an entity, from 0 to Shards-1. It must be pure, and
 	// the same on all nodes. Default: a hash of the id. Use it to keep related entities
-	// together, or to follow the partitions of another system.
+	// together, or to follow the partitions of another system. [Start] calls it on sample ids,
+	// to compare it with that of other nodes; it may reject those with -1 or a panic.
 	ShardOf func(id string) int
 	// BufferMax is how many messages may wait on this node, in total, for the home of a
 	// shard or the start of an entity. Default 100 000. No single entity, and no single
@@ -78,15 +79,17 @@ type Config[M any] struct {
 	// the reason "buffer full". A higher value bridges longer gaps, but takes more
 	// memory.
 	BufferMax int
-	// HandOffTimeout is how long the entities of a shard that moves may take to handle
-	// what is in their mailboxes. Default 8 s, or less if the node's shutdown allows
+	// HandOffTimeout is how long the entities of a shard that moves may take to finish
+	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits
+	// that work when an entity is passivated. Default 8 s, or less if the node's shutdown allows
 	// less. After that they are stopped, and the remaining messages become dead letters.
 	// If an entity still doesn't return from Receive, its shard stays where it is, and a
 	// node that is leaving stays in the cluster until the entity has returned or the
 	// process has ended. [Start] fails if a hand-off doesn't fit into the timeout of
 	// [actor.PhaseClusterShardingRegion].
 	HandOffTimeout time.Duration
-	// Backoff is how long an entity stays stopped after a failure; its messages wait. It
+	// Backoff is how long an entity stays stopped after a failure; its messages wait,
+	// including those that were in its mailbox and stash. It
 	// doubles with every failure. Default 200 ms to 10 s.
 	Backoff actor.Backoff
 	// Options are the spawn options of entities, such as [actor.Bounded]. An

@@ -2,7 +2,6 @@ package sharding
 
 import (
 	"cmp"
-	"errors"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -38,7 +37,7 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 	c.state = core.NewCoordinator(ctx.Now(), core.CoordinatorSettings{
 		Self: c.self, Term: c.term, Shards: uint32(c.config.Shards), Margin: c.config.RemovalMargin, Leased: c.leases != nil, Retry: c.config.RetryEvery,
 		RebalanceEvery: c.config.RebalanceEvery, Settle: 2 * c.config.RetryEvery, HoldMax: c.config.HandOffTimeout, HandOffsMin: handOffsMin,
-		PlaceAll: c.config.Remember != nil, Strategy: guardedStrategy{c.node}, Count: c.lastGrant.Load(),
+		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(), Count: c.lastGrant.Load(),
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)
 	ctx.Every(tickEvery, tick{})
@@ -117,14 +116,6 @@ func (c *coordinator) probe(ctx *actor.Context, n membership.Node) {
 		}
 		c.carryOut(ctx)
 	})
-}
-
-// isAbsent reports whether err is the answer of another node that it has no such
-// actor.
-func isAbsent(err error) bool {
-	_, said := errors.AsType[*actor.RemoteError](err)
-	letter, dropped := errors.AsType[*actor.DeadLetterError](err)
-	return said && dropped && letter.Reason == actor.DropStopped
 }
 
 func (c *coordinator) moveShard(ctx *actor.Context, m moveShard) {

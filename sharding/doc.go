@@ -13,6 +13,8 @@
 //     None is lost when shards are handed off or rebalanced, entities are passivated,
 //     nodes leave in order or the coordinator moves. When a node crashes, the messages on
 //     their way to it are lost.
+//   - Before a hand-off or passivation, an entity finishes its mailbox, its stash and the work of
+//     actor.Go, within [Config].HandOffTimeout. Messages behind a failure wait for its next start.
 //   - Every message that can't be delivered becomes a dead letter with a reason. Buffers
 //     are bounded by [Config].BufferMax.
 //   - When a host crashes, its shards get new homes once it has been declared dead and
@@ -29,8 +31,8 @@
 // # Duties
 //
 // Every node of the role should start sharding under the same name, with the same number
-// of shards. A node that doesn't takes no part: it hosts nothing, and is named in the
-// log.
+// of shards and the same [Config].ShardOf. A node that doesn't start it, or has another number,
+// takes no part: it hosts nothing, and is named in the log. The oldest node of the role must start it.
 //
 // Register message types with the system's codec registry before they travel to another
 // node.
@@ -45,7 +47,7 @@
 // [Config].Remember is a store that knows which entities run. They start again after a
 // crash of their node, or of all nodes, without waiting for a message. Package
 // sharding/remember builds such a store on any journal. [Sharding.VerifyRemembered] checks and
-// mends a store that has lost data.
+// repairs a store that has lost data.
 //
 // # Workers that run all the time
 //
@@ -72,7 +74,7 @@
 // exported name, but gets no further methods.
 //
 // Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
-// lease, shardlease; placement, coordinator; region, region_lease, region_actor; engine, health, leave,
-// registry, sharding, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
+// lease, shardlease; placement, coordinator; zonerouter, region, region_lease, region_actor; engine, health, leave,
+// registry, sharding, declaration, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
 // protocol as values, and internal/host routes messages and runs the entities.
 package sharding

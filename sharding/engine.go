@@ -12,8 +12,10 @@ import (
 type engine struct {
 	*node
 	host         *host.Host
+	zones        *zoneRouter
 	registration registration
-	workers      *workers // nil unless the entities are the workers of a daemon
+	workers      *workers    // nil unless the entities are the workers of a daemon
+	ended        actor.Latch // the region has stopped with its system
 }
 
 func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
@@ -26,7 +28,7 @@ func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
 		EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, HandOffTimeout: c.HandOffTimeout, RetryEvery: c.RetryEvery,
 	}
 	if c.Remember != nil {
-		s.Store = namedStore{c.Remember, c.Name}
+		s.Store, s.ShardCounts = namedStore{c.Remember, c.Name}, namedStore{c.Remember, c.Name + ".shards"}
 	}
 	factory := func(e *host.Entity) actor.Actor { return actor.Typed(cfg.New((*Entity)(e))) }
 	e := &engine{node: n}
@@ -34,7 +36,8 @@ func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
 		e.workers = &workers{node: n}
 		s.Store, factory = e.workers, e.workers.guard(factory)
 	}
-	e.host = host.New(n.sys, s, factory, regionRef{n})
+	e.host = host.New(n.sys, s, factory, regionRef{n, &e.registration})
+	e.zones = newZoneRouter(n, e.host)
 	if daemon {
 		e.workers.host = e.host
 	}
@@ -44,7 +47,7 @@ func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
 func (e *engine) newRegion() *region {
 	c := e.config
 	r := &region{
-		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, workers: e.workers,
+		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, workers: e.workers, ended: &e.ended,
 		leaveMax: e.sys.PhaseTimeout(actor.PhaseClusterShardingRegion) * 9 / 10,
 	}
 	switch {

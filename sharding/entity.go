@@ -19,7 +19,9 @@ func (e *Entity) Shard() int { return (*host.Entity)(e).Shard() }
 // storage, and make the storage refuse writes with an older epoch than it has seen.
 func (e *Entity) Epoch() actor.Epoch { return (*host.Entity)(e).Epoch() }
 
-// Passivate asks for the calling entity to be stopped once it has handled the messages in
-// its mailbox. Later messages aren't lost: they start the entity again after it has
-// stopped. In an actor that isn't an entity, Passivate does nothing.
+// Passivate asks for the calling entity to be stopped once it has handled the messages in its
+// mailbox and finished the work that they have caused. Later messages aren't lost: they start the
+// entity again after it has stopped. A remembered entity is forgotten only if it handles no message
+// of another actor after its last call; else it starts again. Call Passivate on the entity's turn. In
+// an actor that isn't an entity, it does nothing.
 func Passivate(ctx *actor.Context) { host.Passivate(ctx) }

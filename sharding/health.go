@@ -1,7 +1,6 @@
 package sharding
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/audit"
@@ -16,12 +15,15 @@ func (e *engine) ready() error {
 	if why := e.host.Excluded(); why != nil {
 		return why
 	}
+	if err := e.host.StoreErr(); err != nil {
+		return err
+	}
 	at := e.registration.load()
 	if e.config.ProxyOnly || !e.cluster.State().SelfMember().HasRole(e.config.Role) || at.registered {
 		return nil // nodes that only send can't do anything about a missing coordinator
 	}
 	if at.lostAt.IsZero() || e.sys.Clock().Now().Sub(at.lostAt) > coordinatorLostMax {
-		return fmt.Errorf("sharding %q has no coordinator: entities whose home isn't known here can't be found", e.name)
+		return at.missing(e.name)
 	}
 	return nil
 }

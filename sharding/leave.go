@@ -3,24 +3,52 @@ package sharding
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/owner"
 )
 
 // addStopTasks makes this node hand over its shards when it leaves, and then give back its
-// lease.
+// lease. l may be nil.
 func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
-	leave, err := e.sys.AddStopTask(actor.PhaseClusterShardingRegion, "hand over shards of "+e.name, e.leave)
-	if err != nil || l == nil {
-		return func() { leave() }, err
+	var cancels []func() bool
+	cancel = func() {
+		for _, c := range cancels {
+			c()
+		}
 	}
-	// The coordinator needs the lease until it has been handed over, too.
-	release, err := e.sys.AddStopTask(actor.PhaseClusterExitingDone, "give back the lease of "+e.name, l.release)
+	add := func(phase actor.Phase, name string, task func(context.Context) error) {
+		if err != nil {
+			return
+		}
+		var c func() bool
+		if c, err = e.sys.AddStopTask(phase, name, task); err == nil {
+			cancels = append(cancels, c)
+		}
+	}
+	add(actor.PhaseClusterShardingRegion, "hand over shards of "+e.name, e.leave)
+	add(actor.PhaseClusterShardingRegion, "send the messages of "+e.name+" to other zones", e.flushZones)
+	if l != nil { // the coordinator needs the lease until it has been handed over, too
+		add(actor.PhaseClusterExitingDone, "give back the lease of "+e.name, l.release)
+	}
 	if err != nil {
-		leave()
+		cancel()
 	}
-	return func() { leave(); release() }, err
+	return cancel, err
+}
+
+
+// flushZones waits until the messages for other zones have been sent, or refused.
+func (e *engine) flushZones(ctx context.Context) error {
+	for waited := time.Duration(0); !e.zones.isIdle() && waited <= probeTimeout; waited += tickEvery {
+		var due actor.Latch
+		e.sys.Clock().AfterFunc(tickEvery, func() { due.Open() })
+		if err := e.sys.Wait(ctx, &due); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // leave hands over the shards and waits until that is done. If some entities can't be

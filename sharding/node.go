@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"errors"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -57,4 +58,12 @@ func (n *node) log(ctx *actor.Context, note core.Note) {
 		ev = ev.Int("shard", note.Shard)
 	}
 	ev.Msg(note.Text)
+}
+
+// isAbsent reports whether err is the answer of another node that it has no such
+// actor.
+func isAbsent(err error) bool {
+	_, said := errors.AsType[*actor.RemoteError](err)
+	letter, dropped := errors.AsType[*actor.DeadLetterError](err)
+	return said && dropped && letter.Reason == actor.DropStopped
 }

@@ -11,18 +11,29 @@ import (
 // Drain moves all shards away from this node. The node stays in the cluster and can still
 // send to entities. Drain blocks until the node hosts no shards, or returns ctx's error.
 // Either way, the node takes no shards until [Sharding.Resume] is called. If no other
-// host can take a shard, the shard stays and Drain keeps waiting.
+// host can take a shard, the shard stays and Drain keeps waiting. Drain also fails if Resume is
+// called first, or the node has ended.
 func (s *Sharding[M]) Drain(ctx context.Context) error {
-	var done actor.Latch
-	s.engine.region.Tell(drain{on: true, done: &done})
-	if err := s.engine.sys.Wait(ctx, &done); err != nil {
-		return fmt.Errorf("drain sharding %q: %d shards are still here: %w", s.engine.name, len(s.Shards()), err)
+	e, d := s.engine, &drain{}
+	var over actor.Latch
+	d.done.Notify(func() { over.Open() })
+	e.ended.Notify(func() { over.Open() })
+	e.region.Tell(d)
+	err := e.sys.Wait(ctx, &over)
+	switch {
+	case d.done.IsOpen():
+		err = d.err
+	case err == nil:
+		return fmt.Errorf("drain sharding %q: the node has ended: %w", e.name, actor.ErrStopped)
+	}
+	if err != nil {
+		return fmt.Errorf("drain sharding %q: %d shards are still here: %w", e.name, len(s.Shards()), err)
 	}
 	return nil
 }
 
 // Resume lets this node host shards again after [Sharding.Drain].
-func (s *Sharding[M]) Resume() { s.engine.region.Tell(drain{}) }
+func (s *Sharding[M]) Resume() { s.engine.region.Tell(resume{}) }
 
 // Move moves a shard to another node, for instance because its entities take more than their
 // share of a busy one. It returns when the move has begun. The shard stays there for an hour, or

@@ -1,26 +1,43 @@
 package sharding
 
-import "fmt"
+import (
+	"fmt"
 
-// guardedStrategy is the user's strategy. If a call panics, the default strategy answers instead.
+	"github.com/troupe-go/troupe/internal/callback"
+)
+
+// strategy returns the placement strategy, guarded unless it is Troupe's own.
+func (n *node) strategy() Strategy {
+	switch s := n.config.Placement.(type) {
+	case LeastShards, ConsistentHashing:
+		return s
+	}
+	return guardedStrategy{n}
+}
+
+// guardedStrategy is the user's strategy. If a call panics or ends its goroutine, the default strategy
+// answers instead.
 type guardedStrategy struct{ *node }
 
 // Allocate calls the user's strategy.
 func (g guardedStrategy) Allocate(shard int, hosts []Host) (i int) {
-	defer g.recovered(func() { i = LeastShards{}.Allocate(shard, hosts) })
-	return g.config.Placement.Allocate(shard, hosts)
+	if !g.call(func() { i = g.config.Placement.Allocate(shard, hosts) }) {
+		return LeastShards{}.Allocate(shard, hosts)
+	}
+	return i
 }
 
 // Rebalance calls the user's strategy.
 func (g guardedStrategy) Rebalance(owners []int, hosts []Host) (moves []int) {
-	defer g.recovered(func() { moves = nil })
-	return g.config.Placement.Rebalance(owners, hosts)
+	g.call(func() { moves = g.config.Placement.Rebalance(owners, hosts) })
+	return moves
 }
 
-func (g guardedStrategy) recovered(otherwise func()) {
-	if p := recover(); p != nil {
-		g.sys.Log().Error().Str("sharding", g.name).Str("strategy", fmt.Sprintf("%T", g.config.Placement)).Interface("panic", p).
-			Msg("the placement strategy panics; the shard goes to the host with the fewest, and nothing is rebalanced")
-		otherwise()
+func (g guardedStrategy) call(f func()) (returned bool) {
+	panicked, returned := callback.Isolate(f)
+	if !returned {
+		g.sys.Log().Error().Str("sharding", g.name).Str("strategy", fmt.Sprintf("%T", g.config.Placement)).Interface("panic", panicked).
+			Msg("the placement strategy panics or calls runtime.Goexit; the shard goes to the host with the fewest, and nothing is rebalanced")
 	}
+	return returned
 }

@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -18,12 +19,14 @@ type (
 	leaveLate struct{}
 	// leaveOver ends the wait for the shards that leaveLate has stopped.
 	leaveOver struct{}
-	// drain starts or ends the move of all shards to other nodes; done opens when this
-	// node hosts none.
+	// drain starts the move of all shards to other nodes. done opens when this node hosts none,
+	// or when err says why that won't happen.
 	drain struct {
-		on   bool
-		done *actor.Latch
+		done actor.Latch
+		err  error
 	}
+	// resume ends all drains.
+	resume struct{}
 	// shardStuck says that a shard should stop, but some entities don't return from
 	// Receive.
 	shardStuck struct{ shard uint32 }
@@ -39,23 +42,35 @@ type region struct {
 	workers      *workers     // nil unless the entities are the workers of a daemon
 	leases       *leases      // of nodes; nil: none needed
 	shardLeases  *shardLeases // nil unless each shard needs a lease
+	ended        *actor.Latch
 	leaveMax     time.Duration
 
 	// owned by the turn
 	core    *core.Region
 	drained bool // by an operator
 	leaves  owner.Leaves
-	drains  []*actor.Latch
+	drains  []*drain
 }
 
 // regionRef is the region as its host sees it.
-type regionRef struct{ *node }
+type regionRef struct {
+	*node
+	registration *registration
+}
 
 // Ref implements host.Region.
 func (r regionRef) Ref() actor.PID { return r.region }
 
 // WantHome implements host.Region.
 func (r regionRef) WantHome(shard uint32) { r.region.Tell(wantShard{shard: shard}) }
+
+// WhyNoHome implements host.Region.
+func (r regionRef) WhyNoHome() error {
+	if at := r.registration.load(); at.registered || r.cluster.State().SelfMember().Status != membership.Removed {
+		return at.missing(r.name)
+	}
+	return errors.New("this node is not a member of a cluster")
+}
 
 // LeaseStoreFailed implements host.Region.
 func (r regionRef) LeaseStoreFailed() { r.region.Tell(probeStore{}) }
@@ -77,11 +92,17 @@ func (r *region) carryOut(ctx *actor.Context) {
 	node, registered := r.core.Coordinator()
 	r.registration.update(ctx.Now(), node, registered)
 	if r.core.Drained() {
-		for _, g := range r.drains {
-			g.Open()
-		}
-		r.drains = nil
+		r.endDrains(nil)
 	}
+}
+
+// endDrains ends the calls of Drain.
+func (r *region) endDrains(err error) {
+	for _, d := range r.drains {
+		d.err = err
+		d.done.Open()
+	}
+	r.drains = nil
 }
 
 func (r *region) apply(ctx *actor.Context, e core.Effect) {
@@ -132,6 +153,9 @@ func (r *region) introduce(ctx *actor.Context, to membership.Node, m core.Regist
 		if err == nil {
 			r.send(ctx, to, m)
 		}
+		members := r.cluster.State()
+		other, _ := members.Member(to)
+		r.registration.probed(ctx.Now(), to, isAbsent(err), other.AppVersion != members.SelfMember().AppVersion)
 	})
 }
 

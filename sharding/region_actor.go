@@ -1,7 +1,9 @@
 package sharding
 
 import (
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -11,6 +13,9 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
+
+// answerMargin is the time that an answer may need to reach another node.
+const answerMargin = 50 * time.Millisecond
 
 // PreStart subscribes to the membership.
 func (r *region) PreStart(ctx *actor.Context) error {
@@ -39,10 +44,10 @@ func (r *region) PostStop(ctx *actor.Context) {
 	if r.workers != nil && r.sys.Stopping() {
 		r.workers.close()
 	}
-	for _, g := range r.drains {
-		g.Open()
+	r.endDrains(nil) // the shards have stopped with the region
+	if r.sys.Stopping() {
+		r.ended.Open()
 	}
-	r.drains = nil
 }
 
 // Receive handles the protocol, changes of the membership, and requests of this node.
@@ -53,6 +58,7 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.members(ctx, m.View)
 	case tick:
 		r.core.Tick(now)
+		r.host.Tick(now.Add(tickEvery + answerMargin))
 		r.maintainLeases(ctx)
 		r.requestScale(ctx)
 	case leaseLost:
@@ -79,11 +85,12 @@ func (r *region) Receive(ctx *actor.Context) {
 		}
 	case shardStuck:
 		r.core.ShardStuck(m.shard)
-	case drain:
-		if m.on {
-			r.drains = append(r.drains, m.done)
-		}
-		r.drained = m.on
+	case *drain:
+		r.drains, r.drained = append(r.drains, m), true
+		r.drain(ctx)
+	case resume:
+		r.drained = false
+		r.endDrains(errors.New("the node was told to resume"))
 		r.drain(ctx)
 	case *owner.Leave:
 		r.leaves.Add(m)

@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"fmt"
 	"sync/atomic"
 	"time"
 
@@ -14,7 +15,11 @@ type registration struct{ latest atomic.Pointer[coordinatorAt] }
 type coordinatorAt struct {
 	node       membership.Node
 	registered bool
-	lostAt     time.Time // when the region ceased to be registered; zero if it is, or never was
+	// lostAt is when the region ceased to be registered, or has last found that a rolling update
+	// explains why it isn't. It is zero if the region is registered, or has no such reason.
+	lostAt time.Time
+	// absentOn is the address of the oldest host, if that has answered that it has no region.
+	absentOn string
 }
 
 func (r *registration) load() coordinatorAt {
@@ -36,7 +41,34 @@ func (r *registration) update(now time.Time, node membership.Node, registered bo
 	case before.registered:
 		next.lostAt = now
 	default:
-		next.lostAt = before.lostAt
+		next.lostAt, next.absentOn = before.lostAt, before.absentOn
 	}
 	r.latest.Store(&next)
+}
+
+// probed takes the answer of a node that may run the coordinator to the question whether it has a
+// region. updating says that the node runs another version of the application.
+func (r *registration) probed(now time.Time, at membership.Node, absent, updating bool) {
+	next := r.load()
+	if next.registered {
+		return
+	}
+	if next.absentOn = ""; absent {
+		next.absentOn = at.Addr
+	}
+	if absent && updating {
+		next.lostAt = now
+	}
+	r.latest.Store(&next)
+}
+
+// missing returns why the region has no coordinator; nil if it has one.
+func (at coordinatorAt) missing(name string) error {
+	switch {
+	case at.registered:
+		return nil
+	case at.absentOn != "":
+		return fmt.Errorf("sharding %q has no coordinator: the oldest host, %s, has to run it, and hasn't started sharding of this name; replace that node, or set Role", name, at.absentOn)
+	}
+	return fmt.Errorf("sharding %q has no coordinator: entities whose home isn't known here can't be found", name)
 }

@@ -11,6 +11,11 @@ import (
 // until they are done or ctx ends, and must be safe for concurrent use. Package
 // sharding/remember builds one on any journal, and its subpackage remembertest tests
 // other implementations.
+//
+// A call that takes more than 10 s is cancelled, and repeated with twice the time. Besides the
+// shards of a type of entities, the store gets shard 0 of the name with ".shards" appended, which
+// lists the numbers of shards in use, and shards above the present number, which may have entities
+// from a time with more shards.
 type EntityStore interface {
 	// Open returns the remembered entities of a shard, in any order. From then on, writes
 	// about the shard with an older epoch fail with [ErrReplaced].

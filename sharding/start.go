@@ -56,6 +56,8 @@ func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*e
 		e, declaration := newEngine(cl, cfg, workerCount > 0), cfg.declaration(cfg.RemovalMargin)
 		if workerCount > 0 {
 			declaration.Should = append(declaration.Should, membership.Setting{Key: "Count", Value: strconv.Itoa(workerCount)})
+		} else {
+			declaration.Must = append(declaration.Must, membership.Setting{Key: "ShardOf", Value: shardOfFingerprint(e.host, e.config.Shards)})
 		}
 		return e, e.start(declaration)
 	})
@@ -64,18 +66,6 @@ func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*e
 	}
 	_ = started.Put(e.sys, e.name, e.host.AskStats()) // after an error, only the metrics lack these figures
 	return e, nil
-}
-
-// declaration returns what nodes compare. Its texts are a wire format.
-func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
-	return cluster.Declaration{
-		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
-		Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(c.shards())}},
-		Should: []membership.Setting{
-			{Key: "RemovalMargin", Value: margin.String()}, {Key: "HandOffTimeout", Value: c.HandOffTimeout.String()},
-			{Key: "Leases", Value: strconv.FormatBool(c.Leases != nil)}, {Key: "LeasePerShard", Value: strconv.FormatBool(c.LeasePerShard)},
-		},
-	}
 }
 
 // start spawns the region and the coordinator's singleton. If it fails, nothing is left
@@ -103,6 +93,7 @@ func (e *engine) start(declaration cluster.Declaration) error {
 		err = e.cluster.Declare(declaration)
 	}
 	if err == nil {
+		e.ended.Notify(e.zones.close)
 		e.cluster.ReadyWhen("sharding "+e.name, e.ready)
 		e.cluster.Audit().Add("sharding "+e.name, e.claims)
 	}

@@ -1,10 +1,6 @@
 package sharding
 
 import (
-	"fmt"
-
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -13,10 +9,10 @@ import (
 // [Sharding.Ref] leads to the one of this zone. The nodes of both zones must have started
 // sharding of this name.
 //
-// Messages enter the zone at one of its nodes, which finds the entity. They stay in order
-// while the members of the zone stay the same. They become dead letters while this node
-// doesn't know the zone, and after some seconds if the zone is cut off. The ref works on this
-// node only.
+// Messages enter the zone at one of its nodes that have started sharding of this name, which finds
+// the entity. They stay in order while the members of the zone stay the same, and none is lost when
+// one of them leaves in order. They become dead letters if this node doesn't know the zone 10 s after
+// [Start], and after some seconds if the zone is cut off. The ref works on this node only.
 func (s *Sharding[M]) RefIn(zone, id string) actor.Ref[M] {
 	e := s.engine
 	return actor.Narrow[M](e.sys.NewRef("/sharding-in/"+zone+"/"+e.name+"/"+host.Escape(id), &crossZoneRef{e, zone, id}))
@@ -39,10 +35,17 @@ func (z *crossZoneRef) Deliver(msg any, from actor.PID) error {
 	if err := host.CheckID(z.id); err != nil {
 		return z.host.Refuse(h, err)
 	}
-	if v, ok := z.cluster.State().InZone(z.zone); ok {
-		if n, ok := v.Entrance(z.config.Role, xxhash.Sum64String(z.id)|1); ok {
-			return z.host.Forward(z.host.InboxAt(n), h)
-		}
-	}
-	return z.host.Refuse(h, fmt.Errorf("no node of zone %q with the role %q is known", z.zone, z.config.Role))
+	return z.zones.send(z.zone, h)
+}
+
+// DelayCause tells an asker that has given up what its message waits for on this node.
+func (z *crossZoneRef) DelayCause() error {
+	_, cause := z.zones.explain(z.zone, z.id)
+	return cause
+}
+
+// NextHop tells such an asker where its message has gone.
+func (z *crossZoneRef) NextHop() actor.PID {
+	next, _ := z.zones.explain(z.zone, z.id)
+	return next
 }

@@ -36,7 +36,7 @@ type implementation struct {
 
 var injected = []implementation{
 	{"actor/clock.go", clock, "the production clock"},
-	{"actor/internal/ending/ending.go", goroutine, "the context of an ask is the caller's: package context reports its end on a goroutine of its own"},
+	{"internal/ending/ending.go", goroutine, "the context of an ask is the caller's: package context reports its end on a goroutine of its own"},
 	{"actor/system.go", chance, "the UID and the seed of a system whose Config names none"},
 	{"actor/system.go", goroutine, "the context of Stop is the caller's: package context reports its end on a goroutine of its own"},
 	{"actor/sched_workers.go", goroutine, "the workers of the production executor"},

@@ -34,8 +34,14 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		sh.remembered.write(ctx)
 	case restoreNext:
 		sh.restore(ctx)
-	case Woken:
-		sh.forget(ctx, m.ID)
+	case replaced:
+		ctx.Stop(ctx.Self())
+	case retryRelocate:
+		sh.relocate(ctx, m.failures)
+	case retryAdopt:
+		sh.adoptFormerShards(ctx, m.failures)
+	case permitGranted:
+		sh.permitted(ctx, m.r)
 	case verify:
 		sh.verify(ctx, m)
 	case actor.Terminated:

@@ -2,7 +2,6 @@ package host
 
 import (
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -23,12 +22,12 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 	var halts []actor.PID
 	sh.with(id, func(r *record) {
 		r.pid, r.Actor = actor.PID{}, nil
-		asks = r.noteStart(failure)
+		asks = r.noteFailure(failure)
 		switch {
 		case failure != nil:
 			delay = sh.backoff(now, r)
 			sh.counters.failed.Add(1)
-		case sh.remembered != nil && r.state != passivating:
+		case sh.remembered != nil && !r.done && r.state != passivating:
 			delay = sh.backoff(now, r) // it has stopped by itself but is remembered, so it starts again
 		case r.rare != nil:
 			r.rare.failures = 0
@@ -40,12 +39,18 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 		case sh.stopping:
 			// The waiting messages return to the route when the shard has stopped.
 		case delay > 0:
-			r.state, r.backoffOver, r.rare.until = backingOff, false, now.Add(delay)
-		case len(r.buffered) > 0:
+			r.state, r.rare.backoffOver, r.rare.until = backingOff, false, now.Add(delay)
+			if sh.backoffEnd.Before(r.rare.until) {
+				sh.backoffEnd = r.rare.until
+			}
+		case len(r.buffered) > 0 || sh.remembered != nil && !r.done:
 			r.state, restart = starting, true
 		default:
 			sh.remove(id)
 			forget = true
+		}
+		if sh.capacity != nil && !r.keepsPermit(restart) {
+			sh.releasePermit(r)
 		}
 	})
 	sh.halted(id, waiting, halts)
@@ -62,23 +67,30 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 	sh.stopIfDrained(ctx)
 }
 
-// noteStart records whether the entity's actor has stopped because it could not start. If so, told
-// messages wait for the next attempt, and noteStart removes and returns the asks, which fail at once.
-func (r *record) noteStart(failure error) (asks []Message) {
-	if r.rare != nil {
-		r.rare.startErr = nil
+// keepsPermit reports whether an entity that has stopped takes its permit into its next incarnation.
+// One that has been evicted again meanwhile does, because no policy frees a permit for it. It doesn't
+// twice in a row, so that the waiters get their turn.
+func (r *record) keepsPermit(restart bool) bool {
+	if restart && r.evict || r.rare != nil {
+		rare := r.rareFields()
+		rare.keptPermit = restart && r.evict && !rare.keptPermit
+		return rare.keptPermit
 	}
-	if _, unstarted := errors.AsType[*actor.StartError](failure); !unstarted {
+	return false
+}
+
+// noteFailure records why the entity's actor has stopped. If it could not start, told messages
+// wait for the next attempt, and noteFailure removes and returns the asks, which fail at once.
+func (r *record) noteFailure(failure error) (asks []Message) {
+	if failure == nil && r.rare == nil {
 		return nil
 	}
-	r.rareFields().startErr = failure
-	r.buffered = slices.DeleteFunc(r.buffered, func(m Message) bool {
-		if m.isAsk() {
-			asks = append(asks, m)
-		}
-		return m.isAsk()
-	})
-	return asks
+	rare := r.rareFields()
+	rare.failure = failure
+	if _, rare.unstarted = errors.AsType[*actor.StartError](failure); !rare.unstarted {
+		return nil
+	}
+	return takeMatching(&r.buffered, Message.isAsk)
 }
 
 // backoff returns how long an entity stays stopped after a failure. It doubles with every
@@ -104,12 +116,12 @@ func (sh *shard) endBackoff(ctx *actor.Context, id string) {
 			waiting, halts = r.buffered, r.rare.halts
 			sh.remove(id)
 		case r.state != backingOff || sh.stopping || now.Before(r.rare.until):
-		case r.backoffOver:
+		case r.rare.backoffOver:
 			sh.remove(id)
 		case len(r.buffered) > 0 || sh.remembered != nil:
 			r.state, restart = starting, true
 		default:
-			r.backoffOver, r.rare.until = true, now.Add(sh.settings.Backoff.Max)
+			r.rare.backoffOver, r.rare.until = true, now.Add(sh.settings.Backoff.Max)
 			ctx.After(sh.settings.Backoff.Max, backoffOver{id: id})
 		}
 	})

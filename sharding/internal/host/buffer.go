@@ -2,6 +2,7 @@ package host
 
 import (
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
@@ -17,6 +18,18 @@ type Message struct {
 }
 
 func (m Message) isAsk() bool { return asker.Is(m.From) }
+
+// takeMatching removes the messages that match from a queue, and returns them.
+func takeMatching(queue *[]Message, match func(Message) bool) (taken []Message) {
+	*queue = slices.DeleteFunc(*queue, func(m Message) bool {
+		matches := match(m)
+		if matches {
+			taken = append(taken, m)
+		}
+		return matches
+	})
+	return taken
+}
 
 // buffer limits how many messages wait on this node, in the queues of all routes and entities
 // together, and drops those that can't be delivered.
@@ -37,6 +50,17 @@ func (b *buffer) reserve(queued int) bool {
 	}
 	return true
 }
+
+// Reserve makes room for a message in a queue that the caller keeps, or drops the message.
+func (b *buffer) Reserve(m Message, queued int) error {
+	if !b.reserve(queued) {
+		return b.drop(m, actor.DropBufferFull)
+	}
+	return nil
+}
+
+// Release frees the room of n messages for which the caller has called Reserve.
+func (b *buffer) Release(n int) { b.waiting.Add(-int64(n)) }
 
 // release frees the room of messages that no longer wait.
 func (b *buffer) release(messages []Message) { b.waiting.Add(-int64(len(messages))) }

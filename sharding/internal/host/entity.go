@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // Entity identifies an entity to its factory.
@@ -39,6 +40,7 @@ type home struct {
 type observer interface {
 	started(ctx *actor.Context, r *record)
 	stopped(r *record)
+	salvage(r *record, end lifecycle.End[actor.PID])
 }
 
 // mayRun reports whether the entities may run.
@@ -46,39 +48,50 @@ func (h *home) mayRun() bool { return h.leased == nil || h.leased() }
 
 // state is the state of an entity.
 //
-//	starting → active             its actor has started
-//	starting → backingOff         its actor could not start
-//	active → passivating          idle, or it asked to stop
-//	active → (gone) | backingOff  it stopped by itself | failed
-//	passivating → (gone)          stopped, and nothing waits for it
-//	passivating → starting        stopped, and messages wait
-//	backingOff → starting         the backoff is over, and messages wait or come
-//	backingOff → (gone)           its failures are forgotten
+//	starting → active                   its actor has started
+//	starting → backingOff               its actor could not start
+//	active → passivating                it is idle or evicted, has asked to stop, or its shard moves
+//	active → exited                     its actor has stopped without being told to
+//	passivating | exited → (gone)       nothing waits for it
+//	passivating | exited → starting     messages wait, or it is remembered and has work left
+//	passivating | exited → backingOff   it has failed, or is remembered and has stopped itself
+//	backingOff → starting               the backoff is over, and messages wait or come
+//	backingOff → (gone)                 its failures are forgotten
 type state uint8
 
 const (
 	starting state = iota
 	active
 	passivating
+	exited
 	backingOff
+)
+
+// permit says whether an entity counts towards EntitiesMax.
+type permit uint8
+
+const (
+	noPermit permit = iota
+	permitWanted
+	permitHeld
 )
 
 // record is what a shard knows about an entity, and also the entity's actor: there may be
 // millions, and one object takes less memory than two. The route's lock guards the fields
-// from pid on, which senders use; those from idleChecks on belong to the shard's turn.
+// from pid on.
 type record struct {
 	Entity
 	actor.Actor // made by the user's factory; nil unless the entity runs
 
-	pid         actor.PID
-	buffered    []Message
-	state       state
-	used        bool // a message has arrived since the last idle check
-	evict       bool // stop it as soon as it has started, to make room
-	backoffOver bool // the next message starts it
-	removed     bool // from the shard: refs that cache it must look it up again
+	pid      actor.PID
+	buffered []Message
+	state    state
+	used     bool // a message has arrived since the last idle check
+	evict    bool // stop it as soon as it has started, to make room
+	permit   permit
+	removed  bool // from the shard: refs that cache it must look it up again
 
-	exited     bool // its actor has run PostStop
+	done       bool // it has stopped after Passivate, with no work left
 	handingOff bool // the shard hands off, and counts it instead of watching it
 
 	idleChecks uint8 // in a row that found it unused
@@ -88,8 +101,13 @@ type record struct {
 
 // rareFields are the fields of a record that most entities never need.
 type rareFields struct {
-	halts    []actor.PID // senders of Halt, which wait for the entity to stop for good
-	startErr error       // why it could not start: the answer to asks until the next attempt
+	halts []actor.PID // senders of Halt, which wait for the entity to stop for good
+
+	failure     error // the latest
+	unstarted   bool  // the failure was in its start: asks get it as their answer until the next attempt
+	backoffOver bool  // the next message starts it
+	keptPermit  bool  // for its present incarnation, from the one before
+	stashed     bool  // its buffered messages come from a stash that it has not emptied in time
 
 	failures int
 	until    time.Time // end of the backoff; after that, when its failures are forgotten
@@ -138,14 +156,18 @@ func (r *record) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive lets the entity handle a message, if it may run.
-func (r *record) Receive(ctx *actor.Context) {
-	if !r.home.mayRun() {
-		ctx.System().Drop(ctx.Self(), ctx.Message(), ctx.Sender(), actor.DropStopped)
+// checkLease is the interceptor of entities that need a lease. Unlike a Receive of the record, it also
+// sees the messages of an entity that has called Become.
+func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
+	if !h.leased() {
+		ctx.System().Drop(ctx.Self(), msg, ctx.Sender(), actor.DropStopped)
 		return
 	}
-	r.Actor.Receive(ctx)
+	next(msg)
 }
+
+// Salvage implements lifecycle.Salvager.
+func (r *record) Salvage(end lifecycle.End[actor.PID]) { r.home.observer.salvage(r, end) }
 
 // PostStop runs the PostStop of the entity, if it has one.
 func (r *record) PostStop(ctx *actor.Context) {

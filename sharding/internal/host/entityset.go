@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/sharding/passivation"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // entitySet has the entities of a hosted shard under one grant. It is the part of the shard that
@@ -18,18 +18,21 @@ import (
 // to hold the lock, unless its comment says otherwise.
 type entitySet struct {
 	home
-	buffer      *buffer
-	counters    *counters
-	entitiesMax int
+	buffer   *buffer
+	counters *counters
+	capacity *capacity // nil: any number of entities may run
+	drain    any       // the lifecycle.Drain that passivates an entity
 
 	mu         *sync.Mutex
 	admitted   bool // messages that have waited for the shard were delivered
 	stopping   bool
 	records    records
-	pid        actor.PID          // of the shard's actor
-	policy     passivation.Policy // nil: any number of entities may run
-	limit      int                // maximum number of running entities
-	handingOff int                // entities that were told to stop, and that the shard no longer watches
+	pid        actor.PID // of the shard's actor
+	policy     *policy   // nil: any number of entities may run
+	touched    bool      // since the node last looked here for an entity to evict
+	leaseErr   error     // why the shard doesn't have its own lease yet
+	backoffEnd time.Time // of the entity that backs off the longest
+	handingOff int       // entities that were told to stop, and that the shard no longer watches
 }
 
 // Messages from an entity set to the shard's actor. A *record asks for its entity to be started.
@@ -44,15 +47,12 @@ func (s *entitySet) newRecord(id string) *record {
 	return &record{Entity: Entity{id: id, home: &s.home}}
 }
 
-// share returns how many entities may run in one shard.
-func (s *entitySet) share() int { return max(1, s.entitiesMax/int(max(1, s.counters.hosted.Load()))) }
-
 // deliver takes a message for the entity whose record is at; if that is nil, deliver makes
 // one there.
 func (s *entitySet) deliver(m Message, at **record) error {
 	r := *at
 	if s.policy != nil {
-		s.makeRoom(m.ID)
+		s.makeRoom(m.ID, r)
 	}
 	if _, ok := m.Msg.(Wake); ok && r != nil && r.state == active {
 		m.From.Tell(Woken{ID: m.ID})
@@ -68,8 +68,8 @@ func (s *entitySet) deliver(m Message, at **record) error {
 		}
 		return r.pid.TellFrom(m.Msg, m.From)
 	}
-	if r != nil && r.state == backingOff && !r.backoffOver && r.rare.startErr != nil && m.isAsk() {
-		return s.buffer.Refuse(m, r.rare.startErr)
+	if r != nil && r.state == backingOff && !r.rare.backoffOver && r.rare.unstarted && m.isAsk() {
+		return s.buffer.Refuse(m, r.rare.failure)
 	}
 	queued := 0
 	if r != nil {
@@ -84,8 +84,8 @@ func (s *entitySet) deliver(m Message, at **record) error {
 		*at = r
 		s.records.add(m.ID, r)
 		s.pid.Tell(r)
-	case r.state == backingOff && r.backoffOver:
-		r.state, r.backoffOver = starting, false
+	case r.state == backingOff && r.rare.backoffOver:
+		r.state, r.rare.backoffOver = starting, false
 		s.pid.Tell(r)
 	}
 	r.buffered = append(r.buffered, m)
@@ -102,26 +102,37 @@ func (s *entitySet) halt(m Message) {
 	rare := r.rareFields()
 	rare.halts = append(rare.halts, m.From)
 	if r.state == backingOff {
-		rare.until, r.backoffOver = time.Time{}, false
+		rare.until, rare.backoffOver = time.Time{}, false
 		s.pid.Tell(backoffOver{id: m.ID})
 		return
 	}
 	s.stop(m.ID)
 }
 
-// makeRoom stops another entity if there are too many for this one to run.
-func (s *entitySet) makeRoom(id string) {
-	if n := s.share(); n != s.limit {
-		s.limit = n
-		for _, other := range s.policy.Resize(n) {
-			s.stop(other)
-		}
-	}
-	if other := s.policy.Touch(id); other != "" {
-		s.stop(other)
-	}
-	if r := s.records.get(id); r != nil {
+// makeRoom stops another entity if there are too many for this one to run. r may be nil.
+func (s *entitySet) makeRoom(id string, r *record) {
+	s.touched = true
+	s.policy.resize(s.capacity.share())
+	s.policy.touch(id, r != nil && r.state == active)
+	if r != nil && r.evict {
 		r.evict = false
+	}
+}
+
+// evictOldest stops the entity that has run the longest, and reports whether there was one.
+func (s *entitySet) evictOldest() bool {
+	running := s.sorted(func(r *record) bool { return r.state == active })
+	if len(running) > 0 {
+		s.stop(running[0].id)
+	}
+	return len(running) > 0
+}
+
+// releasePermit returns the permit of an entity, if it has one.
+func (s *entitySet) releasePermit(r *record) {
+	if r.permit == permitHeld {
+		r.permit = noPermit
+		s.capacity.release(&s.home)
 	}
 }
 
@@ -131,8 +142,10 @@ func (s *entitySet) stop(id string) {
 	case r == nil:
 	case r.state == active:
 		r.state = passivating
-		s.counters.passivated.Add(1)
-		r.pid.Tell(actor.PoisonPill{})
+		if !s.stopping {
+			s.counters.passivated.Add(1)
+		}
+		r.pid.Tell(s.drain)
 	default:
 		r.evict = true // messages may wait for it: it starts, gets them and stops again
 	}
@@ -145,7 +158,7 @@ func (s *entitySet) remove(id string) {
 	}
 	s.records.remove(id)
 	if s.policy != nil {
-		s.policy.Remove(id)
+		s.policy.remove(id)
 	}
 }
 
@@ -210,7 +223,7 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	if r.state != starting {
 		return // it has been told to stop already
 	}
-	r.pid, r.state, r.exited = ctx.Self(), active, false
+	r.pid, r.state = ctx.Self(), active
 	s.buffer.release(r.buffered)
 	for _, m := range r.buffered {
 		if _, ok := m.Msg.(Wake); ok {
@@ -220,22 +233,62 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 		ctx.TellFrom(r.pid, m.Msg, m.From)
 	}
 	r.buffered = nil
-	if r.evict {
+	if r.evict || s.capacity != nil && s.capacity.contended() {
 		r.evict = false
 		s.stop(r.id)
 	}
 }
 
-// stopped takes the lock, and notes that an entity has stopped.
+// stopped takes the lock, and makes further messages wait, because the entity's mailbox is about to
+// close.
 func (s *entitySet) stopped(r *record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	r.exited = true
-	if !r.handingOff {
-		return
+	if r.state == active {
+		r.state = exited
 	}
-	r.handingOff, r.pid = false, actor.PID{}
-	if s.handingOff--; s.handingOff == 0 {
-		s.pid.Tell(allStopped{})
+}
+
+// salvage takes the lock, and keeps the messages that an entity has left behind for its next
+// incarnation, in front of those that have arrived since.
+func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r.done = end.Done && end.Failure == nil
+	var kept []Message
+	for i, left := range end.Messages {
+		m := Message{ID: r.id, Msg: left.Msg, From: left.From}
+		if s.keeps(r, end, m, left.Stashed) && s.buffer.reserve(len(kept)+len(r.buffered)) {
+			kept, end.Messages[i].Taken = append(kept, m), true
+		}
 	}
+	if len(kept) > 0 {
+		r.buffered = append(kept, r.buffered...)
+		r.rareFields().stashed = end.Failure == nil && end.Messages[0].Stashed
+		if s.policy != nil {
+			s.makeRoom(r.id, r)
+		}
+	}
+	if r.handingOff {
+		r.handingOff, r.pid = false, actor.PID{}
+		s.releasePermit(r)
+		if s.handingOff--; s.handingOff == 0 {
+			s.pid.Tell(allStopped{})
+		}
+	}
+}
+
+// keeps reports whether a message that an entity has left behind waits for its next incarnation.
+func (s *entitySet) keeps(r *record, end lifecycle.End[actor.PID], m Message, stashed bool) bool {
+	switch {
+	case r.isHalted():
+		return false
+	case end.Failure != nil:
+		// An entity that fails before its first message, as in a recovery, has in effect not started.
+		// Its askers get the cause.
+		return end.Handled || !m.isAsk()
+	case r.state != passivating:
+		return false // it has stopped itself, and might do so in every incarnation
+	}
+	return stashed || !s.stopping // HandOffTimeout is over, and later messages would overtake this one
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // Messages about the hand-off of a shard.
@@ -22,54 +23,105 @@ type (
 // as stuck.
 const stuckAfter = time.Second
 
-// drain stops all entities after they have handled the messages in their mailboxes. New
+// drain stops all entities after they have finished the work that they have accepted. New
 // messages don't reach them: the route buffers those. There may be a million entities, so the
-// shard doesn't wait for a Terminated of each: they count themselves, see stopped.
+// shard doesn't wait for a Terminated of each: they count themselves, see salvage.
 func (sh *shard) drain(ctx *actor.Context) {
+	sh.handOff = draining
 	ctx.AfterKey(forceStop{}, sh.settings.HandOffTimeout, forceStop{})
 	actors := ctx.Children()
-	told := map[actor.PID]bool{} // those that the shard goes on watching: have they been told to stop?
+	watched := map[actor.PID]bool{} // those that stop without being told now
 	sh.mu.Lock()
 	for r := range sh.records.all() {
 		switch {
 		case r.pid.IsZero():
-		case r.state == active && !r.exited:
+		case r.state == active:
 			r.state, r.handingOff = passivating, true
 			sh.handingOff++
 		default:
-			told[r.pid] = r.state != starting
-			r.state = passivating
+			watched[r.pid] = true
+			r.evict = r.evict || r.state == starting
 		}
 	}
 	sh.mu.Unlock()
+	var stop any = lifecycle.Drain{StashWithin: sh.settings.stashTimeout()}
 	for _, a := range actors {
-		done, watched := told[a]
-		if !watched {
+		if !watched[a] {
 			ctx.Unwatch(a)
 			sh.running--
-		}
-		if !done {
-			ctx.Tell(a, actor.PoisonPill{})
+			ctx.Tell(a, stop)
 		}
 	}
 	sh.stopIfDrained(ctx)
 }
 
+// stopIfDrained takes a hand-off as far as it can go now, and stops the shard at its end.
 func (sh *shard) stopIfDrained(ctx *actor.Context) {
-	if sh.running > 0 {
+	if sh.handOff == serving || sh.running > 0 {
 		return
 	}
 	sh.mu.Lock()
 	drained := sh.stopping && sh.handingOff == 0
 	sh.mu.Unlock()
-	if drained {
+	if !drained {
+		return
+	}
+	if sh.handOff == draining {
+		sh.handOff = finishing
+		if sh.finishBuffered(ctx); sh.running > 0 {
+			return
+		}
+	}
+	if sh.handOff == finishing {
+		sh.handOff = flushing
+		sh.forgetDone(ctx)
+	}
+	if sh.remembered.flushed() {
 		ctx.Stop(ctx.Self())
 	}
+}
+
+// finishBuffered starts the entities for which messages still wait, once, so that they handle these
+// here. Messages that follow the shard to its next host may be overtaken by later ones.
+func (sh *shard) finishBuffered(ctx *actor.Context) {
+	if sh.buffer.Waiting() == 0 || !sh.ready || !sh.mayRun() {
+		return
+	}
+	sh.mu.Lock()
+	pending := sh.sorted(func(r *record) bool {
+		hopeless := r.rare != nil && (r.rare.unstarted || r.rare.stashed || r.isHalted())
+		return len(r.buffered) > 0 && !hopeless && (sh.remembered == nil || sh.remembered.stored[r.id])
+	})
+	for _, r := range pending {
+		r.state, r.evict = starting, true
+	}
+	sh.mu.Unlock()
+	for _, r := range pending {
+		if sh.admit(r) {
+			sh.spawn(ctx, r)
+		}
+	}
+}
+
+// forgetDone forgets the remembered entities that have passivated during the hand-off.
+func (sh *shard) forgetDone(ctx *actor.Context) {
+	if sh.remembered == nil {
+		return
+	}
+	sh.mu.Lock()
+	done := sh.ids(func(r *record) bool { return r.done && len(r.buffered) == 0 && r.pid.IsZero() })
+	for _, id := range done {
+		sh.remove(id)
+	}
+	sh.mu.Unlock()
+	sh.forget(ctx, done...)
 }
 
 // resume continues a shard some of whose entities didn't stop. Entities that did stop
 // start again with their next message; the others do so once they have stopped.
 func (sh *shard) resume(ctx *actor.Context) {
+	sh.handOff = serving
+	sh.forgetDone(ctx)
 	ctx.CancelKey(forceStop{})
 	ctx.CancelKey(checkStuck{})
 	var starts []string
@@ -105,7 +157,13 @@ func (sh *shard) resume(ctx *actor.Context) {
 
 // force stops the entities that haven't handled their messages in time.
 func (sh *shard) force(ctx *actor.Context) {
+	sh.handOff = forced
 	late := ctx.Children()
+	if len(late) == 0 {
+		sh.stopUnflushed(ctx)
+		return
+	}
+	sh.forgetDone(ctx)
 	sh.log(ctx, zerolog.WarnLevel).Int("entities", len(late)).Strs("busy", firstOf(sh.busy())).
 		Stringer("after", sh.settings.HandOffTimeout).
 		Msg("entities have not stopped in time for the hand-off; they are stopped without what waits for them")
@@ -115,10 +173,20 @@ func (sh *shard) force(ctx *actor.Context) {
 	ctx.AfterKey(checkStuck{}, stuckAfter, checkStuck{})
 }
 
+// stopUnflushed stops the shard without waiting for the store any longer.
+func (sh *shard) stopUnflushed(ctx *actor.Context) {
+	if !sh.remembered.flushed() {
+		sh.log(ctx, zerolog.WarnLevel).AnErr("cause", sh.table.store.errOf(sh.number)).
+			Msg("the store hasn't taken the last changes in time for the hand-off; passivated entities may start again")
+	}
+	ctx.Stop(ctx.Self())
+}
+
 // reportStuck reports the entities that can't be stopped, if there are any.
 func (sh *shard) reportStuck(ctx *actor.Context) {
 	busy := sh.busy()
 	if len(busy) == 0 {
+		sh.stopUnflushed(ctx)
 		return
 	}
 	sh.log(ctx, zerolog.ErrorLevel).Strs("busy", firstOf(busy)).Stringer("after", sh.settings.HandOffTimeout+stuckAfter).

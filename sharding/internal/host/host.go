@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/owner"
 )
 
@@ -68,22 +69,63 @@ func (h *Host) StartShard(ctx *actor.Context, g Grant) error {
 	ctx.Watch(pid)
 	h.attach(sh.entitySet)
 	h.counters.shardsStarted.Add(1)
-	h.counters.hosted.Add(1)
+	h.countHosted()
 	return nil
 }
 
-func (h *Host) newShard(g Grant) *shard {
-	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory})
-	if strategy := h.settings.Passivation; strategy != nil {
-		set.entitiesMax = h.settings.EntitiesMax
-		set.limit = set.share()
-		set.policy = strategy.New(set.limit)
+// countHosted counts a new shard. If that lowers the share of each shard in EntitiesMax, the others
+// make room.
+func (h *Host) countHosted() {
+	if h.capacity == nil {
+		h.counters.hosted.Add(1)
+		return
 	}
-	sh := &shard{entitySet: set, table: h.Table, settings: &h.settings, lease: g.Lease}
-	if h.settings.Store != nil {
-		sh.remembered = &remembered{settings: &h.settings, number: g.Shard, epoch: g.Epoch, onStored: sh.startID}
+	before := h.capacity.share()
+	h.counters.hosted.Add(1)
+	if share := h.capacity.share(); share != before {
+		for shard := range uint32(len(h.routes)) {
+			h.withHosted(shard, func(s *entitySet) { s.policy.resize(share) })
+		}
+	}
+}
+
+func (h *Host) newShard(g Grant) *shard {
+	s := &h.settings
+	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory})
+	set.drain = lifecycle.Drain{Within: s.HandOffTimeout, StashWithin: s.stashTimeout()}
+	if h.capacity != nil {
+		set.policy = &policy{
+			limit: h.capacity.share(), evict: set.stop,
+			ids: func() []string {
+				return set.ids(func(r *record) bool { return r.state == active || r.state == starting })
+			},
+			failure: func(panicked any) {
+				h.sys.Log().Error().Str("sharding", s.Name).Uint32("shard", g.Shard).Str("strategy", fmt.Sprintf("%T", s.Passivation)).Str("panic", fmt.Sprint(panicked)).
+					Msg("the passivation policy panics or calls runtime.Goexit; LRU takes its place in this shard")
+			},
+		}
+		set.policy.init(s.Passivation)
+	}
+	sh := &shard{entitySet: set, table: h.Table, settings: s, options: s.Options, lease: g.Lease}
+	if g.Leased != nil {
+		options, _ := actor.Options(append([]actor.SpawnOption{actor.Intercept(set.checkLease)}, s.Options...)...) // they were checked
+		sh.options = []actor.SpawnOption{options}
+	}
+	if s.Store != nil {
+		sh.remembered = &remembered{settings: s, store: s.Store, number: g.Shard, epoch: g.Epoch, onStored: sh.startID, onFlushed: sh.stopIfDrained}
+	}
+	if h.store != nil {
+		sh.remembered.store = h.store
 	}
 	return sh
+}
+
+// Tick does what is due. next is the latest time at which the region calls it again.
+func (h *Host) Tick(next time.Time) {
+	h.refuseLateAsks(next)
+	if h.capacity != nil && h.capacity.stalled() {
+		h.evictAny()
+	}
 }
 
 // StopShard stops a shard: at once, or after its entities have handled their messages.

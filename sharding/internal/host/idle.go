@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // Messages about passivation.
@@ -14,14 +15,17 @@ type (
 
 // Passivate asks the parent of the calling actor to passivate it.
 func Passivate(ctx *actor.Context) {
+	if m, ok := ctx.Value(lifecycle.MarkerKey{}).(lifecycle.Marker); ok {
+		m.MarkDone()
+	}
 	_ = ctx.Parent().TellFrom(passivateMe{}, ctx.Self()) // not with Tell: it's no part of the message's trace
 }
 
-// passivate stops an entity after it has handled the messages in its mailbox. Later
+// passivate stops an entity after it has finished the work that it has accepted. Later
 // messages wait for its next incarnation.
 func (sh *shard) passivate(id string) {
 	sh.with(id, func(r *record) {
-		if r.state == active && !sh.stopping {
+		if (r.state == active || r.state == starting) && !sh.stopping {
 			sh.stop(id)
 		}
 	})

@@ -18,15 +18,25 @@ func (sh *shard) acquire(ctx *actor.Context) {
 	self := ctx.Self()
 	sh.lease.Acquire(ctx, owner.Request{
 		RetryEvery: sh.settings.RetryEvery,
-		Granted:    func(*owner.Hold) { sh.prepare(ctx) },
-		Lost:       func(why error) { self.Tell(leaseLost{why}) },
+		Granted: func(*owner.Hold) {
+			sh.setLeaseErr(nil)
+			sh.prepare(ctx)
+		},
+		Lost: func(why error) { self.Tell(leaseLost{why}) },
 		Failed: func(err error) {
+			sh.setLeaseErr(err)
 			sh.logLeaseWait(ctx, err)
 			if !errors.Is(err, lease.ErrHeld) {
 				sh.table.region.LeaseStoreFailed()
 			}
 		},
 	})
+}
+
+func (sh *shard) setLeaseErr(err error) {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	sh.leaseErr = err
 }
 
 // logLeaseWait logs why the shard has no lease: at first, and as a warning if that lasts longer than

@@ -66,7 +66,7 @@ func (r *refs) get(id string) actor.PID {
 		return e.PID()
 	}
 	e := &entityRef{refs: r, id: id}
-	e.shard, e.err = r.table.ShardOf(id)
+	e.shard, e.err = r.table.IsolatedShardOf(id)
 	e.Init(r.table.sys, e)
 	p.keep(e)
 	return e.PID()
@@ -104,4 +104,16 @@ func (e *entityRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error 
 // Deliver sends a message to the entity.
 func (e *entityRef) Deliver(msg any, from actor.PID) error {
 	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: msg, From: from}, &e.at)
+}
+
+// DelayCause tells an asker that has given up what its message waits for on this node.
+func (e *entityRef) DelayCause() error {
+	_, cause := e.refs.table.explain(e.shard, e.id)
+	return cause
+}
+
+// NextHop tells such an asker where its message has gone.
+func (e *entityRef) NextHop() actor.PID {
+	next, _ := e.refs.table.explain(e.shard, e.id)
+	return next
 }

@@ -13,10 +13,13 @@ import (
 // shard's turn.
 type remembered struct {
 	settings *Settings
+	store    Store
 	number   uint32
 	epoch    actor.Epoch
 	// onStored is called when an entity may start.
 	onStored func(ctx *actor.Context, id string)
+	// onFlushed is called when all changes have been written.
+	onFlushed func(ctx *actor.Context)
 
 	stored  map[string]bool // as running; nil until the store has been read
 	pending map[string]bool // changes to write: whether the entity runs
@@ -27,12 +30,14 @@ type remembered struct {
 type (
 	retryLoad  struct{}
 	retryWrite struct{}
+	// replaced stops a shard that the store refuses.
+	replaced struct{}
 )
 
 // load reads the remembered entities, and calls loaded with their sorted ids.
 func (m *remembered) load(ctx *actor.Context, loaded func(ids []string)) {
 	actor.Go(ctx, func(ctx context.Context) ([]string, error) {
-		return m.settings.Store.Open(ctx, m.number, m.epoch)
+		return m.store.Open(ctx, m.number, m.epoch)
 	}, func(ids []string, err error) {
 		if m.failed(ctx, err, retryLoad{}) {
 			return
@@ -54,10 +59,12 @@ func (m *remembered) failed(ctx *actor.Context, err error, retry any) bool {
 		return false
 	case errors.Is(err, ErrReplaced):
 		ctx.Log().Warn().Str("sharding", m.settings.Name).Uint32("shard", m.number).Err(err).Msg("the shard stops")
-		ctx.Stop(ctx.Self())
+		if m.stored != nil {
+			ctx.Stop(ctx.Self())
+		} else { // no entity runs. If another cluster uses the store, the next grant is refused too
+			ctx.After(m.settings.RetryEvery, replaced{})
+		}
 	default:
-		ctx.Log().Warn().Str("sharding", m.settings.Name).Uint32("shard", m.number).Err(err).
-			Msg("the store of remembered entities fails; entities that are to start wait")
 		ctx.After(m.settings.RetryEvery, retry)
 	}
 	return true
@@ -74,16 +81,25 @@ func (m *remembered) remember(ctx *actor.Context, id string) bool {
 	return false
 }
 
-// forget removes a passivated entity from the store, so that it doesn't start by itself.
-func (m *remembered) forget(ctx *actor.Context, id string) {
-	delete(m.stored, id)
-	m.pending[id] = false
+// forget removes passivated entities from the store, so that they don't start by themselves.
+func (m *remembered) forget(ctx *actor.Context, ids ...string) {
+	for _, id := range ids {
+		delete(m.stored, id)
+		m.pending[id] = false
+	}
 	m.write(ctx)
 }
 
+// flushed reports whether the store has all changes. m may be nil.
+func (m *remembered) flushed() bool { return m == nil || !m.writing && len(m.pending) == 0 }
+
 // write writes all changes since the last write, in one batch.
 func (m *remembered) write(ctx *actor.Context) {
-	if m.writing || len(m.pending) == 0 {
+	if m.writing {
+		return
+	}
+	if len(m.pending) == 0 {
+		m.onFlushed(ctx)
 		return
 	}
 	batch := m.pending
@@ -97,7 +113,7 @@ func (m *remembered) write(ctx *actor.Context) {
 		}
 	}
 	actor.Go(ctx, func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, m.settings.Store.Update(ctx, m.number, m.epoch, started, stopped)
+		return struct{}{}, m.store.Update(ctx, m.number, m.epoch, started, stopped)
 	}, func(_ struct{}, err error) {
 		if m.failed(ctx, err, retryWrite{}) {
 			maps.Copy(batch, m.pending) // newer changes win

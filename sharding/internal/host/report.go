@@ -40,16 +40,6 @@ func (t *Table) Wanted(shard uint32) bool {
 	return len(r.buffered) > 0
 }
 
-// withHosted calls f under the route's lock if this node hosts the shard.
-func (t *Table) withHosted(shard uint32, f func(s *entitySet)) {
-	r := &t.routes[shard]
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.local != nil {
-		f(r.local)
-	}
-}
-
 // EntityIDs returns the sorted ids of the entities of a hosted shard.
 func (t *Table) EntityIDs(shard uint32) (ids []string) {
 	t.withHosted(shard, func(s *entitySet) {
@@ -101,3 +91,6 @@ func (t *Table) Stats() Stats {
 	}
 	return stats
 }
+
+// StoreErr returns an error if the store of remembered entities has been failing for long.
+func (t *Table) StoreErr() error { return t.store.lastingErr() }

@@ -31,6 +31,9 @@ func (sh *shard) prepare(ctx *actor.Context) {
 		sh.toRestore = ids
 		sh.becomeReady(ctx)
 		sh.restore(ctx)
+		if sh.number == 0 && sh.settings.ShardCounts != nil {
+			sh.adoptFormerShards(ctx, 0)
+		}
 	})
 }
 
@@ -41,6 +44,8 @@ func (sh *shard) restore(ctx *actor.Context) {
 	}
 	if len(sh.toRestore) > 0 {
 		ctx.After(restoreEvery, restoreNext{})
+	} else {
+		sh.relocate(ctx, 0)
 	}
 }
 
@@ -56,8 +61,8 @@ func (sh *shard) isRestoring(now time.Time) bool {
 	return r.state == starting
 }
 
-// restoreBatch starts the next batch. If ShardOf has changed and an entity now belongs to
-// another shard, the entity is started there, and forgotten here once it runs.
+// restoreBatch starts the next batch. It leaves the entities that now belong to another shard to
+// relocate.
 func (sh *shard) restoreBatch(ctx *actor.Context) {
 	size := min(len(sh.toRestore), max(1, restoreRate*int(restoreEvery/time.Millisecond)/1000/int(max(1, sh.counters.hosted.Load()))))
 	batch := sh.toRestore[:size]
@@ -66,8 +71,12 @@ func (sh *shard) restoreBatch(ctx *actor.Context) {
 		if !sh.remembered.stored[id] {
 			continue // passivated in the meantime
 		}
-		if shard, err := sh.table.ShardOf(id); err != nil || shard != sh.number {
-			_ = sh.table.Send(Message{ID: id, Msg: Wake{}, From: ctx.Self()}) // a drop is counted
+		switch shard, err := sh.table.IsolatedShardOf(id); {
+		case err != nil:
+			_ = sh.table.deliverTo(0, err, Message{ID: id, Msg: Wake{}}, nil) // as a dead letter; the store keeps the entity
+			continue
+		case shard != sh.number:
+			sh.toRelocate = append(sh.toRelocate, id)
 			continue
 		}
 		r := sh.newRecord(id)

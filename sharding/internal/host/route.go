@@ -75,7 +75,7 @@ func (t *Table) Exclude(why error) {
 
 // newEntitySet returns an empty set for a shard. It gets no messages before attach.
 func (t *Table) newEntitySet(h home) *entitySet {
-	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, mu: &t.routes[h.number].mu}
+	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, capacity: t.capacity, mu: &t.routes[h.number].mu}
 	s.observer = s
 	return s
 }
@@ -124,7 +124,11 @@ func (t *Table) detach(s *entitySet) {
 	r.local = nil
 	r.open = r.open && !r.target.IsZero()
 	waiting := s.takeBuffered()
-	s.records = records{} // refs may cache a record, and with it the set
+	if t.capacity != nil {
+		t.capacity.releaseAll(&s.home)
+	}
+	t.store.forget(s.number)
+	s.policy, s.records = nil, records{} // refs may cache a record, and with it the set
 	closed := r.closed
 	if !closed {
 		if len(r.buffered) == 0 {
@@ -135,5 +139,28 @@ func (t *Table) detach(s *entitySet) {
 	r.mu.Unlock()
 	if closed {
 		t.discard(waiting)
+	}
+}
+
+// withHosted calls f under the route's lock if this node hosts the shard.
+func (t *Table) withHosted(shard uint32, f func(s *entitySet)) {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.local != nil {
+		f(r.local)
+	}
+}
+
+// evictAny stops one entity of this node, preferably in a shard that has had no message lately.
+func (t *Table) evictAny() {
+	for range 2 * len(t.routes) {
+		evicted := false
+		t.withHosted(t.evictFrom.Add(1)%uint32(len(t.routes)), func(s *entitySet) {
+			evicted, s.touched = !s.touched && s.evictOldest(), false
+		})
+		if evicted {
+			return
+		}
 	}
 }

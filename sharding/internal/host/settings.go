@@ -26,7 +26,14 @@ type Settings struct {
 	HandOffTimeout time.Duration
 	RetryEvery     time.Duration
 	Store          Store // nil: entities aren't remembered
+	// ShardCounts has, as the entities of its shard 0, the numbers of shards for which Store may have entities.
+	// It is nil if Store is that of a daemon, which needs no time limits either.
+	ShardCounts Store
 }
+
+// stashTimeout returns how long an entity that is to stop may wait for its stash to empty, if it has no
+// other work. The stash then goes to its next incarnation.
+func (s *Settings) stashTimeout() time.Duration { return s.HandOffTimeout / 4 }
 
 // Region is what a host needs from the region of its node. No method blocks.
 type Region interface {
@@ -34,6 +41,8 @@ type Region interface {
 	Ref() actor.PID
 	// WantHome says that messages wait for the home of a shard.
 	WantHome(shard uint32)
+	// WhyNoHome returns why the homes of shards can't be found at present, or nil.
+	WhyNoHome() error
 	// ShardStuck says that a shard should stop, but these entities don't return from Receive.
 	ShardStuck(shard uint32, epoch actor.Epoch, entities []string)
 	// LeaseStoreFailed says that the store of leases may not answer this node.

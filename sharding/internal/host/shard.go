@@ -16,6 +16,7 @@ type shard struct {
 	*entitySet
 	table    *Table
 	settings *Settings
+	options  []actor.SpawnOption // of its entities
 
 	running  int       // actors of entities that the shard watches
 	ready    bool      // entities can start: the shard has its lease, and the store has been read
@@ -24,11 +25,25 @@ type shard struct {
 	remembered   *remembered // nil: nothing is remembered
 	toRestore    []string    // remembered entities that are still to be started
 	lastRestored *record
+	toRelocate   []string // remembered entities that now belong to other shards
+
+	handOff handOffStage
 
 	lease         *owner.Client // of this shard alone; nil: it has none
 	leaseWanted   time.Time     // when the shard has started to wait for its lease
 	leaseWarnings int           // how often the log has said that the shard has no lease
 }
+
+// handOffStage says how far a shard has come with stopping.
+type handOffStage uint8
+
+const (
+	serving   handOffStage = iota
+	draining               // its entities finish their work
+	finishing              // entities have been started once more for the messages that were buffered for them
+	flushing               // the store gets the last changes
+	forced                 // HandOffTimeout is over
+)
 
 // log begins a log entry about the shard.
 func (sh *shard) log(ctx *actor.Context, level zerolog.Level) *zerolog.Event {
@@ -52,8 +67,8 @@ func (sh *shard) becomeReady(ctx *actor.Context) {
 	}
 }
 
-// start spawns an entity, unless it runs already or should no longer run. Messages that
-// wait for it are delivered by started.
+// start spawns an entity, unless it runs already, should no longer run, or has to wait for the store
+// or a permit. Messages that wait for it are delivered by started.
 func (sh *shard) start(ctx *actor.Context, r *record) {
 	if !sh.ready {
 		sh.deferred = append(sh.deferred, r)
@@ -61,13 +76,55 @@ func (sh *shard) start(ctx *actor.Context, r *record) {
 	}
 	sh.mu.Lock()
 	due := r.state == starting && r.pid.IsZero() && !r.removed && !sh.stopping
-	sh.mu.Unlock()
-	if !due || !sh.mayRun() || sh.remembered != nil && !sh.remembered.remember(ctx, r.id) {
-		return
+	if !due && r.pid.IsZero() {
+		sh.releasePermit(r)
 	}
-	r.idleChecks, r.since = 0, ctx.Now().UnixNano()
+	sh.mu.Unlock()
+	if due && sh.mayRun() && (sh.remembered == nil || sh.remembered.remember(ctx, r.id)) && sh.admit(r) {
+		sh.spawn(ctx, r)
+	}
+}
+
+// admit reports whether EntitiesMax lets an entity start now. If not, a permitGranted follows.
+func (sh *shard) admit(r *record) bool {
+	if sh.capacity == nil {
+		return true
+	}
+	position := 0
+	sh.mu.Lock()
+	if r.permit == noPermit {
+		r.permit = permitHeld
+		if position = sh.capacity.acquire(r, sh.pid); position > 0 {
+			r.permit = permitWanted
+		}
+	}
+	admitted := r.permit == permitHeld
+	sh.mu.Unlock()
+	// For the waiters further back, entities stop as soon as they have handled their first messages.
+	if position > 0 && position <= sh.capacity.max && sh.capacity.overcommitted() {
+		sh.table.evictAny()
+	}
+	return admitted
+}
+
+// permitted starts an entity that has waited for a permit, or passes the permit on.
+func (sh *shard) permitted(ctx *actor.Context, r *record) {
+	sh.mu.Lock()
+	r.permit = permitHeld
+	sh.mu.Unlock()
+	sh.start(ctx, r)
+}
+
+func (sh *shard) spawn(ctx *actor.Context, r *record) {
+	now := ctx.Now().UnixNano()
+	sh.mu.Lock()
+	r.idleChecks, r.since, r.done = 0, now, false
+	if r.rare != nil {
+		r.rare.stashed = false
+	}
+	sh.mu.Unlock()
 	sh.counters.activated.Add(1)
-	pid, err := ctx.Spawn(Escape(r.id), r.newActor, sh.settings.Options...)
+	pid, err := ctx.Spawn(Escape(r.id), r.newActor, sh.options...)
 	if err != nil {
 		ctx.Log().Error().Str("entity", r.id).Err(err).Msg("entity can't be started")
 		sh.abandon(r.id)
@@ -94,14 +151,15 @@ func (sh *shard) abandon(id string) {
 	var waiting []Message
 	sh.with(id, func(r *record) {
 		waiting = r.buffered
+		sh.releasePermit(r)
 		sh.remove(id)
 	})
 	sh.buffer.discard(waiting)
 }
 
-// forget removes an entity from the store of remembered entities, if there is one.
-func (sh *shard) forget(ctx *actor.Context, id string) {
-	if sh.ready && sh.remembered != nil {
-		sh.remembered.forget(ctx, id)
+// forget removes entities from the store of remembered entities, if there is one.
+func (sh *shard) forget(ctx *actor.Context, ids ...string) {
+	if sh.ready && sh.remembered != nil && len(ids) > 0 {
+		sh.remembered.forget(ctx, ids...)
 	}
 }

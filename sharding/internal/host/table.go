@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/askstats"
+	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -22,11 +23,15 @@ const hopsMax = 8
 // goroutines.
 type Table struct {
 	buffer
-	routes   []route
-	shardOf  func(id string) int // the user's function; nil means a hash
-	region   Region
-	counters counters
-	asks     *askstats.Stats
+	routes     []route
+	shardOf    func(id string) int // the user's function; nil means a hash
+	region     Region
+	counters   counters
+	capacity   *capacity     // nil: any number of entities may run
+	store      *checkedStore // nil: the user has given no store
+	evictFrom  atomic.Uint32 // the shard at which the search for an entity to evict goes on
+	loopLogged atomic.Int64  // when the log has last reported a forwarding loop, in ns
+	asks       *askstats.Stats
 	// excluded is the reason why this node takes no part; nil if it does.
 	excluded atomic.Pointer[error]
 }
@@ -49,14 +54,24 @@ type route struct {
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
-	return &Table{
+	t := &Table{
 		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax)},
 		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region, asks: askstats.New(s.Name),
 	}
+	if s.EntitiesMax > 0 {
+		t.capacity = &capacity{max: s.EntitiesMax, counters: &t.counters, shards: map[*home]*shardPermits{}}
+	}
+	if s.ShardCounts != nil {
+		t.store = &checkedStore{sys: sys, name: s.Name, store: s.Store, failing: map[uint32]storeFailure{}}
+	}
+	return t
 }
 
 // AskStats returns the figures of the asks that this node sends to the entities.
 func (t *Table) AskStats() *askstats.Stats { return t.asks }
+
+// HashShard is the default shard function.
+func HashShard(id string, shards int) uint32 { return uint32(xxhash.Sum64String(id) % uint64(shards)) }
 
 // ShardOf returns the shard of an entity. For a given number of shards, it never changes.
 func (t *Table) ShardOf(id string) (uint32, error) {
@@ -64,9 +79,23 @@ func (t *Table) ShardOf(id string) (uint32, error) {
 		return 0, err
 	}
 	if t.shardOf == nil {
-		return uint32(xxhash.Sum64String(id) % uint64(len(t.routes))), nil
+		return HashShard(id, len(t.routes)), nil
 	}
 	return t.customShardOf(id)
+}
+
+// IsolatedShardOf is ShardOf for callers that the user's function must not end with runtime.Goexit.
+// It costs a switch to another goroutine, so it is for once per id, not per message.
+func (t *Table) IsolatedShardOf(id string) (uint32, error) {
+	if t.shardOf == nil {
+		return t.ShardOf(id)
+	}
+	var shard uint32
+	var err error
+	if _, returned := callback.Isolate(func() { shard, err = t.ShardOf(id) }); !returned {
+		return 0, fmt.Errorf("Config.ShardOf(%.40q) of sharding %q calls runtime.Goexit", id, t.name)
+	}
+	return shard, err
 }
 
 // customShardOf calls the user's function.
@@ -108,6 +137,9 @@ func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error
 		if cached := *at; cached == nil || cached.removed || cached.home != &r.local.home {
 			*at = r.local.records.get(m.ID)
 		}
+		if r.local.policy != nil {
+			return r.deliverAndUnlock(m, at)
+		}
 		err := r.deliver(m, at)
 		r.mu.Unlock()
 		return err
@@ -147,13 +179,31 @@ func (r *route) deliver(m Message, at **record) error {
 	return err
 }
 
+// deliverAndUnlock is deliver for a shard with a policy, which may end the goroutine.
+func (r *route) deliverAndUnlock(m Message, at **record) error {
+	defer r.mu.Unlock()
+	return r.deliver(m, at)
+}
+
 // Forward sends a message to the inbox of another node.
 func (t *Table) Forward(inbox actor.PID, m Message) error {
 	if m.hops >= hopsMax {
-		return t.drop(m, actor.DropUnreachable)
+		return t.dropLooping(m)
 	}
 	msg, trace := wire.Untrace(m.Msg)
 	return inbox.TellFrom(actor.WithTrace(Envelope{ID: m.ID, Hops: m.hops + 1, Msg: msg}, actor.Trace(trace)), m.From)
+}
+
+// dropLooping drops a message that nodes keep forwarding to each other. Homes that are out of date
+// don't cause that; nodes that put the entity into different shards do.
+func (t *Table) dropLooping(m Message) error {
+	err := fmt.Errorf("entity %s/%s: %w: nodes have forwarded the message %d times: give all nodes the same Config.ShardOf, or entities run twice", t.name, m.ID, actor.ErrStopped, m.hops)
+	now := t.sys.Clock().Now().UnixNano()
+	if last := t.loopLogged.Load(); (last == 0 || now-last >= int64(time.Minute)) && t.loopLogged.CompareAndSwap(last, now) {
+		t.sys.Log().Error().Str("sharding", t.name).Err(err).Msg("nodes disagree about the shard of an entity")
+	}
+	asker.Refuse(t.sys, t.recipient(m.ID), m.Msg, m.From, actor.DropUnreachable, fmt.Errorf("%w: %v", &actor.DeadLetterError{Reason: actor.DropUnreachable}, err))
+	return err
 }
 
 // Excluded returns why this node takes no part in the sharding; nil if it does.

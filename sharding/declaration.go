@@ -1,0 +1,59 @@
+package sharding
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+// declaration returns what nodes compare. Its texts are a wire format.
+func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
+	return cluster.Declaration{
+		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
+		Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(c.shards())}},
+		Should: []membership.Setting{
+			{Key: "RemovalMargin", Value: margin.String()}, {Key: "HandOffTimeout", Value: c.HandOffTimeout.String()},
+			{Key: "Leases", Value: strconv.FormatBool(c.Leases != nil)}, {Key: "LeasePerShard", Value: strconv.FormatBool(c.LeasePerShard)},
+		},
+	}
+}
+
+// sampleIDs returns the ids on which nodes compare their shard functions. They have the forms that
+// ids usually have, and are part of the wire format.
+func sampleIDs() (ids []string) {
+	for _, form := range []string{
+		"%[1]d", "%[2]s", "%[2]s%[1]d", "%[2]s-%[1]d", "%[2]s_%[1]d", "%[2]s:%[1]d", "%[2]s/%[1]d", "%[2]s|%[1]d", "%[2]s.%[1]d", "%[1]d/%[2]s",
+		"%[1]d-%[1]d", "%[2]s-%[1]d/item-%[1]d", "%[2]s@example.com", "%08[1]x-7d44-4c1b-9f3e-%012[1]x",
+	} {
+		for i, word := range []string{"a", "user", "tenant", "Order", "zz"} {
+			ids = append(ids, fmt.Sprintf(form, 1+i*i*i*977, word))
+		}
+	}
+	return ids
+}
+
+// shardOfFingerprint returns a text that differs between nodes whose shard functions differ on a
+// sample id. Ids that a function rejects count as one more shard.
+func shardOfFingerprint(h *host.Host, shards int) string {
+	var results []byte
+	isDefault := true
+	for _, id := range sampleIDs() {
+		shard, err := h.IsolatedShardOf(id)
+		if err != nil {
+			shard = shardsMax
+		}
+		isDefault = isDefault && shard == host.HashShard(id, shards)
+		results = binary.BigEndian.AppendUint32(results, shard)
+	}
+	if isDefault {
+		return "the default hash"
+	}
+	return fmt.Sprintf("function %016x", xxhash.Sum64(results))
+}

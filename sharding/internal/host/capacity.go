@@ -1,0 +1,110 @@
+package host
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// capacity enforces EntitiesMax for the whole node: an entity needs a permit to start, and returns it
+// when it has stopped. It is safe for concurrent use. Its lock is taken after that of a route.
+type capacity struct {
+	max      int
+	counters *counters
+
+	mu      sync.Mutex
+	used    int
+	shards  map[*home]*shardPermits
+	waiters []*record // oldest first
+	stalls  int       // ticks since a waiter has last got a permit
+}
+
+type shardPermits struct {
+	held int
+	pid  actor.PID // of the shard's actor
+}
+
+// permitGranted tells a shard's actor that an entity has got the permit that it has waited for.
+type permitGranted struct{ r *record }
+
+// share returns how many entities may run in one shard.
+func (c *capacity) share() int { return max(1, c.max/int(max(1, c.counters.hosted.Load()))) }
+
+// overcommitted reports whether the shares of the shards add up to more than the limit. Then the
+// policies of the shards don't free enough permits.
+func (c *capacity) overcommitted() bool { return c.counters.hosted.Load() > int64(c.max) }
+
+// acquire gets a permit for an entity of the shard with the actor pid. If none is free, it returns the
+// entity's position in the queue, from 1, and the shard gets a permitGranted later.
+func (c *capacity) acquire(r *record, pid actor.PID) (position int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.shards[r.home] == nil {
+		c.shards[r.home] = &shardPermits{pid: pid}
+	}
+	if c.used == c.max {
+		c.waiters = append(c.waiters, r)
+		return len(c.waiters)
+	}
+	c.used++
+	c.shards[r.home].held++
+	return 0
+}
+
+// release returns the permit of an entity of a shard.
+func (c *capacity) release(h *home) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.shards[h]; s != nil {
+		s.held--
+		c.used--
+		c.grant()
+	}
+}
+
+// releaseAll returns the permits of a shard that has stopped, and forgets its waiters.
+func (c *capacity) releaseAll(h *home) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.shards[h]; s != nil {
+		delete(c.shards, h)
+		c.used -= s.held
+		c.waiters = slices.DeleteFunc(c.waiters, func(r *record) bool { return r.home == h })
+		c.grant()
+	}
+}
+
+func (c *capacity) grant() {
+	for c.used < c.max && len(c.waiters) > 0 {
+		r := c.waiters[0]
+		c.waiters[0], c.waiters, c.stalls = nil, c.waiters[1:], 0
+		s := c.shards[r.home]
+		s.held++
+		c.used++
+		s.pid.Tell(permitGranted{r})
+	}
+}
+
+// contended reports whether entities wait for permits that no policy is going to free.
+func (c *capacity) contended() bool {
+	if !c.overcommitted() {
+		return false
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.waiters) > 0
+}
+
+// stalled counts a tick, and reports whether entities have waited through a whole tick without any
+// getting a permit. That happens if the evicted entities don't stop, or a policy evicts none.
+func (c *capacity) stalled() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.waiters) == 0 {
+		c.stalls = 0
+		return false
+	}
+	c.stalls++
+	return c.stalls > 1
+}

@@ -1,0 +1,193 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Remembered entities belong to other shards after a change of ShardOf or of the number of shards. Each
+// is woken in its new shard, which stores it, and only then removed from the list of its former shard.
+
+// Messages that continue a relocation after the given number of failures in a row.
+type (
+	retryRelocate struct{ failures int }
+	retryAdopt    struct{ failures int }
+)
+
+const (
+	// wakeBatch is how many entities a shard wakes at the same time, and wakeTimeout how long it
+	// waits for them.
+	wakeBatch   = 100
+	wakeTimeout = 30 * time.Second
+	// relocateRetryMax is the longest time between two attempts.
+	relocateRetryMax = 5 * time.Minute
+
+	// A store that doesn't know its numbers of shards is searched up to searchMin, the default number,
+	// and until searchGap shards in a row have no entities.
+	searchMin = 128
+	searchGap = 32
+	shardsMax = 1 << 16
+)
+
+// wake starts entities wherever they belong, and waits for that. It returns those that run, and the
+// others with the error of one of them.
+func (t *Table) wake(ctx context.Context, ids []string) (woken, failed []string, err error) {
+	errs, answered := make([]error, len(ids)), make([]actor.Latch, len(ids))
+	for i, id := range ids {
+		shard, invalid := t.IsolatedShardOf(id)
+		promise := t.sys.Promise(wakeTimeout, func(_ any, err error) {
+			errs[i] = cmp.Or(invalid, err)
+			answered[i].Open()
+		})
+		var none *record
+		_ = t.deliverTo(shard, invalid, Message{ID: id, Msg: Wake{}, From: promise.PID()}, &none) // a drop fails the promise
+	}
+	for i, id := range ids {
+		if ended := t.sys.Wait(ctx, &answered[i]); ended != nil {
+			return nil, ids, ended
+		}
+		if errs[i] == nil {
+			woken = append(woken, id)
+		} else {
+			failed, err = append(failed, id), errs[i]
+		}
+	}
+	return woken, failed, err
+}
+
+func (sh *shard) relocateDelay(failures int) time.Duration {
+	return actor.Backoff{Min: sh.settings.RetryEvery, Max: max(sh.settings.RetryEvery, relocateRetryMax)}.Delay(failures, nil)
+}
+
+// relocate moves the entities of toRelocate to their shards, one batch after the other.
+func (sh *shard) relocate(ctx *actor.Context, failures int) {
+	if len(sh.toRelocate) == 0 {
+		return
+	}
+	batch := slices.Clone(sh.toRelocate[:min(len(sh.toRelocate), wakeBatch)])
+	var failed []string
+	actor.Go(ctx, func(ctx context.Context) (woken []string, err error) {
+		woken, failed, err = sh.table.wake(ctx, batch)
+		return woken, err
+	}, func(woken []string, err error) {
+		sh.toRelocate = append(sh.toRelocate[len(batch):], failed...)
+		if sh.forget(ctx, woken...); len(woken) > 0 {
+			sh.relocate(ctx, 0)
+			return
+		}
+		sh.log(ctx, zerolog.WarnLevel).Int("entities", len(sh.toRelocate)).Err(err).Msg("remembered entities that now belong to other shards don't start there")
+		ctx.After(sh.relocateDelay(failures), retryRelocate{failures + 1})
+	})
+}
+
+// adoptFormerShards moves the entities of shards that no longer exist. It is the job of shard 0.
+func (sh *shard) adoptFormerShards(ctx *actor.Context, failures int) {
+	a := &adoption{table: sh.table, settings: sh.settings, epoch: sh.epoch, limit: storeTimeout << min(failures, storeTimeoutDoublings)}
+	actor.Go(ctx, a.run, func(moved int, err error) {
+		if moved > 0 {
+			sh.log(ctx, zerolog.InfoLevel).Int("entities", moved).Msg("remembered entities of shards that no longer exist have moved to their new shards")
+		}
+		if err == nil {
+			return
+		}
+		if sh.table.store.errOf(sh.number) == nil && failures > 0 {
+			sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("remembered entities from a time with more Shards, if there are any, have not all started yet")
+		}
+		ctx.After(sh.relocateDelay(failures), retryAdopt{failures + 1})
+	})
+}
+
+// adoption is one attempt to empty the shards that no longer exist. Its methods block.
+type adoption struct {
+	table    *Table
+	settings *Settings
+	epoch    actor.Epoch
+	limit    time.Duration // of a call to the store
+	moved    int
+}
+
+func (a *adoption) open(ctx context.Context, s Store, shard int) (ids []string, err error) {
+	err = callStore(ctx, a.table.sys.Clock(), a.limit, nil, func(ctx context.Context) (err error) {
+		ids, err = s.Open(ctx, uint32(shard), a.epoch)
+		return err
+	})
+	return ids, err
+}
+
+func (a *adoption) update(ctx context.Context, s Store, shard int, add, remove []string) error {
+	return callStore(ctx, a.table.sys.Clock(), a.limit, nil, func(ctx context.Context) error {
+		return s.Update(ctx, uint32(shard), a.epoch, add, remove)
+	})
+}
+
+// searchPending stands among the numbers of shards while the search of a store that had none isn't over.
+const searchPending = "unknown"
+
+// run records the present number of shards, empties the shards above it, and then removes the former
+// numbers. It returns how many entities it has moved.
+func (a *adoption) run(ctx context.Context) (moved int, _ error) {
+	present := strconv.Itoa(a.settings.Shards)
+	counts, err := a.open(ctx, a.settings.ShardCounts, 0)
+	if err != nil {
+		return 0, err
+	}
+	if len(counts) == 0 {
+		counts = []string{searchPending}
+	}
+	if !slices.Contains(counts, present) {
+		if err := a.update(ctx, a.settings.ShardCounts, 0, append(slices.Clone(counts), present), nil); err != nil {
+			return 0, err
+		}
+	}
+	former := slices.DeleteFunc(slices.Clone(counts), func(c string) bool { return c == present })
+	if len(former) == 0 {
+		return 0, nil
+	}
+	if err := a.emptyAll(ctx, former); err != nil {
+		return a.moved, err
+	}
+	return a.moved, a.update(ctx, a.settings.ShardCounts, 0, nil, former)
+}
+
+// emptyAll empties the shards between the present number and the largest of the former ones. An entity
+// that doesn't start holds up no others.
+func (a *adoption) emptyAll(ctx context.Context, former []string) (unfinished error) {
+	end, searching := 0, slices.Contains(former, searchPending)
+	if searching {
+		end = max(searchMin, a.settings.Shards+searchGap)
+	}
+	for _, count := range former {
+		n, _ := strconv.Atoi(count) // 0 if it is no number
+		end = max(end, n)
+	}
+	for shard := a.settings.Shards; shard < min(end, shardsMax); shard++ {
+		ids, err := a.open(ctx, a.settings.Store, shard)
+		if err != nil {
+			return err
+		}
+		if searching && len(ids) > 0 {
+			end = max(end, shard+1+searchGap)
+			// The next attempt must get here too, although the shards before are empty then.
+			if err := a.update(ctx, a.settings.ShardCounts, 0, []string{strconv.Itoa(end)}, nil); err != nil {
+				return err
+			}
+		}
+		slices.Sort(ids)
+		for batch := range slices.Chunk(ids, wakeBatch) {
+			woken, _, err := a.table.wake(ctx, batch)
+			unfinished = cmp.Or(unfinished, err)
+			if err := a.update(ctx, a.settings.Store, shard, nil, woken); err != nil {
+				return err
+			}
+			a.moved += len(woken)
+		}
+	}
+	return unfinished
+}

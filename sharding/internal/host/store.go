@@ -1,0 +1,163 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/ending"
+)
+
+const (
+	// storeTimeout limits a call to the store. It doubles with each call in a row that takes too long,
+	// storeTimeoutDoublings times, so that a very large shard can still be read.
+	storeTimeout          = 10 * time.Second
+	storeTimeoutDoublings = 5
+	// storeFailingMax is how long the store may fail before the node counts as not ready.
+	storeFailingMax = 30 * time.Second
+	// storeLogEvery is the time between two warnings about the store.
+	storeLogEvery = time.Minute
+)
+
+// callStore calls the user's store with a context that ends after the limit, and returns only when the
+// call has. late, if not nil, is called at the limit, even if the store ignores its context.
+func callStore(ctx context.Context, clock actor.Clock, limit time.Duration, late func(error), call func(context.Context) error) (err error) {
+	during := ending.New()
+	defer during.End(context.Canceled)
+	defer ending.AfterFunc(ctx, func() { during.End(context.Canceled) })()
+	timeout := fmt.Errorf("no answer within %v", limit)
+	var expired atomic.Bool
+	defer clock.AfterFunc(limit, func() {
+		if expired.Store(true); late != nil {
+			late(timeout)
+		}
+		during.End(context.Canceled)
+	}).Stop()
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("the store panics: %v", p)
+		}
+	}()
+	if err = call(during); err != nil && expired.Load() && !errors.Is(err, ErrReplaced) {
+		return timeout
+	}
+	return err
+}
+
+// checkedStore is the store of remembered entities with time limits. It knows which shards of this node
+// it fails for, and logs that for all of them together. It is safe for concurrent use.
+type checkedStore struct {
+	sys   *actor.System
+	name  string
+	store Store
+
+	mu       sync.Mutex
+	failing  map[uint32]storeFailure // by shard
+	since    time.Time               // of the first failure in a row
+	latest   time.Time               // of the latest failure
+	loggedAt time.Time
+}
+
+type storeFailure struct {
+	err      error
+	timeouts int // in a row
+}
+
+// Open implements [Store].
+func (s *checkedStore) Open(ctx context.Context, shard uint32, epoch actor.Epoch) (ids []string, err error) {
+	err = s.call(ctx, shard, func(ctx context.Context) (err error) {
+		ids, err = s.store.Open(ctx, shard, epoch)
+		return err
+	})
+	return ids, err
+}
+
+// Update implements [Store].
+func (s *checkedStore) Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error {
+	return s.call(ctx, shard, func(ctx context.Context) error { return s.store.Update(ctx, shard, epoch, started, stopped) })
+}
+
+func (s *checkedStore) call(ctx context.Context, shard uint32, f func(context.Context) error) error {
+	s.mu.Lock()
+	timeouts := s.failing[shard].timeouts
+	s.mu.Unlock()
+	var late atomic.Bool
+	err := errors.New("the store calls runtime.Goexit")
+	defer func() {
+		if err == nil || !late.Load() {
+			s.record(ctx, shard, storeFailure{err, timeouts})
+		}
+	}()
+	err = callStore(ctx, s.sys.Clock(), storeTimeout<<min(timeouts, storeTimeoutDoublings), func(err error) {
+		late.Store(true)
+		s.record(ctx, shard, storeFailure{err, timeouts + 1})
+	}, f)
+	return err
+}
+
+// record takes the outcome of a call, unless its shard has stopped.
+func (s *checkedStore) record(ctx context.Context, shard uint32, f storeFailure) {
+	now := s.sys.Clock().Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch {
+	case ctx.Err() != nil:
+	case f.err == nil:
+		if delete(s.failing, shard); len(s.failing) == 0 && !s.loggedAt.IsZero() {
+			s.since, s.loggedAt = time.Time{}, time.Time{}
+			s.sys.Log().Info().Str("sharding", s.name).Msg("the store of remembered entities works again")
+		}
+	default:
+		if len(s.failing) == 0 && (s.since.IsZero() || now.Sub(s.latest) > storeFailingMax) {
+			s.since = now
+		}
+		s.failing[shard], s.latest = f, now
+		if s.loggedAt.IsZero() || now.Sub(s.loggedAt) >= storeLogEvery {
+			s.loggedAt = now
+			s.sys.Log().Warn().Str("sharding", s.name).Uint32("shard", shard).Int("shards", len(s.failing)).Err(f.err).
+				Msg("the store of remembered entities fails; entities that are to start wait")
+		}
+	}
+}
+
+// forget forgets the failure of a shard that has stopped. s may be nil.
+func (s *checkedStore) forget(shard uint32) {
+	if s != nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.failing, shard)
+	}
+}
+
+// errOf returns why the latest call for a shard has failed, or nil. s may be nil.
+func (s *checkedStore) errOf(shard uint32) error {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if f, ok := s.failing[shard]; ok {
+		return fmt.Errorf("the store of remembered entities fails: %v", f.err) // as text: it is not the outcome of a request
+	}
+	return nil
+}
+
+// lastingErr returns an error if the store has been failing for storeFailingMax. s may be nil.
+func (s *checkedStore) lastingErr() error {
+	if s == nil {
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.failing) == 0 || s.sys.Clock().Now().Sub(s.since) < storeFailingMax {
+		return nil
+	}
+	first := slices.Min(slices.Collect(maps.Keys(s.failing))) //det:ok the minimum has no order
+	return fmt.Errorf("the store of remembered entities fails for %d shards, in which no new entity can start: %v", len(s.failing), s.failing[first].err)
+}

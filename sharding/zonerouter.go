@@ -1,0 +1,204 @@
+package sharding
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+const (
+	// zoneWait is how long after the start of sharding messages wait for their zone to become known.
+	zoneWait = 10 * time.Second
+	// probeTimeout limits the question whether a node of another zone has a region, and reprobeAfter
+	// is the time after which a node without one is asked again.
+	probeTimeout = 2 * time.Second
+	reprobeAfter = 10 * time.Second
+)
+
+// zoneRouter sends messages into other zones, each through a node there that has a region. It is safe
+// for concurrent use.
+type zoneRouter struct {
+	*node
+	host      *host.Host
+	waitUntil time.Time // for zones that aren't known
+
+	mu       sync.Mutex
+	probes   map[membership.Node]*regionProbe
+	buffered map[string][]host.Message // by zone
+	retrying bool
+	closed   bool
+}
+
+// regionProbe is what is known about the region of a node in another zone.
+type regionProbe struct {
+	answered, absent, asking bool
+	at                       time.Time
+}
+
+func newZoneRouter(n *node, h *host.Host) *zoneRouter {
+	return &zoneRouter{
+		node: n, host: h, waitUntil: n.sys.Clock().Now().Add(zoneWait),
+		probes: map[membership.Node]*regionProbe{}, buffered: map[string][]host.Message{},
+	}
+}
+
+// send sends a message to a zone, or buffers it until its way is known.
+func (z *zoneRouter) send(zone string, m host.Message) error {
+	z.mu.Lock()
+	gateway, err := z.gateway(zone, m.ID)
+	queue := z.buffered[zone]
+	if err == nil && (gateway == membership.Node{} || len(queue) > 0) {
+		defer z.mu.Unlock()
+		if err = z.host.Reserve(m, len(queue)); err == nil {
+			z.buffered[zone] = append(queue, m)
+			z.retryLater()
+		}
+		return err
+	}
+	z.mu.Unlock()
+	return z.pass(gateway, err, m)
+}
+
+func (z *zoneRouter) pass(gateway membership.Node, err error, m host.Message) error {
+	if err != nil {
+		return z.host.Refuse(m, err)
+	}
+	return z.host.Forward(z.host.InboxAt(gateway), m)
+}
+
+// gateway returns the node through which messages for an entity enter a zone; zero if that isn't known
+// yet. The caller holds the lock.
+func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
+	if z.closed {
+		return none, fmt.Errorf("this node has ended: %w", actor.ErrStopped)
+	}
+	view, _ := z.cluster.State().InZone(zone)
+	key := xxhash.Sum64String(id) | 1
+	first, known := view.Entrance(z.config.Role, key)
+	switch {
+	case known:
+	case z.sys.Clock().Now().Before(z.waitUntil):
+		return none, nil
+	default:
+		return none, fmt.Errorf("no node of zone %q with the role %q is known", zone, z.config.Role)
+	}
+	for n := first; ; {
+		switch p := z.probe(n); {
+		case !p.answered:
+			return none, nil
+		case !p.absent:
+			return n, nil
+		}
+		key++
+		if n, _ = view.Entrance(z.config.Role, key); n == first {
+			return none, fmt.Errorf("no node of zone %q has started sharding %q", zone, z.name)
+		}
+	}
+}
+
+// probe returns what is known about the region of a node, and asks the node if that is due. The caller
+// holds the lock.
+func (z *zoneRouter) probe(n membership.Node) *regionProbe {
+	p := z.probes[n]
+	if p == nil {
+		z.forgetRemoved()
+		p = &regionProbe{}
+		z.probes[n] = p
+	}
+	if p.asking || p.answered && (!p.absent || z.sys.Clock().Now().Sub(p.at) < reprobeAfter) {
+		return p
+	}
+	p.asking = true
+	z.sys.Executor().Go(func() { // without the lock, which the answer takes
+		promise := z.sys.Promise(probeTimeout, func(_ any, err error) {
+			z.mu.Lock()
+			defer z.mu.Unlock()
+			*p = regionProbe{answered: true, absent: isAbsent(err), at: z.sys.Clock().Now()} // a node that is cut off may well have one
+			z.flush()
+		})
+		_ = z.regionAt(n).TellFrom(actor.Identify{}, promise.PID()) // a drop fails the promise
+	})
+	return p
+}
+
+// forgetRemoved forgets the nodes that are no longer members of any zone.
+func (z *zoneRouter) forgetRemoved() {
+	state := z.cluster.State()
+	maps.DeleteFunc(z.probes, func(n membership.Node, _ *regionProbe) bool {
+		_, local := state.Member(n)
+		return !local && !slices.ContainsFunc(state.Zones(), func(other membership.Zone) bool {
+			view, _ := state.InZone(other.Name)
+			_, member := view.Member(n)
+			return member
+		})
+	})
+}
+
+// flush sends the buffered messages whose way is known now. The caller holds the lock.
+func (z *zoneRouter) flush() {
+	for _, zone := range slices.Sorted(maps.Keys(z.buffered)) {
+		queue, sent := z.buffered[zone], 0
+		for _, m := range queue {
+			gateway, err := z.gateway(zone, m.ID)
+			if err == nil && gateway == (membership.Node{}) {
+				break
+			}
+			sent++
+			_ = z.pass(gateway, err, m) // a drop is counted
+		}
+		z.host.Release(sent)
+		if z.buffered[zone] = queue[sent:]; sent == len(queue) {
+			delete(z.buffered, zone)
+		}
+	}
+}
+
+// retryLater flushes as long as messages are buffered. The caller holds the lock.
+func (z *zoneRouter) retryLater() {
+	if z.retrying || len(z.buffered) == 0 {
+		return
+	}
+	z.retrying = true
+	z.sys.Clock().AfterFunc(tickEvery, func() {
+		z.mu.Lock()
+		defer z.mu.Unlock()
+		z.retrying = false
+		z.flush()
+		z.retryLater()
+	})
+}
+
+// explain returns why messages for an entity wait, or else the inbox that they go to.
+func (z *zoneRouter) explain(zone, id string) (next actor.PID, cause error) {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	gateway, err := z.gateway(zone, id)
+	if gateway == (membership.Node{}) {
+		return next, cmp.Or(err, fmt.Errorf("no node of zone %q that runs sharding %q is known yet", zone, z.name))
+	}
+	return z.host.InboxAt(gateway), nil
+}
+
+// isIdle reports whether no message is buffered.
+func (z *zoneRouter) isIdle() bool {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	return len(z.buffered) == 0
+}
+
+// close refuses the buffered messages and all later ones.
+func (z *zoneRouter) close() {
+	z.mu.Lock()
+	defer z.mu.Unlock()
+	z.closed = true
+	z.flush()
+}
