@@ -11,7 +11,7 @@ func (r Ref[M]) Offer(msg M, sender Addressable) error {
 	return offerTo(r.p.t, env)
 }
 
-// offerTo follows paths and adapters to the mailbox behind them.
+// offerTo follows paths, adapters and routers to the mailbox behind them.
 func offerTo(to target, env envelope) error {
 	switch t := to.(type) {
 	case *cell:
@@ -22,6 +22,13 @@ func offerTo(to target, env envelope) error {
 		return offerTo(t.find(), env)
 	case *adapter:
 		return offerTo(t.owner, t.wrap(env))
+	case *virtualTarget:
+		if t.pickingHandler != nil {
+			msg, trace := traceOf(env.msg)
+			if picked, what, ok := t.pickingHandler.Pick(msg); ok && picked.p != nil {
+				return offerTo(picked.p.t, envelope{msg: WithTrace(what, trace), from: env.from})
+			}
+		}
 	}
 	return to.deliver(env)
 }

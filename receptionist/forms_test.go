@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/receptionist"
+	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -143,8 +144,10 @@ func TestABadSubscriberHarmsOnlyItself(t *testing.T) {
 		}, actor.Mailbox{Max: 1, Overflow: actor.BlockSender})
 		slow.Tell("adapt")
 		p := testkit.NewProbe(t, host)
+		routed, err := router.GroupTyped[string](host, "", router.RefsOf(slow), router.RoundRobin{})
+		require.NoError(t, err)
 		for _, ref := range []actor.Ref[string]{
-			slow, <-adapters, actor.Narrow[string](host.RefAt("", slow.Path())), actor.Narrow[string](host.NewRef("/bad", panicking{})), testkit.Ref[string](p),
+			slow, routed, <-adapters, actor.Narrow[string](host.RefAt("", slow.Path())), actor.Narrow[string](host.NewRef("/bad", panicking{})), testkit.Ref[string](p),
 		} {
 			require.NoError(t, news.Subscribe(host, ref))
 		}
@@ -158,7 +161,7 @@ func TestABadSubscriberHarmsOnlyItself(t *testing.T) {
 		require.Equal(t, []any{"0", "1", "2", "3", "4"}, p.NextN(5))
 		require.Len(t, find(t, host, printers), 5)
 		require.Less(t, time.Since(began), 100*time.Millisecond)
-		require.GreaterOrEqual(t, host.Dropped(actor.DropMailboxFull), uint64(15))
+		require.GreaterOrEqual(t, host.Dropped(actor.DropMailboxFull), uint64(20))
 	})
 }
 
