@@ -27,7 +27,7 @@ func (r *Remote) Offer(kind string, construct Constructor, opts ...actor.SpawnOp
 			return fmt.Errorf("offer %q: %w", kind, err)
 		}
 		_ = r.sys.OnStop(actor.PhaseClusterExiting, "finish the work of spawned actors", func(ctx context.Context) error {
-			return awaitOwned(ctx, r.sys, parent)
+			return drainOwned(ctx, r.sys, parent)
 		}) // fails only if the phase has begun
 		r.offers.kinds = map[string]offer{}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -28,8 +29,8 @@ type SpawnRequest struct {
 	// nil.
 	Args any
 	// Owner, if set, is the actor that the new one works for. When the owner ends, or its
-	// node is gone, the new actor handles its mailbox and stops; a node that stops waits up to
-	// 10 s for that mailbox. Default: it lives until it stops itself, or its node stops.
+	// node is gone, the new actor finishes its work and stops; a node that stops waits up to
+	// 10 s for that work. Default: it lives until it stops itself, or its node stops.
 	Owner actor.PID
 }
 
@@ -138,11 +139,11 @@ func constructed(c Constructor, args any) (factory func() actor.Actor, err error
 	return factory, err
 }
 
-// ended forgets a child that has ended, or stops the children of an owner that has, behind
-// their mailboxes.
+// ended forgets a child that has ended, or stops the children of an owner that has, once
+// they have finished their work.
 func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 	for _, child := range s.owned[who] {
-		ctx.Tell(child, actor.PoisonPill{})
+		ctx.Tell(child, lifecycle.Drain{Within: workWaitMax})
 	}
 	delete(s.owned, who)
 	owner, ok := s.alive[who]
@@ -170,8 +171,14 @@ func (s *spawner) ended(ctx *actor.Context, who actor.PID) {
 	}
 }
 
-// idleCheckEvery is how often a stopping node checks the mailboxes of the actors that have an owner.
-const idleCheckEvery = 10 * time.Millisecond
+const (
+	// workWaitMax is how long an actor whose owner has ended may take for its stash and for the work
+	// that it has started with actor.Go, once it has handled its mailbox.
+	workWaitMax = 30 * time.Second
+	// lastMessagesWait is how long a stopping node waits for the messages that owners have sent before
+	// they learned of the stop.
+	lastMessagesWait = 200 * time.Millisecond
+)
 
 // listOwned asks the spawner for the actors that have an owner, or have had one.
 type listOwned struct{ actor.Returns[[]actor.PID] }
@@ -186,22 +193,27 @@ func (s *spawner) listOwned() (owned []actor.PID) {
 	return owned
 }
 
-// awaitOwned waits until each actor that has an owner has been idle once. Owners such as the pools
-// of a cluster stop sending when the node begins to leave, so no accepted message is lost.
-func awaitOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
-	busy, err := actor.Ask(ctx, spawner, listOwned{})
-	for err == nil {
-		busy = slices.DeleteFunc(busy, func(child actor.PID) bool {
-			waiting, working, _ := child.Pending()
-			return waiting == 0 && !working
-		})
-		if len(busy) == 0 {
-			return nil
-		}
-		var due actor.Latch
-		timer := sys.Clock().AfterFunc(idleCheckEvery, func() { due.Open() })
-		err = sys.Wait(ctx, &due)
-		timer.Stop()
+// drainOwned stops the actors that have an owner when they have finished their work. Owners such as
+// the pools of a cluster stop sending when the node begins to leave, so no accepted message is lost.
+func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
+	owned, err := actor.Ask(ctx, spawner, listOwned{})
+	if err != nil || len(owned) == 0 {
+		return err
 	}
-	return fmt.Errorf("%d actors that other nodes have started still have messages: %w", len(busy), err)
+	var due actor.Latch
+	defer sys.Clock().AfterFunc(lastMessagesWait, func() { due.Open() }).Stop()
+	if err := sys.Wait(ctx, &due); err != nil {
+		return err
+	}
+	for _, child := range owned {
+		child.Tell(lifecycle.Drain{Within: workWaitMax})
+	}
+	for len(owned) > 0 {
+		if err := actor.AwaitTermination(ctx, owned[0]); err == nil {
+			owned = owned[1:]
+		} else if ctx.Err() != nil || !errors.Is(err, actor.ErrTimeout) { // the ask timeout may be shorter than the phase
+			return fmt.Errorf("an actor that another node has started hasn't finished its work: %w", err)
+		}
+	}
+	return nil
 }

@@ -264,7 +264,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 		}
 		a.refill(ctx)
 	case retireDue:
-		m.ref.Tell(actor.PoisonPill{})
+		drainRoutee(m.ref)
 	default:
 		a.route(ctx, m)
 	}

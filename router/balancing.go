@@ -123,7 +123,7 @@ func (q *queue) next(w *worker) {
 	}
 	if len(q.waiting) == 0 && q.poisoned {
 		q.mu.Unlock()
-		w.pid.Tell(actor.PoisonPill{})
+		drainRoutee(w.pid)
 		return
 	}
 	if len(q.waiting) == 0 {
@@ -172,7 +172,7 @@ func (q *queue) poison() {
 	q.free = nil
 	q.mu.Unlock()
 	for _, w := range free {
-		w.pid.Tell(actor.PoisonPill{})
+		drainRoutee(w.pid)
 	}
 }
 

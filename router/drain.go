@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // A PoisonPill drains a router: the messages that it accepted before are handled, and later ones
@@ -13,6 +14,9 @@ import (
 const (
 	// routeesWaitMax is how long a PoisonPill waits behind messages for which there is no routee yet.
 	routeesWaitMax = 3 * time.Second
+	// workWaitMax is how long a routee that has handled its mailbox may take for its stash and for
+	// the work that it has started with actor.Go.
+	workWaitMax = 30 * time.Second
 	// sessionCheckEvery is how often a draining router checks whether its sessions have answered.
 	sessionCheckEvery = 10 * time.Millisecond
 )
@@ -24,6 +28,9 @@ type (
 	sessionCheckDue struct{}
 	sourceDrained   struct{}
 )
+
+// drainRoutee stops a routee of a pool when it has finished what it has accepted.
+func drainRoutee(routee actor.PID) { routee.Tell(lifecycle.Drain{Within: workWaitMax}) }
 
 // requestDrain passes the first PoisonPill to the router actor.
 func (r *routingRef) requestDrain(from actor.PID) error {
@@ -68,7 +75,7 @@ func (a *routerActor) stopRoutees(ctx *actor.Context) {
 		a.stopping[child] = true
 		ctx.Watch(child)
 		if a.ref.queue == nil {
-			child.Tell(actor.PoisonPill{})
+			drainRoutee(child)
 		}
 	}
 	if a.ref.queue != nil {
@@ -97,7 +104,7 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 	case sourceDrained:
 		stopSelf(ctx)
 	case retireDue:
-		m.ref.Tell(actor.PoisonPill{})
+		drainRoutee(m.ref)
 	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout:
 	default:
 		ctx.System().Drop(a.ref.self, withoutKey(m), ctx.Sender(), actor.DropStopped)

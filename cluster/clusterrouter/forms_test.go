@@ -199,7 +199,7 @@ func TestAPoolThatShrinksFinishesItsWork(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			inEachForm(t, true, router.RoundRobin{}, func(t *testing.T, f fixture) {
 				f.tell(20, 200)
-				f.tell(2, 0)
+				f.tell(2, int64(3000))
 				f.router.Tell(shrink(f))
 				f.awaitDone(22)
 				time.Sleep(time.Minute)
@@ -215,7 +215,11 @@ func TestAPoolThatStopsFinishesItsWork(t *testing.T) {
 		t.Run(fmt.Sprintf("%T", stop), func(t *testing.T) {
 			inEachForm(t, true, router.RoundRobin{}, func(t *testing.T, f fixture) {
 				f.tell(20, 50)
-				f.tell(2, 0)
+				if stop == (actor.PoisonPill{}) {
+					f.tell(2, int64(500))
+				} else {
+					f.tell(2, 0) // a local routee gets the pill itself, which doesn't wait for actor.Go
+				}
 				f.router.Tell(stop)
 				ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 				defer cancel()
@@ -259,7 +263,8 @@ func TestAPoolLosesNothingWhenItsOnlyRouteeMoves(t *testing.T) {
 		require.NoError(t, err)
 		f := fixture{j, t, w, front, pool}
 		require.Equal(t, "back:1", f.routees()[0].Location().Addr)
-		f.tell(50, 100)
+		f.tell(49, 100)
+		f.tell(1, int64(2000))
 		first.System().BeginStop("test")
 		for range 300 {
 			f.tell(1, 0)
