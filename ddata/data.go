@@ -51,7 +51,8 @@ type waiter struct {
 }
 
 // Ready reports whether this node has received all data that existed when it joined. Until
-// then a local read may find nothing.
+// then a local read may find nothing. The first node of a zone copies the data from another zone,
+// and gives up if none answers for a few seconds.
 func (d *Data) Ready() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -62,5 +62,6 @@
 // Read level.go, errors.go, store.go, config.go, settings.go, view.go, identity.go, rebase.go,
 // set.go, counter.go, register.go, map.go, maps.go,
 // custom.go, version.go, encoding.go, entity.go, wire.go, messages.go, batching.go, data.go, value.go, key.go,
-// subscriptions.go, saver.go, members.go, replicator.go, running.go, leave.go, start.go, memory.go, sql.go, stats.go.
+// subscriptions.go, saver.go, health.go, members.go, replicator.go,
+// running.go, leave.go, start.go, memory.go, sql.go, stats.go.
 package ddata

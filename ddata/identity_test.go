@@ -1,10 +1,12 @@
 package ddata_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +14,8 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/persistence/replicated"
+	"github.com/troupe-go/troupe/testkit"
 )
 
 type (
@@ -163,4 +167,30 @@ func refused[T ddata.Type[T]](t *testing.T, n *node, name string, result T) {
 	t.Helper()
 	_, err := use[T](t, n, name).Update(t.Context(), ddata.All, func(T) T { return result })
 	require.ErrorContains(t, err, "wasn't made from its argument")
+}
+
+// The events of an earlier release are replayed, and the state is restored from its encoding.
+func TestEntitiesIdentifyElementsByValue(t *testing.T) {
+	type set = ddata.ORSet[articleV2]
+	synctest.Test(t, func(t *testing.T) {
+		old, next := testkit.New(t), testkit.New(t)
+		require.NoError(t, codec.Register[articleV1](old.Registry(), "shop.Article.v1"))
+		require.NoError(t, codec.Register[articleV2](next.Registry(), "shop.Article.v1"))
+		var none ddata.ORSet[articleV1]
+		bound := ddata.NewEntity[ddata.ORSet[articleV1]](old, "eu")
+		empty, err := ddata.ORSet[string]{}.Add("x").Remove("x").AppendWire(codec.Scope{}, nil)
+		require.NoError(t, err)
+		event, err := bound.Evolve(none, ddata.Change{Type: "ORSet of shop.Article.v1", Delta: empty}, replicated.Origin{}).Add(articleV1{"pen"}).AppendWire(old.Scope(), nil)
+		require.NoError(t, err)
+
+		state := ddata.NewEntity[set](next, "eu").Evolve(set{}, ddata.Change{Type: "ORSet of shop.Article.v1", Delta: event}, replicated.Origin{})
+		require.True(t, state.Has(articleV2{Name: "pen"}))
+		snapshot, err := state.AppendWire(next.Scope(), nil)
+		require.NoError(t, err)
+		require.Equal(t, event, snapshot, "the element keeps its encoding, or later events wouldn't find it")
+		var restored set
+		require.NoError(t, restored.DecodeWire(next.Scope(), snapshot))
+		require.Zero(t, restored.Remove(articleV2{Name: "pen"}).Len())
+		require.NoError(t, errors.Join(old.Stop(t.Context()), next.Stop(t.Context())))
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
@@ -113,5 +114,31 @@ func TestStartNeedsTheRole(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		_, err := ddata.Start(w.Open("a:1"), ddata.Config{Role: "shop"})
 		require.ErrorContains(t, err, `for nodes with the role "shop"`)
+	})
+}
+
+func TestTheFirstNodeOfAZoneIsReadyWithTheDataOfTheOthers(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		cfg := ddata.Config{GossipEvery: time.Hour}
+		eu := startOn(t, inZone(w, "e:1", "eu", "e:1", "u:1"), cfg)
+		update(t, eu, "words", adding("pen"))
+		w.Until("it doesn't wait long for a zone that isn't there", 3*time.Second, eu.data.Ready)
+		us := startOn(t, inZone(w, "u:1", "us", "u:1", "e:1"), cfg)
+		w.Until("it is ready", 5*time.Second, us.data.Ready)
+		require.True(t, local[words](t, us, "words").Has("pen"))
+	})
+}
+
+func TestANodeThatCantCopyTheDataIsntReady(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		w.Configure = func(c *clustertest.Config) { c.Downing = downing.Off{} }
+		old := start(t, w, "a:1")[0]
+		cl := w.Start("b:1")[0]
+		w.Stall(old.Cluster)
+		n := startOn(t, cl, ddata.Config{})
+		w.Until("it says so", 20*time.Second, func() bool { return n.Ready() != nil })
+		require.ErrorContains(t, n.Ready(), "hasn't copied the data")
+		w.Heal(old.Cluster)
+		w.Until("it is ready again", time.Minute, func() bool { return n.Ready() == nil && n.data.Ready() })
 	})
 }

@@ -20,11 +20,12 @@ type replicator struct {
 	topology topology
 	subscriptions
 	saver
+	copyWatch
 }
 
 func newReplicator(d *Data) *replicator {
 	return &replicator{
-		d: d, subscriptions: newSubscriptions(d), saver: saver{d: d},
+		d: d, subscriptions: newSubscriptions(d), saver: saver{d: d}, copyWatch: copyWatch{d: d},
 		topology: topology{cfg: d.cfg, self: d.self, expectsZones: len(d.cluster.Config().OtherZones) > 0, isAbsent: d.replicas.IsAbsent},
 	}
 }
@@ -58,6 +59,7 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		r.step(m)
 	case tick:
 		r.checkStore(ctx)
+		r.checkCopy(ctx)
 		r.probe(ctx, func(c *core.Core, now time.Time) core.Output { return c.Tick(now) })
 	case flushDeltas:
 		r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) { return nothing })

@@ -17,7 +17,8 @@ import (
 
 // Start starts distributed data on this node. It blocks until the durable keys are read from
 // the store, for up to two minutes. The node then copies the existing data from another node,
-// see [Data.Ready]. Replication ends with the system.
+// see [Data.Ready]; if that takes more than 15 s, [cluster.Cluster.Ready] fails until it is done.
+// Replication ends with the system.
 func Start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 	d, err := start(cl, cfg)
 	if err != nil {
@@ -42,6 +43,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Data, error) {
 		return nil, err
 	}
 	cl.Ended().Notify(d.end)
+	cl.ReadyWhen("distributed data "+cfg.name(), r.check)
 	if err := errors.Join(d.planLeave(), started.Put(d.sys, cfg.name(), d)); err != nil {
 		return nil, err
 	}

@@ -60,12 +60,13 @@ type Core struct {
 	unsent    []*operation               // those that Flush will ask other nodes about
 	// requests are what other nodes were asked, by ascending number.
 	requests []*request
-	last     uint64            // the last number of an operation or a request
-	part     uint32            // the part of the keys that was compared last
-	gossip   time.Time         // when the next comparison is due
-	source   membership.Node   // the node from which a new node copies the data
-	pulled   bool              // all data has been copied
-	admitted bool              // a node that has the data has answered, so it knows of this one
+	last     uint64          // the last number of an operation or a request
+	part     uint32          // the part of the keys that was compared last
+	gossip   time.Time       // when the next comparison is due
+	source   membership.Node // the node from which a new node copies the data
+	pulled   bool            // all data has been copied
+	admitted bool            // a node that has the data has answered, so it knows of this one
+	zoneCopy zoneCopy
 	newPeers []membership.Node // peers that were as new as this node when it asked them
 	after    string            // the last key copied so far
 	asked    time.Time         // when the current page was requested
@@ -146,7 +147,7 @@ var (
 )
 
 // Ready reports whether this node has received all data that existed when it joined.
-func (c *Core) Ready() bool { return c.pulled }
+func (c *Core) Ready() bool { return c.pulled && c.zoneCopy.until.IsZero() }
 
 // Get returns this node's value of a key. own counts the changes made on this node. Pass it
 // to Change, which then makes a change based on this value only if there was no other in
@@ -218,6 +219,7 @@ func (c *Core) Tick(now time.Time) (out Output) {
 		}
 	}
 	c.pull(now, &out)
+	c.pullFromZone(now, &out)
 	c.export(&out)
 	c.forgetDeletions(now)
 	c.continueHandOver(now, &out)
@@ -275,7 +277,11 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Pull:
 		out.send(from, c.page(m.After))
 	case Page:
-		c.mergePage(now, from, m, out)
+		if c.crossZone.has(from) {
+			c.mergeZonePage(now, from, m, out)
+		} else {
+			c.mergePage(now, from, m, out)
+		}
 	case Count:
 		c.answerCount(from, m, out)
 	case Counted:

@@ -54,10 +54,11 @@ func (c *Core) SetMembers(now time.Time, m Members) (out Output) {
 	if !slices.Contains(c.peers, c.source) {
 		c.source = membership.Node{}
 	}
-	if c.up && len(c.peers) == 0 {
-		c.pulled = true // no other node could have data
+	if !c.pulled && c.up && len(c.peers) == 0 {
+		c.foundZone(now) // no other node could have data
 	}
 	c.pull(now, &out)
+	c.pullFromZone(now, &out)
 	c.checkAll(now, &out)
 	c.continueHandOver(now, &out)
 	return out

@@ -16,7 +16,7 @@ func (c *Core) pull(now time.Time, out *Output) {
 	}
 	others := without(c.peers, func(n membership.Node) bool { return slices.Contains(c.newPeers, n) })
 	if len(others) == 0 {
-		c.pulled = true
+		c.foundZone(now)
 		return
 	}
 	if reachable := without(others, c.isUnreachable); len(reachable) > 0 {
@@ -94,4 +94,58 @@ func (c *Core) omit(key string, from membership.Node, out *Output) {
 	}
 	c.omitted[key] = from
 	out.Problems = append(out.Problems, c.Incomplete(key))
+}
+
+// zoneWait is how long the first node of a zone waits for the next page from another zone.
+const zoneWait = 2 * time.Second
+
+// zoneCopy is the state of copying the data from another zone. Only Ready waits for it: reads and writes never
+// wait for other zones, and gossip brings what the copy has missed.
+type zoneCopy struct {
+	until time.Time // when this node gives up; zero: it isn't copying
+	asked time.Time
+	after string // the last key copied so far
+}
+
+// foundZone notes that no node of this zone has earlier data. Other zones may.
+func (c *Core) foundZone(now time.Time) {
+	if c.pulled = true; c.crossZone.unknown || len(c.crossZone.zones) > 0 {
+		c.zoneCopy.until = now.Add(zoneWait)
+	}
+}
+
+// pullFromZone asks a gateway of another zone for the next page.
+func (c *Core) pullFromZone(now time.Time, out *Output) {
+	z := &c.zoneCopy
+	if z.until.IsZero() {
+		return
+	}
+	switch zones := c.crossZone.reachable(); {
+	case !now.Before(z.until) || len(zones) == 0 && !c.crossZone.unknown:
+		*z = zoneCopy{}
+	case len(zones) > 0 && now.Sub(z.asked) >= c.cfg.ResendEvery:
+		if z.asked.IsZero() {
+			z.until = now.Add(zoneWait + startGrace) // the first gateways may turn out to be absent
+		}
+		gateways := zones[c.cfg.Random.IntN(len(zones))].Gateways
+		z.asked = now
+		out.send(gateways[c.cfg.Random.IntN(len(gateways))], Pull{z.after})
+	}
+}
+
+// mergeZonePage merges a page from another zone and asks for the next one.
+func (c *Core) mergeZonePage(now time.Time, from membership.Node, m Page, out *Output) {
+	z := &c.zoneCopy
+	if z.until.IsZero() || m.New || !c.mergeAll(now, from, m.Items, out) {
+		return
+	}
+	for _, key := range m.Omitted {
+		c.omit(key, from, out)
+	}
+	if !m.More {
+		*z = zoneCopy{}
+	} else if len(m.Items) > 0 && m.Items[len(m.Items)-1].Key > z.after { // otherwise it answers a repeated request
+		*z = zoneCopy{until: now.Add(zoneWait), asked: now, after: m.Items[len(m.Items)-1].Key}
+		out.send(from, Pull{z.after})
+	}
 }

@@ -169,6 +169,7 @@ func TestLevelsCountTheOwnZone(t *testing.T) {
 // However many nodes and changes there are, few messages leave a zone.
 func TestLittleTrafficBetweenZones(t *testing.T) {
 	m := newZones(t, 2, 4)
+	m.settle(4500 * time.Millisecond) // the next second has no comparison
 	sent := map[string]int{}
 	m.lose = func(f flight) bool {
 		if m.zones.of[f.from] != m.zones.of[f.to] {

@@ -1,0 +1,46 @@
+package ddata
+
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// copyTimeout is how long a node that is up may take to copy the data before it counts as not ready.
+const copyTimeout = 15 * time.Second
+
+// copyWatch reports a node that is up but can't copy the data. It belongs to the replicator.
+type copyWatch struct {
+	d     *Data
+	since time.Time // when the node was first seen up without the data
+	done  bool
+	stuck atomic.Bool
+}
+
+var errNoCopy = fmt.Errorf("this node has been up for more than %v and hasn't copied the data from another node yet, so local reads may miss keys; "+
+	"check that the nodes which have the data are reachable", copyTimeout)
+
+// check is a condition of the cluster's readiness. It is safe for concurrent use.
+func (w *copyWatch) check() error {
+	if w.stuck.Load() {
+		return errNoCopy
+	}
+	return nil
+}
+
+// checkCopy is called at each tick.
+func (w *copyWatch) checkCopy(ctx *actor.Context) {
+	switch {
+	case w.done || !w.d.cluster.Up().IsOpen():
+	case w.d.Ready():
+		if w.done = true; w.stuck.Swap(false) {
+			ctx.Log().Info().Str("data", w.d.cfg.name()).Msg("this node has copied the data")
+		}
+	case w.since.IsZero():
+		w.since = ctx.Now()
+	case ctx.Now().Sub(w.since) > copyTimeout && !w.stuck.Swap(true):
+		ctx.Log().Warn().Str("data", w.d.cfg.name()).Msg(errNoCopy.Error())
+	}
+}
