@@ -68,12 +68,6 @@ type shared struct {
 	changed     time.Duration   // when any node has last seen another set of members
 }
 
-func newShared(w *simtest.World, size int) *shared {
-	s := sharedIn(w)
-	s.nodes = fleet(w, size, simtest.Clustered{Open: s.open})
-	return s
-}
-
 func sharedIn(w *simtest.World) *shared {
 	return &shared{
 		w: w, shelves: map[*simtest.Node]*shelf{}, data: map[*simtest.Node]*ddata.Data{}, uids: map[*simtest.Node]uint64{},
@@ -246,15 +240,42 @@ func (s *shared) pruned() string {
 	return ""
 }
 
+// openSome starts the program like open, but never on the first node, and on the second only after the
+// others may have taken it for absent.
+func (s *shared) openSome(n *simtest.Node, cl *cluster.Cluster) error {
+	switch n.Name() {
+	case "a":
+		return s.watch(n, cl)
+	case "b":
+		delay := time.Duration(n.Rand("late").IntN(8000)) * time.Millisecond
+		n.Go(func() {
+			sleep(n, delay)
+			s.changed = s.w.Elapsed()
+			if err := s.open(n, cl); !errors.Is(err, actor.ErrStopped) {
+				require.NoError(s.w.T(), err)
+			}
+		})
+		return nil
+	}
+	return s.open(n, cl)
+}
+
 // Five nodes share data under random faults. What a majority has acknowledged is never lost,
 // even if all processes end, and reads from a majority see it. In the end all nodes have the
-// same data, and nothing but their changes is left of processes that have ended.
+// same data, and nothing but their changes is left of processes that have ended. With odd seeds, one
+// member doesn't run the data and another starts it late.
 func TestSharedDataSurvivesChaos(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
-		s := newShared(w, 5)
-		w.Chaos(90*time.Second, s.nodes...)
-		w.Until("all in one cluster", 3*time.Minute, w.AllUp(s.nodes...))
+		s := sharedIn(w)
+		open, without := s.open, int(w.Seed()%2)
+		if without > 0 {
+			open = s.openSome
+		}
+		members := fleet(w, 5, simtest.Clustered{Open: open})
+		s.nodes = members[without:]
+		w.Chaos(90*time.Second, members...)
+		w.Until("all in one cluster", 3*time.Minute, w.AllUp(members...))
 		w.Run(20 * time.Second)
 		s.stopped = true
 		w.Run(10 * time.Second)
