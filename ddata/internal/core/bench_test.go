@@ -30,7 +30,9 @@ func gossiping(items []core.Item) (cores [2]*core.Core, round func()) {
 			cores[1].Step(now, node(0), s.Msg)
 		}
 	}
-	round()
+	for range len(items)/2000 + 2 { // until all parts are measured
+		round()
+	}
 	return cores, round
 }
 

@@ -269,7 +269,11 @@ func (c *Core) step(now time.Time, from membership.Node, msg Message, out *Outpu
 	case Found:
 		c.found(now, from, m, out)
 	case Digests:
-		c.answerDigests(now, from, m, out)
+		if m.Sum != 0 {
+			c.answerSum(now, from, m, out)
+		} else {
+			c.answerDigests(now, from, m, out)
+		}
 	case Want:
 		if !c.wantedByHandOver(now, from, m, out) {
 			c.sendValues(from, m.Keys, out)

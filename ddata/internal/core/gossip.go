@@ -2,6 +2,7 @@ package core
 
 import (
 	"iter"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -22,14 +23,42 @@ func (c *Core) compare(now time.Time, out *Output) {
 	}
 	parts := c.parts()
 	c.part = (c.part + 1) % parts
+	entries := slices.Collect(c.inPart(c.part, parts))
+	c.measure(entries)
 	if len(c.peers) == 0 {
-		for e := range c.inPart(c.part, parts) {
-			e.measure() // see checkSizes
-		}
 		return
 	}
 	peer := c.peers[c.cfg.Random.IntN(len(c.peers))]
-	out.send(peer, c.digests(now, peer, c.part, parts))
+	if len(entries) >= summedMin && contains(c.greeted, peer) {
+		out.send(peer, Digests{Part: c.part, Parts: parts, Sum: c.sumOf(now, entries)})
+	} else {
+		out.send(peer, c.digests(now, peer, c.part, parts))
+	}
+}
+
+// summedMin is the number of keys from which on nodes compare the sum of a part before its digests.
+const summedMin = 64
+
+// sumOf returns the sum of the digests of some entries. It is never 0.
+func (c *Core) sumOf(now time.Time, entries []*entry) (sum uint64) {
+	for _, e := range entries {
+		if c.advertises(now, e) {
+			sum += e.digestFor(true)
+		}
+	}
+	return max(sum, 1)
+}
+
+// answerSum answers with the digests of a part if its sum differs.
+func (c *Core) answerSum(now time.Time, from membership.Node, m Digests, out *Output) {
+	entries := slices.Collect(c.inPart(m.Part, m.Parts))
+	if c.sumOf(now, entries) != m.Sum {
+		out.send(from, c.digests(now, from, m.Part, m.Parts))
+		return
+	}
+	for _, e := range entries {
+		c.needsExchange(e, from, true)
+	}
 }
 
 // inPart yields the entries of one part of the keys.

@@ -69,6 +69,7 @@ type entry struct {
 	digest  uint64 // of the encoding at version hashed
 	hashed  uint64
 	size    int         // in bytes, when it was last measured
+	counted int         // the size that checkSizes has seen
 	large   *largeValue // nil if the value wasn't large then
 }
 

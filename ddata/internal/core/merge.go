@@ -27,6 +27,7 @@ func (c *Core) insert(key string) *entry {
 // drop forgets a key.
 func (c *Core) drop(key string) {
 	e, _ := c.entries.Get(key)
+	c.sizes.stale = true
 	last := len(c.slots) - 1
 	c.slots[last].slot = e.slot
 	c.slots[e.slot], c.slots[last] = c.slots[last], slot{}

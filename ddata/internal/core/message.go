@@ -77,6 +77,9 @@ type (
 	Digests struct {
 		Part, Parts uint32
 		Keys        []Digest
+		// Sum stands for the Keys if it isn't 0. A receiver with another sum answers with its own
+		// Digests. Optional.
+		Sum uint64
 	}
 	// Digest is a key with a hash of its value.
 	Digest struct {
@@ -333,6 +336,9 @@ func (m Digests) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	for _, d := range m.Keys {
 		b = wire.AppendUint64(wire.AppendString(b, d.Key), d.Sum)
 	}
+	if m.Sum != 0 {
+		b = wire.AppendUint64(append(b, optional), m.Sum)
+	}
 	return b, nil
 }
 
@@ -345,6 +351,9 @@ func (m *Digests) DecodeWire(_ codec.Scope, b []byte) error {
 	}
 	for range r.Count(9) {
 		m.Keys = append(m.Keys, Digest{r.String(), r.Uint64()})
+	}
+	if hasOptional(r) {
+		m.Sum = r.Uint64()
 	}
 	return r.Err()
 }

@@ -217,3 +217,27 @@ func TestAWriteAfterAnExpiredDeletionStays(t *testing.T) {
 	p.run(10 * time.Second)
 	require.Equal(t, [2]int{1, 1}, [2]int{p.count(0, "k"), p.count(1, "k")})
 }
+
+func TestManyKeysAreComparedByTheirSum(t *testing.T) {
+	p := newPair(t, 0)
+	for _, key := range numbers(100) {
+		p.add(0, key, core.Level{}, "x")
+	}
+	p.join()
+	p.lose = func(m core.Message) bool {
+		d, ok := m.(core.Digests)
+		require.True(t, ok && len(d.Keys) == 0, "nothing differs: %+v", m)
+		return false
+	}
+	p.run(5 * time.Second)
+	p.lose = nil
+	for i, c := range p.cores {
+		p.add(i, fmt.Sprint("new", i), core.Level{}, "lost")
+		p.add(i, "7", core.Level{}, fmt.Sprint("lost", i))
+		c.Flush(p.now)
+	}
+	p.run(2 * time.Second)
+	for i, c := range p.cores {
+		require.Equal(t, [2]int{102, 3}, [2]int{c.Len(), p.count(i, "7")})
+	}
+}

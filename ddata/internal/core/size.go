@@ -38,13 +38,26 @@ func (l Large) String() string {
 
 // sizes is what was reported.
 type sizes struct {
-	keys map[string]int // the sizes of large keys
-	all  int
+	keys  map[string]int // the sizes of large keys
+	all   int
+	stale bool // sizes have changed since
+}
+
+// measure brings the sizes of some entries up to date.
+func (c *Core) measure(entries []*entry) {
+	for _, e := range entries {
+		if e.measure() != e.counted {
+			e.counted, c.sizes.stale = e.size, true
+		}
+	}
 }
 
 // checkSizes reports keys that have become large, and each that has doubled since. It uses the
 // sizes that were measured for the last comparison.
 func (c *Core) checkSizes(out *Output) {
+	if !c.sizes.stale {
+		return
+	}
 	was, all := c.sizes, 0
 	c.sizes.keys = nil
 	for _, e := range c.slots {
@@ -62,6 +75,7 @@ func (c *Core) checkSizes(out *Output) {
 		}
 		c.sizes.keys[e.Key] = reported
 	}
+	c.sizes.stale = len(out.Large) == largeMax
 	switch {
 	case all < c.cfg.AllBytes:
 		c.sizes.all = 0

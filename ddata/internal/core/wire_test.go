@@ -75,6 +75,7 @@ func TestOptionalFieldsArePinned(t *testing.T) {
 		{"troupe.ddata.Changes.v1", core.Changes{Items: []core.Item{{Key: "k", Type: "Flag", Deleted: 12}}}, "01016b" + "0f466c6167" + "0064656c65746564203132" + "00"},
 		{"troupe.ddata.Read.v1", core.Read{Request: 300, Key: "k", Fingerprint: 5}, "ac02016b" + "01" + "0000000000000005"},
 		{"troupe.ddata.Found.v1", core.Found{Request: 300, Comparison: core.Different}, "ac0200" + "01" + "02"},
+		{"troupe.ddata.Digests.v1", core.Digests{Part: 1, Parts: 2, Sum: 3}, "010200" + "01" + "0000000000000003"},
 		{"troupe.ddata.Page.v1", core.Page{Omitted: []string{"k"}}, "000000" + "01" + "01016b"},
 	})
 }
