@@ -258,7 +258,7 @@ func apply(s elements, changes map[string]bool) elements {
 
 // logUnshared reports that a key can't be written, unless the node is ending anyway.
 func (r *replicator) logUnshared(ctx *actor.Context, name string, err error) {
-	if err != nil && !r.cluster.Ended().IsOpen() {
+	if err != nil && !errors.Is(err, actor.ErrStopped) {
 		ctx.Log().Error().Str("key", name[:min(len(name), 200)]).Err(err).Msg("registrations can't be replicated to other nodes")
 	}
 }
