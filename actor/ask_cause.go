@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // delayReporter is a [Handler] that may keep messages for a while.
@@ -28,22 +30,31 @@ func explained(p *process, err error) error {
 			// As text: the asker must not mistake the actor's failure for the outcome of its request.
 			return fmt.Errorf("%w: the actor has failed and hasn't been restarted yet: %v", err, cause)
 		}
+		if proxies, _ := Extension(p.sys, lifecycle.NewProxies[*System]); proxies != nil {
+			return explainedBy(proxies.Reporter(PID{p: &t.process}), err)
+		}
 	case *virtualTarget:
-		if h, ok := t.handler.(delayReporter); ok {
-			if cause := h.DelayCause(); cause != nil {
-				return fmt.Errorf("%w: %w", err, cause)
-			}
-		}
-		if h, ok := t.handler.(hopReporter); ok {
-			if next := h.NextHop(); next.p != nil {
-				return explained(next.p, err)
-			}
-		}
+		return explainedBy(t.handler, err)
 	case *remoteTarget:
 		if l, ok := t.link.(connectionReporter); ok {
 			if cause := l.ConnectionError(); cause != nil {
 				return fmt.Errorf("%w: %w", err, cause)
 			}
+		}
+	}
+	return err
+}
+
+// explainedBy is explained for the handler of a ref, which may be nil.
+func explainedBy(handler any, err error) error {
+	if h, ok := handler.(delayReporter); ok {
+		if cause := h.DelayCause(); cause != nil {
+			return fmt.Errorf("%w: %w", err, cause)
+		}
+	}
+	if h, ok := handler.(hopReporter); ok {
+		if next := h.NextHop(); next.p != nil {
+			return explained(next.p, err)
 		}
 	}
 	return err
