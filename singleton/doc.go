@@ -9,11 +9,12 @@
 //     old one.
 //   - The instance runs on the oldest node of the role that is Up, and doesn't move while
 //     that node is Up.
-//   - When its node leaves, the instance handles the messages in its mailbox and stops
-//     before the next one starts.
+//   - When its node leaves, the instance handles its mailbox, its stash and the results of
+//     [actor.Go], and stops before the next one starts. It can pass on its state; see package
+//     handoff.
 //   - When its node crashes, the next instance starts once the node has been declared
 //     dead and the margin is over. An instance that stops by itself is started again,
-//     after a growing pause.
+//     after a growing pause. The next instance gets the messages that it hasn't handled.
 //   - Messages from one sender are delivered in order and at most once. While the
 //     location of the instance is unknown, they wait, up to [Config].BufferMax; the
 //     excess becomes dead letters. A hand-over loses no message; a crash loses those on
@@ -35,6 +36,7 @@
 // cluster has an instance of its own; [Proxy] leads to that of another zone.
 //
 // Every node has one actor per singleton, the manager, which also hosts the proxy. The protocol is
-// in internal/core. Reading order: wire.go, proxy.go, manager.go, singleton.go,
+// in internal/core. Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
+// manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).
 package singleton

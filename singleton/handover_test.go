@@ -27,10 +27,8 @@ func TestWhatWasSentBeforeThePauseIsHandled(t *testing.T) {
 		c := core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Minute, Backoff: actor.Backoff{Min: time.Second, Max: time.Second}})
 		s := &setup{
 			name: "clerk", core: c, bufferMax: 10, stopMax: time.Second,
-			spawn: func(ctx *actor.Context, _ actor.Epoch, options ...actor.SpawnOption) (actor.PID, error) {
-				return ctx.Spawn("instance", func() actor.Actor {
-					return actor.Func(func(ctx *actor.Context) { got = append(got, ctx.Message()) })
-				}, options...)
+			factory: func(actor.Epoch) incarnation {
+				return incarnation{Actor: actor.Func(func(ctx *actor.Context) { got = append(got, ctx.Message()) })}
 			},
 			subscribe: func(actor.PID) {
 				c.Members(time.Now(), 7, []membership.Member{

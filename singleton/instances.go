@@ -28,7 +28,9 @@ func Instances(ctx context.Context, sys *actor.System) []Instance {
 	var lookups []*lookup
 	for _, e := range started.All[entry](sys) {
 		l := &lookup{}
-		e.manager.Tell(l)
+		if e.manager.TryTell(l) != nil { // the node has ended
+			l.done.Open()
+		}
 		lookups, all = append(lookups, l), append(all, Instance{Name: e.config.Name, Role: e.config.Role})
 	}
 	for i, l := range lookups {

@@ -1,6 +1,9 @@
 package singleton
 
 import (
+	"errors"
+	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -9,7 +12,9 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -30,6 +35,8 @@ type (
 	leaveExpired struct{}
 	// flushExpired says that a leaving node has waited long enough for the next instance.
 	flushExpired struct{}
+	// successionExpired says that a leaving node has waited long enough for the answer to succession.
+	successionExpired struct{}
 	// vacant says that vacantFor is over.
 	vacant struct{}
 )
@@ -44,7 +51,9 @@ type setup struct {
 	lease     *owner.Client // nil: no lease needed
 	// epoch is the epoch of the instance on this node; nil if there is none.
 	epoch     atomic.Pointer[actor.Epoch]
-	spawn     func(ctx *actor.Context, epoch actor.Epoch, options ...actor.SpawnOption) (actor.PID, error)
+	diagnosis diagnosis
+	factory   func(epoch actor.Epoch) incarnation
+	options   []actor.SpawnOption
 	subscribe func(self actor.PID)
 }
 
@@ -66,6 +75,12 @@ type manager struct {
 	leasing bool        // the lease is held or requested
 	hold    *owner.Hold // under which the instance runs
 	vacant  bool        // no member has the role
+	// obstacle is what has kept the instance from running here: its lease, or its failure.
+	obstacle error
+
+	predecessor *succession // for the first instance on this node
+	forced      bool        // the instance was stopped before it had finished its work
+	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
 
 	leaves     owner.Leaves
 	handedOver bool // this node leaves, and runs no instance any more
@@ -94,6 +109,22 @@ func (m *manager) PostStop(ctx *actor.Context) {
 	m.leaves.Complete()
 }
 
+// Salvage ends the waits whose requests are still in the mailbox.
+func (m *manager) Salvage(end lifecycle.End[actor.PID]) {
+	for i, left := range end.Messages {
+		switch msg := left.Msg.(type) {
+		case *lookup:
+			msg.done.Open()
+		case *owner.Leave:
+			m.leaves.Add(msg)
+		default:
+			continue
+		}
+		end.Messages[i].Taken = true
+	}
+	m.leaves.Complete()
+}
+
 // Receive handles the protocol, changes of the membership, and messages of users.
 func (m *manager) Receive(ctx *actor.Context) {
 	now := ctx.Now()
@@ -105,23 +136,36 @@ func (m *manager) Receive(ctx *actor.Context) {
 			Msg("no member has the role of the singleton, so it runs nowhere and messages to it wait: start a node with the role, or correct the role")
 	case tick:
 		m.core.Tick(now)
+		m.diagnose(ctx)
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Pause, core.Paused:
 		m.core.Message(now, msg)
 	case carried:
 		m.proxy.accept(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
+	case unhandled:
+		m.proxy.inherit(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
+	case succession:
+		if !m.core.HasRun() { // else the state is older than that of this node's instance
+			m.predecessor = &msg
+		}
+		ctx.Reply(true)
+	case successionExpired:
+		m.succeeded(ctx, actor.ErrTimeout)
+	case instanceStarted:
+		m.obstacle = nil
+		m.proxy.flush(ctx)
 	case actor.Terminated:
-		if msg.Ref == m.proxy.instance {
-			m.terminated(ctx)
+		if l := m.proxy.life; l != nil && msg.Ref == l.pid {
+			m.terminated(ctx, msg.Cause)
 		}
 	case forceStop:
-		if !m.proxy.instance.IsZero() {
+		if m.proxy.life != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Stringer("after", m.stopMax).Msg("instance has not stopped in time; it is stopped without what waits for it")
-			ctx.Stop(m.proxy.instance)
+			m.stop(ctx, true)
 		}
 	case leaseLost:
-		if !m.hold.Valid() && !m.proxy.instance.IsZero() {
+		if !m.hold.Valid() && m.proxy.life != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Err(msg.why).Msg("the lease is lost; the instance stops")
-			ctx.Stop(m.proxy.instance)
+			m.stop(ctx, true)
 		}
 	case *lookup:
 		m.proxy.lookUp(ctx, msg)
@@ -135,8 +179,25 @@ func (m *manager) Receive(ctx *actor.Context) {
 		m.leaves.Complete()
 	default:
 		m.proxy.deliver(ctx, envelope{actor.WithTrace(msg, ctx.Trace()), ctx.Sender()})
+		if len(m.proxy.buffer) == 1 {
+			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
+		}
 	}
 	m.carryOut(ctx)
+}
+
+// diagnose updates why messages wait. Askers on other nodes can't look that up, so their asks fail
+// with the cause just before they would time out.
+func (m *manager) diagnose(ctx *actor.Context) {
+	m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
+	if m.obstacle == nil || m.proxy.life != nil || len(m.proxy.buffer) == 0 {
+		return
+	}
+	limit := ctx.Now().Add(2 * tickEvery)
+	m.proxy.refuseAsks(ctx, fmt.Errorf("%w: %v", actor.ErrTimeout, m.obstacle), func(asker actor.PID) bool {
+		deadline, known := actor.AskDeadline(asker)
+		return known && !asker.IsLocal() && deadline.Before(limit)
+	})
 }
 
 // members takes a new view of the membership.
@@ -205,17 +266,18 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 		return
 	}
 	self := ctx.Self()
-	m.leasing = true
+	m.leasing, m.obstacle = true, errors.New("the instance waits for its lease: the store hasn't answered yet")
 	m.lease.Acquire(ctx, owner.Request{
 		RetryEvery: m.core.Retry,
 		Lost:       func(why error) { self.Tell(leaseLost{why}) },
 		Failed: func(err error) {
+			m.obstacle = fmt.Errorf("the instance waits for its lease: %w", err)
 			ctx.Log().Info().Str("singleton", m.name).Err(err).Msg("the instance waits for its lease")
 		},
 		Granted: func(hold *owner.Hold) {
 			m.hold = hold
 			m.run(ctx, epoch, m.guard(hold))
-			m.proxy.flush(ctx)
+			m.proxy.answerLookups()
 			m.carryOut(ctx)
 		},
 	})
@@ -243,34 +305,96 @@ func (m *manager) release(ctx *actor.Context) {
 	})
 }
 
-func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, options ...actor.SpawnOption) {
-	pid, err := m.spawn(ctx, epoch, options...)
+func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.SpawnOption) {
+	l := &life{name: m.name, sys: ctx.System()}
+	// Under a lease, another cluster may have run an instance in between.
+	if s := m.predecessor; s != nil && (m.lease == nil || m.hold.Token() == s.Token+1) {
+		l.inherited = s.State
+	}
+	m.predecessor, m.forced = nil, false
+	pid, err := ctx.Spawn("instance", func() actor.Actor { return l.wrap(m.factory(epoch)) }, slices.Concat(guards, m.options)...)
 	if err != nil {
 		ctx.Log().Error().Str("singleton", m.name).Err(err).Msg("instance can't be started; it is tried again")
+		m.obstacle = fmt.Errorf("the instance can't be started: %w", err)
 		m.core.Stopped(ctx.Now())
 		return
 	}
 	ctx.Log().Info().Str("singleton", m.name).Stringer("epoch", epoch).Msg("singleton starts here")
-	m.proxy.instance = pid
+	l.pid, m.proxy.life = pid, l
 	m.epoch.Store(&epoch)
 	ctx.Watch(pid)
 }
 
+// stop stops the instance: now, or when it has finished the work that it has accepted.
 func (m *manager) stop(ctx *actor.Context, now bool) {
-	switch instance := m.proxy.instance; {
-	case instance.IsZero(): // it waits for its lease
+	switch l := m.proxy.life; {
+	case l == nil: // it waits for its lease, or for the answer of its successor
+		m.succeeding = false
 		m.core.Stopped(ctx.Now())
 	case now:
-		ctx.Stop(instance)
+		m.forced = true
+		ctx.Stop(l.pid)
 	default:
-		instance.Tell(actor.PoisonPill{})
+		m.proxy.takeWhile(l.offerEarly)
+		if l.disposable.Load() {
+			l.pid.Tell(actor.PoisonPill{})
+		} else {
+			l.pid.Tell(lifecycle.Drain{StashWithin: m.stopMax / 2})
+		}
 		ctx.AfterKey(forceStop{}, m.stopMax, forceStop{})
 	}
 }
 
-func (m *manager) terminated(ctx *actor.Context) {
-	m.proxy.instance = actor.PID{}
+// terminated passes on what the instance has left behind. failure is why it was stopped, or nil.
+func (m *manager) terminated(ctx *actor.Context, failure error) {
+	l := m.proxy.life
+	m.proxy.life = nil
 	m.epoch.Store(nil)
 	ctx.CancelKey(forceStop{})
+	if failure != nil {
+		m.obstacle = fmt.Errorf("the instance has failed, and waits for the end of its backoff: %v", failure)
+	}
+	if _, unstarted := errors.AsType[*actor.StartError](failure); unstarted {
+		m.proxy.refuseAsks(ctx, &actor.DeadLetterError{Reason: actor.DropStopped, Cause: failure}, func(actor.PID) bool { return true })
+	}
+	next, direct, ok := m.core.Successor()
+	if !ok {
+		m.proxy.inherited = 0 // these messages were ahead of all that are buffered
+		m.proxy.requeue(ctx, l.unhandled...)
+		m.core.Stopped(ctx.Now())
+		return
+	}
+	s := succession{Token: m.hold.Token()}
+	if direct && failure == nil && !m.forced && (m.lease == nil || m.hold.Valid()) {
+		var err error
+		if s.State, err = warm.Encode(ctx.System(), l.state); err != nil {
+			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the state of the instance can't be passed on; the next instance starts cold")
+		}
+	}
+	if s.State == nil && len(l.unhandled) == 0 {
+		m.core.Stopped(ctx.Now())
+		return
+	}
+	successor := managerAt(ctx.System(), next, m.name)
+	for _, e := range l.unhandled {
+		forward(successor, e, func(msg any) any { return unhandled{msg} })
+	}
+	m.succeeding = true
+	ctx.After(warm.Timeout, successionExpired{})
+	actor.AskAsThen(ctx, successor, any(s), func(_ bool, err error) {
+		m.succeeded(ctx, err)
+		m.carryOut(ctx)
+	})
+}
+
+// succeeded lets the successor start, whether it has confirmed the succession or not.
+func (m *manager) succeeded(ctx *actor.Context, err error) {
+	if !m.succeeding {
+		return
+	}
+	if err != nil {
+		ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the next node hasn't confirmed the state and the unhandled messages of the instance")
+	}
+	m.succeeding = false
 	m.core.Stopped(ctx.Now())
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -33,6 +34,9 @@ type managed struct {
 	work    lateExecutor
 	started atomic.Int32
 	ended   atomic.Int32
+	handled atomic.Int32
+	sys     *actor.System
+	state   string // of the instances
 }
 
 // manage runs f with a manager, in virtual time. store has the singleton's lease; nil: it needs none.
@@ -43,13 +47,14 @@ func manage(t *testing.T, store lease.Store, f func(t *testing.T, m *managed)) {
 		sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet, Executor: &m.work})
 		require.NoError(t, err)
 		defer func() { require.NoError(t, sys.Stop(t.Context())) }()
+		m.sys = sys
 		s := &setup{
 			name: "clerk", bufferMax: 10, stopMax: time.Second, leaveMax: time.Minute,
 			core: core.New(core.Settings{Self: nodeA, Margin: simMargin, Retry: time.Second, PauseMax: time.Second, Backoff: actor.Backoff{Min: time.Second, Max: time.Second}}),
-			spawn: func(ctx *actor.Context, epoch actor.Epoch, options ...actor.SpawnOption) (actor.PID, error) {
+			factory: func(epoch actor.Epoch) incarnation {
 				assert.False(t, epoch.IsZero())
 				m.started.Add(1)
-				return ctx.Spawn("", func() actor.Actor { return instance{m} }, options...)
+				return incarnation{Actor: counted{m}, state: warm.Of(&m.state)}
 			},
 			subscribe: func(actor.PID) {},
 		}
@@ -79,10 +84,18 @@ func (*lateExecutor) Wait(l *actor.Latch) {
 	<-open
 }
 
-type instance struct{ m *managed }
+type counted struct{ m *managed }
 
-func (instance) Receive(*actor.Context)    {}
-func (i instance) PostStop(*actor.Context) { i.m.ended.Add(1) }
+type stopNow struct{}
+
+func (i counted) Receive(ctx *actor.Context) {
+	i.m.handled.Add(1)
+	if ctx.Message() == (stopNow{}) {
+		ctx.Stop(ctx.Self())
+	}
+}
+
+func (i counted) PostStop(*actor.Context) { i.m.ended.Add(1) }
 
 // see tells the manager which nodes are members, the oldest first. Node a has the up-number 2.
 func (m *managed) see(older ...membership.Node) {
@@ -171,6 +184,40 @@ func TestALeavingNodeRunsNoInstanceWithoutTheLease(t *testing.T) {
 		synctest.Wait()
 		close(store.open)
 		m.requireLeased(t)
+	})
+}
+
+// The instance's next message may come before the manager hears that the lease has expired.
+func TestAnInstanceHandlesNoMessageWithoutItsLease(t *testing.T) {
+	manage(t, lease.NewMemory(), func(t *testing.T, m *managed) {
+		m.see()
+		time.Sleep(2 * simMargin)
+		m.manager.Tell("first")
+		synctest.Wait()
+		require.EqualValues(t, 1, m.handled.Load())
+		require.NoError(t, m.lease.ReleaseAndWait(t.Context())) // the manager isn't told
+		m.manager.Tell("second")
+		synctest.Wait()
+		require.EqualValues(t, 1, m.handled.Load())
+		require.EqualValues(t, 1, m.ended.Load())
+		m.requireLeased(t)
+	})
+}
+
+// A state that arrives after this node's first instance has started is older than that instance's.
+func TestALateStateIsNeverUsed(t *testing.T) {
+	manage(t, nil, func(t *testing.T, m *managed) {
+		m.see()
+		time.Sleep(2 * simMargin)
+		late := "stale"
+		state, err := warm.Encode(m.sys, warm.Of(&late))
+		require.NoError(t, err)
+		m.manager.Tell(succession{State: state})
+		m.manager.Tell(stopNow{})
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		require.EqualValues(t, 2, m.started.Load())
+		require.Empty(t, m.state)
 	})
 }
 

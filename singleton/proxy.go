@@ -3,6 +3,7 @@ package singleton
 import (
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -10,12 +11,6 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
-
-// envelope is a user's message on its way to the instance.
-type envelope struct {
-	msg  any
-	from actor.PID
-}
 
 // lookup asks a proxy where the instance is. The proxy writes the answer before it opens done.
 type lookup struct {
@@ -34,31 +29,84 @@ type proxy struct {
 	core      *core.Core
 	bufferMax int
 
-	instance actor.PID // zero unless the instance runs on this node
-	buffer   []envelope
-	lookups  []*lookup
+	life    *life // nil unless the instance is on this node
+	buffer  []envelope
+	lookups []*lookup
+	// inherited is how many messages at the head of the buffer come from the former instance.
+	inherited int
 }
+
+// startBufferMax is how many messages may wait for an instance on this node that is still in
+// PreStart, if BufferMax is lower.
+const startBufferMax = 100_000
 
 // deliver sends a message to the instance, or buffers it.
 func (p *proxy) deliver(ctx *actor.Context, e envelope) {
+	if len(p.buffer) > 0 || !p.send(ctx, e) {
+		p.enqueue(ctx, e)
+	}
+}
+
+// enqueue buffers a message.
+func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
+	limit := p.bufferMax
+	if p.life != nil {
+		limit = max(limit, startBufferMax)
+	}
 	switch {
-	case p.located() && len(p.buffer) == 0:
-		p.send(ctx, e)
 	case p.core.Roster.SelfEnded():
 		refuse(ctx, p.name, e, errNodeEnded)
-	case p.bufferMax <= 0:
+		return
+	case limit <= 0:
 		ctx.System().Drop(ctx.Self(), e.msg, e.from, actor.DropBufferFull)
-	default:
-		if len(p.buffer) >= p.bufferMax {
-			// Drop the oldest message: its sender is the first to have given up.
-			oldest := p.buffer[0]
-			p.buffer[0] = envelope{}
-			p.buffer = p.buffer[1:]
-			ctx.System().Drop(ctx.Self(), oldest.msg, oldest.from, actor.DropBufferFull)
-		}
-		p.buffer = append(p.buffer, e)
-		p.core.Want(ctx.Now(), true)
+		return
+	case len(p.buffer) >= limit:
+		// Drop the oldest message: its sender is the first to have given up.
+		oldest := p.buffer[0]
+		p.buffer[0] = envelope{}
+		p.buffer, p.inherited = p.buffer[1:], max(0, p.inherited-1)
+		ctx.System().Drop(ctx.Self(), oldest.msg, oldest.from, actor.DropBufferFull)
 	}
+	p.buffer = append(p.buffer, e)
+	p.core.Want(ctx.Now(), true)
+}
+
+// requeue buffers messages that an instance hasn't handled. They are older than the other messages
+// in the buffer.
+func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
+	if len(unhandled) == 0 {
+		return
+	}
+	p.buffer = slices.Insert(p.buffer, p.inherited, unhandled...)
+	p.inherited += len(unhandled)
+	p.core.Want(ctx.Now(), true)
+	if p.core.Roster.SelfEnded() {
+		p.close(ctx)
+	}
+}
+
+// inherit takes a message that the former instance hasn't handled. Once the next instance has been
+// found, that message would come out of order.
+func (p *proxy) inherit(ctx *actor.Context, e envelope) {
+	if host, _ := p.core.Location(); host != (membership.Node{}) || p.inherited >= startBufferMax {
+		refuse(ctx, p.name, e, errHandedOver)
+		return
+	}
+	p.requeue(ctx, e)
+}
+
+// refuseAsks fails the buffered asks that match with err.
+func (p *proxy) refuseAsks(ctx *actor.Context, err error, match func(asker actor.PID) bool) {
+	kept, inherited := p.buffer[:0], 0
+	for i, e := range p.buffer {
+		if asker.Is(e.from) && match(e.from) {
+			asker.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, fmt.Errorf("singleton %q: %w", p.name, err))
+		} else if kept = append(kept, e); i < p.inherited {
+			inherited++
+		}
+	}
+	clear(p.buffer[len(kept):])
+	p.buffer, p.inherited = kept, inherited
 }
 
 // Causes of refused messages.
@@ -76,8 +124,10 @@ func refuse(ctx *actor.Context, name string, e envelope, cause error) {
 // accept takes a message that the proxy of another node has sent to the instance.
 func (p *proxy) accept(ctx *actor.Context, e envelope) {
 	switch {
-	case !p.instance.IsZero() && p.core.Accepting():
-		_ = p.instance.TellFrom(e.msg, e.from) // if dropped, it is already counted
+	case p.life != nil && p.core.Accepting():
+		if p.takeWhile(p.life.offer); len(p.buffer) > 0 || !p.life.offer(e) {
+			p.enqueue(ctx, e)
+		}
 	case p.core.Oldest(): // the next instance is about to start
 		p.deliver(ctx, e)
 	default:
@@ -85,35 +135,51 @@ func (p *proxy) accept(ctx *actor.Context, e envelope) {
 	}
 }
 
-// located reports whether messages can be sent: the location of the instance is known, and if
-// that is this node, the instance has started.
+// located reports whether the node of the instance is known, and has spawned it if it is this node.
 func (p *proxy) located() bool {
 	host, _ := p.core.Location()
-	return host != (membership.Node{}) && (host != p.core.Self || !p.instance.IsZero())
+	return host != (membership.Node{}) && (host != p.core.Self || p.life != nil)
 }
 
-func (p *proxy) send(ctx *actor.Context, e envelope) {
-	host, _ := p.core.Location()
-	if host == p.core.Self {
-		_ = p.instance.TellFrom(e.msg, e.from)
-		return
+// send sends a message towards the instance, and reports whether that was possible.
+func (p *proxy) send(ctx *actor.Context, e envelope) bool {
+	switch host, _ := p.core.Location(); host {
+	case membership.Node{}:
+		return false
+	case p.core.Self:
+		return p.life.offer(e)
+	default:
+		forward(managerAt(ctx.System(), host, p.name), e, func(msg any) any { return carried{msg} })
+		return true
 	}
-	msg, trace := wire.Untrace(e.msg)
-	_ = managerAt(ctx.System(), host, p.name).TellFrom(actor.WithTrace(carried{Msg: msg}, actor.Trace(trace)), e.from)
 }
 
-// flush sends the buffered messages, if the instance is located.
+// forward sends a message with its trace and its sender to another node's manager.
+func forward(manager actor.PID, e envelope, wrap func(msg any) any) {
+	msg, trace := wire.Untrace(e.msg)
+	_ = manager.TellFrom(actor.WithTrace(wrap(msg), actor.Trace(trace)), e.from) // if dropped, it is already counted
+}
+
+// flush sends the buffered messages, as far as the instance takes them.
 func (p *proxy) flush(ctx *actor.Context) {
 	if !p.located() {
 		return
 	}
-	buffer := p.buffer
-	p.buffer = nil
-	for _, e := range buffer {
-		p.send(ctx, e)
-	}
 	p.answerLookups()
-	p.core.Want(ctx.Now(), false)
+	p.takeWhile(func(e envelope) bool { return p.send(ctx, e) })
+	p.core.Want(ctx.Now(), len(p.buffer) > 0)
+}
+
+// takeWhile removes messages from the head of the buffer for as long as take returns true.
+func (p *proxy) takeWhile(take func(envelope) bool) {
+	n := 0
+	for n < len(p.buffer) && take(p.buffer[n]) {
+		n++
+	}
+	clear(p.buffer[:n])
+	if p.buffer, p.inherited = p.buffer[n:], max(0, p.inherited-n); len(p.buffer) == 0 {
+		p.buffer = nil
+	}
 }
 
 // close ends all waits, because this node has ended.
@@ -121,7 +187,7 @@ func (p *proxy) close(ctx *actor.Context) {
 	for _, e := range p.buffer {
 		refuse(ctx, p.name, e, errNodeEnded)
 	}
-	p.buffer = nil
+	p.buffer, p.inherited = nil, 0
 	p.answerLookups()
 }
 

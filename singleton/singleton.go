@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"slices"
 	"strings"
 	"time"
 
@@ -14,8 +13,10 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
@@ -43,9 +44,10 @@ type Config[M any] struct {
 	// is unknown. Default 1000; negative means none. When the buffer is full, the message
 	// that has waited longest becomes a dead letter with the reason "buffer full".
 	BufferMax int
-	// StopTimeout is how long the instance may take at a hand-over to handle what is in
-	// its mailbox. Default 8 s, or less if the node's shutdown allows less. After that
-	// the instance is stopped, and the remaining messages become dead letters. If it
+	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and
+	// the results of [actor.Go]; a stash has half as long. Default 8 s, or less if the node's
+	// shutdown allows less. After that the instance is stopped, and the remaining messages go
+	// to the next instance. If it
 	// still doesn't return from Receive, the node stays in the cluster until it does, or
 	// until the process ends. [Start] fails if StopTimeout doesn't fit into the timeout of
 	// [actor.PhaseClusterExiting].
@@ -188,6 +190,9 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 		sys.StopActor(pid)
 		return fail(err)
 	}
+	if proxies, err := actor.Extension(sys, lifecycle.NewProxies[*actor.System]); err == nil {
+		proxies.Add(pid, &s.diagnosis)
+	}
 	cl.Audit().Add("singleton "+c.Name, s.claims)
 	return entry{c.inForce(s), pid}, nil
 }
@@ -225,16 +230,9 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 	options := append([]actor.SpawnOption{actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}}, c.Options...)
 	return &setup{
 		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
-		core: core.New(core.Settings{Self: cl.Self(), Role: c.Role, Retry: retry, PauseMax: retry, Margin: c.RemovalMargin, Backoff: backoff}),
-		spawn: func(ctx *actor.Context, epoch actor.Epoch, guards ...actor.SpawnOption) (actor.PID, error) {
-			ref, err := actor.SpawnTyped(ctx, "instance", func() actor.Receiver[M] {
-				if c.NewWithEpoch != nil {
-					return c.NewWithEpoch(epoch)
-				}
-				return c.New()
-			}, slices.Concat(guards, options)...)
-			return ref.PID(), err
-		},
+		core:      core.New(core.Settings{Self: cl.Self(), Role: c.Role, Retry: retry, PauseMax: retry, Margin: c.RemovalMargin, Backoff: backoff}),
+		options:   options,
+		factory:   c.incarnate,
 		subscribe: func(self actor.PID) { cl.Subscribe(self) },
 	}
 }
@@ -251,4 +249,23 @@ func settingsOf[M any](cfg Config[M]) started.Settings {
 	lease := cfg.Lease
 	cfg.Lease = nil
 	return started.Settings{Messages: reflect.TypeFor[M](), Config: fmt.Sprintf("%+v, Lease %T", cfg, lease)}
+}
+
+// incarnate makes an instance.
+func (c Config[M]) incarnate(epoch actor.Epoch) incarnation {
+	var r actor.Receiver[M]
+	if c.NewWithEpoch != nil {
+		r = c.NewWithEpoch(epoch)
+	} else {
+		r = c.New()
+	}
+	a := incarnation{Actor: actor.Typed(r), state: warm.StateOf(r)}
+	if !owner.IsDisposable(r) {
+		a.passes = func(msg any) bool {
+			_, own := msg.(M)
+			_, event := msg.(cluster.Change) // the next instance subscribes anew
+			return own && !event
+		}
+	}
+	return a
 }

@@ -1,16 +1,34 @@
 package singleton
 
 import (
+	"bytes"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 
 // carried is a user message on its way from a proxy to the instance.
 type carried struct{ Msg any }
+
+// Messages from a leaving node to its successor, before it promises never to run the instance
+// again. Older releases don't know them; they are sent only if there is something to pass on.
+type (
+	// unhandled is a user message that the instance hasn't handled.
+	unhandled carried
+	// succession follows all unhandled messages, and is answered with true.
+	succession struct {
+		// Token is the token of the instance's lease; 0 if it has none.
+		Token lease.Token
+		// State is the instance's encoded state; it may be empty.
+		State []byte
+	}
+)
 
 // Register registers the protocol with a codec registry. [Start] calls it. Call it before
 // the node joins a cluster to avoid a warning about messages of an unknown protocol.
@@ -25,6 +43,8 @@ func Register(reg *codec.Registry) error {
 		codec.Register[core.Pause](reg, "troupe.singleton.Pause.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.Paused](reg, "troupe.singleton.Paused.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[carried](reg, "troupe.singleton.Carried.v1", codec.PermissionMember),
+		codec.Register[unhandled](reg, "troupe.singleton.Unhandled.v1", codec.PermissionMember),
+		codec.Register[succession](reg, "troupe.singleton.Succession.v1", codec.PermissionMember, codec.MaxSize(2*warm.SizeMax)),
 	} {
 		if err != nil {
 			return fmt.Errorf("register the protocol of singletons: %w", err)
@@ -40,6 +60,22 @@ func (m carried) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 func (m *carried) DecodeWire(s codec.Scope, b []byte) (err error) {
 	m.Msg, _, err = s.Registry.Read(s, b)
 	return err
+}
+
+func (m unhandled) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+	return carried(m).AppendWire(s, b)
+}
+
+func (m *unhandled) DecodeWire(s codec.Scope, b []byte) error { return (*carried)(m).DecodeWire(s, b) }
+
+func (m succession) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return wire.AppendBytes(wire.AppendUvarint(b, uint64(m.Token)), m.State), nil
+}
+
+func (m *succession) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Token, m.State = lease.Token(r.Uvarint()), bytes.Clone(r.Bytes())
+	return r.Err()
 }
 
 // managerName returns the name of a singleton's manager actor on every node.

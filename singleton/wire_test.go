@@ -27,6 +27,8 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Pause.v1", core.Pause{From: wireNode, Epoch: wireEpoch}, "03613a31000000000000000200000000000000030405"},
 	{"troupe.singleton.Paused.v1", core.Paused{From: wireNode, Epoch: wireEpoch}, "03613a31000000000000000200000000000000030405"},
 	{"troupe.singleton.Carried.v1", carried{"hi"}, "06737472696e67026869"},
+	{"troupe.singleton.Unhandled.v1", unhandled{"hi"}, "06737472696e67026869"},
+	{"troupe.singleton.Succession.v1", succession{3, []byte{7}}, "030107"},
 }
 
 func wireScope(t testing.TB) codec.Scope {

@@ -47,15 +47,28 @@ func (p *zoneProxy) DeliverTraced(msg any, from actor.PID, t actor.Trace) error 
 	return p.Deliver(actor.WithTrace(msg, t), from)
 }
 
-// Deliver sends a message to the other zone.
-func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
-	sys := p.cluster.System()
+// NextHop lets an ask that has timed out report why the other zone's node isn't connected.
+func (p *zoneProxy) NextHop() actor.PID {
+	manager, _ := p.entrance()
+	return manager
+}
+
+// entrance returns the manager that takes the messages for the other zone.
+func (p *zoneProxy) entrance() (manager actor.PID, ok bool) {
 	if v, ok := p.cluster.State().InZone(p.cfg.Zone); ok {
 		if n, ok := v.Entrance(p.cfg.Role, 0); ok {
-			return managerAt(sys, n, p.cfg.Name).TellFrom(msg, from)
+			return managerAt(p.cluster.System(), n, p.cfg.Name), true
 		}
 	}
+	return manager, false
+}
+
+// Deliver sends a message to the other zone.
+func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
+	if manager, ok := p.entrance(); ok {
+		return manager.TellFrom(msg, from)
+	}
 	err := fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)
-	asker.Refuse(sys, p.self, msg, from, actor.DropUnreachable, err)
+	asker.Refuse(p.cluster.System(), p.self, msg, from, actor.DropUnreachable, err)
 	return err
 }

@@ -20,7 +20,9 @@ type Leave struct {
 // returns "" if there is none. Such work holds up the system's shutdown until it has ended.
 func HandOver(ctx context.Context, sys *actor.System, to actor.PID, stuck func() string) error {
 	l := &Leave{}
-	to.Tell(l)
+	if to.TryTell(l) != nil {
+		return nil // an actor that has stopped owns nothing
+	}
 	err := sys.Wait(ctx, &l.answered)
 	if l.complete.IsOpen() {
 		return nil

@@ -31,6 +31,8 @@ var layers = map[string]int{
 
 	"internal/asker":   2,
 	"internal/started": 2,
+	"internal/warm":    2,
+	"handoff":          2,
 
 	"internal/owner":       3,
 	"cluster":              3,

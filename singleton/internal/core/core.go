@@ -130,6 +130,28 @@ func (c *Core) Oldest() bool { return c.phase == phaseOldest }
 // Idle reports whether this node neither runs an instance nor is about to.
 func (c *Core) Idle() bool { return c.running == notRunning }
 
+// HasRun reports whether this node has ever begun to start an instance.
+func (c *Core) HasRun() bool { return c.starts > 0 }
+
+// Successor returns the host that runs the next instance if this node is handing over. direct says
+// that no other host can run an instance in between.
+func (c *Core) Successor() (next membership.Node, direct, ok bool) {
+	if c.phase != phaseHandingOver {
+		return next, false, false
+	}
+	direct = true
+	for _, m := range c.Roster.Hosts() {
+		switch {
+		case m.Node == c.Self || c.cleared[m.Node] || m.Status == membership.Exiting: // it knows that it leaves
+		case m.Status.IsUp():
+			return m.Node, direct, !m.Status.Closing()
+		default: // it may not know yet that it is leaving or down
+			direct = false
+		}
+	}
+	return next, false, false
+}
+
 // Accepting reports whether the instance on this node takes messages from proxies.
 func (c *Core) Accepting() bool { return c.running == isRunning || c.running == isPausing }
 

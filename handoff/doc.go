@@ -1,0 +1,28 @@
+// Package handoff lets an entity, a daemon's worker or a singleton pass its in-memory state to its
+// successor when it moves gracefully: when its node leaves or is drained, or its shard is
+// rebalanced. The successor then starts warm, for instance with a full cache.
+//
+// # Guarantees
+//
+//   - The successor starts with exactly the state that its direct predecessor had when it stopped,
+//     or with the state that its factory has made. It never starts from an older state.
+//   - A state is used once. An actor that starts again after a failure or after passivation starts
+//     cold.
+//   - A state is passed only if the actor has stopped without a failure, and has finished its work
+//     in time.
+//   - A transfer delays the successor by at most [Timeout]. A state may have [SizeMax] bytes when it
+//     is encoded, and the states of one shard [ShardSizeMax] together. The log says when a state is
+//     left behind.
+//
+// # Duties
+//
+// Register the type of the state with the system's codec registry. Treat the transfer as an
+// optimization: after a crash, or beside a node of a release without this package, the successor
+// starts cold. Persist what must last.
+//
+// # Tour
+//
+// Give the actor the method of [Stateful], which returns [Of] the field that holds the state.
+//
+// Read handoff.go.
+package handoff

@@ -1,0 +1,29 @@
+package handoff
+
+import "github.com/troupe-go/troupe/internal/warm"
+
+// The limits of a transfer.
+const (
+	// SizeMax is the largest encoded state of one actor: 1 MiB.
+	SizeMax = warm.SizeMax
+	// ShardSizeMax is the largest size of the encoded states of one shard: 8 MiB.
+	ShardSizeMax = warm.ShardSizeMax
+	// Timeout is how long a move waits for the transfer: 2 s.
+	Timeout = warm.Timeout
+)
+
+// Stateful is an entity, a worker or a singleton that passes its state to its successor.
+type Stateful interface {
+	// WarmState returns the variable that holds the state. It is called once, right after the
+	// factory. If a state has arrived, it replaces the variable's value before PreStart. The value
+	// to pass on is read after PostStop.
+	WarmState() State
+}
+
+// State refers to the variable that holds the state of an actor. Make one with [Of]. The zero State
+// passes nothing.
+type State = warm.State
+
+// Of returns the State for a variable. S must be registered with the codec registry, and have the
+// same registered name in the successor.
+func Of[S any](variable *S) State { return warm.Of(variable) }
