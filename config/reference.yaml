@@ -733,7 +733,8 @@ sharding:
   role:
   # shards is the number of shards that the entities are divided into. Default 128. Ten times the
   # largest number of hosts is a good value: with fewer, hosts get unequal shares; with many more,
-  # the coordinator has more to do. It can't be changed while any node of the cluster is running.
+  # the coordinator has more to do. It can't be changed while any node of the cluster is running;
+  # remembered entities survive a change between runs.
   shards: 128
   # proxyOnly makes this node send to entities without hosting any, whatever its roles.
   proxyOnly: false
@@ -742,9 +743,9 @@ sharding:
   # in memory; with a lower one, entities are started more often.
   passivateAfter: 2m
   # entitiesMax is how many entities may run on this node. Default 0: any number. To start one more,
-  # the node stops another, chosen by passivation. The limit is divided equally among the node's
-  # shards. A higher value means that more messages find their entity running, but takes more
-  # memory.
+  # the node stops another, chosen by passivation, and waits for that. The limit is divided equally
+  # among the node's shards. A higher value means that more messages find their entity running, but
+  # takes more memory.
   entitiesMax: 0
   # passivation chooses the entity to stop when entitiesMax is reached. Default lru.
   #passivation:
@@ -782,15 +783,16 @@ sharding:
   # most. The excess becomes dead letters with the reason "buffer full". A higher value bridges
   # longer gaps, but takes more memory.
   bufferMax: 100000
-  # handOffTimeout is how long the entities of a shard that moves may take to handle what is in
-  # their mailboxes. Default 8 s, or less if the node's shutdown allows less. After that they are
-  # stopped, and the remaining messages become dead letters. If an entity still doesn't return from
-  # Receive, its shard stays where it is, and a node that is leaving stays in the cluster until the
-  # entity has returned or the process has ended. Start fails if a hand-off doesn't fit into the
-  # timeout of actor.PhaseClusterShardingRegion.
+  # handOffTimeout is how long the entities of a shard that moves may take to finish their
+  # mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits that work
+  # when an entity is passivated. Default 8 s, or less if the node's shutdown allows less. After
+  # that they are stopped, and the remaining messages become dead letters. If an entity still
+  # doesn't return from Receive, its shard stays where it is, and a node that is leaving stays in
+  # the cluster until the entity has returned or the process has ended. Start fails if a hand-off
+  # doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
   handOffTimeout:
-  # backoff is how long an entity stays stopped after a failure; its messages wait. It doubles with
-  # every failure. Default 200 ms to 10 s.
+  # backoff is how long an entity stays stopped after a failure; its messages wait, including those
+  # that were in its mailbox and stash. It doubles with every failure. Default 200 ms to 10 s.
   backoff:
     min:
     max:

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 )
@@ -16,6 +17,7 @@ const handOffsMin = 16
 // coordinator is the actor that drives the coordinator's core. It is the instance of a
 // singleton on the oldest host, and the instance's epoch is its term.
 type coordinator struct {
+	owner.Disposable
 	*node
 	*coordination
 	leases  *leases // nil: none needed

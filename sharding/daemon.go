@@ -136,6 +136,17 @@ type workerRef[M any] struct {
 	index   int
 }
 
+// DelayCause tells an ask that has timed out why its message waits for the scale.
+func (r workerRef[M]) DelayCause() error { return r.workers.whyWaiting() }
+
+// NextHop returns the ref of the current worker, or zero.
+func (r workerRef[M]) NextHop() actor.PID {
+	if g := r.workers.routable.Load(); g != nil {
+		return r.workers.host.Ref(g.id(r.index))
+	}
+	return actor.PID{}
+}
+
 // DeliverTraced sends a message with its trace.
 func (r workerRef[M]) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return r.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from})

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -202,6 +203,7 @@ func TestTheNextKeeperCompletesARescale(t *testing.T) {
 		_, second := start("b:1", 2)
 		start("c:1", 2)
 		time.Sleep(30 * time.Second)
+		synctest.Wait()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		require.ErrorContains(t, second.Rescale(ctx, 5), "former workers haven't stopped yet")
@@ -231,6 +233,7 @@ func TestAReleaseChangesTheCountAndKeepsARescale(t *testing.T) {
 		time.Sleep(time.Second)
 		require.NoError(t, next.Leave(t.Context()))
 		time.Sleep(30 * time.Second)
+		synctest.Wait()
 		require.True(t, all.exactly(6)(), "the same config leaves the number alone")
 	})
 }

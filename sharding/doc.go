@@ -62,6 +62,8 @@
 // moves. A node that lacks the role or sets [Config].ProxyOnly sends messages but hosts
 // nothing. [Sharding.State] says which node hosts what.
 //
+// Entities can take their in-memory state along when they move; see package handoff.
+//
 // Each node has a region. The oldest host also runs the coordinator, a singleton that
 // decides which region hosts a shard. Nothing of that is stored: a new coordinator asks
 // the regions. A hand-off has these steps: all regions hold back messages for the shard,

@@ -30,7 +30,11 @@ func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
 	if c.Remember != nil {
 		s.Store, s.ShardCounts = namedStore{c.Remember, c.Name}, namedStore{c.Remember, c.Name + ".shards"}
 	}
-	factory := func(e *host.Entity) actor.Actor { return actor.Typed(cfg.New((*Entity)(e))) }
+	factory := func(e *host.Entity) actor.Actor {
+		receiver := cfg.New((*Entity)(e))
+		e.Restore(receiver)
+		return actor.Typed(receiver)
+	}
 	e := &engine{node: n}
 	if daemon {
 		e.workers = &workers{node: n}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -35,6 +36,7 @@ type keepAlive struct{}
 // keeper is the singleton that decides the scale of a daemon, tells it to all nodes, and wakes the
 // workers. Nothing is stored: a new keeper asks the hosts, and completes a change that has begun.
 type keeper struct {
+	owner.Disposable
 	*engine
 	configured int // DaemonConfig.Count
 	every      time.Duration

@@ -38,7 +38,6 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 	return cancel, err
 }
 
-
 // flushZones waits until the messages for other zones have been sent, or refused.
 func (e *engine) flushZones(ctx context.Context) error {
 	for waited := time.Duration(0); !e.zones.isIdle() && waited <= probeTimeout; waited += tickEvery {

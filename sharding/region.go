@@ -3,6 +3,7 @@ package sharding
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -49,6 +50,8 @@ type region struct {
 	core    *core.Region
 	drained bool // by an operator
 	leaves  owner.Leaves
+	left    bool           // the core has nothing left to hand over
+	granted core.HostShard // the latest
 	drains  []*drain
 }
 
@@ -89,6 +92,9 @@ func (r *region) carryOut(ctx *actor.Context) {
 			r.apply(ctx, e)
 		}
 	}
+	if r.left && !r.awaitsFetch() {
+		r.leaves.Complete()
+	}
 	node, registered := r.core.Coordinator()
 	r.registration.update(ctx.Now(), node, registered)
 	if r.core.Drained() {
@@ -112,6 +118,10 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 			r.introduce(ctx, e.To, m)
 			return
 		}
+		if m, ok := e.Msg.(core.Stopped); ok {
+			m.Warm = r.host.Offers(m.Grant.Shard, m.Grant.Epoch)
+			e.Msg = m
+		}
 		r.send(ctx, e.To, e.Msg)
 	case core.Hold:
 		r.host.Hold(e.Shard)
@@ -132,10 +142,17 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 	case core.ShardCountMismatch:
 		r.host.Exclude(r.shardCountMismatch(e.Shards))
 	case core.LeaveDone:
-		r.leaves.Complete()
+		r.left = true
 	case core.Note:
 		r.log(ctx, e)
 	}
+}
+
+// awaitsFetch reports whether another host may still fetch the states of entities from this node.
+func (r *region) awaitsFetch() bool {
+	return r.host.OffersAny() && slices.ContainsFunc(r.cluster.State().Members(), func(m membership.Member) bool {
+		return m.Node != r.self && m.Status == membership.Up && m.HasRole(r.config.Role)
+	})
 }
 
 // knows reports whether n is the node on which the region believes the coordinator to
@@ -184,6 +201,9 @@ func (r *region) shardCountMismatch(theirs uint32) error {
 
 func (r *region) startShard(ctx *actor.Context, granted core.Grant) {
 	g := host.Grant{Shard: granted.Shard, Epoch: granted.Epoch}
+	if former := r.granted.Former; r.granted.Grant == granted && former != (core.Home{}) {
+		g.Former = host.Former{Region: r.regionAt(former.Node), Epoch: former.Epoch}
+	}
 	err := r.attachLease(&g)
 	if err == nil {
 		err = r.host.StartShard(ctx, g)

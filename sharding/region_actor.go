@@ -58,6 +58,7 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.members(ctx, m.View)
 	case tick:
 		r.core.Tick(now)
+		r.host.ExpireOffers(now)
 		r.host.Tick(now.Add(tickEvery + answerMargin))
 		r.maintainLeases(ctx)
 		r.requestScale(ctx)
@@ -76,8 +77,13 @@ func (r *region) Receive(ctx *actor.Context) {
 	case core.Retired:
 		r.retire(m.From)
 		r.toCoordinator(ctx)
-	case core.Query, core.Registered, core.Refused, core.Homes, core.HostShard, core.BeginHandOff, core.HandOff, core.LastSent, core.Released:
+	case core.Query, core.Registered, core.Refused, core.Homes, core.BeginHandOff, core.HandOff, core.LastSent, core.Released:
 		r.core.Receive(now, m)
+	case core.HostShard:
+		r.granted = m
+		r.core.Receive(now, m)
+	case host.GetStates:
+		ctx.Reply(r.host.TakeOffer(m))
 	case actor.Terminated:
 		if g, took, ok := r.host.ShardTerminated(ctx, m.Ref); ok {
 			r.sys.Publish(ShardStopped{Sharding: r.name, Shard: int(g.Shard), Epoch: g.Epoch, After: took})

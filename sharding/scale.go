@@ -61,13 +61,13 @@ func (getScale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, 
 
 func (*getScale) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends the revision and the count, and then the fields that older releases skip.
+// AppendWire appends the revision and the count, and then a 1 and the fields that older releases skip.
 func (s scale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(wire.AppendUvarint(b, s.Revision), uint64(s.Count))
 	if s.Configured == 0 {
 		return b, nil
 	}
-	for _, n := range []uint64{uint64(s.Configured), uint64(s.Target), s.Former.Revision, uint64(s.Former.Count)} {
+	for _, n := range []uint64{1, uint64(s.Configured), uint64(s.Target), s.Former.Revision, uint64(s.Former.Count)} {
 		b = wire.AppendUvarint(b, n)
 	}
 	return b, nil
@@ -76,7 +76,7 @@ func (s scale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (s *scale) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	s.Revision, s.Count = r.Uvarint(), readCount(r)
-	if r.Len() > 0 {
+	if r.Len() > 0 && r.Byte() == 1 {
 		if s.Configured = readCount(r); s.Configured > 0 {
 			s.Target, s.Former = readCount(r), generation{r.Uvarint(), readCount(r)}
 		}

@@ -25,7 +25,7 @@ func TestNodesGetShardsInProportionToTheirWeights(t *testing.T) {
 			return len(a.sh.Shards()) == 2 && len(b.sh.Shards()) == 4 && len(c.sh.Shards()) == 6
 		})
 		moves := c.sh.Stats().ShardsStarted
-		time.Sleep(time.Minute)
+		w.pass(time.Minute)
 		require.Equal(t, moves, c.sh.Stats().ShardsStarted, "the shares are stable")
 
 		require.ErrorContains(t, sharding.Config[command]{Name: "n", ProxyOnly: true, Weight: -1}.Validate(), "Weight -1: want 1 to")

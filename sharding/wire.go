@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
@@ -55,6 +56,8 @@ func Register(reg *codec.Registry) error {
 		codec.Register[getScale](reg, "troupe.sharding.GetScale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[rescale](reg, "troupe.sharding.Rescale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[host.Woken](reg, "troupe.sharding.Woken.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[host.GetStates](reg, "troupe.sharding.GetStates.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[host.States](reg, "troupe.sharding.States.v1", codec.PermissionMember, codec.MaxSize(2*warm.ShardSizeMax)),
 	} {
 		if err != nil {
 			return fmt.Errorf("register the messages of regions: %w", err)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
@@ -31,6 +32,10 @@ var golden = []wiretest.Message{
 	{"troupe.sharding.Move.v1", moveShard{Shard: 300, To: membership.Node{Addr: "b:2", UID: 1}}, "ac02" + "03623a320000000000000001"},
 	{"troupe.sharding.GetCounts.v1", getCounts{}, ""},
 	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1, 300}, Entities: []uint32{5, 6}}, "0201ac02" + "020506"},
+	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}}, "ac02" + "00000000000000030405"},
+	{"troupe.sharding.States.v1", host.States{Token: 3, ByID: map[string][]byte{"f": {8}, "e": {7}}}, "03" + "02" + "01650107" + "01660108"},
+	{"troupe.sharding.Scale.v1", scale{generation: generation{2, 3}}, "0203"},
+	{"troupe.sharding.Scale.v1", scale{generation{3, 0}, 4, 5, generation{2, 3}}, "0300" + "01" + "0405" + "0203"},
 }
 
 func TestWireFormIsPinned(t *testing.T) { wiretest.Pinned(t, wireScope(t), golden) }

@@ -408,6 +408,7 @@ func (c *Coordinator) handle(now time.Time, p *peer, msg any) {
 			c.confirm(m.Grant.Shard)
 		}
 	case Stopped:
+		c.offered(p, m)
 		c.stopped(now, p, m.Grant)
 	case Kept:
 		c.kept(now, p, m.Grant)

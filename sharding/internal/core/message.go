@@ -80,6 +80,8 @@ type (
 	Stopped struct {
 		Head
 		Grant Grant
+		// Warm says that the region has states of the shard's entities for the next host.
+		Warm bool
 	}
 	// Held comes from the owner of the shards of a hand-off. It says that everything has
 	// arrived that Region had sent to these shards before it began to hold messages back.
@@ -119,6 +121,8 @@ type (
 		Grant Grant
 		// Session is the region's session for which the grant counts.
 		Session uint64
+		// Former is the grant directly before this one, if its region has states of the entities.
+		Former Home
 	}
 	// BeginHandOff asks a region to hold back messages for some shards of one owner. ID
 	// identifies the hand-off; it grows within a term.

@@ -17,8 +17,11 @@ type shard struct {
 	stopping bool     // for a hand-off begun by the previous coordinator
 	handOff  *handOff // nil: the shard isn't moving
 	asking   []*peer  // regions that wait for the shard's home
-	waits    bool     // listed in Coordinator.unsettled
-	news     bool     // listed in Coordinator.news
+	// warm is the latest grant, if it has ended and its region has states of the entities. The next
+	// grant, and no later one, has it as former.
+	warm, former Home
+	waits        bool // listed in Coordinator.unsettled
+	news         bool // listed in Coordinator.news
 }
 
 // stays reports whether regions may send messages to the owner.
@@ -40,6 +43,7 @@ func (c *Coordinator) give(id uint32, p *peer, epoch actor.Epoch) {
 	s := &c.shards[id]
 	s.owner, s.epoch, s.index = p, epoch, len(p.shards)
 	s.started, s.stopping = false, false
+	s.warm, s.former = Home{}, Home{}
 	p.shards = append(p.shards, id)
 	c.owned++
 	if p.host >= 0 && !c.hostsStale {
@@ -123,14 +127,22 @@ func (c *Coordinator) place(now time.Time, id uint32) {
 		return
 	}
 	c.Count++
-	p := c.hostPeers[i]
+	p, former := c.hostPeers[i], s.warm
 	c.give(id, p, actor.Epoch{Cluster: c.Term.Cluster, Node: c.Term.Node, Count: c.Count})
+	s.former = former
 	c.grant(now, p, Grant{Shard: id, Epoch: s.epoch})
 }
 
 func (c *Coordinator) grant(now time.Time, p *peer, g Grant) {
-	c.do(Send{To: p.node, Msg: HostShard{Head: c.head(), Grant: g, Session: p.session}})
+	c.do(Send{To: p.node, Msg: HostShard{Head: c.head(), Grant: g, Session: p.session, Former: c.shards[g.Shard].former}})
 	c.grants = append(c.grants, pending{g, now.Add(c.Retry)})
+}
+
+// offered notes that a region has states of the entities, if it reports the end of the current grant.
+func (c *Coordinator) offered(p *peer, m Stopped) {
+	if id := m.Grant.Shard; m.Warm && id < c.Shards && c.shards[id].owner == p && c.shards[id].epoch == m.Grant.Epoch {
+		c.shards[id].warm = c.home(id)
+	}
 }
 
 // settle places the shards on the waiting list.

@@ -187,13 +187,21 @@ func (m Started) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Started) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head and the grant.
+// AppendWire appends the head, the grant, and a 1 if Warm is set.
 func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendGrant(m.Head.append(b), m.Grant), nil
+	if b = appendGrant(m.Head.append(b), m.Grant); m.Warm {
+		b = wire.AppendUvarint(b, 1)
+	}
+	return b, nil
 }
 
 // DecodeWire reads what AppendWire wrote.
-func (m *Stopped) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
+func (m *Stopped) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Head.read(r)
+	m.Grant, m.Warm = readGrant(r), readOptional(r) == 1
+	return r.Err()
+}
 
 // AppendWire appends the head and the grant.
 func (m Kept) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
@@ -203,9 +211,13 @@ func (m Kept) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Kept) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head, the grant, and the session.
+// AppendWire appends the head, the grant, the session, and a 1 with the former grant if there is one.
 func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUvarint(appendGrant(m.Head.append(b), m.Grant), m.Session), nil
+	b = wire.AppendUvarint(appendGrant(m.Head.append(b), m.Grant), m.Session)
+	if m.Former != (Home{}) {
+		b = m.Former.Epoch.Append(appendNode(wire.AppendUvarint(b, 1), m.Former.Node))
+	}
+	return b, nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -213,6 +225,9 @@ func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
 	m.Grant, m.Session = readGrant(r), readOptional(r)
+	if readOptional(r) == 1 {
+		m.Former = Home{Shard: m.Grant.Shard, Node: readNode(r), Epoch: readEpoch(r)}
+	}
 	return r.Err()
 }
 

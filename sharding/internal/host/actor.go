@@ -9,7 +9,7 @@ func (sh *shard) PreStart(ctx *actor.Context) error {
 		sh.leaseWanted = ctx.Now()
 		sh.acquire(ctx)
 	} else {
-		sh.prepare(ctx)
+		sh.fetchStates(ctx)
 	}
 	if d := sh.settings.PassivateAfter; d > 0 {
 		ctx.Every(d/2, checkIdle{})
@@ -27,6 +27,12 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		sh.start(ctx, m)
 	case leaseLost:
 		sh.leaseLost(ctx, m.why)
+	case fetchExpired:
+		sh.fetched(ctx, States{}, actor.ErrTimeout)
+	case dropStates:
+		if sh.handOff == serving {
+			_, _, _ = sh.states.take()
+		}
 	case retryLoad:
 		sh.prepare(ctx)
 	case retryWrite:

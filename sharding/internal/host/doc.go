@@ -18,7 +18,7 @@
 // The shard's actor is not on that path. It starts entities, backs off after failures, passivates,
 // stores remembered entities and hands off.
 //
-// Reading order: id, wire, settings, index, buffer, store; the senders' path: entity, capacity, policy,
+// Reading order: id, wire, settings, states, offers, index, buffer, store; the senders' path: entity, capacity, policy,
 // entityset, table, delay, ref, inbox; route, report; the shard's actor: remembered, shard, handoff,
-// backoff, idle, relocate, restore, verify, lease, actor; host.
+// backoff, idle, relocate, restore, verify, inherit, lease, actor; host.
 package host

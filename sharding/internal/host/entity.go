@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/warm"
 )
 
 // Entity identifies an entity to its factory.
@@ -22,6 +23,10 @@ func (e *Entity) Shard() int { return int(e.home.number) }
 // Epoch returns the epoch under which this node hosts the shard.
 func (e *Entity) Epoch() actor.Epoch { return e.home.epoch }
 
+// Restore gives the entity's receiver the state of its predecessor, if it is a handoff.Stateful. The
+// factory calls it for every entity.
+func (e *Entity) Restore(receiver any) { e.home.states.restore(e.id, warm.StateOf(receiver)) }
+
 // Factory makes the actor of an entity.
 type Factory func(e *Entity) actor.Actor
 
@@ -34,6 +39,7 @@ type home struct {
 	leased   func() bool
 	factory  Factory
 	observer observer
+	states   *states
 }
 
 // observer learns of the life of entities, on their turns.
@@ -167,7 +173,13 @@ func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 }
 
 // Salvage implements lifecycle.Salvager.
-func (r *record) Salvage(end lifecycle.End[actor.PID]) { r.home.observer.salvage(r, end) }
+func (r *record) Salvage(end lifecycle.End[actor.PID]) {
+	// r.Actor is still set if PostStop has panicked.
+	if variable := r.home.states.release(r.id); end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
+		r.home.states.save(r.id, variable)
+	}
+	r.home.observer.salvage(r, end)
+}
 
 // PostStop runs the PostStop of the entity, if it has one.
 func (r *record) PostStop(ctx *actor.Context) {

@@ -157,6 +157,7 @@ func (s *entitySet) remove(id string) {
 		r.removed = true
 	}
 	s.records.remove(id)
+	s.states.release(id) // an entity that couldn't start hasn't released it
 	if s.policy != nil {
 		s.policy.remove(id)
 	}

@@ -28,6 +28,7 @@ const stuckAfter = time.Second
 // shard doesn't wait for a Terminated of each: they count themselves, see salvage.
 func (sh *shard) drain(ctx *actor.Context) {
 	sh.handOff = draining
+	sh.states.saving.Store(true)
 	ctx.AfterKey(forceStop{}, sh.settings.HandOffTimeout, forceStop{})
 	actors := ctx.Children()
 	watched := map[actor.PID]bool{} // those that stop without being told now
@@ -121,6 +122,7 @@ func (sh *shard) forgetDone(ctx *actor.Context) {
 // start again with their next message; the others do so once they have stopped.
 func (sh *shard) resume(ctx *actor.Context) {
 	sh.handOff = serving
+	sh.states.saving.Store(false)
 	sh.forgetDone(ctx)
 	ctx.CancelKey(forceStop{})
 	ctx.CancelKey(checkStuck{})
@@ -158,6 +160,7 @@ func (sh *shard) resume(ctx *actor.Context) {
 // force stops the entities that haven't handled their messages in time.
 func (sh *shard) force(ctx *actor.Context) {
 	sh.handOff = forced
+	sh.states.saving.Store(false)
 	late := ctx.Children()
 	if len(late) == 0 {
 		sh.stopUnflushed(ctx)

@@ -14,6 +14,7 @@ import (
 // others are safe for concurrent use.
 type Host struct {
 	*Table
+	offers
 	settings Settings
 	factory  Factory
 	refs     *refs
@@ -24,6 +25,7 @@ type Host struct {
 // hosted is what the region's turn knows about a shard.
 type hosted struct {
 	Grant
+	states    *states
 	stoppedAt time.Time // when it was told to stop
 }
 
@@ -35,6 +37,8 @@ type Grant struct {
 	Leased func() bool
 	// Lease is the lease that the shard has to acquire first; nil if it has none of its own.
 	Lease *owner.Client
+	// Former may have states of the entities.
+	Former Former
 }
 
 // New returns a host without shards.
@@ -65,7 +69,7 @@ func (h *Host) StartShard(ctx *actor.Context, g Grant) error {
 		return err
 	}
 	sh.pid = pid
-	h.shards[pid] = &hosted{Grant: g}
+	h.shards[pid] = &hosted{Grant: g, states: sh.states}
 	ctx.Watch(pid)
 	h.attach(sh.entitySet)
 	h.counters.shardsStarted.Add(1)
@@ -91,7 +95,7 @@ func (h *Host) countHosted() {
 
 func (h *Host) newShard(g Grant) *shard {
 	s := &h.settings
-	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory})
+	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory, states: &states{sys: h.sys}})
 	set.drain = lifecycle.Drain{Within: s.HandOffTimeout, StashWithin: s.stashTimeout()}
 	if h.capacity != nil {
 		set.policy = &policy{
@@ -106,7 +110,7 @@ func (h *Host) newShard(g Grant) *shard {
 		}
 		set.policy.init(s.Passivation)
 	}
-	sh := &shard{entitySet: set, table: h.Table, settings: s, options: s.Options, lease: g.Lease}
+	sh := &shard{entitySet: set, table: h.Table, settings: s, options: s.Options, lease: g.Lease, former: g.Former}
 	if g.Leased != nil {
 		options, _ := actor.Options(append([]actor.SpawnOption{actor.Intercept(set.checkLease)}, s.Options...)...) // they were checked
 		sh.options = []actor.SpawnOption{options}
@@ -138,6 +142,7 @@ func (h *Host) StopShard(ctx *actor.Context, shard uint32, now bool) {
 		at.stoppedAt = ctx.Now()
 	}
 	if now {
+		set.states.saving.Store(false)
 		ctx.Stop(set.pid)
 	} else {
 		ctx.Tell(set.pid, stopShard{})
@@ -162,6 +167,7 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (g Grant, took
 		return g, 0, false
 	}
 	delete(h.shards, pid)
+	h.offers.add(ctx, h.settings.Name, at.Shard, at.Epoch, at.states)
 	if !at.stoppedAt.IsZero() {
 		took = ctx.Now().Sub(at.stoppedAt)
 		h.counters.handOffs.Add(1)

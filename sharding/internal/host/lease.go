@@ -18,9 +18,10 @@ func (sh *shard) acquire(ctx *actor.Context) {
 	self := ctx.Self()
 	sh.lease.Acquire(ctx, owner.Request{
 		RetryEvery: sh.settings.RetryEvery,
-		Granted: func(*owner.Hold) {
+		Granted: func(hold *owner.Hold) {
 			sh.setLeaseErr(nil)
-			sh.prepare(ctx)
+			sh.states.leased(hold.Token())
+			sh.fetchStates(ctx)
 		},
 		Lost: func(why error) { self.Tell(leaseLost{why}) },
 		Failed: func(err error) {

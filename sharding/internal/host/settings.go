@@ -49,6 +49,12 @@ type Region interface {
 	LeaseStoreFailed()
 }
 
+// Former is the former host of a shard, if it has states of the entities for the next grant.
+type Former struct {
+	Region actor.PID
+	Epoch  actor.Epoch
+}
+
 // Store is a sharding.EntityStore for one type of entities.
 type Store interface {
 	Open(ctx context.Context, shard uint32, epoch actor.Epoch) ([]string, error)

@@ -28,6 +28,7 @@ type shard struct {
 	toRelocate   []string // remembered entities that now belong to other shards
 
 	handOff handOffStage
+	former  Former // zero once its states have been fetched
 
 	lease         *owner.Client // of this shard alone; nil: it has none
 	leaseWanted   time.Time     // when the shard has started to wait for its lease

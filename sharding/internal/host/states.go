@@ -1,0 +1,178 @@
+package host
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Messages with which the next host of a shard fetches the states of its entities. Package sharding
+// registers them. They are sent only if the coordinator has named a former host with states.
+type (
+	// GetStates asks the region that has hosted a shard under Epoch.
+	GetStates struct {
+		Shard uint32
+		Epoch actor.Epoch
+	}
+	// States answers GetStates.
+	States struct {
+		// Token is the token of the shard's own lease; 0 if it has none.
+		Token lease.Token
+		// ByID has the encoded state of each entity.
+		ByID map[string][]byte
+	}
+)
+
+// states has the warm states of one shard's entities under one grant. An encoded state is removed
+// when its entity starts, so it is always the newest. All methods are safe for concurrent use.
+type states struct {
+	sys    *actor.System
+	used   atomic.Bool // a map has had an entry; other shards never take the lock
+	saving atomic.Bool // the shard hands off in an orderly way
+
+	mu        sync.Mutex
+	token     lease.Token
+	variables map[string]warm.State // of the entities that run
+	encoded   map[string][]byte     // of the entities that don't
+	size      int                   // of encoded, with the ids
+	skipped   int                   // states that couldn't be encoded, or didn't fit
+	skipErr   error                 // the first cause
+}
+
+// restore gives a new entity the state of its predecessor, if there is one.
+func (s *states) restore(id string, variable warm.State) {
+	if variable == (warm.State{}) && !s.used.Load() {
+		return
+	}
+	s.mu.Lock()
+	s.used.Store(true)
+	encoded, ok := s.encoded[id]
+	if ok {
+		delete(s.encoded, id)
+		s.size -= len(id) + len(encoded)
+	}
+	if s.variables == nil {
+		s.variables = map[string]warm.State{}
+	}
+	if variable != (warm.State{}) {
+		s.variables[id] = variable
+	}
+	s.mu.Unlock()
+	if err := warm.Decode(s.sys, variable, encoded); err != nil {
+		s.sys.Log().Warn().Str("entity", id).Err(err).Msg("the state of the former entity can't be used; the entity starts cold")
+	}
+}
+
+// release forgets the variable of an entity that has stopped, and returns it.
+func (s *states) release(id string) warm.State {
+	if !s.used.Load() {
+		return warm.State{}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	variable := s.variables[id]
+	delete(s.variables, id)
+	return variable
+}
+
+// save keeps the state of an entity that has stopped without a failure, if the shard hands off.
+func (s *states) save(id string, variable warm.State) {
+	if variable == (warm.State{}) || !s.saving.Load() {
+		return
+	}
+	encoded, err := warm.Encode(s.sys, variable)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil && s.size+len(id)+len(encoded) > warm.ShardSizeMax {
+		err = fmt.Errorf("the states of the shard have more than handoff.ShardSizeMax, %d bytes", warm.ShardSizeMax)
+	}
+	if err != nil {
+		s.skipped, s.skipErr = s.skipped+1, cmp.Or(s.skipErr, err)
+		return
+	}
+	s.add(id, encoded)
+}
+
+// add adds an encoded state. The caller holds the lock.
+func (s *states) add(id string, encoded []byte) {
+	if s.encoded == nil {
+		s.encoded = map[string][]byte{}
+	}
+	s.encoded[id] = encoded
+	s.size += len(id) + len(encoded)
+}
+
+// leased records the token of the shard's own lease.
+func (s *states) leased(token lease.Token) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.token = token
+}
+
+// inherit takes the states of the former host, before any entity has started.
+func (s *states) inherit(former States) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.token != 0 && s.token != former.Token+1 {
+		return // another cluster has hosted the shard in between
+	}
+	s.used.Store(true)
+	for id, encoded := range former.ByID { //det:ok it fills a map
+		s.add(id, encoded)
+	}
+}
+
+// take removes and returns the encoded states, and how many were left out for what cause.
+func (s *states) take() (all States, skipped int, cause error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all, skipped, cause = States{Token: s.token, ByID: s.encoded}, s.skipped, s.skipErr
+	s.encoded, s.size, s.skipped, s.skipErr = nil, 0, 0, nil
+	return all, skipped, cause
+}
+
+// AppendWire appends the shard and the epoch.
+func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))), nil
+}
+
+// DecodeWire reverses AppendWire.
+func (m *GetStates) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	shard := r.Uvarint()
+	if m.Shard = uint32(shard); uint64(m.Shard) != shard {
+		r.Fail("shard %d", shard)
+	}
+	r.Part(m.Epoch.Decode)
+	return r.Err()
+}
+
+// AppendWire appends the token, and the ids with their states, sorted.
+func (m States) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	b = wire.AppendUvarint(wire.AppendUvarint(b, uint64(m.Token)), uint64(len(m.ByID)))
+	for _, id := range slices.Sorted(maps.Keys(m.ByID)) {
+		b = wire.AppendBytes(wire.AppendString(b, id), m.ByID[id])
+	}
+	return b, nil
+}
+
+// DecodeWire reverses AppendWire.
+func (m *States) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Token, m.ByID = lease.Token(r.Uvarint()), map[string][]byte{}
+	for n := r.Count(2); n > 0 && r.Err() == nil; n-- {
+		id := r.String()
+		m.ByID[id] = bytes.Clone(r.Bytes())
+	}
+	return r.Err()
+}
