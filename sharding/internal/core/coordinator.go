@@ -54,12 +54,12 @@ type Coordinator struct {
 	active  bool
 	retired bool // another node has a newer term
 
-	shards []shard
-	owned  int             // number of shards with an owner
-	peers  map[Node]*peer  // regions that registered in this term, or still own shards
-	order  []*peer         // the same, sorted by node
-	quit   map[Node]bool   // nodes that promised to host nothing any more
-	absent map[Node]string // nodes that host nothing, and why
+	shards       []shard
+	owned        int             // number of shards with an owner
+	peers        map[Node]*peer  // regions that registered in this term, or still own shards
+	order        []*peer         // the same, sorted by node
+	retiredNodes map[Node]bool   // nodes that promised to host nothing any more
+	absent       map[Node]string // nodes that host nothing, and why
 
 	owners   map[Node]bool // of leases
 	leasesAt time.Time     // when the last reading of all leases began
@@ -68,25 +68,25 @@ type Coordinator struct {
 	hostPeers  []*peer // their peers, in the same order
 	hostsStale bool
 
-	handOffs  []*handOff // sorted by ID
-	handOffID uint64
-	unsettled []uint32  // shards that wait for a host
-	grants    []pending // perhaps not confirmed yet, sorted by time
-	losers    []loser   // claims that lost against a newer one
-	stuck     map[uint32]stuck
-	round     map[uint32]bool // shards that have moved in this round of rebalancing
-	inRound   bool
-	chosen    map[uint32]chosen // by operators
+	handOffs    []*handOff // sorted by ID
+	handOffID   uint64
+	unplaced    []uint32     // shards that wait for a host
+	grants      []pending    // perhaps not confirmed yet, sorted by time
+	staleClaims []staleClaim // claims that lost against a newer one
+	stuck       map[uint32]stuck
+	round       map[uint32]bool // shards that have moved in this round of rebalancing
+	inRound     bool
+	chosen      map[uint32]chosen // by operators
 
-	telling []*peer  // regions that are sent homes at the end of the step
-	news    []uint32 // shards whose homes all regions are sent at the next tick
+	toNotify    []*peer  // regions that are sent homes at the end of the step
+	unannounced []uint32 // shards whose homes all regions are sent at the next tick
 
-	mayMove     bool // see settled
-	activeAt    time.Time
-	queryAt     time.Time
-	rebalanceAt time.Time
-	losersAt    time.Time
-	warnAt      time.Time
+	mayMove       bool // see proxiesKnown
+	activeAt      time.Time
+	queryAt       time.Time
+	rebalanceAt   time.Time
+	staleClaimsAt time.Time
+	warnAt        time.Time
 
 	effects []Effect
 }
@@ -99,11 +99,11 @@ func NewCoordinator(now time.Time, s CoordinatorSettings, members *roster.Roster
 	}
 	c := &Coordinator{
 		CoordinatorSettings: s, roster: members, warnAt: now.Add(5 * time.Second), hostsStale: true,
-		shards: make([]shard, s.Shards), peers: map[Node]*peer{}, quit: map[Node]bool{}, absent: map[Node]string{},
+		shards: make([]shard, s.Shards), peers: map[Node]*peer{}, retiredNodes: map[Node]bool{}, absent: map[Node]string{},
 		unreachable: map[Node]bool{}, stuck: map[uint32]stuck{}, round: map[uint32]bool{}, owners: map[Node]bool{},
 	}
 	for _, n := range retired {
-		c.quit[n] = true
+		c.retiredNodes[n] = true
 	}
 	return c
 }
@@ -153,28 +153,28 @@ func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable
 		}
 	}
 	removed := func(n Node) bool { return c.roster.Status(n) == membership.Removed }
-	c.losers = slices.DeleteFunc(c.losers, func(l loser) bool { return removed(l.node) })
+	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return removed(l.node) })
 	for n := range c.absent { //det:ok what is deleted doesn't depend on the order
 		if removed(n) {
 			delete(c.absent, n)
 		}
 	}
-	if len(c.quit) > quitMax {
-		for n := range c.quit { //det:ok what is deleted doesn't depend on the order
+	if len(c.retiredNodes) > retiredMax {
+		for n := range c.retiredNodes { //det:ok what is deleted doesn't depend on the order
 			if removed(n) {
-				delete(c.quit, n)
+				delete(c.retiredNodes, n)
 			}
 		}
 	}
 	c.Tick(now)
 }
 
-// quitMax is how many promises are kept before outdated ones are dropped.
-const quitMax = 1024
+// retiredMax is how many promises are kept before outdated ones are dropped.
+const retiredMax = 1024
 
 // Retire records a node's promise to host nothing any more.
 func (c *Coordinator) Retire(now time.Time, n Node) {
-	c.quit[n] = true
+	c.retiredNodes[n] = true
 	c.Tick(now)
 }
 
@@ -204,16 +204,16 @@ func (c *Coordinator) Tick(now time.Time) {
 		c.recover(now)
 	}
 	if c.active {
-		c.rehome(now)
+		c.reallocate(now)
 		c.advance(now)
-		if c.settled(now) {
+		if c.proxiesKnown(now) {
 			for _, p := range c.order {
 				c.evacuate(now, p)
 			}
 			c.rebalance(now)
 		}
-		c.settle(now)
-		c.remind(now)
+		c.placePending(now)
+		c.resend(now)
 		c.announce()
 	}
 	c.flush()
@@ -226,17 +226,17 @@ func (c *Coordinator) missing(now time.Time) (nodes []Node) {
 		if c.Leased && dead(m.Status) {
 			continue // only its lease counts
 		}
-		if p := c.peers[m.Node]; (p == nil || !p.registered) && !c.quit[m.Node] && c.absent[m.Node] == "" {
+		if p := c.peers[m.Node]; (p == nil || !p.registered) && !c.retiredNodes[m.Node] && c.absent[m.Node] == "" {
 			nodes = append(nodes, m.Node)
 		}
 	}
 	if c.Leased {
-		return append(nodes, c.strangers()...)
+		return append(nodes, c.foreignOwners()...)
 	}
 	for _, g := range c.roster.Gone(now, c.Margin) {
 		// If a host answered in this term before it went, its shards are known, and
-		// rehome deals with them.
-		if c.peers[g.Node] == nil && !c.quit[g.Node] {
+		// reallocate deals with them.
+		if c.peers[g.Node] == nil && !c.retiredNodes[g.Node] {
 			nodes = append(nodes, g.Node)
 		}
 	}
@@ -247,7 +247,7 @@ func (c *Coordinator) missing(now time.Time) (nodes []Node) {
 // coordinator active.
 func (c *Coordinator) recover(now time.Time) {
 	missing := c.missing(now)
-	if len(missing) == 0 && c.knows(now) {
+	if len(missing) == 0 && c.knowsFormerHosts(now) {
 		c.active, c.activeAt, c.queryAt = true, now, now
 		c.rebalanceAt = now.Add(min(c.RebalanceEvery, c.Retry))
 		c.note(false, c.Self, -1, "shard coordinator %v is active: %d shards at %d regions", c.Term, c.owned, len(c.peers))
@@ -268,8 +268,8 @@ func (c *Coordinator) recover(now time.Time) {
 	}
 }
 
-// knows reports whether this node knows every host that has gone but may still host shards.
-func (c *Coordinator) knows(now time.Time) bool {
+// knowsFormerHosts reports whether this node knows every host that has gone but may still host shards.
+func (c *Coordinator) knowsFormerHosts(now time.Time) bool {
 	if c.Leased {
 		return !c.leasesAt.IsZero()
 	}
@@ -291,17 +291,17 @@ func (c *Coordinator) Found(n Node) {
 	}
 }
 
-// settled reports whether shards may move. Proxies also remember the homes of shards. So
+// proxiesKnown reports whether shards may move. Proxies also remember the homes of shards. So
 // before the first shard moves, the coordinator asks every member whether it has a
 // region, and gives it time to answer.
-func (c *Coordinator) settled(now time.Time) bool {
+func (c *Coordinator) proxiesKnown(now time.Time) bool {
 	if c.mayMove || now.Sub(c.activeAt) >= c.Settle {
 		c.mayMove = true
 		return true
 	}
 	var silent []Node
 	for _, n := range c.roster.Present() {
-		if p := c.peers[n]; (p == nil || !p.registered) && !c.quit[n] && c.absent[n] == "" {
+		if p := c.peers[n]; (p == nil || !p.registered) && !c.retiredNodes[n] && c.absent[n] == "" {
 			silent = append(silent, n)
 		}
 	}

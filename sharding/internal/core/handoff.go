@@ -138,7 +138,7 @@ func (c *Coordinator) kept(now time.Time, p *peer, g Grant) {
 	}
 	if c.active && s.stays() {
 		c.tell(p, g.Shard) // the owner waits for the answer
-		c.told(g.Shard)
+		c.publishHome(g.Shard)
 		c.announce() // all regions hold back messages for the shard
 	}
 }
@@ -181,7 +181,7 @@ func (c *Coordinator) advance(now time.Time) {
 			h.owner.moving -= h.left
 		}
 		if !h.owner.registered {
-			continue // the owner is gone, and rehome will end the hand-off
+			continue // the owner is gone, and reallocate will end the hand-off
 		}
 		if !h.must && c.leaves(h.owner) {
 			h.must = true
@@ -206,7 +206,7 @@ func (c *Coordinator) advance(now time.Time) {
 				// the balance tries again.
 				for _, id := range c.current(h) {
 					c.endHandOff(id)
-					c.told(id)
+					c.publishHome(id)
 				}
 				continue
 			}
@@ -246,8 +246,8 @@ func (c *Coordinator) evacuate(now time.Time, p *peer) {
 			c.begin(now, p, ready, must)
 		}
 	}
-	if !p.leaving || len(p.shards) > 0 || c.quit[p.node] || now.Before(p.releaseAt) ||
-		slices.ContainsFunc(c.losers, func(l loser) bool { return l.node == p.node }) {
+	if !p.leaving || len(p.shards) > 0 || c.retiredNodes[p.node] || now.Before(p.releaseAt) ||
+		slices.ContainsFunc(c.staleClaims, func(l staleClaim) bool { return l.node == p.node }) {
 		return
 	}
 	p.releaseAt = now.Add(c.Retry)
@@ -270,7 +270,7 @@ func (c *Coordinator) rebalance(now time.Time) {
 		c.rebalanceAt = now.Add(c.RebalanceEvery)
 	}
 	c.inRound = false
-	if !c.calm() {
+	if !c.stable() {
 		return
 	}
 	hosts := c.candidates()
@@ -292,9 +292,9 @@ func (c *Coordinator) rebalance(now time.Time) {
 	}
 }
 
-// calm reports whether shards may be moved for balance: all hosts are reachable and
+// stable reports whether shards may be moved for balance: all hosts are reachable and
 // registered, and the cluster isn't about to end.
-func (c *Coordinator) calm() bool {
+func (c *Coordinator) stable() bool {
 	for _, m := range c.roster.Hosts() {
 		p := c.peers[m.Node]
 		if !m.Status.IsUp() || m.Status.Closing() || c.unreachable[m.Node] || (p == nil || !p.registered) && c.absent[m.Node] == "" {

@@ -46,8 +46,8 @@ func (r *Region) ShardStopped(now time.Time, shard uint32) {
 // refuse tells the coordinator that the region doesn't host a shard under the grant, and
 // never will.
 func (r *Region) refuse(g Grant) {
-	if r.void[g.Shard].Older(g.Epoch) {
-		r.void[g.Shard] = g.Epoch
+	if r.revoked[g.Shard].Older(g.Epoch) {
+		r.revoked[g.Shard] = g.Epoch
 	}
 	r.answer(Stopped{Head: r.head(), Grant: g})
 }
@@ -78,7 +78,7 @@ func (r *Region) host(g Grant) {
 		// twice.
 		return
 	}
-	if r.leaving || r.draining || r.proxy() || !r.void[g.Shard].Older(g.Epoch) {
+	if r.leaving || r.draining || r.proxy() || !r.revoked[g.Shard].Older(g.Epoch) {
 		r.refuse(g)
 		return
 	}

@@ -69,19 +69,19 @@ func (c *Coordinator) Owners(now, begun time.Time, owners []string) {
 	c.Tick(now)
 }
 
-// over reports whether a dead region can't host anything any more: its node has been out of the
+// hasReleased reports whether a dead region can't host anything any more: its node has been out of the
 // membership for the margin or, with leases, its own has run out.
-func (c *Coordinator) over(now time.Time, p *peer) bool {
+func (c *Coordinator) hasReleased(now time.Time, p *peer) bool {
 	if c.Leased {
 		return dead(c.roster.Status(p.node)) && c.leasesAt.After(p.deadAt) && !c.owners[p.node]
 	}
-	return c.buried(now, p.node)
+	return c.pastMargin(now, p.node)
 }
 
-// strangers returns the owners of leases that haven't told this coordinator what they host.
-func (c *Coordinator) strangers() (nodes []Node) {
+// foreignOwners returns the owners of leases that haven't told this coordinator what they host.
+func (c *Coordinator) foreignOwners() (nodes []Node) {
 	for n := range c.owners { //det:ok sorted below
-		if c.peers[n] == nil && !c.quit[n] && c.absent[n] == "" {
+		if c.peers[n] == nil && !c.retiredNodes[n] && c.absent[n] == "" {
 			nodes = append(nodes, n)
 		}
 	}

@@ -23,7 +23,7 @@ var errNotReady = errors.New("the coordinator has just started, and is still fin
 // Move begins to move a shard to a host that an operator has chosen. It fails if the shard or the
 // host can't take part now.
 func (c *Coordinator) Move(now time.Time, id uint32, to Node) error {
-	if c.ended() || !c.active || !c.settled(now) {
+	if c.ended() || !c.active || !c.proxiesKnown(now) {
 		return errNotReady
 	}
 	if id >= c.Shards {

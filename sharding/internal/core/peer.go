@@ -27,8 +27,8 @@ type peer struct {
 	tell      []Home
 }
 
-// loser is a claim to a shard that lost against a newer grant.
-type loser struct {
+// staleClaim is a claim to a shard that lost against a newer grant.
+type staleClaim struct {
 	node  Node
 	grant Grant
 }
@@ -60,7 +60,7 @@ func (c *Coordinator) forgetIfEmpty(p *peer) {
 
 // register takes a region's own report of what it is and hosts as the truth.
 func (c *Coordinator) register(now time.Time, m Register) {
-	if m.Shards != c.Shards && !c.fits(m) {
+	if m.Shards != c.Shards && !c.acceptsShardCount(m) {
 		c.do(Send{To: m.From, Msg: Refused{Head: c.head(), Shards: c.Shards}})
 		return
 	}
@@ -87,24 +87,24 @@ func (c *Coordinator) register(now time.Time, m Register) {
 			c.stopped(now, p, Grant{Shard: id, Epoch: s.epoch})
 		}
 	}
-	c.losers = slices.DeleteFunc(c.losers, func(l loser) bool { return l.node == m.From && claimed[l.grant.Shard] != l.grant.Epoch })
+	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return l.node == m.From && claimed[l.grant.Shard] != l.grant.Epoch })
 	if !c.active {
 		return
 	}
 	if fresh {
 		c.tellAll(p, c.allHomes())
 	}
-	if changed && c.takes(p) && now.Add(c.Retry).Before(c.rebalanceAt) {
+	if changed && c.acceptsShards(p) && now.Add(c.Retry).Before(c.rebalanceAt) {
 		c.rebalanceAt = now.Add(c.Retry) // the new host should get its share soon
 	}
 	c.resume(now, p)
 	c.evacuateSoon(now, p)
 }
 
-// fits reports whether a region with a different number of shards takes part. The regions
+// acceptsShardCount reports whether a region with a different number of shards takes part. The regions
 // that host shards decide which number is right, so that a coordinator on a misconfigured
 // node can still serve the others. When none is left, the next region that can host decides.
-func (c *Coordinator) fits(m Register) bool {
+func (c *Coordinator) acceptsShardCount(m Register) bool {
 	empty, vacant := len(m.Hosted) == 0, c.vacant()
 	switch {
 	case m.Shards == 0 || empty && (!vacant || m.Proxy || m.Leaving || m.Draining):
@@ -124,7 +124,7 @@ func (c *Coordinator) fits(m Register) bool {
 
 // vacant reports whether an active coordinator has no region that hosts shards or could.
 func (c *Coordinator) vacant() bool {
-	return c.active && c.owned == 0 && len(c.losers) == 0 &&
+	return c.active && c.owned == 0 && len(c.staleClaims) == 0 &&
 		!slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && !p.proxy })
 }
 
@@ -132,7 +132,7 @@ func (c *Coordinator) vacant() bool {
 // have it. No shard has an owner.
 func (c *Coordinator) renumber(shards uint32) {
 	c.Shards, c.shards, c.hostsStale = shards, make([]shard, shards), true
-	c.unsettled, c.news, c.grants, c.handOffs, c.telling = nil, nil, nil, nil, nil
+	c.unplaced, c.unannounced, c.grants, c.handOffs, c.toNotify = nil, nil, nil, nil, nil
 	clear(c.stuck)
 	clear(c.round)
 	for _, p := range slices.Clone(c.order) {
@@ -144,7 +144,7 @@ func (c *Coordinator) renumber(shards uint32) {
 	for id := range c.shards {
 		if c.active && c.PlaceAll {
 			c.shards[id].waits = true
-			c.unsettled = append(c.unsettled, uint32(id))
+			c.unplaced = append(c.unplaced, uint32(id))
 		}
 	}
 }
@@ -162,7 +162,7 @@ func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
 		c.give(id, p, e)
 		s.started, s.stopping = true, hosted.Stopping
 		if c.active {
-			c.told(id)
+			c.publishHome(id)
 		}
 	}
 	switch {
@@ -188,11 +188,11 @@ func (c *Coordinator) claimed(now time.Time, p *peer, hosted Hosted) {
 // lost remembers a claim that must end. The region is told at the next tick.
 func (c *Coordinator) lost(now time.Time, n Node, g Grant) {
 	c.won(n, g.Shard)
-	c.losers, c.losersAt = append(c.losers, loser{n, g}), now
+	c.staleClaims, c.staleClaimsAt = append(c.staleClaims, staleClaim{n, g}), now
 }
 
 func (c *Coordinator) won(n Node, shard uint32) {
-	c.losers = slices.DeleteFunc(c.losers, func(l loser) bool { return l.node == n && l.grant.Shard == shard })
+	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return l.node == n && l.grant.Shard == shard })
 }
 
 // stopped handles the news that a region doesn't host a shard under a grant.
@@ -200,8 +200,8 @@ func (c *Coordinator) stopped(now time.Time, p *peer, g Grant) {
 	if g.Shard >= c.Shards {
 		return
 	}
-	if i := slices.Index(c.losers, loser{p.node, g}); i >= 0 {
-		c.losers = slices.Delete(c.losers, i, i+1)
+	if i := slices.Index(c.staleClaims, staleClaim{p.node, g}); i >= 0 {
+		c.staleClaims = slices.Delete(c.staleClaims, i, i+1)
 	}
 	s := &c.shards[g.Shard]
 	if s.owner != p || s.epoch != g.Epoch {
@@ -226,8 +226,8 @@ func (c *Coordinator) leaves(p *peer) bool {
 	return s == membership.Leaving || s == membership.Exiting
 }
 
-// buried reports whether a host has been out of the membership for the margin.
-func (c *Coordinator) buried(now time.Time, n Node) bool {
+// pastMargin reports whether a host has been out of the membership for the margin.
+func (c *Coordinator) pastMargin(now time.Time, n Node) bool {
 	if c.roster.Status(n) != membership.Removed {
 		return false
 	}
@@ -239,10 +239,10 @@ func (c *Coordinator) buried(now time.Time, n Node) bool {
 	return true
 }
 
-// rehome gives new homes to the shards of regions that are gone.
-func (c *Coordinator) rehome(now time.Time) {
+// reallocate gives new homes to the shards of regions that are gone.
+func (c *Coordinator) reallocate(now time.Time) {
 	for _, p := range slices.Clone(c.order) {
-		if p.registered || !c.over(now, p) && (!c.quit[p.node] || c.roster.Status(p.node) != membership.Removed) {
+		if p.registered || !c.hasReleased(now, p) && (!c.retiredNodes[p.node] || c.roster.Status(p.node) != membership.Removed) {
 			continue
 		}
 		shards := slices.Clone(p.shards)

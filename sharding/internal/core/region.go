@@ -61,10 +61,10 @@ type Region struct {
 	nodes  []Node          // homes of the open places
 	index  map[Node]uint32 // of each node in nodes
 	hosted map[uint32]*hosting
-	// void has the newest grant of each shard that this region has given up or refused.
+	// revoked has the newest grant of each shard that this region has given up or refused.
 	// If such a grant arrives again, the region must not host the shard: there could be a
 	// second instance.
-	void map[uint32]actor.Epoch
+	revoked map[uint32]actor.Epoch
 
 	session uint64 // number of the present lease; 0: none
 
@@ -87,7 +87,7 @@ type Region struct {
 func NewRegion(s RegionSettings) *Region {
 	return &Region{
 		RegionSettings: s, roster: roster.New("", s.Self),
-		places: make([]place, s.Shards), hosted: map[uint32]*hosting{}, index: map[Node]uint32{}, void: map[uint32]actor.Epoch{},
+		places: make([]place, s.Shards), hosted: map[uint32]*hosting{}, index: map[Node]uint32{}, revoked: map[uint32]actor.Epoch{},
 	}
 }
 

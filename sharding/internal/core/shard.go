@@ -20,8 +20,8 @@ type shard struct {
 	// warm is the latest grant, if it has ended and its region has states of the entities. The next
 	// grant, and no later one, has it as former.
 	warm, former Home
-	waits        bool // listed in Coordinator.unsettled
-	news         bool // listed in Coordinator.news
+	waits        bool // listed in Coordinator.unplaced
+	unannounced  bool // listed in Coordinator.unannounced
 }
 
 // stays reports whether regions may send messages to the owner.
@@ -82,7 +82,7 @@ func (c *Coordinator) candidates() []Host {
 	version := map[Node]string{}
 	reachable := false
 	for _, m := range c.roster.Hosts() {
-		if p := c.peers[m.Node]; p != nil && p.registered && c.takes(p) && m.Status.IsUp() {
+		if p := c.peers[m.Node]; p != nil && p.registered && c.acceptsShards(p) && m.Status.IsUp() {
 			version[m.Node] = m.AppVersion
 			reachable = reachable || !c.unreachable[m.Node]
 		}
@@ -106,8 +106,8 @@ func (c *Coordinator) candidates() []Host {
 	return c.hosts
 }
 
-// takes reports whether a region wants shards, and may have some.
-func (c *Coordinator) takes(p *peer) bool {
+// acceptsShards reports whether a region wants shards, and may have some.
+func (c *Coordinator) acceptsShards(p *peer) bool {
 	return !p.proxy && !p.leaving && !p.draining && (!c.Leased || p.session != 0)
 }
 
@@ -122,7 +122,7 @@ func (c *Coordinator) place(now time.Time, id uint32) {
 	if i < 0 || i >= len(hosts) {
 		if !s.waits {
 			s.waits = true
-			c.unsettled = append(c.unsettled, id)
+			c.unplaced = append(c.unplaced, id)
 		}
 		return
 	}
@@ -145,13 +145,13 @@ func (c *Coordinator) offered(p *peer, m Stopped) {
 	}
 }
 
-// settle places the shards on the waiting list.
-func (c *Coordinator) settle(now time.Time) {
-	if len(c.unsettled) == 0 || len(c.candidates()) == 0 {
+// placePending places the shards on the waiting list.
+func (c *Coordinator) placePending(now time.Time) {
+	if len(c.unplaced) == 0 || len(c.candidates()) == 0 {
 		return
 	}
-	waiting := c.unsettled
-	c.unsettled = nil
+	waiting := c.unplaced
+	c.unplaced = nil
 	for _, id := range waiting {
 		s := &c.shards[id]
 		s.waits = false
@@ -161,9 +161,9 @@ func (c *Coordinator) settle(now time.Time) {
 	}
 }
 
-// remind repeats grants that have not been confirmed, and the order to stop to regions
+// resend repeats grants that have not been confirmed, and the order to stop to regions
 // that lost a shard to a newer grant.
-func (c *Coordinator) remind(now time.Time) {
+func (c *Coordinator) resend(now time.Time) {
 	due := 0
 	for due < len(c.grants) && !now.Before(c.grants[due].at) {
 		due++
@@ -175,11 +175,11 @@ func (c *Coordinator) remind(now time.Time) {
 			c.grant(now, s.owner, l.grant)
 		}
 	}
-	if len(c.losers) == 0 || now.Before(c.losersAt) {
+	if len(c.staleClaims) == 0 || now.Before(c.staleClaimsAt) {
 		return
 	}
-	c.losersAt = now.Add(c.Retry)
-	for _, l := range c.losers {
+	c.staleClaimsAt = now.Add(c.Retry)
+	for _, l := range c.staleClaims {
 		c.do(Send{To: l.node, Msg: HandOff{Head: c.head(), Grant: l.grant, Must: true}})
 	}
 }
@@ -194,7 +194,7 @@ func (c *Coordinator) confirm(id uint32) {
 	}
 	s.started = true
 	if c.active {
-		c.told(id)
+		c.publishHome(id)
 	}
 }
 
@@ -212,13 +212,13 @@ func (c *Coordinator) asked(now time.Time, p *peer, id uint32) {
 		c.place(now, id)
 	} else if !c.active && !s.waits {
 		s.waits = true
-		c.unsettled = append(c.unsettled, id)
+		c.unplaced = append(c.unplaced, id)
 	}
 }
 
-// told tells the regions that have asked where a shard is, and all others at the next
+// publishHome tells the regions that have asked where a shard is, and all others at the next
 // tick.
-func (c *Coordinator) told(id uint32) {
+func (c *Coordinator) publishHome(id uint32) {
 	s := &c.shards[id]
 	if !s.stays() {
 		return
@@ -227,9 +227,9 @@ func (c *Coordinator) told(id uint32) {
 		c.tell(p, id)
 	}
 	s.asking = nil
-	if !s.news {
-		s.news = true
-		c.news = append(c.news, id)
+	if !s.unannounced {
+		s.unannounced = true
+		c.unannounced = append(c.unannounced, id)
 	}
 }
 
@@ -243,18 +243,18 @@ func (c *Coordinator) tell(p *peer, id uint32) {
 		return
 	}
 	if len(p.tell) == 0 {
-		c.telling = append(c.telling, p)
+		c.toNotify = append(c.toNotify, p)
 	}
 	p.tell = append(p.tell, c.home(id))
 }
 
 // flush sends the homes collected in this step, after the grants.
 func (c *Coordinator) flush() {
-	for _, p := range c.telling {
+	for _, p := range c.toNotify {
 		c.tellAll(p, p.tell)
 		p.tell = nil
 	}
-	c.telling = c.telling[:0]
+	c.toNotify = c.toNotify[:0]
 }
 
 // tellAll sends homes to a region. The slice is shared between messages and must not be
@@ -281,17 +281,17 @@ func (c *Coordinator) allHomes() (homes []Home) {
 // announce sends new homes to all regions, so that they know them even when there is no
 // coordinator to ask.
 func (c *Coordinator) announce() {
-	if len(c.news) == 0 {
+	if len(c.unannounced) == 0 {
 		return
 	}
-	homes := make([]Home, 0, len(c.news))
-	for _, id := range c.news {
-		c.shards[id].news = false
+	homes := make([]Home, 0, len(c.unannounced))
+	for _, id := range c.unannounced {
+		c.shards[id].unannounced = false
 		if c.shards[id].stays() {
 			homes = append(homes, c.home(id))
 		}
 	}
-	c.news = nil
+	c.unannounced = nil
 	for _, p := range c.order {
 		c.tellAll(p, homes)
 	}
