@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -142,4 +143,23 @@ func TestEpochsGrowWhenTheCoordinatorStartsAgain(t *testing.T) {
 		after := a.mustRead("e").Epoch
 		require.True(t, before.Older(after), "%v, then %v", before, after)
 	})
+}
+
+func TestAnAskThatWaitsForALeaseGetsTheCause(t *testing.T) {
+	for name, perShard := range map[string]bool{"of the node": false, "of the shard": true} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, w *world) {
+				store, with := leased(lease.NewMemory())
+				store.away.Store(true)
+				a := w.start("a:1", func(c *sharding.Config[command]) { with(c); c.LeasePerShard = perShard })
+				w.AwaitUp(20 * time.Second)
+				for range 3 { // a node without the store gives up its shards after a while
+					_, err := actor.Ask(context.Background(), a.sh.Ref("e"), get{})
+					require.ErrorContains(t, err, "no route to the store")
+				}
+				store.away.Store(false)
+				a.mustRead("e")
+			})
+		})
+	}
 }

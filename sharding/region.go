@@ -69,6 +69,9 @@ func (r regionRef) WantHome(shard uint32) { r.region.Tell(wantShard{shard: shard
 
 // WhyNoHome implements host.Region.
 func (r regionRef) WhyNoHome() error {
+	if why := r.registration.leaseErr.Load(); why != nil {
+		return fmt.Errorf("this node has no lease for sharding %q: %v", r.name, *why)
+	}
 	if at := r.registration.load(); at.registered || r.cluster.State().SelfMember().Status != membership.Removed {
 		return at.missing(r.name)
 	}

@@ -57,12 +57,14 @@ func (r *region) acquireLease(ctx *actor.Context) {
 				return // it was lost at once: try again
 			}
 			l.sessions = next
+			r.registration.leaseErr.Store(nil)
 			l.mine.Store(s)
 			r.core.Lease(ctx.Now(), next)
 			r.carryOut(ctx)
 			return
 		}
 		l.nextAt = ctx.Now().Add(r.config.RetryEvery)
+		r.registration.leaseErr.Store(&err)
 		ctx.Log().Info().Str("sharding", r.name).Err(err).Msg("this node has no lease yet, and hosts no shards")
 	})
 }
@@ -120,6 +122,9 @@ func (r *region) probeStore(ctx *actor.Context) {
 		return l.store.Get(ctx, l.nameOf(0))
 	}, func(_ lease.Record, err error) {
 		l.asking = false
+		if r.registration.leaseErr.Store(nil); err != nil {
+			r.registration.leaseErr.Store(&err)
+		}
 		switch {
 		case err == nil:
 			l.failed = time.Time{}

@@ -9,7 +9,10 @@ import (
 )
 
 // registration is what the region knows about the coordinator, for readers on other goroutines.
-type registration struct{ latest atomic.Pointer[coordinatorAt] }
+type registration struct {
+	latest   atomic.Pointer[coordinatorAt]
+	leaseErr atomic.Pointer[error] // why this node has no lease; nil if it has one, or needs none
+}
 
 // coordinatorAt is the node on which the region believes the coordinator to run.
 type coordinatorAt struct {

@@ -66,3 +66,35 @@ func TestALargeShardIsWrittenAndCompactedInParts(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, len(ids)-1100, len(running))
 }
+
+// pausedJournal holds its first append until resume is closed.
+type pausedJournal struct {
+	persistence.Journal
+	first          chan struct{} // has room for one
+	paused, resume chan struct{}
+}
+
+func (j pausedJournal) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
+	if _, first := <-j.first; first {
+		close(j.paused)
+		<-j.resume
+	}
+	return j.Journal.Append(ctx, id, epoch, events)
+}
+
+// A simulation runs one goroutine at a time, so a call that waited for another would hang it.
+func TestOverlappingCallsNeitherWaitForEachOtherNorLoseChanges(t *testing.T) {
+	ctx, shard, epoch := context.Background(), sharding.ShardID{Sharding: "a"}, actor.Epoch{Count: 1}
+	j := pausedJournal{persistence.NewMemory(), make(chan struct{}, 1), make(chan struct{}), make(chan struct{})}
+	j.first <- struct{}{}
+	close(j.first)
+	store, slow := remember.New(j), make(chan error)
+	go func() { slow <- store.Update(ctx, shard, epoch, []string{"slow"}, nil) }()
+	<-j.paused
+	require.NoError(t, store.Update(ctx, shard, epoch, []string{"quick"}, nil))
+	close(j.resume)
+	require.NoError(t, <-slow)
+	running, err := store.Open(ctx, shard, epoch)
+	require.NoError(t, err)
+	require.Equal(t, []string{"quick", "slow"}, running)
+}

@@ -168,6 +168,7 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (g Grant, took
 	}
 	delete(h.shards, pid)
 	h.offers.add(ctx, h.settings.Name, at.Shard, at.Epoch, at.states)
+	h.store.forget(at.Shard) // only now has the context of its calls ended
 	if !at.stoppedAt.IsZero() {
 		took = ctx.Now().Sub(at.stoppedAt)
 		h.counters.handOffs.Add(1)
@@ -182,6 +183,9 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (g Grant, took
 func (h *Host) RegionStopped(ctx *actor.Context) {
 	h.counters.shardsStopped.Add(uint64(len(h.shards)))
 	h.counters.hosted.Store(0)
+	for _, at := range h.shards { //det:ok forgetting commutes
+		h.store.forget(at.Shard)
+	}
 	clear(h.shards)
 	if ctx.System().Stopping() {
 		for shard := range uint32(len(h.routes)) {

@@ -127,7 +127,6 @@ func (t *Table) detach(s *entitySet) {
 	if t.capacity != nil {
 		t.capacity.releaseAll(&s.home)
 	}
-	t.store.forget(s.number)
 	s.policy, s.records = nil, records{} // refs may cache a record, and with it the set
 	closed := r.closed
 	if !closed {

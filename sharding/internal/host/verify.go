@@ -68,13 +68,13 @@ func (sh *shard) verify(ctx *actor.Context, v verify) {
 	m.writing = true
 	known, changing := maps.Clone(m.stored), maps.Clone(m.pending)
 	actor.Go(ctx, func(ctx context.Context) (Remembered, error) {
-		stored, err := sh.settings.Store.Open(ctx, sh.number, sh.epoch)
+		stored, err := m.store.Open(ctx, sh.number, sh.epoch)
 		if err != nil {
 			return Remembered{}, err
 		}
 		found := compareRemembered(known, changing, stored)
 		if v.rebuild && len(found.Missing)+len(found.Surplus) > 0 {
-			err = sh.settings.Store.Update(ctx, sh.number, sh.epoch, found.Missing, found.Surplus)
+			err = m.store.Update(ctx, sh.number, sh.epoch, found.Missing, found.Surplus)
 		}
 		return found, err
 	}, func(found Remembered, err error) {
