@@ -4,9 +4,9 @@ var sharding = area{
 	name:   "sharding",
 	checks: []check{shardingCore, shardingTests, shardingSim},
 	mutants: []mutant{{
-		name: "entities-run-without-a-lease", file: "sharding/shard.go",
-		old:    `return sh.leased == nil || sh.leased()`,
-		new:    `return true`,
+		name: "entities-run-without-a-lease", file: "sharding/internal/host/entity.go",
+		old:    `if !h.leased() {`,
+		new:    `if false {`,
 		breaks: "a process that wakes after a long pause handles messages of entities that have started elsewhere",
 	}, {
 		name: "goes-on-beside-a-newer-term", file: "sharding/internal/core/coordinator.go",
@@ -25,8 +25,8 @@ var sharding = area{
 		breaks: "a shard is granted again while a node that was declared dead may still host it",
 	}, {
 		name: "does-not-wait-for-the-dead", file: "sharding/internal/core/coordinator.go",
-		old:    `if c.peers[g.Node] == nil && !c.quit[g.Node] {`,
-		new:    `if c.peers[g.Node] != nil && !c.quit[g.Node] {`,
+		old:    `if c.peers[g.Node] == nil && !c.retiredNodes[g.Node] {`,
+		new:    `if c.peers[g.Node] != nil && !c.retiredNodes[g.Node] {`,
 		breaks: "a new coordinator grants shards at once that a host which has just died may still run",
 	}, {
 		name: "two-grants-of-one-epoch", file: "sharding/internal/core/shard.go",
@@ -45,7 +45,7 @@ var sharding = area{
 		breaks: "a region obeys a replaced coordinator",
 	}, {
 		name: "late-grant-is-hosted", file: "sharding/internal/core/hosting.go",
-		old:    `if r.leaving || r.draining || r.proxy() || !r.void[g.Shard].Older(g.Epoch) {`,
+		old:    `if r.leaving || r.draining || r.proxy() || !r.revoked[g.Shard].Older(g.Epoch) {`,
 		new:    `if r.leaving || r.proxy() {`,
 		breaks: "a grant that was given up arrives late and starts a second instance",
 	}, {
@@ -54,15 +54,15 @@ var sharding = area{
 		new:    "\t\t\tdefer r.hold(s, held)\n\t\t}\n\t}\n\tif m.Owner",
 		breaks: "messages arrive after the region has said that it will send no more",
 	}, {
-		name: "delivers-to-a-shard-that-stops", file: "sharding/table.go",
+		name: "delivers-to-a-shard-that-stops", file: "sharding/internal/host/table.go",
 		checks: []check{shardingTests, shardingSim},
-		old:    `case s.local != nil && !s.local.stopping && (s.open`,
-		new:    `case s.local != nil && (s.open`,
+		old:    `case r.local != nil && !r.local.stopping && (r.open`,
+		new:    `case r.local != nil && (r.open`,
 		breaks: "messages reach a shard during its hand-off and start entities in it",
 	}, {
-		name: "leaves-with-a-busy-entity", file: "sharding/sharding.go",
+		name: "leaves-with-a-busy-entity", file: "internal/owner/leave.go",
 		checks: []check{shardingTests, shardingSim},
-		old:    "\t\te.sys.HoldStop(&gone, why)\n",
+		old:    "\tsys.HoldStop(&l.complete, why)\n",
 		new:    "",
 		breaks: "a node leaves while one of its entities is busy, and the entity starts elsewhere beside it",
 	}, {
