@@ -85,6 +85,7 @@ type Coordinator struct {
 	activeAt      time.Time
 	queryAt       time.Time
 	rebalanceAt   time.Time
+	unregistered  []Node // hosts at the last check of the balance
 	staleClaimsAt time.Time
 	warnAt        time.Time
 

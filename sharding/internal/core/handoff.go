@@ -271,6 +271,7 @@ func (c *Coordinator) rebalance(now time.Time) {
 	}
 	c.inRound = false
 	if !c.stable() {
+		c.probeUnregistered(now)
 		return
 	}
 	hosts := c.candidates()
@@ -322,4 +323,12 @@ func (c *Coordinator) movable(now time.Time) []int {
 		owners[id] = s.owner.host
 	}
 	return owners
+}
+
+// probeUnregistered finds out whether the hosts that haven't registered for two checks of the balance
+// have a region at all. A member without one, such as a lighthouse, must not hold up rebalancing.
+func (c *Coordinator) probeUnregistered(now time.Time) {
+	before := c.unregistered
+	c.unregistered = c.missing(now)
+	c.query(slices.DeleteFunc(before, func(n Node) bool { return !slices.Contains(c.unregistered, n) }))
 }
