@@ -241,6 +241,8 @@ func TestAReleaseChangesTheCountAndKeepsARescale(t *testing.T) {
 func TestAWorkerRestartsAfterItsBackoffAndAfterAMove(t *testing.T) {
 	daemonWorld(t, func(t *testing.T, w *world, all *team, start func(string, int) (*node, *sharding.Daemon[command])) {
 		_, d := start("a:1", 4)
+		time.Sleep(10 * time.Second)
+		w.startWithout("lighthouse:1") // it must hold up neither rebalancing nor a change
 		b, _ := start("b:1", 4)
 		w.Until("they are spread", time.Minute, func() bool { n, nodes := all.workers(); return n == 4 && nodes == 2 })
 		time.Sleep(time.Minute)
@@ -251,8 +253,21 @@ func TestAWorkerRestartsAfterItsBackoffAndAfterAMove(t *testing.T) {
 		require.NoError(t, b.Leave(t.Context()))
 		w.Until("all run on a", time.Second, all.exactly(4))
 
-		w.Until("a member without the daemon is up", 20*time.Second, w.startWithout("lighthouse:1").Up().IsOpen)
 		require.NoError(t, d.Rescale(t.Context(), 1))
 		w.Until("one runs", time.Second, all.exactly(1))
+	})
+}
+
+func TestAMessageToAWorkerThatIsStoppingReachesItsSuccessor(t *testing.T) {
+	daemonWorld(t, func(t *testing.T, w *world, all *team, start func(string, int) (*node, *sharding.Daemon[command])) {
+		a, d := start("a:1", 2)
+		w.Until("two run", 10*time.Second, all.exactly(2))
+		former := sharding.Regions(a.System())[0].(*sharding.Sharding[any]).Ref("1.2.1") // as from a node that is behind
+		time.AfterFunc(0, func() { assert.NoError(t, d.Rescale(t.Context(), 3)) })
+		w.pass(time.Second)
+		r, err := actor.Ask(t.Context(), former, get{})
+		require.NoError(t, err)
+		require.Equal(t, 3, r.Sum)
+		w.pass(time.Second)
 	})
 }

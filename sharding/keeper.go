@@ -198,10 +198,13 @@ func (k *keeper) hasReported(n membership.Node) bool {
 	return ok && (s == nil || k.phase == discovering || s.Revision >= k.scale.Revision)
 }
 
-// allHostsReported reports whether all members that may run workers have reported.
+// allHostsReported reports whether all members that may run workers have reported. Before workers
+// are halted, the reachable members that only send must have reported too.
 func (k *keeper) allHostsReported() bool {
-	return !slices.ContainsFunc(k.cluster.State().Members(), func(m membership.Member) bool {
-		return m.HasRole(k.config.Role) && m.UpNumber > 0 && m.Status != membership.Down && !k.hasReported(m.Node)
+	v := k.cluster.State()
+	return !slices.ContainsFunc(v.Members(), func(m membership.Member) bool {
+		counts := m.HasRole(k.config.Role) || k.phase == announcing && m.Status.IsUp() && len(v.AccusedBy(m.Node)) == 0
+		return counts && m.UpNumber > 0 && m.Status != membership.Down && !k.hasReported(m.Node)
 	})
 }
 

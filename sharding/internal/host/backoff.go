@@ -131,12 +131,16 @@ func (sh *shard) endBackoff(ctx *actor.Context, id string) {
 	}
 }
 
-// halted drops what waits for an entity that has stopped for good, and answers its halts.
+// halted answers the halts of an entity that has stopped for good. The messages that wait for it go
+// to whatever the factory makes in its place.
 func (sh *shard) halted(id string, waiting []Message, halts []actor.PID) {
 	if len(halts) == 0 {
 		return
 	}
-	sh.buffer.discard(waiting)
+	sh.buffer.release(waiting)
+	for _, m := range waiting {
+		_ = sh.table.Send(m) // a drop is counted
+	}
 	for _, who := range halts {
 		who.Tell(Halted{ID: id})
 	}

@@ -19,7 +19,7 @@ type (
 	Wake struct{}
 	// Woken answers a Wake.
 	Woken struct{ ID string }
-	// Halt stops an entity for good; the messages that wait for it become dead letters.
+	// Halt stops an entity for good. Later messages go to whatever the factory makes in its place.
 	Halt struct{}
 	// Halted answers a Halt once the entity no longer runs.
 	Halted struct{ ID string }
