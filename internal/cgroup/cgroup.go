@@ -2,33 +2,55 @@ package cgroup
 
 import (
 	"fmt"
+	"path"
+	"slices"
 	"strings"
 )
 
 // mount is where Linux shows control groups.
 const mount = "/sys/fs/cgroup"
 
-// Text returns a file of the group, such as "cpu.max", or "" if there is none. read is
-// os.ReadFile outside of tests.
+// Text returns a file of the group, such as "cpu.max", or "" if there is none. If a controller is in
+// version 1, Text returns memory.max, cpu.max and the usage in cpu.stat in the format of version 2.
+// read is os.ReadFile outside of tests.
 func Text(read func(path string) ([]byte, error), file string) string {
 	own, _ := read("/proc/self/cgroup")
+	g := groups{read, string(own)}
+	if text := g.text("", file); text != "" {
+		return text
+	}
+	return g.fromVersion1(file)
+}
+
+// groups are the control groups of this process: one in each hierarchy.
+type groups struct {
+	read func(path string) ([]byte, error)
+	own  string // the text of /proc/self/cgroup
+}
+
+// text returns a file of the group in the hierarchy of a controller. "" is the hierarchy of version 2.
+func (g groups) text(controller, file string) string {
+	hierarchy, group := g.find(controller)
 	// Some containers have their group at the mount point, though it has another path outside.
-	for _, group := range []string{pathOf(string(own)), ""} {
-		if text, err := read(mount + group + "/" + file); err == nil && len(text) > 0 {
-			return string(text)
+	for _, group := range []string{group, ""} {
+		for _, folder := range []string{hierarchy, controller} { // such as cpu,cpuacct and its link cpu
+			if text, err := g.read(path.Join(mount, folder, group, file)); err == nil && len(text) > 0 {
+				return string(text)
+			}
 		}
 	}
 	return ""
 }
 
-// pathOf reads /proc/self/cgroup: the path of the group below the mount point.
-func pathOf(groups string) string {
-	for line := range strings.Lines(groups) {
-		if path, ok := strings.CutPrefix(strings.TrimSpace(line), "0::"); ok { // 0 is version 2
-			return path
+// find returns the controllers that share a hierarchy with controller, and the path of the group in it.
+func (g groups) find(controller string) (hierarchy, group string) {
+	for line := range strings.Lines(g.own) {
+		fields := strings.SplitN(strings.TrimSpace(line), ":", 3)
+		if len(fields) == 3 && slices.Contains(strings.Split(fields[1], ","), controller) {
+			return fields[1], path.Clean("/" + fields[2])
 		}
 	}
-	return ""
+	return controller, ""
 }
 
 // Processors reads cpu.max. It returns how many processors the group may keep busy, or 0 if

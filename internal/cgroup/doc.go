@@ -1,5 +1,5 @@
-// Package cgroup reads the limits that the control group of this process has, in version 2.
+// Package cgroup reads the limits that the control group of this process has, in version 1 or 2.
 // A container has a group of its own.
 //
-// Read cgroup.go.
+// Read cgroup.go, version1.go.
 package cgroup
