@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/timelimit"
 )
 
 // answerBytesMax is the size up to which an answer is read.
@@ -23,6 +24,7 @@ var errLate = errors.New("no answer in time")
 
 // within returns a context that ends after d, by the clock of the system.
 func within(ctx context.Context, clock actor.Clock, d time.Duration) (context.Context, func()) {
+	ctx = timelimit.With(ctx, clock.Now, d)
 	limited, cancel := context.WithCancelCause(context.WithValue(ctx, limitKey{}, limit{clock, d}))
 	timer := clock.AfterFunc(d, func() { cancel(errLate) })
 	return limited, func() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/timelimit"
 )
 
 // limited is a store whose operations have a time limit.
@@ -43,7 +44,7 @@ func (l limited) Swap(ctx context.Context, name string, old, next Record) error 
 // do waits with ctx itself and not with the context of the operation, so that a simulation is
 // repeatable: contexts of package context start a goroutine when they end.
 func (l limited) do(ctx context.Context, op func(context.Context) error) error {
-	during, cancel := context.WithCancelCause(ctx)
+	during, cancel := context.WithCancelCause(timelimit.With(ctx, l.sys.Clock().Now, l.most))
 	defer cancel(nil)
 	var done actor.Latch
 	result := make(chan error, 1) // the first of the answer and the timeout

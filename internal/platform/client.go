@@ -85,21 +85,21 @@ func (c *Client) do(ctx context.Context, r Request, answer any) (http.Header, er
 	got, err := c.http.Do(request)
 	if err != nil {
 		c.Close() // the other connections may be broken, too
-		return nil, reason(ctx, err)
+		return nil, noAnswer(ctx, err)
 	}
 	defer func() { _ = got.Body.Close() }()
 	text, err := io.ReadAll(io.LimitReader(got.Body, c.answerMax+1))
 	switch {
 	case got.StatusCode < 200 || got.StatusCode > 299:
-		return nil, &Refusal{got.StatusCode, said(got.Header, text)}
+		return nil, &Refusal{got.StatusCode, said(got.Header, text), retryAfter(got.Header)}
 	case err != nil:
-		return nil, fmt.Errorf("the answer breaks off: %w", reason(ctx, err))
+		return nil, fmt.Errorf("the answer breaks off: %w", noAnswer(ctx, err))
 	case int64(len(text)) > c.answerMax:
 		return nil, fmt.Errorf("the answer has more than %d bytes", c.answerMax)
 	}
 	if err := json.Unmarshal(text, answer); err != nil {
 		if ctx.Err() != nil { // a service that sees its caller go may still send an empty answer
-			return nil, context.Cause(ctx)
+			return nil, noAnswer(ctx, err)
 		}
 		return nil, fmt.Errorf("the answer can't be read: %w", err)
 	}
@@ -131,8 +131,9 @@ func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) 
 
 // Refusal is an answer whose status isn't one of success.
 type Refusal struct {
-	Status int
-	Said   string // the service's own words, or ""
+	Status     int
+	Said       string        // the service's own words, or ""
+	RetryAfter time.Duration // how long the service wants to be left alone, or 0
 }
 
 // Error returns the status and what the service has said.

@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -8,10 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 )
-
-// skipAfter is how long a member of etcd may take to answer a question while there are
-// others to ask.
-const skipAfter = time.Second
 
 // Etcd is a client of an etcd cluster, version 3.4 or later, through the JSON gateway of its
 // members. It is safe for concurrent use.
@@ -58,8 +55,9 @@ type Pair struct {
 }
 
 type rangeBody struct {
-	Key []byte `json:"key"`
-	End []byte `json:"range_end,omitempty"`
+	Key      []byte `json:"key"`
+	End      []byte `json:"range_end,omitempty"`
+	Revision int64  `json:"revision,omitempty,string"` // 0: the latest
 }
 
 // Get returns a key. If it doesn't exist, its version is 0.
@@ -93,7 +91,7 @@ func (e *Etcd) find(ctx context.Context, body rangeBody) ([]Pair, error) {
 	var answer struct {
 		Pairs []Pair `json:"kvs"`
 	}
-	err := e.signedIn(ctx, func(token string) error { return e.ask(ctx, "/v3/kv/range", token, body, &answer) })
+	err := e.do(ctx, &etcdCall{path: "/v3/kv/range", body: body, answer: &answer})
 	return answer.Pairs, err
 }
 
@@ -129,95 +127,55 @@ func (e *Etcd) Swap(ctx context.Context, key string, version uint64, value []byt
 	var answer struct {
 		Succeeded bool `json:"succeeded"`
 	}
-	err := e.signedIn(ctx, func(token string) error { return e.tell(ctx, "/v3/kv/txn", token, body, &answer) })
-	return answer.Succeeded, err
+	call := &etcdCall{path: "/v3/kv/txn", body: body, answer: &answer, patient: true}
+	if err := e.do(ctx, call); err != nil || answer.Succeeded || !call.uncertain {
+		return err == nil && answer.Succeeded, err
+	}
+	// The comparison may have failed because an earlier attempt has written the key.
+	found, err := e.Get(ctx, key)
+	switch {
+	case err != nil:
+		return false, fmt.Errorf("%w: %w", ErrUncertain, err)
+	case found.Version > version+1:
+		return false, fmt.Errorf("the key has changed more than once, and %w", ErrUncertain)
+	}
+	return found.Version == version+1 && bytes.Equal(found.Value, value), nil
+}
+
+// Retains reports whether etcd still has the revision that lies some revisions before the latest,
+// and so hasn't compacted its history since then. It needs only the right to read key.
+func (e *Etcd) Retains(ctx context.Context, key string, revisions int64) (bool, error) {
+	var answer struct {
+		Header struct {
+			Revision int64 `json:"revision,string"`
+		} `json:"header"`
+	}
+	err := e.do(ctx, &etcdCall{path: "/v3/kv/range", body: rangeBody{Key: []byte(key)}, answer: &answer})
+	if err != nil || answer.Header.Revision <= revisions {
+		return false, err
+	}
+	_, err = e.find(ctx, rangeBody{Key: []byte(key), Revision: answer.Header.Revision - revisions})
+	if says(err, "has been compacted") {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // Put writes a key that vanishes after ttl, unless it is written again until then. ttl is
 // rounded to seconds.
 func (e *Etcd) Put(ctx context.Context, key string, value []byte, ttl time.Duration) error {
-	return e.signedIn(ctx, func(token string) error {
-		var lease struct{ ID string }
-		grant := map[string]string{"TTL": fmt.Sprintf("%.0f", ttl.Seconds())}
-		if err := e.ask(ctx, "/v3/lease/grant", token, grant, &lease); err != nil {
-			return err
-		}
-		if lease.ID == "" {
-			return errors.New("etcd hasn't granted a lease, without which the key would never expire")
-		}
-		return e.ask(ctx, "/v3/kv/put", token, putBody{[]byte(key), value, lease.ID}, &struct{}{})
-	})
+	var lease struct{ ID string }
+	grant := map[string]string{"TTL": fmt.Sprintf("%.0f", ttl.Seconds())}
+	if err := e.do(ctx, &etcdCall{path: "/v3/lease/grant", body: grant, answer: &lease}); err != nil {
+		return err
+	}
+	if lease.ID == "" {
+		return errors.New("etcd hasn't granted a lease, without which the key would never expire")
+	}
+	return e.do(ctx, &etcdCall{path: "/v3/kv/put", body: putBody{[]byte(key), value, lease.ID}, answer: &struct{}{}})
 }
 
 // Delete removes a key. It is no error if the key doesn't exist.
 func (e *Etcd) Delete(ctx context.Context, key string) error {
-	return e.signedIn(ctx, func(token string) error {
-		return e.ask(ctx, "/v3/kv/deleterange", token, rangeBody{Key: []byte(key)}, &struct{}{})
-	})
-}
-
-// ask sends a request to one member after another until one answers. It is for requests that
-// may safely be carried out twice.
-func (e *Etcd) ask(ctx context.Context, path, token string, body, answer any) error {
-	var errs []error
-	for left := len(e.members) - 1; left >= 0; left-- {
-		limited, cancel := ctx, func() {}
-		if left > 0 {
-			limited, cancel = context.WithTimeoutCause(ctx, skipAfter, fmt.Errorf("no answer within %v", skipAfter))
-		}
-		err := e.tell(limited, path, token, body, answer)
-		cancel()
-		if !silent(err) {
-			return err
-		}
-		if errs = append(errs, err); ctx.Err() != nil {
-			break
-		}
-	}
-	return errors.Join(errs...)
-}
-
-// tell sends a request to one member only. If that member doesn't answer, it may still have
-// carried the request out. The next request goes to another member.
-func (e *Etcd) tell(ctx context.Context, path, token string, body, answer any) error {
-	r := Request{Method: http.MethodPost, Path: path, Body: body}
-	if token != "" {
-		r.Header = map[string]string{"Authorization": token}
-	}
-	at := e.first.Load()
-	_, err := e.members[int(at)%len(e.members)].Do(ctx, r, answer)
-	if silent(err) {
-		e.first.CompareAndSwap(at, at+1)
-	}
-	return err
-}
-
-// silent reports whether another member may give a better answer. A member that is cut off
-// from the others answers with a status from 500 on.
-func silent(err error) bool {
-	refusal, answered := errors.AsType[*Refusal](err)
-	return err != nil && (!answered || refusal.Status >= http.StatusInternalServerError)
-}
-
-// signedIn sends a request with the token. If the server doesn't accept the token, signedIn
-// signs in and sends the request again.
-func (e *Etcd) signedIn(ctx context.Context, send func(token string) error) error {
-	token, _ := e.token.Load().(string)
-	err := send(token)
-	if e.user == "" || !Refused(err, http.StatusBadRequest, http.StatusUnauthorized) {
-		return err
-	}
-	password, err := Secret(e.password)
-	if err != nil {
-		return err
-	}
-	var answer struct {
-		Token string `json:"token"`
-	}
-	body := map[string]string{"name": e.user, "password": password}
-	if err := e.ask(ctx, "/v3/auth/authenticate", "", body, &answer); err != nil {
-		return fmt.Errorf("sign in as %s: %w", e.user, err)
-	}
-	e.token.Store(answer.Token)
-	return send(answer.Token)
+	return e.do(ctx, &etcdCall{path: "/v3/kv/deleterange", body: rangeBody{Key: []byte(key)}, answer: &struct{}{}})
 }

@@ -1,8 +1,11 @@
 package platform_test
 
 import (
+	"context"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -39,6 +42,15 @@ func leaderless(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"error":"etcdserver: no leader","message":"etcdserver: no leader","code":14}`)
 }
 
+func refusing(status int, message string) func(http.ResponseWriter, *http.Request) {
+	return func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, `{"message":"`+message+`"}`)
+	}
+}
+
+var learner = refusing(http.StatusBadRequest, "etcdserver: rpc not supported for learner")
+
 func hanging(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
 func TestMembersThatFail(t *testing.T) {
@@ -56,18 +68,17 @@ func TestMembersThatFail(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "c", m.take(), "the last member that answered is asked first")
 
-		m.answer["c"] = leaderless
-		_, err = e.Swap(t.Context(), "k", 3, nil)
-		require.ErrorContains(t, err, "etcdserver: no leader")
-		require.Equal(t, "c", m.take(), "a change isn't repeated: it may have happened")
-		m.answer["a"] = fine
+		m.answer["c"], m.answer["a"] = learner, fine
 		done, err := e.Swap(t.Context(), "k", 3, nil)
 		require.NoError(t, err)
 		require.True(t, done)
-		require.Equal(t, "a", m.take())
+		require.Equal(t, "c a", m.take(), "a learner is passed over")
 
+		m.answer["c"] = leaderless
 		m.answer["a"] = leaderless
+		begin = time.Now()
 		_, err = e.Get(t.Context(), "k")
+		require.InDelta(t, 4.5, time.Since(begin).Seconds(), 0.5, "retried for 5 s")
 		require.EqualError(t, err, strings.Join([]string{
 			"http://a:2379: the API answers 503 Service Unavailable: etcdserver: no leader",
 			"http://b:2379: the API answers 503 Service Unavailable: etcdserver: no leader",
@@ -93,4 +104,83 @@ func TestRequestsToEtcd(t *testing.T) {
 	require.ErrorContains(t, e.Put(t.Context(), "k", nil, time.Minute), "hasn't granted a lease")
 	_, err = platform.NewEtcd(nil, nil, "ann", "")
 	require.ErrorContains(t, err, "give both a user and a file with the password")
+}
+
+func TestARetriedSwapKnowsWhoHasWon(t *testing.T) {
+	for _, c := range []struct {
+		version uint64 // the key has version 3 and the value v
+		value   string
+		won     bool
+		err     error
+	}{{2, "v", true, nil}, {2, "other", false, nil}, {1, "v", false, platform.ErrUncertain}} {
+		m := &members{answer: map[string]func(http.ResponseWriter, *http.Request){
+			"a": refusing(http.StatusServiceUnavailable, "etcdserver: request timed out"),
+			"b": func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/v3/kv/txn" {
+					_, _ = io.WriteString(w, `{}`)
+					return
+				}
+				fine(w, r)
+			},
+		}}
+		e, err := platform.NewEtcd([]string{"http://a", "http://b"}, served{m}, "", "")
+		require.NoError(t, err)
+		won, err := e.Swap(t.Context(), "k", c.version, []byte(c.value))
+		require.ErrorIs(t, err, c.err)
+		require.Equal(t, c.won, won)
+	}
+}
+
+func TestAStaleTokenIsReplacedWithinOneRead(t *testing.T) {
+	password := filepath.Join(t.TempDir(), "password")
+	require.NoError(t, os.WriteFile(password, []byte("secret"), 0o600))
+	for title, c := range map[string]struct {
+		stale func(http.ResponseWriter, *http.Request)
+		next  string // the valid token; "": authentication is disabled
+	}{
+		"etcd was rebuilt":            {hanging, "second"},
+		"the token has expired":       {refusing(http.StatusUnauthorized, "etcdserver: invalid auth token"), "second"},
+		"a role has changed":          {refusing(http.StatusInternalServerError, "auth: revision in header is old"), "second"},
+		"authentication was disabled": {refusing(http.StatusUnauthorized, "etcdserver: invalid auth token"), ""},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			valid := "first"
+			e, err := platform.NewEtcd(nil, served{http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch sent, signIn := r.Header.Get("Authorization"), r.URL.Path == "/v3/auth/authenticate"; {
+				case signIn && valid == "":
+					refusing(http.StatusPreconditionFailed, "etcdserver: authentication is not enabled")(w, r)
+				case signIn:
+					_, _ = io.WriteString(w, `{"token":"`+valid+`"}`)
+				case sent == valid:
+					fine(w, r)
+				case sent == "":
+					refusing(http.StatusBadRequest, "etcdserver: user name is empty")(w, r)
+				default:
+					c.stale(w, r)
+				}
+			})}, "ann", password)
+			require.NoError(t, err)
+			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+			defer cancel()
+			for _, valid = range []string{"first", c.next} {
+				_, err = e.Get(ctx, "k")
+				require.NoError(t, err, title)
+			}
+		})
+	}
+}
+
+func TestPermanentRefusalsOfEtcdNameTheFix(t *testing.T) {
+	for fix, answer := range map[string]func(http.ResponseWriter, *http.Request){
+		"etcdctl alarm disarm":  refusing(http.StatusTooManyRequests, "etcdserver: mvcc: database space exceeded"),
+		"cluster/lease/etcdv3":  refusing(http.StatusBadRequest, "CommonName of client sending a request against gateway will be ignored and not used as expected"),
+		"--enable-grpc-gateway": http.NotFound,
+	} {
+		m := &members{answer: map[string]func(http.ResponseWriter, *http.Request){"a": answer, "b": answer}}
+		e, err := platform.NewEtcd([]string{"http://a", "http://b"}, served{m}, "", "")
+		require.NoError(t, err)
+		_, err = e.Swap(t.Context(), "k", 0, nil)
+		require.ErrorContains(t, err, fix)
+		require.LessOrEqual(t, len(m.asked), 2, "not retried")
+	}
 }

@@ -30,7 +30,23 @@ type Kubernetes struct {
 // Do sends a request about objects in the namespace. api is the API's group and version,
 // such as "apis/coordination.k8s.io/v1", and path is what follows the namespace. The body of a
 // PATCH has the fields to change.
+//
+// Do retries temporary failures, so a write must be idempotent or conditional. If a write is
+// refused after an attempt whose outcome is unknown, the error is also an [ErrUncertain].
 func (k *Kubernetes) Do(ctx context.Context, method, api, path string, body, answer any) error {
+	uncertain := false
+	err := retry(ctx, func() error {
+		err := k.send(ctx, method, api, path, body, answer)
+		uncertain = uncertain || method != http.MethodGet && mayHaveHappened(err)
+		return err
+	})
+	if uncertain && err != nil && !mayHaveHappened(err) {
+		return fmt.Errorf("%w (%w)", err, ErrUncertain)
+	}
+	return err
+}
+
+func (k *Kubernetes) send(ctx context.Context, method, api, path string, body, answer any) error {
 	namespace := k.Namespace
 	if namespace == "" {
 		name, err := k.file("namespace")

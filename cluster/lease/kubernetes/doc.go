@@ -5,6 +5,8 @@
 //
 //   - The store keeps what [lease.Store] promises. A write names the resourceVersion that it
 //     replaces, so of several writers, one succeeds.
+//   - A request that meets 429, 5xx or a broken connection is retried within the lease's Timeout,
+//     and not before Retry-After. A retried write recognizes its own first attempt.
 //   - The fencing token is the object's leaseTransitions. It grows as long as the object
 //     exists.
 //   - Objects of other programs aren't touched, even if they have the name of a lease.

@@ -62,7 +62,7 @@ func (o object) with(r lease.Record) (object, error) {
 		annotations = map[string]string{}
 	}
 	annotations[versionKey], annotations[ttlKey] = strconv.FormatUint(r.Version, 10), r.TTL.String()
-	o.Metadata.Annotations = annotations
+	o.Metadata.Annotations, o.record = annotations, r
 	seconds := (r.TTL + time.Second - 1) / time.Second
 	o.Spec = spec{HolderIdentity: r.Owner, LeaseTransitions: int32(r.Token), LeaseDurationSeconds: int32(min(max(seconds, 1), math.MaxInt32))}
 	return o, nil

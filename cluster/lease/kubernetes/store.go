@@ -157,10 +157,24 @@ func (s *Store) read(ctx context.Context, name string) (object, error) {
 
 func (s *Store) write(ctx context.Context, method, path, name string, changed object) error {
 	var written object
-	if err := s.api.Do(ctx, method, group, path, changed, &written); err != nil {
+	err := s.api.Do(ctx, method, group, path, changed, &written)
+	switch {
+	case err == nil:
+		return s.remember(name, &written)
+	case !errors.Is(err, platform.ErrUncertain) || !platform.Refused(err, http.StatusConflict):
 		return err
 	}
-	return s.remember(name, &written)
+	// A retry may conflict with its own first attempt.
+	found, readErr := s.read(ctx, name)
+	switch {
+	case readErr != nil:
+		return fmt.Errorf("%w: %w", platform.ErrUncertain, readErr)
+	case found.record == changed.record:
+		return nil
+	case found.record.Version > changed.record.Version:
+		return fmt.Errorf("the lease has changed more than once, and %w", platform.ErrUncertain)
+	}
+	return err
 }
 
 // remember keeps an object that the API has returned, so that the next write needn't read it

@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/lease/kubernetes"
 	"github.com/troupe-go/troupe/cluster/lease/leasetest"
+	"github.com/troupe-go/troupe/testkit"
 )
 
 // open returns a store whose requests go to a without a network.
@@ -148,4 +150,75 @@ func TestNames(t *testing.T) {
 		require.Equal(t, name, got.Owner)
 	}
 	require.Contains(t, a.objects, strings.Repeat("p", 100)+"shop")
+}
+
+// roundTripper is an API with faults.
+type roundTripper func(*http.Request) (*http.Response, error)
+
+func (f roundTripper) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
+
+func refusal(code int, retryAfter string) (*http.Response, error) {
+	answer := httptest.NewRecorder()
+	answer.Header().Set("Retry-After", retryAfter)
+	status(answer, code, "try again later")
+	return answer.Result(), nil
+}
+
+func openOver(t *testing.T, transport roundTripper) *kubernetes.Store {
+	t.Helper()
+	dir := t.TempDir()
+	require.NoError(t, mount(dir, "first", nil))
+	s, err := kubernetes.New(kubernetes.Config{Account: dir}.Over(transport))
+	require.NoError(t, err)
+	return s
+}
+
+func TestARetriedWriteKnowsWhoHasWon(t *testing.T) {
+	mine, theirs := lease.Record{Owner: "ann", Token: 1, TTL: time.Second}, lease.Record{Owner: "bob", Token: 1, TTL: time.Second}
+	for _, version := range []uint64{0, 1} { // a POST and a PUT
+		for _, winner := range []string{"ann", "bob", "unknown"} {
+			synctest.Test(t, func(t *testing.T) {
+				a, ctx, failed := newAPI(), t.Context(), false
+				rival, old := open(t, a, ""), lease.Record{Version: version}
+				if version > 0 {
+					require.NoError(t, rival.Swap(ctx, "x", lease.Record{}, old))
+				}
+				mine.Version, theirs.Version = version+1, version+1
+				err := openOver(t, func(r *http.Request) (*http.Response, error) {
+					if r.Method == http.MethodGet || failed {
+						return a.RoundTrip(r)
+					}
+					if failed = true; winner == "ann" {
+						_, _ = a.RoundTrip(r)
+					} else {
+						require.NoError(t, rival.Swap(ctx, "x", old, theirs))
+					}
+					if winner == "unknown" {
+						require.NoError(t, rival.Swap(ctx, "x", theirs, lease.Record{Version: version + 2}))
+					}
+					return refusal(http.StatusGatewayTimeout, "")
+				}).Swap(ctx, "x", old, mine)
+				require.Equal(t, winner == "ann", err == nil, "%s: %v", winner, err)
+				require.Equal(t, winner == "bob", errors.Is(err, lease.ErrChanged), "%s: %v", winner, err)
+			})
+		}
+	}
+}
+
+func TestThrottlingIsRetriedWithinTheTimeoutOfTheLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, busyUntil := newAPI(), time.Now().Add(18*time.Second)
+		s := openOver(t, func(r *http.Request) (*http.Response, error) {
+			if time.Now().Before(busyUntil) {
+				return refusal(http.StatusTooManyRequests, "2")
+			}
+			return a.RoundTrip(r)
+		})
+		l, err := lease.New(testkit.New(t), s, lease.Settings{Name: "x", Owner: "ann", TTL: time.Minute, Timeout: 12 * time.Second})
+		require.NoError(t, err)
+		_, err = l.Acquire(t.Context(), nil)
+		require.ErrorContains(t, err, "429 Too Many Requests", "the caller gets the cause, not a timeout")
+		_, err = l.Acquire(t.Context(), nil)
+		require.NoError(t, err)
+	})
 }

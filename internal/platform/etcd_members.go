@@ -1,0 +1,135 @@
+package platform
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+)
+
+// skipAfter is how long a member of etcd may take to answer while there are others to ask.
+const skipAfter = time.Second
+
+// etcdCall is a request that is idempotent or conditional, so that it can be retried.
+type etcdCall struct {
+	path         string
+	body, answer any
+	patient      bool // a slow member isn't skipped, because its attempt would make the next one fail
+	uncertain    bool // a failed attempt may have taken effect
+}
+
+// do sends a request until a member has carried it out or refused it, or the time is up.
+func (e *Etcd) do(ctx context.Context, call *etcdCall) error {
+	return retry(ctx, func() error { return e.signedIn(ctx, call) })
+}
+
+// signedIn sends a request with the token. If etcd doesn't accept the token, signedIn signs in
+// and sends the request again.
+func (e *Etcd) signedIn(ctx context.Context, call *etcdCall) error {
+	token, _ := e.token.Load().(string)
+	// A token names a position in etcd's log. A restored or rebuilt etcd doesn't refuse a token from
+	// its future, but waits for that position. So a token that gets no answer is dropped, with time
+	// left for another attempt.
+	limited, cancel := ctx, func() {}
+	if token != "" && !call.patient {
+		limited, cancel = context.WithTimeoutCause(ctx, timeLeft(ctx)/2, errors.New("no answer in time"))
+	}
+	err := e.anyMember(limited, call, token)
+	cancel()
+	rejected := !errors.Is(err, errTemporary) && Refused(err, http.StatusBadRequest, http.StatusUnauthorized) || says(err, oldRevision)
+	if token != "" && (rejected || errors.Is(err, errUnanswered)) {
+		e.token.CompareAndSwap(token, "")
+	}
+	if e.user == "" || !rejected {
+		return err
+	}
+	if token, err = e.signIn(ctx); err != nil {
+		return err
+	}
+	e.token.Store(token)
+	return e.anyMember(ctx, call, token)
+}
+
+// oldRevision is how early releases of etcd 3.4 refuse, with status 500, a token that is older than
+// the last change of a user or role.
+const oldRevision = "revision in header is old"
+
+// signIn returns a new token, or "" if etcd wants none.
+func (e *Etcd) signIn(ctx context.Context) (string, error) {
+	password, err := Secret(e.password)
+	if err != nil {
+		return "", err
+	}
+	var answer struct {
+		Token string `json:"token"`
+	}
+	body := map[string]string{"name": e.user, "password": password}
+	err = e.anyMember(ctx, &etcdCall{path: "/v3/auth/authenticate", body: body, answer: &answer}, "")
+	if err != nil && !says(err, "authentication is not enabled") {
+		return "", fmt.Errorf("sign in as %s: %w", e.user, err)
+	}
+	return answer.Token, nil
+}
+
+// anyMember sends a request to one member after another, until one answers for the cluster.
+func (e *Etcd) anyMember(ctx context.Context, call *etcdCall, token string) error {
+	r := Request{Method: http.MethodPost, Path: call.path, Body: call.body}
+	if token != "" {
+		r.Header = map[string]string{"Authorization": token}
+	}
+	members := uint32(len(e.members))
+	errs, first := make([]error, members), e.first.Load()
+	for i := range members {
+		limited, cancel := ctx, func() {}
+		if i < members-1 && !call.patient {
+			limited, cancel = context.WithTimeoutCause(ctx, skipAfter, fmt.Errorf("no answer within %v", skipAfter))
+		}
+		at := (first + i) % members
+		_, err := e.members[at].Do(limited, r, call.answer)
+		cancel()
+		call.uncertain = call.uncertain || mayHaveHappened(err)
+		if err = explained(err); !ofOneMember(err) {
+			return err
+		}
+		e.first.CompareAndSwap(at, (at+1)%members)
+		if errs[at] = err; ctx.Err() != nil {
+			break
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// ofOneMember reports whether another member may give a better answer. A member that is cut off from
+// the others answers 503. A learner answers 503 in etcd 3.4, and 400 in later versions.
+func ofOneMember(err error) bool {
+	_, refused := errors.AsType[*Refusal](err)
+	return err != nil && !errors.Is(err, errNoSpace) && !says(err, oldRevision) &&
+		(!refused || errors.Is(err, errTemporary) || says(err, forLearner) || Refused(err, http.StatusNotFound))
+}
+
+const forLearner = "not supported for learner"
+
+var errNoSpace = errors.New("etcd is full (alarm NOSPACE) and refuses all writes: run etcdctl compact, etcdctl defrag and " +
+	"etcdctl alarm disarm, and start etcd with --auto-compaction-retention=1h")
+
+// explained adds the fix to refusals that need an operator.
+func explained(err error) error {
+	switch {
+	case says(err, "database space exceeded"):
+		return errNoSpace // in place of the refusal, whose status 429 would be retried
+	case says(err, "CommonName of client"):
+		return fmt.Errorf("%w: with users enabled, the JSON gateway of etcd takes no client certificate that has a common name; "+
+			"use a certificate without one and a password, or module cluster/lease/etcdv3 for leases", err)
+	case Refused(err, http.StatusNotFound) && !says(err, "etcdserver"):
+		return fmt.Errorf("%w: name the client URL of etcd, and start etcd with --enable-grpc-gateway", err)
+	}
+	return err
+}
+
+// says reports whether err is a refusal that contains text.
+func says(err error, text string) bool {
+	refusal, ok := errors.AsType[*Refusal](err)
+	return ok && strings.Contains(refusal.Said, text)
+}

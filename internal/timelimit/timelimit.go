@@ -1,0 +1,37 @@
+package timelimit
+
+import (
+	"context"
+	"time"
+)
+
+type key struct{}
+
+type limit struct {
+	now func() time.Time
+	end time.Time
+}
+
+// With records that the caller cancels ctx after d, by the clock now. An earlier limit stays in force.
+func With(ctx context.Context, now func() time.Time, d time.Duration) context.Context {
+	if outer, ok := ctx.Value(key{}).(limit); ok && outer.end.Sub(outer.now()) < d {
+		return ctx
+	}
+	return context.WithValue(ctx, key{}, limit{now, now().Add(d)})
+}
+
+// Left returns the time until the recorded limit or the deadline of ctx, whichever is first. It
+// returns false if ctx has neither.
+func Left(ctx context.Context, now time.Time) (time.Duration, bool) {
+	deadline, hasDeadline := ctx.Deadline()
+	l, hasLimit := ctx.Value(key{}).(limit)
+	switch {
+	case hasDeadline && hasLimit:
+		return min(deadline.Sub(now), l.end.Sub(l.now())), true
+	case hasDeadline:
+		return deadline.Sub(now), true
+	case hasLimit:
+		return l.end.Sub(l.now()), true
+	}
+	return 0, false
+}
