@@ -86,8 +86,25 @@ func (c Consul) instances(ctx context.Context) ([]instance, error) {
 	}
 	var found []instance
 	header, err := client.Do(ctx, request, &found)
-	if err == nil && header.Get("X-Consul-Results-Filtered-By-ACLs") == "true" {
-		return nil, fmt.Errorf("the token doesn't show all instances of %s: it needs service:read for it, and node:read", c.Service)
+	if err == nil {
+		err = c.incomplete(header, len(found))
 	}
 	return found, err
+}
+
+// incomplete returns an error if the header shows that the answer may lack instances. Consul
+// answers 200 when its ACLs hide instances, and admits the filtering only to callers with a token.
+func (c Consul) incomplete(header http.Header, instances int) error {
+	switch {
+	case header.Get("X-Consul-Results-Filtered-By-ACLs") == "true":
+		return fmt.Errorf("the token doesn't show all instances of %s: it needs service:read for it, and node:read", c.Service)
+	case instances > 0:
+		return nil
+	case c.TokenFile == "" && header.Get("X-Consul-Default-ACL-Policy") == "deny":
+		return fmt.Errorf("no instance of %s is visible without a token, and the ACLs deny by default: "+
+			"set TokenFile to a token with service:read for the service, and node:read", c.Service)
+	case header.Get("X-Consul-KnownLeader") == "false":
+		return fmt.Errorf("a server without a leader lists no instance of %s: repair the servers of Consul", c.Service)
+	}
+	return nil
 }

@@ -3,9 +3,11 @@ package bootstrap
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
 )
 
 // DNS finds contact points in the domain name system.
@@ -32,8 +34,13 @@ type Resolver interface {
 }
 
 // ContactPoints returns one contact point for each address. A name that doesn't exist has
-// none: in Kubernetes, a service gets its name when the first pod starts.
+// none: in Kubernetes, a service gets its name when the first pod starts. A failure of a name
+// server is an error.
 func (d DNS) ContactPoints(ctx context.Context) ([]string, error) {
+	// The resolver reports a malformed name as a name that doesn't exist.
+	if _, err := netip.ParseAddr(d.Name); err != nil && (d.Name == "" || strings.ContainsAny(d.Name, ":/, \t\r\n")) {
+		return nil, fmt.Errorf("dns: Name %q: want one name such as shop.example.com, and the port in Port", d.Name)
+	}
 	if d.Resolver == nil {
 		d.Resolver = &net.Resolver{PreferGo: true}
 	}
@@ -44,6 +51,9 @@ func (d DNS) ContactPoints(ctx context.Context) ([]string, error) {
 		return d.addresses(ctx, d.Name, d.Port)
 	}
 	_, records, err := d.Resolver.LookupSRV(ctx, "", "", d.Name)
+	if strict := d.strict(); strict != nil && isNotFound(err) {
+		_, records, err = strict.LookupSRV(ctx, "", "", d.Name)
+	}
 	if err != nil {
 		return nil, unlessNotFound(err)
 	}
@@ -59,7 +69,7 @@ func (d DNS) ContactPoints(ctx context.Context) ([]string, error) {
 }
 
 func (d DNS) addresses(ctx context.Context, host string, port uint16) ([]string, error) {
-	found, err := d.Resolver.LookupNetIP(ctx, d.Network, host)
+	found, err := d.lookUpIP(ctx, host)
 	if err != nil {
 		return nil, unlessNotFound(err)
 	}
@@ -70,9 +80,43 @@ func (d DNS) addresses(ctx context.Context, host string, port uint16) ([]string,
 	return all, nil
 }
 
+// lookUpIP returns the addresses of host. Before it reports that there are none, it asks for each
+// address family separately, because the resolver returns only one of their two errors.
+func (d DNS) lookUpIP(ctx context.Context, host string) ([]netip.Addr, error) {
+	found, err := d.Resolver.LookupNetIP(ctx, d.Network, host)
+	strict := d.strict()
+	for _, network := range []string{"ip4", "ip6"} {
+		if strict != nil && isNotFound(err) && (d.Network == "ip" || d.Network == network) {
+			found, err = strict.LookupNetIP(ctx, network, host)
+		}
+	}
+	return found, err
+}
+
+// strict returns a resolver that confirms that a name doesn't exist, or nil if Resolver isn't a
+// [net.Resolver]. A lookup is one query for each search domain, and by default "not found" in one
+// domain hides a server failure in another. The first lookup isn't strict, so that a broken search
+// domain doesn't hide a name that exists.
+func (d DNS) strict() *net.Resolver {
+	r, ok := d.Resolver.(*net.Resolver)
+	if !ok {
+		return nil
+	}
+	strict := &net.Resolver{PreferGo: true, StrictErrors: true}
+	if r != nil {
+		strict.Dial = r.Dial
+	}
+	return strict
+}
+
+func isNotFound(err error) bool {
+	failed, ok := errors.AsType[*net.DNSError](err)
+	return ok && failed.IsNotFound
+}
+
 // unlessNotFound returns err, or nil if it only says that there are no records.
 func unlessNotFound(err error) error {
-	if failed, ok := errors.AsType[*net.DNSError](err); ok && failed.IsNotFound {
+	if isNotFound(err) {
 		return nil
 	}
 	return err

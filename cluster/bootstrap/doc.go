@@ -28,7 +28,8 @@
 //   - A node must find itself among the contact points. List nodes before they are ready:
 //     a headless service in Kubernetes needs publishNotReadyAddresses.
 //   - A contact point that is listed and doesn't answer prevents a new cluster, because it
-//     may belong to one. Remove it from the list, or set [Config.IgnoreSilent].
+//     may belong to one. Remove it from the list, or set [Config.IgnoreSilent]. In Kubernetes,
+//     that includes a terminating pod, until its containers have ended or it is deleted by force.
 //   - The port belongs in a private network. Anybody who can send requests to it can delay
 //     the formation of a cluster, and make nodes send requests to other addresses. With
 //     [Config.Token], only those who know the token can. [Config.TLS] encrypts it.

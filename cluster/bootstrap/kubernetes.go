@@ -37,8 +37,9 @@ type Kubernetes struct {
 	Account string
 }
 
-// ContactPoints returns one contact point for each pod that has an address and isn't about
-// to end.
+// ContactPoints returns one contact point for each pod that has an address and hasn't ended.
+// That includes terminating pods: they run until their grace period is over, or for longer if
+// Kubernetes has lost contact with their machine, and their nodes may be in a cluster.
 func (k Kubernetes) ContactPoints(ctx context.Context) ([]string, error) {
 	api := &platform.Kubernetes{API: k.API, Account: k.Account, Namespace: k.Namespace}
 	defer api.Close()
@@ -65,9 +66,6 @@ func (k Kubernetes) ContactPoints(ctx context.Context) ([]string, error) {
 
 // pod is the part of a v1.Pod that matters here.
 type pod struct {
-	Metadata struct {
-		DeletionTimestamp string `json:"deletionTimestamp"`
-	} `json:"metadata"`
 	Status struct {
 		Phase string `json:"phase"`
 		PodIP string `json:"podIP"`
@@ -76,7 +74,7 @@ type pod struct {
 
 // isRunning reports whether a node may answer in the pod, now or soon.
 func (p pod) isRunning() bool {
-	return p.Status.PodIP != "" && p.Metadata.DeletionTimestamp == "" && p.Status.Phase != "Succeeded" && p.Status.Phase != "Failed"
+	return p.Status.PodIP != "" && p.Status.Phase != "Succeeded" && p.Status.Phase != "Failed"
 }
 
 // podsOf returns the addresses of the pods that a selector chooses.
@@ -98,10 +96,7 @@ func podsOf(ctx context.Context, api *platform.Kubernetes, selector string) ([]s
 type endpointSlice struct {
 	AddressType string `json:"addressType"`
 	Endpoints   []struct {
-		Addresses  []string `json:"addresses"`
-		Conditions struct {
-			Terminating bool `json:"terminating"`
-		} `json:"conditions"`
+		Addresses []string `json:"addresses"`
 	} `json:"endpoints"`
 }
 
@@ -117,7 +112,7 @@ func endpointsOf(ctx context.Context, api *platform.Kubernetes, service string) 
 	for _, s := range found {
 		for _, e := range s.Endpoints {
 			switch {
-			case e.Conditions.Terminating || len(e.Addresses) == 0:
+			case len(e.Addresses) == 0:
 			case s.AddressType == "IPv4":
 				v4 = append(v4, e.Addresses[0]) // the others lead to the same pod
 			case s.AddressType == "IPv6":

@@ -76,7 +76,7 @@ func TestKubernetes(t *testing.T) {
 	require.ErrorContains(t, err, "has no certificate")
 	write("ca.crt", certificate(api))
 
-	want := []string{"10.1.0.4:8558", "[fd00::8]:8558"}
+	want := []string{"10.1.0.4:8558", "10.1.0.5:8558", "[fd00::8]:8558"} // the second pod is terminating
 	found, err := k.ContactPoints(ctx)
 	require.NoError(t, err)
 	require.Equal(t, want, found)
@@ -111,7 +111,7 @@ func TestKubernetesService(t *testing.T) {
 	k := bootstrap.Kubernetes{Service: "shop", API: api.URL, Account: mount(t, api), Port: 80}
 	found, err := k.ContactPoints(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, []string{"10.1.0.4:80", "10.1.0.5:80"}, found, "each pod once, also those that aren't ready")
+	require.Equal(t, []string{"10.1.0.4:80", "10.1.0.5:80", "10.1.0.6:80"}, found, "each pod once, also those that are terminating or aren't ready")
 	slices = answer(t, "endpointslices-ipv6")
 	found, err = k.ContactPoints(t.Context())
 	require.NoError(t, err)

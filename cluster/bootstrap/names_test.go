@@ -47,7 +47,8 @@ type names struct {
 	conn net.PacketConn
 	mu   sync.Mutex
 	all  map[string][]record
-	code byte // of an answer; 0: what fits
+	code byte   // of an answer; 0: what fits
+	only uint16 // the kind of question that gets code; 0: all
 }
 
 func startNames(t *testing.T) *names {
@@ -76,10 +77,10 @@ func (n *names) add(name string, records ...record) {
 	n.all[name] = append(n.all[name], records...)
 }
 
-func (n *names) fail(code byte) {
+func (n *names) fail(code byte, only uint16) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.code = code
+	n.code, n.only = code, only
 }
 
 func (n *names) serve() {
@@ -107,6 +108,9 @@ func (n *names) answer(q []byte) []byte {
 	defer n.mu.Unlock()
 	records, known := n.all[strings.ToLower(name)]
 	code := n.code
+	if n.only != 0 && n.only != kind {
+		code = 0
+	}
 	if code == 0 && !known {
 		code = 3 // no such name
 	}
@@ -148,9 +152,34 @@ func TestDNS(t *testing.T) {
 		require.ElementsMatch(t, test.want, found)
 	}
 
-	n.fail(2) // the server has a problem
+	n.fail(2, 0) // the server has a problem
 	for _, port := range []uint16{0, 8558} {
 		_, err := bootstrap.DNS{Name: "shop.test.", Port: port, Resolver: n.resolver()}.ContactPoints(ctx)
 		require.ErrorContains(t, err, "shop.test.")
+	}
+}
+
+func TestAFailedQueryIsNoEmptyList(t *testing.T) {
+	const serverFailure, refused = 2, 5
+	n := startNames(t)
+	n.add("v4.test.", address("10.0.0.1"))
+	n.add("v6.test.", address("fd00::1"))
+	for _, code := range []byte{serverFailure, refused} {
+		for name, kind := range map[string]uint16{"v4.test": kindA, "v6.test": kindAAAA} {
+			n.fail(code, kind)
+			for range 5 { // the two queries of a lookup race
+				_, err := bootstrap.DNS{Name: name + ".", Port: 1, Resolver: n.resolver()}.ContactPoints(t.Context())
+				require.ErrorContains(t, err, "server misbehaving", name)
+			}
+		}
+	}
+	n.fail(serverFailure, kindAAAA)
+	found, err := bootstrap.DNS{Name: "v4.test.", Port: 1, Resolver: n.resolver()}.ContactPoints(t.Context())
+	require.NoError(t, err, "a server that can't do IPv6")
+	require.Equal(t, []string{"10.0.0.1:1"}, found)
+
+	for _, name := range []string{"", "v4.test:8558", "http://v4.test", "v4.test,v6.test"} {
+		_, err := bootstrap.DNS{Name: name, Port: 1, Resolver: n.resolver()}.ContactPoints(t.Context())
+		require.ErrorContains(t, err, "want one name", name)
 	}
 }

@@ -74,6 +74,33 @@ func TestConsul(t *testing.T) {
 	require.ErrorContains(t, err, "Service is missing")
 }
 
+func TestConsulThatHidesInstancesIsNoEmptyList(t *testing.T) {
+	var body, policy, leader string
+	agent := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Consul-Default-ACL-Policy", policy)
+		w.Header().Set("X-Consul-KnownLeader", leader)
+		_, _ = io.WriteString(w, body)
+	}))
+	defer agent.Close()
+	token := filepath.Join(t.TempDir(), "token")
+	write(t, token, "0c1b")
+	for _, c := range []struct{ title, body, policy, leader, token, want string }{
+		{"no token", "[]", "deny", "true", "", "set TokenFile"},
+		{"no leader", "[]", "allow", "false", "", "without a leader"},
+		{"no ACLs", "[]", "allow", "true", "", ""},
+		{"nothing is filtered", "[]", "deny", "true", token, ""},
+		{"the agent has a default token", instances, "deny", "true", "", ""},
+	} {
+		body, policy, leader = c.body, c.policy, c.leader
+		_, err := bootstrap.Consul{Service: "shop", API: agent.URL, TokenFile: c.token}.ContactPoints(t.Context())
+		if c.want == "" {
+			require.NoError(t, err, c.title)
+		} else {
+			require.ErrorContains(t, err, c.want, c.title)
+		}
+	}
+}
+
 func TestEtcd(t *testing.T) {
 	value := "MTAuMC4wLjQ6ODU1OA==" // 10.0.0.4:8558
 	member := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -136,7 +163,10 @@ func TestPlatformsThatFail(t *testing.T) {
 			_, err := d.ContactPoints(t.Context())
 			require.ErrorContains(t, err, name+": ")
 			require.ErrorContains(t, err, server.URL+": the answer can't be read: invalid character")
-			handler = func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }
+			handler = func(w http.ResponseWriter, _ *http.Request) {
+				w.Header().Set("Retry-After", "60") // too long to wait for
+				w.WriteHeader(http.StatusBadGateway)
+			}
 			_, err = d.ContactPoints(t.Context())
 			require.ErrorContains(t, err, "the API answers 502 Bad Gateway")
 
