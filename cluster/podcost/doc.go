@@ -6,10 +6,11 @@
 //
 // # Guarantees
 //
-//   - The annotation is written only when the cost has changed, and at most once in
-//     [Config].Every.
+//   - The annotation is written at the start, because it outlives a restart of the container.
+//     After that it is written only when the cost has changed, and at most once in [Config].Every.
 //   - Nothing depends on it. If the Kubernetes API refuses or doesn't answer, that is logged
-//     once, and tried again.
+//     once, and tried again. After 429 or 5xx the write is retried for up to 30 seconds, and not
+//     before Retry-After.
 //
 // # Duties
 //

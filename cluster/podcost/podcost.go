@@ -47,9 +47,16 @@ func Start(sys *actor.System, cfg Config) error {
 	if err := api.Check(); err != nil {
 		return fmt.Errorf("pod deletion cost: %w", err)
 	}
-	_, err := sys.Spawn("pod-deletion-cost", func() actor.Actor { return &annotator{cfg: cfg, api: api} })
-	return err
+	pid, err := sys.Spawn("pod-deletion-cost", func() actor.Actor { return &annotator{cfg: cfg, api: api} })
+	if err != nil {
+		return err
+	}
+	pid.Tell(look{}) // the annotation belongs to the pod, and may be that of an earlier process
+	return nil
 }
+
+// writeLimit limits a write of the annotation, with its retries.
+const writeLimit = 30 * time.Second
 
 // look makes the annotator compare the cost with the annotation.
 type look struct{}
@@ -58,7 +65,8 @@ type look struct{}
 type annotator struct {
 	cfg     Config
 	api     *platform.Kubernetes
-	written int  // 0 is also the cost of a pod without an annotation
+	written int
+	known   bool // the annotation says written; false at the start, and after a write whose outcome is unknown
 	busy    bool // a request is under way
 	failed  bool // so did the last one
 }
@@ -79,14 +87,14 @@ func (a *annotator) Receive(ctx *actor.Context) {
 		return
 	}
 	cost := min(max(a.cfg.Cost(), math.MinInt32), math.MaxInt32) // the range of the annotation
-	if a.busy || cost == a.written {
+	if a.busy || a.known && cost == a.written {
 		return
 	}
 	a.busy = true
 	actor.Go(ctx, func(ctx context.Context) (struct{}, error) {
 		return struct{}{}, a.write(ctx, cost)
 	}, func(_ struct{}, err error) {
-		a.busy = false
+		a.busy, a.known = false, err == nil
 		if err != nil {
 			if !a.failed {
 				ctx.Log().Warn().Err(err).Msg("Kubernetes doesn't learn what it costs to remove this pod; it is tried again")
@@ -102,6 +110,8 @@ func (a *annotator) write(ctx context.Context, cost int) error {
 	patch := map[string]any{"metadata": map[string]any{"annotations": map[string]string{
 		"controller.kubernetes.io/pod-deletion-cost": strconv.Itoa(cost),
 	}}}
+	ctx, cancel := context.WithTimeout(ctx, writeLimit)
+	defer cancel()
 	var pod struct{}
 	return a.api.Do(ctx, http.MethodPatch, "api/v1", "pods/"+url.PathEscape(a.cfg.Pod), patch, &pod)
 }

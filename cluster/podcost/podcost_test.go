@@ -59,6 +59,27 @@ func TestTheCostIsWrittenWhenItChanges(t *testing.T) {
 	require.Equal(t, fmt.Sprintf(patch, "2147483647"), <-patches, "7 isn't written again")
 }
 
+func TestTheCostOfAnEarlierProcessIsReplacedAtTheStart(t *testing.T) {
+	patches := make(chan string, 1)
+	var throttled atomic.Bool
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if throttled.CompareAndSwap(false, true) {
+			w.WriteHeader(http.StatusTooManyRequests)
+			return
+		}
+		body, _ := io.ReadAll(r.Body)
+		patches <- string(body)
+		_, _ = io.WriteString(w, `{"kind":"Pod"}`)
+	}))
+	defer server.Close()
+	dir := t.TempDir()
+	require.NoError(t, mount(dir, server))
+	require.NoError(t, podcost.Start(testkit.New(t), podcost.Config{
+		Pod: "shop-1", Cost: func() int { return 0 }, Every: time.Hour, API: server.URL, Account: dir,
+	}))
+	require.Contains(t, <-patches, `pod-deletion-cost":"0"`)
+}
+
 func TestWhatIsMissingIsSaid(t *testing.T) {
 	sys, free := testkit.New(t), func() int { return 0 }
 	for _, c := range []podcost.Config{{Cost: free}, {Pod: "shop-1"}, {Pod: "shop-1", Cost: free, Every: -1}} {
