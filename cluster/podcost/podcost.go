@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/timelimit"
 )
 
 // Config configures [Start]. Pod and Cost are required.
@@ -55,8 +56,8 @@ func Start(sys *actor.System, cfg Config) error {
 	return nil
 }
 
-// writeLimit limits a write of the annotation, with its retries.
-const writeLimit = 30 * time.Second
+// retryFor is how long a write of the annotation is retried.
+const retryFor = 30 * time.Second
 
 // look makes the annotator compare the cost with the annotation.
 type look struct{}
@@ -91,8 +92,9 @@ func (a *annotator) Receive(ctx *actor.Context) {
 		return
 	}
 	a.busy = true
+	clock := ctx.System().Clock()
 	actor.Go(ctx, func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, a.write(ctx, cost)
+		return struct{}{}, a.write(timelimit.With(ctx, clock.Now, retryFor), cost)
 	}, func(_ struct{}, err error) {
 		a.busy, a.known = false, err == nil
 		if err != nil {
@@ -110,8 +112,6 @@ func (a *annotator) write(ctx context.Context, cost int) error {
 	patch := map[string]any{"metadata": map[string]any{"annotations": map[string]string{
 		"controller.kubernetes.io/pod-deletion-cost": strconv.Itoa(cost),
 	}}}
-	ctx, cancel := context.WithTimeout(ctx, writeLimit)
-	defer cancel()
 	var pod struct{}
 	return a.api.Do(ctx, http.MethodPatch, "api/v1", "pods/"+url.PathEscape(a.cfg.Pod), patch, &pod)
 }

@@ -12,7 +12,8 @@ type limit struct {
 	end time.Time
 }
 
-// With records that the caller cancels ctx after d, by the clock now. An earlier limit stays in force.
+// With records that an operation has the time d, by the clock now, unless ctx has an earlier
+// limit. With doesn't cancel ctx.
 func With(ctx context.Context, now func() time.Time, d time.Duration) context.Context {
 	if outer, ok := ctx.Value(key{}).(limit); ok && outer.end.Sub(outer.now()) < d {
 		return ctx
