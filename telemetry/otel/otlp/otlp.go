@@ -1,16 +1,14 @@
 package otlp
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net/url"
 	"os"
-	"strings"
+	"path/filepath"
 
 	"go.opentelemetry.io/otel/attribute"
-	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	"go.opentelemetry.io/otel/sdk/resource"
 	"go.opentelemetry.io/otel/sdk/trace"
 )
@@ -19,10 +17,11 @@ import (
 // its own variables.
 type Config struct {
 	// Endpoint is the URL of a collector that takes OTLP over HTTP, such as
-	// "http://collector:4318", without the path /v1/traces. Default: what OTEL_EXPORTER_OTLP_ENDPOINT says, or none, and then
-	// there are no spans.
+	// "http://collector:4318", without the path /v1/traces. Default: what OTEL_TRACES_EXPORTER and
+	// OTEL_EXPORTER_OTLP_ENDPOINT say. If neither is set, there are no spans.
 	Endpoint string
-	// Service is the name of the service in all spans. Default: what OTEL_SERVICE_NAME says.
+	// Service is the name of the service in all spans. Default: what OTEL_SERVICE_NAME or
+	// OTEL_RESOURCE_ATTRIBUTES says, or else "unknown_service:" and the name of the program.
 	Service string
 	// Sample is the share of traces that are recorded, above 0 and up to 1. It counts where a
 	// trace begins. Default: what OTEL_TRACES_SAMPLER says, or else all. Lower values cost less.
@@ -40,29 +39,22 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// Open returns a provider of spans that sends them to the collector, or nil if none is named.
+// Open returns a provider of spans that sends them to the collector, or nil if none is named or
+// the variables switch tracing off.
 // instance says which node of the service they are from, such as its address. Open doesn't wait for
 // the collector. Call Shutdown after the actor system has stopped, or the last spans are lost.
 func Open(ctx context.Context, c Config, instance string) (*trace.TracerProvider, error) {
 	if err := c.Validate(); err != nil {
 		return nil, fmt.Errorf("send spans: %w", err)
 	}
-	if cmp.Or(c.Endpoint, os.Getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"), os.Getenv("OTEL_EXPORTER_OTLP_ENDPOINT")) == "" {
-		return nil, nil
-	}
-	var to []otlptracehttp.Option
-	if c.Endpoint != "" {
-		to = append(to, otlptracehttp.WithEndpointURL(strings.TrimSuffix(c.Endpoint, "/")+"/v1/traces"))
-	}
-	exporter, err := otlptracehttp.New(ctx, to...)
+	exporter, err := c.exporter(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("send spans: %w", err)
 	}
-	of := []attribute.KeyValue{attribute.String("service.instance.id", instance)}
-	if c.Service != "" {
-		of = append(of, attribute.String("service.name", c.Service))
+	if exporter == nil {
+		return nil, nil
 	}
-	self, err := resource.Merge(resource.Environment(), resource.NewSchemaless(of...))
+	self, err := c.resource(ctx, instance)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("send spans: %w", err), exporter.Shutdown(ctx))
 	}
@@ -71,4 +63,25 @@ func Open(ctx context.Context, c Config, instance string) (*trace.TracerProvider
 		options = append(options, trace.WithSampler(trace.ParentBased(trace.TraceIDRatioBased(c.Sample))))
 	}
 	return trace.NewTracerProvider(options...), nil
+}
+
+// resource describes the node. The settings win over the variables, and the variables over the defaults.
+func (c Config) resource(ctx context.Context, instance string) (*resource.Resource, error) {
+	program, err := os.Executable()
+	if err != nil {
+		program = "go"
+	}
+	defaults, err := resource.New(ctx, resource.WithTelemetrySDK(),
+		resource.WithAttributes(attribute.String("service.name", "unknown_service:"+filepath.Base(program))))
+	if err != nil {
+		return nil, err
+	}
+	all := append(defaults.Attributes(), resource.Environment().Attributes()...)
+	if instance != "" {
+		all = append(all, attribute.String("service.instance.id", instance))
+	}
+	if c.Service != "" {
+		all = append(all, attribute.String("service.name", c.Service))
+	}
+	return resource.NewSchemaless(all...), nil // of equal keys, the last counts
 }
