@@ -26,10 +26,10 @@
 // # Tour
 //
 // [New] creates a [Lease] on a [Store]: [NewMemory] for tests and single processes,
-// [NewFiles] for processes that share a disk. Packages kubernetes, etcd and
+// [NewFiles] for processes that share a disk. Packages kubernetes, etcdv3, etcd and
 // persistence/postgres have stores for nodes on several machines. One of your own implements the
 // two methods of Store, and should pass the tests in package leasetest. [WithTTL] and
 // [Watched] decide how soon the leases of a dead holder become free.
 //
-// Reading order: store.go, lease.go, renew.go, limit.go, preset.go, running.go, memory.go, file.go.
+// Reading order: store.go, lease.go, renew.go, limit.go, inspect.go, preset.go, running.go, memory.go, file.go.
 package lease

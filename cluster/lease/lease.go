@@ -76,6 +76,9 @@ type Lease struct {
 	seen   Record      // the latest record of another owner
 	seenAt time.Time   // when this record was first seen
 	watch  actor.Timer // until the next look at it; nil: it isn't watched
+
+	inspectAt    time.Time // when the store is next inspected
+	storeWarning string    // of the last inspection
 }
 
 // New returns the lease for an owner. It does nothing until [Lease.Acquire] is called. The

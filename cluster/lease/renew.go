@@ -32,6 +32,7 @@ func (l *Lease) renewSoon() {
 }
 
 func (l *Lease) renewNow() {
+	defer l.inspect()
 	ctx := context.Background()
 	if l.begin(ctx) != nil {
 		return

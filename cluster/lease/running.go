@@ -19,6 +19,9 @@ type State struct {
 	// HeldBy is the owner that had the lease when this one last tried to get it. It is empty
 	// if this owner holds it, or never found another one.
 	HeldBy string
+	// StoreWarning says what maintenance the store needs; see [Inspector]. It is empty unless
+	// this owner holds the lease.
+	StoreWarning string
 }
 
 // State returns the state of the lease. It doesn't block.
@@ -28,7 +31,7 @@ func (l *Lease) State() State {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if s.Held {
-		s.Until = l.until
+		s.Until, s.StoreWarning = l.until, l.storeWarning
 	} else {
 		s.HeldBy = l.seen.Owner
 	}

@@ -69,6 +69,7 @@ var sick = map[string]func(f *facts){
 	"oldest-alone":       func(f *facts) { f.config.Downing = downing.KeepOldest{EvenIfAlone: true} },
 	"stable-after-short": func(f *facts) { f.config.Downing = downing.KeepMajority{StableAfter: time.Second} },
 	"unstable-for-never": func(f *facts) { f.config.Downing = downing.KeepMajority{UnstableFor: -1} },
+	"lease-store":        func(f *facts) { f.work.leaseWarning = "etcd retains all revisions" },
 	"lease-long": func(f *facts) {
 		f.config.Downing, f.config.Lease = downing.LeaseMajority{}, cluster.Lease{TTL: time.Hour}
 	},

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/cgroup"
 	"github.com/troupe-go/troupe/internal/directory"
@@ -64,6 +65,7 @@ type work struct {
 	overloaded     []string          // actors whose messages wait for long, with their figures
 	crashing       []string          // actors that fail again and again, with their errors
 	journalErr     string            // why event-sourced actors can't use their store
+	leaseWarning   string            // what maintenance a store of leases needs
 	projections    []projection.Instance
 }
 
@@ -87,6 +89,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 	}
 	most := sys.Config().MailboxBytes
 	f.work.unbounded = most < 0 || most == 0 && sys.Memory().Limit() == 0
+	for _, l := range lease.Running(sys) {
+		f.work.leaseWarning = cmp.Or(f.work.leaseWarning, l.StoreWarning)
+	}
 	for _, c := range singleton.Configs(sys) {
 		f.work.roles[c.Name] = c.Role
 	}

@@ -81,6 +81,9 @@ var downingRules = []rule{
 		}
 		return ""
 	}},
+	{"lease-store", false, "do what it says, before the store refuses renewals", func(f *facts) string {
+		return f.work.leaseWarning
+	}},
 	{"lease-long", false, "choose a TTL below a minute; the default is 30 s", func(f *facts) string {
 		if _, ok := f.config.Downing.(downing.LeaseMajority); ok && f.config.Lease.TTL > time.Minute {
 			return fmt.Sprintf("the Lease has a TTL of %v: if its owner dies, a partition within that time stops all members", f.config.Lease.TTL)

@@ -7,3 +7,6 @@ func (c Config) Over(transport http.RoundTripper) Config {
 	c.transport = transport
 	return c
 }
+
+// WarnAbove sets how many revisions etcd may retain without a warning.
+func (s *Store) WarnAbove(revisions int64) { s.revisionsMax = revisions }

@@ -39,6 +39,21 @@ func TestStoreInRealEtcd(t *testing.T) {
 	})
 	shared := etcd.Config{Endpoints: []string{url}}
 	leasetest.Shared(t, openReal(t, shared), openReal(t, shared))
+
+	s := openReal(t, shared)
+	warning := func() string {
+		text, err := s.Inspect(t.Context())
+		require.NoError(t, err)
+		return text
+	}
+	require.Empty(t, warning())
+	s.WarnAbove(50)
+	require.Contains(t, warning(), "--auto-compaction-retention")
+	defer http.DefaultClient.CloseIdleConnections()
+	var latest struct{ Header struct{ Revision string } }
+	require.NoError(t, json.Unmarshal(ask(t, url+"/v3/kv/range", `{"key":"eA=="}`), &latest))
+	ask(t, url+"/v3/kv/compaction", `{"revision":"`+latest.Header.Revision+`"}`)
+	require.Empty(t, warning())
 }
 
 // ask sends a request to the JSON gateway of etcd, as an administrator does.

@@ -33,10 +33,15 @@ type Config struct {
 	transport http.RoundTripper // for tests; nil: the network
 }
 
+// revisionsMax is how many revisions etcd may retain without a warning: about a tenth of those
+// that fill its default quota.
+const revisionsMax = 1_000_000
+
 // Store is a [lease.Store] in etcd. Create one with [New].
 type Store struct {
-	etcd   *platform.Etcd
-	prefix string
+	etcd         *platform.Etcd
+	prefix       string
+	revisionsMax int64
 }
 
 // New returns the store that a configuration describes. It doesn't contact etcd yet.
@@ -49,7 +54,7 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcd leases: %w", err)
 	}
-	return &Store{client, cmp.Or(cfg.Prefix, "troupe/lease/")}, nil
+	return &Store{client, cmp.Or(cfg.Prefix, "troupe/lease/"), revisionsMax}, nil
 }
 
 // Close closes idle connections. The store can still be used.
@@ -103,4 +108,17 @@ func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) e
 		return lease.ErrChanged
 	}
 	return nil
+}
+
+// Inspect implements [lease.Inspector]. It warns if etcd retains more than a million revisions.
+func (s *Store) Inspect(ctx context.Context) (warning string, err error) {
+	retains, err := s.etcd.Retains(ctx, s.prefix, s.revisionsMax)
+	if err != nil {
+		return "", fmt.Errorf("etcd leases: %w", err)
+	}
+	if !retains {
+		return "", nil
+	}
+	return fmt.Sprintf("etcd retains more than %d revisions, and refuses all renewals once it is full: "+
+		"start etcd with --auto-compaction-retention=1h, or with a shorter retention", s.revisionsMax), nil
 }
