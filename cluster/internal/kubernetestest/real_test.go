@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 	core "k8s.io/api/core/v1"
+	discovery "k8s.io/api/discovery/v1"
 
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/lease"
@@ -101,8 +102,8 @@ func testLeases(t *testing.T, p plane) {
 	require.ErrorIs(t, store.Swap(t.Context(), "gone", one, lease.Record{Version: 2, TTL: time.Second}), lease.ErrChanged, "a renewal doesn't create it again")
 }
 
-// A pod that isn't ready is found by its labels and through its service, and one that is about to
-// end isn't.
+// A pod is found by its labels and through its service until it has ended, also while it isn't
+// ready or is terminating.
 func testLookups(t *testing.T, p plane) {
 	pods, machines := p.pods(t, production, 5), map[string]int{}
 	for _, pod := range pods {
@@ -129,5 +130,19 @@ func testLookups(t *testing.T, p plane) {
 	}
 	requireFound("10.1.0.1:8558", "10.1.0.2:8558", "10.1.0.3:8558")
 	p.end(t, pods[2])
+	testkit.Eventually(t, time.Minute, func() error {
+		path := "/apis/discovery.k8s.io/v1/namespaces/" + production + "/endpointslices?labelSelector=kubernetes.io/service-name=artifactstate-nodes"
+		for _, slice := range ask[discovery.EndpointSliceList](t, p, "", http.MethodGet, path, nil).Items {
+			for _, e := range slice.Endpoints {
+				if terminating := e.Conditions.Terminating; terminating != nil && *terminating {
+					require.True(t, *e.Conditions.Ready, "DNS lists the endpoints that are ready")
+					return nil
+				}
+			}
+		}
+		return fmt.Errorf("%s isn't a terminating endpoint", pods[2].Name)
+	})
+	requireFound("10.1.0.1:8558", "10.1.0.2:8558", "10.1.0.3:8558")
+	require.NoError(t, p.Ended(production, pods[2].Name))
 	requireFound("10.1.0.1:8558", "10.1.0.2:8558")
 }
