@@ -9,6 +9,7 @@ updates:
       - /
       - /benchmarks
       - /cluster/internal/kubernetestest
+      - /cluster/lease/etcdv3
       - /codec/protobuf
       - /examples
       - /internal/tools/release

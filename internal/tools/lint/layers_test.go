@@ -163,7 +163,10 @@ var foreign = map[string][]string{
 	"golang.org/x/mod":                     {"internal/tools/release"},                  // a module of its own, which users don't fetch
 	"google.golang.org/protobuf":           {"codec/protobuf"},
 	"go.opentelemetry.io/otel":             {"telemetry/otel", "examples/artifactstate"},
-	"go.opentelemetry.io/contrib":          {"examples/artifactstate"},
+	"go.opentelemetry.io/contrib":          {"telemetry/otel/otlp", "examples/artifactstate"},
+	"go.etcd.io/etcd":                      {"cluster/lease/etcdv3"}, // a module of its own
+	"google.golang.org/grpc":               {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
+	"go.uber.org/zap":                      {"cluster/lease/etcdv3"}, // the same
 	"github.com/HdrHistogram/hdrhistogram": {"examples"},
 	"go.yaml.in/yaml/v3":                   {"config", "cmd"},
 	"github.com/mattn/go-isatty":           {"examples"},

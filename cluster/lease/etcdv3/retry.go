@@ -1,0 +1,91 @@
+package etcdv3
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+)
+
+const (
+	backoffMin = 50 * time.Millisecond
+	backoffMax = 500 * time.Millisecond
+)
+
+// errNoAnswer is the failure of an attempt whose time is up.
+var errNoAnswer = errors.New("no answer in time")
+
+// operation is a request that is idempotent or conditional, so that it can be retried.
+type operation func(context.Context, clientv3.KV) error
+
+// retry repeats op while it fails temporarily. The client retries only reads, and waits for a frozen
+// member until its context ends.
+func (s *Store) retry(ctx context.Context, op operation) error {
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	defer cancel()
+	deadline, _ := ctx.Deadline()
+	patience, signedIn := time.Until(deadline)/4, false
+	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
+		err := s.attempt(ctx, patience, op)
+		switch {
+		case err == nil:
+			return nil
+		case errors.Is(err, rpctypes.ErrNoSpace):
+			return errors.New("etcd is full (alarm NOSPACE) and refuses all writes: run etcdctl compact, etcdctl defrag and " +
+				"etcdctl alarm disarm, and start etcd with --auto-compaction-retention=1h")
+		case errors.Is(err, errNoAnswer):
+			patience = s.cfg.Timeout // all members may be slow
+		case errors.Is(err, rpctypes.ErrAuthFailed) && !signedIn:
+			signedIn = true // the next attempt reads the password again
+		case !temporary(err):
+			return err
+		}
+		select {
+		case <-time.After(backoff/2 + rand.N(backoff/2)):
+		case <-ctx.Done():
+			return fmt.Errorf("%s: %w (%w)", strings.Join(s.cfg.Endpoints, ", "), err, context.Cause(ctx))
+		}
+	}
+}
+
+// attempt runs op once, for at most patience.
+func (s *Store) attempt(ctx context.Context, patience time.Duration, op operation) error {
+	var last lastFailure
+	ctx, cancel := context.WithTimeout(last.in(clientv3.WithRequireLeader(ctx)), patience)
+	defer cancel()
+	c, fresh, err := s.connector.acquire(ctx)
+	if err == nil {
+		err = op(ctx, c.client)
+		// A new connection leaves out a frozen member, and has a new token: a rebuilt etcd doesn't
+		// refuse a token from the future of its log, but never answers.
+		s.connector.release(c, timedOut(err) && !fresh || errors.Is(err, rpctypes.ErrAuthFailed))
+	}
+	if timedOut(err) || err != nil && ctx.Err() != nil {
+		return last.explain(errNoAnswer)
+	}
+	return err
+}
+
+func timedOut(err error) bool {
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || code(err) == codes.DeadlineExceeded
+}
+
+// temporary reports whether another attempt, perhaps at another member, may succeed.
+func temporary(err error) bool {
+	return code(err) == codes.Unavailable || errors.Is(err, rpctypes.ErrTooManyRequests) ||
+		strings.Contains(err.Error(), "not supported for learner") // its code depends on the version of etcd
+}
+
+func code(err error) codes.Code {
+	if known, ok := errors.AsType[rpctypes.EtcdError](err); ok {
+		return known.Code()
+	}
+	return status.Code(err)
+}
