@@ -17,7 +17,7 @@ func (c PNCounter) render() any                              { return c.Value() 
 
 // Add returns the counter increased by n, or decreased if n is negative.
 func (c PNCounter) Add(n int64) PNCounter {
-	c.v = c.v.withCount(n)
+	c.v.addCount(n)
 	return c
 }
 
@@ -36,7 +36,7 @@ func (c GCounter) render() any                              { return c.Value() }
 
 // Add returns the counter increased by n.
 func (c GCounter) Add(n uint32) GCounter {
-	c.v = c.v.withCount(int64(n))
+	c.v.addCount(int64(n))
 	return c
 }
 

@@ -82,7 +82,7 @@ func (c Custom[V]) Merge(change V) Custom[V] {
 		next, delta := as[crdt.Keyed](c.v).Remove(part)
 		c.v = c.v.changed(next, delta)
 	}
-	next, delta := as[crdt.Keyed](c.v).Put(c.v.me, text, nil)
+	next, delta := as[crdt.Keyed](c.v).Put(c.v.me(), text, nil)
 	c.v = c.v.changed(next, delta)
 	return c
 }

@@ -25,6 +25,7 @@ type Data struct {
 	cluster *cluster.Cluster
 	cfg     Config
 	self    membership.Node
+	env     env
 	nameSum uint64    // a hash of the name
 	pid     actor.PID // the replicator on this node
 
@@ -85,13 +86,13 @@ func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 		out.Sends = append(out.Sends, d.core.Flush(now).Sends...)
 	}
 	out.Sends = d.replicas.Hold(out.Sends)
-	d.finish(out)
+	d.finish(&out)
 	batch := d.core.Save(now)
 	if !d.hasSubscribers {
 		out.Changed = nil
 	}
 	d.mu.Unlock()
-	d.dispatch(out)
+	d.dispatch(&out)
 	if len(batch) > 0 {
 		d.pid.Tell(save{batch})
 	}
@@ -102,7 +103,7 @@ func (d *Data) run(by driver, f func(c *core.Core, now time.Time) core.Output) {
 
 // finish wakes the callers that wait for operations or changes in out. The caller must hold
 // mu.
-func (d *Data) finish(out core.Output) {
+func (d *Data) finish(out *core.Output) {
 	for _, r := range out.Done {
 		if w := d.waiting[r.Op]; w != nil {
 			delete(d.waiting, r.Op)
@@ -121,8 +122,10 @@ func (d *Data) finish(out core.Output) {
 	}
 }
 
-func (d *Data) dispatch(out core.Output) {
-	out.Problems = append(out.Problems, d.sender.send(out.Sends)...)
+func (d *Data) dispatch(out *core.Output) {
+	if len(out.Sends) > 0 {
+		out.Problems = append(out.Problems, d.sender.send(out.Sends)...)
+	}
 	for _, err := range out.Problems {
 		d.pid.Tell(problem{err})
 	}
@@ -258,7 +261,7 @@ func (d *Data) endWith(end func(c *core.Core, now time.Time, why error) core.Out
 	defer d.mu.Unlock()
 	out := end(d.core, now, why)
 	d.ended, out.Changed = true, slices.Sorted(maps.Keys(d.watching))
-	d.finish(out)
+	d.finish(&out)
 }
 
 // hasEnded reports whether the node has ended.
@@ -284,9 +287,6 @@ func (d *Data) watch(key string) (l *actor.Latch, stop func()) {
 		}
 	}
 }
-
-// replica identifies the changes of this node.
-func (d *Data) replica() crdt.Replica { return crdt.Replica(d.self.UID) }
 
 // checkName returns an error for an invalid name of a key.
 func checkName(name string) error {

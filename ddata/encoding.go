@@ -22,7 +22,7 @@ func (v view) append(b []byte) ([]byte, error) {
 // read reads a value of type T, written by append, into v.
 func read[T Type[T]](v *view, s codec.Scope, b []byte) error {
 	var zero T
-	*v = view{scope: s}
+	*v = view{env: &env{scope: s}}
 	if len(b) == 0 {
 		return nil
 	}

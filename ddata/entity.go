@@ -72,7 +72,7 @@ func (e Entity[T]) Evolve(value T, c Change, _ replicated.Origin) T {
 
 // view returns this replica's view of a value. earlier is the state from which the value was made.
 func (e Entity[T]) view(stored crdt.Value, earlier T) view {
-	v := view{me: e.me, scope: e.scope}
+	v := view{env: &env{me: e.me, scope: e.scope}}
 	v.load(stored, earlier.unwrap().index, earlier.canonicalizer(e.scope))
 	return v
 }

@@ -23,12 +23,13 @@ func canonicalizerOf[E any](s codec.Scope) canonicalizer {
 	if fixedEncoding[E]() {
 		return nil
 	}
-	return func(text string) string { return canonical[E](s, text) }
+	node := &env{scope: s}
+	return func(text string) string { return canonical[E](node, text) }
 }
 
 // canonical returns this release's encoding of an encoded element. Text that it can't decode stays.
-func canonical[E any](s codec.Scope, text string) string {
-	v := view{scope: s}
+func canonical[E any](node *env, text string) string {
+	v := view{env: node}
 	if element, ok := decode[E](v, text); ok {
 		if again, ok := encode(&v, element); ok {
 			return again
@@ -42,7 +43,7 @@ func canonical[E any](s codec.Scope, text string) string {
 // encoding need not be canonical.
 func identify[E any](v *view, element E, has func(text string) bool) (text string, ok bool) {
 	if text, ok = encode(v, element); ok && v.index != nil && !fixedEncoding[E]() && !has(text) {
-		text = canonical[E](v.scope, text)
+		text = canonical[E](v.env, text)
 	}
 	return text, ok
 }

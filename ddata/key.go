@@ -54,9 +54,9 @@ func (k Key[T]) Name() string { return k.name }
 // wrap returns a replicated value as a T. earlier is the index of another version of the value, or nil.
 func (k Key[T]) wrap(stored crdt.Value, earlier *crdt.Index) T {
 	var zero T
-	v := view{value: stored, base: stored, me: k.data.replica(), clock: k.data.sys.Clock(), scope: k.data.sys.Scope(), origin: k.origin}
+	v := view{value: stored, base: stored, env: &k.data.env, origin: k.origin}
 	if k.indexed {
-		v.load(stored, earlier, zero.canonicalizer(v.scope))
+		v.load(stored, earlier, zero.canonicalizer(v.env.scope))
 	}
 	return zero.wrap(v)
 }

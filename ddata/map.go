@@ -114,7 +114,7 @@ func (m ORMap[K, V]) Update(key K, modify func(V) V) ORMap[K, V] {
 		m.v = m.v.changed(next.Leave(path), changed.delta)
 		m.v.many = m.v.many || changed.many
 	} else {
-		next, delta := as[crdt.Keyed](m.v).Put(m.v.me, path, changed.value)
+		next, delta := as[crdt.Keyed](m.v).Put(m.v.me(), path, changed.value)
 		m.v = m.v.changed(next, delta)
 	}
 	return m

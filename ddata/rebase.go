@@ -15,17 +15,19 @@ var errUnrelated = errors.New("the function returned a value that wasn't made fr
 // numbers are taken, so merges would ignore them. If the intent is clear, rebase makes the change again;
 // otherwise it sets v.err.
 func (v *view) rebase(arg *view, kind crdt.Kind) {
-	sameKey := v.origin == arg.origin && v.me == arg.me
+	sameKey := v.origin == arg.origin && v.me() == arg.me()
 	switch {
 	case v.err != nil || sameKey && crdt.Same(v.base, arg.value):
 	case kind == crdt.KindRegister:
 		*v = arg.withRegister(as[crdt.Register](*v))
 	case kind == crdt.KindGrow && (sameKey || v.delta != nil || includes(as[crdt.Grow](*v), as[crdt.Grow](*arg))):
 		*v = arg.withElements(as[crdt.Grow](*v))
-	case sameKey && crdt.Applies(v.change(), v.base, arg.value, v.me):
+	case sameKey && crdt.Applies(v.change(), v.base, arg.value, v.me()):
 		v.index = arg.index
 	case kind == crdt.KindCounter && arg.value == nil:
-		*v = arg.withCount(as[crdt.Counter](*v).Count())
+		count := as[crdt.Counter](*v).Count()
+		*v = *arg
+		v.addCount(count)
 	case kind == crdt.KindKeyed && as[crdt.Keyed](*arg).Len() == 0:
 		*v = arg.withEntries(as[crdt.Keyed](*v))
 	default:
@@ -47,7 +49,7 @@ func (v view) withRegister(r crdt.Register) view {
 	was := as[crdt.Register](v)
 	next := was.Clear(v.after(was))
 	if r.IsSet() {
-		next = was.Set(v.me, next.Time, r.Content)
+		next = was.Set(v.me(), next.Time, r.Content)
 	} else if v.value == nil {
 		return v
 	}
@@ -64,12 +66,13 @@ func (v view) withElements(g crdt.Grow) view {
 	return v
 }
 
-// withCount returns the counter v increased by n.
-func (v view) withCount(n int64) view {
-	if n == 0 {
-		return v
+// addCount increases a counter by n.
+func (v *view) addCount(n int64) {
+	if n != 0 {
+		count, _ := v.value.(crdt.Counter)
+		next, delta := count.Add(v.me(), n)
+		v.apply(next, delta)
 	}
-	return v.changed(as[crdt.Counter](v).Add(v.me, n))
 }
 
 // withEntries returns v, an empty set or map, with the entries of another one as changes of this node.
@@ -78,11 +81,11 @@ func (v view) withEntries(k crdt.Keyed) view {
 		value, _, _ := k.Get(key) // can't fail: all values are of the same kind
 		switch was := value.(type) {
 		case crdt.Counter:
-			value, _ = crdt.Counter{}.Add(v.me, was.Count())
+			value, _ = crdt.Counter{}.Add(v.me(), was.Count())
 		case crdt.Register:
-			value = view{me: v.me, clock: v.clock, value: was}.withRegister(was).value
+			value = view{env: v.env, value: was}.withRegister(was).value
 		}
-		v = v.changed(as[crdt.Keyed](v).Put(v.me, key, value))
+		v = v.changed(as[crdt.Keyed](v).Put(v.me(), key, value))
 	}
 	return v
 }

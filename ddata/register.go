@@ -29,7 +29,7 @@ func (r LWWRegister[V]) render() any {
 // Set returns the register with another value.
 func (r LWWRegister[V]) Set(value V) LWWRegister[V] {
 	if text, ok := encode(&r.v, value); ok {
-		next := as[crdt.Register](r.v).Set(r.v.me, r.v.after(as[crdt.Register](r.v)), text)
+		next := as[crdt.Register](r.v).Set(r.v.me(), r.v.after(as[crdt.Register](r.v)), text)
 		r.v = r.v.changed(next, next)
 	}
 	return r

@@ -25,7 +25,7 @@ func (s ORSet[E]) render() any                                 { return collect(
 func (s ORSet[E]) Add(elements ...E) ORSet[E] {
 	for _, e := range elements {
 		if text, ok := identify(&s.v, e, s.has); ok {
-			next, delta := as[crdt.Keyed](s.v).Put(s.v.me, text, nil)
+			next, delta := as[crdt.Keyed](s.v).Put(s.v.me(), text, nil)
 			s.v = s.v.changed(next, delta)
 		}
 	}
@@ -101,11 +101,11 @@ func (s GSet[E]) Has(e E) bool {
 // for other encodings of the element.
 func (s GSet[E]) has(text string) bool {
 	all := as[crdt.Grow](s.v)
-	if found := all.Has(text); found || s.v.index != nil || fixedEncoding[E]() || s.v.scope.Registry == nil {
+	if found := all.Has(text); found || s.v.index != nil || fixedEncoding[E]() || s.v.env == nil {
 		return found
 	}
 	for other := range all.All() {
-		if canonical[E](s.v.scope, other) == text {
+		if canonical[E](s.v.env, other) == text {
 			return true
 		}
 	}

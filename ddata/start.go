@@ -66,6 +66,7 @@ func newData(cl *cluster.Cluster, cfg Config) *Data {
 	}
 	return &Data{
 		sys: sys, cluster: cl, cfg: cfg, self: cl.Self(), nameSum: xxhash.Sum64String("data " + cfg.name()), pid: sys.RefAt("", path),
+		env:  env{me: crdt.Replica(cl.Self().UID), clock: sys.Clock(), scope: sys.Scope()},
 		core: core.New(coreConfig), replicas: core.NewReplicas(cfg.retentionDigest()), sender: sender{sys: sys, self: cl.Self(), path: path},
 		waiting: map[uint64]*waiter{}, watching: map[string][]*actor.Latch{}, indexes: map[string]*crdt.Index{},
 	}

@@ -34,15 +34,28 @@ type Type[T any] interface {
 type view struct {
 	value crdt.Value // nil: no value yet
 	delta crdt.Value // nil: unchanged
-	me    crdt.Replica
-	clock actor.Clock // of the node, for registers; nil: they have the time 0
-	scope codec.Scope
-	err   error // for the first change that couldn't be made
+	env   *env       // nil in a zero value
+	err   error      // for the first change that couldn't be made
 
 	origin uint64      // identifies the key from which the value was read; 0: none
 	base   crdt.Value  // value before the changes
 	many   bool        // a set or a map was changed more than once, and delta has only the last change
 	index  *crdt.Index // of the value that was read; nil: each element has only one encoding
+}
+
+// env is what all views of a node share. Views are copied often, so they only point to it.
+type env struct {
+	me    crdt.Replica
+	clock actor.Clock // of the node, for registers; nil: they have the time 0
+	scope codec.Scope
+}
+
+// me returns the replica that makes the changes.
+func (v *view) me() crdt.Replica {
+	if v.env == nil {
+		return 0
+	}
+	return v.env.me
 }
 
 // as returns the value as a V, or the zero V if there is no value.
@@ -51,15 +64,20 @@ func as[V crdt.Value](v view) V {
 	return value
 }
 
-// changed returns v after a change. Deltas of one type always merge.
+// changed returns v after a change.
 func (v view) changed(next, delta crdt.Value) view {
+	v.apply(next, delta)
+	return v
+}
+
+// apply makes a change. Deltas of one type always merge.
+func (v *view) apply(next, delta crdt.Value) {
 	if v.delta != nil && v.delta.Kind() == crdt.KindKeyed {
 		v.many = true
 	} else if v.delta != nil {
 		delta, _ = v.delta.Merge(delta, nil)
 	}
 	v.value, v.delta = next, delta
-	return v
 }
 
 // change returns the delta of all changes; nil if there are none.
@@ -68,7 +86,7 @@ func (v *view) change() crdt.Value {
 		return v.delta
 	}
 	base, _ := v.base.(crdt.Keyed)
-	return as[crdt.Keyed](*v).Since(base, v.me)
+	return as[crdt.Keyed](*v).Since(base, v.me())
 }
 
 // storedChange returns the delta of all changes for the value as it is replicated.
@@ -76,7 +94,7 @@ func (v *view) storedChange() crdt.Value {
 	if v.index == nil {
 		return v.change()
 	}
-	return v.index.Translate(v.change(), v.me)
+	return v.index.Translate(v.change(), v.me())
 }
 
 // stored returns the value as it is replicated.
@@ -109,11 +127,15 @@ func (v *view) load(stored crdt.Value, earlier *crdt.Index, canonical canonicali
 
 // registry returns a scope with the system's registry. Zero values have no system; for them
 // it returns a new registry, which knows the simple types.
-func (v view) registry() codec.Scope {
-	if v.scope.Registry == nil {
-		v.scope.Registry = codec.NewRegistry()
+func (v *view) registry() codec.Scope {
+	var s codec.Scope
+	if v.env != nil {
+		s = v.env.scope
 	}
-	return v.scope
+	if s.Registry == nil {
+		s.Registry = codec.NewRegistry()
+	}
+	return s
 }
 
 // encode returns an element as bytes. If E is an interface, they begin with the name of the
@@ -189,8 +211,8 @@ func textOf(key any) string {
 
 // after returns a time after the one at which the current value of a register was set.
 func (v view) after(was crdt.Register) int64 {
-	if v.clock == nil {
+	if v.env == nil || v.env.clock == nil {
 		return was.Time + 1
 	}
-	return max(v.clock.Now().UnixNano(), was.Time+1)
+	return max(v.env.clock.Now().UnixNano(), was.Time+1)
 }

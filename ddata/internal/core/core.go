@@ -183,7 +183,8 @@ func (c *Core) Keys(prefix string) (keys []string) {
 // false if another change was made on this node since own was read; then Change does
 // nothing. The operation ends when as many nodes have the change as the level requires.
 func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Level) (op uint64, ok bool, out Output, err error) {
-	switch e, known := c.entries.Get(delta.Key); {
+	e, known := c.entries.Get(delta.Key)
+	switch {
 	case c.closed != nil:
 		return 0, true, out, c.closed
 	case known && e.own != own || !known && own != 0:
@@ -195,7 +196,7 @@ func (c *Core) Change(now, deadline time.Time, delta Item, own uint64, level Lev
 	case delta.Value == nil:
 		delta.Deleted = now.UnixNano()
 	}
-	if err := c.merge(now, delta, true, &out); err != nil {
+	if err := c.mergeInto(now, e, delta, true, &out); err != nil {
 		return 0, true, out, err
 	}
 	c.forward(c.cfg.Self, delta)

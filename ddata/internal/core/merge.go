@@ -42,10 +42,16 @@ func (c *Core) changed(e *entry, out *Output) {
 	out.Changed = append(out.Changed, e.Key)
 }
 
-// merge merges an item into its key. own says that the change was made on this node.
-func (c *Core) merge(now time.Time, i Item, own bool, out *Output) (err error) {
-	e, known := c.entries.Get(i.Key)
-	l := c.limit(i.Key)
+// merge merges an item from another node or the store into its key.
+func (c *Core) merge(now time.Time, i Item, out *Output) error {
+	e, _ := c.entries.Get(i.Key)
+	return c.mergeInto(now, e, i, false, out)
+}
+
+// mergeInto merges an item into the entry of its key, which may be nil. own says that the change was made on
+// this node.
+func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output) (err error) {
+	l, known := c.limit(i.Key), e != nil
 	switch {
 	case i.Value == nil:
 		e = c.mergeDeletion(now, e, i, out)
@@ -88,7 +94,7 @@ func (c *Core) mergeValue(e *entry, i Item, out *Output) error {
 // mergeRemote merges an item from another node.
 func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Output) error {
 	changed := len(out.Changed)
-	err := c.merge(now, i, false, out)
+	err := c.merge(now, i, out)
 	if len(out.Changed) > changed {
 		c.forward(from, i)
 	}

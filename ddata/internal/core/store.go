@@ -154,7 +154,7 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 	i := readItem(reader)
 	err := reader.Done()
 	if err == nil {
-		err = c.merge(now, i, false, out)
+		err = c.merge(now, i, out)
 	}
 	if err != nil {
 		return fmt.Errorf("the stored key %q: %w", r.Key, err)
