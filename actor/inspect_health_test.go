@@ -3,6 +3,7 @@ package actor_test
 import (
 	"context"
 	"io"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -92,5 +93,16 @@ func TestTypesWithTheSameShortNameAreToldApart(t *testing.T) {
 		}
 		const long = "*github.com/troupe-go/troupe/actor_test.twin"
 		require.Equal(t, []string{"*actor_test.twin", long, long + "#2"}, names)
+	})
+}
+
+func TestASlowMessageIsReportedOnceEvenIfItsQueueIsTakenOver(t *testing.T) {
+	withSlowTurns(t, func(sys *actor.System, slow *atomic.Int32) {
+		n := runtime.GOMAXPROCS(0) // they occupy all workers, so the report itself needs a take-over
+		for i := range n {
+			spawn(t, sys, strconv.Itoa(i), func(*actor.Context) { time.Sleep(5 * time.Second) }).Tell("")
+		}
+		time.Sleep(6 * time.Second)
+		require.EqualValues(t, n, slow.Load())
 	})
 }

@@ -148,6 +148,9 @@ func (d *watchdog) look() {
 		current, turn, goroutine := q.running(), q.looks, q.owner.Load().goroutine.Load()
 		v := &d.queues[i]
 		if current == nil || v.cell != current || v.turn != turn {
+			if v.reported {
+				d.keepReported(v)
+			}
 			*v = turnWatch{cell: current, turn: turn, goroutine: goroutine, since: now}
 			if current != nil {
 				v.handled = current.mailbox.handled()
@@ -162,6 +165,17 @@ func (d *watchdog) look() {
 	}
 	if len(found.slow) > 0 {
 		d.report(now, found.slow)
+	}
+}
+
+// keepReported keeps a slow message from being reported again after its worker has lost its queue.
+func (d *watchdog) keepReported(old *turnWatch) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, v := range d.inLane { //det:ok each is changed by itself
+		if v.cell == old.cell && v.handled == old.handled {
+			v.reported = true
+		}
 	}
 }
 
