@@ -17,6 +17,7 @@ import (
 // other.
 type refs struct {
 	table  *Table
+	asks   *askstats.Stats // those of the table, one load closer to an ask
 	prefix string
 	parts  [128]refsPart
 }
@@ -55,7 +56,7 @@ type entityRef struct {
 	shard uint32
 }
 
-func newRefs(t *Table) *refs { return &refs{table: t, prefix: refPrefix(t.name)} }
+func newRefs(t *Table) *refs { return &refs{table: t, asks: t.asks, prefix: refPrefix(t.name)} }
 
 // get returns the ref to an entity.
 func (r *refs) get(id string) actor.PID {
@@ -91,7 +92,7 @@ func (r *refs) resolve(path string) (actor.PID, bool) {
 }
 
 // AskStats makes package actor measure the asks to the entity.
-func (e *entityRef) AskStats() *askstats.Stats { return e.refs.table.asks }
+func (e *entityRef) AskStats() *askstats.Stats { return e.refs.asks }
 
 // Path returns the path of the ref.
 func (e *entityRef) Path() string { return e.refs.prefix + Escape(e.id) }
