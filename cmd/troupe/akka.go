@@ -9,7 +9,7 @@ import (
 )
 
 // The verbs of akka-cluster, the script that comes with Akka. Those that ask a question print
-// a bare value.
+// a bare value, unless -json or -o chooses a format.
 
 // aliases are those that this program calls something else.
 var aliases = map[string]string{
@@ -70,7 +70,7 @@ func memberNodes(m adminapi.Members) any {
 	return strings.Join(all, ",")
 }
 
-// akkaStatus is what cluster-status prints in akka-cluster, and here with -o akka.
+// akkaStatus is what cluster-status prints.
 type (
 	akkaStatus struct {
 		Self        string            `json:"self-address"`

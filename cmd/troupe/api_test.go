@@ -33,7 +33,7 @@ func TestCommandsAndFlagsAreAPI(t *testing.T) {
 	for alias, name := range aliases {
 		lines = append(lines, fmt.Sprintf("troupe %s means troupe %s", alias, name))
 	}
-	for _, format := range []string{"table", "wide", "json", "yaml", "name", "akka"} {
+	for _, format := range []string{"table", "wide", "json", "yaml", "name"} {
 		require.NoError(t, (&options{output: format}).checkOutput())
 		lines = append(lines, "troupe COMMAND -o "+format)
 	}

@@ -43,16 +43,16 @@ func clusterStatus(c *call, _ []string) error {
 	if err != nil {
 		return err
 	}
-	if c.output == "akka" {
-		return c.printValue(akkaStatusOf(m))
-	}
 	s := statusBody{m.SelfNode, len(m.Members), map[string]int{}, m.Leader, m.Oldest, m.Unreachable}
 	for _, x := range m.Members {
 		s.ByStatus[x.Status]++
 	}
-	if c.json {
+	switch {
+	case c.asAkka:
+		err = c.printValue(akkaStatusOf(m))
+	case c.json:
 		err = c.printValue(s)
-	} else {
+	default:
 		var t table
 		t.add("node", address(s.Node))
 		var counts []string
@@ -79,7 +79,7 @@ func clusterStatus(c *call, _ []string) error {
 }
 
 func clusterMembers(c *call, args []string) error {
-	if c.output == "akka" {
+	if c.asAkka {
 		return printMembership(memberNodes)(c, args)
 	}
 	return show(c, "/cluster/members", func(m adminapi.Members, t *table) {

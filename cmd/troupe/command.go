@@ -112,6 +112,7 @@ type options struct {
 	timeout                             time.Duration
 	json                                bool
 	output                              string
+	asAkka                              bool // print what akka-cluster prints
 
 	yes, follow               bool
 	sort, under, after, level string
@@ -219,6 +220,7 @@ func execute(sh shell, args []string) error {
 	if err := o.checkOutput(); err != nil {
 		return err
 	}
+	o.asAkka = aliases[words[0]] != "" && o.output == "" && !o.json
 	c, err := newCall(sh, o)
 	if err != nil {
 		return err

@@ -360,6 +360,15 @@ func TestPrintedNamesAreInput(t *testing.T) {
 		require.Contains(t, enter(s.managements, "troupe deadletters -o name"), "troupe://shop@10.0.0.1:2551/user/checkout/fax\n")
 		require.Contains(t, enter(s.managements, "troupe actor show troupe://shop@10.0.0.2:2551/user/sales#7"), "/user/sales\n")
 		require.Contains(t, enter(s.managements, "troupe doctor -member troupe://shop@10.0.0.2:2551"), "one-seed, 10.0.0.2:2551\n")
-		require.Contains(t, enter(s.managements, "troupe cluster-status -o akka"), `"self-address": "troupe://shop@10.0.0.1:2551"`)
+	})
+}
+
+func TestAkkaVerbsKeepTheirExplicitFormats(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		for verb, command := range map[string]string{"members": "cluster members", "cluster-status": "cluster status"} {
+			for _, format := range []string{" -json", " -o name", " -o table"} {
+				require.Equal(t, enter(s.managements, "troupe "+command+format), enter(s.managements, "troupe "+verb+format))
+			}
+		}
 	})
 }

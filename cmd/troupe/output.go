@@ -15,7 +15,7 @@ func (o *options) checkOutput() error {
 	switch o.output {
 	case "json", "yaml":
 		o.json = true
-	case "", "table", "wide", "name", "akka":
+	case "", "table", "wide", "name":
 	default:
 		return usage("-o is %q: want table, wide, json, yaml or name", o.output)
 	}
