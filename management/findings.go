@@ -18,7 +18,7 @@ type examination struct {
 	findings []doctor.Finding
 }
 
-// examine runs the checks of a node, and asks the doctor. It blocks for Config.CheckTimeout at most.
+// examine runs the checks of a node, and asks the doctor. It blocks for two seconds at most.
 func examine(ctx context.Context, cl *cluster.Cluster, accepted []string) examination {
 	node := health.Of(cl)
 	node.Refresh(ctx)

@@ -25,7 +25,7 @@ import (
 
 // Metrics returns Troupe's own metrics as /metrics serves them, so that they can be exported in
 // another way. The figures are collected anyway; a call adds them up, and runs the health checks of
-// the node's management for Config.CheckTimeout at most. The metrics and their order are the same in
+// the node's management for two seconds at most. The metrics and their order are the same in
 // every call for one node.
 func Metrics(cl *cluster.Cluster) []Metric {
 	var all metrics

@@ -87,8 +87,18 @@ func (n *Node) all() []Probes {
 	return slices.Clone(n.probes)
 }
 
-// Refresh runs all checks, and returns when they have ended or timed out.
+// refreshWait is less than the time for which a node waits for the response of another one.
+const refreshWait = 2 * time.Second
+
+// Refresh runs all checks. It waits until they have ended or timed out, but for two seconds at most,
+// so that a check with a long timeout can't silence the views. Its previous result then stays in force.
 func (n *Node) Refresh(ctx context.Context) {
+	limit, cancel := context.WithTimeout(context.Background(), refreshWait)
+	defer cancel()
+	_, _ = Call(limit, func() (struct{}, error) { n.runAll(ctx); return struct{}{}, nil })
+}
+
+func (n *Node) runAll(ctx context.Context) {
 	var running sync.WaitGroup
 	for _, p := range n.all() {
 		for _, probe := range []*Probe{p.Journal, p.Ready, p.Alive} {
@@ -112,7 +122,7 @@ func (n *Node) RefreshLater() {
 	if stale && n.refreshing.CompareAndSwap(false, true) {
 		go func() {
 			defer n.refreshing.Store(false)
-			n.Refresh(context.Background())
+			n.runAll(context.Background())
 		}()
 	}
 }
