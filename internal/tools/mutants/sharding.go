@@ -30,8 +30,8 @@ var sharding = area{
 		breaks: "a new coordinator grants shards at once that a host which has just died may still run",
 	}, {
 		name: "two-grants-of-one-epoch", file: "sharding/internal/core/shard.go",
-		old:    "\tc.Count++\n\tp :=",
-		new:    "\tc.Count = max(c.Count, 1)\n\tp :=",
+		old:    "\tc.Count++\n\tp, former :=",
+		new:    "\tc.Count = max(c.Count, 1)\n\tp, former :=",
 		breaks: "two grants have the same epoch",
 	}, {
 		name: "older-claim-wins", file: "sharding/internal/core/peer.go",
