@@ -12,7 +12,7 @@
 //     lost messages, the finding disappears some time after the last event.
 //   - A node whose readiness or liveness probe fails has a finding that says why.
 //   - Examining is cheap enough to run each second. The mailboxes of all actors are sampled in the
-//     background, every two seconds or more rarely, so that this takes 0.5 % of one processor at most.
+//     background, every 2 to 30 seconds: the more actors there are, the more rarely.
 //
 // # Tour
 //
