@@ -3,12 +3,15 @@ package bootstrap_test
 import (
 	"context"
 	"errors"
+	"net/http"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/internal/platform"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 
@@ -43,5 +46,20 @@ func TestADiscoveryThatDoesNotAnswerLeavesTimeForTheNext(t *testing.T) {
 		found, err := bootstrap.FirstOf(hangs, bootstrap.Static{"h:1"}).ContactPoints(ctx)
 		require.NoError(t, err)
 		require.Equal(t, []string{"h:1"}, found)
+	})
+}
+
+func TestTheNextLookupWaitsForRetryAfter(t *testing.T) {
+	inTown(t, func(w *town) {
+		var lookups atomic.Int32
+		w.start(bootstrap.Config{Required: 1, Discovery: bootstrap.DiscoveryFunc(func(context.Context) ([]string, error) {
+			if lookups.Add(1) == 1 {
+				return nil, &platform.Refusal{Status: http.StatusTooManyRequests, RetryAfter: 8 * time.Second}
+			}
+			return w.web.points(), nil
+		})})
+		time.Sleep(7 * time.Second)
+		require.EqualValues(t, 1, lookups.Load())
+		w.within(15*time.Second, "a cluster forms", w.together)
 	})
 }

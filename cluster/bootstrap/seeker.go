@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/platform"
 )
 
 // Messages to the seeker from its own node.
@@ -88,7 +89,8 @@ func (s *discoverer) lookUp(ctx *actor.Context) {
 			s.failed = 0
 			s.core.Listed(ctx.Now(), found)
 		}
-		ctx.After(actor.Backoff{Min: cfg.LookupEvery, Max: cfg.StableMargin}.Delay(s.failed, nil), lookUp{})
+		backoff := actor.Backoff{Min: cfg.LookupEvery, Max: cfg.StableMargin}.Delay(s.failed, nil)
+		ctx.After(max(backoff, platform.RetryAfter(err)), lookUp{})
 		s.decide(ctx)
 	})
 }

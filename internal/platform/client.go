@@ -91,7 +91,7 @@ func (c *Client) do(ctx context.Context, r Request, answer any) (http.Header, er
 	text, err := io.ReadAll(io.LimitReader(got.Body, c.answerMax+1))
 	switch {
 	case got.StatusCode < 200 || got.StatusCode > 299:
-		return nil, &Refusal{got.StatusCode, said(got.Header, text), retryAfter(got.Header)}
+		return nil, &Refusal{got.StatusCode, said(got.Header, text), parseRetryAfter(got.Header)}
 	case err != nil:
 		return nil, fmt.Errorf("the answer breaks off: %w", noAnswer(ctx, err))
 	case int64(len(text)) > c.answerMax:

@@ -69,9 +69,9 @@ func mayHaveHappened(err error) bool {
 	return ok && !failed.unsent
 }
 
-// retryAfter reads the header Retry-After, which holds seconds or a date. It returns 0 for
+// parseRetryAfter reads the header Retry-After, which holds seconds or a date. It returns 0 for
 // anything else.
-func retryAfter(header http.Header) time.Duration {
+func parseRetryAfter(header http.Header) time.Duration {
 	text := header.Get("Retry-After")
 	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) {
 		return time.Duration(seconds) * time.Second
@@ -85,6 +85,15 @@ func retryAfter(header http.Header) time.Duration {
 		now = time.Now()
 	}
 	return max(date.Sub(now), 0)
+}
+
+// RetryAfter returns how long the service that has refused with err wants to be left alone, up to
+// 30 seconds, or 0.
+func RetryAfter(err error) time.Duration {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return min(refusal.RetryAfter, requestLimit)
+	}
+	return 0
 }
 
 // timeLeft returns how long the attempts of a request may go on.
@@ -109,10 +118,7 @@ func retry(ctx context.Context, attempt func() error) error {
 		case ctx.Err() != nil || !errors.Is(err, errTemporary):
 			return err
 		}
-		wait := backoff/2 + rand.N(backoff/2)
-		if refusal, ok := errors.AsType[*Refusal](err); ok {
-			wait += refusal.RetryAfter
-		}
+		wait := RetryAfter(err) + backoff/2 + rand.N(backoff/2)
 		if wait+attemptMin > time.Until(end) {
 			return err
 		}
