@@ -45,7 +45,7 @@ type Gateway struct {
 	clients     map[*session]bool
 	contacts    string          // the addresses of all gateways, or empty
 	nodes       map[string]bool // the addresses of all nodes with a gateway
-	idle        chan struct{}   // closed when there are no sessions; nil: nobody waits
+	idle        *actor.Latch    // opens when there are no sessions; nil: nobody waits
 
 	nextVersionWarning time.Time
 	cancelStopTask     func() bool
@@ -139,11 +139,11 @@ func (g *Gateway) Close(ctx context.Context) error {
 	}
 	g.open = false
 	sessions := g.sessions()
-	idle := make(chan struct{})
+	idle := &actor.Latch{}
 	if len(sessions) > 0 {
 		g.idle = idle
 	} else {
-		close(idle)
+		idle.Open()
 	}
 	g.mu.Unlock()
 
@@ -153,10 +153,8 @@ func (g *Gateway) Close(ctx context.Context) error {
 	for _, s := range sessions {
 		s.goodbye()
 	}
-	select {
-	case <-idle:
+	if g.sys.Wait(ctx, idle) == nil {
 		return nil
-	case <-ctx.Done():
 	}
 	for _, s := range sessions {
 		s.conn.Close(errClosed)
@@ -229,7 +227,7 @@ func (g *Gateway) remove(s *session) (client bool) {
 	delete(g.clients, s)
 	g.handshaking = slices.DeleteFunc(g.handshaking, func(other *session) bool { return other == s })
 	if g.idle != nil && len(g.clients)+len(g.handshaking) == 0 {
-		close(g.idle)
+		g.idle.Open()
 		g.idle = nil
 	}
 	return client
