@@ -59,7 +59,7 @@ func (m *metrics) ofHealth(e examination) {
 			kind = "setting"
 		}
 		at := slices.IndexFunc(e.findings, func(f doctor.Finding) bool { return f.Rule == rule.Name })
-		conditions = append(conditions, Sample{sampleFlag(at >= 0).Value, []string{"rule", rule.Name, "severity", severityOf(rule.Critical), "kind", kind}})
+		conditions = append(conditions, Sample{sampleFlag(at >= 0).Value, []string{"kind", kind, "rule", rule.Name, "severity", severityOf(rule.Critical)}})
 		if at >= 0 {
 			since = append(since, Sample{float64(e.findings[at].Since.Unix()), []string{"rule", rule.Name}})
 		}

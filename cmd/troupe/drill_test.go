@@ -134,7 +134,7 @@ func (d *drill) views(host string) map[string]string {
 }
 
 // raised matches the series for which the shipped alerts fire.
-var raised = regexp.MustCompile(`troupe_health_condition\{rule="([\w-]+)",severity="\w+",kind="state"\} 1\n`)
+var raised = regexp.MustCompile(`troupe_health_condition\{kind="state",rule="([\w-]+)",severity="\w+"\} 1\n`)
 
 // expect requires that a node has exactly these conditions, in every view, and that they mention a text.
 func (d *drill) expect(host string, ready bool, text string, rules ...string) {
