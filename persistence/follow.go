@@ -2,6 +2,7 @@ package persistence
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"sync/atomic"
 
@@ -16,9 +17,10 @@ const (
 )
 
 // Follow yields the events that f selects and that come after an offset, and goes on with new
-// ones as they are committed. It ends when ctx does, or with an error of the journal; either is
-// the last pair. To continue later, start after the offset of the last event. It blocks while
-// there are no events, so an actor should run a projection instead.
+// ones as they are committed. It ends when ctx does, with an error of the journal, or with
+// actor.ErrStopped when sys has stopped and no event is left; the error is the last pair. To continue
+// later, start after the offset of the last event. It blocks while there are no events, so an actor
+// should run a projection instead.
 func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filter, after Offset) iter.Seq2[Envelope, error] {
 	return func(yield func(Envelope, error) bool) {
 		var news atomic.Pointer[actor.Latch]
@@ -50,6 +52,10 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 			}
 			if s.More {
 				continue
+			}
+			if sys.Stopped().IsOpen() {
+				yield(Envelope{}, fmt.Errorf("follow events: the system has %w", actor.ErrStopped))
+				return
 			}
 			poll := sys.Clock().AfterFunc(PollEvery, func() { latch.Open() })
 			err := sys.Wait(ctx, latch)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -14,6 +15,20 @@ import (
 	"github.com/troupe-go/troupe/persistence/persistencetest"
 	"github.com/troupe-go/troupe/testkit"
 )
+
+func TestFollowEndsWithItsSystem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		time.AfterFunc(time.Second, func() { sys.BeginStop("the test is over") })
+		var ended error
+		for _, err := range persistence.Follow(ctx, sys, persistence.NewMemory(), persistence.Filter{}, persistence.Offset{}) {
+			ended = err
+		}
+		require.ErrorIs(t, ended, actor.ErrStopped)
+	})
+}
 
 func TestFollowGoesOnWithNewEvents(t *testing.T) {
 	for name, hide := range map[string]func(m *persistence.Memory) persistence.ReadJournal{
