@@ -153,7 +153,11 @@ func (p *projection) skipOnRequest(ctx *actor.Context, at persistence.Position) 
 	case f.position() != at:
 		p.answer(ctx, c, fmt.Errorf("%w: %v is failing, not event %d of %q; nothing is skipped", persistence.ErrInvalid, f.batch, at.Seq, at.ID))
 	default:
-		p.skip(ctx, *f, func(err error) { p.answer(ctx, c, err) })
+		p.skipping = c
+		p.skip(ctx, *f, func(err error) {
+			p.skipping = change{}
+			p.answer(ctx, c, err)
+		})
 		return
 	}
 	p.next(ctx)

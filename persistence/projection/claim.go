@@ -130,7 +130,8 @@ func (p *projection) claimFailed(ctx *actor.Context, err error) {
 		if a := p.failures.pending; a != nil && !a.consumed {
 			p.failures.pending = nil // the successor handles the batch
 		}
-		p.halt, p.changes = halt{unclaimed: true}, nil
+		p.dismiss(ctx)
+		p.halt = halt{unclaimed: true}
 		ctx.Stop(ctx.Self())
 		return
 	}

@@ -50,8 +50,9 @@ type projection struct {
 	halt      halt
 	notices   notices
 	changes   []change
+	skipping  change // the Skip that the task carries out; zero: none
 	waiting   []waiter
-	searching int // how many waiters don't know their offset yet
+	searching []*search
 }
 
 // PreStart starts reading the projection's progress.
@@ -76,12 +77,13 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop lets the batch in flight finish, and unsubscribes from the journal.
+// PostStop lets the batch in flight finish, answers those who wait, and unsubscribes from the journal.
 func (p *projection) PostStop(ctx *actor.Context) {
 	if p.unsubscribe != nil {
 		p.unsubscribe()
 	}
 	p.drain(ctx)
+	p.dismiss(ctx)
 	if p.running != nil {
 		started.Remove[entry](ctx.System(), registryKey(p.cfg.Name, ctx.Self()))
 	}

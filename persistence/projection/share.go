@@ -61,6 +61,8 @@ type sharing struct {
 	cfg   Config
 	share Share
 	parts map[int]actor.Ref[Command]
+	// catching are the senders of CatchUp that have no answer yet.
+	catching []*search
 }
 
 // PreStart starts the parts.
@@ -86,6 +88,13 @@ func (s *sharing) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
+// PostStop answers those who wait.
+func (s *sharing) PostStop(ctx *actor.Context) {
+	for _, c := range s.catching {
+		c.refuse(ctx, errEnded)
+	}
+}
+
 // Receive passes a [WaitFor] or a [CatchUp] on.
 func (s *sharing) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
@@ -102,8 +111,14 @@ func (s *sharing) Receive(ctx *actor.Context, command Command) {
 func (s *sharing) catchUp(ctx *actor.Context) {
 	parts := slices.Sorted(maps.Keys(s.parts))
 	left := len(parts)
+	caller := &search{who: ctx.Sender()}
+	s.catching = append(s.catching, caller)
+	reply := func(answer any) {
+		s.catching = slices.DeleteFunc(s.catching, func(other *search) bool { return other == caller })
+		ctx.Reply(answer)
+	}
 	if left == 0 {
-		ctx.Reply(Status{})
+		reply(Status{})
 	}
 	for _, part := range parts {
 		actor.AskThen(ctx, s.parts[part], CatchUp{}, func(status Status, err error) {
@@ -111,9 +126,9 @@ func (s *sharing) catchUp(ctx *actor.Context) {
 			case left < 0: // another part has failed
 			case err != nil:
 				left = 0
-				ctx.Reply(actor.Failure{Err: fmt.Errorf("part %d: %w", part, err)})
+				reply(actor.Failure{Err: fmt.Errorf("part %d: %w", part, err)})
 			case left == 0:
-				ctx.Reply(status)
+				reply(status)
 			}
 		})
 	}

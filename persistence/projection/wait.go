@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
@@ -13,14 +14,15 @@ import (
 
 // waiter is an actor that waits until an offset is handled.
 type waiter struct {
-	at  persistence.Offset
-	who actor.PID
+	at persistence.Offset
+	*search
 }
 
 // search is a waiter whose offset isn't known yet.
 type search struct {
 	event *persistence.Position // nil: the end of the journal
 	who   actor.PID
+	until time.Time // when the caller gives up; zero: unknown
 	tries int
 }
 
@@ -36,11 +38,14 @@ var errNotYet = fmt.Errorf("%w: the journal doesn't yield it yet", persistence.E
 // wait answers the sender when an event has been handled, or all events if event is nil.
 func (p *projection) wait(ctx *actor.Context, event *persistence.Position) {
 	s := &search{event: event, who: ctx.Sender()}
-	if others := len(p.waiting) + p.searching; others >= waitersMax {
+	s.until, _ = ctx.Deadline()
+	now := ctx.Now()
+	p.waiting = slices.DeleteFunc(p.waiting, func(w waiter) bool { return !w.until.IsZero() && w.until.Before(now) })
+	if others := len(p.waiting) + len(p.searching); others >= waitersMax {
 		s.refuse(ctx, fmt.Errorf("%w: %d others wait", persistence.ErrUnavailable, others))
 		return
 	}
-	p.searching++
+	p.searching = append(p.searching, s)
 	p.locate(ctx, s)
 }
 
@@ -50,6 +55,24 @@ func (s *search) refuse(ctx *actor.Context, err error) {
 		what = fmt.Sprintf("wait for event %d of %q", s.event.Seq, s.event.ID)
 	}
 	ctx.Tell(s.who, actor.Failure{Err: fmt.Errorf("%s: %w", what, err)})
+}
+
+var errEnded = fmt.Errorf("%w: this instance of the projection has stopped; ask its successor", persistence.ErrUnavailable)
+
+// dismiss answers all callers of a projection whose actor stops.
+func (p *projection) dismiss(ctx *actor.Context) {
+	for _, w := range p.waiting {
+		w.refuse(ctx, errEnded)
+	}
+	for _, s := range p.searching {
+		s.refuse(ctx, errEnded)
+	}
+	for _, c := range append(p.changes, p.skipping) {
+		if !c.who.IsZero() {
+			ctx.Tell(c.who, actor.Failure{Err: fmt.Errorf("projection %s: the command may not be stored: %w", p.cfg.Name, errEnded)})
+		}
+	}
+	p.waiting, p.searching, p.changes, p.skipping = nil, nil, nil, change{}
 }
 
 // locate finds the offset that the projection must reach before it answers.
@@ -65,11 +88,12 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 			ctx.After(persistence.PollEvery, locateAgain{s})
 			return
 		}
-		if p.searching--; err != nil {
+		p.searching = slices.DeleteFunc(p.searching, func(other *search) bool { return other == s })
+		if err != nil {
 			s.refuse(ctx, err)
 			return
 		}
-		p.waiting = append(p.waiting, waiter{at, s.who})
+		p.waiting = append(p.waiting, waiter{at, s})
 		if p.release(ctx); len(p.waiting) > 0 {
 			p.mayHaveEvents = true
 			p.next(ctx)
