@@ -14,5 +14,5 @@
 //
 // The conformance kits of the stores test the package, and so do the tests of persistence/postgres.
 //
-// Read table.go, writer.go, standby.go.
+// Read table.go, writer.go, standby.go, failure.go.
 package sqltable

@@ -171,22 +171,3 @@ func affected(result sql.Result, err error) (int64, error) {
 	}
 	return result.RowsAffected()
 }
-
-// Error codes of PostgreSQL.
-const (
-	serializationFailure = "40001"
-	readOnlyTransaction  = "25006"
-)
-
-// SerializationFailure reports whether PostgreSQL has refused a statement because a concurrent transaction
-// changed its rows. That happens only with [Options.KeepIsolation]; a new transaction may succeed.
-func SerializationFailure(err error) bool { return sqlState(err) == serializationFailure }
-
-// sqlState returns PostgreSQL's code of err, or an empty string. The drivers pgx and pq provide it.
-func sqlState(err error) string {
-	var coded interface{ SQLState() string }
-	if errors.As(err, &coded) {
-		return coded.SQLState()
-	}
-	return ""
-}

@@ -57,17 +57,18 @@ func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch
 	if err != nil {
 		return ofStore(err)
 	}
-	handling := false
+	interrupted, committing := true, false // a failure before the handler is never that of an event
 	err = t.writer.Transact(ctx, t.DB, sqltable.Options{KeepIsolation: true}, func(tx *sql.Tx) error {
 		// The progress is saved first, because this locks the row: an older instance that is
 		// still running has either committed, or finds itself shut out.
 		if err := table.save(ctx, tx, name, epoch, from, to); err != nil {
 			return err
 		}
-		handling = true
-		return t.handle(ctx, tx, events)
+		err := t.handle(ctx, tx, events)
+		interrupted, committing = err != nil && sqltable.Interrupted(ctx, tx, err), err == nil
+		return err
 	})
-	if !handling || sqltable.SerializationFailure(err) {
+	if interrupted || committing && sqltable.CommitInterrupted(err) {
 		return ofStore(err)
 	}
 	return err
