@@ -3,7 +3,9 @@ package postgres_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
+	"io"
 	"testing"
 	"time"
 
@@ -161,4 +163,71 @@ func TestAnOperatorSkipsACorruptEvent(t *testing.T) {
 	until(t, "the event is named", func() bool { return c.ask(p, projection.GetStatus{}).Failing == corrupt })
 	c.ask(p, projection.Skip{At: corrupt})
 	require.Equal(t, 2, c.total(p, "totals"))
+}
+
+func TestAFailureOfTheDatabaseIsNoTryOfAnEvent(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	c := newCounter(t, url, "troupe")
+	query(t, url, "CREATE TABLE totals AS SELECT 0 AS n; CREATE TABLE once (n integer UNIQUE DEFERRABLE INITIALLY DEFERRED)")
+	exec := func(tx *sql.Tx, statement string) error {
+		_, err := tx.Exec(statement)
+		return err
+	}
+	terminate := func(tx *sql.Tx) (err error) {
+		var pid int
+		if err = tx.QueryRow("SELECT pg_backend_pid()").Scan(&pid); err == nil {
+			_, err = c.db.Exec("SELECT pg_terminate_backend($1, 60000)", pid)
+		}
+		return err
+	}
+	firstTries := []func(tx *sql.Tx) error{
+		terminate, // the commit fails
+		func(tx *sql.Tx) error { return errors.Join(terminate(tx), exec(tx, "SELECT 1")) },
+		func(tx *sql.Tx) error { // only the driver's error tells
+			_, _ = terminate(tx), exec(tx, "SELECT 1")
+			return exec(tx, "SELECT 1")
+		},
+		func(tx *sql.Tx) error { return exec(tx, "DO $$ BEGIN RAISE deadlock_detected; END $$") },
+		// These events are at fault.
+		func(tx *sql.Tx) error { return exec(tx, "INSERT INTO once VALUES (1), (1)") },
+		func(*sql.Tx) error { return fmt.Errorf("ask the stock: %w", io.ErrUnexpectedEOF) },
+	}
+	c.add(len(firstTries))
+	var tried uint64
+	p, err := actor.SpawnTyped(c.sys, "", func() actor.Receiver[projection.Command] {
+		return projection.New(projection.Config{Name: "totals", Journal: c.store, BatchMax: 1, SkipAfter: 1, Retry: actor.Backoff{Min: time.Millisecond},
+			Target: projection.InTransaction(c.db, func(_ context.Context, tx *sql.Tx, events []projection.Event) error {
+				if seq := events[0].Seq; seq > tried {
+					tried = seq
+					return firstTries[seq-1](tx)
+				}
+				return exec(tx, fmt.Sprint("UPDATE totals SET n = 10 * n + ", tried))
+			})})
+	})
+	require.NoError(t, err)
+	require.Equal(t, 1234, c.total(p, "totals"))
+}
+
+// pg_dump empties the search path of the connection that a pooler lends it, and other clients get that connection.
+func TestProgressStaysInItsTableWhenTheSearchPathChanges(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	c := newCounter(t, url, "shop")
+	c.db.SetMaxOpenConns(1)
+	query(t, url, `CREATE TABLE troupe_projection (LIKE shop.projection INCLUDING ALL);
+		INSERT INTO troupe_projection (name, tx, nr, paused, fence) VALUES ('totals', 0, 0, false, '')`)
+	c.add(2)
+	p := c.project("totals", "public.totals", persistence.Filter{})
+	require.Equal(t, 2, c.total(p, "totals"))
+	_, err := c.db.Exec("SET search_path = ''")
+	require.NoError(t, err)
+	c.add(1)
+	until(t, "the event has failed or is handled", func() bool {
+		status := c.ask(p, projection.GetStatus{})
+		return status.Trouble != "" || status.Handled > 2
+	})
+	_, err = c.db.Exec("RESET search_path")
+	require.NoError(t, err)
+	require.Equal(t, 3, c.total(p, "totals"))
 }

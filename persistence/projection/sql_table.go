@@ -48,7 +48,10 @@ func (o *SQLOffsets) locate(ctx context.Context, name string) (t progressTable, 
 		return o.tableOf(ctx, name)
 	}
 	postgres, err := o.writer.Postgres(ctx, o.DB)
-	if err == nil && postgres && o.Schema == "" {
+	switch {
+	case c.table.name == ownTable: // a connection with another search path must not make the progress look new
+		t.name = ownTable
+	case err == nil && postgres && o.Schema == "":
 		t.name, err = o.choose(ctx, c, name)
 	}
 	if err == nil && t.name == "" {
