@@ -192,6 +192,19 @@ func TestSettingTheSameCalendarAgainSkipsAndDoublesNothing(t *testing.T) {
 	})
 }
 
+// Set reads the reminder before its delivery begins, and writes it after the confirmation.
+func TestSettingTheSameCalendarDuringADeliveryKeepsItsID(t *testing.T) {
+	inBubble(t, 1, 1, func(t *testing.T, w *world) {
+		start := time.Now().Truncate(time.Minute)
+		for _, at := range []time.Duration{30 * time.Second, 59500 * time.Millisecond} {
+			time.Sleep(time.Until(start.Add(at)))
+			require.NoError(t, w.nodes[0].reminders.Set(t.Context(), reminder.Reminder{Entity: "slow", Name: "tick", Cron: "* * * * *"}))
+		}
+		time.Sleep(30 * time.Second)
+		require.Len(t, w.occurrences("slow/tick"), 1)
+	})
+}
+
 func TestARepeatingReminderCanCancelItselfAndBeSetAnew(t *testing.T) {
 	inBubble(t, 1, 1, func(t *testing.T, w *world) {
 		for n := range 2 {

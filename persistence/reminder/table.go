@@ -84,8 +84,16 @@ func (t *table) set(ctx context.Context, r Record, fromNow bool, now time.Time) 
 	if current.Revision != "" && current.Every == r.Every && current.Type == r.Type && bytes.Equal(current.Payload, r.Payload) {
 		// Entities often set the same reminder at each start. That must neither double an occurrence
 		// that was marked ahead of its time, nor skip one that is overdue.
-		if due := !current.Due.After(now); begun && !due && current.Due.Equal(r.Due) || due && fromNow {
+		switch due := !current.Due.After(now); {
+		case due && fromNow:
 			return current.At, nil
+		case due || !current.Due.Equal(r.Due):
+		case begun:
+			return current.At, nil
+		default:
+			// The write is repeated, because an earlier one may be visible but not durable. If a worker
+			// delivers the occurrence before this write arrives, the repetition has the same ID.
+			r.Revision = current.Revision
 		}
 	}
 	if begun {
@@ -99,7 +107,7 @@ func (t *table) set(ctx context.Context, r Record, fromNow bool, now time.Time) 
 	}
 	next = r.At
 	if replaced.Revision != "" {
-		r.Revision += successorSuffix
+		r.Revision = strings.TrimSuffix(r.Revision, successorSuffix) + successorSuffix
 		next = slices.MinFunc([]time.Time{r.At, replaced.At}, time.Time.Compare)
 	}
 	return next, t.store.Set(ctx, t.kind, r)
