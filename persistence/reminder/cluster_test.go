@@ -47,14 +47,15 @@ type world struct {
 	nodes []*node
 	store reminder.Memory
 
-	mu     sync.Mutex
-	heard  map[string][]heard // by entity and name
-	starts map[string]int     // of entities
-	down   error              // what the store answers; nil: it works
-	silent bool               // the store doesn't answer
-	lost   string             // the node whose worker can't write
-	reader string             // the node whose worker has read last
-	refuse func(name string) error
+	mu      sync.Mutex
+	heard   map[string][]heard // by entity and name
+	starts  map[string]int     // of entities
+	down    error              // what the store answers; nil: it works
+	silent  bool               // the store doesn't answer
+	lost    string             // the node whose worker can't write
+	refusal time.Duration      // how long a write of that node takes to fail
+	reader  string             // the node whose worker has read last
+	refuse  func(name string) error
 }
 
 type node struct {
@@ -89,9 +90,10 @@ func (c connection) Next(ctx context.Context, kind string, in reminder.Slices, m
 
 func (c connection) Update(ctx context.Context, kind string, changes []reminder.Change) error {
 	c.w.mu.Lock()
-	lost := c.w.lost == c.node
+	lost, refusal := c.w.lost == c.node, c.w.refusal
 	c.w.mu.Unlock()
 	if lost {
+		time.Sleep(refusal)
 		return errors.New("the node has lost its network")
 	}
 	return c.Memory.Update(ctx, kind, changes)

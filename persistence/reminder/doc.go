@@ -61,6 +61,6 @@
 // [SQL] stores reminders in PostgreSQL or SQLite, [Memory] for as long as the process lives.
 // Package remindertest checks a [Store] of your own.
 //
-// Read reminder.go, config.go, service.go, worker.go, table.go, envelope.go, calendar.go, store.go,
+// Read reminder.go, config.go, service.go, worker.go, health.go, table.go, envelope.go, calendar.go, store.go,
 // memory.go, sql.go, sql_table.go, sql_update.go; then internal/core, which decides what is delivered when.
 package reminder

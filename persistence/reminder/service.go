@@ -21,6 +21,7 @@ type Service[M any] struct {
 	sys    *actor.System
 	set    *counter
 	table  *table
+	health health
 	daemon atomic.Pointer[sharding.Daemon[signal]] // nil: not started
 }
 
@@ -60,7 +61,7 @@ func (s *Service[M]) Start(cl *cluster.Cluster, entity func(id string) actor.Ref
 	daemon, err := sharding.StartDaemon(cl, sharding.DaemonConfig[signal]{
 		Name: "reminders-" + s.cfg.Name, Role: s.cfg.Role, Count: s.cfg.workers(),
 		New: func(w sharding.Worker) actor.Receiver[signal] {
-			return &worker{table: s.table, slices: slicesOf(w.Index, w.Count),
+			return &worker{table: s.table, health: &s.health, slices: slicesOf(w.Index, w.Count),
 				inFlightMax: s.cfg.inFlightMax(), retry: s.cfg.retry(), send: send}
 		},
 	})

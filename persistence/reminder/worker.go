@@ -16,6 +16,7 @@ import (
 // decides.
 type worker struct {
 	*table
+	health      *health
 	slices      Slices
 	inFlightMax int
 	retry       actor.Backoff
@@ -25,7 +26,9 @@ type worker struct {
 	scheduler *core.Scheduler
 	wake      time.Time // what the timer is set to
 	call      int       // number of the last call of the store
+	writing   bool      // that call writes
 	storeDown bool
+	writeDown bool // a write has failed since the store went down
 
 	logged   time.Time // when failed deliveries were logged last
 	unlogged int       // failed deliveries since then
@@ -61,6 +64,9 @@ func (w *worker) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
+// PostStop withdraws the worker's error.
+func (w *worker) PostStop(*actor.Context) { w.health.set(w.slices, nil) }
+
 // Receive handles a signal.
 func (w *worker) Receive(ctx *actor.Context, msg signal) {
 	switch m := msg.(type) {
@@ -85,6 +91,7 @@ func (w *worker) step(ctx *actor.Context, event any) {
 		})
 	}
 	if len(todo.Write) > 0 {
+		w.writing = true
 		w.ask(ctx, func(c context.Context) (any, error) {
 			err := w.store.Update(c, w.kind, todo.Write)
 			if locked, ok := errors.AsType[lockedError](err); ok {
@@ -158,17 +165,24 @@ func (w *worker) answered(ctx *actor.Context, call int, event any, err error) {
 	}
 	w.call++
 	ctx.CancelKey(callTimer{})
-	switch {
-	case err != nil:
+	wrote := w.writing
+	w.writing = false
+	if err != nil {
 		if !w.storeDown {
 			ctx.Log().Error().Str("reminders", w.kind).Err(err).Msg("the store of the reminders fails; trying again until it works")
 		}
-		event = core.StoreFailed{}
-	case w.storeDown:
-		ctx.Log().Info().Str("reminders", w.kind).Msg("the store of the reminders works again")
+		w.storeDown, w.writeDown = true, w.writeDown || wrote
+		w.health.set(w.slices, err)
+		w.step(ctx, core.StoreFailed{})
+		return
 	}
-	w.storeDown = err != nil
 	w.step(ctx, event)
+	// A store that is read-only or full answers reads, so the write that follows one decides.
+	if undecided := w.writeDown && !wrote && w.writing; w.storeDown && !undecided {
+		ctx.Log().Info().Str("reminders", w.kind).Msg("the store of the reminders works again")
+		w.storeDown, w.writeDown = false, false
+		w.health.set(w.slices, nil)
+	}
 }
 
 // deliver sends a reminder to its entity, unless there is a reason why it can't be sent.

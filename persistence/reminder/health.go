@@ -1,0 +1,42 @@
+package reminder
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+)
+
+// health has the errors of the store that keep the workers on this node from delivering. The zero value is
+// ready for use.
+type health struct {
+	mu     sync.Mutex
+	failed map[int]error // by the first slice of the worker
+}
+
+// set records the error of a worker; nil says that the store works or the worker has stopped.
+func (h *health) set(worker Slices, err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if err == nil {
+		delete(h.failed, worker.From)
+		return
+	}
+	if h.failed == nil {
+		h.failed = map[int]error{}
+	}
+	h.failed[worker.From] = err
+}
+
+// Err returns why the workers on this node can't read reminders or store deliveries, or nil; use it in health
+// checks. It reflects their last attempts, which are about ten seconds apart at most. Deliveries that an entity
+// doesn't confirm are published as [Failed] instead. Err doesn't block.
+func (s *Service[M]) Err() error {
+	h := &s.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if len(h.failed) == 0 {
+		return nil
+	}
+	return fmt.Errorf("reminders %q aren't delivered: %w", s.cfg.Name, h.failed[slices.Sorted(maps.Keys(h.failed))[0]])
+}
