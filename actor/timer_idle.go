@@ -26,7 +26,6 @@ func (c *Context) SetReceiveTimeout(d time.Duration) {
 // message. If it fires too early, it is set again for the remaining time.
 type idle struct {
 	after   time.Duration
-	last    time.Time
 	call    Timer
 	current *idleTick
 }
@@ -34,7 +33,8 @@ type idle struct {
 // idleTick identifies one call of SetReceiveTimeout, so that earlier ones are ignored. It goes
 // through the mailbox, so that messages that arrived before it count as activity.
 type idleTick struct {
-	stashed bool // the stash may have one of its ReceiveTimeouts
+	last    time.Time // of the latest activity
+	stashed bool      // the stash may have one of its ReceiveTimeouts
 }
 
 func (c *cell) setIdle(d time.Duration) {
@@ -46,7 +46,7 @@ func (c *cell) setIdle(d time.Duration) {
 	if d <= 0 {
 		return
 	}
-	i.after, i.last, i.current = d, c.sys.clock.Now(), &idleTick{}
+	i.after, i.current = d, &idleTick{last: c.sys.clock.Now()}
 	i.arm(c, d)
 }
 
@@ -63,7 +63,7 @@ func (t *idleTick) tick(c *cell) (envelope, bool) {
 	if i.current != t {
 		return envelope{}, false
 	}
-	if rest := i.after - c.sys.clock.Now().Sub(i.last); rest > 0 {
+	if rest := i.after - c.sys.clock.Now().Sub(t.last); rest > 0 {
 		i.arm(c, rest)
 		return envelope{}, false
 	}
@@ -87,7 +87,7 @@ func (i *idle) touch(c *cell, msg any) {
 		return
 	}
 	if _, background := msg.(Background); !background {
-		i.last = c.sys.clock.Now()
+		i.current.last = c.sys.clock.Now()
 	}
 }
 
