@@ -284,3 +284,22 @@ func TestABrokenCallbackDoesNotBlockTheBreaker(t *testing.T) {
 		require.Equal(t, Closed, b.State())
 	})
 }
+
+func TestRetryEndsWithItsSystem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, boom := quietSystem(t), errors.New("boom")
+		time.AfterFunc(time.Second, func() { sys.BeginStop("test") })
+		begun := time.Now()
+		for _, delay := range []time.Duration{time.Hour, time.Hour, 0} { // the first call sees the stop, the others come after it
+			calls := 0
+			_, err := Retry(context.Background(), sys, RetryPolicy{Max: 3, Delay: func(int, error) time.Duration { return delay }}, func(context.Context) (int, error) {
+				calls++
+				return 0, boom
+			})
+			require.ErrorIs(t, err, actor.ErrStopped)
+			require.ErrorIs(t, err, boom)
+			require.Equal(t, 1, calls)
+		}
+		require.Less(t, time.Since(begun), time.Minute)
+	})
+}

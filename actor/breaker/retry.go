@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/ending"
 )
 
 // RetryPolicy says how often [Retry] tries and how long it waits between attempts. The
@@ -44,8 +45,9 @@ func (p RetryPolicy) another(n int, result any, err error) bool {
 	return err != nil
 }
 
-// Retry calls work until it succeeds, the attempts are used up or ctx is done. It returns
-// the last outcome, or the cause of ctx if that ends during a wait. If work panics, the
+// Retry calls work until it succeeds, the attempts are used up, ctx is done or s has stopped. It
+// returns the last outcome, or the cause of ctx if that ends during a wait. If s has stopped, the
+// error is [actor.ErrStopped] and contains that of the last attempt. If work panics, the
 // attempt fails with a [*actor.PanicError]. Work runs on the calling goroutine. Inside
 // Receive that would block the actor, so call Retry in the work of [actor.Go].
 func Retry[R any](ctx context.Context, s *actor.System, p RetryPolicy, work func(context.Context) (R, error)) (R, error) {
@@ -69,9 +71,12 @@ func Retry[R any](ctx context.Context, s *actor.System, p RetryPolicy, work func
 		if p.Delay != nil {
 			delay = p.Delay(n, err)
 		}
+		var none R
 		if err := pause(ctx, s, delay); err != nil {
-			var none R
 			return none, err
+		}
+		if s.Stopped().IsOpen() {
+			return none, errors.Join(fmt.Errorf("retry: the system has ended after attempt %d: %w", n, actor.ErrStopped), err)
 		}
 	}
 }
@@ -96,7 +101,16 @@ func jitter(s *actor.System) (*rand.Rand, error) {
 	return rand.New(source), err
 }
 
-// pause waits for d. It returns an error if ctx ends first.
+// lifetime ends when its system has stopped. Unlike those of a latch, its callbacks can be removed.
+type lifetime struct{ *ending.Context }
+
+func newLifetime(s *actor.System) (lifetime, error) {
+	l := lifetime{ending.New()}
+	s.Stopped().Notify(func() { l.End(actor.ErrStopped) })
+	return l, nil
+}
+
+// pause waits for d, or until s has stopped. It returns an error if ctx ends first.
 func pause(ctx context.Context, s *actor.System, d time.Duration) error {
 	var over actor.Latch
 	if d <= 0 {
@@ -105,6 +119,11 @@ func pause(ctx context.Context, s *actor.System, d time.Duration) error {
 		}
 		return nil
 	}
+	alive, err := actor.Extension(s, newLifetime)
+	if err != nil {
+		return err
+	}
+	defer ending.AfterFunc(alive.Context, func() { over.Open() })()
 	defer s.Clock().AfterFunc(d, func() { over.Open() }).Stop()
 	return s.Wait(ctx, &over)
 }
