@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/callback"
 )
 
 // Messages to a producer's actor from its own node.
@@ -275,13 +276,22 @@ func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, er
 // decoded decodes a stored message for a consumer of this node.
 func (c controllerActor) decoded(i core.Item) core.Item {
 	if body, ok := i.Msg.(core.Stored); ok {
-		var err error
-		if i.Msg, _, err = c.sys.Registry().Read(c.sys.Scope(), body); err != nil {
-			i.Msg = core.Problem(err.Error())
-		}
+		i.Msg = c.decode(body)
 	}
 	return i
 }
+
+// decode returns a stored message, or the core.Problem with it.
+func (c controllerActor) decode(body core.Stored) (msg any) {
+	err := errDecoderExited
+	callback.Isolate(func() { msg, _, err = c.sys.Registry().Read(c.sys.Scope(), body) }) // Read contains panics
+	if err != nil {
+		return core.Problem(err.Error())
+	}
+	return msg
+}
+
+var errDecoderExited = errors.New("the decoder called runtime.Goexit, as testing.T.FailNow does: return an error instead")
 
 // PostStop ends all waits. Messages that aren't confirmed become dead letters, unless they
 // are stored.

@@ -190,3 +190,24 @@ func TestAnEncoderThatEndsItsGoroutineLosesOnlyItsMessage(t *testing.T) {
 		require.ErrorContains(t, p.Close(inMinute(t)), "1 messages couldn't be encoded")
 	})
 }
+
+// unreadable ends the goroutine that decodes it.
+type unreadable struct{}
+
+func (unreadable) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
+func (*unreadable) DecodeWire(codec.Scope, []byte) error              { runtime.Goexit(); return nil }
+
+func TestADecoderThatEndsItsGoroutineEndsTheConsumerAndNotTheProducer(t *testing.T) {
+	local(t, func(t *testing.T, sys *actor.System) {
+		require.NoError(t, codec.Register[unreadable](sys.Registry(), "unreadable"))
+		p := testkit.Must(delivery.NewProducer[unreadable](sys, "jobs", delivery.ProducerConfig{Durable: delivery.Durable{ID: "jobs", Store: persistence.NewMemory()}}))
+		ended := make(chan error, 1)
+		testkit.Must(sys.Spawn("w", func() actor.Actor {
+			return &confirmer[unreadable]{producer: p.PID(), ended: func(m actor.Terminated) { ended <- m.Cause }}
+		}))
+		require.NoError(t, p.Send(inMinute(t), unreadable{}))
+		require.ErrorContains(t, <-ended, "the decoder called runtime.Goexit")
+		_, _, runs := p.PID().Pending()
+		require.True(t, runs)
+	})
+}
