@@ -185,7 +185,11 @@ func (c *Coordinator) Absent(now time.Time, n Node) {
 	if p := c.peers[n]; p != nil && p.registered || c.ended() {
 		return
 	}
-	c.setAbsent(n, "it has not started sharding of this name")
+	if _, host := c.roster.Host(n); host || c.roster.Status(n) != membership.Up {
+		c.setAbsent(n, "it has not started sharding of this name")
+	} else {
+		c.absent[n] = "it lacks the role" // as a lighthouse does, which is no reason to warn
+	}
 	c.Tick(now)
 }
 
