@@ -40,8 +40,8 @@ type Config[M any] struct {
 	// _. It is part of the addresses of the entities.
 	Name string
 	// Role is the role of the nodes that host entities; "" means all nodes. A node
-	// without the role only sends. Every node of the role must start sharding under this
-	// name: shards are only assigned once all of them have.
+	// without the role only sends. Start sharding under this name on every node of the role:
+	// a node that doesn't hosts nothing, and no entity runs while that node is the oldest.
 	Role string
 	// Shards is the number of shards that the entities are divided into. Default 128. Ten
 	// times the largest number of hosts is a good value: with fewer, hosts get unequal
