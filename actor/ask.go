@@ -84,7 +84,7 @@ func ask[R any](ctx context.Context, to *process, msg any) (R, error) {
 func answer[R any](to *process, msg, v any, err error) (R, error) {
 	var none R
 	if err != nil {
-		return none, fmt.Errorf("ask %v for %s: %w", PID{p: to}, typeName(msg), explained(to, err))
+		return none, fmt.Errorf("ask %v for %s: %w", PID{p: to}, typeName(msg), explained(to, msg, err))
 	}
 	if f, ok := v.(Failure); ok {
 		return none, fmt.Errorf("ask %v: %w", PID{p: to}, f.cause())

@@ -69,7 +69,7 @@ func awaitEnd(ctx context.Context, who Addressable, request func(who, from *proc
 	default:
 		err = timedOut(wait)
 	}
-	return fmt.Errorf("await end of %v: %w", PID{p: p}, explained(p, err))
+	return fmt.Errorf("await end of %v: %w", PID{p: p}, explained(p, nil, err))
 }
 
 // isOrIsBelow reports whether the cell is p or a descendant of p.

@@ -73,7 +73,7 @@ func (c *cell) accept(env envelope, w *worker) error {
 	}
 	c.timeArrival()
 	err := c.mailbox.push(env, c.spec.mailboxMax)
-	if err == ErrMailboxFull && c.mailbox.special != nil && c.mailbox.special.Overflow == BlockSender {
+	if err == ErrMailboxFull && c.blocksSenders() {
 		err = c.deliverWaiting(env, w)
 	}
 	if err != nil {

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"math"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/lifecycle"
 )
@@ -46,11 +47,29 @@ func (c *cell) drain(m lifecycle.Drain) {
 	}
 }
 
+// passesPill reports whether the PoisonPill that has just left the mailbox goes to Receive.
+func (c *cell) passesPill() bool {
+	_, receives := hooks(c.actor).(lifecycle.PillReceiver)
+	if receives && c.spec.mailboxMax > 0 {
+		c.mailbox.ownGone()
+	}
+	return receives
+}
+
+// endDrain stops an actor whose time for draining is over.
+func (c *cell) endDrain(within time.Duration) {
+	if due, unlogged := c.sys.logLimiter.take(logSource{kind: logEnds, name: "drain"}, c.sys.clock.Now()); due {
+		c.sys.Log().Warn().Str("actor", c.path()).Stringer("within", within).Func(unlogged).
+			Msg("actor is stopped, although it hasn't finished its work in time; its calls of actor.Go and actor.AskThen are cancelled")
+	}
+	c.signal(signal{kind: signalStop})
+}
+
 func (c *cell) beginDrain(m lifecycle.Drain) *draining {
 	d := &draining{}
 	c.x.drain = d
 	if m.Within > 0 {
-		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.Within, func() { c.signal(signal{kind: signalStop}) }))
+		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.Within, func() { c.endDrain(m.Within) }))
 	}
 	if m.StashWithin > 0 {
 		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.StashWithin, func() { _ = c.deliver(envelope{msg: stashExpired()}) }))

@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -126,5 +127,19 @@ func TestASalvagerGetsTheMessagesBehindItsFailure(t *testing.T) {
 		require.Equal(t, []lifecycle.Message[actor.PID]{{Msg: 1, Stashed: true, Taken: true}, {Msg: "behind", Taken: true}}, end.Messages)
 		synctest.Wait()
 		require.Zero(t, sys.Dropped(actor.DropStopped))
+	})
+}
+
+func TestDrainReportsWorkThatItCancels(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		logs := testkit.NewLogs(t)
+		sys := testkit.Start(t, testkit.Config{System: actor.Config{Logger: logs.Logger()}})
+		end := make(chan lifecycle.End[actor.PID], 1)
+		pid := testkit.Must(sys.Spawn("slow", func() actor.Actor { return drainee{end: end} }))
+		logs.Expect(1, testkit.LogPattern{Level: zerolog.WarnLevel, Message: "hasn't finished its work in time"}, func() {
+			pid.Tell(func(ctx *actor.Context) { sleepThen(ctx, time.Hour, func() {}) })
+			pid.Tell(lifecycle.Drain{Within: time.Second})
+			<-end
+		})
 	})
 }

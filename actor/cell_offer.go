@@ -1,5 +1,7 @@
 package actor
 
+import "time"
+
 // Offer is [Ref.TellFrom] that never waits: a full [Mailbox] with BlockSender refuses the
 // message at once, with [ErrMailboxFull]. It is for code that runs on the turn of the receiver,
 // for which no room appears while it waits.
@@ -11,11 +13,11 @@ func (r Ref[M]) Offer(msg M, sender Addressable) error {
 	return offerTo(r.p.t, env)
 }
 
-// offerTo follows paths, adapters and routers to the mailbox behind them.
+// offerTo follows paths, adapters and virtual refs to the mailbox behind them.
 func offerTo(to target, env envelope) error {
 	switch t := to.(type) {
 	case *cell:
-		if t.mailbox.special != nil && t.mailbox.special.Overflow == BlockSender {
+		if t.blocksSenders() && !endsActor(env.msg) {
 			return t.offer(env)
 		}
 	case *pathTarget:
@@ -23,14 +25,63 @@ func offerTo(to target, env envelope) error {
 	case *adapter:
 		return offerTo(t.owner, t.wrap(env))
 	case *virtualTarget:
-		if t.pickingHandler != nil {
-			msg, trace := traceOf(env.msg)
-			if picked, what, ok := t.pickingHandler.Pick(msg); ok && picked.p != nil {
-				return offerTo(picked.p.t, envelope{msg: WithTrace(what, trace), from: env.from})
-			}
-		}
+		return t.offer(env)
 	}
 	return to.deliver(env)
+}
+
+// offerHandler is a [Handler] of Troupe's own that passes messages to mailboxes which may block senders.
+type offerHandler interface {
+	// DeliverAtOnce is Deliver that doesn't wait for such a mailbox. trace may be empty.
+	DeliverAtOnce(msg any, from PID, trace Trace) error
+}
+
+// offer is deliver for a sender that serves other recipients too, such as a connection or a topic. A
+// program's handler that panics or ends its goroutine loses only this message.
+func (t *virtualTarget) offer(env envelope) error {
+	msg, trace := traceOf(env.msg)
+	if t.pickingHandler != nil {
+		if picked, what, ok := t.pickingHandler.Pick(msg); ok && picked.p != nil {
+			return offerTo(picked.p.t, envelope{msg: WithTrace(what, trace), from: env.from})
+		}
+	}
+	if h, ok := t.handler.(offerHandler); ok {
+		return h.DeliverAtOnce(msg, PID{p: env.from}, trace)
+	}
+	if t.sys.own == nil { // other executors decide on which goroutine code runs
+		return t.deliver(env)
+	}
+	return t.deliverIsolated(env)
+}
+
+func (t *virtualTarget) deliverIsolated(env envelope) (err error) {
+	failure := isolated(func() { err = t.deliver(env) })
+	if failure == nil {
+		return err
+	}
+	t.sys.logCallback("Handler.Deliver", failure)
+	t.sys.dropBecause(PID{p: &t.process}, env.msg, PID{p: env.from}, DropRefused, failure)
+	return failure
+}
+
+func (c *cell) blocksSenders() bool {
+	return c.mailbox.special != nil && c.mailbox.special.Overflow == BlockSender
+}
+
+// mailboxRoom is the lifecycle.Room of a cell that blocks senders.
+type mailboxRoom struct{ c *cell }
+
+// IsFull implements lifecycle.Room.
+func (r mailboxRoom) IsFull() bool {
+	q := r.c.mailbox.special
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return !q.closed && q.Max > 0 && len(q.ranked)+len(q.front) >= q.Max
+}
+
+// Await implements lifecycle.Room.
+func (r mailboxRoom) Await(since time.Time) bool {
+	return r.c.awaitRoom(since.Add(r.c.mailbox.special.Wait), false, nil)
 }
 
 // offer is deliver for a mailbox with BlockSender, without the wait.
@@ -41,6 +92,7 @@ func (c *cell) offer(env envelope) (err error) {
 			return err
 		}
 	}
+	c.timeArrival()
 	if err = c.mailbox.push(env, c.spec.mailboxMax); err != nil {
 		c.drop(env, reasonOf(err))
 		return err

@@ -134,7 +134,7 @@ func (c *cell) one(env envelope) {
 	}
 	switch env.msg.(type) {
 	case PoisonPill:
-		if !c.guards() {
+		if !c.guards() && !c.passesPill() {
 			c.beginStop()
 			return
 		}

@@ -117,6 +117,12 @@ func (c *Context) Value(key any) any {
 	if key == (lifecycle.MarkerKey{}) {
 		return doneMarker{c.cell}
 	}
+	if key == (lifecycle.RoomKey{}) {
+		if !c.cell.blocksSenders() {
+			return nil
+		}
+		return mailboxRoom{c.cell}
+	}
 	s := c.scope.Load()
 	if s == nil {
 		return nil

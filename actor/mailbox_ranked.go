@@ -429,21 +429,28 @@ func (d *priorityQueue) leave(g *Latch) {
 func (c *cell) deliverWaiting(env envelope, w *worker) error {
 	deadline := c.sys.clock.Now().Add(c.mailbox.special.Wait)
 	_, ask := untraced(env.msg).(Identify)
-	for {
-		wait := deadline.Sub(c.sys.clock.Now())
-		if wait <= 0 {
-			return ErrMailboxFull
-		}
-		room := c.mailbox.special.await(ask)
-		limit := c.sys.clock.AfterFunc(wait, func() { room.Open() })
-		if w != nil {
-			w.blocking()
-		}
-		c.sys.exec.Wait(room)
-		limit.Stop()
-		c.mailbox.special.leave(room)
+	for c.awaitRoom(deadline, ask, w) {
 		if err := c.mailbox.push(env, c.spec.mailboxMax); err != ErrMailboxFull {
 			return err
 		}
 	}
+	return ErrMailboxFull
+}
+
+// awaitRoom waits until a message has left the mailbox, or until the deadline. It returns false if
+// the deadline had passed already.
+func (c *cell) awaitRoom(deadline time.Time, ask bool, w *worker) bool {
+	wait := deadline.Sub(c.sys.clock.Now())
+	if wait <= 0 {
+		return false
+	}
+	room := c.mailbox.special.await(ask)
+	limit := c.sys.clock.AfterFunc(wait, func() { room.Open() })
+	if w != nil {
+		w.blocking()
+	}
+	c.sys.exec.Wait(room)
+	limit.Stop()
+	c.mailbox.special.leave(room)
+	return true
 }

@@ -89,14 +89,15 @@ func (b *batch) deliverMany() {
 	b.many = b.many[:0]
 }
 
-// deliverEach delivers messages one by one, to whatever the ref leads to by now.
+// deliverEach delivers messages one by one, to whatever the ref leads to by now. It doesn't wait for
+// a full mailbox, because the connection serves other actors too.
 func (b *batch) deliverEach(envs []envelope) {
 	for len(envs) > 0 { // a Handler that panics loses one message, not the connection
 		b.to.sys.contain("Handler.Deliver", func() {
 			for len(envs) > 0 {
 				env := envs[0]
 				envs = envs[1:]
-				_ = b.to.t.deliver(env) // a drop has been counted
+				_ = offerTo(b.to.t, env) // a drop has been counted
 			}
 		})
 	}

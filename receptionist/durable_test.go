@@ -178,3 +178,30 @@ func TestASubscriptionJustBeforeAnOrderlyStopSurvives(t *testing.T) {
 		require.Equal(t, []string{"red hi"}, h.after(t, a, "hi"))
 	})
 }
+
+func TestAWorkerOfADaemonIsADurableSubscriber(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		h := make(heard, 100)
+		publisher, a, b := open(t, w, "p:1"), open(t, w, "a:1", host), open(t, w, "b:1", host)
+		var daemon *sharding.Daemon[string]
+		for _, n := range []*cluster.Cluster{a, b} {
+			var err error
+			daemon, err = sharding.StartDaemon(n, sharding.DaemonConfig[string]{Name: "reader", Role: "host", Count: 2, New: func(w sharding.Worker) actor.Receiver[string] {
+				return recorder{fmt.Sprintf("%d/%d", w.Index, w.Count), false, h}
+			}})
+			require.NoError(t, err)
+			require.NoError(t, news.Subscribe(n.System(), daemon.Ref(0)))
+			if n == a {
+				require.NoError(t, news.Subscribe(n.System(), daemon.Ref(1)))
+			}
+		}
+		w.AwaitUp(time.Minute)
+		time.Sleep(10 * time.Second)
+		require.ElementsMatch(t, []string{"0/2 once", "1/2 once"}, h.after(t, publisher, "once"))
+		w.Stop(a)
+		require.ElementsMatch(t, []string{"0/2 moved", "1/2 moved"}, h.after(t, publisher, "moved"))
+		require.NoError(t, daemon.Rescale(t.Context(), 3))
+		require.NoError(t, news.Unsubscribe(b.System(), daemon.Ref(0)))
+		require.Equal(t, []string{"1/3 rescaled"}, h.after(t, b, "rescaled"))
+	})
+}

@@ -4,12 +4,15 @@ import (
 	"context"
 	"runtime"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/testkit"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
@@ -74,4 +77,48 @@ func TestADecoderThatEndsItsGoroutineFailsOnlyItsMessage(t *testing.T) {
 			require.EqualValues(t, 43, b.rem.Stats().Undecodable)
 		})
 	}
+}
+
+// fussy is a handler that ends its goroutine for a string, and passes other messages on.
+type fussy struct{ next actor.PID }
+
+func (f fussy) Deliver(msg any, from actor.PID) error {
+	if _, ok := msg.(string); ok {
+		runtime.Goexit()
+	}
+	return f.next.TellFrom(msg, from)
+}
+
+func TestAHandlerThatEndsItsGoroutineFailsOnlyItsMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := memnet.New()
+		a, b := startOn(t, actor.Config{Registry: registry(t)}, memConfig(net, "a:1")), startOn(t, actor.Config{Registry: registry(t)}, memConfig(net, "b:1"))
+		probe := testkit.NewProbe(t, b.sys)
+		ref := b.sys.NewRef("/fussy", fussy{probe.PID()})
+		require.NoError(t, b.sys.Resolve("/fussy", func(string) (actor.PID, bool) { return ref, true }))
+		to := a.sys.RefAt(b.sys.Addr(), "/fussy")
+		for n := range 5 {
+			to.Tell("quit")
+			to.Tell(n)
+		}
+		require.Equal(t, []any{0, 1, 2, 3, 4}, probe.NextN(5))
+		require.EqualValues(t, 5, b.sys.Dropped(actor.DropRefused))
+	})
+}
+
+func TestAFullMailboxThatBlocksSendersDoesNotBlockTheConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net := memnet.New()
+		a, b := startOn(t, actor.Config{Registry: registry(t)}, memConfig(net, "a:1")), startOn(t, actor.Config{Registry: registry(t)}, memConfig(net, "b:1"))
+		release := make(chan struct{})
+		defer close(release)
+		testkit.Must(b.sys.Spawn("stuck", func() actor.Actor { return actor.Func(func(*actor.Context) { <-release }) },
+			actor.Mailbox{Max: 1, Overflow: actor.BlockSender, Wait: time.Minute}))
+		probe := testkit.NewProbe(t, b.sys)
+		for n := range 5 {
+			a.sys.RefAt(b.sys.Addr(), "/user/stuck").Tell(n)
+		}
+		a.sys.RefAt(b.sys.Addr(), probe.PID().Path()).Tell("behind them")
+		probe.Expect("behind them")
+	})
 }

@@ -230,7 +230,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case opened:
 		a.openRef(ctx, m)
-	case drainRequest:
+	case drainRequest, actor.PoisonPill:
 		a.drain(ctx)
 	case drainTimeout:
 		stopSelf(ctx)
@@ -273,7 +273,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 // handledBeforeStart reports whether a message is handled before the routees are known.
 func handledBeforeStart(msg any) bool {
 	switch msg.(type) {
-	case routeesPublished, weightsPublished, refillDue, opened, drainRequest, drainTimeout:
+	case routeesPublished, weightsPublished, refillDue, opened, drainRequest, drainTimeout, actor.PoisonPill:
 		return true
 	}
 	return false

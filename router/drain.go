@@ -43,8 +43,13 @@ func (r *routingRef) requestDrain(from actor.PID) error {
 	return r.actor.TellFrom(actor.PoisonPill{}, from) // passes the bound of a full mailbox
 }
 
+// ReceivesPill makes the router drain also after a PoisonPill that was sent to its actor, as one from
+// another node is.
+func (*routerActor) ReceivesPill(lifecycle.PillReceiverMark) {}
+
 // drain begins to drain, as soon as all earlier messages are routed.
 func (a *routerActor) drain(ctx *actor.Context) {
+	a.ref.drainRequested.Store(true)
 	switch {
 	case a.open:
 		a.ref.draining = true
@@ -53,7 +58,7 @@ func (a *routerActor) drain(ctx *actor.Context) {
 	case !a.known && ctx.Stashed() == 0:
 		a.ref.draining = true
 		a.stopRoutees(ctx)
-	default:
+	case !a.ref.drainWaits:
 		a.ref.drainWaits = true
 		ctx.AfterKey(drainTimeout{}, routeesWaitMax, drainTimeout{})
 	}
@@ -105,7 +110,7 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 		stopSelf(ctx)
 	case retireDue:
 		drainRoutee(m.ref)
-	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout:
+	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout, actor.PoisonPill:
 	default:
 		ctx.System().Drop(a.ref.self, withoutKey(m), ctx.Sender(), actor.DropStopped)
 	}

@@ -237,3 +237,15 @@ func TestLocalRouteesArePreferred(t *testing.T) {
 	require.Equal(t, int64(2), wire.n.Load())
 	require.Equal(t, []string{"10.0.0.2:2551/user/away"}, namesOf([]actor.PID{away}))
 }
+
+func TestAnAskThroughARouterThatIsItsOwnRouteeEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := testkit.New(t)
+		silent, _ := countingRefs(sys, 1)
+		group := testkit.Must(Group(sys, "group", Refs(silent), RoundRobin{}))
+		group.Tell(AddRoutee{Ref: group})
+		synctest.Wait()
+		_, err := actor.Ask(t.Context(), group, who{})
+		require.ErrorIs(t, err, actor.ErrTimeout)
+	})
+}

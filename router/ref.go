@@ -98,10 +98,55 @@ func (r *routingRef) DelayCause() error {
 	if s, ok := r.source.(interface{ DelayCause() error }); ok {
 		return s.DelayCause()
 	}
+	if s, ok := r.source.(interface{ delayCause() error }); ok {
+		if cause := s.delayCause(); cause != nil {
+			return cause
+		}
+	}
 	if r.source != nil {
 		return errors.New("the router's source hasn't published routees yet")
 	}
 	return errors.New("the router is restarting")
+}
+
+// PossibleHops returns the routees, so that the error of an ask can name one that is in trouble.
+func (r *routingRef) PossibleHops(any) []actor.PID {
+	if t := r.table.Load(); t != nil {
+		return t.routees
+	}
+	return nil
+}
+
+// DeliverAtOnce is DeliverTraced that waits for no routee. A message for one routee has been picked before.
+func (r *routingRef) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) error {
+	if t := r.table.Load(); t != nil && !isForRouter(msg) {
+		if what, ok := t.broadcast(msg); ok {
+			if t.resizeEvery != 0 {
+				r.count(t)
+			}
+			return r.toAll(t, envelope{what, from, trace}, actor.PID.Offer)
+		}
+	}
+	return r.DeliverTraced(msg, from, trace)
+}
+
+func isForRouter(msg any) bool {
+	switch msg.(type) {
+	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.PoisonPill, actor.Kill, actor.Identify:
+		return true
+	}
+	return false
+}
+
+// broadcast returns what every routee gets for msg; false if msg isn't for all of them.
+func (t *table) broadcast(msg any) (what any, ok bool) {
+	if m, ok := msg.(Broadcast); ok {
+		return m.Message, true
+	}
+	if t.dispatch == toAll || t.toAll != nil && t.toAll.matches(withoutKey(msg)) {
+		return withoutKey(msg), true
+	}
+	return nil, false
 }
 
 // Deliver routes one message. Messages for the router itself go to the router actor.
@@ -150,15 +195,10 @@ func (r *routingRef) route(t *table, msg any, from actor.PID, trace actor.Trace)
 	if t.resizeEvery != 0 {
 		r.count(t)
 	}
-	if m, ok := msg.(Broadcast); ok {
-		return r.toAll(t, m.Message, from, trace)
-	}
-	if t.toAll != nil && t.toAll.matches(withoutKey(msg)) {
-		return r.toAll(t, withoutKey(msg), from, trace)
+	if what, ok := t.broadcast(msg); ok {
+		return r.toAll(t, envelope{what, from, trace}, actor.PID.TellFrom)
 	}
 	switch t.dispatch {
-	case toAll:
-		return r.toAll(t, withoutKey(msg), from, trace)
 	case asking:
 		return send(r.actor, msg, from, trace)
 	case queued:
@@ -180,7 +220,9 @@ func withoutKey(msg any) any {
 	return msg
 }
 
-func (r *routingRef) toAll(t *table, msg any, from actor.PID, trace actor.Trace) error {
+// toAll sends a message to every routee by way of tell.
+func (r *routingRef) toAll(t *table, e envelope, tell func(actor.PID, any, actor.Addressable) error) error {
+	msg, from, trace := e.msg, e.from, e.trace
 	_, last := msg.(actor.PoisonPill)
 	if last && r.poolSource { // other nodes may refuse the pill, and the source would replace the routees
 		return r.requestDrain(from)
@@ -197,7 +239,7 @@ func (r *routingRef) toAll(t *table, msg any, from actor.PID, trace actor.Trace)
 	}
 	var first error
 	for _, to := range t.routees {
-		if err := to.TellFrom(msg, from); err != nil && first == nil {
+		if err := tell(to, msg, from); err != nil && first == nil {
 			first = err
 		}
 	}

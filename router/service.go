@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/internal/directory"
 )
 
 // Service is a [Source] of the actors that are registered under a key. System and Key are
@@ -30,6 +31,18 @@ func (s Service[M]) Follow(publish func([]actor.PID)) (func(), error) {
 		return nil, err
 	}
 	return func() { s.System.StopActor(pid) }, nil
+}
+
+// delayCause says why the receptionist hasn't listed the actors yet, if that is known.
+func (s Service[M]) delayCause() error {
+	if s.System == nil {
+		return nil // Follow has failed
+	}
+	d, err := directory.Of(s.System)
+	if err != nil {
+		return err
+	}
+	return d.WhyStarting()
 }
 
 // follower is the actor that publishes what is registered under a key.

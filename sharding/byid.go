@@ -33,6 +33,11 @@ func (x extractor[M]) Deliver(msg any, from actor.PID) error {
 	return x.send(msg, host.Message{Msg: msg, From: from})
 }
 
+// DeliverAtOnce is DeliverTraced that doesn't wait for a full mailbox.
+func (x extractor[M]) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
+	return x.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from, AtOnce: true})
+}
+
 func (x extractor[M]) send(msg any, h host.Message) error {
 	m, ok := msg.(M)
 	if !ok {
@@ -60,4 +65,14 @@ func (x extractor[M]) extract(m M) (_ string, err error) {
 // DelayCause tells an asker that has given up what may delay all entities.
 func (x extractor[M]) DelayCause() error {
 	return cmp.Or(x.registration.load().missing(x.name), x.host.StoreErr())
+}
+
+// PossibleHops returns the entity of a message, for an asker that has given up.
+func (x extractor[M]) PossibleHops(msg any) []actor.PID {
+	if m, ok := msg.(M); ok {
+		if id, err := x.extract(m); err == nil {
+			return []actor.PID{x.host.Ref(id)}
+		}
+	}
+	return nil
 }

@@ -9,9 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
@@ -170,5 +172,70 @@ func TestAMessageThatNodesSendBackAndForthNamesShardOf(t *testing.T) {
 		w.pass(5 * time.Second)
 		_, err := a.read("disputed")
 		require.ErrorContains(t, err, "Config.ShardOf")
+	})
+}
+
+func TestASenderThatWaitsForAnEntityDoesNotBlockItsShard(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a := w.start("a:1", script(func(s *scripted) {
+			s.receive = func(_ *actor.Context, msg command, next func()) {
+				if _, ok := msg.(add); ok {
+					w.pass(time.Second)
+				}
+				next()
+			}
+		}, func(c *sharding.Config[command]) {
+			c.Shards, c.Options = 1, []actor.SpawnOption{actor.Mailbox{Max: 1, Overflow: actor.BlockSender, Wait: time.Minute}}
+		}))
+		w.AwaitUp(20 * time.Second)
+		a.mustRead("slow")
+		a.mustRead("quick")
+		sent := make(chan struct{})
+		go func() {
+			defer close(sent)
+			for n := range 5 {
+				a.sh.Ref("slow").Tell(add{N: n})
+			}
+		}()
+		w.pass(time.Second / 2)
+		begun := time.Now()
+		a.mustRead("quick")
+		require.Less(t, time.Since(begun), time.Second/4)
+		<-sent
+		w.pass(5 * time.Second)
+		require.Equal(t, []int{0, 1, 2, 3, 4}, w.received("slow"))
+	})
+}
+
+func TestAnAskByIDSaysWhyTheHostIsNotConnected(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a, proxy := w.start("a:1", nil), w.start("b:1", func(c *sharding.Config[command]) { c.ProxyOnly = true })
+		w.AwaitUp(20 * time.Second)
+		proxy.mustRead("x")
+		w.Cut(a.Cluster)
+		defer w.Heal(a.Cluster)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err := actor.AskAs[any](ctx, proxy.sh.ByID(func(command) string { return "x" }), command(add{}))
+		require.ErrorAs(t, err, new(*remote.NotConnectedError))
+	})
+}
+
+func TestOnlyMembersWithTheRoleAreExpectedToStartSharding(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a := w.start("a:1", nil)
+		var warnings atomic.Int64
+		defer a.System().FollowLog(zerolog.WarnLevel, func(l actor.LogLine) {
+			if strings.Contains(l.Message, "takes no part") {
+				warnings.Add(1)
+			}
+		})()
+		w.startWithout("lighthouse:1", "lighthouse")
+		w.startWithout("forgetful:1")
+		first := w.start("b:1", nil)
+		w.AwaitUp(20 * time.Second)
+		w.pass(time.Minute)
+		first.mustRead("x")
+		require.EqualValues(t, 1, warnings.Load())
 	})
 }

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -46,6 +48,7 @@ type Worker struct {
 type Daemon[M any] struct {
 	workers *workers
 	keeper  actor.Ref[any]
+	refs    sync.Map // of workers, by index
 }
 
 // StartDaemon makes this node take part in running the workers. It doesn't block, and
@@ -88,7 +91,10 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	if err != nil {
 		return fail(err)
 	}
-	return &Daemon[M]{workers: e.workers, keeper: keeper}, nil
+	d := &Daemon[M]{workers: e.workers, keeper: keeper}
+	ref := d.ref
+	e.workers.ref.Store(&ref)
+	return d, nil
 }
 
 // roundRobin assigns shards to the hosts in turn, by number. Whatever the number of workers,
@@ -125,9 +131,22 @@ func (d *Daemon[M]) Count() int {
 
 // Ref returns the ref to the worker with the index. If Rescale replaces the worker, the
 // ref leads to the new one. Up to 10 000 messages wait while this node doesn't know the number of
-// workers, or the number changes. The ref works on this node only.
-func (d *Daemon[M]) Ref(index int) actor.Ref[M] {
-	return actor.Narrow[M](d.workers.sys.NewRef("/sharding-by-id/"+d.workers.name, workerRef[M]{d.workers, index}))
+// workers, or the number changes. Like the ref of an entity, it can be sent to nodes that have started
+// the daemon, and its subscriptions to topics belong to the cluster.
+func (d *Daemon[M]) Ref(index int) actor.Ref[M] { return actor.Narrow[M](d.ref(index)) }
+
+// ref returns the same ref for each call with a possible index.
+func (d *Daemon[M]) ref(index int) actor.PID {
+	if known, ok := d.refs.Load(index); ok {
+		return known.(actor.PID)
+	}
+	w := d.workers
+	pid := w.sys.NewRef(workerPrefix(w.name)+strconv.Itoa(index), workerRef[M]{w, index})
+	if index < 0 || index >= workersMax {
+		return pid
+	}
+	known, _ := d.refs.LoadOrStore(index, pid)
+	return known.(actor.PID)
 }
 
 // workerRef is the handler behind the ref to a worker.
@@ -155,6 +174,11 @@ func (r workerRef[M]) DeliverTraced(msg any, from actor.PID, t actor.Trace) erro
 // Deliver sends a message.
 func (r workerRef[M]) Deliver(msg any, from actor.PID) error {
 	return r.send(msg, host.Message{Msg: msg, From: from})
+}
+
+// DeliverAtOnce is DeliverTraced: the mailbox of a worker has no bound.
+func (r workerRef[M]) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
+	return r.DeliverTraced(msg, from, t)
 }
 
 func (r workerRef[M]) send(msg any, m host.Message) error {

@@ -44,10 +44,14 @@ func registryOf(sys *actor.System) (*registry, error) {
 			Register(sys.Registry()),
 			sys.Resolve(host.RefRoot, func(path string) (actor.PID, bool) {
 				name, _, _ := strings.Cut(strings.TrimPrefix(path, host.RefRoot), "/")
-				if e, ok := r.Get(name); ok {
+				switch e, ok := r.Get(name); {
+				case !ok:
+					return actor.PID{}, false
+				case e.workers != nil:
+					return e.workers.resolve(path)
+				default:
 					return e.host.Resolve(path)
 				}
-				return actor.PID{}, false
 			}),
 			sys.Resolve(host.InboxRoot, func(path string) (actor.PID, bool) {
 				if e, ok := r.Get(strings.TrimPrefix(path, host.InboxRoot)); ok {

@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -25,8 +27,9 @@ const workersBufferMax = 10_000
 type workers struct {
 	*node
 	host    *host.Host
-	scale   atomic.Pointer[scale] // nil until known
-	learned actor.Latch           // scale is known
+	scale   atomic.Pointer[scale]                     // nil until known
+	learned actor.Latch                               // scale is known
+	ref     atomic.Pointer[func(index int) actor.PID] // nil until StartDaemon has succeeded
 
 	routable atomic.Pointer[generation] // nil while messages wait
 	mu       sync.Mutex
@@ -37,6 +40,23 @@ type workers struct {
 type workerMessage struct {
 	index int
 	host.Message
+}
+
+// workerPrefix begins the path of a ref to a worker by its index, whatever its generation. It is part
+// of the wire format.
+func workerPrefix(name string) string { return host.RefRoot + name + "/worker-" }
+
+// resolve returns the ref for a path from another node: that of a worker by its index, or else by its id.
+func (w *workers) resolve(path string) (actor.PID, bool) {
+	number, byIndex := strings.CutPrefix(path, workerPrefix(w.name))
+	if !byIndex {
+		return w.host.Resolve(path)
+	}
+	index, err := strconv.Atoi(number)
+	if ref := w.ref.Load(); ref != nil && err == nil {
+		return (*ref)(index), true
+	}
+	return actor.PID{}, false
 }
 
 // receive handles a message to the region about the workers.

@@ -31,7 +31,15 @@ func (z *crossZoneRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) err
 
 // Deliver sends a message to the other zone.
 func (z *crossZoneRef) Deliver(msg any, from actor.PID) error {
-	h := host.Message{ID: z.id, Msg: msg, From: from}
+	return z.forward(host.Message{ID: z.id, Msg: msg, From: from})
+}
+
+// DeliverAtOnce is DeliverTraced that doesn't wait for a full mailbox.
+func (z *crossZoneRef) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
+	return z.forward(host.Message{ID: z.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: true})
+}
+
+func (z *crossZoneRef) forward(h host.Message) error {
 	if err := host.CheckID(z.id); err != nil {
 		return z.host.Refuse(h, err)
 	}

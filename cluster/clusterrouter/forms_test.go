@@ -11,8 +11,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	services "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/receptionist"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/router"
 )
@@ -303,5 +305,63 @@ func TestAnAskNamesWhyARouterHasNoRouteesYet(t *testing.T) {
 		require.ErrorIs(t, err, actor.ErrTimeout)
 		require.ErrorContains(t, err, "hasn't joined")
 		require.NoError(t, actor.GracefulStop(context.Background(), group))
+	})
+}
+
+func TestAPoolFinishesItsWorkAfterAPillFromAnotherNode(t *testing.T) {
+	inEachForm(t, true, router.RoundRobin{}, func(t *testing.T, f fixture) {
+		direct := f.node.System().RefAt("", "/user/router") // as from another node
+		for range 20 {
+			direct.Tell(50)
+		}
+		direct.Tell(int64(500))
+		direct.Tell(actor.PoisonPill{})
+		direct.Tell(actor.PoisonPill{})
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		require.NoError(t, actor.AwaitTermination(ctx, f.router))
+		require.EqualValues(t, 21, f.done.Load())
+	})
+}
+
+func TestAnAskThroughARouterSaysWhyARouteeIsNotConnected(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		j := &jobs{}
+		back, front := j.openWorker(t, w, "back:1"), j.openWorker(t, w, "front:1")
+		w.AwaitUp(10 * time.Second)
+		r, err := Group(front.System(), "router", GroupConfig{Cluster: front, Paths: []string{"/user/w1"}, RemoteOnly: true}, router.RoundRobin{})
+		require.NoError(t, err)
+		_, err = actor.AskAs[string](t.Context(), r, "where?")
+		require.NoError(t, err)
+		w.Cut(back)
+		defer w.Heal(back)
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err = actor.AskAs[string](ctx, r, "where?")
+		require.ErrorAs(t, err, new(*remote.NotConnectedError))
+	})
+}
+
+func TestAGroupOfAServiceWaitsUntilItsNodeHasJoined(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		const key = services.ServiceKey[any]("workers")
+		j := &jobs{}
+		back := j.openWorker(t, w, "back:1")
+		require.NoError(t, receptionist.Start(back))
+		pid, err := back.System().Spawn("worker", j.newWorker)
+		require.NoError(t, err)
+		require.NoError(t, key.Register(back.System(), pid))
+		w.AwaitUp(10 * time.Second)
+		front := j.openWorker(t, w, "front:1", func(c *clustertest.Config) { c.Seeds, c.JoinLater = nil, true })
+		require.NoError(t, receptionist.Start(front))
+		r, err := router.Group(front.System(), "router", router.Service[any]{System: front.System(), Key: key}, router.RoundRobin{})
+		require.NoError(t, err)
+		f := fixture{j, t, w, front, r}
+		f.tell(5, 0)
+		_, err = actor.AskAs[string](t.Context(), r, "where?")
+		require.ErrorContains(t, err, "the registrations of other nodes haven't arrived yet")
+		time.Sleep(time.Minute)
+		require.NoError(t, front.Join("back:1"))
+		f.awaitDone(5)
 	})
 }

@@ -1,6 +1,7 @@
 package directory
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -188,15 +189,25 @@ func (d *Directory) awaitSynchronized(ctx context.Context) error {
 	timer.Stop()
 	d.mu.Lock()
 	s.waiters.remove(&woken)
-	active, ended, replicator := s.active, s.ended, d.replication.replicator
+	ended := s.ended != nil
+	d.mu.Unlock()
+	why := d.WhyStarting()
+	if why == nil || ended {
+		return why
+	}
+	return fmt.Errorf("%w: %w", cmp.Or(err, actor.ErrTimeout), why)
+}
+
+// WhyStarting returns why the entries of other nodes are still unknown, or nil if nothing waits for them.
+func (d *Directory) WhyStarting() error {
+	d.mu.Lock()
+	active, ended, replicator := d.startup.active, d.startup.ended, d.replication.replicator
 	d.mu.Unlock()
 	switch {
 	case !active:
 		return nil
 	case ended != nil:
 		return ended
-	case err == nil:
-		err = actor.ErrTimeout
 	}
-	return fmt.Errorf("%w: the registrations of other nodes haven't arrived yet: %w", err, replicator.Waiting())
+	return fmt.Errorf("the registrations of other nodes haven't arrived yet: %w", replicator.Waiting())
 }

@@ -17,6 +17,13 @@ type Drain struct {
 	StashWithin time.Duration
 }
 
+// PillReceiver is an actor that gets an actor.PoisonPill in Receive, because it has more to finish than
+// its mailbox. It has to stop itself then.
+type PillReceiver interface{ ReceivesPill(PillReceiverMark) }
+
+// PillReceiverMark keeps programs from implementing [PillReceiver].
+type PillReceiverMark struct{}
+
 // Salvager is an actor that can pass on the messages that it hasn't handled when it stops. P is
 // actor.PID.
 type Salvager[P any] interface {

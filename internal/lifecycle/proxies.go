@@ -1,6 +1,9 @@
 package lifecycle
 
-import "sync"
+import (
+	"sync"
+	"time"
+)
 
 // Proxies is the extension of a system that knows the actors which pass messages on for others. An
 // ask to such an actor that times out gets the cause from the actor's reporter, as from the methods
@@ -17,4 +20,18 @@ func (p *Proxies) Add(pid, reporter any) { p.reporters.Store(pid, reporter) }
 func (p *Proxies) Reporter(pid any) any {
 	reporter, _ := p.reporters.Load(pid)
 	return reporter
+}
+
+// RoomKey is the key under which an actor.Context has a [Room] as a value, if its mailbox has
+// actor.BlockSender.
+type RoomKey struct{}
+
+// Room lets a proxy that delivers under a lock wait for a full mailbox without that lock. It is safe
+// for concurrent use.
+type Room interface {
+	// IsFull reports whether a sender would have to wait.
+	IsFull() bool
+	// Await waits until a message has left the mailbox, for a sender that has waited since the given
+	// time. It returns false if the sender had used up its time already.
+	Await(since time.Time) bool
 }

@@ -14,10 +14,21 @@ type Message struct {
 	ID   string
 	Msg  any
 	From actor.PID
-	hops uint8 // number of nodes that have forwarded it
+	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
+	AtOnce bool
+	hops   uint8 // number of nodes that have forwarded it
 }
 
 func (m Message) isAsk() bool { return asker.Is(m.From) }
+
+// waitsForRoom reports whether the sender of m waits for a full mailbox with actor.BlockSender.
+func (m Message) waitsForRoom() bool {
+	switch m.Msg.(type) {
+	case Wake, Halt, actor.PoisonPill, actor.Kill: // they need no room
+		return false
+	}
+	return !m.AtOnce
+}
 
 // takeMatching removes the messages that match from a queue, and returns them.
 func takeMatching(queue *[]Message, match func(Message) bool) (taken []Message) {

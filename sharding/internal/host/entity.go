@@ -107,7 +107,8 @@ type record struct {
 
 // rareFields are the fields of a record that most entities never need.
 type rareFields struct {
-	halts []actor.PID // senders of Halt, which wait for the entity to stop for good
+	halts []actor.PID    // senders of Halt, which wait for the entity to stop for good
+	room  lifecycle.Room // of the latest incarnation, if its mailbox blocks senders
 
 	failure     error // the latest
 	unstarted   bool  // the failure was in its start: asks get it as their answer until the next attempt
@@ -118,6 +119,9 @@ type rareFields struct {
 	failures int
 	until    time.Time // end of the backoff; after that, when its failures are forgotten
 }
+
+// blocksSenders reports whether the entity's mailbox has actor.BlockSender.
+func (r *record) blocksSenders() bool { return r.rare != nil && r.rare.room != nil }
 
 func (r *record) rareFields() *rareFields {
 	if r.rare == nil {

@@ -66,6 +66,9 @@ func (s *entitySet) deliver(m Message, at **record) error {
 		if !r.used { // another write would slow the entity's turn, which reads the same cache line
 			r.used = true
 		}
+		if r.blocksSenders() {
+			return r.pid.Offer(m.Msg, m.From) // a sender waits before it takes the lock
+		}
 		return r.pid.TellFrom(m.Msg, m.From)
 	}
 	if r != nil && r.state == backingOff && !r.rare.backoffOver && r.rare.unstarted && m.isAsk() {
@@ -225,10 +228,17 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 		return // it has been told to stop already
 	}
 	r.pid, r.state = ctx.Self(), active
+	if room, ok := ctx.Value(lifecycle.RoomKey{}).(lifecycle.Room); ok {
+		r.rareFields().room = room
+	}
 	s.buffer.release(r.buffered)
 	for _, m := range r.buffered {
 		if _, ok := m.Msg.(Wake); ok {
 			m.From.Tell(Woken{ID: r.id})
+			continue
+		}
+		if r.blocksSenders() {
+			_ = r.pid.Offer(m.Msg, m.From) // no room appears during the entity's own turn; a drop has been counted
 			continue
 		}
 		ctx.TellFrom(r.pid, m.Msg, m.From)

@@ -20,7 +20,12 @@ func (i inbox) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
 		i.t.sys.Drop(i.t.region.Ref(), msg, from, actor.DropRefused)
 		return fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
 	}
-	return i.t.Send(Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, trace), From: from, hops: e.Hops})
+	return i.t.Send(Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, trace), From: from, AtOnce: true, hops: e.Hops})
+}
+
+// DeliverAtOnce is DeliverTraced, which never waits.
+func (i inbox) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) error {
+	return i.DeliverTraced(msg, from, trace)
 }
 
 // InboxAt returns the inbox of another node.

@@ -107,6 +107,11 @@ func (e *entityRef) Deliver(msg any, from actor.PID) error {
 	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: msg, From: from}, &e.at)
 }
 
+// DeliverAtOnce is DeliverTraced that doesn't wait for a full mailbox.
+func (e *entityRef) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
+	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: true}, &e.at)
+}
+
 // DelayCause tells an asker that has given up what its message waits for on this node.
 func (e *entityRef) DelayCause() error {
 	_, cause := e.refs.table.explain(e.shard, e.id)

@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/askstats"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -112,7 +113,8 @@ func (t *Table) customShardOf(id string) (_ uint32, err error) {
 	return uint32(shard), nil
 }
 
-// Send sends a message on its way to its entity. It is safe for concurrent use and doesn't block.
+// Send sends a message on its way to its entity. It is safe for concurrent use, and blocks only
+// for a full mailbox with actor.BlockSender.
 func (t *Table) Send(m Message) error {
 	shard, err := t.ShardOf(m.ID)
 	var none *record
@@ -131,11 +133,14 @@ func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error
 	case r.closed:
 		r.mu.Unlock()
 		return t.drop(m, actor.DropStopped)
-	case r.local != nil && !r.local.stopping && (r.open || m.hops > 0 && r.local.admitted):
-		// During a hand-off, the messages of this node already wait. Those that other
-		// nodes have sent before still belong to this owner.
+	case r.isLocalFor(m.hops):
 		if cached := *at; cached == nil || cached.removed || cached.home != &r.local.home {
 			*at = r.local.records.get(m.ID)
+		}
+		if e := *at; e != nil && e.blocksSenders() && m.waitsForRoom() && e.state == active && e.rare.room.IsFull() {
+			room := e.rare.room
+			r.mu.Unlock()
+			return t.deliverWaiting(shard, m, at, room)
 		}
 		if r.local.policy != nil {
 			return r.deliverAndUnlock(m, at)
@@ -168,6 +173,33 @@ func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error
 		t.region.WantHome(shard)
 	}
 	return nil
+}
+
+// deliverWaiting waits for room in the mailbox of an entity. It holds no lock meanwhile, so that the
+// other entities of the shard get their messages.
+func (t *Table) deliverWaiting(shard uint32, m Message, at **record, room lifecycle.Room) error {
+	r := &t.routes[shard]
+	for since := t.sys.Clock().Now(); ; {
+		inTime := room.Await(since)
+		r.mu.Lock()
+		e := *at
+		if r.closed || !r.isLocalFor(m.hops) || e == nil || e.removed || e.home != &r.local.home || e.state != active || !e.blocksSenders() || e.rare.room != room {
+			r.mu.Unlock()
+			m.AtOnce = true // the entity has stopped or moved; its successor doesn't prolong the wait
+			return t.deliverTo(shard, nil, m, at)
+		}
+		if !inTime || !room.IsFull() {
+			return r.deliverAndUnlock(m, at)
+		}
+		r.mu.Unlock()
+	}
+}
+
+// isLocalFor reports whether the hosted shard takes a message after so many hops. During a hand-off, the
+// messages of this node already wait. Those that other nodes have sent before still belong to this
+// owner. The caller holds the lock.
+func (r *route) isLocalFor(hops uint8) bool {
+	return r.local != nil && !r.local.stopping && (r.open || hops > 0 && r.local.admitted)
 }
 
 // deliver passes a message to the hosted shard. The caller holds the lock.
