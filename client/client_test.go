@@ -455,3 +455,23 @@ func TestConfig(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+// An order that depended on a map would make a simulation unrepeatable.
+func TestRequestsOfABrokenConnectionFailInOrder(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		p.spawn(t, "silent", func(*actor.Context) {})
+		p.serve(t, gateway.Config{Allow: []gateway.Target{gateway.Actor("/user/silent")}})
+		silent := client.Actor[string](p.connect(t, client.Config{}), "/user/silent")
+		const requests = 20
+		failed := make(chan int, requests)
+		for i := range requests {
+			asker := p.outside.Promise(time.Minute, func(any, error) { failed <- i })
+			require.NoError(t, silent.TellFrom("hello", asker.PID()))
+		}
+		time.Sleep(100 * time.Millisecond)
+		p.net.Break(home, "gate:1")
+		for i := range requests {
+			require.Equal(t, i, <-failed)
+		}
+	})
+}

@@ -53,14 +53,14 @@ type connector struct {
 	contacts core.Contacts
 	random   *rand.Rand
 
-	conn      *framing.Conn          // nil: the client pauses
-	conns     map[*framing.Conn]bool // all that haven't ended, also those that the client has left
-	stopped   *atomic.Bool           // for the handlers of the connections
-	refs      *refs                  // that were in messages of the cluster
-	addr      string                 // of the gateway at the other end
-	connected bool                   // the gateway has let the client in
-	received  uint64                 // bytes on the connection at the last tick
-	silent    int                    // ticks without any
+	conn      *framing.Conn   // nil: the client pauses
+	conns     []*framing.Conn // all that haven't ended, also those that the client has left
+	stopped   *atomic.Bool    // for the handlers of the connections
+	refs      *refs           // that were in messages of the cluster
+	addr      string          // of the gateway at the other end
+	connected bool            // the gateway has let the client in
+	received  uint64          // bytes on the connection at the last tick
+	silent    int             // ticks without any
 
 	watches   map[uint64]*watch
 	lastWatch uint64
@@ -74,7 +74,7 @@ type connector struct {
 func newConnector(sys *actor.System, cfg Config, out *outbox) *connector {
 	return &connector{
 		cfg: cfg, out: out, contacts: core.NewContacts(cfg.Contacts, sys.UID()), random: sys.Rand("client"),
-		conns: map[*framing.Conn]bool{}, stopped: &atomic.Bool{}, watches: map[uint64]*watch{}, otherVersion: map[string]error{},
+		stopped: &atomic.Bool{}, watches: map[uint64]*watch{}, otherVersion: map[string]error{},
 		failures: map[string]error{},
 	}
 }
@@ -92,7 +92,7 @@ func (c *connector) PreStart(ctx *actor.Context) error {
 // PostStop ends the connection and tells everybody who waits.
 func (c *connector) PostStop(ctx *actor.Context) {
 	c.stopped.Store(true)
-	for l := range c.conns { //det:ok they don't depend on each other
+	for _, l := range c.conns {
 		l.Close(ErrClosed)
 	}
 	c.out.close()
@@ -147,7 +147,7 @@ func (c *connector) dial(ctx *actor.Context) {
 	in := &inbox{connector: ctx.Self(), out: c.out, refs: c.refs, scope: ctx.System().Scope(), stopped: c.stopped}
 	in.scope.System = c.refs
 	in.conn = framing.New(core.FrameMax, in)
-	c.conns[in.conn] = true
+	c.conns = append(c.conns, in.conn)
 	c.conn, c.addr, c.connected, c.received, c.silent = in.conn, c.contacts.Next(), false, 0, 0
 	c.write(core.Frame{Kind: core.Hello, Number: core.Version, Within: c.cfg.Timeout / pingsPerTimeout, Actor: ctx.Self().Location().Append(nil), Text: release.Current()})
 	c.conn.Dial(c.cfg.Transport, c.addr)
@@ -174,7 +174,7 @@ func (c *connector) tick(ctx *actor.Context) {
 
 // ended handles the end of the current connection, or of an earlier one.
 func (c *connector) ended(ctx *actor.Context, m ended) {
-	delete(c.conns, m.conn)
+	c.conns = slices.DeleteFunc(c.conns, func(l *framing.Conn) bool { return l == m.conn })
 	if m.conn == c.conn {
 		c.lost(ctx, m.err)
 		return

@@ -1,8 +1,11 @@
 package client
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,18 +22,19 @@ type outbox struct {
 	sys *actor.System
 	max int // Config.BufferMax
 
-	mu            sync.Mutex
-	conn          *framing.Conn // nil: there is no connection
-	closed        bool          // the client has ended
-	closing       bool          // Close was called
-	offline       error         // why there is no connection; nil if there is one
-	queue         queue
-	unacked       map[*framing.Conn]*unacked
-	lost          losses
-	flushing      *actor.Latch // see flushed; nil: nobody waits
-	asks          map[uint64]pendingAsk
-	lastAsk       uint64
-	subscriptions map[subscription]bool
+	mu               sync.Mutex
+	conn             *framing.Conn // nil: there is no connection
+	closed           bool          // the client has ended
+	closing          bool          // Close was called
+	offline          error         // why there is no connection; nil if there is one
+	queue            queue
+	unacked          map[*framing.Conn]*unacked
+	lost             losses
+	flushing         *actor.Latch // see flushed; nil: nobody waits
+	asks             map[uint64]pendingAsk
+	lastAsk          uint64
+	subscriptions    map[subscription]uint64 // with their serial numbers, from 1
+	lastSubscription uint64
 }
 
 // subscription is an actor of this process that hears a topic.
@@ -53,7 +57,7 @@ type pendingAsk struct {
 func newOutbox(sys *actor.System, bufferMax int) *outbox {
 	return &outbox{
 		sys: sys, max: bufferMax, offline: errors.New("the client hasn't connected yet"), queue: queue{max: bufferMax},
-		unacked: map[*framing.Conn]*unacked{}, asks: map[uint64]pendingAsk{}, subscriptions: map[subscription]bool{},
+		unacked: map[*framing.Conn]*unacked{}, asks: map[uint64]pendingAsk{}, subscriptions: map[subscription]uint64{},
 	}
 }
 
@@ -163,7 +167,7 @@ func (o *outbox) start() {
 func (o *outbox) open(l *framing.Conn) {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
-	for s := range o.subscriptions { //det:ok subscriptions don't depend on each other
+	for _, s := range o.inOrder(slices.Collect(maps.Keys(o.subscriptions))) { //det:ok they are sorted
 		l.Put(s.frame(core.Subscribe))
 	}
 	for _, q := range o.queue.take() {
@@ -248,8 +252,8 @@ func (o *outbox) answered(number uint64, answer any) {
 func (o *outbox) fail(on *framing.Conn, err error) {
 	var askers []actor.PID
 	o.mu.Lock()
-	for n, ask := range o.asks { //det:ok each asker gets one answer, in any order
-		if on == nil || ask.conn == on {
+	for _, n := range slices.Sorted(maps.Keys(o.asks)) {
+		if ask := o.asks[n]; on == nil || ask.conn == on {
 			delete(o.asks, n)
 			askers = append(askers, ask.from)
 		}
@@ -267,12 +271,13 @@ func (o *outbox) subscribe(yes bool, all ...subscription) {
 	o.mu.Lock()
 	l := o.conn
 	for _, s := range all {
-		if o.subscriptions[s] == yes {
+		if (o.subscriptions[s] != 0) == yes {
 			continue
 		}
 		kind := core.Subscribe
 		if yes {
-			o.subscriptions[s] = true
+			o.lastSubscription++
+			o.subscriptions[s] = o.lastSubscription
 		} else {
 			kind = core.Unsubscribe
 			delete(o.subscriptions, s)
@@ -291,10 +296,16 @@ func (o *outbox) subscribe(yes bool, all ...subscription) {
 func (o *outbox) subscribed(who actor.PID) (all []subscription) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for s := range o.subscriptions { //det:ok they don't depend on each other
+	for s := range o.subscriptions { //det:ok they are sorted
 		if s.who == who {
 			all = append(all, s)
 		}
 	}
+	return o.inOrder(all)
+}
+
+// inOrder sorts subscriptions by age, so that a simulation repeats. The caller holds the lock.
+func (o *outbox) inOrder(all []subscription) []subscription {
+	slices.SortFunc(all, func(a, b subscription) int { return cmp.Compare(o.subscriptions[a], o.subscriptions[b]) })
 	return all
 }

@@ -1,6 +1,9 @@
 package client
 
 import (
+	"maps"
+	"slices"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
@@ -53,7 +56,8 @@ func (c *connector) watched(m watched) {
 
 // sendWatches asks the gateway to watch what it doesn't watch yet.
 func (c *connector) sendWatches() {
-	for n, w := range c.watches { //det:ok they don't depend on each other
+	for _, n := range slices.Sorted(maps.Keys(c.watches)) {
+		w := c.watches[n]
 		if w.conn == nil {
 			w.conn = c.conn
 			c.write(core.Frame{Kind: core.Watch, Number: n, Target: w.target})
@@ -73,7 +77,8 @@ func (c *connector) endWatch(ctx *actor.Context, n uint64) {
 // node from now on. Refs that the cluster has sent still lead to the same actor, so the next gateway
 // watches it. With all, endWatches ends every watch.
 func (c *connector) endWatches(ctx *actor.Context, all bool) {
-	for n, w := range c.watches { //det:ok they don't depend on each other
+	for _, n := range slices.Sorted(maps.Keys(c.watches)) {
+		w := c.watches[n]
 		switch {
 		case all || w.conn != nil && w.target.Kind != core.Ref:
 			c.endWatch(ctx, n)

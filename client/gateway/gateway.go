@@ -1,9 +1,11 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -41,8 +43,9 @@ type Gateway struct {
 
 	mu          sync.Mutex
 	open        bool
-	handshaking []*session // haven't said hello yet, the oldest first
-	clients     map[*session]bool
+	handshaking []*session          // haven't said hello yet, the oldest first
+	clients     map[*session]uint64 // with their serial numbers, from 1
+	admitted    uint64
 	contacts    string          // the addresses of all gateways, or empty
 	nodes       map[string]bool // the addresses of all nodes with a gateway
 	idle        *actor.Latch    // opens when there are no sessions; nil: nobody waits
@@ -65,7 +68,7 @@ func start(sys *actor.System, cfg Config) (*Gateway, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
 	}
-	g := &Gateway{sys: sys, cfg: cfg.withDefaults(), routes: map[core.Target]route{}, clients: map[*session]bool{}}
+	g := &Gateway{sys: sys, cfg: cfg.withDefaults(), routes: map[core.Target]route{}, clients: map[*session]uint64{}}
 	if err := g.start(); err != nil {
 		g.stopHelpers()
 		if g.listener != nil {
@@ -170,11 +173,8 @@ func (g *Gateway) stopHelpers() {
 
 // sessions returns all sessions. The caller holds the lock.
 func (g *Gateway) sessions() []*session {
-	all := slices.Clone(g.handshaking)
-	for s := range g.clients { //det:ok they don't depend on each other
-		all = append(all, s)
-	}
-	return all
+	byAge := func(a, b *session) int { return cmp.Compare(g.clients[a], g.clients[b]) }
+	return slices.Concat(g.handshaking, slices.SortedFunc(maps.Keys(g.clients), byAge))
 }
 
 // handshakingMax is how many connections may be open that haven't said hello yet.
@@ -215,7 +215,8 @@ func (g *Gateway) admit(s *session) error {
 		return fmt.Errorf("%d clients are connected to this gateway, and it takes no more", len(g.clients))
 	}
 	g.handshaking = slices.Delete(g.handshaking, at, at+1)
-	g.clients[s] = true
+	g.admitted++
+	g.clients[s] = g.admitted
 	return nil
 }
 
@@ -223,7 +224,7 @@ func (g *Gateway) admit(s *session) error {
 func (g *Gateway) remove(s *session) (client bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	client = g.clients[s]
+	client = g.clients[s] != 0
 	delete(g.clients, s)
 	g.handshaking = slices.DeleteFunc(g.handshaking, func(other *session) bool { return other == s })
 	if g.idle != nil && len(g.clients)+len(g.handshaking) == 0 {

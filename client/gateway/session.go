@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -420,16 +421,16 @@ func (s *session) Closed(cause error) {
 	if s.timer != nil {
 		s.timer.Stop()
 	}
-	for _, l := range s.tunnels { //det:ok they don't depend on each other
+	for _, l := range byKey(s.tunnels) {
 		s.gateway.sys.StopActor(l.pid)
 	}
-	for _, pid := range s.subscriptions { //det:ok they don't depend on each other
+	for _, pid := range byKey(s.subscriptions) {
 		s.gateway.sys.StopActor(pid)
 	}
-	for _, pid := range s.watchers { //det:ok they don't depend on each other
+	for _, pid := range byKey(s.watchers) {
 		s.gateway.sys.StopActor(pid)
 	}
-	asks := slices.Collect(maps.Values(s.asks)) //det:ok they don't depend on each other
+	asks := byKey(s.asks)
 	s.mu.Unlock()
 	for _, a := range asks {
 		a.Fail(errClosed)
@@ -440,4 +441,13 @@ func (s *session) Closed(cause error) {
 	}
 	s.gateway.sys.Log().Info().Str("client", s.addr).Str("cause", wire.Printable(cause.Error())).Msg("a client is gone")
 	s.gateway.sys.Publish(ClientGone{Addr: s.addr, Err: cause})
+}
+
+// byKey returns the values of a map in the order of their keys, so that a simulation repeats.
+func byKey[K cmp.Ordered, V any](m map[K]V) []V {
+	values := make([]V, 0, len(m))
+	for _, k := range slices.Sorted(maps.Keys(m)) {
+		values = append(values, m[k])
+	}
+	return values
 }
