@@ -196,7 +196,7 @@ func (p *program[J]) startDaemon() error {
 		},
 	})
 	p.rescale = daemon.Rescale
-	p.route("daemon", false, func() actor.Ref[J] { return daemon.Ref(p.r.IntN(sweepersMin)) })
+	p.route("daemon", true, func() actor.Ref[J] { return daemon.Ref(p.r.IntN(sweepersMin)) })
 	return err
 }
 
@@ -248,7 +248,7 @@ func (p *program[J]) startDirectory() error {
 		}
 		return uids, err
 	}
-	p.routes = append(p.routes, jobRoute{"durable subscriber", false, func(id uint64) { _ = restock.Publish(p.sys, jobOf[J](id)) }})
+	p.routes = append(p.routes, jobRoute{"durable subscriber", true, func(id uint64) { _ = restock.Publish(p.sys, jobOf[J](id)) }})
 	if !p.back {
 		p.routes = append(p.routes,
 			jobRoute{"service", false, func(id uint64) { _ = desk.Send(p.sys, jobOf[J](id)) }},
