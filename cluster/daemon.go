@@ -395,7 +395,9 @@ func (d *daemon) converged(now time.Time) {
 func (d *daemon) subscribe(ctx *actor.Context, s subscribe) {
 	if !slices.Contains(d.subscribers, s.who) {
 		d.subscribers = append(d.subscribers, s.who)
-		ctx.WatchWith(s.who, unsubscribe{s.who})
+		if s.who.IsWatchable() || s.who.IsZero() { // a watch on an entity's ref would end at once
+			ctx.WatchWith(s.who, unsubscribe{s.who})
+		}
 	}
 	s.who.Tell(d.initialChange(s.from))
 }

@@ -85,7 +85,9 @@ func (c *collector) Receive(ctx *actor.Context) {
 	case subscribe:
 		if !slices.Contains(c.subscribers, m.who) {
 			c.subscribers = append(c.subscribers, m.who)
-			ctx.WatchWith(m.who, unsubscribe(m))
+			if m.who.IsWatchable() || m.who.IsZero() { // a watch on an entity's ref would end at once
+				ctx.WatchWith(m.who, unsubscribe(m))
+			}
 		}
 		m.who.Tell(Changed{c.m.Loads()})
 	case unsubscribe:

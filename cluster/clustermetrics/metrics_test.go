@@ -264,3 +264,22 @@ func TestSettingsThatMakeNoSense(t *testing.T) {
 	_, err := (&Metrics{}).By(nil).FollowWeights(nil)
 	require.ErrorContains(t, err, "no function")
 }
+
+// forwarder is a handler without an actor behind it, as that of an entity's ref is.
+type forwarder struct{ to actor.PID }
+
+func (f forwarder) Deliver(msg any, from actor.PID) error { return f.to.TellFrom(msg, from) }
+
+func TestSubscribersThatCannotBeWatchedStaySubscribed(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		a := open(t, w, "a:1").start(t, Config{Every: time.Second})
+		loads, members := testkit.NewProbe(t, a.System()), testkit.NewProbe(t, a.System())
+		a.metrics.Subscribe(a.System().NewRef("/loads", forwarder{loads.PID()}))
+		a.Subscribe(a.System().NewRef("/members", forwarder{members.PID()}))
+		members.Next()
+		time.Sleep(time.Second)
+		w.Open("b:1")
+		members.Next()
+		loads.NextN(3)
+	})
+}
