@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
@@ -157,5 +158,52 @@ func TestMistakesAreTold(t *testing.T) {
 		require.True(t, errors.Is(err, ddata.ErrTooFewNodes), "%v", err)
 		_, err = ddata.Start(n.Cluster, ddata.Config{GossipEvery: -1})
 		require.ErrorContains(t, err, "GossipEvery")
+	})
+}
+
+// forwarder is a handler without an actor behind it, as that of an entity's ref is.
+type forwarder struct{ to actor.PID }
+
+func (f forwarder) Deliver(msg any, from actor.PID) error { return f.to.TellFrom(msg, from) }
+
+func TestASubscriberThatCannotBeWatchedStaysSubscribed(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		node := start(t, w, "a:1")[0]
+		probe := testkit.NewProbe(t, node.System())
+		flag := use[ddata.Flag](t, node, "flag")
+		flag.Subscribe(node.System().NewRef("/forwarder", forwarder{probe.PID()}))
+		synctest.Wait()
+		_, err := flag.Update(t.Context(), ddata.Local, ddata.Flag.On)
+		require.NoError(t, err)
+		testkit.ExpectAs[ddata.Changed[ddata.Flag]](probe)
+	})
+}
+
+func TestAFullSubscriberDelaysNoOtherAndGetsTheLatestValue(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		type register = ddata.LWWRegister[int]
+		node := start(t, w, "a:1")[0]
+		key, release, latest := use[register](t, node, "key"), make(chan struct{}), make(chan int, 10)
+		key.Subscribe(testkit.Must(node.System().Spawn("slow", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				<-release
+				n, _ := ctx.Message().(ddata.Changed[register]).Value.Get()
+				latest <- n
+			})
+		}, actor.Mailbox{Max: 1, Overflow: actor.BlockSender, Wait: time.Minute})))
+		probe := testkit.NewProbe(t, node.System())
+		key.Subscribe(probe)
+		func() {
+			defer close(release)
+			for n := range 5 {
+				_, err := key.Update(t.Context(), ddata.Local, func(r register) register { return r.Set(n) })
+				require.NoError(t, err)
+				testkit.ExpectAs[ddata.Changed[register]](probe)
+			}
+			time.Sleep(3500 * time.Millisecond) // the mailbox is still full at the first attempts
+		}()
+		time.Sleep(5 * time.Second)
+		require.Equal(t, []int{0, 1, 4}, []int{<-latest, <-latest, <-latest})
+		require.Empty(t, latest)
 	})
 }

@@ -194,7 +194,9 @@ type Changed[T any] struct {
 }
 
 // Subscribe sends an actor of this node a [Changed] with the current value, and another one
-// after each change, until the actor stops or is unsubscribed.
+// after each change, until the actor stops or is unsubscribed. A subscriber whose mailbox is full
+// misses changes, and gets the current value within a second of having room. The ref of an entity
+// stays subscribed until it is unsubscribed or this node ends.
 func (k Key[T]) Subscribe(who actor.Addressable) { k.subscribe(k.name, who) }
 
 // SubscribePrefix is like Subscribe, but for all keys that begin with the name of this one.

@@ -74,6 +74,8 @@ func (r *replicator) Receive(ctx *actor.Context) {
 		}
 	case subscribe:
 		r.subscribe(ctx, m)
+	case resendDue:
+		r.resend(ctx)
 	case unsubscribe:
 		r.unsubscribe(ctx, m.who, m.key)
 	case actor.Terminated:

@@ -1,8 +1,12 @@
 package ddata
 
 import (
+	"cmp"
+	"errors"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
@@ -17,17 +21,31 @@ type subscriptions struct {
 	byActor map[actor.PID]map[string]string // the position of each subscription, by name
 	lengths []int                           // of all prefixes so far, sorted
 	last    uint64                          // the last position
+	missed  map[missedChange]uint64         // with their positions
 }
 
+// missedChange is a key whose latest value didn't fit into the mailbox of a subscriber.
+type missedChange struct {
+	who       actor.PID
+	name, key string // name is that of the subscription
+}
+
+// resendDue makes the replicator offer the missed changes again.
+type resendDue struct{}
+
+const resendAfter = time.Second
+
 func newSubscriptions(d *Data) subscriptions {
-	return subscriptions{d: d, byName: map[string]treap.Map[subscribe]{}, byActor: map[actor.PID]map[string]string{}}
+	return subscriptions{d: d, byName: map[string]treap.Map[subscribe]{}, byActor: map[actor.PID]map[string]string{}, missed: map[missedChange]uint64{}}
 }
 
 // subscribe adds or replaces a subscription, and sends the subscriber the current values.
 func (s *subscriptions) subscribe(ctx *actor.Context, m subscribe) {
 	if s.byActor[m.who] == nil {
 		s.byActor[m.who] = map[string]string{}
-		ctx.Watch(m.who)
+		if m.who.IsWatchable() || m.who.IsZero() { // a watch on an entity's ref would end at once
+			ctx.Watch(m.who)
+		}
 	}
 	position, known := s.byActor[m.who][m.key]
 	if !known {
@@ -45,7 +63,7 @@ func (s *subscriptions) subscribe(ctx *actor.Context, m subscribe) {
 	}
 	for _, key := range keys {
 		if item, _, ok := s.d.lookup(key); ok {
-			m.send(ctx, item)
+			s.send(ctx, m, item)
 		}
 	}
 }
@@ -86,20 +104,51 @@ func (s *subscriptions) notify(ctx *actor.Context, key string) {
 		item.Key = key
 	}
 	for _, m := range s.byName[key].All() {
-		m.send(ctx, item)
+		s.send(ctx, m, item)
 	}
 	for _, n := range s.lengths {
 		if n > len(key) {
 			break
 		}
 		for _, m := range s.byName[key[:n]+"*"].All() {
-			m.send(ctx, item)
+			s.send(ctx, m, item)
 		}
 	}
 }
 
-func (m subscribe) send(ctx *actor.Context, i core.Item) {
-	if msg := m.make(i); msg != nil {
-		ctx.Tell(m.who, msg)
+// send offers a value to a subscriber, so that a full mailbox doesn't hold up the replicator.
+func (s *subscriptions) send(ctx *actor.Context, m subscribe, i core.Item) {
+	this := missedChange{who: m.who, name: m.key, key: i.Key}
+	if msg := m.make(i); msg == nil || !errors.Is(m.who.Offer(msg, ctx.Self()), actor.ErrMailboxFull) {
+		delete(s.missed, this)
+		return
+	}
+	if !ctx.HasTimer(resendDue{}) {
+		ctx.AfterKey(resendDue{}, resendAfter, resendDue{})
+	}
+	if _, known := s.missed[this]; !known {
+		s.last++
+		s.missed[this] = s.last
+	}
+}
+
+// resend offers the current values of the keys whose latest changes subscribers have missed, oldest first.
+func (s *subscriptions) resend(ctx *actor.Context) {
+	full := map[actor.PID]bool{}
+	for _, c := range slices.SortedFunc(maps.Keys(s.missed), func(a, b missedChange) int { return cmp.Compare(s.missed[a], s.missed[b]) }) {
+		position, subscribed := s.byActor[c.who][c.name]
+		if !subscribed {
+			delete(s.missed, c)
+		}
+		if !subscribed || full[c.who] {
+			continue
+		}
+		m, _ := s.byName[c.name].Get(position)
+		item, _, ok := s.d.lookup(c.key)
+		if !ok { // it has expired
+			item.Key = c.key
+		}
+		s.send(ctx, m, item)
+		_, full[c.who] = s.missed[c]
 	}
 }
