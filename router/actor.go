@@ -493,9 +493,25 @@ func (a *routerActor) publish(ctx *actor.Context) {
 	if len(t.routees) > 0 {
 		t.picker = a.newPicker(ctx, t.candidates)
 	}
+	a.noteRemoved(ctx, t)
 	a.table = t
 	if a.open {
 		a.ref.table.Store(t)
+	}
+}
+
+// noteRemoved records the routees on other nodes that the next table lacks.
+func (a *routerActor) noteRemoved(ctx *actor.Context, next *table) {
+	if a.table == nil || !slices.ContainsFunc(a.table.routees, isRemote) {
+		return
+	}
+	stays := make(map[actor.PID]bool, len(next.routees))
+	for _, r := range next.routees {
+		stays[r] = true
+	}
+	gone := slices.DeleteFunc(slices.Clone(a.table.routees), func(r actor.PID) bool { return stays[r] || r.IsLocal() })
+	if len(gone) > 0 {
+		a.ref.removed.Store(&removal{gone, ctx.Now()})
 	}
 }
 

@@ -3,8 +3,10 @@ package router
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -29,8 +31,9 @@ type routingRef struct {
 	poolSource bool   // the source implements poolSource
 
 	table          atomic.Pointer[table]
-	received       atomic.Uint64 // only counted for a pool with a Resizer
-	resizing       atomic.Bool   // the router actor has been told to check the size
+	removed        atomic.Pointer[removal] // nil: there was none
+	received       atomic.Uint64           // only counted for a pool with a Resizer
+	resizing       atomic.Bool             // the router actor has been told to check the size
 	sessions       atomic.Int64
 	unanswered     atomic.Int64 // sessions whose askers still wait
 	drainRequested atomic.Bool
@@ -109,13 +112,27 @@ func (r *routingRef) DelayCause() error {
 	return errors.New("the router is restarting")
 }
 
-// PossibleHops returns the routees, so that the error of an ask can name one that is in trouble.
+// PossibleHops returns the routees, so that the error of an ask can name one that is in trouble. An
+// unreachable routee is often removed before the ask ends, so those that were removed lately come first.
 func (r *routingRef) PossibleHops(any) []actor.PID {
+	var routees []actor.PID
 	if t := r.table.Load(); t != nil {
-		return t.routees
+		routees = t.routees
 	}
-	return nil
+	if gone := r.removed.Load(); gone != nil && r.sys.Clock().Now().Sub(gone.at) < removedMatterFor {
+		return slices.Concat(gone.routees, routees)
+	}
+	return routees
 }
+
+// removal is the latest change that took routees on other nodes out of a router.
+type removal struct {
+	routees []actor.PID
+	at      time.Time
+}
+
+// removedMatterFor is how long an ask that times out may have gone to a routee that was removed.
+const removedMatterFor = 30 * time.Second
 
 // DeliverAtOnce is DeliverTraced that waits for no routee. A message for one routee has been picked before.
 func (r *routingRef) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) error {

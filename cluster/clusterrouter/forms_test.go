@@ -335,10 +335,12 @@ func TestAnAskThroughARouterSaysWhyARouteeIsNotConnected(t *testing.T) {
 		require.NoError(t, err)
 		w.Cut(back)
 		defer w.Heal(back)
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		defer cancel()
-		_, err = actor.AskAs[string](ctx, r, "where?")
-		require.ErrorAs(t, err, new(*remote.NotConnectedError))
+		for _, limit := range []time.Duration{time.Second, 6 * time.Second} { // the routee is removed during the second ask
+			ctx, cancel := context.WithTimeout(t.Context(), limit)
+			_, err = actor.AskAs[string](ctx, r, "where?")
+			cancel()
+			require.ErrorAs(t, err, new(*remote.NotConnectedError))
+		}
 	})
 }
 
