@@ -79,6 +79,14 @@ func (r mailboxRoom) IsFull() bool {
 	return !q.closed && q.Max > 0 && len(q.ranked)+len(q.front) >= q.Max
 }
 
+// Admit implements lifecycle.Room.
+func (r mailboxRoom) Admit(all bool) {
+	q := r.c.mailbox.special
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.admitting = all
+}
+
 // Await implements lifecycle.Room.
 func (r mailboxRoom) Await(since time.Time) bool {
 	return r.c.awaitRoom(since.Add(r.c.mailbox.special.Wait), false, nil)

@@ -82,6 +82,8 @@ type priorityQueue struct {
 	room    []*Latch   // waiting senders, first come first served
 	asking  bool       // one of them may wait for a message of the runtime to leave
 	closed  bool
+
+	admitting bool // Max doesn't apply; see lifecycle.Room
 }
 
 func newPriorityQueue(m Mailbox) *priorityQueue {
@@ -219,7 +221,7 @@ func (d *priorityQueue) push(env envelope, priority int, size int64) (evicted *e
 	if d.budget != nil && !d.budget.take(size) {
 		return nil, errOverBudget
 	}
-	if d.Max > 0 && len(d.ranked)+len(d.front) >= d.Max {
+	if d.Max > 0 && len(d.ranked)+len(d.front) >= d.Max && !d.admitting {
 		if d.Overflow == DropOldest {
 			evicted = d.evict()
 		}

@@ -207,6 +207,20 @@ func TestASenderThatWaitsForAnEntityDoesNotBlockItsShard(t *testing.T) {
 	})
 }
 
+func TestMessagesThatWaitForTheStartOfAnEntityThatBlocksSendersAreKept(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a := w.start("a:1", func(c *sharding.Config[command]) {
+			c.Options = []actor.SpawnOption{actor.Mailbox{Max: 1, Overflow: actor.BlockSender}}
+		})
+		for n := range 5 {
+			a.sh.Ref("x").Tell(add{N: n})
+		}
+		w.AwaitUp(20 * time.Second)
+		w.pass(10 * time.Second)
+		require.Equal(t, []int{0, 1, 2, 3, 4}, w.received("x"))
+	})
+}
+
 func TestAnAskByIDSaysWhyTheHostIsNotConnected(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		a, proxy := w.start("a:1", nil), w.start("b:1", func(c *sharding.Config[command]) { c.ProxyOnly = true })

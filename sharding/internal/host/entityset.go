@@ -230,15 +230,13 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	r.pid, r.state = ctx.Self(), active
 	if room, ok := ctx.Value(lifecycle.RoomKey{}).(lifecycle.Room); ok {
 		r.rareFields().room = room
+		room.Admit(true)
+		defer room.Admit(false)
 	}
 	s.buffer.release(r.buffered)
 	for _, m := range r.buffered {
 		if _, ok := m.Msg.(Wake); ok {
 			m.From.Tell(Woken{ID: r.id})
-			continue
-		}
-		if r.blocksSenders() {
-			_ = r.pid.Offer(m.Msg, m.From) // no room appears during the entity's own turn; a drop has been counted
 			continue
 		}
 		ctx.TellFrom(r.pid, m.Msg, m.From)
