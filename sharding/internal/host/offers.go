@@ -1,7 +1,6 @@
 package host
 
 import (
-	"maps"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -9,13 +8,18 @@ import (
 )
 
 // offers has the states of shards that have left this node, until their next hosts fetch them or
-// warm.Timeout is over. It belongs to the region's turn.
+// offerKept is over. It belongs to the region's turn.
 type offers struct{ byShard map[uint32]offer }
 
+// offerKept is how long a node that stays keeps states. A host that has just joined ignores its
+// first grant, and fetches the states only when the coordinator has repeated the grant.
+const offerKept = 5 * warm.Timeout
+
 type offer struct {
-	epoch  actor.Epoch
-	states States
-	until  time.Time
+	epoch   actor.Epoch
+	states  States
+	since   time.Time
+	overdue bool // a leaving node doesn't wait for the next host any longer
 }
 
 // add takes the states of a shard that has stopped.
@@ -31,7 +35,7 @@ func (o *offers) add(ctx *actor.Context, name string, shard uint32, epoch actor.
 	if o.byShard == nil {
 		o.byShard = map[uint32]offer{}
 	}
-	o.byShard[shard] = offer{epoch, all, ctx.Now().Add(warm.Timeout)}
+	o.byShard[shard] = offer{epoch: epoch, states: all, since: ctx.Now()}
 }
 
 // Offers reports whether this node has states of a shard that it has hosted under an epoch.
@@ -40,8 +44,15 @@ func (o *offers) Offers(shard uint32, epoch actor.Epoch) bool {
 	return ok && found.epoch == epoch
 }
 
-// OffersAny reports whether any states wait for their next host.
-func (o *offers) OffersAny() bool { return len(o.byShard) > 0 }
+// OffersAny reports whether any states have waited for their next host for less than warm.Timeout.
+func (o *offers) OffersAny() bool {
+	for _, found := range o.byShard { //det:ok any one decides
+		if !found.overdue {
+			return true
+		}
+	}
+	return false
+}
 
 // TakeOffer removes and returns the states that the next host asks for; none if they have expired.
 func (o *offers) TakeOffer(m GetStates) States {
@@ -54,5 +65,13 @@ func (o *offers) TakeOffer(m GetStates) States {
 
 // ExpireOffers drops the states that haven't been fetched in time.
 func (o *offers) ExpireOffers(now time.Time) {
-	maps.DeleteFunc(o.byShard, func(_ uint32, found offer) bool { return !now.Before(found.until) })
+	for shard, found := range o.byShard { //det:ok offers don't depend on each other
+		switch age := now.Sub(found.since); {
+		case age >= offerKept:
+			delete(o.byShard, shard)
+		case age >= warm.Timeout:
+			found.overdue = true
+			o.byShard[shard] = found
+		}
+	}
 }
