@@ -204,6 +204,7 @@ var inCode = map[string]string{
 
 	"management.Config.Alive":   "functions",
 	"management.Config.Journal": "a store that the program opens",
+	"management.Config.Metrics": "a function",
 	"management.Config.Ready":   "functions",
 
 	"remote.Config.Cluster":        "see cluster.name",
