@@ -16,7 +16,7 @@ var heartbeat = area{
 		checks: []check{clusterTests, crashSim},
 		breaks: "an answer that a node finds when it wakes counts as if it had come just now",
 	}, {
-		name: "asks-for-a-lease-that-others-have-used", file: "cluster/lease.go",
+		name: "asks-for-a-lease-that-others-have-used", file: "cluster/downing.go",
 		old:    `d.c.contacts.lost(n, kept)`,
 		new:    `d.c.contacts.lost(n, kept) && false`,
 		checks: []check{clusterTests, sleeperSim},

@@ -35,7 +35,7 @@ var postgres = area{
 		breaks: "events are stored after a gap in the sequence numbers",
 	}, {
 		name: "taken-over-and-still-written", file: "persistence/postgres/owner.go",
-		old: `		if _, err := tx.Exec(ctx, qualify(dismissAllSQL, cfg.schema())); err != nil {
+		old: `		if _, err := tx.Exec(ctx, qualify(revokeAllSQL, cfg.schema())); err != nil {
 			return err
 		}
 `,

@@ -56,13 +56,13 @@ var sharding = area{
 	}, {
 		name: "delivers-to-a-shard-that-stops", file: "sharding/internal/host/table.go",
 		checks: []check{shardingTests, shardingSim},
-		old:    `case r.local != nil && !r.local.stopping && (r.open`,
-		new:    `case r.local != nil && (r.open`,
+		old:    `return r.local != nil && !r.local.stopping && (r.open`,
+		new:    `return r.local != nil && (r.open`,
 		breaks: "messages reach a shard during its hand-off and start entities in it",
 	}, {
 		name: "leaves-with-a-busy-entity", file: "internal/owner/leave.go",
 		checks: []check{shardingTests, shardingSim},
-		old:    "\tsys.HoldStop(&l.complete, why)\n",
+		old:    "\t\tsys.HoldStop(&l.complete, why)\n",
 		new:    "",
 		breaks: "a node leaves while one of its entities is busy, and the entity starts elsewhere beside it",
 	}, {
