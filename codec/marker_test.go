@@ -15,6 +15,7 @@ func TestAnEmbeddedEmptyStructIsNotWrittenButStillRead(t *testing.T) {
 		N int
 	}
 	type asArray struct {
+		//lint:ignore U1000 msgpack reads the tag by reflection
 		_msgpack struct{} `msgpack:",as_array"`
 		Marker[int]
 		N int
