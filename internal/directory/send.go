@@ -113,13 +113,32 @@ func (d *Directory) appendRemote(targets []target, e *entry) []target {
 
 func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any) {
 	for _, refs := range local {
-		for _, ref := range refs {
-			d.deliver(target{ref: ref}, msg)
+		for len(refs) > 0 {
+			refs = refs[d.deliverLocal(refs, msg):]
 		}
 	}
 	for _, t := range others {
 		d.deliver(t, msg)
 	}
+}
+
+// deliverLocal is deliver for the recipients that this node has registered, with one deferred call for
+// all of them. It returns how many it has served, which is all unless one has panicked.
+func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
+	defer func() {
+		if r := recover(); r != nil {
+			d.panicked(refs[served-1], msg, r)
+		}
+	}()
+	for _, ref := range refs {
+		served++
+		if ref.IsLocal() {
+			_ = ref.Offer(msg, nil) // a drop has been counted
+		} else {
+			ref.Tell(msg)
+		}
+	}
+	return served
 }
 
 // deliver sends a message to one of several recipients. Like Tell, it waits for a full connection as
@@ -163,10 +182,13 @@ const panicLogEvery = 10 * time.Second
 
 // contain keeps a panic in the code behind one recipient from the other recipients. Defer it.
 func (d *Directory) contain(recipient actor.PID, msg any) {
-	r := recover()
-	if r == nil {
-		return
+	if r := recover(); r != nil {
+		d.panicked(recipient, msg, r)
 	}
+}
+
+// panicked reports the panic r of a recipient, and drops its message.
+func (d *Directory) panicked(recipient actor.PID, msg, r any) {
 	now := d.sys.Clock().Now()
 	d.mu.Lock()
 	log := now.Sub(d.panicLogged) >= panicLogEvery
