@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
+	"github.com/troupe-go/troupe/internal/condition"
 )
 
 // Limits for calls of the store.
@@ -86,14 +87,21 @@ func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 		case failure == nil && s.storeDown:
 			ctx.Log().Info().Str("data", data).Msg("durable keys are stored again")
 		}
+		s.report(failure)
 		s.saving, s.storeDown = time.Time{}, failure != nil
 	})
+}
+
+// report tells the doctor why the store fails, or that it works.
+func (s *saver) report(failure error) {
+	condition.Of(s.d.sys).Set(condition.DataStoreDown, s.d.cfg.name(), failure)
 }
 
 // checkStore logs if the store doesn't return although its time is over.
 func (s *saver) checkStore(ctx *actor.Context) {
 	if late := ctx.Now().Sub(s.saving); !s.saving.IsZero() && !s.storeDown && late > saveTimeout+time.Second {
 		s.storeDown = true
+		s.report(errors.New("Store.Save doesn't return although its context has ended"))
 		ctx.Log().Error().Str("data", s.d.cfg.name()).Msgf("Store.Save hasn't returned for %v although its context has ended; until it does, durable keys aren't stored", late)
 	}
 }

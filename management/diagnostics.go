@@ -43,13 +43,13 @@ type diagnosticsHandler struct {
 	peers *peers
 }
 
-// download answers with a ZIP archive that has a folder for each member, and for this node. It asks one
-// after the other, so that the answers of only one are in memory.
+// download answers with a ZIP archive that has a folder for each member of every zone, and for this
+// node. It asks one after the other, so that the answers of only one are in memory.
 func (h diagnosticsHandler) download(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/zip")
 	w.Header().Set("Content-Disposition", `attachment; filename="`+h.archiveName()+`"`)
 	archive := zip.NewWriter(w)
-	for _, addr := range knownNodes(h.cl) {
+	for _, addr := range nodesOfAllZones(h.cl) {
 		if r.Context().Err() != nil || h.addNode(r.Context(), archive, addr) != nil {
 			return // the client has gone, and an archive without an end can't be mistaken for a whole one
 		}

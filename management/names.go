@@ -92,6 +92,30 @@ func knownNodes(cl *cluster.Cluster) (addrs []string) {
 	return slices.Compact(addrs) // an address may have two incarnations
 }
 
+// nodesOfAllZones returns [knownNodes], followed by the members of the other zones.
+func nodesOfAllZones(cl *cluster.Cluster) []string {
+	addrs := knownNodes(cl)
+	for _, z := range cl.State().Zones() {
+		for _, x := range z.State.Members() {
+			if !slices.Contains(addrs, x.Addr) {
+				addrs = append(addrs, x.Addr)
+			}
+		}
+	}
+	return addrs
+}
+
+// unreachable reports whether a member, or its whole zone, is known to be unreachable.
+func unreachable(cl *cluster.Cluster, addr string) bool {
+	at := func(x membership.Member) bool { return x.Addr == addr }
+	for _, z := range cl.State().Zones() {
+		if z.Unreachable && slices.ContainsFunc(z.State.Members(), at) {
+			return !slices.ContainsFunc(cl.Members(), at) // the address may have been reused in this zone
+		}
+	}
+	return slices.ContainsFunc(cl.Unreachable(), func(u cluster.Unreachable) bool { return at(u.Member) })
+}
+
 // validText spells bytes that aren't UTF-8 as \xNN, so that different texts stay different.
 func validText(text string) string {
 	if utf8.ValidString(text) {

@@ -101,7 +101,7 @@ func (p *peers) request(ctx context.Context, addr, method string, q peerRequest)
 	if addr == p.cl.Self().Addr {
 		return p.serveLocally(ctx, method, q), nil
 	}
-	if slices.ContainsFunc(p.cl.Unreachable(), func(u cluster.Unreachable) bool { return u.Member.Addr == addr }) {
+	if unreachable(p.cl, addr) {
 		return peerResponse{}, fmt.Errorf("%s can't be reached", addr) // asking it would only take time
 	}
 	// If the client goes, this waits nevertheless: the answer would become a dead letter.
@@ -127,8 +127,13 @@ func (p *peers) request(ctx context.Context, addr, method string, q peerRequest)
 // forward answers a request with the answer of another node.
 func (p *peers) forward(w http.ResponseWriter, r *http.Request, node, path string) {
 	addr, ok := findNode(p.cl, node)
-	if !ok {
+	switch {
+	case ok:
+	case !slices.Contains(nodesOfAllZones(p.cl), addr):
 		writeError(w, r, http.StatusNotFound, "there is no member "+node)
+		return
+	case r.Method != http.MethodGet:
+		writeError(w, r, http.StatusNotFound, "there is no member "+node+" in this zone: send changes to a node of its own zone")
 		return
 	}
 	got, err := p.request(r.Context(), addr, r.Method, peerRequest{path, r.Form.Encode()})

@@ -52,6 +52,7 @@ type setup struct {
 	// epoch is the epoch of the instance on this node; nil if there is none.
 	epoch     atomic.Pointer[actor.Epoch]
 	diagnosis diagnosis
+	absence   absence
 	factory   func(epoch actor.Epoch) incarnation
 	options   []actor.SpawnOption
 	subscribe func(self actor.PID)
@@ -106,6 +107,7 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 // PostStop ends all waits.
 func (m *manager) PostStop(ctx *actor.Context) {
 	m.proxy.close(ctx)
+	m.absence.end(ctx, m.name)
 	m.leaves.Complete()
 }
 
@@ -137,6 +139,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case tick:
 		m.core.Tick(now)
 		m.diagnose(ctx)
+		m.absence.update(ctx, &m.proxy, m.obstacle)
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Pause, core.Paused:
 		m.core.Message(now, msg)
 	case carried:

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/condition"
 )
 
 // diagnosis says why messages to a singleton wait on this node. The manager's turn updates it; asks
@@ -34,7 +36,6 @@ func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
 	}
 	var w waitCause
 	host, _ := p.core.Location()
-	oldest, found := p.core.Roster.Oldest()
 	switch {
 	case p.located() && host != p.core.Self:
 		w.next = managerAt(sys, host, p.name)
@@ -42,18 +43,57 @@ func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
 		w.next = p.life.pid
 	case p.life != nil:
 		w.cause = errors.New("the instance is still starting, or is stopping")
-	case obstacle != nil && p.core.Oldest():
-		w.cause = obstacle
-	case p.core.Roster.Status(p.core.Self) == membership.Removed:
-		w.cause = errors.New("this node is in no cluster")
-	case !found:
-		w.cause = fmt.Errorf("no member with the role %q is Up", p.core.Role)
 	default:
-		w.cause = fmt.Errorf("the instance hasn't been found: it is moving, its node has died, or the oldest member of the role %q, %s, "+
-			"hasn't started the singleton; set Role to keep it off such members", p.core.Role, oldest.Addr)
+		w.cause = whyMissing(p, obstacle)
 	}
 	if w.cause != nil {
 		w.cause = fmt.Errorf("singleton %q: %v", p.name, w.cause) // as text: it isn't the outcome of the request
 	}
 	d.current.Store(&w)
+}
+
+// whyMissing returns why the proxy hasn't located the instance.
+func whyMissing(p *proxy, obstacle error) error {
+	oldest, found := p.core.Roster.Oldest()
+	switch {
+	case obstacle != nil && p.core.Oldest():
+		return obstacle
+	case p.core.Roster.Status(p.core.Self) == membership.Removed:
+		return errors.New("this node is in no cluster")
+	case !found:
+		return fmt.Errorf("no member with the role %q is Up", p.core.Role)
+	}
+	return fmt.Errorf("the instance hasn't been found: it is moving, its node has died, or the oldest member of the role %q, %s, "+
+		"hasn't started the singleton; set Role to keep it off such members", p.core.Role, oldest.Addr)
+}
+
+// missingFor is how long a proxy may look for the instance before the doctor reports it. With the
+// default settings, a hand-over takes less.
+const missingFor = 10 * time.Second
+
+// absence tells the doctor about an instance that the proxy can't find. It belongs to the manager.
+type absence struct {
+	since    time.Time // zero: the proxy isn't looking
+	reported bool
+}
+
+// update is called at each tick. A role that no member has is left to another rule of the doctor.
+func (a *absence) update(ctx *actor.Context, p *proxy, obstacle error) {
+	_, found := p.core.Roster.Oldest()
+	switch {
+	case p.located() || len(p.buffer)+len(p.lookups) == 0 || !found || !p.core.Roster.Self().Status.IsUp():
+		a.end(ctx, p.name)
+	case a.since.IsZero():
+		a.since = ctx.Now()
+	case ctx.Now().Sub(a.since) >= missingFor:
+		a.reported = true
+		condition.Of(ctx.System()).Set(condition.SingletonMissing, p.name, whyMissing(p, obstacle))
+	}
+}
+
+func (a *absence) end(ctx *actor.Context, name string) {
+	if a.reported {
+		condition.Of(ctx.System()).Set(condition.SingletonMissing, name, nil)
+	}
+	*a = absence{}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/timelimit"
 )
 
@@ -15,22 +16,28 @@ type limited struct {
 	sys   *actor.System
 	store Store
 	most  time.Duration
+	board *condition.Board
 }
+
+// faultLasts is how long a failed operation counts as a fault of the store if it isn't repeated.
+const faultLasts = 30 * time.Second
 
 // WithTimeout returns a store whose operations fail after some time, even if store ignores its
 // context: then an operation continues in the background, and its result is dropped. A panic of the
-// store becomes an error. WithTimeout uses the clock and the executor of sys.
+// store becomes an error. WithTimeout uses the clock and the executor of sys, and reports
+// failures to its doctor.
 func WithTimeout(sys *actor.System, store Store, most time.Duration) Store {
-	return limited{sys, store, most}
+	return limited{sys, store, most, condition.Of(sys)}
 }
 
 // Get implements [Store].
 func (l limited) Get(ctx context.Context, name string) (Record, error) {
 	var found Record // a late answer may write it, but then it is no longer read
-	if err := l.do(ctx, func(ctx context.Context) (err error) {
+	err := l.do(ctx, func(ctx context.Context) (err error) {
 		found, err = l.store.Get(ctx, name)
 		return err
-	}); err != nil {
+	})
+	if l.report(ctx, name, err); err != nil {
 		return Record{}, err
 	}
 	return found, nil
@@ -38,7 +45,19 @@ func (l limited) Get(ctx context.Context, name string) (Record, error) {
 
 // Swap implements [Store].
 func (l limited) Swap(ctx context.Context, name string, old, next Record) error {
-	return l.do(ctx, func(ctx context.Context) error { return l.store.Swap(ctx, name, old, next) })
+	err := l.do(ctx, func(ctx context.Context) error { return l.store.Swap(ctx, name, old, next) })
+	l.report(ctx, name, err)
+	return err
+}
+
+// report records whether the store has served an operation on a lease.
+func (l limited) report(ctx context.Context, name string, err error) {
+	switch {
+	case err == nil || errors.Is(err, ErrChanged):
+		l.board.Set(condition.LeaseStoreDown, name, nil)
+	case ctx.Err() == nil: // otherwise the caller has given up
+		l.board.SetUntil(condition.LeaseStoreDown, name, err, l.sys.Clock().Now().Add(faultLasts))
+	}
 }
 
 // do waits with ctx itself and not with the context of the operation, so that a simulation is

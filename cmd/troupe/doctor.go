@@ -29,8 +29,8 @@ type (
 // examinedAtOnce limits the nodes that are asked at the same time.
 const examinedAtOnce = 16
 
-// examine asks all members through the node that it is connected to, and that node even if it is no
-// member.
+// examine asks the members of all zones through the node that it is connected to, and that node even
+// if it is no member.
 func examine(c *call, _ []string) error {
 	only := c.member
 	c.member = ""
@@ -39,7 +39,11 @@ func examine(c *call, _ []string) error {
 		return err
 	}
 	var nodes []string
-	for _, x := range append(m.Members, adminapi.Member{Node: m.SelfNode}) {
+	members := append(m.Members, adminapi.Member{Node: m.SelfNode})
+	for _, z := range m.OtherZones {
+		members = append(members, z.Members...)
+	}
+	for _, x := range members {
 		if node := address(x.Node); (only == "" || only == node) && !slices.Contains(nodes, node) {
 			nodes = append(nodes, node)
 		}

@@ -23,13 +23,16 @@ import (
 	runtime "github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/codec"
+	replicated "github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/management/doctor"
 	"github.com/troupe-go/troupe/persistence"
 	projecting "github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
+	single "github.com/troupe-go/troupe/singleton"
 )
 
 // drill is a healthy cluster of three nodes in virtual time, in which something is about to go wrong.
@@ -93,8 +96,13 @@ func inDrill(t *testing.T, f func(t *testing.T, d *drill)) {
 }
 
 // open starts a node that accepts all findings about settings.
-func (d *drill) open(host string) *cluster.Cluster {
-	cl := d.world.Open(host+":2551", func(c *clustertest.Config) { c.Downing = downing.Off{} })
+func (d *drill) open(host string, changes ...func(*clustertest.Config)) *cluster.Cluster {
+	cl := d.world.Open(host+":2551", func(c *clustertest.Config) {
+		c.Downing = downing.Off{}
+		for _, change := range changes {
+			change(c)
+		}
+	})
 	cfg := management.Config{Token: token, Writes: true, Journal: d.journal}
 	for _, rule := range doctor.Rules() {
 		if rule.Setting {
@@ -191,6 +199,7 @@ func TestDrillDatabaseDown(t *testing.T) {
 		d.journal.down.Store(true)
 		d.expect(first, false, "connection refused", "journal-down", "not-ready")
 		require.Contains(t, d.enter(first, "health -member troupe://shop@127.0.0.2:2551"), "the node is not ready\nexit status 3\n")
+		d.nodes[0].System().Publish(persistence.Failed{ID: "cart/bob", Err: persistence.ErrUnavailable}) // and stays idle
 		d.journal.down.Store(false)
 		d.expectHealth()
 
@@ -370,5 +379,157 @@ func TestAkkaVerbsKeepTheirExplicitFormats(t *testing.T) {
 				require.Equal(t, enter(s.managements, "troupe "+command+format), enter(s.managements, "troupe "+verb+format))
 			}
 		}
+	})
+}
+
+// outage makes the stores of a drill fail.
+type outage struct{ down atomic.Bool }
+
+func (o *outage) err() error {
+	if o.down.Load() {
+		return errors.New("connection refused")
+	}
+	return nil
+}
+
+type failingLeases struct {
+	lease.Store
+	*outage
+}
+
+func (s failingLeases) Get(ctx context.Context, name string) (lease.Record, error) {
+	if err := s.err(); err != nil {
+		return lease.Record{}, err
+	}
+	return s.Store.Get(ctx, name)
+}
+
+func (s failingLeases) Swap(ctx context.Context, name string, old, next lease.Record) error {
+	if err := s.err(); err != nil {
+		return err
+	}
+	return s.Store.Swap(ctx, name, old, next)
+}
+
+type failingData struct {
+	replicated.Store
+	*outage
+}
+
+func (s failingData) Save(ctx context.Context, data string, batch []replicated.Replacement) ([]replicated.Record, error) {
+	if err := s.err(); err != nil {
+		return nil, err
+	}
+	return s.Store.Save(ctx, data, batch)
+}
+
+func (d *drill) startClerk(store lease.Store, nodes ...*cluster.Cluster) {
+	for _, cl := range nodes {
+		_, err := single.Start(cl, single.Config[job]{Name: "clerk", Lease: store, New: func() runtime.Receiver[job] { return worker{} }})
+		require.NoError(d.t, err)
+	}
+}
+
+func TestDrillLeaseStoreDown(t *testing.T) {
+	inDrill(t, func(t *testing.T, d *drill) {
+		store := failingLeases{lease.NewMemory(), &outage{}}
+		d.startClerk(store, d.nodes...)
+		time.Sleep(time.Second)
+		store.down.Store(true)
+		time.Sleep(5 * time.Second)
+		d.expect(first, true, "singleton-clerk (connection refused)", "lease-store-down")
+		store.down.Store(false)
+		time.Sleep(5 * time.Second)
+		d.expectHealth()
+	})
+}
+
+func TestTheStoreOfTheDowningLeaseIsCheckedBeforeAPartition(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		d, store := &drill{t: t, world: w, servers: handlers{}, journal: &failingJournal{Memory: persistence.NewMemory()}}, failingLeases{lease.NewMemory(), &outage{}}
+		d.open(first, func(c *clustertest.Config) { c.Downing, c.Lease.Store = downing.LeaseMajority{}, store })
+		w.AwaitUp(time.Minute)
+		store.down.Store(true)
+		time.Sleep(11 * time.Second)
+		d.expect(first, true, "downing (connection refused)", "lease-store-down")
+		store.down.Store(false)
+		time.Sleep(11 * time.Second)
+		d.expectHealth()
+	})
+}
+
+func TestDrillDataStoreDown(t *testing.T) {
+	inDrill(t, func(t *testing.T, d *drill) {
+		store := failingData{&replicated.Memory{}, &outage{}}
+		var data *replicated.Data
+		for _, cl := range slices.Backward(d.nodes) {
+			var err error
+			data, err = replicated.Start(cl, replicated.Config{Name: "stock", Durable: []string{"n"}, Store: store})
+			require.NoError(t, err)
+		}
+		time.Sleep(3 * time.Second)
+		store.down.Store(true)
+		key, err := replicated.Use[replicated.GCounter](data, "n")
+		require.NoError(t, err)
+		_, err = key.Update(t.Context(), replicated.Local, func(c replicated.GCounter) replicated.GCounter { return c.Add(1) })
+		require.ErrorIs(t, err, replicated.ErrNotStored)
+		d.expect(first, true, "stock (connection refused)", "data-store-down")
+		store.down.Store(false)
+		time.Sleep(15 * time.Second)
+		d.expectHealth()
+	})
+}
+
+func TestDrillSingletonThatTheOldestMemberHasNotStarted(t *testing.T) {
+	inDrill(t, func(t *testing.T, d *drill) {
+		d.startClerk(nil, d.nodes[1:]...)
+		time.Sleep(25 * time.Second) // nobody sends to it
+		d.expect("127.0.0.2", true, "127.0.0.1:2551, hasn't started the singleton", "singleton-missing")
+		d.startClerk(nil, d.nodes[0])
+		time.Sleep(3 * time.Second)
+		d.expectHealth()
+	})
+}
+
+func TestDrillCoordinatorThatTheOldestMemberHasNotStarted(t *testing.T) {
+	inDrill(t, func(t *testing.T, d *drill) {
+		start := func(cl *cluster.Cluster) {
+			_, err := sharding.Start(cl, sharding.Config[job]{Name: "print", Shards: 2, New: func(*sharding.Entity) runtime.Receiver[job] { return worker{} }})
+			require.NoError(t, err)
+		}
+		start(d.nodes[1])
+		start(d.nodes[2])
+		time.Sleep(25 * time.Second)
+		d.expect("127.0.0.2", false, "127.0.0.1:2551, hasn't started the singleton", "singleton-missing", "not-ready")
+		start(d.nodes[0])
+		time.Sleep(5 * time.Second)
+		d.expectHealth()
+	})
+}
+
+func TestDrillTroubleInAnotherZone(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		const far = "127.0.1.1"
+		d := &drill{t: t, world: w, servers: handlers{}, journal: &failingJournal{Memory: persistence.NewMemory()}}
+		w.AwaitUp(time.Minute, d.open(first, func(c *clustertest.Config) { c.Zone = "eu" }))
+		d.journal = &failingJournal{Memory: persistence.NewMemory()}
+		cl := d.open(far, func(c *clustertest.Config) {
+			c.Zone, c.Seeds, c.OtherZones = "us", []string{far + ":2551"}, []string{first + ":2551"}
+		})
+		d.world.AwaitUp(time.Minute, cl)
+		time.Sleep(5 * time.Second)
+		d.expectHealth()
+
+		d.journal.down.Store(true)
+		require.Contains(t, d.enter(first, "doctor"), "journal-down critical, "+far+":2551")
+		require.Contains(t, d.get(first, "/api/v1/diagnostics").Body.String(), far+"_2551/health.json")
+		require.Contains(t, d.enter(first, "log level debug -member "+far+":2551"), "exit status", "changes stay within the zone")
+		d.journal.down.Store(false)
+
+		d.world.Stall(cl)
+		got := d.enter(first, "doctor")
+		require.Contains(t, got, far+":2551 was not examined")
+		require.True(t, strings.HasSuffix(got, "exit status 3\n"), got)
+		d.world.Heal(cl)
 	})
 }

@@ -5,7 +5,8 @@
 //
 // # Guarantees
 //
-//   - Examining changes nothing, and sends nothing to other nodes.
+//   - Examining changes nothing, and sends nothing to other nodes. Every fifth background sample
+//     looks for singletons whose location is unknown, and reads the lease of LeaseMajority.
 //   - Every finding has the name of its rule, its severity and its start. It says what is wrong with
 //     the values of this node, and what to do. docs/operate/doctor.md explains each rule.
 //   - A finding disappears with its cause. If the cause is a series of events, such as failures or
@@ -20,6 +21,6 @@
 // what it finds; "troupe doctor" asks all nodes. Settings that can't work at all are no
 // matter for the doctor: the node refuses them when it starts.
 //
-// Read finding.go, facts.go, monitor.go, blocked.go, backlogs.go, failures.go, rules_node.go, rules_work.go,
-// rules_downing.go, rules_members.go, rules_network.go, rules_process.go.
+// Read finding.go, facts.go, monitor.go, probes.go, blocked.go, backlogs.go, failures.go, rules_node.go,
+// rules_work.go, rules_downing.go, rules_members.go, rules_network.go, rules_process.go.
 package doctor

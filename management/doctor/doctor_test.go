@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -100,17 +101,20 @@ var sick = map[string]func(f *facts){
 	"loopback":       func(f *facts) { *f = *healthy("127.0.0.1:1", three[1], three[2]) },
 	"overloaded":     func(f *facts) { f.remote.Overloaded = true },
 	"undecodable":    func(f *facts) { f.work.undecodable = 3 },
-	"large-messages": func(f *facts) { f.remote.MemoryMax = 300 << 20 },
+	"large-messages": func(f *facts) { f.remote.MemoryMax = 500 << 20 },
 	"buffers":        func(f *facts) { f.config.Remote.BufferMax = 400 << 20 },
 
 	"threads":           func(f *facts) { f.process.threads = 64 },
 	"cpu-quota":         func(f *facts) { f.process.processors, f.process.threads = 0.2, 1 },
 	"memory-unlimited":  func(f *facts) { f.process.memoryLimit = 0 },
-	"memory-limit-high": func(f *facts) { f.process.memoryLimit = 1 << 30 },
+	"memory-limit-high": func(f *facts) { f.process.memoryLimit = 1024_000_000 },
 	"gc-off":            func(f *facts) { f.process = process{threads: 4} },
 	"open-files":        func(f *facts) { f.process.openFiles = 1024 },
 
 	"journal-down":       func(f *facts) { f.work.journalErr = "store is unavailable" },
+	"lease-store-down":   func(f *facts) { f.work.leaseStores = []string{"shop-downing (connection refused)"} },
+	"data-store-down":    func(f *facts) { f.work.dataStores = []string{"stock (connection refused)"} },
+	"singleton-missing":  func(f *facts) { f.work.singletons = []string{"clerk (the instance hasn't been found)"} },
 	"not-alive":          func(f *facts) { f.checks.Alive = []health.Failure{{Name: "actors", Reason: "no turn"}} },
 	"shutting-down":      func(f *facts) { f.shutdown, f.checks.Cluster = "SIGTERM", cluster.ErrNotReady },
 	"zone-unreachable":   func(f *facts) { f.unreachableZones = []string{"us"} },
@@ -146,6 +150,28 @@ func TestAnEpisodeEndsWhenItsCounterStandsStill(t *testing.T) {
 	var e episode
 	for _, step := range []struct{ second, total, want uint64 }{{0, 0, 0}, {2, 3, 3}, {20, 5, 5}, {49, 5, 5}, {50, 5, 0}, {90, 6, 1}} {
 		require.Equal(t, step.want, e.update(step.total, now.Add(time.Duration(step.second)*time.Second), 30*time.Second), "at %d s", step.second)
+	}
+}
+
+func TestTheShippedMemoryLimitsLeaveHeadroom(t *testing.T) {
+	mebibytes := func(text []byte, pattern string) int64 {
+		match := regexp.MustCompile(pattern).FindSubmatch(text)
+		require.NotNil(t, match, pattern)
+		n, err := strconv.ParseInt(string(match[1]), 10, 64)
+		require.NoError(t, err)
+		if strings.HasSuffix(string(match[0]), "G") {
+			return n << 30
+		}
+		return n << 20
+	}
+	for _, file := range []string{"artifactstate.service", "artifactstate.nomad.hcl", "compose.yaml", "kubernetes/base/deployment.yaml", "kubernetes/production/deployment.yaml"} {
+		text, err := os.ReadFile("../../deploy/" + file)
+		require.NoError(t, err)
+		f := healthy(three...)
+		f.process.memoryLimit = mebibytes(text, `GOMEMLIMIT\W+(?:value: )?(\d+)MiB`)
+		f.process.groupMemory = mebibytes(text, `(?:MemoryMax=|memory = |mem_limit: |limits:\s+memory: )(\d+)G?`)
+		f.remote.MemoryMax = f.process.memoryLimit
+		require.Empty(t, examine(f), file)
 	}
 }
 

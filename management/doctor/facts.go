@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/cgroup"
+	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/directory"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -67,6 +68,8 @@ type work struct {
 	journalErr     string            // why event-sourced actors can't use their store
 	leaseWarning   string            // what maintenance a store of leases needs
 	projections    []projection.Instance
+
+	leaseStores, dataStores, singletons []string // that have a fault, with the reasons
 }
 
 // factsOf returns the facts that need no history.
@@ -92,6 +95,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 	for _, l := range lease.Running(sys) {
 		f.work.leaseWarning = cmp.Or(f.work.leaseWarning, l.StoreWarning)
 	}
+	board := condition.Of(sys)
+	f.work.leaseStores, f.work.dataStores = faultsOf(board, condition.LeaseStoreDown), faultsOf(board, condition.DataStoreDown)
+	f.work.singletons = faultsOf(board, condition.SingletonMissing)
 	for _, c := range singleton.Configs(sys) {
 		f.work.roles[c.Name] = c.Role
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -63,10 +64,11 @@ func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 type journalFailures struct {
 	sys *actor.System
 
-	mu        sync.Mutex
-	err       error // of the last failure; nil: the store has worked since
-	at        time.Time
-	successes uint64 // at that time
+	mu          sync.Mutex
+	err         error // of the last failure; nil: the store has worked since
+	at          time.Time
+	successes   uint64 // at that time
+	checkFailed bool   // the last check of the journal has failed
 }
 
 // Deliver takes the event of a failure.
@@ -84,6 +86,18 @@ func (j *journalFailures) Deliver(event any, _ actor.PID) error {
 func (j *journalFailures) countSuccesses() uint64 {
 	s := persistence.StatsOf(j.sys)
 	return s.Writes + s.Recoveries
+}
+
+// checked takes the latest results of the checks. A journal that has recovered ends the failure, even
+// if no actor has used it since.
+func (j *journalFailures) checked(r health.Result) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	fails := len(r.Journal) > 0
+	if j.checkFailed && !fails {
+		j.err = nil
+	}
+	j.checkFailed = fails
 }
 
 // reason returns the last failure, unless the store has worked since, or nobody has tried for long.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -112,11 +113,17 @@ func (m *monitor) sample(n int) {
 	began := sys.Clock().Now()
 	fullest := fullestMailboxes(sys)
 	took := sys.Clock().Now().Sub(began)
+	if m.journal.reason(began) != "" {
+		node := health.Of(m.cl)
+		node.RefreshLater()
+		m.journal.checked(node.Latest())
+	}
 	m.mu.Lock()
 	m.backlogs.track(fullest, began)
 	m.addHistory(&work{}, began)
 	m.mu.Unlock()
 	if n%examineEvery == 0 {
+		sys.Executor().Go(func() { probeIdle(m.cl) })
 		m.examine()
 	}
 	m.schedule(min(max(sampleInterval, samplePauseFactor*took), episodeEnd), n+1)
@@ -157,6 +164,7 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 // examine returns all present findings.
 func (m *monitor) examine() []Finding {
 	f := factsOf(m.cl)
+	m.journal.checked(f.checks)
 	f.work.crashing = crashLoops(m.cl.System().RecentFailures(), f.now)
 	m.mu.Lock()
 	defer m.mu.Unlock()

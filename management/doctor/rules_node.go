@@ -23,6 +23,12 @@ var nodeRules = []rule{
 		}
 		return ""
 	}},
+	{"lease-store-down", true, "look at the store and the way to it; singletons and shards stop when their leases expire, and LeaseMajority survives no partition", func(f *facts) string {
+		return listed("the store of these leases fails", f.work.leaseStores)
+	}},
+	{"data-store-down", true, "look at the store and the way to it; the node retries, and a restart loses the changes that no other node has", func(f *facts) string {
+		return listed("durable keys of distributed data can't be stored", f.work.dataStores)
+	}},
 	{"not-ready", true, "do what it says; docs/operate/troubleshoot.md has more", func(f *facts) string {
 		failed := f.checks
 		switch {

@@ -69,6 +69,9 @@ var workRules = []rule{
 		}
 		return "no member has the role that these need, so they run nowhere: " + strings.Join(all, ", ")
 	}},
+	{"singleton-missing", true, "start it on every member of its role, or give it a role; if it waits for its lease or fails, the log of the oldest member says why", func(f *facts) string {
+		return listed("singletons or shard coordinators aren't running", f.work.singletons)
+	}},
 	{"mailboxes-full", false, "troupe actor list shows which actors are behind", func(f *facts) string {
 		if f.work.mailboxDrops == 0 {
 			return ""

@@ -1,0 +1,89 @@
+package condition
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Kind is a class of faults. The doctor has one rule for each kind.
+type Kind int
+
+// The kinds of faults.
+const (
+	LeaseStoreDown   Kind = iota // by the name of the lease
+	DataStoreDown                // by the name of the distributed data
+	SingletonMissing             // by the name of the singleton
+	kinds
+)
+
+// Fault is the present fault of a component.
+type Fault struct {
+	Name, Reason string
+	expires      time.Time // zero: never
+}
+
+// faultsMax limits the faults of one kind. Further faults aren't recorded.
+const faultsMax = 1000
+
+// Board has the present faults of a system. It is safe for concurrent use.
+type Board struct {
+	clock actor.Clock
+
+	mu     sync.Mutex
+	faults [kinds]map[string]Fault
+}
+
+// Of returns the board of a system.
+func Of(sys *actor.System) *Board {
+	b, err := actor.Extension(sys, func(*actor.System) (*Board, error) { return &Board{clock: sys.Clock()}, nil })
+	if err != nil { // another goroutine is stalled in the function above
+		return &Board{clock: sys.Clock()}
+	}
+	return b
+}
+
+// Set records the fault of a component until the next call. A nil error clears the fault.
+func (b *Board) Set(kind Kind, name string, err error) { b.SetUntil(kind, name, err, time.Time{}) }
+
+// SetUntil is [Board.Set] for an operation that may never be repeated: the fault also expires.
+func (b *Board) SetUntil(kind Kind, name string, err error, expires time.Time) {
+	var reason string
+	if err != nil {
+		reason = fmt.Sprint(err) // fmt survives an Error method that panics
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.faults[kind], name)
+	if err == nil {
+		return
+	}
+	if b.faults[kind] == nil {
+		b.faults[kind] = map[string]Fault{}
+	}
+	if len(b.faults[kind]) >= faultsMax {
+		b.expire(kind)
+	}
+	if len(b.faults[kind]) < faultsMax {
+		b.faults[kind][name] = Fault{name, reason, expires}
+	}
+}
+
+// Faults returns the present faults of a kind, sorted by name.
+func (b *Board) Faults(kind Kind) []Fault {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.expire(kind)
+	return slices.SortedFunc(maps.Values(b.faults[kind]), func(x, y Fault) int { return strings.Compare(x.Name, y.Name) })
+}
+
+// expire removes the faults that have expired. The caller holds mu.
+func (b *Board) expire(kind Kind) {
+	now := b.clock.Now()
+	maps.DeleteFunc(b.faults[kind], func(_ string, f Fault) bool { return !f.expires.IsZero() && !now.Before(f.expires) })
+}
