@@ -75,7 +75,7 @@ job "artifactstate" {
       }
 
       env {
-        GOMEMLIMIT = "460MiB"
+        GOMEMLIMIT = "576MiB"
       }
 
       template {
@@ -98,7 +98,7 @@ job "artifactstate" {
 
       resources {
         cpu    = 500
-        memory = 512
+        memory = 640
       }
     }
   }

@@ -14,13 +14,13 @@ x-node: &node
     - -dashboard=:8558 # with the metrics
   secrets: [cluster-secret]
   environment:
-    GOMEMLIMIT: 460MiB
+    GOMEMLIMIT: 576MiB
     PGHOST: postgres
     PGUSER: artifactstate
     PGDATABASE: artifactstate
     PGPASSWORD: artifactstate
     TROUPE_TOKEN: ${TROUPE_TOKEN:?write it into deploy/.env}
-  mem_limit: 512m
+  mem_limit: 640m
   restart: on-failure
   stop_grace_period: 60s
 

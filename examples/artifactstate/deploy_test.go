@@ -70,7 +70,7 @@ func bytesOf(t *testing.T, text string) int {
 func checkMemory(t *testing.T, goLimit, limit string) {
 	t.Helper()
 	share := float64(bytesOf(t, goLimit)) / float64(bytesOf(t, limit))
-	require.True(t, 0.85 < share && share < 0.96, "GOMEMLIMIT=%s is %.2f of %s", goLimit, share, limit)
+	require.True(t, 0.85 < share && share < 0.95, "GOMEMLIMIT=%s is %.2f of %s", goLimit, share, limit)
 }
 
 // aPod has the fields of a pod that containers ask for.

@@ -111,5 +111,5 @@ func TestNomadJob(t *testing.T) {
 	require.NoError(t, err)
 	require.Greater(t, grace, o.config().StopsWithin()+5*time.Second)
 	share := float64(bytesOf(t, task.Env.GoMemLimit)) / float64(task.Resources.Memory<<20)
-	require.True(t, 0.85 < share && share < 0.96, "GOMEMLIMIT is %.2f of the memory", share)
+	require.True(t, 0.85 < share && share < 0.95, "GOMEMLIMIT is %.2f of the memory", share)
 }

@@ -223,7 +223,7 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	require.NoError(t, errors.Join(dir.Trust(ca), dir.Show(ca.Issue(testca.Until(time.Now().Add(30*24*time.Hour))))))
 	cert, key, authorities := dir.Files()
 	f, boards := &five{places: newPlaces(t)}, newPlaces(t).listen
-	f.within = func() []string { return []string{"env", "GOMEMLIMIT=460MiB", tokenVariable + "=a token of the test"} } // as in deploy/compose.yaml
+	f.within = func() []string { return []string{"env", "GOMEMLIMIT=576MiB", tokenVariable + "=a token of the test"} } // as in deploy/compose.yaml
 	for i := range f.nodes {
 		f.start(t, i, "-dashboard", boards[i], "-tls", strings.Join([]string{cert, key, authorities}, ","))
 	}

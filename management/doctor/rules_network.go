@@ -22,7 +22,7 @@ var networkRules = []rule{
 		return ""
 	}},
 	{"large-messages", false, "lower Remote.LargeMax, or raise GOMEMLIMIT", func(f *facts) string {
-		if limit, large := f.remote.MemoryMax, int64(f.config.Remote.LargeMax); limit > 0 && 4*large > limit/4*3 {
+		if limit, large := f.remote.MemoryMax, int64(f.config.Remote.LargeMax); limit > 0 && 4*large > limit/2 {
 			return fmt.Sprintf("four messages of LargeMax, %s each, may arrive at a time, and the process has %s", size(large), size(limit))
 		}
 		return ""

@@ -32,7 +32,7 @@ var processRules = []rule{
 		return ""
 	}},
 	{"memory-limit-high", true, "set GOMEMLIMIT to 90 % of the container's memory", func(f *facts) string {
-		if p := f.process; p.groupMemory > 0 && p.memoryLimit > p.groupMemory/100*96 {
+		if p := f.process; p.groupMemory > 0 && p.memoryLimit > p.groupMemory/100*95 {
 			return fmt.Sprintf("GOMEMLIMIT is %s, and the container has %s: the kernel may kill the process", size(p.memoryLimit), size(p.groupMemory))
 		}
 		return ""

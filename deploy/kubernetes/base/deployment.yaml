@@ -74,23 +74,17 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
-            # A million bytes for each MiB of the limit are 95 % of it.
-            - name: MEMORY_MIB
-              valueFrom:
-                resourceFieldRef:
-                  resource: limits.memory
-                  divisor: 1Mi
-            - name: GOMEMLIMIT
-              value: $(MEMORY_MIB)000000
+            - name: GOMEMLIMIT # 90 % of limits.memory: change both together
+              value: 576MiB
           envFrom:
             - secretRef:
                 name: artifactstate-database # PGHOST, PGUSER, PGDATABASE, PGPASSWORD
           resources: # without a limit for the CPU: a node that is throttled looks dead
             requests:
               cpu: 250m
-              memory: 512Mi
+              memory: 640Mi
             limits:
-              memory: 512Mi
+              memory: 640Mi
           ports:
             - name: http
               containerPort: 8082

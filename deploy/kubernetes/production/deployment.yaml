@@ -10,6 +10,8 @@ spec:
           env:
             - name: REQUIRED
               value: "3"
+            - name: GOMEMLIMIT # 90 % of limits.memory
+              value: 920MiB
           resources:
             requests:
               cpu: "1"
