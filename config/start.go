@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/sharding"
@@ -229,9 +230,9 @@ func validateEntities(c *Config, entities sharding.Config[any]) error {
 	}
 	return errors.Join(entities.Validate(), withSystem(c.System, func(sys *actor.System) error {
 		const phase = actor.PhaseClusterShardingRegion
-		if most := sys.PhaseTimeout(phase) * 8 / 10; entities.HandOffTimeout > most { // the rule of sharding.Start
+		if _, over := owner.StopTimeout(entities.HandOffTimeout, sys.PhaseTimeout(phase)); over != nil {
 			return fmt.Errorf("HandOffTimeout %v: lower it to %v, or raise system.shutdown.%s.timeout to %v",
-				entities.HandOffTimeout, most, phase, entities.HandOffTimeout*10/8)
+				entities.HandOffTimeout, over.Max, phase, over.Phase)
 		}
 		return nil
 	}))

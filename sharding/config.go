@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
@@ -165,12 +166,12 @@ func (c Config[M]) passivate() time.Duration {
 // handOff returns how long the entities of a shard may take to stop, given the time that
 // the node's shutdown has for all hand-offs.
 func (c Config[M]) handOff(phase time.Duration) (time.Duration, error) {
-	most := phase * 8 / 10 // leave time to stop the entities by force, and for the regions to agree first
-	if c.HandOffTimeout > most {
+	timeout, over := owner.StopTimeout(c.HandOffTimeout, phase)
+	if over != nil {
 		return 0, fmt.Errorf("HandOffTimeout %v: when the node leaves, its shutdown waits %v for all hand-offs: lower it to %v, or raise the Timeout of phase %q in actor.Config to %v",
-			c.HandOffTimeout, phase, most, actor.PhaseClusterShardingRegion, c.HandOffTimeout*10/8)
+			c.HandOffTimeout, phase, over.Max, actor.PhaseClusterShardingRegion, over.Phase)
 	}
-	return cmp.Or(c.HandOffTimeout, min(8*time.Second, most)), nil
+	return timeout, nil
 }
 
 // options combines the spawn options of entities. An entity that fails is stopped; its

@@ -149,12 +149,12 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	fail := func(err error) (entry, error) { return entry{}, err }
 	sys := cl.System()
 	phase := sys.PhaseTimeout(actor.PhaseClusterExiting)
-	if most := phase * 8 / 10; c.StopTimeout > most {
+	stopTimeout, over := owner.StopTimeout(c.StopTimeout, phase)
+	if over != nil {
 		return fail(fmt.Errorf("StopTimeout %v: when the node leaves, its shutdown waits %v for the hand-over: lower it to %v, or raise the Timeout of phase %q in actor.Config to %v",
-			c.StopTimeout, phase, most, actor.PhaseClusterExiting, c.StopTimeout*10/8))
-	} else if c.StopTimeout == 0 {
-		c.StopTimeout = min(8*time.Second, most)
+			c.StopTimeout, phase, over.Max, actor.PhaseClusterExiting, over.Phase))
 	}
+	c.StopTimeout = stopTimeout
 	var err error
 	if c.RemovalMargin < 0 || c.RemovalMargin == 0 && c.Lease != nil {
 		c.RemovalMargin = 0

@@ -1,9 +1,11 @@
 package owner
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -54,4 +56,20 @@ func (s *Leaves) Complete() {
 		l.answered.Open()
 	}
 	s.pending = nil
+}
+
+// Overrun says that a stop timeout doesn't fit into its shutdown phase, and gives the two fixes.
+type Overrun struct {
+	Max   time.Duration // the longest stop timeout that fits
+	Phase time.Duration // the shortest phase timeout that the stop timeout fits into
+}
+
+// StopTimeout returns how long owned actors may take to stop in a hand-over. configured is 0 for the
+// default. A fifth of the phase's timeout is reserved for the protocol and for stopping them by force.
+func StopTimeout(configured, phase time.Duration) (time.Duration, *Overrun) {
+	most := phase * 8 / 10
+	if configured > most {
+		return 0, &Overrun{Max: most, Phase: configured * 10 / 8}
+	}
+	return cmp.Or(configured, min(8*time.Second, most)), nil
 }
