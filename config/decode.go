@@ -60,7 +60,11 @@ func (d *decoder) decode(to reflect.Value, t reflect.Type, v *value, path string
 	}
 	how := d.forms.styleOf(t)
 	if want := (map[style]kind{scalar: text, table: mapping, object: mapping})[how]; how != array && v.kind != want {
-		d.fail(v, "%s is %s: want %s", cmp.Or(path, "the file"), v.kind, want)
+		fix := ""
+		if v.kind == text && strings.ContainsAny(v.written, ":=") && v.line > 0 {
+			fix = "; write a colon and a space between a key and its value"
+		}
+		d.fail(v, "%s is %s: want %s%s", cmp.Or(path, "the file"), v.kind, want, fix)
 		return
 	}
 	switch how {
@@ -214,15 +218,15 @@ func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
 	for _, b := range d.forms.branches(t) {
 		names = append(names, b.key)
 	}
-	if near := nearest(key, names); near != "" {
-		d.fail(v, "unknown key %s: do you mean %s?", join(path, key), near)
-		return
-	}
-	for _, s := range d.all() {
-		if s.path[strings.LastIndex(s.path, ".")+1:] == key {
-			d.fail(v, "unknown key %s: do you mean %s?", join(path, key), s.path)
-			return
+	meant := nearest(key, names)
+	if meant == "" || distance(plain(key), plain(meant)) > typosMax { // wrong indentation is more likely
+		if i := slices.IndexFunc(d.all(), func(s place) bool { return s.path[strings.LastIndex(s.path, ".")+1:] == key }); i >= 0 {
+			meant = d.all()[i].path
 		}
+	}
+	if meant != "" {
+		d.fail(v, "unknown key %s: do you mean %s?", join(path, key), meant)
+		return
 	}
 	d.fail(v, "unknown key %s: known are %s", join(path, key), strings.Join(names, ", "))
 }

@@ -2,6 +2,7 @@ package config
 
 import (
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -18,6 +19,25 @@ func TestAllMistakesAreReported(t *testing.T) {
 	require.Error(t, err)
 	require.NotContains(t, err.Error(), "hunter2")
 	same(t, "testdata/mistakes.txt", err.Error()+"\n")
+}
+
+func TestSlipsOfTypingAreExplained(t *testing.T) {
+	for content, want := range map[string]string{
+		"cluster:\n  listen:127.0.0.1:2551":           "write a colon and a space between a key and its value",
+		"cluster:\n  listen = 127.0.0.1:2551":         "write a colon and a space between a key and its value",
+		"cluster:\n  name: a\n   zone: b":             ":3: .*indent the keys of a section equally",
+		"cluster:\nlisten: a:1":                       ":2: unknown key listen: do you mean cluster.listen",
+		"cluster:\n  seeds:\n  -a:1\n  -b:1":          ":3: .*write a space after the dash",
+		"cluster:\n  listen: [::1]:2551":              ":2: .*put an IPv6 address in quotes",
+		"cluster:\n  name: \"shop\n  zone: b\n":       ":2: .*close the quotes",
+		"cluster:\n  roles: [\u201cweb\u201d]":        ":2: .*typographic quotes",
+		"cluster:\n  zone: \u2018eu\u2019\n  name: a": ":2: .*typographic quotes",
+	} {
+		err := Check(write(t, "shop.yaml", content), new(Config))
+		if err == nil || !regexp.MustCompile(want).MatchString(err.Error()) {
+			t.Errorf("%s\ngot:  %v\nwant: %s", content, err, want)
+		}
+	}
 }
 
 func TestTextsThatAreNoConfiguration(t *testing.T) {

@@ -59,6 +59,8 @@ func (d *decoder) clean(t reflect.Type, v *value) (string, error) {
 	case d.field.name == "config.secret.Variable": // secret.read explains it
 	case placeholder.MatchString(v.written) && !strings.Contains(v.written, "${"):
 		return "", errors.New("has a placeholder that nothing has replaced: write ${NAME} for an environment variable")
+	case typographicQuotes.MatchString(s):
+		return "", errors.New(`has typographic quotes, as in text from a word processor: replace them with "`)
 	case strings.Contains(s, "-----BEGIN "):
 		return "", errors.New("want the path of a file, not its content")
 	case addresses[d.field.name]:
@@ -68,6 +70,8 @@ func (d *decoder) clean(t reflect.Type, v *value) (string, error) {
 	}
 	return s, nil
 }
+
+var typographicQuotes = regexp.MustCompile(`^[“”„‘’].*[“”‘’]$`)
 
 // isText reports whether a type takes any text, or parses it by rules of its own.
 func isText(t reflect.Type) bool {

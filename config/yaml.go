@@ -66,6 +66,13 @@ var (
 		{regexp.MustCompile("^```"), "remove the fence of the Markdown code block"},
 		{regexp.MustCompile(`^ *\t\s*[^\s#]`), "indent with spaces, not tabs"},
 		{regexp.MustCompile(`^[^#"'$]*[\[{][^#"']*\$\{`), `inside of brackets and braces, write "${NAME}" in quotes`},
+		{regexp.MustCompile(`^ *(?:[\w-]+:|-) +\[[\da-fA-F:.]*:[\da-fA-F:.]*\]:\d`), "put an IPv6 address in quotes"},
+		{regexp.MustCompile(`^ +-[^\s-]`), "write a space after the dash of a list item"},
+	}
+	// usualFixes explain the parser's errors where no line has a likely cause.
+	usualFixes = map[string]string{
+		"mapping values are not allowed in this context": "indent the keys of a section equally, and put a text with a colon and a space in quotes",
+		"found unexpected end of stream":                 "close the quotes",
 	}
 )
 
@@ -88,6 +95,9 @@ func (d *document) syntaxError(err error, content []byte) {
 				return
 			}
 		}
+	}
+	if fix, ok := usualFixes[text]; ok {
+		text += ": " + fix
 	}
 	d.fail(line, "%s", text)
 }
