@@ -168,7 +168,7 @@ func TestTheShippedMemoryLimitsLeaveHeadroom(t *testing.T) {
 		text, err := os.ReadFile("../../deploy/" + file)
 		require.NoError(t, err)
 		f := healthy(three...)
-		f.process.memoryLimit = mebibytes(text, `GOMEMLIMIT\W+(?:value: )?(\d+)MiB`)
+		f.process.memoryLimit = mebibytes(text, `(?s)GOMEMLIMIT.*?(\d+)MiB`)
 		f.process.groupMemory = mebibytes(text, `(?:MemoryMax=|memory = |mem_limit: |limits:\s+memory: )(\d+)G?`)
 		f.remote.MemoryMax = f.process.memoryLimit
 		require.Empty(t, examine(f), file)
