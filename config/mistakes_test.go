@@ -43,7 +43,7 @@ func TestSlipsOfTypingAreExplained(t *testing.T) {
 func TestTextsThatAreNoConfiguration(t *testing.T) {
 	for content, want := range map[string]string{
 		"a: b: c":                 "shop.yaml:1: mapping values are not allowed in this context",
-		"cluster:\n  - x\n -y":    "shop.yaml:2: did not find expected",
+		"cluster:\n  - x\n -y":    "shop.yaml:3: did not find expected",
 		"[a, b]":                  "shop.yaml:1: the file is a list: want a mapping",
 		"cluster: *shop":          "shop.yaml:1: an alias has no anchor before it; a text that begins with a star needs quotes",
 		"cluster: &a [*a]":        "shop.yaml:1: an alias is inside of its own anchor",
