@@ -25,7 +25,7 @@ type Authority struct {
 // unless an option changes them.
 func New(names ...string) *Authority {
 	root := template("authority")
-	root.NotAfter = root.NotAfter.Add(lifetime) // outlives the certificates that it issues
+	root.NotAfter = root.NotAfter.AddDate(1, 0, 0) // outlives the certificates that it issues
 	root.IsCA, root.BasicConstraintsValid = true, true
 	root.KeyUsage = x509.KeyUsageCertSign | x509.KeyUsageCRLSign
 	signed := new(Authority).sign(root)
