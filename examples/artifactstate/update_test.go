@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/load"
 )
 
-var updates = flag.Int("updates", 0, "how often a cluster is updated to the next version under load, and back; 0: once, and not back")
+var updates = flag.Int("updates", 0, "how often a cluster is updated to the next version under load, and back")
 
 const nextVersion = "2.0.0"
 
@@ -110,14 +110,14 @@ func (w *witness) requireNoFailure(t *testing.T, r *load.Result) {
 // TestRollingUpdate updates a cluster to the next version, node by node. Meanwhile nodes of
 // both versions send each other messages, and read each other's events.
 func TestRollingUpdate(t *testing.T) {
+	if *updates == 0 {
+		t.Skip("it builds a second version of the service; run it with -updates 1")
+	}
 	takesTime(t)
 	next := buildNext(t)
 	f := startFive(t, newPlaces(t), patientEndpoints...)
 	w := drive(t, f.places, patientLoad)
 	w.awaitSpread(t, time.Time{}, f.listen[:3]...)
-	if *updates == 0 {
-		f.update(t, w, next, nextVersion)
-	}
 	for range *updates {
 		began := time.Now()
 		f.update(t, w, next, nextVersion)
