@@ -3,6 +3,7 @@ package postgres_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"iter"
@@ -54,8 +55,18 @@ func TestJournal(t *testing.T) {
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return next(t) })
 }
 
-func TestJournalOfSmallBatches(t *testing.T) {
+var variants = flag.Bool("variants", false, "run the conformance kit again with small batches, and with two stores")
+
+func variant(t *testing.T) {
+	t.Helper()
+	if !*variants {
+		t.Skip("it repeats the conformance kit; run it with -variants")
+	}
 	t.Parallel()
+}
+
+func TestJournalOfSmallBatches(t *testing.T) {
+	variant(t)
 	next := schemas(t, pgtest.Database(t), postgres.Config{BatchMax: 2, QueueMax: 1, Readers: 1, Writers: 1})
 	persistencetest.Journal(t, func(t testing.TB) persistence.Journal { return next(t) })
 }
@@ -75,7 +86,7 @@ func TestReopened(t *testing.T) {
 // Two stores on one database are two processes as far as the server knows; the kit's
 // calls go to them in turn.
 func TestTwoStoresOnOneDatabase(t *testing.T) {
-	t.Parallel()
+	variant(t)
 	url := pgtest.Database(t)
 	next := schemas(t, url, postgres.Config{})
 	again := schemas(t, url, postgres.Config{})
