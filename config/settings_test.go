@@ -54,7 +54,7 @@ func TestSettingsInCodeAreListed(t *testing.T) {
 	listed := map[string]bool{}
 	for _, one := range inPrograms {
 		listed[nameOf(one.typ)] = true
-		out.WriteString("\n## " + one.name + "\n\n" + inMarkdown(s.comments[nameOf(one.typ)]) + "\n\n| field | type | default | |\n|---|---|---|---|\n")
+		out.WriteString("\n## " + one.name + "\n\n" + inMarkdown(s.comments[nameOf(one.typ)]) + "\n\n| Field | Type | Default | Meaning |\n|---|---|---|---|\n")
 		for _, f := range fieldsOf(one.typ) {
 			about := s.comments[f.name]
 			require.NotEmpty(t, about, "%s has no comment", f.name)

@@ -21,7 +21,7 @@ func TestThePageHasAllMetrics(t *testing.T) {
 	require.NoError(t, err)
 	alerts := strings.Split(string(rules), "- alert: ")[1:]
 	require.Greater(t, len(alerts), 10)
-	table := "| metric | | alerts |\n|---|---|---|\n"
+	table := "| Metric | Meaning | Alerts |\n|---|---|---|\n"
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		for _, m := range management.Metrics(nodes[0].cl) {
 			name := "troupe_" + m.Name
