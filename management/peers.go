@@ -116,7 +116,7 @@ func (p *peers) request(ctx context.Context, addr, method string, q peerRequest)
 	case errors.Is(err, codec.ErrUnregistered):
 		return r, fmt.Errorf("%s has no management with a Token: start one there, too", addr)
 	case err != nil:
-		return r, fmt.Errorf("%s doesn't answer; does it run a management with a Token? %w", addr, err)
+		return r, fmt.Errorf("%s doesn't answer; the node may be frozen or overloaded, or have no management server with a Token: %w", addr, err)
 	}
 	if r.Status < 200 || r.Status > 599 { // which net/http would panic at
 		return r, fmt.Errorf("%s answers with status %d, which HTTP doesn't have", addr, r.Status)
