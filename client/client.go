@@ -17,7 +17,7 @@ import (
 type Client struct {
 	sys            *actor.System
 	connector      actor.PID
-	cancelStopTask func() bool // nil: the system was already stopping
+	cancelStopTask *func() bool // to nil if the system was already stopping; a pointer keeps Client comparable
 	out            *outbox
 }
 
@@ -38,7 +38,7 @@ func Start(sys *actor.System, cfg Config) (*Client, error) {
 		out.flush(ctx, cfg.Timeout)
 		return nil // the connector reports what remains
 	})
-	return &Client{sys: sys, connector: pid, out: out, cancelStopTask: cancel}, nil
+	return &Client{sys: sys, connector: pid, out: out, cancelStopTask: &cancel}, nil
 }
 
 // closeMax is how long Close waits if its context has no deadline.
@@ -59,8 +59,8 @@ func (c *Client) Close(ctx context.Context) error {
 	}
 	c.out.beginClose()
 	c.out.flush(ctx, limit)
-	if c.cancelStopTask != nil {
-		c.cancelStopTask()
+	if cancel := *c.cancelStopTask; cancel != nil {
+		cancel()
 	}
 	// The connector never blocks, and its end completes the count of losses.
 	err := actor.GracefulStop(context.WithoutCancel(ctx), c.connector)

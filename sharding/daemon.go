@@ -48,7 +48,7 @@ type Worker struct {
 type Daemon[M any] struct {
 	workers *workers
 	keeper  actor.Ref[any]
-	refs    sync.Map // of workers, by index
+	refs    *sync.Map // of workers, by index; a pointer keeps Daemon comparable
 }
 
 // StartDaemon makes this node take part in running the workers. It doesn't block, and
@@ -91,7 +91,7 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	if err != nil {
 		return fail(err)
 	}
-	d := &Daemon[M]{workers: e.workers, keeper: keeper}
+	d := &Daemon[M]{workers: e.workers, keeper: keeper, refs: new(sync.Map)}
 	ref := d.ref
 	e.workers.ref.Store(&ref)
 	return d, nil

@@ -18,9 +18,22 @@ import (
 type Keys struct {
 	loadMu sync.Mutex
 	files  keyFiles
+	needs  *requirements // see required; a pointer keeps Keys comparable
+	loaded atomic.Pointer[loadedKeys]
+}
+
+// requirements are what a certificate must satisfy before a reload uses it.
+type requirements struct {
 	addrs  []string   // see RequireAddr
 	allows [][]string // the patterns given to TLS
-	loaded atomic.Pointer[loadedKeys]
+}
+
+// required returns the requirements of k. The caller holds loadMu.
+func (k *Keys) required() *requirements {
+	if k.needs == nil {
+		k.needs = &requirements{}
+	}
+	return k.needs
 }
 
 type keyFiles struct{ cert, key, authorities, revocations string }
@@ -82,12 +95,12 @@ func (k *Keys) RequireAddr(addr string) (release func(), err error) {
 	if err := l.checkAddr(k.files, addr); err != nil {
 		return func() {}, err
 	}
-	k.addrs = append(k.addrs, addr)
+	k.required().addrs = append(k.required().addrs, addr)
 	return sync.OnceFunc(func() {
 		k.loadMu.Lock()
 		defer k.loadMu.Unlock()
-		at := slices.Index(k.addrs, addr)
-		k.addrs = slices.Delete(k.addrs, at, at+1)
+		at := slices.Index(k.required().addrs, addr)
+		k.required().addrs = slices.Delete(k.required().addrs, at, at+1)
 	}), nil
 }
 
@@ -125,7 +138,7 @@ func (k *Keys) checkSuccessor(files keyFiles, next *loadedKeys) error {
 	if now == nil || now.cert.Leaf.Equal(next.cert.Leaf) {
 		return nil
 	}
-	for _, addr := range k.addrs {
+	for _, addr := range k.required().addrs {
 		if err := next.checkAddr(files, addr); err != nil {
 			return err
 		}
@@ -133,7 +146,7 @@ func (k *Keys) checkSuccessor(files keyFiles, next *loadedKeys) error {
 	if err := checkRevoked(next.isRevoked, next.chains...); err != nil {
 		return fmt.Errorf("%s: %w by %s; issue a new certificate", files.cert, err, files.revocations)
 	}
-	for _, allow := range k.allows {
+	for _, allow := range k.required().allows {
 		if matchesAny(allow, now.cert.Leaf) && !matchesAny(allow, next.cert.Leaf) {
 			return fmt.Errorf("%s: no name in the new certificate is in TLS.Allow %q; issue it for such a name, or allow the new name on all nodes first", files.cert, allow)
 		}
@@ -249,8 +262,8 @@ func (k *Keys) Expires() (end time.Time) {
 func (k *Keys) TLS(allow ...string) *TLS {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
-	if len(allow) > 0 && !slices.ContainsFunc(k.allows, func(known []string) bool { return slices.Equal(known, allow) }) {
-		k.allows = append(k.allows, slices.Clone(allow))
+	if len(allow) > 0 && !slices.ContainsFunc(k.required().allows, func(known []string) bool { return slices.Equal(known, allow) }) {
+		k.required().allows = append(k.required().allows, slices.Clone(allow))
 	}
 	return &TLS{
 		Certificate: func() (*tls.Certificate, error) { return k.loaded.Load().cert, nil },
