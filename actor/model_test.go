@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"runtime"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -268,11 +269,15 @@ type scripted struct {
 	watched []actor.PID
 	work    []chan struct{}
 	started chan struct{} // wakes the test if it waits for a restart
+	// steps orders the test's reads before what a timer makes the actor write. Virtual time alone
+	// doesn't, for the race detector.
+	steps atomic.Int32
 }
 
 var errResumable = errors.New("resume")
 
 func (s *scripted) PreStart(*actor.Context) error {
+	s.steps.Load()
 	s.log = append(s.log, "start")
 	select {
 	case s.started <- struct{}{}:
@@ -290,6 +295,7 @@ func (s *scripted) Receive(ctx *actor.Context) {
 }
 
 func (s *scripted) handle(ctx *actor.Context, text string, mayStash bool) {
+	s.steps.Load()
 	s.log = append(s.log, fmt.Sprint(text, ", stashed: ", ctx.Stashed()))
 	s.calls++
 	for _, o := range scriptOf(s.seed, s.calls, mayStash) {
@@ -365,6 +371,7 @@ func runModel(t *testing.T, seed uint64) {
 
 	random := rand.New(rand.NewPCG(seed, 0))
 	for step := 0; step < 150 && !m.stopped; step++ {
+		s.steps.Add(1)
 		switch n := random.IntN(20); {
 		case n < 7:
 			text := fmt.Sprint("message ", step)
