@@ -96,7 +96,7 @@ func prepare(opt Options) (*Server, error) {
 }
 
 func freePort() (int, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := servertest.Listen()
 	if err != nil {
 		return 0, err
 	}

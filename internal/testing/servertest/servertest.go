@@ -3,11 +3,13 @@ package servertest
 import (
 	"crypto/tls"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 )
@@ -31,7 +33,7 @@ func Program(t testing.TB, name, debian string) string {
 func freeAddrs(t testing.TB, n int) (all []string) {
 	t.Helper()
 	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := Listen()
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -39,6 +41,17 @@ func freeAddrs(t testing.TB, n int) (all []string) {
 		all = append(all, l.Addr().String())
 	}
 	return all
+}
+
+// Listen listens on a free loopback port, for a server that binds the port after the listener is closed.
+// The port is below the ephemeral range, so no outgoing connection can take it in between.
+func Listen() (l net.Listener, err error) {
+	for range 100 {
+		if l, err = net.Listen("tcp", "127.0.0.1:"+strconv.Itoa(11_000+rand.IntN(8_000))); err == nil {
+			break
+		}
+	}
+	return l, err
 }
 
 // server is a running server.
