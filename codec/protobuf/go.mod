@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261226033812-9ac9fac68c10
+	github.com/troupe-go/troupe v0.0.0-20261226035343-af609608e846
 	google.golang.org/protobuf v1.36.12
 )
 
