@@ -31,9 +31,9 @@ func (s *Store) retry(ctx context.Context, op operation) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
-	patience, signedIn := time.Until(deadline)/4, false
+	attemptTimeout, reauthenticated := time.Until(deadline)/4, false
 	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
-		err := s.attempt(ctx, patience, op)
+		err := s.attempt(ctx, attemptTimeout, op)
 		switch {
 		case err == nil:
 			return nil
@@ -41,9 +41,9 @@ func (s *Store) retry(ctx context.Context, op operation) error {
 			return errors.New("etcd is full (alarm NOSPACE) and refuses all writes: run etcdctl compact, etcdctl defrag and " +
 				"etcdctl alarm disarm, and start etcd with --auto-compaction-retention=1h")
 		case errors.Is(err, errNoAnswer):
-			patience = s.cfg.Timeout // all members may be slow
-		case errors.Is(err, rpctypes.ErrAuthFailed) && !signedIn:
-			signedIn = true // the next attempt reads the password again
+			attemptTimeout = s.cfg.Timeout // all members may be slow
+		case errors.Is(err, rpctypes.ErrAuthFailed) && !reauthenticated:
+			reauthenticated = true // the next attempt reads the password again
 		case !temporary(err):
 			return err
 		}
@@ -55,10 +55,10 @@ func (s *Store) retry(ctx context.Context, op operation) error {
 	}
 }
 
-// attempt runs op once, for at most patience.
-func (s *Store) attempt(ctx context.Context, patience time.Duration, op operation) error {
+// attempt runs op once, for at most attemptTimeout.
+func (s *Store) attempt(ctx context.Context, attemptTimeout time.Duration, op operation) error {
 	var last lastFailure
-	ctx, cancel := context.WithTimeout(last.in(clientv3.WithRequireLeader(ctx)), patience)
+	ctx, cancel := context.WithTimeout(last.in(clientv3.WithRequireLeader(ctx)), attemptTimeout)
 	defer cancel()
 	c, fresh, err := s.connector.acquire(ctx)
 	if err == nil {
