@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test race fresh fuzz lint storms campaign kills mutants stops bench cluster docs
+.PHONY: soak api pins dist compare help ci test race fresh fuzz lint storms campaign kills mutants stops drills bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -57,6 +57,9 @@ stops: ## stop a hundred HTTP servers under load, update a cluster ten times, an
 	cd examples && go test -timeout 20m ./artifactstate/internal/httpapi -run StopsUnderLoad -v -stops 100
 	cd examples && go test -timeout 20m ./artifactstate -run 'RollingUpdate|Frozen' -v -updates 10 -freeze 60s
 	cd persistence/sqlite && go test -timeout 20m . -run 'ComesBack|SaysSo' -v -failures 10000
+
+drills: ## check the dashboard's headline in a browser during each fault (needs Chromium)
+	go test ./management/internal/dashboardtest -run '^TestDrills$$' -v -drills
 
 soak: ## the sample service under load for 20 minutes: no heap and no number of goroutines may grow (SOAK=20m)
 	cd examples && go test -timeout 24h ./artifactstate -run '^TestNothingGrows$$' -v -soak $(or $(SOAK),20m)
