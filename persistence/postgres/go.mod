@@ -7,7 +7,7 @@ require (
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261226035343-af609608e846
+	github.com/troupe-go/troupe v0.0.0-20261226035937-912ce4d5bf19
 	go.uber.org/goleak v1.3.0
 )
 
