@@ -9,10 +9,10 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261226035343-af609608e846
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261226035344-5ad74849f54d
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261226035344-5ad74849f54d
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261226035344-5ad74849f54d
+	github.com/troupe-go/troupe v0.0.0-20261226035937-912ce4d5bf19
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261226035938-a802c0c21e3d
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261226035938-a802c0c21e3d
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261226035938-a802c0c21e3d
 	github.com/zclconf/go-cty v1.19.0
 	go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp v0.72.0
 	go.opentelemetry.io/otel v1.48.0
