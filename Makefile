@@ -25,10 +25,10 @@ fuzz: ## every fuzz target for a while (FUZZTIME=60s)
 lint: ## vet, gofmt, staticcheck, and the rules of internal/tools/lint
 	.ci/run --only vet,gofmt,staticcheck && go test ./internal/tools/lint
 
-api: ## record additions to the Go API, configuration keys, commands, routes and metrics in api/; removals are refused
-	go test ./internal/tools/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
+api: ## record the Go API, configuration keys, commands, routes and metrics in api/; what a release has can't be removed
+	go test . ./internal/tools/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
 
-pins: ## commit new versions for the modules to require of each other; VERSION=v0.3.0 prepares a tagged release
+pins: ## commit new versions for the modules to require of each other; VERSION=v0.4.0 prepares a tagged release
 	GOWORK=off go -C internal/tools/release run . pin $(VERSION)
 
 dist: ## write HEAD into dist/: a file GOPROXY, and the troupe binaries with checksums

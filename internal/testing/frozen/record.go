@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -13,7 +14,8 @@ import (
 )
 
 // Check compares lines with a record, whose name is relative to the folder api. With update, Check
-// records additions. A change that breaks released programs fails the test in either mode.
+// rewrites the record, and deletes a record without lines. A change that breaks programs of the newest
+// release fails the test in either mode.
 func Check(t *testing.T, record string, lines []string, update bool) {
 	t.Helper()
 	dir, err := os.Getwd()
@@ -26,38 +28,81 @@ func Check(t *testing.T, record string, lines []string, update bool) {
 		}
 	}
 	if err == nil {
-		err = check(filepath.Join(dir, "api", filepath.FromSlash(record)), lines, update)
+		err = check(filepath.Join(dir, "api"), record, lines, update)
 	}
 	if err != nil {
 		t.Errorf("api/%s: %v", record, err)
 	}
 }
 
-func check(file string, lines []string, update bool) error {
+func check(folder, record string, lines []string, update bool) error {
 	lines = slices.Compact(slices.Sorted(slices.Values(lines)))
+	file := filepath.Join(folder, filepath.FromSlash(record))
 	text, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	recorded := strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' })
-	removed, added := without(recorded, lines), without(lines, recorded)
-	switch demands := newDemands(recorded, added); {
-	case len(removed) > 0:
-		return fmt.Errorf("these were removed or changed, which breaks released programs:\n\t%s\n"+
-			"Keep them, mark them as deprecated, and add the new form. Delete a line by hand only if it was never on main",
-			strings.Join(removed, "\n\t"))
-	case len(demands) > 0:
-		return fmt.Errorf("these methods were added to interfaces that users implement, which breaks released programs:\n\t%s\n"+
-			"Declare a second, optional interface instead", strings.Join(demands, "\n\t"))
+	recorded := split(text)
+	withdrawn, added := without(recorded, lines), without(lines, recorded)
+	if len(withdrawn)+len(added) > 0 {
+		released, unknown := releasedLines(folder, record)
+		if unknown != nil {
+			released = recorded
+		}
+		if err := breaks(released, lines); err != nil {
+			return errors.Join(err, unknown)
+		}
+	}
+	switch {
+	case update && len(lines) == 0:
+		return os.RemoveAll(file)
 	case update:
 		if err := os.MkdirAll(filepath.Dir(file), 0o755); err != nil {
 			return err
 		}
 		return os.WriteFile(file, []byte(strings.Join(lines, "\n")+"\n"), 0o644)
+	case len(withdrawn) > 0:
+		return fmt.Errorf("these were removed or changed:\n\t%s\nNo release has them, so withdraw them with make api",
+			strings.Join(withdrawn, "\n\t"))
 	case len(added) > 0:
-		return fmt.Errorf("these are new:\n\t%s\nIf users need them for good, record them with make api", strings.Join(added, "\n\t"))
+		return fmt.Errorf("these are new:\n\t%s\nIf users need them, record them with make api", strings.Join(added, "\n\t"))
 	}
 	return nil
+}
+
+// breaks returns an error if lines break a program that was written against the released lines.
+func breaks(released, lines []string) error {
+	if removed := without(released, lines); len(removed) > 0 {
+		return fmt.Errorf("these were removed or changed, which breaks released programs:\n\t%s\n"+
+			"Keep them, mark them as deprecated, and add the new form", strings.Join(removed, "\n\t"))
+	}
+	if demands := newDemands(released, without(lines, released)); len(demands) > 0 {
+		return fmt.Errorf("these methods were added to interfaces that users implement, which breaks released programs:\n\t%s\n"+
+			"Declare a second, optional interface instead", strings.Join(demands, "\n\t"))
+	}
+	return nil
+}
+
+// releasedLines reads a record from the commit of the newest release, which the file baseline names.
+func releasedLines(folder, record string) ([]string, error) {
+	baseline, err := os.ReadFile(filepath.Join(folder, "baseline"))
+	if err != nil {
+		return nil, err
+	}
+	commit := strings.TrimSpace(string(baseline))
+	text, err := exec.Command("git", "-C", folder, "ls-tree", commit, "--", record).Output()
+	if err == nil && len(text) > 0 { // otherwise the whole record is new
+		text, err = exec.Command("git", "-C", folder, "show", commit+":./"+record).Output()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("every recorded line counts as released, because git can't read the release in api/baseline (%w): "+
+			"run git fetch --unshallow", err)
+	}
+	return split(text), nil
+}
+
+func split(text []byte) []string {
+	return strings.FieldsFunc(string(text), func(r rune) bool { return r == '\n' || r == '\r' })
 }
 
 func without(lines, others []string) []string {
@@ -71,10 +116,10 @@ var (
 	interfaceMethod = regexp.MustCompile(`^type (\w+) interface, \w+\(`)
 )
 
-// newDemands returns the added lines that are methods of recorded interfaces that users can implement.
-func newDemands(recorded, added []string) (demands []string) {
+// newDemands returns the added lines that are methods of released interfaces that users can implement.
+func newDemands(released, added []string) (demands []string) {
 	open := map[string]bool{}
-	for _, line := range recorded {
+	for _, line := range released {
 		if m := openInterface.FindStringSubmatch(line); m != nil {
 			open[m[1]] = true
 		}

@@ -109,9 +109,22 @@ func TestPublicAPI(t *testing.T) {
 	require.NoError(t, err)
 	for _, path := range files {
 		if _, ok := descriptions[filepath.Base(path)]; !ok {
-			t.Errorf("%s: the package was removed, which breaks released programs; restore it and mark it as deprecated", path)
+			frozen.Check(t, filepath.Base(path), nil, *update) // the package was removed
 		}
 	}
+}
+
+// releaseRow matches a row of the table of releases, and captures the commit.
+var releaseRow = regexp.MustCompile(`(?m)^\| \d+\.\d+ \| ([0-9a-f]{7,}) \|`)
+
+func TestTheGuardsCompareWithTheNewestRelease(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root, "docs", "reference", "compatibility.md"))
+	require.NoError(t, err)
+	baseline, err := os.ReadFile(filepath.Join(root, "api", "baseline"))
+	require.NoError(t, err)
+	newest := releaseRow.FindSubmatch(page)
+	require.NotNil(t, newest, "compatibility.md has no table of releases")
+	require.Regexp(t, "^"+string(newest[1]), string(baseline), "api/baseline must have the commit of the first release in the table")
 }
 
 func TestOnlyCodeThatUsersBuildFreezesInternalPackages(t *testing.T) {

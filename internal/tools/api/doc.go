@@ -1,8 +1,8 @@
 // Package api compares the exported names of every public package with the files in the
-// folder api, which have one line for each declaration. The API only grows:
+// folder api, which have one line for each declaration. The API of a release only grows:
 //
 //	go test ./internal/tools/api    # what changed?
-//	make api                  # record additions; removals and changes are refused
+//	make api                        # record the changes; those that break the newest release are refused
 //
 // An internal package that another published module imports counts as public. Parameter names
 // are left out, because callers don't depend on them. The test also reports every declaration that
