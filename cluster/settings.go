@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/setting"
 )
 
-// The texts in this file are a wire format: the first release compares them byte by byte. A new
+// The texts in this file are a wire format: release 0.2 compares them byte by byte. A new
 // field is written only if it differs from its default.
 
 // strategyText returns the text by which nodes compare their downing strategies. For Troupe's

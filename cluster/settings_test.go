@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/setting"
 )
 
-// The texts in these tests are those of commit 4eae7729, whose nodes compare them byte by byte.
+// The texts in these tests are those of release 0.2, whose nodes compare them byte by byte.
 
 func TestTextsOfStrategiesAreFrozen(t *testing.T) {
 	const stable, unstable = 90 * time.Second, 1500 * time.Millisecond

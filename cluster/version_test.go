@@ -27,11 +27,11 @@ func (r *replay) Outgoing() (pieces [][]byte) {
 }
 
 func TestStartFailsIfTheSeedHasAnotherProtocol(t *testing.T) {
-	welcomeOfCa7c548, err := hex.DecodeString("545250310000003302010673696d706c650f3132372e302e302e313a3630393133e7ff22f3152fdc740673696d706c65ed1f7e82553df1a1808010")
+	welcomeOfRelease01, err := hex.DecodeString("545250310000003302010673696d706c650f3132372e302e302e313a3630393133e7ff22f3152fdc740673696d706c65ed1f7e82553df1a1808010")
 	require.NoError(t, err)
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		listener, err := w.Net.Node("old:1").Listen("old:1", func(conn transport.Conn) {
-			conn.Start(&replay{[][]byte{welcomeOfCa7c548}})
+			conn.Start(&replay{[][]byte{welcomeOfRelease01}})
 			conn.Flush()
 		})
 		require.NoError(t, err)

@@ -18,7 +18,7 @@ const (
 	// DialectCurrent turns detection off. Use it for a type that was never stored in the
 	// legacy dialect, if the dialects are ambiguous for one of its fields.
 	DialectCurrent Dialect = 1 + iota
-	// DialectLegacy writes and reads a type as commit ca7c548 did. [Register] then accepts
+	// DialectLegacy writes and reads a type as release 0.1 did. [Register] then accepts
 	// what that commit accepted, including types that lose data: unexported fields are
 	// dropped, for example. Use it to keep a type whose values are already stored.
 	DialectLegacy

@@ -47,7 +47,7 @@ var undecidable = map[string]any{
 	"wire-and-text/ambiguous": of[serialText]{serialText{'7'}},
 }
 
-func TestPayloadsOfCa7c548ReadBack(t *testing.T) {
+func TestPayloadsOfRelease01ReadBack(t *testing.T) {
 	sys := sampleSystem(t)
 	for _, s := range storedBy(t, sys, "ca7c548") {
 		if s.lossy {
@@ -74,7 +74,7 @@ func TestPayloadsOfCa7c548ReadBack(t *testing.T) {
 	}
 }
 
-func TestTheLegacyDialectIsTheEncodingOfCa7c548(t *testing.T) {
+func TestTheLegacyDialectIsTheEncodingOfRelease01(t *testing.T) {
 	sys := sampleSystem(t)
 	for _, s := range storedBy(t, sys, "ca7c548") {
 		if s.lossy {
@@ -94,8 +94,8 @@ func TestTheLegacyDialectIsTheEncodingOfCa7c548(t *testing.T) {
 	}
 }
 
-// Equal bytes also prove that 4eae7729 reads what is written today.
-func TestPayloadsOf4eae7729AreReadAndWrittenUnchanged(t *testing.T) {
+// Equal bytes also prove that release 0.2 reads what is written today.
+func TestPayloadsOfRelease02AreReadAndWrittenUnchanged(t *testing.T) {
 	sys := sampleSystem(t)
 	for _, s := range storedBy(t, sys, "4eae7729") {
 		t.Run(s.name, func(t *testing.T) {

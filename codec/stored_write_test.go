@@ -19,7 +19,7 @@ import (
 
 var storedWrite = flag.String("stored.write", "", "the file to which TestWriteStoredSamples writes; see testdata/stored/write")
 
-// sameButForZones compares values. ca7c548 returns times in time.Local, which reflect.DeepEqual
+// sameButForZones compares values. Release 0.1 returns times in time.Local, which reflect.DeepEqual
 // tells from UTC even if it is UTC, so values that contain the samples' day are compared as JSON.
 func sameButForZones(a, b any) bool {
 	x, _ := json.Marshal(a)

@@ -36,7 +36,7 @@ var variableName = regexp.MustCompile(`^(?:[A-Z][A-Z0-9]*(?:_+[A-Z0-9]+)+|[a-z]+
 var unreplaced = regexp.MustCompile(`^\$(?:\{\w+\}|\(\w+\))$`)
 
 // read returns the secret with its line end and byte order mark. Remoting treats a secret with them
-// and without them as the same, and must still prove either form to nodes of the first release.
+// and without them as the same, and must still prove either form to nodes of release 0.2.
 func (s secret) read() (string, error) {
 	switch {
 	case unreplaced.MatchString(setting.Trim(s.given)):

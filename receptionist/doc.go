@@ -36,7 +36,7 @@
 // Package internal/directory has the table and sends the messages. This package replicates the
 // table through distributed data, and relays publications. The data has three kinds of keys: the
 // chunks of each node, the buckets with entities and singletons, and the legacy keys for nodes of
-// commit 4eae7729.
+// release 0.2.
 //
 // Read start.go, relay.go, replicator.go, members.go, chunks.go, peers.go, durable.go, cleanup.go,
 // announce.go, probe.go, legacy.go, wire.go.

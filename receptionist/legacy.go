@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/directory"
 )
 
-// legacyRefs is the format of commit 4eae7729: a key of the distributed data for each zone and each
+// legacyRefs is the format of release 0.2: a key of the distributed data for each zone and each
 // text of a key. It has the actors of a service, or for a topic one actor of each node with
 // subscribers. This node always reads these keys. It mirrors its own entries into them only while a
 // legacy node is a member, because the keys can never be removed.

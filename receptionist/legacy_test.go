@@ -18,7 +18,7 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-// legacyNode speaks the protocol of commit 4eae7729. A probe gets what is sent to its receptionist.
+// legacyNode speaks the protocol of release 0.2. A probe gets what is sent to its receptionist.
 type legacyNode struct {
 	t            *testing.T
 	data         *ddata.Data

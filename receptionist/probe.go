@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// A member without chunks runs no receptionist, or that of commit 4eae7729, which leaves no trace
+// A member without chunks runs no receptionist, or that of release 0.2, which leaves no trace
 // until it registers something. A probe asks the member for its actors: such a legacy node has a
 // replicator and no relay. Members without a receptionist are asked again, because they may start one.
 const (

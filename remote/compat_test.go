@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// recordings hold what a node of the first release sends to another, and what that one answers,
+// recordings hold what a node of release 0.2 sends to another, and what that one answers,
 // byte by byte. Every later release must understand the first, and send the second.
 var recordings = []struct{ title, said, answered string }{
 	{"ordinary",

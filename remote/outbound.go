@@ -285,7 +285,7 @@ func (o *outbound) refuseSecret(why string) error {
 	return errNoMore
 }
 
-// preRelease ends the stream to a build from before the first release.
+// preRelease ends the stream to a build from before release 0.2.
 func (o *outbound) preRelease() error {
 	o.host.laneRefused(o, proto.Refusal{Code: proto.RefusedVersion})
 	return errNoMore

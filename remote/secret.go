@@ -24,7 +24,7 @@ type Secret struct {
 	// methods of unexported fields.
 	material func() *proto.SecretKeys
 	// trimmed is the material of the secret without white space or a byte order mark at its ends, or
-	// nil if it has none. The first release doesn't trim, so a node proves material first.
+	// nil if it has none. Release 0.2 doesn't trim, so a node proves material first.
 	trimmed func() *proto.SecretKeys
 }
 

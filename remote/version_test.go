@@ -22,17 +22,17 @@ import (
 
 // First frames of the example cluster-simple, recorded from builds of the commits in their names.
 const (
-	helloOfCa7c548 = "545250310000006b010301000673696d706c650f3132372e302e302e313a343437393592fdd38dfba7e0010673696d706c65ed1f7e82553df1a1" +
+	helloOfRelease01 = "545250310000006b010301000673696d706c650f3132372e302e302e313a343437393592fdd38dfba7e0010673696d706c65ed1f7e82553df1a1" +
 		"8080100f3132372e302e302e313a33373136350e00000000000000000000000000000000000000000000000000000000000000000080808020"
-	helloWithSecretOfCa7c548 = "545250310000006b010301000673696d706c650f3132372e302e302e313a3436323135e0e29714a3f6f00e0673696d706c65ed1f7e82553df1a1" +
+	helloWithSecretOfRelease01 = "545250310000006b010301000673696d706c650f3132372e302e302e313a3436323135e0e29714a3f6f00e0673696d706c65ed1f7e82553df1a1" +
 		"8080100f3132372e302e302e313a35333436390f6beae6eec73f50e11b4593d1868f8d3ec6f0a593f40524e49f371b257dfbff240080808020"
-	welcomeOfCa7c548 = "545250310000003302010673696d706c650f3132372e302e302e313a3630393133e7ff22f3152fdc740673696d706c65ed1f7e82553df1a1808010"
+	welcomeOfRelease01 = "545250310000003302010673696d706c650f3132372e302e302e313a3630393133e7ff22f3152fdc740673696d706c65ed1f7e82553df1a1808010"
 	// The answer to a hello that offers a proof of the right secret.
-	refusalOfCa7c548 = "545250310000004c030900000000000000004174686973206e6f64652064656d616e6473206120736861726564207365637265743b2067697665" +
+	refusalOfRelease01 = "545250310000004c030900000000000000004174686973206e6f64652064656d616e6473206120736861726564207365637265743b2067697665" +
 		"2074686174206f6e65206120436f6e6669672e53656372657473"
-	helloOf4eae7729 = "545250310000006b010101000673696d706c650f3132372e302e302e313a33383131357f190d4e352e0a940673696d706c651e02073574d6cdad" +
+	helloOfRelease02 = "545250310000006b010101000673696d706c650f3132372e302e302e313a33383131357f190d4e352e0a940673696d706c651e02073574d6cdad" +
 		"8080100f3132372e302e302e313a36303931330200000000000000000000000000000000000000000000000000000000000000000080808020"
-	welcomeOf4eae7729 = "545250310000003802010673696d706c650f3132372e302e302e313a3337313635813f7c31ab31e8390673696d706c651e02073574d6cdad8080100280808020"
+	welcomeOfRelease02 = "545250310000003802010673696d706c650f3132372e302e302e313a3337313635813f7c31ab31e8390673696d706c651e02073574d6cdad8080100280808020"
 )
 
 // longRelease is as long as the version of an untagged commit.
@@ -51,13 +51,13 @@ func helloOfFields(fields []byte) []byte {
 	return proto.EndFrame(append(proto.BeginFrame([]byte(proto.Magic), proto.KindHello), fields...), len(proto.Magic))
 }
 
-func TestHandshakeOfTheBaselineIsUnchanged(t *testing.T) {
-	hello, welcome := unhex(t, helloOf4eae7729), unhex(t, welcomeOf4eae7729)
+func TestHandshakeOfRelease02IsUnchanged(t *testing.T) {
+	hello, welcome := unhex(t, helloOfRelease02), unhex(t, welcomeOfRelease02)
 	h, err := proto.ReadHello(fieldsOf(hello))
 	require.NoError(t, err)
 	require.Equal(t, hello, proto.AppendHello(nil, h))
 	h.From.Release = "v1.2.3"
-	require.Equal(t, string(fieldsOf(hello))+"\x01\x06v1.2.3", string(fieldsOf(proto.AppendHello(nil, h))), "the baseline skips what follows its fields")
+	require.Equal(t, string(fieldsOf(hello))+"\x01\x06v1.2.3", string(fieldsOf(proto.AppendHello(nil, h))), "release 0.2 skips what follows its fields")
 
 	w, err := proto.ReadWelcome(fieldsOf(welcome), proto.Version)
 	require.NoError(t, err)
@@ -67,7 +67,7 @@ func TestHandshakeOfTheBaselineIsUnchanged(t *testing.T) {
 func TestAcceptorNamesBothVersions(t *testing.T) {
 	const preRelease = "that node speaks pre-release protocol 0, and this node speaks protocol 1 (Troupe " + longRelease + "): upgrade Troupe on that node"
 	const toPreRelease = "upgrade Troupe on the dialer; dialer: pre-release protocol 0, acceptor: protocol 1"
-	old := fieldsOf(unhex(t, helloOfCa7c548))
+	old := fieldsOf(unhex(t, helloOfRelease01))
 	const afterNonce, afterAddress = 5, 5 + proto.NonceSize + 1 // bytes of the later fields
 	future := proto.Hello{Version: 5, Oldest: 4, From: testPeer}
 	future.From.Release = "v4.0.0"
@@ -75,10 +75,10 @@ func TestAcceptorNamesBothVersions(t *testing.T) {
 		hello        []byte
 		logged, told string
 	}{
-		"ca7c548":                     {unhex(t, helloOfCa7c548), preRelease, toPreRelease},
-		"ca7c548 with a secret":       {unhex(t, helloWithSecretOfCa7c548), preRelease, toPreRelease},
-		"ca7c548 with its protocol 2": {helloOfFields(append([]byte{2}, old[1:len(old)-afterNonce]...)), preRelease, toPreRelease},
-		"ca7c548 with its protocol 1": {helloOfFields(append([]byte{1}, old[1:len(old)-afterAddress]...)), preRelease, toPreRelease},
+		"0.1":                     {unhex(t, helloOfRelease01), preRelease, toPreRelease},
+		"0.1 with a secret":       {unhex(t, helloWithSecretOfRelease01), preRelease, toPreRelease},
+		"0.1 with its protocol 2": {helloOfFields(append([]byte{2}, old[1:len(old)-afterNonce]...)), preRelease, toPreRelease},
+		"0.1 with its protocol 1": {helloOfFields(append([]byte{1}, old[1:len(old)-afterAddress]...)), preRelease, toPreRelease},
 		"a future release": {proto.AppendHello(nil, future),
 			"that node speaks protocols 4 to 5 (Troupe v4.0.0), and this node speaks protocol 1 (Troupe " + longRelease + "): upgrade Troupe on this node",
 			"upgrade Troupe on the acceptor; dialer: protocols 4 to 5, acceptor: protocol 1"},
@@ -121,8 +121,8 @@ func TestDialerNamesBothVersions(t *testing.T) {
 		secrets []Secret
 		want    string
 	}{
-		"ca7c548":               {unhex(t, welcomeOfCa7c548), nil, preRelease},
-		"ca7c548 with a secret": {unhex(t, refusalOfCa7c548), []Secret{testSecret(t, canary)}, preRelease},
+		"0.1":               {unhex(t, welcomeOfRelease01), nil, preRelease},
+		"0.1 with a secret": {unhex(t, refusalOfRelease01), []Secret{testSecret(t, canary)}, preRelease},
 		"a future release": {refusal(proto.Refusal{Code: proto.RefusedVersion, Text: "no", Speaks: release.Protocol{Oldest: 4, Newest: 5, Release: "v4.0.0"}}), nil,
 			"speaks protocols 4 to 5 (Troupe v4.0.0), and this node speaks protocol 1 (Troupe v1.2.3): upgrade Troupe on this node"},
 		"a refusal with text only": {refusal(proto.Refusal{Code: proto.RefusedVersion, Text: "2 to 2 are spoken here"}), nil,
@@ -157,11 +157,11 @@ func TestDialerNamesBothVersions(t *testing.T) {
 
 func TestUnknownExtensionsOfTheHandshakeAreSkipped(t *testing.T) {
 	unknown := wire.AppendString(wire.AppendUvarint(nil, 900), "of the next release")
-	h, err := proto.ReadHello(append(append(fieldsOf(unhex(t, helloOf4eae7729)), unknown...), "\x01\x06v1.2.3"...))
+	h, err := proto.ReadHello(append(append(fieldsOf(unhex(t, helloOfRelease02)), unknown...), "\x01\x06v1.2.3"...))
 	require.NoError(t, err)
 	require.Equal(t, "v1.2.3", h.From.Release)
 
-	_, err = proto.ReadWelcome(append(fieldsOf(unhex(t, welcomeOf4eae7729)), unknown...), proto.Version)
+	_, err = proto.ReadWelcome(append(fieldsOf(unhex(t, welcomeOfRelease02)), unknown...), proto.Version)
 	require.NoError(t, err)
 
 	challenge := proto.Challenge{Version: 1, Nonce: [proto.NonceSize]byte{7}}

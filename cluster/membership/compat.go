@@ -73,7 +73,7 @@ func (c Config) settingConflict(cluster, joining []Setting) string {
 	return ""
 }
 
-// preRelease returns why a build from before the first release can't be a member, or "". Some of
+// preRelease returns why a build from before release 0.2 can't be a member, or "". Some of
 // those builds pass the handshake, but then aren't reachable for the failure detector. They are
 // recognized by the quoted role in the text of their downing strategy.
 func preRelease(cluster, joining []Setting) string {

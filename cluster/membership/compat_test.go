@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// One downing strategy, in two spellings, and as commit 107260dc writes it.
+// One downing strategy, in two spellings, and as builds before release 0.2 write it.
 var (
 	todaysText = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=0s)"}}
 	olderText  = []Setting{{"cluster.downing", "keep-majority(stable-after=8s unstable-for=6s)"}}

@@ -54,7 +54,7 @@ func cutQuoted(text string) (field, rest string, ok bool) {
 }
 
 // Text returns the key with only the short Go name of its type. Operators see this form, the
-// receptionist's messages carry it, and nodes of commit 4eae7729 know no other.
+// receptionist's messages carry it, and nodes of release 0.2 know no other.
 func (k Key) Text() string {
 	switch k.Kind {
 	case Service, Topic:

@@ -7,7 +7,7 @@
 // Files, variables and flags share the parsers, such as [ParseDuration] and [Addresses], so a value
 // means the same in all of them.
 //
-// Between nodes a setting travels as text. The first release compares that text, so the text of a
+// Between nodes a setting travels as text. Release 0.2 compares that text, so the text of a
 // value never changes. One value may still have several texts, and there are two ways to tell:
 //
 //   - The text of a downing strategy is parsed; see [Same].

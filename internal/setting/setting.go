@@ -26,7 +26,7 @@ const valueSuffix = " (value)"
 
 // ValueKey returns the key under which a declaration carries the normalized value of the setting
 // with that key. Two nodes that both declare the normalized value compare it in place of the text.
-// The first release ignores keys that it doesn't declare itself.
+// Release 0.2 ignores keys that it doesn't declare itself.
 func ValueKey(key string) string { return key + valueSuffix }
 
 // KeyOfValue is the inverse of [ValueKey]. It returns false for other keys.

@@ -41,7 +41,7 @@ func AppendString(b []byte, s string) []byte {
 
 // Greeting has the fields of a hello. Zero fields are sent as they are.
 type Greeting struct {
-	Version, Stream           byte // version 1 is that of the first release
+	Version, Stream           byte // version 1 is that of release 0.2
 	System, Cluster, Addr, To string
 	UID                       uint64
 	Features                  byte

@@ -14,7 +14,7 @@ const (
 	OldestVersion = 1
 )
 
-// Builds from before the first release numbered their protocols 1 to 3, with other layouts
+// Builds from before release 0.2 numbered their protocols 1 to 3, with other layouts
 // than version 1 has now. They count as version 0, which no release speaks.
 const (
 	// PreRelease stands for the protocol of such a build.
