@@ -41,8 +41,8 @@
 // [DurableState] entities, their [Reminders], a [Singleton], [Workers], a [Projection] or a
 // [SQLProjection], a [Saga], a [Topic]. Each call takes an optional config. [Node.Serve] adds an HTTP API, whose
 // handlers answer with [Statuses]. Package testkit/troupetest runs the same setup in unit tests and in
-// the simulator.
+// the simulator. [Check] tells whether a node would accept its settings.
 //
-// Reading order: run.go, discovery.go, settings.go, flags.go, storage.go, node.go, messages.go; the components in
+// Reading order: run.go, discovery.go, settings.go, sources.go, flags.go, storage.go, node.go, messages.go; the components in
 // entities.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, status.go.
 package troupe

@@ -12,83 +12,13 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// Variables that a node reads besides those of package config.
-const (
-	tokenVariable  = "TROUPE_TOKEN" // as for the troupe command
-	secretVariable = "CLUSTER_SECRET"
-)
-
 // errUsage marks an error in the command line.
 var errUsage = errors.New("see -help")
-
-// load returns the settings of a node, from all sources.
-func load(name string, o Options) (*Settings, error) {
-	into := o.Settings
-	if into == nil {
-		into = new(Settings)
-	}
-	s := into.nodeSettings()
-	if !o.Loaded {
-		if err := readSources(name, o, into); err != nil {
-			return nil, err
-		}
-	}
-	if s.Cluster.Remote.Listen == "" {
-		s.Cluster.Listen = cmp.Or(s.Cluster.Listen, clusterListenDefault)
-	}
-	if o.Configure != nil {
-		if err := o.Configure(s); err != nil {
-			return nil, err
-		}
-	}
-	return s.clone(), nil
-}
-
-// readSources applies the file, the variables and the flags.
-func readSources(name string, o Options, into Configurable) error {
-	s := into.nodeSettings()
-	flags := newFlags(name, s, o.Flags)
-	// Flags win over the file, so they are applied after it, but one of them names the file.
-	file, err := checkFlags(flags, o.Args)
-	if err != nil {
-		return err
-	}
-	if err := config.Load(file, into, o.Forms...); err != nil {
-		return err
-	}
-	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(tokenVariable)))
-	if err := flags.Parse(o.Args); err != nil {
-		return fmt.Errorf("%w; %w", err, errUsage)
-	}
-	plaintextFlag := false
-	flags.Visit(func(f *flag.Flag) { plaintextFlag = plaintextFlag || f.Name == "plaintext" })
-	return s.readSecretVariable(plaintextFlag)
-}
-
-// readSecretVariable applies the variable with the nodes' secret, unless another source has a secret.
-func (s *Settings) readSecretVariable(plaintextFlag bool) error {
-	wire, text := &s.Cluster.Remote, os.Getenv(secretVariable)
-	if text == "" || len(wire.Secrets) > 0 {
-		return nil
-	}
-	secret, err := remote.NewSecret([]byte(text))
-	if err != nil {
-		return fmt.Errorf("%s: %w", secretVariable, err)
-	}
-	// The variable is the short way to run in a private network. TLS, if it is configured, still applies,
-	// and package remote and the doctor report unencrypted traffic.
-	wire.Secrets = []remote.Secret{secret}
-	if !plaintextFlag {
-		wire.Plaintext = true
-	}
-	return nil
-}
 
 // newFlags returns the application's flags, and those of this package whose names are still free.
 func newFlags(name string, s *Settings, application func(*flag.FlagSet)) *flag.FlagSet {

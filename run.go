@@ -88,14 +88,11 @@ func ExitCode(err error) int {
 }
 
 func run(ctx context.Context, name string, o Options, setup func(*Node) error, signals bool) (err error) {
-	s, err := load(name, o)
+	s, warnings, err := load(name, o, config.Loader.Load)
 	if err != nil {
 		return err
 	}
-	if err := s.HTTP.Validate(); err != nil {
-		return fmt.Errorf("HTTP: %w", err)
-	}
-	p := &process{settings: s, setup: setup}
+	p := &process{settings: s, warnings: warnings, setup: setup}
 	if stopped, err := p.openStorage(ctx, name, o.Drivers, signals); stopped || err != nil {
 		return err
 	}
@@ -127,6 +124,7 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 // process is what [Run] adds to a [Node]: the storage, the servers, and joining.
 type process struct {
 	settings  *Settings
+	warnings  []string // about the settings; they wait for the node's logger
 	setup     func(*Node) error
 	storage   *storage
 	discovery *heldDiscovery // nil with seeds
@@ -154,6 +152,9 @@ func (p *process) openStorage(ctx context.Context, name string, drivers []persis
 }
 
 func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
+	for _, warning := range p.warnings {
+		cl.System().Log().Warn().Msg(warning)
+	}
 	// The runner sees the end of ctx only after setup, which may be waiting for the node's context.
 	defer context.AfterFunc(ctx, func() { cl.System().BeginStop("it was asked to stop during setup") })()
 	n, err := Attach(cl, p.storage.backend(cl.System()), *p.settings, p.setup)

@@ -27,7 +27,7 @@ func validation(of reflect.Value) func() error {
 	case *cluster.Config:
 		return func() error { return validateCluster(*c) }
 	case *management.Config:
-		return func() error { return errors.Join(validateListen(c.Listen), c.Validate()) }
+		return func() error { return errors.Join(validateListen(c.Listen), validateManagement(*c)) }
 	case *bootstrap.Config:
 		return func() error { return errors.Join(validateListen(c.Listen), c.Validate()) }
 	case *remote.Config:
@@ -39,6 +39,16 @@ func validation(of reflect.Value) func() error {
 		return func() error { return downing.Validate(of.Interface().(downing.Strategy)) }
 	}
 	return nil
+}
+
+// noPort is the address of a management that opens no port.
+const noPort = "none"
+
+func validateManagement(c management.Config) error {
+	if c.Listen == noPort {
+		c.Listen = ""
+	}
+	return c.Validate()
 }
 
 // validateCluster also checks what a node finds out only when it joins.
@@ -113,7 +123,11 @@ func culprit(leaves []leaf, wrong []string, validate func() error) (*leaf, strin
 			had := copyOf(l.field)
 			for _, other := range substitutes(l.field) {
 				l.field.Set(other)
-				fixed := !slices.Contains(messages(validate()), w)
+				now := messages(validate())
+				// Many checks stop at their first error, so a substitute that is itself wrong can hide w.
+				hides := !strings.Contains(w, l.name) &&
+					slices.ContainsFunc(now, func(m string) bool { return strings.HasPrefix(m, l.name) && !slices.Contains(wrong, m) })
+				fixed := !hides && !slices.Contains(now, w)
 				l.field.Set(had)
 				if fixed {
 					return &leaves[i], w

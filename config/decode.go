@@ -17,17 +17,18 @@ import (
 
 // decoder puts values into structs.
 type decoder struct {
-	forms   catalog
-	into    reflect.Value
-	root    reflect.Type // of into
-	all     func() []place
-	errs    []error
-	leaves  []leaf
-	field   field    // whose value is being decoded
-	failed  []string // the names in Go of fields that stay unset because of an error
-	blamed  []leaf   // whose values are out of range
-	secrets redactor
-	keys    map[*transport.TLS]*transport.Keys
+	forms    catalog
+	into     reflect.Value
+	root     reflect.Type // of into
+	all      func() []place
+	errs     []error
+	warnings []string
+	leaves   []leaf
+	field    field    // whose value is being decoded
+	failed   []string // the names in Go of fields that stay unset because of an error
+	blamed   []leaf   // whose values are out of range
+	secrets  redactor
+	keys     map[*transport.TLS]*transport.Keys
 }
 
 // newDecoder returns a decoder for what a pointer points to.
@@ -49,10 +50,15 @@ func (d *decoder) fail(v *value, format string, args ...any) {
 	d.errs = append(d.errs, problem{v, fmt.Sprintf(format, args...)})
 }
 
+// warn reports a variable that is probably a mistake, but doesn't stop a node.
+func (d *decoder) warn(variable *value, format string, args ...any) {
+	d.warnings = append(d.warnings, oneLine(problem{variable, fmt.Sprintf(format, args...)}.Error()))
+}
+
 // decode puts v into to, as t is written: that is the type of to, or one that stands for it.
 func (d *decoder) decode(to reflect.Value, t reflect.Type, v *value, path string) {
-	if v.kind == nothing || v.kind == text && v.text == "" && v.expanded() && t.Kind() != reflect.String {
-		return // an empty variable sets nothing
+	if v.setsNothing() && (v.kind == nothing || t.Kind() != reflect.String) {
+		return
 	}
 	if all := d.forms[t]; len(all) > 0 {
 		d.form(to, all, v, path)

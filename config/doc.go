@@ -17,7 +17,7 @@
 //
 // reference.yaml, beside this file, has all keys with their defaults and comments.
 //
-// Reading order: config, entities (a section for each type), value, yaml, expand (${NAME}), variable
+// Reading order: config, load, entities (a section for each type), value, yaml, expand (${NAME}), variable
 // (the environment), field (which keys there are), form (interfaces and what else isn't plain data),
 // secret, decode, scalar, list, signal_unix and signal_other, check (ranges), start (what [Check]
 // adds), problem, redact.

@@ -142,9 +142,6 @@ func TestWhatIsAmbiguousIsRefusedWithItsFix(t *testing.T) {
 		{"", "sharding: {bufferMax: 100.000}", "want a whole number"},
 		{"", "sharding: {bufferMax: 1.5}", "want a whole number"},
 		{"TROUPE_CLUSTER_ROLES=web ledger", "", "separate roles with commas"},
-		{"TROUPE_MANAGEMENT_PORT=9000", "", "part of TROUPE_MANAGEMENT_LISTEN"},
-		{"troupe_cluster_name=shop", "", "do you mean TROUPE_CLUSTER_NAME?"},
-		{"TROUPE_CLUSTER_DOWNING=keepOldest|TROUPE_CLUSTER_DOWNING_STATIC_QUORUM_SIZE=2", "", "TROUPE_CLUSTER_DOWNING sets this in another way"},
 		{"", bomb, "aliases expand to more than"},
 		{"", strings.Repeat("#", setting.FileMax+1), "limit of 1 MiB"},
 	} {

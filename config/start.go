@@ -35,7 +35,7 @@ func (d *decoder) checkStart(whole *value) {
 	d.checkSection("system", whole, func() error { return c.System.Validate() })
 	d.checkSection("cluster", whole, func() error { return errors.Join(validateCluster(c.Cluster), validateBootstrap(c.Cluster)) })
 	d.checkSection("cluster", whole, func() error { return rehearseRemoting(c.Cluster) })
-	d.checkSection("management", whole, func() error { return errors.Join(c.Management.Validate(), validateServer(c)) })
+	d.checkSection("management", whole, func() error { return errors.Join(validateManagement(c.Management), validateServer(c)) })
 	for _, name := range slices.Sorted(maps.Keys(c.EntityTypes)) {
 		general := messages(validateEntities(c, Or(sharding.Config[any]{Name: "x"}, c.Sharding)))
 		for _, m := range messages(validateEntities(c, Entities(sharding.Config[any]{Name: name}, *c))) {

@@ -48,6 +48,11 @@ func (v *value) ofVariable() bool { return v.line == 0 && v.kind == text }
 // expanded reports whether a text has the value of a variable in it.
 func (v *value) expanded() bool { return v.text != v.written }
 
+// setsNothing reports whether a value is absent, or a reference to an empty variable.
+func (v *value) setsNothing() bool {
+	return v.kind == nothing || v.kind == text && v.text == "" && v.expanded()
+}
+
 // withText returns a part of a text, or its cleaned form, at the same place.
 func (v *value) withText(s string) *value {
 	part := &value{source: v.source, line: v.line, kind: text, text: s, written: s}
@@ -125,7 +130,6 @@ func (v *value) put(path []step, leaf *value) {
 }
 
 // excludedBy returns a variable that has chosen another alternative on the way to a setting, or "".
-// A variable overrides the choice of a file, but between variables neither is later.
 func (v *value) excludedBy(path []step) string {
 	if v == nil || len(path) == 0 {
 		return ""

@@ -97,13 +97,14 @@ func (d *decoder) override(root *value) {
 		at, found := d.forms.locate(d.all(), name[len(prefix):])
 		if !found || !strings.HasPrefix(name, prefix) {
 			if !foreign.MatchString(v) {
-				d.unknownVariable(name)
+				d.unknownVariable(name, strings.HasPrefix(v, name+"=") && strings.HasPrefix(name, prefix))
 			}
 			continue
 		}
-		if other := root.excludedBy(at.steps); other != "" {
-			d.fail(&value{source: name}, "%s sets this in another way: unset one of the two variables", other)
-		} else if given := d.given(name, content, at); given.kind != text || given.text != "" {
+		if given := d.given(name, content, at); given.kind != text || given.text != "" {
+			if other := root.excludedBy(at.steps); other != "" {
+				d.warn(&value{source: name}, "overrides %s, which sets this in another way: unset one of the two variables", other)
+			}
 			root.put(at.steps, given)
 		}
 	}
@@ -113,22 +114,34 @@ func (d *decoder) override(root *value) {
 const typosMax = 2
 
 // unknownVariable reports a variable unless it is somebody else's: it begins with a section, or
-// almost has the name of a setting.
-func (d *decoder) unknownVariable(name string) {
-	var names []string
-	ours := false
+// almost has the name of a setting. Nodes of release 0.2 ran with a variable that ends in _PORT, or
+// whose spelling is further off, so such a variable is only a warning. exact says that the name begins
+// with the prefix in upper case, and has no white space around it.
+func (d *decoder) unknownVariable(name string, exact bool) {
+	var names, sections []string
 	for _, s := range d.all() {
-		known := prefix + variableOf(s.path)
-		names = append(names, known)
-		ours = ours || len(s.steps) == 1 && strings.HasPrefix(strings.ToUpper(name), known+"_")
+		names = append(names, prefix+variableOf(s.path))
+		if len(s.steps) == 1 {
+			sections = append(sections, prefix+variableOf(s.path)+"_")
+		}
 	}
-	near := nearest(name, names)
-	if section, ok := strings.CutSuffix(name, "_PORT"); ok && slices.Contains(names, section+"_LISTEN") {
-		d.fail(&value{source: name}, "unknown setting: the port is part of %s_LISTEN, as in 127.0.0.1:9000", section)
-	} else if near != "" && (ours || distance(name, near) <= typosMax || plain(name) == plain(near)) {
-		d.fail(&value{source: name}, "unknown setting: do you mean %s?", near)
-	} else if ours {
-		d.fail(&value{source: name}, "unknown setting")
+	inSection := func(name string) bool {
+		return slices.ContainsFunc(sections, func(section string) bool { return strings.HasPrefix(name, section) })
+	}
+	near, ours := nearest(name, names), inSection(strings.ToUpper(name))
+	typo := near != "" && distance(name, near) <= typosMax
+	section, port := strings.CutSuffix(name, "_PORT")
+	report, what := d.warn, "ignored"
+	if exact && !port && (typo || inSection(name)) {
+		report, what = d.fail, "unknown setting"
+	}
+	switch at := (&value{source: name}); {
+	case port && slices.Contains(names, section+"_LISTEN"):
+		report(at, "%s: the port is part of %s_LISTEN, as in 127.0.0.1:9000", what, section)
+	case near != "" && (ours || typo || plain(name) == plain(near)):
+		report(at, "%s: do you mean %s?", what, near)
+	case ours:
+		report(at, "%s", what)
 	}
 }
 

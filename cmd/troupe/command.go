@@ -95,7 +95,7 @@ func nodeCommands() []command {
 		{"log show", "[PATH]", "the latest lines of the node's log: of the actor at PATH and those below it, or of all", "level limit follow", logShow},
 		{"log level", "[LEVEL] [PATH]", "show the levels of the node's log, or change one: for the actor at PATH and those below it, or for all", "", logLevel},
 		{"config defaults", "", "all settings of a configuration file, with their defaults and comments", "", defaults},
-		{"config check", "FILE", "whether a node could start with a configuration file. Settings that your program adds are unknown here", "", checkFile},
+		{"config check", "FILE", "whether a node could start with a file and this environment; your own settings are unknown here", "flags", checkFile},
 		{"config", "[PREFIX]", "the node's configuration", "", configuration},
 		{"metrics", "[PREFIX]", "the node's metrics", "", metrics},
 		{"health", "", "whether the node is alive and ready, and its present trouble; exits with 3 if it isn't alive or ready", "", health},
@@ -123,6 +123,7 @@ type options struct {
 
 	yes, follow               bool
 	sort, under, after, level string
+	serviceFlags              string
 	depth, limit, offset      int
 	from                      int
 	every, within             time.Duration
@@ -167,6 +168,8 @@ func (o *options) flagSet(names string) *flag.FlagSet {
 			fs.StringVar(&o.under, name, o.under, "`path` of an actor: only that one and those below it")
 		case "after":
 			fs.StringVar(&o.after, name, o.after, "`key` where the previous page ended")
+		case "flags":
+			fs.StringVar(&o.serviceFlags, name, o.serviceFlags, "the node's built-in `flags`, with spaces between them: '-secret FILE -plaintext'")
 		case "from":
 			fs.IntVar(&o.from, name, o.from, "`number` of the first event")
 		case "every":

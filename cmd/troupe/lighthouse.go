@@ -61,7 +61,7 @@ func lighthouse(c *call, _ []string) error {
 func (c *call) lighthouse() (cluster.Runner, error) {
 	var s config.Config
 	s.Cluster.Listen, s.Cluster.Roles = "127.0.0.1:2551", []string{"lighthouse"}
-	if err := config.Load(c.nodeOptions.config, &s); err != nil {
+	if err := (config.Loader{Warn: c.warn}).Load(c.nodeOptions.config, &s); err != nil {
 		return cluster.Runner{}, problems{err}
 	}
 	s.Cluster.Name = cmp.Or(setting.Trim(c.cluster), s.Cluster.Name, "cluster")

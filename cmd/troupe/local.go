@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/config"
 )
 
@@ -36,12 +37,20 @@ type problems struct{ error }
 
 // checkFile reports why a node could not start with a configuration file.
 func checkFile(c *call, args []string) error {
-	if err := config.Check(args[0], &config.Config{}); err != nil {
+	flags := append(strings.Fields(c.serviceFlags), "-config", args[0])
+	warnings, err := troupe.Check("service", troupe.Options{Args: flags})
+	for _, warning := range warnings {
+		c.warn(warning)
+	}
+	if err != nil {
 		return problems{err}
 	}
-	_, err := fmt.Fprintln(c.out, "nothing is wrong")
+	_, err = fmt.Fprintln(c.out, "nothing is wrong")
 	return err
 }
+
+// warn prints a warning, which doesn't change the exit code.
+func (c *call) warn(warning string) { fmt.Fprintln(c.err, "troupe: warning:", printable(warning)) }
 
 // completeWord is the command by which the script asks for candidates.
 const completeWord = "__complete"

@@ -237,6 +237,39 @@ func TestWideTables(t *testing.T) {
 	require.Equal(t, "1-3, 7, 9-10", ranges([]int{1, 2, 3, 7, 9, 10}))
 }
 
+func TestTheCheckReadsWhatANodeReads(t *testing.T) {
+	const secret = "0123456789abcdefghijklmnopqrstuv"
+	secretFile := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(secretFile, []byte(secret), 0o600))
+	const public = "cluster: {listen: '10.0.0.1:2551'}"
+	for name, c := range map[string]struct {
+		file, variable, value, flags, complaint string
+		code                                    int
+	}{
+		"the sections of a service": {file: "{store: {url: shop.db}, http: {listen: none}, management: {listen: none}}"},
+		"the token's variable":      {file: "management: {writes: true}", variable: "TROUPE_TOKEN", value: token},
+		"the secret's variable":     {file: public, variable: "CLUSTER_SECRET", value: secret},
+		"flags":                     {file: public, flags: "-secret " + secretFile + " -plaintext"},
+		"a warning":                 {variable: "troupe_store_url", value: "x", complaint: "warning: troupe_store_url: ignored"},
+		"no secret":                 {file: public, complaint: "cluster.listen", code: exitFailed},
+		"a mistake in a section":    {file: "http: {grace: -1s}", complaint: ":1: http.grace", code: exitFailed},
+		"the default address":       {file: "management: {listen: '127.0.0.1:2551'}", complaint: "another port", code: exitFailed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := filepath.Join(t.TempDir(), "shop.yaml")
+			require.NoError(t, os.WriteFile(file, []byte(c.file), 0o600))
+			if c.variable != "" {
+				t.Setenv(c.variable, c.value)
+			}
+			var out, complaints strings.Builder
+			code := run(shell{out: &out, err: &complaints, getenv: os.Getenv}, []string{"config", "check", file, "-flags", c.flags})
+			require.Equal(t, c.code, code, complaints.String())
+			require.Contains(t, complaints.String(), c.complaint)
+			require.Equal(t, c.complaint == "", complaints.Len() == 0)
+		})
+	}
+}
+
 func TestCheckingAFile(t *testing.T) {
 	good, bad := filepath.Join(t.TempDir(), "good.yaml"), filepath.Join(t.TempDir(), "bad.yaml")
 	require.NoError(t, os.WriteFile(good, []byte("cluster: {listen: ':1'}\n"), 0o600))

@@ -1,0 +1,106 @@
+package troupe
+
+import (
+	"cmp"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+
+	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/remote"
+)
+
+// Variables that a node reads besides those of package config.
+const (
+	tokenVariable  = "TROUPE_TOKEN" // as for the troupe command
+	secretVariable = "CLUSTER_SECRET"
+)
+
+// Check reads the file, the variables and the flags as [Run] does, and returns why a node would refuse
+// the settings; see [config.Check]. The warnings are those that the node would log. Check opens no
+// store and no port, and leaves Options.Settings of no use for a node. Options.Loaded must be false.
+func Check(name string, o Options) (warnings []string, err error) {
+	if o.Loaded {
+		return nil, errors.New("with Options.Loaded there is no source to check: call config.Check where the program reads its settings")
+	}
+	_, warnings, err = load(name, o, config.Loader.Check)
+	return warnings, err
+}
+
+// load returns the settings of a node, from all sources. read is a method of the loader.
+func load(name string, o Options, read func(config.Loader, string, any) error) (_ *Settings, warnings []string, err error) {
+	into := o.Settings
+	if into == nil {
+		into = new(Settings)
+	}
+	s := into.nodeSettings()
+	if o.Loaded {
+		err = s.complete(o)
+		return s.clone(), nil, err
+	}
+	flags := newFlags(name, s, o.Flags)
+	// Flags win over the file, so they are applied after it, but one of them names the file.
+	file, err := checkFlags(flags, o.Args)
+	if err != nil {
+		return nil, nil, err
+	}
+	err = read(config.Loader{
+		Forms: o.Forms,
+		Warn:  func(warning string) { warnings = append(warnings, warning) },
+		Complete: func(func(key string) bool) error {
+			if err := s.readFlags(flags, o.Args); err != nil {
+				return err
+			}
+			return s.complete(o)
+		},
+	}, file, into)
+	return s.clone(), warnings, err
+}
+
+// readFlags applies the flags, and the variables that stand in for missing settings.
+func (s *Settings) readFlags(flags *flag.FlagSet, args []string) error {
+	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(tokenVariable)))
+	if err := flags.Parse(args); err != nil {
+		return fmt.Errorf("%w; %w", err, errUsage)
+	}
+	plaintextFlag := false
+	flags.Visit(func(f *flag.Flag) { plaintextFlag = plaintextFlag || f.Name == "plaintext" })
+	return s.readSecretVariable(plaintextFlag)
+}
+
+// readSecretVariable applies the variable with the nodes' secret, unless another source has a secret.
+func (s *Settings) readSecretVariable(plaintextFlag bool) error {
+	wire, text := &s.Cluster.Remote, os.Getenv(secretVariable)
+	if text == "" || len(wire.Secrets) > 0 {
+		return nil
+	}
+	secret, err := remote.NewSecret([]byte(text))
+	if err != nil {
+		return fmt.Errorf("%s: %w", secretVariable, err)
+	}
+	// The variable is the short way to run in a private network. TLS, if it is configured, still applies,
+	// and package remote and the doctor report unencrypted traffic.
+	wire.Secrets = []remote.Secret{secret}
+	if !plaintextFlag {
+		wire.Plaintext = true
+	}
+	return nil
+}
+
+// complete adds the defaults of this package, and lets the program change the result.
+func (s *Settings) complete(o Options) error {
+	if s.Cluster.Remote.Listen == "" {
+		s.Cluster.Listen = cmp.Or(s.Cluster.Listen, clusterListenDefault)
+	}
+	if o.Configure != nil {
+		if err := o.Configure(s); err != nil {
+			return err
+		}
+	}
+	if err := s.HTTP.Validate(); err != nil {
+		return fmt.Errorf("HTTP: %w", err)
+	}
+	return nil
+}
