@@ -46,6 +46,8 @@ func setup(n *troupe.Node, traces trace.TracerProvider, options ...actor.SpawnOp
 		s.Protocols.SetHTTP1(true)
 		s.Protocols.SetHTTP2(true)
 		s.Protocols.SetUnencryptedHTTP2(true) // gRPC without TLS
+
+		s.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: 10_000} // beyond the default of 250, all calls of a client wait
 	})
 }
 
