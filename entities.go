@@ -158,6 +158,9 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 	t.persistent, t.adapters = true, cfg.Persistence.Adapters
 	reminders, _ := t.reminders.(*reminder.Service[C])
 	cfg.Sharding.New = func(e *Entity) actor.Receiver[C] {
+		if err := persistence.CheckID(name + "/" + e.ID()); err != nil {
+			return unstorable[C]{fmt.Errorf("%w: %w", sharding.ErrInvalidID, err)}
+		}
 		c := cfg.Persistence
 		if reminders != nil && eventSourced && !c.SkipRecovery {
 			c.Reminders = reminders.Of(e.ID())
@@ -166,6 +169,20 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 		return newEntity(e, c)
 	}
 	return startEntities(n, cfg.Sharding)
+}
+
+// unstorable stands in for an entity whose id no store accepts. The sender is at fault, so it refuses
+// each message instead of failing, which would raise an alarm.
+type unstorable[C any] struct{ cause error }
+
+// Receive refuses the message.
+func (u unstorable[C]) Receive(ctx *actor.Context, msg C) {
+	if ctx.Sender().IsZero() {
+		ctx.System().Drop(ctx.Self(), msg, actor.PID{}, actor.DropNoRecipient)
+	} else {
+		ctx.Reply(actor.Failure{Err: u.cause})
+	}
+	sharding.Passivate(ctx)
 }
 
 // completePersistence fills in the stores, and reports now what would stop every entity at its start.

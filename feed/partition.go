@@ -274,12 +274,12 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	switch unsendable := !r.Refused && isUnsendable(r.Err); {
 	case r.Err == nil || r.Confirmed == sent || errors.Is(r.Err, relay.ErrMoved):
 		w.proceed(l)
+	case errors.Is(r.Err, persistence.ErrInvalid) && persistence.CheckID(l.id) != nil: // the entity can never start
+		w.rejectFirst(l, fmt.Errorf("%w %.40q: a persistent entity needs UTF-8 without zero bytes; Config.EntityID can derive another id", sharding.ErrInvalidID, l.id))
 	case r.Refused && !isTemporary(r.Err):
 		w.rejectFirst(l, fmt.Errorf("refused by entity %q: %w", l.id, r.Err))
 	case l.panics == p.panicsMax:
 		w.rejectFirst(l, fmt.Errorf("entity %q has failed on it %d times: %w", l.id, l.panics, r.Err))
-	case errors.Is(r.Err, persistence.ErrInvalid) && persistence.CheckID(l.id) != nil: // the entity can never start
-		w.rejectFirst(l, fmt.Errorf("%w %.40q: a persistent entity needs UTF-8 without zero bytes; Config.EntityID can derive another id", sharding.ErrInvalidID, l.id))
 	case unsendable && sent > 1:
 		l.singly = sent
 		w.proceed(l)

@@ -117,7 +117,7 @@ func validName(name string, most int) bool {
 
 func checkID(id string) error {
 	if id == "" || len(id) > idMax || !utf8.ValidString(id) || strings.Contains(id, "\x00") {
-		return fmt.Errorf("%w: want an id of 1 to %d bytes of text", persistence.ErrInvalid, idMax)
+		return fmt.Errorf("%w: %w: want an id of 1 to %d bytes of text", persistence.ErrInvalid, sharding.ErrInvalidID, idMax)
 	}
 	return nil
 }

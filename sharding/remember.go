@@ -35,7 +35,8 @@ type ShardID struct {
 // ErrReplaced: the shard has a new host. An [EntityStore] returns it to the former one.
 var ErrReplaced = host.ErrReplaced
 
-// ErrInvalidID: the id of an entity is empty or too long. An ask of that entity returns it.
+// ErrInvalidID: the id of an entity is empty or too long, or the id of a persistent entity or saga can't be stored.
+// An ask of that entity returns it.
 var ErrInvalidID = host.ErrInvalidID
 
 // namedStore is an EntityStore for one type of entities.

@@ -1,9 +1,10 @@
 package host
 
 import (
-	"errors"
 	"fmt"
 	"strings"
+
+	"github.com/troupe-go/troupe/codec"
 )
 
 // idMax is the maximum length of an entity id in bytes. Its escaped form, which is up to
@@ -21,7 +22,7 @@ const (
 func refPrefix(name string) string { return RefRoot + name + "/" }
 
 // ErrInvalidID is wrapped by the errors of [CheckID].
-var ErrInvalidID = errors.New("invalid entity id")
+var ErrInvalidID = codec.NewError("troupe.sharding.InvalidID", "invalid entity id")
 
 // CheckID returns an error unless id is a valid entity id.
 func CheckID(id string) error {
