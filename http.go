@@ -14,11 +14,13 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/httpserver"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // web is the HTTP side of a node.
 type web struct {
 	handler   http.Handler // nil: setup hasn't called Serve
+	port      *httpserver.Port
 	configure []func(*http.Server)
 	server    atomic.Pointer[httpserver.Server] // nil: no port is open
 }
@@ -28,7 +30,9 @@ type web struct {
 // then drains its connections as [HTTPSettings] describes, and only then hands over its shards.
 //
 // The server limits request headers to 5 s and 64 KiB, whole requests to a minute, and idle
-// connections to two minutes. configure may change these and other fields of the server.
+// connections to two minutes. configure may change these and other fields of the server. [HTTPSettings]
+// limit connections and open requests. A request beyond a limit is answered like [actor.ErrOverloaded], unless it
+// is a probe: a GET of /ready, /alive, /startup, /health, /healthz, /livez or /readyz, or the health check of gRPC.
 func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server)) error {
 	switch {
 	case n.sealed:
@@ -38,18 +42,38 @@ func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server
 	case n.web.handler != nil:
 		return errors.New("Serve: the node has a handler already; combine both in one http.ServeMux")
 	}
+	port := n.newPort()
+	if err := started.Put(n.System(), portName, port); err != nil {
+		return fmt.Errorf("Serve: %w", err)
+	}
 	stream := n.Stream(handler.ServeHTTP)
-	n.web.configure = configure
-	n.web.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		r = r.WithContext(context.WithValue(r.Context(), nodeKey{}, n))
+	admitted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.Header.Get("Accept"), "text/event-stream") && r.Method == http.MethodGet {
 			stream(w, r)
 		} else {
 			handler.ServeHTTP(w, r)
 		}
 	})
+	n.web.port, n.web.configure = port, configure
+	n.web.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		port.Serve(w, r.WithContext(context.WithValue(r.Context(), nodeKey{}, n)), admitted)
+	})
 	return nil
 }
+
+// portName is the label of the port in metrics.
+const portName = "service"
+
+func (n *Node) newPort() *httpserver.Port {
+	h, memory := n.settings.HTTP, n.System().Memory()
+	chosen := httpserver.Limits{Connections: h.ConnectionsMax, Requests: h.RequestsMax}
+	return httpserver.NewPort(httpserver.PortConfig{
+		Name: portName, Limits: httpserver.ResourcesOf(memory.Limit()).Service(chosen), Memory: memory, Random: n.System().Rand("http"),
+		Refuse: func(w http.ResponseWriter, r *http.Request) { Statuses{}.Respond(w, r, nil, errPortFull) },
+	})
+}
+
+var errPortFull = fmt.Errorf("the HTTP port is at a limit: %w", actor.ErrOverloaded)
 
 // nodeKey finds the node in the context of a request.
 type nodeKey struct{}
@@ -60,8 +84,12 @@ const streamGrace = time.Second
 // Stream marks a handler that runs until its client disconnects, such as one for server-sent events.
 // The context of its request also ends when the node begins to stop, and a second later its writes fail,
 // so that the handler doesn't delay the shutdown. GET requests that accept text/event-stream are treated so on every route.
+// Streams have a limit of their own; see [HTTPSettings].RequestsMax.
 func (n *Node) Stream(handler http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
+		if !httpserver.AdmitStream(w, r) {
+			return
+		}
 		ctx, cancel := context.WithCancelCause(r.Context())
 		defer cancel(nil)
 		var mu sync.Mutex // w must not be used after the handler has returned
@@ -120,7 +148,7 @@ func (n *Node) listenHTTP() error {
 	if cfg.TLSConfig != nil {
 		scheme = "https://"
 	}
-	server, err := httpserver.Start(cfg, n.fail)
+	server, err := httpserver.Start(cfg, n.web.port, n.fail)
 	if err != nil {
 		return fmt.Errorf("serve HTTP: %w; choose another address with -http", err)
 	}

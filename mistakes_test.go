@@ -2,8 +2,11 @@ package troupe_test
 
 import (
 	"context"
+	"database/sql/driver"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -133,6 +136,11 @@ func TestStatuses(t *testing.T) {
 		{persistence.ErrInDoubt, 503},
 		{&actor.DeadLetterError{Cause: persistence.ErrCorrupt}, 500},
 		{errors.Join(saga.ErrCompensated, actor.ErrTimeout), 409},
+		{errors.Join(saga.ErrParked, errOverdrawn), 500},
+		{errors.Join(saga.ErrParked, saga.ErrCompensated), 500},
+		{&net.OpError{Op: "dial", Err: errors.New("connection refused")}, 503},
+		{driver.ErrBadConn, 503},
+		{io.EOF, 500},
 		{saga.ErrNotFound, 404},
 		{actor.ErrKilled, 500},
 		{errors.New("other"), 500},

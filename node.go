@@ -53,7 +53,7 @@ type Backend struct {
 // Attach runs setup on a cluster node that the caller has opened, and returns the node. It is for test
 // kits, and for programs that manage their process themselves. Attach opens no port and doesn't join:
 // the caller serves [Node.Handler], and stops the system and closes the stores, also after an error.
-// Of the settings, only Sharding and EntityTypes have an effect.
+// Of the settings, only Sharding, EntityTypes and the limits in HTTP have an effect.
 func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) error) (*Node, error) {
 	if cl == nil || setup == nil {
 		return nil, errors.New("a node needs a cluster and a setup function")

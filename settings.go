@@ -72,6 +72,14 @@ type HTTPSettings struct {
 	// Grace is how long the requests in progress may take after Drain. Default 10 s. Then their
 	// connections are closed, and [Run] returns an error. A higher value delays the hand-off of shards.
 	Grace time.Duration
+	// ConnectionsMax is how many connections may be open. At the limit, a new connection replaces the longest idle
+	// connection. Default: one for each 64 KiB of the memory limit, and at most half of the descriptor limit;
+	// negative means no limit. A higher value lets clients take the memory and descriptors that the cluster needs.
+	ConnectionsMax int
+	// RequestsMax is how many requests may be in progress, of which one path gets at most half. Further requests get
+	// the status 503 at once. As many streams may be open in addition. Default: one for each 128 KiB of the memory
+	// limit, and no limit without a memory limit; negative means no limit. Lower it if requests need much memory.
+	RequestsMax int
 }
 
 // Validate returns an error for the first field that is out of range.

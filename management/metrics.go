@@ -46,6 +46,7 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	all.ofSagas(cl.System())
 	all.ofFeeds(cl.System())
 	all.ofStreams(cl.System())
+	all.ofHTTP(cl.System())
 	all.ofData(cl.System())
 	all.ofLoad(cl)
 	if r := cl.Remote(); r != nil {

@@ -12,6 +12,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/internal/httpserver"
+	"github.com/troupe-go/troupe/internal/started"
 )
 
 // Server serves the management of a node. Make one with [Start].
@@ -23,7 +25,8 @@ type Server struct {
 }
 
 // Start serves on a separate port until the system stops. The server outlives the node's
-// membership in the cluster, so health can be checked while the node leaves.
+// membership in the cluster, so health can be checked while the node leaves. The server limits its
+// connections and open requests by the memory and descriptor limits of the process, and never refuses a probe.
 func Start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	s, err := start(cl, cfg)
 	if err != nil {
@@ -44,10 +47,15 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w; choose another address with Listen", err)
 	}
+	port := newPort(cl.System(), cfg)
 	s := &Server{listener: l, known: cmp.Or(cfg.Advertise, l.Addr().String()), http: &http.Server{
-		Handler: handler, TLSConfig: cfg.TLS.Clone(), ConnContext: markSocket,
+		Handler: limited(port, handler), TLSConfig: cfg.TLS.Clone(), ConnContext: markSocket,
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 	}}
+	gated := port.Guard(s.http).Listener(l)
+	if err := started.Put(cl.System(), portName, port); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
 	if cfg.Socket != "" {
 		if s.socket, err = listenAt(cfg.Socket); err != nil {
 			return nil, errors.Join(err, l.Close())
@@ -56,9 +64,9 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	}
 	go s.serve(cl, func() error {
 		if cfg.TLS != nil {
-			return s.http.ServeTLS(l, "", "")
+			return s.http.ServeTLS(gated, "", "")
 		}
-		return s.http.Serve(l)
+		return s.http.Serve(gated)
 	})
 	err = cl.System().OnStop(actor.PhaseActorSystemTerminate, "stop management", func(context.Context) error { return s.Close() })
 	if err != nil {
@@ -69,6 +77,31 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 		cl.System().Log().Warn().Msg("other machines reach the management, and clients send it their token unencrypted; set TLS, or Listen on the loopback interface")
 	}
 	return s, nil
+}
+
+// portName is the label of the port in metrics.
+const portName = "management"
+
+// newPort returns the limits of the port. They ignore a shortage of memory, which an operator must be able to examine.
+func newPort(sys *actor.System, cfg Config) (port *httpserver.Port) {
+	return httpserver.NewPort(httpserver.PortConfig{
+		Name: portName, Limits: httpserver.ResourcesOf(sys.Memory().Limit()).Auxiliary(cfg.eventsMax()), Random: sys.Rand("management/http"),
+		Refuse: func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Retry-After", port.RetryAfter())
+			writeError(w, r, http.StatusServiceUnavailable, "too many requests are open; this request had no effect, and may be repeated")
+		},
+	})
+}
+
+// limited applies the limits of the port, except to the socket, which must work while the port is flooded.
+func limited(port *httpserver.Port, handler http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if cameBySocket(r) {
+			handler.ServeHTTP(w, r)
+		} else {
+			port.Serve(w, r, handler)
+		}
+	})
 }
 
 // serve serves until the server closes. It logs why, if that isn't meant.

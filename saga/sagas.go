@@ -46,6 +46,7 @@ func (s *Sagas[S]) await(ctx context.Context, id string, r request) (state S, er
 	for err == nil && a.Status == "" {
 		if err = s.pause(ctx, 50*time.Millisecond); err == nil {
 			a, err = s.ask(ctx, id, request{Op: opWait})
+			err = afterEarlierRequest(err)
 		}
 	}
 	if err != nil {

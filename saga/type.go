@@ -121,12 +121,18 @@ func (t *Type) limited(ctx context.Context, d time.Duration) (limited context.Co
 }
 
 // ask sends a request to a saga until it is answered.
-func (t *Type) ask(ctx context.Context, id string, r request) (answer, error) {
+func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err error) {
 	if err := checkID(id); err != nil {
 		return answer{}, err
 	}
 	giveUp := t.sys.Clock().Now().Add(callTimeout)
-	for tries := 0; ; tries++ {
+	tries := 0
+	defer func() {
+		if tries > 0 {
+			err = afterEarlierRequest(err)
+		}
+	}()
+	for ; ; tries++ {
 		try, end := t.limited(ctx, askTimeout)
 		a, err := actor.Ask(try, t.entities.Ref(id), r)
 		end()
@@ -140,6 +146,14 @@ func (t *Type) ask(ctx context.Context, id string, r request) (answer, error) {
 			return a, fmt.Errorf("%w; the last try: %w", ended, err)
 		}
 	}
+}
+
+// afterEarlierRequest keeps the refusal of a request from passing for proof that the whole call had no effect.
+func afterEarlierRequest(err error) error {
+	if errors.Is(err, actor.ErrDeadLetter) || errors.Is(err, actor.ErrOverloaded) || errors.Is(err, persistence.ErrUnavailable) {
+		return fmt.Errorf("%w; after an earlier request, the %w", err, persistence.ErrInDoubt)
+	}
+	return err
 }
 
 // pause lets the time d pass. It returns an error if ctx or the system has ended.

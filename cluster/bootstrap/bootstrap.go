@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/httpserver"
 	"github.com/troupe-go/troupe/internal/platform"
 )
 
@@ -100,6 +101,7 @@ func (b *Bootstrap) serve(l net.Listener) error {
 	mux.Handle("GET "+Path, b)
 	server := &http.Server{Handler: mux, TLSConfig: b.cfg.TLS.Clone(), ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
 	sys := b.cl.System()
+	l = httpserver.NewGate(server, httpserver.ResourcesOf(sys.Memory().Limit()).Auxiliary(0).Connections).Listener(l)
 	serve := func() error { return server.Serve(l) }
 	if b.cfg.TLS != nil {
 		serve = func() error { return server.ServeTLS(l, "", "") }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/stream"
 )
@@ -52,23 +51,8 @@ func statusOf(err error, idempotent bool) (connect.Code, string) {
 		return connect.CodeResourceExhausted, "the request is too large"
 	case kind != http.StatusServiceUnavailable && !errors.Is(err, stream.ErrInterrupted):
 		return connect.CodeInternal, "internal error"
-	case idempotent || hadNoEffect(err):
+	case idempotent || troupe.NotDone(err):
 		return connect.CodeUnavailable, "the service is unavailable at the moment; repeat the call"
 	}
 	return connect.CodeUnknown, "the service has failed; the call may have had its effect"
-}
-
-// hadNoEffect reports whether the error proves that the entity didn't handle the request, or stored
-// nothing. An unreachable node or a lost connection proves nothing.
-func hadNoEffect(err error) bool {
-	letter, dead := errors.AsType[*actor.DeadLetterError](err)
-	if !dead {
-		return errors.Is(err, persistence.ErrUnavailable) && !errors.Is(err, persistence.ErrInDoubt)
-	}
-	switch letter.Reason {
-	case actor.DropStopped, actor.DropMailboxFull, actor.DropStashFull, actor.DropBufferFull,
-		actor.DropBackpressure, actor.DropOverBudget, actor.DropOverloaded, actor.DropNoRoutee:
-		return !letter.Answer
-	}
-	return false
 }

@@ -13,20 +13,21 @@ import (
 // Server serves HTTP on a listener. Make one with [Start].
 type Server struct {
 	listener *listener
+	gate     *Gate
 	http     *http.Server
 	accepted chan struct{} // closed when no more connections will be accepted
 	conns    conns
 	draining atomic.Bool
 }
 
-// Start binds server.Addr and serves there, with TLS if the server has a TLSConfig. The server must
-// have a Handler. failed is called if the server stops accepting before [Server.Shutdown].
-func Start(server *http.Server, failed func(error)) (*Server, error) {
+// Start binds server.Addr and serves there, with TLS if the server has a TLSConfig, and within the port's limit
+// for connections. The server must have a Handler. failed is called if the server stops accepting before [Server.Shutdown].
+func Start(server *http.Server, port *Port, failed func(error)) (*Server, error) {
 	l, err := listen(server.Addr)
 	if err != nil {
 		return nil, err
 	}
-	s := &Server{listener: l, http: server, accepted: make(chan struct{}), conns: conns{open: map[net.Conn]bool{}}}
+	s := &Server{listener: l, gate: port.Guard(server), http: server, accepted: make(chan struct{}), conns: conns{open: map[net.Conn]bool{}}}
 	handler, observer := server.Handler, server.ConnState
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.draining.Load() {
@@ -51,9 +52,9 @@ func Start(server *http.Server, failed func(error)) (*Server, error) {
 
 func (s *Server) serve() error {
 	if s.http.TLSConfig != nil {
-		return s.http.ServeTLS(s.listener, "", "")
+		return s.http.ServeTLS(s.gate.Listener(s.listener), "", "")
 	}
-	return s.http.Serve(s.listener)
+	return s.http.Serve(s.gate.Listener(s.listener))
 }
 
 // Addr returns the bound address.
@@ -75,6 +76,7 @@ func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error
 	case <-ctx.Done():
 	}
 	s.listener.end()
+	s.gate.Lift()
 	<-s.accepted
 	ctx, cancel := context.WithTimeout(ctx, grace)
 	defer cancel()

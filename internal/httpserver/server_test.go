@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func start(t *testing.T, handler http.HandlerFunc) *Server {
 	t.Helper()
-	s, err := Start(&http.Server{Addr: "127.0.0.1:0", Handler: handler}, func(err error) { t.Error(err) })
+	s, err := Start(&http.Server{Addr: "127.0.0.1:0", Handler: handler}, newPort(roomy), func(err error) { t.Error(err) })
 	require.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s
@@ -87,10 +87,10 @@ func TestStartNamesTheAddress(t *testing.T) {
 	config := func() *http.Server {
 		return &http.Server{Addr: first.Addr().String(), Handler: http.HandlerFunc(prompt)}
 	}
-	_, err := Start(config(), nil)
+	_, err := Start(config(), newPort(roomy), nil)
 	require.ErrorContains(t, err, first.Addr().String())
 	first.Close()
-	again, err := Start(config(), nil)
+	again, err := Start(config(), newPort(roomy), nil)
 	require.NoError(t, err, "the address is free again")
 	again.Close()
 }

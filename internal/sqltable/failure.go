@@ -18,6 +18,8 @@ const (
 	readOnlyTransaction  = "25006"
 	inFailedTransaction  = "25P02"
 	diskFull             = "53100"
+	tooManyConnections   = "53300"
+	cannotConnectNow     = "57P03"
 	adminShutdown        = "57P01"
 	crashShutdown        = "57P02"
 )
@@ -44,6 +46,15 @@ func Interrupted(ctx context.Context, tx *sql.Tx, err error) bool {
 func CommitInterrupted(err error) bool {
 	var sqlite interface{ Code() int } // of the driver modernc.org/sqlite
 	return transient(err) || disconnected(err) || errors.As(err, &sqlite) && sqlite.Code()&0xff != sqliteConstraint
+}
+
+// Outage reports whether err, which may come from any code, says that a database or another server can't be
+// reached or can't serve for now. It ignores io.EOF, which also reports input that is too short.
+func Outage(err error) bool {
+	state := sqlState(err)
+	_, network := errors.AsType[*net.OpError](err)
+	return network || errors.Is(err, driver.ErrBadConn) || transient(err) || strings.HasPrefix(state, connectionException) ||
+		state == tooManyConnections || state == cannotConnectNow || state == readOnlyTransaction
 }
 
 func transient(err error) bool {

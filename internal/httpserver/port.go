@@ -1,0 +1,252 @@
+package httpserver
+
+import (
+	"context"
+	"hash/maphash"
+	"math/rand/v2"
+	"net/http"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// Refusal is the limit that a request has met.
+type Refusal int
+
+// The refusals.
+const (
+	admitted Refusal = iota - 1
+	// TooManyConnections: almost all connections have requests.
+	TooManyConnections
+	// TooManyRequests: the requests for the path have their share of the limit.
+	TooManyRequests
+	// TooManyStreams: no further stream may be open.
+	TooManyStreams
+	// ShortOfMemory: the process is close to its memory limit.
+	ShortOfMemory
+	refusals
+)
+
+// String returns the value of the label in metrics.
+func (r Refusal) String() string {
+	return [refusals]string{"connections", "requests", "streams", "memory"}[r]
+}
+
+// Memory is the part of actor.Memory that a port needs.
+type Memory interface {
+	Limit() int64
+	Live() int64
+}
+
+// PortConfig configures a [Port].
+type PortConfig struct {
+	// Name is the value of the label in metrics.
+	Name   string
+	Limits Limits
+	// Memory, unless it is nil, lowers the limit for requests to a sixteenth while less than a tenth is free.
+	// That covers requests that are much larger than the limits assume.
+	Memory Memory
+	// Random varies Retry-After.
+	Random *rand.Rand
+	// Refuse answers a request that isn't admitted.
+	Refuse http.HandlerFunc
+}
+
+// Port limits the open requests of one HTTP port, and with [Port.Guard] its connections. It is safe for
+// concurrent use.
+type Port struct {
+	cfg  PortConfig
+	seed maphash.Seed
+
+	mu       sync.Mutex // guards the fields below, cfg.Random, and the fields of each ticket
+	gate     *Gate      // nil: no server uses the port
+	requests int
+	byPath   map[uint64]int // open requests, by the hash of their path
+	streams  int
+	refused  [refusals]uint64
+}
+
+// NewPort returns a port without requests.
+func NewPort(cfg PortConfig) *Port {
+	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}}
+}
+
+// Guard is [NewGate] with the limit of the port, whose figures then include the connections.
+func (p *Port) Guard(server *http.Server) *Gate {
+	gate := NewGate(server, p.cfg.Limits.Connections)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.gate = gate
+	return gate
+}
+
+// ticket is the place of an admitted request.
+type ticket struct {
+	port     *Port
+	path     uint64
+	isStream bool
+	returned bool
+}
+
+type ticketKey struct{}
+
+// Serve passes a request to next, or refuses it at once. The requests for one path may take as many places as remain
+// free, so a flood of one entity leaves room for the others. Probes are never refused.
+func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) {
+	var evicted, full bool
+	if conn, ok := r.Context().Value(guestKey{}).(*guest); ok {
+		evicted, full = conn.pressure()
+	}
+	if isProbe(r) {
+		if evicted { // the server mistakes the eviction for a disconnect
+			r = r.WithContext(context.WithoutCancel(r.Context()))
+		}
+		next.ServeHTTP(w, r)
+		return
+	}
+	t := &ticket{port: p, path: maphash.String(p.seed, r.URL.Path)}
+	why := TooManyConnections
+	if !evicted && !full {
+		why = p.admit(t)
+	}
+	if why != admitted {
+		p.refuse(w, r, why)
+		return
+	}
+	defer p.release(t)
+	r = r.WithContext(context.WithValue(r.Context(), ticketKey{}, t))
+	if upgrade := r.Header.Get("Upgrade"); upgrade == "" || upgrade == "h2c" || AdmitStream(w, r) { // the server ignores h2c
+		next.ServeHTTP(w, r)
+	}
+}
+
+// isProbe reports whether a request has the customary path of a health check.
+func isProbe(r *http.Request) bool {
+	switch r.URL.Path {
+	case "/alive", "/ready", "/startup", "/health", "/healthz", "/livez", "/readyz":
+		return (r.Method == http.MethodGet || r.Method == http.MethodHead) && r.ContentLength == 0
+	}
+	return r.URL.Path == "/grpc.health.v1.Health/Check"
+}
+
+func (p *Port) admit(t *ticket) Refusal {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	most, same := p.cfg.Limits.Requests, p.byPath[t.path]
+	switch {
+	case same >= most-p.requests:
+		return TooManyRequests
+	case same >= max(most/16, leastDerived)-p.requests && p.isShortOfMemory():
+		return ShortOfMemory
+	}
+	p.requests++
+	p.byPath[t.path]++
+	return admitted
+}
+
+func (p *Port) isShortOfMemory() bool {
+	if p.cfg.Memory == nil {
+		return false
+	}
+	limit := p.cfg.Memory.Limit()
+	return limit > 0 && p.cfg.Memory.Live() > limit-limit/10
+}
+
+func (p *Port) release(t *ticket) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if t.returned = true; t.isStream {
+		p.streams--
+	} else {
+		p.freeRequest(t)
+	}
+}
+
+func (p *Port) freeRequest(t *ticket) {
+	p.requests--
+	if p.byPath[t.path]--; p.byPath[t.path] == 0 {
+		delete(p.byPath, t.path)
+	}
+}
+
+// AdmitStream counts a request as a stream from now on, so that streams don't take the places of short
+// requests. If there is no room, it answers the request and returns false.
+func AdmitStream(w http.ResponseWriter, r *http.Request) bool {
+	t, ok := r.Context().Value(ticketKey{}).(*ticket)
+	if !ok || t.port.convert(t, r.ProtoMajor == 1) {
+		return true
+	}
+	t.port.refuse(w, r, TooManyStreams)
+	return false
+}
+
+func (p *Port) convert(t *ticket, ownsConnection bool) bool {
+	most := p.cfg.Limits.Requests
+	if ownsConnection {
+		most = min(most, (p.cfg.Limits.Connections+1)/2)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if t.isStream || t.returned {
+		return true
+	}
+	if p.streams >= most {
+		return false
+	}
+	p.freeRequest(t)
+	t.isStream = true
+	p.streams++
+	return true
+}
+
+// discardWithin is how long the body of a refused request may take to arrive.
+const discardWithin = time.Second
+
+func (p *Port) refuse(w http.ResponseWriter, r *http.Request, why Refusal) {
+	p.mu.Lock()
+	p.refused[why]++
+	p.mu.Unlock()
+	if r.ProtoMajor == 1 {
+		if why == TooManyConnections {
+			w.Header().Set("Connection", "close")
+		}
+		if r.ContentLength != 0 { // the server reads the body before it answers
+			_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(discardWithin)) // not every writer has deadlines
+		}
+	}
+	p.cfg.Refuse(w, r)
+}
+
+// RetryAfter returns the value of that header for a request that has failed temporarily: 1 to 3 seconds at
+// random, so that clients which were refused together don't return together. p may be nil.
+func (p *Port) RetryAfter() string {
+	const most = 3
+	if p == nil {
+		return strconv.Itoa(1 + rand.IntN(most))
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return strconv.Itoa(1 + p.cfg.Random.IntN(most))
+}
+
+// Stats are the figures of a port.
+type Stats struct {
+	Name                           string
+	Limits                         Limits
+	Connections, Requests, Streams int
+	Evicted                        uint64           // idle connections
+	Refused                        [refusals]uint64 // requests, by Refusal
+}
+
+// Stats returns the present figures.
+func (p *Port) Stats() Stats {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s := Stats{Name: p.cfg.Name, Limits: p.cfg.Limits, Requests: p.requests, Streams: p.streams, Refused: p.refused}
+	if g := p.gate; g != nil {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		s.Connections, s.Evicted = len(g.guests), g.evicted
+	}
+	return s
+}

@@ -1,0 +1,100 @@
+package troupe_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/management"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/saga"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+func TestAResponseSaysWhetherTheRequestMayHaveHadItsEffect(t *testing.T) {
+	for want, errs := range map[string][]error{
+		"not-done": {
+			actor.ErrOverloaded, actor.ErrMailboxFull, actor.ErrBackpressure, persistence.ErrUnavailable,
+			&actor.DeadLetterError{Reason: actor.DropOverloaded}, &actor.DeadLetterError{Reason: actor.DropBufferFull},
+		},
+		"unknown": {
+			actor.ErrTimeout, actor.ErrStopped, context.Canceled, errors.Join(persistence.ErrUnavailable, persistence.ErrInDoubt),
+			errors.Join(actor.ErrTimeout, actor.ErrOverloaded), &actor.DeadLetterError{Reason: actor.DropConnectionLost},
+			&actor.DeadLetterError{Reason: actor.DropBackpressure, Answer: true},
+		},
+	} {
+		for _, err := range errs {
+			w := httptest.NewRecorder()
+			troupe.Statuses{}.Respond(w, httptest.NewRequest("POST", "/", nil), nil, fmt.Errorf("ask: %w", err))
+			require.Equal(t, http.StatusServiceUnavailable, w.Code, "%v", err)
+			require.Equal(t, want, w.Header().Get("Troupe-Outcome"), "%v", err)
+			require.Equal(t, want == "not-done", troupe.NotDone(err), "%v", err)
+		}
+	}
+	require.False(t, troupe.NotDone(nil))
+	require.False(t, troupe.NotDone(errors.Join(saga.ErrParked, actor.ErrOverloaded)))
+}
+
+func TestADisconnectIsNoServerErrorButAStoppingNodeIs(t *testing.T) {
+	for cause, want := range map[error]int{nil: 499, actor.ErrStopped: 503} {
+		ctx, cancel := context.WithCancelCause(t.Context())
+		cancel(cause)
+		w := httptest.NewRecorder()
+		troupe.Statuses{}.Respond(w, httptest.NewRequestWithContext(ctx, "GET", "/", nil), nil, ctx.Err())
+		require.Equal(t, want, w.Code)
+	}
+}
+
+func TestRequestsBeyondTheLimitAreRefusedAndCounted(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var cfg troupetest.Config
+		cfg.Settings.HTTP.RequestsMax = 4
+		release := make(chan struct{})
+		node := troupetest.Start(t, func(n *troupe.Node) error {
+			return n.Serve(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/slow" {
+					<-release
+				}
+			}))
+		}, cfg)
+		for range 2 {
+			go node.Request("POST", "/slow", "")
+		}
+		synctest.Wait()
+		refused := node.Request("POST", "/slow", "")
+		require.Equal(t, http.StatusServiceUnavailable, refused.Status)
+		require.Equal(t, "not-done", refused.Header.Get("Troupe-Outcome"))
+		require.Equal(t, http.StatusOK, node.Request("POST", "/other", "").Status)
+		metrics := management.Metrics(node.Cluster())
+		at := slices.IndexFunc(metrics, func(m management.Metric) bool { return m.Name == "http_refused_requests_total" })
+		require.Contains(t, metrics[at].Samples, management.Sample{Value: 1, Labels: []string{"port", "service", "reason", "requests"}})
+		close(release)
+		synctest.Wait()
+		require.Equal(t, http.StatusOK, node.Request("POST", "/slow", "").Status)
+	})
+}
+
+func TestAnIDThatNoStoreAcceptsIsRefusedWithoutAFailure(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var bonuses *saga.Sagas[Account]
+		node := troupetest.Start(t, func(n *troupe.Node) (err error) {
+			bonuses, err = troupe.Saga(n, "bonus", []saga.Step[Account]{saga.Sleep[Account]("wait", 1)})
+			return errors.Join(err, setup(n))
+		})
+		for _, id := range []string{"%ff", "a%00", "a%00"} {
+			require.Equal(t, http.StatusBadRequest, node.Request("POST", "/accounts/"+id, "").Status)
+		}
+		require.Zero(t, node.System().Failures())
+		require.ErrorIs(t, bonuses.Begin(t.Context(), "\xff", Account{}), sharding.ErrInvalidID)
+	})
+}
