@@ -1,0 +1,124 @@
+package overload
+
+import (
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// MessageOverhead is what a waiting message costs besides its contents, in bytes.
+const MessageOverhead = 64
+
+// Account counts the bytes that wait in all queues of a system. No queue may hold more than the account has left for
+// the others. So the largest queue is limited first, and a single queue gets half of the limit. An Account is safe for
+// concurrent use.
+type Account struct {
+	limit int64 // 0: nothing is counted or refused
+	grain int64
+	Sizes Sizes
+	Refusals
+	used atomic.Int64
+}
+
+// NewAccount returns an account with a limit in bytes; 0 means no limit.
+func NewAccount(limit int64) *Account {
+	return &Account{limit: limit, grain: min(limit/1024, GrainMax)}
+}
+
+// Unlimited is the argument of actor.Extension that returns the account of a system. S is *actor.System.
+func Unlimited[S any](S) (*Account, error) { return NewAccount(0), nil }
+
+// GrainMax is the largest [Account.Grain].
+const GrainMax = 1024
+
+// Grain returns how many bytes every queue may hold, however full the account is. A queue may leave that many uncounted.
+func (a *Account) Grain() int64 { return a.grain }
+
+// Limit returns the limit in bytes, or 0 if there is none.
+func (a *Account) Limit() int64 { return a.limit }
+
+// Used returns how many bytes wait.
+func (a *Account) Used() int64 { return a.used.Load() }
+
+// SizeOf returns what a waiting message costs, or 0 if there is no limit. It may call user code; see [Sizes.Of].
+func (a *Account) SizeOf(msg any) int64 {
+	if a.limit == 0 {
+		return 0
+	}
+	return MessageOverhead + a.Sizes.contained(msg)
+}
+
+// Queue is the part of an [Account] that one consumer holds. The zero value holds nothing. A Queue is safe for concurrent use.
+type Queue struct{ held atomic.Int64 }
+
+// Held returns how many bytes the queue holds.
+func (q *Queue) Held() int64 { return q.held.Load() }
+
+// Take counts n bytes for a queue, and reports whether they fit. An almost empty account takes one message of any size.
+func (a *Account) Take(q *Queue, n int64) bool {
+	used, held := a.used.Load(), q.held.Load()
+	fits := held+n <= max(a.limit-used, a.grain) || held == 0 && used <= a.limit/16
+	if fits {
+		a.Force(q, n)
+	}
+	return fits
+}
+
+// Force counts n bytes for a queue, even beyond the limit.
+func (a *Account) Force(q *Queue, n int64) {
+	if n != 0 {
+		a.used.Add(n)
+		q.held.Add(n)
+	}
+}
+
+// Release returns n bytes that no longer wait in a queue.
+func (a *Account) Release(q *Queue, n int64) { a.Force(q, -n) }
+
+// Allowance returns how many bytes a queue may hold while the other queues stay as they are. It is for a consumer that
+// slows its source down instead of refusing messages. Without a limit, it returns a huge number.
+func (a *Account) Allowance(q *Queue) int64 {
+	if a.limit == 0 {
+		return sizeMax
+	}
+	return max((a.limit-a.used.Load()+q.held.Load())/2, a.grain)
+}
+
+// Charge is the bytes of one message in a buffer. The charges of a buffer's messages share a [Queue], so the buffer needs no
+// state of its own. A nil Charge stands for a message that isn't counted.
+type Charge struct {
+	account *Account
+	queue   *Queue
+	bytes   atomic.Int64
+}
+
+// Charge counts a message that joins a buffer, and reports whether it fits. behind is the charge of the buffer's last
+// message, or nil. With force, and for Troupe's own messages, it always fits. Charge may call user code; see [Sizes.Of].
+func (a *Account) Charge(behind *Charge, msg any, force bool) (c *Charge, fits bool) {
+	if a.limit == 0 {
+		return nil, true
+	}
+	msg, _ = wire.Untrace(msg)
+	c = &Charge{account: a}
+	if behind != nil {
+		c.queue = behind.queue
+	} else {
+		c.queue = &Queue{}
+	}
+	size := a.SizeOf(msg)
+	if !a.Take(c.queue, size) {
+		if !force && !IsOwn(msg, false) {
+			return nil, false
+		}
+		a.Force(c.queue, size)
+	}
+	c.bytes.Store(size)
+	return c, true
+}
+
+// Release returns the bytes of a message that has left its buffer. Further calls do nothing.
+func (c *Charge) Release() {
+	if c != nil {
+		c.account.Release(c.queue, c.bytes.Swap(0))
+	}
+}

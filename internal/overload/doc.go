@@ -1,0 +1,7 @@
+// Package overload has the mechanisms with which a node stays useful when it gets more work than it
+// can do. A system has one [Account] of the bytes that wait, in which each mailbox, stash and buffer is a
+// [Queue]. [IsOwn] recognizes the messages that no limit may refuse, and a [Shedder] decides which asks of a
+// standing queue are refused.
+//
+// Reading order: own.go, size.go, account.go, refusals.go, shedder.go.
+package overload

@@ -1,0 +1,227 @@
+package overload
+
+import (
+	"math"
+	"reflect"
+	"sync"
+	"sync/atomic"
+)
+
+// Sizes estimates the memory that values hold. It counts strings, slices and maps, and what exported pointers lead to.
+// It doesn't look at what is probably shared and changing: unexported pointers, and structs with a lock. The zero value
+// is ready, and safe for concurrent use.
+type Sizes struct {
+	recent [256]atomic.Pointer[plan] // by the address of the type
+	plans  sync.Map                  // reflect.Type → *plan
+}
+
+// sizer is actor.Sizer.
+type sizer interface{ MessageSize() int }
+
+// plan says where the values of a type hold further memory.
+type plan struct {
+	id     uintptr // the address of the type
+	size   int64
+	fixed  bool // all values have that size
+	sizer  bool
+	own    bool // Troupe declares the type
+	fields []field
+	deep   int // fields that take a share of the visits
+}
+
+// field is a field of a struct that may hold further memory.
+type field struct {
+	index  int
+	hidden bool
+}
+
+const (
+	// visitsMax bounds the work for one value, which may contain a cycle.
+	visitsMax = 1 << 14
+	// samplesMax is how many elements of a longer slice stand for all elements.
+	samplesMax = 256
+	// sizeMax keeps sums of sizes from overflowing.
+	sizeMax = math.MaxInt64 >> 24
+)
+
+// Of returns the bytes that a value holds. It calls the value's MessageSize method if there is one, so call it without a
+// lock. A panic of that method reaches the caller.
+func (s *Sizes) Of(value any) int64 {
+	if value == nil {
+		return 0
+	}
+	return min(s.ofMessage(reflect.ValueOf(value), s.planOf(reflect.TypeOf(value)), carriersMax), sizeMax)
+}
+
+// contained is Of for a message on its way. If its MessageSize method panics, the size is 0.
+func (s *Sizes) contained(value any) int64 {
+	if value == nil {
+		return 0
+	}
+	p := s.planOf(reflect.TypeOf(value))
+	if p.fixed && !p.sizer {
+		return p.size
+	}
+	return s.ofVariable(value, p)
+}
+
+// IsFixed reports whether all values of a type hold only the size of the type.
+func (s *Sizes) IsFixed(t reflect.Type) bool {
+	p := s.planOf(t)
+	return p.fixed && !p.sizer
+}
+
+func (s *Sizes) ofVariable(value any, p *plan) (size int64) {
+	defer func() { _ = recover() }()
+	return min(s.ofMessage(reflect.ValueOf(value), p, carriersMax), sizeMax)
+}
+
+func (s *Sizes) ofMessage(v reflect.Value, p *plan, carriers int) int64 {
+	switch {
+	case p.sizer && v.CanInterface() && (v.Kind() != reflect.Pointer || !v.IsNil()):
+		return int64(max(v.Interface().(sizer).MessageSize(), 0))
+	case p.own:
+		return p.size + s.behindOwn(v, p, carriers)
+	case v.Kind() == reflect.String || v.Kind() == reflect.Slice:
+		return s.behind(v, visitsMax, false)
+	case v.Kind() == reflect.Struct:
+		return p.size + s.behindStruct(v, p, visitsMax, false)
+	}
+	return p.size + s.behind(v, visitsMax, false)
+}
+
+// behindOwn is behind for Troupe's types, whose pointers, maps and elements may be shared.
+func (s *Sizes) behindOwn(v reflect.Value, p *plan, carriers int) (size int64) {
+	for _, f := range p.fields {
+		switch inner := v.Field(f.index); {
+		case isAny(inner.Type()) && !inner.IsNil() && carriers > 0:
+			size += s.ofMessage(inner.Elem(), s.planOf(inner.Elem().Type()), carriers-1)
+		case inner.Kind() == reflect.Struct:
+			size += s.behindOwn(inner, s.planOf(inner.Type()), carriers)
+		case inner.Kind() == reflect.String || inner.Kind() == reflect.Slice:
+			size += s.behind(inner, 0, true)
+		}
+	}
+	return size
+}
+
+// behind returns the bytes that v refers to. Without visits, only lengths count. hidden says that v is in an
+// unexported field.
+func (s *Sizes) behind(v reflect.Value, visits int, hidden bool) int64 {
+	switch v.Kind() {
+	case reflect.String:
+		return int64(v.Len())
+	case reflect.Struct:
+		return s.behindStruct(v, s.planOf(v.Type()), visits, hidden)
+	case reflect.Slice, reflect.Array:
+		return s.behindElements(v, visits, hidden)
+	case reflect.Map:
+		return s.behindMap(v, visits, hidden)
+	case reflect.Pointer, reflect.Interface:
+		if visits > 0 && !(hidden && v.Kind() == reflect.Pointer) && !v.IsNil() {
+			return int64(v.Elem().Type().Size()) + s.behind(v.Elem(), visits-1, hidden)
+		}
+	}
+	return 0
+}
+
+func (s *Sizes) behindStruct(v reflect.Value, p *plan, visits int, hidden bool) (size int64) {
+	if p.deep > 1 {
+		visits /= p.deep
+	}
+	for _, f := range p.fields {
+		size += s.behind(v.Field(f.index), visits, hidden || f.hidden)
+	}
+	return size
+}
+
+func (s *Sizes) behindElements(v reflect.Value, visits int, hidden bool) (size int64) {
+	n := v.Len()
+	if n == 0 {
+		return 0
+	}
+	element := v.Type().Elem()
+	if v.Kind() == reflect.Slice {
+		size = int64(n) * int64(element.Size())
+	}
+	if visits == 0 || element.Kind() <= reflect.Complex128 || s.planOf(element).fixed {
+		return size
+	}
+	samples, sum := min(n, samplesMax, visits), 0.0
+	for i := range samples {
+		sum += float64(s.behind(v.Index(int(int64(i)*int64(n)/int64(samples))), (visits-1)/samples, hidden))
+	}
+	return size + int64(min(sum*float64(n)/float64(samples), sizeMax))
+}
+
+// behindMap visits all entries, because a sample would depend on their order.
+func (s *Sizes) behindMap(v reflect.Value, visits int, hidden bool) int64 {
+	n := v.Len()
+	if n == 0 {
+		return 0
+	}
+	key, element := s.planOf(v.Type().Key()), s.planOf(v.Type().Elem())
+	size := int64(n) * (key.size + element.size)
+	// An unexported map behind a pointer may be in use, and iterating over a map that changes ends the process.
+	if visits == 0 || key.fixed && element.fixed || hidden && v.CanAddr() {
+		return size
+	}
+	share := (visits - 1) / 2 / n
+	for entries := v.MapRange(); entries.Next(); {
+		size += s.behind(entries.Key(), share, hidden) + s.behind(entries.Value(), share, hidden)
+	}
+	return size
+}
+
+func (s *Sizes) planOf(t reflect.Type) *plan {
+	id := reflect.ValueOf(t).Pointer()
+	slot := &s.recent[uint8(id>>5^id>>13)]
+	if p := slot.Load(); p != nil && p.id == id {
+		return p
+	}
+	known, ok := s.plans.Load(t)
+	if !ok {
+		known, _ = s.plans.LoadOrStore(t, s.newPlan(t, id))
+	}
+	slot.Store(known.(*plan))
+	return known.(*plan)
+}
+
+func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
+	p := &plan{id: id, size: int64(t.Size()), sizer: t.Implements(reflect.TypeFor[sizer]()), own: originOf(t) != application}
+	switch t.Kind() {
+	case reflect.String, reflect.Slice, reflect.Map, reflect.Pointer, reflect.Interface:
+	case reflect.Array:
+		p.fixed = s.planOf(t.Elem()).fixed
+	case reflect.Struct:
+		s.addFields(p, t)
+		p.fixed = len(p.fields) == 0
+	default:
+		p.fixed = true
+	}
+	return p
+}
+
+func (s *Sizes) addFields(p *plan, t reflect.Type) {
+	for i := range t.NumField() {
+		f := t.Field(i)
+		hidden := !f.IsExported() && !(f.Anonymous && f.Type.Kind() == reflect.Struct)
+		switch {
+		case isLock(f.Type):
+			p.fields, p.deep = nil, 0
+			return
+		case s.planOf(f.Type).fixed, hidden && f.Type.Kind() == reflect.Pointer:
+			continue
+		case f.Type.Kind() != reflect.String && f.Type != reflect.TypeFor[[]byte]():
+			p.deep++
+		}
+		p.fields = append(p.fields, field{i, hidden})
+	}
+}
+
+func isLock(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]() || t == reflect.TypeFor[sync.Map]()
+}
