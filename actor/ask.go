@@ -125,7 +125,7 @@ func (s *System) newReply(to *process, wait time.Duration) *reply {
 // newReplyAt is newReply for a caller that has read the clock.
 func (s *System) newReplyAt(now time.Time, to *process, wait time.Duration) *reply {
 	r := &reply{asked: to}
-	r.process, r.deadline = process{sys: s, t: r}, now.Add(wait)
+	r.process, r.deadline, r.timeLimit = process{sys: s, t: r}, now.Add(wait), wait
 	if stats := askStatsOf(to); stats != nil && stats.Sample(now) {
 		r.measure(stats, now)
 	}

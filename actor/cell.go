@@ -97,6 +97,7 @@ type extras struct {
 	watching  map[*process]*watching
 	watchers  watcherSet
 	stash     []envelope
+	load      *load  // nil until asks have waited for long, or the stash is counted in bytes
 	round     uint32 // of the last restart that the actor's group has ordered
 	work      workContext
 	postponed []*continuation
@@ -366,7 +367,7 @@ func (c *cell) continueRestart(err error) {
 	c.endIncarnation()
 	c.forgetChildren()
 	if stashed := c.takeStash(); len(stashed) > 0 {
-		c.mailbox.prepend(stashed)
+		c.mailbox.prepend(stashed, c.sys)
 	}
 	c.phase = restarting
 	c.restarts.Add(1)
@@ -492,6 +493,9 @@ func (c *cell) leftovers() []envelope {
 		}
 	}
 	for _, env := range c.mailbox.close() {
+		if entry, ok := env.msg.(*coalesced); ok {
+			env.msg = c.sys.notices.take(entry)
+		}
 		if env.from != nil {
 			if _, measures := env.from.t.(*stopwatch); measures {
 				continue

@@ -6,8 +6,8 @@ func (c *cell) deliver(env envelope) error {
 		c.schedule()
 		return nil
 	}
-	if !c.mailbox.pushFast(env) {
-		if err := c.accept(env, nil); err != nil {
+	if size := c.sys.sizeOf(env.msg); !c.mailbox.pushFast(env, size, c.sys.account) {
+		if err := c.accept(env, size, nil); err != nil {
 			return err
 		}
 	}
@@ -27,7 +27,7 @@ func (c *cell) deliverAll(envs []envelope) int {
 		c.schedule()
 		return 1
 	}
-	taken := c.mailbox.appendAll(envs, c.spec.mailboxMax)
+	taken := c.mailbox.appendAll(envs, c.limits(c.sys.sizeOfAll(envs)))
 	if taken > 0 {
 		c.wake(held, nil)
 	}
@@ -40,7 +40,7 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 		return 0, nil
 	}
 	c.timeArrival()
-	if taken, other = c.mailbox.appendSegment(segment, c.spec.mailboxMax); taken > 0 {
+	if taken, other = c.mailbox.appendSegment(segment, c.limits(c.sys.sizeOfAll(segment))); taken > 0 {
 		c.wake(held, nil)
 	}
 	return taken, other
@@ -51,14 +51,27 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 func (c *cell) deliverFrom(env envelope, w *worker) {
 	if c.mailbox.wakeUp(env) {
 		c.scheduleBy(w)
-	} else if queued := c.mailbox.pushFast(env) || c.accept(env, w) == nil; queued && c.mailbox.makeDue(held) {
-		c.scheduleBy(w)
+	} else if size := c.sys.sizeOf(env.msg); c.mailbox.pushFast(env, size, c.sys.account) || c.accept(env, size, w) == nil {
+		c.wake(held, w)
 	}
 	w.sent()
 }
 
+// begin takes a message that the actor sends itself while it starts, and reports whether it has dealt with the message.
+// Such messages have often waited for the start in a buffer, so the account has admitted them before.
+func (c *cell) begin(env envelope) bool {
+	if c.mailbox.beginWith(env) {
+		return true
+	}
+	if !c.sys.limited || c.admissionOf(env) != allLimits {
+		return false
+	}
+	_ = c.offer(env, (*cell).pushAdmitted) // a drop has been counted
+	return true
+}
+
 // accept puts a user message into the mailbox, or makes it a dead letter.
-func (c *cell) accept(env envelope, w *worker) error {
+func (c *cell) accept(env envelope, size int64, w *worker) error {
 	if c.sys.observer != nil {
 		var err error
 		if env, err = c.sys.observe(&c.process, env); err != nil {
@@ -74,14 +87,52 @@ func (c *cell) accept(env envelope, w *worker) error {
 		return nil
 	}
 	c.timeArrival()
-	err := c.mailbox.push(env, c.spec.mailboxMax)
+	err := c.push(env, size)
 	if err == ErrMailboxFull && c.blocksSenders() {
-		err = c.deliverWaiting(env, w)
+		err = c.deliverWaiting(env, size, w)
 	}
 	if err != nil {
 		c.drop(env, reasonOf(err))
 	}
 	return err
+}
+
+// limits returns the limits of the mailbox for a message of the given size.
+func (c *cell) limits(size int64) limits {
+	return limits{most: c.spec.mailboxMax, account: c.sys.account, size: size}
+}
+
+// push appends a message to the mailbox, within the limits that apply to the message.
+func (c *cell) push(env envelope, size int64) error {
+	if d := c.mailbox.special; d != nil && d.Overflow == DropOldest && c.admissionOf(env) == noLimit {
+		return c.pushUnlimited(env, size) // where it can't be evicted
+	}
+	err := c.mailbox.push(env, c.limits(size))
+	if err != ErrMailboxFull && err != errOverBudget {
+		return err
+	}
+	switch admission := c.admissionOf(env); {
+	case admission == noLimit:
+		return c.pushUnlimited(env, size)
+	case err == errOverBudget && admission == countLimit:
+		return c.pushAdmitted(env, size)
+	}
+	return err
+}
+
+// pushAdmitted appends a message within the bound of the mailbox, even if the account has no room.
+func (c *cell) pushAdmitted(env envelope, size int64) error {
+	l := c.limits(size)
+	l.force = true
+	return c.mailbox.push(env, l)
+}
+
+// pushUnlimited appends a message even if the mailbox is full.
+func (c *cell) pushUnlimited(env envelope, size int64) error {
+	if c.mailbox.special != nil {
+		return c.mailbox.pushOwn(env)
+	}
+	return c.mailbox.push(env, limits{account: c.sys.account, size: size, force: true})
 }
 
 // deliverSelf puts a message of the runtime behind the messages in the mailbox, even if

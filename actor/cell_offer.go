@@ -1,6 +1,10 @@
 package actor
 
-import "time"
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/overload"
+)
 
 // Offer is [Ref.TellFrom] that never waits: a full [Mailbox] with BlockSender refuses the
 // message at once, with [ErrMailboxFull]. It is for code that runs on the turn of the receiver,
@@ -10,6 +14,9 @@ func (r Ref[M]) Offer(msg M, sender Addressable) error {
 		return ErrNoRecipient
 	}
 	env := envelope{msg: msg, from: processOf(sender)}
+	if n, ok := env.msg.(overload.Notice); ok {
+		return notify(r.p.t, envelope{msg: n.Msg, from: env.from}, n.Key)
+	}
 	return offerTo(r.p.t, env)
 }
 
@@ -18,7 +25,7 @@ func offerTo(to target, env envelope) error {
 	switch t := to.(type) {
 	case *cell:
 		if t.blocksSenders() && !endsActor(env.msg) {
-			return t.offer(env)
+			return t.offer(env, (*cell).push)
 		}
 		return t.deliver(env)
 	case *pathTarget:
@@ -93,8 +100,9 @@ func (r mailboxRoom) Await(since time.Time) bool {
 	return r.c.awaitRoom(since.Add(r.c.mailbox.special.Wait), false, nil)
 }
 
-// offer is deliver for a mailbox with BlockSender, without the wait.
-func (c *cell) offer(env envelope) (err error) {
+// offer is deliver without the wait for a mailbox with BlockSender. push appends the message.
+func (c *cell) offer(env envelope, push func(*cell, envelope, int64) error) (err error) {
+	size := c.sys.sizeOf(env.msg)
 	if c.sys.observer != nil {
 		if env, err = c.sys.observe(&c.process, env); err != nil {
 			c.drop(env, DropEncode)
@@ -102,7 +110,7 @@ func (c *cell) offer(env envelope) (err error) {
 		}
 	}
 	c.timeArrival()
-	if err = c.mailbox.push(env, c.spec.mailboxMax); err != nil {
+	if err = push(c, env, size); err != nil {
 		c.drop(env, reasonOf(err))
 		return err
 	}

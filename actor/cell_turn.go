@@ -116,7 +116,9 @@ func (c *cell) batch(budget int) (handled int) {
 			break
 		}
 		handled++
-		c.one(env)
+		if !c.spec.shedAsks || !c.sheds(env) {
+			c.one(env)
+		}
 		if c.worker.exhausted() {
 			break
 		}
@@ -152,7 +154,7 @@ func (c *cell) one(env envelope) {
 	case Identify:
 		c.identify(env)
 		return
-	case *traced: // the actor's first message with a trace, which only unwrap can remove
+	case *traced, *coalesced: // the actor's first such message, which only unwrap can open
 		c.extras()
 		c.one(env)
 		return
@@ -233,6 +235,8 @@ func (c *cell) unwrap(env envelope) (envelope, bool) {
 	case *terminatedNote:
 		c.mailbox.ownGone()
 		return c.unwrapOwn(c.terminatedDue(m))
+	case *coalesced:
+		return c.unwrap(envelope{msg: c.sys.notices.take(m), from: env.from})
 	case *adapted:
 		return m.due(c, env)
 	}

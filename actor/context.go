@@ -89,7 +89,7 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		return
 	}
 	if to, ok := pid.p.t.(*cell); ok {
-		if to == c.cell && to.phase == starting && to.mailbox.beginWith(envelope{msg: c.carry(msg), from: from}) {
+		if to == c.cell && to.phase == starting && to.begin(envelope{msg: c.carry(msg), from: from}) {
 			return
 		}
 		to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)

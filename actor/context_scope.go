@@ -33,7 +33,8 @@ type scopeState struct {
 // actor that handles the request. It is part of the asker's ref, and so costs no allocation.
 type askScope struct {
 	scope
-	ctx Context
+	timeLimit time.Duration // from the ask's start, or its arrival on this node, until the deadline
+	ctx       Context
 }
 
 // askScopeOf returns the scope of the ask behind p, or nil if p is no ask with a known deadline.

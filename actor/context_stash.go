@@ -1,13 +1,14 @@
 package actor
 
 import (
+	"fmt"
 	"iter"
 	"slices"
 )
 
 // Stash puts the message being handled aside until [Context.UnstashAll]. If the stash
-// already holds [StashMax] messages, it returns [ErrStashFull] and the message becomes a
-// dead letter. If the message is already in the stash, it returns [ErrStashed] and does
+// already holds [StashMax] messages, or its share of Config.MailboxBytes, it returns [ErrStashFull] and
+// the message becomes a dead letter. If the message is already in the stash, it returns [ErrStashed] and does
 // nothing.
 //
 // If the handler fails after the call, the message isn't delivered again: it becomes a dead
@@ -20,12 +21,17 @@ func (c *Context) Stash() error {
 		return ErrStashed
 	}
 	full := len(x.stash) >= cell.spec.stashMax
+	overBudget := !full && !cell.chargeStash()
 	if cell.sys.observer != nil && (full || x.origin == nil) {
 		cell.sys.act(Activity{Kind: ActivityStashed, Actor: c.Self(), Other: PID{p: cell.from}, Message: cell.msg})
 	}
 	if full {
 		cell.drop(envelope{msg: c.carry(cell.msg), from: cell.from}, DropStashFull)
 		return ErrStashFull
+	}
+	if overBudget {
+		cell.drop(envelope{msg: c.carry(cell.msg), from: cell.from}, DropOverBudget)
+		return fmt.Errorf("%w: %w", ErrStashFull, errOverBudget)
 	}
 	if x.origin != nil && !x.origin.restore(cell) {
 		x.stashedAt = discarded
@@ -34,6 +40,35 @@ func (c *Context) Stash() error {
 	x.stash, x.stashedAt = append(x.stash, envelope{msg: cell.saved(), from: cell.from}), inStash
 	cell.sys.counters.stashed.Add(1)
 	return nil
+}
+
+// chargeStash counts the bytes of the message being handled for the stash, and reports whether they fit.
+func (c *cell) chargeStash() bool {
+	if c.x.origin != nil || !c.sys.limited {
+		return true
+	}
+	size := c.sys.sizeOf(c.msg)
+	if c.sys.account.Take(&c.ownLoad().stash, size) {
+		return true
+	}
+	own := c.admissionOf(envelope{msg: c.msg, from: c.from}) != allLimits
+	if own {
+		c.sys.account.Force(&c.ownLoad().stash, size)
+	}
+	return own
+}
+
+// unstashed records that n messages have left the stash. Their bytes are released in proportion.
+func (c *cell) unstashed(n int) {
+	c.sys.counters.stashed.Add(-int64(n))
+	if c.x.load == nil || n == 0 {
+		return
+	}
+	held := c.x.load.stash.Held()
+	if left := len(c.x.stash); left > 0 {
+		held = held / int64(left+n) * int64(n)
+	}
+	c.sys.account.Release(&c.x.load.stash, held)
 }
 
 // Unstash moves the n oldest messages of the stash to the front of the mailbox, in the
@@ -45,9 +80,9 @@ func (c *Context) Unstash(n int) {
 	case n >= len(x.stash):
 		c.UnstashAll()
 	default:
-		c.cell.mailbox.prepend(slices.Clone(x.stash[:n]))
+		c.cell.mailbox.prepend(slices.Clone(x.stash[:n]), c.cell.sys)
 		x.stash = slices.Delete(x.stash, 0, n)
-		c.cell.sys.counters.stashed.Add(-int64(n))
+		c.cell.unstashed(n)
 	}
 }
 
@@ -59,7 +94,7 @@ func (c *Context) StashFull() bool { return c.Stashed() >= c.cell.spec.stashMax 
 func (c *Context) UnstashAll() {
 	c.onTurn()
 	if all := c.cell.takeStash(); len(all) > 0 {
-		c.cell.mailbox.prepend(all)
+		c.cell.mailbox.prepend(all, c.cell.sys)
 		if x := c.cell.x; x.stashedAt == inStash {
 			x.stashedAt = stashPlace(len(all))
 		}
@@ -157,7 +192,7 @@ func (x *extras) endMessage() { x.origin, x.stashedAt = nil, notStashed }
 func (c *cell) takeStash() (all []envelope) {
 	if c.x != nil && len(c.x.stash) > 0 {
 		all, c.x.stash = c.x.stash, nil
-		c.sys.counters.stashed.Add(-int64(len(all)))
+		c.unstashed(len(all))
 	}
 	return all
 }
@@ -175,7 +210,7 @@ func (c *cell) purgeStash(cancelled func(origin) bool) {
 		x.stashedAt = discarded
 	}
 	x.stash = slices.DeleteFunc(x.stash, obsolete)
-	c.sys.counters.stashed.Add(int64(len(x.stash) - before))
+	c.unstashed(before - len(x.stash))
 }
 
 // discard disposes of a message that was taken from the stash. cause may be nil.
@@ -201,7 +236,7 @@ func (c *cell) withdrawStashed(cause error) {
 		last := len(x.stash) - 1
 		env := x.stash[last]
 		x.stash = slices.Delete(x.stash, last, last+1)
-		c.sys.counters.stashed.Add(-1)
+		c.unstashed(1)
 		c.discard(env, cause)
 	case at > 0:
 		front := make([]envelope, at)
@@ -209,7 +244,7 @@ func (c *cell) withdrawStashed(cause error) {
 			front[i], _ = c.mailbox.pop()
 		}
 		if at > 1 {
-			c.mailbox.prepend(front[:at-1])
+			c.mailbox.prepend(front[:at-1], c.sys)
 		}
 		c.discard(front[at-1], cause)
 	}

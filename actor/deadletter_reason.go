@@ -36,13 +36,14 @@ const (
 	DropConnectionLost
 	// DropRefused: the receiving node does not accept the message from its sender.
 	DropRefused
-	// DropOverBudget: the mailboxes of the system have reached Config.MailboxBytes.
+	// DropOverBudget: the receiver holds its share of Config.MailboxBytes.
 	DropOverBudget
 	// DropNoRoutee: the router has no routee that could take the message.
 	DropNoRoutee
 	// DropDiscarded: the actor had stashed the message and then discarded it.
 	DropDiscarded
-	// DropOverloaded: the receiving node is short of memory; see remote.Config.MemoryMax.
+	// DropOverloaded: the actor can't answer in time (see [ShedAsks]), or its node is short of memory (see
+	// remote.Config.MemoryMax).
 	DropOverloaded
 	dropReasons
 )
@@ -101,7 +102,7 @@ func (e *DeadLetterError) Unwrap() []error {
 	return []error{ErrDeadLetter}
 }
 
-// Is reports whether target is [ErrOverloaded] and the reason is [DropOverloaded].
+// Is reports whether target is [ErrOverloaded] and the reason is [DropOverloaded] or [DropOverBudget].
 func (e *DeadLetterError) Is(target error) bool {
-	return target == ErrOverloaded && e.Reason == DropOverloaded
+	return target == ErrOverloaded && (e.Reason == DropOverloaded || e.Reason == DropOverBudget)
 }

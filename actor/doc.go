@@ -16,6 +16,9 @@
 //     watches on the children, which the restart stops.
 //   - A watcher gets exactly one [Terminated] for each actor incarnation that it watches, after all
 //     messages that the actor had sent to the watcher.
+//   - No limit of a mailbox or of the system drops the runtime's own messages, such as timers, results of
+//     [Go] and the messages of Troupe's protocols. Under Config.MailboxBytes, a flood of one actor
+//     leaves room for the others.
 //   - Receive may block. Blocking delays only the actor itself.
 //   - The package gets goroutines, time and random numbers only from the [Executor], the
 //     [Clock] and the seed in its [Config].

@@ -44,9 +44,9 @@ var (
 	ErrCallCycle = errors.New("asks wait for each other")
 	// ErrBackpressure: the connection to the actor's node is full.
 	ErrBackpressure = errors.New("outbound buffer is full")
-	// ErrOverloaded: the actor's node is short of memory and accepts no new messages from
-	// other nodes for now. The message was not handled.
-	ErrOverloaded = errors.New("node is short of memory and takes nothing new")
+	// ErrOverloaded: the actor has more work than it can do in time, or its node is short of
+	// memory. The message was not handled, so it is safe to send it again after a backoff.
+	ErrOverloaded = errors.New("overloaded: the message was not handled")
 )
 
 // PanicError is the failure of an actor that panicked.

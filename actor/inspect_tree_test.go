@@ -172,7 +172,7 @@ type bulky struct{ n int }
 func (b bulky) MessageSize() int { return b.n }
 
 func TestMailboxBytes(t *testing.T) {
-	sys := configured(t, actor.Config{MailboxBytes: 10_000})
+	sys := configured(t, actor.Config{MailboxBytes: 20_000})
 	release := make(chan struct{})
 	begun := make(chan struct{}, 1)
 	r := newRecorder()
@@ -242,10 +242,11 @@ func TestMailboxBytesByTheLimitOfTheProcess(t *testing.T) {
 				require.Zero(t, sys.MailboxBytes(), "nothing is counted")
 				return
 			}
-			require.NoError(t, pid.TryTell(bulky{int(c.most) - 100 - overhead}))
-			require.ErrorIs(t, pid.TryTell(bulky{101}), actor.ErrMailboxFull)
-			require.NoError(t, pid.TryTell(bulky{100 - overhead}), "to the last byte")
-			require.EqualValues(t, c.most, sys.MailboxBytes())
+			require.NoError(t, pid.TryTell(bulky{int(c.most)/4 - overhead}))
+			require.ErrorIs(t, pid.TryTell(bulky{int(c.most)/2 + 1}), actor.ErrMailboxFull)
+			require.NoError(t, pid.TryTell(bulky{int(c.most)/4 - overhead}))
+			require.ErrorIs(t, pid.TryTell(bulky{64 << 10}), actor.ErrOverloaded, "one mailbox gets half")
+			require.InDelta(t, c.most/2, sys.MailboxBytes(), float64(c.most)/1000)
 		})
 	}
 }

@@ -1,6 +1,10 @@
 package actor
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/overload"
+)
 
 // envelope is a message in transit with its sender. It is passed by value.
 type envelope struct {
@@ -24,6 +28,7 @@ type mailbox struct {
 	// that made the turn due, and then to the turn.
 	first    envelope
 	hasFirst bool
+	owes     bool         // the consumer's messages are charged to the account; belongs to the turn
 	trimmed  uint16       // the period of the last trim; belongs to the turn
 	own      atomic.Int32 // the runtime's own messages among all; a bound ignores them
 }
@@ -140,14 +145,14 @@ func (m *mailbox) remove(b *buffer) {
 
 // pushFast is push for the common case: the message needs no check, and the senders' segment has
 // room. It reports whether it has appended the message.
-func (m *mailbox) pushFast(env envelope) bool {
+func (m *mailbox) pushFast(env envelope, size int64, a *overload.Account) bool {
 	b := m.buffer.Load()
 	if b == nil || m.state.Load()&(counted|timed|shut) != 0 {
 		return false
 	}
 	b.mu.Lock()
 	n := len(b.in)
-	room := n < cap(b.in)
+	room := n < cap(b.in) && (size == 0 || b.charge(a, size, false))
 	if room {
 		b.in = b.in[:n+1]
 		b.in[n] = env
@@ -157,20 +162,27 @@ func (m *mailbox) pushFast(env envelope) bool {
 	return room
 }
 
-// push appends a message. It fails if the mailbox is closed or already holds most
-// messages; a most of 0 means no bound.
-func (m *mailbox) push(env envelope, most int) error {
+// limits are what a message has to respect to enter a mailbox.
+type limits struct {
+	most    int // messages; 0: no bound
+	account *overload.Account
+	size    int64 // of the message; 0: the account has no limit
+	force   bool  // the account counts the message, but doesn't refuse it
+}
+
+// push appends a message. It fails if the mailbox is closed, or the message exceeds a limit.
+func (m *mailbox) push(env envelope, l limits) error {
 	if m.special != nil {
-		return m.pushSpecial(env)
+		return m.pushSpecial(env, l)
 	}
-	return m.append(env, most)
+	return m.append(env, l)
 }
 
 // pushOwn appends a message of the runtime itself, which ignores bound and priority.
 func (m *mailbox) pushOwn(env envelope) error {
 	if m.special == nil {
 		m.own.Add(1)
-		return m.append(env, 0)
+		return m.append(env, limits{})
 	}
 	b := m.lock()
 	defer b.mu.Unlock()
@@ -204,14 +216,18 @@ func (m *mailbox) lockOpen() *buffer {
 	return b
 }
 
-func (m *mailbox) append(env envelope, most int) error {
+func (m *mailbox) append(env envelope, l limits) error {
 	b := m.lockOpen()
 	if b == nil {
 		return ErrStopped
 	}
-	if most > 0 && m.users(b) >= most {
+	if l.most > 0 && m.users(b) >= l.most {
 		b.mu.Unlock()
 		return ErrMailboxFull
+	}
+	if l.size > 0 && !b.charge(l.account, l.size, l.force) {
+		b.mu.Unlock()
+		return errOverBudget
 	}
 	if len(b.in) == cap(b.in) {
 		b.widen()
@@ -222,16 +238,18 @@ func (m *mailbox) append(env envelope, most int) error {
 	return nil
 }
 
-// appendAll appends as many of the messages as the mailbox accepts, from the first on,
-// and returns their number.
-func (m *mailbox) appendAll(envs []envelope, most int) int {
+// appendAll appends the messages if the mailbox accepts all of them, and returns their number or 0.
+// l has the size of all of them.
+func (m *mailbox) appendAll(envs []envelope, l limits) int {
 	b := m.lockOpen()
 	if b == nil {
 		return 0
 	}
 	defer b.mu.Unlock()
-	if most > 0 {
-		envs = envs[:min(len(envs), max(most-m.users(b), 0))]
+	if l.most > 0 && len(envs) > l.most-m.users(b) || l.size > 0 && !b.charge(l.account, l.size, false) {
+		return 0
+	}
+	if l.most > 0 {
 		for _, env := range envs {
 			if endsActor(env.msg) {
 				m.own.Add(1)
@@ -247,15 +265,18 @@ func (m *mailbox) appendAll(envs []envelope, most int) int {
 
 // appendSegment is appendAll for a full-sized segment. Unless the mailbox is bounded or
 // closed, it keeps the segment and returns an empty one in exchange.
-func (m *mailbox) appendSegment(segment []envelope, most int) (taken int, other []envelope) {
-	if most > 0 {
-		return m.appendAll(segment, most), nil
+func (m *mailbox) appendSegment(segment []envelope, l limits) (taken int, other []envelope) {
+	if l.most > 0 {
+		return m.appendAll(segment, l), nil
 	}
 	b := m.lockOpen()
 	if b == nil {
 		return 0, nil
 	}
 	defer b.mu.Unlock()
+	if l.size > 0 && !b.charge(l.account, l.size, false) {
+		return 0, nil
+	}
 	other = b.exchange(segment)
 	m.arrive(b, int32(len(segment)))
 	return len(segment), other
@@ -269,16 +290,16 @@ func (m *mailbox) arrive(b *buffer, n int32) {
 	}
 }
 
-func (m *mailbox) pushSpecial(env envelope) error {
+func (m *mailbox) pushSpecial(env envelope, l limits) error {
 	if _, ask := untraced(env.msg).(Identify); ask { // the runtime answers it, so it has no priority
 		if m.special.full() {
 			return ErrMailboxFull
 		}
 		return m.pushOwn(env)
 	}
-	priority, size := m.special.rank(env.msg), m.special.size(env.msg)
+	priority := m.special.rank(env.msg)
 	b := m.lock()
-	evicted, err := m.special.push(env, priority, size)
+	evicted, err := m.special.push(env, priority, l)
 	if err == nil && evicted == nil {
 		m.arrive(b, 1)
 	}
@@ -332,6 +353,9 @@ func (m *mailbox) pop() (envelope, bool) {
 	b.out[b.next] = envelope{}
 	b.next++
 	b.taken.Add(-1)
+	if m.owes {
+		m.release(b)
+	}
 	return env, true
 }
 
@@ -357,6 +381,7 @@ func (m *mailbox) advance(b *buffer) bool {
 	}
 	b.mu.Lock()
 	if b.advance() {
+		m.takeCharges(b)
 		m.state.And(^uint64(filled))
 	}
 	b.mu.Unlock()
@@ -380,22 +405,30 @@ func (m *mailbox) trim(period uint16) {
 	}
 }
 
-// prepend puts messages in front of all others. Only the consumer may call it.
-func (m *mailbox) prepend(envs []envelope) {
+// prepend puts messages in front of all others. They count against the limits, but are never refused.
+// Only the consumer may call it.
+func (m *mailbox) prepend(envs []envelope, sys *System) {
 	if m.hasFirst {
 		envs = append(envs, m.first)
 		m.first, m.hasFirst = envelope{}, false
 	}
 	if m.special != nil {
-		front := m.special.measured(envs)
+		front := m.special.measured(envs, sys)
 		b := m.lock()
 		m.special.prepend(front)
 		m.arrive(b, int32(len(envs)))
 		b.mu.Unlock()
 		return
 	}
+	size := sys.sizeOfAll(envs)
 	b := m.lock()
 	b.prepend(envs)
+	if size > 0 {
+		ch := b.chargesIn(sys.account)
+		sys.account.Force(&ch.queue, size)
+		ch.taken += size
+		m.planRelease(b, ch)
+	}
 	b.mu.Unlock()
 }
 
@@ -417,6 +450,7 @@ func (m *mailbox) close() []envelope {
 		rest = append(rest, m.special.close()...)
 	}
 	rest = b.drain(rest)
+	m.releaseAll(b)
 	m.remove(b)
 	m.own.Store(0)
 	m.state.And(^uint64(filled))

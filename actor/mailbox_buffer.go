@@ -12,15 +12,16 @@ import (
 // The senders' fields and the consumer's fields have a cache line each: with 128 bytes, a buffer
 // is aligned to cache lines.
 type buffer struct {
-	mu      sync.Mutex  // guards in, arrived and long
-	in      []envelope  // the segment being filled
-	arrived int32       // messages in the senders' segments
-	firstIn [1]envelope // the memory of a first segment
+	mu        sync.Mutex  // guards in, arrived, uncharged and long
+	in        []envelope  // the segment being filled
+	arrived   int32       // messages in the senders' segments
+	uncharged int32       // their bytes that the account doesn't know; negative: charged in advance
+	firstIn   [1]envelope // the memory of a first segment
 
 	out      []envelope   // the consumer's segment
 	next     int32        // index of the first message of out
 	taken    atomic.Int32 // messages in out and in long.more
-	long     *backlog     // set once one segment wasn't enough
+	long     *backlog     // set once one segment wasn't enough, or bytes were charged
 	firstOut [1]envelope  // the memory of the other first segment
 }
 
@@ -35,6 +36,8 @@ type backlog struct {
 	filled [][]envelope // the senders' full segments, oldest first
 	more   [][]envelope // the consumer's segments after out, oldest first
 	passed int          // how many segments of more were consumed; they are nil
+
+	charges *charges // nil until bytes are charged
 }
 
 // rest returns the segments that the consumer has not started.

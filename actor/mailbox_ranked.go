@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // Overflow says what happens to a message that arrives at a full mailbox.
@@ -70,8 +71,9 @@ func controlFirst(msg any) int {
 type priorityQueue struct {
 	Mailbox
 	evicted func(envelope) // called with a message that was evicted
-	budget  *budget        // nil: bytes don't count
-	clock   Clock          // nil: ages don't count
+	account *overload.Account
+	queue   overload.Queue
+	clock   Clock // nil: ages don't count
 	mu      sync.Mutex
 	ranked  rankedHeap
 	sent    uint64
@@ -197,28 +199,17 @@ func (d *priorityQueue) rank(msg any) (p int) {
 	return d.Priority(msg)
 }
 
-// size returns what a message costs of the budget, or 0 if there is none. It calls the user's
-// Sizer, and so runs without any lock held. If that panics, only the overhead counts.
-func (d *priorityQueue) size(msg any) (n int64) {
-	if d.budget == nil {
-		return 0
-	}
-	defer func() {
-		if recover() != nil {
-			n = envelopeSize
-		}
-	}()
-	return sizeOf(msg)
-}
-
 // push adds a user message. evicted is the message that had to make room for it, if any.
-func (d *priorityQueue) push(env envelope, priority int, size int64) (evicted *envelope, err error) {
+func (d *priorityQueue) push(env envelope, priority int, l limits) (evicted *envelope, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
 		return nil, ErrStopped
 	}
-	if d.budget != nil && !d.budget.take(size) {
+	size := l.size
+	if l.force {
+		d.account.Force(&d.queue, size)
+	} else if size > 0 && !d.account.Take(&d.queue, size) {
 		return nil, errOverBudget
 	}
 	if d.Max > 0 && len(d.ranked)+len(d.front) >= d.Max && !d.admitting {
@@ -274,12 +265,8 @@ func (d *priorityQueue) left(r ranked) {
 	}
 }
 
-// pay returns bytes to the budget.
-func (d *priorityQueue) pay(size int64) {
-	if size > 0 {
-		d.budget.used.Add(-size)
-	}
-}
+// pay returns bytes to the account.
+func (d *priorityQueue) pay(size int64) { d.account.Release(&d.queue, size) }
 
 func (d *priorityQueue) stamped(r ranked) ranked {
 	if d.clock != nil {
@@ -355,10 +342,10 @@ func (d *priorityQueue) pop() (envelope, bool) {
 }
 
 // measured returns unstashed messages with their sizes, for prepend.
-func (d *priorityQueue) measured(envs []envelope) []ranked {
+func (d *priorityQueue) measured(envs []envelope, sys *System) []ranked {
 	all := make([]ranked, len(envs))
 	for i, env := range envs {
-		all[i] = d.stamped(ranked{envelope: env, size: d.size(env.msg)})
+		all[i] = d.stamped(ranked{envelope: env, size: sys.sizeOf(env.msg)})
 	}
 	return all
 }
@@ -368,10 +355,8 @@ func (d *priorityQueue) measured(envs []envelope) []ranked {
 func (d *priorityQueue) prepend(front []ranked) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.budget != nil {
-		for _, r := range front {
-			d.budget.used.Add(r.size)
-		}
+	for _, r := range front {
+		d.account.Force(&d.queue, r.size)
 	}
 	d.front = append(front, d.front...)
 }
@@ -428,11 +413,11 @@ func (d *priorityQueue) leave(g *Latch) {
 }
 
 // deliverWaiting delivers to a full mailbox with BlockSender, waiting for room.
-func (c *cell) deliverWaiting(env envelope, w *worker) error {
+func (c *cell) deliverWaiting(env envelope, size int64, w *worker) error {
 	deadline := c.sys.clock.Now().Add(c.mailbox.special.Wait)
 	_, ask := untraced(env.msg).(Identify)
 	for c.awaitRoom(deadline, ask, w) {
-		if err := c.mailbox.push(env, c.spec.mailboxMax); err != ErrMailboxFull {
+		if err := c.push(env, size); err != ErrMailboxFull {
 			return err
 		}
 	}

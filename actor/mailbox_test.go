@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // TestMailboxAgainstSlice compares a mailbox with a slice on random operations, in and
@@ -21,6 +23,7 @@ func TestMailboxAgainstSlice(t *testing.T) {
 		if most > 0 {
 			m.state.Store(counted)
 		}
+		sys := &System{account: overload.NewAccount(1 << 30), limited: seed%3 > 0}
 		inTurn, receptive := false, true
 		popped := uint64(0)
 		for i := range 2000 {
@@ -33,8 +36,8 @@ func TestMailboxAgainstSlice(t *testing.T) {
 					continue
 				}
 				var err error
-				if !m.pushFast(env) {
-					err = m.push(env, most)
+				if size := sys.sizeOf(env.msg) << random.IntN(8); !m.pushFast(env, size, sys.account) {
+					err = m.push(env, limits{most: most, account: sys.account, size: size})
 				}
 				if most > 0 && len(twin) >= most {
 					require.ErrorIs(t, err, ErrMailboxFull)
@@ -57,7 +60,7 @@ func TestMailboxAgainstSlice(t *testing.T) {
 					popped++
 				}
 			case n < 18 && inTurn:
-				m.prepend([]envelope{{msg: -i}, {msg: i}})
+				m.prepend([]envelope{{msg: -i}, {msg: i}}, sys)
 				twin = append([]any{-i, i}, twin...)
 			case inTurn:
 				receptive = random.IntN(5) > 0
@@ -76,11 +79,15 @@ func TestMailboxAgainstSlice(t *testing.T) {
 				require.Equal(t, len(twin), m.length())
 			}
 			require.Equal(t, len(twin) > 0, m.any())
+			if used := sys.MailboxBytes(); used < 0 || used > 0 && len(twin) == 0 {
+				t.Fatalf("%d messages wait, and the account has %d bytes", len(twin), used)
+			}
 		}
 		rest := m.close()
 		require.Len(t, rest, len(twin))
+		require.Zero(t, sys.MailboxBytes())
 		require.False(t, m.wakeUp(envelope{}))
-		require.ErrorIs(t, m.push(envelope{}, 0), ErrStopped)
+		require.ErrorIs(t, m.push(envelope{}, limits{}), ErrStopped)
 	}
 }
 
@@ -91,8 +98,8 @@ func TestMailboxKeepsEverySendersOrder(t *testing.T) {
 	for s := range 4 {
 		senders.Go(func() {
 			for i := range each {
-				if env := (envelope{msg: [2]int{s, i}}); !m.pushFast(env) {
-					_ = m.push(env, 0)
+				if env := (envelope{msg: [2]int{s, i}}); !m.pushFast(env, 0, nil) {
+					_ = m.push(env, limits{})
 				}
 				if i%8 == 0 {
 					runtime.Gosched() // lets the mailbox run empty
@@ -124,7 +131,7 @@ func TestMailboxReturnsEveryAcceptedMessageWhenItCloses(t *testing.T) {
 		for range 3 {
 			senders.Go(func() {
 				for range 100 {
-					if m.pushFast(envelope{}) || m.push(envelope{}, 0) == nil {
+					if m.pushFast(envelope{}, 0, nil) || m.push(envelope{}, limits{}) == nil {
 						accepted.Add(1)
 					}
 				}
@@ -144,12 +151,12 @@ func TestMailboxCostsNoAllocation(t *testing.T) {
 	var m mailbox
 	msg := any("message")
 	for range 64 {
-		_ = m.push(envelope{msg: msg}, 0)
+		_ = m.push(envelope{msg: msg}, limits{})
 		m.pop()
 	}
 	require.Zero(t, testing.AllocsPerRun(1000, func() {
-		_ = m.push(envelope{msg: msg}, 0)
-		_ = m.push(envelope{msg: msg}, 0)
+		_ = m.push(envelope{msg: msg}, limits{})
+		_ = m.push(envelope{msg: msg}, limits{})
 		m.pop()
 		m.pop()
 	}))
@@ -161,13 +168,13 @@ func TestMailboxGivesTheRoomOfABurstBack(t *testing.T) {
 			var m mailbox
 			require.True(t, m.wakeUp(envelope{}))
 			for range burst {
-				require.NoError(t, m.push(envelope{msg: burst}, 0))
+				require.NoError(t, m.push(envelope{msg: burst}, limits{}))
 			}
 			for n := 0; m.any(); n++ {
 				_, ok := m.pop()
 				require.True(t, ok)
 				for range late {
-					require.NoError(t, m.push(envelope{msg: n}, 0))
+					require.NoError(t, m.push(envelope{msg: n}, limits{}))
 				}
 				late = 0
 				m.trim(1) // changes nothing while there are messages

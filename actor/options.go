@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// SpawnOption is an option for spawning an actor: [Bounded], [Mailbox], [StashMax],
+// SpawnOption is an option for spawning an actor: [Bounded], [Mailbox], [StashMax], [ShedAsks],
 // [Supervise], [Intercept], [Lifetime], [UniqueName], [Dedicated] or [Pinned]. If an option is
 // repeated, the last one counts; only Intercepts add up. Invalid or contradictory options
 // make the spawn fail.
@@ -33,6 +33,7 @@ type options struct {
 	dedicated  *Dedicated
 	pinned     bool
 	unique     bool
+	shedAsks   bool
 }
 
 var noOptions = &options{stashMax: stashMaxDefault}

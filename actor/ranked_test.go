@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // TestRankedHeapIsASortedList compares the heap with a sorted list on random operations.
@@ -58,6 +60,7 @@ func TestDisciplineIsASortedList(t *testing.T) {
 	for seed := range uint64(50) {
 		rnd := rand.New(rand.NewPCG(seed, 2))
 		d := newPriorityQueue(Mailbox{Max: 20, Overflow: DropOldest, Priority: func(msg any) int { return msg.(entry).priority }})
+		d.account = overload.NewAccount(0)
 		var twin []entry
 		epoch, order := 0, 0
 		less := func(a, b entry) int {
@@ -82,7 +85,7 @@ func TestDisciplineIsASortedList(t *testing.T) {
 			case n < 5:
 				order++
 				e := entry{priority: rnd.IntN(4), order: order, epoch: epoch}
-				evicted, err := d.push(envelope{msg: e}, d.rank(e), 0)
+				evicted, err := d.push(envelope{msg: e}, d.rank(e), limits{})
 				require.NoError(t, err)
 				if evicted != nil {
 					twin = slices.Delete(twin, slices.Index(twin, evicted.msg.(entry)), slices.Index(twin, evicted.msg.(entry))+1)

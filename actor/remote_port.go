@@ -57,17 +57,23 @@ func (p *Port) Arrived(to PID, msg any, t Trace) any {
 
 // SetAskTimeout is [Port.SetAskDeadline] for an asker that waits for that much longer.
 func (p *Port) SetAskTimeout(asker PID, remaining time.Duration) {
-	p.SetAskDeadline(asker, p.sys.clock.Now().Add(remaining))
+	p.SetAskTimes(asker, p.sys.clock.Now(), remaining)
 }
 
 // SetAskDeadline records until when an asker on another node waits; see [AskDeadline].
 // Only the first call for an ask counts. It does nothing for other refs.
 func (p *Port) SetAskDeadline(asker PID, deadline time.Time) {
+	now := p.sys.clock.Now()
+	p.SetAskTimes(asker, now, deadline.Sub(now))
+}
+
+// SetAskTimes is [Port.SetAskTimeout] for a caller that has read the clock at the arrival of the request.
+func (p *Port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration) {
 	if asker.p == nil {
 		return
 	}
 	if t, ok := asker.p.t.(*remoteTarget); ok && t.ask != nil && !t.ask.claimed.Swap(true) {
-		t.ask.deadline = deadline
+		t.ask.deadline, t.ask.timeLimit = arrived.Add(remaining), remaining
 		t.ask.limited.Store(true)
 	}
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/secret"
 )
 
@@ -42,6 +43,8 @@ type System struct {
 	askTimeout  time.Duration
 	stopTimeout time.Duration
 	turnMax     int
+	account     *overload.Account
+	limited     bool // the account has a limit
 
 	root   *cell
 	user   *cell
@@ -57,7 +60,6 @@ type System struct {
 	resolvers     map[string]func(string) (PID, bool)
 
 	memory      Memory
-	budget      *budget // nil: none
 	ages        bool
 	labels      bool
 	extensions  extensions
@@ -73,6 +75,7 @@ type System struct {
 	life        *ending.Context // ends after gone has opened
 	types       actorTypes
 	backlogs    backlogs
+	notices     notices
 	sendable    *sendableCheck // nil: none
 }
 
@@ -106,9 +109,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
-	if most := cfg.mailboxBytes(s.memory.Limit()); most > 0 {
-		s.budget = &budget{most: most}
-	}
+	s.openAccount(cfg.mailboxBytes(s.memory.Limit()))
 	if s.exec == nil {
 		s.own = newWorkers(cfg.SlowTurn)
 		s.exec = s.own

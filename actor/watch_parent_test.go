@@ -69,11 +69,11 @@ func TestMessagesOfTheStart(t *testing.T) {
 		m.state.Store(due)
 		for i := range n {
 			if !m.beginWith(envelope{msg: i}) {
-				require.NoError(t, m.push(envelope{msg: i}, 0))
+				require.NoError(t, m.push(envelope{msg: i}, limits{}))
 			}
 		}
 		require.Equal(t, n == 1, m.buffer.Load() == nil)
-		require.NoError(t, m.push(envelope{msg: n}, 0), "from another actor")
+		require.NoError(t, m.push(envelope{msg: n}, limits{}), "from another actor")
 		for i := range n + 1 {
 			env, ok := m.pop()
 			require.True(t, ok)

@@ -34,15 +34,15 @@ system:
   # SlowTurn. Default 1 s; a negative value turns this off. Lower values find more handlers that
   # block, but also report those that are just busy. It only works with the system's own executor.
   slowTurn: 1s
-  # mailboxBytes limits the total size of the messages waiting in all mailboxes, in bytes. The size
-  # of a message is estimated from its type, or given by its Sizer. A message beyond the limit
-  # becomes a dead letter with the reason DropOverBudget. The default is a quarter of the limit of
-  # memory (GOMEMLIMIT) when the system starts; without such a limit, or with a negative value,
-  # there is none. A higher value lets slow actors fall further behind before messages are lost.
-  # Counting costs some 100 ns a message.
+  # mailboxBytes is the limit for the total size of the messages that wait in mailboxes, stashes and
+  # the buffers of Troupe's components, in bytes. No queue may hold more than is left for the
+  # others, so a single queue gets half. A further message for that queue becomes a dead letter with
+  # the reason DropOverBudget; the runtime's own messages are never refused. Sizes are estimated;
+  # see Sizer. The default is a quarter of the limit of memory (GOMEMLIMIT) when the system starts;
+  # without such a limit, or with a negative value, there is none. A higher value lets slow actors
+  # fall further behind before messages are lost.
   mailboxBytes:
-  # messageAges records when messages arrive, for ActorInfo.Oldest. It costs as much as
-  # mailboxBytes.
+  # messageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns a message.
   messageAges: false
   # profileLabels labels CPU and goroutine profiles with "actor", the type of the running actor. It
   # costs some 200 ns a turn.

@@ -1,0 +1,168 @@
+package actor_test
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/relay"
+)
+
+type upload struct{ Body []byte }
+
+// stalled spawns an actor that handles nothing for a second. It returns what the actor has got after that.
+func stalled(t *testing.T, sys *actor.System, opts ...actor.SpawnOption) (_ actor.PID, handled func() []any) {
+	var mu sync.Mutex
+	var got []any
+	pid, err := sys.Spawn("", func() actor.Actor {
+		return actor.Func(func(ctx *actor.Context) {
+			if ctx.Message() == "stall" {
+				time.Sleep(time.Second)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			got = append(got, ctx.Message())
+		})
+	}, opts...)
+	require.NoError(t, err)
+	pid.Tell("stall")
+	time.Sleep(time.Millisecond)
+	return pid, func() []any {
+		time.Sleep(2 * time.Second)
+		mu.Lock()
+		defer mu.Unlock()
+		return got
+	}
+}
+
+func fullMailboxes() map[string][]actor.SpawnOption {
+	return map[string][]actor.SpawnOption{
+		"bytes":            nil,
+		"bytes, ranked":    {actor.Mailbox{}},
+		"a bound":          {actor.Bounded(3)},
+		"a ranked bound":   {actor.Mailbox{Max: 3}},
+		"dropping the old": {actor.Mailbox{Max: 3, Overflow: actor.DropOldest}},
+	}
+}
+
+func flood(pid actor.PID) {
+	for _, size := range []int{10_000, 0} {
+		for range 500 {
+			pid.Tell(upload{make([]byte, size)})
+		}
+	}
+}
+
+func TestAFloodHarmsOnlyItsTarget(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 4 << 20
+		sys := configured(t, actor.Config{MailboxBytes: limit})
+		hot, _ := stalled(t, sys)
+		quiet, handled := stalled(t, sys)
+		flood(hot)
+		require.InDelta(t, limit/2, sys.MailboxBytes(), limit/20, "the bodies count")
+		require.ErrorIs(t, hot.TryTell(upload{make([]byte, 100_000)}), actor.ErrOverloaded)
+		for range 80 {
+			require.NoError(t, quiet.TryTell(upload{make([]byte, 10_000)}))
+		}
+		require.Len(t, handled(), 80)
+		require.Zero(t, sys.MailboxBytes())
+	})
+}
+
+func TestAFullMailboxTakesTheMessagesOfTheRuntime(t *testing.T) {
+	for title, opts := range fullMailboxes() {
+		t.Run(title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys := configured(t, actor.Config{MailboxBytes: 20_000})
+				pid, handled := stalled(t, sys, opts...)
+				flood(pid)
+				require.NoError(t, pid.TryTell(relay.Result{Confirmed: 1}))
+				require.NoError(t, pid.Offer(overload.Notice{Msg: "event"}, nil))
+				for i := range 100 {
+					require.NoError(t, pid.Offer(overload.Notice{Msg: i, Key: "state"}, nil))
+				}
+				flood(pid)
+				var own []any
+				for _, msg := range handled() {
+					if _, is := msg.(upload); !is {
+						own = append(own, msg)
+					}
+				}
+				require.Equal(t, []any{relay.Result{Confirmed: 1}, "event", 99}, own)
+				require.Zero(t, sys.MailboxBytes())
+			})
+		})
+	}
+}
+
+func TestAStashIsLimitedInBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := configured(t, actor.Config{MailboxBytes: 1 << 20})
+		var refused atomic.Int64
+		pid := spawn(t, sys, "x", func(ctx *actor.Context) {
+			if ctx.Message() == "discard" {
+				ctx.DiscardStash()
+			} else if err := ctx.Stash(); errors.Is(err, actor.ErrStashFull) && errors.Is(err, actor.ErrOverloaded) {
+				refused.Add(1)
+			}
+		})
+		for range 100 {
+			pid.Tell(upload{make([]byte, 10_000)})
+			time.Sleep(time.Millisecond)
+		}
+		require.InDelta(t, 48, refused.Load(), 2)
+		pid.Tell("discard")
+		time.Sleep(time.Millisecond)
+		require.Zero(t, sys.MailboxBytes())
+	})
+}
+
+func TestAnActorThatShedsAsksKeepsItsCapacity(t *testing.T) {
+	for _, sheds := range []bool{true, false} {
+		synctest.Test(t, func(t *testing.T) {
+			sys := configured(t, actor.Config{AskTimeout: time.Second})
+			var handled, answered, refused, tells atomic.Int64
+			pid, err := sys.Spawn("", func() actor.Actor {
+				return actor.Func(func(ctx *actor.Context) {
+					if ctx.Message() == "tell" {
+						tells.Add(1)
+						return
+					}
+					handled.Add(1)
+					time.Sleep(20 * time.Millisecond)
+					ctx.Reply(true)
+				})
+			}, actor.ShedAsks(sheds))
+			require.NoError(t, err)
+			for range 1000 { // twice the capacity
+				go func() {
+					if _, err := actor.AskAs[bool](context.Background(), pid, "ask"); err == nil {
+						answered.Add(1)
+					} else if errors.Is(err, actor.ErrOverloaded) {
+						refused.Add(1)
+					}
+				}()
+				pid.Tell("tell")
+				time.Sleep(10 * time.Millisecond)
+			}
+			time.Sleep(time.Minute)
+			require.EqualValues(t, 1000, tells.Load())
+			require.EqualValues(t, 1000, handled.Load()+refused.Load(), "a refused ask isn't handled")
+			if sheds {
+				require.Greater(t, answered.Load(), int64(490))
+			} else {
+				require.Zero(t, refused.Load())
+			}
+		})
+	}
+}
