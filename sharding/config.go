@@ -178,7 +178,7 @@ func (c Config[M]) handOff(phase time.Duration) (time.Duration, error) {
 // shard then starts it again.
 func (c Config[M]) options() (actor.SpawnOption, error) {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
-	return actor.Options(append(slices.Clone(c.Options), stop, actor.UniqueName{})...)
+	return actor.Options(slices.Concat([]actor.SpawnOption{actor.ShedAsks(true)}, c.Options, []actor.SpawnOption{stop, actor.UniqueName{}})...)
 }
 
 func (c Config[M]) backoff() actor.Backoff {

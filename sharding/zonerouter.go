@@ -58,7 +58,7 @@ func (z *zoneRouter) send(zone string, m host.Message) error {
 	queue := z.buffered[zone]
 	if err == nil && (gateway == membership.Node{} || len(queue) > 0) {
 		defer z.mu.Unlock()
-		if err = z.host.Reserve(m, len(queue)); err == nil {
+		if err = z.host.Reserve(&m, queue); err == nil {
 			z.buffered[zone] = append(queue, m)
 			z.retryLater()
 		}
@@ -155,7 +155,7 @@ func (z *zoneRouter) flush() {
 			sent++
 			_ = z.pass(gateway, err, m) // a drop is counted
 		}
-		z.host.Release(sent)
+		z.host.Release(queue[:sent])
 		if z.buffered[zone] = queue[sent:]; sent == len(queue) {
 			delete(z.buffered, zone)
 		}

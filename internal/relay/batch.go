@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -42,6 +43,9 @@ type Batch struct {
 	Log   string
 	Items []Item
 }
+
+// PacesItself implements overload.Paced: a feed has one batch on its way to an entity.
+func (Batch) PacesItself(overload.PacedMark) {}
 
 // Result answers a Batch.
 type Result struct {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 const (
@@ -288,6 +289,9 @@ func (s *Step) Actor() actor.PID {
 	}
 	return s.promise.PID()
 }
+
+// PacesItself implements overload.Paced: an entity gets one record at a time.
+func (s *Step) PacesItself(overload.PacedMark) {}
 
 // Path is the path of a step that has had its answer.
 func (s *Step) Path() string { return "/feed/record" }

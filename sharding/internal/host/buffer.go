@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
 )
 
@@ -17,7 +18,8 @@ type Message struct {
 	From actor.PID
 	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
 	AtOnce bool
-	hops   uint8 // number of nodes that have forwarded it
+	hops   uint8            // number of nodes that have forwarded it
+	charge *overload.Charge // while it is buffered
 }
 
 func (m Message) isAsk() bool { return asker.Is(m.From) }
@@ -43,39 +45,53 @@ func takeMatching(queue *[]Message, match func(Message) bool) (taken []Message) 
 	return taken
 }
 
-// buffer limits how many messages wait on this node, in the queues of all routes and entities
+// buffer limits how many messages and bytes wait on this node, in the queues of all routes and entities
 // together, and drops those that can't be delivered.
 type buffer struct {
 	sys     *actor.System
+	account *overload.Account
 	name    string
 	waiting atomic.Int64
 	max     int64
 }
 
-// reserve makes room for one more message in a queue of the given length. No queue may be
+// reserve makes room for m at the end of a queue, or returns why there is none. No queue may be
 // longer than the room that is left for others, so that a single one can't keep out all
-// others.
-func (b *buffer) reserve(queued int) bool {
-	if n := b.waiting.Add(1); n > b.max || int64(queued) > b.max-n {
+// others. accepted says that the node has admitted the bytes of m before.
+func (b *buffer) reserve(m *Message, queue []Message, accepted bool) (_ actor.DropReason, fits bool) {
+	if n := b.waiting.Add(1); n > b.max || int64(len(queue)) > b.max-n {
 		b.waiting.Add(-1)
-		return false
+		return actor.DropBufferFull, false
 	}
-	return true
+	var behind *overload.Charge
+	if len(queue) > 0 {
+		behind = queue[len(queue)-1].charge
+	}
+	// A feed's record frees memory when it is done.
+	if m.charge, fits = b.account.Charge(behind, m.Msg, accepted || m.charge != nil || relay.StepOf(m.From) != nil); !fits {
+		b.waiting.Add(-1)
+	}
+	return actor.DropOverBudget, fits
 }
 
 // Reserve makes room for a message in a queue that the caller keeps, or drops the message.
-func (b *buffer) Reserve(m Message, queued int) error {
-	if !b.reserve(queued) {
-		return b.drop(m, actor.DropBufferFull)
+func (b *buffer) Reserve(m *Message, queue []Message) error {
+	if reason, fits := b.reserve(m, queue, false); !fits {
+		return b.drop(*m, reason)
 	}
 	return nil
 }
 
-// Release frees the room of n messages for which the caller has called Reserve.
-func (b *buffer) Release(n int) { b.waiting.Add(-int64(n)) }
+// Release frees the room of messages for which the caller has called Reserve.
+func (b *buffer) Release(messages []Message) { b.release(messages) }
 
 // release frees the room of messages that no longer wait.
-func (b *buffer) release(messages []Message) { b.waiting.Add(-int64(len(messages))) }
+func (b *buffer) release(messages []Message) {
+	b.waiting.Add(-int64(len(messages)))
+	for i := range messages {
+		messages[i].charge.Release()
+	}
+}
 
 // discard drops messages that have waited in vain.
 func (b *buffer) discard(messages []Message) {
@@ -99,6 +115,9 @@ func (b *buffer) recipient(id string) actor.PID { return b.sys.RefAt("", refPref
 func (b *buffer) drop(m Message, reason actor.DropReason) error {
 	if !failStep(m.From, &actor.DeadLetterError{Reason: reason}) {
 		b.sys.Drop(b.recipient(m.ID), m.Msg, m.From, reason)
+	}
+	if reason == actor.DropOverBudget {
+		return fmt.Errorf("entity %s/%s: %w: %w", b.name, m.ID, actor.ErrMailboxFull, &actor.DeadLetterError{Reason: reason})
 	}
 	if reason == actor.DropBufferFull {
 		return fmt.Errorf("entity %s/%s: %w: %d messages wait on this node for shards or entities", b.name, m.ID, actor.ErrMailboxFull, b.waiting.Load())

@@ -80,12 +80,12 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	if r != nil && r.state == backingOff && !r.rare.backoffOver && r.rare.unstarted && m.isAsk() {
 		return s.buffer.Refuse(m, r.rare.failure)
 	}
-	queued := 0
+	var queue []Message
 	if r != nil {
-		queued = len(r.buffered)
+		queue = r.buffered
 	}
-	if !s.buffer.reserve(queued) {
-		return s.buffer.drop(m, actor.DropBufferFull)
+	if err := s.buffer.Reserve(&m, queue); err != nil {
+		return err
 	}
 	switch {
 	case r == nil:
@@ -273,7 +273,11 @@ func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 	var kept []Message
 	for i, left := range end.Messages {
 		m := Message{ID: r.id, Msg: left.Msg, From: left.From}
-		if s.keeps(r, end, m, left.Stashed) && s.buffer.reserve(len(kept)+len(r.buffered)) {
+		keeps := s.keeps(r, end, m, left.Stashed)
+		if keeps {
+			_, keeps = s.buffer.reserve(&m, kept, true)
+		}
+		if keeps {
 			kept, end.Messages[i].Taken = append(kept, m), true
 		} else {
 			end.Messages[i].Taken = failStep(m.From, cmp.Or(end.Failure, actor.ErrStopped))

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/internal/askstats"
 	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
 	"github.com/troupe-go/troupe/internal/sendable"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -68,6 +69,7 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 	if s.ShardCounts != nil {
 		t.store = &checkedStore{sys: sys, name: s.Name, store: s.Store, failing: map[uint32]storeFailure{}}
 	}
+	t.account, _ = actor.Extension(sys, overload.Unlimited)
 	t.check, _ = actor.Extension(sys, sendable.Off)
 	return t
 }
@@ -166,9 +168,9 @@ func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error
 		r.mu.Unlock()
 		return t.Refuse(m, why)
 	}
-	if !t.reserve(len(r.buffered)) {
+	if reason, fits := t.reserve(&m, r.buffered, false); !fits {
 		r.mu.Unlock()
-		return t.drop(m, actor.DropBufferFull)
+		return t.drop(m, reason)
 	}
 	r.buffered = append(r.buffered, m)
 	first := len(r.buffered) == 1
