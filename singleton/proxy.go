@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -30,10 +31,29 @@ type proxy struct {
 	bufferMax int
 
 	life    *life // nil unless the instance is on this node
-	buffer  []envelope
+	buffer  []buffered
 	lookups []*lookup
 	// inherited is how many messages at the head of the buffer come from the former instance.
 	inherited int
+}
+
+// buffered is a message that waits in the proxy.
+type buffered struct {
+	envelope
+	charge *overload.Charge
+}
+
+// charge counts the bytes of a message that joins the buffer, and reports whether they fit. accepted says that
+// the node has admitted the message before.
+func (p *proxy) charge(ctx *actor.Context, e envelope, accepted bool) (b buffered, fits bool) {
+	var behind *overload.Charge
+	if n := len(p.buffer); n > 0 {
+		behind = p.buffer[n-1].charge
+	}
+	account, _ := actor.Extension(ctx.System(), overload.Unlimited)
+	b.envelope = e
+	b.charge, fits = account.Charge(behind, e.msg, accepted)
+	return b, fits
 }
 
 // startBufferMax is how many messages may wait for an instance on this node that is still in
@@ -63,11 +83,17 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
 	case len(p.buffer) >= limit:
 		// Drop the oldest message: its sender is the first to have given up.
 		oldest := p.buffer[0]
-		p.buffer[0] = envelope{}
+		oldest.charge.Release()
+		p.buffer[0] = buffered{}
 		p.buffer, p.inherited = p.buffer[1:], max(0, p.inherited-1)
 		ctx.System().Drop(ctx.Self(), oldest.msg, oldest.from, actor.DropBufferFull)
 	}
-	p.buffer = append(p.buffer, e)
+	b, fits := p.charge(ctx, e, false)
+	if !fits {
+		ctx.System().Drop(ctx.Self(), e.msg, e.from, actor.DropOverBudget)
+		return
+	}
+	p.buffer = append(p.buffer, b)
 	p.core.Want(ctx.Now(), true)
 }
 
@@ -77,7 +103,11 @@ func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
 	if len(unhandled) == 0 {
 		return
 	}
-	p.buffer = slices.Insert(p.buffer, p.inherited, unhandled...)
+	older := make([]buffered, len(unhandled))
+	for i, e := range unhandled {
+		older[i], _ = p.charge(ctx, e, true)
+	}
+	p.buffer = slices.Insert(p.buffer, p.inherited, older...)
 	p.inherited += len(unhandled)
 	p.core.Want(ctx.Now(), true)
 	if p.core.Roster.SelfEnded() {
@@ -100,6 +130,7 @@ func (p *proxy) refuseAsks(ctx *actor.Context, err error, match func(asker actor
 	kept, inherited := p.buffer[:0], 0
 	for i, e := range p.buffer {
 		if asker.Is(e.from) && match(e.from) {
+			e.charge.Release()
 			asker.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, fmt.Errorf("singleton %q: %w", p.name, err))
 		} else if kept = append(kept, e); i < p.inherited {
 			inherited++
@@ -173,7 +204,8 @@ func (p *proxy) flush(ctx *actor.Context) {
 // takeWhile removes messages from the head of the buffer for as long as take returns true.
 func (p *proxy) takeWhile(take func(envelope) bool) {
 	n := 0
-	for n < len(p.buffer) && take(p.buffer[n]) {
+	for n < len(p.buffer) && take(p.buffer[n].envelope) {
+		p.buffer[n].charge.Release()
 		n++
 	}
 	clear(p.buffer[:n])
@@ -185,7 +217,8 @@ func (p *proxy) takeWhile(take func(envelope) bool) {
 // close ends all waits, because this node has ended.
 func (p *proxy) close(ctx *actor.Context) {
 	for _, e := range p.buffer {
-		refuse(ctx, p.name, e, errNodeEnded)
+		e.charge.Release()
+		refuse(ctx, p.name, e.envelope, errNodeEnded)
 	}
 	p.buffer, p.inherited = nil, 0
 	p.answerLookups()
