@@ -46,7 +46,7 @@ type queue struct {
 	mu       sync.Mutex
 	running  bool // false while the router has no workers, and after its end
 	poisoned bool // workers stop when the queue is empty
-	waiting  []envelope
+	waiting  []buffered
 	free     []*worker // the last to become free is at the end
 	busy     []*worker
 	sweeping bool // a sweep is scheduled
@@ -79,10 +79,12 @@ func (q *queue) put(e envelope, ref *routingRef) error {
 	}
 	if q.max > 0 && len(q.waiting) >= q.max {
 		q.mu.Unlock()
-		ref.sys.Drop(ref.self, e.msg, e.from, actor.DropMailboxFull)
-		return actor.ErrMailboxFull
+		return ref.refuse(e, actor.DropMailboxFull)
 	}
-	q.waiting = append(q.waiting, e)
+	if !ref.enqueue(&q.waiting, e) {
+		q.mu.Unlock()
+		return ref.refuse(e, actor.DropOverBudget)
+	}
 	sweeping := q.sweeping
 	q.sweeping = true
 	q.mu.Unlock()
@@ -131,8 +133,9 @@ func (q *queue) next(w *worker) {
 		q.mu.Unlock()
 		return
 	}
-	e := q.waiting[0]
-	q.waiting[0] = envelope{}
+	e := q.waiting[0].envelope
+	q.waiting[0].charge.Release()
+	q.waiting[0] = buffered{}
 	if q.waiting = q.waiting[1:]; len(q.waiting) == 0 {
 		q.waiting = nil // free the array
 	}
@@ -177,7 +180,7 @@ func (q *queue) poison() {
 }
 
 // stop makes the queue refuse messages, and returns the waiting ones.
-func (q *queue) stop() []envelope {
+func (q *queue) stop() []buffered {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	waiting := q.waiting

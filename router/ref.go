@@ -2,6 +2,7 @@ package router
 
 import (
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // routingRef is the senders' side of a router. It routes on their goroutines, using a table that
@@ -22,6 +24,7 @@ import (
 // the router stops, the messages in its mailbox become dead letters like those of any actor.
 // Buffering ends when the router actor opens the ref, or ends.
 type routingRef struct {
+	account    *overload.Account
 	sys        *actor.System
 	self       actor.PID // the ref that users hold
 	actor      actor.PID
@@ -48,7 +51,7 @@ type routingRef struct {
 
 	mu        sync.Mutex // guards the fields below, and the order of messages to the router actor
 	buffering bool
-	buffered  []envelope
+	buffered  []buffered
 }
 
 // envelope is a waiting message.
@@ -56,6 +59,33 @@ type envelope struct {
 	msg   any
 	from  actor.PID
 	trace actor.Trace
+}
+
+// buffered is a message in a queue of the router.
+type buffered struct {
+	envelope
+	charge *overload.Charge
+}
+
+// enqueue appends a message to a queue, if the system has room for its bytes.
+func (r *routingRef) enqueue(queue *[]buffered, e envelope) (fits bool) {
+	b := buffered{envelope: e}
+	if n := len(*queue); n > 0 {
+		b.charge = (*queue)[n-1].charge
+	}
+	if b.charge, fits = r.account.Charge(b.charge, e.msg, false); fits {
+		*queue = append(*queue, b)
+	}
+	return fits
+}
+
+// refuse drops a message for which a queue has no room.
+func (r *routingRef) refuse(e envelope, reason actor.DropReason) error {
+	r.sys.Drop(r.self, withoutKey(e.msg), e.from, reason)
+	if reason == actor.DropOverBudget {
+		return fmt.Errorf("%w: %w", actor.ErrMailboxFull, actor.ErrOverloaded)
+	}
+	return actor.ErrMailboxFull
 }
 
 // send sends the message to an actor.
@@ -304,12 +334,12 @@ func (r *routingRef) buffer(e envelope) error {
 	switch {
 	case !r.buffering:
 		return e.send(r.actor)
-	case len(r.buffered) < bufferMax:
-		r.buffered = append(r.buffered, e)
-		return nil
+	case len(r.buffered) >= bufferMax:
+		return r.refuse(e, actor.DropBufferFull)
+	case !r.enqueue(&r.buffered, e):
+		return r.refuse(e, actor.DropOverBudget)
 	}
-	r.sys.Drop(r.self, withoutKey(e.msg), e.from, actor.DropBufferFull)
-	return actor.ErrMailboxFull
+	return nil
 }
 
 // startBuffering makes messages wait in the routing ref instead of the router actor's mailbox.
@@ -354,11 +384,12 @@ func (r *routingRef) routeBuffered(t *table) bool {
 }
 
 // routeEach removes each message from the list before it routes the message.
-func (r *routingRef) routeEach(t *table, list *[]envelope) {
+func (r *routingRef) routeEach(t *table, list *[]buffered) {
 	for len(*list) > 0 {
 		e := (*list)[0]
 		*list = (*list)[1:]
-		r.routeOnTurn(t, e)
+		e.charge.Release()
+		r.routeOnTurn(t, e.envelope)
 	}
 }
 
@@ -367,12 +398,13 @@ func (r *routingRef) close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.table.Store(nil)
-	buffered := r.buffered
+	waiting := r.buffered
 	r.buffered, r.buffering = nil, false
 	if r.queue != nil {
-		buffered = append(r.queue.stop(), buffered...)
+		waiting = append(r.queue.stop(), waiting...)
 	}
-	for _, e := range buffered {
+	for _, e := range waiting {
+		e.charge.Release()
 		_ = e.send(r.actor) // if this fails, the message becomes a dead letter
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/sendable"
 )
 
@@ -135,6 +136,7 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 		return fail(err)
 	}
 	routing := &routingRef{sys: sys, source: cfg.source, check: sendableCheck(sys, name, cfg.source)}
+	routing.account, _ = actor.Extension(sys, overload.Unlimited)
 	_, routing.poolSource = cfg.source.(poolSource)
 	routerOptions := cfg.routerOptions
 	if _, isContext := parent.(*actor.Context); isContext || parent == sys || parent == sys.Internal() { // a group supervises its members itself
