@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
 )
 
@@ -22,6 +23,15 @@ type shared struct {
 	settings
 	sys      *actor.System
 	counters counters
+
+	account    *overload.Account
+	queue      overload.Queue // the records of all partitions
+	partitions atomic.Int64   // that are assigned
+}
+
+// bytesMax returns how many bytes a partition may hold now: its part of what the node has room for.
+func (s *shared) bytesMax() int {
+	return int(min(int64(s.bufferBytes), max(s.account.Allowance(&s.queue)/max(s.partitions.Load(), 1), 1)))
 }
 
 // buffer is the state of an assigned partition that the source, the partition's actor and the committer share:
@@ -32,7 +42,7 @@ type buffer struct {
 	drained actor.Latch // the actor has stopped
 
 	mu             sync.Mutex
-	inbox          []any // for the actor, whose mailbox drops messages when the node is short of memory
+	inbox          []any // for the actor
 	awake          bool  // the actor has been told to look at the inbox
 	records, bytes int
 	room           *actor.Latch // the source waits for it
@@ -52,17 +62,15 @@ type buffer struct {
 // wake tells a partition's actor that its inbox has messages.
 type wake struct{}
 
-// post passes a message to the partition's actor. If the actor can't be woken, its next check finds the message.
+// post passes a message to the partition's actor.
 func (b *buffer) post(to actor.PID, msg any) {
 	b.mu.Lock()
 	b.inbox = append(b.inbox, msg)
 	awake := b.awake
 	b.awake = true
 	b.mu.Unlock()
-	if !awake && !b.drained.IsOpen() && to.TryTell(wake{}) != nil {
-		b.mu.Lock()
-		b.awake = false
-		b.mu.Unlock()
+	if !awake && !b.drained.IsOpen() {
+		to.Tell(wake{})
 	}
 }
 
@@ -90,13 +98,21 @@ func (b *buffer) fill(f Fetch) (room *actor.Latch) {
 	if !b.fetched {
 		b.first, b.fetched = f.Records[0].Offset, true
 	}
+	b.charge(bytes)
 	if b.records, b.bytes = b.records+len(f.Records), b.bytes+bytes; b.isFull() && !b.paused {
 		b.room = &actor.Latch{}
 	}
 	return b.room
 }
 
-func (b *buffer) isFull() bool { return b.records >= b.bufferRecords || b.bytes >= b.bufferBytes }
+func (b *buffer) isFull() bool { return b.records >= b.bufferRecords || b.bytes >= b.bytesMax() }
+
+// charge counts a change of the buffer's bytes in the node's account. The caller holds the lock.
+func (b *buffer) charge(bytes int) {
+	if !b.ended && b.account.Limit() > 0 {
+		b.account.Force(&b.queue, int64(bytes))
+	}
+}
 
 // pauseIfFull ends the source's wait for room.
 func (b *buffer) pauseIfFull() {
@@ -121,7 +137,7 @@ func (b *buffer) setPaused(paused bool) {
 }
 
 func (b *buffer) resumeIfRoom() {
-	if b.failure == nil && b.records <= b.bufferRecords/2 && b.bytes <= b.bufferBytes/2 {
+	if b.failure == nil && b.records <= b.bufferRecords/2 && b.bytes <= b.bytesMax()/2 {
 		b.setPaused(false)
 	}
 }
@@ -139,6 +155,7 @@ func (b *buffer) advance(t trimmed, topicID string) {
 
 func (b *buffer) free(records, bytes int) {
 	b.mu.Lock()
+	b.charge(-bytes)
 	b.records, b.bytes = b.records-records, b.bytes-bytes
 	b.resumeIfRoom()
 	room, full := b.room, b.isFull()
@@ -176,6 +193,10 @@ func (b *buffer) setTrouble(stopped, stalled error) {
 func (b *buffer) release() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	if !b.ended {
+		b.charge(-b.bytes)
+		b.partitions.Add(-1)
+	}
 	b.ended = true
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/started"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -51,7 +52,8 @@ func start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Confi
 	if err != nil {
 		return nil, err
 	}
-	f := &Feed{m: newMember(&shared{settings: cfg.settings(), sys: sys}, newDestination(entities, cfg))}
+	account, _ := actor.Extension(sys, overload.Unlimited)
+	f := &Feed{m: newMember(&shared{settings: cfg.settings(), sys: sys, account: account}, newDestination(entities, cfg))}
 	first, err := feeds.Start(cfg.Name, started.Settings{}, func() (_ *Feed, err error) {
 		f.removeTask, err = sys.AddStopTask(actor.PhaseServiceRequestsDone, "feed "+cfg.Name, f.stop)
 		return f, err

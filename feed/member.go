@@ -74,6 +74,7 @@ func (m *member) assign(id Partition) error {
 			actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}) // a restart would forget unconfirmed records
 		if err == nil {
 			m.assigned[id] = &assignment{buffer: b, pid: pid}
+			m.partitions.Add(1)
 		}
 		if !errors.Is(err, actor.ErrNameTaken) { // by an actor of an earlier feed, which is still stopping
 			return err
