@@ -2,6 +2,9 @@ package remote
 
 import (
 	"time"
+
+	"github.com/troupe-go/troupe/codec"
+	shedding "github.com/troupe-go/troupe/internal/overload"
 )
 
 const (
@@ -77,4 +80,13 @@ func (n *node) turned(a *admission, needed int64) {
 		n.log().Info().Int64("needed", needed).Int64("max", a.max).Msg("there is memory again: messages of other nodes are taken")
 	}
 	n.sys.Publish(Overloaded{Refusing: a.refusing, Needed: needed, Max: a.max})
+}
+
+// mayPassShortage reports whether a node that is short of memory decodes messages of a type.
+func mayPassShortage(t *codec.Type) bool { return t.HighPriority() || shedding.IsPrivate(t.GoType()) }
+
+// passesShortage reports whether such a node accepts a decoded message. It accepts the messages of Troupe's protocols,
+// except for requests that begin new work, and work that frees memory.
+func passesShortage(t *codec.Type, msg any, isAsk bool) bool {
+	return t.HighPriority() || shedding.IsPaced(msg) || !isAsk && shedding.IsOwn(msg, false)
 }

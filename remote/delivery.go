@@ -119,7 +119,8 @@ func (d *delivery) deliver(m *proto.Message) error {
 	} else {
 		typ, err = d.typeOf(m.Name)
 	}
-	if d.refusing && !to.actor.IsZero() && (err != nil || !typ.Type().HighPriority()) {
+	short := d.refusing && !to.actor.IsZero()
+	if short && (err != nil || !mayPassShortage(typ.Type())) {
 		return d.reject(m, &rejection{reason: actor.DropOverloaded, cause: errMemory})
 	}
 	if err != nil {
@@ -129,9 +130,12 @@ func (d *delivery) deliver(m *proto.Message) error {
 	if err != nil {
 		return d.reject(m, d.undecodable(m, to, err))
 	}
+	if short && !passesShortage(typ.Type(), msg, m.Timeout > 0) {
+		return d.reject(m, &rejection{reason: actor.DropOverloaded, cause: errMemory})
+	}
 	d.delivered++
 	if m.Timeout > 0 {
-		d.port.SetAskDeadline(from, d.arrival().Add(m.Timeout))
+		d.port.SetAskTimes(from, d.arrival(), m.Timeout)
 	}
 	if len(m.Trace) > 0 {
 		d.collectTraced(to, msg, from, actor.Trace(m.Trace))
@@ -375,7 +379,7 @@ func (d *delivery) isRefused(head []byte) bool {
 		return false // an answer ends work and begins none
 	}
 	t, err := d.node.sys.Registry().Named(string(e.Name))
-	return err != nil || !t.HighPriority()
+	return err != nil || !mayPassShortage(t)
 }
 
 // refused makes a dead letter of a refused message. Only its beginning was kept.
