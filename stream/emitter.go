@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // Overflow says what [Emitter.Emit] does with a full buffer.
@@ -157,15 +158,17 @@ func (e *Emitter[T]) close(cause error) bool {
 // abandon discards the buffer, because the stream is over.
 func (e *Emitter[T]) abandon(cause error) {
 	if e.close(cause) && e.cfg.OnEnd != nil {
-		e.notify(e.cfg.OnEnd)
+		e.notify(e.cfg.OnEnd, nil)
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.buffer = nil
 }
 
-// notify tells the actor from a goroutine that may wait for a full mailbox.
-func (e *Emitter[T]) notify(msg any) { e.sys.Executor().Go(func() { e.self.Tell(msg) }) }
+// notify tells the actor, even if its mailbox is full. See overload.Notice for the key.
+func (e *Emitter[T]) notify(msg, key any) {
+	_ = e.self.Offer(overload.Notice{Msg: msg, Key: key}, nil) // a drop has been counted
+}
 
 // pump is the Producer that empties the buffer. An element stays in the buffer until it has credit.
 func (e *Emitter[T]) pump(context.Context, func(T) error) error {
@@ -178,7 +181,7 @@ func (e *Emitter[T]) pump(context.Context, func(T) error) error {
 			sent = true
 			continue
 		case empty && sent && e.cfg.OnDemand != nil:
-			e.self.Tell(e.cfg.OnDemand)
+			e.notify(e.cfg.OnDemand, e)
 			sent = false
 		}
 		e.sys.Executor().Wait(changed)

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // batchBytes is the size at which a batch is full.
@@ -164,7 +165,8 @@ func (o *outlet[T]) connect(local bool) {
 	if local {
 		o.mu.Lock()
 		defer o.mu.Unlock()
-		sizeOf := sizerOf[T]()
+		account, _ := actor.Extension(o.sys, overload.Unlimited)
+		sizeOf := sizerOf[T](&account.Sizes)
 		if o.sizeOf = sizeOf; o.check != nil {
 			o.sizeOf = func(element T) uint64 { o.check(element); return sizeOf(element) }
 		}
