@@ -399,7 +399,7 @@ func (d *daemon) subscribe(ctx *actor.Context, s subscribe) {
 			ctx.WatchWith(s.who, unsubscribe{s.who})
 		}
 	}
-	s.who.Tell(d.initialChange(s.from))
+	notify(s.who, d.initialChange(s.from))
 }
 
 // initialChange returns the first Change of a subscriber.
@@ -415,7 +415,7 @@ func (d *daemon) initialChange(from subscribeOptions) Change {
 func (d *daemon) tell(c Change) {
 	d.c.publish(c.View, c.Events)
 	for _, who := range d.subscribers {
-		who.Tell(c)
+		notify(who, c)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // Change is the message that subscribed actors receive: one for every change of the view,
@@ -22,15 +23,18 @@ type Change struct {
 
 // Subscribe sends an actor of this system a [Change] with the current state, and another
 // for every change from then on. The subscription ends with [Cluster.Unsubscribe] or when
-// the actor stops.
+// the actor stops. A full mailbox loses no Change.
 func (c *Cluster) Subscribe(who actor.Addressable, opts ...SubscribeOption) {
 	from := applyOptions(opts)
 	if c.stopped.IsOpen() {
-		who.PID().Tell(c.lastChange(from))
+		notify(who.PID(), c.lastChange(from))
 		return
 	}
 	c.daemon.Tell(subscribe{who.PID(), from})
 }
+
+// notify sends a change even if the subscriber's mailbox is full, because each change has events of its own.
+func notify(who actor.PID, c Change) { _ = who.Offer(overload.Notice{Msg: c}, nil) } // a drop has been counted
 
 // Unsubscribe ends a subscription made with [Cluster.Subscribe]. The actor still receives
 // changes that are already in its mailbox.

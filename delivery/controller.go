@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/sendable"
 )
 
@@ -311,7 +312,9 @@ func (c *controller) trySendConfirmed(entity string, msg any, to actor.Addressab
 	if to == nil || to.PID().IsZero() {
 		return 0, fmt.Errorf("send with confirmation: %w", actor.ErrNoRecipient)
 	}
-	return c.trySend(entity, msg, func(id uint64, err error) { to.PID().Tell(Confirmed{c.pid, id, err}) })
+	return c.trySend(entity, msg, func(id uint64, err error) {
+		_ = to.PID().Offer(overload.Notice{Msg: Confirmed{c.pid, id, err}}, nil) // a drop has been counted
+	})
 }
 
 func (c *controller) subscribe(who actor.PID) {

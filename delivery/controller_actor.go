@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // Messages to a producer's actor from its own node.
@@ -178,7 +179,7 @@ func (c controllerActor) update(ctx *actor.Context, change func()) {
 		}
 	}
 	if demand > 0 {
-		ctx.Tell(subscriber, Demand{ctx.Self(), demand})
+		_ = subscriber.Offer(overload.Notice{Msg: Demand{ctx.Self(), demand}, Key: ctx.Self()}, ctx.Self()) // a drop has been counted
 	}
 	for _, s := range out.Sends { // last, because an encoder may end the turn; consumers ask again for the rest
 		c.sendTo(ctx, s)

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 const (
@@ -89,7 +90,7 @@ func (c *collector) Receive(ctx *actor.Context) {
 				ctx.WatchWith(m.who, unsubscribe(m))
 			}
 		}
-		m.who.Tell(Changed{c.m.Loads()})
+		c.notify(m.who)
 	case unsubscribe:
 		c.subscribers = slices.DeleteFunc(c.subscribers, func(p actor.PID) bool { return p == m.who })
 	default:
@@ -155,6 +156,11 @@ func (c *collector) publish() {
 	loads := c.core.loads()
 	c.m.loads.Store(&loads)
 	for _, who := range c.subscribers {
-		who.Tell(Changed{c.m.Loads()})
+		c.notify(who)
 	}
+}
+
+// notify sends the current loads. A subscriber with a full mailbox gets only the latest.
+func (c *collector) notify(who actor.PID) {
+	_ = who.Offer(overload.Notice{Msg: Changed{c.m.Loads()}, Key: c}, nil) // a drop has been counted
 }

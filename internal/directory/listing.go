@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // A listing costs time in proportion to its size, so one for each change would make n registrations
@@ -25,6 +26,7 @@ type listener struct {
 
 // notice is a listing to send.
 type notice struct {
+	key      Key
 	snapshot snapshot
 	to       []listener
 }
@@ -128,7 +130,7 @@ func (d *Directory) sizeOf(key Key) (n int) {
 // notify queues the current listing for some listeners. An empty listing waits until the entries of
 // other nodes have arrived, unless it follows one that wasn't empty.
 func (d *Directory) notify(e *entry, to []actor.PID) {
-	n := notice{snapshot: d.snapshot(e.key)}
+	n := notice{key: e.key, snapshot: d.snapshot(e.key)}
 	if d.startup.active && n.snapshot.empty() && !e.listed {
 		d.startup.unlisted.add(e)
 		return
@@ -152,13 +154,19 @@ func (d *Directory) announceOutdated() {
 	w.outdated, w.delay, w.timerSet = set[*entry]{}, 0, false
 }
 
+// listingKey identifies the listings of which a listener with a full mailbox gets only the latest.
+type listingKey struct {
+	key      Key
+	listener actor.PID
+}
+
 // sendListing gives each listener its own copy, because a listing function may keep the slices.
 func (d *Directory) sendListing(n notice, sender actor.PID) {
 	for _, l := range n.to {
 		func() {
 			defer d.contain(l.ref, Found{})
 			if msg := l.listing(d.found(n.snapshot)); msg != nil {
-				_ = l.ref.Offer(msg, sender) // a drop has been counted
+				_ = l.ref.Offer(overload.Notice{Msg: msg, Key: listingKey{n.key, l.ref}}, sender) // a drop has been counted
 			}
 		}()
 	}
