@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test race fresh fuzz lint storms campaign kills mutants stops drill drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test smoke race fresh fuzz lint storms campaign kills mutants stops drill drills kafka bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -10,8 +10,13 @@ ci: ## everything that must hold before a change lands
 
 # Many tests wait for servers and timeouts, so more packages run at once than there are processors.
 # make lint runs vet.
-test: ## the tests of every module (TESTFLAGS=-count=1)
-	go test -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -vet=off -timeout 15m $(TESTFLAGS) work
+GOTEST = go test -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -vet=off -timeout 15m $(TESTFLAGS)
+
+test: ## the tests of the libraries, the command and the examples (TESTFLAGS=-count=1)
+	packages="$$(go list -e work)" && $(GOTEST) $$(echo "$$packages" | grep -Ev '/(benchmarks|internal/tools/release)(/|$$)')
+
+smoke: ## the tests of the benchmarks and of the release tool
+	$(GOTEST) ./benchmarks/... ./internal/tools/release/...
 
 race: ## the tests of the library and the simulator under the race detector
 	.ci/run --only fullrace

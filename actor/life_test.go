@@ -18,6 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 )
 
 // lives records the hooks of every incarnation, with its number.
@@ -398,7 +399,7 @@ func TestStoppedSystemsLeaveNothing(t *testing.T) {
 	// A leaked system would take some ten kilobytes.
 	after := heap()
 	t.Logf("heap: %d bytes before %d systems, %d after", before, rounds, after)
-	require.Less(t, after, before+uint64(rounds)<<11+100<<10)
+	measured.AtMost(t, after, before+uint64(rounds)<<11+100<<10, "bytes of the heap")
 }
 
 // bottomUp records its end, and has a chain of children that do the same.

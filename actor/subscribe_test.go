@@ -8,6 +8,8 @@ import (
 
 	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/measured"
 )
 
 // A subscription ends when its actor stops, without waiting for the next event. An actor
@@ -71,7 +73,7 @@ func TestManySubscribers(t *testing.T) {
 		require.NoError(t, Subscribe[int](sys, r))
 	}
 	runtime.ReadMemStats(&after)
-	require.Less(t, after.TotalAlloc-before.TotalAlloc, uint64(many*2_000), "bytes")
+	measured.AtMost(t, after.TotalAlloc-before.TotalAlloc, many*2_000, "allocated bytes")
 	for _, r := range refs {
 		Unsubscribe[int](sys, r)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client"
 	"github.com/troupe-go/troupe/client/gateway"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
@@ -60,7 +61,7 @@ func TestAContactPointIsKilledUnderLoad(t *testing.T) {
 	}
 	pause := time.Since(killed)
 	t.Log("the other one answered after", pause)
-	require.Less(t, pause, 3*time.Second)
+	measured.AtMost(t, pause, 3*time.Second, "the pause")
 	for range 2000 {
 		require.NotEqual(t, first, <-answers)
 	}

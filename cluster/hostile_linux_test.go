@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -92,7 +93,7 @@ func TestOutOfDescriptorsInACluster(t *testing.T) {
 	p.tell("measure")
 	var busy float64
 	p.reads("busy: %g", &busy)
-	require.Less(t, busy, 0.5, "it must wait, not spin")
+	measured.AtMost(t, busy, 0.5, "the share of processor time; the node must wait, not spin")
 	v.requireAnswer(v.nodes[1].System(), addr)
 	v.requireMembers(20*time.Second, 4)
 	for _, c := range taken {

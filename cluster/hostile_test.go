@@ -25,6 +25,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/internal/testing/rawpeer"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -491,25 +492,26 @@ func (v *victim) slowloris() {
 		tick := time.NewTicker(shortGreet / 10)
 		defer tick.Stop()
 		for _, b := range append([]byte("TRP1\x00\x00\x08\x00\x01"), make([]byte, 2048)...) {
-			if _, err := c.Write([]byte{b}); err != nil {
+			if _, err = c.Write([]byte{b}); err != nil {
 				break
 			}
 			<-tick.C
 		}
-		require.Less(v.t, time.Since(began), 20*shortGreet, "the time for a handshake is absolute")
+		require.Error(v.t, err, "the time for a handshake is absolute")
+		measured.AtMost(v.t, time.Since(began), 20*shortGreet, "the time until the node hangs up")
 	})
 }
 
-type measured struct {
+type resources struct {
 	goroutines int
 	heap       uint64
 }
 
-func (v *victim) measure() measured {
+func (v *victim) measure() resources {
 	runtime.GC()
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
-	return measured{runtime.NumGoroutine(), m.HeapAlloc}
+	return resources{runtime.NumGoroutine(), m.HeapAlloc}
 }
 
 // events returns a channel with the events of a type that a node publishes, until stop is
@@ -543,9 +545,9 @@ func hear[T any](v *victim, what string, from <-chan T) T {
 
 // requireNoGrowth requires that an attack leaves no resources in use. An additional node
 // has its own goroutines.
-func (v *victim) requireNoGrowth(before measured) {
+func (v *victim) requireNoGrowth(before resources) {
 	v.t.Helper()
 	const slack = 60
 	v.until("as many goroutines as before", func() bool { return runtime.NumGoroutine() <= before.goroutines+slack })
-	require.Less(v.t, v.measure().heap, before.heap+16<<20)
+	measured.AtMost(v.t, v.measure().heap, before.heap+16<<20, "bytes of the heap")
 }

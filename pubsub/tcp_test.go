@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/receptionist"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -52,5 +53,5 @@ func TestASubscriptionIsHeardFromAllNodesAtOnce(t *testing.T) {
 	}
 	took := time.Since(began)
 	t.Logf("heard from all nodes after %v; without load, it takes less than 100ms", took)
-	require.Less(t, took, 5*time.Second)
+	measured.AtMost(t, took, 5*time.Second, "the time until all nodes are heard")
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
@@ -48,7 +49,7 @@ func TestStartAndStopLeaveNothing(t *testing.T) {
 		}
 	}
 	_, after := measure()
-	require.Less(t, after, heap+8<<20)
+	measured.AtMost(t, after, heap+8<<20, "bytes of the heap")
 }
 
 // TestPeersComeAndGo: a node meets a hundred incarnations of others, which stop, are quarantined or

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
@@ -42,7 +43,7 @@ func TestOutOfDescriptors(t *testing.T) {
 	require.NoError(t, err)
 	cpu, err := time.ParseDuration(child.Line(`half a second took (\S+)`))
 	require.NoError(t, err)
-	require.Less(t, cpu, 250*time.Millisecond, "it must wait, not spin")
+	measured.AtMost(t, cpu, 250*time.Millisecond, "processor time; the node must wait, not spin")
 	for _, c := range all {
 		require.NoError(t, c.Close())
 	}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"math"
 	"os"
 	"strings"
 	"testing"
@@ -29,7 +30,7 @@ func TestEveryWorkloadRuns(t *testing.T) {
 				require.NotEmpty(t, got, c)
 				for name, v := range got {
 					require.Contains(t, figureOrder, name, "it wouldn't be printed")
-					require.Positive(t, v, "%s, %s", c, name)
+					require.False(t, math.IsNaN(v) || math.IsInf(v, 0), "%s, %s", c, name) // a heap may also shrink
 				}
 			}
 		})

@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
@@ -74,7 +75,7 @@ func awaitExit(t *testing.T, p *multinode.Process, within time.Duration, code in
 	t.Helper()
 	began := time.Now()
 	require.Equal(t, code, p.Wait(), "exit code of %s", p.Name())
-	require.LessOrEqual(t, time.Since(began), within, "%s has ended late", p.Name())
+	measured.AtMost(t, time.Since(began), within, "the time until "+p.Name()+" ends")
 }
 
 // places are the addresses of a cluster of five, and its processes.

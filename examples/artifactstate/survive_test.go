@@ -26,6 +26,7 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/load"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
@@ -192,7 +193,7 @@ const quiet = 4 * time.Second
 func (w *witness) awaitRecovery(t *testing.T, disturbed time.Time, lost string, homes map[string]string) time.Duration {
 	t.Helper()
 	last := disturbed
-	until(t, 20*time.Second+quiet, "all requests succeed again", func() error {
+	until(t, time.Minute, "all requests succeed again", func() error {
 		outcomes := w.since(disturbed)
 		last = disturbed
 		failure := ""
@@ -215,7 +216,7 @@ func (w *witness) awaitRecovery(t *testing.T, disturbed time.Time, lost string, 
 		}
 		return nil
 	})
-	require.LessOrEqual(t, last.Sub(disturbed), 20*time.Second)
+	measured.AtMost(t, last.Sub(disturbed), 20*time.Second, "the time until all requests succeed again")
 	return last.Sub(disturbed)
 }
 
@@ -238,7 +239,7 @@ func (w *witness) requireUnaffected(t *testing.T, disturbed time.Time, lost stri
 		}
 	}
 	require.Greater(t, count, 100)
-	require.LessOrEqual(t, failed*50, count, "%d of %d requests to unaffected shards failed", failed, count)
+	measured.AtMost(t, failed, count/50, "failed requests to unaffected shards")
 	return count
 }
 

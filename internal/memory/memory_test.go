@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/memory"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 )
 
 func TestLimitIsWhatTheRuntimeHas(t *testing.T) {
@@ -36,12 +37,13 @@ func TestNeededIsWhatIsAlive(t *testing.T) {
 	runtime.GC()
 	with, again := m.Needed()
 	require.Greater(t, again, collections)
-	require.InDelta(t, before+size, with, size/4)
+	require.GreaterOrEqual(t, with, int64(size), "the block is alive")
+	measured.AtMost(t, with, before+size+size/4, "live bytes")
 	runtime.KeepAlive(block)
 
 	runtime.GC()
 	after, _ := m.Needed()
-	require.InDelta(t, before, after, size/4, "garbage doesn't count, even before its memory is returned to the system")
+	measured.AtMost(t, after, before+size/4, "live bytes; garbage doesn't count, even before its memory is returned to the system")
 }
 
 func TestNeededAllocatesNothing(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -71,7 +72,7 @@ func fail(t *testing.T, s *Store, changed <-chan error, want error, write func()
 	t.Logf("%d failed commits: descriptors %d → %d, resident memory %d → %d KiB",
 		*failures, files, descriptors(t), memory>>10, resident(t)>>10)
 	require.LessOrEqual(t, descriptors(t), files+5)
-	require.Less(t, resident(t), memory+64<<20)
+	measured.AtMost(t, resident(t), memory+64<<20, "resident bytes")
 	require.Error(t, s.Err(), "readiness says no meanwhile")
 	require.ErrorIs(t, <-changed, want)
 

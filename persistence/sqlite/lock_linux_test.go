@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
@@ -56,7 +57,7 @@ func TestAFrozenProcessIsNamed(t *testing.T) {
 	require.ErrorContains(t, err, stopped)
 	began := time.Now()
 	require.ErrorContains(t, append(), stopped)
-	require.Less(t, time.Since(began), 20*limit)
+	measured.AtMost(t, time.Since(began), 20*limit, "the time until the refusal")
 	require.ErrorContains(t, store.Err(), stopped)
 	_, err = sqlite.Open(path, sqlite.Config{BusyTimeout: limit})
 	require.ErrorContains(t, err, stopped)

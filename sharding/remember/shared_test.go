@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/ddata"
 	"github.com/troupe-go/troupe/ddata/ddatatest"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/sharding/remember/remembertest"
 )
@@ -171,6 +172,6 @@ func TestTheCostOfAChangeDoesNotGrowWithTheShard(t *testing.T) {
 			runtime.ReadMemStats(&after)
 			return float64(after.TotalAlloc - before.TotalAlloc)
 		}
-		require.Less(t, allocated(30_000), 1.5*allocated(3000))
+		measured.AtMost(t, allocated(30_000), 1.5*allocated(3000), "allocated bytes")
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
+	"github.com/troupe-go/troupe/internal/testing/measured"
 )
 
 // service keeps all entities in a map, and misbehaves where a test wants it to.
@@ -201,7 +203,7 @@ func TestAnEndpointThatDiesIsAvoided(t *testing.T) {
 	require.Zero(t, r.Failed(), "what was refused is repeated on the other endpoint")
 	require.NotZero(t, r.Retries)
 	require.Equal(t, "connection refused, retried", r.Errors[0].Kind, "and counted all the same")
-	require.Less(t, r.Retries, r.Latency.Count/4, "an endpoint that refuses is avoided for a while")
+	measured.AtMost(t, r.Retries, r.Latency.Count/4, "retries; an endpoint that refuses is avoided for a while")
 	require.Zero(t, other.Load())
 	require.NotZero(t, set.Load())
 }
@@ -277,25 +279,23 @@ func TestTheSameSeedMakesTheSameArrivals(t *testing.T) {
 
 func TestArrivalsFollowTheRamp(t *testing.T) {
 	var mu sync.Mutex
-	var first, second int
+	var arrivals []time.Time
 	s := &service{}
 	c := config(endpoints(t, s))
 	c.Users, c.Duration, c.Ramp, c.Rate = 100, time.Second, time.Second, 2000
-	start := time.Now()
 	c.Observe = func(o Outcome) {
 		mu.Lock()
 		defer mu.Unlock()
-		if o.Intended.Sub(start) < 500*time.Millisecond {
-			first++
-		} else {
-			second++
-		}
+		arrivals = append(arrivals, o.Intended)
 	}
 	_, r := run(t, c)
 	require.Zero(t, r.WrongTotal)
 	// A rate that grows from 0 to 2000 over a second: 250 and 750 arrivals.
+	// The seed decides the intended times, and the last arrival is at the end of the second.
+	slices.SortFunc(arrivals, time.Time.Compare)
+	first, _ := slices.BinarySearchFunc(arrivals, arrivals[len(arrivals)-1].Add(-500*time.Millisecond), time.Time.Compare)
 	require.InDelta(t, 250, first, 80)
-	require.InDelta(t, 750, second, 140)
+	require.InDelta(t, 750, len(arrivals)-first, 140)
 }
 
 func TestRampingUsers(t *testing.T) {
