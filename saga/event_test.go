@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 )
 
-// The fixtures of whole databases are older than the field omittable. Commit 37a328f1 wrote these bytes.
+// Commit 37a328f1, before release 0.3, wrote these bytes.
 func TestAStoredFirstEventKeepsItsOmittableFields(t *testing.T) {
 	stored, err := hex.DecodeString("85a46b696e64a773746172746564a26174d6ff6b2b4d80a46a736f6ec40b7b225072696365223a357da4706c616e9182a46e616d65a6636861726765ab636f6d70656e7361746573c3a96f6d69747461626c6591a6436f75706f6e")
 	require.NoError(t, err)
