@@ -1,0 +1,86 @@
+package baseline
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+const modulePath = "github.com/troupe-go/troupe"
+
+// Tree is the folder of a source tree.
+type Tree string
+
+// Working returns the working tree.
+func Working(t *testing.T) Tree {
+	t.Helper()
+	return resolve(t, outputOf(t, ".", nil, "git", "rev-parse", "--show-toplevel"))
+}
+
+// Released copies the newest release to a temporary folder.
+func Released(t *testing.T) Tree {
+	t.Helper()
+	root := string(Working(t))
+	line, err := os.ReadFile(filepath.Join(root, "api", "baseline"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	commit := strings.TrimSpace(string(line))
+	if exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run() != nil {
+		t.Fatal("this checkout lacks the release in api/baseline: run git fetch --unshallow")
+	}
+	archive, tree := filepath.Join(t.TempDir(), "release.tar"), t.TempDir()
+	outputOf(t, root, nil, "git", "archive", "-o", archive, commit)
+	outputOf(t, tree, nil, "tar", "-xf", archive)
+	return resolve(t, tree)
+}
+
+func resolve(t *testing.T, folder string) Tree {
+	t.Helper()
+	folder, err := filepath.EvalSymlinks(folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Tree(folder)
+}
+
+// Folder returns the path of a package's folder, which is given with slashes.
+func (tree Tree) Folder(name string) string {
+	return filepath.Join(string(tree), filepath.FromSlash(name))
+}
+
+// Build compiles the program in a folder of the tree, with version in its variable main.version, and
+// returns the path of the executable. Build fails if one of Troupe's packages comes from outside the tree.
+// With -trimpath in GOFLAGS, all trees share the compiled packages that they have in common.
+func (tree Tree) Build(t *testing.T, folder, version string) string {
+	t.Helper()
+	dir, executable := tree.Folder(folder), filepath.Join(t.TempDir(), filepath.Base(folder))
+	env := []string{"GOWORK=" + tree.Folder("go.work"), "PWD=" + dir}
+	// An installed build names its release in the handshake, which the other release has to accept.
+	link := "-ldflags=-X=main.version=" + version + " -X=" + modulePath + "/internal/release.linked=v0.0.0-20260101000000-0123456789ab"
+	outputOf(t, dir, env, "go", "build", "-buildvcs=false", link, "-o", executable, ".")
+
+	for line := range strings.Lines(outputOf(t, dir, env, "go", "list", "-buildvcs=false", "-deps", "-f", "{{.ImportPath}} {{.Dir}}", ".")) {
+		pkg, source, _ := strings.Cut(strings.TrimSpace(line), " ")
+		if strings.HasPrefix(pkg+"/", modulePath+"/") && source != tree.Folder(strings.TrimPrefix(pkg, modulePath)) {
+			t.Fatalf("version %s was compiled from %s, outside %s", version, source, tree)
+		}
+	}
+	return executable
+}
+
+// outputOf runs a command in dir and returns its standard output.
+func outputOf(t *testing.T, dir string, env []string, command ...string) string {
+	t.Helper()
+	var complaints bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), command[0], command[1:]...)
+	cmd.Dir, cmd.Env, cmd.Stderr = dir, append(os.Environ(), env...), &complaints
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", cmd, err, &complaints)
+	}
+	return strings.TrimSpace(string(out))
+}
