@@ -1,6 +1,7 @@
 // Command release makes a commit of this repository installable from outside the checkout.
 //
-//	release pin              pin each published module to the last commit of the modules below it
+//	release pin              pin each published module that has changed to the last commit of the modules below it
+//	release pin -all         also pin the unchanged modules, so that they get a fix of a module below them
 //	release pin VERSION      pin VERSION instead, and print the tags to create
 //	release dist [-o FOLDER] [-platforms LIST]
 //	                         write HEAD as a file GOPROXY, with binaries and their checksums
@@ -22,7 +23,7 @@ import (
 
 const defaultPlatforms = "linux/amd64,linux/arm64,darwin/amd64,darwin/arm64,windows/amd64"
 
-var errUsage = errors.New("want: release pin [VERSION], or release dist [-o FOLDER] [-platforms OS/ARCH,…]")
+var errUsage = errors.New("want: release pin [-all | VERSION], or release dist [-o FOLDER] [-platforms OS/ARCH,…]")
 
 func main() {
 	if err := run(".", os.Args[1:], os.Stdout); err != nil {
@@ -42,7 +43,9 @@ func run(dir string, args []string, out io.Writer) error {
 	}
 	switch {
 	case args[0] == "pin" && len(args) == 1:
-		return repo.pinCommits(out)
+		return repo.pinCommits(false, out)
+	case args[0] == "pin" && len(args) == 2 && args[1] == "-all":
+		return repo.pinCommits(true, out)
 	case args[0] == "pin" && len(args) == 2:
 		return repo.pinVersion(args[1], out)
 	case args[0] == "dist":

@@ -18,9 +18,10 @@ import (
 // pins are the versions to require, by module.
 type pins map[*member]string
 
-// pinCommits pins each published module to the last change of the modules below it. A
-// pseudo-version names a commit, so each level needs a commit before the next level can name it.
-func (r *repository) pinCommits(out io.Writer) error {
+// pinCommits pins published modules to the last change of the modules below them: all modules, or
+// those whose pins are stale. A pseudo-version names a commit, so each level needs a commit before the
+// next level can name it.
+func (r *repository) pinCommits(all bool, out io.Writer) error {
 	return r.allOrNothing(func(levels [][]*member) error {
 		versions, commits := pins{}, map[*member]string{}
 		for _, m := range levels[0] {
@@ -37,13 +38,20 @@ func (r *repository) pinCommits(out io.Writer) error {
 					return err
 				}
 			}
-			if err := r.require(level, versions); err != nil {
+			stale, err := r.stale(level, all)
+			if err != nil {
 				return err
 			}
-			if err := r.writeSums(level, versions, commits); err != nil {
+			if len(stale) == 0 {
+				continue
+			}
+			if err := r.require(stale, versions); err != nil {
 				return err
 			}
-			if err := r.commit("release: update the pins of "+dirs(level), out); err != nil {
+			if err := r.writeSums(stale, versions, commits); err != nil {
+				return err
+			}
+			if err := r.commit(pinSubject+dirs(stale), out); err != nil {
 				return err
 			}
 		}
@@ -51,6 +59,48 @@ func (r *repository) pinCommits(out io.Writer) error {
 		return err
 	})
 }
+
+// stale returns the modules that need new pins, or all of them.
+func (r *repository) stale(modules []*member, all bool) (found []*member, err error) {
+	for _, m := range modules {
+		current, err := r.hasCurrentPins(m)
+		if err != nil {
+			return nil, err
+		}
+		if all || !current {
+			found = append(found, m)
+		}
+	}
+	return found, nil
+}
+
+// hasCurrentPins reports whether a module's pins name commits of the history, and no file of the module has
+// changed since a pin was last written. Such a module needs nothing that its pins lack.
+func (r *repository) hasCurrentPins(m *member) (bool, error) {
+	f, err := r.readMod(m)
+	if err != nil {
+		return false, err
+	}
+	for _, required := range f.Require {
+		if below := r.member(required.Mod.Path); below != nil {
+			if _, err := r.commitOf(below, required.Mod.Version); err != nil {
+				return false, nil
+			}
+		}
+	}
+	changed, err := r.lastChange(m)
+	if err != nil {
+		return false, err
+	}
+	subject, err := r.git("log", "-1", "--format=%s", changed)
+	return strings.HasPrefix(subject, pinSubject) || strings.HasPrefix(subject, versionSubject), err
+}
+
+// The subjects of the commits that write pins begin with these texts.
+const (
+	pinSubject     = "release: update the pins of "
+	versionSubject = "release: pin "
+)
 
 // pinVersion pins all published modules to one version in one commit, which gets all the tags.
 func (r *repository) pinVersion(version string, out io.Writer) error {
@@ -85,7 +135,7 @@ func (r *repository) pinVersion(version string, out io.Writer) error {
 				commits[m] = snapshot
 			}
 		}
-		if err := r.commit("release: pin "+version, out); err != nil {
+		if err := r.commit(versionSubject+version, out); err != nil {
 			return err
 		}
 		return r.printTags(all, version, out)

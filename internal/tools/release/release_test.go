@@ -119,7 +119,18 @@ func TestPinsMakeACommitInstallable(t *testing.T) {
 	require.Equal(t, pinned, s.head(), "current pins need no commit")
 
 	s.commit(map[string]string{"root.go": "package sample\n\nconst Word = \"second\"\n"})
+	changed := s.head()
 	s.mustRelease("pin")
+	require.Equal(t, changed, s.head(), "unchanged modules need no commit")
+	s.requireInstalls(s.head(), "first")
+
+	s.commit(map[string]string{"examples/more.go": "package main\n"})
+	require.Equal(t, 1, strings.Count(s.mustRelease("pin"), "Committed: release: update the pins of examples"))
+	require.Empty(t, s.run("git", "diff", changed, "HEAD", "--", "driver"))
+	s.requireInstalls(s.head(), "second")
+	require.Equal(t, "second", s.run("go", "run", "./examples"), "the workspace builds with two pins of one module")
+
+	s.mustRelease("pin", "-all")
 	s.requireInstalls(s.head(), "second")
 	require.Equal(t, 2, strings.Count(s.run("git", "show", "HEAD:go.work"), "=>"), "go.work keeps no earlier pins")
 }
@@ -145,7 +156,7 @@ func TestAVersionIsTaggedInOneCommitAndLaterPinsFollowIt(t *testing.T) {
 	require.Equal(t, tagged, s.head(), "unchanged modules stay pinned to their tags")
 
 	s.commit(map[string]string{"root.go": "package sample\n\nconst Word = \"second\"\n"})
-	s.mustRelease("pin")
+	s.mustRelease("pin", "-all")
 	require.Contains(t, s.run("git", "show", "HEAD:driver/go.mod"), "v0.2.1-0.")
 	s.requireInstalls(s.head(), "second")
 }
