@@ -27,7 +27,7 @@ const (
 type EmitterConfig struct {
 	// Buffer is how many elements may wait for the consumer's credit. Default 1024. A higher value
 	// tolerates longer bursts, and lets a slow consumer hold more memory. There is no credit yet in
-	// the turn that calls [NewEmitter].
+	// the turn that calls [NewEmitter]. The buffer is also full when it holds its share of actor.Config.MailboxBytes.
 	Buffer int
 	// Overflow is the policy for a full buffer. Default FailOnOverflow.
 	Overflow Overflow
@@ -42,16 +42,20 @@ const emitterBuffer = 1024
 // Emitter is a stream into which an actor pushes elements from its own turns, such as a live feed. Its
 // methods never block, and are safe for concurrent use. Make one with [NewEmitter].
 type Emitter[T any] struct {
-	cfg  EmitterConfig
-	sys  *actor.System
-	self actor.PID
-	out  *outlet[T] // nil if the Emitter hasn't started
+	cfg     EmitterConfig
+	sys     *actor.System
+	self    actor.PID
+	account *overload.Account
+	out     *outlet[T] // nil if the Emitter hasn't started
 
 	monitor
-	buffer  []T
-	dropped uint64 // by the policy
-	closed  bool
-	cause   error // of the close
+	buffer   []T
+	queue    overload.Queue // the bytes of the buffer
+	size     int64          // of the latest element; 0 if the node has no limit
+	promised int            // elements that Demand has promised room for
+	dropped  uint64         // by the policy
+	closed   bool
+	cause    error // of the close
 }
 
 // NewEmitter answers the request that the actor is handling with a stream, and returns its Emitter. The
@@ -61,6 +65,7 @@ type Emitter[T any] struct {
 func NewEmitter[T any](ctx *actor.Context, _ Request[T], cfg EmitterConfig) *Emitter[T] {
 	cfg.Buffer = cmp.Or(cfg.Buffer, emitterBuffer)
 	e := &Emitter[T]{cfg: cfg, sys: ctx.System(), self: ctx.Self()}
+	e.account, _ = actor.Extension(e.sys, overload.Unlimited)
 	pid, err := e.start(ctx)
 	if err != nil {
 		err = fmt.Errorf("stream.NewEmitter: %w", err)
@@ -95,21 +100,25 @@ func (e *Emitter[T]) start(ctx *actor.Context) (actor.PID, error) {
 // Emit adds an element to the buffer. It returns an error if the stream has ended; the actor should
 // then forget the Emitter.
 func (e *Emitter[T]) Emit(element T) error {
+	var size int64
+	if e.account.Limit() > 0 {
+		size = e.account.SizeOf(element)
+	}
 	e.mu.Lock()
 	defer e.unlockChanged()
-	if !e.closed && e.room() == 0 {
+	if e.size = size; !e.closed && e.room() == 0 {
 		e.makeRoom()
 	}
 	switch {
 	case e.closed:
 	case e.room() > 0:
-		e.buffer = append(e.buffer, element)
+		e.push(element)
 	case e.cfg.Overflow == FailOnOverflow:
-		e.closed, e.cause = true, fmt.Errorf("%w: %d elements wait for its credit; read faster, or change Buffer or Overflow in the EmitterConfig", ErrOverflow, e.cfg.Buffer)
+		e.closed, e.cause = true, fmt.Errorf("%w: %d elements wait for its credit; read faster, or change Buffer or Overflow in the EmitterConfig", ErrOverflow, len(e.buffer))
 	default:
 		if e.dropped++; e.cfg.Overflow == DropOldest {
 			e.pop()
-			e.buffer = append(e.buffer, element)
+			e.push(element)
 		}
 	}
 	return e.err()
@@ -123,7 +132,8 @@ func (e *Emitter[T]) Demand() int {
 	if e.closed {
 		return 0
 	}
-	return e.room()
+	e.promised = e.room()
+	return e.promised
 }
 
 // Dropped returns how many elements [DropOldest] or [DropNewest] has discarded.
@@ -163,6 +173,7 @@ func (e *Emitter[T]) abandon(cause error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.buffer = nil
+	e.account.Release(&e.queue, e.queue.Held())
 }
 
 // notify tells the actor, even if its mailbox is full. See overload.Notice for the key.
@@ -221,9 +232,23 @@ func (e *Emitter[T]) makeRoom() {
 	_, _ = e.sendOldest()
 }
 
-func (e *Emitter[T]) room() int { return e.cfg.Buffer - len(e.buffer) }
+// room returns how many elements of the latest size fit into the buffer, and into its share of the node's memory.
+func (e *Emitter[T]) room() int {
+	room := e.cfg.Buffer - len(e.buffer)
+	if e.size > 0 {
+		fit := min((e.account.Allowance(&e.queue)-e.queue.Held())/e.size, int64(room))
+		room = min(room, max(int(fit), e.promised, 1-len(e.buffer), 0))
+	}
+	return room
+}
+
+func (e *Emitter[T]) push(element T) {
+	e.buffer, e.promised = append(e.buffer, element), max(e.promised-1, 0)
+	e.account.Force(&e.queue, e.size)
+}
 
 func (e *Emitter[T]) pop() (oldest T) {
+	e.account.Release(&e.queue, e.queue.Held()/int64(len(e.buffer)))
 	oldest, e.buffer[0] = e.buffer[0], oldest
 	e.buffer = e.buffer[1:]
 	return oldest

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // inlet is the consumer's end of a stream. Elements stay encoded until the consumer reads them.
@@ -17,6 +18,8 @@ type inlet struct {
 	stats    *flow.SideStats
 	broken   func(cause error) // is told when the stream can't be completed any more
 	receiver *flow.Receiver    // belongs to the endpoint
+	account  *overload.Account
+	queue    overload.Queue // the batches
 
 	// Guarded by the lock of the port.
 	batches  []flow.Frame
@@ -34,8 +37,9 @@ func newInlet(sys *actor.System, peer actor.PID, o streamOptions, broken func(er
 	if err != nil {
 		return nil, actor.PID{}, err
 	}
-	in := &inlet{port: port{sys: sys}, stats: &h.stats.Consumers, broken: broken, receiver: flow.NewReceiver(o.window)}
-	in.stats.Open.Add(1)
+	in := &inlet{port: port{sys: sys}, stats: &h.stats.Consumers, broken: broken}
+	in.account, _ = actor.Extension(sys, overload.Unlimited)
+	in.receiver = flow.NewReceiver(o.windowWithin(in.account.Limit(), int64(in.stats.Open.Add(1))))
 	pid, err := h.start(&endpoint{side: in, peer: peer, expiry: o.expiry}, &in.port)
 	if err != nil {
 		in.stats.Open.Add(-1)
@@ -49,6 +53,7 @@ func (in *inlet) leave(cause error) {
 	first := !in.left
 	if first {
 		in.left, in.leaves, in.cause, in.batches = true, true, cause, nil
+		in.account.Release(&in.queue, in.queue.Held())
 		in.stats.Open.Add(-1)
 		in.wakeEndpoint()
 	}
@@ -78,8 +83,17 @@ func (in *inlet) next(ctx context.Context, releases bool) (flow.Frame, error) {
 		return flow.Frame{}, in.cause
 	}
 	batch := in.batches[0]
+	in.account.Release(&in.queue, in.bytesOf(batch))
 	in.batches[0], in.batches = flow.Frame{}, in.batches[1:]
 	return batch, nil
+}
+
+// bytesOf returns what a waiting batch counts in the node's account.
+func (in *inlet) bytesOf(batch flow.Frame) int64 {
+	if in.account.Limit() == 0 || in.over {
+		return 0
+	}
+	return int64(min(batch.Size, flow.BytesMax))
 }
 
 func (in *inlet) connect(bool) {
@@ -111,11 +125,16 @@ func (in *inlet) step(input flow.Input) flow.Effects {
 	in.mu.Lock()
 	if !in.left {
 		in.batches, in.cause = append(in.batches, out.Deliver...), out.Err
+		for _, batch := range out.Deliver {
+			in.account.Force(&in.queue, in.bytesOf(batch))
+		}
 	}
 	if n := len(out.Deliver); n > 0 {
 		in.complete = out.Deliver[n-1].Last
 	}
-	in.over = out.Ended
+	if in.over = out.Ended; in.over { // nobody may ever read the rest
+		in.account.Release(&in.queue, in.queue.Held())
+	}
 	breaks := out.Ended && out.Err != nil && (!in.complete || in.sys.Stopping())
 	in.unlockChanged()
 	if breaks {

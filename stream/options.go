@@ -19,7 +19,8 @@ type Window struct {
 	// Elements is a number of elements, at most 1,048,576. Default 16,384.
 	Elements int
 	// Bytes is their encoded size, at most 16 MiB. Within a process the size is an estimate, or
-	// comes from [github.com/troupe-go/troupe/actor.Sizer]. One element may exceed the limit. Default 1 MiB.
+	// comes from [github.com/troupe-go/troupe/actor.Sizer]. One element may exceed the limit. Default 1 MiB, but less
+	// on a node with a memory limit and many open streams.
 	Bytes int
 }
 
@@ -29,6 +30,7 @@ type ExpireAfter time.Duration
 const (
 	windowElements = 1 << 14
 	windowBytes    = 1 << 20
+	windowBytesMin = 4 << 10 // of a default window on a node with many streams
 	expiryDefault  = 30 * time.Second
 )
 
@@ -36,6 +38,7 @@ const (
 type streamOptions struct {
 	consumes, expires bool // which options apply
 	window            flow.Window
+	fixedBytes        bool // the caller has chosen the bytes of the window
 	expiry            time.Duration
 }
 
@@ -53,6 +56,15 @@ func (o streamOptions) with(opts []Option) (streamOptions, error) {
 	return o, nil
 }
 
+// windowWithin returns the window of a stream that is one of so many open streams, on a node whose queues may hold limit
+// bytes; 0 means no limit. The windows of 10,000 streams add up to less than a third of the limit, or to their minimum.
+func (o streamOptions) windowWithin(limit, open int64) flow.Window {
+	if limit > 0 && !o.fixedBytes {
+		o.window.Bytes = min(o.window.Bytes, uint64(max(limit/32/max(open, 1), windowBytesMin)))
+	}
+	return o.window
+}
+
 func (w Window) applyStream(o *streamOptions) error {
 	switch {
 	case !o.consumes:
@@ -62,6 +74,7 @@ func (w Window) applyStream(o *streamOptions) error {
 	case w.Bytes < 0 || w.Bytes > flow.BytesMax:
 		return fmt.Errorf("Window.Bytes is %d; choose 1 to %d, or 0 for the default", w.Bytes, flow.BytesMax)
 	}
+	o.fixedBytes = w.Bytes > 0
 	o.window = flow.Window{Elements: uint64(cmp.Or(w.Elements, windowElements)), Bytes: uint64(cmp.Or(w.Bytes, windowBytes))}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // Bounds for what waits until the entries of other nodes have arrived.
@@ -19,11 +20,17 @@ const (
 type startup struct {
 	active    bool
 	ended     error // why the entries will never arrive
-	held      []delivery
+	held      []heldMessage
 	releasing *actor.Latch      // not nil: held messages are being sent, and later ones wait for that
 	removals  set[durableEntry] // of entries that may still arrive
 	unlisted  set[*entry]       // whose listeners wait for their first listing
 	waiters   set[*actor.Latch]
+}
+
+// heldMessage waits for the entries of other nodes.
+type heldMessage struct {
+	delivery
+	charge *overload.Charge
 }
 
 // releaseDue tells the receptionist to send the held messages.
@@ -96,11 +103,15 @@ func (d *Directory) knownElsewhere(key Key) bool {
 
 // hold keeps a message that the local actors have got for the other recipients.
 func (d *Directory) hold(m delivery) {
+	account, _ := actor.Extension(d.sys, overload.Unlimited)
+	charge, fits := account.Charge(d.lastCharge(), m.msg, false) // without the lock, because it may call the message's methods
 	d.mu.Lock()
 	s := &d.startup
 	active, releasing, waiting := s.active, s.releasing, len(s.held)
-	if active && waiting < heldMax {
-		s.held = append(s.held, m)
+	if active && fits && waiting < heldMax {
+		s.held = append(s.held, heldMessage{m, charge})
+	} else {
+		charge.Release()
 	}
 	d.mu.Unlock()
 	switch {
@@ -110,11 +121,23 @@ func (d *Directory) hold(m delivery) {
 		}
 		m.run(reach{others: true})
 		m.finish(actor.DropNoRecipient)
+	case !fits:
+		m.finish(actor.DropOverBudget)
 	case waiting == 0:
 		d.sys.Clock().AfterFunc(startupWait, d.releaseIfHeld)
 	case waiting >= heldMax:
 		m.finish(actor.DropBufferFull)
 	}
+}
+
+// lastCharge returns the charge of the last held message, or nil.
+func (d *Directory) lastCharge() *overload.Charge {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if n := len(d.startup.held); n > 0 {
+		return d.startup.held[n-1].charge
+	}
+	return nil
 }
 
 func (d *Directory) releaseIfHeld() {
@@ -166,6 +189,7 @@ func (d *Directory) release(synchronized bool) {
 		released.Open()
 	}()
 	for _, m := range held {
+		m.charge.Release()
 		m.run(reach{others: true})
 		m.finish(reason)
 	}
