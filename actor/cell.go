@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // phase is the state of a cell. The transitions:
@@ -43,7 +44,8 @@ var errEnded = fmt.Errorf("%w itself", ErrStopped)
 // with every message. So those two are a cache line away from both ends of the cell.
 type cell struct {
 	process
-	id      uint64 // first, so that reflect.DeepEqual tells two refs apart without reading what turns write
+	id      uint64                         // first, so that reflect.DeepEqual tells two refs apart without reading what turns write
+	shape   atomic.Pointer[overload.Shape] // of a recent message, if bytes are counted
 	mailbox mailbox
 	spec    spec
 	signals signals

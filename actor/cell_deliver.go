@@ -6,7 +6,7 @@ func (c *cell) deliver(env envelope) error {
 		c.schedule()
 		return nil
 	}
-	if size := c.sys.sizeOf(env.msg); !c.mailbox.pushFast(env, size, c.sys.account) {
+	if size := c.sizeOf(env.msg); !c.mailbox.pushFast(env, size, c.sys.account) {
 		if err := c.accept(env, size, nil); err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 func (c *cell) deliverFrom(env envelope, w *worker) {
 	if c.mailbox.wakeUp(env) {
 		c.scheduleBy(w)
-	} else if size := c.sys.sizeOf(env.msg); c.mailbox.pushFast(env, size, c.sys.account) || c.accept(env, size, w) == nil {
+	} else if size := c.sizeOf(env.msg); c.mailbox.pushFast(env, size, c.sys.account) || c.accept(env, size, w) == nil {
 		c.wake(held, w)
 	}
 	w.sent()
@@ -72,6 +72,9 @@ func (c *cell) begin(env envelope) bool {
 
 // accept puts a user message into the mailbox, or makes it a dead letter.
 func (c *cell) accept(env envelope, size int64, w *worker) error {
+	if size > 0 && c.mailbox.state.Load()&counted == 0 { // rare: the buffer needs a segment
+		c.noteShape(env.msg)
+	}
 	if c.sys.observer != nil {
 		var err error
 		if env, err = c.sys.observe(&c.process, env); err != nil {

@@ -28,7 +28,7 @@ type mailbox struct {
 	// that made the turn due, and then to the turn.
 	first    envelope
 	hasFirst bool
-	owes     bool         // the consumer's messages are charged to the account; belongs to the turn
+	owes     uint8        // n > 0: the consumer releases charged bytes every 2^(n-1) messages; belongs to the turn
 	trimmed  uint16       // the period of the last trim; belongs to the turn
 	own      atomic.Int32 // the runtime's own messages among all; a bound ignores them
 }
@@ -152,7 +152,7 @@ func (m *mailbox) pushFast(env envelope, size int64, a *overload.Account) bool {
 	}
 	b.mu.Lock()
 	n := len(b.in)
-	room := n < cap(b.in) && (size == 0 || b.charge(a, size, false))
+	room := n < cap(b.in) && (size == 0 || b.spend(size, a.Grain()) || b.charge(a, size, false))
 	if room {
 		b.in = b.in[:n+1]
 		b.in[n] = env
@@ -352,8 +352,7 @@ func (m *mailbox) pop() (envelope, bool) {
 	env := b.out[b.next]
 	b.out[b.next] = envelope{}
 	b.next++
-	b.taken.Add(-1)
-	if m.owes {
+	if m.isReleaseDue(b.taken.Add(-1)) {
 		m.release(b)
 	}
 	return env, true

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"fmt"
+	"math/bits"
 
 	"github.com/troupe-go/troupe/internal/overload"
 )
@@ -39,6 +40,28 @@ func (s *System) sizeOf(msg any) int64 {
 	return s.measure(msg)
 }
 
+// sizeOf is System.sizeOf, but faster for the type that the actor usually gets.
+func (c *cell) sizeOf(msg any) int64 {
+	if !c.sys.limited {
+		return 0
+	}
+	return c.measure(msg)
+}
+
+func (c *cell) measure(msg any) int64 {
+	if shape := c.shape.Load(); shape.Has(msg) {
+		return shape.SizeOf(msg)
+	}
+	return c.sys.measure(msg)
+}
+
+// noteShape remembers the type of a message. Senders call it only now and then, because they share the field.
+func (c *cell) noteShape(msg any) {
+	if shape := c.sys.account.Sizes.ShapeOf(msg); shape != nil && shape != c.shape.Load() {
+		c.shape.Store(shape)
+	}
+}
+
 func (s *System) measure(msg any) int64 {
 	switch msg.(type) {
 	case *traced, *adapted, *stashedOwn:
@@ -48,8 +71,16 @@ func (s *System) measure(msg any) int64 {
 }
 
 func (s *System) sizeOfAll(envs []envelope) (size int64) {
-	for i := 0; s.limited && i < len(envs); i++ {
-		size += s.measure(envs[i].msg)
+	if !s.limited || len(envs) == 0 {
+		return 0
+	}
+	shape := s.account.Sizes.ShapeOf(envs[0].msg)
+	for i := range envs {
+		if msg := envs[i].msg; shape.Has(msg) {
+			size += shape.SizeOf(msg)
+		} else {
+			size += s.measure(msg)
+		}
 	}
 	return size
 }
@@ -102,9 +133,8 @@ type charges struct {
 	arrived int64 // for the senders' segments; guarded by the buffer's lock
 
 	// These fields belong to the consumer.
-	taken int64 // for the consumer's segments
-	step  int64 // what the next release returns
-	due   int32 // messages until that release
+	taken    int64 // for the consumer's segments
+	messages int64 // in those segments at the last release
 }
 
 // batchBytesMax is the most bytes that a long backlog charges in advance, or releases late.
@@ -112,10 +142,10 @@ const batchBytesMax = 32 << 10
 
 // batchOf returns by how many bytes the charges of a backlog may be too high.
 func (ch *charges) batchOf(backlog int64) int64 {
-	if ch.account.Grain() < overload.GrainMax { // a small account is exact
+	if ch.account.Limit() < 32*batchBytesMax { // a small account is exact
 		return 0
 	}
-	return min(backlog/8, batchBytesMax)
+	return min(backlog/2, batchBytesMax)
 }
 
 // chargesIn returns the charges of a buffer, and creates them if necessary. The caller holds the lock.
@@ -164,31 +194,31 @@ func (m *mailbox) takeCharges(b *buffer) {
 	}
 }
 
-// planRelease decides when the consumer releases how many bytes.
+// planRelease decides after how many messages the consumer releases bytes.
 func (m *mailbox) planRelease(b *buffer, ch *charges) {
-	left := int64(b.taken.Load())
-	if m.owes = ch.taken > 0; m.owes {
-		each := max(ch.taken/left, 1)
-		n := min(max(max(ch.batchOf(ch.taken), ch.account.Grain())/each, 1), left)
-		if ch.due, ch.step = int32(n), min(n*each, ch.taken); n == left {
-			ch.step = ch.taken
-		}
+	if m.owes, ch.messages = 0, int64(b.taken.Load()); ch.taken > 0 {
+		each := max(ch.taken/ch.messages, 1)
+		m.owes = uint8(bits.Len64(uint64(max(max(ch.batchOf(ch.taken), ch.account.Grain())/each, 1))))
 	}
 }
 
-// release is called when the consumer has taken a message out of a mailbox that owes bytes.
+// isReleaseDue reports whether the consumer, which has so many messages left, releases bytes now.
+func (m *mailbox) isReleaseDue(left int32) bool {
+	return m.owes != 0 && left&(1<<((m.owes-1)&31)-1) == 0
+}
+
+// release returns the bytes of the messages that the consumer has taken out since planRelease.
 func (m *mailbox) release(b *buffer) {
 	ch := b.long.charges
-	if ch.due--; ch.due == 0 {
-		ch.account.Release(&ch.queue, ch.step)
-		ch.taken -= ch.step
-		m.planRelease(b, ch)
-	}
+	keep := ch.taken / ch.messages * int64(b.taken.Load())
+	ch.account.Release(&ch.queue, ch.taken-keep)
+	ch.taken = keep
+	m.planRelease(b, ch)
 }
 
 // releaseAll returns the bytes of a mailbox that is closed. The caller holds the lock.
 func (m *mailbox) releaseAll(b *buffer) {
-	if m.owes = false; b.long != nil && b.long.charges != nil {
+	if m.owes = 0; b.long != nil && b.long.charges != nil {
 		ch := b.long.charges
 		ch.account.Release(&ch.queue, ch.queue.Held())
 	}

@@ -22,16 +22,14 @@ type Account struct {
 
 // NewAccount returns an account with a limit in bytes; 0 means no limit.
 func NewAccount(limit int64) *Account {
-	return &Account{limit: limit, grain: min(limit/1024, GrainMax)}
+	return &Account{limit: limit, grain: max(min(limit>>10, 1<<10), min(limit>>16, 16<<10))}
 }
 
 // Unlimited is the argument of actor.Extension that returns the account of a system. S is *actor.System.
 func Unlimited[S any](S) (*Account, error) { return NewAccount(0), nil }
 
-// GrainMax is the largest [Account.Grain].
-const GrainMax = 1024
-
 // Grain returns how many bytes every queue may hold, however full the account is. A queue may leave that many uncounted.
+// The grain is 1 KiB for limits from 1 to 64 MiB, and grows or shrinks with the limit beyond them.
 func (a *Account) Grain() int64 { return a.grain }
 
 // Limit returns the limit in bytes, or 0 if there is none.

@@ -26,7 +26,43 @@ type plan struct {
 	sizer  bool
 	own    bool // Troupe declares the type
 	fields []field
-	deep   int // fields that take a share of the visits
+	shape  *Shape // nil unless the type is simple
+	deep   int    // fields that take a share of the visits
+}
+
+// Shape gives the size of the messages of a simple type, faster than [Account.SizeOf]. A type is simple if it holds
+// no memory but strings and byte slices in its own fields.
+type Shape struct {
+	typ     reflect.Type
+	size    int64
+	lengths []int // the indexes of those fields
+}
+
+// Has reports whether a message has the shape's type. s may be nil.
+func (s *Shape) Has(msg any) bool { return s != nil && s.typ == reflect.TypeOf(msg) }
+
+// SizeOf returns what a waiting message of the shape's type costs.
+func (s *Shape) SizeOf(msg any) int64 {
+	if s.lengths == nil {
+		return s.size
+	}
+	return s.withLengths(msg)
+}
+
+func (s *Shape) withLengths(msg any) int64 {
+	size := s.size
+	for _, i := range s.lengths {
+		size += int64(reflect.ValueOf(msg).Field(i).Len())
+	}
+	return size
+}
+
+// ShapeOf returns the shape of a message's type, or nil if the type isn't simple.
+func (s *Sizes) ShapeOf(msg any) *Shape {
+	if msg == nil {
+		return nil
+	}
+	return s.planOf(reflect.TypeOf(msg)).shape
 }
 
 // field is a field of a struct that may hold further memory.
@@ -59,8 +95,8 @@ func (s *Sizes) contained(value any) int64 {
 		return 0
 	}
 	p := s.planOf(reflect.TypeOf(value))
-	if p.fixed && !p.sizer {
-		return p.size
+	if p.shape != nil {
+		return p.shape.SizeOf(value) - MessageOverhead
 	}
 	return s.ofVariable(value, p)
 }
@@ -198,6 +234,12 @@ func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
 		p.fixed = len(p.fields) == 0
 	default:
 		p.fixed = true
+	}
+	if !p.sizer && (p.fixed || t.Kind() == reflect.Struct && p.deep == 0) {
+		p.shape = &Shape{typ: t, size: MessageOverhead + p.size}
+		for _, f := range p.fields {
+			p.shape.lengths = append(p.shape.lengths, f.index)
+		}
 	}
 	return p
 }
