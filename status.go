@@ -41,7 +41,7 @@ func (s Statuses) Of(err error) int {
 // with the status of [Statuses.Of] and a line of text. The text is that of the entry in s, or a general
 // one, so that clients learn nothing about the cluster. Errors with the status 500 are logged.
 //
-// A response with the status 503 has two headers. Retry-After is 1 to 3 seconds at random. Troupe-Outcome is
+// A response with the status 503 has two headers. Retry-After is 1 or 2 seconds at random. Troupe-Outcome is
 // "not-done" if [NotDone] holds, and otherwise "unknown". If the client has disconnected, the status is 499.
 func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err error) {
 	var body []byte

@@ -217,10 +217,10 @@ func (p *Port) refuse(w http.ResponseWriter, r *http.Request, why Refusal) {
 	p.cfg.Refuse(w, r)
 }
 
-// RetryAfter returns the value of that header for a request that has failed temporarily: 1 to 3 seconds at
+// RetryAfter returns the value of that header for a request that has failed temporarily: 1 or 2 seconds at
 // random, so that clients which were refused together don't return together. p may be nil.
 func (p *Port) RetryAfter() string {
-	const most = 3
+	const most = 2
 	if p == nil {
 		return strconv.Itoa(1 + rand.IntN(most))
 	}

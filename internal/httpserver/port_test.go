@@ -96,7 +96,7 @@ func TestRetryAfterVaries(t *testing.T) {
 		for range 200 {
 			seen[p.RetryAfter()] = true
 		}
-		require.Equal(t, map[string]bool{"1": true, "2": true, "3": true}, seen)
+		require.Equal(t, map[string]bool{"1": true, "2": true}, seen)
 	}
 }
 
