@@ -1,6 +1,7 @@
 package remote_test
 
 import (
+	"errors"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/relay"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
@@ -166,5 +168,22 @@ func TestTheMemoryOfTheProcess(t *testing.T) {
 		synctest.Wait()
 		runtime.ReadMemStats(&after)
 		require.Greater(t, after.NumGC, before.NumGC, "garbage was collected")
+	})
+}
+
+func TestANodeThatIsShortOfMemoryAcceptsTheBatchesOfAFeed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		net, memory := memnet.New(), &room{}
+		memory.needed.Store(1000)
+		a := start(t, remote.Config{Listen: "a:1", Transport: net.Node("a:1")})
+		b := startOn(t, actor.Config{Memory: memory, MailboxBytes: -1}, remote.Config{Listen: "b:1", Transport: net.Node("b:1")})
+		require.NoError(t, errors.Join(relay.Register(a.sys.Registry()), relay.Register(b.sys.Registry())))
+		there := b.inbox("there")
+		ref := a.sys.RefOf(there.pid.Location())
+		ref.Tell(ping{1})
+		batch := relay.Batch{Log: "orders", Items: []relay.Item{{Msg: ping{2}}}}
+		require.NoError(t, ref.TellFrom(batch, a.sys.Promise(time.Second, func(any, error) {}).PID()))
+		require.IsType(t, batch, there.next())
+		require.EqualValues(t, 1, b.sys.Dropped(actor.DropOverloaded))
 	})
 }
