@@ -17,7 +17,7 @@
 //   - A rejected record ([Rejection]) is stored as a dead letter, at least once, or stops its partition. A
 //     temporary failure is retried with a backoff, and never rejects a record.
 //   - A partition holds a bounded number of records and bytes. A slow or stopped partition is paused, and the
-//     other partitions continue.
+//     other partitions continue. Records go to their entities as they are decoded, and a stop ends the decoding.
 //   - Outages of the broker, stopped partitions and lag are health conditions of the node.
 //
 // # Duties

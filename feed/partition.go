@@ -26,6 +26,9 @@ const (
 	// for stalledAfter.
 	checkEvery   = 5 * time.Second
 	stalledAfter = 30 * time.Second
+	// decodeSlice is the time after which a turn decodes no further record, so that the decoded records are sent,
+	// and answers and a stop are seen.
+	decodeSlice = 10 * time.Millisecond
 )
 
 // destination is the entities of a feed, without the type of their messages.
@@ -36,7 +39,7 @@ type destination struct {
 	ref    func(id string) actor.PID
 }
 
-// Messages to a partition's actor. Fetch, answered and drain come through the inbox.
+// Messages to a partition's actor. Fetch, answered, drain and decodeMore come through the inbox.
 type (
 	answered struct {
 		lane   *lane
@@ -44,6 +47,7 @@ type (
 	}
 	retryLane        struct{ lane *lane }
 	retryDecode      struct{}
+	decodeMore       struct{}
 	retryDeadLetters struct{}
 	check            struct{}
 	drain            struct{}
@@ -131,7 +135,10 @@ func (p *partition) Receive(ctx *actor.Context) {
 
 func (p *partition) work(ctx *actor.Context) {
 	w := p.window
-	p.decodeAll(ctx)
+	backlog := p.decodeSlice(ctx)
+	if backlog {
+		p.post(ctx.Self(), decodeMore{})
+	}
 	for l, items := w.next(); l != nil; l, items = w.next() {
 		p.send(ctx.Self(), l, items)
 	}
@@ -149,7 +156,7 @@ func (p *partition) work(ctx *actor.Context) {
 	if !w.stops && len(w.rejected) > 0 && !p.storing.busy {
 		p.storeDeadLetters(ctx)
 	}
-	if p.draining && w.inFlight == 0 && (w.stops || len(w.rejected) == 0 || p.storing.failures > 0) {
+	if p.draining && !backlog && w.inFlight == 0 && (w.stops || len(w.rejected) == 0 || p.storing.failures > 0) {
 		ctx.Stop(ctx.Self()) // what remains has failed, or waits behind a failure
 	}
 }
@@ -177,11 +184,15 @@ func logID(feed string, p Partition, topicID string) string {
 	return string(sum[:16])
 }
 
-// decodeAll routes records until all are decoded, or one has to be tried again.
-func (p *partition) decodeAll(ctx *actor.Context) {
-	for !p.decoding.busy && p.window.undecoded() != nil {
+// decodeSlice routes records until all are decoded, a record has to be tried again, or the time of the turn is
+// used up. It reports the last case.
+func (p *partition) decodeSlice(ctx *actor.Context) (backlog bool) {
+	for until := p.sys.Clock().Now().Add(decodeSlice); !p.decoding.busy && p.window.undecoded() != nil; {
+		if !p.sys.Clock().Now().Before(until) {
+			return true
+		}
 		var temporary error
-		panicked, returned := callback.Isolate(func() { temporary = p.decodeSome() })
+		panicked, returned := callback.Isolate(func() { temporary = p.decodeSome(until) })
 		switch {
 		case panicked != nil:
 			p.window.rejectUndecoded(fmt.Errorf("can't be decoded: panic: %v", panicked))
@@ -191,10 +202,11 @@ func (p *partition) decodeAll(ctx *actor.Context) {
 			p.retry(ctx, &p.decoding, fmt.Errorf("can't be decoded: %w", temporary), retryDecode{})
 		}
 	}
+	return false
 }
 
 // decodeSome returns a temporary error of the user's functions. If they panic, the record stays undecoded.
-func (p *partition) decodeSome() error {
+func (p *partition) decodeSome(until time.Time) error {
 	w := p.window
 	for r := w.undecoded(); r != nil; r = w.undecoded() {
 		msg, id, err := p.to.decode(r)
@@ -217,6 +229,9 @@ func (p *partition) decodeSome() error {
 			p.counters.skipped.Add(1)
 		default:
 			w.rejectUndecoded(err)
+		}
+		if !p.sys.Clock().Now().Before(until) {
+			break
 		}
 	}
 	return nil
