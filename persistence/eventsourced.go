@@ -42,8 +42,10 @@ type eventSourced[S, C, E any] struct {
 
 	positions positions // of the feeds that have sent records
 
-	reminders tokens // the current ones
-	pruned    int    // how many there were when they were last compared with their store
+	reminders tokens   // the current ones
+	outdated  []string // tokens of reminders whose rows are yet to be removed
+	removing  bool     // rows are being removed
+	pruned    int      // how many there were when they were last compared with their store
 }
 
 // roomMax is the most room that an event gets before it is encoded.

@@ -256,12 +256,21 @@ func (a *eventSourced[S, C, E]) remindersStored(ctx *actor.Context, changes toke
 	a.removeRows(ctx, outdated)
 }
 
-// removeRows removes reminders that aren't current, in the background.
+// outdatedMax is how many outdated reminders may wait for their removal. Further rows are dropped when they are due.
+const outdatedMax = 4096
+
+// removeRows removes reminders that aren't current, in the background. One removal runs at a time, so a slow
+// store doesn't cost a goroutine for each command.
 func (a *eventSourced[S, C, E]) removeRows(ctx *actor.Context, outdated []string) {
 	store, sys := remind.Unwrap(a.cfg.Reminders), ctx.System()
 	if store == nil || len(outdated) == 0 {
 		return
 	}
+	if a.removing {
+		a.outdated = append(a.outdated, outdated[:min(len(outdated), outdatedMax-len(a.outdated))]...)
+		return
+	}
+	a.removing = true
 	actor.Go(ctx, func(c context.Context) (any, error) {
 		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (_ any, err error) {
 			for i := 0; i < len(outdated) && err == nil; i++ {
@@ -274,5 +283,8 @@ func (a *eventSourced[S, C, E]) removeRows(ctx *actor.Context, outdated []string
 		if err != nil {
 			ctx.Log().Debug().Str("id", a.cfg.ID).Err(err).Msg("outdated reminder not removed; it is dropped when it is due")
 		}
+		next := a.outdated
+		a.removing, a.outdated = false, nil
+		a.removeRows(ctx, next)
 	})
 }

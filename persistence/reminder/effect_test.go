@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -57,6 +58,8 @@ type diary struct {
 type diaryRows struct {
 	reminder.Memory
 	down sync.Map // by method
+
+	cancelTakes, cancelling atomic.Int64 // nanoseconds; calls in progress
 }
 
 func (r *diaryRows) Set(ctx context.Context, kind string, record reminder.Record) error {
@@ -67,6 +70,9 @@ func (r *diaryRows) Set(ctx context.Context, kind string, record reminder.Record
 }
 
 func (r *diaryRows) Cancel(ctx context.Context, kind string, key reminder.Key) (bool, error) {
+	r.cancelling.Add(1)
+	defer r.cancelling.Add(-1)
+	time.Sleep(time.Duration(r.cancelTakes.Load()))
 	if _, down := r.down.Load("Cancel"); down {
 		return false, errors.New("out of order")
 	}
@@ -193,6 +199,19 @@ func TestReplacedCancelledAndDeletedRemindersNeverArrive(t *testing.T) {
 		}
 		d.route(d.open())
 		d.expect("a.........[fixed][moved]")
+	})
+}
+
+func TestOutdatedRemindersAreRemovedOneAtATime(t *testing.T) {
+	withDiary(t, func(t *testing.T, d *diary, p planner) {
+		d.rows.cancelTakes.Store(int64(100 * time.Millisecond))
+		for range 100 {
+			d.do(p.None().Remind(after("moved", 3600)))
+		}
+		d.do(p.None().CancelReminder("moved"))
+		time.Sleep(time.Millisecond)
+		require.EqualValues(t, 1, d.rows.cancelling.Load())
+		d.expect("")
 	})
 }
 
