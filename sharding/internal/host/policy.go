@@ -14,6 +14,7 @@ type policy struct {
 	evict   func(id string) // stops an entity
 	ids     func() []string // of the shard's entities
 	failure func(panicked any)
+	runner  callback.Runner // of the user's code
 }
 
 // init makes the policy.
@@ -31,7 +32,7 @@ func (p *policy) init(s passivation.Strategy) {
 func (p *policy) call(f func()) {
 	if !p.custom {
 		f()
-	} else if panicked, returned := callback.Isolate(f); !returned {
+	} else if panicked, returned := p.runner.Do(f); !returned {
 		p.replace(panicked)
 	}
 }

@@ -151,6 +151,9 @@ func (t *Table) detach(s *entitySet) {
 	if t.capacity != nil {
 		t.capacity.releaseAll(&s.home)
 	}
+	if s.policy != nil {
+		s.policy.runner.Release()
+	}
 	s.policy, s.records = nil, records{} // refs may cache a record, and with it the set
 	closed := r.closed
 	if !closed {
