@@ -213,11 +213,10 @@ func (c controllerActor) sendTo(ctx *actor.Context, s core.Send[actor.PID]) {
 	case !ok:
 		ctx.Tell(s.To, s.Msg)
 	case s.To.IsLocal():
-		m.Items = slices.Clone(m.Items)
-		for at, i := range m.Items {
-			m.Items[at] = c.decoded(i)
-			if c.sendable != nil {
-				c.sendable("an entity, through producer "+ctx.Name(), m.Items[at].Msg, actor.PID{})
+		m.Items = c.decoded(m.Items)
+		if c.sendable != nil {
+			for _, i := range m.Items {
+				c.sendable("an entity, through producer "+ctx.Name(), i.Msg, actor.PID{})
 			}
 		}
 		ctx.Tell(s.To, m)
@@ -280,22 +279,23 @@ func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, er
 	}
 }
 
-// decoded decodes a stored message for a consumer of this node.
-func (c controllerActor) decoded(i core.Item) core.Item {
-	if body, ok := i.Msg.(core.Stored); ok {
-		i.Msg = c.decode(body)
+// decoded returns a copy of items for a consumer of this node. A stored message is decoded, or replaced by the
+// core.Problem with it.
+func (c controllerActor) decoded(items []core.Item) []core.Item {
+	items = slices.Clone(items)
+	if !slices.ContainsFunc(items, func(i core.Item) bool { _, stored := i.Msg.(core.Stored); return stored }) {
+		return items
 	}
-	return i
-}
-
-// decode returns a stored message, or the core.Problem with it.
-func (c controllerActor) decode(body core.Stored) (msg any) {
-	err := errDecoderExited
-	callback.Isolate(func() { msg, _, err = c.sys.Registry().Read(c.sys.Scope(), body) }) // Read contains panics
-	if err != nil {
-		return core.Problem(err.Error())
-	}
-	return msg
+	callback.Each(len(items), func(at int) {
+		if body, stored := items[at].Msg.(core.Stored); stored {
+			msg, _, err := c.sys.Registry().Read(c.sys.Scope(), body) // Read contains panics
+			if err != nil {
+				msg = core.Problem(err.Error())
+			}
+			items[at].Msg = msg
+		}
+	}, func(at int, _ any) { items[at].Msg = core.Problem(errDecoderExited.Error()) })
+	return items
 }
 
 var errDecoderExited = errors.New("the decoder called runtime.Goexit, as testing.T.FailNow does: return an error instead")
