@@ -20,7 +20,10 @@ import (
 func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
 	c, err := pgxpool.ParseConfig(url)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
+		return nil, malformed(err)
+	}
+	if host := c.ConnConfig.Host; strings.ContainsAny(host, "@=") && !strings.HasPrefix(host, "/") { // a part of the password must not reach the DNS
+		return nil, fmt.Errorf("%w: connection string: the host has an @ or a =; %s", persistence.ErrInvalid, quotingAdvice)
 	}
 	c.MaxConns = int32(most)
 	c.MinConns, c.MinIdleConns = 0, 0
@@ -74,7 +77,7 @@ func driverVariables() []string {
 func rereadCredentials(url string, conn *pgx.ConnConfig) error {
 	now, err := pgconn.ParseConfig(url)
 	if err != nil {
-		return fmt.Errorf("read the credentials again: %w", err)
+		return fmt.Errorf("read the credentials again: %v", malformed(err))
 	}
 	// The TLS settings can't be copied alone: the driver keeps the client certificates in unexported fields.
 	was := conn.Config

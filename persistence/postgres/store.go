@@ -61,7 +61,7 @@ var (
 func Open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	s, err := open(ctx, url, cfg, migrations)
 	if err != nil {
-		return nil, fmt.Errorf("open journal: %w", err)
+		return nil, fmt.Errorf("open journal: %w", withoutPassword(url, err))
 	}
 	return s, nil
 }
