@@ -6,6 +6,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"os"
+	"regexp"
 	"strings"
 
 	"github.com/troupe-go/troupe/persistence"
@@ -13,7 +15,8 @@ import (
 
 // Driver is the [persistence.Driver] for SQLite. It accepts the path of a file, with or without
 // "sqlite:" or "sqlite://" before it. The tables of projections and reminders are in a second file,
-// whose name is that of the journal with ".tables.db" appended.
+// whose name is that of the journal with ".tables.db" appended. A path that looks like a connection string
+// or a placeholder needs the prefix, unless the file exists.
 type Driver struct {
 	// Config configures the stores that the driver opens.
 	Config Config
@@ -25,8 +28,21 @@ func (Driver) Accepts(url string) bool {
 	// A connection string such as "host=db dbname=shop" must not become the name of a new file.
 	keywords := strings.Contains(path, "host=") || strings.Contains(path, "dbname=")
 	scheme, _, found := strings.Cut(path, ":/")
-	return path != "" && !keywords && (!found || len(scheme) == 1) // one letter is a drive of Windows
+	if path == "" || keywords || found && len(scheme) != 1 { // one letter is a drive of Windows
+		return false
+	}
+	if path != url || !noFileName.MatchString(path) {
+		return true
+	}
+	_, err := os.Stat(path)
+	return err == nil
 }
+
+// noFileName matches what is more likely a mistake than the name of a new file.
+var noFileName = regexp.MustCompile(`(?i)` +
+	`^[\w ]+=|(password|pwd)\s*=` + // a list of keywords, as for libpq, .NET or ODBC
+	`|^[^/\\:]{2,}:.*@|@(tcp|unix)\(|^[\w.-]+:\d+(/|$)|^(jdbc|postgres|postgresql|mysql):` + // an address without "://"
+	`|\$[{(a-z_]|\{\{|^%\w+%$|^(none|null|nil|undefined|<no value>)$`) // a placeholder, or what a template makes of a missing value
 
 func pathOf(url string) string {
 	if rest, found := strings.CutPrefix(url, "sqlite:"); found {

@@ -1,6 +1,7 @@
 package sqlite_test
 
 import (
+	"os"
 	"path/filepath"
 	"testing"
 
@@ -21,9 +22,15 @@ func TestDriverAcceptsOnlyFiles(t *testing.T) {
 	for url, want := range map[string]bool{
 		"shop.db": true, "/var/shop.db": true, "C:/data/shop.db": true, "sqlite:shop.db": true, "sqlite:///var/shop.db": true,
 		"": false, "postgres://db/shop": false, "postgres:/db/shop": false, "mysql://db": false, "host=db dbname=shop": false,
+		"Server=db;Database=shop": false, "Data Source=shop.db": false, "service=shop": false, "app:secret@tcp(db:3306)/shop": false,
+		"app:secret@db/shop": false, "db:5432/shop": false, "postgres:shop": false, "$DATABASE_URL": false, "${DATA}/shop.db": false,
+		"{{ .Values.data }}": false, "null": false, "data/env=prod/shop.db": true, "shop-10.0.0.1:2551.db": true, "sqlite:env=prod.db": true,
 	} {
 		require.Equal(t, want, sqlite.Driver{}.Accepts(url), url)
 	}
+	t.Chdir(t.TempDir())
+	require.NoError(t, os.WriteFile("service=shop", nil, 0o600))
+	require.True(t, sqlite.Driver{}.Accepts("service=shop"), "stored data keeps opening")
 }
 
 func TestAnOpenQueryDoesNotBlockACommitInTheTables(t *testing.T) {
