@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -145,6 +146,8 @@ func (c *call) ask(method, path string, form url.Values) ([]byte, error) {
 	return nil, c.refusal(path, status, body)
 }
 
+var errOtherToken = errors.New("has another token")
+
 // refusal returns the error for an answer that isn't what was asked for.
 func (c *call) refusal(path string, status int, body []byte) error {
 	var why struct {
@@ -156,7 +159,7 @@ func (c *call) refusal(path string, status int, body []byte) error {
 	case status == http.StatusUnauthorized && c.token == "":
 		return fmt.Errorf("%s wants a token: set TROUPE_TOKEN_FILE, TROUPE_TOKEN or -token-file", c.base)
 	case status == http.StatusUnauthorized:
-		return fmt.Errorf("%s has another token", c.base)
+		return fmt.Errorf("%s %w", c.base, errOtherToken)
 	case text != "":
 		return fmt.Errorf("%s refuses: %s", c.base, text)
 	}

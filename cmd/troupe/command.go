@@ -217,7 +217,9 @@ func execute(sh shell, args []string) error {
 	if cmd.run == nil {
 		return help(sh.out, rest)
 	}
-	rest, err = interspersed(o.flagSet(common+" "+cmd.flags), rest)
+	own := o.flagSet(common + " " + cmd.flags)
+	rest, err = interspersed(own, rest)
+	own.Visit(func(f *flag.Flag) { o.plaintextIsSet = o.plaintextIsSet || f.Name == "plaintext" })
 	if errors.Is(err, flag.ErrHelp) {
 		return help(sh.out, strings.Fields(cmd.name))
 	}

@@ -57,8 +57,12 @@ func (c *call) health() (adminapi.Health, error) {
 		return h, err
 	}
 	// There is no valid token, or the node runs an older version.
+	refusal := err
 	if h.Alive, err = c.probe("/alive"); err == nil {
 		h.Ready, err = c.probe("/ready")
+	}
+	if err == nil && errors.Is(refusal, errOtherToken) {
+		c.warn(refusal.Error() + ": the token was refused, so findings are missing")
 	}
 	return h, err
 }

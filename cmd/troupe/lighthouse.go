@@ -17,7 +17,7 @@ import (
 // nodeOptions are the flags of a node. They win over its file and its environment.
 type nodeOptions struct {
 	config, cluster, listen, advertise, seeds, secret, management string
-	plaintext                                                     bool
+	plaintext, plaintextIsSet                                     bool
 }
 
 // nodeFlags are the names of these flags.
@@ -69,7 +69,9 @@ func (c *call) lighthouse() (cluster.Runner, error) {
 	if c.seeds != "" {
 		s.Cluster.Seeds, s.Cluster.Bootstrap = setting.Addresses(c.seeds), nil
 	}
-	s.Cluster.Remote.Plaintext = s.Cluster.Remote.Plaintext || c.plaintext
+	if c.plaintextIsSet {
+		s.Cluster.Remote.Plaintext = c.plaintext
+	}
 	if c.secret != "" {
 		secret, err := remote.ReadSecret(c.secret)
 		if err != nil {

@@ -285,6 +285,18 @@ func TestANodeWithoutACluster(t *testing.T) {
 	require.Equal(t, "node     10.0.0.1:2551\nmembers\nleader\noldest\ntroupe: the node is in no cluster\nexit status 3\n", enter(h, "troupe cluster status"))
 }
 
+func TestHealthReportsARefusedToken(t *testing.T) {
+	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/api/v1/health" {
+			w.WriteHeader(http.StatusUnauthorized)
+		}
+	})}
+	got := enter(h, "troupe health -token outdated")
+	require.Contains(t, got, "the token was refused, so findings are missing")
+	require.Contains(t, got, "ready  yes")
+	require.NotContains(t, got, "exit status")
+}
+
 func TestHealthOfASickNode(t *testing.T) {
 	h := handlers{"10.0.0.1:8558": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/ready" {
