@@ -20,8 +20,21 @@ import (
 // errUsage marks an error in the command line.
 var errUsage = errors.New("see -help")
 
-// newFlags returns the application's flags, and those of this package whose names are still free.
-func newFlags(name string, s *Settings, application func(*flag.FlagSet)) *flag.FlagSet {
+// commandLine has the application's flags, and those of this package whose names are still free.
+type commandLine struct {
+	*flag.FlagSet
+	replaced map[string]bool // the built-in flags whose names the application has taken
+}
+
+// values returns the arguments of the built-in flags in args, without applying them.
+func (c commandLine) values(args []string) (map[string]string, error) {
+	given, err := checkFlags(c.FlagSet, args)
+	maps.DeleteFunc(given, func(name, _ string) bool { return c.replaced[name] })
+	return given, err
+}
+
+func newFlags(name string, s *Settings, application func(*flag.FlagSet)) commandLine {
+	replaced := map[string]bool{}
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
 	if application != nil {
 		application(flags)
@@ -32,9 +45,11 @@ func newFlags(name string, s *Settings, application func(*flag.FlagSet)) *flag.F
 	own.VisitAll(func(f *flag.Flag) {
 		if flags.Lookup(f.Name) == nil {
 			flags.Var(f.Value, f.Name, f.Usage)
+		} else {
+			replaced[f.Name] = true
 		}
 	})
-	return flags
+	return commandLine{flags, replaced}
 }
 
 func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
@@ -100,8 +115,8 @@ func (s *Settings) setTLS(list string) error {
 	return nil
 }
 
-// checkFlags checks the syntax of a command line without applying it, and returns the value of -config.
-func checkFlags(flags *flag.FlagSet, args []string) (file string, err error) {
+// checkFlags checks the syntax of a command line without applying it, and returns the values of the flags that it has.
+func checkFlags(flags *flag.FlagSet, args []string) (given map[string]string, err error) {
 	dry := flag.NewFlagSet(flags.Name(), flag.ContinueOnError)
 	dry.SetOutput(io.Discard)
 	flags.VisitAll(func(f *flag.Flag) {
@@ -115,11 +130,13 @@ func checkFlags(flags *flag.FlagSet, args []string) (file string, err error) {
 	case errors.Is(err, flag.ErrHelp):
 		flags.SetOutput(os.Stderr)
 		flags.Usage()
-		return "", err
+		return nil, err
 	case err != nil:
-		return "", fmt.Errorf("%w; %w", err, errUsage)
+		return nil, fmt.Errorf("%w; %w", err, errUsage)
 	case dry.NArg() > 0:
-		return "", fmt.Errorf("unexpected argument %q: there are only flags; %w", dry.Arg(0), errUsage)
+		return nil, fmt.Errorf("unexpected argument %q: there are only flags; %w", dry.Arg(0), errUsage)
 	}
-	return dry.Lookup("config").Value.String(), nil
+	given = map[string]string{}
+	dry.Visit(func(f *flag.Flag) { given[f.Name] = f.Value.String() })
+	return given, nil
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"runtime/debug"
 	"slices"
 	"sync"
@@ -132,8 +133,9 @@ func (n *Node) Ready() error {
 }
 
 // OnUp runs task in the background once the node is Up. ctx is [Node.Context], and the node waits for
-// the task to return before it hands over its shards. If the task returns an error before ctx has
-// ended, or panics, the node stops with that error.
+// the task to return before it hands over its shards, up to the timeout of [actor.PhaseServiceStop]. If
+// the task returns an error or panics, the node stops with that error; once ctx has ended, an error that
+// only reports the end doesn't count. A task that outlasts the timeout is an error too.
 func (n *Node) OnUp(task func(ctx context.Context) error) error {
 	switch {
 	case n.sealed:
@@ -150,7 +152,14 @@ var errSealed = errors.New("setup has returned; make this call in setup")
 func (n *Node) schedule(task func(context.Context) error) error {
 	sys := n.System()
 	var due, done actor.Latch
-	err := sys.OnStop(actor.PhaseServiceStop, "wait for a task of OnUp", func(ctx context.Context) error { return sys.Wait(ctx, &done) })
+	err := sys.OnStop(actor.PhaseServiceStop, "wait for a task of OnUp", func(ctx context.Context) error {
+		err := sys.Wait(ctx, &done)
+		if err != nil {
+			n.fail(fmt.Errorf("a task of OnUp hasn't returned, so its last work may be lost: "+
+				"return when its context ends, or raise system.shutdown.%s.timeout: %w", actor.PhaseServiceStop, err))
+		}
+		return err
+	})
 	if err != nil {
 		return err
 	}
@@ -169,7 +178,10 @@ func (n *Node) runTask(task func(context.Context) error) {
 	if n.life.Err() != nil {
 		return
 	}
-	if err := callTask(n.life, task); err != nil && n.life.Err() == nil {
+	err := callTask(n.life, task)
+	_, panicked := errors.AsType[*actor.PanicError](err)
+	ended := n.life.Err() != nil && (errors.Is(err, n.life.Err()) || errors.Is(err, actor.ErrStopped) || errors.Is(err, net.ErrClosed))
+	if panicked || err != nil && !ended {
 		n.fail(fmt.Errorf("task of OnUp: %w", err))
 	}
 }

@@ -98,7 +98,7 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 	}
 	defer func() { err = errors.Join(err, p.storage.close()) }() // after the actors that use it
 	p.storage.configure(s, cmp.Or(o.JournalKey, journalSetting))
-	s.reserveShutdown()
+	p.warnings = append(p.warnings, s.reserveShutdown()...)
 
 	runner := cluster.Runner{Name: name, System: s.System, Cluster: s.Cluster, Signals: signals, Open: p.open, Up: p.storage.checkStamp}
 	if s.Cluster.Bootstrap == nil {
@@ -213,12 +213,17 @@ func manage(n *Node) (err error) {
 // unbindMargin is the time that closing the HTTP server may take besides Drain and Grace.
 const unbindMargin = 2 * time.Second
 
-// reserveShutdown makes the phase in which HTTP stops long enough.
-func (s *Settings) reserveShutdown() {
+// reserveShutdown makes the phase in which HTTP stops long enough, unless the phase has its own timeout.
+func (s *Settings) reserveShutdown() (warnings []string) {
 	if s.System.Shutdown == nil {
 		s.System.Shutdown = map[actor.Phase]actor.PhaseConfig{}
 	}
 	phase := s.System.Shutdown[actor.PhaseServiceUnbind]
-	phase.Timeout = max(phase.Timeout, s.HTTP.drain(false)+s.HTTP.grace()+unbindMargin)
+	needed := s.HTTP.drain(false) + s.HTTP.grace() + unbindMargin
+	if phase.Timeout = cmp.Or(phase.Timeout, needed); phase.Timeout < needed {
+		warnings = append(warnings, fmt.Sprintf("system.shutdown.%s.timeout is %v, so a stop may cut requests off: "+
+			"raise it to %v, or lower http.drain and http.grace", actor.PhaseServiceUnbind, phase.Timeout, needed))
+	}
 	s.System.Shutdown[actor.PhaseServiceUnbind] = phase
+	return warnings
 }

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/setting"
@@ -17,6 +18,9 @@ const (
 	tokenVariable  = "TROUPE_TOKEN" // as for the troupe command
 	secretVariable = "CLUSTER_SECRET"
 )
+
+// storeVariable is the variable of package config for Store.URL.
+const storeVariable = "TROUPE_STORE_URL"
 
 // Check reads the file, the variables and the flags as [Run] does, and returns why a node would refuse
 // the settings; see [config.Check]. The warnings are those that the node would log. Check opens no
@@ -42,36 +46,69 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 	}
 	flags := newFlags(name, s, o.Flags)
 	// Flags win over the file, so they are applied after it, but one of them names the file.
-	file, err := checkFlags(flags, o.Args)
+	given, err := flags.values(o.Args)
 	if err != nil {
 		return nil, nil, err
 	}
 	err = read(config.Loader{
 		Forms: o.Forms,
 		Warn:  func(warning string) { warnings = append(warnings, warning) },
-		Complete: func(func(key string) bool) error {
-			if err := s.readFlags(flags, o.Args); err != nil {
+		Complete: func(isSet func(key string) bool) error {
+			programURL := s.Store.URL
+			if err := s.readFlags(flags.FlagSet, o.Args, isSet("cluster.remote.plaintext")); err != nil {
 				return err
 			}
-			return s.complete(o)
+			if err := s.complete(o); err != nil {
+				return err
+			}
+			chosen := setting.Trim(s.Store.URL) != "" && (s.Store.URL != programURL || isSet("store.url"))
+			if source := emptyStoreSource(given, isSet("store.url")); source != "" && !chosen && len(o.Drivers) > 0 {
+				return refuseNewFile(source, cmp.Or(setting.Trim(s.Store.URL), name+".db"))
+			}
+			return nil
 		},
-	}, file, into)
+	}, given["config"], into)
 	return s.clone(), warnings, err
 }
 
+// emptyStoreSource returns the flag, variable or key that is meant to name the store, but is empty.
+func emptyStoreSource(flags map[string]string, keyIsSet bool) string {
+	if value, given := flags["data"]; given && setting.Trim(value) == "" {
+		return "-data"
+	}
+	if value, given := os.LookupEnv(storeVariable); given && setting.Trim(value) == "" {
+		return storeVariable
+	}
+	if keyIsSet {
+		return "store.url"
+	}
+	return ""
+}
+
+// refuseNewFile returns an error if the default store is a file that doesn't exist. An empty value usually comes
+// from an unset variable, and a new file would lose its data with the container.
+func refuseNewFile(source, fallback string) error {
+	if fallback == None || strings.Contains(fallback, "://") || strings.Contains(fallback, "=") {
+		return nil
+	}
+	if _, err := os.Stat(strings.TrimPrefix(fallback, "sqlite:")); err == nil {
+		return nil
+	}
+	return fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", source, fallback, errUsage)
+}
+
 // readFlags applies the flags, and the variables that stand in for missing settings.
-func (s *Settings) readFlags(flags *flag.FlagSet, args []string) error {
+func (s *Settings) readFlags(flags *flag.FlagSet, args []string, plaintextIsSet bool) error {
 	s.Management.Token = cmp.Or(s.Management.Token, setting.Trim(os.Getenv(tokenVariable)))
 	if err := flags.Parse(args); err != nil {
 		return fmt.Errorf("%w; %w", err, errUsage)
 	}
-	plaintextFlag := false
-	flags.Visit(func(f *flag.Flag) { plaintextFlag = plaintextFlag || f.Name == "plaintext" })
-	return s.readSecretVariable(plaintextFlag)
+	flags.Visit(func(f *flag.Flag) { plaintextIsSet = plaintextIsSet || f.Name == "plaintext" })
+	return s.readSecretVariable(plaintextIsSet)
 }
 
 // readSecretVariable applies the variable with the nodes' secret, unless another source has a secret.
-func (s *Settings) readSecretVariable(plaintextFlag bool) error {
+func (s *Settings) readSecretVariable(plaintextIsSet bool) error {
 	wire, text := &s.Cluster.Remote, os.Getenv(secretVariable)
 	if text == "" || len(wire.Secrets) > 0 {
 		return nil
@@ -83,7 +120,7 @@ func (s *Settings) readSecretVariable(plaintextFlag bool) error {
 	// The variable is the short way to run in a private network. TLS, if it is configured, still applies,
 	// and package remote and the doctor report unencrypted traffic.
 	wire.Secrets = []remote.Secret{secret}
-	if !plaintextFlag {
+	if !plaintextIsSet {
 		wire.Plaintext = true
 	}
 	return nil

@@ -7,6 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -26,9 +29,10 @@ const journalSetting = "troupe.journal"
 
 // storage is the database of a process. Its store is nil if the node has none.
 type storage struct {
-	store persistence.DurableStore
-	db    *sql.DB
-	stamp uint64 // of the newest cluster that the journal had seen when it was opened
+	store       persistence.DurableStore
+	db          *sql.DB
+	driver, url string
+	stamp       uint64 // of the newest cluster that the journal had seen when it was opened
 	// exclusive says that only this cluster uses the journal, so that a newer stamp is a fault.
 	exclusive bool
 	sys       atomic.Pointer[actor.System] // for its log
@@ -46,7 +50,7 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 	if i < 0 {
 		return nil, errNoDriver(at.URL, drivers)
 	}
-	st := &storage{exclusive: at.Owner != "" && s.Cluster.Zone == ""}
+	st := &storage{driver: fmt.Sprintf("%T", drivers[i]), url: at.URL, exclusive: at.Owner != "" && s.Cluster.Zone == ""}
 	at.OnChange = st.logChange
 	var err error
 	if st.store, err = drivers[i].OpenStore(ctx, at); err != nil {
@@ -63,17 +67,35 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 
 // errNoDriver quotes only the scheme of the URL, because the rest may contain a password.
 func errNoDriver(url string, drivers []persistence.Driver) error {
-	what := "a file"
-	if scheme, _, found := strings.Cut(url, ":/"); found && !strings.ContainsAny(scheme, "=@ ") {
+	what := fmt.Sprintf("%.100q", url)
+	if scheme, _, found := strings.Cut(url, ":/"); found && !strings.ContainsAny(scheme, "=@: ") {
 		what = fmt.Sprintf("this URL with the scheme %.20q", scheme)
-	} else if strings.Contains(url, "=") {
-		what = "a connection string"
+	} else if strings.ContainsAny(url, "=@:") {
+		what = "this connection string"
 	}
 	var names []string
 	for _, d := range drivers {
 		names = append(names, fmt.Sprintf("%T", d))
 	}
 	return fmt.Errorf("no driver opens %s: correct -data, or add a driver to Options.Drivers, which has [%s]", what, strings.Join(names, ", "))
+}
+
+// plainURL matches a URL whose host and path can be told from its password, and captures the scheme and the two.
+var plainURL = regexp.MustCompile(`^(\w+://)(?:[^@/]*@)?([^@?=]*)(?:\?[^@]*)?$`)
+
+// describeStore says where a store is, without credentials.
+func describeStore(url string) string {
+	if _, err := os.Stat(url); err == nil && !strings.ContainsAny(url, "=@") {
+		path, _ := filepath.Abs(url)
+		return cmp.Or(path, url)
+	}
+	if m := plainURL.FindStringSubmatch(url); m != nil {
+		return m[1] + m[2]
+	}
+	if !strings.ContainsAny(url, "=@") {
+		return url
+	}
+	return "a connection string"
 }
 
 func explainOwner(err error) error {
@@ -121,6 +143,7 @@ func (st *storage) backend(sys *actor.System) Backend {
 		return Backend{}
 	}
 	st.sys.Store(sys)
+	sys.Log().Info().Str("driver", st.driver).Str("store", describeStore(st.url)).Str("id", st.store.ID()).Msg("the store is open")
 	return Backend{Store: st.store, DB: st.db, Offsets: &projection.SQLOffsets{DB: st.db}, Reminders: &reminder.SQL{DB: st.db, Journal: st.store}}
 }
 

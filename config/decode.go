@@ -57,7 +57,7 @@ func (d *decoder) warn(variable *value, format string, args ...any) {
 
 // decode puts v into to, as t is written: that is the type of to, or one that stands for it.
 func (d *decoder) decode(to reflect.Value, t reflect.Type, v *value, path string) {
-	if v.setsNothing() && (v.kind == nothing || t.Kind() != reflect.String) {
+	if !v.sets(t) {
 		return
 	}
 	if all := d.forms[t]; len(all) > 0 {

@@ -75,7 +75,7 @@ func (l Loader) complete(d *decoder) error {
 		return nil
 	}
 	return l.Complete(func(key string) bool {
-		return slices.ContainsFunc(d.leaves, func(l leaf) bool { return l.path == key && !l.from.setsNothing() })
+		return slices.ContainsFunc(d.leaves, func(l leaf) bool { return l.path == key && l.from.sets(l.field.Type()) })
 	})
 }
 

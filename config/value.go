@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/setting"
@@ -48,9 +49,9 @@ func (v *value) ofVariable() bool { return v.line == 0 && v.kind == text }
 // expanded reports whether a text has the value of a variable in it.
 func (v *value) expanded() bool { return v.text != v.written }
 
-// setsNothing reports whether a value is absent, or a reference to an empty variable.
-func (v *value) setsNothing() bool {
-	return v.kind == nothing || v.kind == text && v.text == "" && v.expanded()
+// sets reports whether a value sets a field of a type. A reference to an empty variable sets only a string.
+func (v *value) sets(t reflect.Type) bool {
+	return v.kind != nothing && (v.kind != text || v.text != "" || !v.expanded() || t.Kind() == reflect.String)
 }
 
 // withText returns a part of a text, or its cleaned form, at the same place.
