@@ -2,6 +2,7 @@ package stream_test
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -36,6 +37,7 @@ func TestStreamsWithSlowConsumersStayWithinTheNodesLimit(t *testing.T) {
 			}()
 		}
 		time.Sleep(500 * time.Millisecond)
+		synctest.Wait()
 		require.InDelta(s, limit*3/4, s.server.MailboxBytes(), limit/3)
 		time.Sleep(4 * time.Minute)
 		require.Zero(s, s.server.MailboxBytes())
