@@ -34,17 +34,16 @@ func (r *Remote) pollKeys(k *keyReloader) {
 
 func (r *Remote) checkKeys(k *keyReloader) {
 	loaded, err := k.watch.Check()
-	if err != nil {
-		if k.failed != err.Error() {
-			k.failed = err.Error()
-			r.log().Error().Err(err).Msg("the files of the certificate have changed and can't be used; what was loaded before stays in use")
-		}
-		return
+	switch {
+	case err == nil:
+		k.failed = ""
+	case k.failed != err.Error():
+		k.failed = err.Error()
+		r.log().Error().Err(err).Msg("some files of the certificate can't be used; their previous content stays in use")
 	}
 	if !loaded {
 		return
 	}
-	k.failed = ""
 	keys := r.cfg.Keys
 	r.log().Info().Time("expires", keys.Expires()).Msg("certificate and authorities loaded again")
 	ended := r.RevalidateCertificates()

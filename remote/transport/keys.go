@@ -1,11 +1,13 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -39,11 +41,22 @@ func (k *Keys) required() *requirements {
 type keyFiles struct{ cert, key, authorities, revocations string }
 
 type loadedKeys struct {
-	cert        *tls.Certificate
-	authorities *x509.CertPool
+	identity
+	trusted     []*x509.Certificate
+	authorities *x509.CertPool // of trusted
 	revoked     map[serial]struct{}
-	chains      [][]*x509.Certificate // from the certificate to an authority
-	digest      digest                // of the files, taken before they were read
+	digest      digest // of the files, taken before they were read
+}
+
+// identity is the node's own certificate.
+type identity struct {
+	cert   *tls.Certificate
+	chains [][]*x509.Certificate // from the certificate to an authority
+}
+
+// equal reports whether handshakes have the same outcome with both keys.
+func (l *loadedKeys) equal(o *loadedKeys) bool {
+	return l.cert.Leaf.Equal(o.cert.Leaf) && l.authorities.Equal(o.authorities) && maps.Equal(l.revoked, o.revoked)
 }
 
 type digest [sha256.Size]byte
@@ -71,11 +84,12 @@ func LoadKeys(certFile, keyFile, authoritiesFile string) (*Keys, error) {
 
 // Reload reads the files again. New handshakes use the new keys; open connections stay.
 //
-// If other nodes would refuse the new keys, the error says why, and the previous keys stay in
-// use: a file is incomplete, the key fits another certificate, or a new certificate is expired,
-// revoked, of another authority, not for the address given to [Keys.RequireAddr], or no longer
-// among the names given to [Keys.TLS]. To change authorities, keep both the old and the new one
-// in the file for the transition.
+// The certificate, the authorities and the revocation lists are loaded independently, so a removed
+// authority or a revocation applies whatever is wrong with the other files. The error names each
+// part that is unusable, and the previous version of that part stays in use: a file is incomplete,
+// the key fits another certificate, or a new certificate is expired, revoked, of another authority,
+// not for the address given to [Keys.RequireAddr], or no longer among the names given to
+// [Keys.TLS]. To change authorities, keep both the old and the new one in the file for the transition.
 func (k *Keys) Reload() error {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
@@ -118,24 +132,50 @@ func (k *Keys) SetRevocationList(file string) error {
 	return k.load(files)
 }
 
-// load reads files and keeps them if they are good.
+// load reads files, and uses each part that is good. The first load needs all parts.
 func (k *Keys) load(files keyFiles) error {
-	l, err := files.load()
-	if err == nil {
-		err = k.checkSuccessor(files, l)
+	before := k.loaded.Load()
+	next := *cmp.Or(before, &loadedKeys{})
+	next.digest = files.digest()
+	trustErr := next.loadAuthorities(files.authorities)
+	if trustErr != nil && before == nil {
+		_, err := files.loadKeyPair()
+		return errors.Join(err, trustErr)
 	}
-	if err == nil {
+	own, ownErr := files.loadIdentity(next.authorities)
+	if ownErr != nil && before == nil {
+		return ownErr
+	}
+	revoked, listErr := loadRevocations(files.revocations, slices.Concat(next.trusted, slices.Concat(own.chains...)))
+	if ownErr == nil && before != nil {
+		ownErr = k.checkSuccessor(files, own, next.withRevocations(revoked, listErr))
+	}
+	if ownErr == nil {
+		next.identity = own
+	} else { // a list may be signed by an intermediate of the certificate that stays in use
+		signers := slices.Concat(next.trusted, slices.Concat(own.chains...), slices.Concat(next.chains...))
+		revoked, listErr = loadRevocations(files.revocations, signers)
+	}
+	if listErr == nil {
 		k.files = files
-		k.loaded.Store(l)
 	}
-	return err
+	k.loaded.Store(next.withRevocations(revoked, listErr))
+	return errors.Join(ownErr, trustErr, listErr)
+}
+
+// withRevocations returns l with the result of loadRevocations. A file with an error only adds revocations.
+func (l loadedKeys) withRevocations(revoked map[serial]struct{}, err error) *loadedKeys {
+	if err != nil {
+		maps.Copy(revoked, l.revoked)
+	}
+	l.revoked = revoked
+	return &l
 }
 
 // checkSuccessor returns an error if other nodes would refuse a new certificate. A list that
 // revokes the certificate in use is accepted: there is no better one to keep.
-func (k *Keys) checkSuccessor(files keyFiles, next *loadedKeys) error {
-	now := k.loaded.Load()
-	if now == nil || now.cert.Leaf.Equal(next.cert.Leaf) {
+func (k *Keys) checkSuccessor(files keyFiles, next identity, now *loadedKeys) error {
+	if now.cert.Leaf.Equal(next.cert.Leaf) {
 		return nil
 	}
 	for _, addr := range k.required().addrs {
@@ -143,7 +183,7 @@ func (k *Keys) checkSuccessor(files keyFiles, next *loadedKeys) error {
 			return err
 		}
 	}
-	if err := checkRevoked(next.isRevoked, next.chains...); err != nil {
+	if err := checkRevoked(now.isRevoked, next.chains...); err != nil {
 		return fmt.Errorf("%s: %w by %s; issue a new certificate", files.cert, err, files.revocations)
 	}
 	for _, allow := range k.required().allows {
@@ -154,8 +194,8 @@ func (k *Keys) checkSuccessor(files keyFiles, next *loadedKeys) error {
 	return nil
 }
 
-func (l *loadedKeys) checkAddr(files keyFiles, addr string) error {
-	if err := verifyAddr(l.cert.Leaf, addr); err != nil {
+func (id identity) checkAddr(files keyFiles, addr string) error {
+	if err := verifyAddr(id.cert.Leaf, addr); err != nil {
 		return fmt.Errorf("%s: %w; issue it for that host, or advertise a host that it names", files.cert, err)
 	}
 	return nil
@@ -166,45 +206,56 @@ func (l *loadedKeys) isRevoked(c *x509.Certificate) bool {
 	return revoked
 }
 
-func (f keyFiles) load() (*loadedKeys, error) {
-	l := &loadedKeys{digest: f.digest(), authorities: x509.NewCertPool()}
-	cert, err := loadKeyPair(f.cert, f.key)
+// loadAuthorities replaces the authorities, unless the file is unusable.
+func (l *loadedKeys) loadAuthorities(file string) error {
+	trusted, err := readAuthorities(file)
 	if err != nil {
-		return nil, fmt.Errorf("load certificate %s and key %s: %w", f.cert, f.key, err)
+		return err
 	}
-	l.cert = &cert
-	authorities, err := loadAuthorities(f.authorities)
-	if err != nil {
-		return nil, err
-	}
-	for _, a := range authorities {
+	l.trusted, l.authorities = trusted, x509.NewCertPool()
+	for _, a := range trusted {
 		l.authorities.AddCert(a)
 	}
-	if err := validateUses(l.cert); err != nil {
-		return nil, fmt.Errorf("%s: %w", f.cert, err)
+	return nil
+}
+
+// loadIdentity reads the certificate and its key, and verifies the certificate.
+func (f keyFiles) loadIdentity(authorities *x509.CertPool) (none identity, _ error) {
+	cert, err := f.loadKeyPair()
+	if err != nil {
+		return none, err
+	}
+	if err := validateUses(&cert); err != nil {
+		return none, fmt.Errorf("%s: %w", f.cert, err)
 	}
 	intermediates := x509.NewCertPool()
 	for _, der := range cert.Certificate[1:] {
 		c, err := x509.ParseCertificate(der)
 		if err != nil {
-			return nil, fmt.Errorf("load certificate %s: %w", f.cert, err)
+			return none, fmt.Errorf("load certificate %s: %w", f.cert, err)
 		}
 		intermediates.AddCert(c)
 	}
+	id := identity{cert: &cert}
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
-		opts := x509.VerifyOptions{Roots: l.authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use}}
-		if l.chains, err = cert.Leaf.Verify(opts); err != nil {
-			return nil, fmt.Errorf("certificate %s does not hold against %s: %w", f.cert, f.authorities, err)
+		opts := x509.VerifyOptions{Roots: authorities, Intermediates: intermediates, KeyUsages: []x509.ExtKeyUsage{use}}
+		if id.chains, err = cert.Leaf.Verify(opts); err != nil {
+			return none, fmt.Errorf("certificate %s does not hold against %s: %w", f.cert, f.authorities, err)
 		}
 	}
-	if l.revoked, err = loadRevocations(f.revocations, slices.Concat(authorities, slices.Concat(l.chains...))); err != nil {
-		return nil, err
-	}
-	return l, nil
+	return id, nil
 }
 
-// loadKeyPair is tls.LoadX509KeyPair that refuses an incomplete chain file.
-func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
+func (f keyFiles) loadKeyPair() (tls.Certificate, error) {
+	cert, err := readKeyPair(f.cert, f.key)
+	if err != nil {
+		return cert, fmt.Errorf("load certificate %s and key %s: %w", f.cert, f.key, err)
+	}
+	return cert, nil
+}
+
+// readKeyPair is tls.LoadX509KeyPair that refuses an incomplete chain file.
+func readKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	cert, err := os.ReadFile(certFile)
 	if err != nil {
 		return tls.Certificate{}, err
@@ -219,8 +270,8 @@ func loadKeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	return tls.X509KeyPair(cert, key)
 }
 
-// loadAuthorities reads all certificates of a PEM file.
-func loadAuthorities(file string) ([]*x509.Certificate, error) {
+// readAuthorities reads all certificates of a PEM file.
+func readAuthorities(file string) ([]*x509.Certificate, error) {
 	b, err := os.ReadFile(file)
 	if err != nil {
 		return nil, fmt.Errorf("load authorities: %w", err)
@@ -276,15 +327,20 @@ func (k *Keys) TLS(allow ...string) *TLS {
 // KeyWatch finds out whether the files of keys have changed. Make one with [Keys.Watch].
 // Only one goroutine at a time may use it; it starts none.
 type KeyWatch struct {
-	keys *Keys
-	seen digest
+	keys  *Keys
+	seen  digest      // of the last files that were all usable
+	inUse *loadedKeys // at the last check
 }
 
 // Watch returns a watch for changes since the keys were last loaded.
-func (k *Keys) Watch() *KeyWatch { return &KeyWatch{keys: k, seen: k.loaded.Load().digest} }
+func (k *Keys) Watch() *KeyWatch {
+	l := k.loaded.Load()
+	return &KeyWatch{keys: k, seen: l.digest, inUse: l}
+}
 
-// Check loads the keys again if their files have changed since the last check, and
-// reports whether it has. After an error, the next Check tries again.
+// Check loads the keys again if their files have changed since the last check, and reports whether
+// it has. With an error, loaded says that the usable files have changed the keys; see [Keys.Reload].
+// After an error, the next Check tries again.
 func (w *KeyWatch) Check() (loaded bool, err error) {
 	w.keys.loadMu.Lock()
 	files := w.keys.files
@@ -293,9 +349,15 @@ func (w *KeyWatch) Check() (loaded bool, err error) {
 	if now == w.seen {
 		return false, nil
 	}
-	if err := w.keys.Reload(); err != nil {
+	err = w.keys.Reload()
+	before := w.inUse
+	if w.inUse = w.keys.loaded.Load(); err == nil {
+		w.seen = now
+		return true, nil
+	}
+	if w.inUse.equal(before) {
 		return false, err
 	}
-	w.seen = now
-	return true, nil
+	w.seen = digest{} // restoring the previous files is a change too
+	return true, err
 }

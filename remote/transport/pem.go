@@ -7,7 +7,8 @@ import (
 )
 
 // pemBlocks returns the blocks of a PEM file. Package pem skips a block that is damaged or cut
-// off, which would silently drop an authority or a revocation list; here that is an error.
+// off, which would silently drop an authority or a revocation list; here that is an error,
+// which is returned together with the readable blocks.
 func pemBlocks(b []byte) (all []*pem.Block, err error) {
 	b = bytes.TrimPrefix(b, []byte("\ufeff"))
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
@@ -20,7 +21,7 @@ func pemBlocks(b []byte) (all []*pem.Block, err error) {
 		}
 	}
 	if begun > len(all) {
-		return nil, fmt.Errorf("only %d of its %d PEM blocks can be read: the file is damaged, or is still being written", len(all), begun)
+		return all, fmt.Errorf("only %d of its %d PEM blocks can be read: the file is damaged, or is still being written", len(all), begun)
 	}
 	return all, nil
 }

@@ -3,9 +3,11 @@ package transport
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -89,5 +91,50 @@ func TestABrokenFunctionOfTLSFailsOneHandshake(t *testing.T) {
 		settings := &TLS{Certificate: func() (*tls.Certificate, error) { bad(); return nil, nil }}
 		_, err := settings.server().GetConfigForClient(nil)
 		require.ErrorContains(t, err, want)
+	}
+}
+
+func TestRemovedTrustAppliesBesideUnusableFiles(t *testing.T) {
+	old, next, stranger := testca.New("127.0.0.1"), testca.New("127.0.0.1"), testca.New("127.0.0.1")
+	peer, banned := old.Issue().Leaf, next.Issue().Leaf
+	write := func(file string, parts ...[]byte) error { return os.WriteFile(file, slices.Concat(parts...), 0o600) }
+	for title, change := range map[string]func(d testca.Dir, list string) error{
+		"authority beside its own list": func(d testca.Dir, _ string) error { return errors.Join(d.Show(next.Issue()), d.Trust(next)) },
+		"authority of the node itself":  func(d testca.Dir, _ string) error { return d.Trust(next) },
+		"authority beside a lost list":  func(d testca.Dir, list string) error { return errors.Join(os.Remove(list), d.Trust(next)) },
+		"revocation beside a foreign certificate": func(d testca.Dir, list string) error {
+			return errors.Join(d.Show(stranger.Issue()), write(list, old.Revoke(peer), next.Revoke(banned)))
+		},
+		"revocation beside damaged authorities": func(d testca.Dir, list string) error {
+			_, _, trusted := d.Files()
+			return errors.Join(write(trusted), write(list, old.Revoke(peer), next.Revoke(banned)))
+		},
+		"revocation behind a foreign list": func(_ testca.Dir, list string) error { return write(list, stranger.Revoke(), old.Revoke(peer)) },
+		"revocation before a partial list": func(_ testca.Dir, list string) error { return write(list, old.Revoke(peer), next.Revoke()[:50]) },
+	} {
+		t.Run(title, func(t *testing.T) {
+			dir := testca.Dir(t.TempDir())
+			list := filepath.Join(string(dir), "list.pem")
+			require.NoError(t, errors.Join(dir.Trust(old, next), dir.Show(old.Issue()), write(list, old.Revoke(), next.Revoke(banned))))
+			keys, err := LoadKeys(dir.Files())
+			require.NoError(t, err)
+			require.NoError(t, keys.SetRevocationList(list))
+			watch := keys.Watch()
+			check := func(c *x509.Certificate) error {
+				state := tls.ConnectionState{Version: tls.VersionTLS13, NegotiatedProtocol: alpn, PeerCertificates: []*x509.Certificate{c}}
+				return keys.TLS().revalidate(state, x509.ExtKeyUsageClientAuth)
+			}
+			require.NoError(t, check(peer))
+
+			require.NoError(t, change(dir, list))
+			for _, first := range []bool{true, false} {
+				loaded, err := watch.Check()
+				require.Error(t, err)
+				require.Equal(t, first, loaded, "connections are verified again once")
+				require.Error(t, check(peer))
+				require.ErrorIs(t, check(banned), ErrRevoked)
+				require.NoError(t, check(next.Issue().Leaf))
+			}
+		})
 	}
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
@@ -21,35 +22,37 @@ func serialOf(c *x509.Certificate) serial {
 	return serial{string(c.RawIssuer), c.SerialNumber.String()}
 }
 
-// loadRevocations reads revocation lists; no file means none.
+// loadRevocations reads revocation lists; no file means none. The map is never nil: with an error, the
+// map has the revocations of the lists that are usable.
 func loadRevocations(file string, authorities []*x509.Certificate) (map[serial]struct{}, error) {
+	revoked := map[serial]struct{}{}
 	if file == "" {
-		return nil, nil
+		return revoked, nil
 	}
 	b, err := os.ReadFile(file)
 	if err != nil {
-		return nil, fmt.Errorf("load revocations: %w", err)
+		return revoked, fmt.Errorf("load revocations: %w", err)
 	}
-	blocks, err := pemBlocks(b)
-	if err != nil {
-		return nil, fmt.Errorf("load revocations %s: %w", file, err)
-	}
-	if len(blocks) == 0 {
+	blocks, failure := pemBlocks(b)
+	if len(blocks) == 0 && failure == nil {
 		blocks = []*pem.Block{{Bytes: b}} // DER
 	}
-	revoked := map[serial]struct{}{}
 	for _, block := range blocks {
 		list, err := x509.ParseRevocationList(block.Bytes)
-		if err != nil {
-			return nil, fmt.Errorf("load revocations %s: %w", file, err)
+		if err == nil && !signedByAny(list, authorities) {
+			err = fmt.Errorf("a list of %q is not signed by one of the authorities; remove the list if that authority is no longer "+
+				"trusted, or add the authority to their file if it is an intermediate", wire.Printable(list.Issuer.String()))
 		}
-		if !signedByAny(list, authorities) {
-			return nil, fmt.Errorf("load revocations %s: a list of %q is not signed by one of the authorities; if that is an intermediate, add it to their file",
-				file, wire.Printable(list.Issuer.String()))
+		if err != nil {
+			failure = cmp.Or(failure, err)
+			continue
 		}
 		for _, e := range list.RevokedCertificateEntries {
 			revoked[serial{string(list.RawIssuer), e.SerialNumber.String()}] = struct{}{}
 		}
+	}
+	if failure != nil {
+		return revoked, fmt.Errorf("load revocations %s: %w", file, failure)
 	}
 	return revoked, nil
 }
