@@ -18,6 +18,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/fencing"
+	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/setting"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -121,6 +123,8 @@ func (st *storage) logChange(err error) {
 	case sys == nil:
 	case err == nil:
 		sys.Log().Info().Msg("the store accepts writes again")
+	case persistence.IsOwned(err):
+		sys.Publish(condition.Refusal{Err: err})
 	default:
 		sys.Log().Error().Err(err).Msg("the store refuses writes; the node isn't ready until it accepts them again")
 	}
@@ -173,7 +177,8 @@ func (st *storage) watch(n *Node) error {
 	if err != nil {
 		return err
 	}
-	return actor.Subscribe[persistence.Failed](sys, pid)
+	return errors.Join(actor.Subscribe[persistence.Failed](sys, pid), actor.Subscribe[condition.Refusal](sys, pid),
+		actor.Subscribe[fencing.Refused](sys, pid))
 }
 
 // stampEvery limits how often refused writes make the node read the stamp, which scans a table.
@@ -184,23 +189,46 @@ const stampEvery = 10 * time.Second
 type storeWatcher struct {
 	*storage
 	node    *Node
-	checked time.Time
+	pausing bool // the stamp is being read, or was read less than stampEvery ago
+	pending bool // a write was refused since that read began
 }
 
+// stampDue ends the pause after a read of the stamp.
+type stampDue struct{}
+
 func (w *storeWatcher) Receive(ctx *actor.Context) {
-	failed, ok := ctx.Message().(persistence.Failed)
-	switch {
-	case !ok || !errors.Is(failed.Err, persistence.ErrFenced):
-	case persistence.IsOwned(failed.Err):
-		w.node.fail(explainOwner(failed.Err))
-	case w.exclusive && ctx.Now().Sub(w.checked) >= stampEvery:
-		w.checked = ctx.Now()
-		actor.Go(ctx, w.store.Stamp, func(stamp uint64, err error) {
-			if err == nil { // otherwise the next refusal tries again
-				w.node.fail(w.compare(stamp, w.node.cluster))
-			}
-		})
+	switch m := ctx.Message().(type) {
+	case persistence.Failed:
+		if errors.Is(m.Err, persistence.ErrFenced) {
+			w.refused(m.Err, actor.Epoch{})
+		}
+	case condition.Refusal:
+		w.refused(m.Err, m.Newest)
+	case fencing.Refused:
+		w.refused(m, actor.Epoch{}) // a guard may compare the epochs of another service
+	case stampDue:
+		w.pausing = false
 	}
+	if !w.pending || w.pausing {
+		return
+	}
+	w.pending, w.pausing = false, true
+	actor.Go(ctx, w.store.Stamp, func(stamp uint64, err error) {
+		ctx.After(stampEvery, stampDue{})
+		if w.pending = w.pending || err != nil; err == nil {
+			w.node.fail(w.compare(stamp, w.node.cluster))
+		}
+	})
+}
+
+// refused stops the node if the refusal proves that the node was replaced, and otherwise asks for the stamp.
+func (w *storeWatcher) refused(err error, newest actor.Epoch) {
+	if persistence.IsOwned(err) {
+		w.node.fail(explainOwner(err))
+		return
+	}
+	w.node.fail(w.compare(newest.Cluster, w.node.cluster))
+	w.pending = w.exclusive
 }
 
 func (st *storage) close() error {

@@ -25,6 +25,7 @@ const (
 	FeedSourceDown                // by the name of the feed
 	FeedStopped                   // by the name of the feed
 	FeedLagging                   // by the name of the feed
+	ComponentAbsent               // by the kind and name of the component
 	kinds
 )
 
@@ -92,4 +93,12 @@ func (b *Board) Faults(kind Kind) []Fault {
 func (b *Board) expire(kind Kind) {
 	now := b.clock.Now()
 	maps.DeleteFunc(b.faults[kind], func(_ string, f Fault) bool { return !f.expires.IsZero() && !now.Before(f.expires) })
+}
+
+// Refusal is the event that a store has refused a write because the data has a newer owner. Package
+// troupe then checks whether another cluster has replaced this node.
+type Refusal struct {
+	Err error
+	// Newest is the epoch of the owner; zero if the store doesn't report that epoch.
+	Newest actor.Epoch
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -110,6 +111,14 @@ func foreignStore(t Target) Offsets {
 	return store
 }
 
+// replacedError is a refused claim that names the epoch of the newer instance.
+type replacedError struct {
+	error
+	by actor.Epoch
+}
+
+func (e replacedError) Unwrap() error { return e.error }
+
 // claimFailed handles an error of Claim, which is never a handler's.
 func (p *projection) claimFailed(ctx *actor.Context, err error) {
 	if inUse, ok := errors.AsType[inUseError](err); ok {
@@ -126,6 +135,8 @@ func (p *projection) claimFailed(ctx *actor.Context, err error) {
 	}
 	if errors.Is(err, persistence.ErrFenced) {
 		persistence.Fenced(ctx.System()).Add(1)
+		replaced, _ := errors.AsType[replacedError](err)
+		ctx.System().Publish(condition.Refusal{Err: err, Newest: replaced.by})
 		ctx.Log().Warn().Str("projection", p.cfg.Name).Err(err).Msg("replaced by another instance, stopping")
 		if a := p.failures.pending; a != nil && !a.consumed {
 			p.failures.pending = nil // the successor handles the batch

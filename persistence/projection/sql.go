@@ -111,7 +111,7 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 		return Progress{}, err
 	}
 	if r.fence > fence {
-		return Progress{}, fenced(name, epoch)
+		return Progress{}, replacedError{fenced(name, epoch), parseSortable(r.fence)}
 	}
 	type store struct {
 		db    *sql.DB
@@ -132,7 +132,7 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 			return err
 		}
 		if r.fence > fence {
-			return fenced(name, epoch)
+			return replacedError{fenced(name, epoch), parseSortable(r.fence)}
 		}
 		return table.bind(ctx, tx, name, epoch, source)
 	})
@@ -234,4 +234,12 @@ func (t progressTable) save(ctx context.Context, tx *sql.Tx, name string, epoch 
 
 func sortable(e actor.Epoch) string {
 	return fmt.Sprintf("%016x%016x%016x", e.Cluster, e.Node, e.Count)
+}
+
+// parseSortable is the inverse of sortable. A damaged text gives the zero epoch.
+func parseSortable(s string) (e actor.Epoch) {
+	if _, err := fmt.Sscanf(s, "%16x%16x%16x", &e.Cluster, &e.Node, &e.Count); err != nil {
+		return actor.Epoch{}
+	}
+	return e
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/ending"
 )
 
@@ -98,6 +99,9 @@ func (s *checkedStore) call(ctx context.Context, shard uint32, f func(context.Co
 		late.Store(true)
 		s.record(ctx, shard, storeFailure{err, timeouts + 1})
 	}, f)
+	if errors.Is(err, ErrReplaced) {
+		s.sys.Publish(condition.Refusal{Err: err})
+	}
 	return err
 }
 
