@@ -1,11 +1,13 @@
 package cluster
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/condition"
 )
 
 // comparer exchanges declarations with other nodes for the comparison, and reports the
@@ -53,8 +55,14 @@ func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	differs, agrees := d.comparison.look(ctx.Now())
 	for _, o := range differs {
 		ctx.Log().Warn().Bool("ready", !o.wrong).Msg(o.text)
+		var finding error
+		if o.absent {
+			finding = errors.New(o.text)
+		}
+		condition.Of(d.c.sys).Set(condition.ComponentAbsent, o.about, finding)
 	}
 	for _, o := range agrees {
+		condition.Of(d.c.sys).Set(condition.ComponentAbsent, o.about, nil)
 		ctx.Log().Info().Str("was", o.text).Msg("nodes agree again")
 	}
 	if len(differs)+len(agrees) > 0 {

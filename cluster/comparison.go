@@ -54,9 +54,11 @@ type difference struct {
 	about string // what differs; identifies the difference
 	text  string
 	wrong bool // this node is the one that can't do its part
-	after time.Duration
-	since time.Time
-	told  bool
+	// absent says that a component doesn't run where it should. The doctor reports that, and the node stays ready.
+	absent bool
+	after  time.Duration
+	since  time.Time
+	told   bool
 }
 
 func newComparison(self membership.Node) *comparison {
@@ -159,7 +161,8 @@ func (a *comparison) look(now time.Time) (differs, agrees []difference) {
 		d := &found[i]
 		d.since = now
 		if at := slices.IndexFunc(a.open, func(o difference) bool { return o.about == d.about }); at >= 0 {
-			d.since, d.told = a.open[at].since, a.open[at].told && a.open[at].text == d.text
+			o := a.open[at]
+			d.since, d.told = o.since, o.told && o.text == d.text && o.absent == d.absent
 		}
 		if !d.told && !now.Before(d.since.Add(d.after)) {
 			d.told = true
@@ -224,10 +227,10 @@ func (a *comparison) ofRole(d Declaration) []difference {
 		if d.Kind == kindDowning {
 			nobody = "nobody has a say when nodes can't reach each other, and all of them end"
 		}
-		return []difference{{about: d.title() + " hosts", wrong: true, after: vacantFor, text: fmt.Sprintf(
+		return []difference{{about: d.title() + " hosts", after: vacantFor, text: fmt.Sprintf(
 			"%s is for members with the role %q, which no member has: %s; correct the role, or start nodes with it", d.title(), d.Role, nobody)}}
 	case hosts == proxies:
-		return []difference{{about: d.title() + " hosts", wrong: true, after: vacantFor, text: fmt.Sprintf(
+		return []difference{{about: d.title() + " hosts", absent: true, after: vacantFor, text: fmt.Sprintf(
 			"%s only sends, on all members that could run it: nobody runs it; start it on some of them without ProxyOnly", d.title())}}
 	}
 	return nil
@@ -348,7 +351,7 @@ func (a *comparison) missingHere(self membership.Member) (found []difference) {
 			}
 		}
 		most := len(with) > lacking || len(with) == lacking && oldest.Older(self)
-		found = append(found, difference{about: d.title() + " here", wrong: sameVersion && most, after: differsFor, text: fmt.Sprintf(
+		found = append(found, difference{about: d.title() + " here", absent: sameVersion && most, after: differsFor, text: fmt.Sprintf(
 			"%s was started on %s and not on this node (%s): start it under this name on all members%s",
 			d.title(), some(with), a.self.Addr, withRole(d.Role))})
 	}

@@ -128,7 +128,7 @@ func TestNodesCompareWhatTheyDeclare(t *testing.T) {
 			"not started on one of three",
 			[]part{{declares: []Declaration{ent}}, {declares: []Declaration{ent}}, {}},
 			[]string{`sharding "ent" was started on this node (n1:1) and not on n3:1: start it under this name on all members`, "not on n3:1", `was started on n1:1, n2:1 and not on this node (n3:1)`},
-			[]bool{false, false, true},
+			[]bool{false, false, false},
 		},
 		{
 			"not needed where the role is another",
@@ -146,18 +146,18 @@ func TestNodesCompareWhatTheyDeclare(t *testing.T) {
 			"a role that nobody has",
 			[]part{{"x", "", []Declaration{sharded("ent", "ghost", "1")}}},
 			[]string{`sharding "ent" is for members with the role "ghost", which no member has: nobody runs it; correct the role, or start nodes with it`},
-			[]bool{true},
+			[]bool{false},
 		},
 		{
 			"a downing role that nobody has",
 			[]part{{"x", "", []Declaration{{Kind: kindDowning, Name: "keep-majority", Role: "ghost"}}}},
 			[]string{`downing strategy "keep-majority" is for members with the role "ghost", which no member has: nobody has a say`},
-			[]bool{true},
+			[]bool{false},
 		},
 		{
 			"only proxies", []part{{declares: []Declaration{proxy(ent)}}, {declares: []Declaration{proxy(ent)}}},
 			[]string{`sharding "ent" only sends, on all members that could run it`, "only sends"},
-			[]bool{true, true},
+			[]bool{false, false},
 		},
 		{"a proxy and a host", []part{{declares: []Declaration{proxy(ent)}}, {declares: []Declaration{ent}}}, []string{"", ""}, []bool{false, false}},
 		{
@@ -170,7 +170,7 @@ func TestNodesCompareWhatTheyDeclare(t *testing.T) {
 			"a misspelled name",
 			[]part{{declares: []Declaration{clerk}}, {declares: []Declaration{clerk}}, {declares: []Declaration{clrk}}},
 			[]string{`singleton "clerk" was started on this node`, `singleton "clerk" was started on this node`, `singleton "clerk" was started on n1:1, n2:1 and not on this node (n3:1)`},
-			[]bool{false, false, true},
+			[]bool{false, false, false},
 		},
 	} {
 		t.Run(c.title, func(t *testing.T) {

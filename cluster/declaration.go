@@ -19,7 +19,7 @@ type Declaration struct {
 	// bytes each.
 	Kind, Name string
 	// Role is the role of the nodes that run the component; "" means all nodes. A role
-	// that no member has is reported as a mistake.
+	// that no member has is logged.
 	Role string
 	// Everywhere says that every node with the role must start the component.
 	Everywhere bool
@@ -46,10 +46,9 @@ const (
 // member must have the role.
 //
 // A difference that lasts for some seconds is logged on both nodes, once per change, with
-// the remedy. It also makes [Cluster.Ready] fail on the node in the minority, or on the
-// younger of two. There are two exceptions: settings in Should, and a component that is
-// missing while members have different versions of the application, because a rolling
-// update explains that.
+// the remedy. A different role, or a different setting in Must, also makes [Cluster.Ready]
+// fail on the node in the minority, or on the younger of two. A missing component or an empty
+// role doesn't, because a rolling update or scaling can explain both.
 //
 // A declaration can't be withdrawn, but one with the same kind and name replaces it.
 func (c *Cluster) Declare(d Declaration) error {

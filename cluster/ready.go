@@ -15,8 +15,8 @@ var ErrNotReady = errors.New("node is not ready")
 // Ready returns nil if this node is Up and can do its work. Use it for a readiness probe.
 // Otherwise it returns an [ErrNotReady] that says why, and what to do: what each seed
 // answered, if the node hasn't joined; which components were started with other settings
-// than on most nodes ([Cluster.Declare]), or for a role that no member has; or why the
-// node has ended. It doesn't block.
+// than on most nodes ([Cluster.Declare]); or why the node has ended. An empty role, or a
+// component that some members lack, doesn't affect readiness. Ready doesn't block.
 func (c *Cluster) Ready() error {
 	if err := c.Err(); err != nil {
 		return fmt.Errorf("%w: %w", ErrNotReady, err)

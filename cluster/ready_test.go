@@ -16,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -224,17 +225,25 @@ func TestDifferentDeclarationsAreReported(t *testing.T) {
 	})
 }
 
-func TestADowningRoleWithoutMembers(t *testing.T) {
+func TestWhatIsMissingElsewhereLeavesNodesReady(t *testing.T) {
 	inCluster(t, func(t *testing.T, w *clustertest.World) {
 		w.Configure = func(c *clustertest.Config) { c.Downing = downing.KeepMajority{Role: "ghost"} }
 		nodes := w.Start("a:1", "b:1", "c:1")
-		for _, n := range nodes {
-			require.NoError(t, n.Ready())
+		added := cluster.Declaration{Kind: "sharding", Name: "added", Everywhere: true}
+		for _, n := range nodes[1:] {
+			require.NoError(t, n.Declare(cluster.Declaration{Kind: "singleton", Name: "reports", Role: "batch", Everywhere: true}))
+			require.NoError(t, n.Declare(added))
 		}
 		<-time.After(12 * time.Second)
 		for _, n := range nodes {
-			require.ErrorContains(t, n.Ready(), `downing strategy "keep-majority" is for members with the role "ghost", which no member has`)
+			require.NoError(t, n.Ready())
 		}
+		board := condition.Of(nodes[0].System())
+		require.Len(t, board.Faults(condition.ComponentAbsent), 1)
+		require.Contains(t, board.Faults(condition.ComponentAbsent)[0].Reason, `"added" was started on b:1, c:1 and not on this node`)
+		require.NoError(t, nodes[0].Declare(added))
+		<-time.After(2 * time.Second)
+		require.Empty(t, board.Faults(condition.ComponentAbsent))
 	})
 }
 

@@ -112,6 +112,7 @@ var sick = map[string]func(f *facts){
 	"open-files":        func(f *facts) { f.process.openFiles = 1024 },
 
 	"journal-down":        func(f *facts) { f.work.journalErr = "store is unavailable" },
+	"component-absent":    func(f *facts) { f.work.absent = []string{"cart (not started on this node)"} },
 	"lease-store-down":    func(f *facts) { f.work.leaseStores = []string{"shop-downing (connection refused)"} },
 	"reminder-store-down": func(f *facts) { f.work.reminderStores = []string{"invoice (connection refused)"} },
 	"data-store-down":     func(f *facts) { f.work.dataStores = []string{"stock (connection refused)"} },

@@ -73,6 +73,7 @@ type work struct {
 	parkedSagas, overdueSteps map[string]int // by the type of the sagas
 
 	leaseStores, dataStores, reminderStores, singletons []string // that have a fault, with the reasons
+	absent                                              []string // components that don't run where they should
 	feedBrokers, feedsStopped, feedsBehind              []string // likewise
 	routers, producers                                  []string // likewise
 }
@@ -102,6 +103,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	}
 	board := condition.Of(sys)
 	f.work.leaseStores, f.work.dataStores = faultsOf(board, condition.LeaseStoreDown), faultsOf(board, condition.DataStoreDown)
+	f.work.absent = faultsOf(board, condition.ComponentAbsent)
 	f.work.reminderStores = faultsOf(board, condition.ReminderStoreDown)
 	f.work.singletons = faultsOf(board, condition.SingletonMissing)
 	f.work.routers, f.work.producers = faultsOf(board, condition.RouterEmpty), faultsOf(board, condition.DeliveryStalled)

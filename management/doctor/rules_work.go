@@ -75,6 +75,9 @@ var workRules = []rule{
 		}
 		return "no member has the role that these need, so they run nowhere: " + strings.Join(all, ", ")
 	}},
+	{"component-absent", false, "start the component on every member of its role, or finish the rolling update", func(f *facts) string {
+		return listed("components don't run where they should", f.work.absent)
+	}},
 	{"singleton-missing", true, "start it on every member of its role, or give it a role; if it waits for its lease or fails, the log of the oldest member says why", func(f *facts) string {
 		return listed("singletons or shard coordinators aren't running", f.work.singletons)
 	}},
