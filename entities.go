@@ -211,8 +211,8 @@ func completePersistence[S any](n *Node, name string, c persistence.Config[S], e
 // Reminders gives the named type of entities stored timers; see package persistence/reminder. The effects
 // of [EventSourced] entities can then set them with [persistence.Effect.Remind]. Call Reminders
 // before the function that starts the entities. message makes the message that an entity gets; it
-// may be nil if a [reminder.Delivery] is an M. If some nodes have no store, call Reminders only on the
-// others, and set their Role in the config.
+// may be nil if a [reminder.Delivery] is an M. The reminders take the role of their entities, unless the
+// config has a Role. Call Reminders on all nodes of that role, which need a store.
 func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M, cfg ...reminder.Config[M]) (*reminder.Service[M], error) {
 	c, err := admit(n, cfg)
 	if c.Store == nil {

@@ -15,7 +15,8 @@ type Config[M any] struct {
 	// Name is the type of the entities, such as "invoice": 1 to 40 letters, digits, - and _.
 	// The reminders are stored under it, so it must never change.
 	Name string
-	// Role is the role of the nodes that deliver; "" means all nodes.
+	// Role is the role of the nodes that deliver. Default: the role of the entities whose sharding has
+	// the same Name, or else all nodes.
 	Role string
 	// Store has the reminders. All nodes must use the same one.
 	Store Store

@@ -1,6 +1,7 @@
 package reminder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
@@ -63,18 +65,35 @@ func (s *Service[M]) Start(cl *cluster.Cluster, entity func(id string) actor.Ref
 		}
 		actor.AskAsThen(ctx, to, msg, func(_ Done, err error) { then(err) })
 	}
+	name, role := "reminders-"+s.cfg.Name, cmp.Or(s.cfg.Role, s.roleOfEntities())
 	daemon, err := sharding.StartDaemon(cl, sharding.DaemonConfig[signal]{
-		Name: "reminders-" + s.cfg.Name, Role: s.cfg.Role, Count: s.cfg.workers(),
+		Name: name, Role: role, Count: s.cfg.workers(),
 		New: func(w sharding.Worker) actor.Receiver[signal] {
 			return &worker{table: s.table, health: &s.health, slices: slicesOf(w.Index, w.Count),
 				inFlightMax: s.cfg.inFlightMax(), retry: s.cfg.retry(), send: send}
 		},
 	})
+	if err == nil && role != s.cfg.Role {
+		// Release 0.3 declares no role here. Declaring the inherited role would keep new nodes unready in a rolling update.
+		count := []membership.Setting{{Key: "Count", Value: strconv.Itoa(s.cfg.workers())}}
+		err = errors.Join(cl.Declare(cluster.Declaration{Kind: "sharding", Name: name, Should: count}),
+			cl.Declare(cluster.Declaration{Kind: "singleton", Name: "daemon-" + name}))
+	}
 	if err != nil {
 		return fmt.Errorf("reminders %q: %w", s.cfg.Name, err)
 	}
 	s.daemon.Store(daemon)
 	return nil
+}
+
+// roleOfEntities returns the role of the sharding that has the name of the reminders, or "".
+func (s *Service[M]) roleOfEntities() string {
+	for _, region := range sharding.Regions(s.sys) {
+		if region.Name() == s.cfg.Name {
+			return region.Config().Role
+		}
+	}
+	return ""
 }
 
 // address calls functions of the user. If they panic, the delivery fails, not the worker.
