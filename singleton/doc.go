@@ -8,7 +8,8 @@
 //     [Config].RemovalMargin. Even if two instances ever run, every instance has a newer epoch than
 //     all its predecessors, so a store that checks epochs refuses the old instance's writes.
 //   - The instance runs on the oldest node of the role that is Up, and doesn't move while
-//     that node is Up.
+//     that node is Up. The exception is a node that can't write to the store of [Config].Lease:
+//     after five seconds, that node yields to a node that can.
 //   - When its node leaves, the instance handles its mailbox, its stash and the results of
 //     [actor.Go], and stops before the next instance starts. The instance can pass on its state;
 //     see package handoff.
@@ -36,6 +37,6 @@
 //
 // Every node has one actor per singleton, the manager, which also hosts the proxy. The protocol is
 // in internal/core. Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
-// manager.go, singleton.go,
+// manager.go, fitness.go (when a host yields), singleton.go,
 // instances.go (where they run), zone.go (to other zones).
 package singleton

@@ -75,6 +75,9 @@ type manager struct {
 	check sendable.Check // nil outside tests
 	proxy proxy
 
+	fitness
+	precondition owner.Precondition
+
 	leasing bool        // the lease is held or requested
 	hold    *owner.Hold // under which the instance runs
 	vacant  bool        // no member has the role
@@ -101,6 +104,7 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 		m.epoch.Store(nil)
 	}
 	m.check, _ = actor.Extension(ctx.System(), sendable.Off)
+	m.precondition = owner.PreconditionOf(ctx.System(), m.name)
 	m.subscribe(ctx.Self())
 	ctx.Every(tickEvery, tick{})
 	m.carryOut(ctx)
@@ -141,9 +145,10 @@ func (m *manager) Receive(ctx *actor.Context) {
 			Msg("no member has the role of the singleton, so it runs nowhere and messages to it wait: start a node with the role, or correct the role")
 	case tick:
 		m.core.Tick(now)
+		m.reviewFitness(ctx)
 		m.diagnose(ctx)
 		m.absence.update(ctx, &m.proxy, m.obstacle)
-	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Pause, core.Paused:
+	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Pause, core.Paused, core.Unfit, core.Fitness, core.Yielded:
 		m.core.Message(now, msg)
 	case carried:
 		m.proxy.accept(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
@@ -260,6 +265,8 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 		m.stop(ctx, e.Now)
 	case core.Route:
 		m.proxy.flush(ctx)
+	case core.CheckFitness:
+		m.checkFitness(ctx, e.For)
 	case core.LeaveDone:
 		m.handedOver = true
 		ctx.After(3*m.core.Retry, flushExpired{}) // the proxy looks for the next instance once per Retry
@@ -275,16 +282,20 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 		return
 	}
 	self := ctx.Self()
+	m.probing = false // the request below ends a probe
 	m.leasing, m.obstacle = true, errors.New("the instance waits for its lease: the store hasn't answered yet")
 	m.lease.Acquire(ctx, owner.Request{
 		RetryEvery: m.core.Retry,
 		Lost:       func(why error) { self.Tell(leaseLost{why}) },
 		Failed: func(err error) {
+			if m.storeErr = err; errors.Is(err, lease.ErrHeld) {
+				m.storeErr = nil
+			}
 			m.obstacle = fmt.Errorf("the instance waits for its lease: %w", err)
 			ctx.Log().Info().Str("singleton", m.name).Err(err).Msg("the instance waits for its lease")
 		},
 		Granted: func(hold *owner.Hold) {
-			m.hold = hold
+			m.hold, m.storeErr = hold, nil
 			m.run(ctx, epoch, m.guard(hold))
 			m.proxy.answerLookups()
 			m.carryOut(ctx)
@@ -306,7 +317,7 @@ func (m *manager) guard(hold *owner.Hold) actor.Intercept {
 }
 
 func (m *manager) release(ctx *actor.Context) {
-	m.leasing = false
+	m.leasing, m.storeErr, m.obstacle = false, nil, nil
 	m.lease.Release(ctx, func(err error) {
 		if err != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the lease could not be given back; the next instance waits until it has run out")

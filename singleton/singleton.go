@@ -68,7 +68,8 @@ type Config[M any] struct {
 	// each message. So if all nodes use the same store, an instance begins no message after its
 	// successor has started, even if its process was paused for longer than RemovalMargin. No
 	// lease stops a handler or an [actor.Go] that the pause has interrupted; only the epoch
-	// makes that harmless. The instance doesn't run while the store is unavailable.
+	// makes that harmless. The instance moves off a node that can't write to the store, and
+	// doesn't run while no node can.
 	Lease lease.Store
 	// RetryEvery is the time between repeats of unanswered messages of the protocol.
 	// Default 1 s.

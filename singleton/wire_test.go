@@ -29,6 +29,9 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Carried.v1", carried{"hi"}, "06737472696e67026869"},
 	{"troupe.singleton.Unhandled.v1", unhandled{"hi"}, "06737472696e67026869"},
 	{"troupe.singleton.Succession.v1", succession{3, []byte{7}}, "030107"},
+	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},
+	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true}, "03613a31000000000000000201"},
+	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}}, "03613a3100000000000000020304"},
 }
 
 func wireScope(t testing.TB) codec.Scope {

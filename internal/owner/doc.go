@@ -11,5 +11,5 @@
 //   - A node whose work can't be stopped stays in the cluster, because the work would start on
 //     another node otherwise. See [HandOver].
 //
-// Reading order: client.go, leave.go, disposable.go.
+// Reading order: client.go, leave.go, disposable.go, precondition.go.
 package owner

@@ -42,7 +42,8 @@ const (
 // counts as older than an existing one. So of any two nodes, the younger always waits for
 // the older, however else their views differ. The promise also says which members its
 // sender had seen, and the next instance waits until its own node has seen them too: it
-// knows every node that the last instance has dealt with.
+// knows every node that the last instance has dealt with. A host that has yielded counts as
+// younger than it is; see [Rank].
 type Core struct {
 	Settings
 	Roster  *roster.Roster
@@ -66,6 +67,7 @@ type Core struct {
 	pausing map[membership.Node]bool
 	pauseBy time.Time
 
+	succession
 	proxy location
 
 	effects []Effect
@@ -97,6 +99,8 @@ type (
 	Route struct{ Host membership.Node }
 	// LeaveDone says that this node has nothing left to hand over.
 	LeaveDone struct{}
+	// CheckFitness asks for a call of [Core.Answer]: whether this node could run the instance.
+	CheckFitness struct{ For membership.Node }
 	// PhaseChanged reports a change of phase, for the log.
 	PhaseChanged struct{ From, To phase }
 )
@@ -106,12 +110,13 @@ func (StartInstance) isEffect() {}
 func (StopInstance) isEffect()  {}
 func (Route) isEffect()         {}
 func (LeaveDone) isEffect()     {}
+func (CheckFitness) isEffect()  {}
 func (PhaseChanged) isEffect()  {}
 
 // New returns the core of a node that has seen no members yet.
 func New(s Settings) *Core {
 	return &Core{
-		Settings: s, Roster: roster.New(s.Role, s.Self),
+		Settings: s, Roster: roster.New(s.Role, s.Self), succession: succession{ranks: map[membership.Node]Rank{}},
 		cleared: map[membership.Node]bool{}, waiting: map[membership.Node]bool{},
 		clients: map[membership.Node]bool{}, pausing: map[membership.Node]bool{},
 	}
@@ -140,7 +145,7 @@ func (c *Core) Successor() (next membership.Node, direct, ok bool) {
 		return next, false, false
 	}
 	direct = true
-	for _, m := range c.Roster.Hosts() {
+	for _, m := range c.order() {
 		switch {
 		case m.Node == c.Self || c.cleared[m.Node] || m.Status == membership.Exiting: // it knows that it leaves
 		case m.Status.IsUp():
@@ -174,6 +179,7 @@ func (c *Core) send(to membership.Node, msg any) {
 func (c *Core) Members(now time.Time, created uint64, members []membership.Member) {
 	c.created = created
 	c.Roster.Update(now, members)
+	c.forgetRanks(now)
 	for _, set := range []map[membership.Node]bool{c.waiting, c.clients, c.pausing} {
 		for n := range set {
 			if isGone(c.Roster.Status(n)) {
@@ -195,6 +201,7 @@ func (c *Core) Tick(now time.Time) {
 	if c.phase == phaseBecomingOldest && !now.Before(c.askAt) {
 		c.ask(now)
 	}
+	c.announce(now)
 	c.locate(now)
 }
 
@@ -230,6 +237,7 @@ func (c *Core) advance(now time.Time) {
 		c.running = isStopping
 		c.emit(StopInstance{})
 	}
+	c.yieldIfStopped(now)
 	next := c.nextPhase(now)
 	if next == c.phase {
 		c.startIfDue(now)
@@ -290,7 +298,7 @@ func (c *Core) nextPhase(now time.Time) phase {
 	switch {
 	case self.Status.Closing() && c.running == notRunning && c.phase != phaseOldest:
 		return phaseYounger // the whole cluster is about to end: nothing moves any more
-	case c.running != notRunning && (older || c.phase == phaseReverted):
+	case c.running != notRunning && (older || c.phase == phaseReverted || c.yieldTo != Rank{}):
 		return phaseReverted
 	case c.running != notRunning || !older:
 		return phaseOldest
@@ -305,7 +313,7 @@ func (c *Core) nextPhase(now time.Time) phase {
 func (c *Core) olderHosts(now time.Time) (older, up bool) {
 	self := c.Roster.Self()
 	older = !c.Roster.Knows(now, c.Margin) || c.running == notRunning && c.Roster.UpTo() < c.upTo
-	for _, m := range c.Roster.Hosts() {
+	for _, m := range c.order() {
 		if m.Node == c.Self {
 			break
 		}
@@ -316,7 +324,7 @@ func (c *Core) olderHosts(now time.Time) (older, up bool) {
 		up = up || m.Status.IsUp()
 	}
 	for _, g := range c.Roster.Gone(now, c.Margin) {
-		older = older || g.Older(self) && !c.cleared[g.Node]
+		older = older || c.compareHosts(g.Member, self) < 0 && !c.cleared[g.Node]
 	}
 	return older, up
 }
@@ -327,7 +335,7 @@ func (c *Core) startIfDue(now time.Time) {
 		return
 	}
 	c.starts++
-	c.epoch = actor.Epoch{Cluster: c.created, Node: c.Roster.Self().UpNumber, Count: c.starts}
+	c.epoch = c.nextEpoch()
 	c.running, c.startedAt = isRunning, now
 	c.emit(StartInstance{Epoch: c.epoch})
 	c.found(c.Self, c.epoch)
@@ -374,7 +382,7 @@ func (c *Core) end() {
 // ask asks every older host that may still run the instance to hand it over.
 func (c *Core) ask(now time.Time) {
 	c.askAt = now.Add(c.Retry)
-	for _, m := range c.Roster.Hosts() {
+	for _, m := range c.order() {
 		if m.Node == c.Self {
 			return
 		}
@@ -398,6 +406,16 @@ func (c *Core) Message(now time.Time, msg any) {
 		c.upTo = max(c.upTo, m.UpTo)
 		c.prunePromises(now)
 		c.advance(now)
+	case Unfit:
+		if c.phase == phaseYounger {
+			c.emit(CheckFitness{For: m.From})
+		}
+	case Fitness:
+		if _, host := c.Roster.Host(m.From); host && c.answers != nil {
+			c.answers[m.From] = m.Fit
+		}
+	case Yielded:
+		c.learnRank(now, m)
 	case Where:
 		c.answerWhere(m)
 	case Here:
@@ -443,6 +461,7 @@ func (c *Core) answerWhere(m Where) {
 		c.send(m.From, Here{From: c.Self, Epoch: c.epoch})
 	case c.phase != phaseEnded && c.phase != phaseStopping && c.hostable():
 		c.waiting[m.From] = true
+		c.redirect(m)
 	}
 }
 
@@ -486,6 +505,7 @@ func (c *Core) locate(now time.Time) {
 	for _, n := range c.Roster.Candidates() {
 		c.send(n, Where{From: c.Self})
 	}
+	c.redirect(Where{From: c.Self})
 }
 
 func sorted(set map[membership.Node]bool) []membership.Node {

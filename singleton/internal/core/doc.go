@@ -2,5 +2,6 @@
 // node the instance runs, when it is handed over, and where messages go. [Core] has the argument
 // why no two instances run at once. Package singleton carries out the effects.
 //
-// Reading order: phase.go (the table of phases), wire.go (the messages between managers), core.go.
+// Reading order: phase.go (the table of phases), wire.go (the messages between managers), core.go,
+// rank.go (how a host that can't run the instance yields).
 package core

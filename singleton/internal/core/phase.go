@@ -10,7 +10,8 @@ package core
 //	becomingOldest → younger                           an older host is Up after all
 //	oldest       → wasOldest                           this node is leaving
 //	oldest | wasOldest → handingOver                   the shutdown has reached the hand-over: proxies pause, the instance stops
-//	oldest       → reverted                            an older host that never handed over is back
+//	oldest       → reverted                            an older host that never handed over is back, or this node yields
+//	oldest       → younger | becomingOldest            this node yields between two instances
 //	reverted     → younger | becomingOldest            the instance has stopped
 //	handingOver  → ended                               the instance has stopped, and the other hosts are told
 //	start | younger | becomingOldest → ended           this node is leaving or declared dead
@@ -35,7 +36,7 @@ var transitions = map[phase][]phase{
 	phaseStart:          {phaseYounger, phaseBecomingOldest, phaseOldest, phaseEnded},
 	phaseYounger:        {phaseBecomingOldest, phaseOldest, phaseEnded},
 	phaseBecomingOldest: {phaseYounger, phaseOldest, phaseEnded},
-	phaseOldest:         {phaseWasOldest, phaseHandingOver, phaseReverted, phaseStopping, phaseEnded},
+	phaseOldest:         {phaseYounger, phaseBecomingOldest, phaseWasOldest, phaseHandingOver, phaseReverted, phaseStopping, phaseEnded},
 	phaseWasOldest:      {phaseHandingOver, phaseStopping, phaseEnded},
 	phaseHandingOver:    {phaseStopping, phaseEnded},
 	phaseReverted:       {phaseYounger, phaseBecomingOldest, phaseOldest, phaseHandingOver, phaseStopping, phaseEnded},

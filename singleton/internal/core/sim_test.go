@@ -29,6 +29,8 @@ type simNode struct {
 	epoch    actor.Epoch
 	left     bool // the core has said LeaveDone
 	stopping bool // it has begun to leave
+	unfit    bool // it can't write its lease
+	legacy   bool // it is of release 0.3, and drops the messages about ranks
 }
 
 // sim is a cluster of cores whose membership is a list of versions. Every node sees each
@@ -119,6 +121,11 @@ func (s *sim) join() *simNode {
 	tick = func() {
 		if n.alive {
 			n.core.Tick(s.Now)
+			if n.unfit && !n.legacy && n.core.Oldest() {
+				n.core.Unfit(s.Now)
+			} else {
+				n.core.Fit()
+			}
 			s.carryOut(n)
 			s.After(200*time.Millisecond, tick)
 		}
@@ -195,6 +202,13 @@ func (s *sim) carryOut(n *simNode) {
 				lag = min(lag, 500*time.Millisecond)
 			}
 			s.After(lag, func() { s.stopped(n) })
+		case CheckFitness:
+			s.After(s.Jitter(time.Second), func() {
+				if n.alive {
+					n.core.Answer(e.For, !n.unfit)
+					s.carryOut(n)
+				}
+			})
 		case LeaveDone:
 			n.left = true
 		case PhaseChanged:
@@ -218,8 +232,10 @@ func (s *sim) stopped(n *simNode) {
 }
 
 func (s *sim) deliver(to membership.Node, msg any) {
+	_, asks := msg.(Unfit)
+	_, yields := msg.(Yielded)
 	for _, n := range s.nodes {
-		if n.node == to && n.alive {
+		if n.node == to && n.alive && !(n.legacy && (asks || yields)) {
 			n.core.Message(s.Now, msg)
 			s.carryOut(n)
 		}
@@ -275,6 +291,43 @@ func TestAtMostOneInstanceUnderRandomHistories(t *testing.T) {
 			require.Equal(t, at, s.newest, "a younger host changes nothing")
 		})
 	}
+}
+
+// The same histories with hosts that become unfit, and on odd seeds with hosts of release 0.3. In the
+// end one instance runs, every proxy finds it, and it is on a fit host unless a host of 0.3 is in the way.
+func TestUnfitHostsYieldSafely(t *testing.T) {
+	yields := 0
+	for seed := range uint64(300) {
+		s := newSim(t, seed)
+		mixed := seed%2 == 1
+		for range 2 + s.Random.IntN(4) {
+			s.join().legacy = mixed && s.Random.IntN(3) == 0
+		}
+		for range 3 + s.Random.IntN(8) {
+			runners, able := s.runners()
+			for _, n := range able {
+				n.unfit = s.Random.IntN(4) == 0 || slices.Contains(runners, n) && s.Random.IntN(3) > 0
+			}
+			if s.Run(s.Jitter(10 * time.Second)); s.Random.IntN(2) == 0 {
+				s.disturb()
+			}
+		}
+		s.join()
+		s.Run(2 * time.Minute)
+		runners, able := s.runners()
+		require.Len(t, runners, 1, "seed %d: %v", seed, s.log)
+		require.True(t, mixed || !runners[0].unfit, "seed %d: %v", seed, s.log)
+		for _, n := range able {
+			n.core.Want(s.Now, true)
+			yields += int(n.core.ranks[n.node].Round)
+		}
+		s.Run(time.Minute)
+		for _, n := range able {
+			host, _ := n.core.Location()
+			require.Equal(t, runners[0].node, host, "seed %d: the proxy of %v", seed, n.node)
+		}
+	}
+	require.Greater(t, yields, 100)
 }
 
 func (s *sim) disturb() {

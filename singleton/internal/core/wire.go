@@ -36,6 +36,22 @@ type (
 	}
 )
 
+// Messages with which a host yields; see [Rank]. Release 0.3 drops them as unknown.
+type (
+	// Unfit says that the first host can't run the instance, and asks whether the receiver can.
+	Unfit struct{ From membership.Node }
+	// Fitness answers Unfit.
+	Fitness struct {
+		From membership.Node
+		Fit  bool
+	}
+	// Yielded promises that the sender will never run the instance with a lower rank.
+	Yielded struct {
+		From membership.Node
+		Rank Rank
+	}
+)
+
 func appendNode(b []byte, n membership.Node) []byte {
 	return wire.AppendUint64(wire.AppendString(b, n.Addr), n.UID)
 }
@@ -130,4 +146,37 @@ func (m Paused) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Paused) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.From, m.Epoch, err = decodeAt(b)
 	return err
+}
+
+// AppendWire appends the wire form.
+func (m Unfit) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return appendNode(b, m.From), nil }
+
+// DecodeWire reads the wire form.
+func (m *Unfit) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, err = decodeNode(b)
+	return err
+}
+
+// AppendWire appends the wire form.
+func (m Fitness) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return wire.AppendBool(appendNode(b, m.From), m.Fit), nil
+}
+
+// DecodeWire reads the wire form.
+func (m *Fitness) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.From, m.Fit = readNode(r), r.Bool()
+	return r.Err()
+}
+
+// AppendWire appends the wire form.
+func (m Yielded) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return wire.AppendUvarint(wire.AppendUvarint(appendNode(b, m.From), m.Rank.Behind), m.Rank.Round), nil
+}
+
+// DecodeWire reads the wire form.
+func (m *Yielded) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.From, m.Rank = readNode(r), Rank{Behind: r.Uvarint(), Round: r.Uvarint()}
+	return r.Err()
 }
