@@ -39,7 +39,8 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 	c.state = core.NewCoordinator(ctx.Now(), core.CoordinatorSettings{
 		Self: c.self, Term: c.term, Shards: uint32(c.config.Shards), Margin: c.config.RemovalMargin, Leased: c.leases != nil, Retry: c.config.RetryEvery,
 		RebalanceEvery: c.config.RebalanceEvery, Settle: 2 * c.config.RetryEvery, HoldMax: c.config.HandOffTimeout, HandOffsMin: handOffsMin,
-		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(), Count: c.lastGrant.Load(),
+		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(),
+		Count: max(c.lastGrant.Load(), c.term.Count-1), // a node that has yielded shares the term's Node with earlier coordinators
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)
 	ctx.Every(tickEvery, tick{})

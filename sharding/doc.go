@@ -65,7 +65,8 @@
 //
 // Entities can take their in-memory state along when they move; see package handoff.
 //
-// Each node has a region. The oldest host also runs the coordinator, a singleton that decides which
+// Each node has a region. The oldest host that can write its lease, if it needs one, also runs
+// the coordinator, a singleton that decides which
 // region hosts a shard. The assignments aren't stored: a new coordinator asks the regions. A
 // hand-off has these steps: all regions hold back messages for the shard, and send a marker after
 // the messages that they have already sent; when all markers have arrived, the owner lets the

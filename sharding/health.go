@@ -1,6 +1,7 @@
 package sharding
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/audit"
@@ -18,7 +19,13 @@ func (e *engine) ready() error {
 	if err := e.host.StoreErr(); err != nil {
 		return err
 	}
+	if err := e.registration.leaseFailure(); err != nil && e.registration.storeDown.Load() && !e.config.ProxyOnly {
+		return fmt.Errorf("this node can't write to the store of leases, and hosts no shards: %w", err)
+	}
 	at := e.registration.load()
+	if e.workers != nil {
+		return nil // requests don't depend on the coordinator of a daemon
+	}
 	if e.config.ProxyOnly || !e.cluster.State().SelfMember().HasRole(e.config.Role) || at.registered {
 		return nil // nodes that only send can't do anything about a missing coordinator
 	}

@@ -25,6 +25,7 @@ type leases struct {
 	// owned by the region's turn
 	sessions uint64
 	nextAt   time.Time
+	failed   time.Time // since when the attempts to get a lease fail; zero: they don't
 
 	busy    atomic.Bool           // one goroutine at a time asks the store, and owns what follows
 	clients map[int]*owner.Client // by number
@@ -53,6 +54,9 @@ type (
 
 // storeMax is how long the store of leases may take to answer.
 const storeMax = 5 * time.Second
+
+// leaselessMax is how long a host may fail to get its lease before it counts as not ready.
+const leaselessMax = 10 * time.Second
 
 func newLeases(n *node, store lease.Store) *leases {
 	return &leases{node: n, configured: store, store: lease.WithTimeout(n.sys, store, storeMax), clients: map[int]*owner.Client{}}

@@ -163,3 +163,61 @@ func TestAnAskThatWaitsForALeaseGetsTheCause(t *testing.T) {
 		})
 	}
 }
+
+// lockable is a store that can refuse writes and still answer reads.
+type lockable struct {
+	lease.Store
+	locked atomic.Bool
+}
+
+func (s *lockable) Swap(ctx context.Context, name string, old, next lease.Record) error {
+	if s.locked.Load() {
+		return errors.New("the transaction is read-only")
+	}
+	return s.Store.Swap(ctx, name, old, next)
+}
+
+func TestShardsAndTheCoordinatorAvoidAHostThatCantWriteLeases(t *testing.T) {
+	for name, perShard := range map[string]bool{"of the node": false, "of the shard": true} {
+		t.Run(name, func(t *testing.T) {
+			inBubble(t, func(t *testing.T, w *world) {
+				all := lease.NewMemory()
+				start := func(addr string) (*node, *lockable) {
+					own := &lockable{Store: all}
+					n := w.start(addr, func(c *sharding.Config[command]) {
+						c.Leases, c.LeasePerShard = lease.WithTTL(own, 5*time.Second), perShard
+					})
+					w.AwaitUp(20 * time.Second)
+					return n, own
+				}
+				a, ofA := start("a:1")
+				b, ofB := start("b:1")
+				epochs := map[string]actor.Epoch{}
+				allOn := func(host, other *node) {
+					w.pass(40 * time.Second)
+					for _, id := range ids(24) {
+						got := other.mustRead(id)
+						require.Equal(t, host.Self().Addr, got.Node)
+						require.True(t, epochs[id].Older(got.Epoch), "%v, then %v", epochs[id], got.Epoch)
+						epochs[id] = got.Epoch
+					}
+					require.NoError(t, host.Ready())
+					require.ErrorContains(t, other.Ready(), "read-only")
+				}
+				for _, id := range ids(24) {
+					a.mustRead(id)
+				}
+				ofA.locked.Store(true)
+				allOn(b, a)
+				ofA.locked.Store(false)
+				ofB.locked.Store(true)
+				allOn(a, b)
+				ofA.locked.Store(true)
+				ofB.locked.Store(false)
+				allOn(b, a)
+				late, _ := start("c:1")
+				late.mustRead("e")
+			})
+		})
+	}
+}

@@ -173,9 +173,7 @@ func (r *region) introduce(ctx *actor.Context, to membership.Node, m core.Regist
 		if err == nil {
 			r.send(ctx, to, m)
 		}
-		members := r.cluster.State()
-		other, _ := members.Member(to)
-		r.registration.probed(ctx.Now(), to, isAbsent(err), other.AppVersion != members.SelfMember().AppVersion)
+		r.registration.probed(ctx.Now(), to, isAbsent(err))
 	})
 }
 
@@ -190,7 +188,7 @@ func (r *region) stopped(ctx *actor.Context, shard uint32) {
 // drain gives up all shards while an operator wants that, or the store of their leases doesn't
 // answer.
 func (r *region) drain(ctx *actor.Context) {
-	r.core.Drain(ctx.Now(), r.drained || r.shardLeases != nil && r.shardLeases.storeDown)
+	r.core.Drain(ctx.Now(), r.drained || r.shardLeases != nil && r.registration.storeDown.Load())
 }
 
 // shardCountMismatch returns why this node takes no part while the others have another number of

@@ -72,7 +72,9 @@ func (r *region) Receive(ctx *actor.Context) {
 		if r.host.Wanted(m.shard) {
 			r.core.Want(now, m.shard)
 		}
-	case core.Register, core.GetHomes, core.Started, core.Stopped, core.Kept, core.Held:
+	case core.Register:
+		r.passRegistration(ctx, m)
+	case core.GetHomes, core.Started, core.Stopped, core.Kept, core.Held:
 		r.toCoordinator(ctx)
 	case core.Retired:
 		r.retire(m.From)
@@ -141,6 +143,17 @@ func (r *region) toCoordinator(ctx *actor.Context) {
 	if c := r.coordinator.Load(); c != nil {
 		ctx.Forward(*c)
 	}
+}
+
+// passRegistration passes a registration to the coordinator, also to another node. Regions register with
+// the oldest hosts, which may have yielded the coordinator. A registration is redirected only once.
+func (r *region) passRegistration(ctx *actor.Context, m core.Register) {
+	at, registered := r.core.Coordinator()
+	if r.coordinator.Load() == nil && registered && at != r.self && m.From != r.self && ctx.Sender().Location().Addr == m.From.Addr {
+		r.send(ctx, at, m)
+		return
+	}
+	r.toCoordinator(ctx)
 }
 
 // members takes the current members and passes them to the coordinator.

@@ -1,11 +1,11 @@
 package sharding
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/owner"
 )
@@ -56,14 +56,16 @@ func (r *region) acquireLease(ctx *actor.Context) {
 			if !s.hold.Valid() {
 				return // it was lost at once: try again
 			}
-			l.sessions = next
+			l.sessions, l.failed = next, time.Time{}
+			r.registration.storeDown.Store(false)
 			r.registration.leaseErr.Store(nil)
 			l.mine.Store(s)
 			r.core.Lease(ctx.Now(), next)
 			r.carryOut(ctx)
 			return
 		}
-		l.nextAt = ctx.Now().Add(r.config.RetryEvery)
+		l.nextAt, l.failed = ctx.Now().Add(r.config.RetryEvery), cmp.Or(l.failed, ctx.Now())
+		r.registration.storeDown.Store(ctx.Now().Sub(l.failed) >= leaselessMax)
 		r.registration.leaseErr.Store(&err)
 		ctx.Log().Info().Str("sharding", r.name).Err(err).Msg("this node has no lease yet, and hosts no shards")
 	})
@@ -110,7 +112,7 @@ func (r *region) releaseShard(ctx *actor.Context, shard uint32) {
 	})
 }
 
-// probeStore finds out whether this node reaches the store of leases. If it doesn't for so long that
+// probeStore finds out whether this node can write to the store of leases. If it can't for so long that
 // leases have missed several renewals, the node gives up its shards: other nodes may reach the store.
 func (r *region) probeStore(ctx *actor.Context) {
 	l := r.shardLeases
@@ -118,9 +120,7 @@ func (r *region) probeStore(ctx *actor.Context) {
 		return
 	}
 	l.asking = true
-	actor.Go(ctx, func(ctx context.Context) (lease.Record, error) {
-		return l.store.Get(ctx, l.nameOf(0))
-	}, func(_ lease.Record, err error) {
+	actor.Go(ctx, l.probe, func(_ struct{}, err error) {
 		l.asking = false
 		if r.registration.leaseErr.Store(nil); err != nil {
 			r.registration.leaseErr.Store(&err)
@@ -131,8 +131,7 @@ func (r *region) probeStore(ctx *actor.Context) {
 		case l.failed.IsZero():
 			l.failed = ctx.Now()
 		}
-		if storeDown := err != nil && ctx.Now().Sub(l.failed) >= l.outageMax(); l.storeDown != storeDown {
-			l.storeDown = storeDown
+		if storeDown := err != nil && ctx.Now().Sub(l.failed) >= l.outageMax(); r.registration.storeDown.Swap(storeDown) != storeDown {
 			r.drain(ctx)
 			if storeDown {
 				ctx.Log().Warn().Str("sharding", r.name).Err(err).Msg("this node doesn't reach the store of leases, and gives up its shards")

@@ -12,14 +12,24 @@ import (
 type registration struct {
 	latest   atomic.Pointer[coordinatorAt]
 	leaseErr atomic.Pointer[error] // why this node has no lease; nil if it has one, or needs none
+	// storeDown says that the store of leases has been failing for so long that this node hosts nothing.
+	storeDown atomic.Bool
+}
+
+// leaseFailure returns why this node can't write its leases, or nil.
+func (r *registration) leaseFailure() error {
+	if err := r.leaseErr.Load(); err != nil {
+		return *err
+	}
+	return nil
 }
 
 // coordinatorAt is the node on which the region believes the coordinator to run.
 type coordinatorAt struct {
 	node       membership.Node
 	registered bool
-	// lostAt is when the region ceased to be registered, or has last found that a rolling update
-	// explains why it isn't. It is zero if the region is registered, or has no such reason.
+	// lostAt is when the region ceased to be registered, or has last found that the oldest host has no
+	// region, as in a rolling update. It is zero if the region is registered, or has no such reason.
 	lostAt time.Time
 	// absentOn is the address of the oldest host, if that has answered that it has no region.
 	absentOn string
@@ -50,17 +60,14 @@ func (r *registration) update(now time.Time, node membership.Node, registered bo
 }
 
 // probed takes the answer of a node that may run the coordinator to the question whether it has a
-// region. updating says that the node runs another version of the application.
-func (r *registration) probed(now time.Time, at membership.Node, absent, updating bool) {
+// region.
+func (r *registration) probed(now time.Time, at membership.Node, absent bool) {
 	next := r.load()
 	if next.registered {
 		return
 	}
 	if next.absentOn = ""; absent {
-		next.absentOn = at.Addr
-	}
-	if absent && updating {
-		next.lostAt = now
+		next.absentOn, next.lostAt = at.Addr, now
 	}
 	r.latest.Store(&next)
 }

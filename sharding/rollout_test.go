@@ -26,12 +26,12 @@ func (w *world) open(addr string, shards bool, change func(*clustertest.Config))
 
 func TestAReleaseAddsATypeBehindAReadinessGate(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
-		version := func(v string) func(*clustertest.Config) { return func(c *clustertest.Config) { c.AppVersion = v } }
-		old := []*node{w.open("a:1", false, version("1")), w.open("b:1", false, version("1"))}
+		defaults := func(*clustertest.Config) {}
+		old := []*node{w.open("a:1", false, defaults), w.open("b:1", false, defaults)}
 		w.AwaitUp(20 * time.Second)
 		var fresh *node
 		for i := range old {
-			fresh = w.open(fmt.Sprintf("new%d:1", i), true, version("2"))
+			fresh = w.open(fmt.Sprintf("new%d:1", i), true, defaults)
 			w.Until("the new node is ready", 20*time.Second, func() bool { return fresh.Ready() == nil })
 			w.pass(90 * time.Second)
 			require.NoError(t, fresh.Ready())

@@ -1,6 +1,8 @@
 package sharding
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -20,9 +22,8 @@ type shardLeases struct {
 	store      lease.Store // the same, with a time limit
 	clients    map[uint32]*owner.Client
 
-	asking    bool      // the store was asked whether it answers
-	failed    time.Time // since when it hasn't answered; zero: it has
-	storeDown bool      // it hasn't for so long that this node gives up its shards
+	asking bool      // a probe is running
+	failed time.Time // since when the probes fail; zero: they don't
 }
 
 // Messages about the leases of shards.
@@ -38,6 +39,19 @@ func newShardLeases(n *node, store lease.Store) *shardLeases {
 
 func (l *shardLeases) nameOf(shard uint32) string {
 	return fmt.Sprintf("%s-%s-shard-%d", l.node.cluster.Scope(), l.node.name, shard)
+}
+
+// probe rewrites a record that is never held, because a store may allow reads and refuse writes.
+func (l *shardLeases) probe(ctx context.Context) (none struct{}, _ error) {
+	name := fmt.Sprintf("%s-%s-probe", l.node.cluster.Scope(), l.node.name)
+	old, err := l.store.Get(ctx, name)
+	if err == nil {
+		err = l.store.Swap(ctx, name, old, lease.Record{Version: old.Version + 1, TTL: time.Second})
+	}
+	if errors.Is(err, lease.ErrChanged) { // by the probe of another node
+		return none, nil
+	}
+	return none, err
 }
 
 // of returns the lease of a shard.

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/started"
 	"github.com/troupe-go/troupe/singleton"
 )
@@ -74,6 +75,11 @@ func (e *engine) start(declaration cluster.Declaration) error {
 	r := e.newRegion()
 	if err := r.checkLeases(); err != nil {
 		return err
+	}
+	if r.leases != nil {
+		if err := owner.SetPrecondition(e.sys, actorName(e.name), e.registration.leaseFailure); err != nil {
+			return err
+		}
 	}
 	cancel, err := e.addStopTasks(r.leases)
 	if err != nil {

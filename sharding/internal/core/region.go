@@ -185,10 +185,9 @@ func (r *Region) Members(now time.Time, members *roster.Roster) {
 		return
 	}
 	r.forgetHomes()
-	// Only the oldest hosts can run the coordinator. If it is on another node, it has
-	// been replaced, whatever it still sends. A coordinator on a leaving node stays until
-	// it says otherwise.
-	if r.coordinator != (Node{}) && !slices.Contains(members.Candidates(), r.coordinator) {
+	// A coordinator on a leaving node stays until it says otherwise. It may be on any host, because
+	// older hosts may have yielded.
+	if r.coordinator != (Node{}) && dead(members.Status(r.coordinator)) {
 		r.coordinator, r.registered = Node{}, false
 	}
 	if r.coordinator == (Node{}) {
