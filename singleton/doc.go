@@ -37,6 +37,6 @@
 //
 // Every node has one actor per singleton, the manager, which also hosts the proxy. The protocol is
 // in internal/core. Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
-// manager.go, fitness.go (when a host yields), singleton.go,
+// fitness.go (when a host yields), manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).
 package singleton

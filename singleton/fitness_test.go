@@ -28,7 +28,7 @@ func TestTheInstanceMovesToAHostThatCanWriteItsLease(t *testing.T) {
 			ofA.Refuse(forA)
 			ofB.Refuse(forB)
 			ofC.Refuse(forC)
-			time.Sleep(30 * time.Second)
+			<-time.After(30 * time.Second)
 		}
 		refuse(denied, denied, denied)
 		refuse(nil, nil, nil)

@@ -76,7 +76,6 @@ type manager struct {
 	proxy proxy
 
 	fitness
-	precondition owner.Precondition
 
 	leasing bool        // the lease is held or requested
 	hold    *owner.Hold // under which the instance runs
@@ -145,7 +144,9 @@ func (m *manager) Receive(ctx *actor.Context) {
 			Msg("no member has the role of the singleton, so it runs nowhere and messages to it wait: start a node with the role, or correct the role")
 	case tick:
 		m.core.Tick(now)
-		m.reviewFitness(ctx)
+		if m.review(now, m.core) {
+			ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
+		}
 		m.diagnose(ctx)
 		m.absence.update(ctx, &m.proxy, m.obstacle)
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Pause, core.Paused, core.Unfit, core.Fitness, core.Yielded:
@@ -273,6 +274,16 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 	case core.PhaseChanged:
 		ctx.Log().Debug().Str("singleton", m.name).Stringer("from", e.From).Stringer("to", e.To).Msg("singleton manager changes phase")
 	}
+}
+
+// checkFitness tells a host whether this node could run the instance.
+func (m *manager) checkFitness(ctx *actor.Context, asker membership.Node) {
+	if m.leasing {
+		return // a probe would end this node's own request
+	}
+	m.probe(ctx, m.lease, func(fit bool) {
+		ctx.Tell(managerAt(ctx.System(), asker, m.name), core.Fitness{From: m.core.Self, Fit: fit})
+	})
 }
 
 // start starts the instance, once it has its lease if it needs one.

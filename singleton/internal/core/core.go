@@ -99,7 +99,7 @@ type (
 	Route struct{ Host membership.Node }
 	// LeaveDone says that this node has nothing left to hand over.
 	LeaveDone struct{}
-	// CheckFitness asks for a call of [Core.Answer]: whether this node could run the instance.
+	// CheckFitness asks the manager to send [Fitness] to a host.
 	CheckFitness struct{ For membership.Node }
 	// PhaseChanged reports a change of phase, for the log.
 	PhaseChanged struct{ From, To phase }

@@ -117,9 +117,6 @@ func (c *Core) firstFit() Rank {
 	return Rank{}
 }
 
-// Answer answers [CheckFitness].
-func (c *Core) Answer(to membership.Node, fit bool) { c.send(to, Fitness{From: c.Self, Fit: fit}) }
-
 // yieldIfStopped raises this node's rank once its instance has stopped.
 func (c *Core) yieldIfStopped(now time.Time) {
 	if c.yieldTo == (Rank{}) || c.running != notRunning {

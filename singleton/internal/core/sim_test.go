@@ -205,8 +205,7 @@ func (s *sim) carryOut(n *simNode) {
 		case CheckFitness:
 			s.After(s.Jitter(time.Second), func() {
 				if n.alive {
-					n.core.Answer(e.For, !n.unfit)
-					s.carryOut(n)
+					s.send(n.node, e.For, Fitness{From: n.node, Fit: !n.unfit})
 				}
 			})
 		case LeaveDone:
