@@ -113,11 +113,11 @@ func (g *graph) recovered(before assessment) [][2]membership.Node {
 
 // hasPair reports whether pairs contains p. They must be sorted as by [graph.pairs].
 func hasPair(pairs [][2]membership.Node, p [2]membership.Node) bool {
-	_, ok := slices.BinarySearchFunc(pairs, p, func(a, b [2]membership.Node) int {
-		return cmp.Or(a[0].Compare(b[0]), a[1].Compare(b[1]))
-	})
+	_, ok := slices.BinarySearchFunc(pairs, p, comparePairs)
 	return ok
 }
+
+func comparePairs(a, b [2]membership.Node) int { return cmp.Or(a[0].Compare(b[0]), a[1].Compare(b[1])) }
 
 func (g *graph) has(n membership.Node) bool {
 	_, ok := slices.BinarySearchFunc(g.members, n, func(m membership.Member, n membership.Node) int { return m.Compare(n) })

@@ -11,7 +11,9 @@
 //     [KeepOldest]; the other sides down themselves. Under [LeaseMajority] this holds in any
 //     partition, provided that the lease keeps its guarantees.
 //   - No node decides until nothing has changed for StableAfter. If links keep breaking
-//     and recovering for StableAfter and UnstableFor together, all members go down.
+//     and recovering for StableAfter and UnstableFor together, a majority that was connected
+//     throughout carries on, and the other members go down. Without such a majority, or under
+//     [LeaseMajority] or a strategy of an application, all members go down.
 //   - If a side can't be sure, because another side may have seen a member go up or leave, the side
 //     downs more members rather than fewer, and all members if necessary.
 //   - No member is downed twice, and no Exiting member is downed.
@@ -42,6 +44,6 @@
 //   - carry out the decisions;
 //   - pass the answers to requests for the lease to [Resolver.Answer].
 //
-// Reading order: decision.go, role.go, graph.go, strategy.go, assessment.go, resolver.go,
-// lease.go.
+// Reading order: decision.go, role.go, graph.go, strategy.go, assessment.go, steady.go,
+// resolver.go, lease.go.
 package downing

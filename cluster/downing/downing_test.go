@@ -383,9 +383,9 @@ func TestResolver(t *testing.T) { // SB-3, F-06
 		r.Step(at(0), j)
 		require.Empty(t, r.Step(at(6), j).Down)
 	})
-	t.Run("links that come and go for too long down everybody, on every node", func(t *testing.T) { // F-17
+	t.Run("links that come and go for too long and leave no majority down everybody", func(t *testing.T) { // F-17
 		r := NewResolver(KeepMajority{})
-		one := view(t, sides("{b a c}"), 0, "", "bc")
+		one := view(t, sides("{b a c}"), 0, "", "ab bc")
 		two := view(t, sides("{b a c}"), 0, "", "ac bc")
 		now := 0.0
 		var d Decision

@@ -17,8 +17,9 @@ type Resolver struct {
 	seen       assessment
 	stable     time.Time // when a decision is due; zero: no pair is broken
 	selfDownAt time.Time // when this node goes down whatever else changes; zero: it may still survive
-	unstable   time.Time // when all members go down if links keep changing
+	unstable   time.Time // when the wait ends if links keep changing
 	flapped    bool      // a link has recovered since the first change
+	history    history   // of this wait
 	due        bool      // a decision is due, but another node must make it
 	lease      leasing
 	// fresh has the members that are cut off but don't count, and since when.
@@ -80,6 +81,7 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 		r.unstable = now.Add(timing.unstableAfter(len(r.seen.counted)))
 	}
 	r.flapped = r.flapped || timing.UnstableFor >= 0 && len(g.recovered(before)) > 0
+	r.history = r.history.with(r.seen.pairs)
 	if r.stable.IsZero() || r.seen.delays(before, g) {
 		r.stable, r.due = now.Add(timing.stableAfter(len(r.seen.counted))), false
 	}
@@ -89,14 +91,30 @@ func (r *Resolver) Step(now time.Time, v membership.View) Decision {
 	case r.selfDownAt.IsZero():
 		r.selfDownAt = now.Add(timing.stableAfter(len(r.seen.counted)))
 	}
-	switch {
-	case r.flapped && !now.Before(r.unstable):
-		r.reset()
-		return g.downAll("links have come and gone for too long")
-	case now.Before(earliest(r.stable, r.selfDownAt)):
+	if r.flapped && !now.Before(r.unstable) {
+		if d := r.endInstability(now, v); d.Verdict != Nothing {
+			r.reset()
+			return d
+		}
+	}
+	if now.Before(earliest(r.stable, r.selfDownAt)) {
 		return Decision{}
 	}
 	return r.decide(now, v)
+}
+
+// endInstability decides about links that have kept breaking and recovering. A member of a majority
+// that was connected throughout downs nobody, and waits as after a new fault. Every other member stops.
+func (r *Resolver) endInstability(now time.Time, v membership.View) Decision {
+	outside, steady := r.history.steadyMajority(r.strategy, v)
+	switch {
+	case !steady:
+		return r.seen.graph.downAll("links have come and gone for too long")
+	case slices.Contains(outside, v.Self):
+		return Decision{Verdict: DownOwn, Down: []membership.Node{v.Self}, Why: "the links of this node have come and gone for too long"}
+	}
+	r.unstable, r.flapped, r.history = now.Add(r.strategy.Timing().unstableAfter(len(r.seen.counted))), false, r.seen.pairs
+	return Decision{}
 }
 
 // decide makes the decision that is due, if it is up to this node.
@@ -146,12 +164,12 @@ func (r *Resolver) noteFresh(now time.Time, g *graph) {
 func (r *Resolver) restart(now time.Time, members int) {
 	timing := r.strategy.Timing()
 	r.stable, r.unstable, r.selfDownAt = now.Add(timing.stableAfter(members)), now.Add(timing.unstableAfter(members)), time.Time{}
-	r.flapped, r.due = false, false
+	r.flapped, r.due, r.history = false, false, r.seen.pairs
 }
 
 func (r *Resolver) reset() {
 	r.stable, r.unstable, r.flapped, r.due = time.Time{}, time.Time{}, false, false
-	r.fresh, r.selfDownAt = nil, time.Time{}
+	r.fresh, r.selfDownAt, r.history = nil, time.Time{}, nil
 	r.lease.giveUp()
 }
 

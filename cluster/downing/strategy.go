@@ -32,9 +32,9 @@ type Timing struct {
 	// all of it. It must be longer than the longest pause of a process.
 	StableAfter time.Duration
 	// UnstableFor is how long links may keep breaking and recovering beyond StableAfter,
-	// counted from the first change, before all members go down. Default 0: three quarters
-	// of StableAfter. Negative: never. A higher value tolerates a flapping network for
-	// longer.
+	// counted from the first change, before the members go down, except for a majority that
+	// was connected throughout. Default 0: three quarters of StableAfter.
+	// Negative: never. A higher value tolerates a flapping network for longer.
 	UnstableFor time.Duration
 }
 

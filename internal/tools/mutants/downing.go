@@ -39,6 +39,21 @@ var downing = area{
 		new:    `own == 1 && g.total()-own >= 1 {`,
 		breaks: "of two members the younger survives a partition, and so may the oldest",
 	}, {
+		name: "recovered-links-are-forgotten", file: "cluster/downing/resolver.go",
+		old:    `r.history = r.history.with(r.seen.pairs)`,
+		new:    `r.history = r.seen.pairs`,
+		breaks: "a majority carries on although it is connected only at the deadline",
+	}, {
+		name: "flapping-member-carries-on", file: "cluster/downing/resolver.go",
+		old:    `case slices.Contains(outside, v.Self):`,
+		new:    `case len(outside) == 0:`,
+		breaks: "a member outside of the steady majority never stops while its links keep changing",
+	}, {
+		name: "steady-majority-ignores-the-lease", file: "cluster/downing/steady.go",
+		old:    `case KeepMajority, StaticQuorum, KeepOldest:`,
+		new:    `case KeepMajority, StaticQuorum, KeepOldest, LeaseMajority:`,
+		breaks: "a majority carries on without the lease, which a minority may have won",
+	}, {
 		name: "lease-back-before-the-dead-are-gone", file: "cluster/downing/lease.go",
 		old:    `if len(l.awaited) == 0 && l.at.IsZero() {`,
 		new:    `if l.at.IsZero() {`,
