@@ -30,6 +30,7 @@ type daemon struct {
 	comparer          comparer
 	zones             *membership.ZoneTable
 	others            []membership.Zone // what zones knows
+	cutOff            []membership.Node // members of other zones that this node can't reach
 	joinDeferLoggedAt time.Time         // when the log last said that a node has to wait, see mayReplace
 	changedAt         time.Time         // the oldest change that some member may not have seen; zero: none
 
@@ -123,10 +124,9 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.stepZones(ctx, d.zones.Tick(ctx.Now()))
 		d.step(ctx, membership.Tick{})
 	case remote.NotConnected:
-		d.step(ctx, membership.NoAnswer{
-			Addr: m.Addr, UID: m.UID, Why: m.Text, Refused: m.Cause == remote.CauseRefused, Self: m.Cause == remote.CauseSelf, Gone: m.Cause == remote.CauseGone,
-			OtherProtocol: m.Cause == remote.CauseVersion,
-		})
+		d.notConnected(ctx, m)
+	case zoneLinksBroken:
+		d.linksBroken(ctx, m.nodes)
 	case remote.ConnectionLost:
 		if m.Control {
 			d.step(ctx, membership.Lost{Addr: m.Addr})
@@ -164,6 +164,31 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	default:
 		ctx.Unhandled()
 	}
+}
+
+// notConnected passes a failed connection to the core, and to the check of the links to other zones.
+func (d *daemon) notConnected(ctx *actor.Context, m remote.NotConnected) {
+	if !d.over && slices.ContainsFunc(d.others, func(z membership.Zone) bool { _, ok := z.State.At(m.Addr); return ok }) {
+		d.heartbeats.Tell(zoneUnconnected{m.Addr})
+	}
+	d.step(ctx, membership.NoAnswer{
+		Addr: m.Addr, UID: m.UID, Why: m.Text, Refused: m.Cause == remote.CauseRefused, Self: m.Cause == remote.CauseSelf, Gone: m.Cause == remote.CauseGone,
+		OtherProtocol: m.Cause == remote.CauseVersion,
+	})
+}
+
+// linksBroken tells the subscribers which members of other zones messages should avoid.
+func (d *daemon) linksBroken(ctx *actor.Context, nodes []membership.Node) {
+	if d.over {
+		return
+	}
+	for _, n := range nodes {
+		if !slices.Contains(d.cutOff, n) {
+			ctx.Log().Warn().Stringer("node", n).Msg("a node of another zone doesn't answer, although its zone does; messages avoid the node")
+		}
+	}
+	d.cutOff, d.others = nodes, withCutOff(d.others, nodes)
+	d.tell(Change{View: d.withZones(d.c.State())})
 }
 
 // mayReplace reports whether a node that wants to join may take the place of the member that had
@@ -358,7 +383,7 @@ func (d *daemon) stepZones(ctx *actor.Context, effects []membership.Effect) {
 			d.carryOut(ctx, e)
 			continue
 		}
-		d.others = changed.Zones
+		d.others = withCutOff(changed.Zones, d.cutOff)
 		for _, ev := range changed.Events {
 			logEvent(ctx, ev)
 		}

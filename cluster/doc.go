@@ -20,6 +20,7 @@
 //   - Heartbeats have their own actor and use the control connection, so neither a busy node nor a
 //     node with heavy gossip looks dead. A node that wakes up after a pause doesn't report others
 //     as unreachable.
+//   - Of two clusters with one name that can reach each other, the younger one stops.
 //   - A zone ([Config.Zone]) that is cut off from the other zones keeps running. No node is
 //     declared dead because of another zone.
 //
@@ -49,7 +50,8 @@
 // Reading order: errors.go, heartbeat.go and lease.go (settings), contacts.go, stats.go, feed.go,
 // cluster.go (the config and the handle), zones.go, declaration.go, settings.go, config.go (checks and
 // defaults), margin.go (how long a losing side may take), ready.go, events.go, command.go, admin.go,
-// wire.go, leave.go, heartbeat_state.go and heartbeat_actor.go (failure detection), comparison.go and
+// wire.go, leave.go, heartbeat_state.go, zonelinks.go and heartbeat_actor.go (failure detection),
+// presence.go (a second cluster isn't ready), comparison.go and
 // comparer.go (settings that nodes must share), downing.go, daemon.go (drives the membership core),
 // start.go, runner.go.
 package cluster

@@ -18,6 +18,10 @@ type heartbeatActor struct {
 	seq    uint64
 	beats  bool
 	late   time.Time // when late heartbeats were last logged
+
+	links   zoneLinks
+	linksAt time.Time         // when the next round of links is due
+	broken  []membership.Node // as the daemon knows them
 }
 
 type (
@@ -25,6 +29,8 @@ type (
 	viewChanged struct{ view membership.View }
 	beatDue     struct{}
 	reapDue     struct{}
+	// zoneUnconnected says that a connection to a member of another zone has failed.
+	zoneUnconnected struct{ addr string }
 )
 
 // lateEvery bounds how often late heartbeats are logged.
@@ -44,7 +50,7 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 		}
 	case heartbeatAck:
 		h.logReceived(ctx, "heartbeat answered", m.From, m.Seq)
-		if m.Seq <= h.seq { // else it answers a heartbeat of this actor's predecessor
+		if !h.links.heard(m.From) && m.Seq <= h.seq { // else it answers a heartbeat of this actor's predecessor
 			h.heard(ctx, m.From, m.Seq)
 			h.c.contacts.answered(m.From, m.Seq)
 		}
@@ -55,6 +61,9 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 			h.c.remote.CheckConnection(n.Addr, n.UID)
 		}
 		h.beat(h.state.beat(now))
+		h.checkLinks(now)
+	case zoneUnconnected:
+		h.links.failed(m.addr)
 	case reapDue:
 		if o := h.state.reap(now); len(o.Unreachable)+len(o.Reachable) > 0 {
 			h.daemon.Tell(o)
@@ -94,6 +103,22 @@ func (h *heartbeatActor) beat(to []membership.Node) {
 	h.c.contacts.sent(h.seq)
 	for _, n := range to {
 		h.c.refTo(n, heartbeatPath).Tell(heartbeat{h.c.self, h.seq})
+	}
+}
+
+// checkLinks sends heartbeats to other zones if they are due, and reports broken links.
+func (h *heartbeatActor) checkLinks(now time.Time) {
+	zones := h.c.State().Zones()
+	if zones == nil || now.Before(h.linksAt) {
+		return
+	}
+	h.linksAt = now.Add(zoneLinksEvery - h.cfg.Every/2) // the timer isn't exact
+	for _, n := range h.links.round(zones, func(n membership.Node) bool { return h.c.remote.PeerUID(n.Addr) == n.UID }) {
+		h.c.refTo(n, heartbeatPath).Tell(heartbeat{h.c.self, h.seq})
+	}
+	if broken := h.links.broken(); !slices.Equal(broken, h.broken) {
+		h.broken = broken
+		h.daemon.Tell(zoneLinksBroken{broken})
 	}
 }
 

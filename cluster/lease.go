@@ -14,7 +14,8 @@ import (
 // which side survives a partition.
 type Lease struct {
 	// Store holds the lease. All nodes must use the same store, and reach it even when
-	// they can't reach each other.
+	// they can't reach each other. With any strategy, the store also keeps a second cluster
+	// of this name unready while the first is running.
 	Store lease.Store
 	// Name is the name of the lease. Default: the name of the cluster and "-downing".
 	Name string

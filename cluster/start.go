@@ -95,6 +95,9 @@ func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	if c.audit, err = audit.Start(c.sys, c.self, c.State); err != nil {
 		return err
 	}
+	if err := c.startPresence(); err != nil {
+		return err
+	}
 	// A new daemon wouldn't know what the old one told other nodes, so a daemon that
 	// fails takes the node out of the cluster.
 	never := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}

@@ -184,3 +184,37 @@ func TestZonesThatMakeNoSense(t *testing.T) {
 	require.ErrorContains(t, cluster.Config{Zone: "eu west"}.Validate(), `zone "eu west": want at most 63 letters`)
 	require.ErrorContains(t, cluster.Config{OtherZones: []string{"somewhere"}}.Validate(), `addresses in other zones: address "somewhere"`)
 }
+
+func TestEntrancesAvoidABrokenLinkToAnotherZone(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		var us []*cluster.Cluster
+		for _, addr := range []string{"a:1", "b:1", "c:1"} {
+			us = append(us, w.Open(addr, inZone("us", nil, "a:1")))
+			w.AwaitUp(10*time.Second, us...)
+		}
+		eu := w.Open("x:1", inZone("eu", []string{"a:1"}, "x:1"))
+		entrances := func() (all string) {
+			v, _ := eu.State().InZone("us")
+			for key := range uint64(4) {
+				n, _ := v.Entrance("", key)
+				all += n.Addr
+			}
+			return all
+		}
+		const direct = "a:1b:1c:1a:1"
+		<-time.After(15 * time.Second)
+		require.Equal(t, direct, entrances())
+		for _, breakLink := range []func(a, b string){w.Net.Stall, w.Net.Cut} {
+			breakLink("x:1", "a:1")
+			w.Until("only the keys of a move", 8*time.Second, func() bool { return entrances() == "b:1b:1c:1b:1" })
+			w.Net.Heal("x:1", "a:1")
+			w.Until("they move back", 20*time.Second, func() bool { return entrances() == direct })
+		}
+		w.Stall(eu)
+		for range 20 {
+			<-time.After(time.Second)
+			require.Equal(t, direct, entrances(), "no other link works")
+		}
+		w.Heal(eu)
+	})
+}

@@ -27,8 +27,13 @@ type filter struct {
 // inOtherZones returns the members of the other reachable zones that may have routees now.
 func (f filter) inOtherZones(v membership.View) (nodes []membership.Node) {
 	for _, z := range v.Zones() {
-		if !z.Unreachable {
-			nodes = append(nodes, f.inZone(z.View())...)
+		if z.Unreachable {
+			continue
+		}
+		for _, n := range f.inZone(z.View()) {
+			if !slices.Contains(z.CutOff, n) {
+				nodes = append(nodes, n)
+			}
 		}
 	}
 	return nodes

@@ -29,7 +29,7 @@ func settled(t testing.TB, seed uint64, n int) (*world, []*simNode) {
 	for i, x := range nodes {
 		host := nodes[(i+1)%n].node
 		x.core.joinThrough(host)
-		w.step(x, Received{Welcome{host, x.node, state}})
+		w.step(x, Received{Welcome{host, x.node, state, 0}})
 	}
 	w.run(time.Second)
 	w.reset()

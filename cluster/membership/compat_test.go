@@ -107,6 +107,17 @@ func TestJoiningEndsOnceAllSeedsHaveAnotherProtocol(t *testing.T) {
 func TestFieldsOfALaterReleaseAreSkipped(t *testing.T) {
 	reg := registry(t)
 	for _, m := range samples(t) {
+		switch full := m.(type) { // a later field follows the optional fields
+		case Welcome:
+			full.Age = time.Hour
+			m = full
+		case Invite:
+			full.Age = time.Hour
+			m = full
+		case MetOtherCluster:
+			full.ByAge = true
+			m = full
+		}
 		name, body, err := reg.Encode(codec.Scope{}, nil, m)
 		require.NoError(t, err)
 		got, err := reg.Decode(codec.Scope{}, name, append(body[:len(body):len(body)], "a new field"...))

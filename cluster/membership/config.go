@@ -51,13 +51,13 @@ type Config struct {
 	// value delays the first start of a cluster. With a lower value, or on a slow network,
 	// a second cluster may form: see YieldFor.
 	ListenFor time.Duration
-	// YieldFor is the age up to which a cluster gives way when it meets an older one with
-	// the same name: all its nodes end with [Superseded], and join the older cluster when
-	// they restart. Default 10 s; negative: never; see [Always]. With a higher value, two
-	// clusters become one again without an operator, but what the younger one did in the
-	// meantime is abandoned: entities it has written refuse to write in the older cluster
-	// until all nodes have stopped and formed a new one. The value must be the same on all
-	// nodes.
+	// YieldFor is the age up to which a cluster gives way at once when it meets an older one
+	// with the same name: all its nodes end with [Superseded], and join the older cluster when
+	// they restart. Above that age it gives way after 30 s of contact, which a node that has
+	// only woken from a pause doesn't last. Default 10 s; negative: it never gives way; see
+	// [Always]. Entities that the younger cluster has written refuse to write in the older
+	// cluster until all nodes have stopped and formed a new one. The value must be the same on
+	// all nodes.
 	YieldFor time.Duration
 	// SeedTimeout is how long the first seed keeps asking the others, once enough of them
 	// (see FormQuorum) have said that they are in no cluster, before it forms one. Default
@@ -67,8 +67,8 @@ type Config struct {
 	SeedTimeout time.Duration
 	// FormQuorum is how many seeds, including the first, must say that they are in no
 	// cluster before the first seed forms one without an answer from the rest. Default 0
-	// means all of them: seeds that restart during a partition then never form a second
-	// cluster next to members they can't reach. With a lower value, a cluster can form
+	// means all of them: a second cluster then forms only if all seeds restart while they
+	// are cut off from the other members; see YieldFor. With a lower value, a cluster can form
 	// while the machine of a seed is dead, but a second one can form if that machine is
 	// only cut off. With 1, the first seed goes ahead alone.
 	FormQuorum int

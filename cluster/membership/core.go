@@ -26,6 +26,7 @@ type Core struct {
 	warned time.Time
 
 	seeding       seeding
+	formed        time.Time      // when the cluster was formed, by this node's clock; zero: unknown
 	watch         []watched      // the other seeds, in their order
 	invited       []invitedNode  // nodes that were told about this cluster
 	otherClusters []otherCluster // clusters with the same name, most recently reported last

@@ -61,7 +61,7 @@ func (c *Core) isForUs(from, to Node, created int64) bool {
 		return false
 	}
 	if created != c.state.Created {
-		c.contact(from, created)
+		c.contact(from, created, 0)
 		return false
 	}
 	return true

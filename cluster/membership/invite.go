@@ -14,20 +14,22 @@ type Invite struct {
 	From, To Node
 	Cluster  string
 	Created  int64
+	// Age is the time since the cluster was formed; 0 if the sender doesn't know it.
+	Age time.Duration
 }
 
 func (Invite) message() {}
 
 // AppendWire appends the wire form.
 func (m Invite) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendString(appendHeader(b, m.From, m.To, m.Created), m.Cluster), nil
+	return appendAge(wire.AppendString(appendHeader(b, m.From, m.To, m.Created), m.Cluster), m.Age), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readHeader(r)
-	m.Cluster = readName(r)
+	m.Cluster, m.Age = readName(r), readAge(r)
 	return r.Err()
 }
 
@@ -150,14 +152,14 @@ func (c *Core) invite(n Node) {
 	default:
 		c.invited[i] = invitedNode{n, c.now}
 	}
-	c.send(n, Invite{c.me.Node, n, c.cfg.Cluster, c.state.Created})
+	c.send(n, Invite{c.me.Node, n, c.cfg.Cluster, c.state.Created, c.age()})
 }
 
 func (c *Core) receiveInvite(m Invite) {
 	switch {
 	case m.To != c.me.Node || m.Cluster != c.cfg.Cluster:
 	case c.joined():
-		c.contact(m.From, m.Created)
+		c.contact(m.From, m.Created, m.Age)
 	case c.seeding.phase == joinAsking:
 		c.invitedBy(m.From)
 	}

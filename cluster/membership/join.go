@@ -38,7 +38,7 @@ func (c *Core) receiveJoin(m Join) {
 	old, ok := c.state.At(m.From.Addr)
 	switch {
 	case c.state.has(m.From): // the Welcome was lost
-		c.send(m.From, Welcome{c.me.Node, m.From, c.state})
+		c.send(m.From, Welcome{c.me.Node, m.From, c.state, c.age()})
 	case !ok:
 		c.admit(m)
 	default:
@@ -57,7 +57,7 @@ func (c *Core) mayAdmit() bool {
 func (c *Core) admit(m Join) {
 	c.change(c.View().admitted(Member{Node: m.From, Roles: m.Roles, AppVersion: m.AppVersion}))
 	if !c.ended {
-		c.send(m.From, Welcome{c.me.Node, m.From, c.state})
+		c.send(m.From, Welcome{c.me.Node, m.From, c.state, c.age()})
 	}
 }
 

@@ -231,7 +231,7 @@ func TestEachProcessAtAnAddressIsInvited(t *testing.T) {
 	require.True(t, invited(2*time.Second+inviteEvery, 2))
 }
 
-func TestOnlyAClusterThatIsYoungItselfGivesWay(t *testing.T) {
+func TestOnlyAClusterThatIsYoungItselfGivesWayAtOnce(t *testing.T) {
 	for _, c := range []struct {
 		own, other time.Duration // ages
 		gives      bool
@@ -240,7 +240,9 @@ func TestOnlyAClusterThatIsYoungItselfGivesWay(t *testing.T) {
 		s.Created = noon.Add(-c.own).UnixNano()
 		core := memberWith(t, s, "a")
 		core.now = noon
-		require.Equal(t, c.gives, core.gives(noon.Add(-c.other).UnixNano()), "%+v", c)
+		other := noon.Add(-c.other).UnixNano()
+		core.learnOtherCluster(node("z"), other)
+		require.Equal(t, c.gives, core.gives(other, 0), "%+v", c)
 	}
 }
 

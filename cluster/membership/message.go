@@ -2,6 +2,7 @@ package membership
 
 import (
 	"errors"
+	"time"
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -52,6 +53,8 @@ type (
 	Welcome struct {
 		From, To Node
 		State    State
+		// Age is the time since the cluster was formed; 0 if the sender doesn't know it.
+		Age time.Duration
 	}
 	// Gossip carries the sender's whole state; see [Delta].
 	Gossip struct {
@@ -208,13 +211,13 @@ func (m *Join) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire appends the wire form.
 func (m Welcome) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendState(m.To.Append(m.From.Append(b)), m.State, true), nil
+	return appendAge(appendState(m.To.Append(m.From.Append(b)), m.State, true), m.Age), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Welcome) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	*m = Welcome{From: readNode(r), To: readNode(r), State: readState(r)}
+	*m = Welcome{From: readNode(r), To: readNode(r), State: readState(r), Age: readAge(r)}
 	return r.Err()
 }
 

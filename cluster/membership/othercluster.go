@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -19,6 +20,8 @@ type MetOtherCluster struct {
 	Theirs int64
 	// Yield says that the receiver's cluster is the younger one and must shut down.
 	Yield bool
+	// ByAge says that the other cluster is the older one by its age, although its stamp is later.
+	ByAge bool
 }
 
 func (MetOtherCluster) message() {}
@@ -26,7 +29,11 @@ func (MetOtherCluster) message() {}
 // AppendWire appends the wire form.
 func (m MetOtherCluster) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.Node.Append(appendHeader(b, m.From, m.To, m.Created))
-	return wire.AppendBool(wire.AppendUint64(b, uint64(m.Theirs)), m.Yield), nil
+	b = wire.AppendBool(wire.AppendUint64(b, uint64(m.Theirs)), m.Yield)
+	if m.ByAge { // release 0.3 ignores the field
+		b = wire.AppendBool(b, true)
+	}
+	return b, nil
 }
 
 // DecodeWire reads the wire form.
@@ -34,41 +41,52 @@ func (m *MetOtherCluster) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readHeader(r)
 	m.Node, m.Theirs, m.Yield = readNode(r), int64(r.Uint64()), r.Bool()
+	m.ByAge = r.Err() == nil && r.Len() > 0 && r.Bool()
 	return r.Err()
 }
 
 const (
 	otherClusterEvery = time.Minute // the minimum time between two reports about the same cluster
 	otherClustersMax  = 8
+	// rivalFor is how long an older cluster must stay in contact before an established cluster gives way. A
+	// node that has woken from a pause speaks for a cluster that may have ended; downing stops it sooner.
+	rivalFor = 30 * time.Second
+	// rivalGapMax is the silence after which contact with a cluster counts as new.
+	rivalGapMax = 2 * otherClusterEvery
 	// splitAfter is how long a removed node may take to notice its removal.
 	splitAfter = time.Minute
 )
 
-// Always is the value of YieldFor for a cluster that gives way whatever its age.
+// Always is the value of YieldFor for a cluster that gives way at once, whatever its age.
 const Always = time.Duration(1<<63 - 1)
 
 // otherCluster is a known cluster with the same name as this one.
 type otherCluster struct {
 	created int64
 	told    time.Time
+	since   time.Time // of the first contact
+	latest  time.Time // contact
 }
 
 // contact handles a node that belongs to another cluster with the same name. The two
 // clusters never merge, and each has its own singletons and entities, so every member must
 // hear of it.
-func (c *Core) contact(other Node, created int64) {
-	if created == c.state.Created || !c.learnOtherCluster(other, created) {
+func (c *Core) contact(other Node, created int64, age time.Duration) {
+	if created == c.state.Created {
 		return
 	}
+	news := c.learnOtherCluster(other, created)
 	if !c.state.has(other) { // a node admitted both here and there doesn't speak for the other cluster
 		c.invite(other) // this tells the other cluster too
-		if c.gives(created) {
+		if c.gives(created, age) {
 			c.tellOtherCluster(c.others(), other, created, true)
 			c.yield(other, created)
 			return
 		}
 	}
-	c.spreadOtherCluster(other, created)
+	if news {
+		c.spreadOtherCluster(other, created)
+	}
 }
 
 // split handles contact with a node that was removed here long ago. It shows that the two
@@ -98,7 +116,7 @@ func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 	if leader, ok := c.View().Leader(); news && ok && leader.Node == c.me.Node && !m.Yield {
 		c.tellOtherCluster(slices.DeleteFunc(c.others(), func(n Node) bool { return n == m.From }), m.Node, m.Theirs, false)
 	}
-	if m.Yield && m.Theirs < c.state.Created {
+	if m.Yield && (m.Theirs < c.state.Created || m.ByAge) {
 		c.yield(m.Node, m.Theirs)
 	}
 }
@@ -106,29 +124,38 @@ func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 // learnOtherCluster reports another cluster to the owner, at most once every
 // otherClusterEvery. It returns whether it did.
 func (c *Core) learnOtherCluster(other Node, created int64) bool {
-	i := slices.IndexFunc(c.otherClusters, func(r otherCluster) bool { return r.created == created })
-	switch {
-	case i >= 0 && c.now.Before(c.otherClusters[i].told.Add(otherClusterEvery)):
-		return false
-	case i >= 0:
+	known := otherCluster{created: created, since: c.now}
+	if i := c.otherClusterAt(created); i >= 0 {
+		if c.now.Sub(c.otherClusters[i].latest) > rivalGapMax {
+			c.otherClusters[i].since = c.now
+		}
+		c.otherClusters[i].latest = c.now
+		if known = c.otherClusters[i]; c.now.Before(known.told.Add(otherClusterEvery)) {
+			return false
+		}
 		c.otherClusters = slices.Delete(c.otherClusters, i, i+1)
-	case len(c.otherClusters) >= otherClustersMax:
+	} else if len(c.otherClusters) >= otherClustersMax {
 		c.otherClusters = slices.Delete(c.otherClusters, 0, 1)
 	}
-	c.otherClusters = append(c.otherClusters, otherCluster{created, c.now})
+	known.told, known.latest = c.now, c.now
+	c.otherClusters = append(c.otherClusters, known)
 	c.out = append(c.out, Changed{c.shown, []Event{OtherCluster{
 		Name: c.cfg.Cluster, Node: other, Created: created, Own: c.state.Created,
 	}}})
 	return true
 }
 
-// gives reports whether this cluster must give way to the one with the given creation
-// stamp.
-func (c *Core) gives(created int64) bool {
-	if created > c.state.Created || c.cfg.YieldFor < 0 {
+func (c *Core) otherClusterAt(created int64) int {
+	return slices.IndexFunc(c.otherClusters, func(o otherCluster) bool { return o.created == created })
+}
+
+// gives reports whether this cluster must give way to the known cluster with a creation stamp and an age.
+func (c *Core) gives(created int64, age time.Duration) bool {
+	if c.cfg.YieldFor < 0 || !c.isYounger(created, age) {
 		return false
 	}
-	return c.cfg.YieldFor == Always || c.now.UnixNano()-c.state.Created < int64(c.cfg.YieldFor)
+	own := cmp.Or(c.age(), time.Duration(c.now.UnixNano()-c.state.Created))
+	return own < c.cfg.YieldFor || c.now.Sub(c.otherClusters[c.otherClusterAt(created)].since) >= rivalFor
 }
 
 func (c *Core) yield(other Node, created int64) {
@@ -148,7 +175,7 @@ func (c *Core) others() []Node {
 
 func (c *Core) tellOtherCluster(to []Node, other Node, created int64, yield bool) {
 	for _, n := range to {
-		c.send(n, MetOtherCluster{c.me.Node, n, c.state.Created, other, created, yield})
+		c.send(n, MetOtherCluster{c.me.Node, n, c.state.Created, other, created, yield, yield && created > c.state.Created})
 	}
 }
 
@@ -183,6 +210,7 @@ func (e OtherCluster) String() string {
 		age = "older"
 	}
 	return fmt.Sprintf("there are two clusters named %q: %v belongs to one that was formed %s, this node to the %s one, which was formed %s; "+
-		"they never merge, and what may exist only once exists in both: stop all nodes of one of them, and start them when the other one can be reached",
+		"they never merge, and what may exist only once exists in both: the younger one stops itself; "+
+		"if this message repeats, stop all nodes of one of them, and start them when the other one can be reached",
 		e.Name, e.Node, stampText(e.Created), age, stampText(e.Own))
 }

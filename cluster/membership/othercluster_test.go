@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/codec"
 )
 
 // crash removes nodes; from then on their addresses refuse connections.
@@ -98,6 +100,7 @@ func TestAFirstSeedThatWaitsForOthersIsInvited(t *testing.T) {
 func (w *world) two(apart time.Duration) (young, old []*simNode) {
 	w.t.Helper()
 	old = w.town()
+	w.run(3 * ageTolerance)
 	w.cut(true, []string{"a", "b"}, []string{"c", "d", "e"})
 	w.crash("a", "b")
 	w.step(old[0], DownAt{addrOf("a")})
@@ -112,6 +115,7 @@ func (w *world) two(apart time.Duration) (young, old []*simNode) {
 
 func TestTwoClustersThatMeetReportEachOtherOnceAMinute(t *testing.T) {
 	seeds(t, 5, func(w *world) {
+		w.config = func(cfg *Config) { cfg.YieldFor = -1 }
 		young, old := w.two(time.Minute)
 		all := slices.Concat(young, old)
 		w.run(10 * time.Second)
@@ -126,7 +130,7 @@ func TestTwoClustersThatMeetReportEachOtherOnceAMinute(t *testing.T) {
 		require.Contains(w.t, old[0].otherClusters()[0].String(), "this node to the older one")
 		w.run(5 * time.Minute)
 		for _, n := range all {
-			require.Nil(w.t, n.ended, "neither is younger than YieldFor")
+			require.Nil(w.t, n.ended, "neither gives way")
 			require.InDelta(w.t, 5, len(n.otherClusters()), 1, "seed %d: %v", w.seed, n.node)
 		}
 	})
@@ -140,7 +144,7 @@ func TestAYoungerClusterGivesWay(t *testing.T) {
 		yields bool
 	}{
 		{"while it is very young", 0, 3 * time.Second, true},
-		{"not when it is older", 0, 15 * time.Second, false},
+		{"not at once when it is older", 0, 15 * time.Second, false},
 		{"at any age, with Always", Always, 2 * time.Minute, true},
 		{"within the configured time", time.Minute, 40 * time.Second, true},
 		{"never, with a negative time", -1, 0, false},
@@ -169,6 +173,62 @@ func TestAYoungerClusterGivesWay(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestAnEstablishedClusterGivesWayToALastingOlderOne(t *testing.T) {
+	for title, stamp := range map[string]int64{"the stamps agree": 0, "the clock of the older one was ahead": 1 << 62} {
+		t.Run(title, func(t *testing.T) {
+			seeds(t, 4, func(w *world) {
+				w.config = func(cfg *Config) {
+					if len(w.formed) == 0 {
+						cfg.CreatedAfter = stamp
+					}
+				}
+				young, old := w.two(time.Minute)
+				w.run(rivalFor - time.Second)
+				require.Nil(w.t, young[0].ended)
+				w.run(30 * time.Second)
+				for _, n := range young {
+					require.NotNil(w.t, n.ended, "seed %d: %v", w.seed, n.node)
+				}
+				for _, n := range old {
+					require.Nil(w.t, n.ended)
+				}
+				w.start("a", "a", "b")
+				w.start("b", "a", "b")
+				w.until("one cluster", time.Minute, w.allUp("a", "b", "c", "d", "e"))
+			})
+		})
+	}
+}
+
+func TestBriefContactsWithAnOlderClusterEndNothing(t *testing.T) {
+	w := newWorld(t, 1)
+	w.form("a", "b")
+	a := w.nodes[addrOf("a")]
+	for range 3 {
+		w.run(3 * time.Minute)
+		w.step(a, Received{Invite{node("sleeper"), a.node, "test", 1, 24 * time.Hour}})
+	}
+	require.Len(t, a.otherClusters(), 3)
+	require.Nil(t, a.ended)
+}
+
+func TestAgesSurviveTheWire(t *testing.T) {
+	reg, a, b := registry(t), node("a"), node("b")
+	for _, m := range []Message{Invite{a, b, "shop", 7, time.Hour}, Welcome{a, b, State{}, time.Hour}, MetOtherCluster{a, b, 7, b, 8, true, true}} {
+		typ, err := reg.Of(m)
+		require.NoError(t, err)
+		body, err := typ.Append(codec.Scope{}, nil, m)
+		require.NoError(t, err)
+		got, err := typ.Decode(codec.Scope{}, body)
+		require.NoError(t, err)
+		if welcome, ok := got.(Welcome); ok {
+			welcome.State = State{}
+			got = welcome
+		}
+		require.Equal(t, m, got)
 	}
 }
 

@@ -231,6 +231,7 @@ const createdMax = math.MaxInt64 - 1_000_000
 func (c *Core) form() {
 	stamp := c.now.UnixNano()
 	stamp = max(stamp-stamp%1000, c.cfg.CreatedAfter+1, 1) + c.cfg.Rand.Int64N(1000)
+	c.formed = c.now
 	c.enter(formed(c.me, stamp))
 }
 
@@ -349,6 +350,9 @@ func (c *Core) receiveWelcome(m Welcome) {
 	}
 	if !m.State.has(c.me.Node) || !m.State.has(m.From) {
 		return
+	}
+	if m.Age > 0 {
+		c.formed = c.now.Add(-m.Age)
 	}
 	c.enter(m.State.seenBy(c.me.Node))
 	if !c.ended {

@@ -51,15 +51,15 @@ func TestSeedsRejoinTheirCluster(t *testing.T) {
 }
 
 // Two clusters that were formed in a partition report each other on every node when it ends.
-// If so configured, the younger cluster gives way.
+// Unless configured otherwise, the younger cluster gives way.
 func TestTwoClustersThatMeet(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		gives := w.Rand("gives").IntN(2) == 0
 		told := map[string]int{}
 		nodes := townOf(w, simtest.Clustered{
 			Adjust: func(_ *simtest.Node, cfg *cluster.Config) {
-				if gives {
-					cfg.Membership.YieldFor = membership.Always
+				if !gives {
+					cfg.Membership.YieldFor = -1
 				}
 			},
 			Open: func(n *simtest.Node, cl *cluster.Cluster) error { return countRivals(n, cl, told) },
@@ -73,6 +73,7 @@ func TestTwoClustersThatMeet(t *testing.T) {
 		w.Heal()
 		if gives {
 			w.Until("one cluster", 2*time.Minute, w.AllUp(nodes...))
+			require.True(w.T(), same(nodes[2:]))
 			return
 		}
 		w.Run(30 * time.Second)
