@@ -317,7 +317,8 @@ cluster:
   # lease is only needed for downing.LeaseMajority.
   lease:
     # store holds the lease. All nodes must use the same store, and reach it even when they can't
-    # reach each other.
+    # reach each other. With any strategy, the store also keeps a second cluster of this name
+    # unready while the first is running.
     #store:
     #  # One of the following.
     #  # etcd: keys in etcd.
@@ -421,12 +422,12 @@ cluster:
     # those they find. Default 300 ms; negative: no wait. A higher value delays the first start of a
     # cluster. With a lower value, or on a slow network, a second cluster may form: see yieldFor.
     listenFor: 300ms
-    # yieldFor is the age up to which a cluster gives way when it meets an older one with the same
-    # name: all its nodes end with Superseded, and join the older cluster when they restart. Default
-    # 10 s; negative: never; see Always. With a higher value, two clusters become one again without
-    # an operator, but what the younger one did in the meantime is abandoned: entities it has
-    # written refuse to write in the older cluster until all nodes have stopped and formed a new
-    # one. The value must be the same on all nodes.
+    # yieldFor is the age up to which a cluster gives way at once when it meets an older one with
+    # the same name: all its nodes end with Superseded, and join the older cluster when they
+    # restart. Above that age it gives way after 30 s of contact, which a node that has only woken
+    # from a pause doesn't last. Default 10 s; negative: it never gives way; see Always. Entities
+    # that the younger cluster has written refuse to write in the older cluster until all nodes have
+    # stopped and formed a new one. The value must be the same on all nodes.
     yieldFor: 10s
     # seedTimeout is how long the first seed keeps asking the others, once enough of them (see
     # formQuorum) have said that they are in no cluster, before it forms one. Default 2 s. It
@@ -434,10 +435,11 @@ cluster:
     # a start with dead seeds; with a lower one, a slow seed may be overlooked.
     seedTimeout: 2s
     # formQuorum is how many seeds, including the first, must say that they are in no cluster before
-    # the first seed forms one without an answer from the rest. Default 0 means all of them: seeds
-    # that restart during a partition then never form a second cluster next to members they can't
-    # reach. With a lower value, a cluster can form while the machine of a seed is dead, but a
-    # second one can form if that machine is only cut off. With 1, the first seed goes ahead alone.
+    # the first seed forms one without an answer from the rest. Default 0 means all of them: a
+    # second cluster then forms only if all seeds restart while they are cut off from the other
+    # members; see yieldFor. With a lower value, a cluster can form while the machine of a seed is
+    # dead, but a second one can form if that machine is only cut off. With 1, the first seed goes
+    # ahead alone.
     formQuorum: 0
     # createdAfter is the largest State.Created that a journal has seen. A cluster formed by this
     # node gets a larger one, which makes its epochs newer than all earlier ones, even if this
