@@ -4,6 +4,7 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -28,6 +29,7 @@ func TestASlowDecoderDelaysNeitherDecodedRecordsNorTheStop(t *testing.T) {
 		require.NoError(t, n.feed.Stop(t.Context()))
 		atStop := decoded.Load()
 		time.Sleep(time.Minute)
+		synctest.Wait()
 		require.LessOrEqual(t, decoded.Load(), atStop+1)
 	})
 }
