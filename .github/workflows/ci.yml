@@ -24,7 +24,7 @@ jobs:
           - { name: test, sections: "test,smoke,limits" }
           - { name: race, sections: "race" }
           - { name: simulation, sections: "simulation,kills" }
-          - { name: drill, sections: "drill,multinode" }
+          - { name: drill, sections: "drill,multinode,overload" }
           - { name: kafka, sections: "kafka" }
           - { name: platforms, sections: "platforms" }
           - { name: govulncheck, sections: "vulnerabilities" }

@@ -71,9 +71,10 @@ var layers = map[string]int{
 
 	".": 10, // the root package assembles all below it
 
-	"kafka":                       11,
-	"testkit/troupetest":          11,
-	"internal/testing/drivertest": 11,
+	"kafka":                          11,
+	"testkit/troupetest":             11,
+	"internal/testing/drivertest":    11,
+	"internal/testing/overloaddrill": 12,
 
 	"cmd":        12,
 	"benchmarks": 12, // they also measure in the simulator
