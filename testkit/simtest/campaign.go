@@ -23,6 +23,19 @@ type campaign struct {
 	// histories counts the checks of histories, and answered those that found a request with an answer.
 	histories, answered int
 	lastError           error // of a request in a history without answers
+	availability        Availability
+}
+
+// measured adds the availability of a world. A single seed has no campaign.
+func (c *campaign) measured(a Availability) {
+	if c == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.availability.HealthyStopped += a.HealthyStopped
+	c.availability.Requests += a.Requests
+	c.availability.Answered += a.Answered
 }
 
 // checked counts the check of a history. A single seed has no campaign.
@@ -77,6 +90,9 @@ func (c *campaign) finish(t testing.TB, seeds int) {
 	}
 	if len(all) > 0 {
 		t.Logf("in all seeds together: %s", strings.Join(all, "; "))
+	}
+	if c.availability != (Availability{}) {
+		t.Logf("availability in all seeds together: %v", c.availability)
 	}
 	switch {
 	case c.histories == 0 || c.answered > 0:

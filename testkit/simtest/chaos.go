@@ -147,6 +147,7 @@ func (c *chaos) clog() {
 	until := c.upTo(4 * time.Second)
 	c.uneven(until)
 	c.w.fault("", "clog %v -> %v for %v", a, b, brief(until))
+	c.w.disturb(c.w.net.link(a, b), until)
 	c.w.net.link(a, b).clogged = c.w.now + int64(until)
 }
 
@@ -155,6 +156,7 @@ func (c *chaos) refuse() {
 	d, healed := c.upTo(c.w.swarm.CutMax), c.w.net.healed
 	c.uneven(d)
 	c.w.fault("", "%v refuses connections of %v for %v", b, a, brief(d))
+	c.w.disturb(c.w.net.link(a, b), d)
 	c.w.net.link(a, b).refuse = true
 	c.w.after(d, kindFault, "no more refusals", 0, func() {
 		if c.w.net.healed == healed {

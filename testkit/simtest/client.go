@@ -74,6 +74,9 @@ func (c *Client) Sleep(d time.Duration) {
 func Call[Req, Resp any](c *Client, request Req, handle func(ctx context.Context, n *Node, request Req) (Resp, error)) (Resp, error) {
 	for n := 1; ; n++ {
 		answer, err := attempt(c, n, request, handle)
+		if c.w.availability.Requests++; err == nil {
+			c.w.availability.Answered++
+		}
 		if err == nil || n >= c.Attempts || c.Retry != nil && !c.Retry(err) {
 			return answer, err
 		}

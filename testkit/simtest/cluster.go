@@ -56,8 +56,14 @@ func (c Clustered) boot(n *Node) error {
 	if err := n.w.Members().follow(n, cl); err != nil {
 		return err
 	}
+	if m := n.w.majority; m != nil {
+		if err := m.follow(p); err != nil {
+			return err
+		}
+	}
 	sys.Stopped().Notify(func() { n.exit(p, fmt.Sprintf("its system has stopped: %v", cl.Err())) })
 	cl.Ended().Notify(func() {
+		n.w.noteEnd(p)
 		p.Go(func() { // as a program does that waits for the end of its node
 			if err := sys.Stop(context.Background()); !sys.Stopped().IsOpen() {
 				n.exit(p, fmt.Sprintf("its system doesn't stop: %v", err))

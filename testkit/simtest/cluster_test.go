@@ -187,6 +187,7 @@ func TestWhoLeftWasNotDead(t *testing.T) {
 func TestClustersSurviveChaos(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
+		w.RequireMajority()
 		nodes := fleet(w, 5, simtest.Clustered{})
 		w.Chaos(2*time.Minute, nodes...)
 		w.Until("all in one cluster", 3*time.Minute, w.AllUp(nodes...))

@@ -88,7 +88,10 @@ func (w *World) Heal() {
 		for _, b := range w.nodes {
 			l := w.net.link(a, b)
 			wasCut := l.cuts > 0
-			*l = link{far: l.far}
+			if wasCut {
+				w.disturb(l, 0)
+			}
+			*l = link{far: l.far, disturbed: l.disturbed}
 			if wasCut {
 				w.net.flow(a, b)
 			}
@@ -104,6 +107,7 @@ func (w *World) Heal() {
 // Sever breaks every connection between the two nodes, without telling them.
 func (w *World) Sever(a, b *Node) {
 	w.fault("", "sever %v - %v", a, b)
+	w.disturb(w.net.link(a, b), w.swarm.Linger)
 	for _, c := range w.net.conns {
 		x, y := c.ends[0].node, c.ends[1].node
 		if (x == a && y == b || x == b && y == a) && !c.broken {
@@ -116,6 +120,7 @@ func (w *World) Sever(a, b *Node) {
 // it restarts: what is sent on them vanishes, and nobody is told. New connections work.
 func (w *World) Forget(a, b *Node) {
 	w.fault("", "forget %v - %v", a, b)
+	w.disturb(w.net.link(a, b), 0)
 	for _, c := range w.net.conns {
 		x, y := c.ends[0].node, c.ends[1].node
 		if (x == a && y == b || x == b && y == a) && !c.broken {
@@ -139,6 +144,7 @@ func (w *World) crash(n *Node, told bool) {
 		w.fail("a node is crashed by the script or an event, not by what runs on it: use Node.Exit")
 	}
 	w.fault(n.name, "%s %s", n.name, map[bool]string{true: "killed; its machine tells the peers", false: "powered off; nobody is told"}[told])
+	n.crashed = max(w.Elapsed(), 1)
 	n.end(told)
 }
 

@@ -45,10 +45,11 @@ type network struct {
 
 // link is one direction between two nodes.
 type link struct {
-	cuts    int           // how many faults currently cut it
-	refuse  bool          // new connections are refused
-	clogged int64         // nothing arrives before this instant
-	far     time.Duration // added to the latency
+	cuts      int           // how many faults currently cut it
+	refuse    bool          // new connections are refused
+	clogged   int64         // nothing arrives before this instant
+	far       time.Duration // added to the latency
+	disturbed time.Duration // the world's time at which its last fault ended; 0: it had none
 }
 
 func newNetwork(w *World) *network {
@@ -95,6 +96,7 @@ func (n *network) mend(from, to *Node) {
 	if l.cuts == 0 {
 		return
 	}
+	n.w.disturb(l, 0)
 	if l.cuts--; l.cuts == 0 {
 		n.flow(from, to)
 	}

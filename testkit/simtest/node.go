@@ -32,6 +32,7 @@ type Node struct {
 	proc         *process
 	incarnations int
 	dark         bool          // the whole machine is off: not even its kernel answers
+	crashed      time.Duration // when a fault last ended its process; 0: never
 	wall         time.Duration // offset of its wall clock
 }
 

@@ -100,5 +100,6 @@ func (w *World) perform(v *verdict, script func(w *World)) {
 	if w.drawn.Stale > 0 && w.mayRepeat && w.members != nil {
 		w.Sometimes("a message of a protocol came again, or late", w.repeats)
 	}
+	w.campaign.measured(w.availability)
 	returned = true
 }

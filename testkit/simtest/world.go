@@ -71,6 +71,9 @@ type World struct {
 	failed      bool
 	closed      bool
 	unevenUntil time.Duration // chaos may cut links unevenly until then, see [Downed]
+
+	availability Availability
+	majority     *majority // made by RequireMajority
 }
 
 func newWorld(t testing.TB, seed uint64) *World {

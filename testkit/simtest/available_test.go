@@ -1,0 +1,143 @@
+package simtest_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/downing"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/testkit/simtest"
+)
+
+// formerMajority downs as release 0.3 does: the resolver treats an unknown strategy in that way.
+type formerMajority struct{ downing.KeepMajority }
+
+// downsAsBefore gives the nodes for which former returns true the downing of release 0.3.
+func downsAsBefore(former func(*simtest.Node) bool) func(*simtest.Node, *cluster.Config) {
+	return func(n *simtest.Node, cfg *cluster.Config) {
+		if cfg.Membership.Compatibility = membership.Ignore; former(n) {
+			cfg.Downing = formerMajority{}
+		}
+	}
+}
+
+type visit struct{ actor.Returns[bool] }
+
+type door struct{}
+
+func (door) Receive(ctx *actor.Context, v visit) { actor.Reply(ctx, v, true) }
+
+// underLoad runs faults on seven nodes with entities, during 40 s of requests that aren't repeated.
+func underLoad(w *simtest.World, faults func(nodes []*simtest.Node)) {
+	doors := map[*simtest.Node]*sharding.Sharding[visit]{}
+	all := fleet(w, 7, simtest.Clustered{Open: func(n *simtest.Node, cl *cluster.Cluster) (err error) {
+		if err = codec.Register[visit](n.System().Registry(), "test.Visit"); err == nil {
+			doors[n], err = sharding.Start(cl, sharding.Config[visit]{
+				Name: "door", Shards: 28, New: func(*sharding.Entity) actor.Receiver[visit] { return door{} },
+			})
+		}
+		return err
+	}})
+	w.Until("all up", time.Minute, w.AllUp(all...))
+	w.Run(5 * time.Second)
+	done := w.Load(simtest.Load{For: 40 * time.Second, Clients: 100}, func(c *simtest.Client) {
+		c.Attempts = 1
+		_, _ = simtest.Call(c, fmt.Sprint(c.Rand().IntN(100)), func(ctx context.Context, n *simtest.Node, id string) (bool, error) {
+			return actor.Ask(ctx, doors[n].Ref(id), visit{})
+		})
+	})
+	w.Run(5 * time.Second)
+	faults(shuffled(w, all))
+	w.Until("the load has ended", time.Minute, done)
+	w.Heal()
+	for _, n := range all {
+		w.Restart(n)
+	}
+	w.Until("all up again", 2*time.Minute, w.AllUp(all...))
+}
+
+// SB-6: one or two faults stop no node that they haven't hit. docs/concepts/split-brain.md has the logged figures.
+func TestFaultsStopOnlyTheNodesThatTheyHit(t *testing.T) {
+	const pause = 4500 * time.Millisecond
+	for title, faults := range map[string]func(w *simtest.World, n []*simtest.Node){
+		"crash":       func(w *simtest.World, n []*simtest.Node) { w.PowerOff(n[0]) },
+		"pause":       func(w *simtest.World, n []*simtest.Node) { w.Pause(n[0], pause) },
+		"broken link": func(w *simtest.World, n []*simtest.Node) { w.Partition(n[:1], n[1:2]) },
+		"two crashes": func(w *simtest.World, n []*simtest.Node) {
+			w.PowerOff(n[0])
+			w.Run(3 * time.Second)
+			w.PowerOff(n[1])
+		},
+		"crash and pause": func(w *simtest.World, n []*simtest.Node) {
+			w.PowerOff(n[0])
+			w.Run(2*time.Second + time.Duration(w.Rand("gap").Int64N(int64(3*time.Second))))
+			w.Pause(n[1], pause)
+		},
+		"crash and repeated pauses": func(w *simtest.World, n []*simtest.Node) {
+			w.PowerOff(n[0])
+			for range 5 {
+				w.Pause(n[1], pause)
+				w.Run(pause + time.Second)
+			}
+		},
+	} {
+		t.Run(title, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				w.RequireMajority()
+				var spared []*simtest.Node
+				underLoad(w, func(nodes []*simtest.Node) {
+					spared = nodes[2:]
+					faults(w, nodes)
+				})
+				require.True(w.T(), same(spared))
+				require.Greater(w.T(), 2*w.Availability().Answered, w.Availability().Requests)
+			})
+		})
+	}
+}
+
+// The downing of release 0.3 breaks SB-6, and stops healthy nodes.
+func TestTheOracleOfAvailabilityNoticesANeedlessOutage(t *testing.T) {
+	play := func(check bool) (figures simtest.Availability, _ error) {
+		err := simtest.Measure(1, func(w *simtest.World) {
+			if check {
+				w.RequireMajority()
+			}
+			nodes := fleet(w, 5, simtest.Clustered{Adjust: downsAsBefore(func(*simtest.Node) bool { return true })})
+			w.Until("all up", time.Minute, w.AllUp(nodes...))
+			w.Run(5 * time.Second)
+			w.PowerOff(nodes[4])
+			w.Run(4 * time.Second)
+			w.Pause(nodes[3], 4500*time.Millisecond)
+			w.Run(20 * time.Second)
+			figures = w.Availability()
+			w.Restart(nodes[4])
+			w.Until("all up again", 2*time.Minute, w.AllUp(nodes...))
+		})
+		return figures, err
+	}
+	_, err := play(true)
+	require.ErrorContains(t, err, "SB-6")
+	figures, err := play(false)
+	require.NoError(t, err)
+	require.Equal(t, 3, figures.HealthyStopped)
+}
+
+// The safety invariants also hold while some nodes down as release 0.3 does.
+func TestMixedReleasesSurviveChaos(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
+		former := 1 + w.Rand("former").IntN(30) // a bit for each node
+		nodes := fleet(w, 5, simtest.Clustered{Adjust: downsAsBefore(func(n *simtest.Node) bool { return former>>(n.Name()[0]-'a')&1 == 1 })})
+		w.Chaos(2*time.Minute, nodes...)
+		w.Until("all in one cluster", 3*time.Minute, w.AllUp(nodes...))
+	})
+}
