@@ -166,7 +166,7 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 	}
 	r := s.newReplyAt(now, to, wait)
 	defer s.temps.remove(r)
-	if err := to.t.deliver(envelope{msg: msg, from: &r.process}); err != nil {
+	if err := to.deliverAsk(envelope{msg: msg, from: &r.process}, ctx); err != nil {
 		r.decide(nil, err)
 	}
 	done := ctx.Done()
@@ -187,7 +187,7 @@ func (c *cell) ask(to *process, msg any) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if target, ok := to.t.(*cell); ok {
+	if target := cellBehind(to.t, msg); target != nil {
 		c.asking.Store(target)
 		defer c.asking.Store(nil)
 		if cycle := c.askCycle(target); cycle != "" {
@@ -202,7 +202,7 @@ func (c *cell) ask(to *process, msg any) (any, error) {
 			return nil, err
 		}
 	} else {
-		c.ctx.send(PID{p: to}, msg, &r.process)
+		c.sendAsk(to, msg, r)
 	}
 	defer r.expire(wait, false).stop()
 	if c.worker != nil && !r.gate.won.Load() {
@@ -286,7 +286,7 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 		}
 		c.signal(signal{kind: signalContinue, then: k})
 	})
-	ctx.send(PID{p: to}, request, &r.process)
+	c.sendAsk(to, request, r)
 }
 
 // askWait returns the longest time that an ask with ctx may wait.

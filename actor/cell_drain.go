@@ -13,19 +13,27 @@ type draining struct {
 	ignoreStash bool
 	rounds      int // times in a row that the Drain has gone behind other messages
 	timers      []Timer
+	repeat      lifecycle.Drain // what the actor sends to itself; it is cancelled with the first Drain
 }
 
 // drainRoundsMax is how often a Drain goes behind the messages that have arrived since. An actor
 // that keeps its own mailbox busy must still stop.
 const drainRoundsMax = 16
 
-// stashExpired is the Drain that ends the wait for the stash.
-func stashExpired() lifecycle.Drain { return lifecycle.Drain{StashWithin: -1} }
+// stashExpired is the StashWithin of the Drain that ends the wait for the stash.
+const stashExpired = -1
 
 // drain stops the actor if it has finished its accepted work. Otherwise the Drain comes again later.
 func (c *cell) drain(m lifecycle.Drain) {
 	if c.spec.mailboxMax > 0 {
 		c.mailbox.ownGone()
+	}
+	if c.x != nil && c.x.drain != nil && c.x.drain.repeat.IsCancelled() {
+		c.x.drain.stop()
+		c.x.drain = nil
+	}
+	if m.IsCancelled() {
+		return
 	}
 	if !c.hasAcceptedWork() && !c.mailbox.any() {
 		c.beginStop()
@@ -35,13 +43,16 @@ func (c *cell) drain(m lifecycle.Drain) {
 	if d == nil {
 		d = c.beginDrain(m)
 	}
-	d.ignoreStash = d.ignoreStash || m == stashExpired()
+	if m.Cancelled == nil { // a second Drain, which is final
+		d.repeat.Cancelled = nil
+	}
+	d.ignoreStash = d.ignoreStash || m.StashWithin == stashExpired
 	switch d.waiting = c.hasAcceptedWork(); {
 	case d.waiting:
 		d.rounds = 0
 	case c.mailbox.any() && d.rounds < drainRoundsMax: // it may have the result of the work
 		d.rounds++
-		_ = c.deliver(envelope{msg: lifecycle.Drain{}}) // the mailbox is open, and a Drain ignores its bound
+		_ = c.deliver(envelope{msg: d.repeat}) // the mailbox is open, and a Drain ignores its bound
 	default:
 		c.beginStop()
 	}
@@ -66,13 +77,14 @@ func (c *cell) endDrain(within time.Duration) {
 }
 
 func (c *cell) beginDrain(m lifecycle.Drain) *draining {
-	d := &draining{}
+	d := &draining{repeat: lifecycle.Drain{Cancelled: m.Cancelled}}
 	c.x.drain = d
 	if m.Within > 0 {
 		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.Within, func() { c.endDrain(m.Within) }))
 	}
 	if m.StashWithin > 0 {
-		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.StashWithin, func() { _ = c.deliver(envelope{msg: stashExpired()}) }))
+		expired := lifecycle.Drain{StashWithin: stashExpired, Cancelled: m.Cancelled}
+		d.timers = append(d.timers, c.sys.clock.AfterFunc(m.StashWithin, func() { _ = c.deliver(envelope{msg: expired}) }))
 	}
 	return d
 }
@@ -97,7 +109,7 @@ func (c *cell) continueDrain() {
 		return
 	}
 	c.x.drain.waiting = false
-	_ = c.deliver(envelope{msg: lifecycle.Drain{}}) // an actor that has stopped needs none
+	_ = c.deliver(envelope{msg: c.x.drain.repeat}) // an actor that has stopped needs none
 }
 
 // acceptWork counts the work that k waits for, unless it is background work.

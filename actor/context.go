@@ -106,7 +106,7 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		_ = to.tell(envelope{msg: c.carry(msg), from: from}, c.cell.worker) // a drop has been counted
 		return
 	}
-	_ = pid.p.t.deliver(envelope{msg: c.carry(msg), from: from}) // as above
+	pid.p.tell(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
 }
 
 // Reply answers a request. The compiler checks the type of the answer.

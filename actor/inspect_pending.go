@@ -11,7 +11,7 @@ func (r Ref[M]) Pending() (waiting int, busy, ok bool) {
 	if r.p == nil {
 		return 0, false, false
 	}
-	target := r.p.t
+	target := withoutStandIn(r.p.t)
 	if t, byPath := target.(*pathTarget); byPath {
 		target = t.find()
 	}
@@ -23,4 +23,20 @@ func (r Ref[M]) Pending() (waiting int, busy, ok bool) {
 		return 0, false, false
 	}
 	return c.mailbox.length(), c.mailbox.busy(), true
+}
+
+// standInHandler is an actorHandler that passes every message to its actor, such as the front of a singleton's proxy.
+type standInHandler interface {
+	actorHandler
+	StandsIn()
+}
+
+// withoutStandIn returns the actor behind a standInHandler, and other targets unchanged.
+func withoutStandIn(t target) target {
+	if v, ok := t.(*virtualTarget); ok {
+		if h, ok := v.handler.(standInHandler); ok {
+			return h.Actor().p.t
+		}
+	}
+	return t
 }

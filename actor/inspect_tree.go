@@ -49,7 +49,7 @@ func (s *System) Info(pid PID) (info ActorInfo, ok bool) {
 	if pid.p == nil {
 		return ActorInfo{}, false
 	}
-	c, ok := pid.p.t.(*cell)
+	c, ok := withoutStandIn(pid.p.t).(*cell)
 	if !ok || c.sys != s {
 		return ActorInfo{}, false
 	}

@@ -37,17 +37,21 @@ type target interface {
 // Tell sends msg without a sender. The message is delivered at most once, after those
 // that the same sender sent before. If it can't be delivered, it becomes a dead letter.
 // Tell returns at once, with two exceptions: if the connection to the actor's node is
-// full, it waits as long as that node keeps accepting messages, and it waits for a full
+// full, it waits as long as that node keeps accepting messages, also behind the ref of an
+// entity, a singleton or a router; and it waits for a full
 // [Mailbox] with BlockSender. TryTell doesn't wait for a connection.
 func (r Ref[M]) Tell(msg M) {
 	if r.p == nil {
 		return
 	}
-	if t, ok := r.p.t.(*remoteTarget); ok {
-		_ = t.tell(envelope{msg: msg}, nil) // a drop has been counted
-		return
+	switch t := r.p.t.(type) {
+	case *cell:
+		_ = t.deliver(envelope{msg: msg}) // a drop has been counted
+	case *remoteTarget:
+		_ = t.tell(envelope{msg: msg}, nil) // as above
+	default:
+		r.p.tell(envelope{msg: msg}, nil)
 	}
-	_ = r.p.t.deliver(envelope{msg: msg}) // a drop has been counted
 }
 
 // TryTell is Tell that returns an error if the message is refused at once:
@@ -239,6 +243,7 @@ type virtualTarget struct {
 	path           string // empty: the handler is asked
 	handler        Handler
 	pickingHandler pickingHandler // the handler, if it implements picking
+	patientHandler patientHandler // the handler, if its senders can wait
 	watches        *watches       // nil: the handler isn't watchable
 }
 
@@ -308,6 +313,7 @@ func (v *VirtualRef) Init(s *System, h Handler) {
 	t := &v.target
 	t.process, t.handler = process{sys: s, t: t}, h
 	t.pickingHandler, _ = h.(pickingHandler)
+	t.patientHandler, _ = h.(patientHandler)
 	if w, ok := h.(watchable); ok {
 		t.watches = &watches{handler: w}
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // Tracer turns the traces of messages into the spans of a tracing library. Module
@@ -134,4 +135,9 @@ type valued struct {
 	values context.Context
 }
 
-func (v valued) Value(key any) any { return v.values.Value(key) }
+func (v valued) Value(key any) any {
+	if key == (lifecycle.OriginKey{}) {
+		return v.Context.Value(key)
+	}
+	return v.values.Value(key)
+}

@@ -13,9 +13,9 @@ import (
 type workContext struct{ ctx *ending.Context }
 
 // get returns the context, with the values of the span if there is one.
-func (w *workContext) get(s *activeSpan) context.Context {
+func (w *workContext) get(c *cell, s *activeSpan) context.Context {
 	if w.ctx == nil {
-		w.ctx = ending.New()
+		w.ctx = ending.WithValues(originOf{c})
 	}
 	if s != nil {
 		return valued{w.ctx, context.WithoutCancel(s.state.values)}
@@ -46,7 +46,7 @@ func (i incarnation) Values() context.Context {
 func (i incarnation) OnEnd(f func(restarts bool, failure error)) (stop func() bool) {
 	i.ctx.onTurn()
 	c := i.ctx.cell
-	return ending.AfterFunc(c.extras().work.get(nil), func() { f(c.phase != stopped, c.x.cause) }) // runs in endIncarnation
+	return ending.AfterFunc(c.extras().work.get(c, nil), func() { f(c.phase != stopped, c.x.cause) }) // runs in endIncarnation
 }
 
 // Go runs work outside of the actor's turn, where it may block, and then calls then with
@@ -92,7 +92,7 @@ func AwaitCall[R any](ctx *Context, start func(ctx context.Context, done func(R,
 func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	ctx.onTurn()
 	c := ctx.cell
-	workCtx := c.extras().work.get(c.span())
+	workCtx := c.extras().work.get(c, c.span())
 	k := &continuation{incarnation: c.incarnation, await: await, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
 	c.acceptWork(k)
 	if await {

@@ -1,6 +1,9 @@
 package lifecycle
 
-import "time"
+import (
+	"sync/atomic"
+	"time"
+)
 
 // Drain is a PoisonPill that also waits for the work that earlier messages have caused: functions of
 // actor.Go and actor.AskThen, their results, and the stash. The actor handles further messages
@@ -15,7 +18,13 @@ type Drain struct {
 	// StashWithin is how long a stash alone keeps the actor running, for a [Salvager] that passes
 	// the stash on. 0 means as long as Within.
 	StashWithin time.Duration
+	// Cancelled takes the Drain back when it is set, unless the actor has begun to stop. It may be nil,
+	// and must be nil if Within is set.
+	Cancelled *atomic.Bool
 }
+
+// IsCancelled reports whether the Drain was taken back.
+func (d Drain) IsCancelled() bool { return d.Cancelled != nil && d.Cancelled.Load() }
 
 // PillReceiver is an actor that gets an actor.PoisonPill in Receive, because it has more to finish than
 // its mailbox. It has to stop itself then.
@@ -65,3 +74,6 @@ type Marker interface {
 	// MarkDone says that the actor has nothing left to do; see [End.Done].
 	MarkDone()
 }
+
+// OriginKey is the key under which the context of an ask has the actor.PID of the actor that waits for the answer.
+type OriginKey struct{}
