@@ -1,19 +1,55 @@
 package remote
 
 import (
+	"cmp"
+	"context"
+	"fmt"
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// Close says goodbye to the other nodes, waits until they have what was sent to them (at
-// most Config.FlushTimeout), closes all connections and waits for their end. The system
+// Close says goodbye to the other nodes, waits until they have what was sent to them (see
+// Config.FlushTimeout), closes all connections and waits for their end. The system
 // calls it when it stops. Closing twice is allowed.
 func (r *Remote) Close() {
 	r.beginClose()
 	r.sys.Executor().Wait(&r.closed)
+}
+
+// Flush waits until the other nodes have passed the messages sent so far to their receivers, or those
+// messages are lost. Flush returns an error if ctx ends first, or if no node takes anything for
+// Config.FlushTimeout. A cluster calls it before the node is removed.
+func (r *Remote) Flush(ctx context.Context) error {
+	peers := r.sortedPeers()
+	each := make([]*actor.Latch, len(peers))
+	for i, p := range peers {
+		each[i] = p.receipts()
+	}
+	var over actor.Latch
+	allOf(each).Notify(func() { over.Open() })
+	defer r.whenIdle(peers, func() { over.Open() }).Stop()
+	err := r.sys.Wait(ctx, &over)
+	for i, p := range peers {
+		if !each[i].IsOpen() {
+			return fmt.Errorf("%s hasn't confirmed all messages of this node: %w", p.addr, cmp.Or(err, actor.ErrTimeout))
+		}
+	}
+	return nil
+}
+
+// whenIdle calls f once none of the peers has taken user messages for Config.FlushTimeout.
+func (r *Remote) whenIdle(peers []*peer, f func()) actor.Timer {
+	return backpressure.Idle(r.clock, r.cfg.FlushTimeout, func() (n uint64) {
+		for _, p := range peers {
+			n += p.progress()
+		}
+		return n
+	})(f)
 }
 
 // beginClose starts the goodbye.
@@ -25,7 +61,7 @@ func (r *Remote) beginClose() {
 	peers := r.sortedPeers()
 	r.leavingMu.Lock()
 	r.leaving = len(peers) + 1
-	r.flushTimer = r.clock.AfterFunc(r.cfg.FlushTimeout, r.finish)
+	r.flushTimer = r.whenIdle(peers, r.finish)
 	r.leavingMu.Unlock()
 	for _, p := range peers {
 		p.post(func(a *assoc.Association, now time.Time) { a.Leave(now, p.shellState()) })

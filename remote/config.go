@@ -62,7 +62,7 @@ type Config struct {
 	FrameMax int
 	// LargeMax is the largest message that is sent or accepted at all. Both nodes must
 	// allow its size. Messages larger than FrameMax travel in parts on a separate
-	// connection. They keep their order among each other, and don't delay other messages.
+	// connection. They keep their order with the other messages for their receiver, and don't delay other receivers.
 	// A node grants all its peers together room for four such messages at a time. Types
 	// have their own limits, see codec.MaxSize. Default 64 MiB; negative: none are sent
 	// or accepted.
@@ -71,11 +71,12 @@ type Config struct {
 	// node; 256 messages at most. Default LargeMax.
 	LargeBufferMax int
 	// LargeTo are paths of actors whose messages all travel on the connection for large
-	// messages, whatever their size, so all of them keep their order. "/user/images/*"
+	// messages, whatever their size, which saves round trips if sizes alternate. "/user/images/*"
 	// means all children, "/user/images/**" everything below. At most 64. Default none.
 	LargeTo []string
-	// Connections is how many connections carry ordinary messages to one node. A pair of sender and
-	// receiver always uses the same one, so their messages keep their order. More connections let a
+	// Connections is how many connections carry ordinary messages to one node. A receiver
+	// always uses the same one, so its messages keep their order; all entities of a type count as one receiver.
+	// More connections let a
 	// node with many processors decode in parallel; they share BufferMax. From 1 to 16. Default 1.
 	Connections int
 	// CompressFrom is the size from which on bodies are compressed (s2), if that makes
@@ -159,9 +160,9 @@ type Config struct {
 	// before it is declared dead. Longer tolerates longer stalls, and finds deaths later
 	// by as much. Default 10 s.
 	AcceptablePause time.Duration
-	// FlushTimeout bounds the goodbye of [Remote.Close], and then, at 1 s or more, the
-	// end of connections. Longer gives slow nodes time to take what was sent to them, and
-	// to say how much of it they have read. Default 1 s.
+	// FlushTimeout is how long [Remote.Flush] and the goodbye of [Remote.Close] wait while no
+	// node takes any messages. Then it bounds, at 1 s or more, the end of connections. Longer
+	// tolerates longer pauses of other nodes, and delays the stop if one is dead. Default 1 s.
 	FlushTimeout time.Duration
 
 	// OrdinaryLanes is the former name of Connections, and applies if that field isn't set.

@@ -4,8 +4,8 @@
 // # Guarantees
 //
 //   - A message to an actor of another node arrives at most once. Messages between one sender and
-//     one receiver keep their order among ordinary messages, among control messages, and among
-//     large messages, which travel in parts ([Config.LargeMax]).
+//     one receiver keep their order, whatever their sizes and [Config.Connections]. Only control messages
+//     overtake others.
 //   - No message is lost silently, and none is lost while a connection lasts. When a connection
 //     ends, [ConnectionLost] reports how many of its messages were not read, or may not have been
 //     read. Messages that never leave become dead letters with a reason. Tell applies backpressure:
@@ -23,14 +23,15 @@
 //     uid, and the next incarnation is admitted immediately. To learn which incarnation is at an
 //     address, a node probes the address, and never relies on a delayed message.
 //   - Control messages, system messages and heartbeats have a separate connection, so they never queue behind
-//     ordinary messages. Nor do ordinary messages queue behind large ones.
+//     ordinary messages. Large messages travel in parts ([Config.LargeMax]), and delay only small messages
+//     for receivers of large ones.
 //   - Whatever arrives at the port, the process doesn't panic, keeps accepting other connections,
 //     and allocates no more than one frame and a read buffer of 256 KiB for each connection, and
 //     four large messages in all.
 //   - With [Config.Secrets] or TLS, an unauthenticated peer gets no further than a greeting and a
 //     proof, each of fixed layout and at most 4 KiB. Both ends authenticate on every connection.
 //   - Memory for each peer is bounded: twice [Config.BufferMax] and [Config.ControlBufferMax], up to four
-//     times while the messages of a broken connection are encoded again; [Config.LargeBufferMax]; and
+//     times while the messages of a broken connection are encoded again; [Config.LargeBufferMax], and BufferMax behind large messages; and
 //     20 000 unacknowledged system messages or 8 MiB of them, beyond which the peer is declared gone. Nodes
 //     that come and go are forgotten ([Config.ForgetAfter]).
 //
@@ -68,7 +69,7 @@
 //	remote     remote, spawn, close, revalidate, rotate, credentials, start, stats
 //	incoming   frame_deadline, reply_stream, greeting, parts, indexes, delivery, inbound, accept
 //	sending    header, link, peers
-//	peer       outbox, announcer, outbound, peer_class, route, peer
+//	peer       outbox, announcer, outbound, peer_class, route, outbox_drop, peer, receipt
 //	node       gate, undecodable, instruments, secret_table, node, names, admission
 //	settings   patterns, secret, access, address, config, validate, event, unconnected, conn, nonce, budget, spawner
 //

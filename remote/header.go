@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/internal/queue"
 )
@@ -22,6 +23,15 @@ type draft struct {
 	header  *queue.Header // nil: not cached
 	trace   actor.Trace
 	timeout time.Duration // how much longer the sender waits for an answer; 0: it is no ask
+	order   string        // the path whose earlier messages it follows
+}
+
+// receiver returns the unit within which msg keeps its order.
+func (d *draft) receiver(msg any) queue.Receiver {
+	if m, ok := msg.(wire.Addressed); ok {
+		return queue.Receiver{Path: d.order, Key: m.ReceiverKey(wire.AddressedMark{})}
+	}
+	return queue.Receiver{Path: d.order}
 }
 
 // nameSender looks up the location of the sender. Asks are known by their number.

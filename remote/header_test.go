@@ -138,11 +138,11 @@ func TestAnswersUseAllLanes(t *testing.T) {
 	for n := range uint64(200) {
 		to := actor.Location{Addr: "127.0.0.1:2", Path: string(wire.AppendAskPath(nil, 7919*n)), ID: 7919 * n}
 		l := r.linkTo(to).(*link)
-		var d draft
+		d := draft{order: to.Path}
 		err := l.draft(&d, "answer", from)
 		require.NoError(t, err)
 		l.appendHeader(nil, &testSelf, &d)
-		require.Equal(t, l.peer.ordinaryLane(to, from.Location()), d.kind)
+		require.Equal(t, l.peer.ordinaryLane(to.Path), d.kind)
 		used[d.kind]++
 	}
 	require.Len(t, used, 4)

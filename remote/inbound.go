@@ -446,7 +446,7 @@ func (i *inbound) finish() {
 }
 
 func (i *inbound) flushPosition() {
-	if i.lane.CarriesMessages() && i.got > 0 {
+	if i.lane.CarriesMessages() && i.open.Load() {
 		i.peer.arrived(i.who.UID, i.lane, i.got)
 	}
 }

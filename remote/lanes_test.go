@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,7 +16,7 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-func TestLargeMessagesTravelApart(t *testing.T) {
+func TestMessagesOfAllSizesKeepTheirOrder(t *testing.T) {
 	pair(t, func(t *testing.T, _ *memnet.Network, a, b *node) {
 		there := b.inbox("there")
 		ref := a.sys.RefOf(there.pid.Location())
@@ -23,14 +24,9 @@ func TestLargeMessagesTravelApart(t *testing.T) {
 		for i, size := range sizes {
 			require.NoError(t, ref.TryTell(blob{B: bytes.Repeat([]byte{byte(i)}, size)}))
 		}
-		var large []byte
-		for range sizes {
-			m := there.next().(blob)
-			if len(m.B) > 256<<10 {
-				large = append(large, m.B[0])
-			}
+		for i := range sizes {
+			require.EqualValues(t, i, there.next().(blob).B[0])
 		}
-		require.Equal(t, []byte{0, 2, 3, 4}, large, "in order among themselves")
 	})
 }
 
@@ -99,23 +95,51 @@ func (c *heldConn) Outgoing() [][]byte {
 	return b
 }
 
-func TestNothingWaitsBehindALargeMessage(t *testing.T) {
+// heldPair returns two nodes. The first holds back the streams of some kinds until free is called.
+func heldPair(t *testing.T, streams string) (a, b *node, free func()) {
 	net := memnet.New()
-	hold := &holding{net.Node("a:1"), largeStream, make(chan struct{})}
-	free := sync.OnceFunc(func() { close(hold.release) })
+	hold := &holding{net.Node("a:1"), streams, make(chan struct{})}
+	free = sync.OnceFunc(func() { close(hold.release) })
+	a, b = start(t, remote.Config{Listen: "a:1", Transport: hold}), start(t, memConfig(net, "b:1"))
 	t.Cleanup(free)
-	a, b := start(t, remote.Config{Listen: "a:1", Transport: hold}), start(t, memConfig(net, "b:1"))
-	there := b.inbox("there")
-	ref := a.sys.RefAt("b:1", "/user/there")
-	ref.Tell(blob{B: make([]byte, 2<<20)})
-	for n := range 100 {
-		ref.Tell(ping{n})
-		there.expect(ping{n})
-		ref.Tell(urgent{n})
-		there.expect(urgent{n})
-	}
-	free()
-	require.Len(t, there.next().(blob).B, 2<<20)
+	return a, b, free
+}
+
+func TestOnlyItsOwnReceiverWaitsBehindALargeMessage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, free := heldPair(t, largeStream)
+		there, other := b.inbox("there"), b.inbox("other")
+		ref := a.sys.RefAt("b:1", "/user/there")
+		ref.Tell(blob{B: make([]byte, 2<<20)})
+		for n := range 300 { // more than the limit for large messages
+			require.NoError(t, ref.TryTell(ping{n}))
+			a.sys.RefAt("b:1", "/user/other").Tell(ping{n})
+			other.expect(ping{n})
+			ref.Tell(urgent{n})
+			there.expect(urgent{n})
+		}
+		free()
+		require.Len(t, there.next().(blob).B, 2<<20)
+		for n := range 300 {
+			there.expect(ping{n})
+		}
+	})
+}
+
+func TestALargeMessageWaitsForEarlierSmallOnes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b, free := heldPair(t, ordinaryStream)
+		there := b.inbox("there")
+		ref := a.sys.RefAt("b:1", "/user/there")
+		ref.Tell(ping{1})
+		ref.Tell(blob{B: make([]byte, 2<<20)})
+		there.none()
+		require.ErrorIs(t, a.rem.Flush(t.Context()), actor.ErrTimeout, "nothing moves")
+		free()
+		require.NoError(t, a.rem.Flush(t.Context()))
+		there.expect(ping{1})
+		require.Len(t, there.next().(blob).B, 2<<20)
+	})
 }
 
 // TestControlPassesFullQueues: control messages get through while all ordinary and large

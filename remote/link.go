@@ -30,6 +30,10 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 	p := l.peer
 	r := p.node
 	msg, trace := wire.Untrace(msg)
+	d := draft{trace: actor.Trace(trace), order: l.to.Path}
+	if marker, ok := msg.(wire.Behind); ok {
+		msg, d.order = marker.Msg, marker.Path
+	}
 	known := p.known.Load()
 	if l.to.UID != 0 && known.isGone(l.to.UID) {
 		return nil, p.drop(l.to, msg, from, actor.DropQuarantined, nil)
@@ -37,7 +41,6 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 	if r.closing.Load() {
 		return nil, p.drop(l.to, msg, from, actor.DropUnreachable, errClosing)
 	}
-	d := draft{trace: actor.Trace(trace)}
 	if deadline, asks := actor.AskDeadline(from); asks {
 		d.timeout = max(r.until(deadline), 1) // relative, because the clocks of nodes differ
 	}
@@ -53,7 +56,17 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 		if size := len(s.buf) - proto.HeaderSize; size > l.peer.frameMaxOf(known) || d.lane == nil {
 			return l.sendLarge(s, &d, msg, from, patient, known)
 		}
-		result := d.lane.Put(s.buf, d.form, patient && d.kind != proto.LaneControl)
+		if p.large.HasUnsettled() && d.kind != proto.LaneControl {
+			if followed, retry, err := l.follow(s, &d, msg, from, patient, known); followed {
+				return retry, err
+			}
+		}
+		var result queue.Result
+		if d.kind != proto.LaneControl && d.typ.HighPriority() {
+			result = d.lane.PutUrgent(s.buf, d.form, patient)
+		} else {
+			result = d.lane.Put(s.buf, d.form, patient && d.kind != proto.LaneControl)
+		}
 		if result.Kept {
 			s.buf = result.Buffer
 		}
@@ -74,7 +87,7 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 	d.sender = r.port.Serial(from)
 	if d.sender != 0 && l.ask {
 		d.sender, d.answer = 0, true
-	} else if d.sender == 0 && r.limits.Lanes == 1 { // otherwise the lane depends on the path
+	} else if d.sender == 0 {
 		d.ask = r.port.AskNumber(from)
 	}
 	if d.sender != 0 || d.answer || d.ask != 0 || from.IsZero() { // other senders are many, and short-lived
@@ -96,7 +109,7 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 		d.kind, d.form = proto.LaneLarge, l.peer.largeForm(l.peer.known.Load())
 		return nil
 	default:
-		d.kind = l.peer.ordinaryLane(l.to, d.from)
+		d.kind = l.peer.ordinaryLane(d.order)
 	}
 	d.lane = l.peer.lanes[d.kind].(*queue.Lane)
 	d.form = d.lane.Form()
@@ -136,18 +149,54 @@ func (l *link) sendLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, pa
 	if err := l.peer.checkLarge(d.typ, l.to, len(s.buf)-proto.HeaderSize, known); err != nil {
 		return nil, l.peer.drop(l.to, msg, from, actor.DropTooLarge, err)
 	}
-	if d.lane != nil { // it was encoded for an ordinary connection
-		d.kind, d.lane, d.form, d.header = proto.LaneLarge, nil, l.peer.largeForm(known), nil
-		d.nameSender(from)
-		if err := l.encode(s, d, msg); err != nil {
+	var to queue.Receiver
+	var after *actor.Latch
+	if ordinary := d.kind; d.lane != nil { // it was encoded for an ordinary connection
+		if err := l.encodeLarge(s, d, msg, from, known); err != nil {
 			return nil, l.peer.refuseToEncode(l.to, msg, from, err)
+		}
+		if !wire.IsAskPath(l.to.Path) { // an ask takes only one message
+			to, after = d.receiver(msg), l.peer.receipt(ordinary, true)
 		}
 	}
 	frame := s.buf
 	s.buf = nil // the queue keeps it
-	result := l.peer.lanes[proto.LaneLarge].(*queue.Large).Put(frame, patient)
+	result := l.peer.large.PutAfter(frame, to, after, patient)
 	return l.sent(&result, d, msg, from, known)
 }
+
+// encodeLarge encodes a message again, for the connection of large messages.
+func (l *link) encodeLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, known *incarnations) error {
+	d.kind, d.lane, d.form, d.header = proto.LaneLarge, nil, l.peer.largeForm(known), nil
+	d.nameSender(from)
+	return l.encode(s, d, msg)
+}
+
+// follow sends a small message behind a large one for the same receiver, and reports whether there was one. If
+// not, the scratch buffer still has a frame for the ordinary connection.
+func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, patient bool, known *incarnations) (bool, *actor.Latch, error) {
+	to := d.receiver(msg)
+	if !l.peer.large.Leads(to) {
+		return false, nil, nil
+	}
+	large, own := *d, l.peer.node.scratch()
+	defer l.peer.node.release(own)
+	if err := l.encodeLarge(own, &large, msg, from, known); err != nil {
+		return true, nil, l.peer.refuseToEncode(l.to, msg, from, err)
+	}
+	result := l.peer.large.Follow(own.buf, to, patient)
+	if result.Status == queue.Unrelated {
+		return false, nil, nil
+	}
+	retry, err := l.sent(&result, &large, msg, from, known)
+	return true, retry, err
+}
+
+// Arrivals is behind actor.Arrivals.
+func (l *link) Arrivals() uint64 { return l.peer.arrivals.Load() }
+
+// Receipt is behind actor.Receipt.
+func (l *link) Receipt() *actor.Latch { return l.peer.receipts() }
 
 // sent does what remains after a message was put into the queue.
 func (l *link) sent(result *queue.Result, d *draft, msg any, from actor.PID, known *incarnations) (retry *actor.Latch, err error) {
@@ -190,7 +239,7 @@ func (l *link) SendSystem(kind byte, sender actor.PID) {
 		FromAnyUID: from.UID == 0, FromPath: from.Path, FromID: from.ID,
 	}
 	if kind == wire.SystemTerminated {
-		lane := l.peer.ordinaryLane(l.to, from)
+		lane := l.peer.ordinaryLane(l.to.Path)
 		f.Lane, f.After = uint8(lane.Index()), l.peer.lanes[lane].Position()
 		f.AfterLarge = l.peer.lanes[proto.LaneLarge].Position()
 	}

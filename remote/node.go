@@ -14,7 +14,6 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
-	"github.com/troupe-go/troupe/remote/internal/queue"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -37,8 +36,6 @@ type node struct {
 	overload  overload
 	buffers   sync.Pool
 	secrets   atomic.Pointer[secretTable]
-
-	sendTimeout queue.After // nil: senders don't wait
 
 	alive   liveCount // of connections
 	closing atomic.Bool
@@ -67,9 +64,6 @@ func newNode(sys *actor.System, cfg Config) *node {
 	}
 	if n.transport == nil {
 		n.transport = &transport.TCP{}
-	}
-	if cfg.BackpressureTimeout > 0 {
-		n.sendTimeout = func(f func()) actor.Timer { return n.clock.AfterFunc(cfg.BackpressureTimeout, f) }
 	}
 	n.warned, _ = lru.New[string, struct{}](warnedMax) // it fails for sizes below 1 only
 	n.secrets.Store(newSecretTable(&cfg))

@@ -54,6 +54,7 @@ type outbound struct {
 	uid     uint64 // the incarnation that has answered; touched by Data only
 
 	stream queue.Stream
+	rest   [][]byte // taken from the queue, and not yet by the transport; touched by Outgoing only
 
 	// Only the runner of the peer touches the rest.
 	to      uint64 // the incarnation that the stream led to once it was open
@@ -125,25 +126,41 @@ func (o *outbound) close() {
 
 // Outgoing implements transport.Handler.
 func (o *outbound) Outgoing() [][]byte {
+	if len(o.rest) == 0 {
+		o.rest = o.take()
+	}
+	n, size := 0, 0
+	for ; n < len(o.rest) && size < writeMax; n++ {
+		size += len(o.rest[n])
+	}
+	if n == 0 {
+		return nil
+	}
+	pieces := o.rest[:n:n]
+	o.rest = o.rest[n:]
+	o.box.instruments.sentBytes.Add(uint64(size))
+	if o.stream.IsOpened() {
+		o.box.moved[o.kind].Add(1)
+	}
+	return pieces
+}
+
+// writeMax is about how many bytes the transport gets at once. Its next request shows that a slow peer still reads.
+const writeMax = 128 << 10
+
+// take returns all that waits to be written.
+func (o *outbound) take() [][]byte {
 	o.mu.Lock()
 	greet := o.greet
 	o.greet = nil
 	o.mu.Unlock()
-	var pieces [][]byte
-	if greet != nil {
-		pieces = [][]byte{greet}
-	} else if o.kind != proto.LaneProbe {
-		pieces = o.box.lanes[o.kind].Take(&o.stream)
+	switch {
+	case greet != nil:
+		return [][]byte{greet}
+	case o.kind == proto.LaneProbe:
+		return nil
 	}
-	o.box.instruments.sentBytes.Add(uint64(lengthOf(pieces)))
-	return pieces
-}
-
-func lengthOf(pieces [][]byte) (n int) {
-	for _, b := range pieces {
-		n += len(b)
-	}
-	return n
+	return o.box.lanes[o.kind].Take(&o.stream)
 }
 
 // Data implements transport.Handler.
@@ -171,10 +188,7 @@ func (o *outbound) frame(b []byte) error {
 		}
 		o.host.post(func(a *assoc.Association, now time.Time) {
 			if kind == proto.KindPong {
-				a.Pong(now, o.uid, o.kind)
-				if o.isLastPong() {
-					o.host.drained(a, now, o)
-				}
+				o.pong(a, now)
 				return
 			}
 			a.Acked(now, o.uid, n, kind == proto.KindNack)
@@ -182,6 +196,7 @@ func (o *outbound) frame(b []byte) error {
 	case proto.KindReceived, proto.KindStopped:
 		n, err := proto.ReadNumber(body)
 		if err == nil {
+			o.box.moved[o.kind].Add(1)
 			o.stream.Confirm(n, kind == proto.KindStopped)
 		}
 		return err
@@ -339,12 +354,19 @@ func (o *outbound) Closed(err error) {
 	o.host.post(func(*assoc.Association, time.Time) { o.host.streamEnded(o) })
 }
 
-// isLastPong counts a pong, and reports whether it is the last.
-func (o *outbound) isLastPong() bool {
+// pong takes the answer to a ping. Only the runner of the peer calls it.
+func (o *outbound) pong(a *assoc.Association, now time.Time) {
+	a.Pong(now, o.uid, o.kind)
 	o.mu.Lock()
-	defer o.mu.Unlock()
 	o.pongs++
-	return o.pongs == o.lastPong
+	pongs, last := o.pongs, o.pongs == o.lastPong
+	o.mu.Unlock()
+	if o.kind.CarriesMessages() {
+		o.box.lanes[o.kind].Answered(&o.stream, pongs)
+	}
+	if last {
+		o.host.drained(a, now, o)
+	}
 }
 
 // pingLast writes a ping behind everything that the transport has taken, for the

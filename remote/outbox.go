@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/internal/queue"
 )
@@ -17,6 +18,10 @@ type outbox struct {
 	addr  string
 	lanes []queue.Queue // by proto.LaneID; nil for the probe
 	flow  queue.Flow    // of the ordinary ones
+	large *queue.Large  // one of lanes
+
+	// moved counts the signs that the peer takes user messages, by proto.LaneID.
+	moved [proto.LaneMax]atomic.Uint64
 
 	answers queue.HeaderCache // of messages to asks
 
@@ -45,13 +50,26 @@ func (b *outbox) init(n *node, addr string) {
 		case proto.LaneControl:
 			b.lanes[k] = queue.NewLane(lane, n.cfg.ControlBufferMax, nil, nil)
 		case proto.LaneLarge:
-			b.lanes[k] = queue.NewLarge(n.cfg.LargeBufferMax, n.sendTimeout)
+			// A large message may wait for an ordinary lane, so progress there counts too.
+			b.large = queue.NewLarge(n.cfg.LargeBufferMax, n.cfg.BufferMax, backpressure.Idle(n.clock, n.cfg.BackpressureTimeout, b.progress))
+			b.lanes[k] = b.large
 		case proto.LaneProbe:
 		default:
-			b.lanes[k] = queue.NewLane(lane, n.cfg.BufferMax/n.limits.Lanes, &b.flow, n.sendTimeout)
+			timeout := backpressure.Idle(n.clock, n.cfg.BackpressureTimeout, b.moved[k].Load)
+			b.lanes[k] = queue.NewLane(lane, n.cfg.BufferMax/n.limits.Lanes, &b.flow, timeout)
 		}
 	}
 	b.known.Store(&incarnations{})
+}
+
+// progress returns a number that changes while the peer takes user messages.
+func (b *outbox) progress() (n uint64) {
+	for k := range b.lanes {
+		if proto.LaneID(k).CarriesMessages() {
+			n += b.moved[k].Load()
+		}
+	}
+	return n
 }
 
 // closeLane takes the stream away from a lane, and reports whether messages wait.
@@ -92,11 +110,10 @@ func (b *outbox) dropFrames(frames [][]byte, reason actor.DropReason, cause erro
 // ordinary lane, and turned out larger than the frames that the peer takes there. It
 // reports whether the association has to be told that the connection is needed.
 func (b *outbox) sendInParts(peer proto.Identity, lane proto.LaneID, frames [][]byte) (demand bool) {
-	large, _ := b.lanes[proto.LaneLarge].(*queue.Large)
 	for _, f := range frames {
 		reason, cause := actor.DropTooLarge, error(tooLarge{size: len(f), most: peer.FrameMax, node: b.addr})
 		if lane.Stream() == proto.StreamOrdinary && proto.Kind(f[0]) == proto.KindMessage && len(f) <= peer.Can.LargeMax {
-			result := large.Put(proto.EndFrame(append(make([]byte, proto.HeaderSize, proto.HeaderSize+len(f)), f...), 0), false)
+			result := b.large.Put(withLength(f), false)
 			demand = demand || result.Demand
 			if result.Status == queue.Queued {
 				b.countedSent.Add(1)
@@ -107,6 +124,11 @@ func (b *outbox) sendInParts(peer proto.Identity, lane proto.LaneID, frames [][]
 		b.dropFrames([][]byte{f}, reason, cause)
 	}
 	return demand
+}
+
+// withLength returns a copy of a frame that a queue has handed back, with its length.
+func withLength(frame []byte) []byte {
+	return proto.EndFrame(append(make([]byte, proto.HeaderSize, proto.HeaderSize+len(frame)), frame...), 0)
 }
 
 // traffic returns the counts of the peer.

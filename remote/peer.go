@@ -38,7 +38,8 @@ type peer struct {
 	// reached is how many messages have been read from the incoming streams.
 	reachedMu sync.Mutex
 	reached   proto.Position
-	holding   atomic.Bool // system messages wait for the incoming streams
+	holding   atomic.Bool   // system messages wait for the incoming streams
+	arrivals  atomic.Uint64 // pieces read from the streams of user messages
 
 	// Only the runner touches the rest.
 	announcer
@@ -395,9 +396,7 @@ func (p *peer) carryOut(now time.Time, e assoc.Effect) {
 	case assoc.Open:
 		p.opened(now, e)
 	case assoc.DropWaiting:
-		if e.Lane != proto.LaneProbe {
-			p.dropFrames(p.lanes[e.Lane].Drop(0), e.Reason, p.lastFailure)
-		}
+		p.dropWaiting(p.assoc, now, e, p.lastFailure)
 	case assoc.Write:
 		if !p.lanes[e.Lane].Write(e.Frame) {
 			r.stats.controlFull.Add(1) // it is kept, and sent again when there is room
@@ -515,13 +514,17 @@ func (p *peer) deliverSystem(e assoc.Deliver) {
 	r.port.DeliverSystem(m.Kind, r.sys.RefOf(to), r.sys.RefOf(from))
 }
 
-// arrived notes how many messages of an incarnation have been read on a lane.
+// arrived notes that data of an incarnation was read on a lane, and how many messages in total.
 func (p *peer) arrived(uid uint64, lane proto.LaneID, n uint64) {
+	p.arrivals.Add(1)
 	p.reachedMu.Lock()
 	p.reached.Advance(uid, lane, n)
 	p.reachedMu.Unlock()
 	if p.holding.Load() {
-		p.post(func(a *assoc.Association, now time.Time) { a.Progress(now, uid, p.reachedBy(uid)) })
+		p.post(func(a *assoc.Association, now time.Time) {
+			a.Arriving(now, uid, lane)
+			a.Progress(now, uid, p.reachedBy(uid))
+		})
 	}
 }
 

@@ -41,16 +41,15 @@ func (b *outbox) formFor(peer proto.Identity) *proto.Form {
 	return f
 }
 
-// ordinaryLane returns the lane of a pair of sender and receiver. It is always the same one, so their
-// messages keep their order.
-func (b *outbox) ordinaryLane(to, from actor.Location) proto.LaneID {
+// ordinaryLane returns the lane of the receiver at a path. The sender doesn't count, because every ask has a sender
+// of its own, and must still follow the earlier messages of its goroutine. Nor do incarnations count: a ref may or may
+// not name the actor's incarnation.
+func (b *outbox) ordinaryLane(path string) proto.LaneID {
 	n := uint64(b.node.limits.Lanes)
 	if n == 1 {
 		return proto.LaneOrdinary
 	}
-	// Incarnations don't count: a ref may or may not name the actor's incarnation.
-	h := xxhash.Sum64String(to.Path)*31 + xxhash.Sum64String(from.Path)
-	return proto.OrdinaryLane(int((h >> 32) % n))
+	return proto.OrdinaryLane(int((xxhash.Sum64String(path) >> 32) % n))
 }
 
 // frameMaxOf returns the size of the largest frame that a peer takes.

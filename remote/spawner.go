@@ -175,45 +175,65 @@ const (
 	// workWaitMax is how long an actor whose owner has ended may take for its stash and for the work
 	// that it has started with actor.Go, once it has handled its mailbox.
 	workWaitMax = 30 * time.Second
-	// lastMessagesWait is how long a stopping node waits for the messages that owners have sent before
-	// they learned of the stop.
+	// lastMessagesWait is how long nothing must arrive from the owners' nodes until a stopping node assumes that
+	// it has the messages which they have sent before they learned of the stop.
 	lastMessagesWait = 200 * time.Millisecond
 )
 
 // listOwned asks the spawner for the actors that have an owner, or have had one.
-type listOwned struct{ actor.Returns[[]actor.PID] }
+type listOwned struct{ actor.Returns[[]ownedActor] }
 
-func (s *spawner) listOwned() (owned []actor.PID) {
+type ownedActor struct{ pid, owner actor.PID }
+
+func (s *spawner) listOwned() (owned []ownedActor) {
 	for child, owner := range s.alive { //det:ok they are sorted
 		if !owner.IsZero() {
-			owned = append(owned, child)
+			owned = append(owned, ownedActor{child, owner})
 		}
 	}
-	slices.SortFunc(owned, func(a, b actor.PID) int { return cmp.Compare(a.Location().ID, b.Location().ID) })
+	slices.SortFunc(owned, func(a, b ownedActor) int { return cmp.Compare(a.pid.Location().ID, b.pid.Location().ID) })
 	return owned
 }
 
 // drainOwned stops the actors that have an owner when they have finished their work. Owners such as
 // the pools of a cluster stop sending when the node begins to leave, so no accepted message is lost.
 func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
-	owned, err := actor.Ask(ctx, spawner, listOwned{})
-	if err != nil || len(owned) == 0 {
-		return err
-	}
-	var due actor.Latch
-	defer sys.Clock().AfterFunc(lastMessagesWait, func() { due.Open() }).Stop()
-	if err := sys.Wait(ctx, &due); err != nil {
+	owned, err := awaitLastMessages(ctx, sys, spawner)
+	if err != nil {
 		return err
 	}
 	for _, child := range owned {
-		child.Tell(lifecycle.Drain{Within: workWaitMax})
+		child.pid.Tell(lifecycle.Drain{Within: workWaitMax})
 	}
 	for len(owned) > 0 {
-		if err := actor.AwaitTermination(ctx, owned[0]); err == nil {
+		if err := actor.AwaitTermination(ctx, owned[0].pid); err == nil {
 			owned = owned[1:]
 		} else if ctx.Err() != nil || !errors.Is(err, actor.ErrTimeout) { // the ask timeout may be shorter than the phase
 			return fmt.Errorf("an actor that another node has started hasn't finished its work: %w", err)
 		}
 	}
 	return nil
+}
+
+// awaitLastMessages waits while data arrives from the nodes of the owners, for half of the phase at most, and
+// returns the actors that are left. A pool stops its routees behind its last message, which ends the wait.
+func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID) ([]ownedActor, error) {
+	limit := sys.Clock().Now().Add(sys.PhaseTimeout(actor.PhaseClusterExiting) / 2)
+	for before, first := uint64(0), true; ; first = false {
+		owned, err := actor.Ask(ctx, spawner, listOwned{})
+		var arrivals uint64
+		for _, o := range owned {
+			arrivals += actor.Arrivals(o.owner)
+		}
+		if err != nil || len(owned) == 0 || !first && (arrivals == before || sys.Clock().Now().After(limit)) {
+			return owned, err
+		}
+		before = arrivals
+		var due actor.Latch
+		timer := sys.Clock().AfterFunc(lastMessagesWait, func() { due.Open() })
+		if err := sys.Wait(ctx, &due); err != nil {
+			timer.Stop()
+			return nil, err
+		}
+	}
 }

@@ -20,5 +20,5 @@
 // Varints may come in a longer form than necessary, so equal values need not mean equal
 // bytes: never compare or hash received bytes, only decoded values.
 //
-// Reading order: wire, printable, askpath, system, traced.
+// Reading order: wire, printable, askpath, system, traced, order.
 package wire

@@ -29,13 +29,14 @@ var layers = map[string]int{
 
 	"internal/testing/actortest": 2,
 
-	"internal/asker":     2,
-	"internal/started":   2,
-	"internal/condition": 2,
-	"internal/warm":      2,
-	"internal/relay":     2,
-	"internal/flow":      2,
-	"handoff":            2,
+	"internal/asker":        2,
+	"internal/backpressure": 2,
+	"internal/started":      2,
+	"internal/condition":    2,
+	"internal/warm":         2,
+	"internal/relay":        2,
+	"internal/flow":         2,
+	"handoff":               2,
 
 	"internal/owner":       3,
 	"cluster":              3,

@@ -38,6 +38,9 @@ type Association struct {
 	unsentAt time.Time           // when the first of them was added
 	held     []heldSystem        // arrived in order, waiting for messages on other lanes
 
+	reached   proto.Position           // of the other lanes, while messages are held
+	arrivedAt [proto.LaneMax]time.Time // when data last arrived on each lane, while messages were held
+
 	watch   heartbeat
 	silence silence
 	leaving leaveStep
@@ -60,7 +63,7 @@ type Limits struct {
 	GiveUpUnknown time.Duration // the same for an address that has never answered
 	Stuck         time.Duration // after that long without acknowledgements, an open stream is dialed again
 	Answer        time.Duration // how much longer an answer may take on an open stream than on a new one
-	HoldMax       time.Duration // how long a system message waits for messages on other lanes
+	HoldMax       time.Duration // how long a system message waits for other lanes on which nothing arrives
 
 	Silence time.Duration // how long the answer to a ping on a lane of user messages may take
 	Idle    time.Duration // between two checks whether an open stream is used

@@ -11,7 +11,26 @@ import (
 // heldSystem is a system message that waits for messages on other lanes.
 type heldSystem struct {
 	msg   proto.SystemFrame
-	until time.Time
+	since time.Time
+}
+
+// heldUntil returns when a message stops waiting: when nothing has arrived for Limits.HoldMax on the lanes that
+// it still waits for.
+func (a *Association) heldUntil(h *heldSystem) time.Time {
+	last := h.since
+	for _, lane := range a.reached.Missing(&h.msg) {
+		if at := a.arrivedAt[lane]; at.After(last) {
+			last = at
+		}
+	}
+	return last.Add(a.lim.HoldMax)
+}
+
+// Arriving notes that data of the incarnation uid was read on a lane while a system message waits.
+func (a *Association) Arriving(now time.Time, uid uint64, lane proto.LaneID) {
+	if uid == a.peer.UID {
+		a.arrivedAt[lane] = now
+	}
 }
 
 // Unacknowledged returns how many system messages the peer hasn't acknowledged yet.
@@ -73,7 +92,7 @@ func (a *Association) Receive(now time.Time, conn, uid uint64, m proto.SystemFra
 	switch a.in.take(m.Seq) {
 	case verdictDeliver:
 		a.ackConn = conn
-		a.held = append(a.held, heldSystem{msg: m, until: now.Add(a.lim.HoldMax)})
+		a.held = append(a.held, heldSystem{msg: m, since: now})
 		a.Progress(now, uid, at)
 	case verdictDuplicate:
 		a.ackConn = conn
@@ -88,8 +107,9 @@ func (a *Association) Progress(now time.Time, uid uint64, at proto.Position) {
 	if uid != a.peer.UID {
 		return
 	}
+	a.reached = at
 	n := 0
-	for n < len(a.held) && (at.Covers(&a.held[n].msg) || !now.Before(a.held[n].until)) {
+	for n < len(a.held) && (at.Covers(&a.held[n].msg) || !now.Before(a.heldUntil(&a.held[n]))) {
 		n++
 	}
 	a.deliverHeld(n)
@@ -142,11 +162,11 @@ func (a *Association) releaseAt() time.Time {
 	if len(a.held) == 0 {
 		return time.Time{}
 	}
-	return a.held[0].until
+	return a.heldUntil(&a.held[0])
 }
 
 func (a *Association) release(now time.Time, _ ShellState) {
-	a.Progress(now, a.peer.UID, proto.Position{})
+	a.Progress(now, a.peer.UID, a.reached)
 }
 
 // resendAt is when unacknowledged messages are sent again.

@@ -84,3 +84,14 @@ func (p *Position) Advance(uid uint64, lane LaneID, n uint64) {
 func (p *Position) Covers(s *SystemFrame) bool {
 	return s.After <= p.Ordinary[s.Lane] && s.AfterLarge <= p.Large
 }
+
+// Missing returns the lanes on which messages have yet to arrive that a system message must wait for.
+func (p *Position) Missing(s *SystemFrame) (lanes []LaneID) {
+	if s.After > p.Ordinary[s.Lane] {
+		lanes = append(lanes, OrdinaryLane(int(s.Lane)))
+	}
+	if s.AfterLarge > p.Large {
+		lanes = append(lanes, LaneLarge)
+	}
+	return lanes
+}

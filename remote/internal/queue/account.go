@@ -8,13 +8,18 @@ type Account struct {
 	sent     atomic.Uint64 // taken by the transport; set when the queue leaves the stream
 	received atomic.Uint64 // read, as the other end has confirmed
 	final    atomic.Bool   // no more will be read
+	opened   atomic.Bool
 }
 
 // open starts the account with the number of messages before the stream.
 func (a *Account) open(before uint64) {
 	a.sent.Store(before)
 	a.received.Store(before)
+	a.opened.Store(true)
 }
+
+// IsOpened reports whether the handshake is over, and a queue has begun to use the stream.
+func (a *Account) IsOpened() bool { return a.opened.Load() }
 
 // Confirm notes that the other end has read the first n messages. If final is set it
 // won't read more.

@@ -8,6 +8,7 @@
 // # Guarantees
 //
 //   - Frames leave in the order in which they were put.
+//   - Messages to one receiver arrive in order, even if some travel in a [Lane] and some in a [Large].
 //   - A queue holds at most the number of bytes it was made for, and up to four times as much while a
 //     connection breaks whose frames named actors by index, because they are written again by name.
 //   - A frame that doesn't fit the node at the other end of a new connection is handed back, and
@@ -31,5 +32,5 @@
 // run, and their messages go out together, so both nodes work at the same time. Figures and
 // alternatives are in docs/decisions, under "who writes".
 //
-// Reading order: queue, lane, backlog, large, flow, waiters, account, header.
+// Reading order: queue, lane, backlog, receipt, large, flow, account, header.
 package queue

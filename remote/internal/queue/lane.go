@@ -5,6 +5,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
@@ -16,6 +18,8 @@ type Lane struct {
 
 	max  int   // bytes that may wait
 	flow *Flow // nil: everything is written as soon as possible
+
+	timeout backpressure.After // nil: senders don't wait
 
 	deferred atomic.Bool // something waits for the next pause of a reader
 
@@ -36,14 +40,16 @@ type Lane struct {
 	pings    uint64   // put for the present stream
 	table    *proto.NameTable
 	adopted  []*proto.NameTable // tables that pending changes to, in order
-	waiters  sendWaiters
+	waiters  backpressure.Waiters
+	receipts receipts
+	peer     uint64 // the incarnation that the stream leads to
 	over     bool
 }
 
 // NewLane returns the queue of a lane for max bytes. flow is nil for the control lane;
 // timeout is nil if senders don't wait for room.
-func NewLane(id proto.LaneID, max int, flow *Flow, timeout After) *Lane {
-	l := &Lane{ID: id, max: max, flow: flow, waiters: sendWaiters{timeout: timeout}}
+func NewLane(id proto.LaneID, max int, flow *Flow, timeout backpressure.After) *Lane {
+	l := &Lane{ID: id, max: max, flow: flow, timeout: timeout}
 	l.form.Store(proto.BareForm)
 	if flow != nil {
 		flow.lanes = append(flow.lanes, l)
@@ -56,6 +62,16 @@ func (l *Lane) Form() *proto.Form { return l.form.Load() }
 
 // Put appends a message that was encoded in form f. It may keep the buffer of the frame.
 func (l *Lane) Put(frame []byte, f *proto.Form, patient bool) Result {
+	return l.put(frame, f, patient, l.max)
+}
+
+// PutUrgent is Put for a message that may exceed the limit by a sixteenth, so that it needn't compete for room
+// with a flood of other messages.
+func (l *Lane) PutUrgent(frame []byte, f *proto.Form, patient bool) Result {
+	return l.put(frame, f, patient, l.max+l.max/16)
+}
+
+func (l *Lane) put(frame []byte, f *proto.Form, patient bool, limit int) Result {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -63,8 +79,11 @@ func (l *Lane) Put(frame []byte, f *proto.Form, patient bool) Result {
 		return Result{Status: Stale}
 	case l.over:
 		return Result{Status: Ended}
-	case l.pending.bytes+len(frame) > l.max:
-		return Result{Retry: l.waiters.wait(&l.mu, patient)}
+	case l.pending.bytes+len(frame) <= limit:
+	case patient:
+		return Result{Retry: l.waiters.Wait(&l.mu, l.timeout)}
+	default:
+		return Result{Status: Full}
 	}
 	done := Result{Status: Queued}
 	first := l.pending.bytes == 0
@@ -86,6 +105,11 @@ func (l *Lane) Write(frame []byte) bool {
 	if l.over || l.ID == proto.LaneControl && l.pending.bytes+len(frame) > l.max { // on other lanes such frames are few and small
 		return false
 	}
+	l.write(frame)
+	return true
+}
+
+func (l *Lane) write(frame []byte) {
 	first := l.pending.bytes == 0
 	l.pending.add(frame)
 	l.puts++
@@ -97,8 +121,42 @@ func (l *Lane) Write(frame []byte) bool {
 	} else {
 		l.announce(false, first)
 	}
-	return true
 }
+
+// Receipt implements Queue.
+func (l *Lane) Receipt(broken bool) (read *actor.Latch, demand bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.over || !broken && l.stream == nil && l.pending.bytes == 0 {
+		return nil, false
+	}
+	read = l.receipts.await(l.messages)
+	l.probe()
+	return read, read != nil && l.stream == nil && l.demand()
+}
+
+// probe asks for the receipts that are awaited, unless a probe is on its way.
+func (l *Lane) probe() {
+	if l.stream != nil && len(l.receipts.waiting) > 0 && l.receipts.probe.ping == 0 {
+		l.write(proto.AppendNumber(nil, proto.KindPing, l.peer))
+		l.receipts.probe = probe{ping: l.pings, position: l.messages}
+	}
+}
+
+// Answered implements Queue.
+func (l *Lane) Answered(s *Stream, pongs uint64) {
+	var due []*actor.Latch
+	l.mu.Lock()
+	if l.stream == s {
+		due = l.receipts.answered(pongs)
+		l.probe()
+	}
+	l.mu.Unlock()
+	backpressure.Open(due...)
+}
+
+// wantsStream reports whether anything waits for a stream.
+func (l *Lane) wantsStream() bool { return l.pending.bytes > 0 || len(l.receipts.waiting) > 0 }
 
 // demand reports whether the association has to be told that the lane wants a stream.
 func (l *Lane) demand() bool {
@@ -173,7 +231,7 @@ func (l *Lane) Load() (messages, bytes int) {
 func (l *Lane) HasPending() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.pending.bytes > 0
+	return l.wantsStream()
 }
 
 // Open implements Queue.
@@ -186,6 +244,8 @@ func (l *Lane) Open(s *Stream, peer proto.Identity, f *proto.Form) (dropped, too
 	before := l.messages - l.pending.messages
 	l.first = proto.AppendNumber(nil, proto.KindPosition, before)
 	s.open(before)
+	l.peer = peer.UID
+	l.probe()
 	s.conn.Flush()
 	return dropped, tooLarge
 }
@@ -216,7 +276,7 @@ func (l *Lane) Close() (waiting bool, dropped [][]byte) {
 	dropped, _ = l.convert(proto.Capabilities{Features: proto.FeatureS2}, 0)
 	l.table, l.adopted = nil, nil
 	l.filter(func(kind proto.Kind, _ []byte) bool { return kind == proto.KindMessage })
-	return l.pending.bytes > 0, dropped
+	return l.wantsStream(), dropped
 }
 
 // leave takes the stream away. Everything that it has taken counts as sent on it.
@@ -224,7 +284,7 @@ func (l *Lane) Close() (waiting bool, dropped [][]byte) {
 func (l *Lane) leave() {
 	if l.stream != nil {
 		l.stream.sent.Store(l.messages - l.pending.messages)
-		l.stream = nil
+		l.stream, l.receipts.probe = nil, probe{}
 	}
 }
 
@@ -245,6 +305,7 @@ func (l *Lane) Attach(s *Stream) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.stream = s
+	l.probe()
 	s.conn.Flush()
 }
 
@@ -269,9 +330,9 @@ func (l *Lane) pingsTaken() uint64 {
 func (l *Lane) End() [][]byte {
 	l.mu.Lock()
 	l.over = true
-	waiting := l.waiters.release()
+	waiting := l.waiters.Release()
 	l.mu.Unlock()
-	open(waiting)
+	backpressure.Open(waiting)
 	return l.Drop(0)
 }
 
@@ -279,10 +340,11 @@ func (l *Lane) End() [][]byte {
 func (l *Lane) CloseUnused() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	unused := l.puts == l.lastPuts && l.pending.bytes == 0
+	unused := l.puts == l.lastPuts && !l.wantsStream()
 	l.lastPuts = l.puts
 	if unused {
 		l.leave()
+		l.receipts.settle(l.messages)
 		l.pending, l.flight, l.pieces = backlog{}, nil, nil
 		l.form.Store(proto.BareForm)
 	}
@@ -293,7 +355,7 @@ func (l *Lane) CloseUnused() bool {
 func (l *Lane) Idle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.demanded = l.pending.bytes > 0
+	l.demanded = l.wantsStream()
 	if !l.demanded {
 		l.pending = backlog{}
 	}
@@ -316,14 +378,16 @@ func (l *Lane) Take(s *Stream) [][]byte {
 	l.pieces = append(l.pieces[:0], l.flight...)
 	l.table, l.adopted = l.form.Load().Table, nil
 	pieces := l.pieces
-	waiting := l.waiters.release()
+	waiting := l.waiters.Release()
 	l.mu.Unlock()
-	open(waiting)
+	backpressure.Open(waiting)
 	return pieces
 }
 
 // Drop implements Queue.
 func (l *Lane) Drop(uid uint64) [][]byte {
+	var due []*actor.Latch
+	defer func() { backpressure.Open(due...) }()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var dropped [][]byte
@@ -334,6 +398,9 @@ func (l *Lane) Drop(uid uint64) [][]byte {
 		dropped = append(dropped, append([]byte{byte(kind)}, body...))
 		return false
 	})
+	if l.stream == nil || l.over {
+		due = l.receipts.settle(l.messages - l.pending.messages)
+	}
 	return dropped
 }
 

@@ -125,7 +125,7 @@ func TestWaitingMessagesFitTheirReader(t *testing.T) {
 			b := proto.AppendExtras(proto.AppendMessage(nil, testSelf, f, actor.Location{Path: "/p"}, actor.Location{}, 0, "m"), testTrace, 0)
 			at := len(b)
 			b, _ = f.Compress(append(b, text...), at, nil)
-			l, large := NewLane(proto.LaneOrdinary, 1<<20, nil, nil), NewLarge(1<<20, nil)
+			l, large := NewLane(proto.LaneOrdinary, 1<<20, nil, nil), NewLarge(1<<20, 0, nil)
 			require.True(t, l.Put(proto.EndFrame(b, 0), l.Form(), false).Status == Queued)
 			require.True(t, large.Put(append([]byte(nil), b...), false).Status == Queued)
 			o := streamOn(silentConn{})
@@ -148,7 +148,7 @@ func TestWaitingMessagesFitTheirReader(t *testing.T) {
 			check(taken(l, o)[proto.HeaderSize:])
 			_, outsize = large.Open(o, peer, nil)
 			require.Empty(t, outsize)
-			check(large.waiting[0][proto.HeaderSize:])
+			check(large.waiting[0].frame[proto.HeaderSize:])
 		})
 	}
 }

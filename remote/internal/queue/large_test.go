@@ -20,7 +20,7 @@ func largeMessage(n int) []byte {
 func TestLargeMessagesOverAStream(t *testing.T) {
 	for seed := range uint64(20) {
 		rnd := rand.New(rand.NewPCG(seed, 3))
-		l := NewLarge(64<<20, nil)
+		l := NewLarge(64<<20, 0, nil)
 		a := proto.NewAssembly(8 << 20)
 		o := streamOn(silentConn{})
 		l.Open(o, proto.Identity{FrameMax: proto.SmallFrameMax << rnd.IntN(8)}, proto.BareForm)
@@ -59,7 +59,7 @@ func TestLargeMessagesOverAStream(t *testing.T) {
 }
 
 func TestAMessageCutOffStartsOverOnTheNextStream(t *testing.T) {
-	l := NewLarge(64<<20, nil)
+	l := NewLarge(64<<20, 0, nil)
 	frame := largeMessage(100 << 10)
 	require.Equal(t, Result{Status: Queued, Demand: true}, l.Put(frame, false), "the first asks for a stream")
 	first, second := streamOn(silentConn{}), streamOn(silentConn{})
@@ -90,7 +90,7 @@ func TestAMessageCutOffStartsOverOnTheNextStream(t *testing.T) {
 }
 
 func TestLargeLaneIsBounded(t *testing.T) {
-	l := NewLarge(1000, nil)
+	l := NewLarge(1000, 0, nil)
 	require.False(t, l.Put(make([]byte, 1001), false).Status == Queued, "bytes")
 	l.max = 1 << 20
 	for range largeCountMax {
@@ -98,7 +98,7 @@ func TestLargeLaneIsBounded(t *testing.T) {
 	}
 	require.False(t, l.Put(largeMessage(1), false).Status == Queued, "messages")
 	require.Len(t, l.Drop(0), largeCountMax)
-	require.Zero(t, l.bytes)
+	require.Zero(t, l.inParts.bytes)
 	require.False(t, l.Idle())
 }
 
@@ -106,7 +106,7 @@ func TestLargeLaneIsBounded(t *testing.T) {
 // sender still gets credit for the rest.
 func TestPartsOfRefusedMessagesAreNotKept(t *testing.T) {
 	const size = 4 << 20
-	l, a := NewLarge(64<<20, nil), proto.NewAssembly(8<<20)
+	l, a := NewLarge(64<<20, 0, nil), proto.NewAssembly(8<<20)
 	o := streamOn(silentConn{})
 	l.Open(o, proto.Identity{FrameMax: proto.FrameMaxDefault}, proto.BareForm)
 	refused, accepted := largeMessage(size), largeMessage(size)

@@ -41,6 +41,12 @@ type Queue interface {
 	// End removes all messages, and returns them. From then on the queue refuses
 	// everything.
 	End() [][]byte
+	// Receipt returns a latch that opens when the other node has passed all messages put so far to their
+	// receivers, or they are lost; nil if that is so already. If the queue's stream has broken, its messages may
+	// still arrive until the next stream is open; broken says whether to wait for that. demand is as in [Result].
+	Receipt(broken bool) (read *actor.Latch, demand bool)
+	// Answered notes how many pongs have arrived on stream s.
+	Answered(s *Stream, pongs uint64)
 	// Position returns how many messages were put since the start.
 	Position() uint64
 	// Load returns how many messages and bytes wait.
@@ -59,6 +65,8 @@ const (
 	Stale
 	// Ended means that nothing more is sent.
 	Ended
+	// Unrelated means that the message has no earlier one to follow in this queue.
+	Unrelated
 )
 
 // Result is the outcome of putting a message, and what the caller has to do about it.

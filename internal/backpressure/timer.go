@@ -1,0 +1,68 @@
+package backpressure
+
+import (
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// After calls a function once a queue has made no progress for as long as its senders wait.
+type After func(func()) actor.Timer
+
+// Idle returns an After that fires once progress has returned the same value for the timeout. It checks once per
+// timeout, so it may take twice as long. progress may be nil. Idle returns nil if the timeout isn't positive.
+func Idle(clock actor.Clock, timeout time.Duration, progress func() uint64) After {
+	switch {
+	case timeout <= 0:
+		return nil
+	case progress == nil:
+		return func(f func()) actor.Timer { return clock.AfterFunc(timeout, f) }
+	}
+	return func(f func()) actor.Timer {
+		t := &idleTimer{clock: clock, timeout: timeout, progress: progress, f: f}
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.seen, t.timer = progress(), clock.AfterFunc(timeout, t.check)
+		return t
+	}
+}
+
+// idleTimer restarts while there is progress.
+type idleTimer struct {
+	clock    actor.Clock
+	timeout  time.Duration
+	progress func() uint64
+	f        func()
+
+	mu    sync.Mutex
+	seen  uint64
+	timer actor.Timer // nil: it has fired or was stopped
+}
+
+func (t *idleTimer) check() {
+	now := t.progress()
+	t.mu.Lock()
+	idle := t.timer != nil && now == t.seen
+	if idle {
+		t.timer = nil
+	} else if t.timer != nil {
+		t.seen, t.timer = now, t.clock.AfterFunc(t.timeout, t.check)
+	}
+	t.mu.Unlock()
+	if idle {
+		t.f()
+	}
+}
+
+// Stop implements actor.Timer.
+func (t *idleTimer) Stop() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.timer == nil {
+		return false
+	}
+	t.timer.Stop()
+	t.timer = nil
+	return true
+}

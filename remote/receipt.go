@@ -1,0 +1,51 @@
+package remote
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/remote/internal/assoc"
+	"github.com/troupe-go/troupe/remote/internal/proto"
+)
+
+// receipt returns the receipt for the messages put into a lane so far, or nil; see queue.Queue.
+func (p *peer) receipt(lane proto.LaneID, broken bool) *actor.Latch {
+	read, demand := p.lanes[lane].Receipt(broken)
+	if demand {
+		p.post(func(a *assoc.Association, now time.Time) { a.Demand(now, lane) })
+	}
+	return read
+}
+
+// receipts returns a latch that opens when all user messages sent to the peer so far were read, or are lost.
+func (p *peer) receipts() *actor.Latch {
+	var each []*actor.Latch
+	for k := range p.lanes {
+		if lane := proto.LaneID(k); lane.CarriesMessages() {
+			each = append(each, p.receipt(lane, false))
+		}
+	}
+	return allOf(each)
+}
+
+// allOf returns a latch that opens when all latches are open that aren't nil.
+func allOf(latches []*actor.Latch) *actor.Latch {
+	all := &actor.Latch{}
+	var left atomic.Int64
+	left.Store(int64(len(latches)) + 1)
+	done := func() {
+		if left.Add(-1) == 0 {
+			all.Open()
+		}
+	}
+	for _, l := range latches {
+		if l == nil {
+			done()
+		} else {
+			l.Notify(done)
+		}
+	}
+	done()
+	return all
+}
