@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/started"
 )
 
@@ -49,6 +50,10 @@ func (c *Cluster) addLeaveTasks() error {
 			for _, hold := range started.All[started.ExitHold](c.sys) {
 				_ = c.sys.Wait(ctx, hold.Over) // the node leaves in any case
 			}
+			var removed actor.Latch
+			defer removed.Open()
+			ctx, cancel := c.flush(ctx, &removed)
+			defer cancel()
 			c.daemon.Tell(membership.ExitDone{})
 			if !c.exiting.IsOpen() {
 				c.daemon.Tell(giveUp{"the others could not agree to let it go in time"})
@@ -76,6 +81,26 @@ func (c *Cluster) addLeaveTasks() error {
 		}
 	}
 	return nil
+}
+
+// flush waits until the others have read what this node has sent, because they close its connections when they
+// remove it. If that takes most of the phase, flush holds the shutdown until removed opens, and returns a new
+// context for the removal.
+func (c *Cluster) flush(ctx context.Context, removed *actor.Latch) (context.Context, func()) {
+	if !c.exiting.IsOpen() { // the others can't agree, and so won't remove the node soon
+		return ctx, func() {}
+	}
+	timeout := c.sys.PhaseTimeout(actor.PhaseClusterExitingDone)
+	hold := c.sys.Clock().AfterFunc(timeout*3/4, func() { c.sys.HoldStop(removed, "other nodes are still reading its messages") })
+	if err := c.remote.Flush(context.Background()); err != nil {
+		c.sys.Log().Info().Err(err).Msg("the node leaves although messages may still be on their way")
+	}
+	if hold.Stop() {
+		return ctx, func() {}
+	}
+	extended := ending.New()
+	limit := c.sys.Clock().AfterFunc(timeout, func() { extended.End(actor.ErrTimeout) })
+	return extended, func() { limit.Stop() }
 }
 
 // zoneNoticeMax is how long other zones take to learn that a member leaves. Their observers ask this
