@@ -2,6 +2,7 @@ package sharding
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
@@ -36,6 +37,24 @@ func (x extractor[M]) Deliver(msg any, from actor.PID) error {
 // DeliverAtOnce is DeliverTraced that doesn't wait for a full mailbox.
 func (x extractor[M]) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
 	return x.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from, AtOnce: true})
+}
+
+// DeliverOrRetry is DeliverTraced for a sender that waits while a connection or buffer is full.
+func (x extractor[M]) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
+	return host.Retry(x.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from, AtOnce: atOnce, Patient: true}))
+}
+
+// DeliverAsk is DeliverTraced for a request that an entity of this node may be waiting for.
+func (x extractor[M]) DeliverAsk(msg any, from actor.PID, t actor.Trace, origin context.Context) error {
+	return x.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from, Origin: origin})
+}
+
+// LocalActor lets package actor find cycles of asks.
+func (x extractor[M]) LocalActor(msg any) actor.PID {
+	if entity := x.PossibleHops(msg); len(entity) > 0 {
+		return entity[0]
+	}
+	return actor.PID{}
 }
 
 func (x extractor[M]) send(msg any, h host.Message) error {

@@ -17,6 +17,8 @@
 //   - Before a hand-off or passivation, an entity finishes its mailbox, its stash and the work of
 //     actor.Go, within [Config].HandOffTimeout. If the entity fails, the remaining messages wait
 //     for its next start.
+//   - While a shard hands off, it still serves the asks of the entities that hand off on the same node.
+//   - Tell waits for a full connection, and for a full buffer until nothing has moved for 3 s.
 //   - Every message that can't be delivered becomes a dead letter with a reason. Buffers
 //     are bounded by [Config].BufferMax.
 //   - When a host crashes, its shards get new homes once the host has been declared dead and the
@@ -27,7 +29,8 @@
 //     shares of any two hosts then differ by at most one shard, unless [Config].Placement says
 //     otherwise.
 //   - An entity that fails, is flooded with messages, or never returns from Receive doesn't affect
-//     other entities: its messages leave room in the buffers, and its shard stays where it is.
+//     other entities: its messages leave room in the buffers, and its shard stays where it is. A rebalance
+//     gives up a shard whose entities haven't finished within 30 % of HandOffTimeout, and tries again later.
 //
 // # Duties
 //

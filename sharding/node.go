@@ -2,12 +2,14 @@ package sharding
 
 import (
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/sharding/internal/core"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
 // node is this node's identity in one sharding, and its way to the regions of all nodes. It never
@@ -26,7 +28,7 @@ func newNode(cl *cluster.Cluster, cfg Config[any]) *node {
 	return &node{sys: sys, cluster: cl, self: cl.Self(), name: cfg.Name, config: cfg, region: sys.RefAt("", "/system/"+actorName(cfg.Name))}
 }
 
-func actorName(name string) string { return "sharding-" + name }
+func actorName(name string) string { return strings.TrimPrefix(host.RegionRoot, "/system/") + name }
 
 // tickEvery is how often a region or coordinator checks what is due.
 const tickEvery = 250 * time.Millisecond

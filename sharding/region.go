@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -31,6 +32,8 @@ type (
 	// shardStuck says that a shard should stop, but some entities don't return from
 	// Receive.
 	shardStuck struct{ shard uint32 }
+	// shardBusy says that a shard should stop, but some entities still have work.
+	shardBusy struct{ grant core.Grant }
 )
 
 // region is the actor that every node has for a sharding. It drives the core and carries
@@ -87,6 +90,11 @@ func (r regionRef) ShardStuck(shard uint32, epoch actor.Epoch, entities []string
 	r.region.Tell(shardStuck{shard: shard})
 }
 
+// ShardBusy implements host.Region.
+func (r regionRef) ShardBusy(shard uint32, epoch actor.Epoch) {
+	r.region.Tell(shardBusy{core.Grant{Shard: shard, Epoch: epoch}})
+}
+
 // carryOut carries out the core's effects in order, including those that result from
 // them.
 func (r *region) carryOut(ctx *actor.Context) {
@@ -95,7 +103,7 @@ func (r *region) carryOut(ctx *actor.Context) {
 			r.apply(ctx, e)
 		}
 	}
-	if r.left && !r.awaitsFetch() {
+	if r.left && !r.awaitsFetch() && !r.host.IsPacing() {
 		r.leaves.Complete()
 	}
 	node, registered := r.core.Coordinator()
@@ -125,9 +133,14 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 			m.Warm = r.host.Offers(m.Grant.Shard, m.Grant.Epoch)
 			e.Msg = m
 		}
+		if _, ok := e.Msg.(core.LastSent); ok { // never for this node
+			e.Msg = wire.Behind{Path: host.InboxRoot + r.name, Msg: e.Msg}
+		}
 		r.send(ctx, e.To, e.Msg)
 	case core.Hold:
-		r.host.Hold(e.Shard)
+		if r.host.Hold(e.Shard); r.host.Wanted(e.Shard) { // messages were waiting for the connection
+			r.core.Want(ctx.Now(), e.Shard)
+		}
 	case core.Open:
 		target := actor.PID{}
 		if e.Node != r.self {

@@ -93,6 +93,8 @@ func (r *region) Receive(ctx *actor.Context) {
 		}
 	case shardStuck:
 		r.core.ShardStuck(m.shard)
+	case shardBusy:
+		r.core.ShardBusy(m.grant)
 	case *drain:
 		r.drains, r.drained = append(r.drains, m), true
 		r.drain(ctx)

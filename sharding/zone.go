@@ -39,6 +39,11 @@ func (z *crossZoneRef) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) err
 	return z.forward(host.Message{ID: z.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: true})
 }
 
+// DeliverOrRetry is DeliverTraced for a sender that waits while a connection or buffer is full.
+func (z *crossZoneRef) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
+	return host.Retry(z.forward(host.Message{ID: z.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: atOnce, Patient: true}))
+}
+
 func (z *crossZoneRef) forward(h host.Message) error {
 	if err := host.CheckID(z.id); err != nil {
 		return z.host.Refuse(h, err)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -22,6 +23,8 @@ const (
 	// is the time after which a node without one is asked again.
 	probeTimeout = 2 * time.Second
 	reprobeAfter = 10 * time.Second
+	// zoneQueueMax is how many messages wait for a zone before patient senders wait instead.
+	zoneQueueMax = 1000
 )
 
 // zoneRouter sends messages into other zones, each through a node there that has a region. It is safe
@@ -34,6 +37,8 @@ type zoneRouter struct {
 	mu       sync.Mutex
 	probes   map[membership.Node]*regionProbe
 	buffered map[string][]host.Message // by zone
+	senders  backpressure.Waiters      // for room in buffered
+	room     *actor.Latch              // the latest that flushAfter has waited for
 	retrying bool
 	closed   bool
 }
@@ -58,6 +63,11 @@ func (z *zoneRouter) send(zone string, m host.Message) error {
 	queue := z.buffered[zone]
 	if err == nil && (gateway == membership.Node{} || len(queue) > 0) {
 		defer z.mu.Unlock()
+		if m.Patient && len(queue) >= zoneQueueMax {
+			if retry := z.senders.Wait(&z.mu, backpressure.Idle(z.sys.Clock(), host.FullWaitMax, nil)); retry != nil {
+				return host.RetryAfter(retry)
+			}
+		}
 		if err = z.host.Reserve(&m, queue); err == nil {
 			z.buffered[zone] = append(queue, m)
 			z.retryLater()
@@ -152,14 +162,36 @@ func (z *zoneRouter) flush() {
 			if err == nil && gateway == (membership.Node{}) {
 				break
 			}
+			m.Patient = true
+			if retry, _ := host.Retry(z.pass(gateway, err, m)); retry != nil { // a drop is counted
+				z.flushAfter(retry)
+				break
+			}
 			sent++
-			_ = z.pass(gateway, err, m) // a drop is counted
+		}
+		if sent > 0 {
+			backpressure.Open(z.senders.Release())
 		}
 		z.host.Release(queue[:sent])
 		if z.buffered[zone] = queue[sent:]; sent == len(queue) {
 			delete(z.buffered, zone)
 		}
 	}
+}
+
+// flushAfter flushes when a full connection has room. The caller holds the lock.
+func (z *zoneRouter) flushAfter(room *actor.Latch) {
+	if z.room == room {
+		return
+	}
+	z.room = room
+	room.Notify(func() {
+		z.sys.Clock().AfterFunc(0, func() { // not on the goroutine that writes to the connection
+			z.mu.Lock()
+			defer z.mu.Unlock()
+			z.flush()
+		})
+	})
 }
 
 // retryLater flushes as long as messages are buffered. The caller holds the lock.

@@ -129,3 +129,11 @@ func (r *Region) ShardStuck(shard uint32) {
 	r.do(ResumeShard{Shard: shard})
 	r.answer(Kept{Head: r.head(), Grant: Grant{Shard: shard, Epoch: h.epoch}})
 }
+
+// ShardBusy says that some entities of a shard that should stop still have work. The region continues to host the
+// shard, unless it has to give up all its shards.
+func (r *Region) ShardBusy(g Grant) {
+	if h := r.hosted[g.Shard]; h != nil && h.epoch == g.Epoch && !r.draining {
+		r.ShardStuck(g.Shard)
+	}
+}

@@ -18,7 +18,11 @@ func (sh *shard) PreStart(ctx *actor.Context) error {
 }
 
 // PostStop returns the messages that have waited for entities to the route.
-func (sh *shard) PostStop(*actor.Context) { sh.table.detach(sh.entitySet) }
+func (sh *shard) PostStop(ctx *actor.Context) {
+	sh.ended.Store(true)
+	sh.endServingDependents(ctx)
+	sh.table.detach(sh.entitySet)
+}
 
 // Receive starts, stops and passivates entities.
 func (sh *shard) Receive(ctx *actor.Context) {
@@ -28,7 +32,9 @@ func (sh *shard) Receive(ctx *actor.Context) {
 	case leaseLost:
 		sh.leaseLost(ctx, m.why)
 	case fetchExpired:
-		sh.fetched(ctx, States{}, actor.ErrTimeout)
+		sh.fetchExpired(ctx, m)
+	case fetchEnded:
+		sh.fetched(ctx, m.states, m.err)
 	case dropStates:
 		if sh.handOff == serving {
 			_, _, _ = sh.states.take()
@@ -68,6 +74,10 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		sh.stopIfDrained(ctx)
 	case forceStop:
 		sh.force(ctx)
+	case checkBusy:
+		sh.reportBusy(ctx)
+	case checkDependents:
+		sh.serveDependents(ctx)
 	case checkStuck:
 		sh.reportStuck(ctx)
 	default:

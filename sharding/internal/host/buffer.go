@@ -1,12 +1,14 @@
 package host
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
 )
@@ -16,13 +18,26 @@ type Message struct {
 	ID   string
 	Msg  any
 	From actor.PID
+	// Origin is the context of an ask from this node; see lifecycle.OriginKey. It may be nil.
+	Origin context.Context
 	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
 	AtOnce bool
-	hops   uint8            // number of nodes that have forwarded it
-	charge *overload.Charge // while it is buffered
+	// Patient says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
+	Patient bool
+	hops    uint8            // number of nodes that have forwarded it
+	charge  *overload.Charge // while it is buffered
 }
 
 func (m Message) isAsk() bool { return asker.Is(m.From) }
+
+// isPlain reports whether the message goes into its entity's mailbox as it is.
+func (m Message) isPlain() bool {
+	switch m.Msg.(type) {
+	case Wake, Halt, relay.Batch:
+		return false
+	}
+	return true
+}
 
 // waitsForRoom reports whether the sender of m waits for a full mailbox with actor.BlockSender.
 func (m Message) waitsForRoom() bool {
@@ -53,6 +68,7 @@ type buffer struct {
 	name    string
 	waiting atomic.Int64
 	max     int64
+	timeout backpressure.After // of senders that wait for room
 }
 
 // reserve makes room for m at the end of a queue, or returns why there is none. No queue may be

@@ -6,7 +6,7 @@
 //
 //   - Messages from one sender to one entity stay in order, whether they are buffered or not.
 //   - A message is delivered, forwarded, buffered, or dropped as a dead letter with a reason.
-//   - Sending doesn't block and involves no actor besides the entity.
+//   - Sending doesn't block and involves no actor besides the entity. A patient sender is told when to try again.
 //
 // # The senders' path
 //
@@ -18,7 +18,7 @@
 // The shard's actor is not on that path. It starts entities, backs off after failures, passivates,
 // stores remembered entities and hands off.
 //
-// Reading order: id, wire, settings, states, offers, index, buffer, store; the senders' path: entity, capacity, policy,
-// entityset, batch, table, delay, ref, inbox; route, report; the shard's actor: remembered, shard, handoff,
+// Reading order: id, wire, settings, states, offers, index, retry, buffer, store; the senders' path: entity, capacity, policy,
+// entityset, batch, table, delay, ref, inbox; route, report; the shard's actor: remembered, shard, dependents, handoff,
 // backoff, idle, relocate, restore, verify, inherit, lease, actor; host.
 package host

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/relay"
 	"github.com/troupe-go/troupe/internal/warm"
@@ -100,6 +101,8 @@ type record struct {
 
 	done       bool // it has stopped after Passivate, with no work left
 	handingOff bool // the shard hands off, and counts it instead of watching it
+	ended      bool // its PostStop has run
+	reprieved  bool // it gets messages although it was told to stop, and may have begun to
 
 	idleChecks uint8 // in a row that found it unused
 	rare       *rareFields
@@ -110,6 +113,8 @@ type record struct {
 type rareFields struct {
 	halts []actor.PID    // senders of Halt, which wait for the entity to stop for good
 	room  lifecycle.Room // of the latest incarnation, if its mailbox blocks senders
+
+	senders backpressure.Waiters // for room in buffered
 
 	inlet *relay.Inlet // nil until a feed sends a batch
 
@@ -125,6 +130,13 @@ type rareFields struct {
 
 // blocksSenders reports whether the entity's mailbox has actor.BlockSender.
 func (r *record) blocksSenders() bool { return r.rare != nil && r.rare.room != nil }
+
+// emptyBuffer forgets the buffered messages, and lets waiting senders try again.
+func (r *record) emptyBuffer() {
+	if r.buffered = nil; r.rare != nil {
+		backpressure.Open(r.rare.senders.Release())
+	}
+}
 
 func (r *record) rareFields() *rareFields {
 	if r.rare == nil {

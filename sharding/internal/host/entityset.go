@@ -32,6 +32,7 @@ type entitySet struct {
 	mu         *sync.Mutex
 	admitted   bool // messages that have waited for the shard were delivered
 	stopping   bool
+	forced     bool // HandOffTimeout is over
 	records    records
 	pid        actor.PID // of the shard's actor
 	policy     *policy   // nil: any number of entities may run
@@ -84,8 +85,13 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	if r != nil {
 		queue = r.buffered
 	}
-	if err := s.buffer.Reserve(&m, queue); err != nil {
-		return err
+	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
+		if m.Patient && len(queue) > 0 && r.state != backingOff {
+			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.timeout); retry != nil {
+				return RetryAfter(retry)
+			}
+		}
+		return s.buffer.drop(m, reason)
 	}
 	switch {
 	case r == nil:
@@ -97,6 +103,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 		r.state, r.rare.backoffOver = starting, false
 		s.pid.Tell(r)
 	}
+	m.Patient = false
 	r.buffered = append(r.buffered, m)
 	return nil
 }
@@ -178,7 +185,7 @@ func (s *entitySet) takeBuffered() []Message {
 	var all []Message
 	for _, r := range s.sorted(func(r *record) bool { return len(r.buffered) > 0 }) {
 		all = append(all, r.buffered...)
-		r.buffered = nil
+		r.emptyBuffer()
 	}
 	return all
 }
@@ -247,7 +254,7 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 		}
 		ctx.TellFrom(r.pid, m.Msg, m.From)
 	}
-	r.buffered = nil
+	r.emptyBuffer()
 	if r.evict || s.capacity != nil && s.capacity.contended() {
 		r.evict = false
 		s.stop(r.id)
@@ -259,7 +266,7 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 func (s *entitySet) stopped(r *record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.state == active {
+	if r.ended = true; r.state == active {
 		r.state = exited
 	}
 }
@@ -309,6 +316,8 @@ func (s *entitySet) keeps(r *record, end lifecycle.End[actor.PID], m Message, st
 		// An entity that fails before its first message, as in a recovery, has in effect not started.
 		// Its askers get the cause.
 		return end.Handled || !m.isAsk()
+	case r.reprieved:
+		return stashed || !s.forced // it has got messages after it was told to stop
 	case r.state != passivating:
 		return false // it has stopped itself, and might do so in every incarnation
 	}

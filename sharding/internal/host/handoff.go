@@ -3,6 +3,7 @@ package host
 import (
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -17,6 +18,7 @@ type (
 	resumeShard struct{}
 	forceStop   struct{}
 	checkStuck  struct{}
+	checkBusy   struct{}
 )
 
 // stuckAfter is how long entities that were stopped by force may take before they count
@@ -30,6 +32,9 @@ func (sh *shard) drain(ctx *actor.Context) {
 	sh.handOff = draining
 	sh.states.saving.Store(true)
 	ctx.AfterKey(forceStop{}, sh.settings.HandOffTimeout, forceStop{})
+	ctx.AfterKey(checkBusy{}, sh.settings.busyTimeout(), checkBusy{})
+	sh.beginServingDependents(ctx)
+	sh.cancelled = &atomic.Bool{}
 	actors := ctx.Children()
 	watched := map[actor.PID]bool{} // those that stop without being told now
 	sh.mu.Lock()
@@ -45,7 +50,7 @@ func (sh *shard) drain(ctx *actor.Context) {
 		}
 	}
 	sh.mu.Unlock()
-	var stop any = lifecycle.Drain{StashWithin: sh.settings.stashTimeout()}
+	var stop any = lifecycle.Drain{StashWithin: sh.settings.stashTimeout(), Cancelled: sh.cancelled}
 	for _, a := range actors {
 		if !watched[a] {
 			ctx.Unwatch(a)
@@ -67,6 +72,9 @@ func (sh *shard) stopIfDrained(ctx *actor.Context) {
 	if !drained {
 		return
 	}
+	if sh.handOff <= finishing && sh.restartReprieved(ctx) {
+		return
+	}
 	if sh.handOff == draining {
 		sh.handOff = finishing
 		if sh.finishBuffered(ctx); sh.running > 0 {
@@ -85,23 +93,13 @@ func (sh *shard) stopIfDrained(ctx *actor.Context) {
 // finishBuffered starts the entities for which messages still wait, once, so that they handle these
 // here. Messages that follow the shard to its next host may be overtaken by later ones.
 func (sh *shard) finishBuffered(ctx *actor.Context) {
-	if sh.buffer.Waiting() == 0 || !sh.ready || !sh.mayRun() {
+	if sh.buffer.Waiting() == 0 {
 		return
 	}
 	sh.mu.Lock()
-	pending := sh.sorted(func(r *record) bool {
-		hopeless := r.rare != nil && (r.rare.unstarted || r.rare.stashed || r.isHalted())
-		return len(r.buffered) > 0 && !hopeless && (sh.remembered == nil || sh.remembered.stored[r.id])
-	})
-	for _, r := range pending {
-		r.state, r.evict = starting, true
-	}
+	pending := sh.sorted(func(r *record) bool { return len(r.buffered) > 0 })
 	sh.mu.Unlock()
-	for _, r := range pending {
-		if sh.admit(r) {
-			sh.spawn(ctx, r)
-		}
-	}
+	sh.startOnce(ctx, pending)
 }
 
 // forgetDone forgets the remembered entities that have passivated during the hand-off.
@@ -121,7 +119,10 @@ func (sh *shard) forgetDone(ctx *actor.Context) {
 // resume continues a shard some of whose entities didn't stop. Entities that did stop
 // start again with their next message; the others do so once they have stopped.
 func (sh *shard) resume(ctx *actor.Context) {
+	wasForced := sh.handOff == forced
 	sh.handOff = serving
+	sh.endServingDependents(ctx)
+	ctx.CancelKey(checkBusy{})
 	sh.states.saving.Store(false)
 	sh.forgetDone(ctx)
 	ctx.CancelKey(forceStop{})
@@ -129,7 +130,18 @@ func (sh *shard) resume(ctx *actor.Context) {
 	var starts []string
 	backoffs := map[string]time.Time{}
 	sh.mu.Lock()
+	sh.forced = false
+	if sh.cancelled != nil {
+		sh.cancelled.Store(true)
+	}
 	for _, r := range sh.sorted(func(r *record) bool { return r.handingOff }) {
+		switch {
+		case wasForced || r.ended:
+		case !r.isHalted() && sh.reprieve(r):
+			r.state = active
+		default:
+			r.pid.Tell(sh.entitySet.drain) // in place of the cancelled one
+		}
 		r.handingOff = false
 		ctx.Watch(r.pid)
 		sh.running++
@@ -157,9 +169,19 @@ func (sh *shard) resume(ctx *actor.Context) {
 	}
 }
 
+// reportBusy tells the region that entities still have work, so that it can call off a hand-off that nothing forces.
+func (sh *shard) reportBusy(ctx *actor.Context) {
+	if (sh.handOff == draining || sh.handOff == finishing) && len(ctx.Children()) > 0 {
+		sh.table.region.ShardBusy(sh.number, sh.epoch)
+	}
+}
+
 // force stops the entities that haven't handled their messages in time.
 func (sh *shard) force(ctx *actor.Context) {
 	sh.handOff = forced
+	sh.mu.Lock()
+	sh.forced = true
+	sh.mu.Unlock()
 	sh.states.saving.Store(false)
 	late := ctx.Children()
 	if len(late) == 0 {

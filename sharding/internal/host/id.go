@@ -60,3 +60,6 @@ func Escape(id string) string {
 func isPlain(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("-_.+:@&=,!~", c) >= 0
 }
+
+// RegionRoot begins the path of a region, which ends with the name of its sharding.
+const RegionRoot = "/system/sharding-"

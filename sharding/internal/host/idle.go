@@ -2,6 +2,7 @@ package host
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/flow"
@@ -16,10 +17,19 @@ type (
 
 // Passivate asks the parent of the calling actor to passivate it.
 func Passivate(ctx *actor.Context) {
+	if !isShard(ctx.Parent()) {
+		return
+	}
 	if m, ok := ctx.Value(lifecycle.MarkerKey{}).(lifecycle.Marker); ok {
 		m.MarkDone()
 	}
 	_ = ctx.Parent().TellFrom(passivateMe{}, ctx.Self()) // not with Tell: it's no part of the message's trace
+}
+
+// isShard reports whether an actor is a shard: only those are children of a region.
+func isShard(pid actor.PID) bool {
+	below, ok := strings.CutPrefix(pid.Path(), RegionRoot)
+	return ok && strings.Count(below, "/") == 1
 }
 
 // passivate stops an entity after it has finished the work that it has accepted. Later

@@ -9,8 +9,13 @@ import (
 
 // Messages about the states of the former host.
 type (
-	// fetchExpired says that the shard has waited long enough for them.
-	fetchExpired struct{}
+	// fetchExpired says that the shard has waited for them since the former host's actor.Arrivals were these.
+	fetchExpired struct{ arrivals uint64 }
+	// fetchEnded has the outcome of the request for them.
+	fetchEnded struct {
+		states States
+		err    error
+	}
 	// dropStates says that their entities would have been passivated by now.
 	dropStates struct{}
 )
@@ -22,10 +27,27 @@ func (sh *shard) fetchStates(ctx *actor.Context) {
 		sh.prepare(ctx)
 		return
 	}
-	ctx.After(warm.Timeout, fetchExpired{})
-	actor.AskAsThen(ctx, sh.former.Region, any(GetStates{sh.number, sh.former.Epoch}), func(former States, err error) {
-		sh.fetched(ctx, former, err)
+	ctx.After(warm.Timeout, fetchExpired{actor.Arrivals(sh.former.Region)})
+	self, ended := ctx.Self(), &sh.ended
+	answer := ctx.System().Promise(offerKept, func(v any, err error) {
+		states, _ := v.(States)
+		if f, failed := v.(actor.Failure); failed {
+			err = f.Err
+		}
+		if !ended.Load() {
+			self.Tell(fetchEnded{states, err})
+		}
 	})
+	ctx.TellFrom(sh.former.Region, GetStates{sh.number, sh.former.Epoch}, answer)
+}
+
+// fetchExpired gives up the states, unless data still arrives from the former host.
+func (sh *shard) fetchExpired(ctx *actor.Context, m fetchExpired) {
+	if arrivals := actor.Arrivals(sh.former.Region); !sh.former.Region.IsZero() && arrivals != m.arrivals {
+		ctx.After(warm.Timeout/2, fetchExpired{arrivals})
+		return
+	}
+	sh.fetched(ctx, States{}, actor.ErrTimeout)
 }
 
 // fetched takes the first outcome. A later answer may be stale, because entities have started since.

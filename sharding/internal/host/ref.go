@@ -1,6 +1,7 @@
 package host
 
 import (
+	"context"
 	"net/url"
 	"strings"
 	"sync"
@@ -110,6 +111,29 @@ func (e *entityRef) Deliver(msg any, from actor.PID) error {
 // DeliverAtOnce is DeliverTraced that doesn't wait for a full mailbox.
 func (e *entityRef) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
 	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: true}, &e.at)
+}
+
+// DeliverOrRetry is DeliverTraced for a sender that waits while a connection or buffer is full.
+func (e *entityRef) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
+	m := Message{ID: e.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: atOnce, Patient: true}
+	return Retry(e.refs.table.deliverTo(e.shard, e.err, m, &e.at))
+}
+
+// DeliverAsk is DeliverTraced for a request that an entity of this node may be waiting for.
+func (e *entityRef) DeliverAsk(msg any, from actor.PID, t actor.Trace, origin context.Context) error {
+	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: actor.WithTrace(msg, t), From: from, Origin: origin}, &e.at)
+}
+
+// LocalActor lets package actor find cycles of asks.
+func (e *entityRef) LocalActor(any) (pid actor.PID) {
+	if e.err == nil {
+		e.refs.table.withHosted(e.shard, func(s *entitySet) {
+			if r := s.records.get(e.id); r != nil {
+				pid = r.pid
+			}
+		})
+	}
+	return pid
 }
 
 // DelayCause tells an asker that has given up what its message waits for on this node.

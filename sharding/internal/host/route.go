@@ -5,15 +5,20 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/relay"
 )
 
 // Hold buffers the messages of this node for a shard from now on. When it returns, all earlier
-// ones have been sent.
+// ones have been sent, or are still buffered.
 func (t *Table) Hold(shard uint32) {
 	r := &t.routes[shard]
 	r.mu.Lock()
 	r.open, r.target = false, actor.PID{}
+	if r.paced != nil {
+		r.since = t.sys.Clock().Now()
+	}
+	t.endPace(r)
 	r.mu.Unlock()
 	r.sending.Lock() // waits for the senders
 	defer r.sending.Unlock()
@@ -33,20 +38,21 @@ func (t *Table) Open(shard uint32, target actor.PID) {
 	if here {
 		r.local.admitted = true
 	}
+	defer backpressure.Open(r.senders.Release())
 	waiting := r.buffered
-	if len(waiting) > 0 {
+	if len(waiting) > 0 && r.paced == nil {
 		t.counters.homes.Add(1)
 		t.counters.findingHomes.Add(int64(t.sys.Clock().Now().Sub(r.since)))
+	}
+	if t.endPace(r); !here {
+		t.pace(r)
+		return
 	}
 	r.buffered = nil
 	t.release(waiting)
 	for _, m := range waiting {
-		if here {
-			found := r.local.records.get(m.ID)
-			_ = r.deliver(m, &found) // a drop is counted
-		} else {
-			_ = t.Forward(target, m)
-		}
+		found := r.local.records.get(m.ID)
+		_ = r.deliver(m, &found) // a drop is counted
 	}
 }
 
@@ -55,6 +61,8 @@ func (t *Table) Close(shard uint32) {
 	r := &t.routes[shard]
 	r.mu.Lock()
 	r.open, r.closed = false, true
+	t.endPace(r)
+	defer backpressure.Open(r.senders.Release())
 	waiting := r.buffered
 	r.buffered = nil
 	r.mu.Unlock()
@@ -74,7 +82,10 @@ func (t *Table) Exclude(why error) {
 		r.mu.Lock()
 		waiting := r.buffered
 		r.buffered = nil
+		t.endPace(r)
+		senders := r.senders.Release()
 		r.mu.Unlock()
+		backpressure.Open(senders)
 		t.refuseAll(waiting, why)
 	}
 }

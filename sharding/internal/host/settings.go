@@ -35,6 +35,10 @@ type Settings struct {
 // other work. The stash then goes to its next incarnation.
 func (s *Settings) stashTimeout() time.Duration { return s.HandOffTimeout / 4 }
 
+// busyTimeout returns how long the idle entities of a shard wait for the busy ones in a hand-off that nothing
+// forces. It is longer than stashTimeout.
+func (s *Settings) busyTimeout() time.Duration { return s.HandOffTimeout * 3 / 10 }
+
 // Region is what a host needs from the region of its node. No method blocks.
 type Region interface {
 	// Ref returns the region's actor, which dead letters name if they have no entity.
@@ -45,6 +49,8 @@ type Region interface {
 	WhyNoHome() error
 	// ShardStuck says that a shard should stop, but these entities don't return from Receive.
 	ShardStuck(shard uint32, epoch actor.Epoch, entities []string)
+	// ShardBusy says that a shard should stop, but its entities still have work.
+	ShardBusy(shard uint32, epoch actor.Epoch)
 	// LeaseStoreFailed says that the store of leases may not answer this node.
 	LeaseStoreFailed()
 }

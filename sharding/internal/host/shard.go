@@ -2,6 +2,8 @@ package host
 
 import (
 	"net/url"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -27,8 +29,10 @@ type shard struct {
 	lastRestored *record
 	toRelocate   []string // remembered entities that now belong to other shards
 
-	handOff handOffStage
-	former  Former // zero once its states have been fetched
+	handOff   handOffStage
+	cancelled *atomic.Bool // takes back the Drains of the current hand-off
+	ended     atomic.Bool  // its actor has stopped
+	former    Former       // zero once its states have been fetched
 
 	lease         *owner.Client // of this shard alone; nil: it has none
 	leaseWanted   time.Time     // when the shard has started to wait for its lease
@@ -117,9 +121,12 @@ func (sh *shard) permitted(ctx *actor.Context, r *record) {
 }
 
 func (sh *shard) spawn(ctx *actor.Context, r *record) {
+	if sh.cancelled != nil && sh.awaitFormer(ctx, r) {
+		return
+	}
 	now := ctx.Now().UnixNano()
 	sh.mu.Lock()
-	r.idleChecks, r.since, r.done = 0, now, false
+	r.idleChecks, r.since, r.done, r.ended, r.reprieved = 0, now, false, false, false
 	if r.rare != nil {
 		r.rare.stashed = false
 	}
@@ -163,4 +170,40 @@ func (sh *shard) forget(ctx *actor.Context, ids ...string) {
 	if sh.ready && sh.remembered != nil && len(ids) > 0 {
 		sh.remembered.forget(ctx, ids...)
 	}
+}
+
+// startOnce starts those of the entities that don't run and can start. They stop again after their buffered messages.
+func (sh *shard) startOnce(ctx *actor.Context, pending []*record) {
+	if !sh.ready || !sh.mayRun() {
+		return
+	}
+	sh.mu.Lock()
+	pending = slices.DeleteFunc(pending, func(r *record) bool {
+		hopeless := r.rare != nil && (r.rare.unstarted || r.rare.stashed || r.isHalted())
+		return hopeless || !r.pid.IsZero() || sh.remembered != nil && !sh.remembered.stored[r.id]
+	})
+	for _, r := range pending {
+		r.state, r.evict = starting, true
+	}
+	sh.mu.Unlock()
+	for _, r := range pending {
+		if sh.admit(r) {
+			sh.spawn(ctx, r)
+		}
+	}
+}
+
+// awaitFormer reports whether the entity's last actor, which has counted itself as stopped for a hand-off, still has
+// the entity's name. Then the entity starts after that actor's Terminated.
+func (sh *shard) awaitFormer(ctx *actor.Context, r *record) bool {
+	former := ctx.Child(Escape(r.id))
+	if former.IsZero() {
+		return false
+	}
+	sh.mu.Lock()
+	r.pid, r.state, r.ended, r.reprieved = former, passivating, true, true
+	sh.mu.Unlock()
+	ctx.Watch(former)
+	sh.running++
+	return true
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/askstats"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/overload"
@@ -37,6 +38,7 @@ type Table struct {
 	loopLogged atomic.Int64  // when the log has last reported a forwarding loop, in ns
 	asks       *askstats.Stats
 	check      sendable.Check // nil outside tests
+	paced      atomic.Int64   // routes whose buffered messages wait for a connection
 	// excluded is the reason why this node takes no part; nil if it does.
 	excluded atomic.Pointer[error]
 }
@@ -56,11 +58,14 @@ type route struct {
 	local     *entitySet // nil unless this node hosts the shard
 	buffered  []Message
 	delivered uint64 // messages that hosted shards have taken for their entities
+
+	paced   *actor.Latch         // not nil while the route is open and buffered waits for the connection
+	senders backpressure.Waiters // for room in buffered
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
 	t := &Table{
-		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax)},
+		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), timeout: backpressure.Idle(sys.Clock(), FullWaitMax, nil)},
 		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region, asks: askstats.New(s.Name),
 	}
 	if s.EntitiesMax > 0 {
@@ -158,20 +163,29 @@ func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error
 		r.mu.Unlock()
 		return err
 	case r.open && r.local == nil:
-		target := r.target
-		r.sending.RLock()
-		r.mu.Unlock()
-		defer r.sending.RUnlock()
-		return t.Forward(target, m)
+		return t.forwardOpen(shard, m, at)
 	}
+	return t.awaitHome(shard, m)
+}
+
+// awaitHome buffers a message until its shard has a home. The caller holds the lock, and awaitHome releases it.
+func (t *Table) awaitHome(shard uint32, m Message) error {
+	r := &t.routes[shard]
 	if why := t.Excluded(); why != nil {
 		r.mu.Unlock()
 		return t.Refuse(m, why)
 	}
 	if reason, fits := t.reserve(&m, r.buffered, false); !fits {
-		r.mu.Unlock()
+		var retry *actor.Latch
+		if m.Patient && len(r.buffered) > 0 {
+			retry = r.senders.Wait(&r.mu, t.timeout)
+		}
+		if r.mu.Unlock(); retry != nil {
+			return RetryAfter(retry)
+		}
 		return t.drop(m, reason)
 	}
+	m.Patient = false
 	r.buffered = append(r.buffered, m)
 	first := len(r.buffered) == 1
 	if first {
@@ -214,6 +228,7 @@ func (r *route) isLocalFor(hops uint8) bool {
 // deliver passes a message to the hosted shard. The caller holds the lock.
 func (r *route) deliver(m Message, at **record) (err error) {
 	if batch, ok := m.Msg.(relay.Batch); ok {
+		m.Patient = false
 		err = r.local.deliverBatch(m, batch, at)
 	} else {
 		err = r.local.deliver(m, at)
@@ -240,7 +255,15 @@ func (t *Table) Forward(inbox actor.PID, m Message) error {
 		return t.dropLooping(m)
 	}
 	msg, trace := wire.Untrace(m.Msg)
-	return inbox.TellFrom(actor.WithTrace(Envelope{ID: m.ID, Hops: m.hops + 1, Msg: msg}, actor.Trace(trace)), m.From)
+	envelope := actor.WithTrace(Envelope{ID: m.ID, Hops: m.hops + 1, Msg: msg}, actor.Trace(trace))
+	if !m.Patient {
+		return inbox.TellFrom(envelope, m.From)
+	}
+	retry, err := actor.TellOrRetry(inbox, envelope, m.From, true)
+	if retry != nil {
+		return RetryAfter(retry)
+	}
+	return err
 }
 
 // dropLooping drops a message that nodes keep forwarding to each other. Homes that are out of date
@@ -262,3 +285,102 @@ func (t *Table) Excluded() error {
 	}
 	return nil
 }
+
+// forwardOpen sends a message along an open route to another node. The caller holds the lock, and forwardOpen
+// releases it.
+func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
+	r := &t.routes[shard]
+	if r.paced != nil {
+		return t.forwardPaced(shard, m)
+	}
+	// The sender of a message from another node can't wait, so the message does.
+	passing := m.hops > 0
+	m.Patient = m.Patient || passing
+	err := t.forwardUnlocked(r, m)
+	if retry, _ := Retry(err); retry == nil || !passing {
+		return err
+	}
+	r.mu.Lock()
+	if m.Patient = false; !r.open || r.local != nil {
+		r.mu.Unlock()
+		return t.deliverTo(shard, nil, m, at)
+	}
+	return t.forwardPaced(shard, m)
+}
+
+// forwardUnlocked releases the lock of the route, and sends a message before Hold can return.
+func (t *Table) forwardUnlocked(r *route, m Message) error {
+	target := r.target
+	r.sending.RLock()
+	r.mu.Unlock()
+	defer r.sending.RUnlock()
+	return t.Forward(target, m)
+}
+
+// forwardPaced puts a message behind those that wait for the connection. A patient sender waits instead, so that
+// the buffer empties. The caller holds the lock, and forwardPaced releases it.
+func (t *Table) forwardPaced(shard uint32, m Message) error {
+	r := &t.routes[shard]
+	paced := r.paced
+	if m.Patient {
+		r.mu.Unlock()
+		return RetryAfter(paced)
+	}
+	if reason, fits := t.reserve(&m, r.buffered, false); !fits {
+		r.mu.Unlock()
+		return t.drop(m, reason)
+	}
+	r.buffered = append(r.buffered, m)
+	if paced == nil {
+		t.pace(r)
+	}
+	r.mu.Unlock()
+	return nil
+}
+
+// pace sends the buffered messages of an open route to another node, as fast as the connection takes them. The
+// caller holds the lock.
+func (t *Table) pace(r *route) {
+	var retry *actor.Latch
+	sent := 0
+	for ; sent < len(r.buffered); sent++ {
+		m := r.buffered[sent]
+		m.Patient = true
+		if retry, _ = Retry(t.Forward(r.target, m)); retry != nil { // a drop is counted
+			break
+		}
+	}
+	t.release(r.buffered[:sent])
+	clear(r.buffered[:sent])
+	if r.buffered = r.buffered[sent:]; retry == nil {
+		r.buffered = nil
+		t.endPace(r)
+		return
+	}
+	if r.paced == nil {
+		r.paced = &actor.Latch{}
+		t.paced.Add(1)
+	}
+	paced := r.paced
+	retry.Notify(func() {
+		t.sys.Clock().AfterFunc(0, func() { // not on the goroutine that writes to the connection
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if r.paced == paced {
+				t.pace(r)
+			}
+		})
+	})
+}
+
+// endPace lets the senders of a route try again that wait for its connection. The caller holds the lock.
+func (t *Table) endPace(r *route) {
+	if paced := r.paced; paced != nil {
+		r.paced = nil
+		t.paced.Add(-1)
+		backpressure.Open(paced)
+	}
+}
+
+// IsPacing reports whether buffered messages wait for a connection.
+func (t *Table) IsPacing() bool { return t.paced.Load() > 0 }

@@ -25,6 +25,9 @@ type (
 	Halted struct{ ID string }
 )
 
+// ReceiverKey implements wire.Addressed: a large message delays only its own entity.
+func (e Envelope) ReceiverKey(wire.AddressedMark) string { return e.ID }
+
 // AppendWire appends the entity's id, the hops, and the message with its type name.
 func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(wire.AppendString(b, e.ID), e.Hops)

@@ -1,0 +1,135 @@
+package host
+
+import (
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/lifecycle"
+)
+
+// A shard that hands off takes no more messages, and waits for the open asks of its entities. If such an ask is for
+// an entity of a shard that hands off too, both would wait until the ask times out. So these shards still serve the
+// asks of each other's entities, their dependents.
+
+// checkDependents makes a shard look for such asks.
+type checkDependents struct{}
+
+// dependentsEvery is how often a shard looks for them.
+const dependentsEvery = 25 * time.Millisecond
+
+// stoppingShards is the extension of a system that has the paths of its shards that hand off, of all shardings.
+type stoppingShards struct{ paths sync.Map }
+
+func stoppingShardsOf(sys *actor.System) *stoppingShards {
+	s, err := actor.Extension(sys, func(*actor.System) (*stoppingShards, error) { return &stoppingShards{}, nil })
+	if err != nil { // the system has ended
+		return &stoppingShards{}
+	}
+	return s
+}
+
+// waitsFor reports whether a message is an ask of an entity in one of the shards, or of such an entity's child.
+func (s *stoppingShards) waitsFor(m Message) bool {
+	if m.Origin == nil {
+		return false
+	}
+	asker, _ := m.Origin.Value(lifecycle.OriginKey{}).(actor.PID)
+	for p := asker.Path(); len(p) > len(RegionRoot); p = path.Dir(p) {
+		if _, stopping := s.paths.Load(p); stopping {
+			return true
+		}
+	}
+	return false
+}
+
+func (sh *shard) beginServingDependents(ctx *actor.Context) {
+	stoppingShardsOf(ctx.System()).paths.Store(ctx.Self().Path(), true)
+	ctx.AfterKey(checkDependents{}, dependentsEvery, checkDependents{})
+}
+
+func (sh *shard) endServingDependents(ctx *actor.Context) {
+	if sh.cancelled != nil {
+		stoppingShardsOf(ctx.System()).paths.Delete(ctx.Self().Path())
+		ctx.CancelKey(checkDependents{})
+	}
+}
+
+// serveDependents delivers the asks of dependents, each behind the earlier messages for its entity.
+func (sh *shard) serveDependents(ctx *actor.Context) {
+	if sh.handOff != draining && sh.handOff != finishing {
+		return
+	}
+	ctx.AfterKey(checkDependents{}, dependentsEvery, checkDependents{})
+	stopping := stoppingShardsOf(ctx.System())
+	sh.mu.Lock()
+	if sh.stopping {
+		sh.takeAsked(stopping)
+	}
+	asked := sh.sorted(func(r *record) bool { return slices.ContainsFunc(r.buffered, stopping.waitsFor) })
+	asked = slices.DeleteFunc(asked, func(r *record) bool { return r.state == starting && !r.pid.IsZero() || sh.reprieve(r) })
+	sh.mu.Unlock()
+	if sh.remembered != nil && sh.ready {
+		asked = slices.DeleteFunc(asked, func(r *record) bool { return !sh.remembered.remember(ctx, r.id) }) // until the next check
+	}
+	sh.startOnce(ctx, asked)
+}
+
+// takeAsked moves the asks of dependents from the route to their entities. The caller holds the lock.
+func (sh *shard) takeAsked(stopping *stoppingShards) {
+	route := &sh.table.routes[sh.number]
+	last := map[string]int{} // by entity: how many messages of the route go up to its last such ask
+	for i, m := range route.buffered {
+		if stopping.waitsFor(m) {
+			last[m.ID] = i + 1
+		}
+	}
+	kept := route.buffered[:0]
+	for i, m := range route.buffered {
+		if i < last[m.ID] && !m.isPlain() {
+			last[m.ID] = 0 // the entity's messages stay in order behind this one
+		}
+		if i >= last[m.ID] {
+			kept = append(kept, m)
+			continue
+		}
+		r := sh.records.get(m.ID)
+		if r == nil {
+			r = sh.newRecord(m.ID)
+			sh.records.add(m.ID, r)
+		}
+		r.buffered = append(r.buffered, m)
+	}
+	clear(route.buffered[len(kept):])
+	route.buffered = kept
+}
+
+// reprieve passes the buffered messages to an entity that was told to stop, and reports whether the entity still
+// runs. What it doesn't handle comes back through salvage. The caller holds the lock.
+func (s *entitySet) reprieve(r *record) bool {
+	if r.state != passivating || r.pid.IsZero() || r.ended || slices.ContainsFunc(r.buffered, func(m Message) bool { return !m.isPlain() }) {
+		return false
+	}
+	r.reprieved = true
+	s.buffer.release(r.buffered)
+	for _, m := range r.buffered {
+		_ = r.pid.Offer(m.Msg, m.From) // a drop is counted
+	}
+	r.emptyBuffer()
+	return true
+}
+
+// restartReprieved starts the entities that have stopped just before they got such messages, and reports whether
+// any entity runs now.
+func (sh *shard) restartReprieved(ctx *actor.Context) bool {
+	if sh.buffer.Waiting() == 0 {
+		return false
+	}
+	sh.mu.Lock()
+	unfinished := sh.sorted(func(r *record) bool { return r.reprieved && len(r.buffered) > 0 })
+	sh.mu.Unlock()
+	sh.startOnce(ctx, unfinished)
+	return sh.running > 0
+}
