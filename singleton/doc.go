@@ -17,8 +17,9 @@
 //     removal margin has passed. An instance that stops by itself is restarted with backoff, and
 //     the next instance gets its unhandled messages.
 //   - Messages from one sender are delivered in order and at most once. While the location of the
-//     instance is unknown, messages are buffered, up to [Config].BufferMax, and further messages
-//     become dead letters. A hand-over loses no message; a crash loses the messages in flight to
+//     instance is unknown, messages are buffered, up to [Config].BufferMax, and Tell waits for
+//     room, as it does for a full connection. After 3 s without progress, the oldest messages become
+//     dead letters. A hand-over loses no message; a crash loses the messages in flight to
 //     the node.
 //   - A node that is declared dead stops its instance immediately.
 //
@@ -37,6 +38,6 @@
 //
 // Every node has one actor per singleton, the manager, which also hosts the proxy. The protocol is
 // in internal/core. Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
-// fitness.go (when a host yields), manager.go, singleton.go,
+// fitness.go (when a host yields), ref.go (makes senders wait), manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).
 package singleton

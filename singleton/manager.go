@@ -3,6 +3,7 @@ package singleton
 import (
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -36,8 +37,6 @@ type (
 	leaveExpired struct{}
 	// flushExpired says that a leaving node has waited long enough for the next instance.
 	flushExpired struct{}
-	// successionExpired says that a leaving node has waited long enough for the answer to succession.
-	successionExpired struct{}
 	// vacant says that vacantFor is over.
 	vacant struct{}
 )
@@ -53,6 +52,7 @@ type setup struct {
 	// epoch is the epoch of the instance on this node; nil if there is none.
 	epoch     atomic.Pointer[actor.Epoch]
 	diagnosis diagnosis
+	front     front
 	absence   absence
 	factory   func(epoch actor.Epoch) incarnation
 	options   []actor.SpawnOption
@@ -87,6 +87,7 @@ type manager struct {
 	forced      bool        // the instance was stopped before it had finished its work
 	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
 
+	arrivals   uint64 // from the nodes of the proxies that haven't paused yet
 	leaves     owner.Leaves
 	handedOver bool // this node leaves, and runs no instance any more
 }
@@ -115,6 +116,7 @@ func (m *manager) PostStop(ctx *actor.Context) {
 	m.proxy.close(ctx)
 	m.absence.end(ctx, m.name)
 	m.leaves.Complete()
+	m.front.close()
 }
 
 // Salvage ends the waits whose requests are still in the mailbox.
@@ -135,7 +137,7 @@ func (m *manager) Salvage(end lifecycle.End[actor.PID]) {
 
 // Receive handles the protocol, changes of the membership, and messages of users.
 func (m *manager) Receive(ctx *actor.Context) {
-	now := ctx.Now()
+	now, handled := ctx.Now(), 0
 	switch msg := ctx.Message().(type) {
 	case cluster.Change:
 		m.members(ctx, msg.View)
@@ -143,9 +145,13 @@ func (m *manager) Receive(ctx *actor.Context) {
 		ctx.Log().Warn().Str("singleton", m.name).Str("role", m.core.Role).
 			Msg("no member has the role of the singleton, so it runs nowhere and messages to it wait: start a node with the role, or correct the role")
 	case tick:
+		m.notePauseProgress(ctx)
 		m.core.Tick(now)
 		if m.review(now, m.core) {
 			ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
+		}
+		if queued, _, _ := ctx.Self().Pending(); queued == 0 {
+			handled = math.MaxInt // also those that weren't for the instance
 		}
 		m.diagnose(ctx)
 		m.absence.update(ctx, &m.proxy, m.obstacle)
@@ -153,15 +159,10 @@ func (m *manager) Receive(ctx *actor.Context) {
 		m.core.Message(now, msg)
 	case carried:
 		m.proxy.accept(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
-	case unhandled:
-		m.proxy.inherit(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
-	case succession:
-		if !m.core.HasRun() { // else the state is older than that of this node's instance
-			m.predecessor = &msg
-		}
-		ctx.Reply(true)
-	case successionExpired:
-		m.succeeded(ctx, actor.ErrTimeout)
+	case unhandled, succession, passOn, successionEnded, successionDue:
+		m.receiveSuccession(ctx)
+	case connectionFree:
+		m.proxy.flush(ctx)
 	case instanceStarted:
 		m.obstacle = nil
 		m.proxy.flush(ctx)
@@ -188,9 +189,9 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case leaveExpired:
 		m.leaves.Expire()
 	case flushExpired:
-		m.leaves.Complete()
+		m.endFlush(ctx)
 	default:
-		if m.check != nil {
+		if handled = 1; m.check != nil {
 			m.check("singleton "+m.name, msg, ctx.Sender())
 		}
 		m.proxy.deliver(ctx, envelope{actor.WithTrace(msg, ctx.Trace()), ctx.Sender()})
@@ -199,6 +200,19 @@ func (m *manager) Receive(ctx *actor.Context) {
 		}
 	}
 	m.carryOut(ctx)
+	m.front.update(&m.proxy, handled)
+}
+
+// notePauseProgress makes a hand-over wait longer for the proxies from whose nodes data still arrives.
+func (m *manager) notePauseProgress(ctx *actor.Context) {
+	var arrivals uint64
+	for _, n := range m.core.Pausing() {
+		arrivals += actor.Arrivals(managerAt(ctx.System(), n, m.name))
+	}
+	if arrivals != m.arrivals {
+		m.arrivals = arrivals
+		m.core.Progress(ctx.Now())
+	}
 }
 
 // diagnose updates why messages wait. Askers on other nodes can't look that up, so their asks fail
@@ -248,6 +262,15 @@ func (m *manager) carryOut(ctx *actor.Context) {
 	if m.handedOver && !m.awaitsSuccessor() {
 		m.leaves.Complete()
 	}
+}
+
+// endFlush ends the wait for the next instance, unless the buffer is on its way there.
+func (m *manager) endFlush(ctx *actor.Context) {
+	if m.proxy.paced != nil {
+		ctx.After(m.core.Retry, flushExpired{})
+		return
+	}
+	m.leaves.Complete()
 }
 
 // awaitsSuccessor reports whether this node has buffered messages that the next instance can get.
@@ -406,16 +429,78 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		m.core.Stopped(ctx.Now())
 		return
 	}
-	successor := managerAt(ctx.System(), next, m.name)
-	for _, e := range l.unhandled {
-		forward(successor, e, func(msg any) any { return unhandled{msg} })
-	}
 	m.succeeding = true
-	ctx.After(warm.Timeout, successionExpired{})
-	actor.AskAsThen(ctx, successor, any(s), func(_ bool, err error) {
-		m.succeeded(ctx, err)
-		m.carryOut(ctx)
+	m.passOn(ctx, passOn{next, l.unhandled, s})
+}
+
+// passOn makes the manager continue to send the unhandled messages of its instance, and then the succession.
+type passOn struct {
+	successor membership.Node
+	messages  []envelope
+	last      succession
+}
+
+// Messages about the answer to a succession.
+type (
+	successionEnded struct{ err error }
+	// successionDue says that the answer has taken another warm.Timeout. read opens when the successor's node has
+	// the succession.
+	successionDue struct {
+		read  *actor.Latch
+		times int
+	}
+)
+
+// receiveSuccession handles the messages of both ends of a succession.
+func (m *manager) receiveSuccession(ctx *actor.Context) {
+	switch msg := ctx.Message().(type) {
+	case unhandled:
+		m.proxy.inherit(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
+	case succession:
+		if !m.core.HasRun() { // else the state is older than that of this node's instance
+			m.predecessor = &msg
+		}
+		ctx.Reply(true)
+	case passOn:
+		m.passOn(ctx, msg)
+	case successionEnded:
+		m.succeeded(ctx, msg.err)
+	case successionDue:
+		m.successionLate(ctx, msg)
+	}
+}
+
+// passOn sends as much as the connection takes.
+func (m *manager) passOn(ctx *actor.Context, p passOn) {
+	self, to := ctx.Self(), managerAt(ctx.System(), p.successor, m.name)
+	for ; len(p.messages) > 0; p.messages = p.messages[1:] {
+		e := p.messages[0]
+		retry, _ := actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{msg} }), e.from, true) // a drop is counted
+		if retry != nil {
+			retry.Notify(func() { self.Tell(p) })
+			return
+		}
+	}
+	sys := ctx.System()
+	answer := sys.Promise(m.leaveMax, func(v any, err error) {
+		if f, failed := v.(actor.Failure); failed {
+			err = f.Err
+		}
+		if !sys.Stopped().IsOpen() {
+			self.Tell(successionEnded{err})
+		}
 	})
+	ctx.TellFrom(to, p.last, answer)
+	ctx.After(warm.Timeout, successionDue{actor.Receipt(to), 1})
+}
+
+// successionLate gives up the answer, unless the succession is still on its way and there is time left.
+func (m *manager) successionLate(ctx *actor.Context, due successionDue) {
+	if due.times++; m.succeeding && !due.read.IsOpen() && time.Duration(due.times)*warm.Timeout <= m.leaveMax*2/3 {
+		ctx.After(warm.Timeout, due)
+		return
+	}
+	m.succeeded(ctx, actor.ErrTimeout)
 }
 
 // succeeded lets the successor start, whether it has confirmed the succession or not.

@@ -35,6 +35,8 @@ type proxy struct {
 	lookups []*lookup
 	// inherited is how many messages at the head of the buffer come from the former instance.
 	inherited int
+	// paced is not nil while the buffer waits for room on the connection to the instance's node.
+	paced *actor.Latch
 }
 
 // buffered is a message that waits in the proxy.
@@ -56,8 +58,11 @@ func (p *proxy) charge(ctx *actor.Context, e envelope, accepted bool) (b buffere
 	return b, fits
 }
 
+// connectionFree tells the manager that the latch of proxy.paced has opened.
+type connectionFree struct{}
+
 // startBufferMax is how many messages may wait for an instance on this node that is still in
-// PreStart, if BufferMax is lower.
+// PreStart, or for a full connection, if BufferMax is lower.
 const startBufferMax = 100_000
 
 // deliver sends a message to the instance, or buffers it.
@@ -70,7 +75,7 @@ func (p *proxy) deliver(ctx *actor.Context, e envelope) {
 // enqueue buffers a message.
 func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
 	limit := p.bufferMax
-	if p.life != nil {
+	if p.life != nil || p.paced != nil {
 		limit = max(limit, startBufferMax)
 	}
 	switch {
@@ -180,20 +185,26 @@ func (p *proxy) send(ctx *actor.Context, e envelope) bool {
 	case p.core.Self:
 		return p.life.offer(e)
 	default:
-		forward(managerAt(ctx.System(), host, p.name), e, func(msg any) any { return carried{msg} })
-		return true
+		retry, _ := actor.TellOrRetry(managerAt(ctx.System(), host, p.name), e.wrapped(carry), e.from, true) // a drop is counted
+		if self := ctx.Self(); retry != nil && retry != p.paced {
+			retry.Notify(func() { self.Tell(connectionFree{}) })
+		}
+		p.paced = retry
+		return retry == nil
 	}
 }
 
-// forward sends a message with its trace and its sender to another node's manager.
-func forward(manager actor.PID, e envelope, wrap func(msg any) any) {
+// wrapped returns the message inside one for another node's manager, with its trace around both.
+func (e envelope) wrapped(wrap func(msg any) any) any {
 	msg, trace := wire.Untrace(e.msg)
-	_ = manager.TellFrom(actor.WithTrace(wrap(msg), actor.Trace(trace)), e.from) // if dropped, it is already counted
+	return actor.WithTrace(wrap(msg), actor.Trace(trace))
 }
+
+func carry(msg any) any { return carried{msg} }
 
 // flush sends the buffered messages, as far as the instance takes them.
 func (p *proxy) flush(ctx *actor.Context) {
-	if !p.located() {
+	if p.paced = nil; !p.located() {
 		return
 	}
 	p.answerLookups()

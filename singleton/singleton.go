@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/started"
@@ -142,7 +143,7 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (actor.Ref[M], error) {
 	if err != nil {
 		return fail(err)
 	}
-	return actor.Narrow[M](e.manager), nil
+	return actor.Narrow[M](e.ref), nil
 }
 
 // start spawns the manager, and returns the settings in force. If it fails, nothing is left running.
@@ -163,6 +164,8 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 		return fail(err)
 	}
 	s := c.setup(cl)
+	s.front.diagnosis, s.front.limit = &s.diagnosis, s.bufferMax
+	s.front.timeout = backpressure.Idle(sys.Clock(), fullWaitMax, s.front.moved.Load)
 	s.leaveMax = phase * 95 / 100
 	if c.Lease != nil {
 		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
@@ -195,7 +198,8 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 		proxies.Add(pid, &s.diagnosis)
 	}
 	cl.Audit().Add("singleton "+c.Name, s.claims)
-	return entry{c.inForce(s), pid}, nil
+	s.front.manager = pid
+	return entry{c.inForce(s), pid, sys.NewRef(pid.Path(), &s.front)}, nil
 }
 
 // inForce returns the settings with what setup has filled in. New and Options are left out.
@@ -242,6 +246,7 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 type entry struct {
 	config  Config[any] // in force
 	manager actor.PID
+	ref     actor.PID // in front of the manager
 }
 
 // settingsOf returns what two starts of the same singleton must agree on.

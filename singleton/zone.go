@@ -63,6 +63,14 @@ func (p *zoneProxy) entrance() (manager actor.PID, ok bool) {
 	return manager, false
 }
 
+// DeliverOrRetry is DeliverTraced for a sender that waits while the connection is full.
+func (p *zoneProxy) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
+	if manager, ok := p.entrance(); ok {
+		return actor.TellOrRetry(manager, actor.WithTrace(msg, t), from, atOnce)
+	}
+	return nil, p.DeliverTraced(msg, from, t)
+}
+
 // Deliver sends a message to the other zone.
 func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
 	if manager, ok := p.entrance(); ok {

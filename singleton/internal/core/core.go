@@ -62,10 +62,11 @@ type Core struct {
 	startedAt time.Time
 	askAt     time.Time
 
-	waiting map[membership.Node]bool // proxies waiting for an instance here
-	clients map[membership.Node]bool // proxies that know that the instance runs here
-	pausing map[membership.Node]bool
-	pauseBy time.Time
+	waiting    map[membership.Node]bool // proxies waiting for an instance here
+	clients    map[membership.Node]bool // proxies that know that the instance runs here
+	pausing    map[membership.Node]bool
+	pauseLimit time.Time // of pauseBy
+	pauseBy    time.Time
 
 	succession
 	proxy location
@@ -355,6 +356,7 @@ func (c *Core) pauseProxies(now time.Time) {
 		return
 	}
 	c.running, c.pauseBy = isPausing, now.Add(c.PauseMax)
+	c.pauseLimit = now.Add(pauseExtensions * c.PauseMax)
 	c.forgetLocation(now)
 	for _, n := range sorted(c.clients) {
 		c.pausing[n] = true
@@ -362,6 +364,22 @@ func (c *Core) pauseProxies(now time.Time) {
 	}
 	clear(c.clients)
 	c.advance(now)
+}
+
+// pauseExtensions is how many times PauseMax a hand-over waits at most for proxies whose messages still arrive.
+const pauseExtensions = 5
+
+// Pausing returns the nodes whose proxies a hand-over waits for.
+func (c *Core) Pausing() []membership.Node { return sorted(c.pausing) }
+
+// Progress says that data has arrived from one of those nodes, so its answer may be behind that data.
+func (c *Core) Progress(now time.Time) {
+	if c.running != isPausing {
+		return
+	}
+	if c.pauseBy = now.Add(c.PauseMax); c.pauseBy.After(c.pauseLimit) {
+		c.pauseBy = c.pauseLimit
+	}
 }
 
 // end promises the other hosts never to run the instance again. A node that was declared
