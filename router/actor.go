@@ -246,7 +246,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 			a.publish(ctx)
 		}
 	case GetRoutees:
-		actor.Reply(ctx, m, Routees{Refs: a.refs()})
+		a.answerRoutees(ctx)
 	case AddRoutee:
 		a.add(ctx, m.Ref)
 	case RemoveRoutee:
@@ -268,6 +268,18 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 	default:
 		a.route(ctx, m)
 	}
+}
+
+// answerRoutees answers GetRoutees behind the messages for the asker's node. A node that finds itself missing in the
+// answer has all messages that the router has sent to it.
+func (a *routerActor) answerRoutees(ctx *actor.Context) {
+	self, asker, answer := ctx.Self(), ctx.Sender(), Routees{Refs: a.refs()}
+	if asker.IsZero() || asker.IsLocal() {
+		ctx.Reply(answer)
+		return
+	}
+	clock := ctx.System().Clock()
+	actor.Receipt(asker).Notify(func() { clock.AfterFunc(0, func() { _ = asker.TellFrom(answer, self) }) }) // a drop is counted
 }
 
 // handledBeforeStart reports whether a message is handled before the routees are known.
@@ -482,7 +494,7 @@ func (a *routerActor) list(ctx *actor.Context, refs []actor.PID) {
 
 // publish creates a new table and gives it to the senders.
 func (a *routerActor) publish(ctx *actor.Context) {
-	t := &table{routees: a.refs(), dispatch: dispatchOf(a.cfg.logic), toAll: a.cfg.broadcastIf}
+	t := &table{routees: a.refs(), dispatch: dispatchOf(a.cfg.logic), toAll: a.cfg.broadcastIf, nested: a.cfg.nested}
 	t.candidates = t.routees
 	if candidates := slices.DeleteFunc(a.refs(), isRemote); a.cfg.preferLocal && len(candidates) > 0 {
 		t.candidates = candidates

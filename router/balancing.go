@@ -68,7 +68,7 @@ func (q *queue) put(e envelope, ref *routingRef) error {
 	q.mu.Lock()
 	if !q.running {
 		q.mu.Unlock()
-		return ref.buffer(e)
+		return ref.buffer(e, tellFrom)
 	}
 	if n := len(q.free); n > 0 {
 		w := q.free[n-1]

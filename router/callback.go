@@ -44,7 +44,7 @@ func (r *routingRef) routeOnTurn(t *table, e envelope) {
 			r.sys.Drop(r.self, withoutKey(e.msg), e.from, actor.DropNoRoutee)
 		}
 	}()
-	_ = r.route(t, e.msg, e.from, e.trace) // if this fails, the message becomes a dead letter
+	_ = r.route(t, e, tellWaiting) // if this fails, the message becomes a dead letter
 	returned = true
 }
 

@@ -8,6 +8,7 @@
 //     logics that ask ([ScatterGather], [TailChopping]) involve the router's actor.
 //   - Messages from one sender to one routee keep their order, even while the router starts
 //     or restarts.
+//   - Tell waits for a full connection to a routee, as if the message were sent there directly.
 //   - A message for which there is no routee becomes a dead letter with the reason
 //     NoRoutee, and [actor.Ref.TryTell] returns [ErrNoRoutee] or [ErrNoKey].
 //   - A routee that has stopped is removed. A pool without routees stops, unless it has [KeepEmpty]
@@ -34,7 +35,7 @@
 // [Source], such as a [Service]. The logic is a value: [RoundRobin], [Random], [Weighted], [SmallestMailbox],
 // [ConsistentHash], [Rendezvous], [FanOut], [ScatterGather], [TailChopping],
 // [Balancing], [Custom]. Options are values too: [RouteeOptions], [RouterOptions],
-// [KeepEmpty], [PreferLocal], [BroadcastIf], and the resizers [Resize] and
+// [KeepEmpty], [PreferLocal], [Nested], [BroadcastIf], and the resizers [Resize] and
 // [AdaptiveResizer].
 //
 // Some messages are for the router itself: [GetRoutees], [AddRoutee], [RemoveRoutee],
@@ -42,6 +43,6 @@
 // routees that it has spawned: Kill immediately, PoisonPill after the earlier messages. [Broadcast]
 // goes to all routees, and [Keyed] carries a key to route by.
 //
-// Reading order: logic, weighted, hash, router, pool, group, ref, actor,
+// Reading order: logic, weighted, hash, router, pool, group, ref, backpressure, actor,
 // drain, callback, message, session, balancing, resizer, adaptiveresizer, random, service.
 package router

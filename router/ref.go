@@ -109,6 +109,7 @@ type table struct {
 	picker     Picker      // nil without routees, and for logics that pick none
 	dispatch   dispatch
 	toAll      BroadcastIf // nil: none
+	nested     bool        // the routees are routers
 	// resizeEvery is the number of messages after which the router actor checks the size. 0 means
 	// never; a negative value means never, but messages are counted.
 	resizeEvery int
@@ -175,7 +176,7 @@ func (r *routingRef) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) e
 			if t.resizeEvery != 0 {
 				r.count(t)
 			}
-			return r.toAll(t, envelope{what, from, trace}, actor.PID.Offer)
+			return r.toAll(t, envelope{what, from, trace}, offer)
 		}
 	}
 	return r.DeliverTraced(msg, from, trace)
@@ -191,11 +192,13 @@ func isForRouter(msg any) bool {
 
 // broadcast returns what every routee gets for msg; false if msg isn't for all of them.
 func (t *table) broadcast(msg any) (what any, ok bool) {
-	if m, ok := msg.(Broadcast); ok {
+	if m, ok := msg.(Broadcast); ok && t.nested {
+		return msg, true
+	} else if ok {
 		return m.Message, true
 	}
 	if t.dispatch == toAll || t.toAll != nil && t.toAll.matches(withoutKey(msg)) {
-		return withoutKey(msg), true
+		return t.forRoutee(msg), true
 	}
 	return nil, false
 }
@@ -215,9 +218,9 @@ func (r *routingRef) DeliverTraced(msg any, from actor.PID, trace actor.Trace) e
 		r.check(msg, from)
 	}
 	if t := r.table.Load(); t != nil {
-		return r.route(t, msg, from, trace)
+		return r.route(t, envelope{msg, from, trace}, tellFrom)
 	}
-	return r.buffer(envelope{msg, from, trace})
+	return r.buffer(envelope{msg, from, trace}, tellFrom)
 }
 
 // Pick returns the routee to which Deliver would send the message, and false if Deliver
@@ -241,16 +244,17 @@ func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
 	if t.resizeEvery != 0 {
 		r.count(t)
 	}
-	return t.candidates[i], withoutKey(msg), true
+	return t.candidates[i], t.forRoutee(msg), true
 }
 
-// route sends a message to the routees that the table selects.
-func (r *routingRef) route(t *table, msg any, from actor.PID, trace actor.Trace) error {
+// route sends a message to the routees that the table selects, by way of tell.
+func (r *routingRef) route(t *table, e envelope, tell teller) error {
+	msg, from, trace := e.msg, e.from, e.trace
 	if t.resizeEvery != 0 {
 		r.count(t)
 	}
 	if what, ok := t.broadcast(msg); ok {
-		return r.toAll(t, envelope{what, from, trace}, actor.PID.TellFrom)
+		return r.toAll(t, envelope{what, from, trace}, tell)
 	}
 	switch t.dispatch {
 	case asking:
@@ -260,10 +264,18 @@ func (r *routingRef) route(t *table, msg any, from actor.PID, trace actor.Trace)
 	}
 	if t.picker != nil {
 		if i := t.picker.Pick(msg); uint(i) < uint(len(t.candidates)) {
-			return send(t.candidates[i], withoutKey(msg), from, trace)
+			return tell(t.candidates[i], actor.WithTrace(t.forRoutee(msg), trace), from)
 		}
 	}
 	return r.noRoutee(t, msg, from)
+}
+
+// forRoutee returns what a routee gets for a message.
+func (t *table) forRoutee(msg any) any {
+	if t.nested {
+		return msg
+	}
+	return withoutKey(msg)
 }
 
 // withoutKey returns the message inside a Keyed, and other messages unchanged.
@@ -275,7 +287,7 @@ func withoutKey(msg any) any {
 }
 
 // toAll sends a message to every routee by way of tell.
-func (r *routingRef) toAll(t *table, e envelope, tell func(actor.PID, any, actor.Addressable) error) error {
+func (r *routingRef) toAll(t *table, e envelope, tell teller) error {
 	msg, from, trace := e.msg, e.from, e.trace
 	_, last := msg.(actor.PoisonPill)
 	if last && r.poolSource { // other nodes may refuse the pill, and the source would replace the routees
@@ -319,7 +331,7 @@ func (r *routingRef) count(t *table) {
 }
 
 // buffer handles a message while there is no table.
-func (r *routingRef) buffer(e envelope) error {
+func (r *routingRef) buffer(e envelope, tell teller) error {
 	if _, event := e.msg.(actor.DeadLetter); event {
 		// Dropping a message below publishes a DeadLetter event. If this router subscribes
 		// to them, the event arrives here again and must not need the lock.
@@ -328,7 +340,7 @@ func (r *routingRef) buffer(e envelope) error {
 	r.mu.Lock()
 	if t := r.table.Load(); t != nil {
 		r.mu.Unlock()
-		return r.route(t, e.msg, e.from, e.trace)
+		return r.route(t, e, tell)
 	}
 	defer r.mu.Unlock()
 	switch {

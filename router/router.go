@@ -24,7 +24,8 @@ var (
 const routeesMax = 100_000
 
 // Option is one of the options of [Pool] and [Group]: [RouteeOptions],
-// [RouterOptions], [KeepEmpty], [PreferLocal], [BroadcastIf], [Resize], [AdaptiveResizer].
+// [RouterOptions], [KeepEmpty], [PreferLocal], [Nested], [BroadcastIf], [Resize],
+// [AdaptiveResizer].
 type Option interface{ apply(*config) }
 
 // RouteeOptions are the options with which a pool spawns its routees. Without an
@@ -52,6 +53,12 @@ func (KeepEmpty) apply(c *config) { c.keepEmpty = true }
 type PreferLocal struct{}
 
 func (PreferLocal) apply(c *config) { c.preferLocal = true }
+
+// Nested says that the routees are routers. They get a [Broadcast] or a [Keyed] as it is, so that a broadcast
+// reaches all their routees, and the key also chooses among those.
+type Nested struct{}
+
+func (Nested) apply(c *config) { c.nested = true }
 
 // BroadcastIf sends each message for which it returns true to all routees, like
 // [Broadcast]. It runs on the sender's goroutine, so it must not block and must be safe for
@@ -82,6 +89,7 @@ type config struct {
 	resizer       Resizer
 	keepEmpty     bool
 	preferLocal   bool
+	nested        bool
 	broadcastIf   BroadcastIf
 }
 

@@ -35,7 +35,7 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 		refuse(fmt.Errorf("%w: %d are open", ErrBusy, sessionsMax))
 		return
 	}
-	s := &session{ref: a.ref, msg: withoutKey(msg), trace: ctx.Trace(), asker: asker, routees: a.table.candidates}
+	s := &session{ref: a.ref, msg: a.table.forRoutee(msg), trace: ctx.Trace(), asker: asker, routees: a.table.candidates}
 	switch l := a.cfg.logic.(type) {
 	case ScatterGather:
 		s.within = cmp.Or(l.Within, withinDefault)

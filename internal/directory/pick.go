@@ -28,7 +28,7 @@ func (m *delivery) sendToOne(key Key, r reach) bool {
 	if len(tiers) == 0 {
 		return false
 	}
-	sent := d.try(first, m.msg, m.sender)
+	sent := m.try(first)
 	if !sent {
 		var all []target
 		d.mu.Lock()
@@ -36,7 +36,7 @@ func (m *delivery) sendToOne(key Key, r reach) bool {
 			all = append(all, shuffled(tier, d.random)...)
 		}
 		d.mu.Unlock()
-		sent = slices.ContainsFunc(all, func(t target) bool { return t != first && d.try(t, m.msg, m.sender) })
+		sent = slices.ContainsFunc(all, func(t target) bool { return t != first && m.try(t) })
 	}
 	m.heard = m.heard || sent
 	return sent

@@ -41,11 +41,11 @@ func (d *Directory) Relayed(key string, msg any) {
 
 	m := delivery{d: d, key: k, msg: msg}
 	if k.Kind == Group {
-		m.heard = len(targets) > 0 && (d.try(targets[0], msg, actor.PID{}) || m.sendToOne(k, reach{local: true}))
+		m.heard = len(targets) > 0 && (m.try(targets[0]) || m.sendToOne(k, reach{local: true}))
 		m.finish(actor.DropNoRecipient)
 		return
 	}
-	d.deliverAll(local, targets, msg)
+	d.deliverAll(local, targets, msg, false)
 	if mismatch && len(local)+len(targets) == 0 {
 		d.sys.Drop(*d.receptionist.Load(), msg, actor.PID{}, actor.DropNoRecipient)
 	}

@@ -1,6 +1,8 @@
 package directory
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -28,19 +30,22 @@ type delivery struct {
 	toOne  bool
 	served set[Address] // the keys of which one actor has got the message
 	heard  bool
+	// patient says that the sender waits for a full connection. dropped says that a recipient has made a dead letter
+	// of the message.
+	patient, dropped bool
 }
 
 // Broadcast sends msg to all actors under the key, and to one of each group of a topic. If there is
 // none, msg becomes a dead letter, or counts as [Directory.Unheard].
 // sender is the sender for the members of groups.
 func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
-	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender})
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, patient: true})
 }
 
 // Send sends msg to one actor under the key: on this node, or else in this zone, if there is any.
 // If there is none at all, msg becomes a dead letter.
 func (d *Directory) Send(key Key, msg any, sender actor.PID) {
-	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true})
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, patient: true})
 }
 
 func (d *Directory) dispatch(m delivery) {
@@ -60,7 +65,7 @@ func (d *Directory) dispatch(m delivery) {
 
 // finish makes the message a dead letter if nobody has got it.
 func (m *delivery) finish(reason actor.DropReason) {
-	if !m.heard && (reason != actor.DropNoRecipient || !m.d.noteUnheard(m.key, m.msg, m.sender)) {
+	if !m.heard && !m.dropped && (reason != actor.DropNoRecipient || !m.d.noteUnheard(m.key, m.msg, m.sender)) {
 		m.d.sys.Drop(*m.d.receptionist.Load(), m.msg, m.sender, reason)
 	}
 }
@@ -95,7 +100,7 @@ func (m *delivery) run(r reach) {
 	d.mu.Unlock()
 
 	m.heard = m.heard || len(local)+len(targets) > 0
-	d.deliverAll(local, targets, m.msg)
+	d.deliverAll(local, targets, m.msg, m.patient)
 	for _, group := range groups {
 		if !m.served.has(group.Address) && m.sendToOne(group, r) && !r.others {
 			m.served.add(group.Address)
@@ -115,14 +120,14 @@ func (d *Directory) appendRemote(targets []target, e *entry) []target {
 	return targets
 }
 
-func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any) {
+func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, patient bool) {
 	for _, refs := range local {
 		for len(refs) > 0 {
 			refs = refs[d.deliverLocal(refs, msg):]
 		}
 	}
 	for _, t := range others {
-		d.deliver(t, msg)
+		d.deliver(t, msg, patient)
 	}
 }
 
@@ -147,26 +152,47 @@ func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
 
 // deliver sends a message to one of several recipients. Like Tell, it waits for a full connection as
 // long as the other node accepts messages.
-func (d *Directory) deliver(t target, msg any) {
+func (d *Directory) deliver(t target, msg any, patient bool) {
 	defer d.contain(t.ref, msg)
 	switch ref, msg, ok := d.route(t, msg); {
 	case !ok:
 		d.sys.Drop(ref, msg, actor.PID{}, actor.DropUnreachable)
 	case ref.IsLocal():
-		_ = ref.Offer(msg, nil) // a drop has been counted
+		_ = d.offer(ref, msg, actor.PID{}, patient) // a drop has been counted
 	default:
 		ref.Tell(msg)
 	}
 }
 
-// try sends a message without waiting, and reports whether the recipient has taken it.
-func (d *Directory) try(t target, msg any, sender actor.PID) (taken bool) {
-	defer d.contain(t.ref, msg)
+// offer sends a message without waiting for a mailbox. A patient sender waits for a full connection, also one
+// behind the ref of an entity or a singleton.
+func (d *Directory) offer(ref actor.PID, msg any, sender actor.PID, patient bool) error {
+	if !patient {
+		return ref.Offer(msg, sender)
+	}
+	for {
+		retry, err := actor.TellOrRetry(ref, msg, sender, true)
+		if retry == nil {
+			return err
+		}
+		_ = d.sys.Wait(context.Background(), retry) // the context never ends
+	}
+}
+
+// try sends the message to one recipient, and reports whether the recipient has taken it.
+func (m *delivery) try(t target) (taken bool) {
+	d, sender := m.d, m.sender
+	defer d.contain(t.ref, m.msg)
 	if t.relayKey != "" {
 		sender = actor.PID{}
 	}
-	ref, msg, ok := d.route(t, msg)
-	return ok && ref.Offer(msg, sender) == nil
+	ref, msg, ok := d.route(t, m.msg)
+	if !ok {
+		return false
+	}
+	err := d.offer(ref, msg, sender, m.patient)
+	m.dropped = m.dropped || errors.Is(err, actor.ErrBackpressure)
+	return err == nil
 }
 
 // route returns the ref and the message for a target.
