@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/flow"
 )
 
@@ -18,6 +19,7 @@ import (
 type unacked struct {
 	messages []queued // in order, without their frames
 	requests []int    // for each open request, how many messages it covers
+	bytes    int      // of messages
 	covered  int      // the sum of requests
 }
 
@@ -49,13 +51,13 @@ func (l *losses) add(count uint64, cause error) {
 }
 
 // track records a told message that was written to conn. The caller holds the lock.
-func (o *outbox) track(conn *framing.Conn, q queued) {
+func (o *outbox) track(conn *framing.Conn, q queued, bytes int) {
 	u := o.unacked[conn]
 	if u == nil {
 		u = &unacked{}
 		o.unacked[conn] = u
 	}
-	q.frame = core.Frame{}
+	q.frame, q.sent, u.bytes = core.Frame{}, bytes, u.bytes+bytes
 	u.messages = append(u.messages, q)
 	if len(u.requests) == 0 {
 		u.request(conn)
@@ -68,6 +70,10 @@ func (o *outbox) acknowledged(conn *framing.Conn, refused uint64, reason string)
 	o.mu.Lock()
 	if u := o.unacked[conn]; u != nil && len(u.requests) > 0 {
 		n := u.requests[0]
+		for i := range n {
+			u.bytes -= u.messages[i].sent
+		}
+		defer backpressure.Open(o.senders.Release())
 		clear(u.messages[:n])
 		u.messages, u.requests, u.covered = u.messages[n:], u.requests[1:], u.covered-n
 		if refused > 0 {

@@ -130,11 +130,21 @@ type remoteRef struct {
 }
 
 // Deliver sends a message to the cluster.
-func (r *remoteRef) Deliver(msg any, from actor.PID) error { return r.out.send(r, msg, from, "") }
+func (r *remoteRef) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
 
 // DeliverTraced is Deliver for a message with a trace.
 func (r *remoteRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return r.out.send(r, msg, from, t)
+}
+
+// DeliverOrRetry is DeliverTraced for a sender that waits while the gateway is behind.
+func (r *remoteRef) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (*actor.Latch, error) {
+	if _, asked := actor.AskDeadline(from); !asked {
+		if retry := r.out.awaitRoom(); retry != nil {
+			return retry, actor.ErrBackpressure
+		}
+	}
+	return nil, r.out.send(r, msg, from, t)
 }
 
 // DelayCause returns why there is no connection, for the error of an ask that times out.

@@ -25,8 +25,8 @@ type Config struct {
 	Timeout time.Duration
 	// BufferMax is how many bytes of messages may wait while there is no connection, or
 	// while the gateway takes them too slowly. Default 4 MiB. Without a connection the
-	// messages that have waited longest give way to new ones; on a slow connection new
-	// ones are refused. Either way they become dead letters, and their asks fail. A higher
+	// messages that have waited longest give way to new ones; on a slow connection Tell
+	// waits, and other new ones are refused. Either way they become dead letters, and their asks fail. A higher
 	// value bridges longer gaps, but takes more memory.
 	BufferMax int
 	// GiveUpAfter is how long the client looks for a gateway before it closes itself.

@@ -15,6 +15,7 @@
 //     first, so no request fails.
 //   - Messages wait while there is no connection, up to Config.BufferMax. A message that doesn't
 //     fit becomes a dead letter, and an asker learns the cause.
+//   - Tell waits while the gateway, or the way from there to the target, is behind.
 //   - A message sent with Tell is acknowledged by the gateway, or becomes a dead letter.
 //     [Client.Close] waits for the acknowledgements, and returns an error if a message was lost.
 //   - An ask keeps its deadline, and gets the same errors as inside the cluster. If the ask times

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/backpressure"
 )
 
 // outbox sends messages to the cluster on the goroutines of their senders, and passes on the
@@ -29,6 +30,7 @@ type outbox struct {
 	offline          error         // why there is no connection; nil if there is one
 	queue            queue
 	unacked          map[*framing.Conn]*unacked
+	senders          backpressure.Waiters // for room in the window, or for a connection
 	lost             losses
 	flushing         *actor.Latch // see flushed; nil: nobody waits
 	asks             map[uint64]pendingAsk
@@ -81,6 +83,29 @@ func (o *outbox) send(to *remoteRef, msg any, from actor.PID, trace actor.Trace)
 	return o.submit(q)
 }
 
+const (
+	// stallMax is how long Tell waits for a gateway that neither reads nor acknowledges, and offlineWaitMax how long
+	// for a connection once half of the buffer is full.
+	stallMax, offlineWaitMax = 5 * time.Second, 500 * time.Millisecond
+	// frameOverhead is what a gateway needs to keep a frame, besides its bytes.
+	frameOverhead = 32
+)
+
+// awaitRoom returns nil if a sender may send now, or has waited in vain. Otherwise it returns a latch that opens when
+// it is worth asking again.
+func (o *outbox) awaitRoom() *actor.Latch {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	switch u := o.unacked[o.conn]; {
+	case o.closed || o.closing:
+	case o.conn == nil && o.queue.size > o.max/2:
+		return o.senders.Wait(&o.mu, backpressure.Idle(o.sys.Clock(), offlineWaitMax, nil))
+	case u != nil && u.bytes > min(o.max/2, core.WindowMax):
+		return o.senders.Wait(&o.mu, backpressure.Idle(o.sys.Clock(), stallMax, o.conn.Sent))
+	}
+	return nil
+}
+
 func (o *outbox) submit(q queued) error {
 	now := o.sys.Clock().Now()
 	o.mu.Lock()
@@ -113,9 +138,10 @@ func (o *outbox) put(l *framing.Conn, q queued, now time.Time) {
 		q.frame.Number, q.frame.Within = o.lastAsk, q.deadline.Sub(now)
 		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, conn: l}
 	}
-	l.Put(q.frame.Append(nil))
+	b := q.frame.Append(nil)
+	l.Put(b)
 	if q.isAcknowledged() {
-		o.track(l, q)
+		o.track(l, q, len(b)+frameOverhead)
 	}
 }
 
@@ -176,6 +202,7 @@ func (o *outbox) open(l *framing.Conn) {
 		}
 	}
 	o.conn, o.offline = l, nil
+	defer backpressure.Open(o.senders.Release())
 	o.mu.Unlock()
 	l.Flush()
 }
@@ -187,6 +214,7 @@ func (o *outbox) disconnect() {
 		u.request(o.conn) // no request may follow a goodbye
 	}
 	o.conn = nil
+	defer backpressure.Open(o.senders.Release())
 	o.mu.Unlock()
 }
 
@@ -194,6 +222,7 @@ func (o *outbox) disconnect() {
 func (o *outbox) beginClose() {
 	o.mu.Lock()
 	o.closing = true
+	defer backpressure.Open(o.senders.Release())
 	o.mu.Unlock()
 	o.failWaitingAsks(ErrClosed)
 }
@@ -209,6 +238,7 @@ func (o *outbox) isOpen(l *framing.Conn) bool {
 func (o *outbox) close() {
 	o.mu.Lock()
 	o.conn, o.closed = nil, true
+	defer backpressure.Open(o.senders.Release())
 	waiting := o.queue.take()
 	o.mu.Unlock()
 	o.dropQueued(waiting, actor.DropStopped, ErrClosed)

@@ -16,6 +16,7 @@ type queued struct {
 	msg      any
 	from     actor.PID
 	deadline time.Time
+	sent     int // bytes that it counts for in the window, once it was sent
 }
 
 const overhead = 200 // what a queued message takes besides its body, about

@@ -29,11 +29,13 @@ func (s *session) ask(f core.Frame) {
 		if err != nil {
 			answer = actor.Failure{Err: err}
 		}
-		defer s.finish(func() { delete(s.asks, number) }) // even if the encoder ends the goroutine
-		s.answer(client, answer)
+		s.whenRoom(func() { // until then the request counts towards AsksMax
+			defer s.finish(func() { delete(s.asks, number) }) // even if the encoder ends the goroutine
+			s.answer(client, answer)
+		})
 	})
 	s.track(number, asker)
-	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), actor.Trace(f.Text)}); err != nil {
+	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), actor.Trace(f.Text), false}); err != nil {
 		asker.Fail(err)
 	}
 }
@@ -76,5 +78,10 @@ func (s *session) answer(number uint64, msg any) {
 		s.gateway.sys.Log().Error().Err(err).Msg("can't send a client the reason why there is no answer")
 		return
 	}
-	s.send(core.Frame{Kind: core.Answer, Number: number, Body: body})
+	f := core.Frame{Kind: core.Answer, Number: number, Body: body}
+	if _, failed := msg.(actor.Failure); failed {
+		s.send(f)
+	} else {
+		s.conn.Send(f.Append(nil)) // the caller has waited for room
+	}
 }

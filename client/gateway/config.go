@@ -30,13 +30,13 @@ type Config struct {
 	// the same rights; start another one for those that may do more.
 	Allow []Target
 	// ClientsMax is how many clients may be connected. Others turn to another gateway.
-	// Default 1000. Together they take at most ClientsMax times BufferMax and 2 MiB.
+	// Default 1000. Together they take at most ClientsMax times BufferMax and 7 MiB for buffers.
 	ClientsMax int
 	// AsksMax is how many requests of one client may wait for their answers. Further ones
 	// fail with actor.ErrOverloaded. Default 1000.
 	AsksMax int
-	// BufferMax is how many bytes may wait for one client. A client that reads more slowly
-	// is disconnected. The streams of a client share half of it as their windows. Default 4 MiB.
+	// BufferMax is how many bytes may wait for one client. Further messages wait in mailboxes, and a client
+	// that reads nothing for 5 s meanwhile is disconnected. The streams of a client share half of it as their windows. Default 4 MiB.
 	BufferMax int
 }
 

@@ -14,6 +14,8 @@
 //     certificate authorities.
 //   - No input on the port makes the process panic. Each client has its own limits for requests,
 //     senders and bytes, so a client that exceeds them affects no other client.
+//   - A client that keeps reading stays connected; up to 100,000 messages wait for each of its actors and
+//     subscriptions. The end of a watched actor reaches the client after that actor's messages.
 //   - A stopping gateway redirects its clients to other gateways, and answers its pending requests.
 //
 // # Duties
@@ -37,5 +39,5 @@
 // messages of a client keep their order. An answer goes to the ask or to the tunnel that stands for
 // the client's actor, since nothing in the cluster can reach the client itself.
 //
-// Reading order: config, target, gateway, announcer, session, version, refs, ask, tunnel, watch, stream.
+// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, tunnel, watch, stream.
 package gateway

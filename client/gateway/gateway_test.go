@@ -199,10 +199,10 @@ func TestAClientThatDoesntReadIsDisconnected(t *testing.T) {
 			s.send(ask)
 		}
 		began := time.Now()
-		time.Sleep(time.Second)
+		time.Sleep(11 * time.Second)
 		<-s.hold
 		require.Error(t, <-s.closed)
-		require.Equal(t, time.Second, time.Since(began), "it was disconnected before it read again")
+		require.Equal(t, 11*time.Second, time.Since(began), "it was disconnected before it read again")
 		synctest.Wait()
 		require.Empty(t, g.Clients())
 	})

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -17,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/flow"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -55,10 +57,14 @@ type session struct {
 	scope   codec.Scope // lacks all permissions
 
 	helloReceived bool           // used by Frame only
-	refusals      int            // used by Frame only
+	refusals      int            // used by handle only
 	self          actor.Location // of the client; set by the handshake
-	refusedTells  uint64         // since the last acknowledgement; used by Frame only
-	lastRefusal   string         // used by Frame only
+	refusedTells  uint64         // since the last acknowledgement; used by handle only
+	lastRefusal   string         // used by handle only
+
+	backlog   backlog
+	stall     backpressure.After // until a client with a full buffer counts as not reading
+	overdraft atomic.Int64       // bytes of small frames that were sent since the buffer is full
 
 	mu            sync.Mutex
 	ended         bool
@@ -94,6 +100,7 @@ func newSession(g *Gateway, addr string) *session {
 	s.scope.System = refs{s}
 	s.scope.Denied = codec.PermissionMember | codec.PermissionStop | codec.PermissionSelect | codec.PermissionSpawn
 	s.conn = framing.New(core.HelloMax, s)
+	s.stall = backpressure.Idle(g.sys.Clock(), stallMax, s.conn.Sent)
 	return s
 }
 
@@ -115,7 +122,7 @@ func (s *session) schedule(d time.Duration) {
 func (s *session) tick() {
 	s.mu.Lock()
 	every := s.pingEvery
-	if now := s.conn.Received(); now != s.received {
+	if now := s.conn.Received(); now != s.received || !s.backlog.isEmpty() {
 		s.received, s.silent = now, 0
 	} else {
 		s.silent++
@@ -146,9 +153,16 @@ func (s *session) Frame(b []byte) error {
 	if !s.helloReceived {
 		return s.handshake(f)
 	}
+	s.handleInOrder(f, b)
+	return nil
+}
+
+// handle handles a frame after the handshake. If the way to the target of a told message is full,
+// it does nothing, and returns a latch that opens when it is worth trying again.
+func (s *session) handle(f core.Frame) (retry *actor.Latch) {
 	switch f.Kind {
 	case core.Tell:
-		s.tell(f)
+		return s.tell(f)
 	case core.Ask:
 		if f.IsAckRequest() {
 			s.acknowledge()
@@ -174,6 +188,11 @@ func (s *session) Frame(b []byte) error {
 // Aborted implements [framing.AbortHandler].
 func (s *session) Aborted(b []byte, cause error) {
 	f, _ := core.Decode(b) // Frame has decoded it before
+	s.abort(f, cause)
+}
+
+// abort reports a frame whose handling has ended its goroutine.
+func (s *session) abort(f core.Frame, cause error) {
 	switch f.Kind {
 	case core.Tell:
 		s.refuseTell(f, actor.PID{}, nil, notSent{cause})
@@ -256,11 +275,11 @@ func (s *session) read(f core.Frame) (to route, msg any, err error) {
 	return to, msg, err
 }
 
-func (s *session) tell(f core.Frame) {
+func (s *session) tell(f core.Frame) (retry *actor.Latch) {
 	to, msg, err := s.read(f)
 	if frame, streamed := msg.(flow.Frame); streamed && err == nil && len(f.Actor) > 0 {
 		s.tellFrame(f, to, frame)
-		return
+		return nil
 	}
 	var from actor.PID
 	if err == nil && len(f.Actor) > 0 {
@@ -268,10 +287,14 @@ func (s *session) tell(f core.Frame) {
 	}
 	if err != nil {
 		err = notSent{err}
-	} else if err = to.pass(envelope{f.Target.ID, msg, from, actor.Trace(f.Text)}); err == nil {
-		return
+	} else if err = to.pass(envelope{f.Target.ID, msg, from, actor.Trace(f.Text), true}); err == nil {
+		return nil
+	}
+	if full, ok := err.(wayFull); ok {
+		return full.retry
 	}
 	s.refuseTell(f, to.actor, msg, err)
+	return nil
 }
 
 // refuseTell reports a told message that wasn't delivered.
@@ -386,7 +409,7 @@ func (s *session) forgetTunnel(key string) {
 }
 
 func (s *session) spawn(name string, t *tunnel) (actor.PID, error) {
-	return s.gateway.sys.Internal().Spawn(name, func() actor.Actor { return t })
+	return s.gateway.sys.Internal().Spawn(name, func() actor.Actor { return t }, actor.Bounded(tunnelMailboxMax))
 }
 
 // expire ends a tunnel that wasn't used for too long. It was used if busy is true, or if the
@@ -420,7 +443,7 @@ func (s *session) deliver(topic core.Target, to []byte, msg any, from actor.PID)
 		asker.Refuse(s.gateway.sys, actor.PID{}, msg, from, actor.DropEncode, err)
 		return
 	}
-	s.send(f)
+	s.conn.Send(f.Append(nil)) // the tunnel has waited for room
 }
 
 func (s *session) encode(msg any) ([]byte, error) {
@@ -429,15 +452,6 @@ func (s *session) encode(msg any) ([]byte, error) {
 		err = fmt.Errorf("%w: %d bytes; %d may travel between a client and a cluster", codec.ErrTooLarge, len(b), core.MessageMax)
 	}
 	return b, err
-}
-
-// send writes a frame. A client that doesn't read is disconnected.
-func (s *session) send(f core.Frame) {
-	if s.conn.Waiting() > s.gateway.cfg.BufferMax {
-		s.conn.Close(errSlow)
-		return
-	}
-	s.conn.Send(f.Append(nil))
 }
 
 // Closed implements [framing.Handler].

@@ -113,10 +113,6 @@ func (t *tunnel) relay(ctx *actor.Context, f flow.Frame) {
 		t.peer = from // like the endpoint, which refuses later senders
 		refs{s}.EndpointSent(from)
 	}
-	if f.Kind == flow.Batch && s.conn.Waiting() > s.gateway.cfg.BufferMax/4*3 {
-		s.gateway.sys.Drop(ctx.Self(), f, actor.PID{}, actor.DropBackpressure) // the producer sends it again
-		return
-	}
 	if len(f.Body) > core.MessageMax-frameOverhead {
 		cause := fmt.Errorf("%w: a batch of %d bytes; %d may travel between a client and a cluster", codec.ErrTooLarge, len(f.Body), core.MessageMax)
 		f = flow.Frame{Kind: flow.Batch, Seq: f.Seq, Last: true, Err: cause}

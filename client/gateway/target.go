@@ -45,6 +45,8 @@ type envelope struct {
 	msg   any
 	from  actor.PID
 	trace actor.Trace
+	// patient says that the session keeps the message while the way to the target is full; see wayFull.
+	patient bool
 }
 
 // Actor lets clients send to the actor at a path of this node, such as "/user/api", and watch
@@ -142,7 +144,14 @@ func send[M any](to actor.Ref[M], m envelope) error {
 	if err != nil {
 		return err
 	}
-	return to.PID().TellFrom(actor.WithTrace(msg, m.trace), m.from)
+	if !m.patient {
+		return to.PID().TellFrom(actor.WithTrace(msg, m.trace), m.from)
+	}
+	retry, err := actor.TellOrRetry(to.PID(), actor.WithTrace(msg, m.trace), m.from, false)
+	if retry != nil {
+		return wayFull{retry}
+	}
+	return err
 }
 
 func narrow[M any](msg any) (M, error) {
@@ -186,6 +195,7 @@ func (p *providers[M]) send(m envelope) error {
 	if _, err := narrow[M](m.msg); err != nil {
 		return err
 	}
+	m.patient = false
 	p.waiting = append(p.waiting, m)
 	return nil
 }

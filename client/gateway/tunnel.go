@@ -1,11 +1,13 @@
 package gateway
 
 import (
+	"context"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // tunnel stands for an actor of a client. What it gets travels to that actor. The cluster
@@ -17,6 +19,8 @@ type tunnel struct {
 	// key is the session's key for a tunnel for answers, which ends when it isn't used for a
 	// while. It is empty for a subscription.
 	key string
+
+	holding *heldMessage // nil: none
 
 	used uint64    // how often the session had used it when it last checked
 	peer actor.PID // the other end, if the tunnel leads to the endpoint of a stream
@@ -52,11 +56,55 @@ func (t *tunnel) Receive(ctx *actor.Context) {
 		}
 	case closedByClient:
 		t.endStream(ctx, msg.peer)
-	case flow.Frame:
-		t.busy = true
-		t.relay(ctx, msg)
+	case flush:
+		msg.done.Open()
 	default:
 		t.busy = true
+		t.pass(ctx, msg)
+	}
+}
+
+// pass sends a message to the client, once its buffer has room. Later messages wait in the mailbox.
+func (t *tunnel) pass(ctx *actor.Context, msg any) {
+	if retry := t.session.awaitRoom(); retry != nil {
+		t.holding = &heldMessage{msg, ctx.Sender()}
+		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
+			retry.Notify(func() { done(struct{}{}, nil) })
+		}, func(struct{}, error) {
+			t.holding = nil
+			t.pass(ctx, msg)
+		})
+		return
+	}
+	if f, streamed := msg.(flow.Frame); streamed {
+		t.relay(ctx, f)
+	} else {
 		t.session.deliver(t.topic, t.to, msg, ctx.Sender())
+	}
+}
+
+// heldMessage is a message that waits for room in the buffer for the client.
+type heldMessage struct {
+	msg  any
+	from actor.PID
+}
+
+// PostStop counts the message that the client won't get any more.
+func (t *tunnel) PostStop(ctx *actor.Context) {
+	if m := t.holding; m != nil {
+		ctx.System().Drop(ctx.Self(), m.msg, m.from, actor.DropStopped)
+	}
+}
+
+// flush asks a tunnel to open done when it has passed on its earlier messages.
+type flush struct{ done *actor.Latch }
+
+// Salvage answers the flushes that are still in the mailbox.
+func (t *tunnel) Salvage(end lifecycle.End[actor.PID]) {
+	for i, left := range end.Messages {
+		if f, ok := left.Msg.(flush); ok {
+			f.done.Open()
+			end.Messages[i].Taken = true
+		}
 	}
 }

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
@@ -24,9 +25,34 @@ func (s *watcher) PreStart(ctx *actor.Context) error {
 // Receive tells the client that the actor has ended.
 func (s *watcher) Receive(ctx *actor.Context) {
 	if _, ended := ctx.Message().(actor.Terminated); ended {
-		s.session.watchEnded(s.number)
-		ctx.Stop(ctx.Self())
+		s.endAfter(ctx, s.session.replyTunnels())
 	}
+}
+
+// endAfter tells the client once the tunnels have passed on the actor's last messages.
+func (s *watcher) endAfter(ctx *actor.Context, tunnels []actor.PID) {
+	for ; len(tunnels) > 0; tunnels = tunnels[1:] {
+		var flushed actor.Latch
+		if _, _, alive := tunnels[0].Pending(); !alive || tunnels[0].TryTell(flush{&flushed}) != nil {
+			continue
+		}
+		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
+			flushed.Notify(func() { done(struct{}{}, nil) })
+		}, func(struct{}, error) { s.endAfter(ctx, tunnels[1:]) })
+		return
+	}
+	s.session.watchEnded(s.number)
+	ctx.Stop(ctx.Self())
+}
+
+// replyTunnels returns the tunnels to the client's actors.
+func (s *session) replyTunnels() (pids []actor.PID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, l := range byKey(s.tunnels) {
+		pids = append(pids, l.pid)
+	}
+	return pids
 }
 
 // watch watches an actor for the client. If the client may not reach the actor, it learns that

@@ -18,7 +18,9 @@ const (
 	MessageMax = 1 << 20               // an encoded message
 	FrameMax   = MessageMax + HelloMax // any frame
 	HelloMax   = 4 << 10               // the first frame, which anybody may have sent
-	ActorMax   = 1 << 10               // the location of an actor of the client
+	// WindowMax is how many bytes of told messages a client sends ahead of the acknowledgements before Tell waits.
+	WindowMax = 2 << 20
+	ActorMax  = 1 << 10 // the location of an actor of the client
 )
 
 // Kind says what a frame is about. A receiver ignores kinds that it doesn't know.

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -14,6 +16,7 @@ import (
 const (
 	lengthSize = 4
 	keepMax    = 64 << 10 // larger buffers are released when they are empty
+	writeMax   = 64 << 10 // bytes that the transport gets at once; its next request shows that a slow peer still reads
 )
 
 var (
@@ -42,6 +45,7 @@ type AbortHandler interface {
 type Conn struct {
 	handler  Handler
 	received atomic.Uint64
+	sent     atomic.Uint64
 	frameMax atomic.Int64
 	in       []byte // the beginning of a frame; used by Data only
 	unread   []byte // the end of in that the handler hasn't seen; used by Data only
@@ -55,9 +59,13 @@ type Conn struct {
 	cancel           func()         // ends the attempt to connect
 	out              []byte         // waits for the transport
 	writing          []byte         // is being written
-	pieces           [1][]byte      // the bytes of writing, for the transport to consume
-	cause            error          // why the connection was closed here
-	closeWhenWritten bool           // it ends when everything is written
+	written          int            // bytes of writing that the network has taken
+	handed           int            // bytes of writing that the transport has got
+	senders          backpressure.Waiters
+	roomAt           int       // senders wait until no more bytes than this wait
+	pieces           [1][]byte // the bytes of writing, for the transport to consume
+	cause            error     // why the connection was closed here
+	closeWhenWritten bool      // it ends when everything is written
 }
 
 // New returns a Conn without a stream. What is sent on it waits for one.
@@ -143,8 +151,25 @@ func (c *Conn) Flush() {
 func (c *Conn) Waiting() int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return len(c.out) + len(c.writing)
+	return c.waiting()
 }
+
+func (c *Conn) waiting() int { return len(c.out) + len(c.writing) - c.written }
+
+// Room reports whether at most limit bytes wait. If more do, retry opens when it is worth asking again; it is nil if
+// the other end has stopped reading for the timeout.
+func (c *Conn) Room(limit int, timeout backpressure.After) (ok bool, retry *actor.Latch) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.waiting() <= limit || c.cause != nil {
+		return true, nil
+	}
+	c.roomAt = limit / 2
+	return false, c.senders.Wait(&c.mu, timeout)
+}
+
+// Sent returns how many bytes the transport has taken. If it doesn't grow, the other end doesn't read.
+func (c *Conn) Sent() uint64 { return c.sent.Load() }
 
 // Established reports whether there is or was a stream.
 func (c *Conn) Established() bool {
@@ -266,15 +291,24 @@ func (c *Conn) next(b []byte) (frame, after []byte, err error) {
 // Outgoing implements [transport.Handler].
 func (c *Conn) Outgoing() [][]byte {
 	c.mu.Lock()
-	if cap(c.writing) > keepMax {
-		c.writing = nil
+	if c.written = c.handed; c.written == len(c.writing) {
+		if cap(c.writing) > keepMax {
+			c.writing = nil
+		}
+		c.writing, c.out, c.written = c.out, c.writing[:0], 0
 	}
-	c.writing, c.out = c.out, c.writing[:0]
-	c.pieces[0] = c.writing
+	c.handed = min(len(c.writing), c.written+writeMax)
+	c.pieces[0] = c.writing[c.written:c.handed]
+	c.sent.Add(uint64(len(c.pieces[0])))
+	var senders *actor.Latch
+	if c.waiting() <= c.roomAt {
+		senders = c.senders.Release()
+	}
 	none := len(c.writing) == 0
 	ended := none && c.closeWhenWritten
 	stream := c.stream
 	c.mu.Unlock()
+	backpressure.Open(senders)
 	if ended {
 		stream.Close()
 	}
@@ -293,7 +327,9 @@ func (c *Conn) Closed(err error) {
 		}
 	}
 	cause := c.cause
-	c.out, c.writing = nil, nil
+	c.out, c.writing, c.written, c.handed = nil, nil, 0, 0
+	senders := c.senders.Release()
 	c.mu.Unlock()
 	c.handler.Closed(cause)
+	backpressure.Open(senders)
 }
