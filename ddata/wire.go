@@ -4,7 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -73,6 +76,7 @@ type sender struct {
 	self        membership.Node
 	path        string        // of the replicator on every node
 	changeBytes atomic.Uint64 // see Stats.SentBytes
+	inTransit   sync.Map      // the transfers that haven't arrived yet
 }
 
 // send sends messages, those to the same node in one envelope. It returns an error for each message
@@ -122,7 +126,25 @@ func (e *encoder) append(b []byte, m core.Message) ([]byte, error) {
 }
 
 func (s *sender) tell(to membership.Node, encoded []byte) {
-	s.replicatorAt(to).Tell(envelope{From: s.self, encoded: encoded})
+	replicator := s.replicatorAt(to)
+	if len(encoded) <= sendMax {
+		replicator.Tell(envelope{From: s.self, encoded: encoded})
+		return
+	}
+	key := transfer{to, len(encoded), xxhash.Sum64(encoded)}
+	if _, repeated := s.inTransit.LoadOrStore(key, nil); repeated {
+		return
+	}
+	replicator.Tell(envelope{From: s.self, encoded: encoded})
+	actor.Receipt(replicator).Notify(func() { s.inTransit.Delete(key) })
+}
+
+// transfer identifies a large envelope for a node. The protocol repeats what isn't answered soon, but a repetition is
+// useless while the original is on its way, and would fill a slow link.
+type transfer struct {
+	to   membership.Node
+	size int
+	sum  uint64
 }
 
 // replicatorAt returns the ref of the replicator on another node.

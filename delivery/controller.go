@@ -53,6 +53,7 @@ type controller struct {
 	entities      entities       // nil: the consumers join by themselves
 	sendable      sendable.Check // nil outside tests, and without entities
 	stall         stall
+	resends       resends
 
 	mu           sync.Mutex // guards the fields below
 	core         *core.Producer[actor.PID]
@@ -89,6 +90,7 @@ func newController[M any](parent actor.Spawner, name string, settings core.Setti
 	typ := typeOf[M](sys)
 	settings.Source, settings.Type = d.ID, typ.goName()
 	c := &controller{sys: sys, typ: typ, entities: entities, core: core.NewProducer[actor.PID](settings), outcomes: map[uint64]outcomeFunc{}}
+	c.resends = resends{}
 	if c.producers, err = producersOf(sys); err != nil {
 		return nil, err
 	}

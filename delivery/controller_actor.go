@@ -63,6 +63,7 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 			c.core.InviteRefused(m.Attempt)
 		})
 	case core.Pull:
+		m = c.resends.filter(ctx.Sender(), m)
 		c.update(ctx, func() { c.core.Pull(ctx.Sender(), m) })
 	case producerTick:
 		c.tick(ctx)
@@ -91,6 +92,7 @@ func (c controllerActor) Receive(ctx *actor.Context) {
 			c.queueFailed(ctx, cause)
 			return
 		}
+		delete(c.resends, m.Ref)
 		c.update(ctx, func() { c.core.Ended(m.Ref) })
 	default:
 		ctx.Unhandled()
@@ -222,6 +224,7 @@ func (c controllerActor) sendTo(ctx *actor.Context, s core.Send[actor.PID]) {
 		ctx.Tell(s.To, m)
 	default:
 		c.sendRemote(ctx, s.To, m)
+		c.resends.sent(s.To, m)
 	}
 }
 

@@ -189,7 +189,11 @@ func (e *endpoint) send(ctx *actor.Context, f flow.Frame, again bool) error {
 	case !again:
 		ctx.Tell(e.peer, f) // waits for a full connection, but reports no error
 	default:
-		err := e.peer.TellFrom(f, ctx.Self())
+		retry, err := actor.TellOrRetry(e.peer, f, ctx.Self(), false)
+		for retry != nil {
+			_ = ctx.System().Wait(ctx, retry) // frames are no asks, so ctx has no deadline
+			retry, err = actor.TellOrRetry(e.peer, f, ctx.Self(), false)
+		}
 		if errors.Is(err, codec.ErrTooLarge) {
 			return err
 		}

@@ -103,8 +103,8 @@ func (s *Sender) arrive(f *Frame, out *Effects) error {
 	return nil
 }
 
-// retransmit repeats the batches that a probe has overtaken. They are lost, or are so large that they
-// travel on another connection. For the sake of the latter, repetitions back off.
+// retransmit repeats the batches that a probe has overtaken. They are lost. Repetitions of large ones back
+// off, because the other node may be refusing them.
 func (s *Sender) retransmit(sent uint64, out *Effects) error {
 	missing := s.kept[s.received-s.consumed : sent-s.consumed]
 	s.evaluated = s.probes

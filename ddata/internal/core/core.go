@@ -72,6 +72,10 @@ type Core struct {
 	after    string            // the last key copied so far
 	asked    time.Time         // when the current page was requested
 
+	firstAsked time.Time     // the first of the requests for the current page
+	pulls      int           // how many there were
+	pageTook   time.Duration // from the first request for the last page to its arrival
+
 	retired   crdt.RetiredSets // the retired replicas to which values refer
 	scan      replicaScan
 	round     *pruneRound // nil: none

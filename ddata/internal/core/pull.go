@@ -11,7 +11,7 @@ import (
 // pull asks another node for the next page of its data, if this node is new. If all are,
 // there is nothing from before that it must have.
 func (c *Core) pull(now time.Time, out *Output) {
-	if c.pulled || len(c.peers) == 0 || c.source != (membership.Node{}) && now.Sub(c.asked) < c.cfg.ResendEvery {
+	if c.pulled || len(c.peers) == 0 || c.source != (membership.Node{}) && now.Sub(c.asked) < c.pullTimeout() {
 		return
 	}
 	others := without(c.peers, func(n membership.Node) bool { return slices.Contains(c.newPeers, n) })
@@ -25,7 +25,16 @@ func (c *Core) pull(now time.Time, out *Output) {
 	// If the last node didn't answer, this probably picks another one.
 	c.source = others[c.cfg.Random.IntN(len(others))]
 	c.asked = now
+	if c.pulls++; c.pulls == 1 {
+		c.firstAsked = now
+	}
 	out.send(c.source, Pull{c.after})
+}
+
+// pullTimeout returns how long to wait for a page before asking again. It grows with the time that the last page
+// took, and with the requests for this one.
+func (c *Core) pullTimeout() time.Duration {
+	return min(max(c.cfg.ResendEvery*time.Duration(max(1, c.pulls-1)), 2*c.pageTook), 8*c.cfg.ResendEvery)
 }
 
 // page returns the items after a key. It names those that fit into no message, and goes on.
@@ -53,11 +62,12 @@ func (c *Core) page(after string) Page {
 
 // mergePage merges a page and asks for the next one.
 func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Output) {
-	if c.pulled || from != c.source {
+	if c.pulled || from != c.source && (m.New || c.source == membership.Node{}) { // the page of a former source is as good
 		return
 	}
 	if m.New {
 		c.newPeers, c.source = append(c.newPeers, from), membership.Node{}
+		c.pulls = 0
 		c.pull(now, out)
 		c.checkAll(now, out)
 		return
@@ -72,15 +82,16 @@ func (c *Core) mergePage(now time.Time, from membership.Node, m Page, out *Outpu
 	if !c.mergeAll(now, from, m.Items, out) {
 		return // and ask for the page again
 	}
-	if len(m.Items) > 0 {
-		c.after = m.Items[len(m.Items)-1].Key
-	}
 	if !m.More {
 		c.pulled = true
 		c.checkAll(now, out)
 		return
 	}
-	c.asked = now
+	if len(m.Items) == 0 || m.Items[len(m.Items)-1].Key <= c.after {
+		return // it answers a repeated request
+	}
+	c.after, c.source, c.pageTook = m.Items[len(m.Items)-1].Key, from, now.Sub(c.firstAsked)
+	c.asked, c.firstAsked, c.pulls = now, now, 1
 	out.send(from, Pull{c.after})
 }
 
