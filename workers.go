@@ -2,11 +2,17 @@ package troupe
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -18,7 +24,8 @@ type WorkersConfig struct {
 	// Logic chooses the node for a message, and then the worker on that node. Default
 	// [router.RoundRobin].
 	Logic router.Logic
-	// Options are the options of each node's pool of workers; see [router.PoolTyped].
+	// Options are the options of each node's pool of workers; see [router.PoolTyped]. By default, a worker
+	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s.
 	Options []router.Option
 	// Group configures the router to the nodes. Leave Cluster and Paths empty; the role is added to
 	// Roles.
@@ -27,7 +34,9 @@ type WorkersConfig struct {
 
 // Workers starts a pool of stateless actors if this node has the role, or if role is "". On every
 // node it returns a router to the workers of the whole cluster; see package cluster/clusterrouter.
-// The pool has the path /user/name.
+// The pool has the path /user/name. [router.ToAll] reaches every worker, and the key of a [router.Keyed]
+// chooses the node and the worker. When the node leaves, its workers finish the messages that were sent to
+// them, within the timeout of [actor.PhaseClusterExiting].
 func Workers[M any](n *Node, name, role string, newWorker func() actor.Receiver[M], cfg ...WorkersConfig) (actor.Ref[M], error) {
 	ref, err := startWorkers(n, name, role, newWorker, cfg)
 	if err != nil {
@@ -51,7 +60,16 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 		c.Logic = router.RoundRobin{}
 	}
 	if n.HasRole(role) {
-		if _, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, c.Options...); err != nil {
+		restart := router.RouteeOptions{actor.Supervise{Backoff: actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}}}
+		options := append([]router.Option{restart}, c.Options...)
+		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
+		if err != nil {
+			return none, err
+		}
+		finish := func(ctx context.Context) error {
+			return finishWorkers(ctx, n.cluster, pool.PID(), "/user/"+routerName(name))
+		}
+		if err := n.System().OnStop(actor.PhaseClusterExiting, "finish the work of workers "+name, finish); err != nil {
 			return none, err
 		}
 	}
@@ -59,5 +77,50 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	if role != "" {
 		c.Group.Roles = append([]string{role}, c.Group.Roles...)
 	}
-	return clusterrouter.GroupTyped[M](n.System(), name+"-router", c.Group, c.Logic)
+	return clusterrouter.GroupTyped[M](n.System(), routerName(name), c.Group, c.Logic, router.Nested{})
+}
+
+func routerName(workers string) string { return workers + "-router" }
+
+// routerCheckEvery is how often a leaving node asks a router that still sends to its workers.
+const routerCheckEvery = 100 * time.Millisecond
+
+// finishWorkers waits until the routers of the reachable members have sent their last messages to this node, for half
+// of the phase at most. Then it stops the pool behind those messages.
+func finishWorkers(ctx context.Context, cl *cluster.Cluster, pool actor.PID, routerPath string) error {
+	sys, view := cl.System(), cl.State()
+	half := sys.PhaseTimeout(actor.PhaseClusterExiting) / 2
+	asking := ending.WithDeadline(sys.Clock().Now().Add(half))
+	defer sys.Clock().AfterFunc(half, func() { asking.End(context.DeadlineExceeded) }).Stop()
+	for _, m := range view.Members() {
+		unreachable := slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
+		if view.SelfMember().Status != membership.Exiting || m.Status == membership.Down || unreachable {
+			continue
+		}
+		at := sys.RefOf(actor.Location{System: sys.Name(), Addr: m.Addr, UID: m.UID, Path: routerPath})
+		for sendsHere(asking, at) {
+			var due actor.Latch
+			sys.Clock().AfterFunc(routerCheckEvery, func() { due.Open() })
+			_ = sys.Wait(asking, &due) // the next ask fails too
+		}
+	}
+	pool.Tell(actor.PoisonPill{})
+	for {
+		err := actor.AwaitTermination(ctx, pool)
+		if err == nil {
+			return nil
+		}
+		if ctx.Err() != nil || !errors.Is(err, actor.ErrTimeout) { // the ask timeout may be shorter than the phase
+			return fmt.Errorf("the workers haven't finished their messages: %w", err)
+		}
+	}
+}
+
+// sendsHere reports whether a router says that it has a routee on this node.
+func sendsHere(ctx context.Context, at actor.PID) bool {
+	if _, err := actor.AskAs[actor.ActorIdentity](ctx, at, any(actor.Identify{})); err != nil {
+		return false // a member without the router wouldn't know the next message
+	}
+	routees, err := actor.Ask(ctx, at, router.GetRoutees{})
+	return err == nil && slices.ContainsFunc(routees.Refs, actor.PID.IsLocal)
 }
