@@ -575,20 +575,21 @@ cluster:
     frameMax: 256KiB
     # largeMax is the largest message that is sent or accepted at all. Both nodes must allow its
     # size. Messages larger than frameMax travel in parts on a separate connection. They keep their
-    # order among each other, and don't delay other messages. A node grants all its peers together
-    # room for four such messages at a time. Types have their own limits, see codec.MaxSize. Default
-    # 64 MiB; negative: none are sent or accepted.
+    # order with the other messages for their receiver, and don't delay other receivers. A node
+    # grants all its peers together room for four such messages at a time. Types have their own
+    # limits, see codec.MaxSize. Default 64 MiB; negative: none are sent or accepted.
     largeMax: 64MiB
     # largeBufferMax is how much may wait on the connection for large messages to one node; 256
     # messages at most. Default largeMax.
     largeBufferMax:
     # largeTo are paths of actors whose messages all travel on the connection for large messages,
-    # whatever their size, so all of them keep their order. "/user/images/*" means all children,
-    # "/user/images/**" everything below. At most 64. Default none.
+    # whatever their size, which saves round trips if sizes alternate. "/user/images/*" means all
+    # children, "/user/images/**" everything below. At most 64. Default none.
     largeTo:
-    # connections is how many connections carry ordinary messages to one node. A pair of sender and
-    # receiver always uses the same one, so their messages keep their order. More connections let a
-    # node with many processors decode in parallel; they share bufferMax. From 1 to 16. Default 1.
+    # connections is how many connections carry ordinary messages to one node. A receiver always
+    # uses the same one, so its messages keep their order; all entities of a type count as one
+    # receiver. More connections let a node with many processors decode in parallel; they share
+    # bufferMax. From 1 to 16. Default 1.
     connections: 1
     # compressFrom is the size from which on bodies are compressed (s2), if that makes them smaller
     # and the other node accepts it. Lower saves network and costs processor time. Default 1 KiB;
@@ -658,9 +659,9 @@ cluster:
     # declared dead. Longer tolerates longer stalls, and finds deaths later by as much. Default 10
     # s.
     acceptablePause: 10s
-    # flushTimeout bounds the goodbye of Remote.Close, and then, at 1 s or more, the end of
-    # connections. Longer gives slow nodes time to take what was sent to them, and to say how much
-    # of it they have read. Default 1 s.
+    # flushTimeout is how long Remote.Flush and the goodbye of Remote.Close wait while no node takes
+    # any messages. Then it bounds, at 1 s or more, the end of connections. Longer tolerates longer
+    # pauses of other nodes, and delays the stop if one is dead. Default 1 s.
     flushTimeout: 1s
 
 # management configures access over HTTP, for management.Start.
