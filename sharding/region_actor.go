@@ -57,11 +57,7 @@ func (r *region) Receive(ctx *actor.Context) {
 	case cluster.Change:
 		r.members(ctx, m.View)
 	case tick:
-		r.core.Tick(now)
-		r.host.ExpireOffers(now)
-		r.host.Tick(now.Add(tickEvery + answerMargin))
-		r.maintainLeases(ctx)
-		r.requestScale(ctx)
+		r.tick(ctx, now)
 	case leaseLost:
 		r.leaseLost(ctx, m)
 	case probeStore:
@@ -121,6 +117,15 @@ func (r *region) Receive(ctx *actor.Context) {
 		ctx.Unhandled()
 	}
 	r.carryOut(ctx)
+}
+
+// tick does what is due.
+func (r *region) tick(ctx *actor.Context, now time.Time) {
+	r.core.Tick(now)
+	r.host.ExpireOffers(now)
+	r.host.Tick(now.Add(tickEvery + answerMargin))
+	r.maintainLeases(ctx)
+	r.requestScale(ctx)
 }
 
 // toWorkers handles a message about the workers of a daemon.
