@@ -233,6 +233,7 @@ func TestAnEffectSetsAReminder(t *testing.T) {
 func TestEveryComponentSurvivesChaos(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		e, t := newEverything(), w.T()
+		w.SetSwarm(w.Swarm().WithOverload(w.Rand("overload")))
 		service := troupetest.Simulate(w, e.setup)
 		a, b, c := service.Add("a"), service.Add("b"), service.Add("c", "work")
 		w.Until("all are up", time.Minute, w.AllUp(a, b, c))
@@ -259,7 +260,7 @@ func TestEveryComponentSurvivesChaos(t *testing.T) {
 		w.Crash(a)
 		require.Zero(t, service.Request(a, "GET", "/accounts/0", "").Status)
 		w.Restart(a)
-		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))
+		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")).WithOverload(w.Rand("overload")))
 		w.Chaos(30*time.Second, a, b, c)
 		w.Until("all are up again", 5*time.Minute, w.AllUp(a, b, c))
 		w.Until("the reminder, the saga and the projection are done", 5*time.Minute, simtest.That(func() bool { return len(e.rang) == 2 && len(e.projected) == 6 }))

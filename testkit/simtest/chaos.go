@@ -91,7 +91,7 @@ func (c *chaos) families() []family {
 			w.serviceOutage(w.services[c.r.IntN(len(w.services))], c.upTo(s.OutageMax))
 		}})
 	}
-	return all
+	return append(all, family{"burst", s.Burst, func() { w.Burst(c.node(), c.upTo(s.BurstMax)) }})
 }
 
 // begin schedules the faults that the plan lists, or else the first of each family.

@@ -62,8 +62,9 @@ func (n *Node) Resources() Resources {
 	return h
 }
 
-// excess names what an idle process can't have, or returns "".
-func (h Resources) excess() string {
+// excess names what an idle process of n can't have, or returns "".
+func (h Resources) excess(n *Node) string {
+	further := 2 * max(n.running().config.Remote.Connections-1, 0) // in both directions
 	switch {
 	case h.Names > 0:
 		return fmt.Sprintf("%d names of asks", h.Names)
@@ -71,7 +72,7 @@ func (h Resources) excess() string {
 		return fmt.Sprintf("%d bytes for large messages, %d wait for some", h.Reserved, h.Waiting)
 	case h.Blocked > 0:
 		return fmt.Sprintf("%d functions that wait", h.Blocked)
-	case h.Descriptors > connsPerPeer*max(h.Peers, 1):
+	case h.Descriptors > (connsPerPeer+further)*max(h.Peers, 1):
 		return fmt.Sprintf("%d descriptors for %d peers", h.Descriptors, h.Peers)
 	case h.Timers > timersMin+h.Actors+h.Peers:
 		return fmt.Sprintf("%d timers with %d actors and %d connections", h.Timers, h.Actors, h.Descriptors)
@@ -88,7 +89,7 @@ func (w *World) AtRest(nodes ...*Node) Cond {
 			if !n.Alive() {
 				return fmt.Sprintf("%v has no process", n)
 			}
-			if excess := n.Resources().excess(); excess != "" {
+			if excess := n.Resources().excess(n); excess != "" {
 				return fmt.Sprintf("%v holds %s: %+v", n, excess, n.Resources())
 			}
 		}
@@ -112,7 +113,7 @@ func (w *World) checkRest() {
 			if w.busy {
 				r.Blocked, r.Timers = 0, 0
 			}
-			if excess := r.excess(); excess != "" {
+			if excess := r.excess(n); excess != "" {
 				return fmt.Sprintf("%v has %s: %+v", n, excess, r)
 			}
 		}

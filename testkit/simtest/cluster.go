@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -48,6 +49,7 @@ func (c Clustered) boot(n *Node) error {
 	if c.Adjust != nil {
 		c.Adjust(n, &cfg)
 	}
+	cfg.Remote.Connections = cmp.Or(cfg.Remote.Connections, n.w.swarm.Connections)
 	cl, err := cluster.Open(sys, cfg)
 	if err != nil {
 		return err

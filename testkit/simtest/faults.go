@@ -79,7 +79,7 @@ func across(a, b []*Node) (links [][2]*Node) {
 	return links
 }
 
-// Heal restores every link and ends every pause and outage. Dead nodes stay dead, and broken
+// Heal restores every link and ends every pause, outage and burst. Dead nodes stay dead, and broken
 // connections stay broken.
 func (w *World) Heal() {
 	w.repair("", "all faults end")
@@ -97,6 +97,9 @@ func (w *World) Heal() {
 			}
 		}
 		w.Resume(a)
+	}
+	for _, over := range w.bursts {
+		over.Open()
 	}
 	w.disk.down = false
 	for _, s := range w.services {

@@ -3,6 +3,7 @@ package simtest_test
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -18,7 +19,10 @@ import (
 // The two releases of the market have different Go types for the registered name of a job. A job is
 // the type of messages, topics, service keys, deliveries, set elements and warm states.
 type (
-	jobFields  = struct{ ID uint64 }
+	jobFields = struct {
+		ID      uint64
+		Payload string
+	}
 	job        jobFields // in the first release
 	renamedJob jobFields // in the second release
 	anyJob     interface{ ~jobFields }
@@ -31,6 +35,41 @@ type (
 
 func jobOf[J anyJob](id uint64) J { return J(jobFields{ID: id}) }
 func jobID[J anyJob](j J) uint64  { return jobFields(j).ID }
+
+// loadedJob is a job to send. Its payload has the size that the swarm chooses.
+func loadedJob[J anyJob](s *stall, id uint64) J {
+	return J(jobFields{ID: id, Payload: payloads[:s.swarm.MessageSize(s.r)]})
+}
+
+var payloads = strings.Repeat("x", 1<<20)
+
+// broker is an entity that asks the next broker before it finishes a job, and blocks meanwhile.
+type broker[J anyJob] struct {
+	m    *market
+	n    *simtest.Node
+	next actor.Ref[any] // zero for the last broker
+}
+
+// quote is what brokers ask each other.
+type quote struct{ Payload string }
+
+func (b broker[J]) Receive(ctx *actor.Context, msg any) {
+	j, isJob := msg.(J)
+	var err error
+	if !b.next.IsZero() {
+		_, err = actor.AskAs[quote](context.Background(), b.next, quote{jobFields(j).Payload})
+	}
+	switch {
+	case isJob && err == nil:
+		b.m.jobs.finish(b.n, jobID(j))
+	case isJob:
+		b.m.jobs.all[jobID(j)-1].dropped = err.Error()
+	case err == nil:
+		ctx.Reply(msg)
+	default:
+		ctx.Reply(actor.Failure{Err: err})
+	}
+}
 
 // handler is a routee, a service or a subscriber. It is slow enough to have a mailbox.
 type handler[J anyJob] struct {
@@ -75,7 +114,9 @@ func (p *packer[J]) PostStop(ctx *actor.Context) {
 
 func (p *packer[J]) Receive(ctx *actor.Context, j J) {
 	if p.busy {
-		require.NoError(p.m.w.T(), ctx.Stash())
+		if err := ctx.Stash(); p.m.w.Swarm().MemoryLimit == 0 { // otherwise the job may become a dead letter
+			require.NoError(p.m.w.T(), err)
+		}
 		p.m.stashed++
 		return
 	}
@@ -85,7 +126,7 @@ func (p *packer[J]) Receive(ctx *actor.Context, j J) {
 		return j, nil
 	}, func(j J, err error) {
 		require.NoError(p.m.w.T(), err)
-		p.busy, p.last = false, j
+		p.busy, p.last = false, jobOf[J](jobID(j))
 		p.m.states[p.id] = warmState{job: jobID(j)}
 		p.m.jobs.finish(p.n, jobID(j))
 		ctx.Unstash(1)

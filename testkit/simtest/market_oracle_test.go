@@ -2,7 +2,10 @@ package simtest_test
 
 import (
 	"fmt"
+	"go/token"
 	"maps"
+	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -20,6 +23,7 @@ type sentJob struct {
 	lossless bool
 	finished bool
 	dropped  string // the reason of its dead letter
+	shed     bool   // a limit of the swarm is the reason
 }
 
 // jobLog follows every job that is told. No job may be finished twice. Unless a node crashes, each
@@ -31,6 +35,8 @@ type jobLog struct {
 	// formed is false until the cluster is complete for the first time. Until then a router may have no
 	// routee, so no route is lossless.
 	formed bool
+	// unread is how many messages a node has refused without decoding them since the last check. Each may have been a job.
+	unread int
 }
 
 // accept returns the id of a new job.
@@ -55,35 +61,84 @@ func (l *jobLog) followDeadLetters(sys *actor.System) error {
 // Deliver implements actor.Handler.
 func (l *jobLog) Deliver(event any, _ actor.PID) error {
 	dead := event.(actor.DeadLetter)
+	if _, ok := dead.Message.(remote.Undecodable); ok && dead.Reason == actor.DropOverloaded {
+		l.unread++
+	}
 	if u, ok := dead.Message.(remote.Undecodable); ok && strings.HasPrefix(u.Name, "troupe.") {
 		return nil // the node hasn't started that component yet, and protocols repeat their messages
 	}
 	if dead.Reason == actor.DropDecode || dead.Reason == actor.DropEncode {
 		l.w.Failf("the releases don't understand each other: %T to %v: %v", dead.Message, dead.To, dead.Reason)
 	}
-	switch j := dead.Message.(type) {
-	case job:
-		l.all[j.ID-1].dropped = dead.Reason.String()
-	case renamedJob:
-		l.all[j.ID-1].dropped = dead.Reason.String()
+	if dead.Reason == actor.DropOverBudget && isProtocolMessage(reflect.TypeOf(dead.Message)) {
+		l.w.Failf("the limit for all mailboxes has dropped a message of the runtime: %T to %v", dead.Message, dead.To)
+	}
+	if id := jobIn(reflect.ValueOf(dead.Message)); id != 0 {
+		l.drop(id, dead.Reason)
 	}
 	return nil
 }
 
-// accounted returns the condition that each job so far is finished or, where its route allows that,
+// isProtocolMessage reports whether only Troupe can send values of a type, and they carry no message of the application.
+func isProtocolMessage(t reflect.Type) bool {
+	if t == nil || t.Kind() != reflect.Struct || strings.Contains(t.PkgPath(), "/testkit/") {
+		return false
+	}
+	carries := slices.ContainsFunc(reflect.VisibleFields(t), func(f reflect.StructField) bool { return f.Type == reflect.TypeFor[any]() })
+	return t.PkgPath() != "" && !carries && (!token.IsExported(t.Name()) || strings.Contains(t.PkgPath(), "/internal/"))
+}
+
+// carrierPackages leaves out delivery and ddata, whose orders and elements have the type of a job.
+var carrierPackages = regexp.MustCompile(`/(singleton|receptionist|sharding|client)\b`)
+
+// jobIn returns the id of a job, or of the job in a carrier between nodes, which a full mailbox drops as a whole. It
+// returns 0 for other messages.
+func jobIn(msg reflect.Value) uint64 {
+	if msg.Kind() != reflect.Struct {
+		return 0
+	}
+	if msg.Type().ConvertibleTo(reflect.TypeFor[jobFields]()) {
+		return msg.FieldByName("ID").Uint()
+	}
+	if !carrierPackages.MatchString(msg.Type().PkgPath()) {
+		return 0
+	}
+	for i := range msg.NumField() {
+		if field := msg.Field(i); field.Kind() == reflect.Interface && field.Type().NumMethod() == 0 {
+			return jobIn(field.Elem())
+		}
+	}
+	return 0
+}
+
+func (l *jobLog) drop(id uint64, reason actor.DropReason) {
+	j, swarm := &l.all[id-1], l.w.Swarm()
+	switch j.dropped = reason.String(); reason {
+	case actor.DropMailboxFull:
+		j.shed = swarm.MailboxMax > 0
+	case actor.DropOverBudget, actor.DropOverloaded, actor.DropStashFull, actor.DropBufferFull:
+		j.shed = swarm.MemoryLimit > 0
+	}
+}
+
+// accounted returns the condition that each job so far is finished or, where its route or a limit allows that,
 // counted as a dead letter.
 func (l *jobLog) accounted() simtest.Cond {
 	sent := len(l.all)
 	return func() string {
-		for ; l.checked < sent; l.checked++ {
-			switch j := l.all[l.checked]; {
-			case j.finished:
+		unread := l.unread
+		for at := l.checked; at < sent; at++ {
+			switch j := l.all[at]; {
+			case j.finished || j.shed:
+			case j.dropped == "" && unread > 0:
+				unread--
 			case j.dropped == "":
-				return fmt.Sprintf("job %d (%s, from %v) is neither finished nor a dead letter", l.checked+1, j.route, j.from.n)
+				return fmt.Sprintf("job %d (%s, from %v) is neither finished nor a dead letter", at+1, j.route, j.from.n)
 			case j.lossless && j.from.running():
-				return fmt.Sprintf("job %d (%s, from %v) is a dead letter: %s", l.checked+1, j.route, j.from.n, j.dropped)
+				return fmt.Sprintf("job %d (%s, from %v) is a dead letter: %s", at+1, j.route, j.from.n, j.dropped)
 			}
 		}
+		l.checked, l.unread = max(l.checked, sent), 0
 		return ""
 	}
 }

@@ -54,6 +54,7 @@ type stall struct {
 	sys    *actor.System
 	r      *rand.Rand
 	routes []jobRoute
+	swarm  simtest.Swarm
 
 	alarms    *sharding.Sharding[arm]
 	coupons   *sharding.Sharding[voucher] // nil in the first release
@@ -87,16 +88,17 @@ func registerMarket[J anyJob](reg *codec.Registry) error {
 	return errors.Join(
 		registerTally(reg), codec.Register[J](reg, "simtest.job.v1"), codec.Register[arm](reg, "simtest.arm.v1"),
 		codec.Register[booked](reg, "simtest.booked.v1"), codec.Register[book](reg, "simtest.book.v1"),
+		codec.Register[quote](reg, "simtest.quote.v1"),
 	)
 }
 
 func startMarket[J anyJob](m *market, n *simtest.Node, cl *cluster.Cluster) error {
 	p := program[J]{
-		stall: &stall{n: n, uid: n.UID(), sys: n.System(), r: n.Rand("market")},
+		stall: &stall{n: n, uid: n.UID(), sys: n.System(), r: n.Rand("market"), swarm: m.w.Swarm()},
 		m:     m, cl: cl, release: m.release[n], back: m.weight[n] > 0,
 	}
 	for _, start := range []func() error{
-		p.startCarts, p.startTallies, p.startAlarms, p.startCoupons, p.startSingleton, p.startDaemon,
+		p.startCarts, p.startBrokers, p.startTallies, p.startAlarms, p.startCoupons, p.startSingleton, p.startDaemon,
 		p.startData, p.startDirectory, p.startRouters, p.startDelivery, p.startGateway,
 	} {
 		if err := start(); err != nil {
@@ -110,7 +112,7 @@ func startMarket[J anyJob](m *market, n *simtest.Node, cl *cluster.Cluster) erro
 
 // route adds a route that tells the ref that to returns.
 func (p *program[J]) route(name string, lossless bool, to func() actor.Ref[J]) {
-	p.routes = append(p.routes, jobRoute{name, lossless, func(id uint64) { to().Tell(jobOf[J](id)) }})
+	p.routes = append(p.routes, jobRoute{name, lossless, func(id uint64) { to().Tell(loadedJob[J](p.stall, id)) }})
 }
 
 func (p *program[J]) packer(id string, epoch actor.Epoch) *packer[J] {
@@ -119,10 +121,35 @@ func (p *program[J]) packer(id string, epoch actor.Epoch) *packer[J] {
 
 func (p *program[J]) handler() actor.Receiver[J] { return handler[J]{p.m, p.n} }
 
+// bounded returns the options for an actor whose mailbox has the swarm's bound.
+func (p *program[J]) bounded() []actor.SpawnOption {
+	return []actor.SpawnOption{actor.Bounded(p.swarm.MailboxMax)}
+}
+
+// startBrokers starts a chain of entities that ask each other.
+func (p *program[J]) startBrokers() (err error) {
+	const chain = 3
+	var brokers *sharding.Sharding[any]
+	brokers, err = sharding.Start(p.cl, sharding.Config[any]{
+		Name: "broker", Role: backRole, Shards: chain, ShardOf: func(id string) int { return len(id) % chain }, Options: p.bounded(),
+		New: func(e *sharding.Entity) actor.Receiver[any] {
+			b := broker[J]{m: p.m, n: p.n}
+			if len(e.ID()) < chain {
+				b.next = brokers.Ref(e.ID() + "b")
+			}
+			return b
+		},
+	})
+	p.routes = append(p.routes, jobRoute{"entities that ask each other", false, func(id uint64) {
+		brokers.Ref("b").Tell(loadedJob[J](p.stall, id))
+	}})
+	return err
+}
+
 func (p *program[J]) startCarts() (err error) {
 	p.cartType, err = sharding.Start(p.cl, sharding.Config[J]{
 		Name: "cart", Role: backRole, Shards: cartShards, ShardOf: cartShard, Weight: p.m.weight[p.n],
-		PassivateAfter: time.Hour, RebalanceEvery: time.Second,
+		PassivateAfter: time.Hour, RebalanceEvery: time.Second, Options: p.bounded(),
 		New: func(e *sharding.Entity) actor.Receiver[J] {
 			cart := p.packer("cart/"+e.ID(), e.Epoch())
 			if e.Shard()%2 == 0 {
@@ -134,7 +161,7 @@ func (p *program[J]) startCarts() (err error) {
 	p.carts = p.cartType
 	p.routes = append(p.routes, jobRoute{"entity", true, func(id uint64) {
 		cart := p.cartType.Ref(cartID(p.r.IntN(cartShards)))
-		cart.Tell(jobOf[J](id))
+		cart.Tell(loadedJob[J](p.stall, id))
 		cart.Tell(jobOf[J](p.m.jobs.accept(p.stall, "entity", true))) // goes to the stash
 	}})
 	return err
@@ -177,7 +204,7 @@ func (p *program[J]) startCoupons() (err error) {
 
 func (p *program[J]) startSingleton() error {
 	one, err := singleton.Start(p.cl, singleton.Config[J]{
-		Name: "manager", Role: backRole,
+		Name: "manager", Role: backRole, Options: p.bounded(),
 		NewWithEpoch: func(epoch actor.Epoch) actor.Receiver[J] { return p.packer("manager", epoch) },
 	})
 	p.route("singleton", true, func() actor.Ref[J] { return one })
@@ -248,20 +275,20 @@ func (p *program[J]) startDirectory() error {
 		}
 		return uids, err
 	}
-	p.routes = append(p.routes, jobRoute{"durable subscriber", true, func(id uint64) { _ = restock.Publish(p.sys, jobOf[J](id)) }})
+	p.routes = append(p.routes, jobRoute{"durable subscriber", true, func(id uint64) { _ = restock.Publish(p.sys, loadedJob[J](p.stall, id)) }})
 	if !p.back {
 		p.routes = append(p.routes,
-			jobRoute{"service", false, func(id uint64) { _ = desk.Send(p.sys, jobOf[J](id)) }},
-			jobRoute{"subscriber group", false, func(id uint64) { _ = offers.Publish(p.sys, jobOf[J](id)) }})
+			jobRoute{"service", false, func(id uint64) { _ = desk.Send(p.sys, loadedJob[J](p.stall, id)) }},
+			jobRoute{"subscriber group", false, func(id uint64) { _ = offers.Publish(p.sys, loadedJob[J](p.stall, id)) }})
 		return nil
 	}
-	ref, err := actor.SpawnTyped(p.sys, "desk", p.handler)
+	ref, err := actor.SpawnTyped(p.sys, "desk", p.handler, p.bounded()...)
 	return errors.Join(err, desk.Register(p.sys, ref), offers.SubscribeGroup(p.sys, "desks", ref))
 }
 
 func (p *program[J]) startRouters() error {
 	if p.back {
-		_, err := actor.SpawnTyped(p.sys, "routee", p.handler)
+		_, err := actor.SpawnTyped(p.sys, "routee", p.handler, p.bounded()...)
 		return errors.Join(err, p.cl.Remote().Offer("routee", func(any) (func() actor.Actor, error) {
 			return func() actor.Actor {
 				return actor.Func(func(ctx *actor.Context) {
@@ -288,7 +315,7 @@ func (p *program[J]) startDelivery() error {
 		return err
 	}
 	books, err := sharding.Start(p.cl, sharding.Config[any]{
-		Name: "book", Role: backRole, Shards: 3, Options: []actor.SpawnOption{accept},
+		Name: "book", Role: backRole, Shards: 3, Options: append(p.bounded(), accept),
 		New: func(e *sharding.Entity) actor.Receiver[any] {
 			return persistence.New(jobBooking[J]{}, persistence.Config[book]{
 				ID: "book/" + e.ID(), Journal: p.n.Store(), Epoch: e.Epoch(), RememberCommands: 10,
@@ -301,7 +328,7 @@ func (p *program[J]) startDelivery() error {
 	orders, err := delivery.NewEntityProducer[J](p.sys, "orders", books, delivery.EntityConfig{Durable: delivery.Durable{
 		ID: "orders/" + p.n.Name(), Store: p.n.Store(), Epoch: actor.Epoch{Cluster: 1, Node: 1, Count: uint64(p.n.Process())},
 	}})
-	p.order = func(id uint64) error { return orders.Send(context.Background(), bookID(id), jobOf[J](id)) }
+	p.order = func(id uint64) error { return orders.Send(context.Background(), bookID(id), loadedJob[J](p.stall, id)) }
 	return err
 }
 
@@ -330,9 +357,9 @@ func (m *market) startCustomer(n *simtest.Node) error {
 	if err != nil {
 		return err
 	}
-	s := &stall{n: n, uid: n.UID(), sys: sys, r: n.Rand("market")}
+	s := &stall{n: n, uid: n.UID(), sys: sys, r: n.Rand("market"), swarm: m.w.Swarm()}
 	s.routes = []jobRoute{{"client", false, func(id uint64) {
-		client.Entity[job](c, "cart", cartID(s.r.IntN(cartShards))).Tell(job{ID: id})
+		client.Entity[job](c, "cart", cartID(s.r.IntN(cartShards))).Tell(loadedJob[job](s, id))
 	}}}
 	s.put = func() {
 		id := fmt.Sprint("e", s.r.IntN(4))

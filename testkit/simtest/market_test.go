@@ -48,7 +48,7 @@ type market struct {
 
 	calls               int // blocking calls in progress that the script waits for
 	stashed, warmStarts int
-	stopped             bool
+	bursting, stopped   bool
 }
 
 // recoveryMax bounds each wait of the script.
@@ -267,7 +267,7 @@ func (m *market) disturb(crash bool, victims []*simtest.Node, fault func()) {
 		sleep(s.n, time.Duration(s.r.Int64N(int64(rushFor/2))))
 		delete(m.armed, id)
 		_, err := actor.AskAs[arm](context.Background(), s.alarms.Ref(id), arm{on})
-		if !crash {
+		if !crash && !m.bursting {
 			require.NoError(m.w.T(), err, "alarm %s", id)
 		}
 		if err == nil && (on || !crash) { // a crash may come before the store knows of a passivation
@@ -346,6 +346,39 @@ func (m *market) rescale() {
 	})
 }
 
+// burst sends many jobs at once on one route, while a flood fills the memory of a node. Sometimes another node leaves
+// meanwhile, so that shards, singletons and workers move to the flooded node or are placed by it.
+func (m *market) burst() {
+	order := m.r.Perm(len(m.members))
+	flooded, other := m.members[order[0]], m.members[order[1]]
+	d, leaving := time.Duration(1+m.r.Int64N(int64(min(m.w.Swarm().BurstMax, 15*time.Second)))), []*simtest.Node(nil)
+	if m.r.IntN(3) == 0 {
+		leaving = append(leaving, other)
+	}
+	m.bursting = true
+	m.disturb(false, leaving, func() {
+		m.w.Burst(flooded, d)
+		s := m.stalls[m.pick(m.servers)]
+		route, count := s.routes[m.r.IntN(len(s.routes))], m.r.IntN(100)
+		s.n.Go(func() {
+			for range count {
+				m.send(s, route)
+			}
+		})
+		for _, n := range leaving {
+			m.w.Note("%v is asked to leave", n)
+			sys := n.System()
+			n.Go(func() { sys.BeginStop("it was asked to leave") })
+			m.w.Until("the node has stopped", 2*recoveryMax, simtest.That(sys.Stopped().IsOpen))
+		}
+		m.w.Run(d + shortageLingers)
+	})
+	m.bursting = false
+}
+
+// shortageLingers is how long a node may refuse messages after its memory is free again.
+const shortageLingers = 1500 * time.Millisecond
+
 // incident causes one random fault.
 func (m *market) incident() {
 	order := m.r.Perm(len(m.members))
@@ -392,13 +425,14 @@ func (m *market) rollOut() {
 // rolling update that adds an entity type and a message type, renames a Go type and changes the
 // count of a daemon. Nothing ever has two owners. After each fault every member becomes ready, each
 // component works again, and acknowledged data is still there. Without a crash, accepted work is
-// finished or counted, and successors start with the state of their predecessors.
+// finished or counted, and successors start with the state of their predecessors. The swarm varies the sizes of
+// messages, the links and the limits, and every component works again after a burst.
 func TestAllComponentsSurviveFaultsAndARollingUpdate(t *testing.T) {
 	simtest.Run(t, 2, func(w *simtest.World) {
 		drawn, swarm := simtest.DrawSwarm(w.Rand("swarm")), w.Swarm()
 		swarm.LatencyBase, swarm.LatencyTail, swarm.Split = drawn.LatencyBase, drawn.LatencyTail, drawn.Split
 		swarm.TurnMax, swarm.SkewMax, swarm.DiskLatency = drawn.TurnMax, drawn.SkewMax, drawn.DiskLatency
-		w.SetSwarm(swarm)
+		w.SetSwarm(swarm.WithOverload(w.Rand("overload")))
 		w.StaysBusy() // each server follows a key until its end
 		m := newMarket(w)
 		m.poll("all are ready", m.ready)
@@ -408,6 +442,7 @@ func TestAllComponentsSurviveFaultsAndARollingUpdate(t *testing.T) {
 		m.jobs.formed = true
 
 		m.incident()
+		m.burst()
 		m.rollOut()
 		m.incident()
 

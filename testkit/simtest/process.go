@@ -27,6 +27,9 @@ type process struct {
 	born    int64
 	skew    time.Duration
 
+	memoryLimit int64
+	shortages   int // bursts that make the memory short now
+
 	booted bool // the node's program has returned
 	dead   bool
 	paused bool
@@ -44,6 +47,7 @@ func newProcess(n *Node) *process {
 		p.uid = uids.Uint64()
 	}
 	p.skew = n.w.swarm.skew(p.rand("skew"))
+	p.memoryLimit = n.w.swarm.MemoryLimit
 	return p
 }
 
@@ -80,13 +84,6 @@ func (p *process) Go(f func()) {
 
 // Wait implements actor.Executor.
 func (p *process) Wait(g *actor.Latch) { p.w.wait(p, g) }
-
-// plenty is the actor.Memory of a process: no limit, whatever the real machine has.
-type plenty struct{}
-
-func (plenty) Limit() int64 { return 0 }
-func (plenty) Live() int64  { return 0 }
-func (plenty) Collect()     {}
 
 // clock is the actor.Clock of a process: the world's time, plus the skew of the node's wall
 // clock.

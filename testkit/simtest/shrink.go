@@ -127,7 +127,8 @@ func (k *shrinker) resize() {
 // calm turns off the faults that are too frequent to be listed one by one: all of them, or else as many as possible.
 func (k *shrinker) calm() {
 	swarm := reflect.ValueOf(k.best.w.drawn)
-	on := slices.DeleteFunc([]string{"Stall", "Split", "SkewMax", "DiskSlow", "DiskBreak", "Stale", "Linger"},
+	on := slices.DeleteFunc([]string{"Stall", "Split", "SkewMax", "DiskSlow", "DiskBreak", "Stale", "Linger",
+		"Rate", "Connections", "MemoryLimit", "MailboxMax", "MessageMax"},
 		func(name string) bool { return swarm.FieldByName(name).IsZero() })
 	if len(on) == 0 || k.try(func(p *plan) { p.off = slices.Concat(p.off, on) }) {
 		return

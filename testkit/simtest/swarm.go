@@ -18,8 +18,17 @@ type Swarm struct {
 	LatencyBase, LatencyTail time.Duration
 	Stall, Split             float64
 	// Rate is how many bytes a second a link from one node to another takes; its
-	// connections share it evenly. 0: no limit. It is never drawn.
+	// connections share it evenly. 0: no limit. Only [Swarm.WithOverload] draws it, and the next four fields.
 	Rate int
+	// Connections is remote.Config.Connections of the [Clustered] processes that start while it is set, unless their
+	// programs choose a number.
+	Connections int
+	// MemoryLimit is what GOMEMLIMIT is to a real process, in bytes, for the processes that start while it is set.
+	// 0: no limit.
+	MemoryLimit int64
+	// MailboxMax and MessageMax are for the program: pass MailboxMax as actor.Bounded to its actors, and give its
+	// messages payloads of [Swarm.MessageSize]. 0: no bound, and no payload.
+	MailboxMax, MessageMax int
 	// Patience: the longest time until a kernel gives up on a peer that doesn't
 	// acknowledge. Retransmit: the longest time until a connection notices that a cut is
 	// over.
@@ -70,6 +79,8 @@ type Swarm struct {
 	Outage, OutageMax time.Duration
 	// ServiceOutage: a [Service] refuses all requests for up to OutageMax.
 	ServiceOutage time.Duration
+	// Burst: a flood fills the memory of a node for up to BurstMax; see [World.Burst]. It needs MemoryLimit.
+	Burst, BurstMax time.Duration
 }
 
 // calm is a world without faults.
@@ -168,10 +179,11 @@ func (s Swarm) OnlyCrashes() Swarm {
 	return s.without([]string{"Pause", "Sever", "Partition", "OneWay", "Partial", "Swizzle", "Clog", "Refuse", "Stall"})
 }
 
-// quiet returns s with its latencies but without its faults.
+// quiet returns s with its latencies and limits but without its faults.
 func (s Swarm) quiet() Swarm {
 	q := calm()
 	q.LatencyBase, q.LatencyTail, q.TurnMax, q.DiskLatency = s.LatencyBase, s.LatencyTail, s.TurnMax, s.DiskLatency
 	q.Retransmit, q.SkewMax = s.Retransmit, s.SkewMax
+	q.Connections, q.MemoryLimit, q.MailboxMax, q.MessageMax = s.Connections, s.MemoryLimit, s.MailboxMax, s.MessageMax
 	return q
 }

@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"github.com/troupe-go/troupe/actor"
 )
 
 // start is the time at which every world begins.
@@ -56,11 +58,12 @@ type World struct {
 	used        usage
 	chronicle   chronicle
 	services    []*availability
-	clients     *process // see outsider
-	scripted    int      // calls of Client
-	histories   []func() // their checks
-	identity    string   // what tells the failure from others, if its text doesn't
-	drawn       Swarm    // the swarm before the faults ended
+	bursts      []*actor.Latch // each opens at the end of its burst
+	clients     *process       // see outsider
+	scripted    int            // calls of Client
+	histories   []func()       // their checks
+	identity    string         // what tells the failure from others, if its text doesn't
+	drawn       Swarm          // the swarm before the faults ended
 	checkers    []Checker
 	members     *Membership // made by Members
 	about       []string    // the subject of the broken invariant

@@ -17,5 +17,5 @@
 // has caught nothing.
 //
 // The lists are in files named after what they break: membership.go, heartbeat.go,
-// downing.go, lease.go, singleton.go, sharding.go, persistence.go, postgres.go.
+// downing.go, lease.go, singleton.go, sharding.go, persistence.go, postgres.go, overload.go.
 package main
