@@ -143,7 +143,8 @@ func (d *drill) run(r row) {
 	unknown := 100 - 100*share(results, func(r result) bool { return r.answered || r.notDone })
 	fmt.Printf("| %s | %.0f | %.0f | %.0f | %.1f %% | %v | %.1f %% | %.2f | %v |\n", r.name, r.capacity, r.load.perSecond, answered,
 		unknown, refusalTime(results).Round(time.Millisecond), 100*served, memory, normalAfter.Round(100*time.Millisecond))
-	assert.GreaterOrEqual(d.t, answered, r.least*min(r.capacity, r.load.perSecond), "%s: answers a second", r.name)
+	// Arrivals are random, so a period may have a tenth less than the mean.
+	assert.GreaterOrEqual(d.t, answered, r.least*min(r.capacity, 0.9*r.load.perSecond), "%s: answers a second", r.name)
 	assert.GreaterOrEqual(d.t, served, d.bystanders, "%s: requests of other entities", r.name)
 	assert.Less(d.t, memory, 1.0, "%s: memory as a share of GOMEMLIMIT", r.name)
 	assert.LessOrEqual(d.t, normalAfter, patience, "%s: recovery", r.name)
