@@ -54,6 +54,11 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations: {summary: "{{ $value }} messages a second are lost: {{ $labels.reason }}"}
+      - alert: TroupeOverloaded
+        expr: sum by (job, instance) (rate(troupe_dead_letters_total{reason=~"overloaded|over budget"}[1m])) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} is overloaded, and refuses {{ $value }} messages a second"}
       - alert: TroupeAsksTimeOut
         expr: rate(troupe_ask_timeouts_total[5m]) > 1
         for: 10m

@@ -146,6 +146,7 @@ var sick = map[string]func(f *facts){
 	},
 	"receptionist-missing": func(f *facts) { f.work.unreplicated = "topic news string" },
 	"mailboxes-unlimited":  func(f *facts) { f.work.unbounded = true },
+	"work-refused":         func(f *facts) { f.work.refusals.Asks, f.work.refusals.Target = 3, "/user/hot" },
 	"mailboxes-full":       func(f *facts) { f.work.mailboxDrops = 12 },
 }
 

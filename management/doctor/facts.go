@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/cgroup"
 	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
@@ -70,6 +71,8 @@ type work struct {
 	leaseWarning   string            // what maintenance a store of leases needs
 	projections    []projection.Instance
 
+	refusals overload.Episode // zero: nothing is refused
+
 	parkedSagas, overdueSteps map[string]int // by the type of the sagas
 
 	leaseStores, dataStores, reminderStores, singletons []string // that have a fault, with the reasons
@@ -96,6 +99,8 @@ func factsOf(cl *cluster.Cluster) *facts {
 			f.unreachableZones = append(f.unreachableZones, cmp.Or(z.Name, `""`))
 		}
 	}
+	account, _ := actor.Extension(sys, overload.Unlimited)
+	f.work.refusals, _ = account.Current(f.now)
 	most := sys.Config().MailboxBytes
 	f.work.unbounded = most < 0 || most == 0 && sys.Memory().Limit() == 0
 	for _, l := range lease.Running(sys) {

@@ -133,7 +133,7 @@ func (m *monitor) sample(n int) {
 // holds the lock.
 func (m *monitor) addHistory(w *work, now time.Time) {
 	sys := m.cl.System()
-	w.mailboxDrops = m.mailboxDrops.update(sys.Dropped(actor.DropMailboxFull)+sys.Dropped(actor.DropOverBudget), now, episodeEnd)
+	w.mailboxDrops = m.mailboxDrops.update(sys.Dropped(actor.DropMailboxFull), now, episodeEnd)
 	w.undecodable = m.undecodable.update(m.cl.Remote().Stats().Undecodable, now, episodeEnd)
 	w.duplicates = m.duplicates.update(m.cl.Audit().Found(), now, duplicatesEnd)
 	w.journalErr = m.journal.reason(now)

@@ -96,6 +96,14 @@ var workRules = []rule{
 	{"feed-behind", false, "check that the entities confirm each record and that their store answers, or add nodes and partitions", func(f *facts) string {
 		return listed("feeds are behind", f.work.feedsBehind)
 	}},
+	{"work-refused", false, "make the handler or its store faster, spread the work over more entities or nodes, or slow the senders down", func(f *facts) string {
+		r := f.work.refusals
+		if r.Asks+r.Bytes == 0 {
+			return ""
+		}
+		return fmt.Sprintf("overload: %d asks were refused for lack of time, and %d messages for lack of memory; the hottest receiver is %s",
+			r.Asks, r.Bytes, r.Target)
+	}},
 	{"mailboxes-full", false, "troupe actor list shows which actors are behind", func(f *facts) string {
 		if f.work.mailboxDrops == 0 {
 			return ""
