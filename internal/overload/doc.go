@@ -3,5 +3,5 @@
 // [Queue]. [IsOwn] recognizes the messages that no limit may refuse, and a [Shedder] decides which asks of a
 // standing queue are refused.
 //
-// Reading order: own.go, size.go, account.go, refusals.go, shedder.go.
+// Reading order: own.go, size.go, shared.go, account.go, refusals.go, shedder.go.
 package overload

@@ -8,11 +8,13 @@ import (
 )
 
 // Sizes estimates the memory that values hold. It counts strings, slices and maps, and what exported pointers lead to.
-// It doesn't look at what is probably shared and changing: unexported pointers, and structs with a lock. The zero value
+// It doesn't look at what is probably shared and changing: unexported pointers, structs with a lock, the entries of maps behind
+// pointers, and values that many messages point to. The zero value
 // is ready, and safe for concurrent use.
 type Sizes struct {
 	recent [256]atomic.Pointer[plan] // by the address of the type
 	plans  sync.Map                  // reflect.Type → *plan
+	shared sharedValues
 }
 
 // sizer is actor.Sizer.
@@ -67,8 +69,8 @@ func (s *Sizes) ShapeOf(msg any) *Shape {
 
 // field is a field of a struct that may hold further memory.
 type field struct {
-	index  int
-	hidden bool
+	index int
+	place place
 }
 
 const (
@@ -76,6 +78,8 @@ const (
 	visitsMax = 1 << 14
 	// samplesMax is how many elements of a longer slice stand for all elements.
 	samplesMax = 256
+	// entriesMax is the same for a map. It is higher, because a sample depends on the order of the entries.
+	entriesMax = 1024
 	// sizeMax keeps sums of sizes from overflowing.
 	sizeMax = math.MaxInt64 >> 24
 )
@@ -102,10 +106,7 @@ func (s *Sizes) contained(value any) int64 {
 }
 
 // IsFixed reports whether all values of a type hold only the size of the type.
-func (s *Sizes) IsFixed(t reflect.Type) bool {
-	p := s.planOf(t)
-	return p.fixed && !p.sizer
-}
+func (s *Sizes) IsFixed(t reflect.Type) bool { return s.planOf(t).fixed }
 
 func (s *Sizes) ofVariable(value any, p *plan) (size int64) {
 	defer func() { _ = recover() }()
@@ -119,11 +120,13 @@ func (s *Sizes) ofMessage(v reflect.Value, p *plan, carriers int) int64 {
 	case p.own:
 		return p.size + s.behindOwn(v, p, carriers)
 	case v.Kind() == reflect.String || v.Kind() == reflect.Slice:
-		return s.behind(v, visitsMax, false)
+		return s.behind(v, visitsMax, 0)
 	case v.Kind() == reflect.Struct:
-		return p.size + s.behindStruct(v, p, visitsMax, false)
+		return p.size + s.behindStruct(v, p, visitsMax, 0)
+	case v.Kind() == reflect.Pointer && !v.IsNil():
+		return s.behindPointer(v, visitsMax)
 	}
-	return p.size + s.behind(v, visitsMax, false)
+	return p.size + s.behind(v, visitsMax, 0)
 }
 
 // behindOwn is behind for Troupe's types, whose pointers, maps and elements may be shared.
@@ -135,43 +138,67 @@ func (s *Sizes) behindOwn(v reflect.Value, p *plan, carriers int) (size int64) {
 		case inner.Kind() == reflect.Struct:
 			size += s.behindOwn(inner, s.planOf(inner.Type()), carriers)
 		case inner.Kind() == reflect.String || inner.Kind() == reflect.Slice:
-			size += s.behind(inner, 0, true)
+			size += s.behind(inner, 0, inHiddenField)
 		}
 	}
 	return size
 }
 
-// behind returns the bytes that v refers to. Without visits, only lengths count. hidden says that v is in an
-// unexported field.
-func (s *Sizes) behind(v reflect.Value, visits int, hidden bool) int64 {
+// place says how a value is reached from its message.
+type place uint8
+
+const (
+	inHiddenField place = 1 << iota // through an unexported field
+	behindPointer
+)
+
+// behind returns the bytes that v refers to. Without visits, only lengths count.
+func (s *Sizes) behind(v reflect.Value, visits int, at place) int64 {
 	switch v.Kind() {
 	case reflect.String:
 		return int64(v.Len())
 	case reflect.Struct:
-		return s.behindStruct(v, s.planOf(v.Type()), visits, hidden)
+		p := s.planOf(v.Type())
+		if p.sizer && v.CanInterface() {
+			return int64(max(v.Interface().(sizer).MessageSize(), 0))
+		}
+		return s.behindStruct(v, p, visits, at)
 	case reflect.Slice, reflect.Array:
-		return s.behindElements(v, visits, hidden)
+		return s.behindElements(v, visits, at)
 	case reflect.Map:
-		return s.behindMap(v, visits, hidden)
-	case reflect.Pointer, reflect.Interface:
-		if visits > 0 && !(hidden && v.Kind() == reflect.Pointer) && !v.IsNil() {
-			return int64(v.Elem().Type().Size()) + s.behind(v.Elem(), visits-1, hidden)
+		return s.behindMap(v, visits, at)
+	case reflect.Interface:
+		if visits > 0 && !v.IsNil() {
+			return int64(v.Elem().Type().Size()) + s.behind(v.Elem(), visits-1, at)
+		}
+	case reflect.Pointer:
+		if visits > 0 && at&inHiddenField == 0 && !v.IsNil() && !s.shared.has(v.Pointer()) {
+			size := s.behindPointer(v, visits-1)
+			s.shared.note(v.Pointer(), size)
+			return size
 		}
 	}
 	return 0
 }
 
-func (s *Sizes) behindStruct(v reflect.Value, p *plan, visits int, hidden bool) (size int64) {
+func (s *Sizes) behindPointer(v reflect.Value, visits int) int64 {
+	if s.planOf(v.Type()).sizer && v.CanInterface() {
+		return int64(max(v.Interface().(sizer).MessageSize(), 0))
+	}
+	return int64(v.Type().Elem().Size()) + s.behind(v.Elem(), visits, behindPointer)
+}
+
+func (s *Sizes) behindStruct(v reflect.Value, p *plan, visits int, at place) (size int64) {
 	if p.deep > 1 {
 		visits /= p.deep
 	}
 	for _, f := range p.fields {
-		size += s.behind(v.Field(f.index), visits, hidden || f.hidden)
+		size += s.behind(v.Field(f.index), visits, at|f.place)
 	}
 	return size
 }
 
-func (s *Sizes) behindElements(v reflect.Value, visits int, hidden bool) (size int64) {
+func (s *Sizes) behindElements(v reflect.Value, visits int, at place) (size int64) {
 	n := v.Len()
 	if n == 0 {
 		return 0
@@ -183,30 +210,34 @@ func (s *Sizes) behindElements(v reflect.Value, visits int, hidden bool) (size i
 	if visits == 0 || element.Kind() <= reflect.Complex128 || s.planOf(element).fixed {
 		return size
 	}
-	samples, sum := min(n, samplesMax, visits), 0.0
+	samples, sum := min(n, samplesMax, visits), int64(0)
 	for i := range samples {
-		sum += float64(s.behind(v.Index(int(int64(i)*int64(n)/int64(samples))), (visits-1)/samples, hidden))
+		sum += s.behind(v.Index(int(int64(i)*int64(n)/int64(samples))), (visits-1)/samples, at)
 	}
-	return size + int64(min(sum*float64(n)/float64(samples), sizeMax))
+	return size + extrapolated(sum, samples, n)
 }
 
-// behindMap visits all entries, because a sample would depend on their order.
-func (s *Sizes) behindMap(v reflect.Value, visits int, hidden bool) int64 {
+func (s *Sizes) behindMap(v reflect.Value, visits int, at place) int64 {
 	n := v.Len()
 	if n == 0 {
 		return 0
 	}
 	key, element := s.planOf(v.Type().Key()), s.planOf(v.Type().Elem())
 	size := int64(n) * (key.size + element.size)
-	// An unexported map behind a pointer may be in use, and iterating over a map that changes ends the process.
-	if visits == 0 || key.fixed && element.fixed || hidden && v.CanAddr() {
+	// A map behind a pointer may be in use, and iterating over a map that changes ends the process.
+	if visits == 0 || key.fixed && element.fixed || at&behindPointer != 0 {
 		return size
 	}
-	share := (visits - 1) / 2 / n
-	for entries := v.MapRange(); entries.Next(); {
-		size += s.behind(entries.Key(), share, hidden) + s.behind(entries.Value(), share, hidden)
+	samples, sum := min(n, entriesMax), int64(0)
+	share := (visits - 1) / 2 / samples
+	for i, entries := 0, v.MapRange(); i < samples && entries.Next(); i++ {
+		sum += s.behind(entries.Key(), share, at) + s.behind(entries.Value(), share, at)
 	}
-	return size
+	return size + extrapolated(sum, samples, n)
+}
+
+func extrapolated(sum int64, samples, all int) int64 {
+	return int64(min(float64(sum)*float64(all)/float64(samples), sizeMax))
 }
 
 func (s *Sizes) planOf(t reflect.Type) *plan {
@@ -235,7 +266,7 @@ func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
 	default:
 		p.fixed = true
 	}
-	if !p.sizer && (p.fixed || t.Kind() == reflect.Struct && p.deep == 0) {
+	if p.fixed = p.fixed && !p.sizer; !p.sizer && (p.fixed || t.Kind() == reflect.Struct && p.deep == 0) {
 		p.shape = &Shape{typ: t, size: MessageOverhead + p.size}
 		for _, f := range p.fields {
 			p.shape.lengths = append(p.shape.lengths, f.index)
@@ -257,7 +288,9 @@ func (s *Sizes) addFields(p *plan, t reflect.Type) {
 		case f.Type.Kind() != reflect.String && f.Type != reflect.TypeFor[[]byte]():
 			p.deep++
 		}
-		p.fields = append(p.fields, field{i, hidden})
+		if p.fields = append(p.fields, field{index: i}); hidden {
+			p.fields[len(p.fields)-1].place = inHiddenField
+		}
 	}
 }
 

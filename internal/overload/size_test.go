@@ -50,6 +50,7 @@ func TestASizeIncludesWhatAValueHolds(t *testing.T) {
 		"a long slice":              {slices.Repeat([]node{{Any: kB}}, 10_000), 10_000_000},
 		"an array":                  {[3]string{kB, kB}, 2000},
 		"unexported fields":         {lowerCase{[]byte(kB), map[string][]byte{"": []byte(kB)}}, 2000},
+		"a method of a field":       {node{Any: &sized{7000}}, 7000},
 		"a method":                  {sized{7000}, 7000},
 		"a carrier of the runtime":  {actor.DeadLetter{Message: large}, 3000},
 		"state behind a lock":       {&locked{Data: kB}, 0},
@@ -59,6 +60,27 @@ func TestASizeIncludesWhatAValueHolds(t *testing.T) {
 		require.InDelta(t, c.want, new(overload.Sizes).Of(c.value), float64(300+c.want/10), title)
 	}
 }
+
+func TestAValueThatManyMessagesPointToIsNotCountedForEach(t *testing.T) {
+	var sizes overload.Sizes
+	catalog := &node{Any: make([]byte, 1<<20)}
+	var sum int64
+	for range 1000 {
+		sum += sizes.Of(node{Next: catalog})
+	}
+	require.InDelta(t, 8<<20, sum, 1<<20)
+}
+
+// To iterate over a map while its owner writes to the map would end the process.
+func TestTheEntriesOfAMapBehindAPointerAreNotRead(t *testing.T) {
+	inUse := map[string]panics{"a": {}}
+	require.Positive(t, new(overload.Sizes).Of(&node{Any: inUse}))
+	require.Panics(t, func() { new(overload.Sizes).Of(node{Any: inUse}) })
+}
+
+type panics struct{}
+
+func (panics) MessageSize() int { panic("the entry was read") }
 
 func TestTheSizeOfACycleIsFinite(t *testing.T) {
 	cycle := &node{Names: []string{"name"}}
