@@ -369,7 +369,7 @@ func (c *cell) continueRestart(err error) {
 	c.endIncarnation()
 	c.forgetChildren()
 	if stashed := c.takeStash(); len(stashed) > 0 {
-		c.mailbox.prepend(stashed, c.sys)
+		c.unstash(stashed)
 	}
 	c.phase = restarting
 	c.restarts.Add(1)

@@ -21,6 +21,10 @@ func (s ShedAsks) applySpawn(o *options) { o.shedAsks = bool(s) }
 type load struct {
 	shedder *overload.Shedder // nil unless asks have waited for long
 	stash   overload.Queue
+
+	unstashed int  // messages at the front of the mailbox that come from the stash
+	partly    bool // the latest of them come from Unstash, and the actor counts on getting that many
+	admitted  bool // the stash takes the current message even if the account is full
 }
 
 func (c *cell) ownLoad() *load {
@@ -30,26 +34,33 @@ func (c *cell) ownLoad() *load {
 	return c.x.load
 }
 
+// begin is called when a message has left the mailbox to be handled. l may be nil.
+func (l *load) begin() {
+	if l != nil {
+		l.admitted, l.unstashed = l.unstashed > 0, max(l.unstashed-1, 0)
+	}
+}
+
 var errShed = errors.New("the actor gets more requests than it can answer in time, and hasn't handled this request")
 
 // sheds refuses a message that has left the mailbox, if it is an ask that the overloaded actor shouldn't handle.
 func (c *cell) sheds(env envelope) bool {
 	var shedder *overload.Shedder
-	if c.x != nil && c.x.load != nil {
-		shedder = c.x.load.shedder
+	stashed := 0
+	if c.x != nil {
+		if stashed = len(c.x.stash); c.x.load != nil {
+			shedder = c.x.load.shedder
+		}
 	}
 	scope := askScopeOf(env.from)
-	if scope == nil {
-		if shedder != nil {
-			shedder.Other(c.mailbox.any())
-		}
-		return false
-	}
-	if shedder == nil && !c.mailbox.any() {
+	if shedder == nil && (scope == nil || stashed == 0 && !c.mailbox.any()) {
 		return false
 	}
 	now := c.sys.clock.Now()
-	ask := overload.Ask{Timeout: scope.timeLimit, Left: scope.deadline.Sub(now)}
+	var ask overload.Ask
+	if scope != nil {
+		ask = overload.Ask{Timeout: scope.timeLimit, Left: scope.deadline.Sub(now)}
+	}
 	if shedder == nil {
 		if ask.IsPrompt() {
 			return false
@@ -57,17 +68,27 @@ func (c *cell) sheds(env envelope) bool {
 		shedder = &overload.Shedder{}
 		c.ownLoad().shedder = shedder
 	}
-	ask.Behind = c.mailbox.length()
-	if c.admissionOf(env) != allLimits {
-		shedder.Other(ask.Behind > 0)
-		return false
-	}
-	if shedder.Refuses(now, ask) {
+	behind := stashed > 0 || c.mailbox.any()
+	if scope == nil || c.admissionOf(env) != allLimits {
+		shedder.Other(now, behind)
+	} else if ask.Behind = c.mailbox.length() + stashed; shedder.Refuses(now, ask) {
 		c.dropBecause(env, DropOverloaded, errShed)
+		c.replaceUnstashed()
 		return true
 	}
-	if ask.Behind == 0 && shedder.IsOver(now) {
+	if !behind && shedder.IsOver(now) {
 		c.x.load.shedder = nil
 	}
 	return false
+}
+
+// replaceUnstashed takes another message from the stash if the refused message came from Unstash. Otherwise an actor
+// that unstashes one message at a time would never get to the rest.
+func (c *cell) replaceUnstashed() {
+	l := c.x.load
+	if l.begin(); !l.admitted || !l.partly || len(c.x.stash) == 0 {
+		return
+	}
+	front := c.takeFront(l.unstashed)
+	c.unstash(append(front, c.takeOldestStashed(1)...))
 }

@@ -222,6 +222,7 @@ func (c *cell) takeFailure() (err error) {
 // returns false if the entry is obsolete, such as the tick of a cancelled timer.
 func (c *cell) unwrap(env envelope) (envelope, bool) {
 	c.x.endMessage()
+	c.x.load.begin()
 	env.msg = c.arrive(env.msg)
 	switch m := env.msg.(type) {
 	case *timer:

@@ -51,7 +51,7 @@ func (c *cell) chargeStash() bool {
 	if c.sys.account.Take(&c.ownLoad().stash, size) {
 		return true
 	}
-	own := c.admissionOf(envelope{msg: c.msg, from: c.from}) != allLimits
+	own := c.x.load.admitted || c.admissionOf(envelope{msg: c.msg, from: c.from}) != allLimits
 	if own {
 		c.sys.account.Force(&c.ownLoad().stash, size)
 	}
@@ -80,21 +80,63 @@ func (c *Context) Unstash(n int) {
 	case n >= len(x.stash):
 		c.UnstashAll()
 	default:
-		c.cell.mailbox.prepend(slices.Clone(x.stash[:n]), c.cell.sys)
-		x.stash = slices.Delete(x.stash, 0, n)
-		c.cell.unstashed(n)
+		c.cell.unstash(c.cell.takeOldestStashed(n))
+	}
+	if x := c.cell.x; x != nil && x.load != nil && n > 0 {
+		x.load.partly = len(x.stash) > 0
 	}
 }
 
-// StashFull reports whether the stash has no room for another message.
-func (c *Context) StashFull() bool { return c.Stashed() >= c.cell.spec.stashMax }
+// takeOldestStashed removes n messages from the stash.
+func (c *cell) takeOldestStashed(n int) []envelope {
+	oldest := slices.Clone(c.x.stash[:n])
+	c.x.stash = slices.Delete(c.x.stash, 0, n)
+	c.unstashed(n)
+	return oldest
+}
+
+// unstash puts messages of the stash in front of the mailbox.
+func (c *cell) unstash(envs []envelope) {
+	if c.sys.limited || c.spec.shedAsks {
+		c.ownLoad().unstashed += len(envs)
+	}
+	c.mailbox.prepend(envs, c.sys)
+}
+
+// takeFront removes n unstashed messages from the front of the mailbox.
+func (c *cell) takeFront(n int) []envelope {
+	front := make([]envelope, n)
+	for i := range front {
+		front[i], _ = c.mailbox.pop()
+	}
+	if l := c.x.load; l != nil {
+		l.unstashed = max(l.unstashed-n, 0)
+	}
+	return front
+}
+
+// StashFull reports whether the stash has no room for the message being handled.
+func (c *Context) StashFull() bool {
+	cell := c.cell
+	if full := c.Stashed() >= cell.spec.stashMax; full || !cell.sys.limited {
+		return full
+	}
+	before := cell.ownLoad().stash.Held()
+	fits := cell.chargeStash()
+	cell.sys.account.Release(&cell.x.load.stash, cell.x.load.stash.Held()-before)
+	cell.x.load.admitted = fits // other queues may take the room before Stash is called
+	return !fits
+}
 
 // UnstashAll moves all messages of the stash to the front of the mailbox, in the order in
 // which they were stashed. A restart does the same.
 func (c *Context) UnstashAll() {
 	c.onTurn()
 	if all := c.cell.takeStash(); len(all) > 0 {
-		c.cell.mailbox.prepend(all, c.cell.sys)
+		c.cell.unstash(all)
+		if l := c.cell.x.load; l != nil {
+			l.partly = false
+		}
 		if x := c.cell.x; x.stashedAt == inStash {
 			x.stashedAt = stashPlace(len(all))
 		}
@@ -210,7 +252,9 @@ func (c *cell) purgeStash(cancelled func(origin) bool) {
 		x.stashedAt = discarded
 	}
 	x.stash = slices.DeleteFunc(x.stash, obsolete)
-	c.unstashed(before - len(x.stash))
+	if c.sys.counters.stashed.Add(int64(len(x.stash) - before)); len(x.stash) == 0 && x.load != nil { // ticks have no bytes
+		c.sys.account.Release(&x.load.stash, x.load.stash.Held())
+	}
 }
 
 // discard disposes of a message that was taken from the stash. cause may be nil.
@@ -239,12 +283,9 @@ func (c *cell) withdrawStashed(cause error) {
 		c.unstashed(1)
 		c.discard(env, cause)
 	case at > 0:
-		front := make([]envelope, at)
-		for i := range front {
-			front[i], _ = c.mailbox.pop()
-		}
+		front := c.takeFront(int(at))
 		if at > 1 {
-			c.mailbox.prepend(front[:at-1], c.sys)
+			c.unstash(front[:at-1])
 		}
 		c.discard(front[at-1], cause)
 	}

@@ -166,3 +166,72 @@ func TestAnActorThatShedsAsksKeepsItsCapacity(t *testing.T) {
 		})
 	}
 }
+
+// oneAtATime stashes requests while it works on another request.
+type oneAtATime struct{ busy bool }
+
+func (o *oneAtATime) Receive(ctx *actor.Context) {
+	if o.busy {
+		_ = ctx.Stash()
+		return
+	}
+	o.busy = true
+	actor.Go(ctx, func(context.Context) (bool, error) { time.Sleep(20 * time.Millisecond); return true, nil }, func(bool, error) {
+		ctx.Reply(true)
+		o.busy = false
+		ctx.Unstash(1)
+	})
+}
+
+func TestAQueueInTheStashIsShedAndDrained(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := configured(t, actor.Config{AskTimeout: time.Second})
+		pid, err := sys.Spawn("", actor.Of[oneAtATime], actor.ShedAsks(true))
+		require.NoError(t, err)
+		var answered atomic.Int64
+		for range 1000 { // twice the capacity
+			go func() {
+				if _, err := actor.AskAs[bool](context.Background(), pid, "ask"); err == nil {
+					answered.Add(1)
+				}
+			}()
+			time.Sleep(10*time.Millisecond + time.Microsecond)
+		}
+		time.Sleep(time.Minute)
+		require.Greater(t, answered.Load(), int64(480))
+		got, err := actor.Inspect(t.Context(), pid)
+		require.NoError(t, err)
+		require.Zero(t, got.Stashed)
+	})
+}
+
+func TestAStashKeepsWhatItHasAcceptedDuringAnUnrelatedFlood(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := configured(t, actor.Config{MailboxBytes: 1 << 20})
+		var kept, lost atomic.Int64
+		pid := spawn(t, sys, "x", func(ctx *actor.Context) {
+			switch {
+			case ctx.Message() == "again":
+				kept.Store(0)
+				ctx.UnstashAll()
+			case ctx.StashFull():
+			case ctx.Stash() == nil:
+				kept.Add(1)
+			default:
+				lost.Add(1)
+			}
+		})
+		for range 100 {
+			pid.Tell(upload{make([]byte, 10_000)})
+			time.Sleep(time.Millisecond)
+		}
+		before := kept.Load()
+		hot, _ := stalled(t, sys)
+		flood(hot)
+		pid.Tell("again")
+		time.Sleep(2 * time.Second)
+		require.Zero(t, lost.Load())
+		require.InDelta(t, 50, before, 3)
+		require.Equal(t, before, kept.Load())
+	})
+}

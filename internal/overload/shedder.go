@@ -24,11 +24,13 @@ type Shedder struct {
 	last    time.Time // of the previous ask; zero: the queue has been empty since
 	handled int       // messages since then
 	length  int       // of the queue when it began to stand
-	excess  time.Time // when it first had far more than fits; zero: never
 
 	service time.Duration // per message; an optimistic estimate
 	samples int
-	tells   int // is positive while most messages aren't asks, so that refusing asks doesn't shorten the queue
+
+	since        time.Time     // when the current message left the queue; zero: the queue has been empty since
+	inAsk        bool          // that message is an ask
+	asks, others time.Duration // recently spent on each kind
 
 	until   time.Time     // the end of the overload, unless another ask is refused
 	timeout time.Duration // of the asks that the overload affects
@@ -37,56 +39,61 @@ type Shedder struct {
 const (
 	standingMin = 2 // messages behind an ask that make a standing queue
 	samplesMin  = 3 // of the service time, before it is used to predict
-	tellsPerAsk = 3 // at most, in a queue that consists of asks
-	tellsMax    = 32
 )
 
 // Other records a message that is handled whatever the load. behind says that further messages wait.
-func (s *Shedder) Other(behind bool) {
-	s.handled++
-	s.tells = min(s.tells+1, tellsMax)
-	if !behind {
-		s.last, s.tells = time.Time{}, 0
+func (s *Shedder) Other(now time.Time, behind bool) {
+	s.begin(now, false, behind)
+	if s.handled++; !behind {
+		s.last = time.Time{}
 	}
 }
 
 // Refuses reports whether an ask is refused instead of handled.
 func (s *Shedder) Refuses(now time.Time, a Ask) bool {
+	s.begin(now, true, a.Behind > 0)
 	s.measure(now, a)
 	overloaded := now.Before(s.until) && a.Timeout <= s.timeout+s.timeout/2
 	var refuses bool
 	switch {
 	case a.IsPrompt():
-	case a.Left <= 0 && (overloaded || a.Behind >= standingMin), a.Behind >= standingMin && a.Left < s.work(1), s.outgrows(now, a):
+	case a.Left <= 0 && (overloaded || a.Behind >= standingMin), a.Behind >= standingMin && a.Left < s.work(1), s.outgrows(a):
 		refuses = true
 		if !overloaded {
 			s.timeout = a.Timeout
 		}
 	case overloaded:
-		refuses = s.tells <= 0 && a.Behind > 0 && a.waited() > a.Timeout/10
-	case s.isExcess(a): // a burst that doesn't fit loses its excess early
-		if s.excess.IsZero() {
-			s.excess = now
-		}
-		return true
+		refuses = s.asksMatter() && a.Behind > 0 && a.waited() > a.Timeout/10
 	}
-	if !refuses {
+	if refuses {
+		s.until = now.Add(s.timeout / 2)
+	} else {
 		s.handled++
-	} else if s.until = now.Add(s.timeout / 2); a.Behind == 0 {
-		s.last = time.Time{}
 	}
 	return refuses
 }
 
 // outgrows reports whether the queue grows, and its last ask will miss its deadline.
-func (s *Shedder) outgrows(now time.Time, a Ask) bool {
-	if !s.excess.IsZero() && now.Sub(s.excess) > a.Timeout/5 && s.isExcess(a) {
-		return true
-	}
-	return s.tells <= 0 && a.waited() >= a.Timeout/2 && a.Behind > s.length && s.work(a.Behind) >= a.Timeout
+func (s *Shedder) outgrows(a Ask) bool {
+	return s.asksMatter() && a.waited() >= a.Timeout/2 && a.Behind > s.length && s.work(a.Behind) >= a.Timeout
 }
 
-func (s *Shedder) isExcess(a Ask) bool { return s.tells <= 0 && s.work(a.Behind) > 2*a.Timeout }
+// asksMatter reports whether asks take so much of the time that refusing them shortens the queue.
+func (s *Shedder) asksMatter() bool { return s.asks >= s.others/10 }
+
+// begin records that a message has left the queue, and so that the previous message is done.
+func (s *Shedder) begin(now time.Time, isAsk, behind bool) {
+	switch {
+	case s.since.IsZero():
+	case s.inAsk:
+		s.asks += now.Sub(s.since)
+	default:
+		s.others += now.Sub(s.since)
+	}
+	if s.since, s.inAsk = now, isAsk; !behind {
+		s.since = time.Time{}
+	}
+}
 
 // work returns how long n messages take, or 0 if that isn't known yet.
 func (s *Shedder) work(n int) time.Duration {
@@ -100,7 +107,7 @@ func (s *Shedder) work(n int) time.Duration {
 func (s *Shedder) measure(now time.Time, a Ask) {
 	switch {
 	case s.last.IsZero():
-		s.length, s.excess = a.Behind, time.Time{}
+		s.length = a.Behind
 	case s.handled > 0:
 		sample := now.Sub(s.last) / time.Duration(s.handled)
 		if s.samples++; s.samples == 1 || sample < s.service/2 {
@@ -110,7 +117,9 @@ func (s *Shedder) measure(now time.Time, a Ask) {
 		}
 	}
 	s.last, s.handled, s.length = now, 0, min(s.length, a.Behind)
-	s.tells = max(s.tells-tellsPerAsk, -tellsMax)
+	for s.asks+s.others > max(a.Timeout/4, 1) {
+		s.asks, s.others = s.asks/2, s.others/2
+	}
 	if a.Behind == 0 {
 		s.last = time.Time{}
 	}

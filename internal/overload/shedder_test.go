@@ -48,7 +48,7 @@ func serve(groups ...[]message) []message {
 			arrived++
 		}
 		if behind := arrived - i - 1; m.timeout == 0 {
-			s.Other(behind > 0)
+			s.Other(time.Unix(1, 0).Add(now), behind > 0)
 		} else {
 			m.refused = s.Refuses(time.Unix(1, 0).Add(now), overload.Ask{Timeout: m.timeout, Left: m.arrival + m.timeout - now, Behind: behind})
 		}
@@ -78,6 +78,7 @@ func TestWhatFitsItsDeadlinesIsAnsweredInFull(t *testing.T) {
 		"twice the capacity for a time": arrivals(200, 0, 4800*time.Millisecond),
 		"a slow first message":          slowFirst,
 		"a slow message within":         slowLater,
+		"slow asks before fast ones":    slices.Concat(burst(40), slices.Repeat([]message{{timeout: timeout}}, 2000)),
 		"patient askers":                patient,
 	} {
 		require.Equal(t, len(asks), count(serve(asks), message.answered), title)
@@ -105,7 +106,16 @@ func TestAnOverloadedQueueKeepsItsCapacityAndRefusesEarly(t *testing.T) {
 func TestABurstThatDoesNotFitLosesOnlyItsExcess(t *testing.T) {
 	all := serve(burst(5000))
 	require.Greater(t, count(all, message.answered), 480)
-	require.Greater(t, count(all, func(m message) bool { return m.refused && m.end < time.Second }), 3500)
+	require.Less(t, all[len(all)-1].end, timeout+time.Second)
+}
+
+func TestCheapTellsDoNotHideAnOverload(t *testing.T) {
+	tells := arrivals(800, 0, time.Minute)
+	for i := range tells {
+		tells[i].timeout, tells[i].service = 0, 0
+	}
+	all := serve(arrivals(200, 0, time.Minute), tells)
+	require.Greater(t, count(all, func(m message) bool { return m.timeout > 0 && m.answered() }), 5900)
 }
 
 func TestASingleLateAskIsHandled(t *testing.T) {
