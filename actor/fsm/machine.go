@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/overload"
 )
 
 // Definition describes a finite state machine: an actor that handles messages depending
@@ -193,12 +194,21 @@ func (m *Machine[S, D]) Receive(ctx *actor.Context) {
 	m.handle(ctx.Message())
 }
 
+// notify tells a listener even if its mailbox is full. See overload.Notice for the key.
+func (m *Machine[S, D]) notify(who actor.PID, msg, key any) {
+	if who.IsZero() {
+		m.Tell(who, msg) // a dead letter
+		return
+	}
+	_ = who.Offer(overload.Notice{Msg: actor.WithTrace(msg, m.Trace()), Key: key}, m.Self()) // a drop has been counted
+}
+
 func (m *Machine[S, D]) subscribe(who actor.PID) {
 	if !who.IsZero() && !slices.Contains(m.listeners, who) {
 		m.listeners = append(m.listeners, who)
 		m.Watch(who)
 	}
-	m.Tell(who, CurrentState[S]{Machine: m.Self(), State: m.state})
+	m.notify(who, CurrentState[S]{Machine: m.Self(), State: m.state}, nil)
 }
 
 func (m *Machine[S, D]) unsubscribe(who actor.PID) {
@@ -270,7 +280,7 @@ func (m *Machine[S, D]) enter(to S, before D) {
 	}
 	m.Log().Debug().Str("from", fmt.Sprint(from)).Str("to", fmt.Sprint(to)).Msg("transition")
 	for _, who := range m.listeners {
-		m.Tell(who, Transition[S]{Machine: m.Self(), From: from, To: to})
+		m.notify(who, Transition[S]{Machine: m.Self(), From: from, To: to}, m.Self())
 	}
 	m.state = to
 }
