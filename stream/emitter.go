@@ -37,7 +37,11 @@ type EmitterConfig struct {
 	OnEnd any
 }
 
-const emitterBuffer = 1024
+const (
+	emitterBuffer = 1024
+	// emitterBytesMin is what a buffer may hold even while other queues fill the node's account.
+	emitterBytesMin = 64 << 10
+)
 
 // Emitter is a stream into which an actor pushes elements from its own turns, such as a live feed. Its
 // methods never block, and are safe for concurrent use. Make one with [NewEmitter].
@@ -236,7 +240,8 @@ func (e *Emitter[T]) makeRoom() {
 func (e *Emitter[T]) room() int {
 	room := e.cfg.Buffer - len(e.buffer)
 	if e.size > 0 {
-		fit := min((e.account.Allowance(&e.queue)-e.queue.Held())/e.size, int64(room))
+		allowance := max(e.account.Allowance(&e.queue), min(e.account.Limit()/64, emitterBytesMin))
+		fit := min((allowance-e.queue.Held())/e.size, int64(room))
 		room = min(room, max(int(fit), e.promised, 1-len(e.buffer), 0))
 	}
 	return room

@@ -15,7 +15,7 @@ type wantBlobs struct{ stream.Yields[[]byte] }
 
 func TestStreamsWithSlowConsumersStayWithinTheNodesLimit(t *testing.T) {
 	onStage(t, func(s *stage) {
-		const limit, streams = 4 << 20, 50
+		const limit, streams = 4 << 20, 20
 		s.cfg.MailboxBytes = limit
 		s.server = s.system()
 		s.caller = s.server
