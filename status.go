@@ -85,7 +85,8 @@ const statusClientClosedRequest = 499
 // lost connection or a write in doubt proves nothing.
 //
 // The proof covers one ask. Code that has had an effect, such as an earlier ask, must not pass on the error
-// with %w, because its own caller would take the whole request for not done.
+// with %w or forward the request, because its own caller would take the whole request for not done. A request that
+// a router sends to several routees proves nothing either.
 func NotDone(err error) bool {
 	if errors.Is(err, persistence.ErrInDoubt) || errors.Is(err, stream.ErrInterrupted) ||
 		errors.Is(err, saga.ErrParked) || errors.Is(err, saga.ErrCompensated) {

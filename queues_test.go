@@ -1,0 +1,149 @@
+package troupe_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/router"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+// Parcel is a message of any size.
+type Parcel struct {
+	actor.Returns[bool]
+	Body []byte
+}
+
+// depot handles parcels. It starts at a time, and takes a time for each parcel.
+type depot struct {
+	opens   time.Time
+	takes   time.Duration
+	handled *atomic.Int64
+}
+
+func (d depot) PreStart(*actor.Context) error { time.Sleep(time.Until(d.opens)); return nil }
+
+func (d depot) Receive(ctx *actor.Context, m Parcel) {
+	time.Sleep(d.takes)
+	if d.handled.Add(1); !ctx.Sender().IsZero() {
+		actor.Reply(ctx, m, true)
+	}
+}
+
+type depotStart func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error)
+
+func depots() map[string]depotStart {
+	return map[string]depotStart{
+		"entity": func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (none actor.Ref[Parcel], _ error) {
+			all, err := troupe.Sharded(n, "depot", func(*troupe.Entity) actor.Receiver[Parcel] { return newDepot() })
+			if err != nil {
+				return none, err
+			}
+			return all.Ref("a"), nil
+		},
+		"singleton": func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
+			return troupe.Singleton(n, "depot", newDepot)
+		},
+		"workers": func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
+			return troupe.Workers(n, "depot", "", newDepot, troupe.WorkersConfig{PerNode: 1})
+		},
+	}
+}
+
+const queuesLimit = 4 << 20
+
+func startDepot(t *testing.T, start depotStart, d depot) (node *troupe.Node, ref actor.Ref[Parcel]) {
+	var cfg troupetest.Config
+	cfg.Settings.System.MailboxBytes = queuesLimit
+	troupetest.Start(t, func(n *troupe.Node) (err error) {
+		if err := n.Register(troupe.Named[Parcel]("test.Parcel.v1")); err != nil {
+			return err
+		}
+		node = n
+		ref, err = start(n, func() actor.Receiver[Parcel] { return d })
+		return err
+	}, cfg)
+	return node, ref
+}
+
+func TestMessagesThatWaitForAStartCountTowardsTheLimit(t *testing.T) {
+	all := depots()
+	all["balancing pool"] = func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
+		return router.PoolTyped(n.System(), "depot", 2, newDepot, router.Balancing{})
+	}
+	for title, start := range all {
+		t.Run(title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				const parcels = 500
+				d := depot{opens: time.Now().Add(8 * time.Second), handled: new(atomic.Int64)}
+				n, ref := startDepot(t, start, d)
+				for range parcels {
+					ref.Tell(Parcel{Body: make([]byte, 10_000)})
+					time.Sleep(time.Millisecond)
+				}
+				require.InDelta(t, queuesLimit/2, n.System().MailboxBytes(), queuesLimit/20)
+				time.Sleep(time.Minute)
+				require.EqualValues(t, parcels-n.System().Dropped(actor.DropOverBudget), d.handled.Load())
+				require.Greater(t, d.handled.Load(), int64(195), "half of the limit")
+				require.Zero(t, n.System().MailboxBytes())
+			})
+		})
+	}
+}
+
+func TestOverloadedComponentsKeepTheirCapacity(t *testing.T) {
+	for title, start := range depots() {
+		t.Run(title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				d := depot{takes: 100 * time.Millisecond, handled: new(atomic.Int64)}
+				_, ref := startDepot(t, start, d)
+				var answered, refused atomic.Int64
+				for range 900 { // three times the capacity for 30 s
+					go func() {
+						if _, err := actor.Ask(context.Background(), ref, Parcel{}); err == nil {
+							answered.Add(1)
+						} else if errors.Is(err, actor.ErrOverloaded) {
+							refused.Add(1)
+						}
+					}()
+					time.Sleep(time.Second / 30)
+				}
+				time.Sleep(time.Minute)
+				require.Greater(t, answered.Load(), int64(280))
+				require.Greater(t, refused.Load(), int64(550))
+			})
+		})
+	}
+}
+
+func TestASubscriberWithAFullMailboxGetsTheChangesOfTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n, _ := startDepot(t, depots()["entity"], depot{})
+		var changes atomic.Int64
+		pid, err := n.System().Spawn("", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				if _, is := ctx.Message().(cluster.Change); is {
+					changes.Add(1)
+				} else {
+					time.Sleep(time.Second)
+				}
+			})
+		}, actor.Bounded(1))
+		require.NoError(t, err)
+		for pid.TryTell("work") == nil {
+			time.Sleep(time.Millisecond)
+		}
+		n.Cluster().Subscribe(pid)
+		time.Sleep(time.Minute)
+		require.NotZero(t, changes.Load())
+	})
+}
