@@ -57,6 +57,7 @@ type controller struct {
 
 	mu           sync.Mutex // guards the fields below
 	core         *core.Producer[actor.PID]
+	bytes        unconfirmed
 	queue        *queue                 // nil: messages are only in memory
 	wakePending  bool                   // the actor will be told to carry out the core's output
 	senders      []*waiter              // wait for demand, in order
@@ -91,6 +92,7 @@ func newController[M any](parent actor.Spawner, name string, settings core.Setti
 	settings.Source, settings.Type = d.ID, typ.goName()
 	c := &controller{sys: sys, typ: typ, entities: entities, core: core.NewProducer[actor.PID](settings), outcomes: map[uint64]outcomeFunc{}}
 	c.resends = resends{}
+	c.bytes.account, _ = actor.Extension(sys, overload.Unlimited)
 	if c.producers, err = producersOf(sys); err != nil {
 		return nil, err
 	}
@@ -139,6 +141,7 @@ type outcomeFunc func(id uint64, err error)
 type waiter struct {
 	item    core.Item
 	msg     any
+	size    int64
 	outcome outcomeFunc
 	done    actor.Latch
 	err     error
@@ -166,13 +169,13 @@ func (c *controller) sender(entity string, msg any, n outcomeFunc) (w *waiter, e
 	if c.queue != nil {
 		w.item.Msg, err = encode(c.sys, msg) // consumers get what is stored
 	}
+	w.size = c.bytes.sizeOf(w.item.Msg)
 	return w, err
 }
 
 var errNil = errors.New("the message is nil")
 
-// wake tells the actor to carry out the core's output. If the system is short of memory and
-// drops the message, the next report of a consumer does the same. The caller must hold mu.
+// wake tells the actor to carry out the core's output. The caller must hold mu.
 func (c *controller) wake() {
 	if !c.wakePending {
 		c.wakePending = c.pid.TryTell(wakeUp{}) == nil // never blocks: the mailbox has no bound
@@ -181,7 +184,7 @@ func (c *controller) wake() {
 
 // accept gives the core a message if there is demand. The caller must hold mu.
 func (c *controller) accept(w *waiter) bool {
-	id, ok := c.core.Send(w.item)
+	id, ok := c.sendItem(w.item, w.size)
 	if !ok {
 		return false
 	}
@@ -199,12 +202,13 @@ func (c *controller) accept(w *waiter) bool {
 
 // sendDirect sends a message without a waiter, if it needn't be stored and nobody is before it.
 func (c *controller) sendDirect(entity string, msg any) bool {
+	size := c.bytes.sizeOf(msg)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.queue != nil || c.closed != nil || len(c.senders) > 0 {
 		return false
 	}
-	_, ok := c.core.Send(core.Item{Entity: entity, Msg: msg})
+	_, ok := c.sendItem(core.Item{Entity: entity, Msg: msg}, size)
 	if ok {
 		c.wake()
 	}

@@ -150,6 +150,7 @@ func (c controllerActor) queueFailed(ctx *actor.Context, cause error) {
 func (c controllerActor) update(ctx *actor.Context, change func()) {
 	c.mu.Lock()
 	change()
+	c.limitDemand(c.core.Open())
 	out := c.core.Take()
 	c.admit() // those who go on have more to send, and wake the actor for all of it
 	var outcomes []outcomeFunc
@@ -309,6 +310,7 @@ func (c controllerActor) PostStop(ctx *actor.Context) {
 	reportStall(ctx, nil)
 	c.mu.Lock()
 	c.closeSenders(ErrClosed)
+	c.limitDemand(0)
 	left := c.core.Unconfirmed()
 	var ids []uint64
 	for _, i := range left {

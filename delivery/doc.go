@@ -53,6 +53,6 @@
 // senders change under its lock; an actor exchanges the messages. Entities can't know who
 // wants to send to them, so the producer invites them.
 //
-// Read config.go, producer.go, entities.go, controller.go, resend.go, controller_actor.go, queue.go, numbers.go,
+// Read config.go, producer.go, entities.go, controller.go, memory.go, resend.go, controller_actor.go, queue.go, numbers.go,
 // shutdown.go, stall.go, types.go, consumer.go.
 package delivery

@@ -38,6 +38,7 @@ type Producer[P comparable] struct {
 	peers      map[P]*flow[P]
 	last       uint64 // number of the last flow
 	open       int    // messages that aren't confirmed
+	openMax    int    // see SetOpenMax; 0: no limit
 	lastID     uint64
 	stored     uint64 // messages up to this one may be sent
 	ready      bool
@@ -120,6 +121,24 @@ func (p *Producer[P]) Take() Output[P] {
 // Demand returns how many messages can be sent now to an entity, or to the consumers if
 // the producer isn't for entities.
 func (p *Producer[P]) Demand(entity string) int {
+	demand := p.demand(entity)
+	if p.openMax == 0 {
+		return demand
+	}
+	room := p.openMax - p.open
+	if f := p.byName[entity]; f != nil && p.forEntities() {
+		room = (room - f.open + 1) / 2 // a slow entity leaves room for the others
+	}
+	return max(min(demand, room), 0)
+}
+
+// SetOpenMax limits the unconfirmed messages further, because of their size. 0 ends that limit.
+func (p *Producer[P]) SetOpenMax(n int) { p.openMax = n }
+
+// Open returns how many messages aren't confirmed.
+func (p *Producer[P]) Open() int { return p.open }
+
+func (p *Producer[P]) demand(entity string) int {
 	f := p.byName[entity]
 	switch {
 	case !p.ready:
@@ -164,6 +183,7 @@ func (p *Producer[P]) Send(i Item) (id uint64, ok bool) {
 	}
 	p.lastID++
 	i.ID = p.lastID
+	i.Ack = i.Ack || p.openMax > 0 // a consumer otherwise reports only when its own window runs low
 	p.add(i)
 	return i.ID, true
 }
