@@ -13,6 +13,8 @@ import (
 const (
 	// stallMax is how long a client with a full buffer may read nothing.
 	stallMax = 5 * time.Second
+	// bufferMin is how many bytes may wait for a client, however short the node is of memory.
+	bufferMin = 16 << 10
 	// overdraftMax is how many bytes of small frames may go into a full buffer.
 	overdraftMax = 1 << 20
 	// tunnelMailboxMax is how many messages may wait for one actor or subscription of a client behind a full buffer.
@@ -23,10 +25,29 @@ const (
 
 var errAborted = errors.New("a decoder or another function of the program has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")
 
+// counter returns the function that counts the buffer of one client in the node's account.
+func (g *Gateway) counter() func(change int) {
+	bytes := 0
+	return func(change int) {
+		g.account.Force(&g.buffers, int64(change))
+		switch bytes += change; {
+		case change > 0 && bytes == change:
+			g.waiting.Add(1)
+		case change < 0 && bytes == 0:
+			g.waiting.Add(-1)
+		}
+	}
+}
+
+// bufferMax returns how many bytes may wait for one client now: its part of what the node has room for.
+func (g *Gateway) bufferMax() int {
+	return int(min(int64(g.cfg.BufferMax), max(g.account.Allowance(&g.buffers)/max(g.waiting.Load(), 1), bufferMin)))
+}
+
 // awaitRoom returns nil if the buffer for the client has room, and otherwise a latch that opens when it is worth
 // asking again. It disconnects a client that has stopped reading.
 func (s *session) awaitRoom() *actor.Latch {
-	ok, retry := s.conn.Room(s.gateway.cfg.BufferMax, s.stall)
+	ok, retry := s.conn.Room(s.gateway.bufferMax(), s.stall)
 	if !ok && retry == nil {
 		s.conn.Close(errSlow)
 	}

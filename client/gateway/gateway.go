@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -38,6 +39,10 @@ type Gateway struct {
 	routes map[core.Target]route
 	// finders find the way to refs that clients were given, in the order of Config.Allow.
 	finders []func(at actor.Location) (route, bool)
+
+	account *overload.Account
+	buffers overload.Queue // of all clients
+	waiting atomic.Int64   // clients whose buffers aren't empty
 
 	listener transport.Listener
 	helpers  []actor.PID
@@ -71,6 +76,7 @@ func start(sys *actor.System, cfg Config) (*Gateway, error) {
 		return nil, err
 	}
 	g := &Gateway{sys: sys, cfg: cfg.withDefaults(), routes: map[core.Target]route{}, clients: map[*session]uint64{}}
+	g.account, _ = actor.Extension(sys, overload.Unlimited)
 	if err := g.start(); err != nil {
 		g.stopHelpers()
 		if g.listener != nil {

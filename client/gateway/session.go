@@ -100,6 +100,9 @@ func newSession(g *Gateway, addr string) *session {
 	s.scope.System = refs{s}
 	s.scope.Denied = codec.PermissionMember | codec.PermissionStop | codec.PermissionSelect | codec.PermissionSpawn
 	s.conn = framing.New(core.HelloMax, s)
+	if g.account.Limit() > 0 {
+		s.conn.Counted = g.counter()
+	}
 	s.stall = backpressure.Idle(g.sys.Clock(), stallMax, s.conn.Sent)
 	return s
 }

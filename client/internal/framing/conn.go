@@ -43,7 +43,9 @@ type AbortHandler interface {
 // Conn is one end of a connection. Make one with [New]. Its methods are safe for concurrent
 // use.
 type Conn struct {
-	handler  Handler
+	handler Handler
+	// Counted, if set before the first use, is told how the bytes that wait for the network change. It runs under a lock.
+	Counted  func(change int)
 	received atomic.Uint64
 	sent     atomic.Uint64
 	frameMax atomic.Int64
@@ -61,6 +63,7 @@ type Conn struct {
 	writing          []byte         // is being written
 	written          int            // bytes of writing that the network has taken
 	handed           int            // bytes of writing that the transport has got
+	counted          int            // what Counted knows
 	senders          backpressure.Waiters
 	roomAt           int       // senders wait until no more bytes than this wait
 	pieces           [1][]byte // the bytes of writing, for the transport to consume
@@ -129,6 +132,15 @@ func (c *Conn) Put(frame []byte) {
 	if c.cause == nil && !c.closeWhenWritten {
 		c.out = binary.BigEndian.AppendUint32(c.out, uint32(len(frame)))
 		c.out = append(c.out, frame...)
+		c.count()
+	}
+}
+
+// count tells Counted what waits. The caller holds the lock.
+func (c *Conn) count() {
+	if c.Counted != nil {
+		c.Counted(c.waiting() - c.counted)
+		c.counted = c.waiting()
 	}
 }
 
@@ -300,6 +312,7 @@ func (c *Conn) Outgoing() [][]byte {
 	c.handed = min(len(c.writing), c.written+writeMax)
 	c.pieces[0] = c.writing[c.written:c.handed]
 	c.sent.Add(uint64(len(c.pieces[0])))
+	c.count()
 	var senders *actor.Latch
 	if c.waiting() <= c.roomAt {
 		senders = c.senders.Release()
@@ -328,6 +341,7 @@ func (c *Conn) Closed(err error) {
 	}
 	cause := c.cause
 	c.out, c.writing, c.written, c.handed = nil, nil, 0, 0
+	c.count()
 	senders := c.senders.Release()
 	c.mu.Unlock()
 	c.handler.Closed(cause)
