@@ -101,7 +101,7 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 	default:
 		return none, fmt.Errorf("no node of zone %q with the role %q is known", zone, z.config.Role)
 	}
-	for n := first; ; {
+	for n, tries := first, 0; ; {
 		switch p := z.probe(n); {
 		case !p.answered:
 			return none, nil
@@ -109,7 +109,8 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 			return n, nil
 		}
 		key++
-		if n, _ = view.Entrance(z.config.Role, key); n == first {
+		n, _ = view.Entrance(z.config.Role, key) // several keys may lead to one node, so each member gets a key
+		if tries++; tries > len(view.Members()) {
 			return none, fmt.Errorf("no node of zone %q has started sharding %q", zone, z.name)
 		}
 	}
