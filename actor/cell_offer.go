@@ -17,6 +17,13 @@ func (r Ref[M]) Offer(msg M, sender Addressable) error {
 	if n, ok := env.msg.(overload.Notice); ok {
 		return notify(r.p.t, envelope{msg: n.Msg, from: env.from}, n.Key)
 	}
+	if a, ok := env.msg.(overload.Admitted); ok {
+		env.msg = a.Msg
+		if c, local := r.p.t.(*cell); local && !c.blocksSenders() && c.admissionOf(env) == allLimits {
+			return c.offer(env, (*cell).pushAdmitted)
+		}
+		return r.p.t.deliver(env)
+	}
 	return offerTo(r.p.t, env)
 }
 

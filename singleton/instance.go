@@ -6,14 +6,16 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // envelope is a user's message on its way to the instance.
 type envelope struct {
-	msg  any
-	from actor.PID
+	msg      any
+	from     actor.PID
+	admitted bool // it has waited in the proxy's buffer
 }
 
 // incarnation is the user's actor, with what it passes on.
@@ -63,7 +65,9 @@ func (l *life) send(e envelope, early bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	open := (l.started || early) && !l.stopped
-	if open {
+	if open && e.admitted {
+		_ = l.pid.Offer(overload.Admitted{Msg: e.msg}, e.from) // if dropped, it is already counted
+	} else if open {
 		_ = l.pid.TellFrom(e.msg, e.from) // if dropped, it is already counted
 	}
 	return open
@@ -124,7 +128,7 @@ func (i *instance) PostStop(ctx *actor.Context) {
 func (i *instance) Salvage(end lifecycle.End[actor.PID]) {
 	for n, m := range end.Messages {
 		if msg, _ := wire.Untrace(m.Msg); i.passes != nil && i.passes(msg) {
-			i.life.unhandled = append(i.life.unhandled, envelope{m.Msg, m.From})
+			i.life.unhandled = append(i.life.unhandled, envelope{msg: m.Msg, from: m.From})
 			end.Messages[n].Taken = true
 		}
 	}

@@ -158,7 +158,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Pause, core.Paused, core.Unfit, core.Fitness, core.Yielded:
 		m.core.Message(now, msg)
 	case carried:
-		m.proxy.accept(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
+		m.proxy.accept(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
 	case unhandled, succession, passOn, successionEnded, successionDue:
 		m.receiveSuccession(ctx)
 	case connectionFree:
@@ -194,7 +194,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 		if handled = 1; m.check != nil {
 			m.check("singleton "+m.name, msg, ctx.Sender())
 		}
-		m.proxy.deliver(ctx, envelope{actor.WithTrace(msg, ctx.Trace()), ctx.Sender()})
+		m.proxy.deliver(ctx, envelope{msg: actor.WithTrace(msg, ctx.Trace()), from: ctx.Sender()})
 		if len(m.proxy.buffer) == 1 {
 			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 		}
@@ -345,7 +345,7 @@ func (m *manager) guard(hold *owner.Hold) actor.Intercept {
 			next(msg)
 			return
 		}
-		refuse(ctx, m.name, envelope{msg, ctx.Sender()}, lease.ErrLost)
+		refuse(ctx, m.name, envelope{msg: msg, from: ctx.Sender()}, lease.ErrLost)
 		ctx.Stop(ctx.Self())
 	}
 }
@@ -455,7 +455,7 @@ type (
 func (m *manager) receiveSuccession(ctx *actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case unhandled:
-		m.proxy.inherit(ctx, envelope{actor.WithTrace(msg.Msg, ctx.Trace()), ctx.Sender()})
+		m.proxy.inherit(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
 	case succession:
 		if !m.core.HasRun() { // else the state is older than that of this node's instance
 			m.predecessor = &msg

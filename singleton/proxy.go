@@ -53,7 +53,7 @@ func (p *proxy) charge(ctx *actor.Context, e envelope, accepted bool) (b buffere
 		behind = p.buffer[n-1].charge
 	}
 	account, _ := actor.Extension(ctx.System(), overload.Unlimited)
-	b.envelope = e
+	b.envelope, b.admitted = e, true
 	b.charge, fits = account.Charge(behind, e.msg, accepted)
 	return b, fits
 }

@@ -232,7 +232,8 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 	backoff := actor.Backoff{Min: cmp.Or(c.Backoff.Min, 200*time.Millisecond)}
 	backoff.Max = max(backoff.Min, cmp.Or(c.Backoff.Max, 10*time.Second))
 	retry := cmp.Or(c.RetryEvery, time.Second)
-	options := append([]actor.SpawnOption{actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}}, c.Options...)
+	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
+	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, c.Options...)
 	return &setup{
 		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
 		core:      core.New(core.Settings{Self: cl.Self(), Role: c.Role, Retry: retry, PauseMax: retry, Margin: c.RemovalMargin, Backoff: backoff}),

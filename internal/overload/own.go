@@ -91,3 +91,7 @@ type Notice struct {
 	// still waits. Without a key, the sender has to bound the number of its notifications.
 	Key any
 }
+
+// Admitted wraps a message for Offer of a ref, if the message has waited in a buffer of this node. The account has
+// admitted the message before, so a local actor's mailbox doesn't refuse it for its bytes.
+type Admitted struct{ Msg any }
