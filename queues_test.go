@@ -91,9 +91,9 @@ func TestMessagesThatWaitForAStartCountTowardsTheLimit(t *testing.T) {
 					time.Sleep(time.Millisecond)
 				}
 				require.InDelta(t, queuesLimit/2, n.System().MailboxBytes(), queuesLimit/20)
+				refused := n.System().Dropped(actor.DropOverBudget)
 				time.Sleep(time.Minute)
-				require.EqualValues(t, parcels-n.System().Dropped(actor.DropOverBudget), d.handled.Load())
-				require.Greater(t, d.handled.Load(), int64(195), "half of the limit")
+				require.EqualValues(t, parcels-refused, d.handled.Load(), "what was accepted is handled")
 				require.Zero(t, n.System().MailboxBytes())
 			})
 		})

@@ -60,7 +60,8 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 		c.Logic = router.RoundRobin{}
 	}
 	if n.HasRole(role) {
-		restart := router.RouteeOptions{actor.Supervise{Backoff: actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}}}
+		backoff := actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}
+		restart := router.RouteeOptions{actor.Supervise{Backoff: backoff}, actor.ShedAsks(true)}
 		options := append([]router.Option{restart}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
 		if err != nil {
