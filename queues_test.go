@@ -17,83 +17,83 @@ import (
 	"github.com/troupe-go/troupe/testkit/troupetest"
 )
 
-// Parcel is a message of any size.
-type Parcel struct {
+// Crate is a message of any size.
+type Crate struct {
 	actor.Returns[bool]
 	Body []byte
 }
 
-// depot handles parcels. It starts at a time, and takes a time for each parcel.
-type depot struct {
+// warehouse handles crates. It starts at a time, and takes a time for each crate.
+type warehouse struct {
 	opens   time.Time
 	takes   time.Duration
 	handled *atomic.Int64
 }
 
-func (d depot) PreStart(*actor.Context) error { time.Sleep(time.Until(d.opens)); return nil }
+func (d warehouse) PreStart(*actor.Context) error { time.Sleep(time.Until(d.opens)); return nil }
 
-func (d depot) Receive(ctx *actor.Context, m Parcel) {
+func (d warehouse) Receive(ctx *actor.Context, m Crate) {
 	time.Sleep(d.takes)
 	if d.handled.Add(1); !ctx.Sender().IsZero() {
 		actor.Reply(ctx, m, true)
 	}
 }
 
-type depotStart func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error)
+type warehouseStart func(n *troupe.Node, newWarehouse func() actor.Receiver[Crate]) (actor.Ref[Crate], error)
 
-func depots() map[string]depotStart {
-	return map[string]depotStart{
-		"entity": func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (none actor.Ref[Parcel], _ error) {
-			all, err := troupe.Sharded(n, "depot", func(*troupe.Entity) actor.Receiver[Parcel] { return newDepot() })
+func warehouses() map[string]warehouseStart {
+	return map[string]warehouseStart{
+		"entity": func(n *troupe.Node, newWarehouse func() actor.Receiver[Crate]) (none actor.Ref[Crate], _ error) {
+			all, err := troupe.Sharded(n, "warehouse", func(*troupe.Entity) actor.Receiver[Crate] { return newWarehouse() })
 			if err != nil {
 				return none, err
 			}
 			return all.Ref("a"), nil
 		},
-		"singleton": func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
-			return troupe.Singleton(n, "depot", newDepot)
+		"singleton": func(n *troupe.Node, newWarehouse func() actor.Receiver[Crate]) (actor.Ref[Crate], error) {
+			return troupe.Singleton(n, "warehouse", newWarehouse)
 		},
-		"workers": func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
-			return troupe.Workers(n, "depot", "", newDepot, troupe.WorkersConfig{PerNode: 1})
+		"workers": func(n *troupe.Node, newWarehouse func() actor.Receiver[Crate]) (actor.Ref[Crate], error) {
+			return troupe.Workers(n, "warehouse", "", newWarehouse, troupe.WorkersConfig{PerNode: 1})
 		},
 	}
 }
 
 const queuesLimit = 4 << 20
 
-func startDepot(t *testing.T, start depotStart, d depot) (node *troupe.Node, ref actor.Ref[Parcel]) {
+func startWarehouse(t *testing.T, start warehouseStart, d warehouse) (node *troupe.Node, ref actor.Ref[Crate]) {
 	var cfg troupetest.Config
 	cfg.Settings.System.MailboxBytes = queuesLimit
 	troupetest.Start(t, func(n *troupe.Node) (err error) {
-		if err := n.Register(troupe.Named[Parcel]("test.Parcel.v1")); err != nil {
+		if err := n.Register(troupe.Named[Crate]("test.Crate.v1")); err != nil {
 			return err
 		}
 		node = n
-		ref, err = start(n, func() actor.Receiver[Parcel] { return d })
+		ref, err = start(n, func() actor.Receiver[Crate] { return d })
 		return err
 	}, cfg)
 	return node, ref
 }
 
 func TestMessagesThatWaitForAStartCountTowardsTheLimit(t *testing.T) {
-	all := depots()
-	all["balancing pool"] = func(n *troupe.Node, newDepot func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
-		return router.PoolTyped(n.System(), "depot", 2, newDepot, router.Balancing{})
+	all := warehouses()
+	all["balancing pool"] = func(n *troupe.Node, newWarehouse func() actor.Receiver[Crate]) (actor.Ref[Crate], error) {
+		return router.PoolTyped(n.System(), "warehouse", 2, newWarehouse, router.Balancing{})
 	}
 	for title, start := range all {
 		t.Run(title, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				const parcels = 500
-				d := depot{opens: time.Now().Add(8 * time.Second), handled: new(atomic.Int64)}
-				n, ref := startDepot(t, start, d)
-				for range parcels {
-					ref.Tell(Parcel{Body: make([]byte, 10_000)})
+				const crates = 500
+				d := warehouse{opens: time.Now().Add(8 * time.Second), handled: new(atomic.Int64)}
+				n, ref := startWarehouse(t, start, d)
+				for range crates {
+					ref.Tell(Crate{Body: make([]byte, 10_000)})
 					time.Sleep(time.Millisecond)
 				}
 				require.InDelta(t, queuesLimit/2, n.System().MailboxBytes(), queuesLimit/20)
 				refused := n.System().Dropped(actor.DropOverBudget)
 				time.Sleep(time.Minute)
-				require.EqualValues(t, parcels-refused, d.handled.Load(), "what was accepted is handled")
+				require.EqualValues(t, crates-refused, d.handled.Load(), "what was accepted is handled")
 				require.Zero(t, n.System().MailboxBytes())
 			})
 		})
@@ -101,15 +101,15 @@ func TestMessagesThatWaitForAStartCountTowardsTheLimit(t *testing.T) {
 }
 
 func TestOverloadedComponentsKeepTheirCapacity(t *testing.T) {
-	for title, start := range depots() {
+	for title, start := range warehouses() {
 		t.Run(title, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := depot{takes: 100 * time.Millisecond, handled: new(atomic.Int64)}
-				_, ref := startDepot(t, start, d)
+				d := warehouse{takes: 100 * time.Millisecond, handled: new(atomic.Int64)}
+				_, ref := startWarehouse(t, start, d)
 				var answered, refused atomic.Int64
 				for range 900 { // three times the capacity for 30 s
 					go func() {
-						if _, err := actor.Ask(context.Background(), ref, Parcel{}); err == nil {
+						if _, err := actor.Ask(context.Background(), ref, Crate{}); err == nil {
 							answered.Add(1)
 						} else if errors.Is(err, actor.ErrOverloaded) {
 							refused.Add(1)
@@ -127,7 +127,7 @@ func TestOverloadedComponentsKeepTheirCapacity(t *testing.T) {
 
 func TestASubscriberWithAFullMailboxGetsTheChangesOfTheCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, _ := startDepot(t, depots()["entity"], depot{})
+		n, _ := startWarehouse(t, warehouses()["entity"], warehouse{})
 		var changes atomic.Int64
 		pid, err := n.System().Spawn("", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
