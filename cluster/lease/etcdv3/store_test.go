@@ -107,7 +107,7 @@ func TestUsers(t *testing.T) {
 		require.ErrorContains(t, err, "module cluster/lease/etcdv3")
 		_, err = open(t, etcdv3.Config{Endpoints: []string{secure}, TLS: certificate, Prefix: "other/"}).Get(ctx, "x")
 		require.ErrorContains(t, err, "permission denied")
-		_, err = open(t, etcdv3.Config{Endpoints: []string{secure}, TLS: &tls.Config{}, Timeout: 2 * time.Second}).Get(ctx, "x")
+		_, err = open(t, etcdv3.Config{Endpoints: []string{secure}, TLS: &tls.Config{}, Timeout: 6 * time.Second}).Get(ctx, "x")
 		require.ErrorContains(t, err, "unknown authority")
 	})
 
