@@ -47,21 +47,24 @@ func TestReadersMissNothingWhileBackendsPause(t *testing.T) {
 
 	seen := map[string]uint64{}
 	var after persistence.Offset
-	for last := false; !last; {
+	read := 0
+	readOn := func() {
+		for e, err := range store.Events(t.Context(), persistence.Filter{}, after) {
+			require.NoError(t, err)
+			require.Equal(t, seen[e.PersistenceID]+1, e.Seq, "of %s", e.PersistenceID)
+			seen[e.PersistenceID], after = e.Seq, e.Offset
+			read++
+		}
+	}
+	for last := false; !last; readOn() {
 		select {
 		case <-written:
 			last = true
 		default:
 		}
-		for e, err := range store.Events(t.Context(), persistence.Filter{}, after) {
-			require.NoError(t, err)
-			require.Equal(t, seen[e.PersistenceID]+1, e.Seq, "of %s", e.PersistenceID)
-			seen[e.PersistenceID], after = e.Seq, e.Offset
-		}
 	}
-	for n := range ids {
-		require.EqualValues(t, events, seen[fmt.Sprint(n)])
-	}
+	// A transaction in another database of the server can hold the horizon for a moment.
+	until(t, "the reader has all events", func() bool { readOn(); return read == ids*events })
 }
 
 // pauseWriters stops one backend that writes after the other, each until others have stored events, or

@@ -24,15 +24,21 @@ import (
 // Other programs' transactions may run for hours, so the horizon ignores them. pg_locks tells
 // which transactions write events: each locks the event table before it gets its number. It gets the
 // lock of the number a little later, so a number without one may belong to such a transaction, too.
-// The range is found after that, with a newer snapshot, but in the same round trip.
-const horizonSQL = `WITH locks AS MATERIALIZED (
+// suspectsSQL lists both kinds. A transaction that ends meanwhile has no lock either, so horizonSQL removes
+// those that a newer snapshot shows as ended. The range is found after that, in the same round trip.
+const suspectsSQL = `WITH locks AS MATERIALIZED (
 		SELECT pid, transactionid AS number, relation AS events FROM pg_locks
 		WHERE granted AND (locktype = 'transactionid' AND mode = 'ExclusiveLock' OR relation = $1::regclass AND mode = 'RowExclusiveLock'))
-	SELECT set_config('troupe.horizon', (shift + least(pg_snapshot_xmax(now)::text::bigint,
-		(SELECT min(running::text::bigint) FROM pg_snapshot_xip(now) AS running
+	SELECT set_config('troupe.next', pg_snapshot_xmax(now)::text, true), set_config('troupe.suspects',
+		ARRAY(SELECT running FROM pg_snapshot_xip(now) AS running
 			WHERE NOT EXISTS (SELECT FROM locks other WHERE other.number = running::xid
-				AND NOT EXISTS (SELECT FROM locks own WHERE own.pid = other.pid AND own.events IS NOT NULL)))))::text, true)
-	FROM @journal, pg_current_snapshot() AS now WHERE one`
+				AND NOT EXISTS (SELECT FROM locks own WHERE own.pid = other.pid AND own.events IS NOT NULL)))::text, true)
+	FROM pg_current_snapshot() AS now`
+
+const horizonSQL = `SELECT set_config('troupe.horizon', (shift + least(current_setting('troupe.next')::bigint,
+		(SELECT min(suspect::text::bigint) FROM unnest(current_setting('troupe.suspects')::xid8[]) AS suspect
+			WHERE NOT pg_visible_in_snapshot(suspect, pg_current_snapshot()))))::text, true)
+	FROM @journal WHERE one`
 
 const (
 	beginReadSQL = `BEGIN ISOLATION LEVEL READ COMMITTED, READ ONLY`
@@ -127,7 +133,8 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 	queue := func(b *pgx.Batch) {
 		b.Queue(beginReadSQL)
 		b.Queue(byIndexSQL, genericPlan)
-		b.Queue(s.sql(horizonSQL), s.sql("@event"))
+		b.Queue(suspectsSQL, s.sql("@event"))
+		b.Queue(s.sql(horizonSQL))
 		b.Queue(s.sql(historySQL), position).QueryRow(func(row pgx.Row) error { return row.Scan(&lasting, &common, &standby) })
 		b.Queue(s.sql(rangeSQL), selection(f, after, window)...).
 			QueryRow(func(row pgx.Row) error { return row.Scan(&r.End.Commit, &r.End.Index, &r.More, &held) })
