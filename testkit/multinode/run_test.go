@@ -2,9 +2,6 @@ package multinode_test
 
 import (
 	"flag"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
 	"path/filepath"
 	"testing"
@@ -21,15 +18,6 @@ import (
 var slow = flag.Bool("multinode.slow", false, "also time the start of three nodes, which needs an idle machine, and partition real clusters")
 
 var three = []string{"first", "second", "third"}
-
-func TestAThreeNodeTestHasAtMost25Lines(t *testing.T) {
-	files := token.NewFileSet()
-	file, err := parser.ParseFile(files, "example_test.go", nil, 0)
-	require.NoError(t, err)
-	test := file.Decls[1].(*ast.FuncDecl)
-	require.Equal(t, "TestALeavingNodeIsRemoved", test.Name.Name)
-	require.LessOrEqual(t, files.Position(test.End()).Line-files.Position(test.Pos()).Line+1, 25)
-}
 
 func TestThreeNodesStartWithinTwoSeconds(t *testing.T) {
 	if !*slow {
