@@ -1,4 +1,11 @@
-// Package troupe assembles a node of a clustered, persistent service from one setup function.
+// Package troupe is the entry point of Troupe, an actor runtime with clustering for Go.
+//
+// An actor is a struct that handles one message at a time, so its state needs no lock. Troupe supervises
+// actors, spreads them over the nodes of a cluster as entities with an id, stores their state as events,
+// and recovers them on another node when their node dies. Package [actor] has actors, refs and asks, and
+// is all that a single process needs.
+//
+// This package assembles a node of a clustered, persistent service from one setup function:
 //
 //	func main() {
 //		troupe.Main("shop", troupe.Options{Drivers: []persistence.Driver{sqlite.Driver{}, postgres.Driver{}}}, setup)
@@ -39,8 +46,8 @@
 // [Main] and [Run] read the [Settings], open the store and call setup with a [Node]. setup registers its
 // messages with [Node.Register], and starts each component with one call: [Sharded], [EventSourced] and
 // [DurableState] entities, their [Reminders], a [Singleton], [Workers], a [Projection] or a
-// [SQLProjection], a [Saga], a [Topic]. Each call takes an optional config. [Node.Serve] adds an HTTP API, whose
-// handlers answer with [Statuses]. Package testkit/troupetest runs the same setup in unit tests and in
+// [SQLProjection], a [Feed], a [Saga], a [Topic]. Each call takes an optional config. [Node.Serve] adds an HTTP API,
+// whose handlers ask with [actor.Call] and answer with [Statuses]. Package testkit/troupetest runs the same setup in unit tests and in
 // the simulator. [Check] tells whether a node would accept its settings.
 //
 // Reading order: run.go, discovery.go, settings.go, sources.go, flags.go, storage.go, node.go, messages.go; the components in
