@@ -13,6 +13,7 @@ const opening, ceiling = 1000, 1050
 // Change moves money into an account, or out of it if the amount is negative. The answer is
 // the new balance. A change with a known ID has no further effect, so it may be repeated.
 type Change struct {
+	actor.MessageOf[Change]
 	actor.Returns[int]
 	ID     string
 	Amount int

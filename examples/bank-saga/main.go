@@ -7,14 +7,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"sync"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -66,7 +65,8 @@ func drill(data string) error {
 // open runs the bank until all transfers are over, and counts the money.
 func open(data string) error {
 	ctx := context.Background()
-	registry, log := codec.NewRegistry(), zerolog.New(os.Stderr).Level(zerolog.WarnLevel)
+	registry := codec.NewRegistry()
+	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if err := codec.Register[Changed](registry, "bank.Changed.v1"); err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func open(data string) error {
 		return err
 	}
 	defer func() { _ = db.Close() }() // after the actors that use it
-	sys, err := actor.NewSystem("bank", actor.Config{Registry: registry, Logger: &log})
+	sys, err := actor.NewSystem("bank", actor.Config{Registry: registry, Logger: log})
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func open(data string) error {
 	}
 	sum := 0
 	for _, account := range all {
-		balance, err := actor.Ask(ctx, account, Change{})
+		balance, err := actor.Call(ctx, account, Change{})
 		if err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ func (b Bank) step(name string, change func(*Transfer) (account, amount int)) sa
 		Name: name,
 		Do: func(ctx context.Context, call saga.Call, t *Transfer) error {
 			account, amount := change(t)
-			_, err := actor.Ask(ctx, b[account], Change{ID: call.Key, Amount: amount})
+			_, err := actor.Call(ctx, b[account], Change{ID: call.Key, Amount: amount})
 			if errors.Is(err, errRefused) {
 				return saga.Permanent(err)
 			}
@@ -35,7 +35,7 @@ func (b Bank) step(name string, change func(*Transfer) (account, amount int)) sa
 		},
 		Compensate: func(ctx context.Context, call saga.Call, t *Transfer) error {
 			account, _ := change(t)
-			_, err := actor.Ask(ctx, b[account], Change{ID: call.Key, Undoes: call.ActionKey})
+			_, err := actor.Call(ctx, b[account], Change{ID: call.Key, Undoes: call.ActionKey})
 			return err
 		},
 	}

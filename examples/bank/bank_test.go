@@ -52,7 +52,7 @@ func TestNoMoneyIsLostWithANode(t *testing.T) {
 		start := func(addr string, s store, roles ...string) *node {
 			n, err := open(cluster.Config{
 				Listen: addr, Seeds: []string{"front:1"}, Roles: roles, Remote: remote.Config{Transport: network.Node(addr)},
-			}, s, testkit.Logger(t))
+			}, s, testkit.Slog(t))
 			require.NoError(t, err)
 			return n
 		}

@@ -8,11 +8,10 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/examples/internal/database"
@@ -66,6 +65,6 @@ func keep(seed, data string) error {
 	return err
 }
 
-func logger(to io.Writer) zerolog.Logger {
-	return zerolog.New(to).With().Timestamp().Int("pid", os.Getpid()).Logger()
+func logger(to io.Writer) *slog.Logger {
+	return slog.New(slog.NewJSONHandler(to, &slog.HandlerOptions{Level: slog.LevelDebug})).With("pid", os.Getpid())
 }

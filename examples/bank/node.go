@@ -3,8 +3,7 @@ package main
 import (
 	"context"
 	"errors"
-
-	"github.com/rs/zerolog"
+	"log/slog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -31,12 +30,12 @@ type node struct {
 }
 
 // open starts a node. Without a store it has no accounts, but reaches those of the others.
-func open(c cluster.Config, s store, log zerolog.Logger) (*node, error) {
+func open(c cluster.Config, s store, log *slog.Logger) (*node, error) {
 	registry := codec.NewRegistry()
 	if err := register(registry); err != nil {
 		return nil, err
 	}
-	sys, err := actor.NewSystem("bank", actor.Config{Registry: registry, Logger: &log})
+	sys, err := actor.NewSystem("bank", actor.Config{Registry: registry, Logger: log})
 	if err != nil {
 		return nil, err
 	}

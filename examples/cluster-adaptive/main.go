@@ -23,6 +23,7 @@ import (
 type (
 	// Factorial asks for the product of the numbers up to N.
 	Factorial struct {
+		actor.MessageOf[Factorial]
 		actor.Returns[Product]
 		N int64
 	}
@@ -102,7 +103,7 @@ func (a *asker) PreStart(ctx *actor.Context) (err error) {
 func (a *asker) Receive(ctx *actor.Context) {
 	by, open := map[string]int{}, 100
 	for range open {
-		actor.AskThen(ctx, a.computers, Factorial{N: 1000}, func(p Product, _ error) {
+		actor.CallThen(ctx, a.computers, Factorial{N: 1000}, func(p Product, _ error) {
 			by[p.Node]++ // "" if nobody has answered
 			if open--; open > 0 {
 				return

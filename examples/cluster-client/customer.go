@@ -2,9 +2,8 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client"
@@ -13,8 +12,8 @@ import (
 // newCustomer returns a system that is no part of the cluster. It passes on the address of each node
 // that its client connects to.
 func newCustomer(connected chan<- string) (*actor.System, error) {
-	logger := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-	sys, err := actor.NewSystem("customer", actor.Config{Logger: &logger})
+	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
+	sys, err := actor.NewSystem("customer", actor.Config{Logger: logger})
 	if err != nil {
 		return nil, err
 	}

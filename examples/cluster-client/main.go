@@ -84,11 +84,11 @@ func order(doors terminal.Terminals) error {
 
 func orderPen(ctx context.Context, clerk actor.Ref[Next], pens actor.Ref[Take]) error {
 	began := time.Now()
-	number, err := actor.Ask(ctx, clerk, Next{})
+	number, err := actor.Call(ctx, clerk, Next{})
 	if err != nil {
 		return err
 	}
-	left, err := actor.Ask(ctx, pens, Take{N: 1})
+	left, err := actor.Call(ctx, pens, Take{N: 1})
 	if err != nil {
 		return err
 	}

@@ -19,10 +19,14 @@ import (
 )
 
 // Next asks the clerk for the number of the next order.
-type Next struct{ actor.Returns[int] }
+type Next struct {
+	actor.MessageOf[Next]
+	actor.Returns[int]
+}
 
 // Take takes pieces of an article. The answer is how many are left.
 type Take struct {
+	actor.MessageOf[Take]
 	actor.Returns[int]
 	N int
 }
@@ -78,7 +82,7 @@ func serve(flags node.Flags) {
 	runner.Up = func(_ context.Context, cl *cluster.Cluster) error {
 		fmt.Println("node at", cl.Self().Addr)
 		fmt.Println("clients at", gate.Addr())
-		terminal.Read(cl, func(string) {}) // the shop closes when the client ends
+		terminal.LeaveAtEOF(cl) // the shop closes when the client ends
 		return nil
 	}
 	node.Main(runner)

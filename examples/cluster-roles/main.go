@@ -1,69 +1,28 @@
 // Command cluster-roles is a node of a cluster with front ends, which have texts, and back ends,
-// which turn them into capitals. A router of each front end finds the back ends by their role.
+// which turn them into capitals. A router on each front end finds the back ends by their role.
 package main
 
 import (
 	"context"
-	"errors"
-	"flag"
 	"fmt"
-	"log"
+	"log/slog"
+	"os"
 	"strings"
 	"time"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/cluster/clusterrouter"
-	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/examples/internal/node"
-	"github.com/troupe-go/troupe/router"
 )
 
-// The roles.
-const (
-	frontend = "frontend"
-	backend  = "backend"
-)
-
-type (
-	// Transform asks for a text in capitals.
-	Transform struct {
-		actor.Returns[Transformed]
-		Text string
-	}
-	// Transformed is the text, and the node that has made it.
-	Transformed struct{ Text, Node string }
-)
-
-func main() {
-	flags := node.Flags{Cluster: "roles", Listen: "127.0.0.1:0", Quiet: true}
-	flags.Define(flag.CommandLine)
-	role := flag.String("role", backend, "what the node is for: frontend or backend")
-	flag.Parse()
-	runner, err := flags.Runner()
-	if err != nil {
-		log.Fatal(err)
-	}
-	start := map[string]func(*cluster.Cluster) error{frontend: startFrontend, backend: startBackend}[*role]
-	if start == nil {
-		log.Fatalf("-role %q: want %s or %s", *role, frontend, backend)
-	}
-	runner.Cluster.Roles = []string{*role}
-	runner.Prepare = func(sys *actor.System) error {
-		return errors.Join(codec.Register[Transform](sys.Registry(), "roles.Transform.v1"), codec.Register[Transformed](sys.Registry(), "roles.Transformed.v1"))
-	}
-	runner.Open = func(_ context.Context, cl *cluster.Cluster) error { // before it joins: others send to it as soon as it is a member
-		fmt.Println(*role, "at", cl.Self().Addr)
-		return start(cl)
-	}
-	node.Main(runner)
+// Transform asks for a text in capitals.
+type Transform struct {
+	actor.MessageOf[Transform]
+	actor.Returns[Transformed]
+	Text string
 }
 
-// startBackend starts the one actor of a back end.
-func startBackend(cl *cluster.Cluster) error {
-	_, err := actor.SpawnTyped(cl.System(), "transformer", func() actor.Receiver[Transform] { return transformer{cl.Self().Addr} })
-	return err
-}
+// Transformed is the text, and the node that has made it.
+type Transformed struct{ Text, Node string }
 
 type transformer struct{ node string }
 
@@ -72,38 +31,38 @@ func (t transformer) Receive(ctx *actor.Context, m Transform) {
 	actor.Reply(ctx, m, Transformed{Text: strings.ToUpper(m.Text), Node: t.node})
 }
 
-// startFrontend starts a router over the back ends, and an actor that gives it texts.
-func startFrontend(cl *cluster.Cluster) error {
-	transformers, err := clusterrouter.GroupTyped[Transform](cl.System(), "transformers",
-		clusterrouter.GroupConfig{Cluster: cl, Paths: []string{"/user/transformer"}, Roles: []string{backend}}, router.RoundRobin{})
-	if err == nil {
-		_, err = cl.System().Spawn("writer", func() actor.Actor { return &writer{transformers: transformers} })
+func main() {
+	var s troupe.Settings
+	s.Cluster.Listen, s.Management.Listen = "127.0.0.1:0", troupe.None // so that several nodes fit on one machine
+	s.System.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	troupe.Main("roles", troupe.Options{Settings: &s}, setup)
+}
+
+// setup is the same on every node. The flag -roles decides what the node runs.
+func setup(n *troupe.Node) error {
+	if err := n.Register(troupe.Named[Transform]("roles.Transform.v1"), troupe.Named[Transformed]("roles.Transformed.v1")); err != nil {
+		return err
 	}
-	return err
+	here := n.Cluster().Self().Addr
+	fmt.Println("node at", here)
+	backends, err := troupe.Workers(n, "transformer", "backend", func() actor.Receiver[Transform] { return transformer{here} })
+	if err != nil || !n.HasRole("frontend") {
+		return err
+	}
+	return n.OnUp(func(ctx context.Context) error { return write(ctx, backends) })
 }
 
-type writer struct {
-	transformers actor.Ref[Transform]
-	texts        int
-}
-
-type textDue struct{}
-
-// PreStart begins to write.
-func (*writer) PreStart(ctx *actor.Context) error {
-	ctx.Every(500*time.Millisecond, textDue{})
-	return nil
-}
-
-// Receive has the next text transformed.
-func (w *writer) Receive(ctx *actor.Context) {
-	w.texts++
-	text := fmt.Sprintf("text %d", w.texts)
-	actor.AskThen(ctx, w.transformers, Transform{Text: text}, func(answer Transformed, err error) {
+// write has texts transformed until the node leaves.
+func write(ctx context.Context, backends actor.Ref[Transform]) error {
+	for i := 1; ctx.Err() == nil; i++ {
+		text := fmt.Sprint("text ", i)
+		answer, err := actor.Call(ctx, backends, Transform{Text: text})
 		if err != nil {
 			fmt.Printf("%s: %v\n", text, err)
-			return
+		} else {
+			fmt.Printf("%s: %s, by %s\n", text, answer.Text, answer.Node)
 		}
-		fmt.Printf("%s: %s, by %s\n", text, answer.Text, answer.Node)
-	})
+		time.Sleep(500 * time.Millisecond)
+	}
+	return nil
 }

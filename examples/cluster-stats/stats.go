@@ -14,6 +14,7 @@ import (
 type (
 	// Job asks a service for the mean length of the words in a text.
 	Job struct {
+		actor.MessageOf[Job]
 		actor.Returns[Result]
 		Text string
 	}
@@ -24,6 +25,7 @@ type (
 	}
 	// Word asks a worker for the length of a word.
 	Word struct {
+		actor.MessageOf[Word]
 		actor.Returns[int]
 		Text string
 	}
@@ -69,7 +71,7 @@ func (s *service) Receive(ctx *actor.Context, job Job) {
 	words, sum, open := strings.Fields(job.Text), 0, 0
 	for _, word := range words {
 		open++
-		actor.AskThen(ctx, s.workers, Word{Text: word}, func(length int, err error) {
+		actor.CallThen(ctx, s.workers, Word{Text: word}, func(length int, err error) {
 			sum, open = sum+length, open-1
 			switch {
 			case err != nil:
@@ -97,7 +99,7 @@ func (c *client) PreStart(ctx *actor.Context) error {
 
 // Receive implements actor.Actor.
 func (c *client) Receive(ctx *actor.Context) {
-	actor.AskThen(ctx, c.services, Job{Text: "this is the text that will be analyzed"}, func(r Result, err error) {
+	actor.CallThen(ctx, c.services, Job{Text: "this is the text that will be analyzed"}, func(r Result, err error) {
 		if err != nil {
 			fmt.Println("failed:", err)
 			return

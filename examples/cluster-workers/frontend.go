@@ -53,7 +53,7 @@ func (d *dispatcher) give(ctx *actor.Context, text string) {
 		return
 	}
 	d.next = (d.next + 1) % len(d.workers)
-	actor.AskThen(ctx, actor.Narrow[Transform](d.workers[d.next]), Transform{Text: text}, func(answer Transformed, err error) {
+	actor.CallThen(ctx, actor.Narrow[Transform](d.workers[d.next]), Transform{Text: text}, func(answer Transformed, err error) {
 		if err != nil {
 			fmt.Fprintf(d.out, "%s: %v\n", text, err)
 			return

@@ -10,6 +10,7 @@ import (
 type (
 	// Transform asks a worker to transform a text; the answer is Transformed.
 	Transform struct {
+		actor.MessageOf[Transform]
 		actor.Returns[Transformed]
 		Text string
 	}

@@ -15,6 +15,7 @@ import (
 
 // Add raises a counter. The answer is its new value.
 type Add struct {
+	actor.MessageOf[Add]
 	actor.Returns[Value]
 	N int
 }
@@ -59,7 +60,7 @@ func setup(n *troupe.Node) error {
 func count(ctx context.Context, counters *troupe.Entities[Add]) error {
 	for ; ctx.Err() == nil; time.Sleep(time.Second) {
 		for _, name := range []string{"apples", "pears", "plums"} {
-			value, err := actor.Ask(ctx, counters.Ref(name), Add{N: 1})
+			value, err := actor.Call(ctx, counters.Ref(name), Add{N: 1})
 			if err != nil {
 				fmt.Printf("%-6s %v\n", name, err)
 			} else {

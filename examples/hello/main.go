@@ -9,18 +9,27 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Hello is a message.
-type Hello struct{ Name string }
+// Message is the protocol of the greeter: [Hello] or [HowMany].
+type Message interface{ actor.Protocol[Message] }
+
+// Hello is a message without an answer.
+type Hello struct {
+	actor.MessageOf[Message]
+	Name string
+}
 
 // HowMany is a request whose answer is an int.
-type HowMany struct{ actor.Returns[int] }
+type HowMany struct {
+	actor.MessageOf[Message]
+	actor.Returns[int]
+}
 
 // Greeter is an actor: a struct that nothing else can touch.
 type Greeter struct{ greeted int }
 
 // Receive handles one message at a time, so greeted needs no lock.
-func (g *Greeter) Receive(ctx *actor.Context) {
-	switch m := ctx.Message().(type) {
+func (g *Greeter) Receive(ctx *actor.Context, msg Message) {
+	switch m := msg.(type) {
 	case Hello:
 		g.greeted++
 		fmt.Println("hello,", m.Name)
@@ -40,13 +49,13 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	greeter, err := sys.Spawn("greeter", actor.Of[Greeter])
+	greeter, err := actor.SpawnTyped(sys, "greeter", func() actor.Receiver[Message] { return &Greeter{} })
 	if err != nil {
 		return err
 	}
-	greeter.Tell(Hello{"Ada"}) // returns at once
-	greeter.Tell(Hello{"Bert"})
-	n, err := actor.Ask(ctx, greeter, HowMany{}) // waits for the answer; n is an int
+	greeter.Tell(Hello{Name: "Ada"}) // returns at once
+	greeter.Tell(Hello{Name: "Bert"})
+	n, err := actor.Call(ctx, greeter, HowMany{}) // waits for the answer; n is an int
 	if err != nil {
 		return err
 	}

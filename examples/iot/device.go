@@ -3,11 +3,12 @@ package main
 import "github.com/troupe-go/troupe/actor"
 
 // DeviceMessage is what a device understands.
-type DeviceMessage interface{ isDeviceMessage() }
+type DeviceMessage interface{ actor.Protocol[DeviceMessage] }
 
 // Record tells a device a temperature that was measured. It is answered when
 // the device knows it.
 type Record struct {
+	actor.MessageOf[DeviceMessage]
 	actor.Returns[Recorded]
 	Celsius float64
 }
@@ -16,7 +17,10 @@ type Record struct {
 type Recorded struct{}
 
 // Read asks a device for its last temperature.
-type Read struct{ actor.Returns[Reading] }
+type Read struct {
+	actor.MessageOf[DeviceMessage]
+	actor.Returns[Reading]
+}
 
 // Reading is the last temperature of a device, if it knows one.
 type Reading struct {
@@ -24,9 +28,6 @@ type Reading struct {
 	Celsius float64
 	Known   bool
 }
-
-func (Record) isDeviceMessage() {}
-func (Read) isDeviceMessage()   {}
 
 // Device keeps the last temperature of one sensor.
 type Device struct {

@@ -64,7 +64,7 @@ func (g *Group) Receive(ctx *actor.Context, msg GroupMessage) {
 
 func (g *Group) track(ctx *actor.Context, m Track) {
 	if m.Group != g.id {
-		ctx.Log().Warn().Str("group", m.Group).Msg("that device belongs to another group")
+		ctx.Slog().Warn("the device belongs to another group", "group", m.Group)
 		return
 	}
 	device, known := g.devices[m.Device]

@@ -72,7 +72,7 @@ func tour(ctx context.Context, sys *actor.System, out io.Writer) error {
 		fmt.Fprintln(out, "registered", device.Path())
 	}
 	for _, id := range []string{"window", "wine"} {
-		if _, err := actor.Ask(ctx, devices[id], Record{Celsius: 12.5}); err != nil {
+		if _, err := actor.Call(ctx, devices[id], Record{Celsius: 12.5}); err != nil {
 			return err
 		}
 		fmt.Fprintf(out, "%s has measured 12.5 °C\n", id)

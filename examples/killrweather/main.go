@@ -46,7 +46,7 @@ func main() {
 
 // setup starts a node's share of the stations, and HTTP in front of all of them.
 func setup(n *troupe.Node) error {
-	if err := n.Register(register); err != nil {
+	if err := n.Register(messages()...); err != nil {
 		return err
 	}
 	var cfg troupe.EntityConfig[Weather, Command]
@@ -73,11 +73,11 @@ func routes(stations *troupe.Entities[Command]) http.Handler {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		day, err := actor.Ask(r.Context(), stations.Ref(r.PathValue("id")), Record{Reading: reading})
+		day, err := actor.Call(r.Context(), stations.Ref(r.PathValue("id")), Record{Reading: reading})
 		statuses.Respond(w, r, day, err)
 	})
 	mux.HandleFunc("GET /stations/{id}/{date}", func(w http.ResponseWriter, r *http.Request) {
-		day, err := actor.Ask(r.Context(), stations.Ref(r.PathValue("id")), Show{Date: r.PathValue("date")})
+		day, err := actor.Call(r.Context(), stations.Ref(r.PathValue("id")), Show{Date: r.PathValue("date")})
 		statuses.Respond(w, r, day, err)
 	})
 	return mux

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
@@ -13,15 +14,17 @@ import (
 
 type (
 	// Command is a request to a station: [Record] or [Show].
-	Command interface{ isCommand() }
+	Command interface{ actor.Protocol[Command] }
 	// Record stores a reading. The answer is the latest day. A reading that isn't newer than
 	// the last one changes nothing, so it may be sent again.
 	Record struct {
+		actor.MessageOf[Command]
 		actor.Returns[Day]
 		Reading Reading
 	}
 	// Show asks for the weather of a date, such as 2026-05-01.
 	Show struct {
+		actor.MessageOf[Command]
 		actor.Returns[Day]
 		Date string
 	}
@@ -46,9 +49,6 @@ type (
 	}
 )
 
-func (Record) isCommand() {}
-func (Show) isCommand()   {}
-
 var (
 	errReading = errors.New("a reading has a time, -90 to 60 °C, and 0 to 500 mm of rain")
 	errNoDay   = errors.New("the station knows nothing about that day")
@@ -57,17 +57,17 @@ var (
 // daysMax is how many days a station remembers. The readings stay in the journal.
 const daysMax = 366
 
-// register names everything that travels between nodes or is stored.
-func register(r *codec.Registry) error {
-	return errors.Join(
-		codec.Register[Record](r, "weather.Record.v1"),
-		codec.Register[Show](r, "weather.Show.v1"),
-		codec.Register[Reading](r, "weather.Reading.v1"),
-		codec.Register[Day](r, "weather.Day.v1"),
-		codec.Register[Weather](r, "weather.Weather.v1"),
-		codec.RegisterError(r, "weather.BadReading.v1", errReading),
-		codec.RegisterError(r, "weather.NoDay.v1", errNoDay),
-	)
+// messages names everything that travels between nodes or is stored.
+func messages() []codec.Registration {
+	return []codec.Registration{
+		troupe.Named[Record]("weather.Record.v1"),
+		troupe.Named[Show]("weather.Show.v1"),
+		troupe.Named[Reading]("weather.Reading.v1"),
+		troupe.Named[Day]("weather.Day.v1"),
+		troupe.Named[Weather]("weather.Weather.v1"),
+		troupe.NamedError("weather.BadReading.v1", errReading),
+		troupe.NamedError("weather.NoDay.v1", errNoDay),
+	}
 }
 
 // Station is the behaviour of every weather station.

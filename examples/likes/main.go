@@ -10,13 +10,19 @@ import (
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
 
-type (
-	Like  struct{ actor.Returns[int] } // a command; the answer is the number of likes
-	Liked struct{}                     // the event that is stored
-	Post  struct {
-		persistence.Effects[int, Liked]
-	} // the behaviour; the state is an int
-)
+// Like is a command. Its answer is the number of likes.
+type Like struct {
+	actor.MessageOf[Like]
+	actor.Returns[int]
+}
+
+// Liked is the event that is stored.
+type Liked struct{}
+
+// Post is the behaviour. Its state is an int.
+type Post struct {
+	persistence.Effects[int, Liked]
+}
 
 // Decide stores an event, and then answers.
 func (p Post) Decide(_ int, c Like) persistence.Effect[int, Liked] {
@@ -36,7 +42,7 @@ func setup(n *troupe.Node) error {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /posts/{id}/likes", func(w http.ResponseWriter, r *http.Request) {
-		likes, err := actor.Ask(r.Context(), posts.Ref(r.PathValue("id")), Like{})
+		likes, err := actor.Call(r.Context(), posts.Ref(r.PathValue("id")), Like{})
 		troupe.Statuses{}.Respond(w, r, likes, err)
 	})
 	return n.Serve(mux)

@@ -7,9 +7,8 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -82,8 +81,8 @@ func run(in io.Reader, out io.Writer, args []string) error {
 	if err := codec.Register[Said](reg, "chat.Said.v1"); err != nil {
 		return err
 	}
-	log := zerolog.New(os.Stderr).Level(zerolog.WarnLevel)
-	sys, err := actor.NewSystem("chat", actor.Config{Registry: reg, Logger: &log})
+	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	sys, err := actor.NewSystem("chat", actor.Config{Registry: reg, Logger: log})
 	if err != nil {
 		return err
 	}

@@ -10,24 +10,27 @@ import (
 )
 
 // Command is a message to a replica of the auction.
-type Command interface{ isCommand() }
+type Command interface{ actor.Protocol[Command] }
 
 type (
 	// Bid offers an amount. The answer is the best bid that the replica knows.
 	Bid struct {
+		actor.MessageOf[Command]
 		actor.Returns[Best]
 		Bidder string
 		Amount int
 	}
 	// Show asks for the best bid.
-	Show struct{ actor.Returns[Best] }
+	Show struct {
+		actor.MessageOf[Command]
+		actor.Returns[Best]
+	}
 	// Replication is what the replicas tell each other.
-	Replication struct{ replicated.Message }
+	Replication struct {
+		actor.MessageOf[Command]
+		replicated.Message
+	}
 )
-
-func (Bid) isCommand()         {}
-func (Show) isCommand()        {}
-func (Replication) isCommand() {}
 
 // Offered is the event: a bid that was taken.
 type Offered struct {

@@ -8,13 +8,12 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -57,7 +56,7 @@ func run(ctx context.Context, out io.Writer, data string) error {
 		}
 		var best Best
 		for _, bid := range alone.bids {
-			if best, err = actor.Ask(ctx, z.auction, bid); err != nil {
+			if best, err = actor.Call(ctx, z.auction, bid); err != nil {
 				break
 			}
 		}
@@ -85,7 +84,7 @@ func (w *world) together(ctx context.Context, out io.Writer) error {
 		var best Best
 		for best.Bids < 4 {
 			var err error
-			if best, err = actor.Ask(ctx, z.auction, Show{}); err != nil {
+			if best, err = actor.Call(ctx, z.auction, Show{}); err != nil {
 				return err
 			}
 			time.Sleep(10 * time.Millisecond)
@@ -109,7 +108,8 @@ type zone struct {
 }
 
 func (w *world) open(ctx context.Context, name string) (*zone, error) {
-	data, registry, log := w.data, codec.NewRegistry(), zerolog.New(os.Stderr).Level(zerolog.WarnLevel)
+	data, registry := w.data, codec.NewRegistry()
+	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if !strings.Contains(data, "://") {
 		data = filepath.Join(data, name+".db")
 	}
@@ -121,7 +121,7 @@ func (w *world) open(ctx context.Context, name string) (*zone, error) {
 		return nil, err
 	}
 	z := &zone{db: db}
-	if z.sys, err = actor.NewSystem("auction", actor.Config{Registry: registry, Logger: &log}); err != nil {
+	if z.sys, err = actor.NewSystem("auction", actor.Config{Registry: registry, Logger: log}); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	node, err := remote.Start(z.sys, remote.Config{Listen: "127.0.0.1:0"})
@@ -147,7 +147,7 @@ func (w *world) replica(name string, z *zone) replicated.Config[Best, Command] {
 			}
 			return actor.Narrow[Command](z.sys.RefAt(address.(string), "/user/auction"))
 		},
-		Message:   func(m replicated.Message) Command { return Replication{m} },
+		Message:   func(m replicated.Message) Command { return Replication{Message: m} },
 		Store:     persistence.Config[replicated.State[Best]]{ID: "auction/1@" + name, Journal: z.db},
 		PullEvery: time.Second,
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
@@ -12,19 +13,24 @@ import (
 
 type (
 	// Command is a request to a cart: [Add], [Order] or [Show].
-	Command interface{ isCommand() }
+	Command interface{ actor.Protocol[Command] }
 	// Add puts pieces of an article into the cart.
 	Add struct {
+		actor.MessageOf[Command]
 		actor.Returns[Cart]
 		Article string
 		Pieces  int
 	}
 	// Order buys what is in the cart and empties it. The answer says where the event is.
 	Order struct {
+		actor.MessageOf[Command]
 		actor.Returns[persistence.Position]
 	}
 	// Show asks what is in the cart.
-	Show struct{ actor.Returns[Cart] }
+	Show struct {
+		actor.MessageOf[Command]
+		actor.Returns[Cart]
+	}
 	// Event is what is stored of a cart: [Added] or [Ordered].
 	Event interface{ isEvent() }
 	// Added says that pieces of an article were put into the cart.
@@ -38,27 +44,24 @@ type (
 	Cart map[string]int
 )
 
-func (Add) isCommand()   {}
-func (Order) isCommand() {}
-func (Show) isCommand()  {}
 func (Added) isEvent()   {}
 func (Ordered) isEvent() {}
 
 var errNothing = errors.New("there is nothing to add or to order")
 
-// register names everything that travels between nodes or is stored.
-func register(r *codec.Registry) error {
-	return errors.Join(
-		projection.Register(r),
-		codec.Register[Add](r, "shop.Add.v1"),
-		codec.Register[Order](r, "shop.Order.v1"),
-		codec.Register[Show](r, "shop.Show.v1"),
-		codec.Register[Cart](r, "shop.Cart.v1"),
-		codec.Register[persistence.Position](r, "shop.Position.v1"),
-		codec.Register[Added](r, "shop.Added.v1"),
-		codec.Register[Ordered](r, "shop.Ordered.v1"),
-		codec.RegisterError(r, "shop.Nothing.v1", errNothing),
-	)
+// messages names everything that travels between nodes or is stored.
+func messages() []codec.Registration {
+	return []codec.Registration{
+		projection.Register,
+		troupe.Named[Add]("shop.Add.v1"),
+		troupe.Named[Order]("shop.Order.v1"),
+		troupe.Named[Show]("shop.Show.v1"),
+		troupe.Named[Cart]("shop.Cart.v1"),
+		troupe.Named[persistence.Position]("shop.Position.v1"),
+		troupe.Named[Added]("shop.Added.v1"),
+		troupe.Named[Ordered]("shop.Ordered.v1"),
+		troupe.NamedError("shop.Nothing.v1", errNothing),
+	}
 }
 
 // Carts is the behaviour of every cart.

@@ -27,7 +27,7 @@ func options() troupe.Options {
 }
 
 func setup(n *troupe.Node) error {
-	if err := n.Register(register); err != nil {
+	if err := n.Register(messages()...); err != nil {
 		return err
 	}
 	carts, err := troupe.EventSourced(n, "cart", Carts{})
@@ -58,16 +58,16 @@ func routes(carts *troupe.Entities[Command], recorder actor.Ref[projection.Comma
 	statuses := troupe.Statuses{errNothing: http.StatusConflict}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /carts/{id}", func(w http.ResponseWriter, r *http.Request) {
-		cart, err := actor.Ask(r.Context(), carts.Ref(r.PathValue("id")), Show{})
+		cart, err := actor.Call(r.Context(), carts.Ref(r.PathValue("id")), Show{})
 		statuses.Respond(w, r, cart, err)
 	})
 	mux.HandleFunc("POST /carts/{id}", func(w http.ResponseWriter, r *http.Request) {
 		pieces, _ := strconv.Atoi(r.FormValue("pieces")) // the cart refuses 0
-		cart, err := actor.Ask(r.Context(), carts.Ref(r.PathValue("id")), Add{Article: r.FormValue("article"), Pieces: pieces})
+		cart, err := actor.Call(r.Context(), carts.Ref(r.PathValue("id")), Add{Article: r.FormValue("article"), Pieces: pieces})
 		statuses.Respond(w, r, cart, err)
 	})
 	mux.HandleFunc("POST /carts/{id}/order", func(w http.ResponseWriter, r *http.Request) {
-		at, err := actor.Ask(r.Context(), carts.Ref(r.PathValue("id")), Order{})
+		at, err := actor.Call(r.Context(), carts.Ref(r.PathValue("id")), Order{})
 		if err == nil { // wait until the sales show the order; it stands even if that fails
 			_, _ = actor.Ask(r.Context(), recorder, projection.WaitFor{At: at})
 		}

@@ -32,7 +32,7 @@ func TestCartDecides(t *testing.T) {
 // Later releases can read what earlier ones have stored.
 func TestVersions(t *testing.T) {
 	registry := codec.NewRegistry()
-	require.NoError(t, register(registry))
+	require.NoError(t, codec.RegisterAll(registry, messages()...))
 	samples := []Event{Added{"pen", 2}, Ordered{Cart{"pen": 2}}, Added{"ink", 1}}
 	for _, events := range persistencetest.Versions(t, "testdata/events", registry, nil, samples...) {
 		require.Equal(t, Cart{"ink": 1}, persistencetest.Replay(Carts{}, events...))

@@ -6,11 +6,10 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"log/slog"
 	"os"
 	"strings"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -63,8 +62,8 @@ func main() {
 
 // open starts a node. The first one forms the cluster.
 func open(network *memnet.Network, city string) (*shop, error) {
-	logger := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-	sys, err := actor.NewSystem("shop", actor.Config{Logger: &logger})
+	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
+	sys, err := actor.NewSystem("shop", actor.Config{Logger: logger})
 	if err != nil {
 		return nil, err
 	}

@@ -6,11 +6,10 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"log/slog"
 	"os"
 	"os/exec"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery"
@@ -61,8 +60,8 @@ func main() {
 
 // start starts a system that other processes of this machine can reach.
 func start() (*actor.System, *remote.Remote, error) {
-	logger := zerolog.New(os.Stderr).Level(zerolog.ErrorLevel)
-	sys, err := actor.NewSystem("jobs", actor.Config{Logger: &logger})
+	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
+	sys, err := actor.NewSystem("jobs", actor.Config{Logger: logger})
 	if err != nil {
 		return nil, nil, err
 	}

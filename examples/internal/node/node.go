@@ -5,11 +5,10 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"os"
 	"strings"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -76,8 +75,8 @@ func (f *Flags) Runner() (cluster.Runner, error) {
 		r.Cluster.Remote.Transport = &transport.TCP{TLS: keys.TLS()}
 	}
 	if f.Quiet {
-		log := zerolog.New(zerolog.ConsoleWriter{Out: os.Stderr, NoColor: true}).Level(zerolog.WarnLevel).With().Timestamp().Logger()
-		r.System = actor.Config{Logger: &log}
+		log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+		r.System = actor.Config{Logger: log}
 	}
 	return r, nil
 }

@@ -19,7 +19,7 @@ const patience = time.Minute
 type Terminal struct {
 	name string
 	cmd  *exec.Cmd
-	in   io.WriteCloser
+	in   io.WriteCloser // stays open, because the process ends with its input
 	over chan struct{}
 
 	mu     sync.Mutex
@@ -59,17 +59,6 @@ func (t *Terminal) tell() {
 	case t.news <- struct{}{}:
 	default:
 	}
-}
-
-// typing is how long it takes to type a line. Meanwhile the other nodes hear of the last one.
-const typing = 50 * time.Millisecond
-
-// Type types a line.
-func (t *Terminal) Type(line string) error {
-	time.Sleep(typing)
-	fmt.Printf("%s> %s\n", t.name, line)
-	_, err := fmt.Fprintln(t.in, line)
-	return err
 }
 
 // Line waits for a line that matches a pattern, and returns the first group of it. It skips the lines

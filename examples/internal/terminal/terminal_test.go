@@ -2,6 +2,7 @@ package terminal_test
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"testing"
 
@@ -21,50 +22,34 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// program echoes the second time what is typed into it.
+// program prints its name as its address, then its seeds, and runs until its input ends.
 func program() {
 	fmt.Println("node at", os.Args[2])
-	for n := 0; ; n++ {
-		var text string
-		if _, err := fmt.Scanln(&text); err != nil {
-			return
-		}
-		if n > 0 {
-			fmt.Println(os.Args[2], "has read", text)
-		}
-	}
+	fmt.Println("seeds", os.Args[4])
+	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
-func TestPlay(t *testing.T) {
+func TestTheFirstProcessIsTheSeed(t *testing.T) {
 	t.Setenv(programVariable, "1")
 	all, err := terminal.Open("ada", "bert")
 	require.NoError(t, err)
-	require.NoError(t, all.Play(`
-		ada> one
-		ada> two
-		ada: ada has read two
-		bert? three
-		bert: has read three
-		bert!
-	`))
-	require.ErrorContains(t, all.Play("bert: anything"), "bert has ended")
-	require.ErrorContains(t, all.Play("cleo> hello"), "no such process")
-	require.ErrorContains(t, all.Play("hello"), "not a step")
-	all.Close()
+	defer all.Close()
+	seeds, err := all[1].Line(`^seeds (\S+)`)
+	require.NoError(t, err)
+	require.Equal(t, "ada", seeds)
+	require.NoError(t, all[1].Kill())
+	_, err = all[1].Line("anything")
+	require.ErrorContains(t, err, "bert has ended")
 }
 
-// The main function of an example that consists of a script.
-func Example() {
+func ExampleOpen() {
 	run := func() error {
 		all, err := terminal.Open("ada", "bert")
 		if err != nil {
 			return err
 		}
 		defer all.Close()
-		return all.Play(`
-			ada> hello
-			bert: ada says hello
-		`)
+		return all[1].Kill()
 	}
 	_ = run
 }

@@ -1,7 +1,7 @@
 package terminal
 
 import (
-	"bufio"
+	"io"
 	"os"
 	"time"
 
@@ -11,13 +11,10 @@ import (
 // farewell is how long a node may take to leave.
 const farewell = 20 * time.Second
 
-// Read calls handle with each line that is typed into this node's terminal. It returns at once. The
-// node leaves the cluster when the terminal is closed, by Ctrl-D for instance.
-func Read(cl *cluster.Cluster, handle func(line string)) {
+// LeaveAtEOF makes the node leave the cluster when its standard input ends. It returns at once.
+func LeaveAtEOF(cl *cluster.Cluster) {
 	go func() {
-		for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-			handle(lines.Text())
-		}
+		_, _ = io.Copy(io.Discard, os.Stdin)
 		cl.System().BeginStop("the terminal was closed")
 		<-time.After(farewell)
 		os.Exit(1) // nobody could stop a node that can't leave and keeps trying
