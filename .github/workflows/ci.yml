@@ -19,7 +19,7 @@ jobs:
       matrix:
         include:
           - { name: build, sections: "build" }
-          - { name: lint, sections: "vet,gofmt,staticcheck,workflows" }
+          - { name: lint, sections: "vet,troupevet,gofmt,staticcheck,workflows" }
           - { name: compatibility, sections: "api,msgpack,install,upgrade,runbooks" }
           - { name: test, sections: "test,smoke,limits" }
           - { name: race, sections: "race" }

@@ -16,7 +16,7 @@ import (
 // command is something that the program can do.
 type command struct {
 	name  string // one or two words
-	args  string // names of its arguments
+	args  string // names of its arguments; a last "[NAME...]" may be repeated
 	about string
 	flags string // names of its own flags
 	run   func(*call, []string) error
@@ -106,6 +106,7 @@ func nodeCommands() []command {
 		{"is-available", "", "as in akka-cluster: whether the node is up", "", printMembership(isAvailable)},
 		{"lighthouse", "", "run a member on which nothing else runs, so that others can join through it", nodeFlags, lighthouse},
 		{"new", "NAME", "write a small service to begin with into a new folder; NAME may be the path of a module", "", create},
+		{"vet", "[PACKAGE...]", "mistakes in Go code that uses Troupe, in ./... by default; exits with 3 if there are any", "", vetPackages},
 		{"version", "", "the version of this program", "", version},
 		{"completion", "SHELL", "a script that completes commands in a shell: bash, zsh or fish", "", completion},
 		{"help", "[COMMAND]", "this text, or the flags of a command", "", nil},
@@ -226,7 +227,7 @@ func execute(sh shell, args []string) error {
 	if err != nil {
 		return usage("%s: %w; see troupe help %s", cmd.name, err, cmd.name)
 	}
-	if least, most := cmd.arguments(); len(rest) < least || len(rest) > most {
+	if least, most := cmd.arguments(); len(rest) < least || len(rest) > most && !strings.HasSuffix(cmd.args, "...]") {
 		return usage("want: %s", cmd)
 	}
 	if err := o.checkOutput(); err != nil {

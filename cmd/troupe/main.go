@@ -4,7 +4,7 @@
 // Read main.go, command.go, call.go, table.go, output.go, then the commands: cluster.go, events.go,
 // actors.go, messages.go, shards.go, singletons.go, ddata.go, registrations.go, persistence.go,
 // projections.go, sagas.go, log.go, node.go, health.go, doctor.go, profile.go, top.go, screen.go, resize_unix.go,
-// resize_other.go, new.go, local.go, lighthouse.go, akka.go.
+// resize_other.go, new.go, vet.go, local.go, lighthouse.go, akka.go.
 package main
 
 import (
@@ -14,6 +14,10 @@ import (
 	"net/http"
 	"os"
 	"strings"
+
+	"golang.org/x/tools/go/analysis/unitchecker"
+
+	"github.com/troupe-go/troupe/cmd/troupe/internal/vet"
 )
 
 // Exit codes. Scripts depend on them.
@@ -47,6 +51,9 @@ type shell struct {
 }
 
 func main() {
+	if calledByGoVet(os.Args[1:]) {
+		unitchecker.Main(vet.Analyzers()...)
+	}
 	os.Exit(run(shell{os.Stdout, os.Stderr, os.Getenv, http.DefaultTransport}, os.Args[1:]))
 }
 

@@ -180,6 +180,7 @@ var foreign = map[string][]string{
 	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
 	"modernc.org/sqlite":                   {"persistence/sqlite", "examples"},
 	"golang.org/x/sys":                     {"internal/httpserver"},    // a filter of the kernel, in place of deprecated calls of package syscall
+	"golang.org/x/tools":                   {"cmd/troupe"},             // troupe vet; no library imports it
 	"golang.org/x/mod":                     {"internal/tools/release"}, // a module of its own, which users don't fetch
 	"google.golang.org/protobuf":           {"codec/protobuf", "benchmarks", "examples/grpc"},
 	"connectrpc.com":                       {"examples/grpc"},

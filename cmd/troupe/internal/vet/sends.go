@@ -1,0 +1,110 @@
+package vet
+
+import (
+	"go/ast"
+	"go/types"
+	"slices"
+)
+
+// sendKind says what a call does with its message.
+type sendKind int
+
+const (
+	tells   sendKind = iota // the receiver may use the message at any later time
+	asks                    // the call returns when the receiver has answered
+	answers                 // the message is the answer to a request
+)
+
+// The values of sender.to that aren't the index of an argument.
+const (
+	toReceiver = -1 // the operand of the method
+	toUnknown  = -2
+)
+
+// sender describes a function that sends: the indexes of the destination and the message among the arguments.
+type sender struct {
+	kind        sendKind
+	to, message int
+}
+
+var senders = map[string]sender{
+	"actor.Ref.Tell":            {tells, toReceiver, 0},
+	"actor.Ref.TellFrom":        {tells, toReceiver, 0},
+	"actor.Ref.TryTell":         {tells, toReceiver, 0},
+	"actor.Ref.Offer":           {tells, toReceiver, 0},
+	"actor.Selection.Tell":      {tells, toUnknown, 0},
+	"actor.System.Publish":      {tells, toUnknown, 0},
+	"actor.Context.Tell":        {tells, 0, 1},
+	"actor.Context.TellFrom":    {tells, 0, 1},
+	"actor.Context.After":       {tells, toUnknown, 1},
+	"actor.Context.Every":       {tells, toUnknown, 1},
+	"actor.Context.AtFixedRate": {tells, toUnknown, 1},
+	"actor.Context.Schedule":    {tells, toUnknown, 1},
+	"actor.Context.AfterKey":    {tells, toUnknown, 2},
+	"actor.Context.EveryKey":    {tells, toUnknown, 2},
+	"actor.AskThen":             {tells, 1, 2},
+	"actor.AskAsThen":           {tells, 1, 2},
+	"actor.CallThen":            {tells, 1, 2},
+	"pubsub.Topic.Publish":      {tells, toUnknown, 1},
+	"troupe.TopicRef.Publish":   {tells, toUnknown, 0},
+	"testkit.Probe.Tell":        {tells, 0, 1},
+	"actor.Ask":                 {asks, 1, 2},
+	"actor.AskAs":               {asks, 1, 2},
+	"actor.Call":                {asks, 1, 2},
+	"stream.Ask":                {asks, 1, 2},
+	"stream.Call":               {asks, 1, 2},
+	"testkit.Answers":           {asks, 1, 2},
+	"testkit.ExpectReply":       {asks, 1, 2},
+	"actor.Reply":               {answers, toUnknown, 2},
+	"actor.Context.Reply":       {answers, toUnknown, 0},
+	"persistence.Reply":         {answers, toUnknown, 2},
+	"persistence.Effect.Reply":  {answers, toUnknown, 0},
+	"persistence.Effects.Reply": {answers, toUnknown, 0},
+	"actor.PendingReply.Reply":  {answers, toUnknown, 0},
+}
+
+// send is a call that sends a message.
+type send struct {
+	call    *ast.CallExpr
+	kind    sendKind
+	to      ast.Expr // nil: unknown
+	message ast.Expr
+}
+
+// sends returns all sends of the package.
+func (p *program) sends() (all []send) {
+	for _, call := range everywhere[*ast.CallExpr](p) {
+		spec, ok := senders[p.callee(call)]
+		if !ok || spec.message >= len(call.Args) {
+			continue
+		}
+		selector, _ := ast.Unparen(call.Fun).(*ast.SelectorExpr)
+		if method := p.Selections[selector]; method != nil && method.Kind() == types.MethodExpr {
+			continue
+		}
+		s := send{call: call, kind: spec.kind, message: call.Args[spec.message]}
+		if spec.to >= 0 {
+			s.to = call.Args[spec.to]
+		} else if spec.to == toReceiver && selector != nil {
+			s.to = selector.X
+		}
+		if to, ok := s.to.(*ast.CallExpr); ok && p.callee(to) == "actor.Context.Sender" {
+			s.kind = answers
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// protocol returns M if the destination is an actor.Ref[M], or nil.
+func (p *program) protocol(s send) types.Type {
+	if s.to == nil || !isNamed(p.TypeOf(s.to), "actor.Ref") {
+		return nil
+	}
+	return named(p.TypeOf(s.to)).TypeArgs().At(0)
+}
+
+// answerType returns the type that the call takes as its message.
+func (p *program) answerType(s send) types.Type {
+	return p.parameter(s.call, slices.Index(s.call.Args, s.message))
+}

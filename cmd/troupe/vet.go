@@ -1,0 +1,54 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/cmd/troupe/internal/vet"
+)
+
+// vetPackages reports the mistakes in Go packages.
+func vetPackages(c *call, patterns []string) error {
+	if len(patterns) == 0 {
+		patterns = []string{"./..."}
+	}
+	reports, err := vet.Run(patterns...)
+	if err != nil {
+		return problems{err}
+	}
+	if c.json {
+		err = c.printValue(reports)
+	} else {
+		err = c.printReports(reports)
+	}
+	if err == nil && len(reports) > 0 {
+		return unhealthy("mistakes found: %d; docs/guides/common-mistakes.md explains them", len(reports))
+	}
+	return err
+}
+
+func (c *call) printReports(reports []vet.Report) error {
+	here, _ := os.Getwd() // without it, the paths stay absolute
+	for _, r := range reports {
+		if relative, err := filepath.Rel(here, r.File); err == nil && filepath.IsLocal(relative) {
+			r.File = relative
+		}
+		if _, err := fmt.Fprintf(c.out, "%s:%d:%d: %s (%s)\n", r.File, r.Line, r.Column, r.Message, r.Check); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// calledByGoVet reports whether args are those that "go vet -vettool" passes: a query, or flags and the description of a package.
+func calledByGoVet(args []string) bool {
+	if len(args) == 0 {
+		return false
+	}
+	last := args[len(args)-1]
+	onlyFlags := !slices.ContainsFunc(args[:len(args)-1], func(arg string) bool { return !strings.HasPrefix(arg, "-") })
+	return len(args) == 1 && (last == "-V=full" || last == "-flags") || onlyFlags && filepath.Base(last) == "vet.cfg"
+}
