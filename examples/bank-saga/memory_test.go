@@ -3,12 +3,12 @@ package main
 import (
 	"flag"
 	"fmt"
+	"log/slog"
 	"runtime"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -33,12 +33,12 @@ func TestSleepingSagasTakeNoMemory(t *testing.T) {
 	if *sleepers == 0 {
 		t.Skip("needs -sleepers")
 	}
-	ctx, quiet := t.Context(), zerolog.Nop()
+	ctx, quiet := t.Context(), slog.New(slog.DiscardHandler)
 	db, err := database.Open(ctx, pgtest.Database(t))
 	require.NoError(t, err)
 	defer func() { require.NoError(t, db.Close()) }()
 	db.Tables.SetMaxIdleConns(20)
-	sys, err := actor.NewSystem("bank", actor.Config{Logger: &quiet})
+	sys, err := actor.NewSystem("bank", actor.Config{Logger: quiet})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, sys.Stop(ctx)) }()
 	cl, err := cluster.Start(ctx, sys, cluster.Config{Listen: "127.0.0.1:0"})
