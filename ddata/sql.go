@@ -6,6 +6,7 @@ import (
 	"database/sql"
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/internal/sqltable"
 )
@@ -18,6 +19,9 @@ import (
 type SQL struct {
 	// DB is the database. It must stay open as long as the data is in use.
 	DB *sql.DB
+	// Schema is the schema of the table in PostgreSQL, such as that of the journal. Applications that share a
+	// database need different schemas. Default: the search path, or "troupe" for a user who may not create tables there.
+	Schema string
 
 	table  sqltable.Table
 	writer sqltable.Writer
@@ -41,10 +45,11 @@ const (
 
 // Load implements [Store].
 func (s *SQL) Load(ctx context.Context, data string) (all []Record, err error) {
-	if err := s.prepare(ctx); err != nil {
+	table, err := s.prepare(ctx)
+	if err != nil {
 		return nil, err
 	}
-	rows, err := s.DB.QueryContext(ctx, selectRows, data)
+	rows, err := s.DB.QueryContext(ctx, table.sql(selectRows), data)
 	if err != nil {
 		return nil, err
 	}
@@ -63,7 +68,8 @@ func (s *SQL) Load(ctx context.Context, data string) (all []Record, err error) {
 
 // Save implements [Store].
 func (s *SQL) Save(ctx context.Context, data string, changes []Replacement) (others []Record, err error) {
-	if err := s.prepare(ctx); err != nil {
+	table, err := s.prepare(ctx)
+	if err != nil {
 		return nil, err
 	}
 	changes = slices.SortedFunc(slices.Values(changes), func(a, b Replacement) int { // so that two transactions don't wait for each other
@@ -71,7 +77,7 @@ func (s *SQL) Save(ctx context.Context, data string, changes []Replacement) (oth
 	})
 	err = s.writer.Transact(ctx, s.DB, sqltable.Options{}, func(tx *sql.Tx) error {
 		for _, c := range changes {
-			other, done, err := replace(ctx, tx, data, c)
+			other, done, err := table.replace(ctx, tx, data, c)
 			if err != nil {
 				return err
 			}
@@ -85,17 +91,17 @@ func (s *SQL) Save(ctx context.Context, data string, changes []Replacement) (oth
 }
 
 // replace makes one change, or returns the record that is there.
-func replace(ctx context.Context, tx *sql.Tx, data string, c Replacement) (other Record, done bool, err error) {
+func (t dataTable) replace(ctx context.Context, tx *sql.Tx, data string, c Replacement) (other Record, done bool, err error) {
 	key := []byte(c.Key)
 	var result sql.Result
 	switch {
 	case c.Revision == 0 && c.Was == 0: // nothing to do if nothing is there
 	case c.Revision == 0:
-		result, err = tx.ExecContext(ctx, deleteRow, data, key, c.Was)
+		result, err = tx.ExecContext(ctx, t.sql(deleteRow), data, key, c.Was)
 	case c.Was == 0:
-		result, err = tx.ExecContext(ctx, insertRow, data, key, c.Revision, c.Value)
+		result, err = tx.ExecContext(ctx, t.sql(insertRow), data, key, c.Revision, c.Value)
 	default:
-		result, err = tx.ExecContext(ctx, updateRow, data, key, c.Revision, c.Value, c.Was)
+		result, err = tx.ExecContext(ctx, t.sql(updateRow), data, key, c.Revision, c.Value, c.Was)
 	}
 	if err != nil {
 		return Record{}, false, err
@@ -106,14 +112,24 @@ func replace(ctx context.Context, tx *sql.Tx, data string, c Replacement) (other
 		}
 	}
 	other.Key = c.Key
-	err = tx.QueryRowContext(ctx, selectRow, data, key).Scan(&key, &other.Revision, &other.Value)
+	err = tx.QueryRowContext(ctx, t.sql(selectRow), data, key).Scan(&key, &other.Revision, &other.Value)
 	if errors.Is(err, sql.ErrNoRows) {
 		return other, c.Was == 0, nil
 	}
 	return other, false, err
 }
 
+// dataTable is the name under which statements find the table.
+type dataTable string
+
+const tableName = "troupe_data"
+
+func (t dataTable) sql(statement string) string {
+	return strings.Replace(statement, tableName, string(t), 1)
+}
+
 // prepare makes the table if it is missing.
-func (s *SQL) prepare(ctx context.Context) error {
-	return s.table.Make(ctx, s.DB, "troupe_data", createTable)
+func (s *SQL) prepare(ctx context.Context) (dataTable, error) {
+	name, err := s.table.Place(ctx, &s.writer, s.DB, s.Schema, tableName, createTable)
+	return dataTable(name), err
 }

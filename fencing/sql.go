@@ -28,6 +28,9 @@ type SQL struct {
 	// transaction would keep out its successor. Default 10 s. SQLite has no such limit: a
 	// frozen process that holds the lock of the file keeps out everybody.
 	IdleTimeout time.Duration
+	// Schema is the schema of the table in PostgreSQL, such as that of the journal. Applications that share a
+	// database need different schemas. Default: the search path, or "troupe" for a user who may not create tables there.
+	Schema string
 
 	refused atomic.Uint64
 	table   sqltable.Table
@@ -40,7 +43,7 @@ const (
 	fence TEXT NOT NULL
 )`
 	// claimRow changes no row if the epoch is too old. The row stays locked until the transaction ends.
-	claimRow = `INSERT INTO troupe_fence (name, fence) VALUES ($1, $2)
+	claimRow = `INSERT INTO %s (name, fence) VALUES ($1, $2)
 		ON CONFLICT (name) DO UPDATE SET fence = excluded.fence WHERE troupe_fence.fence <= excluded.fence`
 	// claimAttempts limits how often a transaction begins again because a concurrent one has written
 	// the guard row, which is an error under REPEATABLE READ and SERIALIZABLE.
@@ -68,14 +71,15 @@ func (s *SQL) transact(ctx context.Context, name string, epoch actor.Epoch, opt 
 	if s.IdleTimeout < 0 {
 		return fmt.Errorf("IdleTimeout is %v; choose a positive one, or 0 for the default", s.IdleTimeout)
 	}
-	if err := s.table.Make(ctx, s.DB, "troupe_fence", fenceTable); err != nil {
+	table, err := s.table.Place(ctx, &s.writer, s.DB, s.Schema, "troupe_fence", fenceTable)
+	if err != nil {
 		return err
 	}
 	for attempt := 1; ; attempt++ {
 		var newest actor.Epoch
 		claimed := false
 		err := s.writer.Transact(ctx, s.DB, opt, func(tx *sql.Tx) (err error) {
-			if newest, err = claim(ctx, tx, name, epoch); err != nil {
+			if newest, err = claim(ctx, tx, table, name, epoch); err != nil {
 				return fmt.Errorf("claim %s: %w", name, err)
 			}
 			if epoch.Older(newest) {
@@ -97,8 +101,8 @@ func (s *SQL) transact(ctx context.Context, name string, epoch actor.Epoch, opt 
 func (s *SQL) Refusals() uint64 { return s.refused.Load() }
 
 // claim returns the newest epoch of the name, which is the given one if it isn't too old.
-func claim(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch) (actor.Epoch, error) {
-	done, err := tx.ExecContext(ctx, claimRow, name, Token(epoch))
+func claim(ctx context.Context, tx *sql.Tx, table, name string, epoch actor.Epoch) (actor.Epoch, error) {
+	done, err := tx.ExecContext(ctx, fmt.Sprintf(claimRow, table), name, Token(epoch))
 	if err != nil {
 		return actor.Epoch{}, err
 	}
@@ -106,7 +110,7 @@ func claim(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch) (act
 		return epoch, err
 	}
 	var fence string
-	if err := tx.QueryRowContext(ctx, "SELECT fence FROM troupe_fence WHERE name = $1", name).Scan(&fence); err != nil {
+	if err := tx.QueryRowContext(ctx, "SELECT fence FROM "+table+" WHERE name = $1", name).Scan(&fence); err != nil {
 		return actor.Epoch{}, err
 	}
 	return parseToken(fence)

@@ -4,6 +4,7 @@
 //
 // In PostgreSQL, for every write through a [Writer]:
 //
+//   - nil means that the write is on the disk, even if synchronous_commit is off.
 //   - The server ends a transaction whose client has vanished, and so releases its locks.
 //   - With synchronous replication, nil means that the standbys have the write, even if the commit's wait for
 //     them was cancelled. A user without the role pg_read_all_stats can't see how far standbys are, and waits

@@ -13,8 +13,10 @@ import (
 const (
 	// serverSQL identifies a run of a server, whatever the session's time zone is.
 	serverSQL = `extract(epoch FROM pg_postmaster_start_time())::text`
-	// replicatedSQL is true if commits wait for a standby.
-	replicatedSQL = `(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') NOT IN ('off', 'local'))`
+	// durableSQL makes the commit of the present transaction wait for the disk, as the journal's commits do.
+	durableSQL = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
+	// replicatedSQL is true if commits with durableSQL wait for a standby.
+	replicatedSQL = `(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local')`
 	// standbysSQL counts the standbys that a commit needs, those whose state is hidden from this user, and
 	// the synchronous ones that have the WAL up to $1, or up to its present end.
 	standbysSQL = `SELECT lsn::text, ` + serverSQL + `,
@@ -26,7 +28,7 @@ const (
 		LEFT JOIN pg_stat_replication ON true WHERE ` + replicatedSQL + ` GROUP BY lsn`
 	// barrierSQL writes to the WAL and to no table. Its commit waits for the standbys, which then have
 	// all earlier commits too.
-	barrierSQL = `SELECT pg_logical_emit_message(true, 'troupe', '')`
+	barrierSQL = `SELECT pg_logical_emit_message(true, 'troupe', ''), ` + durableSQL
 )
 
 const (
@@ -43,6 +45,7 @@ const (
 type server struct {
 	id         string // see serverSQL
 	replicated bool   // commits may wait for a standby
+	durable    bool   // commits wait for the disk without durableSQL
 	asked      time.Time
 }
 
@@ -53,7 +56,8 @@ func (w *Writer) describe(ctx context.Context, conn *sql.Conn) (server, error) {
 	}
 	s := server{asked: time.Now()}
 	// Some hosted servers have no WAL functions, so this query uses none.
-	err := conn.QueryRowContext(ctx, "SELECT "+serverSQL+", current_setting('synchronous_standby_names') <> ''").Scan(&s.id, &s.replicated)
+	const settingsSQL = `, current_setting('synchronous_standby_names') <> '', current_setting('synchronous_commit') <> 'off'`
+	err := conn.QueryRowContext(ctx, "SELECT "+serverSQL+settingsSQL).Scan(&s.id, &s.replicated, &s.durable)
 	if err == nil && !s.replicated {
 		w.unreplicated.Store(&s)
 	}

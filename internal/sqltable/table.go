@@ -5,6 +5,7 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"strings"
 	"sync/atomic"
 )
 
@@ -33,6 +34,9 @@ func (t *Table) Make(ctx context.Context, db *sql.DB, name string, statements ..
 			return nil
 		})
 		if err != nil && !exists() { // another node may have created it at the same time
+			if sqlState(err) == insufficientPrivilege {
+				err = fmt.Errorf("%w; let the owner of the schema run: %s", err, strings.Join(strings.Fields(strings.Join(statements, "; ")), " "))
+			}
 			return fmt.Errorf("make the table %s: %w", name, err)
 		}
 	}
@@ -78,6 +82,40 @@ func (t *Table) Find(ctx context.Context, db *sql.DB, schema, name string, state
 		if err := t.Make(ctx, db, own, statements...); err != nil {
 			return "", err
 		}
+	}
+	t.found.Store(&found)
+	return found, nil
+}
+
+// insufficientPrivilege is an error code of PostgreSQL.
+const insufficientPrivilege = "42501"
+
+// placeSQL is true if the table $1 belongs in the schema $2 and not on the search path: the table is only there, or
+// is missing and can't be created on the search path.
+const placeSQL = `SELECT to_regclass($1) IS NULL AND EXISTS (SELECT FROM pg_namespace s WHERE nspname = $2 AND has_schema_privilege(s.oid, 'USAGE')
+	AND (EXISTS (SELECT FROM pg_class WHERE relnamespace = s.oid AND relname = $1)
+		OR NOT coalesce(has_schema_privilege(current_schema(), 'CREATE'), false)))`
+
+// Place returns the name under which a statement finds a table that no migration makes, and makes the table with
+// the statement create if it is missing. In PostgreSQL the table is in schema. If schema is empty, the table is on the
+// search path, or in [DefaultSchema] for a user who may not create it there. SQLite ignores schema.
+func (t *Table) Place(ctx context.Context, w *Writer, db *sql.DB, schema, name, create string) (string, error) {
+	if found := t.found.Load(); found != nil {
+		return *found, nil
+	}
+	qualified, err := w.Postgres(ctx, db)
+	if err == nil && qualified && schema == "" {
+		err = db.QueryRowContext(ctx, placeSQL, name, DefaultSchema).Scan(&qualified)
+	}
+	if err != nil {
+		return "", fmt.Errorf("look for the table %s: %w", name, err)
+	}
+	found := name
+	if qualified {
+		found = `"` + strings.ReplaceAll(cmp.Or(schema, DefaultSchema), `"`, `""`) + `".` + name
+	}
+	if err := t.Make(ctx, db, found, strings.Replace(create, name, found, 1)); err != nil {
+		return "", err
 	}
 	t.found.Store(&found)
 	return found, nil

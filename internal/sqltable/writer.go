@@ -85,7 +85,7 @@ func (w *Writer) Transact(ctx context.Context, db *sql.DB, opt Options, work fun
 }
 
 const beginSQL = `SELECT set_config('idle_in_transaction_session_timeout', $1, true),
-	current_setting('transaction_read_only') = 'on', ` + replicatedSQL + `, ` + serverSQL
+	current_setting('transaction_read_only') = 'on', ` + replicatedSQL + `, ` + serverSQL + `, ` + durableSQL
 
 var errReadOnly = errors.New("the server is read-only: name all servers in the URL and add target_session_attrs=read-write, so that new connections find the primary")
 
@@ -104,7 +104,7 @@ func transactOn(ctx context.Context, conn *sql.Conn, opt Options, work func(tx *
 	millis := min(max(cmp.Or(opt.IdleTimeout, inherited, DefaultIdleTimeout).Milliseconds(), 1), math.MaxInt32)
 	var limit, serverID string
 	var readOnly, replicated bool
-	err = tx.QueryRowContext(ctx, beginSQL, strconv.FormatInt(millis, 10)).Scan(&limit, &readOnly, &replicated, &serverID)
+	err = tx.QueryRowContext(ctx, beginSQL, strconv.FormatInt(millis, 10)).Scan(&limit, &readOnly, &replicated, &serverID, new(sql.NullString))
 	if err == nil && readOnly {
 		err = errReadOnly
 	}
@@ -150,7 +150,7 @@ func (w *Writer) Exec(ctx context.Context, db *sql.DB, query string, args ...any
 		return 0, err
 	}
 	before, err := w.describe(ctx, conn)
-	sent := err == nil
+	sent := err == nil && before.durable
 	if sent {
 		if rows, err = affected(conn.ExecContext(ctx, query, args...)); err == nil {
 			defer release(conn, false)

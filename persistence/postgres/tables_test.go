@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/fencing"
 	"github.com/troupe-go/troupe/internal/sqltable"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
@@ -54,4 +56,38 @@ func TestTablesLeaveConnectionsThatBecameReadOnly(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, write(t.Context()), name)
 	}
+}
+
+func TestTablesAreCommittedSynchronously(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	query(t, url, "CREATE TABLE seen (setting text DEFAULT current_setting('synchronous_commit'))")
+	db := connectSQL(t, url+"&synchronous_commit=off")
+	const insert = "INSERT INTO seen DEFAULT VALUES"
+	var w sqltable.Writer
+	_, err := w.Exec(t.Context(), db, insert)
+	require.NoError(t, err)
+	require.NoError(t, w.Transact(t.Context(), db, sqltable.Options{}, func(tx *sql.Tx) error {
+		_, err := tx.Exec(insert)
+		return err
+	}))
+	require.Equal(t, "on on", scalar[string](t, db, "SELECT string_agg(setting, ' ') FROM seen"))
+}
+
+func TestTablesAreMadeInTheirSchema(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	query(t, url, `CREATE SCHEMA troupe; CREATE SCHEMA "order"`)
+	db, withoutPath := connectSQL(t, url), connectSQL(t, url+"&search_path=missing")
+	for _, c := range []struct {
+		db           *sql.DB
+		schema, want string
+	}{{db, "order", `"order"`}, {withoutPath, "", "troupe"}, {db, "", "troupe"}} {
+		require.NoError(t, (&fencing.SQL{DB: c.db, Schema: c.schema}).Claim(t.Context(), "guard", owner))
+		record := ddata.Record{Key: "k", Revision: 1, Value: []byte{1}}
+		_, err := (&ddata.SQL{DB: c.db, Schema: c.schema}).Save(t.Context(), "data", []ddata.Replacement{{Record: record}})
+		require.NoError(t, err)
+		require.Equal(t, 1, scalar[int](t, db, "SELECT count(*) FROM "+c.want+".troupe_fence, "+c.want+".troupe_data"))
+	}
+	require.Zero(t, scalar[int](t, db, "SELECT count(*) FROM pg_tables WHERE schemaname = 'public'"))
 }
