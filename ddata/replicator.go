@@ -35,7 +35,7 @@ var errInterrupted = errors.New("the replicator has restarted")
 // PreStart subscribes to the membership.
 func (r *replicator) PreStart(ctx *actor.Context) error {
 	r.saving = time.Time{}
-	r.saved(nil, errInterrupted) // if a former incarnation was writing
+	r.saved(ctx, nil, errInterrupted) // if a former incarnation was writing
 	r.d.run(byReplicator, func(*core.Core, time.Time) (nothing core.Output) {
 		r.d.replicas.ForgetProbes()
 		return nothing

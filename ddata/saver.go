@@ -80,7 +80,7 @@ func (s *saver) save(ctx *actor.Context, batch []Replacement) {
 		others, err := store.Save(c, data, batch)
 		return others, withCause(c, err)
 	}, func(others []Record, err error) {
-		failure := s.saved(others, err)
+		failure := s.saved(ctx, others, err)
 		switch {
 		case err != nil && !s.storeDown:
 			ctx.Log().Error().Err(err).Str("data", data).Msg("durable keys can't be stored; trying again until it works")
@@ -107,11 +107,15 @@ func (s *saver) checkStore(ctx *actor.Context) {
 }
 
 // saved gives the core the result of a batch. It returns an error while keys of a failed batch aren't stored.
-func (s *saver) saved(others []Record, err error) (failure error) {
+func (s *saver) saved(ctx *actor.Context, others []Record, err error) (failure error) {
+	var pause time.Duration
 	s.d.run(byReplicator, func(c *core.Core, now time.Time) core.Output {
 		out := c.Saved(now, others, err)
-		failure = c.StoreFailure()
+		failure, pause = c.StoreFailure(), c.SavePause(now)
 		return out
 	})
+	if pause > 0 {
+		ctx.After(pause, flushDeltas{})
+	}
 	return failure
 }

@@ -221,3 +221,44 @@ func TestUserCodeThatFailsHarmsOnlyItsKey(t *testing.T) {
 		})
 	}
 }
+
+// slow is a store whose writes take time.
+type slow struct{ ddata.Memory }
+
+func (s *slow) Save(ctx context.Context, data string, changes []ddata.Replacement) ([]ddata.Record, error) {
+	time.Sleep(10 * time.Millisecond)
+	others, err := s.Memory.Save(ctx, data, changes)
+	time.Sleep(time.Duration(1+len(others)) * time.Millisecond)
+	return others, err
+}
+
+// The nodes can't reach each other, so no node stores the changes of another.
+func TestNodesTakeTurnsOnABusyDurableKey(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		var store slow
+		var keys []ddata.Key[ddata.GCounter]
+		for _, addr := range []string{"a:1", "b:1"} {
+			n := w.Open(addr)
+			data, err := ddata.Start(n, durable(&store))
+			require.NoError(t, err)
+			keys = append(keys, use[ddata.GCounter](t, &node{n, data}, "count"))
+		}
+		w.AwaitUp(time.Minute)
+		w.Net.Cut("a:1", "b:1")
+		defer w.Net.Heal("a:1", "b:1")
+		var callers sync.WaitGroup
+		end := time.Now().Add(2 * time.Second)
+		for _, key := range keys {
+			callers.Go(func() {
+				for time.Now().Before(end) {
+					ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+					if _, err := key.Update(ctx, ddata.Local, func(c ddata.GCounter) ddata.GCounter { return c.Add(1) }); err != nil {
+						t.Error(err)
+					}
+					cancel()
+				}
+			})
+		}
+		callers.Wait()
+	})
+}

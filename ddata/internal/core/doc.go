@@ -55,6 +55,6 @@
 // differs, if only one node has pruned it, or if the other node is of a release that can't reconcile.
 //
 // Read item.go, message.go, level.go, core.go, members.go, replicas.go, history.go, sums.go, merge.go, deletion.go,
-// flush.go, operation.go, reconcile.go, read.go, gossip.go, pull.go, prune.go, store.go, removal.go, expire.go,
+// flush.go, operation.go, reconcile.go, read.go, gossip.go, pull.go, prune.go, store.go, turn.go, removal.go, expire.go,
 // page.go, size.go, zones.go, handover.go.
 package core

@@ -63,6 +63,7 @@ type storeState struct {
 	cursor string
 
 	removals
+	turn
 }
 
 type stored struct {
@@ -74,6 +75,7 @@ type stored struct {
 type writing struct {
 	key string
 	stored
+	value []byte
 }
 
 // deferredReply is an answer to another node that waits until versions of some keys are stored.
@@ -218,7 +220,7 @@ func (c *Core) reply(to membership.Node, about []Item, msg Message, out *Output)
 // Save returns what the store must write now. Call [Core.Saved] when it has done so.
 func (c *Core) Save(now time.Time) (batch []Replacement) {
 	d := &c.store
-	if c.cfg.Durable == nil || len(d.writing) > 0 || now.Before(d.retry) || d.unsaved.Len() == 0 {
+	if c.cfg.Durable == nil || len(d.writing) > 0 || now.Before(d.retry) || now.Before(d.resume) || d.unsaved.Len() == 0 {
 		return nil
 	}
 	add := func(key string, version uint64, value []byte) {
@@ -228,7 +230,7 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 			r.Revision = 1 + c.cfg.Random.Int64N(1<<62)
 		}
 		batch = append(batch, r)
-		d.writing = append(d.writing, writing{key, stored{revision: r.Revision, version: version}})
+		d.writing = append(d.writing, writing{key, stored{revision: r.Revision, version: version}, value})
 	}
 	for _, set := range c.retired.Sets() {
 		if d.records[setKey(set)].revision == 0 {
@@ -256,6 +258,9 @@ func (c *Core) Save(now time.Time) (batch []Replacement) {
 		}
 		size += len(value)
 		add(key, c.version(key), value)
+	}
+	if len(batch) > 0 {
+		d.beginWrite(now)
 	}
 	return batch
 }
@@ -296,6 +301,9 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 		return out
 	}
 	d.limit = min(2*d.limit, saveKeys)
+	if len(c.members) > 1 {
+		d.endWrite(now, len(others) == len(written))
+	}
 	there := map[string]Record{}
 	for _, r := range others {
 		there[r.Key] = r
@@ -303,6 +311,7 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 	for _, w := range written {
 		if r, ok := there[w.key]; ok {
 			c.mergeConflict(now, r, &out)
+			c.noteContained(w, r)
 			continue
 		}
 		delete(d.failed, w.key)
