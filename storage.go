@@ -32,7 +32,8 @@ const journalSetting = "troupe.journal"
 // storage is the database of a process. Its store is nil if the node has none.
 type storage struct {
 	store       persistence.DurableStore
-	db          *sql.DB
+	db          *sql.DB // for the application
+	runtimeDB   *sql.DB // for reminders and offsets; nil: they use db
 	driver, url string
 	stamp       uint64 // of the newest cluster that the journal had seen when it was opened
 	// exclusive says that only this cluster uses the journal, so that a newer stamp is a fault.
@@ -59,12 +60,36 @@ func openStorage(ctx context.Context, name string, s *Settings, drivers []persis
 		return nil, explainOwner(err)
 	}
 	if st.stamp, err = st.store.Stamp(ctx); err == nil {
-		st.db, err = drivers[i].OpenDB(at)
+		err = st.openTables(drivers[i], at)
 	}
 	if err != nil {
 		return nil, errors.Join(err, st.store.Close())
 	}
 	return st, nil
+}
+
+// runtimeDriver is a driver that keeps Troupe's tables out of the way of the application's queries and transactions.
+type runtimeDriver interface {
+	OpenRuntimeDB(at persistence.Location) (*sql.DB, error)
+}
+
+func (st *storage) openTables(driver persistence.Driver, at persistence.Location) (err error) {
+	if d, ok := driver.(runtimeDriver); ok {
+		if st.runtimeDB, err = d.OpenRuntimeDB(at); err != nil {
+			return err
+		}
+	}
+	if st.db, err = driver.OpenDB(at); err != nil {
+		return errors.Join(err, st.closeRuntimeDB())
+	}
+	return nil
+}
+
+func (st *storage) closeRuntimeDB() error {
+	if st.runtimeDB == nil {
+		return nil
+	}
+	return st.runtimeDB.Close()
 }
 
 // errNoDriver quotes only the scheme of the URL, because the rest may contain a password.
@@ -148,7 +173,8 @@ func (st *storage) backend(sys *actor.System) Backend {
 	}
 	st.sys.Store(sys)
 	sys.Log().Info().Str("driver", st.driver).Str("store", describeStore(st.url)).Str("id", st.store.ID()).Msg("the store is open")
-	return Backend{Store: st.store, DB: st.db, Offsets: &projection.SQLOffsets{DB: st.db}, Reminders: &reminder.SQL{DB: st.db, Journal: st.store}}
+	db := cmp.Or(st.runtimeDB, st.db)
+	return Backend{Store: st.store, DB: st.db, Offsets: &projection.SQLOffsets{DB: db}, Reminders: &reminder.SQL{DB: db, Journal: st.store}}
 }
 
 // checkStamp refuses a cluster whose writes the journal would refuse.
@@ -235,5 +261,5 @@ func (st *storage) close() error {
 	if st.store == nil {
 		return nil
 	}
-	return errors.Join(st.db.Close(), st.store.Close())
+	return errors.Join(st.db.Close(), st.closeRuntimeDB(), st.store.Close())
 }

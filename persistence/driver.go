@@ -33,7 +33,9 @@ type Driver interface {
 	// OpenStore opens the journal, and creates it if it is missing.
 	OpenStore(ctx context.Context, at Location) (DurableStore, error)
 	// OpenDB returns a pool of connections for the tables beside the journal: those of
-	// projections, reminders and the application. The pool connects at its first use.
+	// projections, reminders and the application. The pool connects at its first use. If the driver
+	// also has a method OpenRuntimeDB with this signature, a node calls that first, and uses its
+	// pool for reminders and for the progress of projections that have no transaction.
 	OpenDB(at Location) (*sql.DB, error)
 }
 

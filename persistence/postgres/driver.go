@@ -56,7 +56,20 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	if d.Connections < 0 || d.Connections > 1024 {
 		return nil, fmt.Errorf("%w: Connections is %d; choose 1 to 1024, or 0 for the default", persistence.ErrInvalid, d.Connections)
 	}
-	connections, err := pool(at.URL, d.config(at), cmp.Or(d.Connections, 8))
+	return d.openDB(at, cmp.Or(d.Connections, 8))
+}
+
+// runtimeConnections is the most connections of [Driver.OpenRuntimeDB].
+const runtimeConnections = 4
+
+// OpenRuntimeDB returns a second pool for the database of [Driver.OpenDB]. A node uses it for reminders and the
+// progress of projections, so that the application's queries can't take their connections.
+func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
+	return d.openDB(at, runtimeConnections)
+}
+
+func (d Driver) openDB(at persistence.Location, most int) (*sql.DB, error) {
+	connections, err := pool(at.URL, d.config(at), most)
 	if err != nil {
 		return nil, err
 	}

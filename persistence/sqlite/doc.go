@@ -14,6 +14,8 @@
 // persistence.ErrInDoubt. [Store.Err] says whether writes work; a store that has failed keeps
 // retrying until writes work again.
 //
+// Deleted events and snapshots are overwritten in the file.
+//
 // If the file, or its -wal or -shm file, is removed, moved, replaced or overwritten, the
 // store fails, so that it never acknowledges writes that would be lost. A file with an
 // owner ([Config.Owner]) can't be opened by other owners, and changes hands only through
@@ -42,5 +44,5 @@
 //
 // Read store.go, writer.go, transaction.go, delete.go, import.go, bulk.go, readers.go, read.go,
 // query.go, history.go, row.go, open.go, migrate.go,
-// files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, driver.go, errors.go.
+// files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, driver.go, companion.go, errors.go.
 package sqlite

@@ -3,8 +3,6 @@ package sqlite
 import (
 	"cmp"
 	"context"
-	"database/sql"
-	"errors"
 	"fmt"
 	"os"
 	"regexp"
@@ -14,8 +12,8 @@ import (
 )
 
 // Driver is the [persistence.Driver] for SQLite. It accepts the path of a file, with or without
-// "sqlite:" or "sqlite://" before it. The tables of projections and reminders are in a second file,
-// whose name is that of the journal with ".tables.db" appended. A path that looks like a connection string
+// "sqlite:" or "sqlite://" before it. Other tables are in files beside the journal, see [Driver.OpenDB] and
+// [Driver.OpenRuntimeDB]. A path that looks like a connection string
 // or a placeholder needs the prefix, unless the file exists.
 type Driver struct {
 	// Config configures the stores that the driver opens.
@@ -66,26 +64,4 @@ func (d Driver) OpenStore(_ context.Context, at persistence.Location) (persisten
 		return nil, err
 	}
 	return store, nil
-}
-
-// OpenDB implements [persistence.Driver].
-func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
-	path := pathOf(at.URL) + ".tables.db"
-	if _, err := checkPath(path); err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
-	}
-	wait := fmt.Sprintf("busy_timeout(%d)", d.Config.busyTimeout().Milliseconds())
-	db, err := sql.Open("sqlite", dsn(path, wait, d.Config.Durability.pragma())+"&_txlock=immediate")
-	if err != nil {
-		return nil, err
-	}
-	// Without the write-ahead log, queries and the commits of projections block each other.
-	err = retryWhileBusy(d.Config.busyTimeout(), nil, func() error {
-		_, err := db.Exec("PRAGMA journal_mode=WAL")
-		return err
-	})
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", path, err), db.Close())
-	}
-	return db, nil
 }

@@ -64,10 +64,13 @@ func (d Durability) pragma() string {
 	return "synchronous(FULL)"
 }
 
+// secureDelete makes SQLite overwrite deleted data, which would otherwise stay readable in the file and its backups.
+const secureDelete = "secure_delete(ON)"
+
 // openWriter opens the only connection that writes. It waits for locks by polling (see
 // writer.lock), not with SQLite's busy handler, which sleeps longer and longer.
 func openWriter(path string, cfg Config) (*sql.DB, error) {
-	db, err := sql.Open("sqlite", dsn(path, "busy_timeout(0)", cfg.Durability.pragma(), "cache_size(-8000)",
+	db, err := sql.Open("sqlite", dsn(path, "busy_timeout(0)", cfg.Durability.pragma(), secureDelete, "cache_size(-8000)",
 		"wal_autocheckpoint(8000)", "journal_size_limit(67108864)"))
 	if err != nil {
 		return nil, err
