@@ -2,9 +2,29 @@ package postgres
 
 import (
 	"context"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 )
+
+// openHistory is checkOwner for Open. It begins an era only in a new journal, and otherwise leaves that to the first
+// write: the journal may be a copy that still receives the events of its original.
+func openHistory(ctx context.Context, conn *pgx.Conn, cfg Config) (metadata, error) {
+	s, err := checkOwner(ctx, conn, cfg)
+	if err != nil {
+		return s, err
+	}
+	var lasting, unused bool
+	const stateSQL = "SELECT lasting, issued = 0 FROM @history(0)"
+	switch err := conn.QueryRow(ctx, qualify(stateSQL, cfg.schema())).Scan(&lasting, &unused); {
+	case err != nil || lasting:
+		return s, err
+	case unused:
+		return s, beginEra(ctx, conn, cfg)
+	}
+	s.started = time.Time{}
+	return s, nil
+}
 
 // beginEra makes sure that the positions of new events follow all that the journal has ever issued, even
 // in a part of its history that a restore or a failover has lost; see migration 6. On a read-only server

@@ -91,3 +91,28 @@ func TestAnotherJournalsOffsetIsRefused(t *testing.T) {
 	_, err := countAfter(t, s, foreign)
 	require.ErrorIs(t, err, persistence.ErrOffsetAhead)
 }
+
+func TestReadingACopyBeginsNoEra(t *testing.T) {
+	t.Parallel()
+	url := pgtest.Database(t)
+	db, s := connectSQL(t, url), open(t, url, postgres.Config{})
+	appendAt(t, s, "a", 1, 3)
+	require.NoError(t, s.Close())
+	// As on a server with fewer transactions, the counter is behind the stored positions.
+	query(t, url, "UPDATE troupe.journal SET shift = shift - 1000000000")
+
+	s = open(t, url, postgres.Config{})
+	n, err := countAfter(t, s, persistence.Offset{})
+	require.NoError(t, err)
+	require.Equal(t, 3, n)
+	require.Equal(t, 1, scalar[int](t, db, "SELECT count(*) FROM troupe.era"))
+	appendAt(t, s, "a", 4, 4)
+	require.Equal(t, 2, scalar[int](t, db, "SELECT count(*) FROM troupe.era"))
+
+	// Replication delivers an event although an era has begun.
+	query(t, url, "UPDATE troupe.event SET tx = tx + 1 WHERE seq = 3")
+	late, err := s.OffsetOf(t.Context(), "a", 3)
+	require.NoError(t, err)
+	_, err = countAfter(t, s, late)
+	require.NoError(t, err)
+}

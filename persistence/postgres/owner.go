@@ -20,7 +20,7 @@ type metadata struct {
 	// shift is added to the server's transaction numbers. Each era has its own, see beginEra.
 	shift int64
 	// started is when the server started. Since then its transaction numbers have only
-	// grown.
+	// grown. Zero: the first write must begin an era.
 	started time.Time
 }
 
@@ -40,12 +40,8 @@ func (s metadata) check(id string, cfg Config) error {
 	return persistence.CheckOwner(s.owner, cfg.Owner)
 }
 
-// checkOwner prepares the journal for writes: it begins an era if that is due, and makes cfg.Owner the
-// owner, if that is allowed. It returns the journal's record about itself.
+// checkOwner makes cfg.Owner the owner, if that is allowed. It returns the journal's record about itself.
 func checkOwner(ctx context.Context, conn *pgx.Conn, cfg Config) (s metadata, err error) {
-	if err := beginEra(ctx, conn, cfg); err != nil {
-		return s, err
-	}
 	look := func(tx pgx.Tx) (ready bool, err error) {
 		s, err = scanMetadata(tx.QueryRow(ctx, qualify(selfSQL, cfg.schema())))
 		return cfg.Owner == "" || cfg.Owner == s.owner, err

@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/paging"
@@ -49,7 +48,13 @@ const (
 	// Planning takes longer than reading a page, and only the filter on one id changes the best plan.
 	genericPlan, customPlan = "force_generic_plan", "force_custom_plan"
 
-	historySQL = `SELECT lasting, common, pg_is_in_recovery() FROM @history($1)`
+	// The position of a stored event belongs to the history, even if it arrived by logical replication after an era had
+	// begun. On another server, stored events may lie beyond the horizon; no write precedes them, because the first begins an era.
+	historySQL = `SELECT CASE WHEN common IS NULL THEN NULL WHEN EXISTS (SELECT FROM @event WHERE tx = $1) THEN NULL
+			WHEN EXISTS (SELECT FROM @deletion WHERE tx = $1) THEN NULL ELSE common END, pg_is_in_recovery(),
+		CASE WHEN lasting THEN NULL WHEN issued >= (SELECT shift + pg_snapshot_xmax(pg_current_snapshot())::text::bigint FROM @journal WHERE one)
+			THEN set_config('troupe.horizon', (issued + 1)::text, true) END
+		FROM @history($1)`
 
 	// In the following statements, $1 and $2 are the offset after which to read, and $3 to $7 the filter.
 	afterSQL    = `(tx, nr) > ($1::bigint, $2::bigint)`
@@ -127,7 +132,7 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 	if after.Index == 0 && position > 0 { // before the first event of its transaction
 		position--
 	}
-	var lasting, standby bool
+	var standby bool
 	var common *int64
 	var held pgtype.Int8
 	queue := func(b *pgx.Batch) {
@@ -135,7 +140,7 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 		b.Queue(byIndexSQL, genericPlan)
 		b.Queue(suspectsSQL, s.sql("@event"))
 		b.Queue(s.sql(horizonSQL))
-		b.Queue(s.sql(historySQL), position).QueryRow(func(row pgx.Row) error { return row.Scan(&lasting, &common, &standby) })
+		b.Queue(s.sql(historySQL), position).QueryRow(func(row pgx.Row) error { return row.Scan(&common, &standby, nil) })
 		b.Queue(s.sql(rangeSQL), selection(f, after, window)...).
 			QueryRow(func(row pgx.Row) error { return row.Scan(&r.End.Commit, &r.End.Index, &r.More, &held) })
 		if window == 0 {
@@ -148,16 +153,7 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 		}
 		b.Queue("COMMIT")
 	}
-	err = s.read(ctx, func(ctx context.Context) error {
-		if err := sendPrepared(ctx, s.readers, queue); err != nil || lasting || standby {
-			return err
-		}
-		// On another server, the horizon may lie before stored events until an era has begun.
-		if err := s.readers.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return beginEra(ctx, conn.Conn(), s.cfg) }); err != nil {
-			return err
-		}
-		return sendPrepared(ctx, s.readers, queue)
-	})
+	err = s.read(ctx, func(ctx context.Context) error { return sendPrepared(ctx, s.readers, queue) })
 	switch {
 	case err != nil:
 		return r, err

@@ -92,7 +92,7 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 			if err := s.migrator.migrate(ctx, conn.Conn()); err != nil {
 				return err
 			}
-			s.metadata, err = checkOwner(ctx, conn.Conn(), cfg)
+			s.metadata, err = openHistory(ctx, conn.Conn(), cfg)
 			return err
 		})
 	}

@@ -166,11 +166,15 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 	}
 	tx, err := w.open(ctx, conn.Conn(), ids)
 	if err == nil && !tx.metadata.started.Equal(w.metadata.started) {
-		// The server has restarted, perhaps with another copy of the data, or another server has
-		// taken its place. Readers must not stay with the former one.
-		tx.rollback()
-		w.readers.Reset()
-		if _, err = checkOwner(ctx, conn.Conn(), w.cfg); err == nil {
+		// This is the first write, or the server has restarted, perhaps with another copy of the data, or
+		// another server has taken its place. Readers must not stay with the former one.
+		if tx.rollback(); !w.metadata.started.IsZero() {
+			w.readers.Reset()
+		}
+		if err = beginEra(ctx, conn.Conn(), w.cfg); err == nil {
+			_, err = checkOwner(ctx, conn.Conn(), w.cfg)
+		}
+		if err == nil {
 			w.metadata.started = tx.metadata.started
 			w.releaseClaims()
 			tx, err = w.open(ctx, conn.Conn(), ids)
