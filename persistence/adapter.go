@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"runtime/debug"
@@ -18,8 +19,10 @@ import (
 // They apply to snapshots and whole states too ([NewState]). Those must become exactly one
 // state.
 type Adapters struct {
-	read  map[string]*Adapter       // by the name of the stored event
-	write map[reflect.Type]*Adapter // by the type of today's event
+	reg    *codec.Registry
+	read   map[string]*Adapter       // by the name of the stored event
+	byType map[*codec.Type]*Adapter  // for the names of a type that have no adapter in read
+	write  map[reflect.Type]*Adapter // by the type of today's event
 }
 
 // Adapter translates events of one type. Make one with [FromJournal], [ToJournal] or
@@ -29,11 +32,13 @@ type Adapter struct {
 	name      string       // of the stored event, unless it writes
 	from, to  reflect.Type // what translate takes and returns; nil for Drop
 	translate func(event any) []any
+	aliased   bool // name is an alias of its type
 }
 
 // FromJournal returns an adapter that replaces each event stored under name by the events
 // that f returns: none, one or many. Old is the type that is registered under this name. The
-// results aren't adapted again.
+// results aren't adapted again. The adapter also gets the events under the type's other names
+// (codec.Alias), unless those have their own adapter.
 //
 // Recoveries call f years later, so its result must depend only on its argument.
 func FromJournal[Old, New any](name string, f func(Old) []New) Adapter {
@@ -63,7 +68,7 @@ func ToJournal[New, Stored any](f func(New) Stored) Adapter {
 }
 
 // Drop returns an adapter that leaves out the events stored under name. They aren't decoded,
-// so their type needn't exist any more.
+// so their type needn't exist any more. If it does, its aliases are dropped too.
 func Drop(name string) Adapter { return Adapter{name: name} }
 
 // NewAdapters returns adapters for a system with the registry reg. Register the types first.
@@ -71,14 +76,14 @@ func Drop(name string) Adapter { return Adapter{name: name} }
 // adapters for one name or type.
 func NewAdapters(reg *codec.Registry, adapters ...Adapter) (*Adapters, error) {
 	adapters = slices.Clone(adapters)
-	all := &Adapters{read: map[string]*Adapter{}, write: map[reflect.Type]*Adapter{}}
+	all := &Adapters{reg: reg, byType: map[*codec.Type]*Adapter{}, read: map[string]*Adapter{}, write: map[reflect.Type]*Adapter{}}
 	for i := range adapters {
 		if err := all.add(&adapters[i]); err != nil {
 			return nil, err
 		}
 	}
 	for i := range adapters {
-		if err := all.check(reg, &adapters[i]); err != nil {
+		if err := cmp.Or(all.check(reg, &adapters[i]), all.extend(&adapters[i])); err != nil {
 			return nil, err
 		}
 	}
@@ -144,6 +149,25 @@ func (a *Adapters) check(reg *codec.Registry, one *Adapter) error {
 	return nil
 }
 
+// extend makes an adapter apply to all names of its type. The adapter for the registered name takes precedence.
+func (a *Adapters) extend(one *Adapter) error {
+	if one.writes || a.reg == nil {
+		return nil
+	}
+	t, err := a.reg.Named(one.name)
+	if err != nil { // a dropped type needn't exist
+		return nil
+	}
+	switch one.aliased = t.Name() != one.name; {
+	case one.aliased && a.read[t.Name()] != nil:
+	case one.aliased && one.from == nil:
+		return fmt.Errorf("%w: %s: that is an alias of %s; drop %[3]s, or remove the alias", ErrInvalid, one.label(), t.Name())
+	case a.byType[t] == nil:
+		a.byType[t] = one
+	}
+	return nil
+}
+
 // storable returns an error if events of a type can't be stored.
 func (a *Adapters) storable(reg *codec.Registry, typ reflect.Type) error {
 	if a != nil && a.write[typ] != nil {
@@ -153,8 +177,26 @@ func (a *Adapters) storable(reg *codec.Registry, typ reflect.Type) error {
 	return err
 }
 
+// reader returns the adapter for events stored under name, or nil.
+func (a *Adapters) reader(name string) *Adapter {
+	if a == nil {
+		return nil
+	}
+	if one := a.read[name]; one != nil || len(a.byType) == 0 {
+		return one
+	}
+	t, _ := a.reg.Named(name) // decoding reports an unknown name
+	return a.byType[t]
+}
+
 // reads reports whether there is an adapter for events stored under name.
-func (a *Adapters) reads(name string) bool { return a != nil && a.read[name] != nil }
+func (a *Adapters) reads(name string) bool { return a.reader(name) != nil }
+
+// drops reports whether events stored under name are left out.
+func (a *Adapters) drops(name string) bool {
+	one := a.reader(name)
+	return one != nil && one.from == nil
+}
 
 // Encode returns an event as it is stored. s is the scope of the system, or has at least its
 // registry.
@@ -208,10 +250,7 @@ func (a *Adapters) DecodeSnapshot(s codec.Scope, snap Snapshot) (any, error) {
 }
 
 func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, error) {
-	var one *Adapter
-	if a != nil {
-		one = a.read[name]
-	}
+	one := a.reader(name)
 	if one != nil && one.from == nil { // dropped
 		return nil, nil
 	}
@@ -227,6 +266,9 @@ func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, er
 		return nil, err
 	}
 	for _, e := range events {
+		if one.aliased && name != one.name && reflect.TypeOf(e) == reflect.TypeOf(event) {
+			return []any{event}, nil // the type is still in use, so the adapter corrects only what was stored under the alias
+		}
 		if e == nil {
 			return nil, fmt.Errorf("%s: it returned a nil event", one.label())
 		}
@@ -258,7 +300,7 @@ func (a *Adapters) decodeOne(s codec.Scope, name string, payload []byte) (any, e
 		return nil, err
 	}
 	if len(states) != 1 {
-		return nil, fmt.Errorf("%s: it returned %d states, not one", a.read[name].label(), len(states))
+		return nil, fmt.Errorf("%s: it returned %d states, not one", a.reader(name).label(), len(states))
 	}
 	return states[0], nil
 }

@@ -2,8 +2,10 @@ package persistence
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
@@ -39,7 +41,7 @@ func (id CommandID) check(events int) error {
 	switch {
 	case len(id.Key) > IDMax:
 		return fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
-	case id.Key == positionsKey:
+	case id.Key == positionsKey || strings.HasPrefix(id.Key, erasedKey):
 		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
 	case id.Key != "" && events == AppendMax:
 		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events, AppendMax-1)
@@ -53,6 +55,9 @@ const (
 	HandledName = "troupe.persistence.Handled.v1"
 	// rememberingName is the name of a snapshot that contains the remembered commands.
 	rememberingName = "troupe.persistence.Remembering.v1"
+	// erasedKey is the key of the outcome that lists the commands before a deletion. It is also the prefix of their
+	// keys in a window.
+	erasedKey = "\x00troupe.erased"
 	// rememberMax limits Config.RememberCommands, so that all of them fit into a snapshot.
 	rememberMax = 10_000
 	// answersMax is how many bytes of answers are stored for one command.
@@ -100,6 +105,7 @@ func decodeOutcome(payload []byte) (outcome, error) {
 // repetition doesn't make a command more recent. A nil window remembers nothing.
 type dedupWindow struct {
 	commands *simplelru.LRU[string, outcome]
+	erased   bool // some keys may be digests
 }
 
 func newDedupWindow(size int) *dedupWindow {
@@ -110,13 +116,45 @@ func newDedupWindow(size int) *dedupWindow {
 	if err != nil { // only for a size below 1
 		return nil
 	}
-	return &dedupWindow{commands}
+	return &dedupWindow{commands: commands}
 }
 
 // add remembers a command, and forgets the oldest one if there are too many.
 func (w *dedupWindow) add(o outcome) {
-	if w != nil && o.id.Key != "" {
-		w.commands.Add(o.id.Key, o)
+	if w == nil || o.id.Key == "" {
+		return
+	}
+	if strings.HasPrefix(o.id.Key, erasedKey) {
+		w.erased = true
+	} else if w.erased {
+		w.commands.Remove(digested(o.id.Key))
+	}
+	w.commands.Add(o.id.Key, o)
+}
+
+// digested returns what stands for a key after a deletion, because the key may contain personal data.
+func digested(key string) string {
+	if strings.HasPrefix(key, erasedKey) {
+		return key
+	}
+	sum := sha256.Sum256([]byte(key))
+	return erasedKey + string(sum[:16])
+}
+
+// erasedRecord returns what stays of the commands after a deletion: the digests of their keys, and their numbers.
+// Without these, a redelivery would bring deleted data back.
+func (w *dedupWindow) erasedRecord() outcome {
+	record := outcome{id: CommandID{Key: erasedKey}}
+	for _, o := range w.all() {
+		record.answers = append(record.answers, answer{digested(o.id.Key)[len(erasedKey):], wire.AppendUvarint(nil, o.id.Number)})
+	}
+	return record
+}
+
+// addErased remembers the commands in the result of erasedRecord.
+func (w *dedupWindow) addErased(record outcome) {
+	for _, a := range record.answers {
+		w.add(outcome{id: CommandID{erasedKey + a.name, wire.NewReader(a.payload).Uvarint()}})
 	}
 }
 
@@ -126,7 +164,9 @@ func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {
 	if w == nil || id.Key == "" {
 		return outcome{}, false
 	}
-	o, ok = w.commands.Peek(id.Key)
+	if o, ok = w.commands.Peek(id.Key); !ok && w.erased {
+		o, ok = w.commands.Peek(digested(id.Key))
+	}
 	if !ok || id.Number > o.id.Number {
 		return outcome{}, false
 	}
@@ -200,33 +240,19 @@ func (a *eventSourced[S, C, E]) handleDuplicate(ctx *actor.Context, command C, o
 	}
 }
 
-// remember adds the event that remembers the command: before the others, so that the command's last
-// event stays the last one, or after a deletion, so that it isn't deleted. It makes the replies of e
-// now, so that they can be stored, and returns e with these replies.
-func (a *eventSourced[S, C, E]) remember(ctx *actor.Context, id CommandID, e Effect[S, E], next S, events []Event) (_ Effect[S, E], _ *outcome, _ []Event, err error) {
-	handled := Event{Seq: a.seq + 1, Name: HandledName, Time: ctx.Now()}
-	if e.deletes {
-		handled.Seq++
-	} else {
-		for i := range events {
-			events[i].Seq++
-		}
-	}
+// remember sets the outcome of w, whose last event gets the number seq. It makes the replies of the effect now,
+// so that they can be stored.
+func (a *eventSourced[S, C, E]) remember(ctx *actor.Context, id CommandID, w *commandWrite[S, E], seq uint64) error {
 	var replies []any
-	if err := guard("reply", func() { e, replies = e.answered(next, Position{a.cfg.ID, events[len(events)-1].Seq}) }); err != nil {
-		return e, nil, nil, err
+	if err := guard("reply", func() { w.effect, replies = w.effect.answered(w.next, Position{a.cfg.ID, seq}) }); err != nil {
+		return err
 	}
-	o := &outcome{id: id}
 	answers, err := encodeAnswers(ctx.System().Scope(), replies)
 	if err != nil {
 		ctx.Log().Warn().Str("id", a.cfg.ID).Err(err).Msg("can't store the reply to a command; a duplicate of the command will get an error")
 	}
-	o.answers = answers
-	handled.Payload = o.append(nil)
-	if e.deletes {
-		return e, o, append(events, handled), nil
-	}
-	return e, o, append([]Event{handled}, events...), nil
+	w.outcome = &outcome{id, answers}
+	return nil
 }
 
 // answered returns e with its replies made for a state, and these replies.

@@ -28,6 +28,9 @@
 //     effect's events are stored.
 //   - Snapshots are only an optimization. A damaged or unreadable snapshot is skipped, and events
 //     are deleted only when a stored snapshot contains them.
+//   - A release destroys no stored field that its types lack. A durable state keeps such fields. A
+//     snapshot that lacks their effect is skipped by a release that has them, and replaces no events.
+//   - A redelivered command or record doesn't bring back what [Effects.Delete] has erased.
 //
 // # Duties
 //
@@ -60,7 +63,7 @@
 // copies journals.
 //
 // Reading order: behaviour.go, effect.go, deduplication.go, positions.go, reminders.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
-// adapter.go, snapshotting.go, timeout.go, permits.go; for stores event.go, head.go,
+// unknown.go, adapter.go, snapshotting.go, timeout.go, permits.go; for stores event.go, head.go,
 // journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go, stats.go,
 // driver.go, errors.go, trace.go.
 package persistence

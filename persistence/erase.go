@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -11,6 +12,71 @@ import (
 // A deletion first stores the event [DeletedName]. From then on, recoveries start from there, so what
 // was stored before has no effect any more. Then that is deleted. If something remains, because the
 // store or the process failed in between, the next recovery finds it and deletes it.
+
+// delete stores the deletion, followed by what recognizes redeliveries: the remembered commands, and the positions of feeds.
+func (a *eventSourced[S, C, E]) delete(ctx *actor.Context, id CommandID, e Effect[S, E]) {
+	w := &commandWrite[S, E]{effect: e, next: a.firstState(), position: a.feedPosition(ctx)}
+	w.stored = []Event{{Seq: a.seq + 1, Name: DeletedName, Time: ctx.Now(), Tags: e.tags}}
+	if err := id.check(len(w.stored)); err != nil {
+		a.refuse(ctx, err)
+		return
+	}
+	keep := func(o outcome) {
+		w.stored = append(w.stored, Event{Seq: a.seq + uint64(len(w.stored)) + 1, Name: HandledName, Time: ctx.Now(), Payload: o.append(nil)})
+	}
+	commands := a.window.erasedRecord()
+	if len(commands.answers) > 0 {
+		keep(commands)
+	}
+	if id.Key != "" {
+		if err := a.remember(ctx, id, w, a.seq+1); err != nil {
+			a.fail(ctx, "persist", err)
+			return
+		}
+		keep(*w.outcome)
+	}
+	if all := slices.Clone(a.positions).merge(w.position); len(all) > 0 {
+		keep(all.record())
+	}
+	a.append(ctx, w.stored, func(err error) {
+		if err != nil {
+			a.fail(ctx, "persist", err)
+			return
+		}
+		a.window, a.reminders, a.ignored, a.original = newDedupWindow(a.cfg.RememberCommands), nil, nil, nil
+		a.window.addErased(commands)
+		if a.apply(w); a.cfg.Publish {
+			ctx.System().Publish(Stored[E]{ID: a.cfg.ID, Seq: a.seq})
+		}
+		a.erase(ctx, w.effect, w.stored[0].Seq-1)
+	})
+}
+
+// deletionEventsMax is the most events that delete appends.
+const deletionEventsMax = 4
+
+// completeDeletion deletes what precedes a deletion at the end of the journal. It is for actors that skip their recovery.
+func (a *eventSourced[S, C, E]) completeDeletion(l *idleTimeout, highest uint64) error {
+	if highest < 2 {
+		return nil
+	}
+	var deletion uint64
+	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, highest-min(highest, deletionEventsMax)+1, highest) {
+		if errors.Is(err, ErrCorrupt) { // this actor doesn't need its events
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if e.Name == DeletedName {
+			deletion = e.Seq
+		}
+	}
+	if l.progress(); deletion < 2 {
+		return nil
+	}
+	return a.eraseTo(l, deletion-1)
+}
 
 // erase deletes everything up to an event, and then carries out the rest of e.
 func (a *eventSourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uint64) {
@@ -27,7 +93,7 @@ func (a *eventSourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uin
 			a.fail(ctx, "persist", fmt.Errorf("%w: the next recovery deletes the rest: %w", ErrInDoubt, err))
 			return
 		}
-		a.finish(ctx, e)
+		a.eraseReminders(ctx, to+1, func() { a.finish(ctx, e) })
 	})
 }
 
@@ -58,4 +124,5 @@ func (a *eventSourced[S, C, E]) reset(r *recovered[S], deletion uint64) {
 		r.erase = deletion - 1
 	}
 	r.state, r.snapshot, r.window, r.reminders = a.firstState(), 0, newDedupWindow(a.cfg.RememberCommands), nil
+	r.ignored, r.original, r.deletion = nil, nil, deletion
 }

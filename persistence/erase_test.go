@@ -96,7 +96,7 @@ func TestASnapshotThatComesTooLate(t *testing.T) {
 	require.Zero(t, snap.Seq)
 }
 
-// A deletion is remembered, and what was remembered before isn't.
+// A deletion is remembered with its answer, and earlier commands without theirs.
 func TestADeletionThatComesAgain(t *testing.T) {
 	sys, store := system(t), persistence.NewMemory()
 	cfg := persistence.Config[purse]{Journal: store, RememberCommands: 10}
@@ -111,7 +111,41 @@ func TestADeletionThatComesAgain(t *testing.T) {
 		stop()
 		ref, stop = open(t, sys, cfg)
 	}
-	require.Equal(t, 15, ask(t, ref, payBy("a", 0, 10)), "it isn't known any more")
+	_, err := actor.Ask(t.Context(), ref, payBy("a", 0, 10))
+	require.ErrorIs(t, err, persistence.ErrRepeated)
+}
+
+func TestARedeliveryDoesNotBringDeletedDataBack(t *testing.T) {
+	sys, store := system(t), persistence.NewMemory()
+	cfg := persistence.Config[purse]{Journal: store, Snapshots: store, SnapshotEvery: 1, RememberCommands: 10}
+	ref, stop := open(t, sys, cfg)
+	ask(t, ref, payBy("ada@example.com", 0, 10))
+	ask(t, ref, payBy("importer", 1, 10))
+	for range 2 {
+		require.Zero(t, ask(t, ref, erase{}))
+	}
+	for e, err := range store.Replay(t.Context(), id, 1, persistence.SeqMax) {
+		require.NoError(t, err)
+		require.NotContains(t, string(e.Payload), "ada@example.com")
+	}
+	for round := range 3 {
+		for _, again := range []pay{payBy("ada@example.com", 0, 10), payBy("importer", 1, 10)} {
+			_, err := actor.Ask(t.Context(), ref, again)
+			require.ErrorIs(t, err, persistence.ErrRepeated)
+		}
+		if round > 0 {
+			require.Equal(t, 5, ask(t, ref, payBy("importer", 2, 5)))
+		}
+		stop()
+		ref, stop = open(t, sys, cfg)
+	}
+}
+
+func TestAnActorWithoutRecoveryCompletesADeletion(t *testing.T) {
+	sys, store := system(t), used(t)
+	require.NoError(t, store.Append(t.Context(), id, actor.Epoch{}, []persistence.Event{{Seq: 2, Name: persistence.DeletedName}}))
+	ask(t, spawn(t, sys, wallet{}, persistence.Config[purse]{Journal: store, SkipRecovery: true}), balance{})
+	require.Equal(t, map[uint64]string{2: persistence.DeletedName}, names(t, store, id))
 }
 
 // A state without history is deleted together with the earlier ones that the journal still has.

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/relay"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
 )
 
@@ -39,6 +40,9 @@ type eventSourced[S, C, E any] struct {
 	erased  uint64       // everything up to this event was deleted by an Effect
 	kept    []uint64     // snapshots that are known to be stored, oldest first
 	room    int          // the size of the last event: the next one is probably as large
+
+	ignored  ignoredFields
+	original *Event // whole only: the stored state, if it has fields that this release lacks
 
 	positions positions // of the feeds that have sent records
 
@@ -135,12 +139,17 @@ func (a *eventSourced[S, C, E]) recovered(ctx *actor.Context, r recovered[S], er
 		return
 	}
 	a.state, a.seq, a.window, a.reminders, a.positions = r.state, r.seq, r.window, r.reminders, r.positions
+	a.ignored, a.original = r.ignored, r.original
+	a.warnOfIgnored(ctx)
 	if r.snapshot > 0 {
 		a.kept = []uint64{r.snapshot}
 	}
 	a.signal(ctx, RecoveryCompleted{Seq: r.seq, Snapshot: r.snapshot})
 	if a.cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(a.cfg.SnapshotEvery) {
 		a.saveSnapshot(ctx) // the last due snapshot was never saved
+	}
+	if r.deletion > 1 && a.cfg.RecoverTo == 0 {
+		a.eraseReminders(ctx, r.deletion, nil)
 	}
 }
 
@@ -178,7 +187,11 @@ func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 // carryOut stores the events of e and a change of the reminders' tokens, if there are any, and does the rest of e.
 func (a *eventSourced[S, C, E]) carryOut(ctx *actor.Context, id CommandID, e Effect[S, E], changes tokens) {
 	switch {
-	case len(e.events) > 0 || e.deletes || len(changes) > 0:
+	case a.cfg.RecoverTo > 0 && (len(e.events) > 0 || e.deletes || len(changes) > 0):
+		a.refuse(ctx, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; send the command to one without Config.RecoverTo", ErrInvalid, a.seq))
+	case e.deletes:
+		a.delete(ctx, id, e)
+	case len(e.events) > 0 || len(changes) > 0:
 		a.persist(ctx, id, e, changes)
 	case (a.cfg.VerifyOwner || relay.OwnStep(ctx) != nil) && a.cfg.RecoverTo == 0: // a replaced owner must not confirm a record
 		a.verify(ctx, e)
@@ -201,83 +214,91 @@ func (a *eventSourced[S, C, E]) verify(ctx *actor.Context, e Effect[S, E]) {
 	})
 }
 
+// commandWrite is what one command stores, and what takes effect once the store has confirmed it.
+type commandWrite[S, E any] struct {
+	effect   Effect[S, E]
+	stored   []Event   // the append, including the events named HandledName
+	events   []E       // as Evolve has got them
+	next     S         // the state after events
+	position positions // of the command's record in a feed, or nil
+	tokens   tokens    // the change of reminders
+	outcome  *outcome  // nil unless the command is remembered
+}
+
 // persist stores the events of e. It applies them to the state first, so that an event on
-// which Evolve fails is never stored. The new state takes effect only once the store has
-// confirmed the write.
+// which Evolve fails is never stored.
 func (a *eventSourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effect[S, E], changes tokens) {
-	if a.cfg.RecoverTo > 0 {
-		a.refuse(ctx, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; send the command to one without Config.RecoverTo", ErrInvalid, a.seq))
-		return
-	}
-	stored, events, err := a.encode(ctx, e)
-	if err == nil && len(changes) > 0 {
-		stored = a.withTokens(ctx.Now(), changes, stored)
-		err = CheckAppend(a.cfg.ID, stored)
-	}
-	position := a.feedPosition(ctx)
-	if err == nil && position != nil && !e.deletes {
-		stored = a.withPositions(ctx.Now(), position, stored)
-		err = CheckAppend(a.cfg.ID, stored)
+	w := &commandWrite[S, E]{effect: e, position: a.feedPosition(ctx), tokens: changes}
+	var err error
+	if w.stored, w.events, err = a.encode(ctx, e); err == nil && (len(changes) > 0 || w.position != nil) {
+		if len(changes) > 0 {
+			w.stored = a.prependHandled(ctx, changes.record(), w.stored)
+		}
+		if w.position != nil {
+			w.stored = a.prependHandled(ctx, w.position.record(), w.stored)
+		}
+		err = CheckAppend(a.cfg.ID, w.stored)
 	}
 	if err == nil {
-		err = id.check(len(stored))
+		err = id.check(len(w.stored))
 	}
 	if err != nil {
 		a.refuse(ctx, err)
 		return
 	}
-	next, err := a.evolved(events)
-	if e.deletes {
-		next = a.firstState()
-	}
-	var done *outcome // nil unless the command is remembered
-	if err == nil && id.Key != "" {
-		e, done, stored, err = a.remember(ctx, id, e, next, stored)
+	if w.next, err = a.evolved(w.events); err == nil && id.Key != "" {
+		if err = a.remember(ctx, id, w, a.seq+uint64(len(w.stored))+1); err == nil {
+			w.stored = a.prependHandled(ctx, *w.outcome, w.stored)
+		}
 	}
 	if err != nil {
 		a.fail(ctx, "persist", err)
 		return
 	}
-	if e.deletes {
-		stored = a.keepPositions(ctx.Now(), position, stored)
-	}
-	a.write(ctx, e, events, stored, next, done, changes)
+	a.append(ctx, w.stored, func(err error) { a.persisted(ctx, w, err) })
 }
 
-// write stores the events of e, and then lets the new state take effect.
-func (a *eventSourced[S, C, E]) write(ctx *actor.Context, e Effect[S, E], events []E, stored []Event, next S, done *outcome, changes tokens) {
-	a.append(ctx, stored, func(err error) {
-		if err != nil {
-			a.fail(ctx, "persist", err)
-			return
-		}
-		before := a.seq
-		a.state, a.seq = next, stored[len(stored)-1].Seq
-		if e.deletes {
-			a.window = newDedupWindow(a.cfg.RememberCommands)
-		}
-		if position := a.feedPosition(ctx); position != nil {
-			a.positions = a.positions.merge(position)
-		}
-		if done != nil {
-			a.window.add(*done)
-		}
-		if len(changes) > 0 || e.deletes {
-			a.remindersStored(ctx, changes, e.deletes)
-		}
-		if !a.saving && !e.deletes && a.snapshotDue(before, events) { // a recovery must see a deletion until it is complete
-			a.saveSnapshot(ctx)
-		}
-		a.dropStale(ctx)
-		if a.cfg.Publish && (len(events) > 0 || e.deletes) {
-			ctx.System().Publish(Stored[E]{a.cfg.ID, a.seq, events})
-		}
-		if e.deletes {
-			a.erase(ctx, e, stored[0].Seq-1)
-			return
-		}
-		a.finish(ctx, e)
-	})
+// prependHandled puts the event that stores o before the other events, so that the command's last event stays the last one.
+func (a *eventSourced[S, C, E]) prependHandled(ctx *actor.Context, o outcome, events []Event) []Event {
+	for i := range events {
+		events[i].Seq++
+	}
+	return append([]Event{{Seq: a.seq + 1, Name: HandledName, Time: ctx.Now(), Payload: o.append(nil)}}, events...)
+}
+
+// persisted handles the result of the append of w.
+func (a *eventSourced[S, C, E]) persisted(ctx *actor.Context, w *commandWrite[S, E], err error) {
+	if err != nil {
+		a.fail(ctx, "persist", err)
+		return
+	}
+	before := a.seq
+	a.apply(w)
+	if a.original != nil {
+		a.original = &w.stored[len(w.stored)-1]
+	}
+	if len(w.tokens) > 0 {
+		a.remindersStored(ctx, w.tokens)
+	}
+	if !a.saving && a.snapshotDue(before, w.events) {
+		a.saveSnapshot(ctx)
+	}
+	a.dropStale(ctx)
+	if a.cfg.Publish && len(w.events) > 0 {
+		ctx.System().Publish(Stored[E]{a.cfg.ID, a.seq, w.events})
+	}
+	a.finish(ctx, w.effect)
+}
+
+// apply lets a confirmed write take effect.
+func (a *eventSourced[S, C, E]) apply(w *commandWrite[S, E]) {
+	a.state, a.seq = w.next, w.stored[len(w.stored)-1].Seq
+	if w.position != nil {
+		a.positions = a.positions.merge(w.position)
+	}
+	if w.outcome != nil {
+		a.window.add(*w.outcome)
+	}
 }
 
 // evolved returns the state after events. Evolve may have changed the old state in place
@@ -309,16 +330,21 @@ func (a *eventSourced[S, C, E]) encode(ctx *actor.Context, e Effect[S, E]) ([]Ev
 	sys := ctx.System()
 	tagger, _ := a.hooks.(Tagger[E])
 	now := ctx.Now()
-	if e.deletes {
-		return []Event{{Seq: a.seq + 1, Name: DeletedName, Time: now, Tags: e.tags}}, nil, nil
-	}
+	rewriter, _ := a.hooks.(fields.Rewriter)
 	stored, read := make([]Event, len(e.events)), make([]E, 0, len(e.events))
 	for i, event := range e.events {
 		name, payload, err := a.cfg.Adapters.appendTo(make([]byte, 0, a.room), sys.Scope(), event)
 		if err != nil {
 			return nil, nil, fmt.Errorf("encode event: %w", err)
 		}
-		a.room = min(len(payload), roomMax)
+		if a.room = min(len(payload), roomMax); rewriter != nil {
+			payload = rewriter.RewritePayload(payload)
+		}
+		if a.original != nil {
+			if payload, err = a.keepUnknown(sys, name, payload); err != nil {
+				return nil, nil, err
+			}
+		}
 		stored[i] = Event{Seq: a.seq + uint64(i) + 1, Name: name, Payload: payload, Time: now, Tags: e.tags}
 		before := len(read)
 		if read, err = a.readEvents(sys, read, stored[i]); err != nil {

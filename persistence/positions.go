@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/relay"
@@ -80,25 +79,6 @@ func (a *eventSourced[S, C, E]) feedPosition(ctx *actor.Context) positions {
 		return nil
 	}
 	return positionOf(step)
-}
-
-// withPositions puts the event that stores p before the other events, so that the command's last event stays
-// the last one.
-func (a *eventSourced[S, C, E]) withPositions(now time.Time, p positions, events []Event) []Event {
-	for i := range events {
-		events[i].Seq++
-	}
-	return append([]Event{{Seq: a.seq + 1, Name: HandledName, Time: now, Payload: p.record().append(nil)}}, events...)
-}
-
-// keepPositions stores all positions again after a deletion. Otherwise a redelivered record would bring
-// deleted data back.
-func (a *eventSourced[S, C, E]) keepPositions(now time.Time, newer positions, events []Event) []Event {
-	all := slices.Clone(a.positions).merge(newer)
-	if len(all) == 0 {
-		return events
-	}
-	return append(events, Event{Seq: events[len(events)-1].Seq + 1, Name: HandledName, Time: now, Payload: all.record().append(nil)})
 }
 
 // isHandled reports whether a record is a duplicate, by its position or by the id of its command.

@@ -25,6 +25,10 @@ type recovered[S any] struct {
 	window   *dedupWindow // of remembered commands
 	evolving string       // the name of the stored event that Evolve is applied to
 	erase    uint64       // what is stored up to this event should have been deleted
+	deletion uint64       // the number of the last deletion that was replayed
+
+	ignored  ignoredFields
+	original *Event // see eventSourced
 
 	reminders tokens
 	positions positions
@@ -83,7 +87,7 @@ func (a *eventSourced[S, C, E]) rebuild(l *idleTimeout, sys *actor.System) (r re
 		l.progress()
 	}
 	if a.cfg.SkipRecovery {
-		return recovered[S]{state: a.firstState(), seq: highest}, nil
+		return recovered[S]{state: a.firstState(), seq: highest}, a.completeDeletion(l, highest)
 	}
 	if err := a.loadSnapshot(l, sys, highest, &r); err != nil {
 		return r, err
@@ -126,13 +130,13 @@ func (a *eventSourced[S, C, E]) loadSnapshot(l *idleTimeout, sys *actor.System, 
 			return fmt.Errorf("%w: snapshot of event %d is ahead of the journal, which ends at %d: "+
 				"restore the journal, or delete the snapshots after %d to accept the loss", ErrCorrupt, snap.Seq, highest, highest)
 		}
-		state, commands, err := a.readSnapshot(sys, snap)
+		read, err := a.readSnapshot(sys, snap)
 		if err == nil {
-			for _, o := range commands {
+			for _, o := range read.outcomes {
 				r.note(o)
 			}
-			r.state, r.seq, r.snapshot = state, snap.Seq, snap.Seq
-			if len(commands) == 0 || commands[len(commands)-1].id.Key != "" {
+			r.state, r.seq, r.snapshot, r.ignored = read.state, snap.Seq, snap.Seq, read.ignored
+			if n := len(read.outcomes); n == 0 || read.outcomes[n-1].id.Key != "" {
 				return a.adoptReminders(l, r)
 			}
 			return nil
@@ -145,20 +149,32 @@ func (a *eventSourced[S, C, E]) loadSnapshot(l *idleTimeout, sys *actor.System, 
 	return nil
 }
 
-// readSnapshot decodes the state in a snapshot, and the remembered commands.
-func (a *eventSourced[S, C, E]) readSnapshot(sys *actor.System, snap Snapshot) (state S, commands []outcome, err error) {
-	if snap, commands, err = unwrap(snap); err != nil {
-		return state, nil, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
+// snapshotContent is a decoded snapshot.
+type snapshotContent[S any] struct {
+	state    S
+	outcomes []outcome
+	ignored  ignoredFields
+}
+
+// readSnapshot decodes a snapshot. It returns an error if the state lacks the effect of fields that this release knows.
+func (a *eventSourced[S, C, E]) readSnapshot(sys *actor.System, snap Snapshot) (read snapshotContent[S], err error) {
+	snap, read.outcomes, err = unwrap(snap)
+	if read.ignored, read.outcomes = cutIgnored(read.outcomes); err == nil {
+		read.ignored, err = a.stillIgnored(sys, read.ignored)
 	}
-	value, err := a.cfg.Adapters.decodeOne(sys.Scope(), snap.Name, snap.Payload)
+	var value any
+	if err == nil {
+		value, err = a.cfg.Adapters.decodeOne(sys.Scope(), snap.Name, snap.Payload)
+	}
 	if err != nil {
-		return state, nil, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
+		return read, fmt.Errorf("snapshot of event %d: %w", snap.Seq, err)
 	}
-	state, ok := value.(S)
-	if !ok {
-		return state, nil, fmt.Errorf("snapshot of event %d is a %T, not a %v", snap.Seq, value, reflect.TypeFor[S]())
+	var ok bool
+	if read.state, ok = value.(S); !ok {
+		return read, fmt.Errorf("snapshot of event %d is a %T, not a %v", snap.Seq, value, reflect.TypeFor[S]())
 	}
-	return state, commands, nil
+	read.ignored = countsOf(sys).layouts.Unknown(sys.Registry(), read.ignored, snap.Name, snap.Payload)
+	return read, nil
 }
 
 // tellEvery is how often a long recovery logs how far it has got.
@@ -176,7 +192,7 @@ func (a *eventSourced[S, C, E]) replay(l *idleTimeout, sys *actor.System, highes
 		}
 	}()
 	var events []E // what a stored event means; reused for the next one
-	told := l.progress()
+	told, layouts := l.progress(), &countsOf(sys).layouts
 	for stored, err := range a.cfg.Journal.Replay(l, a.cfg.ID, r.seq+1, highest) {
 		if err != nil {
 			return err
@@ -191,7 +207,9 @@ func (a *eventSourced[S, C, E]) replay(l *idleTimeout, sys *actor.System, highes
 		case HandledName:
 			err = r.remember(stored)
 		default:
-			events, err = a.readEvents(sys, events, stored)
+			if events, err = a.readEvents(sys, events, stored); err == nil {
+				a.inspect(sys, layouts, r, stored)
+			}
 		}
 		if err != nil {
 			return err
@@ -233,6 +251,10 @@ func (r *recovered[S]) remember(stored Event) error {
 func (r *recovered[S]) note(o outcome) {
 	if o.id.Key == positionsKey {
 		r.positions = r.positions.merge(readPositions(o))
+		return
+	}
+	if o.id.Key == erasedKey {
+		r.window.addErased(o)
 		return
 	}
 	if o.id.Key == "" {

@@ -230,30 +230,46 @@ func addRows(l *idleTimeout, store remind.Store, seq uint64, set []Reminder, kno
 	return changes, nil
 }
 
-// withTokens returns the events of a command, preceded by the event with its change of tokens.
-func (a *eventSourced[S, C, E]) withTokens(now time.Time, changes tokens, events []Event) []Event {
-	for i := range events {
-		events[i].Seq++
-	}
-	return append([]Event{{Seq: a.seq + 1, Name: HandledName, Time: now, Payload: changes.record().append(nil)}}, events...)
-}
-
-// remindersStored lets a change of tokens take effect, or cancels all reminders after a deletion.
-func (a *eventSourced[S, C, E]) remindersStored(ctx *actor.Context, changes tokens, deleted bool) {
+// remindersStored lets a change of tokens take effect.
+func (a *eventSourced[S, C, E]) remindersStored(ctx *actor.Context, changes tokens) {
 	var outdated []string
-	names := changes
-	if deleted {
-		names = a.reminders
-	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
+	for _, name := range slices.Sorted(maps.Keys(changes)) {
 		if token := a.reminders[name]; token != "" {
 			outdated = append(outdated, token)
 		}
 	}
-	if a.reminders = a.reminders.apply(changes.record()); deleted {
-		a.reminders = nil
-	}
+	a.reminders = a.reminders.apply(changes.record())
 	a.removeRows(ctx, outdated)
+}
+
+// eraseReminders removes the reminders that effects before a deletion have set, because their values are data of the
+// actor. Messages wait until then is called; if then is nil, the removal runs in the background.
+func (a *eventSourced[S, C, E]) eraseReminders(ctx *actor.Context, deletion uint64, then func()) {
+	store, sys := remind.Unwrap(a.cfg.Reminders), ctx.System()
+	remove := func(c context.Context) (any, error) {
+		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) {
+			rows, err := store.Rows(l)
+			for i := 0; i < len(rows) && err == nil; i++ {
+				if l.progress(); rows[i].Seq <= deletion {
+					err = store.Remove(l, rows[i].Token)
+				}
+			}
+			return nil, err
+		})
+	}
+	report := func(_ any, err error) {
+		if err != nil {
+			ctx.Log().Warn().Str("id", a.cfg.ID).Err(err).Msg("reminders of deleted data not removed; they go at the next recovery, or when they are due")
+		}
+	}
+	switch {
+	case store != nil && then != nil:
+		actor.Await(ctx, remove, func(_ any, err error) { report(nil, err); then() })
+	case store != nil:
+		actor.Go(ctx, remove, report)
+	case then != nil:
+		then()
+	}
 }
 
 // outdatedMax is how many outdated reminders may wait for their removal. Further rows are dropped when they are due.

@@ -34,6 +34,9 @@ func (a *eventSourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
 	}
 	snap := Snapshot{PersistenceID: a.cfg.ID, Seq: a.seq, Epoch: a.cfg.Epoch, Name: name, Payload: payload, Time: ctx.Now()}
 	outcomes := a.window.all()
+	if len(a.ignored) > 0 {
+		outcomes = append([]outcome{a.ignored.record()}, outcomes...)
+	}
 	if len(a.positions) > 0 {
 		outcomes = append(outcomes, a.positions.record())
 	}
@@ -62,7 +65,8 @@ func (a *eventSourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
 // kept one contains. kept has the snapshots known to be stored, oldest first; store returns
 // the new list.
 func (a *eventSourced[S, C, E]) store(l *idleTimeout, sys *actor.System, snap Snapshot, kept []uint64) ([]uint64, error) {
-	if _, _, err := a.readSnapshot(sys, snap); err != nil {
+	read, err := a.readSnapshot(sys, snap)
+	if err != nil {
 		return kept, fmt.Errorf("it could not be read again, so it isn't stored: %w", err)
 	}
 	l.progress()
@@ -70,11 +74,14 @@ func (a *eventSourced[S, C, E]) store(l *idleTimeout, sys *actor.System, snap Sn
 		return kept, err
 	}
 	l.progress()
+	if len(read.ignored) > 0 {
+		return nil, a.dropIncomplete(l, snap.Seq)
+	}
 	most := a.cfg.snapshotsKept()
 	if a.cfg.DeleteEvents {
 		most++ // the snapshot at which the remaining events begin stays too
 	}
-	kept, err := a.count(l, sys, append(slices.Clone(kept), snap.Seq), most)
+	kept, err = a.count(l, sys, append(slices.Clone(kept), snap.Seq), most)
 	if err != nil || len(kept) < most {
 		return kept, err
 	}
@@ -117,7 +124,7 @@ func (a *eventSourced[S, C, E]) count(l *idleTimeout, sys *actor.System, kept []
 			return kept, err
 		}
 		l.progress()
-		if _, _, err := a.readSnapshot(sys, older); err == nil {
+		if read, err := a.readSnapshot(sys, older); err == nil && len(read.ignored) == 0 {
 			kept = append([]uint64{older.Seq}, kept...)
 		}
 		to = older.Seq - 1

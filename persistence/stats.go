@@ -1,10 +1,12 @@
 package persistence
 
 import (
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // Stats says what the event-sourced actors of a system have done since it started.
@@ -41,6 +43,9 @@ func StatsOf(sys *actor.System) Stats {
 // counts are the counters of a system, with times in nanoseconds, and the permits that its actors
 // share.
 type counts struct {
+	layouts fields.Index
+	ignored sync.Map // the fields.Path values that were logged
+
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64
 	writing, recovering                          atomic.Int64

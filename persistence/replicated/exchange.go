@@ -6,7 +6,9 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // Message is what replicas send each other. Its fields are for this package.
@@ -29,6 +31,8 @@ type Message struct {
 	// Diverged tells the receiver that it has given one number to two events. Writers may then have the
 	// receiver's last writer in the history that is meant.
 	Diverged bool `msgpack:",omitempty"`
+	// Verbatim says that the sender of a pull reads [Entry.Encoded], so the answer needs no Entry.Event.
+	Verbatim bool `msgpack:",omitempty"`
 }
 
 // replication marks commands that contain a Message.
@@ -176,20 +180,31 @@ func (r *replica[S, C, E]) pullAll(ctx *actor.Context, l Log) {
 // pull asks another replica for what its journal has beyond the known part.
 func (r *replica[S, C, E]) pull(l Log, from string) {
 	p, m := r.peer(from), r.summary(l, from)
-	p.asked, m.Pull, m.Position = true, true, l.Read[from]
+	p.asked, m.Pull, m.Verbatim, m.Position = true, true, true, l.Read[from]
 	if p.position {
 		m.Position = p.read
 	}
 	r.send(from, m)
 }
 
-// publish sends new events to all others. They pull those that don't fit into the message.
-func (r *replica[S, C, E]) publish(l Log, entries []Entry) {
-	for i := range entries {
-		entries[i].From, entries[i].Position = r.cfg.Replica, l.Length-uint64(len(entries)-i-1)
+// publish sends new events to all others. They pull those that don't fit into the message. Each event is in
+// the message twice, because replicas of release 0.3 ignore [Entry.Encoded].
+func (r *replica[S, C, E]) publish(s codec.Scope, l Log, entries []Entry) {
+	var page []Entry
+	bytes := 0
+	for i, e := range entries[:min(len(entries), entriesMax)] {
+		_, payload, err := s.Registry.Encode(s, nil, e)
+		if bytes += 2 * len(payload); err != nil || bytes > bytesMax {
+			break
+		}
+		e.From, e.Position, e.Encoded = r.cfg.Replica, l.Length-uint64(len(entries)-i-1), fields.Typed(payload, "Event")
+		page = append(page, e)
 	}
-	n := min(len(entries), entriesMax)
 	for _, other := range r.cfg.Others {
-		r.send(other, Message{Position: entries[n-1].Position, Entries: entries[:n], More: n < len(entries)})
+		if len(page) == 0 {
+			r.pull(l, other) // the other replica pulls in return
+			continue
+		}
+		r.send(other, Message{Position: page[len(page)-1].Position, Entries: page, More: len(page) < len(entries)})
 	}
 }

@@ -50,6 +50,8 @@ type Entry struct {
 	// lost a part of its journal. 0 means unknown.
 	Writer  uint64 `msgpack:",omitempty"`
 	Follows uint64 `msgpack:",omitempty"`
+	// Encoded is Event as Origin has stored it, including fields that other releases lack. Only messages have it.
+	Encoded []byte `msgpack:",omitempty"`
 }
 
 // Log is what a replica knows about events, besides their effect. It is a part of snapshots.

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // Limits of a message: entries, and bytes of payloads. A single event may exceed the latter.
@@ -21,9 +22,9 @@ func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 		return
 	}
 	actor.Go(ctx, func(c context.Context) (Message, error) {
-		m, err := r.page(c, sys, all, pull.Position, pull.Seen)
+		m, err := r.page(c, sys, all, pull.Position, pull)
 		if err == nil && pull.Position > 0 && !m.continues(pull.Seen) {
-			return r.page(c, sys, all, 0, pull.Seen)
+			return r.page(c, sys, all, 0, pull)
 		}
 		return m, err
 	}, func(m Message, err error) {
@@ -35,8 +36,8 @@ func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 	})
 }
 
-// page adds to the answer m the first entries after a position that seen doesn't count.
-func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Message, after uint64, seen Version) (Message, error) {
+// page adds to the answer m the first entries after a position that the pull doesn't count.
+func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Message, after uint64, pull Message) (Message, error) {
 	bytes := 0
 	for stored, err := range r.cfg.Store.Journal.Replay(ctx, r.cfg.Store.ID, after+1, m.Position) {
 		if err != nil {
@@ -47,7 +48,7 @@ func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Messag
 			return m, err
 		}
 		e, ok := values[0].(Entry)
-		if !ok || seen.has(e) {
+		if !ok || pull.Seen.has(e) {
 			continue
 		}
 		if bytes += len(stored.Payload); len(m.Entries) == entriesMax || len(m.Entries) > 0 && bytes > bytesMax {
@@ -55,6 +56,9 @@ func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Messag
 			break
 		}
 		e.From, e.Position = r.cfg.Replica, stored.Seq
+		if encoded := fields.Typed(stored.Payload, "Event"); encoded != nil && pull.Verbatim {
+			e.Event, e.Encoded = nil, encoded
+		}
 		m.Entries = append(m.Entries, e)
 	}
 	return m, nil

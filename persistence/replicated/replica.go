@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 )
 
@@ -82,6 +83,11 @@ func newWriter(sys *actor.System) (uint64, error) {
 // StoresNoFeedPositions implements relay.Positionless: [Log.Length] must be the last sequence number.
 func (*replica[S, C, E]) StoresNoFeedPositions() {}
 
+// RewritePayload implements [fields.Rewriter]: the event of another replica is stored in its original encoding.
+func (*replica[S, C, E]) RewritePayload(payload []byte) []byte {
+	return fields.Unwrapped(payload, "Encoded", "Event")
+}
+
 // InitialState implements [persistence.Initializer].
 func (r *replica[S, C, E]) InitialState() State[S] {
 	return State[S]{Value: initial.State[S](r.inner)}
@@ -117,7 +123,7 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 	}
 	return effect.Then(func(ctx *actor.Context, s State[S]) {
 		r.wrote = true
-		r.publish(s.Log, effect.Events())
+		r.publish(ctx.System().Scope(), s.Log, effect.Events())
 		r.schedule(ctx, s.Log)
 	})
 }

@@ -166,7 +166,7 @@ func checkPure(all []*source) []finding {
 // foreign are third-party modules, with the folders that may use them outside of tests.
 // Everybody who imports our packages gets these too, so keep the list short.
 var foreign = map[string][]string{
-	"github.com/vmihailenco/msgpack/v5":    {"codec", "actor", "stream"},
+	"github.com/vmihailenco/msgpack/v5":    {"codec", "actor", "stream", "persistence/internal/fields"},
 	"github.com/vmihailenco/tagparser/v2":  {"codec"}, // msgpack needs it anyway
 	"github.com/rs/zerolog":                {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "examples", "benchmarks", "cmd", "config", "management", "internal/slogbridge", "internal/testing/actortest", "internal/testing/clustertest"},
 	"github.com/hashicorp/golang-lru/v2":   {"actor", "sharding", "remote", "persistence", "client", "ddata"},

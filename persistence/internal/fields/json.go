@@ -1,0 +1,96 @@
+package fields
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// jsonText is the syntax of codec.JSON.
+type jsonText struct{}
+
+func (jsonText) tag() string { return "json" }
+
+func (jsonText) decodesItself(pointer reflect.Type) bool {
+	return hasMethod(pointer, reflect.TypeFor[json.Unmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+func (jsonText) open(value []byte) (kind, []byte) {
+	switch value = bytes.TrimSpace(value); {
+	case len(value) < 2:
+	case value[0] == '{':
+		return mapping, value[1 : len(value)-1]
+	case value[0] == '[':
+		return list, value[1 : len(value)-1]
+	}
+	return opaque, nil
+}
+
+func (jsonText) next(items []byte) (item, rest []byte) {
+	depth, quoted := 0, false
+	for i := 0; i < len(items); i++ {
+		switch c := items[i]; {
+		case c == '\\':
+			i++
+		case c == '"':
+			quoted = !quoted
+		case quoted:
+		case c == '{' || c == '[':
+			depth++
+		case c == '}' || c == ']':
+			depth--
+		case depth == 0 && (c == ',' || c == ':'):
+			return bytes.TrimSpace(items[:i]), items[i+1:]
+		}
+	}
+	return bytes.TrimSpace(items), nil
+}
+
+func (jsonText) join(k kind, items [][]byte) []byte {
+	if k == list {
+		return slices.Concat([]byte("["), bytes.Join(items, []byte(",")), []byte("]"))
+	}
+	var members [][]byte
+	for pair := range slices.Chunk(items, 2) {
+		members = append(members, bytes.Join(pair, []byte(":")))
+	}
+	return slices.Concat([]byte("{"), bytes.Join(members, []byte(",")), []byte("}"))
+}
+
+// field ignores case, as encoding/json does.
+func (jsonText) field(l *layout, key []byte) ([]byte, *field) {
+	if len(key) > 2 {
+		if f := l.fields[string(key[1:len(key)-1])]; f != nil {
+			return key[1 : len(key)-1], f
+		}
+	}
+	var name string
+	_ = json.Unmarshal(key, &name) // the codec has decoded the payload, so this is a string
+	return []byte(name), l.folded(name)
+}
+
+// folded returns the field whose name differs at most in case, or nil.
+func (l *layout) folded(name string) *field {
+	for _, other := range slices.Sorted(maps.Keys(l.fields)) {
+		if strings.EqualFold(name, other) {
+			return l.fields[other]
+		}
+	}
+	return nil
+}
+
+func (jsonText) isNil(value []byte) bool { return string(value) == "null" }
+
+func (jsonText) isZero(value []byte) bool {
+	switch string(value) {
+	case "null", "false", "0", `""`, `"0001-01-01T00:00:00Z"`:
+		return true
+	}
+	return false
+}
+
+func (jsonText) typed([]byte) (string, []byte, bool) { return "", nil, false }

@@ -1,0 +1,154 @@
+package fields
+
+import (
+	"cmp"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/troupe-go/troupe/codec"
+)
+
+// kind says how the parts of a value are found.
+type kind uint8
+
+const (
+	opaque    kind = iota // it contains no struct that is encoded field by field
+	structure             // its keys name fields
+	mapping
+	list
+	dynamic // a field of type any
+	removed // a field that was removed on purpose
+)
+
+// layout is what a Go type expects in its encoded values.
+type layout struct {
+	kind   kind
+	fields map[string]*field // under all their names
+	elem   *layout
+}
+
+// field is a field of a struct.
+type field struct {
+	*layout
+	embedded bool // encoded under its own name only if its fields can't be inlined
+	nilable  bool // its absence means that the program has cleared it
+}
+
+// root is the layout of a registered type.
+type root struct {
+	*layout
+	name   string
+	syntax syntax
+}
+
+// Index has the layouts of registered types. The zero Index is ready for use, and safe for concurrent use.
+type Index struct{ roots sync.Map }
+
+// root returns the layout of the type with a name or an alias, or nil if there is no such type.
+func (x *Index) root(reg *codec.Registry, name string) *root {
+	t, err := reg.Named(name)
+	if err != nil {
+		return nil
+	}
+	if known, ok := x.roots.Load(t); ok {
+		return known.(*root)
+	}
+	r := &root{layout: &layout{}, name: t.Name()}
+	switch t.EncodingID() {
+	case codec.IDMsgpack:
+		r.syntax = msgpack{}
+	case codec.IDJSON:
+		r.syntax = jsonText{}
+	}
+	if r.syntax != nil {
+		r.layout = builder{r.syntax, map[reflect.Type]*layout{}}.layout(t.GoType())
+	}
+	x.roots.Store(t, r)
+	return r
+}
+
+// builder makes the layouts within one registered type.
+type builder struct {
+	syntax syntax
+	made   map[reflect.Type]*layout
+}
+
+func dereferenced(t reflect.Type) reflect.Type {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t
+}
+
+func (b builder) layout(t reflect.Type) *layout {
+	t = dereferenced(t)
+	if l := b.made[t]; l != nil {
+		return l
+	}
+	l := &layout{}
+	b.made[t] = l // before its parts: the type may contain itself
+	if b.syntax.decodesItself(reflect.PointerTo(t)) {
+		return l
+	}
+	switch t.Kind() {
+	case reflect.Interface:
+		l.kind = dynamic
+	case reflect.Struct:
+		l.kind, l.fields = structure, map[string]*field{}
+		b.addFields(l, t, nil)
+	case reflect.Map, reflect.Slice, reflect.Array:
+		if l.kind = list; t.Kind() == reflect.Map {
+			l.kind = mapping
+		}
+		if l.elem = b.layout(t.Elem()); l.elem.kind == opaque {
+			l.kind = opaque
+		}
+	}
+	return l
+}
+
+// addFields adds every name under which a field of t may be stored. Outer fields hide embedded ones.
+func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
+	add := func(name string, f *field) {
+		if old := l.fields[name]; old == nil || old.kind == removed && f.kind != removed {
+			l.fields[name] = f
+		}
+	}
+	var embedded []reflect.Type
+	for sf := range t.Fields() {
+		tag := strings.Split(sf.Tag.Get(b.syntax.tag()), ",")
+		for name := range strings.SplitSeq(sf.Tag.Get("removed"), ",") {
+			if name = strings.TrimSpace(name); name != "" {
+				add(name, &field{layout: &layout{kind: removed}})
+			}
+		}
+		if tag[0] == "-" && (len(tag) == 1 || b.syntax.tag() == "msgpack") {
+			add(sf.Name, &field{layout: &layout{kind: removed}})
+			continue
+		}
+		if !sf.IsExported() && !sf.Anonymous {
+			continue
+		}
+		f := &field{layout: b.layout(sf.Type), embedded: sf.Anonymous, nilable: sf.Type.Kind() != reflect.Struct}
+		add(cmp.Or(tag[0], sf.Name), f)
+		for _, option := range tag[1:] {
+			if alias, ok := strings.CutPrefix(option, "alias:"); ok {
+				add(alias, f)
+			}
+		}
+		inner := dereferenced(sf.Type)
+		if sf.Anonymous && inner.Kind() == reflect.Struct && inner != t && !slices.Contains(around, inner) {
+			embedded = append(embedded, inner)
+		}
+	}
+	for _, inner := range embedded {
+		b.addFields(l, inner, append(slices.Clone(around), t))
+	}
+}
+
+// hasMethod reports whether t implements one of these interfaces.
+func hasMethod(t reflect.Type, interfaces ...reflect.Type) bool {
+	return slices.ContainsFunc(interfaces, t.Implements)
+}

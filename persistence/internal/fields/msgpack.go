@@ -1,0 +1,179 @@
+package fields
+
+import (
+	"encoding"
+	"encoding/binary"
+	"reflect"
+	"slices"
+
+	library "github.com/vmihailenco/msgpack/v5"
+
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// msgpack is the syntax of the codec's default encoding.
+type msgpack struct{}
+
+// typedExtension is the codec's extension for a registered value in a field of type any.
+const typedExtension = 84
+
+func (msgpack) tag() string { return "msgpack" }
+
+func (msgpack) decodesItself(pointer reflect.Type) bool {
+	return hasMethod(pointer, reflect.TypeFor[codec.Decoder](), reflect.TypeFor[library.CustomDecoder](), reflect.TypeFor[library.Unmarshaler](),
+		reflect.TypeFor[encoding.BinaryUnmarshaler](), reflect.TypeFor[encoding.TextUnmarshaler]())
+}
+
+// head reads the start of a value: its own size, the size of the content that follows, and the number of its items.
+func head(b []byte) (size, content, items int) {
+	length := func(width int) (n int) {
+		for _, c := range b[1:min(1+width, len(b))] {
+			n = n<<8 | int(c)
+		}
+		return min(max(n, 0), len(b))
+	}
+	switch c := b[0]; {
+	case c < 0x80 || c >= 0xe0 || c >= 0xc0 && c <= 0xc3:
+		return 1, 0, 0
+	case c < 0x90:
+		return 1, 0, 2 * int(c&0x0f)
+	case c < 0xa0:
+		return 1, 0, int(c & 0x0f)
+	case c < 0xc0:
+		return 1, int(c & 0x1f), 0
+	case c <= 0xc6: // bytes
+		return 1 + 1<<(c-0xc4), length(1 << (c - 0xc4)), 0
+	case c <= 0xc9: // an extension
+		return 2 + 1<<(c-0xc7), length(1 << (c - 0xc7)), 0
+	case c <= 0xcb: // a float
+		return 1, 4 << (c - 0xca), 0
+	case c <= 0xd3: // an integer
+		return 1, 1 << (c & 3), 0
+	case c <= 0xd8: // an extension of a fixed size
+		return 2, 1 << (c - 0xd4), 0
+	case c <= 0xdb: // a string
+		return 1 + 1<<(c-0xd9), length(1 << (c - 0xd9)), 0
+	case c <= 0xdd:
+		return 1 + 2<<(c-0xdc), 0, length(2 << (c - 0xdc))
+	default:
+		return 1 + 2<<(c-0xde), 0, 2 * length(2<<(c-0xde))
+	}
+}
+
+// content returns what follows the head of a value.
+func content(value []byte) []byte {
+	size, _, _ := head(value)
+	return value[min(size, len(value)):]
+}
+
+func (msgpack) open(value []byte) (kind, []byte) {
+	switch {
+	case len(value) == 0:
+	case value[0]&0xf0 == 0x80 || value[0] == 0xde || value[0] == 0xdf:
+		return mapping, content(value)
+	case value[0]&0xf0 == 0x90 || value[0] == 0xdc || value[0] == 0xdd:
+		return list, content(value)
+	}
+	return opaque, nil
+}
+
+func (msgpack) next(items []byte) (item, rest []byte) {
+	end := 0
+	for owed := 1; owed > 0; owed-- {
+		if end >= len(items) {
+			return nil, nil
+		}
+		size, content, more := head(items[end:])
+		end, owed = end+size+content, owed+more
+	}
+	if end > len(items) {
+		return nil, nil
+	}
+	return items[:end], items[end:]
+}
+
+func (msgpack) join(k kind, items [][]byte) []byte {
+	n, fixed, code := len(items), byte(0x90), byte(0xdc)
+	if k == mapping {
+		n, fixed, code = n/2, 0x80, 0xde
+	}
+	b := []byte{fixed | byte(n)}
+	if n >= 1<<16 {
+		b = binary.BigEndian.AppendUint32([]byte{code + 1}, uint32(n))
+	} else if n >= 16 {
+		b = binary.BigEndian.AppendUint16([]byte{code}, uint16(n))
+	}
+	return append(b, slices.Concat(items...)...)
+}
+
+func (msgpack) field(l *layout, key []byte) ([]byte, *field) {
+	name := content(key)
+	return name, l.fields[string(name)]
+}
+
+func (msgpack) isNil(value []byte) bool { return len(value) == 1 && value[0] == 0xc0 }
+
+func (msgpack) isZero(value []byte) bool {
+	switch string(value) {
+	case "\xc0", "\xc2", "\x00", "\xa0", "\xc4\x00", "\xca\x00\x00\x00\x00", "\xcb\x00\x00\x00\x00\x00\x00\x00\x00",
+		"\xc7\x0c\xff\x00\x00\x00\x00\xff\xff\xff\xf1\x88\x6e\x09\x00": // the zero time
+		return true
+	}
+	return false
+}
+
+func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {
+	if len(value) == 0 || value[0] < 0xc7 || value[0] > 0xc9 {
+		return "", nil, false
+	}
+	if size, _, _ := head(value); size > len(value) || value[size-1] != typedExtension {
+		return "", nil, false
+	}
+	r := wire.NewReader(content(value))
+	name, payload = r.String(), r.Bytes()
+	return name, payload, r.Done() == nil
+}
+
+// appendTyped reverses [msgpack.typed].
+func appendTyped(name string, payload []byte) []byte {
+	body := wire.AppendBytes(wire.AppendString(nil, name), payload)
+	return append(append(binary.BigEndian.AppendUint32([]byte{0xc9}, uint32(len(body))), typedExtension), body...)
+}
+
+// Typed returns the encoded value of a field in the msgpack payload of a struct, if the value carries the name
+// of its type. Otherwise it returns nil. The result is a part of the payload.
+func Typed(payload []byte, field string) []byte {
+	items, _ := split(msgpack{}, mapping, payload)
+	for i := 0; i+1 < len(items); i += 2 {
+		if _, _, ok := (msgpack{}).typed(items[i+1]); ok && string(content(items[i])) == field {
+			return items[i+1]
+		}
+	}
+	return nil
+}
+
+// Unwrapped returns the msgpack payload of a struct without the field from, whose bytes become the encoded
+// value of the field to. A payload without from stays as it is.
+func Unwrapped(payload []byte, from, to string) []byte {
+	items, _ := split(msgpack{}, mapping, payload)
+	source, target := -1, -1
+	for i := 0; i+1 < len(items); i += 2 {
+		switch string(content(items[i])) {
+		case from:
+			source = i
+		case to:
+			target = i
+		}
+	}
+	if source < 0 || target < 0 {
+		return payload
+	}
+	items[target+1] = content(items[source+1])
+	return msgpack{}.join(mapping, slices.Delete(items, source, source+2))
+}
+
+// Rewriter is a behaviour that changes the payloads of its events between their encoding and the journal.
+type Rewriter interface {
+	RewritePayload(payload []byte) []byte
+}

@@ -1,0 +1,144 @@
+package fields
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/codec"
+)
+
+// Path names a field: the name of a registered type, and the stored names that lead from there to the field,
+// separated by zero bytes. Lists and maps on the way add no name. Snapshots store paths.
+type Path string
+
+const separator = "\x00"
+
+// String returns the path for messages.
+func (p Path) String() string {
+	typ, names, _ := strings.Cut(string(p), separator)
+	return strings.ReplaceAll(names, separator, ".") + " of " + typ
+}
+
+// Type returns the name of the registered type.
+func (p Path) Type() string {
+	typ, _, _ := strings.Cut(string(p), separator)
+	return typ
+}
+
+// pathsMax limits a list of paths. A recursive type has any number of them.
+const pathsMax = 256
+
+// Add returns paths with p, unless paths has p or is full.
+func Add(paths []Path, p Path) []Path {
+	if len(paths) < pathsMax && !slices.Contains(paths, p) {
+		return append(paths, p)
+	}
+	return paths
+}
+
+// Unknown adds the fields of a payload that its type lacks to paths. A field that is nil doesn't count.
+func (x *Index) Unknown(reg *codec.Registry, paths []Path, name string, payload []byte) []Path {
+	if r := x.root(reg, name); r != nil && r.kind != opaque {
+		s := search{x, reg, r, false}
+		if s.finds(r.layout, payload, "", nil) { // the common case builds no paths
+			s.finds(r.layout, payload, r.name, &paths)
+		}
+	}
+	return paths
+}
+
+// search looks for unknown fields in the payload of one registered type.
+type search struct {
+	index     *Index
+	reg       *codec.Registry
+	root      *root
+	skipBlank bool // fields with zero values don't count
+}
+
+// finds reports whether a value, which is at the path at, has unknown fields. It adds them to paths, unless that is nil.
+func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found bool) {
+	syn := s.root.syntax
+	if l.kind == opaque || l.kind == removed {
+		return false
+	}
+	if name, payload, ok := syn.typed(value); ok && l.kind == dynamic {
+		s.root = s.index.root(s.reg, name)
+		return s.root != nil && s.root.kind != opaque && s.finds(s.root.layout, payload, s.root.name, paths)
+	}
+	k, rest := syn.open(value)
+	if k == opaque || l.kind != dynamic && (k == list) != (l.kind == list) {
+		return false
+	}
+	for !found || paths != nil {
+		var key, item []byte
+		if k == mapping {
+			key, rest = syn.next(rest)
+		}
+		if item, rest = syn.next(rest); len(item) == 0 {
+			break
+		}
+		if l.kind != structure {
+			found = s.finds(l.element(), item, at, paths) || found
+			continue
+		}
+		name, f := syn.field(l, key)
+		inner := at
+		if paths != nil {
+			inner += separator + string(name)
+		}
+		switch {
+		case f != nil:
+			found = f.kind != opaque && s.finds(f.layout, item, inner, paths) || found
+		case !syn.isNil(item) && (!s.skipBlank || !blank(syn, item)):
+			if found = true; paths != nil {
+				*paths = Add(*paths, Path(inner))
+			}
+		}
+	}
+	return found
+}
+
+// element returns the layout of the elements of a list or a map.
+func (l *layout) element() *layout {
+	if l.kind == dynamic {
+		return l
+	}
+	return l.elem
+}
+
+// Status says what a release knows about a field.
+type Status uint8
+
+// The statuses.
+const (
+	Missing Status = iota // the type lacks the field, or isn't registered
+	Known
+	Removed // on purpose
+)
+
+// Status returns what the registered types say about a field.
+func (x *Index) Status(reg *codec.Registry, p Path) Status {
+	names := strings.Split(string(p), separator)
+	r := x.root(reg, names[0])
+	if r == nil {
+		return Missing
+	}
+	l := r.layout
+	for _, name := range names[1:] {
+		for depth := 0; (l.kind == list || l.kind == mapping) && depth < codec.MaxDepth; depth++ {
+			l = l.elem
+		}
+		f := l.fields[name]
+		if f == nil && r.syntax == (jsonText{}) {
+			f = l.folded(name)
+		}
+		switch {
+		case f == nil:
+			return Missing
+		case f.kind == removed:
+			return Removed
+		}
+		l = f.layout
+	}
+	return Known
+}

@@ -1,0 +1,174 @@
+package persistence_test
+
+import (
+	"testing"
+	"testing/synctest"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+// Three releases of one type: before the field Tip, with it, and after its removal.
+type (
+	beforeTip struct{ Cents int }
+	withTip   struct{ Cents, Tip int }
+	afterTip  struct {
+		Cents int
+		_     struct{} `removed:"Tip"`
+	}
+	amount interface{ total() int }
+	// billing adds up amounts. Every command is an event.
+	billing[E amount] struct {
+		persistence.Effects[beforeTip, E]
+	}
+	// lastBill stores its last command as its state.
+	lastBill[S amount] struct{ persistence.StateEffects[S] }
+)
+
+func (a beforeTip) total() int { return a.Cents }
+func (a withTip) total() int   { return a.Cents + a.Tip }
+func (a afterTip) total() int  { return a.Cents }
+
+func (b billing[E]) Decide(s beforeTip, command any) persistence.Effect[beforeTip, E] {
+	if e, ok := command.(E); ok {
+		return b.Persist(e)
+	}
+	return persistence.Reply(b.None(), balance{}, s.Cents)
+}
+
+func (billing[E]) Evolve(s beforeTip, e E) beforeTip { return beforeTip{s.Cents + e.total()} }
+
+func (b lastBill[S]) Decide(s S, command any) persistence.Effect[S, S] {
+	switch c := command.(type) {
+	case S:
+		return b.Persist(c)
+	case erase:
+		return b.Delete()
+	}
+	return persistence.Reply(b.None(), balance{}, s.total())
+}
+
+// release runs an actor in a release whose type of bills is B, sends it commands, and returns its total.
+func release[B amount](t *testing.T, start func() actor.Receiver[any], commands ...any) int {
+	t.Helper()
+	sys := testkit.New(t)
+	require.NoError(t, codec.Register[B](sys.Registry(), "bill.Billed.v1"))
+	if _, err := sys.Registry().Of(beforeTip{}); err != nil {
+		require.NoError(t, codec.Register[beforeTip](sys.Registry(), "bill.Sum.v1"))
+	}
+	ref, err := actor.SpawnTyped(sys, "", start)
+	require.NoError(t, err)
+	for _, command := range commands {
+		synctest.Wait() // for the last snapshot
+		ref.Tell(command)
+	}
+	synctest.Wait()
+	total, err := actor.Ask(t.Context(), ref, balance{})
+	require.NoError(t, err)
+	require.NoError(t, sys.Stop(t.Context()))
+	return total
+}
+
+// oldBill is beforeTip as an event.
+type oldBill struct{ Cents int }
+
+func (a oldBill) total() int { return a.Cents }
+
+func bills[E amount](t *testing.T, store *persistence.Memory, times int, e E) int {
+	t.Helper()
+	cfg := persistence.Config[beforeTip]{ID: id, Journal: store, Snapshots: store, SnapshotEvery: 1, DeleteEvents: true}
+	var commands []any
+	for range times {
+		commands = append(commands, e)
+	}
+	return release[E](t, func() actor.Receiver[any] { return persistence.New(billing[E]{}, cfg) }, commands...)
+}
+
+// tipped returns a store with ten bills of 1 in snapshots, and one with a tip of 100 after the last snapshot.
+func tipped(t *testing.T) *persistence.Memory {
+	store := persistence.NewMemory()
+	bills(t, store, 10, withTip{Cents: 1})
+	cfg := persistence.Config[beforeTip]{ID: id, Journal: store, Snapshots: store}
+	release[withTip](t, func() actor.Receiver[any] { return persistence.New(billing[withTip]{}, cfg) }, withTip{Tip: 100})
+	return store
+}
+
+func TestASnapshotOfAnOlderReleaseHidesNoField(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := tipped(t)
+		require.Equal(t, 20, bills(t, store, 10, oldBill{1}))
+		require.Equal(t, 30, bills(t, store, 10, oldBill{1}), "from its own snapshot")
+		older, err := store.LoadSnapshot(t.Context(), id, 29)
+		require.NoError(t, err)
+		require.EqualValues(t, 10, older.Seq, "incomplete snapshots don't pile up, and the last complete one stays")
+
+		require.Equal(t, 135, bills(t, store, 5, withTip{Cents: 1}))
+		require.Len(t, names(t, store, id), 2, "events are deleted again")
+	})
+}
+
+func TestAFieldThatWasRemovedOnPurposeKeepsNoEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := tipped(t)
+		bills(t, store, 5, oldBill{1})
+		require.Contains(t, names(t, store, id), uint64(11))
+		require.Equal(t, 20, bills(t, store, 5, afterTip{Cents: 1}))
+		require.Len(t, names(t, store, id), 2)
+	})
+}
+
+func lastBills[S amount](t *testing.T, store *persistence.Memory, commands ...any) int {
+	t.Helper()
+	cfg := persistence.Config[S]{ID: id, Journal: store}
+	return release[S](t, func() actor.Receiver[any] { return persistence.NewState(lastBill[S]{}, cfg) }, commands...)
+}
+
+func TestADurableStateKeepsUnknownFields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		lastBills[withTip](t, store, withTip{1, 100})
+		require.Equal(t, 3, lastBills[oldBill](t, store, oldBill{2}, oldBill{3}))
+		require.Equal(t, 103, lastBills[withTip](t, store))
+
+		lastBills[afterTip](t, store, afterTip{Cents: 4})
+		require.Equal(t, 4, lastBills[withTip](t, store), "removed on purpose")
+
+		lastBills[withTip](t, store, withTip{1, 100})
+		lastBills[oldBill](t, store, erase{}, oldBill{5})
+		require.Equal(t, 5, lastBills[withTip](t, store), "deleted")
+	})
+}
+
+func TestAnAdapterAppliesToAllNamesOfItsType(t *testing.T) {
+	reg := codec.NewRegistry()
+	require.NoError(t, codec.Register[oldBill](reg, "name", codec.Alias("alias")))
+	require.NoError(t, codec.Register[withTip](reg, "newer"))
+	scope := codec.Scope{Registry: reg}
+	_, payload, err := reg.Encode(scope, nil, oldBill{1})
+	require.NoError(t, err)
+	upcast := func(e oldBill) []amount { return []amount{withTip{Cents: e.Cents}} }
+	correct := func(e oldBill) []amount { return []amount{oldBill{100 * e.Cents}} }
+	for _, c := range []struct {
+		adapter     persistence.Adapter
+		name, alias []any
+	}{
+		{persistence.FromJournal("name", upcast), []any{withTip{Cents: 1}}, []any{withTip{Cents: 1}}},
+		{persistence.FromJournal("alias", upcast), []any{withTip{Cents: 1}}, []any{withTip{Cents: 1}}},
+		{persistence.FromJournal("alias", correct), []any{oldBill{1}}, []any{oldBill{100}}},
+		{persistence.Drop("name"), nil, nil},
+	} {
+		adapters, err := persistence.NewAdapters(reg, c.adapter)
+		require.NoError(t, err)
+		for name, want := range map[string][]any{"name": c.name, "alias": c.alias} {
+			got, err := adapters.Decode(scope, persistence.Event{Name: name, Payload: payload})
+			require.NoError(t, err)
+			require.Equal(t, want, got, name)
+		}
+	}
+	_, err = persistence.NewAdapters(reg, persistence.Drop("alias"))
+	require.ErrorContains(t, err, "drop name, or remove the alias")
+}
