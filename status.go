@@ -7,15 +7,11 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/actor/breaker"
-	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/errclass"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/httpserver"
-	"github.com/troupe-go/troupe/internal/sqltable"
-	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding"
-	"github.com/troupe-go/troupe/stream"
 )
 
 // Statuses maps the application's errors to HTTP status codes. It may be nil. An error that comes from
@@ -87,26 +83,7 @@ const statusClientClosedRequest = 499
 // The proof covers one ask. Code that has had an effect, such as an earlier ask, must not pass on the error
 // with %w or forward the request, because its own caller would take the whole request for not done. A request that
 // a router sends to several routees proves nothing either.
-func NotDone(err error) bool {
-	if errors.Is(err, persistence.ErrInDoubt) || errors.Is(err, stream.ErrInterrupted) ||
-		errors.Is(err, saga.ErrParked) || errors.Is(err, saga.ErrCompensated) {
-		return false
-	}
-	if letter, dead := errors.AsType[*actor.DeadLetterError](err); dead {
-		switch letter.Reason {
-		case actor.DropStopped, actor.DropMailboxFull, actor.DropStashFull, actor.DropBufferFull,
-			actor.DropBackpressure, actor.DropOverBudget, actor.DropOverloaded, actor.DropNoRoutee:
-			return !letter.Answer
-		}
-		return false
-	}
-	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) {
-		return false
-	}
-	_, open := errors.AsType[*breaker.OpenError](err)
-	return open || errors.Is(err, actor.ErrOverloaded) || errors.Is(err, actor.ErrMailboxFull) || errors.Is(err, actor.ErrStashFull) ||
-		errors.Is(err, actor.ErrBackpressure) || errors.Is(err, persistence.ErrUnavailable)
-}
+func NotDone(err error) bool { return clusterclass.Of(err) == errclass.NotDone }
 
 func (s Statuses) classify(err error) (status int, text string) {
 	if err == nil {
@@ -121,8 +98,7 @@ func (s Statuses) classify(err error) (status int, text string) {
 			status, text = code, known.Error()
 		}
 	}
-	letter, dead := errors.AsType[*actor.DeadLetterError](err)
-	switch {
+	switch class := clusterclass.Of(err); {
 	case status >= 200 && status <= 599:
 		return status, text
 	case status != 0: // net/http would panic
@@ -135,29 +111,12 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusConflict, saga.ErrStatus.Error()
 	case errors.Is(err, saga.ErrNotFound):
 		return http.StatusNotFound, "not found"
-	case errors.Is(err, persistence.ErrCorrupt): // it needs an operator
-	case dead && letter.Reason == actor.DropTooLarge && !letter.Answer:
+	case class == errclass.Invalid: // the other invalid requests have their cases above
 		return http.StatusRequestEntityTooLarge, "the request is too large"
-	case dead && (letter.Reason == actor.DropEncode || letter.Reason == actor.DropDecode || letter.Reason == actor.DropTooLarge):
-	case NotDone(err):
+	case class == errclass.NotDone:
 		return http.StatusServiceUnavailable, "the service is overloaded or unavailable at the moment; the request had no effect"
-	case dead || isTemporary(err):
+	case class == errclass.InDoubt:
 		return http.StatusServiceUnavailable, "the service is unavailable at the moment; the request may or may not have had its effect"
 	}
 	return http.StatusInternalServerError, "internal error"
-}
-
-func isTemporary(err error) bool {
-	for _, temporary := range []error{
-		context.DeadlineExceeded, context.Canceled,
-		actor.ErrStopped, actor.ErrMailboxFull, actor.ErrStashFull, actor.ErrBackpressure, actor.ErrOverloaded,
-		stream.ErrInterrupted, cluster.ErrNotReady, cluster.ErrLeft, cluster.ErrDowned, cluster.ErrEvicted,
-		persistence.ErrUnavailable, persistence.ErrInDoubt, persistence.ErrFenced, persistence.ErrConflict, persistence.ErrClosed,
-	} {
-		if errors.Is(err, temporary) {
-			return true
-		}
-	}
-	_, open := errors.AsType[*breaker.OpenError](err)
-	return open || sqltable.Outage(err)
 }

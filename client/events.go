@@ -1,16 +1,16 @@
 package client
 
-import "errors"
+import "github.com/troupe-go/troupe/codec"
 
 // The reasons why a request isn't answered. Test for them with errors.Is.
 var (
 	// ErrDisconnected: the connection ended while the request was on its way. It may have
 	// been handled or not.
-	ErrDisconnected = errors.New("the connection to the cluster ended before the answer came")
+	ErrDisconnected = codec.NewError("troupe.client.Disconnected", "the connection to the cluster ended before the answer came")
 	// ErrBufferFull: too many messages wait for a connection. The request wasn't sent.
-	ErrBufferFull = errors.New("the client's buffer is full")
+	ErrBufferFull = codec.NewError("troupe.client.BufferFull", "the client's buffer is full")
 	// ErrClosed: the client was closed, or has given up.
-	ErrClosed = errors.New("the client is closed")
+	ErrClosed = codec.NewError("troupe.client.Closed", "the client is closed")
 )
 
 // The events of clients, for actor.Subscribe on the client's system.

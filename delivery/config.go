@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -112,10 +113,10 @@ func (c ConsumerConfig) Validate() error {
 var (
 	// ErrNoDemand: there is no room for another message. [Producer.TrySend] returns it at
 	// once, [Producer.Send] when its context is done. The message was not sent.
-	ErrNoDemand = errors.New("no consumer has demand")
+	ErrNoDemand = codec.NewError("troupe.delivery.NoDemand", "no consumer has demand")
 	// ErrClosed: the producer was closed, its parent or system has stopped, or its stored
 	// queue has a new owner.
-	ErrClosed = errors.New("the producer is closed")
+	ErrClosed = codec.NewError("troupe.delivery.Closed", "the producer is closed")
 	// ErrRefused: producer and consumer have messages of different types.
 	ErrRefused = errors.New("the producer refuses the consumer")
 )

@@ -129,7 +129,6 @@ func TestAnEventTypeThatIsNotRegisteredRejectsNoRecord(t *testing.T) {
 		}, func(n Note) Note { return n })
 		w.append(0, "a", "1")
 		w.awaitFault(n, condition.FeedLagging, "Noted")
-		require.ErrorContains(t, n.feed.Skip(t.Context(), first, 0), "return feed.ErrSkip")
 		require.NoError(t, codec.Register[Noted](n.System().Registry(), "test.Noted"))
 		w.catchUp()
 		require.Empty(t, w.deadLetters())

@@ -16,13 +16,13 @@ var (
 	// ErrSkip is what [Config].Decode returns for a record that concerns no entity. The record counts as done.
 	ErrSkip = errors.New("skip the record")
 	// ErrTemporary marks a failure that isn't the record's fault. Wrap it in an error of [Config].Decode or
-	// in an entity's actor.Failure, and the record is tried again. Timeouts, dead letters, network
-	// errors and errors of stores need no mark.
+	// in an entity's actor.Failure, and the record is tried again. Timeouts, dead letters, open circuit
+	// breakers, network errors and errors of stores need no mark.
 	ErrTemporary = relay.ErrTemporary
 )
 
 // Rejection is a record that can't be decoded, has no valid entity id, is too large to be sent, was
-// refused by its entity, or has made its entity panic [Config].PanicsMax times.
+// refused by its entity, or has made its entity fail [Config].PanicsMax times.
 type Rejection struct {
 	// Record is the rejected record.
 	Record *Record
@@ -74,9 +74,9 @@ type Config[M any] struct {
 	Timeout time.Duration
 	// Backoff is the delay before the next attempt after a temporary failure. Default 100 ms to 10 s.
 	Backoff actor.Backoff
-	// PanicsMax is how often an entity may panic on one record before the record is rejected. Default 10;
-	// negative means no limit, so the record holds up its partition until the entity is fixed. Panics during
-	// a recovery, and panics with a temporary error, don't count.
+	// PanicsMax is how often an entity may fail on one record, by a panic or otherwise, before the record is rejected.
+	// Default 10; negative means no limit, so the record holds up its partition until the entity is fixed. Failures
+	// of the entity's start or recovery, and failures with a temporary error, don't count.
 	PanicsMax int
 	// CommitEvery is the time between commits. Default 1 s. With a higher value, more records are read
 	// again after a crash.

@@ -37,6 +37,6 @@
 // sends each lane's records in batches. On the entity's node, package internal/relay passes a batch to the entity
 // record by record.
 //
-// Reading order: source.go, config.go, ring.go, window.go, buffer.go, time.go, partition.go, trouble.go, member.go, colocate.go,
-// feed.go.
+// Reading order: source.go, config.go, ring.go, window.go, buffer.go, time.go, partition.go, trouble.go, operate.go, member.go,
+// colocate.go, feed.go.
 package feed

@@ -154,8 +154,8 @@ func (f *Feed) stop(ctx context.Context) error {
 // partition isn't assigned to this node.
 func (f *Feed) Resume(ctx context.Context, p Partition) error { return f.resume(ctx, p, resume{}) }
 
-// Skip gives up the rejected record at which a partition of this node has stopped, and continues after the
-// record. It fails unless the partition is stopped at that offset.
+// Skip gives up the record at which a partition of this node has stopped or stalled (see [PartitionStats]), and
+// continues after the record. It fails for any other offset. A stalled record may have had its effect.
 func (f *Feed) Skip(ctx context.Context, p Partition, offset int64) error {
 	return f.resume(ctx, p, resume{skip: true, offset: offset})
 }

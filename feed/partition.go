@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
@@ -51,12 +51,6 @@ type (
 	retryDeadLetters struct{}
 	check            struct{}
 	drain            struct{}
-	// resume continues a stopped partition, and skips the record at the offset if skip is set.
-	resume struct {
-		actor.Returns[struct{}]
-		skip   bool
-		offset int64
-	}
 )
 
 // partition is the actor that takes the records of an assigned partition to their entities.
@@ -69,6 +63,8 @@ type partition struct {
 	topicID  string
 	log      string // see relay.Batch
 	draining bool
+	// unread is Fetch.Unread for a topic without an id, and ambiguous says that the partition has stopped because of it.
+	unread, ambiguous bool
 	// deadLettersAtOnce is halved after a failure, because a slow store may never finish many within the timeout.
 	deadLettersAtOnce int
 
@@ -98,7 +94,7 @@ func (p *partition) PreStart(ctx *actor.Context) error {
 // PostStop ends the waits for the partition. An assignment that outlives its actor is stopped.
 func (p *partition) PostStop(*actor.Context) {
 	if !p.draining {
-		p.setTrouble(fmt.Errorf("partition %v: its actor has ended; restart the node", p.id), nil)
+		p.setTrouble(fmt.Errorf("partition %v: its actor has ended; restart the node", p.id), nil, -1)
 	}
 	p.drained.Open()
 }
@@ -150,7 +146,7 @@ func (p *partition) work(ctx *actor.Context) {
 	}
 	if r, stopped := w.stoppedAt(); stopped && p.stoppedSeq != r.seq+1 {
 		p.stoppedSeq = r.seq + 1
-		p.logRecord(ctx.Log().Error(), r.Rejection).Msg("partition stopped at a rejected record: deploy a fix, set Config.DeadLetter, or call Feed.Skip")
+		p.logRecord(ctx.Log().Error(), r.Rejection).Msg("partition stopped at a rejected record: deploy a fix, set Config.DeadLetter, or use troupe feed skip")
 		p.reportTrouble(ctx)
 	}
 	if !w.stops && len(w.rejected) > 0 && !p.storing.busy {
@@ -171,7 +167,7 @@ func (p *partition) add(ctx *actor.Context, f Fetch) {
 		p.reportTrouble(ctx)
 	}
 	if p.log == "" {
-		p.log = logID(p.name, p.id, f.TopicID)
+		p.log, p.unread = logID(p.name, p.id, f.TopicID), f.Unread && f.TopicID == ""
 	}
 	p.topicID = cmp.Or(f.TopicID, p.topicID)
 	p.window.add(f.Records)
@@ -215,7 +211,7 @@ func (p *partition) decodeSome(until time.Time) error {
 		case err == nil:
 			l, err = p.laneOf(r, id)
 		case errors.Is(err, ErrSkip):
-		case isTemporary(err):
+		case clusterclass.Of(err).Blameless():
 			return err
 		default:
 			err = fmt.Errorf("can't be decoded: %w", err)
@@ -279,11 +275,16 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	if !w.has(l) {
 		return
 	}
+	if p.unread && r.Duplicates > 0 && !l.resent {
+		p.stopAtAmbiguity(ctx, l)
+		return
+	}
 	sent := l.sent
+	l.resent = l.resent || r.Err != nil
 	w.confirm(l, r.Confirmed)
 	p.counters.confirmed.Add(uint64(r.Confirmed - r.Duplicates))
 	p.counters.duplicates.Add(uint64(r.Duplicates))
-	if errors.Is(r.Err, relay.ErrPanicked) && !isTemporary(r.Err) {
+	if !r.Refused && isCrash(r.Err) {
 		l.panics++
 	}
 	switch unsendable := !r.Refused && isUnsendable(r.Err); {
@@ -291,7 +292,7 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 		w.proceed(l)
 	case errors.Is(r.Err, persistence.ErrInvalid) && persistence.CheckID(l.id) != nil: // the entity can never start
 		w.rejectFirst(l, fmt.Errorf("%w %.40q: a persistent entity needs UTF-8 without zero bytes; Config.EntityID can derive another id", sharding.ErrInvalidID, l.id))
-	case r.Refused && !isTemporary(r.Err):
+	case r.Refused && !clusterclass.Of(r.Err).Blameless():
 		w.rejectFirst(l, fmt.Errorf("refused by entity %q: %w", l.id, r.Err))
 	case l.panics == p.panicsMax:
 		w.rejectFirst(l, fmt.Errorf("entity %q has failed on it %d times: %w", l.id, l.panics, r.Err))
@@ -301,18 +302,20 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	case unsendable:
 		w.rejectFirst(l, fmt.Errorf("can't be sent to entity %q: %w", l.id, r.Err))
 	default:
+		if l.failures > 0 && errors.Is(r.Err, actor.ErrTimeout) { // a batch without an answer hides which record is unconfirmed
+			l.singly = max(l.singly, sent)
+		}
 		ctx.After(p.backoff.Delay(l.failures, p.random), retryLane{l})
 		l.failures, l.cause = l.failures+1, r.Err
 		p.counters.retries.Add(1)
 	}
 }
 
-// isTemporary reports whether an error of user code is about the circumstances, and not about the record.
-func isTemporary(err error) bool {
-	return relay.IsTemporary(err) || slices.ContainsFunc([]error{
-		persistence.ErrUnavailable, persistence.ErrInDoubt, persistence.ErrConflict, persistence.ErrFenced,
-		persistence.ErrClosed, persistence.ErrRecovery, persistence.ErrCorrupt,
-	}, func(target error) bool { return errors.Is(err, target) })
+// isCrash reports whether an entity has failed, perhaps because of its record. A persistent entity reports a panic in
+// Evolve, and events that its store refuses, before it fails.
+func isCrash(err error) bool {
+	_, panicked := errors.AsType[*actor.PanicError](err)
+	return (panicked || errors.Is(err, relay.ErrPanicked) || errors.Is(err, persistence.ErrInvalid)) && !clusterclass.Of(err).Blameless()
 }
 
 // isUnsendable reports whether a batch was dropped for its content. A type that isn't registered is the
@@ -354,31 +357,4 @@ func (p *partition) storeDeadLetters(ctx *actor.Context) {
 		}
 		p.work(ctx)
 	})
-}
-
-func (p *partition) resume(ctx *actor.Context, m resume) {
-	r, stopped := p.window.stoppedAt()
-	var err error
-	switch {
-	case m.skip && !stopped:
-		err = errors.New("it isn't stopped at a rejected record; to give up a record that is being retried, let the decoder return feed.ErrSkip for it")
-	case m.skip && r.Record.Offset != m.offset:
-		err = fmt.Errorf("it is stopped at offset %d", r.Record.Offset)
-	case m.skip:
-		p.window.at(r.seq).done = true
-		p.counters.skipped.Add(1)
-		p.logRecord(ctx.Log().Warn(), r.Rejection).Msg("rejected record skipped on request")
-	default:
-		p.fail(nil)
-	}
-	if err != nil {
-		ctx.Reply(actor.Failure{Err: err})
-		return
-	}
-	if stopped {
-		p.window.restart()
-		p.stoppedSeq, p.oldest = 0, -1
-		p.reportTrouble(ctx)
-	}
-	ctx.Reply(struct{}{})
 }

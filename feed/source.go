@@ -132,6 +132,9 @@ type Fetch struct {
 	// End is the offset after the last record that the partition has for readers, or 0 if that is
 	// unknown. The lag is computed from End, so keep reporting it while the partition is paused.
 	End int64
+	// Unread says that the group had no progress in the partition when this assignment began. It matters only without a
+	// TopicID: if an entity has then handled a record's offset before, the topic may be new, and the partition stops.
+	Unread bool
 }
 
 // Progress says that a record and all earlier records of its partition are done.

@@ -18,9 +18,10 @@ func (p *partition) logRecord(e *zerolog.Event, r Rejection) *zerolog.Event {
 func (p *partition) reportTrouble(ctx *actor.Context) {
 	w := p.window
 	var stopped, stalled error
+	var offset int64
 	r, isStopped := w.stoppedAt()
 	if isStopped {
-		stopped = r.Rejection
+		stopped, offset = r.Rejection, r.Record.Offset
 	}
 	if w.len() == 0 {
 		p.oldest, p.oldestSince = -1, ctx.Now()
@@ -28,10 +29,11 @@ func (p *partition) reportTrouble(ctx *actor.Context) {
 		p.oldest, p.oldestSince = w.base, ctx.Now()
 	}
 	if waited := ctx.Now().Sub(p.oldestSince); waited >= stalledAfter && (!isStopped || r.seq > w.base) {
-		stalled = fmt.Errorf("offset %d has waited for %v: %w", w.at(w.base).at.Offset, waited.Round(time.Second), p.obstacle())
+		offset = w.at(w.base).at.Offset
+		stalled = fmt.Errorf("offset %d has waited for %v: %w", offset, waited.Round(time.Second), p.obstacle())
 	}
 	p.isStalled = stalled != nil
-	p.setTrouble(stopped, stalled)
+	p.setTrouble(stopped, stalled, offset)
 }
 
 // obstacle returns what the oldest record waits for.

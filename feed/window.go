@@ -48,6 +48,7 @@ type window struct {
 	lanes    map[string]*lane
 	ready    []*lane // have records to send
 	parked   []*lane // have records behind the barrier
+	held     []*lane // wait for the operator; see stopAtAmbiguity
 	inFlight int
 	rejected []rejection // wait to be stored as dead letters, or for the operator
 	barrier  int64       // no record from this seq on is sent
@@ -58,10 +59,11 @@ type lane struct {
 	id       string
 	seqs     []int64
 	sent     int   // records of the batch in flight
-	singly   int   // records to send alone, to find the one that can't be sent
+	singly   int   // records to send alone, to find the one that can't be sent or isn't confirmed
 	failures int   // attempts in a row without progress
 	panics   int   // of the entity on the first record
 	cause    error // of the last failure
+	resent   bool  // a batch has ended early, so the entity may have handled more than it has confirmed
 }
 
 type rejection struct {
@@ -224,9 +226,28 @@ func (w *window) stoppedAt() (rejection, bool) {
 	return slices.MinFunc(w.rejected, func(a, b rejection) int { return cmp.Compare(a.seq, b.seq) }), true
 }
 
+// drop gives up the oldest record, which is being retried, and keeps the other lanes and the rejections. It reports false if the record
+// is rejected.
+func (w *window) drop() bool {
+	if slices.ContainsFunc(w.rejected, func(r rejection) bool { return r.seq == w.base }) {
+		return false
+	}
+	w.at(w.base).done = true
+	if l := w.oldestLane(); l != nil { // a new lane ignores the answer and the backoff of the old lane
+		if l.sent > 0 {
+			w.inFlight--
+		}
+		isOld := func(other *lane) bool { return other == l }
+		w.ready, w.parked = slices.DeleteFunc(w.ready, isOld), slices.DeleteFunc(w.parked, isOld)
+		w.lanes[l.id] = &lane{id: l.id, seqs: l.seqs[1:], resent: true}
+		w.proceed(w.lanes[l.id])
+	}
+	return true
+}
+
 // restart decodes and sends all records again that aren't done. Batches in flight no longer count.
 func (w *window) restart() {
-	w.lanes, w.ready, w.parked, w.inFlight = map[string]*lane{}, nil, nil, 0
+	w.lanes, w.ready, w.parked, w.held, w.inFlight = map[string]*lane{}, nil, nil, nil, 0
 	w.decoded, w.rejected, w.barrier = w.base, nil, math.MaxInt64
 }
 

@@ -65,6 +65,9 @@ func (notebook) Evolve(s Notes, n Note) Notes {
 	if n.Text == "unreadable" && unreadable.Load() {
 		panic("an old event")
 	}
+	if n.Text == "evolve" {
+		panic("a new event")
+	}
 	return Notes{append(slices.Clone(s.Texts), n.Text)}
 }
 

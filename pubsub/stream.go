@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/directory"
 	"github.com/troupe-go/troupe/internal/ending"
 )
@@ -19,7 +20,7 @@ import (
 var (
 	// ErrGap: the stream has ended because it would otherwise skip messages. Its buffer was full, or
 	// a member of the cluster was unreachable for a while. Open a new stream and read the state again.
-	ErrGap = errors.New("publications were missed")
+	ErrGap = codec.NewError("troupe.pubsub.Gap", "publications were missed")
 	// ErrClosed: [Stream.Close] was called.
 	ErrClosed = errors.New("the stream is closed")
 )

@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/sendable"
 )
@@ -13,11 +14,11 @@ import (
 // Errors of this package. Test for them with errors.Is.
 var (
 	// ErrNoRoutee: the router has no routee that could take the message.
-	ErrNoRoutee = errors.New("no routee")
+	ErrNoRoutee = codec.NewError("troupe.router.NoRoutee", "no routee")
 	// ErrNoKey: the message has no key, and the router routes by keys.
 	ErrNoKey = errors.New("message has no key to route it by: use Keyed, Hashable, or the Key of the logic")
 	// ErrBusy: the router has reached its limit of open questions.
-	ErrBusy = errors.New("too many requests are pending")
+	ErrBusy = codec.NewError("troupe.router.Busy", "too many requests are pending")
 )
 
 // routeesMax limits the number of routees of a router.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 )
 
 // State is the state of a [Breaker].
@@ -142,6 +143,11 @@ type OpenError struct {
 func (e *OpenError) Error() string {
 	return fmt.Sprintf("circuit breaker %q is open for another %v", e.Breaker, e.Remaining)
 }
+
+var errOpen = codec.NewError("troupe.breaker.Open", "the circuit breaker is open")
+
+// Unwrap returns a named error, by which other nodes know that the failure is temporary.
+func (e *OpenError) Unwrap() error { return errOpen }
 
 // core is the breaker as a plain value: its state and transitions. Time and random
 // numbers are passed in, and it has no lock.

@@ -28,6 +28,9 @@ type Entity struct {
 	Runs func(actor.PID) bool
 	// Send sends a message to the entity. It must not block.
 	Send func(msg any, from actor.PID) error
+	// Blameless reports whether an error of the entity says nothing about the record. It runs on the entity's node, because
+	// errors such as those of the network lose their types on the way to the feed.
+	Blameless func(error) bool
 }
 
 // Positionless marks a behaviour of package persistence whose journal must have only the behaviour's events.
@@ -216,7 +219,7 @@ func (s *Step) Deliver(msg any, _ actor.PID) error {
 
 var errNoCause = errors.New("the entity has answered with an actor.Failure without an error")
 
-func (s *Step) refuse(err error) { s.finish(err, !IsTemporary(err)) }
+func (s *Step) refuse(err error) { s.finish(err, !s.run.inlet.entity.Blameless(err)) }
 
 // Fail ends the batch with an error that isn't the record's fault. It never sends to the entity, so the
 // caller may hold the lock of the entity's route.

@@ -43,7 +43,7 @@ type Config struct {
 	Retry actor.Backoff
 	// SkipAfter is how many times an event is tried before it is skipped and published as
 	// [Skipped]. Default 0: never skip; the projection stays at the event until handling it
-	// works.
+	// works. Temporary errors, such as those of the network or of an open circuit breaker, don't count as tries.
 	SkipAfter int
 	// StopAfter is how many times an event is tried before the projection stops there, until it
 	// gets a [Resume] or starts again, on this node or another. [Stopped] names it. Choose so many

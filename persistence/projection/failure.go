@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -133,15 +134,25 @@ func (p *projection) resolveFailure(ctx *actor.Context, a attempt) {
 	}
 }
 
+// isOutage reports whether a handler's error says nothing about its event. An event may be why the handler exceeds
+// Config.HandleTimeout, and why a write of the handler is refused, so those count as tries.
+func isOutage(err error) bool {
+	refused := errors.Is(err, persistence.ErrFenced) || errors.Is(err, persistence.ErrConflict)
+	return errclass.Of(err).Temporary() && !refused && !errors.Is(err, errLate)
+}
+
 // eventFailed counts a try of an event, and then skips the event, stops or retries.
 func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 	f := &p.failures
 	if f.event == nil || f.event.last.Offset != a.last.Offset {
 		f.tries = 0
 	}
-	f.event, f.tries = &a, f.tries+1
-	p.since, p.unsure = a.first, false
-	switch {
+	f.event, p.since, p.unsure = &a, a.first, false
+	if isOutage(a.err) {
+		p.retry(ctx, fmt.Errorf("%v: %w", a.batch, a.err))
+		return
+	}
+	switch f.tries++; {
 	case p.cfg.SkipAfter > 0 && f.tries >= p.cfg.SkipAfter:
 		p.skip(ctx, a, func(error) {})
 	case p.cfg.StopAfter > 0 && f.tries >= p.cfg.StopAfter:

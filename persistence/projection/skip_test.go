@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/actor/breaker"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -78,4 +81,19 @@ func TestAnEventThatMakesItsHandlerPanicIsSkipped(t *testing.T) {
 	status := waitFor(t, s.start(t, func(cfg *projection.Config) { cfg.SkipAfter = 2 }), "pen/1", 3)
 	require.EqualValues(t, 1, status.Skipped)
 	require.Equal(t, []string{"pen/1:1", "pen/1:3"}, s.got())
+}
+
+func TestTemporaryErrorsOfAHandlerSkipNoEvent(t *testing.T) {
+	s := newShop(t)
+	errs := []error{&breaker.OpenError{}, actor.ErrTimeout, actor.ErrOverloaded, &net.OpError{Err: errors.New("refused")}}
+	s.fail = func([]projection.Event) (err error) {
+		if len(errs) > 0 {
+			err, errs = errs[0], errs[1:]
+		}
+		return err
+	}
+	s.sell(t, "pen/1", 1, 1)
+	status := waitFor(t, s.start(t, func(cfg *projection.Config) { cfg.SkipAfter = 1 }), "pen/1", 1)
+	require.Equal(t, []string{"pen/1:1"}, s.got())
+	require.Zero(t, status.Skipped)
 }

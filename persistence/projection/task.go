@@ -49,6 +49,9 @@ func (t *task) abandon() bool {
 
 var errAborted = errors.New("the handler has panicked or ended its goroutine")
 
+// errLate marks a task that has exceeded Config.HandleTimeout. The limit follows its text.
+var errLate = errors.New("not done within")
+
 // run starts work. then gets its result on a turn of the actor.
 func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) error, then func(*task, error)) {
 	ctx.Detach() // the task doesn't belong to the ask that happens to start it
@@ -67,7 +70,7 @@ func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) e
 			return
 		}
 		if t.late && err != nil {
-			err = fmt.Errorf("not done within %v: %w", p.cfg.handleTimeout(), err)
+			err = fmt.Errorf("%w %v: %w", errLate, p.cfg.handleTimeout(), err)
 		}
 		t.timer.Cancel()
 		p.task = nil

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 )
@@ -146,10 +147,10 @@ func (o *Output) send(to membership.Node, msg Message) { o.Sends = append(o.Send
 var (
 	// ErrTooFewNodes: there are fewer nodes than the level requires. A write has still
 	// changed this node's data, and will spread.
-	ErrTooFewNodes = errors.New("there are too few nodes")
+	ErrTooFewNodes = codec.NewError("troupe.ddata.TooFewNodes", "there are too few nodes")
 	// ErrNotEnough: too few nodes had answered at the deadline. A write has still changed
 	// this node's data, and will spread.
-	ErrNotEnough = errors.New("not enough nodes have answered")
+	ErrNotEnough = codec.NewError("troupe.ddata.NotEnough", "not enough nodes have answered")
 	// ErrDeleted: the key was deleted, and can't be used again for [Config.DeletedFor].
 	ErrDeleted = errors.New("the key was deleted")
 	// ErrNotJoined comes with ErrNotEnough if this node doesn't know the others yet.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 	"github.com/troupe-go/troupe/ddata/internal/treap"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -36,7 +37,7 @@ type Replacement struct {
 
 // ErrNotStored: the store had not confirmed the change at the deadline. It has changed this
 // node's data and will spread, and it is stored as soon as the store works.
-var ErrNotStored = errors.New("the change isn't stored yet")
+var ErrNotStored = codec.NewError("troupe.ddata.NotStored", "the change isn't stored yet")
 
 // Limits for one call of the store, and for answers that wait for it.
 const (

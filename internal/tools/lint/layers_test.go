@@ -36,6 +36,7 @@ var layers = map[string]int{
 	"internal/warm":         2,
 	"internal/relay":        2,
 	"internal/flow":         2,
+	"internal/errclass":     2,
 	"handoff":               2,
 
 	"internal/owner":       3,
@@ -48,6 +49,8 @@ var layers = map[string]int{
 	"cluster/clustermetrics":       4,
 	"cluster/clusterrouter":        4,
 	"internal/testing/clustertest": 4,
+
+	"internal/errclass/clusterclass": 4,
 
 	"singleton": 4,
 	"ddata":     4,

@@ -2,7 +2,6 @@ package host
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -10,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/relay"
 )
@@ -330,8 +329,8 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 	if end.Failure == nil || r.rare == nil || r.rare.inlet == nil {
 		return
 	}
-	cause := fmt.Errorf("the entity has failed: %w", end.Failure)
-	if _, panicked := errors.AsType[*actor.PanicError](end.Failure); end.Handled && (panicked || errors.Is(end.Failure, callback.ErrGoexit)) {
+	cause := fmt.Errorf("the entity has failed (%w): %w", relay.ErrTemporary, end.Failure)
+	if end.Handled && !clusterclass.Of(end.Failure).Blameless() {
 		cause = fmt.Errorf("%w: %w", relay.ErrPanicked, end.Failure)
 	}
 	for _, step := range r.rare.inlet.Steps() {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/relay"
 )
 
@@ -103,7 +104,8 @@ func (t *Table) newEntitySet(h home) *entitySet {
 func (t *Table) newInlet(shard uint32, shardActor actor.PID, id string) *relay.Inlet {
 	var at *record
 	return relay.NewInlet(t.sys, relay.Entity{
-		Type: t.name, ID: id,
+		Blameless: func(err error) bool { return clusterclass.Of(err).Blameless() },
+		Type:      t.name, ID: id,
 		Runs: func(pid actor.PID) bool { // an entity's path is region/shard/id
 			below, inRegion := strings.CutPrefix(pid.Path(), path.Dir(shardActor.Path())+"/")
 			names := strings.SplitN(below, "/", 3)

@@ -2,11 +2,11 @@ package host
 
 import (
 	"context"
-	"errors"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
@@ -68,7 +68,7 @@ type Store interface {
 }
 
 // ErrReplaced is what a [Store] returns to the former host of a shard.
-var ErrReplaced = errors.New("another node hosts the shard under a newer epoch")
+var ErrReplaced = codec.NewError("troupe.sharding.Replaced", "another node hosts the shard under a newer epoch")
 
 // counters count what has happened on a host.
 type counters struct {

@@ -1,0 +1,94 @@
+package feed_test
+
+import (
+	"database/sql/driver"
+	"net"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/actor/breaker"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/internal/condition"
+)
+
+func TestEveryFailureOfAnEntityCountsTowardsRejection(t *testing.T) {
+	for name, fail := range map[string]func(*actor.Context){
+		"a panic in Evolve": nil,
+		"Context.Fail":      func(ctx *actor.Context) { ctx.Fail(errRefused) },
+		"a Kill":            func(ctx *actor.Context) { ctx.Self().Tell(actor.Kill{}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 1, func(t *testing.T, w *world) {
+				if w.config.DeadLetter, w.config.PanicsMax = w.deadLetter, 3; fail != nil {
+					w.receive = func(ctx *actor.Context, id string, n Note) {
+						if n.Text == "evolve" {
+							fail(ctx)
+						} else {
+							w.confirm(ctx, id, n)
+						}
+					}
+				}
+				w.append(0, "a", "1", "evolve", "2")
+				w.remote()
+				w.catchUp()
+				require.Len(t, w.deadLetters(), 1)
+				require.Contains(t, w.deadLetters()[0], `offset 1: entity "a" has failed on it 3 times`)
+			})
+		})
+	}
+}
+
+func TestTemporaryErrorsOfAnEntityOnAnotherNodeRejectNoRecord(t *testing.T) {
+	run(t, 1, func(t *testing.T, w *world) {
+		errs := []error{&breaker.OpenError{}, cluster.ErrLeft, driver.ErrBadConn, &net.DNSError{}}
+		var tries atomic.Int32
+		w.config.DeadLetter, w.config.PanicsMax = w.deadLetter, 1
+		w.receive = func(ctx *actor.Context, id string, n Note) {
+			switch i := int(tries.Add(1)) - 1; i / len(errs) {
+			case 0:
+				ctx.Reply(actor.Failure{Err: errs[i]})
+			case 1:
+				panic(errs[i-len(errs)])
+			default:
+				w.confirm(ctx, id, n)
+			}
+		}
+		w.append(0, "a", "1")
+		w.remote()
+		w.catchUp()
+		require.Equal(t, []string{"1"}, w.received("a"))
+	})
+}
+
+func TestAStalledRecordCanBeSkipped(t *testing.T) {
+	for _, text := range []string{"unanswered", "undecodable"} {
+		t.Run(text, func(t *testing.T) {
+			run(t, 1, func(t *testing.T, w *world) {
+				w.config.Decode = func(r *feed.Record) (Note, error) {
+					if string(r.Value) == "undecodable" {
+						return Note{}, feed.ErrTemporary
+					}
+					return decode(r)
+				}
+				w.receive = func(ctx *actor.Context, id string, n Note) {
+					if n.Text != "unanswered" {
+						w.confirm(ctx, id, n)
+					}
+				}
+				w.append(0, "a", "1", text, "2")
+				n := w.start()
+				w.awaitFault(n, condition.FeedLagging, "offset 1 has waited")
+				require.EqualValues(t, 1, n.feed.Stats().Partitions[0].Offset)
+				require.ErrorContains(t, n.feed.Skip(t.Context(), first, 2), "it is stalled at offset 1")
+				require.NoError(t, n.feed.Skip(t.Context(), first, 1))
+				w.catchUp()
+				w.awaitHealth(n)
+				require.Equal(t, []string{"1", "2"}, w.received("a"))
+			})
+		})
+	}
+}

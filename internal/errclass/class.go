@@ -1,0 +1,120 @@
+package errclass
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/sqltable"
+)
+
+// Class says who is at fault for an error, and whether repeating the request can help.
+type Class string
+
+// The classes.
+const (
+	// Invalid: the sender is at fault, and the request can never succeed.
+	Invalid Class = "invalid"
+	// NotDone: the failure is temporary, and the request had no effect.
+	NotDone Class = "not done"
+	// InDoubt: the failure is temporary, and the request may have had its effect.
+	InDoubt Class = "in doubt"
+	// Permanent: a repetition of the request would fail too.
+	Permanent Class = "permanent"
+	// Broken: the failure is permanent, but stored data or the deployment is at fault. The request may succeed after a repair.
+	Broken Class = "broken"
+)
+
+// Temporary reports whether the same request may succeed later without an operator.
+func (c Class) Temporary() bool { return c == NotDone || c == InDoubt }
+
+// Blameless reports whether the failure says nothing about the request, which must therefore not be rejected.
+func (c Class) Blameless() bool { return c.Temporary() || c == Broken }
+
+// Rule gives a class to the errors that wrap one of its targets.
+type Rule struct {
+	Class   Class
+	Targets []error
+}
+
+// named returns a rule for errors from codec.NewError.
+func named(c Class, names ...string) Rule {
+	r := Rule{Class: c}
+	for _, name := range names {
+		r.Targets = append(r.Targets, codec.NewError("troupe."+name, name))
+	}
+	return r
+}
+
+// outcomes describe a whole operation, and so outrank the causes that they wrap.
+var outcomes = []Rule{
+	named(InDoubt, "feed.Temporary"), // the application's own verdict
+	named(Permanent, "saga.Parked", "saga.Compensated"),
+	named(Broken, "persistence.Corrupt", "replicated.Diverged"),
+	named(InDoubt, "persistence.InDoubt", "stream.Interrupted", "ddata.NotEnough", "ddata.TooFewNodes", "ddata.NotStored"),
+	named(Invalid, "sharding.InvalidID", "saga.NotFound", "saga.Status"),
+}
+
+// causes are in the order of their precedence.
+var causes = []Rule{
+	{InDoubt, []error{context.DeadlineExceeded, context.Canceled}},
+	named(InDoubt, "client.Disconnected"),
+	{NotDone, []error{actor.ErrOverloaded, actor.ErrMailboxFull, actor.ErrStashFull, actor.ErrBackpressure}},
+	named(NotDone, "persistence.Unavailable", "breaker.Open", "router.NoRoutee", "router.Busy", "client.BufferFull", "delivery.NoDemand"),
+	{InDoubt, []error{actor.ErrStopped, actor.ErrDeadLetter}},
+	named(InDoubt, "persistence.Fenced", "persistence.Conflict", "persistence.Closed", "sharding.Replaced",
+		"client.Closed", "delivery.Closed", "pubsub.Gap", "stream.Overflow"),
+}
+
+// lastResort applies if nothing else is known about the cause.
+var lastResort = []Rule{named(Broken, "persistence.Recovery")}
+
+// Of returns the class of an error. The rules in more have the lowest precedence among temporary causes.
+func Of(err error, more ...Rule) Class {
+	if c, ok := match(err, outcomes); ok {
+		return c
+	}
+	if letter, dead := errors.AsType[*actor.DeadLetterError](err); dead {
+		return ofDeadLetter(letter)
+	}
+	if c, ok := match(err, causes); ok {
+		return c
+	}
+	if _, lookup := errors.AsType[*net.DNSError](err); lookup || sqltable.Outage(err) {
+		return InDoubt
+	}
+	if c, ok := match(err, slices.Concat(more, lastResort)); ok {
+		return c
+	}
+	return Permanent
+}
+
+func match(err error, rules []Rule) (Class, bool) {
+	for _, r := range rules {
+		if slices.ContainsFunc(r.Targets, func(target error) bool { return errors.Is(err, target) }) {
+			return r.Class, true
+		}
+	}
+	return "", false
+}
+
+func ofDeadLetter(letter *actor.DeadLetterError) Class {
+	switch letter.Reason {
+	case actor.DropStopped, actor.DropMailboxFull, actor.DropStashFull, actor.DropBufferFull,
+		actor.DropBackpressure, actor.DropOverBudget, actor.DropOverloaded, actor.DropNoRoutee:
+		if !letter.Answer {
+			return NotDone
+		}
+	case actor.DropTooLarge:
+		if letter.Answer {
+			return Permanent
+		}
+		return Invalid
+	case actor.DropEncode, actor.DropDecode: // a type isn't registered, or the nodes run different releases
+		return Broken
+	}
+	return InDoubt
+}
