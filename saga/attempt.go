@@ -1,6 +1,7 @@
 package saga
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,16 +10,23 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 )
 
 // attempt is a task that is running.
 type attempt struct {
 	retry Retry
 	abort actor.Latch // ends the context of the task
+	// cause is why the saga is to be compensated unless the attempt succeeds; see [entity.interrupt].
+	cause      error
+	cancellers []actor.PID // wait to learn whether their cancellation has taken effect
 }
 
 // attemptEnded is the message with which an entity handles the result of its attempt.
 type attemptEnded struct{ result }
+
+// repeatAfter is the pause before an attempt that the stop of its node has interrupted is repeated on that node.
+const repeatAfter = time.Second
 
 // overdueAfter is how long an attempt may take to return after its timeout, before it is reported.
 const overdueAfter = 10 * time.Second
@@ -35,7 +43,7 @@ func (e *entity) call() Call {
 // begin runs a task outside of the entity's turns.
 func (e *entity) begin(ctx *actor.Context, t task) {
 	a, step := &attempt{retry: t.retry}, e.step().Name
-	e.attempt = a
+	e.attempt, e.repeatAt = a, time.Time{}
 	actor.Go(ctx, func(c context.Context) (result, error) {
 		defer e.local.exclude(e.sys, e.id)()
 		c, cancel := context.WithCancelCause(c)
@@ -80,16 +88,65 @@ func (e *entity) limit(step string, timeout time.Duration, cancel context.Cancel
 	return func() { timer.Stop(); returned.Open() }
 }
 
-// ended returns the events for the result of the attempt.
-func (e *entity) ended(now time.Time, r result) []event {
-	retry, step := e.attempt.retry, e.step().Name
-	e.attempt = nil
-	e.doubt = e.doubt || !r.harmless
+// interrupt ends the context of the attempt of a last step that can't be undone, and reports whether such an attempt is running.
+// The cause is stored only if the attempt fails, because a saga with a stored cause can't complete.
+func (e *entity) interrupt(cause error) bool {
+	if e.attempt == nil || !e.atLastIrreversible() {
+		return false
+	}
+	e.attempt.cause = cmp.Or(e.attempt.cause, cause)
+	e.attempt.abort.Open()
+	return true
+}
+
+// ended stores the result of the attempt.
+func (e *entity) ended(ctx *actor.Context, r result) {
+	a := e.attempt
+	e.attempt, e.doubt = nil, e.doubt || !r.harmless
+	if a.cause == nil && (e.cause == nil || e.reversed) && e.failedByStop(r) {
+		e.repeatAt = ctx.Now().Add(repeatAfter)
+		e.advance(ctx)
+		return
+	}
+	events := e.outcome(ctx.Now(), a, r)
+	if r.succeeded && e.atLastIrreversible() {
+		if r.err != nil {
+			ctx.Log().Error().Str("saga", e.name).Str("id", e.id).Err(r.err).Msg("saga completes without the last step's changes to its state")
+		}
+		e.local.setCompletion(e.id, events)
+	}
+	e.persist(ctx, events, func() {
+		var reply answer
+		if err := e.refuseUnless(e.cause != nil); err != nil && len(a.cancellers) > 0 {
+			reply.Refusal = e.failureOf(err)
+		}
+		for _, asker := range a.cancellers {
+			ctx.Tell(asker, reply)
+		}
+	})
+}
+
+// failedByStop reports whether an attempt may have failed because its node is stopping. A step can hide that cause in its
+// error, so only a refusal counts as a failure then.
+func (e *entity) failedByStop(r result) bool {
+	if r.err == nil || r.succeeded || !e.sys.Stopping() && !e.cluster.Ended().IsOpen() {
+		return false
+	}
+	return !r.final || clusterclass.Of(r.err).Temporary()
+}
+
+// outcome returns the events for the result of an attempt.
+func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
+	retry, step := a.retry, e.step().Name
 	switch {
 	case r.err == nil && e.reversed:
 		return []event{{Kind: eventCompensated, Step: step, JSON: r.state}}
 	case r.err == nil && !r.waits:
 		return []event{{Kind: eventDone, Step: step, JSON: r.state}}
+	case r.succeeded && e.atLastIrreversible():
+		return []event{{Kind: eventDone, Step: step, Failure: e.failureOf(r.err)}}
+	case a.cause != nil:
+		return e.abort(a.cause)
 	case e.cause != nil && !e.reversed:
 		return []event{e.reversal()}
 	case r.err == nil:

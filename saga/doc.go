@@ -10,7 +10,9 @@
 //   - All attempts of an action have the same [Call].Key, and no other action or compensation has it.
 //     An id starts one saga, however often it is used, even after [Type.Delete].
 //   - The failed step is compensated too, unless it certainly had no effect: it never began, or its
-//     first attempt returned a [Permanent] error.
+//     first attempt returned a [Permanent] error that wraps no timeout or other outcome in doubt.
+//   - If a last step without a compensation succeeds, the saga completes, even after a deadline or a cancellation.
+//   - An attempt that fails while its node stops is repeated without counting, unless the step was refused.
 //   - On one node, an attempt has returned before the next attempt or a compensation begins.
 //   - A saga that sleeps, waits or is parked takes no memory.
 //   - A saga keeps the list of steps with which it began. If a release lacks a step that a saga

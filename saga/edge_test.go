@@ -128,7 +128,7 @@ func TestValueThatJSONWouldAlterIsRefused(t *testing.T) {
 			p.Extra = map[string]any{"receipt": int64(1<<53 + 1)}
 			return nil
 		}
-		s := startAs(w, w.Start("a:1")[0], saga.Config[payment]{Steps: []saga.Step[payment]{{Name: "charge", Do: charge}}})
+		s := startAs(w, w.Start("a:1")[0], saga.Config[payment]{Steps: []saga.Step[payment]{{Name: "charge", Do: charge}, saga.Sleep[payment]("pause", 0)}})
 		_, err := s.Run(t.Context(), "1", payment{})
 		require.ErrorIs(t, err, saga.ErrCompensated)
 		require.ErrorContains(t, err, "9007199254740993 in a field of type any")

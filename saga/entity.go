@@ -20,13 +20,14 @@ type entity struct {
 	id       string
 	store    actor.Receiver[commit]
 
-	deleted bool
-	attempt *attempt // nil: none is running
-	doubt   bool     // the action of the present step may have had an effect
-	waiters []waiter // oldest first
-	timer   time.Time
-	rest    resting
-	stopped atomic.Bool
+	deleted  bool
+	attempt  *attempt  // nil: none is running
+	doubt    bool      // the action of the present step may have had an effect
+	repeatAt time.Time // when an interrupted attempt is repeated; zero: none was interrupted
+	waiters  []waiter  // oldest first
+	timer    time.Time
+	rest     resting
+	stopped  atomic.Bool
 }
 
 // tick is the message, and the key, of an entity's timer.
@@ -62,6 +63,11 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 	e.doubt = p.exists() && (p.parking == "" || p.inDoubt) // an attempt leaves no event before it has ended
 	e.local.set(e, p.status())
 	e.recoverRest(ctx.Now())
+	if events := e.local.completion(e.id); events != nil && e.atLastIrreversible() {
+		e.persist(ctx, events, nil)
+		return
+	}
+	e.local.setCompletion(e.id, nil)
 	e.advance(ctx)
 }
 
@@ -85,22 +91,34 @@ func (e *entity) Receive(ctx *actor.Context, msg any) {
 		e.handle(ctx, m)
 		return
 	case attemptEnded:
-		e.persist(ctx, e.ended(ctx.Now(), m.result), nil)
+		e.ended(ctx, m.result)
 		return
 	case tick:
 		e.timer = time.Time{}
 	case restStored:
 		e.restStored(ctx, m)
 	case reminder.Delivery:
-		if early := m.Due.Sub(ctx.Now()); early > stayFor { // the entity would leave memory without a reminder
-			ctx.Reply(actor.Failure{Err: fmt.Errorf("the reminder is %v early by this node's clock; synchronize the clocks", early)})
-		} else {
-			actor.Reply(ctx, m, reminder.Done{})
-		}
+		e.reminded(ctx, m)
+		return
 	case actor.Failure: // of a write that a message of its own has caused
 	default:
 		ctx.Unhandled()
 	}
+	e.advance(ctx)
+}
+
+// reminded confirms a reminder, and advances.
+func (e *entity) reminded(ctx *actor.Context, m reminder.Delivery) {
+	if early := m.Due.Sub(ctx.Now()); early > stayFor { // the entity would leave memory without a reminder
+		ctx.Reply(actor.Failure{Err: fmt.Errorf("the reminder is %v early by this node's clock; synchronize the clocks", early)})
+		e.advance(ctx)
+		return
+	}
+	// Release 0.3 stored the expiry of a saga only as a reminder.
+	if e.status().finished() && e.expires.IsZero() && m.Due.After(e.updated) && !m.Due.Equal(e.deadline) && !m.Due.Equal(e.lastWake) {
+		e.expires = m.Due
+	}
+	actor.Reply(ctx, m, reminder.Done{})
 	e.advance(ctx)
 }
 
@@ -110,9 +128,12 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	for i := range events {
 		events[i].At = now
 	}
+	if e.keepFor > 0 && e.endsWith(events) {
+		events[len(events)-1].Until = optional(now.Add(e.keepFor))
+	}
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Persist(events...).Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
-		e.progress, e.rest.used = p, now
+		e.progress, e.rest.used, e.repeatAt = p, now, time.Time{}
 		e.doubt = e.doubt && p.at == before.at
 		if p.status() != before.status() {
 			e.statusChanged(ctx, before.status())
@@ -132,6 +153,7 @@ func (e *entity) statusChanged(ctx *actor.Context, before Status) {
 	switch e.status() {
 	case Completed:
 		e.counts.completed.Add(1)
+		e.local.setCompletion(e.id, nil)
 	case Compensated:
 		e.counts.compensated.Add(1)
 	case Parked:
@@ -174,6 +196,9 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	step := e.step()
 	switch {
 	case e.abortable() && due(e.deadline, now):
+		if e.interrupt(ErrDeadline) {
+			return nil
+		}
 		return e.abort(ErrDeadline)
 	case e.attempt != nil:
 		if e.cause != nil && !e.reversed {
@@ -193,7 +218,7 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 			return []event{{Kind: eventDone, Step: step.Name}}
 		}
 		return e.abort(fmt.Errorf("%w: no signal %q has come", ErrTimeout, step.Name))
-	case !e.waiting && e.until.After(now):
+	case !e.waiting && e.until.After(now), e.repeatAt.After(now):
 		return nil
 	}
 	t, err := e.release.prepare(e.progress, e.call())
@@ -209,10 +234,14 @@ func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	return nil
 }
 
-// expiry returns when the saga is deleted, or the zero time.
+// expiry returns when the saga is deleted, or the zero time. A saga that ended without Config.KeepFor is never deleted, and a
+// later release can only postpone the deletion.
 func (e *entity) expiry() time.Time {
-	if e.keepFor == 0 || !e.status().finished() {
+	if e.keepFor == 0 || e.expires.IsZero() {
 		return time.Time{}
 	}
-	return earliest(e.updated.Add(e.keepFor), latest())
+	if at := earliest(e.updated.Add(e.keepFor), latest()); at.After(e.expires) {
+		return at
+	}
+	return e.expires
 }

@@ -17,7 +17,7 @@ type event struct {
 	Step string    `msgpack:"step,omitempty"`
 	// JSON is the new state, if the state has changed; or the value of a signal.
 	JSON []byte `msgpack:"json,omitempty"`
-	// Until is the deadline of the saga, the end of a wait, or the time of the next attempt.
+	// Until is the deadline of the saga, the end of a wait, the time of the next attempt, or in the last event the saga's expiry.
 	Until   *time.Time `msgpack:"until,omitempty"`
 	Failure *failure   `msgpack:"failure,omitempty"`
 	Plan    []planned  `msgpack:"plan,omitempty"`

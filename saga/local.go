@@ -15,11 +15,16 @@ type local struct {
 	attempts map[string]*actor.Latch // by id: opens when the latest attempt has returned
 	calling  int                     // goroutines that are calling the store of reminders
 	queue    []func()                // calls that wait, one for each entity at most
-	writeErr error
-	failedAt time.Time
+	// completions has, by id, the last events of sagas whose irreversible last step has succeeded, until they are stored. An
+	// entity that restarts after a failed write must not take the outcome of that step for unknown.
+	completions map[string][]event
+	writeErr    error
+	failedAt    time.Time
 }
 
 const (
+	// completionsMax limits the completions, because the entry of a saga that moves to another node stays.
+	completionsMax = 1 << 14
 	// callsMax limits the concurrent calls of the store of reminders, and so its connections.
 	callsMax = 16
 	// writeRetryMax is the longest pause before an entity repeats a call of that store.
@@ -47,6 +52,26 @@ func (l *local) count() int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.entities)
+}
+
+// setCompletion remembers the last events of a saga, or forgets them if events is nil.
+func (l *local) setCompletion(id string, events []event) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case events == nil:
+		delete(l.completions, id)
+	case l.completions == nil:
+		l.completions = map[string][]event{id: events}
+	case len(l.completions) < completionsMax:
+		l.completions[id] = events
+	}
+}
+
+func (l *local) completion(id string) []event {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.completions[id]
 }
 
 // find returns the ids of the first entities with a status, in the order of the index.

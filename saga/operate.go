@@ -13,7 +13,8 @@ func (t *Type) Name() string { return t.name }
 
 // Cancel makes a saga compensate its steps, with [ErrCancelled] and the reason as the cause. It ends the context
 // of a running action, and returns when the cancellation is stored. For a saga that has failed or was cancelled
-// before, it does nothing. For one that has completed, the error is [ErrStatus].
+// before, it does nothing. For one that has completed, the error is [ErrStatus]. While a last step without a compensation
+// is running, Cancel waits for the attempt: if the attempt succeeds, the saga completes.
 func (t *Type) Cancel(ctx context.Context, id, reason string) error {
 	_, err := t.ask(ctx, id, request{Op: opCancel, Text: cmp.Or(reason[:min(len(reason), failureTextMax)], "no reason given")})
 	return t.wrap("cancel", id, err)

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/errclass"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 )
 
 // task is the user code that a saga runs next.
@@ -22,6 +25,8 @@ type result struct {
 	err   error
 	// final says that there is no retry, and harmless that the attempt had no effect.
 	final, harmless bool
+	// succeeded says that the function has returned nil. The error is then about the new state.
+	succeeded bool
 }
 
 // release has the steps of the running program, without their type of state.
@@ -93,11 +98,11 @@ func (s Step[S]) task(p progress, call Call, state *loaded[S]) (t task, err erro
 	t.run = func(ctx context.Context, _ time.Time) (r result) {
 		if r.err = do(ctx, call, &state.value); r.err != nil {
 			r.final = isPermanent(r.err)
-			r.harmless = r.final
+			r.harmless = r.final && clusterclass.Of(r.err) != errclass.InDoubt
 			return r
 		}
 		r.state, r.err = state.changed()
-		r.final = r.err != nil
+		r.final, r.succeeded = r.err != nil, true
 		return r
 	}
 	return t, nil

@@ -18,6 +18,10 @@ type progress struct {
 
 	started, updated, deadline time.Time
 
+	expires  time.Time // when the finished saga may be deleted; zero if it ended without Config.KeepFor, or under release 0.3
+	paused   bool      // a wait, a backoff or a parking has begun, for which a reminder may have been stored
+	lastWake time.Time // the end of the latest wait or backoff
+
 	at       int      // index of the present step; len(plan) or -1 after the end
 	cause    *failure // why the saga won't complete
 	reversed bool     // the present step is to be compensated
@@ -35,6 +39,18 @@ type progress struct {
 
 // evolve returns the progress after an event. It doesn't change what p shares with its copies.
 func (p progress) evolve(e event) progress {
+	p = p.apply(e)
+	p.paused = p.paused || p.waiting || p.parking != "" || !p.until.IsZero()
+	if !p.until.IsZero() {
+		p.lastWake = p.until
+	}
+	if p.status().finished() {
+		p.expires = e.until()
+	}
+	return p
+}
+
+func (p progress) apply(e event) progress {
 	p.version++
 	p.updated = e.At
 	if e.JSON != nil && e.Kind != eventSignalled {
@@ -85,6 +101,14 @@ func (p progress) evolve(e event) progress {
 	return p
 }
 
+// endsWith reports whether the saga is finished after events.
+func (p progress) endsWith(events []event) bool {
+	for _, e := range events {
+		p = p.apply(e)
+	}
+	return p.status().finished()
+}
+
 func (p progress) withSignal(name string, value []byte) progress {
 	signals := make(map[string][]byte, len(p.signals)+1)
 	maps.Copy(signals, p.signals)
@@ -132,6 +156,12 @@ func (p progress) status() Status {
 
 // abortable reports whether the saga is still on its way forward.
 func (p progress) abortable() bool { return p.exists() && p.cause == nil && p.at < len(p.plan) }
+
+// atLastIrreversible reports whether the saga is at a last step without a compensation. If that step succeeds, the saga
+// must complete.
+func (p progress) atLastIrreversible() bool {
+	return p.abortable() && p.at == len(p.plan)-1 && !p.step().Compensates
+}
 
 // signalled reports whether the present step waits for a signal that has come.
 func (p progress) signalled() bool {

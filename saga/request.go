@@ -67,6 +67,12 @@ func (e *entity) handle(ctx *actor.Context, r request) {
 		}
 		ctx.Tell(asker, answer{})
 	}
+	if r.Op == opCancel && e.interrupt(cancellation(r)) {
+		if len(e.attempt.cancellers) < waitersMax { // the others ask again after their timeout
+			e.attempt.cancellers = append(e.attempt.cancellers, asker)
+		}
+		return
+	}
 	events, err := e.decide(ctx.Now(), r)
 	switch {
 	case err != nil:
@@ -106,7 +112,7 @@ func (e *entity) decide(now time.Time, r request) ([]event, error) {
 		return e.decideSignal(r)
 	case opCancel:
 		if e.abortable() {
-			return e.abort(fmt.Errorf("%w: %s", ErrCancelled, r.Text)), nil
+			return e.abort(cancellation(r)), nil
 		}
 		return nil, e.refuseUnless(e.cause != nil)
 	case opRetry, opSkip:
@@ -122,6 +128,8 @@ func (e *entity) decide(now time.Time, r request) ([]event, error) {
 	}
 	return nil, fmt.Errorf("%w: the saga's node doesn't know the operation %q; finish the rolling update", persistence.ErrInvalid, r.Op)
 }
+
+func cancellation(r request) error { return fmt.Errorf("%w: %s", ErrCancelled, r.Text) }
 
 var errDeleted = fmt.Errorf("%w: it was deleted, and its id can't be used again", ErrNotFound)
 

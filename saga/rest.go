@@ -22,6 +22,9 @@ const (
 	lingerFor = 250 * time.Millisecond
 	// stayFor is the longest wait that an entity spends in memory, with a timer.
 	stayFor = 2 * time.Second
+	// replayMax is the number of events up to which a saga leaves memory between two attempts. Each return reads all events, so
+	// without a limit the work would grow with the square of the attempts.
+	replayMax = 32
 	// recheckMin and recheckMax limit the time between two checks whether a compatible release runs.
 	recheckMin, recheckMax = 10 * time.Second, time.Hour
 )
@@ -34,21 +37,35 @@ type rows struct {
 
 func (r rows) equal(other rows) bool { return r.entry == other.entry && r.wake.Equal(other.wake) }
 
+// shared returns the rows that other has too.
+func (r rows) shared(other rows) rows {
+	if r.entry != other.entry {
+		r.entry = entry{}
+	}
+	if !r.wake.Equal(other.wake) {
+		r.wake = time.Time{}
+	}
+	return r
+}
+
 func wakeName(at time.Time) string { return "wake-" + strconv.FormatInt(at.UnixNano(), 36) }
 
 // resting is how far an entity is on its way out of memory.
 type resting struct {
-	used     time.Time // when the last request or event came
-	rows     rows      // that may exist
-	stored   bool      // they do exist
-	busy     bool      // the store is being called
-	failures int       // of the store, in a row
+	used     time.Time   // when the last request or event came
+	rows     rows        // that may exist
+	stored   bool        // they do exist
+	orphans  []time.Time // reminders that an earlier incarnation may not have removed
+	busy     bool        // the store is being called
+	failures int         // of the store, in a row
 	retry    time.Time
 }
 
 // restStored is the message with which an entity handles the end of a call of the store.
 type restStored struct {
 	removed bool
+	kept    rows // by a removal
+	swept   bool // the removal has included the orphans
 	err     error
 }
 
@@ -79,15 +96,21 @@ func (e *entity) recoverRest(now time.Time) {
 	if e.waiting || e.parking != "" || !e.until.IsZero() || e.status().finished() {
 		e.rest.rows = e.wanted(now)
 	}
+	for _, at := range []time.Time{e.deadline, e.lastWake} {
+		if e.paused && at.After(now) {
+			e.rest.orphans = append(e.rest.orphans, at)
+		}
+	}
 }
 
 // tend removes outdated rows, and takes an idle entity out of memory. It returns when the entity has to advance
 // again without a message, or the zero time.
 func (e *entity) tend(ctx *actor.Context, now time.Time) (next time.Time) {
 	want, r := e.wanted(now), &e.rest
+	stored := r.stored && r.rows.equal(want)
 	if e.attempt == nil {
-		next = want.wake
-	} else if e.abortable() {
+		next = earliest(want.wake, e.repeatAt)
+	} else if e.abortable() && e.attempt.cause == nil {
 		next = e.deadline
 	}
 	if len(e.waiters) > 0 {
@@ -97,14 +120,15 @@ func (e *entity) tend(ctx *actor.Context, now time.Time) (next time.Time) {
 	case r.busy:
 	case r.retry.After(now):
 		return earliest(next, r.retry)
-	case !r.rows.equal(rows{}) && !r.rows.equal(want):
+	case !r.rows.equal(r.rows.shared(want)), len(r.orphans) > 0 && want.entry == entry{}:
 		e.removeRows(ctx, now, want)
-	case e.parking != "" && !r.stored: // the index counts the saga even while a waiter keeps it in memory
+	case e.parking != "" && !stored: // the index counts the saga even while a waiter keeps it in memory
 		e.storeRows(ctx, want)
 	case e.attempt != nil || len(e.waiters) > 0 || due(want.wake, now.Add(stayFor)):
+	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > replayMax:
 	case r.used.Add(lingerFor).After(now):
 		return earliest(next, r.used.Add(lingerFor))
-	case !want.equal(rows{}) && !r.stored:
+	case !want.equal(rows{}) && !stored:
 		e.storeRows(ctx, want)
 	default:
 		ctx.CancelKey(tick{})
@@ -117,7 +141,7 @@ func (e *entity) tend(ctx *actor.Context, now time.Time) (next time.Time) {
 
 func (e *entity) storeRows(ctx *actor.Context, want rows) {
 	e.rest.rows = want
-	e.callStore(ctx, false, func(c context.Context) error {
+	e.callStore(ctx, restStored{}, func(c context.Context) error {
 		if !want.wake.IsZero() {
 			if err := e.reminders.Set(c, reminder.Reminder{Entity: e.id, Name: wakeName(want.wake), At: want.wake}); err != nil {
 				return err
@@ -127,13 +151,20 @@ func (e *entity) storeRows(ctx *actor.Context, want rows) {
 	})
 }
 
-// removeRows removes the rows that may exist. A reminder that is due is left to its delivery.
+// removeRows removes the rows that may exist and aren't wanted. A reminder that is due is left to its delivery.
 func (e *entity) removeRows(ctx *actor.Context, now time.Time, want rows) {
-	old := e.rest.rows
+	old, done := e.rest.rows, restStored{removed: true, kept: e.rest.rows.shared(want), swept: want.entry == entry{}}
+	wakes := []time.Time{old.wake}
+	if done.swept {
+		wakes = append(wakes, e.rest.orphans...)
+	}
 	e.rest.stored = false
-	e.callStore(ctx, true, func(c context.Context) error {
-		if old.wake.After(now) && !old.wake.Equal(want.wake) {
-			if err := e.reminders.Cancel(c, e.id, wakeName(old.wake)); err != nil {
+	e.callStore(ctx, done, func(c context.Context) error {
+		for _, at := range wakes {
+			if !at.After(now) || at.Equal(want.wake) {
+				continue
+			}
+			if err := e.reminders.Cancel(c, e.id, wakeName(at)); err != nil {
 				return err
 			}
 		}
@@ -144,7 +175,7 @@ func (e *entity) removeRows(ctx *actor.Context, now time.Time, want rows) {
 	})
 }
 
-func (e *entity) callStore(ctx *actor.Context, removes bool, call func(context.Context) error) {
+func (e *entity) callStore(ctx *actor.Context, done restStored, call func(context.Context) error) {
 	e.rest.busy = true
 	self := ctx.Self()
 	e.local.submit(e.sys, func() {
@@ -153,8 +184,8 @@ func (e *entity) callStore(ctx *actor.Context, removes bool, call func(context.C
 		}
 		c, end := e.limited(context.Background(), storeTimeout)
 		defer end()
-		if _, err := guarded(func() (any, error) { return nil, call(c) }); !e.stopped.Load() {
-			_ = self.TellFrom(restStored{removes, err}, self) // if the entity has stopped since, its successor repeats the call
+		if _, done.err = guarded(func() (any, error) { return nil, call(c) }); !e.stopped.Load() {
+			_ = self.TellFrom(done, self) // if the entity has stopped since, its successor repeats the call
 		}
 	})
 }
@@ -170,6 +201,9 @@ func (e *entity) restStored(ctx *actor.Context, m restStored) {
 	}
 	r.failures, r.stored = 0, !m.removed
 	if m.removed {
-		r.rows = rows{}
+		r.rows = m.kept
+	}
+	if m.swept {
+		r.orphans = nil
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/errclass"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/started"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -150,7 +152,7 @@ func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err err
 
 // afterEarlierRequest keeps the refusal of a request from passing for proof that the whole call had no effect.
 func afterEarlierRequest(err error) error {
-	if errors.Is(err, actor.ErrDeadLetter) || errors.Is(err, actor.ErrOverloaded) || errors.Is(err, persistence.ErrUnavailable) {
+	if clusterclass.Of(err) == errclass.NotDone {
 		return fmt.Errorf("%w; after an earlier request, the %w", err, persistence.ErrInDoubt)
 	}
 	return err

@@ -1,0 +1,206 @@
+package saga_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder"
+	"github.com/troupe-go/troupe/saga"
+)
+
+// charge returns a step without a compensation, whose result comes after 10 s whatever happens to its context.
+func (w *world) charge(result error) step {
+	return step{Name: "charge", Do: func(ctx context.Context, call saga.Call, _ *trip) error {
+		_ = w.serve(ctx, call)
+		time.Sleep(10 * time.Second)
+		return result
+	}}
+}
+
+func TestTheResultOfAnIrreversibleLastStepDecidesAfterADeadlineOrACancellation(t *testing.T) {
+	for _, cause := range []error{saga.ErrDeadline, saga.ErrCancelled} {
+		for _, result := range []error{nil, errFull} {
+			t.Run(fmt.Sprint(cause, " ", result), func(t *testing.T) {
+				run(t, func(t *testing.T, w *world) {
+					cfg := saga.Config[trip]{Steps: []step{w.action("flight"), w.charge(result)}}
+					if cause == saga.ErrDeadline {
+						cfg.Deadline = 5 * time.Second
+					}
+					s := startAs(w, w.Start("a:1")[0], cfg)
+					require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+					w.awaitCall("1", "charge")
+					if cause == saga.ErrCancelled {
+						err := s.Cancel(t.Context(), "1", "")
+						require.Equal(t, result == nil, errors.Is(err, saga.ErrStatus), "%v", err)
+						require.Equal(t, result != nil, err == nil, "%v", err)
+					}
+					_, err := s.Wait(t.Context(), "1")
+					if result == nil {
+						require.NoError(t, err)
+						require.Equal(t, []string{"flight", "charge"}, w.called("1"))
+						return
+					}
+					require.ErrorIs(t, err, cause)
+					require.Equal(t, []string{"flight", "charge", "flight:compensate"}, w.called("1"))
+				})
+			})
+		}
+	}
+}
+
+func TestAnIrreversibleLastStepCompletesItsSagaEvenIfTheStateCannotBeStored(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		s := w.alone(w.action("flight"), step{Name: "charge", Do: func(_ context.Context, _ saga.Call, s *trip) error {
+			s.Log = []string{"\xff"}
+			return nil
+		}})
+		state, err := s.Run(t.Context(), "1", trip{})
+		require.NoError(t, err)
+		require.Equal(t, []string{"flight"}, state.Log)
+		require.Contains(t, w.inspect(s.Type, "1").History[2].Error, "can't be stored")
+	})
+}
+
+// metered is a journal that counts the events read, and can refuse the appends of sagas.
+type metered struct {
+	persistence.Journal
+	read atomic.Int64
+	down atomic.Bool
+}
+
+func (j *metered) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
+	if j.down.Load() && strings.HasPrefix(id, "saga-trip/") {
+		return persistence.ErrUnavailable
+	}
+	return j.Journal.Append(ctx, id, epoch, events)
+}
+
+func (j *metered) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
+	if highest, _ := j.HighestSeq(ctx, id); strings.HasPrefix(id, "saga-trip/") {
+		j.read.Add(int64(highest))
+	}
+	return j.Journal.Replay(ctx, id, from, to)
+}
+
+func TestTheSuccessOfAnIrreversibleLastStepOutlivesAFailedWrite(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		journal := &metered{Journal: w.journal}
+		w.journal = journal
+		s := startAs(w, w.Start("a:1")[0], saga.Config[trip]{Deadline: 15 * time.Second, Steps: []step{w.action("flight"), w.charge(nil)}})
+		require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+		w.awaitCall("1", "charge")
+		journal.down.Store(true)
+		time.Sleep(time.Minute)
+		journal.down.Store(false)
+		w.awaitStatus(s.Type, "1", saga.Completed)
+		require.Equal(t, []string{"flight", "charge"}, w.called("1"))
+	})
+}
+
+func TestAFailureDuringTheStopOfItsNodeIsNoAttempt(t *testing.T) {
+	for _, key := range []string{"flight", "flight:compensate"} {
+		t.Run(key, func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				steps := []step{w.action("flight"), w.action("hotel")}
+				steps[0].Retry.Attempts = 1
+				nodes := w.Start("a:1", "b:1")
+				s := w.host(nodes[0], steps...)
+				w.fail("1/hotel", saga.Permanent(errFull))
+				w.when("1/"+key, func(context.Context, saga.Call) error {
+					time.Sleep(2 * time.Second)
+					return errors.New("the pool is closed")
+				})
+				require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+				w.awaitCall("1", key)
+				w.fail("1/"+key, nil)
+				w.Stop(nodes[0])
+				_, err := w.host(nodes[1], steps...).Wait(t.Context(), "1")
+				require.ErrorIs(t, err, saga.ErrCompensated)
+				require.ErrorIs(t, err, errFull)
+			})
+		})
+	}
+}
+
+func TestAPermanentErrorInDoubtIsCompensated(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		w.fail("1/flight", saga.Permanent(actor.ErrTimeout))
+		_, err := w.alone(w.action("flight")).Run(t.Context(), "1", trip{})
+		require.ErrorIs(t, err, saga.ErrCompensated)
+		require.Equal(t, []string{"flight", "flight:compensate"}, w.called("1"))
+	})
+}
+
+func TestKeepForDeletesOnlySagasThatEndedWithAnExpiry(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		nodes, steps := w.Start("a:1", "b:1"), []step{w.action("flight")}
+		s := w.host(nodes[0], steps...)
+		for _, id := range []string{"kept", "of release 0.3"} {
+			_, err := s.Run(t.Context(), id, trip{})
+			require.NoError(t, err)
+		}
+		w.Stop(nodes[0])
+		at := time.Now().Add(time.Minute)
+		require.NoError(t, w.store.Set(t.Context(), "saga-trip", reminder.Record{
+			Key: reminder.Key{Entity: "of release 0.3", Name: "wake"}, Revision: "1", Occurrence: reminder.Occurrence{Due: at, At: at},
+		}))
+		s = startAs(w, nodes[1], saga.Config[trip]{KeepFor: time.Minute, Steps: steps})
+		time.Sleep(3 * time.Minute)
+		_, err := s.Wait(t.Context(), "kept")
+		require.NoError(t, err)
+		w.awaitRest(s.Type)
+		require.Equal(t, saga.Completed, w.inspect(s.Type, "kept").Status)
+		_, err = s.Inspect(t.Context(), "of release 0.3")
+		require.ErrorIs(t, err, saga.ErrNotFound)
+	})
+}
+
+func TestRetriesDoNotReadTheHistoryAgainAndAgain(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		journal, flight := &metered{Journal: w.journal}, w.action("flight")
+		w.journal, flight.Retry = journal, saga.Retry{Attempts: 100, Backoff: actor.Backoff{Min: 3 * time.Second, Max: 3 * time.Second}}
+		w.fail("1/flight", errFull)
+		s := w.alone(flight)
+		require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+		w.Until("all attempts have failed", time.Hour, func() bool { return s.Stats().Compensated == 1 })
+		require.Less(t, journal.read.Load(), int64(1000))
+		w.awaitRest(s.Type)
+		require.Zero(t, w.rows())
+	})
+}
+
+func TestAFinishedSagaLeavesNoReminderForItsDeadline(t *testing.T) {
+	for _, moves := range []bool{false, true} {
+		t.Run(fmt.Sprint("moves ", moves), func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				cfg := saga.Config[trip]{Deadline: 24 * time.Hour, Steps: []step{awaitVisa(0), w.action("flight")}}
+				nodes := w.Start("a:1", "b:1")
+				s := startAs(w, nodes[0], cfg)
+				require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+				w.awaitRest(s.Type)
+				if moves {
+					w.hang("1/flight")
+				}
+				require.NoError(t, saga.Send(t.Context(), s, "1", visa, "granted"))
+				if w.awaitCall("1", "flight"); moves {
+					w.fail("1/flight", nil)
+					w.Stop(nodes[0])
+					s = startAs(w, nodes[1], cfg)
+				}
+				w.awaitStatus(s.Type, "1", saga.Completed)
+				w.awaitRest(s.Type)
+				require.Zero(t, w.rows())
+			})
+		})
+	}
+}
