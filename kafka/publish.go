@@ -56,8 +56,9 @@ func Publish(n *troupe.Node, name string, of sharding.Region, cfg PublisherConfi
 // failure, or from a former owner of the projection, further copies may follow later events; they have the same
 // [HeaderEventID].
 type Publisher struct {
-	sys *actor.System
-	cfg PublisherConfig
+	sys     *actor.System
+	cfg     PublisherConfig
+	options []kgo.Opt
 
 	mu   sync.Mutex
 	idle []*producer // at most one for each concurrent call
@@ -72,7 +73,7 @@ func NewPublisher(sys *actor.System, cfg PublisherConfig) (*Publisher, error) {
 	if cfg.Encode == nil {
 		cfg.Encode = encodeJSON
 	}
-	p := &Publisher{sys: sys, cfg: cfg}
+	p := &Publisher{sys: sys, cfg: cfg, options: cfg.options()}
 	sys.Stopped().Notify(p.disconnect)
 	return p, nil
 }
@@ -153,7 +154,7 @@ func (p *Publisher) send(ctx context.Context, records []*kgo.Record) error {
 	if last := len(p.idle) - 1; last >= 0 {
 		own, p.idle = p.idle[last], p.idle[:last]
 	} else {
-		own = &producer{options: p.cfg.options(), timeout: p.cfg.ackTimeout()}
+		own = &producer{options: p.options, timeout: p.cfg.ackTimeout()}
 	}
 	p.mu.Unlock()
 	err := own.send(ctx, records)

@@ -39,7 +39,8 @@ func (c PublisherConfig) ackTimeout() time.Duration { return cmp.Or(c.AckTimeout
 
 // options returns the options of the publisher's clients: defaults, the user's, and those that order depends on.
 func (c PublisherConfig) options() []kgo.Opt {
-	return slices.Concat([]kgo.Opt{kgo.ClientID("troupe"), kgo.MetadataMinAge(250 * time.Millisecond)}, c.Client, []kgo.Opt{
+	defaults := []kgo.Opt{kgo.ClientID("troupe"), kgo.MetadataMinAge(250 * time.Millisecond), batchLimit(c.Brokers, c.Client)}
+	return slices.Concat(defaults, c.Client, []kgo.Opt{
 		kgo.DisableClientMetrics(), // their last push delays each Close by a second in an outage
 		kgo.SeedBrokers(splitBrokers(c.Brokers)...),
 		kgo.ManualFlushing(), kgo.MaxBufferedRecords(math.MaxInt32), kgo.MaxBufferedBytes(0),

@@ -91,16 +91,19 @@ func (p *producer) close() {
 }
 
 // runLength returns how many records to flush together. The client refuses a large record by itself, and holds
-// the records of a topic without metadata outside of batches, so such a record is a run of its own.
+// the records of a topic without metadata outside of batches, so such a record is a run of its own. A run
+// becomes at most one batch for each partition, and ends before a topic with default settings would refuse that batch.
 func (p *producer) runLength(records []*kgo.Record) int {
 	batchMax, _ := p.client.OptValue(kgo.ProducerBatchMaxBytesFn).(func(string) int32)
 	writeMax, _ := p.client.OptValue(kgo.BrokerMaxWriteBytes).(int32)
+	total := 0
 	for i, r := range records {
 		size := 512 + len(r.Key) + len(r.Value) // 512 exceeds the framing of a batch and a request
 		for _, h := range r.Headers {
 			size += 10 + len(h.Key) + len(h.Value)
 		}
-		if !p.loaded[r.Topic] || batchMax == nil || size > int(min(batchMax(r.Topic), writeMax))/2 {
+		total += size - 480 // the framing of a record takes less than the rest
+		if total > brokerBatchDefault || !p.loaded[r.Topic] || batchMax == nil || size > int(min(batchMax(r.Topic), writeMax))/2 {
 			return max(i, 1)
 		}
 	}

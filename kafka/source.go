@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -42,7 +43,8 @@ func Consume[M any](n *troupe.Node, name string, to *troupe.Entities[M], decode 
 type Source struct {
 	cfg     SourceConfig
 	running atomic.Bool
-	client  atomic.Pointer[kgo.Client] // nil outside Run
+	session atomic.Pointer[session] // nil outside Run
+	begun   *sync.Map               // the topics of which this member has had partitions
 }
 
 // NewSource returns a source for one feed. It checks the config, and doesn't wait for the brokers.
@@ -51,7 +53,7 @@ func NewSource(cfg SourceConfig) (*Source, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
 	}
-	return &Source{cfg: cfg}, nil
+	return &Source{cfg: cfg, begun: new(sync.Map)}, nil
 }
 
 var errNotRunning = errors.New("the Kafka source isn't running")
@@ -63,24 +65,29 @@ func (s *Source) Run(ctx context.Context, sink feed.Sink) error {
 		return errors.New("the Kafka source is running already: make a source for each feed")
 	}
 	defer s.running.Store(false)
-	defer s.client.Store(nil)
+	defer s.session.Store(nil)
 	return (&session{source: s, sink: sink}).run(ctx)
 }
 
 // Commit implements [feed.Source].
 func (s *Source) Commit(ctx context.Context, progress []feed.Progress) (failure error) {
-	client := s.client.Load()
-	if client == nil {
+	running := s.session.Load()
+	if running == nil {
 		return errNotRunning
 	}
-	current, err := s.topicIDs(ctx, client)
+	current, err := s.topicIDs(ctx, running.client)
 	if err != nil {
 		return fmt.Errorf("group %s: %w", s.cfg.Group, err)
 	}
 	offsets := map[string]map[int32]kgo.EpochOffset{}
 	for _, p := range progress {
-		if id := current[p.Partition.Topic]; id != "" && p.TopicID != "" && id != p.TopicID {
+		assigned, _ := running.ids.Load(p.Partition.Topic) // before Kafka 3.1, only the metadata has ids
+		read, _ := assigned.(string)
+		if id, read := current[p.Partition.Topic], cmp.Or(p.TopicID, read); id != "" && read != "" && id != read {
 			failure = fmt.Errorf("topic %s was deleted and created again", p.Partition.Topic)
+			if p.TopicID == "" { // the client can't notice it
+				running.abandon(failure)
+			}
 			continue
 		}
 		if offsets[p.Partition.Topic] == nil {
@@ -88,8 +95,16 @@ func (s *Source) Commit(ctx context.Context, progress []feed.Progress) (failure 
 		}
 		offsets[p.Partition.Topic][p.Partition.Number] = kgo.EpochOffset{Epoch: p.Epoch, Offset: p.Offset + 1}
 	}
+	if failure = cmp.Or(commit(ctx, running.client, offsets), failure); failure != nil {
+		return fmt.Errorf("group %s: %w", s.cfg.Group, failure)
+	}
+	return nil
+}
+
+// commit returns the first error of the request or of a partition.
+func commit(ctx context.Context, client *kgo.Client, offsets map[string]map[int32]kgo.EpochOffset) (failure error) {
 	client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
-		if failure = cmp.Or(err, failure); err != nil {
+		if failure = err; err != nil {
 			return
 		}
 		for _, topic := range response.Topics {
@@ -98,8 +113,13 @@ func (s *Source) Commit(ctx context.Context, progress []feed.Progress) (failure 
 			}
 		}
 	})
-	if failure != nil {
-		return fmt.Errorf("group %s: %w", s.cfg.Group, failure)
+	return failure
+}
+
+// client returns the client of the running session, or nil.
+func (s *Source) client() *kgo.Client {
+	if running := s.session.Load(); running != nil {
+		return running.client
 	}
 	return nil
 }
@@ -128,7 +148,7 @@ func (s *Source) topicIDs(ctx context.Context, client *kgo.Client) (map[string]s
 
 // SetPaused implements [feed.Source].
 func (s *Source) SetPaused(p feed.Partition, paused bool) {
-	client, which := s.client.Load(), map[string][]int32{p.Topic: {p.Number}}
+	client, which := s.client(), map[string][]int32{p.Topic: {p.Number}}
 	switch {
 	case client == nil:
 	case paused:

@@ -26,6 +26,7 @@ type SourceConfig struct {
 	// the guarantees are refused, and the source replaces kgo.WithContext and the callbacks kgo.OnPartitionsAssigned,
 	// OnPartitionsRevoked and OnPartitionsLost. These defaults differ from those of franz-go, and can be overridden:
 	//
+	//   - kgo.ProducerBatchMaxBytes: the limit of a request, so that the topic decides which dead letter is too large.
 	//   - kgo.FetchIsolationLevel: only committed records of transactions are read.
 	//   - kgo.ConsumeResetOffset: a new group starts at the oldest record, and a partition stops if its offset
 	//     is no longer in the log.
@@ -38,6 +39,7 @@ type SourceConfig struct {
 // userOptions returns the defaults and the user's options.
 func (c SourceConfig) userOptions() []kgo.Opt {
 	return slices.Concat([]kgo.Opt{
+		batchLimit(c.Brokers, c.Client),
 		kgo.ClientID("troupe"), kgo.MetadataMinAge(250 * time.Millisecond), kgo.MetadataMaxAge(30 * time.Second),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.ConsumeResetOffset(kgo.NoResetOffset().AtStart()),
 		kgo.SessionTimeout(15 * time.Second), kgo.FetchMaxWait(500 * time.Millisecond),

@@ -28,7 +28,7 @@ const (
 // value and headers, and gets headers that name its origin, and its cause in troupe-error. A record that is too
 // large for the topic has only these headers, and its value's size in troupe-omitted.
 func (s *Source) DeadLetter(ctx context.Context, rejected []feed.Rejection) error {
-	client := s.client.Load()
+	client := s.client()
 	switch {
 	case s.cfg.DeadLetterTopic == "":
 		return errors.New("the Kafka source has no dead-letter topic: set DeadLetterTopic")

@@ -32,6 +32,11 @@ type session struct {
 	source *Source
 	sink   feed.Sink
 	dial   lastConnect
+	client *kgo.Client
+	opened sync.WaitGroup // done when client is set, which its callbacks may precede
+	end    context.CancelCauseFunc
+	ids    sync.Map // by topic: its id at its first assignment, from the metadata
+	unread sync.Map // by feed.Partition: feed.Fetch.Unread
 
 	mu         sync.Mutex
 	abandoned  bool // a topic is gone: nothing may be committed
@@ -44,16 +49,23 @@ func (s *session) run(ctx context.Context) error {
 	cfg := s.source.cfg
 	life, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
+	polling, stop := context.WithCancelCause(ctx)
+	defer stop(nil)
+	s.end = stop
+	s.opened.Add(1)
 	client, err := kgo.NewClient(append(cfg.userOptions(),
 		kgo.WithContext(life), kgo.WithHooks(&s.dial), kgo.ConsumerGroup(cfg.Group), kgo.ConsumeTopics(cfg.Topics...), kgo.DisableAutoCommit(),
 		kgo.KeepControlRecords(),   // or the lag would stay at the last transaction's marker
 		kgo.BlockRebalanceOnPoll(), // so that no fetch of an earlier assignment is delivered to a later one
 		kgo.OnPartitionsAssigned(s.assigned), kgo.OnPartitionsRevoked(s.revoked), kgo.OnPartitionsLost(s.lost),
+		kgo.AdjustFetchOffsetsFn(s.beforeUsers()),
 	)...)
+	s.client = client
+	s.opened.Done()
 	if err != nil {
 		return err
 	}
-	s.source.client.Store(client)
+	s.source.session.Store(s)
 	probing, endProbes := context.WithCancel(ctx)
 	var probes sync.WaitGroup
 	probes.Go(func() { s.keepProbing(probing, client) })
@@ -67,11 +79,22 @@ func (s *session) run(ctx context.Context) error {
 		end()
 		client.Close()
 	}()
-	for err == nil && ctx.Err() == nil {
-		err = s.deliver(ctx, client.PollFetches(ctx))
+	for err == nil && polling.Err() == nil {
+		err = s.deliver(polling, client.PollFetches(polling))
 		client.AllowRebalance()
 	}
+	if ctx.Err() == nil {
+		return cmp.Or(err, context.Cause(polling))
+	}
 	return err
+}
+
+// abandon ends the session without further commits.
+func (s *session) abandon(cause error) {
+	s.mu.Lock()
+	s.abandoned = true
+	s.mu.Unlock()
+	s.end(cause)
 }
 
 func partitionsOf(byTopic map[string][]int32) (all []feed.Partition) {
@@ -117,7 +140,10 @@ func (s *session) deliver(ctx context.Context, fetches kgo.Fetches) error {
 					return nil
 				}
 				if len(p.Records) > 0 {
-					s.sink.Deliver(newFetch(id, topic.TopicID, p))
+					f := newFetch(id, topic.TopicID, p)
+					unread, _ := s.unread.Load(id)
+					f.Unread = unread == true
+					s.sink.Deliver(f)
 				}
 				if err := s.fetchFailed(id, p.Err); err != nil {
 					return err
