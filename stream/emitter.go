@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/ending"
@@ -26,8 +27,8 @@ const (
 // EmitterConfig configures an [Emitter]. The zero value is fit for production.
 type EmitterConfig struct {
 	// Buffer is how many elements may wait for the consumer's credit. Default 1024. A higher value
-	// tolerates longer bursts, and lets a slow consumer hold more memory. There is no credit yet in
-	// the turn that calls [NewEmitter]. The buffer is also full when it holds its share of actor.Config.MailboxBytes.
+	// tolerates longer bursts, and lets a slow consumer hold more memory. Until the consumer's first credit arrives, the buffer
+	// takes a default [Window] of elements in addition. The buffer is also full when it holds its share of actor.Config.MailboxBytes.
 	Buffer int
 	// Overflow is the policy for a full buffer. Default FailOnOverflow.
 	Overflow Overflow
@@ -110,12 +111,17 @@ func (e *Emitter[T]) Emit(element T) error {
 	}
 	e.mu.Lock()
 	defer e.unlockChanged()
-	if e.size = size; !e.closed && e.room() == 0 {
-		e.makeRoom()
+	capacity := e.cfg.Buffer
+	if e.size = size; !e.closed && e.room(capacity) == 0 {
+		if e.out.hasWindow() {
+			e.makeRoom()
+		} else { // the first credit takes a round trip, for which the consumer isn't to blame
+			capacity = max(capacity, capacity+windowElements)
+		}
 	}
 	switch {
 	case e.closed:
-	case e.room() > 0:
+	case e.room(capacity) > 0:
 		e.push(element)
 	case e.cfg.Overflow == FailOnOverflow:
 		e.closed, e.cause = true, fmt.Errorf("%w: %d elements wait for its credit; read faster, or change Buffer or Overflow in the EmitterConfig", ErrOverflow, len(e.buffer))
@@ -136,7 +142,7 @@ func (e *Emitter[T]) Demand() int {
 	if e.closed {
 		return 0
 	}
-	e.promised = e.room()
+	e.promised = e.room(e.cfg.Buffer)
 	return e.promised
 }
 
@@ -222,23 +228,45 @@ func (e *Emitter[T]) advance() (changed *actor.Latch, empty bool, err error) {
 
 // sendOldest passes the oldest element to the outlet, or returns a latch that opens when there may be credit.
 func (e *Emitter[T]) sendOldest() (*actor.Latch, error) {
+	granted := len(e.buffer) > e.cfg.Buffer && e.out.hasWindow()
 	changed, err := e.out.offer(e.buffer[0])
-	if changed == nil && err == nil {
+	switch {
+	case changed == nil && err == nil:
 		e.pop()
+	case changed != nil && granted:
+		e.dropExcess()
 	}
 	return changed, err
+}
+
+// dropExcess applies a policy that discards to the elements that were accepted before the first credit, and that fit into
+// neither the consumer's window nor the buffer.
+func (e *Emitter[T]) dropExcess() {
+	for ; len(e.buffer) > e.cfg.Buffer && e.cfg.Overflow != FailOnOverflow; e.dropped++ {
+		if e.cfg.Overflow == DropOldest {
+			e.pop()
+			continue
+		}
+		last := len(e.buffer) - 1
+		e.account.Release(&e.queue, e.queue.Held()/int64(len(e.buffer)))
+		e.buffer = slices.Delete(e.buffer, last, last+1)
+	}
 }
 
 // makeRoom does the work of a pump that lags behind a burst, so that only a lack of credit causes an
 // overflow. An element that fails or panics stays in the buffer, and the pump reports the failure.
 func (e *Emitter[T]) makeRoom() {
 	defer func() { _ = recover() }()
-	_, _ = e.sendOldest()
+	for len(e.buffer) > 0 && e.room(e.cfg.Buffer) == 0 {
+		if changed, err := e.sendOldest(); changed != nil || err != nil {
+			return
+		}
+	}
 }
 
-// room returns how many elements of the latest size fit into the buffer, and into its share of the node's memory.
-func (e *Emitter[T]) room() int {
-	room := e.cfg.Buffer - len(e.buffer)
+// room returns how many elements of the latest size fit into a buffer of that capacity, and into its share of the node's memory.
+func (e *Emitter[T]) room(capacity int) int {
+	room := max(0, capacity-len(e.buffer))
 	if e.size > 0 {
 		allowance := max(e.account.Allowance(&e.queue), min(e.account.Limit()/64, emitterBytesMin))
 		fit := min((allowance-e.queue.Held())/e.size, int64(room))

@@ -3,6 +3,7 @@ package stream_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -149,6 +150,38 @@ func TestABurstDoesNotOverflowWhileTheConsumerHasCredit(t *testing.T) {
 				}
 			}
 			require.Equal(s, burst, count)
+		})
+	}
+}
+
+func TestOnlyWhatExceedsTheFirstWindowOverflows(t *testing.T) {
+	for _, try := range []struct {
+		policy stream.Overflow
+		window int
+		want   []int
+	}{
+		{stream.FailOnOverflow, 100, numbers(50)},
+		{stream.DropOldest, 100, numbers(50)},
+		{stream.DropNewest, 100, numbers(50)},
+		{stream.DropOldest, 1, []int{0, 48, 49}},
+		{stream.DropNewest, 1, []int{0, 1, 2}},
+	} {
+		anywhere(t, func(s *stage) {
+			ref := s.serve(func(ctx *actor.Context) {
+				e := stream.NewEmitter(ctx, wantInts{}, stream.EmitterConfig{Buffer: 2, Overflow: try.policy})
+				for i := range 50 {
+					_ = e.Emit(i)
+				}
+				e.Close(nil)
+			})
+			var got []int
+			for v, err := range stream.Ask(s.Context(), ref, wantInts{}, stream.Window{Elements: try.window}) {
+				require.NoError(s, err)
+				if got = append(got, v); v == 0 {
+					time.Sleep(time.Millisecond) // virtual: the producer does all it can without more credit
+				}
+			}
+			require.Equal(s, try.want, got)
 		})
 	}
 }

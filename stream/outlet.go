@@ -95,6 +95,13 @@ func (o *outlet[T]) offer(element T) (*actor.Latch, error) {
 	return nil, nil
 }
 
+// hasWindow reports whether the consumer's first credit has arrived.
+func (o *outlet[T]) hasWindow() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.limit != flow.Window{}
+}
+
 func (o *outlet[T]) add(element T) (size uint64, err error) {
 	if o.sizeOf != nil {
 		size = o.sizeOf(element)
