@@ -83,7 +83,7 @@ type Config[M any] struct {
 	CommitEvery time.Duration
 	// DrainTimeout is how long the fetched records of a partition may take to finish when the partition is
 	// revoked or the feed stops. Default 2 s. The next owner reads the remaining records again. A higher
-	// value delays rebalances, and must fit into actor.PhaseServiceRequestsDone.
+	// value delays rebalances, and extends actor.PhaseServiceRequestsDone if it doesn't fit into that phase.
 	DrainTimeout time.Duration
 	// LagMax is the lag of a partition, in records, above which the node's health reports it. Default
 	// 100,000; negative means never.

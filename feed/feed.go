@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/started"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -55,7 +56,7 @@ func start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Confi
 	account, _ := actor.Extension(sys, overload.Unlimited)
 	f := &Feed{m: newMember(&shared{settings: cfg.settings(), sys: sys, account: account}, newDestination(entities, cfg))}
 	first, err := feeds.Start(cfg.Name, started.Settings{}, func() (_ *Feed, err error) {
-		f.removeTask, err = sys.AddStopTask(actor.PhaseServiceRequestsDone, "feed "+cfg.Name, f.stop)
+		f.removeTask, err = sys.AddStopTask(actor.PhaseServiceRequestsDone, "feed "+cfg.Name, f.stopWithNode)
 		return f, err
 	})
 	if err != nil {
@@ -129,6 +130,21 @@ func (f *Feed) Stop(ctx context.Context) error {
 	err := f.stop(ctx)
 	f.removeTask()
 	return err
+}
+
+// stopWithNode is the feed's task in the shutdown. If Config.DrainTimeout leaves the phase no time for the commit, the feed
+// extends the phase.
+func (f *Feed) stopWithNode(ctx context.Context) error {
+	m := f.m
+	if _, overrun := owner.StopTimeout(m.drainTimeout, m.sys.PhaseTimeout(actor.PhaseServiceRequestsDone)); overrun == nil {
+		return f.stop(ctx)
+	}
+	var stopped actor.Latch
+	defer stopped.Open()
+	m.sys.HoldStop(&stopped, "feed "+m.name+" finishes its records within its DrainTimeout")
+	ctx, cancel := m.limit(context.Background(), m.drainTimeout+m.timeout)
+	defer cancel()
+	return f.stop(ctx)
 }
 
 func (f *Feed) stop(ctx context.Context) error {

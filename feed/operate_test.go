@@ -5,6 +5,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -91,4 +92,22 @@ func TestAStalledRecordCanBeSkipped(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestTheStopOfTheNodeHonoursALongDrainTimeout(t *testing.T) {
+	run(t, 1, func(t *testing.T, w *world) {
+		w.config.DrainTimeout, w.config.Timeout = 20*time.Second, time.Minute
+		w.receive = func(ctx *actor.Context, _ string, n Note) {
+			sender := ctx.Sender()
+			time.AfterFunc(15*time.Second, func() { sender.Tell(n) })
+		}
+		w.append(0, "a", "1")
+		n := w.start()
+		w.Until("the record is fetched", time.Minute, func() bool {
+			partitions := n.feed.Stats().Partitions
+			return len(partitions) == 1 && partitions[0].Buffered == 1
+		})
+		require.NoError(t, n.System().Stop(t.Context()))
+		require.Zero(t, w.topic.Lag("g"))
+	})
 }
