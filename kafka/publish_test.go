@@ -303,9 +303,11 @@ func TestNoEventOvertakesOneThatIsRefused(t *testing.T) {
 func TestEventsThatCannotBePublishedBecomeDeadLetters(t *testing.T) {
 	t.Parallel()
 	b := kafkatest.Start(t)
-	topic := b.Topic(1)
+	topic, small := kafkatest.Name("topic"), map[string]*string{"max.message.bytes": new("10000")}
 	cfg := publisherConfig(b, topic)
-	cfg.DeadLetterTopic = b.Topic(1)
+	cfg.DeadLetterTopic = kafkatest.Name("letters")
+	b.CreateTopic(topic, 1, small)
+	b.CreateTopic(cfg.DeadLetterTopic, 1, small)
 	cfg.Encode = func(e projection.Event) (*kgo.Record, error) {
 		switch text := e.Value.(Noted).Text; text {
 		case "error":
