@@ -43,7 +43,7 @@ type Config struct {
 	// Values lets clients with the token read the values of distributed data, which may be those of
 	// your users. Default false: only keys with types and sizes are shown. It needs Token.
 	Values bool
-	// Writes allows changes: joining, leaving and downing, the level of the log, projections, sagas, which
+	// Writes allows changes: joining, leaving and downing, the level of the log, projections, feeds, sagas, which
 	// nodes host shards; stopping actors, and sending messages to them. Default false.
 	Writes bool
 	// Hosts are the names by which clients reach the node, besides its addresses and

@@ -80,6 +80,8 @@
 //	GET    /api/v1/leases                  leases that this node holds or waits for
 //	GET    /api/v1/projections             offset and lag of all nodes' projections
 //	PUT    /api/v1/projections/{name}      operation=Pause, Resume or Rewind
+//	GET    /api/v1/feeds                   partitions and lag of all nodes' feeds
+//	PUT    /api/v1/feeds/{name}            operation=Resume or Skip, for one partition
 //	GET    /api/v1/sagas                   types of sagas, with the figures of all nodes
 //	GET    /api/v1/sagas/{type}[/{id}]     ?status=…: a page of sagas; one saga with its events
 //	PUT    /api/v1/sagas/{type}/{id}       operation=Retry, Skip, Cancel or Delete
@@ -109,7 +111,7 @@
 // router.go, guard.go, socket.go, stream.go, names.go and ring.go for what handlers share; peers.go,
 // askmembers.go and responder.go for forwarding. Then the resources: health.go, liveness.go, findings.go,
 // metric.go, metrics.go, metrics_http.go, exposition.go, members.go, events.go, history.go, nodes.go, shards.go,
-// entitypaths.go, entities.go, busiest.go, remembered.go, singletons.go, ddata.go, projections.go,
+// entitypaths.go, entities.go, busiest.go, remembered.go, singletons.go, ddata.go, projections.go, feeds.go,
 // sagas.go, registrations.go, messages.go, journal.go, leases.go, log.go, livelog.go, loglevels.go,
 // actors.go, askcycles.go, deadletters.go, associations.go, settings.go, slowturns.go, runtime.go,
 // profiles.go, diagnostics.go, reports.go, openapi.go, dashboard.go. The dashboard itself begins in

@@ -357,6 +357,23 @@ paths:
       responses:
         "200": {description: Its new state, content: {application/json: {schema: {$ref: "#/components/schemas/Projection"}}}}
         default: {$ref: "#/components/responses/problem"}
+  /api/v1/feeds:
+    get:
+      summary: The feeds of all nodes, or of one, with their partitions
+      parameters: [{$ref: "#/components/parameters/node"}]
+      responses:
+        "200": {description: The feeds, content: {application/json: {schema: {$ref: "#/components/schemas/Feeds"}}}}
+        default: {$ref: "#/components/responses/problem"}
+  /api/v1/feeds/{name}:
+    put:
+      summary: Resumes a partition of a feed, or skips the record at which it has stopped or stalled, on whichever node has it
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}, example: payments}
+        - {$ref: "#/components/parameters/node"}
+      requestBody: {$ref: "#/components/requestBodies/feed"}
+      responses:
+        "200": {description: The feed on the partition's node, content: {application/json: {schema: {$ref: "#/components/schemas/Feed"}}}}
+        default: {$ref: "#/components/responses/problem"}
   /api/v1/sagas:
     get:
       summary: The types of sagas, with the figures of all nodes or of one
@@ -590,6 +607,17 @@ components:
               step: {type: string, description: "For Skip: the step at which the saga is parked"}
               reason: {type: string, description: "For Cancel: a text that is stored with the saga"}
           example: {operation: Retry}
+    feed:
+      content:
+        application/x-www-form-urlencoded:
+          schema:
+            type: object
+            required: [operation, partition]
+            properties:
+              operation: {type: string, enum: [Resume, Skip]}
+              partition: {type: string, description: The topic and the number of the partition}
+              offset: {type: integer, description: "For Skip: the offset of the record"}
+          example: {operation: Resume, partition: payments/0}
     project:
       content:
         application/x-www-form-urlencoded:
@@ -929,6 +957,31 @@ components:
       required: [projections, unasked]
       properties:
         projections: {type: array, items: {$ref: "#/components/schemas/Projection"}}
+        unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}
+    Feed:
+      type: object
+      required: [name, node, partitions]
+      properties:
+        name: {type: string}
+        node: {type: string}
+        broker: {type: string, description: Why the broker can't be used}
+        partitions:
+          type: array
+          items:
+            type: object
+            required: [partition, lag, buffered, stopped]
+            properties:
+              partition: {type: string, description: The topic and the number}
+              lag: {type: integer}
+              buffered: {type: integer}
+              stopped: {type: boolean}
+              trouble: {type: string, description: Why the partition has stopped or stalled}
+              offset: {type: integer, description: Of the record that an operator can skip}
+    Feeds:
+      type: object
+      required: [feeds, unasked]
+      properties:
+        feeds: {type: array, items: {$ref: "#/components/schemas/Feed"}}
         unasked: {type: array, items: {type: object, required: [node, error], properties: {node: {type: string}, error: {type: string}}}}
     SagaTypes:
       type: object

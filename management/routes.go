@@ -68,7 +68,7 @@ func (d *dependencies) applicationRoutes() routeTable {
 	entities := entitiesHandler{d.cl, d.peers, messages}
 	remembered, registrations := rememberedHandler{d.cl}, registrationsHandler{d.cl}
 	data, journal, projections := dataHandler{d.sys, d.cfg.Values}, journalHandler{d.sys, d.cfg.Journal}, projectionsHandler{d.cl, d.peers}
-	sagas := sagasHandler{d.cl, d.peers, d.cfg.Journal != nil}
+	sagas, feeds := sagasHandler{d.cl, d.peers, d.cfg.Journal != nil}, feedsHandler{d.cl, d.peers}
 	return routeTable{
 		nodeRoute("/api/v1/actors", handlers{get: actors.list}),
 		nodeRoute("/api/v1/actors/", handlers{get: actors.inspect, put: actors.stop}),
@@ -83,6 +83,8 @@ func (d *dependencies) applicationRoutes() routeTable {
 		nodeRoute("/api/v1/ddata/", handlers{get: data.get}),
 		nodeRoute("/api/v1/projections", handlers{get: projections.list}),
 		nodeRoute("/api/v1/projections/", handlers{put: projections.change}),
+		nodeRoute(feedsPath, handlers{get: feeds.list}),
+		nodeRoute(feedsPath+"/", handlers{put: feeds.change}),
 		nodeRoute(sagasPath, handlers{get: sagas.types}),
 		{path: sagasPath + "/", handlers: handlers{get: sagas.get, put: sagas.change}, perNode: true, duration: sagaDuration},
 		nodeRoute("/api/v1/services", handlers{get: registrations.services}),

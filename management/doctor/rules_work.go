@@ -90,7 +90,7 @@ var workRules = []rule{
 	{"feed-broker-down", true, "check the broker, the topics and the credentials; the feed retries by itself", func(f *facts) string {
 		return listed("feeds can't use their broker", f.work.feedBrokers)
 	}},
-	{"feed-stopped", true, "deploy a fix or a dead-letter topic, or reset the group's offset; the next owner of the partition tries again", func(f *facts) string {
+	{"feed-stopped", true, "fix the cause and resume the partition, or skip the record; troupe feed list shows the commands", func(f *facts) string {
 		return listed("feeds have stopped partitions", f.work.feedsStopped)
 	}},
 	{"feed-behind", false, "check that the entities confirm each record and that their store answers, or add nodes and partitions", func(f *facts) string {
