@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/breaker"
@@ -33,6 +34,8 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/stream"
 )
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // classified has the exported errors whose class isn't the default.
 var classified = map[errclass.Class]map[string]error{
