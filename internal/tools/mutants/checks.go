@@ -19,6 +19,9 @@ var (
 	shardingCore     = check{"./sharding/internal/core", 2 * time.Minute}
 	shardingTests    = check{"./sharding", time.Minute}
 	persistenceTests = check{"./persistence", time.Minute}
+	sagaTests        = check{"./saga", time.Minute}
+	feedTests        = check{"./feed", time.Minute}
+	streamTests      = check{"./stream", time.Minute}
 	sqliteTests      = check{"./persistence/sqlite", 2 * time.Minute}
 	postgresTests    = check{"./persistence/postgres", 2 * time.Minute}
 

@@ -17,5 +17,6 @@
 // has caught nothing.
 //
 // The lists are in files named after what they break: membership.go, heartbeat.go,
-// downing.go, lease.go, singleton.go, sharding.go, persistence.go, postgres.go, overload.go.
+// downing.go, lease.go, singleton.go, sharding.go, persistence.go, postgres.go, overload.go,
+// and processes.go for sagas, feeds and streams.
 package main
