@@ -3,6 +3,7 @@ package management_test
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -23,6 +24,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/ddata"
+	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/feed/feedtest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/singleton"
@@ -229,7 +232,14 @@ func inShop(t *testing.T, f func(nodes []*node, d *description)) {
 		store(t, nodes[0], journal, "cart/ada", 1, sold{Pens: 3})
 		nodes[1].project(persistence.NewMemory(), "sales", func() error { return nil })
 		startCheckouts(t, nodes...).park(t, "17")
-		time.Sleep(5 * time.Second)
+		payments := feedtest.NewTopic("payments", 1)
+		payments.Append(0, []byte("ada"), nil)
+		_, err = feed.Start(nodes[1].cl, nodes[1].carts, feed.Config[add]{Name: "payments", Source: payments.Source("shop"),
+			Decode: func(*feed.Record) (add, error) { return add{}, errors.New("no amount") }})
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		payments.SetDown(true)
+		time.Sleep(4 * time.Second)
 		f(nodes, describe(t, nodes[0]))
 	})
 }
@@ -261,7 +271,7 @@ func TestAnswersAreAsDescribed(t *testing.T) {
 			maps.Copy(seen, d.seen)
 		})
 	}
-	require.Len(t, changes, 13)
+	require.Len(t, changes, 14)
 	inShop(t, func(_ []*node, d *description) {
 		for name := range d.all["components"].(object)["schemas"].(object) {
 			require.True(t, name == "Unreachable" || name == "Load" || seen["#/components/schemas/"+name], "no answer has a %s", name)
