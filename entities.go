@@ -36,7 +36,8 @@ type entityType struct {
 	started    bool
 	persistent bool
 	adapters   *persistence.Adapters
-	reminders  any // nil, or a *reminder.Service of the type's messages
+	ref        func(id string) actor.PID // nil until the entities have started
+	reminders  any                       // nil, or a *reminder.Service of the type's messages
 }
 
 func (n *Node) entityType(name string) *entityType {
@@ -94,7 +95,7 @@ func startEntities[M any](n *Node, c sharding.Config[M]) (*Entities[M], error) {
 	if err != nil {
 		return nil, err
 	}
-	t.started = true
+	t.started, t.ref = true, func(id string) actor.PID { return entities.Ref(id).PID() }
 	if reminders != nil {
 		if err := reminders.Start(n.cluster, entities.Ref); err != nil {
 			return nil, err

@@ -18,7 +18,7 @@ import (
 )
 
 // Publish starts a [troupe.Projection] that publishes the events of a type of entities; see [Publisher]. The
-// progress is stored under the name, which must never change.
+// progress is stored under the name, which must never change. Events that the entities delete are kept until they are published.
 //
 // An event that can't be encoded, or that the brokers refuse, is retried forever by default. With a
 // DeadLetterTopic it goes there after 3 tries, or after projection.Config.SkipAfter. With
@@ -28,12 +28,15 @@ func Publish(n *troupe.Node, name string, of sharding.Region, cfg PublisherConfi
 	if err != nil {
 		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", name, err)
 	}
-	if cfg.DeadLetterTopic == "" || len(optional) > 1 { // Projection refuses the latter
+	if len(optional) > 1 { // Projection refuses that
 		return troupe.Projection(n, name, of, p.Handle, optional...)
 	}
 	var config troupe.ProjectionConfig
 	if len(optional) == 1 {
 		config = optional[0]
+	}
+	if config.HoldDeletions = config.HoldDeletions || !cfg.MayMissDeleted; cfg.DeadLetterTopic == "" {
+		return troupe.Projection(n, name, of, p.Handle, config)
 	}
 	c, onSkip := &config.Projection, config.Projection.OnSkip
 	if c.SkipAfter == 0 && c.StopAfter == 0 {

@@ -99,11 +99,14 @@ func (a *eventSourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uin
 
 // eraseTo deletes the events and snapshots up to an event.
 func (a *eventSourced[S, C, E]) eraseTo(l *idleTimeout, to uint64) error {
-	if err := a.cfg.Journal.DeleteTo(l, a.cfg.ID, a.cfg.Epoch, to); err != nil || a.cfg.Snapshots == nil {
-		return err
-	}
-	l.progress()
-	return a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, to)
+	cfg := a.cfg
+	return cfg.whenRead(l, to, true, func(l *idleTimeout) error {
+		if err := cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to); err != nil || cfg.Snapshots == nil {
+			return err
+		}
+		l.progress()
+		return cfg.Snapshots.DeleteSnapshots(l, cfg.ID, 0, to)
+	})
 }
 
 // errErased is why a snapshot isn't kept.

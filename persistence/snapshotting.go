@@ -23,7 +23,7 @@ func (a *eventSourced[S, C, E]) snapshotDue(before uint64, events []E) bool {
 // can change the state meanwhile. Only one snapshot is saved at a time; one that falls due
 // in between is skipped.
 func (a *eventSourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
-	if a.cfg.partial() {
+	if a.cfg.partial() || a.isErasing(ctx.System()) {
 		return
 	}
 	sys := ctx.System()
@@ -89,7 +89,8 @@ func (a *eventSourced[S, C, E]) store(l *idleTimeout, sys *actor.System, snap Sn
 	if a.cfg.DeleteEvents {
 		to, err := a.oldEnough(l, sys, kept[0])
 		if err == nil && to > 0 {
-			err = a.cfg.Journal.DeleteTo(l, a.cfg.ID, a.cfg.Epoch, to)
+			cfg := a.cfg
+			err = cfg.whenRead(l, to, false, func(l *idleTimeout) error { return cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to) })
 		}
 		if err != nil {
 			return kept, err

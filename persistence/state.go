@@ -77,10 +77,12 @@ func (a *eventSourced[S, C, E]) dropStale(ctx *actor.Context) {
 		return
 	}
 	a.saving = true
-	sys, to := ctx.System(), a.seq-1
+	sys, cfg, to := ctx.System(), a.cfg, a.seq-1
 	actor.Go(ctx, func(c context.Context) (any, error) {
 		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) {
-			return nil, a.cfg.Journal.DeleteTo(scan.Superseded(l), a.cfg.ID, a.cfg.Epoch, to)
+			return nil, cfg.whenRead(l, to, false, func(l *idleTimeout) error {
+				return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
+			})
 		})
 	}, func(_ any, err error) {
 		a.saving = false

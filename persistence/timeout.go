@@ -17,6 +17,7 @@ type idleTimeout struct {
 	context.Context
 	cancel context.CancelCauseFunc
 	clock  actor.Clock
+	sys    *actor.System // set by attempt
 	idle   time.Duration
 
 	mu           sync.Mutex
@@ -86,6 +87,7 @@ var errSilent = errors.New("no answer from the store")
 // ignores its context: work is then abandoned, and its result is dropped.
 func attempt[R any](parent context.Context, sys *actor.System, idle time.Duration, work func(l *idleTimeout) (R, error)) (R, error) {
 	l := newIdleTimeout(parent, sys.Clock(), idle)
+	l.sys = sys
 	type result struct {
 		value R
 		err   error

@@ -123,6 +123,9 @@ var sick = map[string]func(f *facts){
 	"feed-stopped": func(f *facts) {
 		f.work.feedsStopped = []string{"payments (topic payments, partition 1, offset 7: can't be decoded)"}
 	},
+	"deletions-waiting": func(f *facts) {
+		f.work.deletions = errors.New(`3 deletions of events wait, because projection orders hasn't handled event 7 of "order/1"`)
+	},
 	"feed-behind": func(f *facts) {
 		f.work.feedsBehind = []string{"payments (partition payments/1 is 200000 records behind)"}
 	},

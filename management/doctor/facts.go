@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/directory"
 	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/retention"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
@@ -77,6 +78,7 @@ type work struct {
 
 	leaseStores, dataStores, reminderStores, singletons []string // that have a fault, with the reasons
 	absent                                              []string // components that don't run where they should
+	deletions                                           error    // why deletions of events wait
 	feedBrokers, feedsStopped, feedsBehind              []string // likewise
 	routers, producers                                  []string // likewise
 }
@@ -114,6 +116,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.routers, f.work.producers = faultsOf(board, condition.RouterEmpty), faultsOf(board, condition.DeliveryStalled)
 	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, condition.FeedSourceDown), faultsOf(board, condition.FeedStopped)
 	f.work.feedsBehind = faultsOf(board, condition.FeedLagging)
+	if gate, err := retention.Of(sys); err == nil {
+		f.work.deletions = gate.Err()
+	}
 	for _, c := range singleton.Configs(sys) {
 		f.work.roles[c.Name] = c.Role
 	}

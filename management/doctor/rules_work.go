@@ -96,6 +96,12 @@ var workRules = []rule{
 	{"feed-behind", false, "check that the entities confirm each record and that their store answers, or add nodes and partitions", func(f *facts) string {
 		return listed("feeds are behind", f.work.feedsBehind)
 	}},
+	{"deletions-waiting", false, "repair or resume the projection, or skip its failing event", func(f *facts) string {
+		if f.work.deletions == nil {
+			return ""
+		}
+		return f.work.deletions.Error()
+	}},
 	{"work-refused", false, "make the handler or its store faster, spread the work over more entities or nodes, or slow the senders down", func(f *facts) string {
 		r := f.work.refusals
 		if r.Asks+r.Bytes == 0 {

@@ -18,6 +18,7 @@
 //     until an operator intervenes. With [SQLOffsets] and [Memory], a projection also stops if its
 //     progress belongs to another journal, filter or number of parts.
 //   - Events that were deleted before the projection read them are logged and counted in [Status.Missed].
+//     With [HoldDeletions], deletions wait for the projection.
 //   - Calls of the handler never overlap. A graceful stop waits for the current call, for up to
 //     [Config.StopTimeout]. A handler's error is never mistaken for an error of the projection
 //     itself.
@@ -40,6 +41,6 @@
 // writes, by waiting until the projection has handled them. [Running] returns the projections of a
 // node. [NewShare] divides a projection among a number of workers that may change.
 //
-// Read projection.go, task.go, read.go, failure.go, change.go, wait.go, notice.go, claim.go, source.go,
+// Read projection.go, task.go, read.go, failure.go, change.go, wait.go, hold.go, notice.go, claim.go, source.go,
 // config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.
 package projection

@@ -36,6 +36,7 @@ var layers = map[string]int{
 	"internal/warm":         2,
 	"internal/relay":        2,
 	"internal/flow":         2,
+	"internal/retention":    2,
 	"internal/errclass":     2,
 	"handoff":               2,
 

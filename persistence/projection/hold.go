@@ -1,0 +1,36 @@
+package projection
+
+import (
+	"context"
+	"errors"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/retention"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// HoldDeletions makes the actors of a system keep the events that a filter may select until the projection behind ref has handled
+// them. Call it on every node with such actors, before they start.
+//
+// It applies to persistence.Config.DeleteEvents, to earlier durable states and to the effect Delete. While the projection is behind,
+// these succeed as usual, and the node removes the data when the projection has caught up. If the node ends before that, the
+// actor's next recovery or snapshot takes over. The node's health reports deletions that wait.
+func HoldDeletions(sys *actor.System, name string, filter persistence.Filter, ref actor.Ref[Command]) error {
+	gate, err := retention.Of(sys)
+	if err != nil {
+		return err
+	}
+	filter.Tag = "" // a deletion doesn't know the tags of its events
+	gate.Add(retention.Reader{
+		Name:  "projection " + name,
+		Reads: func(id string) bool { return filter.Matches(persistence.Event{PersistenceID: id}) },
+		Await: func(ctx context.Context, id string, seq uint64) error {
+			_, err := actor.Ask(ctx, ref, WaitFor{At: persistence.Position{ID: id, Seq: seq}})
+			if errors.Is(err, persistence.ErrInvalid) { // the event is in another journal, or in another worker's share
+				return nil
+			}
+			return err
+		},
+	})
+	return nil
+}

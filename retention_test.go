@@ -1,0 +1,150 @@
+package troupe_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/retention"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/projection"
+	"github.com/troupe-go/troupe/testkit/memnet"
+)
+
+// Closing is an account that a change by 0 deletes.
+type Closing struct{ Accounts }
+
+func (c Closing) Decide(s Account, command Command) persistence.Effect[Account, Changed] {
+	if command.(Change).By == 0 {
+		return persistence.Reply(c.Delete(), command, Account{})
+	}
+	return c.Accounts.Decide(s, command)
+}
+
+// archive is a service whose projection must see every change of its accounts.
+type archive struct {
+	t                  *testing.T
+	backend            troupe.Backend
+	node               *troupe.Node
+	accounts           *troupe.Entities[Command]
+	down               atomic.Bool
+	sum                atomic.Int64
+	takes, stopTimeout time.Duration // of a batch
+}
+
+func (a *archive) setup(n *troupe.Node) (err error) {
+	require.NoError(a.t, register(n))
+	stored := persistence.Config[Account]{SnapshotEvery: 2, DeleteEvents: true}
+	a.accounts, err = troupe.EventSourced(n, "account", Closing{}, troupe.EntityConfig[Account, Command]{Persistence: stored})
+	require.NoError(a.t, err)
+	_, err = troupe.Projection(n, "archive", a.accounts, func(ctx context.Context, events []projection.Event) error {
+		select {
+		case <-time.After(a.takes):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		if a.down.Load() {
+			return projection.Outage(errors.New("the archive is down"))
+		}
+		for _, e := range events {
+			changed, _ := e.Value.(Changed)
+			a.sum.Add(int64(changed.By))
+		}
+		return nil
+	}, troupe.ProjectionConfig{HoldDeletions: true, Projection: projection.Config{StopTimeout: a.stopTimeout}})
+	return err
+}
+
+func (a *archive) start(name string) {
+	sys, err := actor.NewSystem("bank", actor.Config{Logger: zerolog.Nop()})
+	require.NoError(a.t, err)
+	cfg := cluster.Config{Listen: name + ":1", Advertise: name + ":1", JoinLater: true}
+	if cfg.Remote.Transport = memnet.New().Node(cfg.Listen); a.node != nil {
+		cfg.Membership.CreatedAfter = a.node.Cluster().State().Created
+	}
+	cl, err := cluster.Open(sys, cfg)
+	require.NoError(a.t, err)
+	a.node, err = troupe.Attach(cl, a.backend, troupe.Settings{}, a.setup)
+	require.NoError(a.t, err)
+	require.NoError(a.t, cl.Join(cl.Self().Addr))
+	require.NoError(a.t, sys.Wait(a.t.Context(), cl.Up()))
+}
+
+func (a *archive) change(id string, by int) {
+	_, err := actor.Ask(a.t.Context(), a.accounts.Ref(id), Change{By: by})
+	require.NoError(a.t, err)
+	synctest.Wait() // for the snapshot
+}
+
+func (a *archive) stored(id string) (events int) {
+	for _, err := range a.backend.Store.Replay(a.t.Context(), "account/"+id, 1, persistence.SeqMax) {
+		require.NoError(a.t, err)
+		events++
+	}
+	return events
+}
+
+func (a *archive) waiting() error {
+	gate, err := retention.Of(a.node.System())
+	require.NoError(a.t, err)
+	return gate.Err()
+}
+
+func TestDeletionsWaitForAProjectionThatMustSeeEverything(t *testing.T) {
+	for _, restarts := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			a := &archive{t: t, backend: troupe.Backend{Store: persistence.NewMemory(), Offsets: &projection.Memory{}}}
+			a.start("a")
+			defer func() {
+				require.NoError(t, a.node.System().Stop(context.Background()))
+				time.Sleep(2 * time.Minute)
+			}()
+			a.change("prompt", 1)
+			a.change("prompt", 0)
+			require.Equal(t, 1, a.stored("prompt"), "without an outage, Delete has erased when it answers")
+			a.down.Store(true)
+			for range 20 {
+				a.change("busy", 1)
+				a.change("closed", 1)
+				time.Sleep(2 * time.Second)
+			}
+			a.change("closed", 0)
+			require.Equal(t, []int{20, 21}, []int{a.stored("busy"), a.stored("closed")})
+			require.ErrorContains(t, a.waiting(), "3 deletions of events wait, because projection archive hasn't handled")
+			if restarts {
+				require.NoError(t, a.node.System().Stop(context.Background()))
+				time.Sleep(time.Minute)
+				a.start("b")
+			}
+			a.down.Store(false)
+			time.Sleep(2 * time.Minute)
+			require.EqualValues(t, 41, a.sum.Load())
+			require.Equal(t, 1, a.stored("closed"))
+			require.True(t, restarts || a.stored("busy") < 10, "retention has caught up")
+			require.NoError(t, a.waiting())
+		})
+	}
+}
+
+func TestTheStopOfANodeWaitsForTheStopTimeoutOfAProjection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		backend := troupe.Backend{Store: persistence.NewMemory(), Offsets: &projection.Memory{}}
+		a := &archive{t: t, backend: backend, takes: 22 * time.Second, stopTimeout: 25 * time.Second}
+		a.start("a")
+		time.Sleep(10 * time.Second)
+		a.change("ada", 1)
+		time.Sleep(time.Second)
+		require.NoError(t, a.node.System().Stop(context.Background()))
+		require.EqualValues(t, 1, a.sum.Load())
+		time.Sleep(2 * time.Minute)
+	})
+}
