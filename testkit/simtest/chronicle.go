@@ -38,10 +38,12 @@ type entry struct {
 	id         string        // the entity, if it is known
 	text       string
 	outcome    string
-	alarm      string   // what went wrong
-	lost       bool     // the request or the write had no effect
-	down       []string // the lanes that were dead, paused or unavailable
-	cut        bool     // some link was cut
+	alarm      string        // what went wrong
+	lost       bool          // the request or the write had no effect
+	repeats    int           // identical requests that a story has folded into this one
+	repeated   time.Duration // when the last of them was sent
+	down       []string      // the lanes that were dead, paused or unavailable
+	cut        bool          // some link was cut
 }
 
 // warn adds something that went wrong.

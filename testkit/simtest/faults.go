@@ -151,6 +151,29 @@ func (w *World) crash(n *Node, told bool) {
 	n.end(told)
 }
 
+// Stop asks the node's process to stop gracefully, as SIGTERM does: a member hands its work over and leaves. Stop returns at
+// once, with the condition that the process has ended. The node stays down until [World.Restart].
+func (w *World) Stop(n *Node) (stopped Cond) {
+	p := n.proc
+	if p != nil && !p.stopped {
+		p.stopped = true
+		w.fault(n.name, "%v is asked to stop", n)
+		p.Go(func() {
+			if p.sys != nil {
+				p.sys.BeginStop("it was asked to stop")
+				p.Wait(p.sys.Stopped())
+			}
+			n.exit(p, "it has stopped")
+		})
+	}
+	return func() string {
+		if p == nil || p.dead {
+			return ""
+		}
+		return n.name + " is still stopping"
+	}
+}
+
 // Restart starts a new process on a node that has none. The address is the same, the uid is
 // new.
 func (w *World) Restart(n *Node) {

@@ -201,7 +201,7 @@ func (n *Node) exit(p *process, why string) {
 		}
 		n.w.fault(n.name, "%s exits: %s", n.name, why)
 		n.end(true)
-		if n.relaunch > 0 {
+		if n.relaunch > 0 && !p.stopped {
 			number := n.incarnations
 			n.w.after(n.relaunch, kindFault, "relaunch "+n.name, uint64(number), func() {
 				if n.proc == nil && n.incarnations == number {

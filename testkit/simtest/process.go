@@ -30,12 +30,13 @@ type process struct {
 	memoryLimit int64
 	shortages   int // bursts that make the memory short now
 
-	booted bool // the node's program has returned
-	dead   bool
-	paused bool
-	woke   time.Duration // when the last pause ended; 0: there was none
-	held   []*event      // events that became due during a pause
-	parked map[uint64]*strand
+	booted  bool // the node's program has returned
+	stopped bool // the script has asked it to stop
+	dead    bool
+	paused  bool
+	woke    time.Duration // when the last pause ended; 0: there was none
+	held    []*event      // events that became due during a pause
+	parked  map[uint64]*strand
 }
 
 func newProcess(n *Node) *process {

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// The size of a report, which has to fit one screen.
+// The size of a report, which fits one screen unless its subjects have many writes.
 const (
 	reportLines  = 42
 	storyLines   = 34
@@ -159,5 +159,14 @@ func (e *entry) line(placeWidth int) string {
 	if e.until-e.at > slowAnswer {
 		outcome += " (at " + seconds(e.until) + ")"
 	}
+	outcome += e.repetitions()
 	return strings.ReplaceAll(head+clip(e.text, room-utf8.RuneCountInString(outcome))+outcome+alarm, "\n", " ")
+}
+
+// repetitions describes the requests that were folded into the entry.
+func (e *entry) repetitions() string {
+	if e.repeats == 0 {
+		return ""
+	}
+	return fmt.Sprintf(" (%d times, until %s)", e.repeats+1, seconds(e.repeated))
 }

@@ -46,6 +46,7 @@ func newStory(o *outcome) *story {
 			s.subjects, s.guessed = s.named(e.text, ids), true
 		}
 	}
+	s.foldRequests()
 	var texts strings.Builder
 	for _, e := range s.entries {
 		if e.topic <= topicRepair || len(s.subjects) > 0 && !e.mentions(s.subjects) {
@@ -68,6 +69,32 @@ func newStory(o *outcome) *story {
 		s.related[e] = e.main() && e.at >= s.from && e.at <= s.to && e.mentions(others)
 	}
 	return s
+}
+
+// foldRequests replaces identical requests with the first one, as long as they get the same answer and nothing else happens
+// to the subjects.
+func (s *story) foldRequests() {
+	var changes []time.Duration // in order
+	for _, e := range s.entries {
+		concerns := len(s.subjects) == 0 || e.mentions(s.subjects)
+		if e.topic <= topicRepair || concerns && e.main() && (e.topic != topicRequest || e.alarm != "") {
+			changes = append(changes, e.at)
+		}
+	}
+	firsts := map[string]*entry{} // by text
+	for i, e := range s.entries {
+		if e.topic != topicRequest || e.alarm != "" || e.done == 0 {
+			continue
+		}
+		if first := firsts[e.text]; first != nil && first.outcome == e.outcome {
+			if next, _ := slices.BinarySearch(changes, first.at); next == len(changes) || changes[next] > e.done {
+				first.repeats, first.repeated, s.entries[i] = first.repeats+1, e.at, nil
+				continue
+			}
+		}
+		firsts[e.text] = e
+	}
+	s.entries = slices.DeleteFunc(s.entries, func(e *entry) bool { return e == nil })
 }
 
 // markEarlyAnswers points out the writes of an entity that a request has caused, as far as one can tell, and hasn't
@@ -137,9 +164,26 @@ func (s *story) named(text string, ids []string) []string {
 	return names[:min(len(names), subjectsMax)]
 }
 
-// tell returns at most room entries, in the order of time, and how many about the subjects are left out.
+// essentialsMax is the number of writes and moves up to which a story keeps them all.
+const essentialsMax = 200
+
+// essentials returns the latest writes and moves of the subjects.
+func (s *story) essentials() map[*entry]bool {
+	all := map[*entry]bool{}
+	for _, e := range slices.Backward(s.entries) {
+		if len(all) < essentialsMax && s.about[e] && (e.topic == topicStored || e.topic == topicMove) && mentionsAny(e.id, s.subjects) {
+			all[e] = true
+		}
+	}
+	return all
+}
+
+// tell returns room entries in the order of time, and how many about the subjects are left out. It returns more entries if
+// the essentials leave less than a quarter of the room.
 func (s *story) tell(room int) (told []*entry, omitted int) {
-	chosen := map[*entry]bool{}
+	chosen, detailed := s.essentials(), room > storyLines
+	alarmsMax, faultsMax := room/3, room/4
+	room = max(room, len(chosen)+room/4)
 	// add chooses up to most of the entries that match, the latest first.
 	add := func(most int, match func(e *entry) bool) {
 		for _, e := range slices.Backward(s.entries) {
@@ -152,10 +196,10 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	fault := func(e *entry) bool {
 		return e.topic == topicFault && (s.shrunk || e.at >= s.from-faultReach && e.at <= s.to)
 	}
-	add(room/3, func(e *entry) bool {
+	add(alarmsMax, func(e *entry) bool {
 		return s.about[e] && (e.alarm != "" || e.topic == topicLog && len(s.subjects) > 0)
 	})
-	add(room/4, fault)
+	add(faultsMax, fault)
 	add(room, func(e *entry) bool { return s.about[e] && e.main() })
 	add(room, fault)
 	if first := slices.IndexFunc(s.entries, func(e *entry) bool { return chosen[e] && fault(e) }); first >= 0 {
@@ -166,7 +210,7 @@ func (s *story) tell(room int) (told []*entry, omitted int) {
 	// Messages mostly repeat the above. They fill a story that would otherwise be thin.
 	if thin := len(chosen) < 5 || len(s.subjects) > 0 && !slices.ContainsFunc(s.entries, func(e *entry) bool {
 		return chosen[e] && e.topic == topicStored
-	}); thin || room > storyLines {
+	}); thin || detailed {
 		add(room, func(e *entry) bool { return s.about[e] && e.topic != topicProtocol })
 	}
 	if !slices.ContainsFunc(s.entries, func(e *entry) bool { return chosen[e] && (e.topic == topicRequest || e.topic == topicCall) }) {
