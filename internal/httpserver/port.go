@@ -115,7 +115,7 @@ func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 	}
 	defer p.release(t)
 	r = r.WithContext(context.WithValue(r.Context(), ticketKey{}, t))
-	if upgrade := r.Header.Get("Upgrade"); upgrade == "" || upgrade == "h2c" || AdmitStream(w, r) { // the server ignores h2c
+	if !isUpgrade(r) || AdmitStream(w, r) {
 		next.ServeHTTP(w, r)
 	}
 }

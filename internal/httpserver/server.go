@@ -17,6 +17,7 @@ type Server struct {
 	http     *http.Server
 	accepted chan struct{} // closed when no more connections will be accepted
 	conns    conns
+	hijacked hijacked
 	draining atomic.Bool
 }
 
@@ -28,14 +29,22 @@ func Start(server *http.Server, port *Port, failed func(error)) (*Server, error)
 		return nil, err
 	}
 	s := &Server{listener: l, gate: port.Guard(server), http: server, accepted: make(chan struct{}), conns: conns{open: map[net.Conn]bool{}}}
+	s.hijacked.ending, s.hijacked.end = context.WithCancelCause(context.Background())
 	handler, observer := server.Handler, server.ConnState
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if isUpgrade(r) { // its response needs the header Connection for itself
+			s.hijacked.serve(w, r, handler)
+			return
+		}
 		if s.draining.Load() {
 			w.Header().Set("Connection", "close")
 		}
 		handler.ServeHTTP(w, r)
 	})
 	server.ConnState = func(conn net.Conn, state http.ConnState) {
+		if state == http.StateHijacked {
+			s.hijacked.add(conn)
+		}
 		s.conns.follow(conn, state)
 		if observer != nil {
 			observer(conn, state)
@@ -65,8 +74,9 @@ func (s *Server) Addr() *net.TCPAddr { return s.listener.Addr().(*net.TCPAddr) }
 //  1. Every response closes its connection.
 //  2. The server carries on for drain, so that load balancers and clients turn to other servers.
 //  3. It accepts the connections that are already established, but no new ones.
-//  4. It waits until the requests in progress are answered, for grace at most or until ctx ends. It
-//     then closes the remaining connections, and returns an error if there were any.
+//  4. It ends the contexts of upgrades, such as WebSockets. A second later, the reads of hijacked connections fail.
+//  5. It waits until the requests in progress are answered and the hijacked connections are closed, for grace at
+//     most or until ctx ends. It then closes the remaining connections, and returns an error if one had a request.
 func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error {
 	s.draining.Store(true)
 	pause := time.NewTimer(drain)
@@ -82,11 +92,18 @@ func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error
 	defer cancel()
 	fresh := time.AfterFunc(min(freshGrace, grace/2), s.conns.closeFresh)
 	defer fresh.Stop()
+	s.hijacked.end(http.ErrServerClosed)
+	readsEnd := time.Now().Add(min(readGrace, grace/2))
 	select {
 	case <-s.conns.done():
 	case <-ctx.Done():
 	}
-	if err := s.http.Shutdown(ctx); err != nil {
+	err := s.http.Shutdown(ctx)
+	if cut := s.hijacked.drain(ctx, readsEnd); cut > 0 && s.http.ErrorLog != nil {
+		s.http.ErrorLog.Printf("%d hijacked connections on %s were cut off after %v: close a connection when its request's context ends or a read fails",
+			cut, s.Addr(), grace)
+	}
+	if err != nil {
 		return errors.Join(fmt.Errorf("requests on %s were cut off after %v: %w", s.Addr(), grace, err), s.http.Close())
 	}
 	return nil
@@ -96,5 +113,7 @@ func (s *Server) Shutdown(ctx context.Context, drain, grace time.Duration) error
 func (s *Server) Close() {
 	_ = s.http.Close()
 	<-s.accepted
+	s.hijacked.end(http.ErrServerClosed)
+	s.hijacked.close()
 	_ = s.listener.Close() // ServeTLS leaves it open if it refuses the configuration
 }
