@@ -1,11 +1,13 @@
 package main
 
 import (
+	"context"
 	"database/sql"
 	"errors"
 	"net/http"
 	"regexp"
 	"strconv"
+	"time"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
@@ -31,7 +33,7 @@ func (a api) routes(n *troupe.Node) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("PUT /stock/{product}/deliveries/{id}", respond(a.deliver))
 	mux.Handle("GET /stock/{product}", respond(a.level))
-	mux.Handle("PUT /orders/{id}", n.Stream(respond(a.place))) // Stream: the wait doesn't delay a shutdown
+	mux.Handle("PUT /orders/{id}", untilStop(n, respond(a.place)))
 	mux.Handle("GET /orders/{id}", respond(a.order))
 	mux.Handle("GET /customers/{id}", respond(a.customer))
 	mux.Handle("GET /sales", respond(a.table))
@@ -62,6 +64,28 @@ func respond[T any](handle func(*http.Request) (T, error)) http.HandlerFunc {
 		r.Body = http.MaxBytesReader(w, r.Body, 4<<10)
 		value, err := handle(r)
 		statuses.Respond(w, r, value, err)
+	}
+}
+
+// stopCheckEvery is less than the time for which a stopping node waits for its requests, troupe.HTTPSettings.Grace.
+const stopCheckEvery = 8 * time.Second
+
+// untilStop lets a handler wait as long as it needs, unless the node stops. A stopping node still takes orders, and
+// answers with 503 only those that have taken longer than stopCheckEvery.
+func untilStop(n *troupe.Node, handler http.HandlerFunc) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		ctx, cancel := context.WithCancelCause(r.Context())
+		defer cancel(nil)
+		var check func()
+		check = func() {
+			if n.Context().Err() != nil {
+				cancel(actor.ErrStopped)
+			} else if ctx.Err() == nil {
+				n.System().Clock().AfterFunc(stopCheckEvery, check)
+			}
+		}
+		defer n.System().Clock().AfterFunc(stopCheckEvery, check).Stop()
+		handler(w, r.WithContext(ctx))
 	}
 }
 

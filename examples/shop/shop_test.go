@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/examples/shop/payments"
 	"github.com/troupe-go/troupe/persistence/sqlite"
 	"github.com/troupe-go/troupe/testkit/troupetest"
@@ -85,6 +86,31 @@ func TestAChargeWithAnUnknownOutcomeIsRefundedAtTheDeadline(t *testing.T) {
 		s.expect("PUT", "/orders/o1", "customer=ada&product=pen&pieces=2", 409, "")
 		s.expect("GET", "/stock/pen", "", 200, `"available":20`)
 		require.Equal(t, map[string]payments.Entry{"checkout/o1/charge": {Order: "o1", Amount: 300, Refunded: true}}, provider.Ledger())
+	})
+}
+
+// slowProvider never answers a large charge.
+type slowProvider struct{ *payments.Mock }
+
+func (p slowProvider) Charge(ctx context.Context, c payments.Charge) error {
+	if c.Amount > 1000 {
+		return silentProvider(p).Charge(ctx, c)
+	}
+	return p.Mock.Charge(ctx, c)
+}
+
+func TestAStoppingNodeTakesOrdersAndBoundsTheirWait(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := startShop(t, slowProvider{payments.NewMock()})
+		drained := make(chan struct{})
+		defer close(drained)
+		require.NoError(t, s.System().OnStop(actor.PhaseServiceUnbind, "drain", func(context.Context) error { <-drained; return nil }))
+		s.System().BeginStop("rolling restart")
+		<-s.Context().Done()
+		s.expect("PUT", "/orders/o1", "customer=ada&product=pen&pieces=2", 200, "completed")
+		began := time.Now()
+		s.expect("PUT", "/orders/o2", "customer=ada&product=pen&pieces=10", 503, "")
+		require.LessOrEqual(t, time.Since(began), stopCheckEvery)
 	})
 }
 
