@@ -35,6 +35,5 @@ func (c *call) askActor(path string, args []string) error {
 	if got.AnswerError != "" {
 		return errors.New("there is an answer, a " + got.Type + ", but no JSON of it: " + got.AnswerError)
 	}
-	_, err = fmt.Fprintln(c.out, printable(string(got.Answer)))
-	return err
+	return c.printText(string(got.Answer))
 }

@@ -12,15 +12,24 @@ import (
 // table has lines of cells in columns.
 type table struct {
 	lines []string
+	keys  []string // the first cells of the lines with several cells, unchanged
 	names []string // what -o name prints; nil: the first column
 	wide  bool     // with the columns that -o wide adds
 }
 
 // add adds a line.
-func (t *table) add(cells ...any) { t.lines = append(t.lines, line(cells)) }
+func (t *table) add(cells ...any) {
+	if len(cells) > 1 {
+		key := fmt.Sprint(cells[0])
+		if header := t.lines == nil && key == strings.ToUpper(key) && key != strings.ToLower(key); !header && key != "" {
+			t.keys = append(t.keys, key)
+		}
+	}
+	t.lines = append(t.lines, line(cells))
+}
 
 // name says what -o name prints for the last line, if that isn't its first cell.
-func (t *table) name(name string) { t.names = append(t.names, printable(name)) }
+func (t *table) name(name string) { t.names = append(t.names, name) }
 
 // more adds cells to the last line, if the table is wide.
 func (t *table) more(cells ...any) {
@@ -58,11 +67,11 @@ func (t *table) print(w io.Writer) error {
 	return nil
 }
 
-// printable replaces characters with which a name could control the
-// terminal.
+// printable replaces characters with which a name could control the terminal. It keeps all
+// spaces, and the joiners that scripts such as Persian and sequences of emoji need.
 func printable(text string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsPrint(r) {
+		if unicode.IsGraphic(r) || unicode.Is(unicode.Join_Control, r) {
 			return r
 		}
 		return unicode.ReplacementChar
