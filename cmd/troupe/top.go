@@ -116,7 +116,7 @@ func (p *page) nodes() (t table) {
 		if !before.Time.IsZero() {
 			passed = now.Time.Sub(before.Time)
 		}
-		t.add(n.Node, cpu, size(now.HeapBytes), size(uint64(max(now.MailboxBytes, 0))), now.Entities, now.Waiting,
+		t.add(n.Node, cpu, size(now.HeapBytes), size(uint64(max(now.MailboxBytes, 0))), now.Entities, now.MailboxMessages+now.Waiting,
 			rate(now.Received, before.Received, passed), now.DeadLetters, rate(now.DeadLetters, before.DeadLetters, passed))
 	}
 	for _, why := range failed { // last, because they would end the columns
