@@ -89,7 +89,7 @@ func checkReplyError(p *program, report reporter) {
 		switch p.callee(s.call) {
 		case "persistence.Reply", "persistence.Effect.Reply", "persistence.Effects.Reply":
 			fix = "Refuse(err), or reply with actor.Failure{Err: err}"
-		case "actor.PendingReply.Reply":
+		case "actor.Responder.Reply":
 			fix = "Fail(err)"
 		}
 		report(s.message, "an error is sent as the answer, so the asker doesn't get it as its error: use %s", fix)

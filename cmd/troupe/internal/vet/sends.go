@@ -60,7 +60,7 @@ var senders = map[string]sender{
 	"persistence.Reply":         {answers, toUnknown, 2},
 	"persistence.Effect.Reply":  {answers, toUnknown, 0},
 	"persistence.Effects.Reply": {answers, toUnknown, 0},
-	"actor.PendingReply.Reply":  {answers, toUnknown, 0},
+	"actor.Responder.Reply":     {answers, toUnknown, 0},
 }
 
 // send is a call that sends a message.
