@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/httpserver"
 	"github.com/troupe-go/troupe/internal/started"
@@ -28,6 +29,9 @@ type web struct {
 // Serve makes handler the node's HTTP API. The port opens when setup has returned; until the node is
 // Up, asks wait for their timeout at most. When the node stops, it first reports that it isn't ready,
 // then drains its connections as [HTTPSettings] describes, and only then hands over its shards.
+//
+// WebSockets are drained too. After [HTTPSettings].Drain, the context of their request ends, and a second later their reads
+// fail. The node then waits up to Grace for the handlers to say goodbye and close their connections.
 //
 // The server limits request headers to 5 s and 64 KiB, whole requests to a minute, and idle
 // connections to two minutes. configure may change these and other fields of the server. [HTTPSettings]
@@ -148,6 +152,7 @@ func (n *Node) listenHTTP() error {
 	if cfg.TLSConfig != nil {
 		scheme = "https://"
 	}
+	certificate.Watch(n.System(), "the HTTP server", cfg.TLSConfig)
 	server, err := httpserver.Start(cfg, n.web.port, n.fail)
 	if err != nil {
 		return fmt.Errorf("serve HTTP: %w; choose another address with -http", err)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/internal/httpserver"
 	"github.com/troupe-go/troupe/internal/started"
 )
@@ -50,8 +52,12 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	port := newPort(cl.System(), cfg)
 	s := &Server{listener: l, known: cmp.Or(cfg.Advertise, l.Addr().String()), http: &http.Server{
 		Handler: limited(port, handler), TLSConfig: cfg.TLS.Clone(), ConnContext: markSocket,
+		ErrorLog:          slog.NewLogLogger(cl.System().Slog().Handler(), slog.LevelWarn),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
 	}}
+	component := "the management at " + s.Addr()
+	certificate.Watch(cl.System(), component, cfg.TLS)
+	s.http.RegisterOnShutdown(func() { certificate.Forget(cl.System(), component) })
 	gated := port.Guard(s.http).Listener(l)
 	if err := started.Put(cl.System(), portName, port); err != nil {
 		return nil, errors.Join(err, l.Close())

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -117,11 +118,15 @@ func (g *Gateway) start() (err error) {
 	if err != nil {
 		return err
 	}
+	certificate.WatchTransport(g.sys, g.component(), g.cfg.Transport)
 	g.mu.Lock()
 	g.open, g.cancelStopTask = true, cancel
 	g.mu.Unlock()
 	return nil
 }
+
+// component names the gateway in findings.
+func (g *Gateway) component() string { return "the gateway at " + g.Addr() }
 
 // Addr returns the address on which the gateway listens.
 func (g *Gateway) Addr() string { return g.listener.Addr() }
@@ -159,6 +164,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 	g.mu.Unlock()
 
 	g.cancelStopTask()
+	certificate.Forget(g.sys, g.component())
 	g.listener.Close()
 	g.stopHelpers()
 	for _, s := range sessions {

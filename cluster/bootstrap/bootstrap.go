@@ -2,8 +2,10 @@ package bootstrap
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/internal/httpserver"
 	"github.com/troupe-go/troupe/internal/platform"
 )
@@ -73,6 +76,8 @@ func start(cl *cluster.Cluster, cfg Config) (*Bootstrap, error) {
 	b := &Bootstrap{cl: cl, cfg: cfg, client: &http.Client{Transport: cfg.Transport, CheckRedirect: platform.Stay}}
 	b.known.Store(new([]string))
 	b.pending.Store(&pending{"it has just started", "no contact points"})
+	certificate.Watch(cl.System(), "bootstrap", cfg.TLS)
+	certificate.Watch(cl.System(), "discovery", tlsOf(cfg.Discovery))
 	var listener net.Listener
 	if cfg.Listen != "" {
 		l, err := net.Listen("tcp", cfg.Listen)
@@ -92,6 +97,19 @@ func start(cl *cluster.Cluster, cfg Config) (*Bootstrap, error) {
 	return b, b.serve(listener)
 }
 
+// tlsOf returns the TLS settings with which a discovery connects, or nil.
+func tlsOf(d Discovery) *tls.Config {
+	switch d := d.(type) {
+	case Consul:
+		return d.TLS
+	case *Consul:
+		return d.TLS
+	case *Etcd:
+		return d.TLS
+	}
+	return nil
+}
+
 // closeWithin is how long pending answers may take when the server closes.
 const closeWithin = time.Second
 
@@ -101,6 +119,7 @@ func (b *Bootstrap) serve(l net.Listener) error {
 	mux.Handle("GET "+Path, b)
 	server := &http.Server{Handler: mux, TLSConfig: b.cfg.TLS.Clone(), ReadTimeout: 5 * time.Second, WriteTimeout: 5 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10}
 	sys := b.cl.System()
+	server.ErrorLog = slog.NewLogLogger(sys.Slog().Handler(), slog.LevelWarn)
 	l = httpserver.NewGate(server, httpserver.ResourcesOf(sys.Memory().Limit()).Auxiliary(0).Connections).Listener(l)
 	serve := func() error { return server.Serve(l) }
 	if b.cfg.TLS != nil {

@@ -197,7 +197,7 @@ func (d *drill) entityOn(host string) string {
 func TestDrillDatabaseDown(t *testing.T) {
 	inDrill(t, func(t *testing.T, d *drill) {
 		d.journal.down.Store(true)
-		d.expect(first, false, "connection refused", "journal-down", "not-ready")
+		d.expect(first, false, "connection refused. As a result: the node is not ready", "journal-down")
 		require.Contains(t, d.enter(first, "health -member troupe://shop@127.0.0.2:2551"), "the node is not ready\nexit status 3\n")
 		d.nodes[0].System().Publish(persistence.Failed{ID: "cart/bob", Err: persistence.ErrUnavailable}) // and stays idle
 		d.journal.down.Store(false)
@@ -532,5 +532,18 @@ func TestDrillTroubleInAnotherZone(t *testing.T) {
 		require.Contains(t, got, far+":2551 was not examined")
 		require.True(t, strings.HasSuffix(got, "exit status 3\n"), got)
 		d.world.Heal(cl)
+	})
+}
+
+func TestDrillTopShowsTheBacklogOfAnotherNode(t *testing.T) {
+	inDrill(t, func(t *testing.T, d *drill) {
+		end := make(chan struct{})
+		defer close(end)
+		mailer, err := d.nodes[1].System().Spawn("mailer", func() runtime.Actor { return runtime.Func(func(*runtime.Context) { <-end }) })
+		require.NoError(t, err)
+		for i := range 751 {
+			mailer.Tell(i)
+		}
+		require.Regexp(t, `(?m)^127.0.0.2:2551 .* 75\d `, d.enter(first, "top"))
 	})
 }

@@ -22,6 +22,12 @@ type suspect struct {
 	processed uint64
 }
 
+// inSameTurn reports whether the actor hasn't returned since.
+func (s suspect) inSameTurn(sys *actor.System) (actor.ActorInfo, bool) {
+	info, _ := sys.Info(s.actor)
+	return info, info.Busy && info.Processed == s.processed
+}
+
 const (
 	suspectsMax = 100
 	// blockedAfter is how long an actor may take before the doctor mentions it.
@@ -52,8 +58,8 @@ func (b *blocked) paths(now time.Time) (all []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.all = slices.DeleteFunc(b.all, func(s suspect) bool {
-		info, _ := b.sys.Info(s.actor)
-		if !info.Busy || info.Processed != s.processed {
+		info, still := s.inSameTurn(b.sys)
+		if !still {
 			return true
 		}
 		if now.Sub(s.since) >= blockedAfter {

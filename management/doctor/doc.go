@@ -12,6 +12,8 @@
 //     rule.
 //   - A finding disappears with its cause. If the cause is a series of events, such as failures or
 //     lost messages, the finding disappears some time after the last event.
+//   - Each cause has one finding, whose problem also lists the consequences. So an outage of the
+//     database is the finding journal-down, and not also those of projections and reminders.
 //   - A node whose readiness or liveness probe fails has a finding that says why.
 //   - Examining is cheap enough to run each second. The mailboxes of all actors are sampled in the
 //     background, every 2 to 30 seconds: the more actors there are, the longer the interval.
@@ -22,6 +24,7 @@
 // findings; "troupe doctor" queries all nodes. Invalid settings don't reach the doctor, because the
 // node refuses them at startup.
 //
-// Read finding.go, facts.go, monitor.go, probes.go, blocked.go, backlogs.go, failures.go, rules_node.go,
+// Read finding.go, facts.go, monitor.go, probes.go, blocked.go, stuck.go, backlogs.go, failures.go,
+// certificates.go, causes.go, rules_node.go,
 // rules_work.go, rules_downing.go, rules_members.go, rules_network.go, rules_process.go.
 package doctor

@@ -6,6 +6,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/metrics"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,12 +16,14 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/internal/cgroup"
 	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/internal/directory"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/retention"
 	"github.com/troupe-go/troupe/management/internal/health"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/saga"
@@ -40,6 +43,7 @@ type facts struct {
 	members          []membership.Member
 	unreachable      []membership.Member // members that can't be reached
 	remote           remote.Stats
+	certificates     []certificate.Expiry
 	process          process
 	work             work
 	leaveTimeout     time.Duration // how long this node waits for the others when it leaves
@@ -72,6 +76,9 @@ type work struct {
 	leaseWarning   string            // what maintenance a store of leases needs
 	projections    []projection.Instance
 
+	crashesByStore   bool // a store's failure explains all of crashing
+	leasesInDatabase bool // the lease stores that fail are stores of package persistence
+
 	refusals overload.Episode // zero: nothing is refused
 
 	parkedSagas, overdueSteps map[string]int // by the type of the sagas
@@ -90,8 +97,8 @@ func factsOf(cl *cluster.Cluster) *facts {
 		now: sys.Clock().Now(), checks: health.Of(cl).Latest(), config: cl.Config(), remote: cl.Remote().Stats(),
 		leaveTimeout: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
 		self:         cl.Self(), status: view.SelfMember().Status, members: view.Members(), unreachable: view.Unreachable(),
-		process: processOf(os.ReadFile, sys.Memory()),
-		work:    work{roles: map[string]string{}, projections: projection.Running(sys)},
+		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl),
+		work: work{roles: map[string]string{}, projections: projection.Running(sys)},
 	}
 	if health.ShuttingDown(cl) {
 		f.shutdown = cmp.Or(sys.StopReason(), "stop")
@@ -110,6 +117,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 	}
 	board := condition.Of(sys)
 	f.work.leaseStores, f.work.dataStores = faultsOf(board, condition.LeaseStoreDown), faultsOf(board, condition.DataStoreDown)
+	f.work.leasesInDatabase = f.work.leaseStores != nil && !slices.ContainsFunc(f.work.leaseStores, func(fault string) bool {
+		return !strings.Contains(fault, persistence.ErrUnavailable.Error()) && !strings.Contains(fault, persistence.ErrInDoubt.Error())
+	})
 	f.work.absent = faultsOf(board, condition.ComponentAbsent)
 	f.work.reminderStores = faultsOf(board, condition.ReminderStoreDown)
 	f.work.singletons = faultsOf(board, condition.SingletonMissing)

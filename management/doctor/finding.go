@@ -29,13 +29,14 @@ type Finding struct {
 func (f Finding) String() string { return f.Problem + ": " + f.Cure }
 
 // Examine returns the findings of a node: critical ones first, and present trouble before settings.
+// A consequence of another finding is part of that finding.
 // Rules named in accepted are left out. It doesn't block, and is safe to call from anywhere.
 //
 // It includes the latest results of the checks in management.Config, and runs them again in the
 // background. From the first call on, the node samples its mailboxes and counters.
 func Examine(cl *cluster.Cluster, accepted ...string) []Finding {
 	health.Of(cl).RefreshLater()
-	return slices.DeleteFunc(monitorOf(cl).examine(), func(f Finding) bool { return slices.Contains(accepted, f.Rule) })
+	return monitorOf(cl).examine(accepted...)
 }
 
 // Rule describes a rule of the doctor.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -36,19 +35,16 @@ type monitor struct {
 	cl      *cluster.Cluster
 	blocked *blocked
 	journal *journalFailures
+	stuck   *stuckShards
 
-	mu       sync.Mutex
-	timer    actor.Timer
-	since    map[string]time.Time // of the present findings, by rule
-	backlogs backlogs
-	regions  map[string]*regionHistory
+	mu           sync.Mutex
+	timer        actor.Timer
+	since        map[string]time.Time // of the present findings, by rule
+	backlogs     backlogs
+	waiting      map[string]time.Time // since when messages wait for entities, by type
+	consequences map[string]attribution
 
 	mailboxDrops, undecodable, duplicates episode
-}
-
-type regionHistory struct {
-	waitingSince time.Time // zero: nothing waits
-	stuck        episode
 }
 
 // episode turns a counter that only grows into a condition that ends.
@@ -78,6 +74,7 @@ func monitorOf(cl *cluster.Cluster) *monitor {
 		sys.Stopped().Notify(m.stop)
 		return m, errors.Join(
 			actor.Subscribe[actor.SlowTurn](sys, sys.NewRef("/management/doctor", m.blocked)),
+			actor.Subscribe[sharding.ShardStuck](sys, sys.NewRef("/management/doctor-shards", m.stuck)),
 			actor.Subscribe[persistence.Failed](sys, sys.NewRef("/management/doctor-journal", m.journal)))
 	})
 	if err != nil { // another goroutine is stalled in the function above
@@ -88,7 +85,8 @@ func monitorOf(cl *cluster.Cluster) *monitor {
 
 func newMonitor(cl *cluster.Cluster) *monitor {
 	sys := cl.System()
-	return &monitor{cl: cl, blocked: &blocked{sys: sys}, journal: &journalFailures{sys: sys}, regions: map[string]*regionHistory{}}
+	return &monitor{cl: cl, blocked: &blocked{sys: sys}, journal: &journalFailures{sys: sys}, stuck: &stuckShards{sys: sys},
+		waiting: map[string]time.Time{}}
 }
 
 // schedule plans the nth sample.
@@ -138,42 +136,40 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 	w.duplicates = m.duplicates.update(m.cl.Audit().Found(), now, duplicatesEnd)
 	w.journalErr = m.journal.reason(now)
 	w.blocked, w.overloaded = m.backlogs.classify(sys, now, m.blocked.paths(now))
-	w.waiting, w.stuck = map[string]int{}, map[string]int{}
+	w.waiting, w.stuck = map[string]int{}, m.stuck.count()
 	for _, region := range sharding.Regions(sys) {
-		name, stats := region.Name(), region.Stats()
-		h := m.regions[name]
-		if h == nil {
-			h = &regionHistory{}
-			m.regions[name] = h
+		name, waiting := region.Name(), region.Stats().Waiting
+		switch since := m.waiting[name]; {
+		case waiting == 0:
+			delete(m.waiting, name)
+		case since.IsZero():
+			m.waiting[name] = now
+		case now.Sub(since) >= waitingMax:
+			w.waiting[name] = waiting
 		}
-		switch {
-		case stats.Waiting == 0:
-			h.waitingSince = time.Time{}
-		case h.waitingSince.IsZero():
-			h.waitingSince = now
-		case now.Sub(h.waitingSince) >= waitingMax:
-			w.waiting[name] = stats.Waiting
-		}
-		if slices.ContainsFunc(w.blocked, func(path string) bool { return strings.HasPrefix(path, "/system/sharding-"+name+"/") }) && h.stuck.total > h.stuck.before {
-			h.stuck.changed = now // the entity still hasn't returned
-		}
-		w.stuck[name] = int(h.stuck.update(stats.ShardsStuck, now, episodeEnd))
 	}
 }
 
-// examine returns all present findings.
-func (m *monitor) examine() []Finding {
+// examine returns the present findings, except the accepted ones.
+func (m *monitor) examine(accepted ...string) []Finding {
 	f := factsOf(m.cl)
 	m.journal.checked(f.checks)
-	f.work.crashing = crashLoops(m.cl.System().RecentFailures(), f.now)
+	failures := m.cl.System().RecentFailures()
+	f.work.crashing = crashLoops(failures, f.now)
+	f.work.crashesByStore = crashLoops(slices.DeleteFunc(failures, func(r actor.FailureRecord) bool { return storeFailure(r.Err) }), f.now) == nil
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.addHistory(&f.work, f.now)
+	return m.judge(f, accepted)
+}
+
+// judge applies the rules, and remembers the starts and causes of the findings. The caller holds the lock.
+func (m *monitor) judge(f *facts, accepted []string) []Finding {
 	findings, since := examine(f), map[string]time.Time{}
 	for i, found := range findings {
 		findings[i].Since = cmp.Or(m.since[found.Rule], f.now.UTC())
 		since[found.Rule] = findings[i].Since
 	}
-	m.since = since
-	return findings
+	m.since, m.consequences = since, attribute(findings, f, m.consequences)
+	return fold(findings, m.consequences, accepted)
 }

@@ -2,21 +2,22 @@ package doctor
 
 import (
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
+	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/management/internal/health"
 )
-
-// certificateMargin is how long before its end a certificate should be replaced.
-const certificateMargin = 14 * 24 * time.Hour
 
 // nodeRules judge the present state of the node and of its connections.
 var nodeRules = []rule{
 	{"journal-down", true, "look at the database and the way to it; the node recovers by itself", func(f *facts) string {
 		if len(f.checks.Journal) > 0 {
 			return "the journal is down: " + f.checks.Journal[0].Reason
+		}
+		if storeFailure(f.checks.Cluster) { // management doesn't know the journal
+			return "the journal is down: " + strings.TrimPrefix(f.checks.Cluster.Error(), fmt.Sprintf("%v: node %v: ", cluster.ErrNotReady, f.self))
 		}
 		if f.work.journalErr != "" {
 			return "the journal is down: " + f.work.journalErr
@@ -72,12 +73,7 @@ var nodeRules = []rule{
 	{"zone-unreachable", true, "look at the network between the zones; if a zone has ended for good: troupe cluster forget-zone", func(f *facts) string {
 		return listed("zones can't be reached", f.unreachableZones)
 	}},
-	{"certificate", true, "replace the certificate's files; the node loads them by itself", func(f *facts) string {
-		if end := f.remote.CertificateExpires; !end.IsZero() && end.Sub(f.now) < certificateMargin {
-			return "the certificate ends on " + end.UTC().Format(time.DateOnly)
-		}
-		return ""
-	}},
+	{"certificate", true, "replace the certificate's files; the node loads the files of its settings by itself", expiringCertificates},
 	{"overloaded", true, "add nodes or memory; troupe actor list shows what is behind", func(f *facts) string {
 		if !f.remote.Overloaded {
 			return ""
@@ -90,4 +86,12 @@ var nodeRules = []rule{
 		}
 		return fmt.Sprintf("%d messages from other nodes could not be decoded", f.work.undecodable)
 	}},
+}
+
+// onlyJournalFails reports whether the journal is the only reason why the node isn't ready.
+func (f *facts) onlyJournalFails() bool {
+	c := f.checks
+	sameAsJournal := func(j health.Failure) bool { return strings.HasSuffix(health.Failed("", c.Cluster).Reason, j.Reason) }
+	return len(c.Ready) == 0 && len(c.NotReady()) > 0 &&
+		(c.Cluster == nil || storeFailure(c.Cluster) || slices.ContainsFunc(c.Journal, sameAsJournal))
 }

@@ -170,3 +170,6 @@ func excerpt(text string) string {
 	line, _, _ := strings.Cut(text, "\n")
 	return fmt.Sprintf("%.400s", line)
 }
+
+// failsAtEvent reports whether a projection is stuck because of an event.
+func failsAtEvent(p projection.Instance) bool { return !p.Status.Stopped && p.Status.Failing.ID != "" }

@@ -42,6 +42,7 @@ type Store struct {
 	etcd         *platform.Etcd
 	prefix       string
 	revisionsMax int64
+	tls          *tls.Config
 }
 
 // New returns the store that a configuration describes. It doesn't contact etcd yet.
@@ -54,8 +55,11 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcd leases: %w", err)
 	}
-	return &Store{client, cmp.Or(cfg.Prefix, "troupe/lease/"), revisionsMax}, nil
+	return &Store{client, cmp.Or(cfg.Prefix, "troupe/lease/"), revisionsMax, cfg.TLS}, nil
 }
+
+// ClientTLS returns [Config].TLS, so that the doctor can report a client certificate that expires.
+func (s *Store) ClientTLS() *tls.Config { return s.tls }
 
 // Close closes idle connections. The store can still be used.
 func (s *Store) Close() { s.etcd.Close() }

@@ -2,6 +2,7 @@ package etcdv3
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -32,6 +33,9 @@ func New(cfg Config) (*Store, error) {
 	}
 	return &Store{cfg, newConnector(cfg), revisionsMax}, nil
 }
+
+// ClientTLS returns [Config].TLS, so that the doctor can report a client certificate that expires.
+func (s *Store) ClientTLS() *tls.Config { return s.cfg.TLS }
 
 // Close closes the connections, once the operations in progress have ended. The store can still be
 // used, and then connects again.

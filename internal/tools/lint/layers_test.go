@@ -40,6 +40,7 @@ var layers = map[string]int{
 	"internal/errclass":     2,
 	"handoff":               2,
 
+	"internal/certificate": 3,
 	"internal/owner":       3,
 	"cluster":              3,
 	"fencing":              3,

@@ -1,0 +1,43 @@
+package doctor
+
+import (
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/certificate"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/singleton"
+)
+
+// certificateMargin is how long before its end a certificate should be replaced.
+const certificateMargin = 14 * 24 * time.Hour
+
+// certificatesOf returns the certificates of all components, except those of remote.Config.Keys, which
+// remote.Stats has. Servers register their own certificates; those of the lower layers are found here.
+func certificatesOf(cl *cluster.Cluster) []certificate.Expiry {
+	sys := cl.System()
+	if cfg := cl.Remote().Config(); cfg.Keys == nil {
+		certificate.WatchTransport(sys, remoting, cfg.Transport)
+	}
+	certificate.WatchStore(sys, "the cluster's lease store", cl.Config().Lease.Store)
+	for _, c := range singleton.Configs(sys) {
+		certificate.WatchStore(sys, "the lease store of "+c.Name, c.Lease)
+	}
+	for _, region := range sharding.Regions(sys) {
+		certificate.WatchStore(sys, "the lease store of "+region.Name(), region.Config().Leases)
+	}
+	return certificate.Expiries(sys)
+}
+
+const remoting = "remoting"
+
+func expiringCertificates(f *facts) string {
+	var all []string
+	for _, c := range append([]certificate.Expiry{{Component: remoting, At: f.remote.CertificateExpires}}, f.certificates...) {
+		if !c.At.IsZero() && c.At.Sub(f.now) < certificateMargin {
+			all = append(all, "the certificate of "+c.Component+" ends on "+c.At.UTC().Format(time.DateOnly))
+		}
+	}
+	return strings.Join(all, "; ")
+}

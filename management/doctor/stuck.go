@@ -1,0 +1,60 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+// stuckShards remembers the entities that have kept a shard from stopping, until they return.
+type stuckShards struct {
+	sys *actor.System
+	mu  sync.Mutex
+	all []stuckShard
+}
+
+type stuckShard struct {
+	sharding string
+	shard    int
+	entities []suspect
+}
+
+// Deliver takes the event of a stuck shard.
+func (s *stuckShards) Deliver(event any, _ actor.PID) error {
+	e, ok := event.(sharding.ShardStuck)
+	if !ok {
+		return nil
+	}
+	stuck := stuckShard{sharding: e.Sharding, shard: e.Shard}
+	entities, err := s.sys.Select(fmt.Sprintf("/system/sharding-%s/%d:*/*", e.Sharding, e.Shard))
+	if err != nil {
+		return err
+	}
+	for _, pid := range entities.Matches() {
+		if info, _ := s.sys.Info(pid); info.Busy && len(stuck.entities) < suspectsMax {
+			stuck.entities = append(stuck.entities, suspect{actor: pid, processed: info.Processed})
+		}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.all = append(slices.DeleteFunc(s.all, func(o stuckShard) bool { return o.sharding == e.Sharding && o.shard == e.Shard }), stuck)
+	return nil
+}
+
+// count returns the shards whose entities still haven't returned, by type, and forgets the others.
+func (s *stuckShards) count() map[string]int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	byType := map[string]int{}
+	s.all = slices.DeleteFunc(s.all, func(stuck stuckShard) bool {
+		if !slices.ContainsFunc(stuck.entities, func(e suspect) bool { _, still := e.inSameTurn(s.sys); return still }) {
+			return true
+		}
+		byType[stuck.sharding]++
+		return false
+	})
+	return byType
+}
