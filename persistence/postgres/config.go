@@ -26,6 +26,10 @@ type Config struct {
 	// wait sooner. Timeout also limits connecting, shared equally among the hosts of a URL
 	// without connect_timeout, and how long a process that has vanished keeps its locks.
 	Timeout time.Duration
+	// CheckEvery is how often a store without writes tests its database, while somebody calls Store.Err, as
+	// a node's health checks do. Default 5 s. A higher value notices an outage later. Negative means never,
+	// which lets a serverless database sleep.
+	CheckEvery time.Duration
 	// Writers is the number of connections that write. Default 4. Each writes and commits
 	// for its share of the persistence ids. With more, more commits overlap; with fewer,
 	// more writes share a commit.
@@ -70,12 +74,13 @@ const (
 	batchBytesMax = 8 << 20
 )
 
-func (c Config) schema() string         { return cmp.Or(c.Schema, "troupe") }
-func (c Config) timeout() time.Duration { return cmp.Or(c.Timeout, 10*time.Second) }
-func (c Config) writers() int           { return cmp.Or(c.Writers, 4) }
-func (c Config) readers() int           { return cmp.Or(c.Readers, 4) }
-func (c Config) queueMax() int          { return cmp.Or(c.QueueMax, 4096) }
-func (c Config) batchMax() int          { return cmp.Or(c.BatchMax, 512) }
+func (c Config) schema() string            { return cmp.Or(c.Schema, "troupe") }
+func (c Config) timeout() time.Duration    { return cmp.Or(c.Timeout, 10*time.Second) }
+func (c Config) checkEvery() time.Duration { return cmp.Or(c.CheckEvery, 5*time.Second) }
+func (c Config) writers() int              { return cmp.Or(c.Writers, 4) }
+func (c Config) readers() int              { return cmp.Or(c.Readers, 4) }
+func (c Config) queueMax() int             { return cmp.Or(c.QueueMax, 4096) }
+func (c Config) batchMax() int             { return cmp.Or(c.BatchMax, 512) }
 
 var schemaName = regexp.MustCompile(`^[a-z_][a-z0-9_]{0,62}$`)
 

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
@@ -16,6 +17,8 @@ const probeEvery = time.Second
 type health struct {
 	onChange func(err error) // may be nil
 	probe    func(ctx context.Context) error
+
+	unconfirmed atomic.Bool // err has returned nil since the last test of an idle store
 
 	mu      sync.Mutex
 	trouble error // nil: none
@@ -33,6 +36,7 @@ func newHealth(onChange func(err error), probe func(ctx context.Context) error) 
 func (h *health) err() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	h.unconfirmed.Store(h.trouble == nil)
 	return h.trouble
 }
 

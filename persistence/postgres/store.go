@@ -114,6 +114,7 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	for range cfg.writers() {
 		s.writers = append(s.writers, startWriter(cfg, s.metadata, s.writing, s.readers, s.health, &s.committed))
 	}
+	s.checkIdle()
 	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
 	return s, nil
 }
@@ -140,7 +141,8 @@ func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 }
 
 // Err returns why the store can't be written to, or nil; use it in readiness checks. It
-// reflects the last attempt to write. A store that has failed retries every second. Err
+// reflects the last write, or the last test of an idle store; see Config.CheckEvery.
+// A store that has failed retries every second. Err
 // doesn't block.
 func (s *Store) Err() error {
 	if s.closed.Load() {
