@@ -91,7 +91,10 @@ func (r regionRef) ShardStuck(shard uint32, epoch actor.Epoch, entities []string
 }
 
 // ShardBusy implements host.Region.
-func (r regionRef) ShardBusy(shard uint32, epoch actor.Epoch) {
+func (r regionRef) ShardBusy(shard uint32, epoch actor.Epoch, blocked []string) {
+	if len(blocked) > 0 {
+		r.sys.Publish(ShardStuck{Sharding: r.name, Shard: int(shard), Epoch: epoch, Entities: blocked})
+	}
 	r.region.Tell(shardBusy{core.Grant{Shard: shard, Epoch: epoch}})
 }
 

@@ -547,3 +547,16 @@ func TestDrillTopShowsTheBacklogOfAnotherNode(t *testing.T) {
 		require.Regexp(t, `(?m)^127.0.0.2:2551 .* 75\d `, d.enter(first, "top"))
 	})
 }
+
+func TestDrillAStuckShardIsAFindingUntilItsEntityReturns(t *testing.T) {
+	inDrill(t, func(t *testing.T, d *drill) {
+		id := d.entityOn(first)
+		d.jobs.Ref(id).Tell(job{Takes: time.Minute})
+		time.Sleep(time.Second)
+		require.NotContains(t, d.enter(first, "shard move job "+strconv.Itoa(d.jobs.Locate(id).Shard)+" 127.0.0.2:2551"), "exit status")
+		time.Sleep(58 * time.Second)
+		d.expect(first, true, "job (1)", "actors-blocked", "shards-stuck")
+		time.Sleep(2 * time.Second)
+		d.expectHealth()
+	})
+}

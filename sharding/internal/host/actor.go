@@ -75,7 +75,7 @@ func (sh *shard) Receive(ctx *actor.Context) {
 	case forceStop:
 		sh.force(ctx)
 	case checkBusy:
-		sh.reportBusy(ctx)
+		sh.reportBusy(ctx, m.turns)
 	case checkDependents:
 		sh.serveDependents(ctx)
 	case checkStuck:

@@ -18,8 +18,13 @@ type (
 	resumeShard struct{}
 	forceStop   struct{}
 	checkStuck  struct{}
-	checkBusy   struct{}
+	busyTimer   struct{} // the key of checkBusy
+	// checkBusy has the entities that were in a turn when the hand-off began.
+	checkBusy struct{ turns turns }
 )
+
+// turns has the number of messages that each of some entities has handled, by id.
+type turns map[string]uint64
 
 // stuckAfter is how long entities that were stopped by force may take before they count
 // as stuck.
@@ -32,7 +37,7 @@ func (sh *shard) drain(ctx *actor.Context) {
 	sh.handOff = draining
 	sh.states.saving.Store(true)
 	ctx.AfterKey(forceStop{}, sh.settings.HandOffTimeout, forceStop{})
-	ctx.AfterKey(checkBusy{}, sh.settings.busyTimeout(), checkBusy{})
+	ctx.AfterKey(busyTimer{}, sh.settings.busyTimeout(), checkBusy{sh.currentTurns(ctx)})
 	sh.beginServingDependents(ctx)
 	sh.cancelled = &atomic.Bool{}
 	actors := ctx.Children()
@@ -122,7 +127,7 @@ func (sh *shard) resume(ctx *actor.Context) {
 	wasForced := sh.handOff == forced
 	sh.handOff = serving
 	sh.endServingDependents(ctx)
-	ctx.CancelKey(checkBusy{})
+	ctx.CancelKey(busyTimer{})
 	sh.states.saving.Store(false)
 	sh.forgetDone(ctx)
 	ctx.CancelKey(forceStop{})
@@ -170,10 +175,32 @@ func (sh *shard) resume(ctx *actor.Context) {
 }
 
 // reportBusy tells the region that entities still have work, so that it can call off a hand-off that nothing forces.
-func (sh *shard) reportBusy(ctx *actor.Context) {
+func (sh *shard) reportBusy(ctx *actor.Context, before turns) {
 	if (sh.handOff == draining || sh.handOff == finishing) && len(ctx.Children()) > 0 {
-		sh.table.region.ShardBusy(sh.number, sh.epoch)
+		now := sh.currentTurns(ctx)
+		blocked := slices.DeleteFunc(slices.Sorted(maps.Keys(now)), func(id string) bool {
+			handled, was := before[id]
+			return !was || handled != now[id]
+		})
+		sh.table.region.ShardBusy(sh.number, sh.epoch, blocked)
 	}
+}
+
+// currentTurns returns the entities that are in the middle of a turn.
+func (sh *shard) currentTurns(ctx *actor.Context) turns {
+	var ids []string
+	var actors []actor.PID
+	sh.mu.Lock()
+	for _, r := range sh.sorted(inTurn) {
+		ids, actors = append(ids, r.id), append(actors, r.pid)
+	}
+	sh.mu.Unlock()
+	all := turns{}
+	for i, pid := range actors {
+		info, _ := ctx.System().Info(pid)
+		all[ids[i]] = info.Processed
+	}
+	return all
 }
 
 // force stops the entities that haven't handled their messages in time.

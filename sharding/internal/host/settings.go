@@ -50,7 +50,8 @@ type Region interface {
 	// ShardStuck says that a shard should stop, but these entities don't return from Receive.
 	ShardStuck(shard uint32, epoch actor.Epoch, entities []string)
 	// ShardBusy says that a shard should stop, but its entities still have work.
-	ShardBusy(shard uint32, epoch actor.Epoch)
+	// blocked are those that haven't returned from Receive since the hand-off began.
+	ShardBusy(shard uint32, epoch actor.Epoch, blocked []string)
 	// LeaseStoreFailed says that the store of leases may not answer this node.
 	LeaseStoreFailed()
 }
