@@ -38,5 +38,5 @@
 //
 // Read step.go, config.go, errors.go, sagas.go, operate.go, info.go, list.go; then event.go and
 // progress.go, which are the stored format and its meaning; state.go, prepare.go, attempt.go, entity.go,
-// request.go, rest.go, index.go, local.go, monitor.go, type.go.
+// request.go, rest.go, index.go, local.go, failing.go, monitor.go, type.go.
 package saga

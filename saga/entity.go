@@ -134,6 +134,7 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Persist(events...).Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
 		e.progress, e.rest.used, e.repeatAt = p, now, time.Time{}
+		e.failing.observe(e, events)
 		e.doubt = e.doubt && p.at == before.at
 		if p.status() != before.status() {
 			e.statusChanged(ctx, before.status())

@@ -65,6 +65,10 @@ type Stats struct {
 	Started, Completed, Compensated uint64
 	// FailedAttempts counts the attempts of actions and compensations that have failed.
 	FailedAttempts uint64
+	// Failing is how many sagas are retrying a step that has failed three times in a row, up to 10,000.
+	Failing int
+	// LastFailure has the step and the error of the latest attempt of such a saga; empty if Failing is 0.
+	LastFailure string
 	// InMemory is how many sagas are in memory now.
 	InMemory int
 	// Overdue is how many attempts are still running 10 s after their timeout. Their sagas wait for them.
@@ -76,7 +80,9 @@ type Stats struct {
 // Stats returns the present figures. It doesn't block.
 func (t *Type) Stats() Stats {
 	c := &t.counts
+	failing, last := t.failing.count(t.sys.Clock().Now())
 	return Stats{
+		Failing: failing, LastFailure: last,
 		Started: c.started.Load(), Completed: c.completed.Load(), Compensated: c.compensated.Load(), FailedAttempts: c.failures.Load(),
 		InMemory: t.local.count(), Overdue: int(c.overdue.Load()), Parked: int(c.parked.Load()),
 	}

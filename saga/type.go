@@ -39,6 +39,7 @@ type Type struct {
 	entities  *sharding.Sharding[any]
 
 	local    local
+	failing  failing
 	indexErr atomic.Pointer[error]
 	counts   struct {
 		started, completed, compensated, failures atomic.Uint64
