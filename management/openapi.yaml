@@ -952,6 +952,7 @@ components:
         missed: {type: integer, description: How often it has found events deleted before it had read them}
         failingId: {type: string, description: The persistence id of the event that it can't handle}
         failingSeq: {type: integer, description: The sequence number of that event}
+        temporary: {type: boolean, description: "An outage or a rollout may explain the failure, so that event should not be skipped"}
     Projections:
       type: object
       required: [projections, unasked]

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 )
@@ -61,6 +62,7 @@ func (h projectionsHandler) statusOf(p projection.Instance, s projection.Status,
 		BehindSeconds: s.Behind.Seconds(), Handled: s.Handled, Skipped: s.Skipped, Trouble: s.Trouble,
 		Stopped: s.Stopped, Missed: s.Missed, FailingID: s.Failing.ID, FailingSeq: s.Failing.Seq,
 	}
+	b.Temporary = s.Failing.ID != "" && (s.Temporary || health.Of(h.cl).Latest().Unsettled(h.cl.Members()))
 	if err != nil {
 		b.Trouble = err.Error()
 	}

@@ -20,7 +20,7 @@ func (t *table) addProjections(all ...adminapi.Projection) {
 		t.add(p.Name, p.Node, p.Offset, seconds(p.BehindSeconds), p.Handled, p.Skipped, note)
 	}
 	for _, p := range all {
-		if p.FailingID != "" {
+		if p.FailingID != "" && !p.Temporary {
 			t.add(fmt.Sprintf("to skip the failing event: troupe projection skip %s %s %d -member %s", quoted(p.Name), quoted(p.FailingID), p.FailingSeq, p.Node))
 		}
 	}

@@ -62,6 +62,7 @@ type Projection struct {
 	Missed        uint64  `json:"missed,omitempty"`
 	FailingID     string  `json:"failingId,omitempty"`
 	FailingSeq    uint64  `json:"failingSeq,omitempty"`
+	Temporary     bool    `json:"temporary,omitempty"`
 }
 
 // NodeError says why a node didn't respond.

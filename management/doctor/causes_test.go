@@ -65,3 +65,19 @@ func TestConsequencesGetTimeToRecover(t *testing.T) {
 	after.now = now.Add(recoveryMax)
 	require.Equal(t, []string{"reminder-store-down"}, rulesOf(m.judge(after, nil)))
 }
+
+func TestSkippingIsAdvisedOnlyIfTheEventIsAtFault(t *testing.T) {
+	for _, stopped := range []bool{false, true} {
+		advice := func(change func(*facts, *projection.Status)) string {
+			f, s := healthy(three...), projection.Status{Trouble: "refused", Stopped: stopped, Failing: persistence.Position{ID: "cart/1", Seq: 1}}
+			change(f, &s)
+			withProjection(s)(f)
+			return fmt.Sprint(examine(f))
+		}
+		require.Contains(t, advice(func(*facts, *projection.Status) {}), "troupe projection skip")
+		require.NotContains(t, advice(func(_ *facts, s *projection.Status) { s.Temporary = true }), "skip")
+		require.NotContains(t, advice(func(_ *facts, s *projection.Status) { s.Failing.ID = "" }), "skip")
+		require.NotContains(t, advice(func(f *facts, _ *projection.Status) { f.checks = outage().checks }), "skip")
+		require.NotContains(t, advice(func(f *facts, _ *projection.Status) { f.members[1].AppVersion = "2" }), "skip")
+	}
+}

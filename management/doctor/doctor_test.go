@@ -138,6 +138,7 @@ var sick = map[string]func(f *facts){
 	"projection-stopped": withProjection(projection.Status{Trouble: "stopped after 3 tries", Stopped: true}),
 	"projection-behind":  withProjection(projection.Status{Behind: time.Hour}),
 	"sagas-parked":       func(f *facts) { f.work.parkedSagas = map[string]int{"checkout": 2, "refund": 0} },
+	"sagas-failing":      func(f *facts) { f.work.failingSagas = []string{"checkout (3, last at step charge: refused)"} },
 	"saga-steps-overdue": func(f *facts) { f.work.overdueSteps = map[string]int{"checkout": 1} },
 
 	"runs-twice":     func(f *facts) { f.work.duplicates = 1 },

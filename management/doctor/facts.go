@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"os"
 	"runtime"
@@ -87,6 +88,7 @@ type work struct {
 	absent                                              []string // components that don't run where they should
 	deletions                                           error    // why deletions of events wait
 	feedBrokers, feedsStopped, feedsBehind              []string // likewise
+	failingSagas                                        []string // likewise
 	routers, producers                                  []string // likewise
 }
 
@@ -139,6 +141,9 @@ func factsOf(cl *cluster.Cluster) *facts {
 	for _, t := range saga.Types(sys) {
 		s := t.Stats()
 		f.work.parkedSagas[t.Name()], f.work.overdueSteps[t.Name()] = s.Parked, s.Overdue
+		if s.Failing > 0 {
+			f.work.failingSagas = append(f.work.failingSagas, fmt.Sprintf("%s (%d, last at %s)", t.Name(), s.Failing, excerpt(s.LastFailure)))
+		}
 	}
 	for _, region := range sharding.Regions(sys) {
 		if region.Config().Remember != nil {

@@ -1,7 +1,6 @@
 package doctor
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -59,11 +58,6 @@ func crashLoops(failures []actor.FailureRecord, now time.Time) (all []string) {
 	return all
 }
 
-// storeFailure reports whether err says that a store of package persistence can't be used.
-func storeFailure(err error) bool {
-	return errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrInDoubt) || errors.Is(err, persistence.ErrClosed)
-}
-
 // journalFailures notices that event-sourced actors can't use their store, also on nodes whose
 // management doesn't know the journal.
 type journalFailures struct {
@@ -79,7 +73,7 @@ type journalFailures struct {
 // Deliver takes the event of a failure.
 func (j *journalFailures) Deliver(event any, _ actor.PID) error {
 	e, ok := event.(persistence.Failed)
-	if ok && storeFailure(e.Err) {
+	if ok && health.StoreFailure(e.Err) {
 		successes := j.countSuccesses()
 		j.mu.Lock()
 		defer j.mu.Unlock()

@@ -83,7 +83,7 @@ func examine(f *facts) []Finding {
 		if problem == "" {
 			continue
 		}
-		found := Finding{Rule: r.name, Critical: r.critical, Problem: problem, Cure: r.fix, Setting: r.isSetting()}
+		found := Finding{Rule: r.name, Critical: r.critical, Problem: problem, Cure: r.fix + skipAdvice(r.name, f), Setting: r.isSetting()}
 		if r.critical {
 			critical = append(critical, found)
 		} else {

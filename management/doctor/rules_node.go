@@ -16,7 +16,7 @@ var nodeRules = []rule{
 		if len(f.checks.Journal) > 0 {
 			return "the journal is down: " + f.checks.Journal[0].Reason
 		}
-		if storeFailure(f.checks.Cluster) { // management doesn't know the journal
+		if health.StoreFailure(f.checks.Cluster) { // management doesn't know the journal
 			return "the journal is down: " + strings.TrimPrefix(f.checks.Cluster.Error(), fmt.Sprintf("%v: node %v: ", cluster.ErrNotReady, f.self))
 		}
 		if f.work.journalErr != "" {
@@ -93,5 +93,5 @@ func (f *facts) onlyJournalFails() bool {
 	c := f.checks
 	sameAsJournal := func(j health.Failure) bool { return strings.HasSuffix(health.Failed("", c.Cluster).Reason, j.Reason) }
 	return len(c.Ready) == 0 && len(c.NotReady()) > 0 &&
-		(c.Cluster == nil || storeFailure(c.Cluster) || slices.ContainsFunc(c.Journal, sameAsJournal))
+		(c.Cluster == nil || health.StoreFailure(c.Cluster) || slices.ContainsFunc(c.Journal, sameAsJournal))
 }

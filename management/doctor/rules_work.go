@@ -27,13 +27,13 @@ var workRules = []rule{
 	{"crash-loop", true, "the log has the errors with their stacks; fix the handler, or stop the sender of the failing messages", func(f *facts) string {
 		return listed("actors fail again and again", f.work.crashing)
 	}},
-	{"projection-stuck", true, "fix the handler or its store, or skip the event: troupe projection skip NAME ID SEQ -yes", projections("projections are stuck", func(s projection.Status) string {
+	{"projection-stuck", true, "fix the handler or its store, or finish the rollout", projections("projections are stuck", func(s projection.Status) string {
 		if s.Stopped || s.Trouble == "" {
 			return ""
 		}
 		return failingAt(s) + s.Trouble
 	})},
-	{"projection-stopped", true, "fix the cause, then run troupe projection resume, skip or rewind", projections("projections wait for an operator", func(s projection.Status) string {
+	{"projection-stopped", true, "fix the cause, then run troupe projection resume or rewind", projections("projections wait for an operator", func(s projection.Status) string {
 		if !s.Stopped {
 			return ""
 		}
@@ -50,6 +50,9 @@ var workRules = []rule{
 	})},
 	{"sagas-parked", false, "troupe saga list TYPE parked shows why; fix the cause, then run troupe saga retry or skip", func(f *facts) string {
 		return nonZero("sagas are parked", f.work.parkedSagas)
+	}},
+	{"sagas-failing", false, "fix the service that the step calls; the sagas retry by themselves", func(f *facts) string {
+		return listed("sagas fail again and again", f.work.failingSagas)
 	}},
 	{"saga-steps-overdue", false, "the log names the sagas; make their steps return when the context ends", func(f *facts) string {
 		return nonZero("steps of sagas ignore their timeout", f.work.overdueSteps)
@@ -90,7 +93,7 @@ var workRules = []rule{
 	{"feed-broker-down", true, "check the broker, the topics and the credentials; the feed retries by itself", func(f *facts) string {
 		return listed("feeds can't use their broker", f.work.feedBrokers)
 	}},
-	{"feed-stopped", true, "fix the cause and resume the partition, or skip the record; troupe feed list shows the commands", func(f *facts) string {
+	{"feed-stopped", true, "fix the cause and resume the partition; troupe feed list shows the commands", func(f *facts) string {
 		return listed("feeds have stopped partitions", f.work.feedsStopped)
 	}},
 	{"feed-behind", false, "check that the entities confirm each record and that their store answers, or add nodes and partitions", func(f *facts) string {
@@ -172,4 +175,24 @@ func excerpt(text string) string {
 }
 
 // failsAtEvent reports whether a projection is stuck because of an event.
-func failsAtEvent(p projection.Instance) bool { return !p.Status.Stopped && p.Status.Failing.ID != "" }
+func failsAtEvent(p projection.Instance) bool {
+	return !p.Status.Stopped && p.Status.Failing.ID != "" && !p.Status.Temporary
+}
+
+// skipAdvice returns what a rule of projections or feeds adds to its fix if events are at fault for all their trouble. During an outage
+// or a rollout, skipping would lose a good event.
+func skipAdvice(rule string, f *facts) string {
+	stopped := rule == "projection-stopped"
+	blameless := func(p projection.Instance) bool {
+		s := p.Status
+		return s.Stopped == stopped && s.Trouble != "" && (s.Failing.ID == "" || s.Temporary)
+	}
+	switch {
+	case f.checks.Unsettled(f.members) || f.work.journalErr != "":
+	case rule == "feed-stopped":
+		return ", also to skip the record"
+	case (stopped || rule == "projection-stuck") && !slices.ContainsFunc(f.work.projections, blameless):
+		return "; or skip the event: troupe projection skip NAME ID SEQ -yes"
+	}
+	return ""
+}

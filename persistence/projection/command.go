@@ -80,6 +80,9 @@ type Status struct {
 	Trouble string
 	// Failing is the event that can't be handled; zero if there is none.
 	Failing persistence.Position
+	// Temporary says that Failing is probably a good event, which should not be skipped: the handler's error is an
+	// outage, or the event has a type that this release doesn't know.
+	Temporary bool
 	// Missed counts how often, since it started on its node, the projection has found that events of a
 	// persistence id were deleted before it had read them. It is a lower bound. The log names an id.
 	Missed uint64

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -29,6 +30,9 @@ type attempt struct {
 	consumed bool // AtMostOnce has stored the progress and begun to handle the batch
 	skipping bool // the failure was in skipping the event; err is why it is skipped
 }
+
+// temporary reports whether an outage or a rollout can explain the failure.
+func (a attempt) temporary() bool { return isOutage(a.err) || errors.Is(a.err, codec.ErrUnregistered) }
 
 // halt is why a projection waits for an operator.
 type halt struct {

@@ -125,7 +125,7 @@ func (p *projection) report(ctx *actor.Context) Status {
 	s.Stopped = p.halt.kind != notHalted
 	s.Trouble = cmp.Or(p.halt.text, p.failures.text, p.notices.trouble(ctx.Now()))
 	if f := p.failures.event; f != nil {
-		s.Failing = f.position()
+		s.Failing, s.Temporary = f.position(), f.temporary()
 	}
 	return lag{p.since, p.task}.in(s, ctx.Now())
 }
