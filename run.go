@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -177,6 +178,7 @@ func (p *process) start(n *Node) error {
 	if err := p.storage.watch(n); err != nil {
 		return err
 	}
+	certificate.WatchStore(n.System(), "the journal", n.backend.Store)
 	if err := n.listenHTTP(); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
@@ -25,6 +26,7 @@ func newProbes(sys *actor.System, cfg Config) health.Probes {
 		Journal: probe(), Ready: probe(cfg.Ready...), Accepted: cfg.Accepted,
 		Alive: probe(append([]Check{{"actors", newLivenessProbe(sys).check}}, cfg.Alive...)...),
 	}
+	certificate.WatchStore(sys, "the journal", cfg.Journal)
 	if journal, ok := cfg.Journal.(interface{ Err() error }); ok {
 		p.Journal = probe(Check{"journal", func(context.Context) error { return journal.Err() }})
 	}

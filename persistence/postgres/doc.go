@@ -41,5 +41,5 @@
 // append.go, claims.go, takeover.go,
 // transaction.go, delete.go, import.go, row.go, binary.go, read.go, prefetch.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,
-// health.go, idle.go, config.go, database.go, driver.go, errors.go.
+// health.go, idle.go, certificate.go, config.go, database.go, driver.go, errors.go.
 package postgres
