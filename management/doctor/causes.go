@@ -22,7 +22,7 @@ var causes = []cause{
 		"projection-stuck":    func(f *facts) bool { return !slices.ContainsFunc(f.work.projections, failsAtEvent) },
 		"singleton-missing":   func(f *facts) bool { return f.work.leasesInDatabase },
 		"reminder-store-down": nil, "data-store-down": nil, "projection-behind": nil, "sagas-failing": nil, "entities-wait": nil,
-		"mailboxes-growing": nil, "delivery-stalled": nil, "feed-behind": nil,
+		"mailboxes-growing": nil, "delivery-stalled": nil, "feed-behind": nil, "deletions-waiting": nil,
 	}},
 	{"lease-store-down", map[string]func(*facts) bool{"singleton-missing": nil, "entities-wait": nil}},
 	{"feed-broker-down", map[string]func(*facts) bool{"feed-behind": nil}},

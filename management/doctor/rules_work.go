@@ -99,7 +99,7 @@ var workRules = []rule{
 	{"feed-behind", false, "check that the entities confirm each record and that their store answers, or add nodes and partitions", func(f *facts) string {
 		return listed("feeds are behind", f.work.feedsBehind)
 	}},
-	{"deletions-waiting", false, "repair or resume the projection, or skip its failing event", func(f *facts) string {
+	{"deletions-waiting", false, "repair or resume the projection; troupe projection list shows its state", func(f *facts) string {
 		if f.work.deletions == nil {
 			return ""
 		}
