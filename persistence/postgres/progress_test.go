@@ -231,3 +231,37 @@ func TestProgressStaysInItsTableWhenTheSearchPathChanges(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 3, c.total(p, "totals"))
 }
+
+func TestAProjectionStopsIfAnEventBeforeItsOffsetIsLost(t *testing.T) {
+	t.Parallel()
+	c := newCounter(t, pgtest.Database(t), "")
+	deleted, lost := c.add(1), c.add(1)
+	p := c.project("totals", "totals", persistence.Filter{})
+	restart := func() {
+		probe := testkit.NewProbe(t, c.sys)
+		probe.Watch(p)
+		c.sys.StopActor(p)
+		probe.ExpectTerminated(p)
+		p = c.project("totals", "totals", persistence.Filter{})
+	}
+	require.Equal(t, 2, c.total(p, "totals"))
+	require.NoError(t, c.store.DeleteTo(t.Context(), "cart/1", owner, 1))
+	restart()
+	last := c.add(1)
+	require.Equal(t, 3, c.total(p, "totals"), "the deleted event at %v isn't lost", deleted)
+
+	_, err := c.db.Exec(fmt.Sprint("DELETE FROM troupe.event WHERE tx = ", lost.Commit, "; DELETE FROM troupe.deletion"))
+	require.NoError(t, err)
+	for range 2 {
+		restart()
+		require.Eventually(t, func() bool {
+			status, err := actor.Ask(t.Context(), p, projection.GetStatus{})
+			return err == nil && status.Stopped
+		}, time.Minute, 10*time.Millisecond)
+		require.Contains(t, c.ask(p, projection.GetStatus{}).Trouble, "rewind to "+last.String())
+	}
+	c.ask(p, projection.Rewind{After: last})
+	restart()
+	c.add(1)
+	require.Equal(t, 4, c.total(p, "totals"))
+}

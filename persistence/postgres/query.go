@@ -106,7 +106,7 @@ var errStandby = fmt.Errorf("%w: the server is a standby, which can't tell which
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return paging.Source{
 		Journal: s.metadata.id, Schema: s.cfg.schema(), Notifies: s.hints.listening.Load(),
-		Survey: s.survey, AtEnd: s.atEnd, Fetch: s.fetch,
+		Survey: s.survey, AtEnd: s.atEnd, Lost: s.lost, Fetch: s.fetch,
 	}.Events(ctx, f, after)
 }
 

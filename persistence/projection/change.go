@@ -87,6 +87,9 @@ func (p *projection) applyChange(ctx *actor.Context) {
 	case Resume:
 		to.Paused = false
 	case Rewind:
+		if len(p.claimed.witnesses) > 0 { // the operator has decided about events that are lost
+			p.claimed.witnesses, p.changes[0].accept = nil, true
+		}
 		to = Progress{Offset: m.After, Paused: p.halt.pause || from.Paused && !p.halt.paused}
 		if m.After.IsZero() && cfg.startsLate() {
 			to.Offset = beginning()

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/condition"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
 // claimed is what a projection has learned from its last claim.
@@ -16,6 +17,7 @@ type claimed struct {
 	source     source
 	schema     string        // of the journal
 	table      progressTable // where SQLOffsets has found the progress
+	witnesses  []scan.Witness
 	atMostOnce bool
 	again      bool // see errUnclaimed
 }
@@ -62,6 +64,7 @@ func (p *projection) claim(ctx *actor.Context) {
 		if id, schema := identify(c, cfg.Journal); id != "" { // a journal that is down is still the same
 			journal, t.call.schema = id, schema
 		}
+		t.call.witnesses = nil
 		t.call.source, t.call.hold = newSource(journal, cfg.Filter, p.parts), hold
 		t.call.issued = func(c context.Context, o persistence.Offset) error { return issued(c, cfg.Journal, cfg.Filter, o) }
 		if store := foreignStore(cfg.Target); store != nil {
@@ -84,6 +87,7 @@ func (p *projection) claim(ctx *actor.Context) {
 			p.halt = halt{}
 		}
 		p.moveTo(progress)
+		p.cursor.checked = false
 		p.unsure = p.unsure || progress.Paused // a peek ends the report of an earlier failure
 		if a := p.failures.pending; a != nil {
 			p.failures.pending = nil

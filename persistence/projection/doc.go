@@ -42,5 +42,5 @@
 // node. [NewShare] divides a projection among a number of workers that may change.
 //
 // Read projection.go, task.go, read.go, failure.go, change.go, wait.go, hold.go, notice.go, claim.go, source.go,
-// config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.
+// witness.go, config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.
 package projection

@@ -212,6 +212,9 @@ func (p *projection) handle(ctx *actor.Context) {
 		b.store = b.stored > 0 || b.seeked || due && !r.seeking && from.Offset.Before(b.reached)
 		t.batch.Store(&b)
 		to := Progress{Offset: b.reached}
+		if t.call.schema != "" && len(b.events) > 0 {
+			t.call.witnesses = witnessed(t.call.witnesses, b.events)
+		}
 		switch {
 		case err != nil || !b.store:
 			return err
@@ -228,6 +231,7 @@ func (p *projection) handle(ctx *actor.Context) {
 		}
 		switch {
 		case err == nil:
+			p.claimed.witnesses = t.call.witnesses
 			p.handled(ctx, b)
 			if p.mayHaveEvents && !b.more {
 				ctx.AfterKey(pauseTimer, gatherFor, checkJournal{})
@@ -254,7 +258,7 @@ func (p *projection) handled(ctx *actor.Context, b batch) {
 
 // passed moves the cursor to the end of a batch.
 func (p *projection) passed(ctx *actor.Context, b batch) {
-	p.cursor = cursor{b.reached, b.window, b.reached == p.cursor.offset && b.held.IsZero(), p.cursor.plain || b.plain}
+	p.cursor = cursor{b.reached, b.window, b.reached == p.cursor.offset && b.held.IsZero(), p.cursor.plain || b.plain, true}
 	p.mayHaveEvents = p.mayHaveEvents || b.more
 	switch {
 	case !b.more:

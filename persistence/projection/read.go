@@ -15,10 +15,11 @@ import (
 // cursor is how far a projection has read. It is at the stored offset or beyond; the filter selects no
 // event in between.
 type cursor struct {
-	offset persistence.Offset
-	window int  // see scan.Request
-	idle   bool // see scan.Request
-	plain  bool // the journal distorts scans, and gets none
+	offset  persistence.Offset
+	window  int  // see scan.Request
+	idle    bool // see scan.Request
+	plain   bool // the journal distorts scans, and gets none
+	checked bool // the journal has the witnesses
 }
 
 // beginning is before all events, like the zero offset, but doesn't mark a projection as new.
@@ -59,16 +60,17 @@ func (b batch) String() string {
 
 // reader makes one read, outside of the actor's turns.
 type reader struct {
-	cfg     Config
-	sys     *actor.System
-	from    cursor
-	journal string // the id with which the progress was claimed
-	most    int
-	seeking bool // a new projection looks for its start, see Config.StartAt
+	cfg       Config
+	sys       *actor.System
+	from      cursor
+	journal   string // the id with which the progress was claimed
+	most      int
+	seeking   bool // a new projection looks for its start, see Config.StartAt
+	witnesses []scan.Witness
 }
 
 func (p *projection) reader(ctx *actor.Context, most int) reader {
-	return reader{p.cfg, ctx.System(), p.cursor, p.claimed.source.Journal, most, p.seeking()}
+	return reader{p.cfg, ctx.System(), p.cursor, p.claimed.source.Journal, most, p.seeking(), p.claimed.witnesses}
 }
 
 func (p *projection) seeking() bool { return p.cfg.startsLate() && p.status.Offset.IsZero() }
@@ -129,6 +131,9 @@ func (r reader) read(ctx context.Context) (batch, error) {
 
 func (r reader) scan() *scan.Scan {
 	q := scan.Request{After: scan.Offset(r.from.offset), Events: r.most, Bytes: r.cfg.batchBytes(), Window: r.from.window, Idle: r.from.idle}
+	if !r.from.checked {
+		q.Witnesses = r.witnesses
+	}
 	if r.seeking { // the events after the first one are handled whatever their time
 		q.Events, q.Since, q.Skip = 1, r.cfg.StartAt, r.cfg.StartAtEnd
 	}

@@ -35,7 +35,7 @@ func newSource(journal string, f persistence.Filter, parts int) source {
 	return source{journal, selection{valid(f.ID), valid(f.Kind), valid(f.Tag), [2]int{first, last}}, parts}
 }
 
-func encode[T source | selection](v T) string {
+func encode[T source | selection | witnessedSource](v T) string {
 	text, _ := json.Marshal(v) // can't fail for these types
 	return string(text)
 }
@@ -74,12 +74,12 @@ func (r record) refuse(kind haltKind, format string, args ...any) error {
 	return &refusal{halt{kind: kind, text: "stopped: " + fmt.Sprintf(format, args...)}, r.progress}
 }
 
-// accepted returns the source that Save must record; empty to keep the recorded one.
-func (c *call) accepted() string {
-	if !c.accept {
+// recorded returns the source that a change of the progress must record; empty to keep the recorded one.
+func (c *call) recorded() string {
+	if !c.accept && len(c.witnesses) == 0 {
 		return ""
 	}
-	return encode(c.source)
+	return encode(witnessedSource{c.source, c.witnesses})
 }
 
 // admit decides whether the calling projection may continue from the record of its name in a store. It returns
@@ -97,6 +97,7 @@ func (c *call) admit(ctx context.Context, store any, name string, r record, fami
 	own.Journal = cmp.Or(own.Journal, was.Journal)
 	switch {
 	case bound && was == own:
+		c.witnesses = r.witnesses()
 		return "", nil
 	case bound && !was.sameJournal(own):
 		return "", r.refuse(haltSource, "its progress belongs to journal %s, but it reads journal %s. If another application uses the name %q, choose another name "+

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -28,7 +29,7 @@ const (
 	selectRows = "SELECT name, tx, nr, paused, fence, {source} FROM troupe_projection WHERE "
 	ofName     = "name = $1"
 	ofFamily   = "substr(name, 1, length(CAST($1 AS TEXT))) = $1"
-	updateRow  = `UPDATE troupe_projection SET tx = $1, nr = $2, paused = $3
+	updateRow  = `UPDATE troupe_projection SET tx = $1, nr = $2, paused = $3{set source}
 		WHERE name = $4 AND fence <= $5 AND tx = $6 AND nr = $7 AND paused = $8`
 	updateSource = "UPDATE troupe_projection SET source = $1 WHERE name = $2 AND fence <= $3"
 )
@@ -150,18 +151,11 @@ func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, f
 	if err != nil {
 		return err
 	}
-	source := callOf(ctx).accepted()
-	if source == "" { // the common case takes one round trip; a refusal is explained below
-		if rows, err := o.writer.Exec(ctx, o.DB, table.sql(updateRow), updateArgs(name, epoch, from, to)...); err != nil || rows == 1 {
-			return err
-		}
+	query, args := table.update(ctx, name, epoch, from, to)
+	if rows, err := o.writer.Exec(ctx, o.DB, query, args...); err != nil || rows == 1 { // one round trip; a refusal is explained below
+		return err
 	}
-	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error {
-		if err := table.save(ctx, tx, name, epoch, from, to); err != nil {
-			return err
-		}
-		return table.bind(ctx, tx, name, epoch, source)
-	})
+	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error { return table.save(ctx, tx, name, epoch, from, to) })
 }
 
 // querier is a database or a transaction.
@@ -209,14 +203,20 @@ func (t progressTable) bind(ctx context.Context, tx *sql.Tx, name string, epoch 
 	return err
 }
 
-// updateArgs returns the parameters of updateRow.
-func updateArgs(name string, epoch actor.Epoch, from, to Progress) []any {
-	return []any{int64(to.Offset.Commit), int64(to.Offset.Index), to.Paused, name, sortable(epoch),
+// update returns the statement that changes the progress, and its source if the call has one to record.
+func (t progressTable) update(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) (query string, args []any) {
+	args = []any{int64(to.Offset.Commit), int64(to.Offset.Index), to.Paused, name, sortable(epoch),
 		int64(from.Offset.Commit), int64(from.Offset.Index), from.Paused}
+	set := ""
+	if source := callOf(ctx).recorded(); source != "" && t.hasSource {
+		set, args = ", source = $9", append(args, source)
+	}
+	return t.sql(strings.Replace(updateRow, "{set source}", set, 1)), args
 }
 
 func (t progressTable) save(ctx context.Context, tx *sql.Tx, name string, epoch actor.Epoch, from, to Progress) error {
-	done, err := tx.ExecContext(ctx, t.sql(updateRow), updateArgs(name, epoch, from, to)...)
+	query, args := t.update(ctx, name, epoch, from, to)
+	done, err := tx.ExecContext(ctx, query, args...)
 	if err != nil {
 		return err
 	}

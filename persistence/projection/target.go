@@ -174,7 +174,7 @@ func (m *Memory) Save(ctx context.Context, name string, epoch actor.Epoch, from,
 	if r := m.all[name]; r.progress != from && !epoch.Older(r.fence) {
 		return changed(name, from)
 	}
-	return m.put(name, epoch, to, callOf(ctx).accepted())
+	return m.put(name, epoch, to, callOf(ctx).recorded())
 }
 
 // put stores the progress, and its source unless that is empty.

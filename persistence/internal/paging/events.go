@@ -30,6 +30,9 @@ type Source struct {
 	// AtEnd, which may be nil, is a cheap test whether an issued offset is the end of the journal. It may
 	// return false in doubt.
 	AtEnd func(ctx context.Context, after persistence.Offset) (bool, error)
+	// Lost returns the Commit of the first witness that is neither stored nor deleted, or 0. It is nil if offsets
+	// follow the order of commits.
+	Lost func(ctx context.Context, witnesses []scan.Witness) (uint64, error)
 	// Fetch adds the selected events of a range to page, in order, until the page is full. Then it lists
 	// the deletions in the range.
 	Fetch func(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *EventPage) error
@@ -123,10 +126,22 @@ func (src Source) all(ctx context.Context, f persistence.Filter, after persisten
 	return err
 }
 
+func (src Source) checkWitnesses(ctx context.Context, s *scan.Scan) error {
+	if src.Lost == nil || len(s.Witnesses) == 0 {
+		return nil
+	}
+	lost, err := src.Lost(ctx, s.Witnesses)
+	if err != nil || lost == 0 {
+		return err
+	}
+	return fmt.Errorf("after %v: %w, which lacks the earlier events at %v: the journal was restored, or has lost events in a failover; "+
+		"to keep the target, rewind to %[1]v", persistence.Offset(s.After), persistence.ErrOffsetAhead, persistence.Offset{Commit: lost})
+}
+
 // page yields one page, which ends at limit or earlier unless limit is zero.
 func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, limit persistence.Offset, yield func(persistence.Envelope) bool) error {
 	after, window := persistence.Offset(s.After), max(s.Window, s.Events)
-	if s.Idle && src.AtEnd != nil {
+	if s.Idle && src.AtEnd != nil && len(s.Witnesses) == 0 {
 		if end, err := src.AtEnd(ctx, after); end || err != nil {
 			s.Complete, s.Reached = err == nil, s.After
 			return err
@@ -136,6 +151,9 @@ func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, 
 		window = 0
 	}
 	r, err := src.Survey(ctx, f, after, window)
+	if err == nil {
+		err = src.checkWitnesses(ctx, s)
+	}
 	if err != nil {
 		return err
 	}

@@ -31,7 +31,20 @@ type Request struct {
 	Skip bool
 	// Idle says that the previous read has found nothing, so that a cheap test for news pays.
 	Idle bool
+	// Witnesses makes the read fail if the journal has lost one of them.
+	Witnesses []Witness
 }
+
+// Witness is an event that a reader has handled. Readers store it as JSON.
+type Witness struct {
+	Commit uint64 `json:"c"`
+	Slice  int    `json:"s"`
+	// Lane groups the events that were committed in the order of their offsets.
+	Lane uint16 `json:"l"`
+}
+
+// SameCommit reports whether two events are of one transaction.
+func (w Witness) SameCommit(other Witness) bool { return w.Commit == other.Commit }
 
 // Result is what a read has covered.
 type Result struct {
