@@ -274,9 +274,7 @@ func (a *eventSourced[S, C, E]) persisted(ctx *actor.Context, w *commandWrite[S,
 	}
 	before := a.seq
 	a.apply(w)
-	if a.original != nil {
-		a.original = &w.stored[len(w.stored)-1]
-	}
+	a.inspectWritten(ctx.System(), w.stored)
 	if len(w.tokens) > 0 {
 		a.remindersStored(ctx, w.tokens)
 	}

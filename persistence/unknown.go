@@ -63,6 +63,20 @@ func (a *eventSourced[S, C, E]) inspect(sys *actor.System, layouts *fields.Index
 	}
 }
 
+// inspectWritten notes the unknown fields of events that the actor has just stored: those that a durable state has
+// kept, and those in the events that a replica has got from a newer release.
+func (a *eventSourced[S, C, E]) inspectWritten(sys *actor.System, stored []Event) {
+	if a.original != nil {
+		a.original = &stored[len(stored)-1]
+	}
+	if _, foreign := a.hooks.(fields.Rewriter); foreign && a.cfg.Snapshots != nil {
+		layouts := &countsOf(sys).layouts
+		for _, e := range stored {
+			a.ignored = layouts.Unknown(sys.Registry(), a.ignored, e.Name, e.Payload)
+		}
+	}
+}
+
 // keepUnknown returns the payload of the next durable state, with the unknown fields of the stored state. A state
 // of another registered type starts without them.
 func (a *eventSourced[S, C, E]) keepUnknown(sys *actor.System, name string, payload []byte) ([]byte, error) {

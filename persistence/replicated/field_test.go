@@ -34,10 +34,11 @@ func (n notes[E]) Decide(s []E, command any) persistence.Effect[[]E, E] {
 func (notes[E]) Evolve(s []E, e E, _ replicated.Origin) []E { return append(s, e) }
 
 // startNotes starts a replica in a release of its own. inboxes has a function that takes the messages for each running replica.
-func startNotes[E any](t *testing.T, inboxes *sync.Map, journal persistence.Journal, name string, others ...string) (*actor.System, actor.Ref[any]) {
+func startNotes[E any](t *testing.T, inboxes *sync.Map, journal persistence.Store, name string, others ...string) (*actor.System, actor.Ref[any]) {
 	sys := testkit.New(t)
 	require.NoError(t, replicated.Register(sys.Registry()))
 	require.NoError(t, codec.Register[E](sys.Registry(), "notes.Note.v1"))
+	require.NoError(t, codec.Register[replicated.State[[]E]](sys.Registry(), "notes.State.v1"))
 	links := map[string]actor.Ref[any]{}
 	for _, other := range others {
 		link, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] { return encodingLink{t, inboxes, other} })
@@ -47,7 +48,7 @@ func startNotes[E any](t *testing.T, inboxes *sync.Map, journal persistence.Jour
 	ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] {
 		return replicated.New(notes[E]{}, replicated.Config[[]E, any]{
 			Replica: name, Others: others, Ref: func(to string) actor.Ref[any] { return links[to] },
-			Store: persistence.Config[replicated.State[[]E]]{ID: "notes@" + name, Journal: journal},
+			Store: persistence.Config[replicated.State[[]E]]{ID: "notes@" + name, Journal: journal, Snapshots: journal, SnapshotEvery: 1},
 		})
 	})
 	require.NoError(t, err)
