@@ -27,6 +27,7 @@ type layout struct {
 	kind   kind
 	fields map[string]*field // under all their names
 	elem   *layout
+	plain  []string // the names of the opaque fields of a struct, in the order of their declaration
 }
 
 // field is a field of a struct.
@@ -114,6 +115,9 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 	add := func(name string, f *field) {
 		if old := l.fields[name]; old == nil || old.kind == removed && f.kind != removed {
 			l.fields[name] = f
+			if f.kind == opaque {
+				l.plain = append(l.plain, name)
+			}
 		}
 	}
 	var embedded []reflect.Type

@@ -67,6 +67,21 @@ func content(value []byte) []byte {
 	return value[min(size, len(value)):]
 }
 
+// onlyPlainFields reports whether a value is a small map of a struct's plain fields, in their order. That is the
+// common case in a recovery, and needs no look-up. In doubt it returns false.
+func onlyPlainFields(l *layout, value []byte) bool {
+	if len(value) == 0 || value[0]&0xf0 != 0x80 {
+		return false
+	}
+	rest := value[1:]
+	for _, name := range l.plain {
+		if n := 1 + len(name); len(name) < 32 && len(rest) > n && rest[0] == 0xa0|byte(len(name)) && string(rest[1:n]) == name {
+			_, rest = msgpack{}.next(rest[n:])
+		}
+	}
+	return len(rest) == 0
+}
+
 func (msgpack) open(value []byte) (kind, []byte) {
 	switch {
 	case len(value) == 0:

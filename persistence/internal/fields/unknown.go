@@ -38,7 +38,7 @@ func Add(paths []Path, p Path) []Path {
 
 // Unknown adds the fields of a payload that its type lacks to paths. A field that is nil doesn't count.
 func (x *Index) Unknown(reg *codec.Registry, paths []Path, name string, payload []byte) []Path {
-	if r := x.root(reg, name); r != nil && r.kind != opaque {
+	if r := x.root(reg, name); r != nil && r.kind != opaque && !onlyPlainFields(r.layout, payload) {
 		s := search{x, reg, r, false}
 		if s.finds(r.layout, payload, "", nil) { // the common case builds no paths
 			s.finds(r.layout, payload, r.name, &paths)
