@@ -40,3 +40,17 @@ func withoutStandIn(t target) target {
 	}
 	return t
 }
+
+// withStandIn returns the ref of the standInHandler in front of an actor, and other refs unchanged. Both have one
+// location, and programs know only the handler's ref.
+func withStandIn(pid PID) PID {
+	if pid.p == nil {
+		return pid
+	}
+	if c, ok := pid.p.t.(*cell); ok && c.parent == c.sys.system {
+		if front, ok := c.sys.standIns.Load(pid.p); ok {
+			return PID{p: front.(*process)}
+		}
+	}
+	return pid
+}

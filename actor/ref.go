@@ -317,6 +317,9 @@ func (v *VirtualRef) Init(s *System, h Handler) {
 	if w, ok := h.(watchable); ok {
 		t.watches = &watches{handler: w}
 	}
+	if in, ok := h.(standInHandler); ok {
+		s.standIns.Store(in.Actor().p, &t.process)
+	}
 }
 
 // PID returns the ref.

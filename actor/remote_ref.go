@@ -341,7 +341,7 @@ func readRef[M any](s codec.Scope, from *wire.Reader) Ref[M] {
 		from.Fail("%v %v", ErrNoSystem, loc)
 		return Ref[M]{}
 	}
-	return Ref[M](sys.RefOf(loc))
+	return Ref[M](withStandIn(sys.RefOf(loc)))
 }
 
 // EncodeMsgpack writes the ref as bytes.
@@ -406,5 +406,5 @@ func (s *System) ParseRef(text string) (PID, error) {
 	if loc.Addr == s.Addr() && (loc.Addr != "" || loc.ID != 0) {
 		loc.UID = s.uid
 	}
-	return s.RefOf(loc), nil
+	return withStandIn(s.RefOf(loc)), nil
 }

@@ -77,6 +77,7 @@ type System struct {
 	backlogs    backlogs
 	notices     notices
 	sendable    *sendableCheck // nil: none
+	standIns    sync.Map       // from an actor's process to that of the standInHandler in front of the actor
 }
 
 // wiring is what [System.Attach] sets.
