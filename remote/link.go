@@ -1,7 +1,9 @@
 package remote
 
 import (
+	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -277,7 +279,11 @@ func (p *peer) drop(to actor.Location, msg any, from actor.PID, reason actor.Dro
 
 func (p *peer) refuseToEncode(to actor.Location, msg any, from actor.PID, err error) error {
 	r := p.node
-	r.warnOnce(fmt.Sprintf("encode %T", msg), func() {
+	typ := reflect.TypeOf(msg)
+	if missing, ok := errors.AsType[*codec.UnregisteredError](err); ok && missing.Type != nil {
+		typ = missing.Type // msg may be the envelope of many types
+	}
+	r.warnOnce(fmt.Sprintf("encode %v", typ), func() {
 		r.log().Warn().Stringer("to", to).Err(err).Msg("message can't be sent to another node")
 	})
 	return p.drop(to, msg, from, actor.DropEncode, err)
