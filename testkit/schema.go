@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,8 +15,9 @@ import (
 
 var updateSchema = flag.Bool("schema.update", false, "write the schemas of messages to their files instead of comparing them")
 
-// Schema compares the types in a registry with a schema file, such as
-// "testdata/messages.schema", and fails the test with a list of the differences. Changes
+// Schema compares the application's types in a registry with a schema file, such as
+// "testdata/messages.schema", and fails the test with a list of the differences. Troupe's own
+// types, whose names begin with "troupe.", are ignored in both. Changes
 // that break running nodes or stored data are marked with "!". To write the file, the first
 // time or because a change is intended, run
 //
@@ -29,7 +31,7 @@ func Schema(t testing.TB, reg *codec.Registry, file string) {
 
 func schemaFile(t testing.TB, reg *codec.Registry, file string, update bool) {
 	t.Helper()
-	is := reg.Schema()
+	is := applicationTypes(reg.Schema())
 	b, err := os.ReadFile(file)
 	missing := errors.Is(err, fs.ErrNotExist)
 	if err != nil && !missing {
@@ -37,7 +39,7 @@ func schemaFile(t testing.TB, reg *codec.Registry, file string, update bool) {
 	}
 	changes := ""
 	if !missing {
-		changes = schemaChanges(t, file, string(b), is)
+		changes = schemaChanges(t, file, applicationTypes(string(b)), is)
 	}
 	switch {
 	case update:
@@ -50,6 +52,13 @@ func schemaFile(t testing.TB, reg *codec.Registry, file string, update bool) {
 	case changes != "":
 		t.Errorf("messages have changed since %s was written:\n%s\nLines with ! break what is stored or sent by other releases. If this is meant, run the test with -schema.update.", file, changes)
 	}
+}
+
+// applicationTypes returns a schema without Troupe's own types. Each type is one paragraph.
+func applicationTypes(schema string) string {
+	paragraphs := strings.Split(strings.TrimRight(strings.ReplaceAll(schema, "\r\n", "\n"), "\n"), "\n\n")
+	paragraphs = slices.DeleteFunc(paragraphs, func(p string) bool { return strings.HasPrefix(p, "troupe.") })
+	return strings.Join(paragraphs, "\n\n") + "\n"
 }
 
 func schemaChanges(t testing.TB, file, was, is string) string {

@@ -72,3 +72,17 @@ func TestSchemaShowsWhatHasChanged(t *testing.T) {
 	r.run(func() { schemaFile(r, young, file, false) })
 	require.False(t, r.failed, r.said)
 }
+
+func TestSchemaIgnoresTroupesOwnTypes(t *testing.T) {
+	before, after := codec.NewRegistry(), codec.NewRegistry()
+	require.NoError(t, codec.Register[orderOld](before, "order.v1"))
+	require.NoError(t, codec.Register[orderNew](before, "troupe.Removed.v1"))
+	require.NoError(t, codec.Register[orderOld](after, "order.v1"))
+	require.NoError(t, codec.Register[orderNew](after, "troupe.Added.v1"))
+	file := filepath.Join(t.TempDir(), "messages.schema")
+	writeSchema(t, file, before.Schema()) // with all types, as release 0.3 writes the file
+
+	r := &recorded{TB: t}
+	r.run(func() { schemaFile(r, after, file, false) })
+	require.False(t, r.failed, r.said)
+}
