@@ -3,6 +3,7 @@ package troupetest
 import (
 	"database/sql"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/troupe-go/troupe"
@@ -18,6 +19,10 @@ type Config struct {
 	// Roles are roles of every node, besides those in Settings. Give the node of [Start] all roles of
 	// the service.
 	Roles []string
+	// StoreRoles are the roles whose nodes have a store in production. A simulated node without any of
+	// them gets no store. Start first runs setup for each other role alone, on a node without a store.
+	// Default nil: every node has a store.
+	StoreRoles []string
 	// Driver opens the database of troupe.Node.DB in a temporary file, such as sqlite.Driver{}.
 	// Default nil: the nodes have no SQL database.
 	Driver persistence.Driver
@@ -34,6 +39,11 @@ func configOf(t testing.TB, optional []Config) Config {
 		return Config{}
 	}
 	return optional[0]
+}
+
+// hasStore reports whether a node with the roles has a store.
+func (c Config) hasStore(roles ...string) bool {
+	return c.StoreRoles == nil || slices.ContainsFunc(roles, func(role string) bool { return slices.Contains(c.StoreRoles, role) })
 }
 
 // openDB returns the SQL database of a test, or nil without a driver.

@@ -2,6 +2,7 @@ package troupetest
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -41,9 +42,30 @@ const (
 func Start(t testing.TB, setup func(n *troupe.Node) error, cfg ...Config) *Node {
 	t.Helper()
 	n := &Node{t: t, cfg: configOf(t, cfg), setup: setup}
+	for _, role := range slices.Concat(n.cfg.Settings.Cluster.Roles, n.cfg.Roles) {
+		if !n.cfg.hasStore(role) {
+			n.tryWithoutStore(role)
+		}
+	}
 	n.backend = troupe.Backend{Store: persistence.NewMemory(), Reminders: &reminder.Memory{}, Offsets: &projection.Memory{}, DB: n.cfg.openDB(t)}
 	n.start()
 	return n
+}
+
+// tryWithoutStore starts and stops a node that has only one role, and no store.
+func (n *Node) tryWithoutStore(role string) {
+	n.t.Helper()
+	alone := &Node{t: n.t, cfg: n.cfg, setup: func(node *troupe.Node) error {
+		if err := n.setup(node); err != nil {
+			return fmt.Errorf("a node of the role %q, which isn't in Config.StoreRoles: %w", role, err)
+		}
+		return nil
+	}}
+	alone.cfg.Roles, alone.cfg.Settings.Cluster.Roles = []string{role}, nil
+	alone.start()
+	if err := alone.System().Stop(context.Background()); err != nil {
+		n.t.Fatalf("stop the node of the role %q: %v", role, err)
+	}
 }
 
 // Restart stops the node in order, and starts a new node on the same stores. It calls setup again.

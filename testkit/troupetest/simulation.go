@@ -68,6 +68,9 @@ func (s *Simulation) adjust(_ *simtest.Node, simulated *cluster.Config) {
 func (s *Simulation) open(node *simtest.Node, cl *cluster.Cluster) error {
 	store := node.Store()
 	backend := troupe.Backend{Store: store, Reminders: store.Reminders(), Offsets: store.Offsets(), DB: s.db}
+	if !s.cfg.hasStore(cl.Config().Roles...) {
+		backend = troupe.Backend{}
+	}
 	n, err := troupe.Attach(cl, backend, s.cfg.Settings, s.setup)
 	if err != nil {
 		if !cl.System().Stopping() {
