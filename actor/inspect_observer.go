@@ -23,11 +23,12 @@ type Observer struct {
 	Activity func(Activity)
 	// CheckContext reports every use of a [Context] outside of its actor's turn, as
 	// ActivityMisused. It costs some microseconds per turn and per call, so it is for
-	// tests.
+	// tests. Without it, a use on another goroutine while the actor runs may go unreported.
 	CheckContext bool
 	// Unsendable is called once for each type that can't be encoded although it might have to be:
 	// a message to an entity, a singleton, a cluster router, a topic or a service of a cluster, or
 	// a reply of one of them, even if both ends are on this node. The message is still delivered.
+	// It is also called when a program recognizes an unregistered error in such a reply.
 	// The check encodes each such message, so it is for tests.
 	Unsendable func(typ reflect.Type, err error)
 
@@ -131,7 +132,7 @@ func (s *System) callObserver(a *Activity) {
 // observe shows a message to the observer's Send and returns the one to deliver.
 func (s *System) observe(to *process, env envelope) (envelope, error) {
 	if s.sendable != nil {
-		s.sendable.sending(to, env)
+		env.msg = s.sendable.sending(to, env)
 	}
 	if s.observer.Send == nil || isDrain(env.msg) {
 		return env, nil

@@ -21,6 +21,8 @@ type sendableCheck struct {
 	requests map[sentRequest]string // the component, for messages with an actor as their sender
 	replies  map[replyRoute]string  // the component
 	reported map[reflect.Type]bool
+
+	errors sync.Map // the descriptions of the reported errors
 }
 
 type sentRequest struct {
@@ -105,8 +107,8 @@ func (c *sendableCheck) handling(handler, sender *process, msg any) {
 	}
 }
 
-// sending checks a message if it is a reply of a component.
-func (c *sendableCheck) sending(to *process, env envelope) {
+// sending checks a message if it is a reply of a component, and returns the message to deliver.
+func (c *sendableCheck) sending(to *process, env envelope) any {
 	route := replyRoute{env.from, to}
 	_, asker := to.t.(*reply)
 	if asker {
@@ -121,6 +123,57 @@ func (c *sendableCheck) sending(to *process, env envelope) {
 	if ok && env.from != to {
 		_, msg := plain(PID{}, env.msg)
 		c.encode("a reply of "+component, msg)
+		if failure, ok := untraced(env.msg).(Failure); ok && asker && failure.Err != nil {
+			return c.watchError(component, failure)
+		}
+	}
+	return env.msg
+}
+
+// watchError returns a failure whose error notices when a program relies on what another node wouldn't receive.
+func (c *sendableCheck) watchError(component string, failure Failure) Failure {
+	var remote Failure
+	encoded, err := failure.AppendWire(c.sys.Scope(), nil)
+	if err != nil || remote.DecodeWire(c.sys.Scope(), encoded) != nil {
+		return failure
+	}
+	return Failure{Err: &watchedError{error: failure.Err, remote: remote.Err, check: c, component: component}}
+}
+
+// watchedError is the error of a component's reply.
+type watchedError struct {
+	error
+	remote    error // what another node would receive
+	check     *sendableCheck
+	component string
+}
+
+// Unwrap returns the original error.
+func (e *watchedError) Unwrap() error { return e.error }
+
+// Is reports a target that only the original error matches. The match itself is left to Unwrap.
+func (e *watchedError) Is(target error) bool {
+	if errors.Is(e.error, target) && !errors.Is(e.remote, target) {
+		e.report(reflect.TypeOf(target), fmt.Sprintf("%q", target))
+	}
+	return false
+}
+
+// As is Is for the types of a program's errors.
+func (e *watchedError) As(target any) bool {
+	typ := reflect.TypeOf(target).Elem()
+	if typ.Kind() != reflect.Interface && !sendable.IsOwn(typ) && !errors.As(e.remote, target) && errors.As(e.error, target) {
+		e.report(typ, "of type "+typ.String())
+	}
+	return false
+}
+
+func (e *watchedError) report(typ reflect.Type, what string) {
+	c := e.check
+	if _, again := c.errors.LoadOrStore(what, struct{}{}); !again {
+		err := fmt.Errorf("the error %s, in a reply of %s, is recognized only on the node that made it: "+
+			"register it with troupe.NamedError or codec.RegisterError", what, e.component)
+		c.sys.isolate("Observer.Unsendable", func() { c.sys.observer.Unsendable(typ, err) })
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/sendable"
 )
 
 // The limits of a transfer; package handoff documents them.
@@ -75,7 +76,13 @@ func Encode(sys *actor.System, s State) (b []byte, err error) {
 // Decode sets the state's variable to what [Encode] has returned. It leaves the variable alone if b
 // is empty, or after an error.
 func Decode(sys *actor.System, s State, b []byte) error {
-	if s.variable == nil || len(b) == 0 {
+	if s.variable == nil {
+		return nil
+	}
+	if check, _ := actor.Extension(sys, sendable.Off); check != nil { // a test with one node never encodes the state
+		check("the successor of an actor with warm state", s.variable.load(), actor.PID{})
+	}
+	if len(b) == 0 {
 		return nil
 	}
 	return isolated(func() error {
