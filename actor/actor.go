@@ -1,6 +1,9 @@
 package actor
 
-import "fmt"
+import (
+	"fmt"
+	"reflect"
+)
 
 // Actor handles messages, one at a time.
 //
@@ -99,6 +102,7 @@ func (t *typed[M]) Receive(ctx *Context) {
 		s.Signal(ctx, msg)
 		return
 	}
+	ctx.cell.checkTimer(reflect.TypeFor[M]())
 	ctx.Unhandled()
 }
 

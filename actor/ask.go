@@ -272,6 +272,7 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 	}
 	r := c.sys.newReply(to, wait)
 	k := &continuation{incarnation: c.incarnation, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
+	c.answered = true
 	c.acceptWork(k)
 	request, answered := c.sys.traceAsk(ctx, to, msg)
 	expiry := r.expire(wait, false)
@@ -320,6 +321,7 @@ func (r *reply) decide(value any, err error) bool {
 	}
 	if _, late := err.(*timeoutError); late {
 		r.sys.counters.askTimeouts.Add(1)
+		r.sys.reportUnanswered(&r.askScope)
 	}
 	if _, refused := value.(Failure); refused || err != nil {
 		if stats := askStatsOf(r.asked); stats != nil {

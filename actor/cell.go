@@ -55,7 +55,7 @@ type cell struct {
 	// ---- owned by the turn ----
 	worker      *worker // runs the turn; nil with other executors
 	phase       phase
-	guarded     bool   // check uses of the Context; see Observer.CheckContext
+	answered    bool   // the handler has answered the ask, passed it on, or arranged a later answer
 	detached    bool   // ignore the asker's deadline while handling this message
 	background  bool   // the running continuation belongs to work that a Drain ignores
 	accepted    uint16 // results of work that a Drain waits for
@@ -107,7 +107,7 @@ type extras struct {
 	cause     error         // why the actor is suspended, or has ended
 	life      Timer         // stops the actor at the end of its Lifetime
 	lane      *lane         // set when the cell is created
-	turnOn    atomic.Uint64 // the goroutine that runs the turn, if the cell is guarded; 0: none
+	turnOn    atomic.Uint64 // see cell.runner, if the system has an Observer; 0: no turn runs
 }
 
 func (c *cell) extras() *extras {
@@ -131,7 +131,6 @@ func newCell(sys *System, parent *cell, name string, s spec) *cell {
 	}
 	if sys.observer != nil {
 		c.extras() // with extras, each message passes unwrap, which informs the observer
-		c.guarded = sys.observer.CheckContext
 	}
 	return c
 }

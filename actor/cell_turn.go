@@ -5,8 +5,8 @@ import "github.com/troupe-go/troupe/internal/lifecycle"
 // Run is one turn: signals first, then messages, then signals again. Only the executor
 // calls it.
 func (c *cell) Run() {
-	if c.guarded {
-		c.x.turnOn.Store(goroutineNumber())
+	if c.sys.observer != nil {
+		c.x.turnOn.Store(c.runner())
 	}
 	if c.sys.labels {
 		defer c.profiled()()
@@ -69,7 +69,7 @@ func (c *cell) receptive() bool { return c.active() && c.awaiting == 0 }
 
 // endTurn makes the cell idle, or schedules another turn.
 func (c *cell) endTurn() {
-	if c.guarded { // before the next turn can begin, on another goroutine
+	if c.sys.observer != nil { // before the next turn can begin, on another goroutine
 		c.x.turnOn.Store(0)
 	}
 	w, handled := c.worker, c.handled
@@ -161,8 +161,9 @@ func (c *cell) one(env envelope) {
 	}
 	c.msg, c.from = env.msg, env.from
 	ctx := &c.ctx
-	if a := askScopeOf(env.from); a != nil {
-		ctx = c.contextOf(a)
+	a := askScopeOf(env.from)
+	if a != nil {
+		ctx, c.answered = c.contextOf(a, env.from), false
 	}
 	if c.x == nil {
 		c.actor.Receive(ctx)
@@ -170,6 +171,9 @@ func (c *cell) one(env envelope) {
 		c.behave(ctx)
 	}
 	c.detached = false
+	if a != nil && !c.answered && !c.failing() {
+		c.noteUnanswered(a, env)
+	}
 	if c.x != nil {
 		c.finishMessage(env.msg)
 	}

@@ -12,7 +12,7 @@ import (
 
 // Context is an actor's view of itself and its surroundings. It is valid only on the actor's
 // own turn: don't keep it or pass it to another goroutine. For work on another goroutine, use
-// [Go], which provides a context for it.
+// [Go], which provides a context for it. To answer after the turn, use [ReplyLater].
 //
 // A Context is also a context.Context. It is done when the actor has stopped or, if it came with
 // the request of an ask, when the asker's deadline has passed. The methods of that interface are
@@ -32,8 +32,8 @@ func (c *Context) Message() any {
 // Sender returns the sender of the message being handled: the actor that used
 // [Context.Tell], or the asker. It is the zero PID if there is none.
 func (c *Context) Sender() PID {
-	c.onTurn()
-	return PID{p: c.cell.from}
+	to, _ := c.sender()
+	return PID{p: to}
 }
 
 // Self returns the actor's own ref.
@@ -74,15 +74,15 @@ func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
 	c.send(to, msg, sender.PID().p)
 }
 
-// Reply sends msg to the sender of the message being handled.
-func (c *Context) Reply(msg any) { c.send(PID{p: c.cell.from}, msg, &c.cell.process) }
-
 // Forward passes on the message being handled, with its original sender.
 func (c *Context) Forward(to Addressable) { c.send(to, c.cell.msg, c.cell.from) }
 
 // send checks the turn for its callers, so that the compiler can inline them.
 func (c *Context) send(to Addressable, msg any, from *process) {
 	c.onTurn()
+	if from != &c.cell.process {
+		c.cell.answered = true // the receiver answers
+	}
 	pid := to.PID()
 	if pid.p == nil {
 		c.cell.sys.drop(pid, msg, PID{p: from}, DropNoRecipient)
@@ -108,9 +108,6 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 	}
 	pid.p.tell(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
 }
-
-// Reply answers a request. The compiler checks the type of the answer.
-func Reply[R any](ctx *Context, _ Request[R], r R) { ctx.Reply(r) }
 
 // Unhandled says that the actor doesn't handle the current message, which is then published
 // as an [Unhandled] event. For a [Terminated] the actor fails with [ErrDeathPact] instead.

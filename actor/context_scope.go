@@ -2,6 +2,7 @@ package actor
 
 import (
 	"context"
+	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 // and a message with a deadline or a span gets a separate Context.
 type scope struct {
 	deadline time.Time                  // zero: none
+	asker    *process                   // whose request the Context came with; nil: none
 	state    atomic.Pointer[scopeState] // nil while there are no values and nobody has called Done
 }
 
@@ -27,6 +29,8 @@ type scopeState struct {
 	// Value and registers derived contexts there, so they need no goroutine and never call Err of
 	// the Context, whose result Detach can change.
 	std context.Context
+	// unanswered is the type of the ask's request, if a handler has returned without answering.
+	unanswered reflect.Type
 }
 
 // askScope is the deadline of an ask, together with the memory for the Context of the first
@@ -52,13 +56,13 @@ func askScopeOf(p *process) *askScope {
 }
 
 // contextOf returns the Context for the request of an ask.
-func (c *cell) contextOf(a *askScope) *Context {
+func (c *cell) contextOf(a *askScope, asker *process) *Context {
 	if !a.ctx.scope.CompareAndSwap(nil, &a.scope) { // the request was forwarded or stashed
 		ctx := &Context{cell: c}
-		ctx.scope.Store(&scope{deadline: a.deadline})
+		ctx.scope.Store(&scope{deadline: a.deadline, asker: asker})
 		return ctx
 	}
-	a.ctx.cell = c
+	a.ctx.cell, a.asker = c, asker
 	return &a.ctx
 }
 
@@ -81,7 +85,7 @@ func (c *Context) Detach() {
 	c.onTurn()
 	c.cell.detached = true
 	if s := c.scope.Load(); s != nil && !s.deadline.IsZero() {
-		unlimited := &scope{}
+		unlimited := &scope{asker: s.asker}
 		if state := s.state.Load(); state != nil {
 			unlimited.state.Store(&scopeState{values: state.values})
 		}
@@ -162,7 +166,7 @@ func (c *Context) started() *scopeState {
 		c.scope.CompareAndSwap(nil, &scope{})
 	}
 	s := c.scope.Load()
-	if was := s.state.Load(); !was.isStarted() {
+	for was := s.state.Load(); !was.isStarted(); was = s.state.Load() {
 		c.start(s, was)
 	}
 	state := s.state.Load()
@@ -177,7 +181,7 @@ func (c *Context) start(s *scope, was *scopeState) {
 	own := &c.cell.ctx
 	next := &scopeState{}
 	if was != nil {
-		next.values = was.values
+		next.values, next.unanswered = was.values, was.unanswered
 	}
 	if c != own && s.deadline.IsZero() { // shares the end of the actor, and so leaves nothing behind
 		life := own.started()

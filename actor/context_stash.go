@@ -20,6 +20,7 @@ func (c *Context) Stash() error {
 	if x.stashedAt != notStashed {
 		return ErrStashed
 	}
+	cell.answered = true
 	full := len(x.stash) >= cell.spec.stashMax
 	overBudget := !full && !cell.chargeStash()
 	if cell.sys.observer != nil && (full || x.origin == nil) {

@@ -19,6 +19,7 @@
 //   - No limit of a mailbox or of the system drops the runtime's own messages, such as timers, results of
 //     [Go] and the messages of Troupe's protocols. Under Config.MailboxBytes, a flood of one actor
 //     leaves room for the others.
+//   - A [Responder] answers only the sender of its request.
 //   - Receive may block. Blocking delays only the actor itself.
 //   - The package gets goroutines, time and random numbers only from the [Executor], the
 //     [Clock] and the seed in its [Config].
@@ -27,6 +28,7 @@
 //
 //   - Don't change a message after sending it.
 //   - Use a [Context] only during its actor's turn. To wait for something asynchronously, use [Go].
+//     To answer in a later turn or from another goroutine, use [ReplyLater].
 //   - Stop each system that you create, with [System.Stop].
 //
 // # Tour

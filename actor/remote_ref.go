@@ -28,6 +28,7 @@ type remoteTarget struct {
 type remoteAsk struct {
 	target           remoteTarget
 	claimed, limited atomic.Bool // one goroutine writes the deadline, and then publishes it
+	answered         atomic.Bool
 	askScope
 }
 
@@ -82,6 +83,7 @@ func (t *remoteTarget) outgoing(env envelope) any {
 // answer records that an ask is about to get its answer.
 func (t *remoteTarget) answer() {
 	if t.ask != nil {
+		t.ask.answered.Store(true)
 		t.sys.remoteRefs.answered(&t.loc)
 	}
 }

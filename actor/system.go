@@ -77,7 +77,8 @@ type System struct {
 	backlogs    backlogs
 	notices     notices
 	sendable    *sendableCheck // nil: none
-	standIns    sync.Map       // from an actor's process to that of the standInHandler in front of the actor
+	mistakes    mistakes
+	standIns    sync.Map // from an actor's process to that of the standInHandler in front of the actor
 }
 
 // wiring is what [System.Attach] sets.
@@ -130,6 +131,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	s.events.process = process{sys: s, t: &s.events}
 	s.random = rand.New(&lockedSource{src: s.source("supervisor")})
 	s.checkSendable()
+	s.reportMistakes()
 	s.grow()
 	return s, nil
 }

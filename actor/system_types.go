@@ -44,6 +44,16 @@ func (t *actorTypes) number(of reflect.Type) uint32 {
 	return n
 }
 
+// typeOf returns the type with a number, or nil. It is slow.
+func (t *actorTypes) typeOf(number uint32) reflect.Type {
+	for of, n := range t.numbers.Range {
+		if n == number {
+			return of.(reflect.Type)
+		}
+	}
+	return nil
+}
+
 // uniqueName returns the short name of a type. If another type has that name already, the result has the
 // import path instead of the package's name and, if even that is taken, a number. The caller holds the lock.
 func (t *actorTypes) uniqueName(of reflect.Type) string {
@@ -94,8 +104,11 @@ func (f *status) typeNumber() uint32 { return f.Load() &^ halted }
 // countType notes the type of an actor that starts for the first time.
 func (c *cell) countType() {
 	if c.status.typeNumber() == 0 {
-		n := c.sys.types.number(reflect.TypeOf(innermost(c.actor)))
+		typ := reflect.TypeOf(innermost(c.actor))
+		n := c.sys.types.number(typ)
 		c.status.Or(n)
-		c.sys.types.counts[n].created.Add(1)
+		if c.sys.types.counts[n].created.Add(1) == 1 || n == typesMax {
+			c.sys.mistakes.CheckHooks(typ, actorHooks)
+		}
 	}
 }

@@ -72,6 +72,7 @@ func (c *cell) follow(ctx *Context) *Context {
 	a := &activeSpan{sys: c.sys, onEnd: s.End}
 	a.state.values = cmp.Or(s.Values, context.Background())
 	a.scope.deadline, _ = ctx.Deadline()
+	a.scope.asker = ctx.asker()
 	a.scope.state.Store(&a.state)
 	a.ctx.cell = c
 	a.ctx.scope.Store(&a.scope)

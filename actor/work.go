@@ -94,6 +94,7 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	c := ctx.cell
 	workCtx := c.extras().work.get(c, c.span())
 	k := &continuation{incarnation: c.incarnation, await: await, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
+	c.answered = true
 	c.acceptWork(k)
 	if await {
 		c.awaiting++

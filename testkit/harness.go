@@ -225,6 +225,10 @@ func (h *Harness) sent(m actor.Sending) (any, error) {
 
 // acted records what else the actor does.
 func (h *Harness) acted(a actor.Activity) {
+	if a.Kind == actor.ActivityMisused {
+		h.t.Errorf("%v", a.Err)
+		return
+	}
 	if a.Kind == actor.ActivityPublished && h.exec.acting() {
 		switch ev := a.Message.(type) {
 		case actor.DeadLetter:

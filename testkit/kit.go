@@ -33,9 +33,10 @@ type Config struct {
 	// RoundTrip and CheckRegistrations accept these.
 	Local []any
 	// Strict fails the test if there is a dead letter or an unhandled message before
-	// the system is stopped, and if a Context is used outside of its actor's turn.
+	// the system is stopped. It also finds every use of a Context on another goroutine; without
+	// Strict, a use while the actor runs may go unnoticed.
 	Strict bool
-	// Unchecked turns off the [MessageChecker] and the [LifecycleChecker]. Benchmarks
+	// Unchecked turns off the [MessageChecker], the [LifecycleChecker] and the check of contexts. Benchmarks
 	// run without them anyway.
 	Unchecked bool
 }
@@ -64,6 +65,9 @@ func Start(t testing.TB, cfg Config) *actor.System {
 	}
 	if cfg.Strict {
 		observers = append(observers, &actor.Observer{Activity: k.strict, CheckContext: true})
+	}
+	if cfg.Strict || k.messages != nil {
+		observers = append(observers, &actor.Observer{Activity: k.noteMisuse})
 	}
 	if cfg.RoundTrip {
 		observers = append(observers, &actor.Observer{Send: newRoundTrip(t, k.sys.Load, cfg.Local).send})
@@ -98,16 +102,19 @@ type kit struct {
 	misuses  []string
 }
 
-// strict records what a strict system must not do.
-func (k *kit) strict(a actor.Activity) {
+// noteMisuse records the use of a Context outside of its turn.
+func (k *kit) noteMisuse(a actor.Activity) {
 	if a.Kind == actor.ActivityMisused {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if text := a.Err.Error(); !slices.Contains(k.misuses, text) {
 			k.misuses = append(k.misuses, text)
 		}
-		return
 	}
+}
+
+// strict records what a strict system must not do.
+func (k *kit) strict(a actor.Activity) {
 	var what string
 	switch ev := a.Message.(type) {
 	case actor.DeadLetter:

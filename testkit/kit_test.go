@@ -120,10 +120,10 @@ func TestStrict(t *testing.T) {
 	})
 }
 
-func TestStrictNamesAContextOutsideOfItsTurn(t *testing.T) {
+func TestTheKitNamesAContextOutsideOfItsTurn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := &witness{TB: t}
-		sys := testkit.Start(w, testkit.Config{Strict: true})
+		sys := testkit.New(w)
 		var kept *actor.Context
 		pid := testkit.Must(sys.Spawn("leaky", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) { kept = ctx })

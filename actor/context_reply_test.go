@@ -1,0 +1,210 @@
+package actor_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+type seat struct {
+	actor.Returns[string]
+	Player string
+	Cards  []int
+}
+
+// mistakes returns the messages of the log lines about a kind of mistake.
+func (j *journal) mistakes(kind string) (texts []string) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, l := range j.lines {
+		if l["mistake"] == kind {
+			texts = append(texts, l["message"].(string))
+		}
+	}
+	return texts
+}
+
+// askSeat returns once the actor has got as far as it can. The result is the answer, or the error's text.
+func askSeat(to actor.PID, player string) <-chan string {
+	result := make(chan string, 1)
+	go func() {
+		answer, err := actor.Ask(context.Background(), to, seat{Player: player, Cards: []int{1}})
+		if err != nil {
+			answer = err.Error()
+		}
+		result <- answer
+	}()
+	synctest.Wait()
+	return result
+}
+
+func TestAResponderAnswersOnlyItsAsker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, log := loggedSystem(t)
+		waiting := make(chan actor.Responder[string], 2)
+		lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) { waiting <- actor.ReplyLater(ctx, ctx.Message().(seat)) })
+		ada, bert := askSeat(lobby, "ada"), askSeat(lobby, "bert")
+		forAda, forBert := <-waiting, <-waiting
+		forBert.Fail(errors.New("the table is full"))
+		forAda.Reply("seat 1")
+		forAda.Reply("seat 2")
+		actor.Responder[string]{}.Reply("nobody")
+		require.Equal(t, "seat 1", <-ada)
+		require.Contains(t, <-bert, "the table is full")
+		require.EqualValues(t, 1, sys.Dropped(actor.DropLateReply))
+
+		require.Contains(t, <-askSeat(lobby, "cleo"), actor.ErrTimeout.Error())
+		require.Empty(t, log.mistakes("no-answer"), "the handler has arranged an answer")
+	})
+}
+
+func TestOnlyAReplyToAnotherRequestIsReported(t *testing.T) {
+	type envelope struct{ Request any }
+	current := seat{Player: "ada", Cards: []int{1, 2}}
+	for name, c := range map[string]struct {
+		message  any
+		request  actor.Request[string]
+		reported int
+	}{
+		"the message":       {current, current, 0},
+		"a pointer to it":   {current, &current, 0},
+		"what it points to": {&current, current, 0},
+		"a deep copy":       {current, seat{Player: "ada", Cards: []int{1, 2}}, 0},
+		"in an envelope":    {envelope{current}, current, 0},
+		"another field":     {current, seat{Player: "bert", Cards: current.Cards}, 1},
+		"another element":   {current, seat{Player: "ada", Cards: []int{1, 3}}, 1},
+		"another type":      {"start", current, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			sys, log := loggedSystem(t)
+			lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) { actor.Reply(ctx, c.request, "seated") })
+			for range 2 {
+				answer, err := actor.AskAs[string](t.Context(), lobby, c.message)
+				require.NoError(t, err)
+				require.Equal(t, "seated", answer)
+			}
+			require.Len(t, log.mistakes("kept-request"), c.reported)
+		})
+	}
+}
+
+func TestAContextOnAnotherGoroutineNeverAnswersAnotherAsker(t *testing.T) {
+	for name, reply := range map[string]func(*actor.Context, seat){
+		"Reply":          func(ctx *actor.Context, m seat) { actor.Reply(ctx, m, m.Player) },
+		"Context.Reply":  func(ctx *actor.Context, m seat) { ctx.Reply(m.Player) },
+		"Context.Sender": func(ctx *actor.Context, m seat) { ctx.Sender().Tell(m.Player) },
+		"ReplyLater":     func(ctx *actor.Context, m seat) { actor.ReplyLater(ctx, m).Reply(m.Player) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, log := loggedSystem(t)
+				late, release := make(chan func(), 3), make(chan struct{})
+				lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
+					m := ctx.Message().(seat)
+					if late <- func() { reply(ctx, m) }; m.Player == "bert" {
+						<-release
+						reply(ctx, m)
+					}
+				})
+				lobby.Tell(seat{Player: "nobody"})
+				ada, bert := askSeat(lobby, "ada"), askSeat(lobby, "bert")
+				forNobody, forAda := <-late, <-late
+				<-late // bert's turn has begun
+				forNobody()
+				forAda()
+				close(release)
+				require.Equal(t, []string{"ada", "bert"}, []string{<-ada, <-bert})
+				require.Len(t, log.mistakes("kept-context"), 1)
+				require.Contains(t, log.mistakes("kept-context")[0], name+" of /user/lobby was called at context_reply_test.go:")
+			})
+		})
+	}
+}
+
+func TestAnAskWithoutAnAnswerIsReportedWhenItTimesOut(t *testing.T) {
+	for name, c := range map[string]struct {
+		handle   func(*actor.Context)
+		reported int
+	}{
+		"forgotten": {func(*actor.Context) {}, 1},
+		"stashed":   {func(ctx *actor.Context) { _ = ctx.Stash() }, 0},
+		"slow":      {func(ctx *actor.Context) { time.Sleep(time.Minute); ctx.Reply("late") }, 0},
+		"answered through the sender": {func(ctx *actor.Context) {
+			sender := ctx.Sender()
+			time.AfterFunc(time.Second, func() { sender.Tell("seated") })
+		}, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, log := loggedSystem(t)
+				lobby := spawn(t, sys, "lobby", c.handle)
+				<-askSeat(lobby, "ada")
+				<-askSeat(lobby, "bert")
+				time.Sleep(2 * time.Minute)
+				require.Len(t, log.mistakes("no-answer"), c.reported)
+			})
+		})
+	}
+}
+
+type (
+	ignoresText    struct{}
+	noResult       struct{ ignoresText }
+	noParameter    struct{ ignoresText }
+	misspelt       struct{ ignoresText }
+	pointerHook    struct{ ignoresText }
+	narrowSignal   struct{ ignoresText }
+	foreignTicker  struct{ ignoresText }
+	foreignTickMsg struct{}
+)
+
+func (ignoresText) Receive(*actor.Context, string)           {}
+func (noResult) PreStart(*actor.Context)                     {}
+func (noParameter) PostStop()                                {}
+func (misspelt) Prerestart(*actor.Context, error)            {}
+func (*pointerHook) PostStop(*actor.Context)                 {}
+func (narrowSignal) Signal(*actor.Context, actor.Terminated) {}
+
+func (foreignTicker) PreStart(ctx *actor.Context) error {
+	ctx.Every(time.Second, foreignTickMsg{})
+	return nil
+}
+
+func TestAnActorsMistakeIsReportedOncePerType(t *testing.T) {
+	for _, c := range []struct {
+		receiver   actor.Receiver[string]
+		kind, want string
+	}{
+		{noResult{}, "hook", "PreStart of actor_test.noResult is never called, because it doesn't implement actor.PreStarter"},
+		{noParameter{}, "hook", "PostStop of actor_test.noParameter is never called"},
+		{misspelt{}, "hook", "Prerestart of actor_test.misspelt is never called"},
+		{pointerHook{}, "hook", "return a *actor_test.pointerHook"},
+		{narrowSignal{}, "hook", "actor.Signaler"},
+		{foreignTicker{}, "timer", "sends a actor_test.foreignTickMsg, but Receive takes only a string"},
+		{&pointerHook{}, "hook", ""},
+	} {
+		t.Run(fmt.Sprintf("%T", c.receiver), func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys, log := loggedSystem(t)
+				for range 2 {
+					_, err := actor.SpawnTyped(sys, "", func() actor.Receiver[string] { return c.receiver })
+					require.NoError(t, err)
+				}
+				time.Sleep(time.Minute)
+				if texts := log.mistakes(c.kind); c.want == "" {
+					require.Empty(t, texts)
+				} else {
+					require.Len(t, texts, 1)
+					require.Contains(t, texts[0], c.want)
+				}
+			})
+		})
+	}
+}

@@ -1,0 +1,113 @@
+package actor
+
+import (
+	"reflect"
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/mistake"
+	"github.com/troupe-go/troupe/internal/sendable"
+)
+
+// mistakes reports the mistakes in a program's actors that the runtime can see.
+type mistakes struct {
+	mistake.Reporter
+	// timing says that a timer waits for the deadline of another node's unanswered ask. One such ask is timed at once.
+	timing atomic.Bool
+}
+
+func (s *System) reportMistakes() {
+	s.mistakes.Warn = func(kind mistake.Kind, typ reflect.Type, text string) {
+		line := s.Log().Warn().Str("mistake", string(kind))
+		if typ != nil {
+			line = line.Stringer("type", typ)
+		}
+		line.Msg(text)
+	}
+	_, _ = Extension(s, func(*System) (*mistake.Reporter, error) { return &s.mistakes.Reporter, nil }) // it can't fail
+}
+
+// actorHooks returns the optional methods of an actor.
+func actorHooks() []mistake.Hook {
+	either := func(a reflect.Method, found bool) func(reflect.Method, bool) (reflect.Method, bool) {
+		return func(b reflect.Method, misspelt bool) (reflect.Method, bool) {
+			if found {
+				return a, true
+			}
+			return b, misspelt
+		}
+	}
+	return []mistake.Hook{
+		mistake.HookOf[PreStarter]("PreStart", func(t reflect.Type) (reflect.Method, bool) {
+			return either(t.MethodByName("PreStart"))(t.MethodByName("Prestart"))
+		}),
+		mistake.HookOf[PostStopper]("PostStop", func(t reflect.Type) (reflect.Method, bool) {
+			return either(t.MethodByName("PostStop"))(t.MethodByName("Poststop"))
+		}),
+		mistake.HookOf[PreRestarter]("PreRestart", func(t reflect.Type) (reflect.Method, bool) {
+			return either(t.MethodByName("PreRestart"))(t.MethodByName("Prerestart"))
+		}),
+		mistake.HookOf[Signaler]("Signal", func(t reflect.Type) (reflect.Method, bool) {
+			m, ok := t.MethodByName("Signal")
+			return m, ok && m.Type.NumIn() > 1 // not that of an embedded sync.Cond
+		}),
+	}
+}
+
+// reportKeptContext is safe on every goroutine.
+func (c *cell) reportKeptContext() {
+	typ := c.sys.types.typeOf(c.status.typeNumber())
+	if !c.sys.mistakes.Seen(mistake.KeptContext, typ) {
+		what, where := misuse()
+		c.sys.mistakes.Report(mistake.KeptContext, typ, "%s of %s was called at %s with the Context of an earlier message: "+
+			"take actor.ReplyLater during the request's turn, or let actor.Go bring the result back to the actor", what, c.path(), where)
+	}
+}
+
+// checkTimer warns if the current message, which isn't of the actor's protocol, is the tick of a timer.
+func (c *cell) checkTimer(protocol reflect.Type) {
+	if c.x == nil {
+		return
+	}
+	if _, tick := c.x.origin.(*timer); tick {
+		typ := reflect.TypeOf(c.msg)
+		c.sys.mistakes.Report(mistake.ForeignTimer, typ, "a timer of %s sends a %v, but Receive takes only a %v, so the tick is unhandled: "+
+			"add the type to the protocol, or handle it in a method Signal(*actor.Context, any)", c.path(), typ, protocol)
+	}
+}
+
+// noteUnanswered records that the handler of an ask has returned without answering or passing on the request.
+// Troupe's own components are left out, because they keep senders in their buffers.
+func (c *cell) noteUnanswered(a *askScope, env envelope) {
+	request := reflect.TypeOf(env.msg)
+	if request == nil || sendable.IsOwn(request) || c.sys.mistakes.Seen(mistake.NoAnswer, request) {
+		return
+	}
+	handler := innermost(c.actor)
+	if _, isFunc := handler.(Func); handler == nil || !isFunc && sendable.IsOwn(reflect.TypeOf(handler)) {
+		return
+	}
+	for stored := false; !stored; {
+		was, next := a.state.Load(), &scopeState{}
+		if was != nil {
+			*next = *was
+		}
+		next.unanswered = request
+		stored = a.state.CompareAndSwap(was, next)
+	}
+	remote, ok := env.from.t.(*remoteTarget)
+	if sys := c.sys; ok && sys.mistakes.timing.CompareAndSwap(false, true) { // the ask times out on the other node
+		sys.clock.AfterFunc(a.deadline.Sub(sys.clock.Now()), func() {
+			sys.mistakes.timing.Store(false)
+			if !remote.ask.answered.Load() {
+				sys.reportUnanswered(a)
+			}
+		})
+	}
+}
+
+// reportUnanswered is called when an ask has timed out.
+func (s *System) reportUnanswered(a *askScope) {
+	if state := a.state.Load(); state != nil && state.unanswered != nil && !s.user.mailbox.isClosed() {
+		s.mistakes.ReportNoAnswer(state.unanswered, "call actor.Reply on every path of the handler, or take actor.ReplyLater to answer later")
+	}
+}

@@ -1,0 +1,99 @@
+package mistake
+
+import (
+	"math"
+	"reflect"
+)
+
+// depthMax is how deep values are compared and searched.
+const depthMax = 6
+
+// IsCurrent reports whether request is the current message, a copy of the message, or a field of the message, as in an
+// envelope. In doubt it returns true. It allocates nothing, and lets neither argument escape.
+func IsCurrent(current, request any) bool {
+	want := reflect.Indirect(reflect.ValueOf(request))
+	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, depthMax)
+}
+
+func contains(v, want reflect.Value, depth int) bool {
+	switch {
+	case !v.IsValid() || depth == 0:
+		return false
+	case v.Type() == want.Type():
+		return equal(v, want, depthMax)
+	case v.Kind() == reflect.Interface:
+		return contains(v.Elem(), want, depth-1)
+	case v.Kind() == reflect.Pointer: // not followed, see equal
+		return v.Type().Elem() == want.Type()
+	case v.Kind() == reflect.Struct:
+		for i := range v.NumField() {
+			if contains(v.Field(i), want, depth-1) {
+				return true
+			}
+		}
+	case v.Kind() == reflect.Slice: // a batch of requests; its sender gets all answers
+		element := v.Type().Elem()
+		return element == want.Type() || element.Kind() == reflect.Interface
+	}
+	return false
+}
+
+// equal compares two values of one type. Unlike reflect.DeepEqual, it doesn't read the contents of maps.
+func equal(a, b reflect.Value, depth int) bool {
+	switch kind := a.Kind(); {
+	case depth == 0:
+	case kind == reflect.Struct:
+		for i := range a.NumField() {
+			if !equal(a.Field(i), b.Field(i), depth-1) {
+				return false
+			}
+		}
+	case kind == reflect.String:
+		return a.String() == b.String()
+	case kind == reflect.Bool:
+		return a.Bool() == b.Bool()
+	case a.CanInt():
+		return a.Int() == b.Int()
+	case a.CanUint():
+		return a.Uint() == b.Uint()
+	case a.CanFloat():
+		return math.Float64bits(a.Float()) == math.Float64bits(b.Float())
+	case kind == reflect.Slice && a.UnsafePointer() == b.UnsafePointer():
+		return a.Len() == b.Len()
+	case kind == reflect.Slice || kind == reflect.Array:
+		return equalElements(a, b, depth)
+	case kind == reflect.Interface || kind == reflect.Pointer:
+		if a.IsNil() || b.IsNil() {
+			return a.IsNil() == b.IsNil()
+		}
+		// Different pointers aren't followed: other goroutines may change what they point to, as with a ref.
+		return kind == reflect.Pointer || a.Elem().Type() == b.Elem().Type() && equal(a.Elem(), b.Elem(), depth-1)
+	}
+	return true
+}
+
+// elementsMax is how many elements of a slice or array are compared.
+const elementsMax = 32
+
+func equalElements(a, b reflect.Value, depth int) bool {
+	if a.Len() != b.Len() {
+		return false
+	}
+	for i := range min(a.Len(), elementsMax) {
+		if !equal(a.Index(i), b.Index(i), depth-1) {
+			return false
+		}
+	}
+	return true
+}
+
+// ReportKeptRequest reports a call of function with a request for which [IsCurrent] is false.
+func (r *Reporter) ReportKeptRequest(function string, current, request reflect.Type) {
+	r.Report(KeptRequest, request, "%s was given a %v that isn't the message being handled, a %v; the answer goes to the sender of the "+
+		"message being handled: to answer an earlier request, keep the result of actor.ReplyLater", function, request, current)
+}
+
+// ReportNoAnswer reports that a handler has left an ask without an answer.
+func (r *Reporter) ReportNoAnswer(request reflect.Type, fix string) {
+	r.Report(NoAnswer, request, "the handler of a %v has returned without answering, so the ask times out: %s", request, fix)
+}
