@@ -65,5 +65,5 @@
 // Reading order: behaviour.go, effect.go, deduplication.go, positions.go, reminders.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
 // unknown.go, adapter.go, snapshotting.go, retention.go, timeout.go, permits.go; for stores event.go, head.go,
 // journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go, stats.go,
-// driver.go, errors.go, trace.go.
+// driver.go, errors.go, mistakes.go, trace.go.
 package persistence

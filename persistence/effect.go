@@ -40,8 +40,9 @@ type Position struct {
 
 // after is one side effect that follows the storing of the events: a reply or a function.
 type after[S any] struct {
-	reply func(state S, at Position) any
-	run   func(ctx *actor.Context, state S)
+	reply   func(state S, at Position) any
+	run     func(ctx *actor.Context, state S)
+	request any // that reply is meant for; nil if the program hasn't named it
 }
 
 // Effects makes effects. Embed it in a behaviour, so that Decide reads
@@ -115,22 +116,22 @@ func (e Effect[S, E]) Then(f func(ctx *actor.Context, state S)) Effect[S, E] {
 }
 
 // Reply returns e with an answer to the command, which is sent after the events are stored.
-// The compiler checks the type of the answer.
+// The compiler checks the type of the answer. If request isn't the current command, the log gets a warning.
 //
 //	return persistence.Reply(w.Persist(Deposited{10}), command, Done{})
-func Reply[S, E, R any](e Effect[S, E], _ actor.Request[R], answer R) Effect[S, E] {
-	return e.and(after[S]{reply: func(S, Position) any { return answer }})
+func Reply[S, E, R any](e Effect[S, E], request actor.Request[R], answer R) Effect[S, E] {
+	return e.and(after[S]{reply: func(S, Position) any { return answer }, request: request})
 }
 
 // ReplyWith is [Reply] with the result of f for the new state. f must be pure.
-func ReplyWith[S, E, R any](e Effect[S, E], _ actor.Request[R], f func(state S) R) Effect[S, E] {
-	return e.and(after[S]{reply: func(state S, _ Position) any { return f(state) }})
+func ReplyWith[S, E, R any](e Effect[S, E], request actor.Request[R], f func(state S) R) Effect[S, E] {
+	return e.and(after[S]{reply: func(state S, _ Position) any { return f(state) }, request: request})
 }
 
 // ReplyAt is [ReplyWith] for answers that include the position of the events. With it, the
 // caller can wait until a projection shows them. f must be pure.
-func ReplyAt[S, E, R any](e Effect[S, E], _ actor.Request[R], f func(state S, at Position) R) Effect[S, E] {
-	return e.and(after[S]{reply: func(state S, at Position) any { return f(state, at) }})
+func ReplyAt[S, E, R any](e Effect[S, E], request actor.Request[R], f func(state S, at Position) R) Effect[S, E] {
+	return e.and(after[S]{reply: func(state S, at Position) any { return f(state, at) }, request: request})
 }
 
 // ThenStop stops the actor after the rest of the effect.
@@ -158,7 +159,8 @@ func MapEffect[S, E, S2, E2 any](e Effect[S, E], state func(S2) S, event func(E)
 		case inner.run != nil:
 			out.then = append(out.then, after[S2]{run: func(ctx *actor.Context, s S2) { inner.run(ctx, state(s)) }})
 		default:
-			out.then = append(out.then, after[S2]{reply: func(s S2, at Position) any { return inner.reply(state(s), at) }})
+			reply := func(s S2, at Position) any { return inner.reply(state(s), at) }
+			out.then = append(out.then, after[S2]{reply: reply, request: inner.request})
 		}
 	}
 	return out

@@ -87,6 +87,7 @@ func (a *eventSourced[S, C, E]) PreStart(ctx *actor.Context) error {
 		ctx.Stop(ctx.Self()) // a retry can't fix a bug in the program
 		return err
 	}
+	checkHooks[S, E](sys, a.hooks)
 	actor.AwaitCall(ctx, a.recovery(sys), func(r recovered[S], err error) { a.recovered(ctx, r, err) })
 	return nil
 }
@@ -171,6 +172,7 @@ func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	} else if e, decided = a.decideDelivery(ctx, store, command); !decided {
 		return
 	}
+	checkReplies(ctx, e)
 	switch {
 	case e.verdict == stashed:
 		_ = ctx.Stash() // if the stash is full, the command becomes a dead letter
