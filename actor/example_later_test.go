@@ -1,0 +1,50 @@
+package actor_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// FindOpponent is answered with the opponent's name.
+type FindOpponent struct {
+	actor.Returns[string]
+	Player string
+}
+
+// Matchmaker pairs players.
+type Matchmaker struct {
+	waiting  string
+	opponent actor.Responder[string] // answers the waiting player
+}
+
+func (m *Matchmaker) Receive(ctx *actor.Context, request FindOpponent) {
+	if m.waiting == "" {
+		m.waiting, m.opponent = request.Player, actor.ReplyLater(ctx, request)
+		return
+	}
+	m.opponent.Reply(request.Player)
+	actor.Reply(ctx, request, m.waiting)
+	*m = Matchmaker{}
+}
+
+func ExampleReplyLater() {
+	ctx := context.Background()
+	sys, _ := actor.NewSystem("game", actor.Config{})
+	defer sys.Stop(ctx)
+	lobby, _ := actor.SpawnTyped(sys, "lobby", func() actor.Receiver[FindOpponent] { return &Matchmaker{} })
+
+	var players sync.WaitGroup
+	for _, player := range []string{"Ada", "Bert"} {
+		players.Go(func() {
+			opponent, _ := actor.Ask(ctx, lobby, FindOpponent{Player: player})
+			fmt.Println(player, "plays", opponent)
+		})
+	}
+	players.Wait()
+	// Unordered output:
+	// Ada plays Bert
+	// Bert plays Ada
+}
