@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"runtime/debug"
@@ -68,7 +67,7 @@ func ToJournal[New, Stored any](f func(New) Stored) Adapter {
 }
 
 // Drop returns an adapter that leaves out the events stored under name. They aren't decoded,
-// so their type needn't exist any more. If it does, its aliases are dropped too.
+// so their type needn't exist any more. If name is a type's registered name, its aliases are dropped too.
 func Drop(name string) Adapter { return Adapter{name: name} }
 
 // NewAdapters returns adapters for a system with the registry reg. Register the types first.
@@ -83,9 +82,10 @@ func NewAdapters(reg *codec.Registry, adapters ...Adapter) (*Adapters, error) {
 		}
 	}
 	for i := range adapters {
-		if err := cmp.Or(all.check(reg, &adapters[i]), all.extend(&adapters[i])); err != nil {
+		if err := all.check(reg, &adapters[i]); err != nil {
 			return nil, err
 		}
+		all.extend(&adapters[i])
 	}
 	return all, nil
 }
@@ -150,22 +150,20 @@ func (a *Adapters) check(reg *codec.Registry, one *Adapter) error {
 }
 
 // extend makes an adapter apply to all names of its type. The adapter for the registered name takes precedence.
-func (a *Adapters) extend(one *Adapter) error {
+func (a *Adapters) extend(one *Adapter) {
 	if one.writes || a.reg == nil {
-		return nil
+		return
 	}
 	t, err := a.reg.Named(one.name)
 	if err != nil { // a dropped type needn't exist
-		return nil
+		return
 	}
 	switch one.aliased = t.Name() != one.name; {
 	case one.aliased && a.read[t.Name()] != nil:
-	case one.aliased && one.from == nil:
-		return fmt.Errorf("%w: %s: that is an alias of %s; drop %[3]s, or remove the alias", ErrInvalid, one.label(), t.Name())
+	case one.aliased && one.from == nil: // the type is still in use under its registered name
 	case a.byType[t] == nil:
 		a.byType[t] = one
 	}
-	return nil
 }
 
 // storable returns an error if events of a type can't be stored.
@@ -265,10 +263,11 @@ func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, er
 	if err != nil {
 		return nil, err
 	}
+	keepsType := func(e any) bool { return reflect.TypeOf(e) == reflect.TypeOf(event) }
+	if one.aliased && name != one.name && (len(events) == 0 || slices.ContainsFunc(events, keepsType)) {
+		return []any{event}, nil // the type may still be in use, so the adapter corrects or drops only what was stored under the alias
+	}
 	for _, e := range events {
-		if one.aliased && name != one.name && reflect.TypeOf(e) == reflect.TypeOf(event) {
-			return []any{event}, nil // the type is still in use, so the adapter corrects only what was stored under the alias
-		}
 		if e == nil {
 			return nil, fmt.Errorf("%s: it returned a nil event", one.label())
 		}

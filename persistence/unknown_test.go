@@ -159,16 +159,16 @@ func TestAnAdapterAppliesToAllNamesOfItsType(t *testing.T) {
 		{persistence.FromJournal("name", upcast), []any{withTip{Cents: 1}}, []any{withTip{Cents: 1}}},
 		{persistence.FromJournal("alias", upcast), []any{withTip{Cents: 1}}, []any{withTip{Cents: 1}}},
 		{persistence.FromJournal("alias", correct), []any{oldBill{1}}, []any{oldBill{100}}},
+		{persistence.FromJournal("alias", func(oldBill) []amount { return nil }), []any{oldBill{1}}, []any{}},
 		{persistence.Drop("name"), nil, nil},
+		{persistence.Drop("alias"), []any{oldBill{1}}, nil},
 	} {
 		adapters, err := persistence.NewAdapters(reg, c.adapter)
 		require.NoError(t, err)
 		for name, want := range map[string][]any{"name": c.name, "alias": c.alias} {
 			got, err := adapters.Decode(scope, persistence.Event{Name: name, Payload: payload})
 			require.NoError(t, err)
-			require.Equal(t, want, got, name)
+			require.ElementsMatch(t, want, got, name)
 		}
 	}
-	_, err = persistence.NewAdapters(reg, persistence.Drop("alias"))
-	require.ErrorContains(t, err, "drop name, or remove the alias")
 }
