@@ -84,8 +84,8 @@ func (a *eventSourced[S, C, E]) keepUnknown(sys *actor.System, name string, payl
 		return payload, nil
 	}
 	payload, err := countsOf(sys).layouts.Keep(sys.Scope(), name, a.original.Payload, payload)
-	if err != nil {
-		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks (%v): %w; %s", ErrInvalid, a.ignored, err, unknownHelp)
+	if err != nil { // the deployment is at fault, so a feed must repeat the record instead of rejecting it
+		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks (%v): %w; %s", ErrUnavailable, a.ignored, err, unknownHelp)
 	}
 	return payload, nil
 }
