@@ -30,7 +30,10 @@ func (c Config[S]) whenRead(l *idleTimeout, to uint64, erases bool, remove func(
 		}
 		return nil
 	}
-	if !gate.Admit(retention.Deletion{ID: c.ID, To: to, Erases: erases, Run: later}, c.writeTimeout()/2) {
+	switch now, err := gate.Admit(retention.Deletion{ID: c.ID, To: to, Erases: erases, Run: later}, c.writeTimeout()/2); {
+	case err != nil:
+		return fmt.Errorf("%w: %v", ErrUnavailable, err)
+	case !now:
 		return nil
 	}
 	l.progress()

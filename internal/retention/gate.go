@@ -73,21 +73,23 @@ func (g *Gate) Add(r Reader) {
 }
 
 // Admit reports whether the caller may delete now, after waiting for the readers for at most limit. Otherwise the gate runs
-// the deletion later.
-func (g *Gate) Admit(d Deletion, limit time.Duration) bool {
+// the deletion later. Admit returns an error for an erasure that it can neither admit nor postpone.
+func (g *Gate) Admit(d Deletion, limit time.Duration) (bool, error) {
 	g.mu.Lock()
 	readers, cause := g.readers, g.cause
 	g.mu.Unlock()
 	if !slices.ContainsFunc(readers, func(r Reader) bool { return r.Reads(d.ID) }) {
-		return true
+		return true, nil
 	}
 	if cause == nil { // during an outage, no actor waits
 		if cause = g.await(d, min(limit, patience)); cause == nil {
-			return true
+			return true, nil
 		}
 	}
-	g.postpone(d, cause)
-	return false
+	if !g.postpone(d, cause) && d.Erases { // the next snapshot repeats a retention
+		return false, fmt.Errorf("%d deletions already wait, because %w", postponedMax, cause)
+	}
+	return false, nil
 }
 
 // await returns why a reader hasn't handled the events of a deletion in time.
@@ -109,13 +111,14 @@ func (g *Gate) await(d Deletion, limit time.Duration) error {
 	return nil
 }
 
-func (g *Gate) postpone(d Deletion, cause error) {
+// postpone queues a deletion, and reports whether there was room.
+func (g *Gate) postpone(d Deletion, cause error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	k := key{d.ID, d.Erases}
 	if _, known := g.postponed[k]; !known {
 		if len(g.order) == postponedMax {
-			return
+			return false
 		}
 		if g.order = append(g.order, k); len(g.order) == 1 {
 			g.postponed = map[key]*Deletion{}
@@ -124,6 +127,7 @@ func (g *Gate) postpone(d Deletion, cause error) {
 	}
 	g.postponed[k] = &d
 	g.blame(cause)
+	return true
 }
 
 // blame records why deletions wait. The caller holds the lock.
