@@ -133,8 +133,8 @@ func (in *inbox) awaitCommit(partition int32, offset int64) {
 	in.t.Helper()
 	in.until(fmt.Sprintf("partition %d is committed at %d", partition, offset), func() bool {
 		offsets, _ := kadm.NewClient(in.client).FetchOffsets(in.t.Context(), in.cfg.Group)
-		committed, _ := offsets.Lookup(in.cfg.Topics[0], partition)
-		return committed.At == offset
+		committed, found := offsets.Lookup(in.cfg.Topics[0], partition)
+		return found && committed.At == offset
 	})
 }
 
