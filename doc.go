@@ -49,7 +49,7 @@
 // [SQLProjection], a [Feed], a [Saga], a [Topic]. Each call takes an optional config. [Node.Serve] adds an HTTP API,
 // whose handlers ask with [actor.Call] and answer with [Statuses]. Package testkit/troupetest runs the same setup in unit tests and in
 // the simulator. [Check] tells whether a node would accept its settings.
-//
+package troupe
+
 // Reading order: run.go, discovery.go, settings.go, sources.go, flags.go, storage.go, node.go, messages.go; the components in
 // entities.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, status.go.
-package troupe

@@ -54,13 +54,11 @@
 // sharding, singletons and clients; [Observer], [Activity] with its kinds and
 // [System.TempNames] for the test kits. They keep working like every other exported name, but
 // get no new features.
-//
-// # Files
-//
+package actor
+
 // Reading order: errors, panics, path, location, validate, supervise (these need none of the
 // others); actor, ref, options, context, context_* (what users see); cell, cell_* (an
 // actor's life and its turns), mailbox, mailbox_* (its queue), watch, watch_*, intercept, adapter (how
 // actors relate), ask, ask_*, wait, work, timer, timer_* (what an actor waits for), selection,
 // trace, tracer, system, system_*, events, deadletter, deadletter_*, log, log_*, inspect_*, sched_*,
 // clock, memory (what runs actors), remote_*, wire_*, epoch (other nodes).
-package actor

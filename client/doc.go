@@ -55,8 +55,8 @@
 // outbox sends them on the goroutines of their senders, and the inbox delivers incoming messages.
 // Clients don't use package remote, whose nodes dial each other: one connection carries both
 // directions.
-//
+package client
+
 // Reading order: config, events, client, refs, queue, outbox, acks, inbox, connector,
 // watch; then internal/core, which has
 // the protocol as values, and internal/framing, which carries its frames.
-package client

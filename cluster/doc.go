@@ -46,7 +46,8 @@
 // singletons and shards that run twice. [Cluster.Leave], or stopping the system, leaves gracefully:
 // components that have something to hand over add tasks to the phases of the system's coordinated
 // shutdown.
-//
+package cluster
+
 // Reading order: errors.go, heartbeat.go and lease.go (settings), contacts.go, stats.go, feed.go,
 // cluster.go (the config and the handle), zones.go, declaration.go, settings.go, config.go (checks and
 // defaults), margin.go (how long a losing side may take), ready.go, events.go, command.go, admin.go,
@@ -54,4 +55,3 @@
 // presence.go (a second cluster isn't ready), comparison.go and
 // comparer.go (settings that nodes must share), downing.go, daemon.go (drives the membership core),
 // start.go, runner.go.
-package cluster

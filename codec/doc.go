@@ -64,8 +64,8 @@
 // between two releases break messages or stored data. A [Permission] is what a sender on
 // another node needs to send a type. [NewError] and [RegisterError] give errors names, so
 // that errors.Is works on other nodes.
-//
+package codec
+
 // Reading order: registry, register, protocol, method, nest, field, plan,
 // pack, unpack, flat, map, any, msgpack, guard, lend, basics, serializer, json, jsontype,
 // dialect, detect, legacy, legacyfield, intern, permission, schema, change, errors, errorname.
-package codec

@@ -16,9 +16,9 @@
 // slices, maps and types that implement [encoding.TextUnmarshaler] can be set.
 //
 // reference.yaml, beside this file, has all keys with their defaults and comments.
-//
+package config
+
 // Reading order: config, load, entities (a section for each type), value, yaml, expand (${NAME}), variable
 // (the environment), field (which keys there are), form (interfaces and what else isn't plain data),
 // secret, decode, scalar, list, signal_unix and signal_other, check (ranges), start (what [Check]
 // adds), problem, redact.
-package config

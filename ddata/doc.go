@@ -62,10 +62,10 @@
 // methods [Key.Get], [Key.Update], [Key.Changes] and [Key.Subscribe]. [Running], [Data.Page],
 // [Data.Value] and [Data.Stats] are for inspection. An [Entity] keeps a CRDT as the state of an
 // event-sourced entity that has replicas in several places.
-//
+package ddata
+
 // Read level.go, errors.go, store.go, config.go, settings.go, view.go, identity.go, rebase.go,
 // set.go, counter.go, register.go, map.go, maps.go,
 // custom.go, version.go, encoding.go, entity.go, wire.go, messages.go, batching.go, data.go, value.go, key.go,
 // subscriptions.go, saver.go, health.go, members.go, replicator.go,
 // running.go, leave.go, start.go, memory.go, sql.go, stats.go.
-package ddata

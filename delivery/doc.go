@@ -52,7 +52,7 @@
 // The protocol is in internal/core, as values. A controller has the producer's state, which
 // senders change under its lock; an actor exchanges the messages. Entities can't know who
 // wants to send to them, so the producer invites them.
-//
+package delivery
+
 // Read config.go, producer.go, entities.go, controller.go, memory.go, resend.go, controller_actor.go, queue.go, numbers.go,
 // shutdown.go, stall.go, types.go, consumer.go.
-package delivery

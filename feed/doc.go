@@ -36,7 +36,7 @@
 // Each assigned partition has an actor. It decodes the records, sorts them into a lane for each entity, and
 // sends each lane's records in batches. On the entity's node, package internal/relay passes a batch to the entity
 // record by record.
-//
+package feed
+
 // Reading order: source.go, config.go, ring.go, window.go, buffer.go, time.go, partition.go, trouble.go, operate.go, member.go,
 // colocate.go, feed.go.
-package feed

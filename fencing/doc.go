@@ -36,6 +36,6 @@
 // transaction conditional on a guard row. Both work on PostgreSQL and SQLite. [Memory]
 // guards resources of a process, and with [Memory.Handler] an HTTP service; its clients send
 // their epoch with a [Transport].
-//
-// Read refused.go, memory.go, fence.go, http.go, sql.go, table.go, token.go.
 package fencing
+
+// Read refused.go, memory.go, fence.go, http.go, sql.go, table.go, token.go.

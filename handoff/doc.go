@@ -25,6 +25,6 @@
 //
 // Implement [Stateful] on the actor. In its method, call [Of] with the field that holds the state,
 // and return the result.
-//
-// Read handoff.go.
 package handoff
+
+// Read handoff.go.

@@ -16,7 +16,7 @@
 //     same [HeaderEventID], and consumers must deduplicate by that header.
 //   - An outage never skips an event or stops the projection. An event that can't be encoded or is
 //     refused is named, and is retried, becomes a dead letter or stops the projection, as configured.
-//
+package kafka
+
 // Read source_config.go, source.go, source_session.go, source_start.go, source_deadletter.go, shards.go; publish.go, publish_config.go,
 // publish_record.go, publish_producer.go; names.go, options.go.
-package kafka

@@ -106,7 +106,8 @@
 // Command troupe in cmd/troupe makes these requests from the shell.
 //
 // Each resource has its own handler type, and the JSON bodies are in internal/adminapi.
-//
+package management
+
 // Read config.go, server.go, handler.go and routes.go for the path of a request; http.go, form.go,
 // router.go, guard.go, socket.go, stream.go, names.go and ring.go for what handlers share; peers.go,
 // askmembers.go and responder.go for forwarding. Then the resources: health.go, liveness.go, findings.go,
@@ -116,4 +117,3 @@
 // actors.go, askcycles.go, deadletters.go, associations.go, settings.go, slowturns.go, runtime.go,
 // profiles.go, diagnostics.go, reports.go, openapi.go, dashboard.go. The dashboard itself begins in
 // dashboard/app.js.
-package management

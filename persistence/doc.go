@@ -61,9 +61,9 @@
 // them into values, and [Follow] also yields future events. [WithBreaker] puts a circuit breaker in
 // front of a journal. Package persistence/repair finds and repairs corruption in a journal, and
 // copies journals.
-//
+package persistence
+
 // Reading order: behaviour.go, effect.go, deduplication.go, positions.go, reminders.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
 // unknown.go, adapter.go, snapshotting.go, retention.go, timeout.go, permits.go; for stores event.go, head.go,
 // journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go, stats.go,
 // driver.go, errors.go, mistakes.go, trace.go.
-package persistence

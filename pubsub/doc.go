@@ -39,6 +39,6 @@
 //
 // To send to one actor by name, or to all actors with that name, register the actors under a
 // receptionist.ServiceKey and call its Send or SendToAll.
-//
-// Read topic.go, stream.go, list.go.
 package pubsub
+
+// Read topic.go, stream.go, list.go.

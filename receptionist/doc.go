@@ -15,8 +15,8 @@
 //     knows the registration runs. The entity or singleton is registered once, however many nodes
 //     have registered it.
 //   - A published message reaches each subscriber at most once, in the order of the publisher. The
-//     message is sent only once to each node, however many subscribers the node has. In each
-//     subscriber group, one subscriber gets the message.
+//     message is sent once to each node with ordinary subscribers, however many the node has. It is
+//     also sent once for each subscriber group, in which one subscriber gets it, and once for each entity.
 //   - Nodes identify the message type of a key by its registered name. A type without a registered
 //     name, such as an interface, is identified by its Go name.
 //   - A node that hasn't received the cluster's registrations yet doesn't return empty listings:
@@ -37,7 +37,7 @@
 // table through distributed data, and relays publications. The data has three kinds of keys: the
 // chunks of each node, the buckets with entities and singletons, and the legacy keys for nodes of
 // release 0.2.
-//
+package receptionist
+
 // Read start.go, relay.go, replicator.go, members.go, chunks.go, peers.go, durable.go, cleanup.go,
 // announce.go, probe.go, legacy.go, wire.go.
-package receptionist

@@ -60,9 +60,8 @@
 // No goroutine of this package outlives a call. The package runs inside calls of its transport
 // (package [github.com/troupe-go/troupe/remote/transport]), of timers and of senders, which is why
 // the same code runs on TCP, in memory (testkit/memnet) and in the simulator (testkit/simtest).
-//
-// # Layers
-//
+package remote
+
 // Reading order: from the bottom layer up. A file uses files of lower layers, and files listed before it
 // in its own:
 //
@@ -76,4 +75,3 @@
 // Below them are the packages internal/queue (messages that wait to be sent, and when to write them) and
 // internal/assoc (decisions about one address), both on internal/proto (bytes), and transport, which
 // knows none of these.
-package remote

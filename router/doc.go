@@ -42,7 +42,7 @@
 // [AdjustPoolSize]; so are [actor.PoisonPill] and [actor.Kill], which stop the router and the
 // routees that it has spawned: Kill immediately, PoisonPill after the earlier messages. [Broadcast]
 // goes to all routees, and [Keyed] carries a key to route by.
-//
+package router
+
 // Reading order: logic, weighted, hash, router, pool, group, ref, backpressure, actor,
 // drain, callback, message, session, balancing, resizer, adaptiveresizer, random, service.
-package router

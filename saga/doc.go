@@ -35,8 +35,8 @@
 //
 // Each saga is an event-sourced entity. Sharding remembers it while it works, and a reminder wakes it
 // after a wait. A saga that doesn't wait writes nothing to the store of reminders.
-//
+package saga
+
 // Read step.go, config.go, errors.go, sagas.go, operate.go, info.go, list.go; then event.go and
 // progress.go, which are the stored format and its meaning; state.go, prepare.go, attempt.go, entity.go,
 // request.go, rest.go, index.go, local.go, failing.go, monitor.go, type.go.
-package saga

@@ -78,9 +78,9 @@
 //
 // [Region] is exported for Troupe's own package management. It keeps working like every other
 // exported name, but gets no further methods.
-//
+package sharding
+
 // Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
 // lease, shardlease; placement, coordinator; zonerouter, region, region_lease, region_actor; engine, health, leave,
 // registry, sharding, declaration, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
 // protocol as values, and internal/host routes messages and runs the entities.
-package sharding

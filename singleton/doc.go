@@ -37,7 +37,9 @@
 // instance; [Proxy] leads to the instance of another zone.
 //
 // Every node has one actor per singleton, the manager, which also hosts the proxy. The protocol is
-// in internal/core. Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
+// in internal/core.
+package singleton
+
+// Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
 // fitness.go (when a host yields), ref.go (makes senders wait), manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).
-package singleton

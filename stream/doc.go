@@ -40,7 +40,7 @@
 // Each end of a stream is an actor below /system, the endpoint, which runs the protocol of package
 // internal/flow. The program's goroutine exchanges batches with the endpoint through an outlet or an
 // inlet.
-//
+package stream
+
 // Reading order: errors, options, size, monitor, endpoint, outlet, inlet, owner, producer, trace, ask, emitter, refs;
 // operator, operator_*.
-package stream

@@ -26,7 +26,7 @@
 // differences break running nodes or stored data.
 //
 // The package works with any testing.TB and brings no assertion library.
-//
+package testkit
+
 // Read the files in this order: kit, accounting, roundtrip, lifecycle, probe, expect,
 // eventually, logs, clock, harness, effect, inbox, stepper, schema.
-package testkit

@@ -7,6 +7,6 @@
 // open, for longer each time if Config.Growth is above 1.
 //
 // Call and Retry block their caller. In an actor, run them through [actor.Go].
-//
-// Reading order: breaker, work, retry.
 package breaker
+
+// Reading order: breaker, work, retry.

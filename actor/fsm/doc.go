@@ -4,6 +4,6 @@
 // A [Definition] is a plain value that lists the states, with the message handler and the timeout
 // of each. Spawn an actor with the definition's New method as the factory. Handlers access the
 // running actor through a [Machine].
-//
-// Reading order: machine.
 package fsm
+
+// Reading order: machine.

@@ -19,6 +19,6 @@
 // of package pubsub. [Replace] chooses another actor, which then gets every call as a message, from
 // [RegisterService] to [SendService]. These names, [Started] and [ToOne] keep working like every
 // other exported name, but get no new features.
-//
-// Reading order: key, receptionist, default, list.
 package receptionist
+
+// Reading order: key, receptionist, default, list.

@@ -38,6 +38,6 @@
 // Each connection has a session. The session handles frames on the reading goroutine, so the
 // messages of a client keep their order. An answer goes to the ask or to the tunnel that stands for
 // the client's actor, since nothing in the cluster can reach the client itself.
-//
-// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, tunnel, watch, stream.
 package gateway
+
+// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, tunnel, watch, stream.

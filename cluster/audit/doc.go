@@ -23,6 +23,6 @@
 // Troupe's own packages: package cluster starts the audit, and packages singleton and sharding
 // report what they run. Both functions keep working like every other exported name, but get no
 // new features.
-//
-// Read core.go (the comparison as a value), audit.go, wire.go.
 package audit
+
+// Read core.go (the comparison as a value), audit.go, wire.go.

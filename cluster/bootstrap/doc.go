@@ -43,7 +43,7 @@
 // [Config.Listen], the node answers probes on its own port. Otherwise package management answers
 // the probes, or the program's own HTTP server does, with the [Bootstrap] that [Of] returns as the
 // handler for [Path].
-//
+package bootstrap
+
 // Read config.go, discovery.go, dns.go, kubernetes.go, consul.go, etcd.go, register.go, bootstrap.go, seeker.go,
 // question.go, answer.go.
-package bootstrap

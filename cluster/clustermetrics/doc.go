@@ -29,7 +29,7 @@
 // [Start] returns the [Metrics] of a node. The metrics are the weights for router.Weighted, by
 // [Load.Room]; [Metrics.By] takes another measure, such as [Load.FreeMemory]. [Metrics.Loads] and
 // [Metrics.Subscribe] are for programs that make their own decisions based on load.
-//
+package clustermetrics
+
 // Reading order: config, load, core (what a node knows and which nodes it tells, as a value), wire,
 // procfs, machine (measure this node), metrics, collector (the actor), weights.
-package clustermetrics

@@ -31,7 +31,7 @@
 // same for one type of message. To have one router for the whole cluster instead of one on each
 // node, spawn it in a singleton. To send more work to nodes with spare capacity, route with
 // router.Weighted and the weights of package clustermetrics.
-//
+package clusterrouter
+
 // Reading order: group.go, lookup.go (finds the routees of a group), pool.go, deployment.go (decides
 // where those of a pool run), slot.go (starts one and owns it), nodes.go (which members count).
-package clusterrouter

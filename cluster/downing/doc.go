@@ -43,7 +43,7 @@
 //   - call [Resolver.Step] with every view, and when [Resolver.Next] says so;
 //   - carry out the decisions;
 //   - pass the answers to requests for the lease to [Resolver.Answer].
-//
+package downing
+
 // Reading order: decision.go, role.go, graph.go, strategy.go, assessment.go, steady.go,
 // resolver.go, lease.go.
-package downing

@@ -30,6 +30,6 @@
 // stores for nodes on several machines. A custom store implements the two methods of Store, and
 // should pass the tests in package leasetest. [WithTTL] and [Watched] decide how soon the leases of
 // a dead holder become free.
-//
-// Reading order: store.go, lease.go, renew.go, limit.go, inspect.go, preset.go, running.go, memory.go, file.go.
 package lease
+
+// Reading order: store.go, lease.go, renew.go, limit.go, inspect.go, preset.go, running.go, memory.go, file.go.

@@ -43,7 +43,8 @@
 // lost. A second cluster can still form if the members of the first cluster can't reach the seeds.
 // The two clusters never merge: they have different creation stamps and refuse each other's gossip.
 // Each cluster reports the other when they meet, and the younger cluster shuts itself down.
-//
+package membership
+
 // Reading order: node.go, status.go, member.go and version.go define the terms, and
 // compat.go which nodes fit together. vclock.go, reach.go and state.go are the gossiped
 // value and its merge. view.go answers questions (leader, convergence, oldest member),
@@ -54,4 +55,3 @@
 // of its cluster, each of which has cores of its own. trail.go, delta.go and statewire.go
 // keep messages small. ring.go picks who monitors a node, target.go picks gossip partners,
 // and diff.go turns changes into events.
-package membership

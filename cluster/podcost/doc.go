@@ -23,6 +23,6 @@
 // # Tour
 //
 // Call [Start] once on each node.
-//
-// Reading order: podcost.go.
 package podcost
+
+// Reading order: podcost.go.

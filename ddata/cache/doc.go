@@ -26,6 +26,6 @@
 // [Start] returns the [Cache] of a node, which has the methods [Cache.Get], [Cache.Set] and
 // [Cache.Remove]. The cache is built on package [github.com/troupe-go/troupe/ddata]: each key is an
 // LWWRegister.
-//
-// Read cache.go.
 package cache
+
+// Read cache.go.

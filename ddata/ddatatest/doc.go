@@ -4,6 +4,6 @@
 //     no change is lost, even if messages are lost, duplicated or reordered.
 //   - An implementation of ddata.Store that passes [Store] keeps records intact, replaces only the
 //     records that the writer knows, and returns the other records to the writer.
-//
-// Read laws.go, store.go.
 package ddatatest
+
+// Read laws.go, store.go.

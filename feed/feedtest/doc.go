@@ -1,5 +1,5 @@
 // Package feedtest supports tests of feeds and their sources. A [Topic] is a broker in memory, for testing
 // entities with a feed. [Run] is the conformance kit for implementations of feed.Source.
-//
-// Reading order: topic.go, recorder.go, kit.go.
 package feedtest
+
+// Reading order: topic.go, recorder.go, kit.go.

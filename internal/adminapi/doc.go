@@ -3,6 +3,6 @@
 //
 // The bodies are released API: add fields, and never rename or remove one.
 // management/openapi.yaml describes them for clients, and a test compares it with real responses.
-//
-// Read messages.go, cluster.go, node.go, actors.go, sharding.go, persistence.go, sagas.go, feeds.go, data.go, log.go.
 package adminapi
+
+// Read messages.go, cluster.go, node.go, actors.go, sharding.go, persistence.go, sagas.go, feeds.go, data.go, log.go.

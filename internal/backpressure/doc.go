@@ -5,6 +5,6 @@
 //
 //   - A sender waits until the queue has room, or has made no progress for a timeout. After a timeout, no
 //     sender waits until the queue has room again, so a dead receiver delays its senders only once.
-//
-// Reading order: timer, waiters.
 package backpressure
+
+// Reading order: timer, waiters.

@@ -1,5 +1,5 @@
 // Package callback protects the caller of user code from runtime.Goexit, which no deferred
 // function can stop.
-//
-// Reading order: isolate, runner.
 package callback
+
+// Reading order: isolate, runner.

@@ -1,5 +1,5 @@
 // Package certificate lists the certificates that a node serves or presents, so that package
 // management/doctor can report those that expire.
-//
-// Read certificate.go.
 package certificate
+
+// Read certificate.go.

@@ -17,8 +17,8 @@
 //
 // An entry belongs to one description of a message [Type]. Nodes describe a type differently, for
 // example during a rolling update that renames it, so a look-up combines all entries that match.
-//
+package directory
+
 // Read key.go, encoding.go, set.go, directory.go, register.go, durable.go, replication.go, lookup.go,
 // listing.go, send.go, pick.go, relayed.go, startup.go, serve.go, unreplicated.go, sendable.go,
 // unheard.go, streams.go.
-package directory

@@ -9,6 +9,6 @@
 //
 // Errors of higher layers are identified by their names from codec.NewError, so they keep their class on other nodes.
 // Package clusterclass adds the errors of the cluster, which have no names.
-//
-// Read class.go.
 package errclass
+
+// Read class.go.

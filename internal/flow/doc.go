@@ -9,6 +9,6 @@
 //   - Each side ends: by a close, by the loss of its peer, or after [SilenceTicks] ticks without a frame.
 //
 // Time is counted in ticks, so a process that was frozen doesn't blame its peer.
-//
-// Reading order: errors, elements, frame, session, sender, receiver, endpoint, stats, owners.
 package flow
+
+// Reading order: errors, elements, frame, session, sender, receiver, endpoint, stats, owners.

@@ -1,5 +1,5 @@
 // Package lifecycle has the hooks with which Troupe's own components end the actors that they
 // host without losing accepted work. Package actor implements them; programs can't name them.
-//
-// Reading order: lifecycle.go, proxies.go, incarnation.go.
 package lifecycle
+
+// Reading order: lifecycle.go, proxies.go, incarnation.go.

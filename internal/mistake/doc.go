@@ -3,6 +3,6 @@
 // Every system has a [Reporter] as an extension:
 //
 //	reporter, _ := actor.Extension(sys, mistake.None)
-//
-// Read reporter.go, hook.go, request.go.
 package mistake
+
+// Read reporter.go, hook.go, request.go.

@@ -2,6 +2,6 @@
 // can do. A system has one [Account] of the bytes that wait, in which each mailbox, stash and buffer is a
 // [Queue]. [IsOwn] recognizes the messages that no limit may refuse, and a [Shedder] decides which asks of a
 // standing queue are refused.
-//
-// Reading order: own.go, size.go, shared.go, account.go, refusals.go, shedder.go.
 package overload
+
+// Reading order: own.go, size.go, shared.go, account.go, refusals.go, shedder.go.

@@ -10,6 +10,6 @@
 //     message. No lease stops a handler that is running already.
 //   - A node whose work can't be stopped stays in the cluster, because the work would start on
 //     another node otherwise. See [HandOver].
-//
-// Reading order: client.go, leave.go, disposable.go, precondition.go.
 package owner
+
+// Reading order: client.go, leave.go, disposable.go, precondition.go.

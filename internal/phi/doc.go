@@ -25,6 +25,6 @@
 // heartbeats. At phi 1, declaring the peer dead would be wrong about once in ten times; at
 // phi 8, once in a hundred million. [Deadline] is a simple alternative for links without a
 // steady rhythm. [Registry] keeps one detector for each peer.
-//
-// Reading order: settings.go, phi.go, window.go, deadline.go, registry.go.
 package phi
+
+// Reading order: settings.go, phi.go, window.go, deadline.go, registry.go.

@@ -10,6 +10,6 @@
 //     used.
 //   - Errors say which service has failed and what it has answered. They stay the same while
 //     nothing changes, so a log needn't repeat them.
-//
-// Read client.go, retry.go, kubernetes.go, etcd.go, etcd_members.go.
 package platform
+
+// Read client.go, retry.go, kubernetes.go, etcd.go, etcd_members.go.

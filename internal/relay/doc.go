@@ -10,6 +10,6 @@
 //   - Records that the inlet has seen confirmed are skipped.
 //   - A batch ends after the first record that is confirmed more than 250 ms after its start, so a
 //     slow entity reports its progress.
-//
-// Reading order: batch.go, failure.go, inlet.go.
 package relay
+
+// Reading order: batch.go, failure.go, inlet.go.

@@ -2,6 +2,6 @@
 // message for two programs that have no protocol version in common.
 //
 // The release is for people to read. No decision depends on it.
-//
-// Read release.go.
 package release
+
+// Read release.go.

@@ -7,6 +7,6 @@
 //     caught up, even if the actor has stopped meanwhile.
 //   - Postponed deletions are bounded, and [Gate.Err] reports them. They end with their node; the actor's next recovery or
 //     snapshot asks for them again.
-//
-// Read gate.go.
 package retention
+
+// Read gate.go.

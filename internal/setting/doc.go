@@ -12,6 +12,6 @@
 //
 //   - The text of a downing strategy is parsed; see [Same].
 //   - A declaration carries the normalized value under a second key; see [ValueKey].
-//
-// Read key.go, text.go, quantity.go, file.go, setting.go, strategy.go.
 package setting
+
+// Read key.go, text.go, quantity.go, file.go, setting.go, strategy.go.

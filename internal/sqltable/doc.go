@@ -15,6 +15,6 @@
 //   - The database's default isolation level doesn't matter.
 //
 // The conformance kits of the stores test the package, and so do the tests of persistence/postgres.
-//
-// Read table.go, writer.go, standby.go, failure.go.
 package sqltable
+
+// Read table.go, writer.go, standby.go, failure.go.

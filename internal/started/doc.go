@@ -1,6 +1,6 @@
 // Package started lists the components that were started on a system, by name: entity types,
 // singletons, distributed data, leases, projections. A system has one [Registry] for each Go type
 // of component. Management reads the registries, and a second start of a name finds the first.
-//
-// Read registry.go, exit.go.
 package started
+
+// Read registry.go, exit.go.

@@ -4,6 +4,6 @@
 // A context that ends by the clock of an actor system has no deadline, because that clock may be
 // virtual, and package net would compare a deadline with the real clock. [With] records the limit
 // of such a context.
-//
-// Read timelimit.go.
 package timelimit
+
+// Read timelimit.go.

@@ -19,6 +19,6 @@
 //
 // Varints may come in a longer form than necessary, so equal values need not mean equal
 // bytes: never compare or hash received bytes, only decoded values.
-//
-// Reading order: wire, printable, askpath, system, traced, order.
 package wire
+
+// Reading order: wire, printable, askpath, system, traced, order.

@@ -23,8 +23,8 @@
 // [Examine] returns the findings. Package management calls Examine when a node is up, and logs the
 // findings; "troupe doctor" queries all nodes. Invalid settings don't reach the doctor, because the
 // node refuses them at startup.
-//
+package doctor
+
 // Read finding.go, facts.go, monitor.go, probes.go, blocked.go, stuck.go, backlogs.go, failures.go,
 // certificates.go, causes.go, rules_node.go,
 // rules_work.go, rules_downing.go, rules_members.go, rules_network.go, rules_process.go.
-package doctor

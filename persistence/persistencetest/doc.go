@@ -27,7 +27,7 @@
 // demand, to test an actor with a store that fails.
 //
 // [Journal], [Snapshots] and [Reopened] check plug-ins. [Events] makes events to write.
-//
+package persistencetest
+
 // Read play.go, versions.go, kit.go, journal.go, fence.go, race.go, snapshot.go, query.go, scan.go,
 // projection.go, repair.go, reopen.go, faulty.go.
-package persistencetest

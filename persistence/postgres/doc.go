@@ -36,10 +36,10 @@
 // The tables are head (one row for each persistence id), event, snapshot, lease and writer; the
 // scripts in migrations/ describe them. projection.SQLOffsets stores offsets in the table
 // projection, and reminder.SQL stores reminders in the table reminder.
-//
+package postgres
+
 // Read store.go, connect.go, redact.go, commit.go, maintenance.go, writer.go, parked.go, resolve.go,
 // append.go, claims.go, takeover.go,
 // transaction.go, delete.go, import.go, row.go, binary.go, read.go, prefetch.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,
 // health.go, idle.go, certificate.go, config.go, database.go, driver.go, errors.go.
-package postgres

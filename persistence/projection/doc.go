@@ -40,7 +40,7 @@
 // [Rewind], [Skip], [GetStatus], [CatchUp] and [WaitFor]. WaitFor lets a program read its own
 // writes, by waiting until the projection has handled them. [Running] returns the projections of a
 // node. [NewShare] divides a projection among a number of workers that may change.
-//
+package projection
+
 // Read projection.go, task.go, read.go, failure.go, change.go, wait.go, hold.go, notice.go, claim.go, source.go,
 // witness.go, config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.
-package projection

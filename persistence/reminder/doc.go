@@ -63,7 +63,7 @@
 //
 // [SQL] stores reminders in PostgreSQL or SQLite, [Memory] for as long as the process lives.
 // Package remindertest checks a [Store] of your own.
-//
+package reminder
+
 // Read reminder.go, config.go, service.go, effect.go, worker.go, health.go, table.go, envelope.go, calendar.go, store.go,
 // memory.go, sql.go, sql_table.go, sql_update.go; then internal/core, which decides what is delivered when.
-package reminder

@@ -24,6 +24,6 @@
 // [Verify] yields each [Problem] with its fix. [Run] offers the whole package as a command-line
 // tool. Call Run from a small program that registers your types, because the tool can't check
 // without them whether events can be decoded.
-//
-// Read verify.go, change.go, copy.go, copy_events.go, command.go.
 package repair
+
+// Read verify.go, change.go, copy.go, copy_events.go, command.go.

@@ -41,6 +41,6 @@
 // commands of the entity like any other. A replica sends new events to the other replicas
 // immediately. The replicas then compare their events every [Config.PullEvery] until they agree,
 // and a replica that has missed events requests them.
-//
-// Read replica.go, config.go, exchange.go, page.go; log.go has the protocol as pure functions.
 package replicated
+
+// Read replica.go, config.go, exchange.go, page.go; log.go has the protocol as pure functions.

@@ -41,8 +41,8 @@
 // migrations/ describe them. Schema changes are numbered scripts that [Open] applies. Earlier
 // releases keep working with the file until [Store.Finalize] is called. The table journal has the
 // file's random id and its owner.
-//
+package sqlite
+
 // Read store.go, writer.go, transaction.go, delete.go, import.go, bulk.go, readers.go, read.go,
 // query.go, history.go, row.go, open.go, migrate.go,
 // files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, driver.go, companion.go, errors.go.
-package sqlite

@@ -18,7 +18,7 @@
 //     method of the connection takes.
 //   - [Keys] read their files when they are loaded and when [Keys.Reload] is called.
 //     With remote.Config.Keys they are reloaded whenever the files change.
-//
+package transport
+
 // Reading order: transport, tcp, conn, yield, poller, nonblocking; tls, tlsconn, names, keys,
 // pem, revocation.
-package transport

@@ -8,6 +8,6 @@
 //
 // [Share] needs no database. A majority of the nodes has every change, and each change belongs to
 // an epoch, so that the changes of a replaced host have no effect.
-//
-// Reading order: store, entityset, mirror, shared, homes.
 package remember
+
+// Reading order: store, entityset, mirror, shared, homes.

@@ -43,6 +43,6 @@
 //
 // The package isn't called otel, because most programs also import the package of that name
 // from go.opentelemetry.io.
-//
-// Read trace.go, tracer.go, projection.go, metrics.go.
 package oteltroupe
+
+// Read trace.go, tracer.go, projection.go, metrics.go.

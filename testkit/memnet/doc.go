@@ -14,6 +14,6 @@
 //
 // For faults of real sockets see testkit/netfault; for deterministic simulation of whole clusters
 // see testkit/simtest.
-//
-// Read the files in this order: memnet, conn.
 package memnet
+
+// Read the files in this order: memnet, conn.

@@ -22,8 +22,8 @@
 //     does a program that reads its settings with package config.
 //   - Call methods on the goroutine of the test, because they fail the test with FailNow.
 //   - Code before Run, and TestMain, also run in every node. Start shared servers in [Config.Setup].
-//
+package multinode
+
 // Reading order: config, ports, output, goroutines, group_unix, group_windows, procs_linux,
 // procs_other, program, process, network, proxies, namespaces, tun_linux, tun_other, control, report,
 // cluster, faults, barrier, node, run.
-package multinode

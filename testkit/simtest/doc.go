@@ -35,9 +35,9 @@
 //
 // [World.Load] starts clients, which reach the nodes with [Call]. A [Service] stands for something
 // outside of the cluster. A [History] checks that the answers to clients are linearizable.
-//
+package simtest
+
 // Reading order: world, queue, strand, outside, process, contexts, wall, node, cluster, net, conn,
 // disk, tables, swarm, faults, overload, chaos, stale, trip, service, client, history, search, trace, chronicle,
 // scribe, observe, describe, plan, planflags; run, play, verdict, campaign, progress, watchdog,
 // frames, cpu_unix, cpu_other; shrink, report, story, page; checker, then the oracles in check_*.
-package simtest

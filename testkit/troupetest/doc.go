@@ -19,6 +19,6 @@
 // [Start] runs one node, also inside synctest.Test. [Simulate] runs a service in a simtest.World.
 // [Request] sends an HTTP request without a connection; for a real client, pass the node's Handler to
 // httptest.NewServer.
-//
-// Reading order: config.go, node.go, request.go, simulation.go.
 package troupetest
+
+// Reading order: config.go, node.go, request.go, simulation.go.

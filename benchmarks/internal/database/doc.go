@@ -1,4 +1,4 @@
 // Package database gives each run of a benchmark a new, empty database, on SQLite or PostgreSQL.
-//
-// Read database.go.
 package database
+
+// Read database.go.

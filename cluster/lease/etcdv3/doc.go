@@ -27,6 +27,6 @@
 //
 // [New] returns a [Store]. To let a configuration file select this store, pass config.As("etcdv3",
 // etcdv3.Config.Open) to config.Load.
-//
-// Read config.go, store.go, retry.go, connection.go.
 package etcdv3
+
+// Read config.go, store.go, retry.go, connection.go.

@@ -53,8 +53,8 @@
 // fingerprints differ, a read exchanges recent changes, and gossip reconciles the values: it finds the entries
 // that differ. Large grow-only sets are reconciled too. A whole value travels if it is small or most of it
 // differs, if only one node has pruned it, or if the other node is of a release that can't reconcile.
-//
+package core
+
 // Read item.go, message.go, level.go, core.go, members.go, replicas.go, history.go, sums.go, merge.go, deletion.go,
 // flush.go, operation.go, reconcile.go, read.go, gossip.go, pull.go, prune.go, store.go, turn.go, removal.go, expire.go,
 // page.go, size.go, zones.go, handover.go.
-package core

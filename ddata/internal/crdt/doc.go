@@ -27,7 +27,7 @@
 // those that are gone.
 //
 // Replicas that have missed deltas find what they lack with [Keyed.Unseen] and [Reconcile].
-//
+package crdt
+
 // Read dot.go, context.go, value.go, counter.go, register.go, grow.go, keyed.go, cell.go, delta.go, index.go,
 // fingerprint.go, retired.go, difference.go, ranges.go.
-package crdt

@@ -4,6 +4,6 @@
 // A treap is a search tree by key and a heap by priority (Seidel and Aragon, Randomized
 // search trees, 1996). The priority is a hash of the key, so the same keys always give the
 // same tree, whatever their history, and no random numbers are needed.
-//
-// Read map.go, builder.go, diff.go, sum.go, mutable.go.
 package treap
+
+// Read map.go, builder.go, diff.go, sum.go, mutable.go.

@@ -18,6 +18,6 @@
 //
 // A [Backlog] is what a durable producer has stored. Its messages go out only after they were
 // stored.
-//
-// Read message.go, producer.go, flow.go, backlog.go, consumer.go.
 package core
+
+// Read message.go, producer.go, flow.go, backlog.go, consumer.go.

@@ -1,5 +1,5 @@
 // Package clusterclass completes package errclass with the errors of the cluster and its leases. Components above the
 // cluster use this package.
-//
-// Read class.go.
 package clusterclass
+
+// Read class.go.

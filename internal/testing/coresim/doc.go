@@ -3,6 +3,6 @@
 //
 // A protocol with timeouts runs in a [Loop], where messages take time. A protocol that must tolerate
 // any order keeps its messages in a [Wire], which delivers them at random.
-//
-// Read loop.go, network.go.
 package coresim
+
+// Read loop.go, network.go.

@@ -4,6 +4,6 @@
 // folder, and on Linux it ends with the process that started it. It needs Java 17, and Maven to
 // fetch the broker once into the user's cache folder. The package imports no Kafka client, so
 // every module can use it.
-//
-// Read server.go, install.go.
 package kafkaserver
+
+// Read server.go, install.go.

@@ -4,6 +4,6 @@
 // it, and the processes in it, have ended. The package changes nothing in the namespace of the
 // machine. It needs the capability CAP_SYS_ADMIN and the program ip; on other systems [New] returns
 // an error.
-//
-// Reading order: netns.go, netns_linux.go, netns_other.go.
 package netns
+
+// Reading order: netns.go, netns_linux.go, netns_other.go.

@@ -6,6 +6,6 @@
 //
 // The bottleneck is a simulated disk, so the capacity is the same on every machine. Only one row overloads the
 // processor, and measures its capacity first. Requests arrive at random times, whether or not earlier requests were answered.
-//
-// Reading order: main.go, disk.go.
 package main
+
+// Reading order: main.go, disk.go.

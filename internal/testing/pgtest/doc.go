@@ -7,6 +7,6 @@
 //
 // If TROUPE_POSTGRES has the URL of a server, the tests use that server; its user must be
 // allowed to create databases.
-//
-// Read pgtest.go, server.go, standby.go, proxy.go, process_linux.go, process_other.go.
 package pgtest
+
+// Read pgtest.go, server.go, standby.go, proxy.go, process_linux.go, process_other.go.

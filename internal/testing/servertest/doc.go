@@ -6,6 +6,6 @@
 // is skipped and says what to install; with CI=true it fails, except for Kubernetes, which Debian
 // doesn't have. [Run] starts other programs so that they don't outlive the tests; package pgtest uses
 // it for PostgreSQL.
-//
-// Read servertest.go, etcd.go, prometheus.go, kubernetes.go, run.go, run_linux.go, run_other.go.
 package servertest
+
+// Read servertest.go, etcd.go, prometheus.go, kubernetes.go, run.go, run_linux.go, run_other.go.

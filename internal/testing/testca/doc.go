@@ -15,6 +15,6 @@
 // Duties of the caller: don't use it for anything that has to last or to be trusted, because
 // the keys are not protected. Give names and options that are valid in a certificate: others
 // are a mistake in the test itself, and panic.
-//
-// Reading order: authority.go, option.go, dir.go.
 package testca
+
+// Reading order: authority.go, option.go, dir.go.

@@ -11,6 +11,6 @@
 //
 // To add a test, write only the commands, run the package's tests with -rewrite, and review the
 // output that the flag has written into the file.
-//
-// Read transcript.go.
 package transcript
+
+// Read transcript.go.

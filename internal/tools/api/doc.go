@@ -8,6 +8,8 @@
 // are left out, because callers don't depend on them. The test also reports every declaration that
 // names a type of an internal package, which users can't refer to.
 //
-// The package exports nothing. Reading order: load_test.go type-checks the packages,
-// describe_test.go turns a package into lines, api_test.go passes the lines to package frozen.
+// The package exports nothing.
 package api
+
+// Reading order: load_test.go type-checks the packages,
+// describe_test.go turns a package into lines, api_test.go passes the lines to package frozen.

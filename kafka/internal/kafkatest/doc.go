@@ -4,6 +4,6 @@
 // (package kafkaserver), which the tests of a package share. So tests take their topics from
 // [Broker.Topic] and their groups from [Name]. [Fake] always returns kfake, for tests that inject faults
 // or need TLS. A package's TestMain runs [Tests].
-//
-// Read broker.go.
 package kafkatest
+
+// Read broker.go.

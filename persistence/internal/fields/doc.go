@@ -4,6 +4,6 @@
 // A struct names the fields that were removed on purpose in a tag, usually on a blank field:
 //
 //	_ struct{} `removed:"Tip,Note"`
-//
-// Read layout.go, unknown.go, keep.go, syntax.go, msgpack.go, json.go.
 package fields
+
+// Read layout.go, unknown.go, keep.go, syntax.go, msgpack.go, json.go.

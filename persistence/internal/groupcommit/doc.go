@@ -12,6 +12,6 @@
 // One goroutine, the writer, reads [Queue.Ready] and then calls [Queue.Collect]. It calls
 // [Request.Take] on each request before it writes any part of it, answers the requests it took,
 // and calls [Queue.Ended] when it returns.
-//
-// Read queue.go, events.go.
 package groupcommit
+
+// Read queue.go, events.go.

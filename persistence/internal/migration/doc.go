@@ -10,6 +10,6 @@
 //
 // docs/operate/schema-migrations.md says how to add a migration. The store modules import this package
 // across a module boundary, so its API only grows.
-//
-// Read migration.go.
 package migration
+
+// Read migration.go.

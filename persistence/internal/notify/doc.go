@@ -1,4 +1,4 @@
 // Package notify tells listeners that a store has committed something.
-//
-// Read list.go.
 package notify
+
+// Read list.go.

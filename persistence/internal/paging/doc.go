@@ -1,5 +1,5 @@
 // Package paging reads events page by page, so that a slow consumer holds
 // neither a connection nor a transaction of its database.
-//
-// Read replay.go, events.go.
 package paging
+
+// Read replay.go, events.go.

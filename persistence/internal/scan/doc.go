@@ -6,6 +6,6 @@
 // would bypass the override. Other journals ignore the Scan.
 //
 // The store modules import this package across a module boundary, so its API only grows.
-//
-// Read scan.go.
 package scan
+
+// Read scan.go.

@@ -15,6 +15,6 @@
 // The methods of an [Association] are its inputs. All they do is add to the list of
 // effects, which the shell takes with [Association.Effects] and carries out in order. Time is an
 // argument: the shell calls [Association.Tick] when [Association.Next] says so.
-//
-// Reading order: association, lane, system, window, heartbeat, silence, leave, disuse, deadline, effect.
 package assoc
+
+// Reading order: association, lane, system, window, heartbeat, silence, leave, disuse, deadline, effect.

@@ -19,6 +19,6 @@
 // [Message], and becomes an [Envelope] once its indexes are expanded. Frequent receivers, senders and
 // type names get an index in a [NameTable]; the [Tally] of the receiving end
 // chooses them. Messages too large for a frame travel in parts, which an [Assembly] joins.
-//
-// Reading order: frame, stream, identity, key, extras, envelope, table, message, system, assembly; proof, version, handshake.
 package proto
+
+// Reading order: frame, stream, identity, key, extras, envelope, table, message, system, assembly; proof, version, handshake.

@@ -31,6 +31,6 @@
 // If messages go both ways, a reader pauses after every 32 messages. Then the actors that it has woken
 // run, and their messages go out together, so both nodes work at the same time. Figures and
 // alternatives are in docs/decisions, under "who writes".
-//
-// Reading order: queue, lane, backlog, receipt, large, flow, account, header.
 package queue
+
+// Reading order: queue, lane, backlog, receipt, large, flow, account, header.

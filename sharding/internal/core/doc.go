@@ -26,7 +26,7 @@
 // margin. What the hosts report is the truth. If two regions claim the same shard, the
 // newer epoch wins, and the other region is told to stop. A region whose number of shards
 // differs from that of the regions with shards takes no part.
-//
+package core
+
 // Reading order: message, region, hosting; strategy; coordinator, peer, shard, handoff, operator; lease;
 // wire.
-package core

@@ -17,8 +17,8 @@
 //
 // The shard's actor is not on that path. It starts entities, backs off after failures, passivates,
 // stores remembered entities and hands off.
-//
+package host
+
 // Reading order: id, wire, settings, states, offers, index, retry, buffer, store; the senders' path: entity, capacity, policy,
 // entityset, batch, table, delay, ref, inbox; route, report; the shard's actor: remembered, shard, dependents, handoff,
 // backoff, idle, relocate, restore, verify, inherit, lease, actor; host.
-package host

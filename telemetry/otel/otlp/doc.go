@@ -9,6 +9,6 @@
 //
 // Put a [Config] into the struct that package config fills, and give the provider of [Open] to
 // oteltroupe.NewTracer. A program that sets up OpenTelemetry by itself doesn't need this package.
-//
-// Read otlp.go, exporter.go.
 package otlp
+
+// Read otlp.go, exporter.go.

@@ -19,6 +19,6 @@
 // Nodes that are replaced forget what they knew. So the members of a cluster that is smaller
 // than required to form one go on asking their contact points, which makes them known. They
 // must find a new node, or be found by one, within the stable margin.
-//
-// Read core.go, decision.go.
 package core
+
+// Read core.go, decision.go.

@@ -17,6 +17,6 @@
 //
 // Tour: a [Pair] identifies an entity, a [Command] is a request to it, [Decide] turns a
 // command into events, and [State.Evolve] applies an event.
-//
-// Reading order: pair.go, command.go, state.go, wire.go.
 package artifact
+
+// Reading order: pair.go, command.go, state.go, wire.go.

@@ -18,6 +18,6 @@
 //
 // Tour: [New] makes the handler, [API.Traced] adds spans, and [API.Limit] configures the
 // server, which package troupe runs.
-//
-// Reading order: api.go, stats.go, decode.go, problem.go, trace.go.
 package httpapi
+
+// Reading order: api.go, stats.go, decode.go, problem.go, trace.go.

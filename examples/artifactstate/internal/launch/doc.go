@@ -17,6 +17,6 @@
 // package.
 //
 // Tour: call [CheckListen] and [CheckFile] first, then [Launcher.Run].
-//
-// Reading order: check.go, process.go, launcher.go, banner.go.
 package launch
+
+// Reading order: check.go, process.go, launcher.go, banner.go.

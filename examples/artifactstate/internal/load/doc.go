@@ -20,7 +20,7 @@
 // Tour: [New] makes a [Generator], [Generator.Run] runs it to the end, [Generator.Verify]
 // reads every pair back, and the [Result] can be written as text ([Result.WriteText]) or as
 // an HTML page ([Result.WriteHTML]).
-//
+package load
+
 // Reading order: config.go, model.go, operation.go, client.go, generator.go,
 // recorder.go, result.go, progress.go, chart.go, report.go.
-package load

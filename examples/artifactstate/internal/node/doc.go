@@ -18,7 +18,7 @@
 // joins, serves HTTP and shuts down. entity.go has the actor for a pair, and
 // entities.go sends commands to it. stats.go has the singleton that collects the figures of all
 // entity nodes through a cluster router.
-//
+package node
+
 // Reading order: config.go, store.go, entity.go, journal.go, entities.go, stats.go,
 // node.go.
-package node
