@@ -688,8 +688,8 @@ management:
   # values lets clients with the token read the values of distributed data, which may be those of
   # your users. Default false: only keys with types and sizes are shown. It needs token.
   values: false
-  # writes allows changes: joining, leaving and downing, the level of the log, projections, sagas,
-  # which nodes host shards; stopping actors, and sending messages to them. Default false.
+  # writes allows changes: joining, leaving and downing, the level of the log, projections, feeds,
+  # sagas, which nodes host shards; stopping actors, and sending messages to them. Default false.
   writes: false
   # hosts are the names by which clients reach the node, besides its addresses and "localhost".
   # Requests for other hosts are refused, because another site may have tricked a browser into
