@@ -131,13 +131,14 @@ func (r reader) read(ctx context.Context) (batch, error) {
 
 func (r reader) scan() *scan.Scan {
 	q := scan.Request{After: scan.Offset(r.from.offset), Events: r.most, Bytes: r.cfg.batchBytes(), Window: r.from.window, Idle: r.from.idle}
-	if !r.from.checked {
-		q.Witnesses = r.witnesses
-	}
 	if r.seeking { // the events after the first one are handled whatever their time
 		q.Events, q.Since, q.Skip = 1, r.cfg.StartAt, r.cfg.StartAtEnd
 	}
-	return &scan.Scan{Request: q}
+	s := &scan.Scan{Request: q}
+	if !r.from.checked {
+		s.Witnesses = r.witnesses
+	}
+	return s
 }
 
 // peek reads the first event after the cursor into the batch of t, whether or not it can be decoded.

@@ -31,8 +31,6 @@ type Request struct {
 	Skip bool
 	// Idle says that the previous read has found nothing, so that a cheap test for news pays.
 	Idle bool
-	// Witnesses makes the read fail if the journal has lost one of them.
-	Witnesses []Witness
 }
 
 // Witness is an event that a reader has handled. Readers store it as JSON.
@@ -83,6 +81,8 @@ const DeletedMax = 16
 type Scan struct {
 	Request
 	Result
+	// Witnesses makes the read fail if the journal has lost one of them. The field is not in Request, which must stay comparable.
+	Witnesses []Witness
 	// Diverted says that a journal in between has changed the offset, or has read more than once.
 	Diverted bool
 }
