@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -96,7 +97,7 @@ func TestComposeRuns(t *testing.T) {
 	})
 	c := &composeProject{podman: p, compose: program, env: []string{"DOCKER_HOST=" + socket},
 		files: []string{"--file=" + filepath.Join(deploy, "compose.yaml"), "--file=" + filepath.Join(deploy, "test.yaml")}}
-	until(t, 10*time.Second, "Podman answers", func() error {
+	until(t, time.Minute, "Podman answers", func() error {
 		_, err := os.Stat(strings.TrimPrefix(socket, "unix://"))
 		return err
 	})
@@ -111,11 +112,26 @@ func TestComposeRuns(t *testing.T) {
 	for endpoint := range at.http {
 		at.awaitUp(t, endpoint, "entity-1:2551", "entity-2:2551", "entity-3:2551", "endpoint-1:2551", "endpoint-2:2551")
 	}
-	resp, err := http.Post("http://"+at.http[0]+"/artifactState/setArtifactReadByUser", "application/json", strings.NewReader(`{"artifactId":1,"userId":"Michael"}`))
-	require.NoError(t, err)
-	require.NoError(t, resp.Body.Close())
-	require.Equal(t, http.StatusOK, resp.StatusCode)
-	require.Contains(t, fetch(t, "http://"+at.http[1]+"/artifactState/getAllStates?artifactId=1&userId=Michael"), `"artifactRead":true`)
+	// On a busy machine an endpoint may answer 503, which asks for a retry.
+	until(t, time.Minute, "a change is acknowledged", func() error {
+		pair := strings.NewReader(`{"artifactId":1,"userId":"Michael"}`)
+		resp, err := http.Post("http://"+at.http[0]+"/artifactState/setArtifactReadByUser", "application/json", pair)
+		require.NoError(t, err)
+		require.NoError(t, resp.Body.Close())
+		if resp.StatusCode == http.StatusServiceUnavailable {
+			return errors.New(resp.Status)
+		}
+		require.Equal(t, http.StatusOK, resp.StatusCode)
+		return nil
+	})
+	until(t, time.Minute, "the other endpoint reads the change", func() error {
+		text := fetch(t, "http://"+at.http[1]+"/artifactState/getAllStates?artifactId=1&userId=Michael")
+		if !strings.Contains(text, `"artifactRead":`) {
+			return errors.New(text)
+		}
+		require.Contains(t, text, `"artifactRead":true`)
+		return nil
+	})
 	until(t, time.Minute, "Prometheus measures five nodes", func() error {
 		if text := fetch(t, "http://127.0.0.1:9090/api/v1/targets"); strings.Count(text, `"health":"up"`) != 5 {
 			return fmt.Errorf("%s", text)

@@ -14,7 +14,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/load"
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
@@ -55,8 +54,8 @@ plugin "raw_exec" {
 `
 
 // TestNomad runs the job on three machines, updates it under load, and stops it. It differs
-// from the file in two things: Nomad starts the program itself instead of an image, and
-// registers the services itself instead of with Consul.
+// from the file in three things: Nomad starts the program itself instead of an image, Nomad
+// registers the services itself instead of with Consul, and requests wait longer for their entities.
 func TestNomad(t *testing.T) {
 	nomad := platform(t, "nomad", "install Nomad 1.4 or newer, from HashiCorp or conda-forge")
 	if isolated(t, machines) {
@@ -125,6 +124,7 @@ func (n *nomads) runVersion(version string) {
 		{`network_mode = "host"`, ``},
 		{`name = "artifactstate-nodes"`, "name = \"artifactstate-nodes\"\nprovider = \"nomad\""},
 		{`name = "artifactstate"`, "name = \"artifactstate\"\nprovider = \"nomad\""},
+		{`"-drain=5s",`, fmt.Sprintf(`"-drain=5s", %q,`, strings.Join(patientEndpoints, "="))},
 		{`env {`, fmt.Sprintf("env {\n%s = %q", childVar, version)},
 	} {
 		require.Equal(n, 1, strings.Count(text, change[0]), change[0])
@@ -150,7 +150,7 @@ func runJob(t *testing.T, program string) {
 	p := places{http: []string{"10.88.0.1:8082", "10.88.0.2:8082"}}
 	all := []string{"10.88.0.1:2551", "10.88.0.2:2551", "10.88.0.3:2551"}
 	p.awaitUp(t, 0, all...)
-	w := drive(t, p, load.Config{Timeout: 30 * time.Second, LateWithin: 25 * time.Second})
+	w := drive(t, p, patientLoad)
 	w.awaitSpread(t, time.Time{}, all...)
 
 	began = time.Now()
@@ -162,7 +162,7 @@ func runJob(t *testing.T, program string) {
 	}
 	r := w.verdict(t)
 	report(t, "nomad", r)
-	require.Zero(t, r.Failed(), "%v", r.Errors)
+	w.requireNoFailure(t, r)
 
 	n.do("job", "stop", "artifactstate")
 	until(t, time.Minute, "all have left", func() error {

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"flag"
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -34,6 +36,9 @@ func platform(t *testing.T, name, cure string) string {
 // isolatedVar says that this process runs in the namespaces of isolated.
 const isolatedVar = "ARTIFACTSTATE_TEST_ISOLATED"
 
+// failures matches the first lines of a failed assertion, and of a condition that never held.
+var failures = regexp.MustCompile(`(Error Trace:|not within ).*\n(.*\n){0,5}`)
+
 // isolated returns true in a process with a network, mounts and processes of its own, which
 // all end with it. In the test's first process it runs that one and returns false. The shell
 // commands of prepare run before it.
@@ -51,6 +56,7 @@ func isolated(t *testing.T, prepare string) bool {
 	cmd.Env = append(os.Environ(), isolatedVar+"=1", "TROUPE_POSTGRES=") // it starts a server of its own
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
-	require.NoError(t, err)
+	// The cleanups of the inner test print long logs after the cause, so the cause is repeated last.
+	require.NoError(t, err, "%s", bytes.Join(failures.FindAll(out, 5), nil))
 	return false
 }

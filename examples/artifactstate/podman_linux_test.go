@@ -145,7 +145,7 @@ func (c *containers) start(t *testing.T, node int) {
 func (c *containers) stop(t *testing.T, node int) {
 	t.Helper()
 	c.do(t, "stop", "--time=60", c.nodes[node].Name())
-	awaitExit(t, c.nodes[node], 10*time.Second, launch.ExitLeft)
+	awaitExit(t, c.nodes[node], time.Minute, launch.ExitLeft)
 	require.Contains(t, c.nodes[node].Output(), "left")
 }
 
@@ -157,7 +157,7 @@ func TestImage(t *testing.T) {
 		t.Parallel()
 		c := p.startContainers(t)
 		require.Equal(t, "USER\n65532", c.do(t, "top", c.nodes[0].Name(), "user"))
-		w := drive(t, c.places, load.Config{Timeout: 30 * time.Second, LateWithin: 25 * time.Second})
+		w := drive(t, c.places, patientLoad)
 		w.awaitSpread(t, time.Time{}, c.listen[:3]...)
 		c.stop(t, 1)
 		c.start(t, 1)
