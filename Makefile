@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test smoke race fresh fuzz lint storms campaign kills mutants stops overload drill drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test smoke race fresh fuzz lint storms campaign kills mutants stops refs overload drill drills kafka bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -62,6 +62,9 @@ stops: ## stop a hundred HTTP servers under load, update a cluster ten times, an
 	go test -timeout 20m ./internal/httpserver -run StopsUnderLoad -v -stops 100
 	cd examples && go test -timeout 20m ./artifactstate -run 'RollingUpdate|Frozen' -v -updates 10 -freeze 60s
 	cd persistence/sqlite && go test -timeout 20m . -run 'ComesBack|SaysSo' -v -failures 10000
+
+refs: ## check the promises of every kind of ref over real connections (1 minute)
+	go test -count=1 . -run '^TestEveryRefKeepsThePromisesOverTCP$$' -v -refs.tcp
 
 overload: ## offer three real processes more than they can do, and print what they answer (5 minutes; needs a machine to itself)
 	go test -count=1 -timeout 20m ./internal/testing/overloaddrill -v -overload full

@@ -1,10 +1,12 @@
 package troupe_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
+	"flag"
 	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -44,10 +46,20 @@ type refKind struct {
 
 	local   bool // the receivers are on the sender's node
 	spreads bool // there are several receivers, so order holds for each of them
-	silent  bool // it takes no asks
+	silent  bool // it takes no asks and no watches
 	moves   bool // no message is lost when a host leaves
 	zoned   bool // the sender is in another zone
+	watch   watching
 }
+
+// watching says when a watch on a ref is answered.
+type watching int
+
+const (
+	whenItStops watching = iota
+	atOnce               // the ref is not an actor
+	never                // the ref is a proxy, which stops with its system
+)
 
 type refStarter = func(*troupe.Node, func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error)
 
@@ -107,9 +119,9 @@ func refKinds() []refKind {
 		{name: "remote actor", start: onHosts(func(n *troupe.Node, _ actor.Ref[Parcel]) (actor.Ref[Parcel], error) {
 			return firstReceiver(n), nil
 		})},
-		{name: "entity", moves: true, start: entityOf("")},
-		{name: "entity of another zone", zoned: true, start: entityOf("hosts")},
-		{name: "singleton", moves: true, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
+		{name: "entity", moves: true, watch: atOnce, start: entityOf("")},
+		{name: "entity of another zone", zoned: true, watch: atOnce, start: entityOf("hosts")},
+		{name: "singleton", moves: true, watch: never, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
 			return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "receiver", Role: "host", BufferMax: 50, New: r})
 		}},
 		{name: "pool", local: true, spreads: true, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
@@ -141,18 +153,19 @@ func refKinds() []refKind {
 	}
 }
 
-// depot is a front node and two hosts on a link of 100 Mbit/s, with buffers that a few messages fill.
+// depot is a front node and two hosts, with buffers that a few messages fill.
 type depot struct {
 	refKind
-	w           *simtest.World
-	connections int
-	front, host *simtest.Node
-	sender      *simtest.Node
-	to          actor.Ref[Parcel]
-	systems     []*actor.System
-	noise       []byte
+	network
+	connections         int
+	front, host, sender process
+	to                  actor.Ref[Parcel]
+	systems             []*actor.System
+	noise               []byte
 
-	sent, handled, last int
+	sent                      int
+	handled, last, terminated atomic.Int64
+	reached                   atomic.Bool
 }
 
 const (
@@ -160,17 +173,31 @@ const (
 	depotLargeMax = 128 << 10
 )
 
+// The numbers of parcels that are not counted.
+const (
+	probeParcel = 0
+	stopParcel  = -1
+)
+
 // parcelReceiver checks the order of its messages.
 type parcelReceiver struct {
 	*depot
-	last *int
+	last *atomic.Int64
 }
 
 func (r parcelReceiver) Receive(ctx *actor.Context, m Parcel) {
-	if m.N <= *r.last {
-		r.w.Failf("message %d is handled after message %d", m.N, *r.last)
+	switch m.N {
+	case probeParcel:
+		r.reached.Store(true)
+		return
+	case stopParcel:
+		ctx.Stop(ctx.Self())
+		return
 	}
-	*r.last, r.handled = m.N, r.handled+1
+	if last := r.last.Swap(int64(m.N)); int64(m.N) <= last {
+		r.Failf("message %d is handled after message %d", m.N, last)
+	}
+	r.handled.Add(1)
 	if deadline, asked := ctx.Deadline(); asked {
 		actor.Reply(ctx, m, deadline.Sub(ctx.Now()) <= ctx.System().Config().AskTimeout+time.Second)
 	}
@@ -178,56 +205,63 @@ func (r parcelReceiver) Receive(ctx *actor.Context, m Parcel) {
 
 func (d *depot) newReceiver() actor.Receiver[Parcel] {
 	if d.spreads {
-		return parcelReceiver{d, new(int)}
+		return parcelReceiver{d, new(atomic.Int64)}
 	}
 	return parcelReceiver{d, &d.last}
 }
 
-func (d *depot) node(name, role string) *simtest.Node {
+// node starts a member, and waits until the member is Up.
+func (d *depot) node(name, role string) process {
 	seeds := []string{"f:2551"}
 	if d.zoned && role == "host" {
 		seeds = []string{"a:2551"}
 	}
-	return d.w.Node(name, simtest.Clustered{
-		Roles: []string{role},
-		Adjust: func(_ *simtest.Node, cfg *cluster.Config) {
-			cfg.Seeds, cfg.JoinLater = seeds, true
-			if d.zoned {
-				cfg.Zone, cfg.OtherZones = role+"s", map[string][]string{"front": {"a:2551"}, "host": {"f:2551"}}[role]
-			}
-			r := &cfg.Remote
-			r.Connections, r.BufferMax, r.Access.Spawn = d.connections, d.connections*4*depotFrameMax, []remote.Class{remote.Member}
-			r.FrameMax, r.LargeMax = depotFrameMax, depotLargeMax
-		},
-		Open: func(_ *simtest.Node, cl *cluster.Cluster) error {
-			d.systems = append(d.systems, cl.System())
-			_, err := troupe.Attach(cl, troupe.Backend{}, troupe.Settings{}, func(n *troupe.Node) error {
-				if err := n.Register(troupe.Named[Parcel]("test.Parcel.v1")); err != nil {
-					return err
-				}
-				ref, err := d.start(n, d.newReceiver)
-				if role == "front" {
-					d.to = ref
-				}
+	adjust := func(cfg *cluster.Config) {
+		cfg.Roles, cfg.Seeds, cfg.JoinLater = []string{role}, seeds, true
+		if d.zoned {
+			cfg.Zone, cfg.OtherZones = role+"s", map[string][]string{"front": {"a:2551"}, "host": {"f:2551"}}[role]
+		}
+		r := &cfg.Remote
+		r.Connections, r.BufferMax, r.Access.Spawn = d.connections, d.connections*4*depotFrameMax, []remote.Class{remote.Member}
+		r.FrameMax, r.LargeMax = depotFrameMax, depotLargeMax
+	}
+	var opened *cluster.Cluster
+	p := d.member(name, adjust, func(cl *cluster.Cluster) error {
+		opened, d.systems = cl, append(d.systems, cl.System())
+		_, err := troupe.Attach(cl, troupe.Backend{}, troupe.Settings{}, func(n *troupe.Node) error {
+			if err := n.Register(troupe.Named[Parcel]("test.Parcel.v1")); err != nil {
 				return err
-			})
-			return errors.Join(err, cl.JoinSeeds(seeds...))
-		},
+			}
+			ref, err := d.start(n, d.newReceiver)
+			if role == "front" {
+				d.to = ref
+			}
+			return err
+		})
+		return errors.Join(err, cl.JoinSeeds(seeds...))
 	})
+	d.await(name+" is up", func() bool { return opened != nil && opened.Up().IsOpen() })
+	return p
 }
 
-func newDepot(w *simtest.World, kind refKind, connections int) *depot {
-	d := &depot{refKind: kind, w: w, connections: connections, noise: make([]byte, 2*depotLargeMax)}
+func newDepot(net network, kind refKind, connections int) *depot {
+	d := &depot{refKind: kind, network: net, connections: connections, noise: make([]byte, 2*depotLargeMax)}
 	_, _ = rand.NewChaCha8([32]byte{}).Read(d.noise)
-	w.SetSwarm(simtest.Swarm{LatencyBase: 500 * time.Microsecond, LatencyTail: 200 * time.Microsecond, Rate: 12_500_000})
 	d.front, d.host = d.node("f", "front"), d.node("a", "host")
 	d.sender = d.front
-	w.Run(5 * time.Second)
-	d.send(1, 0) // an entity starts on the first host
-	d.awaitAll("the first message is handled")
+	d.reach() // an entity starts on the first host
 	d.node("b", "host")
-	w.Run(8 * time.Second)
 	return d
+}
+
+// reach sends unnumbered messages until a receiver has handled one.
+func (d *depot) reach() {
+	d.reached.Store(false)
+	for tries := 0; !d.reached.Load(); tries++ {
+		require.Less(d.T(), tries, 300, "no receiver is reached")
+		d.sender.Do(func() { d.to.Tell(Parcel{N: probeParcel}) })
+		d.Run(100 * time.Millisecond)
+	}
 }
 
 // useClient makes a client the sender, through a gateway on the front node.
@@ -239,20 +273,20 @@ func (d *depot) useClient() {
 		}
 		cfg := gateway.Config{Listen: "f:2560", Transport: d.front.Transport(), Allow: []gateway.Target{target}}
 		_, err := gateway.Start(d.front.System(), cfg)
-		require.NoError(d.w.T(), err)
+		require.NoError(d.T(), err)
 	})
-	d.sender = d.w.Node("client", simtest.Boot(func(n *simtest.Node) error {
-		d.systems = append(d.systems, n.System())
-		c, err := client.Start(n.System(), client.Config{Contacts: []string{"f:2560"}, Transport: n.Transport(), BufferMax: 256 << 10})
-		if err != nil {
-			return err
-		}
+	d.sender, d.watch = d.outsider("client"), atOnce
+	d.sender.Do(func() {
+		sys := d.sender.System()
+		d.systems = append(d.systems, sys)
+		require.NoError(d.T(), codec.Register[Parcel](sys.Registry(), "test.Parcel.v1"))
+		c, err := client.Start(sys, client.Config{Contacts: []string{"f:2560"}, Transport: d.sender.Transport(), BufferMax: 256 << 10})
+		require.NoError(d.T(), err)
 		if d.to = client.Singleton[Parcel](c, "receiver"); d.silent {
 			d.to = client.Topic(c, parcels)
 		}
-		return codec.Register[Parcel](n.System().Registry(), "test.Parcel.v1")
-	}))
-	d.w.Run(time.Second)
+	})
+	d.reach()
 }
 
 func (d *depot) next(size int) Parcel {
@@ -274,7 +308,7 @@ func (d *depot) send(count, size int) {
 }
 
 func (d *depot) awaitAll(why string) {
-	d.w.Until(why, 30*time.Second, simtest.That(func() bool { return d.handled == d.sent }))
+	d.await(why, func() bool { return d.handled.Load() == int64(d.sent) })
 }
 
 func (d *depot) dropped(reason actor.DropReason) (n uint64) {
@@ -284,7 +318,26 @@ func (d *depot) dropped(reason actor.DropReason) (n uint64) {
 	return n
 }
 
+// parcelWatcher counts the Terminated messages for the depot's ref.
+type parcelWatcher struct{ *depot }
+
+func (w parcelWatcher) Receive(ctx *actor.Context) {
+	switch ctx.Message().(type) {
+	case actor.Terminated:
+		w.terminated.Add(1)
+	case actor.PID:
+		ctx.Watch(w.to.PID())
+	}
+}
+
 func (d *depot) keepsPromises() {
+	if !d.silent {
+		d.sender.Do(func() {
+			watcher, err := d.sender.System().Spawn("watcher", func() actor.Actor { return parcelWatcher{d} })
+			require.NoError(d.T(), err)
+			watcher.Tell(d.to.PID())
+		})
+	}
 	d.send(400, 3000)
 	d.awaitAll("a burst of all sizes is handled")
 
@@ -292,7 +345,7 @@ func (d *depot) keepsPromises() {
 		d.sender.Do(func() {
 			d.to.Tell(d.next(i % 2 * 3 * depotFrameMax))
 			if limited, err := actor.Ask(context.Background(), d.to, d.next(0)); err != nil || !limited {
-				d.w.Failf("an ask after a tell: the receiver knows its deadline: %v; error: %v", limited, err)
+				d.Failf("an ask after a tell: the receiver knows its deadline: %v; error: %v", limited, err)
 			}
 		})
 	}
@@ -300,36 +353,91 @@ func (d *depot) keepsPromises() {
 
 	if !d.local {
 		d.sender.Do(func() { d.to.Tell(Parcel{Load: d.noise}) })
-		d.w.Until("a message that is too large is counted", time.Second, simtest.That(func() bool { return d.dropped(actor.DropTooLarge) == 1 }))
+		d.await("a message that is too large is counted", func() bool { return d.dropped(actor.DropTooLarge) == 1 })
 	}
-
 	if d.moves {
-		host := d.host.System()
-		d.host.Go(func() { _ = host.Stop(context.Background()) })
-		for after := 0; after < 3; d.w.Run(100 * time.Millisecond) {
-			if d.send(75, 1000); host.Stopped().IsOpen() {
-				after++
-			}
+		d.leaveUnderLoad()
+	}
+	if !d.silent {
+		d.watchEndsOnce()
+	}
+}
+
+func (d *depot) leaveUnderLoad() {
+	host := d.host.System()
+	d.host.Do(func() { host.BeginStop("the test") })
+	for after := 0; after < 3; d.Run(100 * time.Millisecond) {
+		if d.send(75, 1000); host.Stopped().IsOpen() {
+			after++
 		}
-		d.awaitAll("the messages during a leave are handled")
+	}
+	d.awaitAll("the messages during a leave are handled")
+}
+
+// watchEndsOnce stops the target behind a last burst, if the ref is an actor.
+func (d *depot) watchEndsOnce() {
+	if d.watch != atOnce {
+		require.Zero(d.T(), d.terminated.Load(), "the ref still works")
+	}
+	if d.watch == never {
+		return
+	}
+	if d.watch == whenItStops {
+		d.send(50, 3000)
+		d.sender.Do(func() {
+			if d.to.PID().IsLocal() {
+				d.to.PID().Tell(actor.PoisonPill{})
+			} else { // a member may not stop the actors of another member
+				d.to.Tell(Parcel{N: stopParcel})
+			}
+		})
+	}
+	d.await("the watcher is notified", func() bool { return d.terminated.Load() > 0 })
+	d.awaitAll("the messages before the stop are handled")
+	d.Run(time.Second)
+	require.EqualValues(d.T(), 1, d.terminated.Load())
+}
+
+// forEachRef runs a subtest for each kind of ref, from a member and from a client.
+func forEachRef(t *testing.T, test func(t *testing.T, kind refKind, connections int, client bool)) {
+	for _, kind := range refKinds() {
+		t.Run(kind.name, func(t *testing.T) { test(t, kind, 4, false) })
+		t.Run(kind.name+" from a client", func(t *testing.T) { test(t, kind, 1, true) })
 	}
 }
 
 func TestEveryRefKeepsThePromises(t *testing.T) {
-	for _, kind := range refKinds() {
-		for _, c := range []struct {
-			connections int
-			client      bool
-		}{{4, false}, {1, true}} {
-			t.Run(fmt.Sprintf("%s, %d connections, client %v", kind.name, c.connections, c.client), func(t *testing.T) {
-				simtest.Run(t, 1, func(w *simtest.World) {
-					d := newDepot(w, kind, c.connections)
-					if c.client {
-						d.useClient()
-					}
-					d.keepsPromises()
-				})
-			})
-		}
+	forEachRef(t, func(t *testing.T, kind refKind, connections int, client bool) {
+		simtest.Run(t, 1, func(w *simtest.World) {
+			swarm := simtest.Swarm{LatencyBase: 500 * time.Microsecond, LatencyTail: 200 * time.Microsecond}.WithOverload(w.Rand("overload"))
+			swarm.Rate = cmp.Or(swarm.Rate, 12_500_000)
+			swarm.MemoryLimit = max(swarm.MemoryLimit, 64<<20) // a smaller limit rightly refuses the suite's bursts
+			w.SetSwarm(swarm)
+			d := newDepot(simulated{w}, kind, cmp.Or(swarm.Connections, connections))
+			if client {
+				d.useClient()
+			}
+			if swarm.Burst > 0 {
+				w.Burst(d.front.(*simtest.Node), time.Second)
+				w.Burst(d.host.(*simtest.Node), time.Second)
+				w.Run(3 * time.Second)
+			}
+			d.keepsPromises()
+		})
+	})
+}
+
+var overTCP = flag.Bool("refs.tcp", false, "also check the promises of refs over real connections")
+
+func TestEveryRefKeepsThePromisesOverTCP(t *testing.T) {
+	if !*overTCP {
+		t.Skip("run it with -refs.tcp")
 	}
+	forEachRef(t, func(t *testing.T, kind refKind, connections int, client bool) {
+		d := newDepot(&loopback{t: t}, kind, connections)
+		if client {
+			d.useClient()
+		}
+		d.keepsPromises()
+	})
 }
