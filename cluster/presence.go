@@ -20,14 +20,17 @@ const (
 	// presenceTTL is how long the presence of another cluster counts without a renewal. It covers the
 	// time until a crashed leader has a successor.
 	presenceTTL = 10 * time.Second
+	// presenceOverdue is how long the record must be unchanged before a deputy renews it in place of the leader.
+	presenceOverdue = presenceEvery * 3 / 2
 )
 
 var errPresenceUnknown = errors.New("the store of leases hasn't said yet whether another cluster of this name is running")
 
 // presence keeps a second cluster of one name unready. The leader of a cluster renews a record in the
 // store of leases, which names the cluster by its creation stamp. A member isn't ready while the record
-// names another cluster and keeps changing. The record belongs to the cluster and not to one node, so any
-// leader may renew it. If the store fails, the node is ready: the store then can't tell.
+// names another cluster and keeps changing. The record belongs to the cluster and not to one node, so the
+// oldest members act as deputies of a leader that doesn't renew it. If the store fails before it has shown
+// another cluster, the node is ready: the store then can't tell.
 type presence struct {
 	c     *Cluster
 	store lease.Store
@@ -39,7 +42,8 @@ type presence struct {
 	busy      bool
 	confirmed bool // the record has named this cluster
 	seen      lease.Record
-	since     time.Time // when seen was first read
+	readAt    time.Time     // of the last successful read
+	unchanged time.Duration // how long reads have returned seen
 }
 
 type presenceDue struct{}
@@ -80,12 +84,12 @@ func (p *presence) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive reads the record if this node isn't confirmed yet, or has to renew it.
+// Receive reads the record if this node isn't confirmed yet, or may have to renew it.
 func (p *presence) Receive(ctx *actor.Context) {
 	v := p.c.State()
 	leader, _ := v.Leader()
-	leads := leader.Node == v.Self
-	if p.busy || p.ended.Load() || v.SelfMember().UpNumber == 0 || p.confirmed && !leads {
+	leads, deputy := leader.Node == v.Self, slices.Contains(v.Observers(""), v.Self)
+	if p.busy || p.ended.Load() || v.SelfMember().UpNumber == 0 || p.confirmed && !leads && !deputy {
 		return
 	}
 	p.busy = true
@@ -94,19 +98,31 @@ func (p *presence) Receive(ctx *actor.Context) {
 			p.rival.CompareAndSwap(&errPresenceUnknown, nil)
 			return
 		}
-		if p.admits(ctx.Now(), r, ownerOf(v)) && leads && !p.ended.Load() {
+		p.observe(ctx.Now(), r)
+		due := leads || deputy && r.Owner == ownerOf(v) && p.unchanged >= presenceOverdue
+		if p.admits(r, ownerOf(v)) && due && !p.ended.Load() {
 			p.renew(ctx, r, ownerOf(v))
 		}
 	})
 }
 
-// admits updates the readiness from the record, and reports whether this cluster may write the record.
-func (p *presence) admits(now time.Time, r lease.Record, own string) bool {
-	if r != p.seen {
-		p.seen, p.since = r, now
+// observe takes the result of a read. A gap between reads doesn't count as time without a renewal,
+// because no cluster can renew the record during an outage of the store.
+func (p *presence) observe(now time.Time, r lease.Record) {
+	if gap := now.Sub(p.readAt); r != p.seen {
+		p.seen, p.unchanged = r, 0
+	} else if gap < presenceOverdue {
+		p.unchanged += gap
+	} else {
+		p.unchanged += presenceEvery
 	}
+	p.readAt = now
+}
+
+// admits updates the readiness from the record, and reports whether this cluster may write the record.
+func (p *presence) admits(r lease.Record, own string) bool {
 	p.confirmed = p.confirmed || r.Owner == own
-	vacant := r.Owner == "" || r.Owner == own || now.Sub(p.since) >= presenceTTL
+	vacant := r.Owner == "" || r.Owner == own || p.unchanged >= presenceTTL
 	if vacant || p.confirmed {
 		p.rival.Store(nil)
 		return vacant
