@@ -17,6 +17,8 @@
 //     each other must be able to reach each other. When nodes have been replaced, lookups must have
 //     shown each node to another within the stable margin. Two clusters can still form if a process
 //     is frozen just as it forms a cluster.
+//   - If two clusters have formed anyway, the younger one stops within a minute once lookups show both and
+//     their nodes can reach each other: each leader probes all contact points every ten seconds.
 //   - With the default settings, all nodes are in one cluster 30 seconds after the last node was
 //     started and listed, if all contact points answer.
 //   - A node in no cluster logs what it sees and why it waits, in one line that is repeated only
@@ -46,4 +48,4 @@
 package bootstrap
 
 // Read config.go, discovery.go, dns.go, kubernetes.go, consul.go, etcd.go, register.go, bootstrap.go, seeker.go,
-// question.go, answer.go.
+// survey.go, question.go, answer.go.

@@ -22,13 +22,15 @@ type (
 
 // discoverer is the actor that looks for a cluster. Once the node is in one, it goes on asking
 // the contact points only while the cluster has fewer members than are required to form one:
-// otherwise new nodes that don't find these members could form another.
+// otherwise new nodes that don't find these members could form another. The leader also runs surveys.
 type discoverer struct {
 	b      *Bootstrap
 	core   *core.Core
 	random *rand.Rand
 	failed int // how many lookups have failed in a row
 	logged pending
+
+	surveyAt time.Time // when the next survey is due
 }
 
 func newDiscoverer(b *Bootstrap) *discoverer {
@@ -60,7 +62,8 @@ func (s *discoverer) Receive(ctx *actor.Context) {
 
 // lookUp looks contact points up, and again later.
 func (s *discoverer) lookUp(ctx *actor.Context) {
-	if !s.b.discovering() {
+	surveys := s.beginSurvey(ctx.Now())
+	if !surveys && !s.b.discovering() {
 		ctx.After(s.b.cfg.LookupEvery, lookUp{})
 		return
 	}
@@ -88,6 +91,9 @@ func (s *discoverer) lookUp(ctx *actor.Context) {
 		} else {
 			s.failed = 0
 			s.core.Listed(ctx.Now(), found)
+		}
+		if surveys {
+			s.survey(ctx)
 		}
 		backoff := actor.Backoff{Min: cfg.LookupEvery, Max: cfg.StableMargin}.Delay(s.failed, nil)
 		ctx.After(max(backoff, platform.RetryAfter(err)), lookUp{})

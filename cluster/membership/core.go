@@ -115,6 +115,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.lost(in.Addr)
 	case Met:
 		c.met(in.Node)
+	case Discovered:
+		c.discovered(in.Node)
 	case Observed:
 		c.observed(in)
 	case Quarantined:

@@ -41,6 +41,9 @@ type (
 	Lost struct{ Addr string }
 	// Met says that this incarnation has answered at its address.
 	Met struct{ Node Node }
+	// Discovered says that service discovery has found Node, which is in a cluster of this name.
+	// If that is another cluster, the two clusters learn of each other.
+	Discovered struct{ Node Node }
 	// Observed is a report by this node's failure detector. Nodes that aren't members are
 	// ignored.
 	Observed struct{ Unreachable, Reachable []Node }
@@ -72,6 +75,7 @@ func (Received) input()        {}
 func (NoAnswer) input()        {}
 func (Lost) input()            {}
 func (Met) input()             {}
+func (Discovered) input()      {}
 func (Observed) input()        {}
 func (Quarantined) input()     {}
 func (QuarantinedBy) input()   {}

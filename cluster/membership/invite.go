@@ -109,6 +109,17 @@ func (c *Core) met(n Node) {
 	}
 }
 
+// discovered handles a node that may belong to another cluster of this name.
+func (c *Core) discovered(n Node) {
+	switch {
+	case !c.hosts() || c.state.has(n):
+	case c.state.Buried(n):
+		c.rejectRemoved(n)
+	default:
+		c.invite(n)
+	}
+}
+
 // lost handles a lost connection. If the node is a seed, it may be restarting.
 func (c *Core) lost(addr string) {
 	if w := c.watchedAt(addr); w != nil {
