@@ -60,7 +60,7 @@ type Config struct {
 	// Downing decides which nodes survive when some can't reach each other. It must be
 	// the same on all nodes. Default: [downing.KeepMajority] with its defaults.
 	Downing downing.Strategy
-	// Lease is only needed for [downing.LeaseMajority].
+	// Lease is needed for [downing.LeaseMajority], and keeps a second cluster unready.
 	Lease Lease
 	// LogGossip logs every message of the membership protocol that this node sends or receives, at
 	// the level info. Default false. It writes several lines a second.

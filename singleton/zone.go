@@ -22,7 +22,8 @@ type ProxyConfig struct {
 //
 // Messages go to the oldest node of the role in that zone, which passes them on. They become
 // dead letters while this node doesn't know the zone, and after some seconds if the zone is
-// cut off. The ref works on this node only.
+// cut off. If only the link to that node is broken, messages take another node, and may overtake the
+// messages that wait for the link. The ref works on this node only.
 func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
 	if cfg.Name == "" {
 		return actor.Ref[M]{}, errors.New("singleton proxy: Name is empty: want the name of the singleton")
