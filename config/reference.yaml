@@ -314,7 +314,7 @@ cluster:
   #  # off never downs a member. An operator or an external tool has to do it, and until then an
   #  # unreachable member blocks every change of the membership.
   #  off:
-  # lease is only needed for downing.LeaseMajority.
+  # lease is needed for downing.LeaseMajority, and keeps a second cluster unready.
   lease:
     # store holds the lease. All nodes must use the same store, and reach it even when they can't
     # reach each other. With any strategy, the store also keeps a second cluster of this name
