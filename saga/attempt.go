@@ -44,6 +44,9 @@ func (e *entity) call() Call {
 func (e *entity) begin(ctx *actor.Context, t task) {
 	a, step := &attempt{retry: t.retry}, e.step().Name
 	e.attempt, e.repeatAt = a, time.Time{}
+	if e.overtime {
+		a.cause = ErrDeadline
+	}
 	e.failing.attempting(e.id, ctx.Now().Add(t.timeout))
 	actor.Go(ctx, func(c context.Context) (result, error) {
 		defer e.local.exclude(e.sys, e.id)()

@@ -12,6 +12,7 @@
 //   - The failed step is compensated too, unless it certainly had no effect: it never began, or its
 //     first attempt returned a [Permanent] error that wraps no timeout or other outcome in doubt.
 //   - If a last step without a compensation succeeds, the saga completes, even after a deadline or a cancellation.
+//     After a crash or a move, such a step is repeated even if the deadline has passed meanwhile.
 //   - An attempt that fails while its node stops is repeated without counting, unless the step was refused.
 //   - On one node, an attempt has returned before the next attempt or a compensation begins.
 //   - A saga that sleeps, waits or is parked takes no memory.

@@ -24,6 +24,8 @@ type entity struct {
 	attempt  *attempt  // nil: none is running
 	doubt    bool      // the action of the present step may have had an effect
 	repeatAt time.Time // when an interrupted attempt is repeated; zero: none was interrupted
+	overtime bool      // the deadline has passed, but the last step is repeated to learn its result
+	expirer  actor.PID // has delivered the reminder that is the only record of the expiry, and waits for the confirmation
 	waiters  []waiter  // oldest first
 	timer    time.Time
 	rest     resting
@@ -68,6 +70,7 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 		return
 	}
 	e.local.setCompletion(e.id, nil)
+	e.overtime = due(p.deadline, ctx.Now()) && p.mayHaveCompleted()
 	e.advance(ctx)
 }
 
@@ -114,12 +117,28 @@ func (e *entity) reminded(ctx *actor.Context, m reminder.Delivery) {
 		e.advance(ctx)
 		return
 	}
-	// Release 0.3 stored the expiry of a saga only as a reminder.
-	if e.status().finished() && e.expires.IsZero() && m.Due.After(e.updated) && !m.Due.Equal(e.deadline) && !m.Due.Equal(e.lastWake) {
-		e.expires = m.Due
+	if e.isOnlyExpiry(m.Due) {
+		e.expires, e.expirer = m.Due, ctx.Sender()
+	} else {
+		actor.Reply(ctx, m, reminder.Done{})
 	}
-	actor.Reply(ctx, m, reminder.Done{})
 	e.advance(ctx)
+}
+
+// isOnlyExpiry reports whether a reminder is the only record of the saga's expiry, as release 0.3 stored it.
+func (e *entity) isOnlyExpiry(at time.Time) bool {
+	if !e.expirer.IsZero() {
+		return at.Equal(e.expires)
+	}
+	return e.keepFor > 0 && e.status().finished() && e.expires.IsZero() && at.After(e.updated) && !at.Equal(e.deadline) && !at.Equal(e.lastWake)
+}
+
+// confirmExpiry confirms the reminder of the expiry, because the saga is deleted or has a later reminder.
+func (e *entity) confirmExpiry(ctx *actor.Context) {
+	if !e.expirer.IsZero() {
+		ctx.Tell(e.expirer, reminder.Done{})
+		e.expirer = actor.PID{}
+	}
 }
 
 // persist stores events, calls then unless it is nil, and advances.
@@ -133,7 +152,7 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	}
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Persist(events...).Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
-		e.progress, e.rest.used, e.repeatAt = p, now, time.Time{}
+		e.progress, e.rest.used, e.repeatAt, e.overtime = p, now, time.Time{}, false
 		e.failing.observe(e, events)
 		e.doubt = e.doubt && p.at == before.at
 		if p.status() != before.status() {
@@ -167,6 +186,7 @@ func (e *entity) erase(ctx *actor.Context, then func()) {
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Delete().Then(func(ctx *actor.Context, p progress) {
 		e.progress, e.deleted = p, true
 		e.local.set(e, "")
+		e.confirmExpiry(ctx)
 		if then != nil {
 			then()
 		}
@@ -196,7 +216,7 @@ func (e *entity) advance(ctx *actor.Context) {
 func (e *entity) next(ctx *actor.Context, now time.Time) []event {
 	step := e.step()
 	switch {
-	case e.abortable() && due(e.deadline, now):
+	case e.abortable() && due(e.deadline, now) && !e.overtime:
 		if e.interrupt(ErrDeadline) {
 			return nil
 		}

@@ -163,6 +163,12 @@ func (p progress) atLastIrreversible() bool {
 	return p.abortable() && p.at == len(p.plan)-1 && !p.step().Compensates
 }
 
+// mayHaveCompleted reports whether an attempt of a last action that can't be undone was due before the deadline. The attempt may have
+// succeeded on a node that couldn't store the result.
+func (p progress) mayHaveCompleted() bool {
+	return p.atLastIrreversible() && p.step().Kind == kindAction && p.parking == "" && p.updated.Before(p.deadline) && p.until.Before(p.deadline)
+}
+
 // signalled reports whether the present step waits for a signal that has come.
 func (p progress) signalled() bool {
 	_, ok := p.signals[p.step().Name]

@@ -203,6 +203,9 @@ func (e *entity) restStored(ctx *actor.Context, m restStored) {
 	if m.removed {
 		r.rows = m.kept
 	}
+	if r.stored && r.rows.wake.After(e.expires) {
+		e.confirmExpiry(ctx)
+	}
 	if m.swept {
 		r.orphans = nil
 	}

@@ -204,3 +204,65 @@ func TestAFinishedSagaLeavesNoReminderForItsDeadline(t *testing.T) {
 		})
 	}
 }
+
+func TestTheExpiryOfRelease03OutlivesAFailedWrite(t *testing.T) {
+	for _, keepFor := range []time.Duration{10 * time.Second, 40 * time.Second} { // the second one postpones the expiry
+		t.Run(keepFor.String(), func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				journal := &metered{Journal: w.journal}
+				w.journal = journal
+				nodes, steps := w.Start("a:1", "b:1"), []step{w.action("flight")}
+				_, err := w.host(nodes[0], steps...).Run(t.Context(), "1", trip{})
+				require.NoError(t, err)
+				w.Stop(nodes[0])
+				at := time.Now().Add(10 * time.Second)
+				require.NoError(t, w.store.Set(t.Context(), "saga-trip", reminder.Record{
+					Key: reminder.Key{Entity: "1", Name: "wake"}, Revision: "1", Occurrence: reminder.Occurrence{Due: at, At: at},
+				}))
+				cfg := saga.Config[trip]{KeepFor: keepFor, Steps: steps}
+				journal.down.Store(true)
+				w.store.down.Store("error", persistence.ErrUnavailable)
+				read := journal.read.Load()
+				s := startAs(w, nodes[1], cfg)
+				w.Until("the reminder has woken the saga", time.Minute, func() bool { return journal.read.Load() > read })
+				time.Sleep(max(time.Until(at), 0) + 5*time.Second)
+				require.NotZero(t, w.rows(), "the reminder is the only record of the expiry")
+				journal.down.Store(false)
+				w.store.down.Clear()
+				w.Until("no reminder is left", 2*time.Minute, func() bool { return w.rows() == 0 })
+				_, err = s.Inspect(t.Context(), "1")
+				require.ErrorIs(t, err, saga.ErrNotFound)
+			})
+		})
+	}
+}
+
+func TestAnIrreversibleLastStepThatWasUnderWayDecidesAfterAMoveAndADeadline(t *testing.T) {
+	for result, want := range map[error]saga.Status{nil: saga.Completed, errFull: saga.Compensated} {
+		t.Run(string(want), func(t *testing.T) {
+			run(t, func(t *testing.T, w *world) {
+				charge := w.action("charge")
+				charge.Compensate = nil
+				cfg := saga.Config[trip]{Deadline: 2 * time.Second, Steps: []step{w.action("flight"), charge}}
+				nodes := w.Start("a:1", "b:1")
+				w.when("1/charge", func(context.Context, saga.Call) error {
+					time.Sleep(10 * time.Second) // outlasts the hand-off, so the success isn't stored
+					return nil
+				})
+				require.NoError(t, startAs(w, nodes[0], cfg).Begin(t.Context(), "1", trip{}))
+				w.awaitCall("1", "charge")
+				w.when("1/charge", func(ctx context.Context, _ saga.Call) error {
+					time.Sleep(time.Second)
+					return errors.Join(result, ctx.Err())
+				})
+				w.Stop(nodes[0])
+				w.awaitStatus(startAs(w, nodes[1], cfg).Type, "1", want)
+				calls := []string{"flight", "charge", "charge"}
+				if result != nil {
+					calls = append(calls, "flight:compensate")
+				}
+				require.Equal(t, calls, w.called("1"))
+			})
+		})
+	}
+}
