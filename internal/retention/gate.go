@@ -16,7 +16,7 @@ const (
 	patience = time.Second
 	// reportAfter is how long deletions wait before that is reported.
 	reportAfter = 10 * time.Second
-	// postponedMax limits the postponed deletions of a node.
+	// postponedMax limits the deletions that wait for one reader.
 	postponedMax = 100_000
 )
 
@@ -43,17 +43,22 @@ type key struct {
 	erases bool
 }
 
+// queue has the postponed deletions that wait for one reader. The gate's lock guards the fields after Reader.
+type queue struct {
+	Reader
+	order []key     // a goroutine runs while there are any
+	cause error     // why the last deletion had to wait; nil once one has passed, and so also while order is empty
+	since time.Time // of cause
+}
+
 // Gate has the readers and the postponed deletions of a system. It is safe for concurrent use.
 type Gate struct {
 	sys  *actor.System
 	life *ending.Context // ends with the system
 
 	mu        sync.Mutex
-	readers   []Reader
-	postponed map[key]*Deletion
-	order     []key     // of postponed; a goroutine runs while there are any
-	cause     error     // why the last deletion had to wait; nil once one has succeeded
-	since     time.Time // of cause
+	queues    []*queue
+	postponed map[key]*Deletion // each is in exactly one queue
 }
 
 // Of returns the gate of a system.
@@ -69,89 +74,121 @@ func Of(sys *actor.System) (*Gate, error) {
 func (g *Gate) Add(r Reader) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.readers = append(slices.Clip(g.readers), r)
+	g.queues = append(slices.Clip(g.queues), &queue{Reader: r})
 }
+
+// queuesOf returns the queues of the readers of a persistence id.
+func (g *Gate) queuesOf(id string) (found []*queue) {
+	g.mu.Lock()
+	all := g.queues
+	g.mu.Unlock()
+	for _, q := range all {
+		if q.Reads(id) {
+			found = append(found, q)
+		}
+	}
+	return found
+}
+
+// Holds reports whether deletions of a persistence id may be postponed.
+func (g *Gate) Holds(id string) bool { return len(g.queuesOf(id)) > 0 }
 
 // Admit reports whether the caller may delete now, after waiting for the readers for at most limit. Otherwise the gate runs
 // the deletion later. Admit returns an error for an erasure that it can neither admit nor postpone.
 func (g *Gate) Admit(d Deletion, limit time.Duration) (bool, error) {
-	g.mu.Lock()
-	readers, cause := g.readers, g.cause
-	g.mu.Unlock()
-	if !slices.ContainsFunc(readers, func(r Reader) bool { return r.Reads(d.ID) }) {
+	behind, cause := g.awaitUnlessStuck(g.queuesOf(d.ID), d, min(limit, patience))
+	if behind == nil {
 		return true, nil
 	}
-	if cause == nil { // during an outage, no actor waits
-		if cause = g.await(d, min(limit, patience)); cause == nil {
-			return true, nil
-		}
-	}
-	if !g.postpone(d, cause) && d.Erases { // the next snapshot repeats a retention
+	if !g.postpone(behind, d, cause) && d.Erases { // the next snapshot repeats a retention
 		return false, fmt.Errorf("%d deletions already wait, because %w", postponedMax, cause)
 	}
 	return false, nil
 }
 
-// await returns why a reader hasn't handled the events of a deletion in time.
-func (g *Gate) await(d Deletion, limit time.Duration) error {
-	g.mu.Lock()
-	readers := g.readers
-	g.mu.Unlock()
+// awaitUnlessStuck is await, but doesn't wait during the outage of a reader.
+func (g *Gate) awaitUnlessStuck(queues []*queue, d Deletion, limit time.Duration) (*queue, error) {
+	for _, q := range queues {
+		g.mu.Lock()
+		cause := q.cause
+		g.mu.Unlock()
+		if cause != nil {
+			return q, cause
+		}
+	}
+	return g.await(queues, d, limit)
+}
+
+// await returns the queue of the first reader that hasn't handled the events of a deletion in time, and the cause.
+func (g *Gate) await(queues []*queue, d Deletion, limit time.Duration) (*queue, error) {
+	if len(queues) == 0 {
+		return nil, nil
+	}
 	ctx := ending.New()
 	defer g.sys.Clock().AfterFunc(limit, func() { ctx.End(actor.ErrTimeout) }).Stop()
 	defer ctx.End(context.Canceled)
-	for _, r := range readers {
-		if !r.Reads(d.ID) {
-			continue
-		}
-		if err := r.Await(ctx, d.ID, d.To); err != nil {
-			return fmt.Errorf("%s hasn't handled event %d of %q: %w", r.Name, d.To, d.ID, err)
+	for _, q := range queues {
+		if err := q.Await(ctx, d.ID, d.To); err != nil {
+			return q, fmt.Errorf("%s hasn't handled event %d of %q: %w", q.Name, d.To, d.ID, err)
 		}
 	}
-	return nil
+	return nil, nil
 }
 
-// postpone queues a deletion, and reports whether there was room.
-func (g *Gate) postpone(d Deletion, cause error) bool {
+// postpone queues a deletion, or replaces the waiting deletion with its key. It reports whether there was room.
+func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	k := key{d.ID, d.Erases}
-	if _, known := g.postponed[k]; !known {
-		if len(g.order) == postponedMax {
-			return false
-		}
-		if g.order = append(g.order, k); len(g.order) == 1 {
-			g.postponed = map[key]*Deletion{}
-			g.sys.Executor().Go(g.work)
-		}
+	if _, known := g.postponed[k]; !known && !g.enqueue(q, k, cause) {
+		return false
+	}
+	if g.postponed == nil {
+		g.postponed = map[key]*Deletion{}
 	}
 	g.postponed[k] = &d
-	g.blame(cause)
 	return true
 }
 
-// blame records why deletions wait. The caller holds the lock.
-func (g *Gate) blame(cause error) {
-	if g.cause == nil {
-		g.since = g.sys.Clock().Now()
+// enqueue appends a key to a queue, and reports whether there was room. The caller holds the lock.
+func (g *Gate) enqueue(q *queue, k key, cause error) bool {
+	if len(q.order) == postponedMax {
+		return false
 	}
-	g.cause = cause
+	if q.order = append(q.order, k); len(q.order) == 1 {
+		g.sys.Executor().Go(func() { g.work(q) })
+	}
+	g.blame(q, cause)
+	return true
 }
 
-// work runs the postponed deletions in turn, until none is left or the system has stopped.
-func (g *Gate) work() {
+// blame records why the deletions of a queue wait. The caller holds the lock.
+func (g *Gate) blame(q *queue, cause error) {
+	if q.cause == nil {
+		q.since = g.sys.Clock().Now()
+	}
+	q.cause = cause
+}
+
+// work runs the deletions of a queue in turn, until none is left or the system has stopped.
+func (g *Gate) work(q *queue) {
 	for g.life.Err() == nil {
 		g.mu.Lock()
-		d := g.postponed[g.order[0]]
+		d := g.postponed[q.order[0]]
 		g.mu.Unlock()
-		err := g.await(*d, patience)
+		behind, err := g.await([]*queue{q}, *d, patience)
 		if err == nil {
-			err = d.Run()
+			others := slices.DeleteFunc(g.queuesOf(d.ID), func(other *queue) bool { return other == q })
+			behind, err = g.awaitUnlessStuck(others, *d, patience)
 		}
-		if !g.settle(d, err) {
+		if err == nil {
+			behind, err = q, d.Run()
+		}
+		left, stuck := g.settle(q, d, behind, err)
+		if !left {
 			return
 		}
-		if err != nil {
+		if stuck {
 			var over actor.Latch
 			timer := g.sys.Clock().AfterFunc(patience, func() { over.Open() })
 			_ = g.sys.Wait(g.life, &over) // the loop looks at life
@@ -160,20 +197,27 @@ func (g *Gate) work() {
 	}
 }
 
-// settle removes the first deletion if it is done, or else moves it to the end. It reports whether any are left.
-func (g *Gate) settle(d *Deletion, err error) bool {
+// settle removes the first deletion of q if it is done, or else moves it to the end of the queue behind. It reports whether q
+// has deletions left, and whether q has to pause.
+func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, stuck bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	k := g.order[0]
-	if g.order = g.order[1:]; err == nil && g.postponed[k] == d {
+	k := q.order[0]
+	switch q.order = q.order[1:]; {
+	case err == nil && g.postponed[k] == d:
 		delete(g.postponed, k)
-	} else {
-		g.order = append(g.order, k)
+	case behind != q && g.enqueue(behind, k, err):
+		err = nil
+	default:
+		q.order = append(q.order, k)
 	}
-	if g.blame(err); len(g.order) == 0 {
-		g.order, g.postponed = nil, nil
+	if g.blame(q, err); len(q.order) == 0 {
+		q.order = nil
 	}
-	return len(g.order) > 0
+	if len(g.postponed) == 0 {
+		g.postponed = nil
+	}
+	return len(q.order) > 0, err != nil
 }
 
 // IsErasing reports whether the erasure of a persistence id is postponed.
@@ -188,8 +232,10 @@ func (g *Gate) IsErasing(id string) bool {
 func (g *Gate) Err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if g.cause == nil || g.sys.Clock().Now().Sub(g.since) < reportAfter {
-		return nil
+	for _, q := range g.queues {
+		if q.cause != nil && g.sys.Clock().Now().Sub(q.since) >= reportAfter {
+			return fmt.Errorf("%d deletions of events wait, because %w", len(g.postponed), q.cause)
+		}
 	}
-	return fmt.Errorf("%d deletions of events wait, because %w", len(g.order), g.cause)
+	return nil
 }

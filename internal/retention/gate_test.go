@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,5 +33,53 @@ func TestAFullGateRefusesAnErasure(t *testing.T) {
 		require.ErrorIs(t, err, down)
 		_, err = gate.Admit(Deletion{ID: "0", To: 2, Erases: true}, time.Second)
 		require.NoError(t, err, "a waiting erasure can be extended")
+	})
+}
+
+// reader returns a reader of the ids that contain its name. While it is down, it doesn't answer.
+func reader(name string, down *atomic.Bool) Reader {
+	return Reader{Name: name, Reads: func(id string) bool { return strings.Contains(id, name) },
+		Await: func(ctx context.Context, _ string, _ uint64) error {
+			if !down.Load() {
+				return nil
+			}
+			<-ctx.Done()
+			return ctx.Err()
+		}}
+}
+
+func TestAStuckReaderDelaysOnlyTheDeletionsOfItsEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		gate, err := Of(actortest.NewSystem(t))
+		require.NoError(t, err)
+		var aDown, bDown atomic.Bool
+		gate.Add(reader("a", &aDown))
+		gate.Add(reader("b", &bDown))
+		var ran atomic.Int32
+		admit := func(id string) bool {
+			now, err := gate.Admit(Deletion{ID: id, Erases: true, Run: func() error { ran.Add(1); return nil }}, time.Second)
+			require.NoError(t, err)
+			return now
+		}
+		aDown.Store(true)
+		for n := range 100 {
+			require.False(t, admit("ab"+strconv.Itoa(n)))
+		}
+		require.True(t, admit("b"), "its reader works")
+		bDown.Store(true)
+		require.False(t, admit("b"))
+		require.False(t, admit("a"))
+		time.Sleep(time.Minute)
+		require.ErrorContains(t, gate.Err(), "102 deletions of events wait, because a hasn't handled")
+
+		aDown.Store(false)
+		time.Sleep(5 * time.Second)
+		require.EqualValues(t, 1, ran.Load(), "the others wait for both readers")
+		require.ErrorContains(t, gate.Err(), "101 deletions of events wait, because b hasn't handled")
+		bDown.Store(false)
+		time.Sleep(5 * time.Second)
+		require.EqualValues(t, 102, ran.Load())
+		require.NoError(t, gate.Err())
+		require.False(t, gate.IsErasing("b"))
 	})
 }
