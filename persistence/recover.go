@@ -95,6 +95,9 @@ func (a *eventSourced[S, C, E]) rebuild(l *idleTimeout, sys *actor.System) (r re
 	l.progress()
 	if a.whole && highest > 0 {
 		r.seq = highest - 1 // the last state is enough
+		if err := a.findHiddenDeletion(l, highest, &r); err != nil {
+			return r, err
+		}
 	}
 	if err := a.replay(l, sys, highest, &r); err != nil || r.erase == 0 || a.cfg.RecoverTo > 0 {
 		return r, err

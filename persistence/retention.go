@@ -23,10 +23,10 @@ func (c Config[S]) whenRead(l *idleTimeout, to uint64, erases bool, remove func(
 		_, err := attempt(context.Background(), sys, c.writeTimeout(), func(l *idleTimeout) (any, error) { return nil, remove(l) })
 		switch {
 		case err == nil || errors.Is(err, ErrFenced) || errors.Is(err, ErrClosed): // the next owner takes over
-		case errors.Is(err, errSilent) || errclass.Of(err).Temporary():
+		case erases || errors.Is(err, errSilent) || errclass.Of(err).Temporary(): // a snapshot would hide an abandoned erasure
 			return fmt.Errorf("the events of %q can't be deleted: %w", c.ID, err)
 		default:
-			sys.Log().Error().Str("id", c.ID).Err(err).Msg("a postponed deletion has failed; the next recovery or snapshot repeats it")
+			sys.Log().Error().Str("id", c.ID).Err(err).Msg("a postponed deletion has failed; the next deletion of old events repeats it")
 		}
 		return nil
 	}
@@ -44,4 +44,26 @@ func (c Config[S]) whenRead(l *idleTimeout, to uint64, erases bool, remove func(
 func (a *eventSourced[S, C, E]) isErasing(sys *actor.System) bool {
 	gate, err := retention.Of(sys)
 	return err != nil || gate.IsErasing(a.cfg.ID)
+}
+
+// findHiddenDeletion looks for a deletion among the states before the last one. A node that had postponed the erasure may have ended.
+func (a *eventSourced[S, C, E]) findHiddenDeletion(l *idleTimeout, highest uint64, r *recovered[S]) error {
+	if gate, err := retention.Of(l.sys); err != nil || highest < 3 || !gate.Holds(a.cfg.ID) {
+		return nil
+	}
+	preceded := false
+	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, 1, highest-1) {
+		if errors.Is(err, ErrCorrupt) { // this actor doesn't need its earlier states
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if e.Name == DeletedName && preceded {
+			r.erase = e.Seq - 1
+		}
+		preceded = true
+		l.progress()
+	}
+	return nil
 }

@@ -1,0 +1,71 @@
+package persistence_test
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/retention"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/persistencetest"
+	"github.com/troupe-go/troupe/testkit"
+)
+
+// startHeld starts a durable state in a new system, whose deletions wait while a reader is down.
+func startHeld(t *testing.T, journal persistence.Journal, down *atomic.Bool, commands ...any) *actor.System {
+	sys := testkit.New(t)
+	require.NoError(t, codec.Register[oldBill](sys.Registry(), "bill.Billed.v1"))
+	gate, err := retention.Of(sys)
+	require.NoError(t, err)
+	gate.Add(retention.Reader{Reads: func(string) bool { return true }, Await: func(context.Context, string, uint64) error {
+		if down.Load() {
+			return errors.New("the reader is down")
+		}
+		return nil
+	}})
+	ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] {
+		return persistence.NewState(lastBill[oldBill]{}, persistence.Config[oldBill]{ID: id, Journal: journal})
+	})
+	require.NoError(t, err)
+	for _, command := range commands {
+		ref.Tell(command)
+	}
+	_, err = actor.Ask(t.Context(), ref, balance{})
+	require.NoError(t, err)
+	return sys
+}
+
+func TestARecoveryCompletesAPostponedErasureThatALaterStateHides(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		var down atomic.Bool
+		down.Store(true)
+		require.NoError(t, startHeld(t, store, &down, oldBill{1}, erase{}, oldBill{2}, erase{}, oldBill{3}).Stop(t.Context()))
+		time.Sleep(time.Minute)
+		require.Len(t, names(t, store, id), 5)
+		down.Store(false)
+		startHeld(t, store, &down)
+		require.Equal(t, map[uint64]string{4: persistence.DeletedName, 5: "bill.Billed.v1"}, names(t, store, id))
+	})
+}
+
+func TestAPostponedErasureIsRepeatedAfterAnyErrorOfTheStore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		faulty := persistencetest.NewFaulty(store, nil)
+		var down atomic.Bool
+		down.Store(true)
+		startHeld(t, faulty, &down, oldBill{1}, erase{})
+		faulty.FailNext(3, persistencetest.OpDeleteTo, persistencetest.Fault{Before: errors.New("permission denied")})
+		down.Store(false)
+		time.Sleep(time.Minute)
+		require.Equal(t, map[uint64]string{2: persistence.DeletedName}, names(t, store, id))
+	})
+}
