@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/persistence"
 )
 
 func TestEveryFailureOfAnEntityCountsTowardsRejection(t *testing.T) {
@@ -109,5 +110,28 @@ func TestTheStopOfTheNodeHonoursALongDrainTimeout(t *testing.T) {
 		})
 		require.NoError(t, n.System().Stop(t.Context()))
 		require.Zero(t, w.topic.Lag("g"))
+	})
+}
+
+// CommandID makes notes with the text "once" duplicates of each other.
+func (n Note) CommandID() (id persistence.CommandID) {
+	if n.Text == "once" {
+		id.Key = n.Text
+	}
+	return id
+}
+
+func TestARepeatedCommandIsNoSignOfANewTopic(t *testing.T) {
+	run(t, 1, func(t *testing.T, w *world) {
+		s := &script{sink: make(chan feed.Sink, 1)}
+		w.config.Source, w.stored.RememberCommands = s, 10
+		n := w.start()
+		f := feed.Fetch{Partition: first, Unread: true}
+		for offset, text := range []string{"once", "once", "last"} {
+			f.Records = append(f.Records, feed.Record{Partition: first, Offset: int64(offset), Key: []byte("a"), Value: []byte(text)})
+		}
+		(<-s.sink).Deliver(f)
+		w.Until("all records are committed", time.Minute, func() bool { p := s.committed.Load(); return p != nil && p.Offset == 2 })
+		require.Equal(t, []string{"once", "last"}, n.notes(t, "a"))
 	})
 }

@@ -157,11 +157,15 @@ func (a *eventSourced[S, C, E]) recovered(ctx *actor.Context, r recovered[S], er
 // Receive lets the behaviour decide on a command and carries out the effect.
 func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	id := a.identify(command)
-	if step := relay.OwnStep(ctx); step != nil && a.isHandled(step, id) {
-		step.Confirm(true)
-		return
+	done, remembered := a.window.find(id)
+	if step := relay.OwnStep(ctx); step != nil {
+		// A new record with a repeated command is no duplicate of a record, from which a feed may infer that its topic is new.
+		if duplicate := a.positions.covers(step) || step.IsConfirmed(); duplicate || remembered {
+			step.Confirm(duplicate)
+			return
+		}
 	}
-	if done, ok := a.window.find(id); ok {
+	if remembered {
 		a.handleDuplicate(ctx, command, done)
 		return
 	}

@@ -81,12 +81,6 @@ func (a *eventSourced[S, C, E]) feedPosition(ctx *actor.Context) positions {
 	return positionOf(step)
 }
 
-// isHandled reports whether a record is a duplicate, by its position or by the id of its command.
-func (a *eventSourced[S, C, E]) isHandled(step *relay.Step, id CommandID) bool {
-	_, remembered := a.window.find(id)
-	return remembered || a.positions.covers(step) || step.IsConfirmed()
-}
-
 var errUnhandled = errors.New("the entity doesn't handle the command")
 
 // refuseRecord tells a feed that the behaviour doesn't handle its record.
