@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/errclass"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -171,4 +172,33 @@ func TestAnAdapterAppliesToAllNamesOfItsType(t *testing.T) {
 			require.ElementsMatch(t, want, got, name)
 		}
 	}
+}
+
+// Two releases of a state with a list.
+type (
+	oldBills struct{ Bills []oldBill }
+	newBills struct{ Bills []withTip }
+)
+
+func (oldBills) total() int   { return 0 }
+func (s newBills) total() int { return s.Bills[0].total() }
+
+func TestACommandThatWouldLoseAnUnknownFieldIsUnavailableAndNotInvalid(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		lastBills[newBills](t, store, newBills{[]withTip{{1, 100}}})
+		sys := testkit.New(t)
+		require.NoError(t, codec.Register[oldBills](sys.Registry(), "bill.Billed.v1"))
+		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] {
+			return persistence.NewState(lastBill[oldBills]{}, persistence.Config[oldBills]{ID: id, Journal: store})
+		})
+		require.NoError(t, err)
+		_, err = actor.AskAs[int](t.Context(), ref, oldBills{[]oldBill{{2}}}) // either a changed bill or another bill
+		require.ErrorIs(t, err, persistence.ErrUnavailable)
+		require.NotErrorIs(t, err, persistence.ErrInvalid)
+		require.True(t, errclass.Of(err).Blameless(), "a feed repeats the record")
+		require.ErrorContains(t, err, "Bills.Tip")
+		require.NoError(t, sys.Stop(t.Context()))
+		require.Equal(t, 101, lastBills[newBills](t, store))
+	})
 }
