@@ -148,3 +148,17 @@ func TestTheStopOfANodeWaitsForTheStopTimeoutOfAProjection(t *testing.T) {
 		time.Sleep(2 * time.Minute)
 	})
 }
+
+func TestTheStopOfANodeEndsTheBatchOfAProjectionAfterAShortStopTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		backend := troupe.Backend{Store: persistence.NewMemory(), Offsets: &projection.Memory{}}
+		a := &archive{t: t, backend: backend, takes: 6 * time.Second, stopTimeout: time.Second}
+		a.start("a")
+		time.Sleep(10 * time.Second)
+		a.change("ada", 1)
+		time.Sleep(time.Second)
+		require.NoError(t, a.node.System().Stop(context.Background()))
+		time.Sleep(2 * time.Minute)
+		require.Zero(t, a.sum.Load())
+	})
+}

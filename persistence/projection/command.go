@@ -94,6 +94,8 @@ type (
 	checkJournal struct{}
 	// tooLong says that a task has exceeded its time limit.
 	tooLong struct{ task *task }
+	// taskEnded says that a long task has ended.
+	taskEnded struct{ task *task }
 	// locateAgain repeats the search for the offset that somebody waits for.
 	locateAgain struct{ search *search }
 )
@@ -108,6 +110,7 @@ func (CatchUp) isCommand()      {}
 func (locateAgain) isCommand()  {}
 func (checkJournal) isCommand() {}
 func (tooLong) isCommand()      {}
+func (taskEnded) isCommand()    {}
 
 // Skipped is published in the actor's system (actor.Subscribe) when a projection skips an
 // event; see [Config.SkipAfter], [Skip] and [AtMostOnce].

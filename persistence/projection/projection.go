@@ -97,6 +97,8 @@ func (p *projection) Receive(ctx *actor.Context, command Command) {
 		p.mayHaveEvents = true
 	case tooLong:
 		p.timedOut(ctx, m.task)
+	case taskEnded:
+		p.finish(ctx, m.task)
 	case GetStatus:
 		actor.Reply(ctx, m, p.report(ctx))
 		return

@@ -4,10 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime/debug"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/sqltable"
 )
 
@@ -20,7 +23,8 @@ type task struct {
 	stage  atomic.Int32
 	cancel actor.Latch
 	done   actor.Latch
-	err    error // valid once done is open
+	err    error       // valid once done is open
+	unseen atomic.Bool // the actor has stopped, and needs no taskEnded
 
 	// Only the actor uses these.
 	timer actor.TimerHandle
@@ -47,37 +51,64 @@ func (t *task) abandon() bool {
 	return true
 }
 
-var errAborted = errors.New("the handler has panicked or ended its goroutine")
-
 // errLate marks a task that has exceeded Config.HandleTimeout. The limit follows its text.
 var errLate = errors.New("not done within")
+
+// holdsFor is how long a task holds up a hand-over, which waits for the results of actor.Go. So the callers that wait for a
+// short task get their answers, and only Config.StopTimeout limits a long task; see drain.
+const holdsFor = 250 * time.Millisecond
 
 // run starts work. then gets its result on a turn of the actor.
 func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) error, then func(*task, error)) {
 	ctx.Detach() // the task doesn't belong to the ask that happens to start it
-	t := &task{call: p.newCall(), then: then, err: errAborted}
+	t := &task{call: p.newCall(), then: then, err: callback.ErrGoexit}
 	t.timer = ctx.After(p.cfg.handleTimeout(), tooLong{t})
 	p.task = t
-	actor.Go(ctx, func(c context.Context) (struct{}, error) {
-		defer t.done.Open()
-		c, cancel := context.WithCancel(context.WithoutCancel(c)) // see drain
-		defer cancel()
-		t.cancel.Notify(cancel)
-		t.err = work(context.WithValue(sqltable.WithIdleTimeout(c, p.cfg.handleTimeout()), callKey{}, t.call), t)
-		return struct{}{}, t.err
-	}, func(_ struct{}, err error) {
-		if p.task != t {
+	sys, self := ctx.System(), ctx.Self()
+	actor.Go(ctx, func(c context.Context) (bool, error) {
+		sys.Executor().Go(func() { t.do(sqltable.WithIdleTimeout(context.WithoutCancel(c), p.cfg.handleTimeout()), work) })
+		return await(sys, &t.done, holdsFor), nil
+	}, func(done bool, _ error) {
+		if done {
+			p.finish(ctx, t)
+			p.next(ctx)
+			p.show(ctx)
 			return
 		}
-		if t.late && err != nil {
-			err = fmt.Errorf("%w %v: %w", errLate, p.cfg.handleTimeout(), err)
-		}
-		t.timer.Cancel()
-		p.task = nil
-		then(t, err)
-		p.next(ctx)
-		p.show(ctx)
+		t.done.Notify(func() {
+			if !t.unseen.Load() {
+				_ = self.Offer(overload.Notice{Msg: taskEnded{t}}, nil) // fails only if the actor has stopped
+			}
+		})
 	})
+}
+
+// do calls work, and opens done.
+func (t *task) do(c context.Context, work func(context.Context, *task) error) {
+	defer t.done.Open()
+	defer func() {
+		if v := recover(); v != nil {
+			t.err = &actor.PanicError{Value: v, Stack: debug.Stack()}
+		}
+	}()
+	c, cancel := context.WithCancel(c)
+	defer cancel()
+	t.cancel.Notify(cancel)
+	t.err = work(context.WithValue(c, callKey{}, t.call), t)
+}
+
+// finish passes on the result of a task, unless the task was abandoned.
+func (p *projection) finish(ctx *actor.Context, t *task) {
+	if p.task != t {
+		return
+	}
+	err := t.err
+	if t.late && err != nil {
+		err = fmt.Errorf("%w %v: %w", errLate, p.cfg.handleTimeout(), err)
+	}
+	t.timer.Cancel()
+	p.task = nil
+	t.then(t, err)
 }
 
 // timedOut cancels a task that has taken too long.
@@ -109,6 +140,9 @@ func (p *projection) drain(ctx *actor.Context) {
 		p.reportUnfinished(ctx, *a)
 	}
 	t := p.task
+	if t != nil {
+		t.unseen.Store(true)
+	}
 	if t == nil || t.abandon() {
 		p.ended.Open()
 		return
