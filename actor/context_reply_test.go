@@ -78,6 +78,7 @@ func TestOnlyAReplyToAnotherRequestIsReported(t *testing.T) {
 		"what it points to": {&current, current, 0},
 		"a deep copy":       {current, seat{Player: "ada", Cards: []int{1, 2}}, 0},
 		"in an envelope":    {envelope{current}, current, 0},
+		"a type witness":    {"start", actor.Returns[string]{}, 0},
 		"another field":     {current, seat{Player: "bert", Cards: current.Cards}, 1},
 		"another element":   {current, seat{Player: "ada", Cards: []int{1, 3}}, 1},
 		"another type":      {"start", current, 1},

@@ -9,10 +9,10 @@ import (
 const depthMax = 6
 
 // IsCurrent reports whether request is the current message, a copy of the message, or a field of the message, as in an
-// envelope. In doubt it returns true. It allocates nothing, and lets neither argument escape.
+// envelope. In doubt it returns true, as for a bare actor.Returns. It allocates nothing, and lets neither argument escape.
 func IsCurrent(current, request any) bool {
 	want := reflect.Indirect(reflect.ValueOf(request))
-	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, depthMax)
+	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, depthMax) || want.Type().PkgPath() == ownPackage
 }
 
 func contains(v, want reflect.Value, depth int) bool {
@@ -97,3 +97,6 @@ func (r *Reporter) ReportKeptRequest(function string, current, request reflect.T
 func (r *Reporter) ReportNoAnswer(request reflect.Type, fix string) {
 	r.Report(NoAnswer, request, "the handler of a %v has returned without answering, so the ask times out: %s", request, fix)
 }
+
+// ownPackage has only one type that a program can pass as a request of its own: Returns, which names just the answer's type.
+const ownPackage = "github.com/troupe-go/troupe/actor"
