@@ -25,11 +25,11 @@ func checkContextEscape(p *program, report reporter) {
 	}
 	for _, stmt := range everywhere[*ast.GoStmt](p) {
 		p.contextsOfFunction(stmt.Call.Fun, escapes)
+		if method, ok := stmt.Call.Fun.(*ast.SelectorExpr); ok && p.Selections[method] != nil {
+			p.contextsIn(method.X, aliasesMax, escapes)
+		}
 		for _, arg := range stmt.Call.Args {
-			if p.isContext(arg) && p.needsTurn(arg) {
-				escapes(arg)
-			}
-			p.contextsOfFunction(arg, escapes)
+			p.contextsIn(arg, aliasesMax, escapes)
 		}
 	}
 	for _, call := range everywhere[*ast.CallExpr](p) {
@@ -38,17 +38,15 @@ func checkContextEscape(p *program, report reporter) {
 		}
 	}
 	for _, stmt := range everywhere[*ast.SendStmt](p) {
-		if ch, ok := p.TypeOf(stmt.Chan).Underlying().(*types.Chan); ok && isNamed(ch.Elem(), "actor.Context") && p.isContext(stmt.Value) {
-			escapes(stmt.Value)
+		if ch, ok := p.TypeOf(stmt.Chan).Underlying().(*types.Chan); ok && !isNamed(ch.Elem(), "context.Context") {
+			p.contextsIn(stmt.Value, aliasesMax, escapes)
 		}
 	}
 	for _, s := range p.sends() {
-		for _, part := range p.parts(s.message) {
-			if p.isContext(part) {
-				report(part, "%s is sent in a message, but is valid only in its turn: send ctx.Self() or actor.ReplyLater(ctx, request)",
-					types.ExprString(part))
-			}
-		}
+		p.contextsIn(s.message, aliasesMax, func(ctx ast.Expr) {
+			report(ctx, "%s is sent in a message, but is valid only in its turn: send ctx.Self() or actor.ReplyLater(ctx, request)",
+				types.ExprString(ctx))
+		})
 	}
 	for _, stmt := range everywhere[*ast.AssignStmt](p) {
 		p.checkKeptContext(stmt, report)
@@ -65,11 +63,28 @@ func (p *program) checkKeptContext(stmt *ast.AssignStmt, report reporter) {
 		if root == nil || root.Kind() != types.PackageVar && root != p.actorOf(enclosing[*ast.FuncDecl](p, stmt)) {
 			continue
 		}
-		for _, part := range p.parts(stmt.Rhs[i]) {
-			if p.isContext(part) && !isNamed(p.TypeOf(left), "context.Context") {
-				report(part, "%s is kept in %s, but is valid only in its turn: pass it as an argument, or keep actor.ReplyLater(ctx, request)",
-					types.ExprString(part), types.ExprString(left))
+		if isNamed(p.TypeOf(left), "context.Context") {
+			continue
+		}
+		p.contextsIn(stmt.Rhs[i], aliasesMax, func(ctx ast.Expr) {
+			report(ctx, "%s is kept in %s, but is valid only in its turn: pass it as an argument, or keep actor.ReplyLater(ctx, request)",
+				types.ExprString(ctx), types.ExprString(left))
+		})
+	}
+}
+
+// contextsIn calls found for each context that the value e holds or captures, and that needs its turn.
+func (p *program) contextsIn(e ast.Expr, aliases int, found func(ast.Expr)) {
+	for _, part := range p.parts(e) {
+		switch value := p.onlyValue(p.variable(part)); {
+		case p.isContext(part):
+			if p.needsTurn(part) {
+				found(part)
 			}
+		case value != nil && aliases > 0 && !isNamed(p.TypeOf(part), "context.Context"):
+			p.contextsIn(value, aliases-1, found)
+		default:
+			p.contextsOfFunction(part, found)
 		}
 	}
 }
@@ -106,6 +121,11 @@ func (p *program) needsTurn(ctx ast.Expr) bool {
 			return true // an ask recognizes the actor's context, and blocks the actor's turn
 		}
 		return !isNamed(p.parameter(use, slices.Index(use.Args, ctx)), "context.Context")
+	case *ast.KeyValueExpr:
+		return !isNamed(p.TypeOf(use.Key), "context.Context")
+	case *ast.CompositeLit:
+		s, ok := p.TypeOf(use).Underlying().(*types.Struct)
+		return !ok || !isNamed(s.Field(slices.Index(use.Elts, ctx)).Type(), "context.Context")
 	}
 	return true
 }

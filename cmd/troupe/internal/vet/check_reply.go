@@ -13,17 +13,54 @@ var takesCurrentRequest = []string{
 
 func checkKeptRequest(p *program, report reporter) {
 	for _, call := range everywhere[*ast.CallExpr](p) {
-		if slices.Contains(takesCurrentRequest, p.callee(call)) && len(call.Args) > 1 && p.isKept(call, call.Args[1], aliasesMax) {
-			report(call.Args[1], "%s is a request of an earlier turn, but the answer goes to the current asker: "+
-				"keep later := actor.ReplyLater(ctx, request) in place of the request, and call later.Reply", types.ExprString(call.Args[1]))
+		if request := p.answeredBy(call, callDepthMax); request != nil && p.isKept(call, request, aliasesMax) {
+			report(request, "%s is a request of an earlier turn, but the answer goes to the current asker: "+
+				"keep later := actor.ReplyLater(ctx, request) in place of the request, and call later.Reply", types.ExprString(request))
 		}
 	}
 }
 
+// answeredBy returns the argument that a call answers as the current request, also through functions of this package, or nil.
+func (p *program) answeredBy(call *ast.CallExpr, depth int) ast.Expr {
+	if slices.Contains(takesCurrentRequest, p.callee(call)) && len(call.Args) > 1 {
+		return call.Args[1]
+	}
+	f := p.declaration(call)
+	selector, _ := ast.Unparen(call.Fun).(*ast.SelectorExpr)
+	if method := p.Selections[selector]; f == nil || depth == 0 || method != nil && method.Kind() == types.MethodExpr {
+		return nil
+	}
+	params := slices.Collect(p.signature(f).Params().Variables())
+	for inner := range nodes[*ast.CallExpr](f.Body) {
+		if i := slices.Index(params, p.variable(p.answeredBy(inner, depth-1))); i >= 0 && i < len(call.Args) {
+			return call.Args[i]
+		}
+	}
+	return nil
+}
+
+// takesKept reports whether a call takes a request out of the actor: the method changes the actor, and returns a kept request.
+func (p *program) takesKept(call *ast.CallExpr, aliases int) bool {
+	f := p.declaration(call)
+	self := p.actorOf(f)
+	if self == nil || !slices.ContainsFunc(p.writesTo(f.Body, 0), func(w write) bool { return w.root == self }) {
+		return false
+	}
+	for stmt := range nodes[*ast.ReturnStmt](f.Body) {
+		if len(stmt.Results) > 0 && enclosing[*ast.FuncLit](p, stmt) == nil && p.isKept(stmt, stmt.Results[0], aliases) {
+			return true
+		}
+	}
+	return false
+}
+
 // isKept reports whether the request comes from memory that outlives the turn of the call.
-func (p *program) isKept(call *ast.CallExpr, request ast.Expr, aliases int) bool {
+func (p *program) isKept(call ast.Node, request ast.Expr, aliases int) bool {
 	if operand := addressed(request); operand != nil {
 		request = operand
+	}
+	if source, ok := ast.Unparen(request).(*ast.CallExpr); ok {
+		return aliases > 0 && p.takesKept(source, aliases-1)
 	}
 	l, f := p.placeOf(request), enclosing[*ast.FuncDecl](p, call)
 	if l.root == nil || aliases == 0 || p.setBefore(call, l) {
@@ -40,7 +77,7 @@ func (p *program) isKept(call *ast.CallExpr, request ast.Expr, aliases int) bool
 }
 
 // setBefore reports whether every way to the call in this turn assigns the field that holds the request.
-func (p *program) setBefore(call *ast.CallExpr, request place) bool {
+func (p *program) setBefore(call ast.Node, request place) bool {
 	handler := p.handlerAround(call)
 	for n := p.parents[call]; n != nil && n != ast.Node(handler); n = p.parents[n] {
 		var statements []ast.Stmt

@@ -107,8 +107,9 @@ func (p *program) readsClockOrRandomness(call *ast.CallExpr) bool {
 			p.method(root.Type(), "Evolve") != nil)
 	}
 	if sig, ok := p.TypeOf(call.Fun).Underlying().(*types.Signature); ok && name == "" && !p.Types[call.Fun].IsType() {
+		v := p.variable(call.Fun)
 		return sig.Params().Len() == 0 && sig.Results().Len() == 1 && isNamed(sig.Results().At(0).Type(), "time.Time") &&
-			p.Selections[selector] != nil // a clock in a field
+			(p.Selections[selector] != nil || v != nil && v.Kind() == types.PackageVar) // a clock in a field or a package variable
 	}
 	return slices.Contains(nondeterministic, name)
 }

@@ -62,6 +62,9 @@ func (p *program) index(n ast.Node) {
 		}
 	case *ast.RangeStmt:
 		p.assigned(n.Value, &ast.IndexExpr{X: n.X, Index: n.Key})
+		if call, ok := n.X.(*ast.CallExpr); ok && (p.callee(call) == "maps.Values" || p.callee(call) == "slices.Values") {
+			p.assigned(n.Key, &ast.IndexExpr{X: call.Args[0], Index: n.Key})
+		}
 	case *ast.TypeSwitchStmt:
 		if assign, ok := n.Assign.(*ast.AssignStmt); ok {
 			for _, clause := range n.Body.List {

@@ -3,6 +3,7 @@ package vet
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -17,22 +18,25 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func TestEachMistakeIsReportedAndNothingElse(t *testing.T) {
 	reports, err := Run("./testdata/mistakes")
 	require.NoError(t, err)
-	source, err := os.ReadFile("testdata/mistakes/mistakes.go")
-	require.NoError(t, err)
 
 	var want, got []string
-	expectation, texts := regexp.MustCompile(`// want (\w+) "(.*)"`), map[int]string{}
-	for i, line := range strings.Split(string(source), "\n") {
-		if m := expectation.FindStringSubmatch(line); m != nil {
-			want, texts[i+1] = append(want, fmt.Sprint(i+1, " ", m[1])), m[2]
+	expectation, texts := regexp.MustCompile(`// want (\w+) "(.*)"`), map[string]string{}
+	for _, file := range []string{"mistakes.go", "variants.go"} {
+		source, err := os.ReadFile("testdata/mistakes/" + file)
+		require.NoError(t, err)
+		for i, line := range strings.Split(string(source), "\n") {
+			if m := expectation.FindStringSubmatch(line); m != nil {
+				at := fmt.Sprintf("%s:%d %s", file, i+1, m[1])
+				want, texts[at] = append(want, at), m[2]
+			}
 		}
 	}
 	for _, r := range reports {
-		got = append(got, fmt.Sprint(r.Line, " ", r.Check))
+		got = append(got, fmt.Sprintf("%s:%d %s", filepath.Base(r.File), r.Line, r.Check))
 	}
 	require.Equal(t, want, got)
-	for _, r := range reports {
-		require.Contains(t, r.Message, texts[r.Line], "line %d", r.Line)
+	for i, r := range reports {
+		require.Contains(t, r.Message, texts[got[i]], got[i])
 	}
 
 	page, err := os.ReadFile("../../../../docs/guides/common-mistakes.md")
