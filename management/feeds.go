@@ -11,10 +11,13 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/internal/adminapi"
 	"github.com/troupe-go/troupe/internal/errclass"
+	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
+	"github.com/troupe-go/troupe/management/internal/health"
 )
 
 const feedsPath = "/api/v1/feeds"
@@ -49,11 +52,22 @@ func (h feedsHandler) describe(s feed.Stats) adminapi.Feed {
 			one.Trouble = trouble.Error()
 		}
 		if p.Skippable {
-			one.Offset = &p.Offset
+			one.Offset, one.Temporary = &p.Offset, h.blameless(p)
 		}
 		body.Partitions = append(body.Partitions, one)
 	}
 	return body
+}
+
+// blameless reports whether an outage or a rollout may explain why a partition has stopped or stalled.
+func (h feedsHandler) blameless(p feed.PartitionStats) bool {
+	switch {
+	case health.Of(h.cl).Latest().Unsettled(h.cl.Members()):
+		return true
+	case errors.Is(p.Stalled, actor.ErrTimeout): // an entity that can be reached may never confirm this record
+		return len(h.cl.Unreachable()) > 0
+	}
+	return p.Stalled != nil && clusterclass.Of(p.Stalled).Blameless()
 }
 
 func (h feedsHandler) all(ctx context.Context) adminapi.Feeds {

@@ -23,7 +23,7 @@ func (t *table) addFeeds(all ...adminapi.Feed) {
 				note = "stopped: " + note
 				hints = append(hints, fmt.Sprintf("to try again: troupe feed resume %s %s", f.Name, quoted(p.Partition)))
 			}
-			if p.Offset != nil {
+			if p.Offset != nil && !p.Temporary {
 				hints = append(hints, fmt.Sprintf("to give the record up: troupe feed skip %s %s %d", f.Name, quoted(p.Partition), *p.Offset))
 			}
 			t.add(f.Name, f.Node, p.Partition, p.Lag, p.Buffered, note)

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/feed/feedtest"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -50,5 +51,48 @@ func TestAnOperatorResumesAndSkipsInAFeedOfAnotherNode(t *testing.T) {
 		require.NotContains(t, troupe("list"), "stopped")
 		require.Zero(t, topic.Lag("g"))
 		require.NoError(t, f.Stop(t.Context()))
+	})
+}
+
+// troubledPayee fails in the way that the message names.
+type troubledPayee struct{}
+
+func (troubledPayee) Receive(ctx *actor.Context, trouble string) {
+	if trouble == "outage" {
+		ctx.Reply(actor.Failure{Err: persistence.ErrUnavailable})
+	}
+}
+
+func TestNoSkipIsAdvisedDuringAnOutageOrARollout(t *testing.T) {
+	inShop(t, func(t *testing.T, s *shop) {
+		topic, node := feedtest.NewTopic("payments", 3), s.nodes[0]
+		topic.Append(0, []byte("ada"), []byte("outage"))
+		topic.Append(1, []byte("bert"), []byte("never confirmed"))
+		topic.Append(2, []byte("cleo"), []byte("new format"))
+		payees, err := sharding.Start(node, sharding.Config[string]{
+			Name: "payee", Shards: 1, New: func(*sharding.Entity) actor.Receiver[string] { return troubledPayee{} },
+		})
+		require.NoError(t, err)
+		decode := func(r *feed.Record) (string, error) {
+			if string(r.Value) == "new format" {
+				return "", errors.New("unknown format")
+			}
+			return string(r.Value), nil
+		}
+		_, err = feed.Start(node, payees, feed.Config[string]{Name: "pay", Source: topic.Source("g"), Decode: decode})
+		require.NoError(t, err)
+		time.Sleep(45 * time.Second) // virtual: two partitions stall
+		list := enter(s.managements, "troupe feed list")
+		require.Regexp(t, `payments/0 .* has waited for .*unavailable`, list)
+		require.NotContains(t, list, "feed skip pay 'payments/0'")
+		require.Contains(t, list, "feed skip pay 'payments/1'")
+		require.Contains(t, list, "feed skip pay 'payments/2'")
+
+		s.version = "2.0.0"
+		s.open("10.0.0.4", 4004)
+		time.Sleep(5 * time.Second)
+		list = enter(s.managements, "troupe feed list")
+		require.Contains(t, list, "feed resume pay 'payments/2'")
+		require.NotContains(t, list, "feed skip")
 	})
 }

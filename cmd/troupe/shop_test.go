@@ -36,6 +36,7 @@ type shop struct {
 	nodes       []*cluster.Cluster
 	managements handlers
 	journal     *persistence.Memory
+	version     string // of the application on the nodes that are opened from now on
 }
 
 // add puts something into a cart.
@@ -84,7 +85,7 @@ func (s *shop) open(host string, uid uint64) *sharding.Sharding[add] {
 	sys, err := runtime.NewSystem("shop", runtime.Config{Logger: &log, Registry: reg, UID: uid, Seed: uid, MessageAges: true})
 	require.NoError(s.t, err)
 	cl, err := cluster.Open(sys, cluster.Config{
-		Listen: host + ":2551", Seeds: []string{"10.0.0.1:2551"}, Roles: []string{"web"}, Downing: downing.Off{},
+		Listen: host + ":2551", Seeds: []string{"10.0.0.1:2551"}, Roles: []string{"web"}, Downing: downing.Off{}, AppVersion: s.version,
 		Remote: remote.Config{Transport: s.net.Node(host + ":2551"), Secrets: []remote.Secret{secret}, Plaintext: true},
 	})
 	require.NoError(s.t, err)

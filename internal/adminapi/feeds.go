@@ -16,6 +16,8 @@ type FeedPartition struct {
 	Stopped   bool   `json:"stopped"`
 	Trouble   string `json:"trouble,omitempty"` // why the partition has stopped or stalled
 	Offset    *int64 `json:"offset,omitempty"`  // of the record that an operator can skip
+	// Temporary says that an outage or a rollout may explain the trouble, so that to skip the record would lose a good record.
+	Temporary bool `json:"temporary,omitempty"`
 }
 
 // Feeds lists the feeds of one node or of all.
