@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/redact"
 	"github.com/troupe-go/troupe/internal/setting"
 )
 
@@ -21,7 +22,8 @@ import (
 type call struct {
 	shell
 	options
-	base   string // URL of the node's management
+	url    string // of the node, for requests
+	base   string // url without credentials, for messages
 	client http.Client
 }
 
@@ -38,9 +40,10 @@ func newCall(sh shell, o options) (*call, error) {
 		}
 		c.base = "http://" + c.base
 	}
-	if u, err := url.Parse(c.base); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return nil, usage("-node is %q: want host:port, a URL with http or https, or unix:/path", o.node)
+	if u, err := url.Parse(c.base); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || redact.Ambiguous(c.base) {
+		return nil, usage("-node is %q: want host:port, a URL with http or https, or unix:/path", redact.Address(o.node))
 	}
+	c.url, c.base = c.base, redact.Address(c.base)
 	if o.certificate != "" {
 		own, err := tls.LoadX509KeyPair(o.certificate, o.certificate)
 		if err != nil {
@@ -106,7 +109,7 @@ func (c *call) request(method, path string, form url.Values) (*http.Request, err
 	if err != nil {
 		return nil, err
 	}
-	r, err := http.NewRequest(method, c.base+path, strings.NewReader(form.Encode()))
+	r, err := http.NewRequest(method, c.url+path, strings.NewReader(form.Encode()))
 	if err != nil {
 		return nil, usage("%w", err)
 	}

@@ -141,6 +141,7 @@ func TestOtherServers(t *testing.T) {
 		"troupe cluster join a:1":              "an answer that this version doesn't understand",
 		"troupe -node web:80 cluster members":  "http://web:80/cluster/members answers 404 Not Found: is this the management of a node?",
 		"troupe -node tls:80 cluster members":  "answers 400 Bad Request: Client sent an HTTP request to an HTTPS server.\n",
+		"troupe -node a:hunter2@web:80 health": "http://***@web:80/",
 		"troupe -node web:80 health":           "answers 404 Not Found",
 		"troupe -node moved:80 cluster status": "answers 302 Found",
 		"troupe -node rude:80 cluster members": "refuses: \ufffd[31mno\ufffd\nexit status 1\n",
@@ -378,4 +379,8 @@ func TestCompletion(t *testing.T) {
 	} {
 		require.Equal(t, want, strings.Join(candidates(strings.Split(typed, " ")), " "), typed)
 	}
+}
+
+func TestAMalformedNodeIsRefusedWithoutItsPassword(t *testing.T) {
+	require.Contains(t, enter(handlers{}, "troupe -node a:1/hunter2@web health"), `-node is "***@web"`)
 }

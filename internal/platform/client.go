@@ -15,6 +15,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/redact"
 )
 
 const (
@@ -44,8 +46,8 @@ type Client struct {
 // NewClient returns a client of the service at base, such as "https://10.0.0.1:2379".
 func NewClient(base string, transport http.RoundTripper) (*Client, error) {
 	at, err := url.Parse(base)
-	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
-		return nil, fmt.Errorf("address %q: want one like https://10.0.0.1:2379", base)
+	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" || redact.Ambiguous(base) {
+		return nil, fmt.Errorf("address %q: want one like https://10.0.0.1:2379", redact.Address(base))
 	}
 	return &Client{
 		base: strings.TrimSuffix(base, "/"), answerMax: answerMax,
@@ -72,7 +74,7 @@ type Request struct {
 func (c *Client) Do(ctx context.Context, r Request, answer any) (http.Header, error) {
 	header, err := c.do(ctx, r, answer)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", c.base, err)
+		return nil, fmt.Errorf("%s: %w", redact.Address(c.base), err)
 	}
 	return header, nil
 }

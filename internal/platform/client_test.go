@@ -139,3 +139,19 @@ func TestServersThatFail(t *testing.T) {
 		require.ErrorContains(t, err, "want one like https://10.0.0.1:2379", base)
 	}
 }
+
+func TestNoErrorShowsThePasswordOfAnAddress(t *testing.T) {
+	refuse := served{http.NotFoundHandler()}
+	for _, address := range []string{
+		"https://shop:hunter2@etcd:2379", "shop:hunter2@etcd:2379", "https://shop:hunter2%zz@etcd", "https://shop:/hunter2@etcd",
+		"https://shop:12#hunter2@etcd", "https://shop:x@hunter2/y@etcd", "https://shop:hunter2 x@etcd", "shop:hunter2://x@etcd",
+	} {
+		client, err := platform.NewClient(address, refuse)
+		if err == nil {
+			require.Equal(t, "https://shop:hunter2@etcd:2379", address, "a part of the password would be the host or the path")
+			_, err = client.Do(t.Context(), platform.Request{Method: http.MethodGet, Path: "/"}, new(any))
+		}
+		require.ErrorContains(t, err, "@etcd")
+		require.NotContains(t, err.Error(), "hunter2")
+	}
+}

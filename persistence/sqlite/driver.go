@@ -40,6 +40,7 @@ func (Driver) Accepts(url string) bool {
 var noFileName = regexp.MustCompile(`(?i)` +
 	`^[\w ]+=|(password|pwd)\s*=` + // a list of keywords, as for libpq, .NET or ODBC
 	`|^[^/\\:]{2,}:.*@|@(tcp|unix)\(|^[\w.-]+:\d+(/|$)|^(jdbc|postgres|postgresql|mysql):` + // an address without "://"
+	`|//[^/]*:.*@|^(postgres|postgresql|mysql)//` + // a URL without its colon or its scheme
 	`|\$[{(a-z_]|\{\{|^%\w+%$|^(none|null|nil|undefined|<no value>)$`) // a placeholder, or what a template makes of a missing value
 
 func pathOf(url string) string {

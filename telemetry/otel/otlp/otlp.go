@@ -11,6 +11,8 @@ import (
 	"go.opentelemetry.io/otel/attribute"
 	"go.opentelemetry.io/otel/sdk/resource"
 	"go.opentelemetry.io/otel/sdk/trace"
+
+	"github.com/troupe-go/troupe/internal/redact"
 )
 
 // Config says where spans go. Headers, certificates and the rest of OpenTelemetry's settings are in
@@ -30,8 +32,9 @@ type Config struct {
 
 // Validate returns an error for the first field that is out of range.
 func (c Config) Validate() error {
-	if u, err := url.Parse(c.Endpoint); c.Endpoint != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
-		return fmt.Errorf("Endpoint %q: want a URL such as http://collector:4318", c.Endpoint)
+	u, err := url.Parse(c.Endpoint)
+	if c.Endpoint != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || redact.Ambiguous(c.Endpoint)) {
+		return fmt.Errorf("Endpoint %q: want a URL such as http://collector:4318", redact.Address(c.Endpoint))
 	}
 	if c.Sample < 0 || c.Sample > 1 {
 		return fmt.Errorf("Sample %v: want a share above 0 and up to 1, or 0 for the default", c.Sample)

@@ -55,8 +55,10 @@ func TestSpansReachTheCollectorOfTheFile(t *testing.T) {
 
 func TestSettingsThatMakeNoSense(t *testing.T) {
 	for want, c := range map[string]otlp.Config{
-		`Endpoint "collector:4318": want a URL`: {Endpoint: "collector:4318"},
-		"Sample 2: want a share":                {Sample: 2},
+		`Endpoint "collector:4318": want a URL`:  {Endpoint: "collector:4318"},
+		`Endpoint "***@collector": want`:         {Endpoint: "shop:hunter2@collector"},
+		`Endpoint "https://***@collector": want`: {Endpoint: "https://shop:12/hunter2@collector"},
+		"Sample 2: want a share":                 {Sample: 2},
 	} {
 		_, err := otlp.Open(t.Context(), c, "")
 		require.ErrorContains(t, err, want)

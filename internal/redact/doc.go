@@ -1,0 +1,4 @@
+// Package redact removes credentials from addresses that errors quote.
+package redact
+
+// Read redact.go.
