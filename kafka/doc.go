@@ -19,4 +19,4 @@
 package kafka
 
 // Read source_config.go, source.go, source_session.go, source_start.go, source_deadletter.go, shards.go; publish.go, publish_config.go,
-// publish_record.go, publish_producer.go; names.go, options.go.
+// publish_record.go, publish_producer.go; names.go, options.go, certificate.go.

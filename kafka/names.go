@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"unicode"
 )
@@ -23,6 +24,9 @@ func checkBrokers(entries []string) error {
 	addrs := splitBrokers(entries)
 	if len(addrs) == 0 {
 		return errors.New("no brokers: set Brokers to addresses such as kafka-1:9092")
+	}
+	if slices.ContainsFunc(addrs, func(addr string) bool { return strings.Contains(addr, "@") }) { // errors would quote the password
+		return errors.New("an address in Brokers contains a user: write host:port, and put kgo.SASL into Client")
 	}
 	for _, addr := range addrs {
 		if scheme, _, ok := strings.Cut(addr, "://"); ok {

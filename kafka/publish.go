@@ -78,6 +78,7 @@ func NewPublisher(sys *actor.System, cfg PublisherConfig) (*Publisher, error) {
 	}
 	p := &Publisher{sys: sys, cfg: cfg, options: cfg.options()}
 	sys.Stopped().Notify(p.disconnect)
+	watchCertificate(sys, "publisher of "+cfg.Topic, cfg.Brokers, cfg.Client) // a publisher ends with the system
 	return p, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -66,6 +67,8 @@ func (s *Source) Run(ctx context.Context, sink feed.Sink) error {
 	}
 	defer s.running.Store(false)
 	defer s.session.Store(nil)
+	user := fmt.Sprintf("source of %s in group %s", strings.Join(s.cfg.Topics, ","), s.cfg.Group)
+	defer watchCertificate(sink.System(), user, s.cfg.Brokers, s.cfg.Client)()
 	return (&session{source: s, sink: sink}).run(ctx)
 }
 
