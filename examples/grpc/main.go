@@ -9,6 +9,7 @@ import (
 	"os"
 	"time"
 
+	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/trace"
 	"go.opentelemetry.io/otel/trace/noop"
 
@@ -43,6 +44,7 @@ func run() error {
 	}
 	return troupe.Run(context.Background(), "counters", troupe.Options{Settings: &settings, Args: os.Args[1:]}, func(n *troupe.Node) error {
 		n.System().StopOnSignal()
+		otel.SetErrorHandler(oteltroupe.ErrorHandler(n.System()))
 		return setup(n, traces)
 	})
 }

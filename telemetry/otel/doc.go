@@ -25,6 +25,8 @@
 //
 // Shut the provider down after the actor system, or the last spans are lost.
 //
+// OpenTelemetry writes its errors to package log. To get them in the node's log, install [ErrorHandler].
+//
 // # Tour
 //
 // Put the result of [NewTracer] into actor.Config. The tracer creates spans for
@@ -45,4 +47,4 @@
 // from go.opentelemetry.io.
 package oteltroupe
 
-// Read trace.go, tracer.go, projection.go, metrics.go.
+// Read trace.go, tracer.go, projection.go, metrics.go, errors.go.

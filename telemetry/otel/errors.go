@@ -1,0 +1,48 @@
+package oteltroupe
+
+import (
+	"sync"
+	"time"
+
+	"go.opentelemetry.io/otel"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// errorLogEvery is the least time between two lines of an [ErrorHandler].
+const errorLogEvery = time.Minute
+
+// ErrorHandler returns a handler that writes OpenTelemetry's errors, such as those of an unavailable collector, to the system's log.
+// It writes at most one warning a minute, with the number of errors that it has left out.
+//
+// OpenTelemetry has one handler for the whole process, which by default uses package log. Troupe doesn't replace that handler;
+// the program does:
+//
+//	otel.SetErrorHandler(oteltroupe.ErrorHandler(sys))
+func ErrorHandler(sys *actor.System) otel.ErrorHandler { return &errorHandler{sys: sys} }
+
+type errorHandler struct {
+	sys *actor.System
+
+	mu       sync.Mutex
+	next     time.Time // when the next line may be written
+	unlogged int
+}
+
+func (h *errorHandler) Handle(err error) {
+	if unlogged, due := h.take(h.sys.Clock().Now()); due {
+		h.sys.Log().Warn().Err(err).Int("unlogged", unlogged).Msg("OpenTelemetry has failed; spans or metrics may be lost")
+	}
+}
+
+// take reports whether a line is due, and how many errors were left out before the line.
+func (h *errorHandler) take(now time.Time) (unlogged int, due bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if now.Before(h.next) {
+		h.unlogged++
+		return 0, false
+	}
+	unlogged, h.unlogged, h.next = h.unlogged, 0, now.Add(errorLogEvery)
+	return unlogged, true
+}
