@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
+	"github.com/troupe-go/troupe/internal/certificate"
 	"github.com/troupe-go/troupe/internal/release"
 )
 
@@ -82,6 +83,7 @@ func newConnector(sys *actor.System, cfg Config, out *outbox) *connector {
 // PreStart begins to connect.
 func (c *connector) PreStart(ctx *actor.Context) error {
 	c.out.start()
+	certificate.WatchTransport(ctx.System(), component(ctx), c.cfg.Transport)
 	c.refs = &refs{sys: ctx.System(), connector: ctx.Self(), out: c.out}
 	ctx.Every(c.cfg.Timeout/pingsPerTimeout, tick{})
 	c.startGiveUpTimer(ctx)
@@ -89,9 +91,13 @@ func (c *connector) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
+// component names the client in the doctor's findings.
+func component(ctx *actor.Context) string { return "the client " + ctx.Self().Path() }
+
 // PostStop ends the connection and tells everybody who waits.
 func (c *connector) PostStop(ctx *actor.Context) {
 	c.stopped.Store(true)
+	certificate.Forget(ctx.System(), component(ctx))
 	for _, l := range c.conns {
 		l.Close(ErrClosed)
 	}
