@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/unregistered"
 )
 
 // outbox sends messages to the cluster on the goroutines of their senders, and passes on the
@@ -171,11 +172,12 @@ func (o *outbox) setOffline(cause error) {
 
 // drop gives up a message. An asker learns the cause; other messages become dead letters.
 func (o *outbox) drop(q queued, reason actor.DropReason, cause error) error {
+	warned := reason == actor.DropEncode && unregistered.Report(o.sys, cause)
 	if q.frame.Kind == core.Ask {
 		_ = q.from.TryTell(actor.Failure{Err: cause}) // the asker may have given up
 		return cause
 	}
-	if reason == actor.DropEncode {
+	if reason == actor.DropEncode && !warned {
 		o.sys.Log().Error().Err(cause).Stringer("to", q.frame.Target).Msg("can't encode a message to the cluster")
 	}
 	o.sys.Drop(q.to, q.msg, q.from, reason)

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/unregistered"
 )
 
 // Messages to a producer's actor from its own node.
@@ -269,7 +270,9 @@ var errEncoderExited = errors.New("the encoder of the message has ended its goro
 
 // skip gives up a message that can't be encoded.
 func (c controllerActor) skip(ctx *actor.Context, to actor.PID, i *core.Item, err error) {
-	ctx.Log().Error().Err(err).Str("consumer", to.String()).Msg("a message can't be encoded, and is left out")
+	if !unregistered.Report(c.sys, err) {
+		ctx.Log().Error().Err(err).Str("consumer", to.String()).Msg("a message can't be encoded, and is left out")
+	}
 	ctx.System().Drop(to, i.Msg, ctx.Self(), actor.DropEncode)
 	id := i.ID
 	c.mu.Lock()

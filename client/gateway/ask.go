@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/unregistered"
 )
 
 var errNoAnswers = errors.New("a topic doesn't answer; tell it instead")
@@ -72,6 +73,7 @@ func (s *session) answer(number uint64, msg any) {
 	}
 	body, err := s.encode(msg)
 	if err != nil {
+		unregistered.Report(s.gateway.sys, err)
 		body, err = s.encode(actor.Failure{Err: fmt.Errorf("the answer can't be sent: %w", err)})
 	}
 	if err != nil {

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/unregistered"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/transport"
 )
@@ -442,7 +443,9 @@ func (s *session) deliver(topic core.Target, to []byte, msg any, from actor.PID)
 	}
 	var err error
 	if f.Body, err = s.encode(msg); err != nil {
-		s.gateway.sys.Log().Error().Str("client", s.addr).Err(err).Msg("can't send a message to a client")
+		if !unregistered.Report(s.gateway.sys, err) {
+			s.gateway.sys.Log().Error().Str("client", s.addr).Err(err).Msg("can't send a message to a client")
+		}
 		asker.Refuse(s.gateway.sys, actor.PID{}, msg, from, actor.DropEncode, err)
 		return
 	}

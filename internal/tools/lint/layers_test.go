@@ -29,6 +29,7 @@ var layers = map[string]int{
 
 	"internal/testing/actortest": 2,
 
+	"internal/unregistered": 2,
 	"internal/asker":        2,
 	"internal/backpressure": 2,
 	"internal/started":      2,
