@@ -100,6 +100,26 @@ func TestOneNodeFailsForWhatWouldFailInACluster(t *testing.T) {
 	}
 }
 
+func TestAContextAfterItsTurnFailsTheHarnessAndANode(t *testing.T) {
+	for name, deliver := range map[string]func(testing.TB, func() actor.Actor){
+		"harness": func(test testing.TB, keeper func() actor.Actor) { testkit.NewHarness(test, keeper).Run("join") },
+		"node": func(test testing.TB, keeper func() actor.Actor) {
+			node := troupetest.Start(test, func(*troupe.Node) error { return nil })
+			testkit.Must(node.System().Spawn("lobby", keeper)).Tell("join")
+		},
+	} {
+		test := &failures{}
+		synctest.Test(t, func(t *testing.T) {
+			test.TB = t
+			kept := make(chan *actor.Context, 1)
+			deliver(test, func() actor.Actor { return actor.Func(func(ctx *actor.Context) { kept <- ctx }) })
+			synctest.Wait()
+			(<-kept).Reply("late")
+		})
+		require.Regexp(t, `Context.Reply of \S+ was called outside of the actor's turn`, test.String(), name)
+	}
+}
+
 func games(ref **troupe.Entities[Move]) func(n *troupe.Node) error {
 	return func(n *troupe.Node) (err error) {
 		if err = n.Register(troupe.Named[Move]("game.Move.v1"), troupe.Named[Board]("game.Board.v1")); err == nil {
