@@ -55,6 +55,7 @@ type routerActor struct {
 	open     bool               // senders use the table
 	round    int                // counts the times that the routees became known
 	stopping map[actor.PID]bool // the children that a draining router waits for
+	outlets  []*outlet
 	decider  decider
 	weight   func(actor.PID) float64 // of a Weighted router; nil until its source has published
 	cancels  []func()                // unsubscribe from the sources
@@ -200,12 +201,17 @@ func (a *routerActor) awaitRoutees() {
 // PreRestart lets messages wait in the mailbox for the next incarnation.
 func (a *routerActor) PreRestart(*actor.Context, error) {
 	a.ref.respawn.lost = true
+	a.emptyOutlets(tellWaiting)
 	a.end()
 }
 
 // PostStop lets later messages become dead letters.
 func (a *routerActor) PostStop(*actor.Context) {
 	a.ref.stopped.Store(true)
+	a.emptyOutlets(func(_ actor.PID, msg any, from actor.PID) error {
+		a.ref.sys.Drop(a.ref.self, msg, from, actor.DropStopped)
+		return nil
+	})
 	a.end()
 }
 
@@ -226,6 +232,9 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 	if !a.known && !handledBeforeStart(ctx.Message()) {
 		_ = ctx.Stash() // until there are routees; if the stash is full, the message becomes a dead letter
 		return
+	}
+	if followsOutlets(ctx.Message()) {
+		a.emptyOutlets(tellWaiting)
 	}
 	switch m := ctx.Message().(type) {
 	case opened:
@@ -298,7 +307,7 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 		a.openSession(ctx, msg, ctx.Sender())
 		return
 	}
-	a.ref.routeOnTurn(a.table, envelope{msg, ctx.Sender(), ctx.Trace()})
+	a.ref.routeOnTurn(a.table, envelope{msg, ctx.Sender(), ctx.Trace()}, a.forwarder(ctx))
 }
 
 // spawn starts a routee of a pool.

@@ -36,7 +36,7 @@ func (a *routerActor) newPicker(ctx *actor.Context, routees []actor.PID) Picker 
 
 // routeOnTurn is route on the turn of the router actor. A message whose key function or picker
 // ends the goroutine becomes a dead letter, and the default supervision resumes the router.
-func (r *routingRef) routeOnTurn(t *table, e envelope) {
+func (r *routingRef) routeOnTurn(t *table, e envelope, tell teller) {
 	returned := false
 	defer func() {
 		if !returned {
@@ -44,7 +44,7 @@ func (r *routingRef) routeOnTurn(t *table, e envelope) {
 			r.sys.Drop(r.self, withoutKey(e.msg), e.from, actor.DropNoRoutee)
 		}
 	}()
-	_ = r.route(t, e, tellWaiting) // if this fails, the message becomes a dead letter
+	_ = r.route(t, e, tell) // if this fails, the message becomes a dead letter
 	returned = true
 }
 

@@ -8,7 +8,8 @@
 //     logics that ask ([ScatterGather], [TailChopping]) involve the router's actor.
 //   - Messages from one sender to one routee keep their order, even while the router starts
 //     or restarts.
-//   - Tell waits for a full connection to a routee, as if the message were sent there directly.
+//   - Tell waits for a full connection to a routee, as if the message were sent there directly. Messages
+//     from other nodes wait in a queue for each routee, and don't delay those for other routees.
 //   - A message for which there is no routee becomes a dead letter with the reason
 //     NoRoutee, and [actor.Ref.TryTell] returns [ErrNoRoutee] or [ErrNoKey].
 //   - A routee that has stopped is removed. A pool without routees stops, unless it has [KeepEmpty]
@@ -45,4 +46,4 @@
 package router
 
 // Reading order: logic, weighted, hash, router, pool, group, ref, backpressure, actor,
-// drain, callback, message, session, balancing, resizer, adaptiveresizer, random, service.
+// outlet, drain, callback, message, session, balancing, resizer, adaptiveresizer, random, service.

@@ -401,7 +401,7 @@ func (r *routingRef) routeEach(t *table, list *[]buffered) {
 		e := (*list)[0]
 		*list = (*list)[1:]
 		e.charge.Release()
-		r.routeOnTurn(t, e.envelope)
+		r.routeOnTurn(t, e.envelope, tellWaiting)
 	}
 }
 
