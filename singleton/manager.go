@@ -86,6 +86,7 @@ type manager struct {
 	predecessor *succession // for the first instance on this node
 	forced      bool        // the instance was stopped before it had finished its work
 	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
+	unsent      []envelope  // unhandled messages that wait for the connection to the successor
 
 	arrivals   uint64 // from the nodes of the proxies that haven't paused yet
 	leaves     owner.Leaves
@@ -113,6 +114,9 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 
 // PostStop ends all waits.
 func (m *manager) PostStop(ctx *actor.Context) {
+	for _, e := range m.unsent {
+		refuse(ctx, m.name, e, errNodeEnded)
+	}
 	m.proxy.close(ctx)
 	m.absence.end(ctx, m.name)
 	m.leaves.Complete()
@@ -429,14 +433,13 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		m.core.Stopped(ctx.Now())
 		return
 	}
-	m.succeeding = true
-	m.passOn(ctx, passOn{next, l.unhandled, s})
+	m.succeeding, m.unsent = true, append(m.unsent, l.unhandled...)
+	m.passOn(ctx, passOn{next, s})
 }
 
 // passOn makes the manager continue to send the unhandled messages of its instance, and then the succession.
 type passOn struct {
 	successor membership.Node
-	messages  []envelope
 	last      succession
 }
 
@@ -473,14 +476,15 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 // passOn sends as much as the connection takes.
 func (m *manager) passOn(ctx *actor.Context, p passOn) {
 	self, to := ctx.Self(), managerAt(ctx.System(), p.successor, m.name)
-	for ; len(p.messages) > 0; p.messages = p.messages[1:] {
-		e := p.messages[0]
+	for ; len(m.unsent) > 0; m.unsent = m.unsent[1:] {
+		e := m.unsent[0]
 		retry, _ := actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{msg} }), e.from, true) // a drop is counted
 		if retry != nil {
 			retry.Notify(func() { self.Tell(p) })
 			return
 		}
 	}
+	m.unsent = nil
 	sys := ctx.System()
 	answer := sys.Promise(m.leaveMax, func(v any, err error) {
 		if f, failed := v.(actor.Failure); failed {

@@ -17,6 +17,9 @@ type Settings struct {
 	Retry    time.Duration // between repeats of unanswered messages
 	PauseMax time.Duration // how long a hand-over waits for proxies to pause
 	Backoff  actor.Backoff // before the next instance after a failure
+	// PauseLimit is how long a hand-over waits at most for proxies whose messages still arrive, if that is
+	// longer than pauseExtensions times PauseMax.
+	PauseLimit time.Duration
 }
 
 // promisesMax is how many promises are kept before outdated ones are dropped.
@@ -356,7 +359,7 @@ func (c *Core) pauseProxies(now time.Time) {
 		return
 	}
 	c.running, c.pauseBy = isPausing, now.Add(c.PauseMax)
-	c.pauseLimit = now.Add(pauseExtensions * c.PauseMax)
+	c.pauseLimit = now.Add(max(pauseExtensions*c.PauseMax, c.PauseLimit))
 	c.forgetLocation(now)
 	for _, n := range sorted(c.clients) {
 		c.pausing[n] = true
@@ -366,7 +369,7 @@ func (c *Core) pauseProxies(now time.Time) {
 	c.advance(now)
 }
 
-// pauseExtensions is how many times PauseMax a hand-over waits at most for proxies whose messages still arrive.
+// pauseExtensions is how many times PauseMax a hand-over may always wait for proxies whose messages still arrive.
 const pauseExtensions = 5
 
 // Pausing returns the nodes whose proxies a hand-over waits for.
