@@ -15,9 +15,9 @@
 //     gracefully or the coordinator moves. When a node crashes, the messages in flight to that node
 //     are lost.
 //   - Before a hand-off or passivation, an entity finishes its mailbox, its stash and the work of
-//     actor.Go, within [Config].HandOffTimeout. If the entity fails, the remaining messages wait
-//     for its next start.
-//   - While a shard hands off, it still serves the asks of the entities that hand off on the same node.
+//     actor.Go, within [Config].HandOffTimeout. If the entity fails or runs out of time, the remaining
+//     messages wait for its next start, also on another node, ahead of later messages.
+//   - While a shard hands off, it still serves the asks of the entities that hand off, on any node.
 //   - Tell waits for a full connection, and for a full buffer until nothing has moved for 3 s.
 //   - Every message that can't be delivered becomes a dead letter with a reason. Buffers
 //     are bounded by [Config].BufferMax.

@@ -81,7 +81,7 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.granted = m
 		r.core.Receive(now, m)
 	case host.GetStates:
-		ctx.Reply(r.host.TakeOffer(m))
+		r.host.AnswerFetch(ctx, m)
 	case actor.Terminated:
 		if g, took, ok := r.host.ShardTerminated(ctx, m.Ref); ok {
 			r.sys.Publish(ShardStopped{Sharding: r.name, Shard: int(g.Shard), Epoch: g.Epoch, After: took})
@@ -123,6 +123,7 @@ func (r *region) Receive(ctx *actor.Context) {
 func (r *region) tick(ctx *actor.Context, now time.Time) {
 	r.core.Tick(now)
 	r.host.ExpireOffers(now)
+	r.host.PassDependents(r.core.HandsOff)
 	r.host.Tick(now.Add(tickEvery + answerMargin))
 	r.maintainLeases(ctx)
 	r.requestScale(ctx)

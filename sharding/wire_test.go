@@ -33,6 +33,8 @@ var golden = []wiretest.Message{
 	{"troupe.sharding.GetCounts.v1", getCounts{}, ""},
 	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1, 300}, Entities: []uint32{5, 6}}, "0201ac02" + "020506"},
 	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}}, "ac02" + "00000000000000030405"},
+	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, TakesBacklog: true},
+		"ac02" + "00000000000000030405" + "01"},
 	{"troupe.sharding.States.v1", host.States{Token: 3, ByID: map[string][]byte{"f": {8}, "e": {7}}}, "03" + "02" + "01650107" + "01660108"},
 	{"troupe.sharding.Scale.v1", scale{generation: generation{2, 3}}, "0203"},
 	{"troupe.sharding.Scale.v1", scale{generation{3, 0}, 4, 5, generation{2, 3}}, "0300" + "01" + "0405" + "0203"},

@@ -123,6 +123,12 @@ func (r *Region) Home(shard uint32) (Node, bool) {
 	return Node{}, false
 }
 
+// HandsOff reports whether the region holds back the messages for a shard because of a hand-off, and the
+// shard's last home may still host it.
+func (r *Region) HandsOff(shard uint32, home Node) bool {
+	return r.places[shard].mode == held && serving(r.roster.Status(home))
+}
+
 // nodeIndex returns the index of a node in r.nodes, and adds the node if necessary.
 func (r *Region) nodeIndex(n Node) uint32 {
 	i, ok := r.index[n]

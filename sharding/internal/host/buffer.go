@@ -25,6 +25,8 @@ type Message struct {
 	// Patient says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
 	Patient bool
 	hops    uint8            // number of nodes that have forwarded it
+	mark    uint8            // if not 0, what Envelope.Hops is instead of a count
+	overdue bool             // it belongs to the backlog of its shard
 	charge  *overload.Charge // while it is buffered
 }
 

@@ -7,12 +7,14 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
 // A shard that hands off takes no more messages, and waits for the open asks of its entities. If such an ask is for
 // an entity of a shard that hands off too, both would wait until the ask times out. So these shards still serve the
-// asks of each other's entities, their dependents.
+// asks of each other's entities, their dependents. If such a shard is on another node, the asker's node passes the ask
+// to the shard although the route is held.
 
 // checkDependents makes a shard look for such asks.
 type checkDependents struct{}
@@ -31,8 +33,11 @@ func stoppingShardsOf(sys *actor.System) *stoppingShards {
 	return s
 }
 
-// waitsFor reports whether a message is an ask of an entity in one of the shards, or of such an entity's child.
-func (s *stoppingShards) waitsFor(m Message) bool {
+// waitsFor reports whether a message is an ask of a dependent on any node.
+func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDependent || s.asks(m) }
+
+// asks reports whether a message is an ask of an entity in one of the shards, or of such an entity's child.
+func (s *stoppingShards) asks(m Message) bool {
 	if m.Origin == nil {
 		return false
 	}
@@ -79,22 +84,7 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 
 // takeAsked moves the asks of dependents from the route to their entities. The caller holds the lock.
 func (sh *shard) takeAsked(stopping *stoppingShards) {
-	route := &sh.table.routes[sh.number]
-	last := map[string]int{} // by entity: how many messages of the route go up to its last such ask
-	for i, m := range route.buffered {
-		if stopping.waitsFor(m) {
-			last[m.ID] = i + 1
-		}
-	}
-	kept := route.buffered[:0]
-	for i, m := range route.buffered {
-		if i < last[m.ID] && !m.isPlain() {
-			last[m.ID] = 0 // the entity's messages stay in order behind this one
-		}
-		if i >= last[m.ID] {
-			kept = append(kept, m)
-			continue
-		}
+	for _, m := range sh.table.routes[sh.number].takeUpTo(stopping.waitsFor) {
 		r := sh.records.get(m.ID)
 		if r == nil {
 			r = sh.newRecord(m.ID)
@@ -102,8 +92,104 @@ func (sh *shard) takeAsked(stopping *stoppingShards) {
 		}
 		r.buffered = append(r.buffered, m)
 	}
-	clear(route.buffered[len(kept):])
-	route.buffered = kept
+}
+
+// takeUpTo removes and returns the buffered messages that match, with the earlier messages for their entities. An
+// entity's messages stay in the buffer if one of those isn't plain. The caller holds the lock.
+func (r *route) takeUpTo(match func(Message) bool) []Message {
+	last := map[string]int{} // by entity: how many messages of the route go up to its last match
+	for i, m := range r.buffered {
+		if match(m) {
+			last[m.ID] = i + 1
+		}
+	}
+	for i, m := range r.buffered {
+		if i < last[m.ID] && !m.isPlain() {
+			delete(last, m.ID)
+		}
+	}
+	position := 0
+	return takeMatching(&r.buffered, func(m Message) bool {
+		position++
+		return position <= last[m.ID]
+	})
+}
+
+// PassDependents sends the held asks of this node's dependents to the shards that hand off on other nodes, each
+// behind the earlier messages for its entity.
+func (h *Host) PassDependents(handsOff func(shard uint32, home membership.Node) bool) {
+	if h.Waiting() == 0 || h.IsPacing() { // an earlier transfer must not be overtaken
+		return
+	}
+	stopping := stoppingShardsOf(h.sys)
+	for shard := range uint32(len(h.routes)) {
+		r := &h.routes[shard]
+		var taken []Message
+		r.mu.Lock()
+		former := r.former
+		if !r.open && !former.IsZero() && len(r.buffered) > 0 {
+			if at := former.Location(); handsOff(shard, membership.Node{Addr: at.Addr, UID: at.UID}) {
+				taken = r.takeUpTo(stopping.asks)
+			}
+		}
+		for i, m := range taken {
+			if stopping.asks(m) {
+				taken[i].mark, taken[i].From = hopsDependent, h.relayAnswer(r, m.From)
+			}
+		}
+		r.mu.Unlock()
+		if len(taken) > 0 {
+			h.transfer(former, taken)
+		}
+	}
+}
+
+// relayAnswer returns a ref that passes the answer on to an asker, and counts the ask in r.passed until then. The
+// caller holds the lock.
+func (t *Table) relayAnswer(r *route, asker actor.PID) actor.PID {
+	r.passed++
+	deadline, _ := actor.AskDeadline(asker)
+	return t.sys.Promise(max(deadline.Sub(t.sys.Clock().Now()), time.Millisecond), func(answer any, err error) {
+		if err != nil {
+			answer = actor.Failure{Err: err}
+		}
+		if err == nil || t.sys.Clock().Now().Before(deadline) { // else the asker has timed out too
+			_ = asker.TellFrom(answer, actor.PID{}) // a drop is counted
+		}
+		t.soon(func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if r.passed--; r.passed == 0 && r.deferred != nil {
+				t.open(r, *r.deferred)
+			}
+		})
+	}).PID()
+}
+
+// deferOpenMax is how long a route waits for the answers to passed asks. An entity may answer much later, or never.
+const deferOpenMax = 2 * time.Second
+
+// deferOpen opens a route when the passed asks are answered. A shard that had stopped already forwards those to its
+// next host, and later messages must not overtake them. The caller holds the lock.
+func (t *Table) deferOpen(r *route, target actor.PID) {
+	t.endDeferral(r)
+	r.deferred = &target
+	t.paced.Add(1) // a leaving node waits
+	t.sys.Clock().AfterFunc(deferOpenMax, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.deferred == &target {
+			t.open(r, target)
+		}
+	})
+}
+
+// endDeferral forgets a deferred Open. The caller holds the lock.
+func (t *Table) endDeferral(r *route) {
+	if r.deferred != nil {
+		r.deferred = nil
+		t.paced.Add(-1)
+	}
 }
 
 // reprieve passes the buffered messages to an entity that was told to stop, and reports whether the entity still

@@ -39,6 +39,9 @@ type entitySet struct {
 	leaseErr   error     // why the shard doesn't have its own lease yet
 	backoffEnd time.Time // of the entity that backs off the longest
 	handingOff int       // entities that were told to stop, and that the shard no longer watches
+	inheriting bool      // the shard waits for the former host
+	inherited  []Message // the backlog that the former host has sent so far
+	backlog    []Message // for the next host, once the shard has stopped
 }
 
 // Messages from an entity set to the shard's actor. A *record asks for its entity to be started.
@@ -280,6 +283,9 @@ func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 	for i, left := range end.Messages {
 		m := Message{ID: r.id, Msg: left.Msg, From: left.From}
 		keeps := s.keeps(r, end, m, left.Stashed)
+		if !keeps && s.stopping && r.state == passivating && !r.isHalted() && end.Failure == nil && m.canFollow() {
+			keeps, m.overdue = true, true
+		}
 		if keeps {
 			_, keeps = s.buffer.reserve(&m, kept, true)
 		}
@@ -320,7 +326,7 @@ func (s *entitySet) keeps(r *record, end lifecycle.End[actor.PID], m Message, st
 	case r.state != passivating:
 		return false // it has stopped itself, and might do so in every incarnation
 	}
-	return stashed || !s.stopping // HandOffTimeout is over, and later messages would overtake this one
+	return stashed || !s.stopping // HandOffTimeout is over, and the message joins the backlog
 }
 
 // failSteps ends the batches whose present record has ended with the entity's incarnation. The caller

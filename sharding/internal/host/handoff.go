@@ -218,7 +218,7 @@ func (sh *shard) force(ctx *actor.Context) {
 	sh.forgetDone(ctx)
 	sh.log(ctx, zerolog.WarnLevel).Int("entities", len(late)).Strs("busy", firstOf(sh.busy())).
 		Stringer("after", sh.settings.HandOffTimeout).
-		Msg("entities have not stopped in time for the hand-off; stopping them without handling their queued messages")
+		Msg("entities have not stopped in time for the hand-off; stopping them; their queued messages follow the shard")
 	for _, a := range late {
 		ctx.Stop(a)
 	}

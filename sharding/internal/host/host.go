@@ -1,7 +1,10 @@
 package host
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -20,12 +23,14 @@ type Host struct {
 	refs     *refs
 	inbox    actor.PID
 	shards   map[actor.PID]*hosted // owned by the region's turn
+	// transfers may still have messages to send. The region's turn owns the slice.
+	transfers []*route
 }
 
 // hosted is what the region's turn knows about a shard.
 type hosted struct {
 	Grant
-	states    *states
+	set       *entitySet
 	stoppedAt time.Time // when it was told to stop
 }
 
@@ -69,7 +74,7 @@ func (h *Host) StartShard(ctx *actor.Context, g Grant) error {
 		return err
 	}
 	sh.pid = pid
-	h.shards[pid] = &hosted{Grant: g, states: sh.states}
+	h.shards[pid] = &hosted{Grant: g, set: sh.entitySet}
 	ctx.Watch(pid)
 	h.attach(sh.entitySet)
 	h.counters.shardsStarted.Add(1)
@@ -96,6 +101,7 @@ func (h *Host) countHosted() {
 func (h *Host) newShard(g Grant) *shard {
 	s := &h.settings
 	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory, states: &states{sys: h.sys}})
+	set.inheriting = !g.Former.Region.IsZero()
 	set.drain = lifecycle.Drain{Within: s.HandOffTimeout, StashWithin: s.stashTimeout()}
 	if h.capacity != nil {
 		set.policy = &policy{
@@ -132,6 +138,9 @@ func (h *Host) Tick(next time.Time) {
 	}
 }
 
+// ExpireOffers drops the states and backlogs that haven't been fetched in time.
+func (h *Host) ExpireOffers(now time.Time) { h.discard(h.expireOffers(now)) }
+
 // StopShard stops a shard: at once, or after its entities have handled their messages.
 func (h *Host) StopShard(ctx *actor.Context, shard uint32, now bool) {
 	set := h.quiesce(shard)
@@ -167,7 +176,8 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (g Grant, took
 		return g, 0, false
 	}
 	delete(h.shards, pid)
-	h.offers.add(ctx, h.settings.Name, at.Shard, at.Epoch, at.states)
+	h.discard(h.offers.add(ctx, h.settings.Name, at.Shard, at.Epoch, at.set.states, at.set.backlog))
+	at.set.backlog = nil     // refs may cache the set
 	h.store.forget(at.Shard) // only now has the context of its calls ended
 	if !at.stoppedAt.IsZero() {
 		took = ctx.Now().Sub(at.stoppedAt)
@@ -183,11 +193,16 @@ func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (g Grant, took
 func (h *Host) RegionStopped(ctx *actor.Context) {
 	h.counters.shardsStopped.Add(uint64(len(h.shards)))
 	h.counters.hosted.Store(0)
-	for _, at := range h.shards { //det:ok forgetting commutes
+	for _, at := range slices.SortedFunc(maps.Values(h.shards), func(a, b *hosted) int { return cmp.Compare(a.Shard, b.Shard) }) {
 		h.store.forget(at.Shard)
+		h.discard(at.set.backlog)
 	}
 	clear(h.shards)
 	if ctx.System().Stopping() {
+		h.ExpireOffers(ctx.Now().Add(offerKept))
+		for _, r := range h.transfers {
+			h.close(r)
+		}
 		for shard := range uint32(len(h.routes)) {
 			h.Close(shard)
 		}

@@ -20,7 +20,12 @@ func (i inbox) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
 		i.t.sys.Drop(i.t.region.Ref(), msg, from, actor.DropRefused)
 		return fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
 	}
-	return i.t.Send(Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, trace), From: from, AtOnce: true, hops: e.Hops})
+	m := Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, trace), From: from, AtOnce: true, hops: e.Hops}
+	if e.Hops == hopsBacklog {
+		m.hops = 1
+		return i.t.inherit(m)
+	}
+	return i.t.Send(m)
 }
 
 // DeliverAtOnce is DeliverTraced, which never waits.

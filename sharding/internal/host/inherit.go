@@ -38,7 +38,7 @@ func (sh *shard) fetchStates(ctx *actor.Context) {
 			self.Tell(fetchEnded{states, err})
 		}
 	})
-	ctx.TellFrom(sh.former.Region, GetStates{sh.number, sh.former.Epoch}, answer)
+	ctx.TellFrom(sh.former.Region, GetStates{Shard: sh.number, Epoch: sh.former.Epoch, TakesBacklog: true}, answer)
 }
 
 // fetchExpired gives up the states, unless data still arrives from the former host.
@@ -60,6 +60,7 @@ func (sh *shard) fetched(ctx *actor.Context, former States, err error) {
 		sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("the states of the entities haven't arrived from the former host; the entities start cold")
 	}
 	sh.states.inherit(former)
+	sh.startInherited()
 	if d := sh.settings.PassivateAfter; d > 0 {
 		ctx.After(d, dropStates{})
 	}

@@ -1,13 +1,15 @@
 package host
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/warm"
 )
 
-// offers has the states of shards that have left this node, until their next hosts fetch them or
+// offers has the states and backlogs of shards that have left this node, until their next hosts fetch them or
 // offerKept is over. It belongs to the region's turn.
 type offers struct{ byShard map[uint32]offer }
 
@@ -18,24 +20,27 @@ const offerKept = 5 * warm.Timeout
 type offer struct {
 	epoch   actor.Epoch
 	states  States
+	backlog []Message
 	since   time.Time
 	overdue bool // a leaving node doesn't wait for the next host any longer
 }
 
-// add takes the states of a shard that has stopped.
-func (o *offers) add(ctx *actor.Context, name string, shard uint32, epoch actor.Epoch, s *states) {
+// add takes the states and the backlog of a shard that has stopped. It returns the backlog of the offer that it replaces.
+func (o *offers) add(ctx *actor.Context, name string, shard uint32, epoch actor.Epoch, s *states, backlog []Message) (lost []Message) {
 	all, skipped, cause := s.take()
 	if skipped > 0 {
 		ctx.Log().Warn().Str("sharding", name).Uint32("shard", shard).Int("entities", skipped).Err(cause).
 			Msg("the states of some entities can't be passed on; those entities start cold")
 	}
-	if len(all.ByID) == 0 {
-		return
+	if len(all.ByID) == 0 && len(backlog) == 0 {
+		return nil
 	}
 	if o.byShard == nil {
 		o.byShard = map[uint32]offer{}
 	}
-	o.byShard[shard] = offer{epoch: epoch, states: all, since: ctx.Now()}
+	lost = o.byShard[shard].backlog
+	o.byShard[shard] = offer{epoch: epoch, states: all, backlog: backlog, since: ctx.Now()}
+	return lost
 }
 
 // Offers reports whether this node has states of a shard that it has hosted under an epoch.
@@ -54,24 +59,27 @@ func (o *offers) OffersAny() bool {
 	return false
 }
 
-// TakeOffer removes and returns the states that the next host asks for; none if they have expired.
-func (o *offers) TakeOffer(m GetStates) States {
+// takeOffer removes and returns what the next host asks for; nothing if the offer has expired.
+func (o *offers) takeOffer(m GetStates) offer {
 	if !o.Offers(m.Shard, m.Epoch) {
-		return States{}
+		return offer{}
 	}
 	defer delete(o.byShard, m.Shard)
-	return o.byShard[m.Shard].states
+	return o.byShard[m.Shard]
 }
 
-// ExpireOffers drops the states that haven't been fetched in time.
-func (o *offers) ExpireOffers(now time.Time) {
-	for shard, found := range o.byShard { //det:ok offers don't depend on each other
+// expireOffers drops the states that haven't been fetched in time, and returns their backlogs.
+func (o *offers) expireOffers(now time.Time) (lost []Message) {
+	for _, shard := range slices.Sorted(maps.Keys(o.byShard)) {
+		found := o.byShard[shard]
 		switch age := now.Sub(found.since); {
 		case age >= offerKept:
+			lost = append(lost, found.backlog...)
 			delete(o.byShard, shard)
 		case age >= warm.Timeout:
 			found.overdue = true
 			o.byShard[shard] = found
 		}
 	}
+	return lost
 }

@@ -15,10 +15,10 @@ func TestStatesOutlastARepeatedGrantWithoutDelayingALeave(t *testing.T) {
 	o := offers{byShard: map[uint32]offer{0: {epoch: epoch, since: since}}}
 	require.True(t, o.OffersAny())
 
-	o.ExpireOffers(since.Add(warm.Timeout + time.Second))
+	o.expireOffers(since.Add(warm.Timeout + time.Second))
 	require.True(t, o.Offers(0, epoch))
 	require.False(t, o.OffersAny())
 
-	o.ExpireOffers(since.Add(offerKept))
+	o.expireOffers(since.Add(offerKept))
 	require.False(t, o.Offers(0, epoch))
 }

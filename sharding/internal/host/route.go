@@ -15,7 +15,8 @@ import (
 func (t *Table) Hold(shard uint32) {
 	r := &t.routes[shard]
 	r.mu.Lock()
-	r.open, r.target = false, actor.PID{}
+	r.open, r.target, r.former = false, actor.PID{}, r.target
+	t.endDeferral(r)
 	if r.paced != nil {
 		r.since = t.sys.Clock().Now()
 	}
@@ -31,6 +32,16 @@ func (t *Table) Open(shard uint32, target actor.PID) {
 	r := &t.routes[shard]
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	if r.passed > 0 {
+		t.deferOpen(r, target)
+		return
+	}
+	t.open(r, target)
+}
+
+// open is Open for a caller that holds the lock.
+func (t *Table) open(r *route, target actor.PID) {
+	t.endDeferral(r)
 	here := target.IsZero()
 	if r.closed || here && r.local == nil {
 		return // the shard has just ended; the region will hear of it
@@ -58,8 +69,9 @@ func (t *Table) Open(shard uint32, target actor.PID) {
 }
 
 // Close drops all messages for a shard, for good.
-func (t *Table) Close(shard uint32) {
-	r := &t.routes[shard]
+func (t *Table) Close(shard uint32) { t.close(&t.routes[shard]) }
+
+func (t *Table) close(r *route) {
 	r.mu.Lock()
 	r.open, r.closed = false, true
 	t.endPace(r)
@@ -160,6 +172,10 @@ func (t *Table) detach(s *entitySet) {
 	}
 	r.local = nil
 	r.open = r.open && !r.target.IsZero()
+	s.mergeInherited()
+	if !r.closed {
+		s.backlog = s.takeBacklog()
+	}
 	waiting := s.takeBuffered()
 	if t.capacity != nil {
 		t.capacity.releaseAll(&s.home)

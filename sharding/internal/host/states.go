@@ -23,6 +23,8 @@ type (
 	GetStates struct {
 		Shard uint32
 		Epoch actor.Epoch
+		// TakesBacklog says that the asker knows hopsBacklog. Release 0.3 neither sends nor reads the field.
+		TakesBacklog bool
 	}
 	// States answers GetStates.
 	States struct {
@@ -141,9 +143,12 @@ func (s *states) take() (all States, skipped int, cause error) {
 	return all, skipped, cause
 }
 
-// AppendWire appends the shard and the epoch.
+// AppendWire appends the shard, the epoch, and a 1 if TakesBacklog is set.
 func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))), nil
+	if b = m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))); m.TakesBacklog {
+		b = append(b, 1)
+	}
+	return b, nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -154,6 +159,7 @@ func (m *GetStates) DecodeWire(_ codec.Scope, b []byte) error {
 		r.Fail("shard %d", shard)
 	}
 	r.Part(m.Epoch.Decode)
+	m.TakesBacklog = r.Len() > 0 && r.Uvarint() == 1
 	return r.Err()
 }
 

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -61,6 +62,10 @@ type route struct {
 
 	paced   *actor.Latch         // not nil while the route is open and buffered waits for the connection
 	senders backpressure.Waiters // for room in buffered
+
+	former   actor.PID  // the target before the route was held
+	passed   int        // unanswered asks of dependents that went to former meanwhile
+	deferred *actor.PID // the target of an Open that waits for those answers
 }
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
@@ -255,7 +260,7 @@ func (t *Table) Forward(inbox actor.PID, m Message) error {
 		return t.dropLooping(m)
 	}
 	msg, trace := wire.Untrace(m.Msg)
-	envelope := actor.WithTrace(Envelope{ID: m.ID, Hops: m.hops + 1, Msg: msg}, actor.Trace(trace))
+	envelope := actor.WithTrace(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Msg: msg}, actor.Trace(trace))
 	if !m.Patient {
 		return inbox.TellFrom(envelope, m.From)
 	}
@@ -363,7 +368,7 @@ func (t *Table) pace(r *route) {
 	}
 	paced := r.paced
 	retry.Notify(func() {
-		t.sys.Clock().AfterFunc(0, func() { // not on the goroutine that writes to the connection
+		t.soon(func() {
 			r.mu.Lock()
 			defer r.mu.Unlock()
 			if r.paced == paced {
@@ -372,6 +377,9 @@ func (t *Table) pace(r *route) {
 		})
 	})
 }
+
+// soon calls f on another goroutine than the caller's, which may hold a lock or write to a connection.
+func (t *Table) soon(f func()) { t.sys.Clock().AfterFunc(0, f) }
 
 // endPace lets the senders of a route try again that wait for its connection. The caller holds the lock.
 func (t *Table) endPace(r *route) {

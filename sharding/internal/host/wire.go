@@ -25,6 +25,15 @@ type (
 	Halted struct{ ID string }
 )
 
+// Values of Envelope.Hops that mark a message.
+const (
+	// hopsDependent marks an ask for which an entity waits that hands off. Messages only make so many hops if they loop.
+	// Release 0.3 takes the mark for a count, and has hops left to forward the ask.
+	hopsDependent = hopsMax - 3
+	// hopsBacklog marks a message of a shard's backlog. Only hosts that have set GetStates.TakesBacklog get it.
+	hopsBacklog = 255
+)
+
 // ReceiverKey implements wire.Addressed: a large message delays only its own entity.
 func (e Envelope) ReceiverKey(wire.AddressedMark) string { return e.ID }
 

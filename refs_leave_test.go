@@ -1,0 +1,180 @@
+package troupe_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/singleton"
+	"github.com/troupe-go/troupe/testkit/simtest"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+// This file has the promises for leaves that meet a backlog, or another leave.
+
+func serviceOf(w *simtest.World, rate int, setup func(n *troupe.Node) error) *troupetest.Simulation {
+	w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: rate})
+	return troupetest.Simulate(w, func(n *troupe.Node) error {
+		if err := n.Register(troupe.Named[Parcel]("test.Parcel.v1")); err != nil {
+			return err
+		}
+		return setup(n)
+	})
+}
+
+// addUp adds a node, and waits until the node is Up.
+func addUp(w *simtest.World, s *troupetest.Simulation, name string, roles ...string) *simtest.Node {
+	n := s.Add(name, roles...)
+	w.Until(name+" is up", time.Minute, w.AllUp(w.Nodes()...))
+	return n
+}
+
+func beginLeave(n *simtest.Node) *actor.System {
+	sys := n.System()
+	n.Do(func() { sys.BeginStop("the test") })
+	return sys
+}
+
+// movers start a receiver on the nodes with the role "host".
+var movers = map[string]func(n *troupe.Node, r parcelFunc) (actor.Ref[Parcel], error){
+	"entity": func(n *troupe.Node, r parcelFunc) (none actor.Ref[Parcel], _ error) {
+		cfg := sharding.Config[Parcel]{Name: "slow", Role: "host", Shards: 1, New: func(*sharding.Entity) actor.Receiver[Parcel] { return r }}
+		s, err := sharding.Start(n.Cluster(), cfg)
+		if err != nil {
+			return none, err
+		}
+		return s.Ref("1"), nil
+	},
+	"singleton": func(n *troupe.Node, r parcelFunc) (actor.Ref[Parcel], error) {
+		return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "slow", Role: "host", New: func() actor.Receiver[Parcel] { return r }})
+	},
+}
+
+// backlogged is a receiver on the node a with 30 s of work. The node b can take over, and the node f sends.
+type backlogged struct {
+	f, a, b   *simtest.Node
+	to, local actor.Ref[Parcel] // the refs of f and of a
+	sent      int
+	handled   []int
+}
+
+func newBacklogged(w *simtest.World, mover string, rate int, load []byte) *backlogged {
+	b := &backlogged{}
+	s := serviceOf(w, rate, func(n *troupe.Node) error {
+		to, err := movers[mover](n, func(ctx *actor.Context, m Parcel) {
+			sleepIn(ctx, 200*time.Millisecond)
+			b.handled = append(b.handled, m.N)
+		})
+		if !n.HasRole("host") {
+			b.to = to
+		} else if b.local.PID().IsZero() {
+			b.local = to
+		}
+		return err
+	})
+	b.f, b.a = addUp(w, s, "f"), addUp(w, s, "a", "host")
+	b.send(1, nil)
+	w.Until("the receiver runs", time.Minute, simtest.That(func() bool { return len(b.handled) == 1 }))
+	b.b = addUp(w, s, "b", "host")
+	w.Run(3 * time.Second)
+	b.send(150, load)
+	return b
+}
+
+func (b *backlogged) send(count int, load []byte) {
+	b.f.Do(func() {
+		for range count {
+			b.sent++
+			b.to.Tell(Parcel{N: b.sent, Load: load})
+		}
+	})
+}
+
+func TestABacklogFollowsItsReceiverInOrder(t *testing.T) {
+	for mover := range movers {
+		for name, load := range map[string]struct{ rate, size int }{
+			"small messages":         {0, 0},
+			"a full connection":      {50_000_000, 100_000},
+			"7 s of data in transit": {600_000, 28_000},
+		} {
+			t.Run(mover+" with "+name, func(t *testing.T) {
+				simtest.Run(t, 1, func(w *simtest.World) {
+					b := newBacklogged(w, mover, load.rate, incompressible(load.size))
+					beginLeave(b.a)
+					for range 24 {
+						w.Run(500 * time.Millisecond)
+						b.send(1, nil)
+					}
+					w.Run(35 * time.Second)
+					require.Equal(t, b.sent, len(b.handled))
+					require.IsIncreasing(t, b.handled)
+				})
+			})
+		}
+	}
+}
+
+func TestEntitiesOfTwoLeavingNodesAnswerEachOther(t *testing.T) {
+	for name, ask := range askers {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				var region *sharding.Sharding[Parcel]
+				s := serviceOf(w, 0, func(n *troupe.Node) (err error) {
+					region, err = relays(n, ask)
+					return err
+				})
+				a, b := addUp(w, s, "a"), addUp(w, s, "b")
+				w.Run(3 * time.Second)
+				b.Do(func() {
+					for i := range 8 {
+						require.NoError(t, errOf(actor.Ask(context.Background(), region.Ref(fmt.Sprint(i)), Parcel{})))
+					}
+				})
+				require.Equal(t, 1, region.Stats().Shards, "each node has one of the two shards")
+				c, answered := addUp(w, s, "c"), 0
+				w.Run(3 * time.Second)
+				for i := range 20 {
+					c.Go(func() {
+						require.NoError(t, errOf(actor.Ask(context.Background(), region.Ref(fmt.Sprint("from", i)), Parcel{N: 1 + i%8})))
+						answered++
+					})
+				}
+				w.Run(100 * time.Millisecond)
+				beginLeave(a)
+				beginLeave(b)
+				w.Until("all are answered", 3*time.Second, simtest.That(func() bool { return answered == 20 }))
+			})
+		})
+	}
+}
+
+func TestABacklogThatCannotFollowInTimeIsCounted(t *testing.T) {
+	load := incompressible(200_000)
+	for mover := range movers {
+		t.Run(mover, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				b := newBacklogged(w, mover, slowLink, nil)
+				b.a.Do(func() {
+					for range 200 { // more than the connection buffers
+						b.sent++
+						b.local.Tell(Parcel{N: b.sent, Load: load})
+					}
+				})
+				left := beginLeave(b.a)
+				w.Run(45 * time.Second)
+				dead := 0
+				for _, reason := range []actor.DropReason{actor.DropStopped, actor.DropUnreachable, actor.DropQuarantined} {
+					dead += int(left.Dropped(reason) + b.b.System().Dropped(reason))
+				}
+				require.InDelta(t, b.sent, len(b.handled)+dead, 50, "only what the connection has taken is in doubt")
+				require.IsIncreasing(t, b.handled)
+			})
+		})
+	}
+}
