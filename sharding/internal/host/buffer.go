@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
 )
@@ -164,4 +165,13 @@ func failStep(from actor.PID, cause error) bool {
 		step.Fail(cause)
 	}
 	return step != nil
+}
+
+// canFollow reports whether a message that an entity has left behind may go to the next host.
+func (m Message) canFollow() bool {
+	switch m.Msg.(type) {
+	case lifecycle.Drain, actor.PoisonPill, actor.Kill: // they are for this incarnation
+		return false
+	}
+	return relay.StepOf(m.From) == nil // a feed sends its record again
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 )
 
@@ -113,83 +112,6 @@ func (r *route) takeUpTo(match func(Message) bool) []Message {
 		position++
 		return position <= last[m.ID]
 	})
-}
-
-// PassDependents sends the held asks of this node's dependents to the shards that hand off on other nodes, each
-// behind the earlier messages for its entity.
-func (h *Host) PassDependents(handsOff func(shard uint32, home membership.Node) bool) {
-	if h.Waiting() == 0 || h.IsPacing() { // an earlier transfer must not be overtaken
-		return
-	}
-	stopping := stoppingShardsOf(h.sys)
-	for shard := range uint32(len(h.routes)) {
-		r := &h.routes[shard]
-		var taken []Message
-		r.mu.Lock()
-		former := r.former
-		if !r.open && !former.IsZero() && len(r.buffered) > 0 {
-			if at := former.Location(); handsOff(shard, membership.Node{Addr: at.Addr, UID: at.UID}) {
-				taken = r.takeUpTo(stopping.asks)
-			}
-		}
-		for i, m := range taken {
-			if stopping.asks(m) {
-				taken[i].mark, taken[i].From = hopsDependent, h.relayAnswer(r, m.From)
-			}
-		}
-		r.mu.Unlock()
-		if len(taken) > 0 {
-			h.transfer(former, taken)
-		}
-	}
-}
-
-// relayAnswer returns a ref that passes the answer on to an asker, and counts the ask in r.passed until then. The
-// caller holds the lock.
-func (t *Table) relayAnswer(r *route, asker actor.PID) actor.PID {
-	r.passed++
-	deadline, _ := actor.AskDeadline(asker)
-	return t.sys.Promise(max(deadline.Sub(t.sys.Clock().Now()), time.Millisecond), func(answer any, err error) {
-		if err != nil {
-			answer = actor.Failure{Err: err}
-		}
-		if err == nil || t.sys.Clock().Now().Before(deadline) { // else the asker has timed out too
-			_ = asker.TellFrom(answer, actor.PID{}) // a drop is counted
-		}
-		t.soon(func() {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			if r.passed--; r.passed == 0 && r.deferred != nil {
-				t.open(r, *r.deferred)
-			}
-		})
-	}).PID()
-}
-
-// deferOpenMax is how long a route waits for the answers to passed asks. An entity may answer much later, or never.
-const deferOpenMax = 2 * time.Second
-
-// deferOpen opens a route when the passed asks are answered. A shard that had stopped already forwards those to its
-// next host, and later messages must not overtake them. The caller holds the lock.
-func (t *Table) deferOpen(r *route, target actor.PID) {
-	t.endDeferral(r)
-	r.deferred = &target
-	t.paced.Add(1) // a leaving node waits
-	t.sys.Clock().AfterFunc(deferOpenMax, func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		if r.deferred == &target {
-			t.open(r, target)
-		}
-	})
-}
-
-// endDeferral forgets a deferred Open. The caller holds the lock.
-func (t *Table) endDeferral(r *route) {
-	if r.deferred != nil {
-		r.deferred = nil
-		t.paced.Add(-1)
-	}
 }
 
 // reprieve passes the buffered messages to an entity that was told to stop, and reports whether the entity still

@@ -20,5 +20,5 @@
 package host
 
 // Reading order: id, wire, settings, states, offers, index, retry, buffer, store; the senders' path: entity, capacity, policy,
-// entityset, batch, table, delay, ref, inbox; route, report; the shard's actor: remembered, shard, dependents, handoff, backlog,
-// backoff, idle, relocate, restore, verify, inherit, lease, actor; host.
+// entityset, backlog, batch, table, delay, ref; route, inbox, report; the shard's actor: remembered, shard, dependents, handoff,
+// backoff, idle, relocate, restore, verify, inherit, lease, actor; host, transfer.

@@ -37,3 +37,23 @@ func (i inbox) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) error {
 func (t *Table) InboxAt(n membership.Node) actor.PID {
 	return t.sys.RefOf(actor.Location{System: t.sys.Name(), Addr: n.Addr, UID: n.UID, Path: InboxRoot + t.name})
 }
+
+// inherit takes a message of the former host's backlog. Once entities run, that message would come out of order.
+func (t *Table) inherit(m Message) error {
+	reason, fits := actor.DropStopped, false
+	if shard, err := t.ShardOf(m.ID); err == nil {
+		t.withHosted(shard, func(s *entitySet) {
+			if !s.inheriting {
+				return
+			}
+			m.overdue = true // in case the shard moves on before the entity starts
+			if reason, fits = t.reserve(&m, s.inherited, false); fits {
+				s.inherited = append(s.inherited, m)
+			}
+		})
+	}
+	if !fits {
+		return t.drop(m, reason)
+	}
+	return nil
+}

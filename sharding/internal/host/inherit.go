@@ -66,3 +66,16 @@ func (sh *shard) fetched(ctx *actor.Context, former States, err error) {
 	}
 	sh.prepare(ctx)
 }
+
+// startInherited makes the entities start for which the former host has sent messages.
+func (sh *shard) startInherited() {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	added := sh.mergeInherited()
+	sh.deferred = append(sh.deferred, added...)
+	if sh.policy != nil {
+		for _, r := range added {
+			sh.makeRoom(r.id, r)
+		}
+	}
+}

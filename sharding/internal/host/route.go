@@ -3,6 +3,7 @@ package host
 import (
 	"path"
 	"strings"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/backpressure"
@@ -217,5 +218,53 @@ func (t *Table) evictAny() {
 		if evicted {
 			return
 		}
+	}
+}
+
+// relayAnswer returns a ref that passes the answer on to an asker, and counts the ask in r.passed until then. The
+// caller holds the lock.
+func (t *Table) relayAnswer(r *route, asker actor.PID) actor.PID {
+	r.passed++
+	deadline, _ := actor.AskDeadline(asker)
+	return t.sys.Promise(max(deadline.Sub(t.sys.Clock().Now()), time.Millisecond), func(answer any, err error) {
+		if err != nil {
+			answer = actor.Failure{Err: err}
+		}
+		if err == nil || t.sys.Clock().Now().Before(deadline) { // else the asker has timed out too
+			_ = asker.TellFrom(answer, actor.PID{}) // a drop is counted
+		}
+		t.soon(func() {
+			r.mu.Lock()
+			defer r.mu.Unlock()
+			if r.passed--; r.passed == 0 && r.deferred != nil {
+				t.open(r, *r.deferred)
+			}
+		})
+	}).PID()
+}
+
+// deferOpenMax is how long a route waits for the answers to passed asks. An entity may answer much later, or never.
+const deferOpenMax = 2 * time.Second
+
+// deferOpen opens a route when the passed asks are answered. A shard that had stopped already forwards those to its
+// next host, and later messages must not overtake them. The caller holds the lock.
+func (t *Table) deferOpen(r *route, target actor.PID) {
+	t.endDeferral(r)
+	r.deferred = &target
+	t.paced.Add(1) // a leaving node waits
+	t.sys.Clock().AfterFunc(deferOpenMax, func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.deferred == &target {
+			t.open(r, target)
+		}
+	})
+}
+
+// endDeferral forgets a deferred Open. The caller holds the lock.
+func (t *Table) endDeferral(r *route) {
+	if r.deferred != nil {
+		r.deferred = nil
+		t.paced.Add(-1)
 	}
 }

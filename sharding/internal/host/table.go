@@ -21,10 +21,6 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// hopsMax is how often a message may be forwarded by regions that don't host its shard.
-// More than two hops mean that regions are wrong about each other.
-const hopsMax = 8
-
 // Table is the routing table: it has a route for each shard. Senders use it on their own
 // goroutines.
 type Table struct {

@@ -25,6 +25,10 @@ type (
 	Halted struct{ ID string }
 )
 
+// hopsMax is how often a message may be forwarded by regions that don't host its shard.
+// More than two hops mean that regions are wrong about each other.
+const hopsMax = 8
+
 // Values of Envelope.Hops that mark a message.
 const (
 	// hopsDependent marks an ask for which an entity waits that hands off. Messages only make so many hops if they loop.

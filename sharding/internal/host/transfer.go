@@ -1,0 +1,86 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// Backlogs and the asks of dependents travel to other nodes outside the routes of their shards.
+
+// AnswerFetch sends the backlog and then the states of a shard to the next host, which is the sender.
+func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
+	found, self, next := h.takeOffer(m), ctx.Self(), ctx.Sender()
+	if len(found.backlog) == 0 || !m.TakesBacklog {
+		h.discard(found.backlog)
+		ctx.Reply(found.states)
+		return
+	}
+	at := next.Location()
+	inbox := h.inbox
+	if !next.IsLocal() {
+		inbox = h.sys.RefOf(actor.Location{System: at.System, Addr: at.Addr, UID: at.UID, Path: InboxRoot + h.name})
+	}
+	for i := range found.backlog {
+		found.backlog[i].mark = hopsBacklog
+	}
+	h.paced.Add(1) // a leaving node waits until it has answered
+	h.transfer(inbox, found.backlog).Notify(func() {
+		h.soon(func() {
+			actor.Receipt(inbox).Notify(func() {
+				h.soon(func() {
+					_ = next.TellFrom(found.states, self) // a drop is counted
+					h.paced.Add(-1)
+				})
+			})
+		})
+	})
+}
+
+// transfer sends buffered messages that belong to no route, as fast as the connection takes them. It returns a latch
+// that opens when all are sent.
+func (h *Host) transfer(inbox actor.PID, messages []Message) (sent *actor.Latch) {
+	h.transfers = slices.DeleteFunc(h.transfers, func(r *route) bool {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		return r.paced == nil
+	})
+	sent = &actor.Latch{}
+	r := &route{target: inbox, buffered: messages, paced: sent}
+	h.transfers = append(h.transfers, r)
+	h.paced.Add(1)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	h.pace(r)
+	return sent
+}
+
+// PassDependents sends the held asks of this node's dependents to the shards that hand off on other nodes, each
+// behind the earlier messages for its entity.
+func (h *Host) PassDependents(handsOff func(shard uint32, home membership.Node) bool) {
+	if h.Waiting() == 0 || h.IsPacing() { // an earlier transfer must not be overtaken
+		return
+	}
+	stopping := stoppingShardsOf(h.sys)
+	for shard := range uint32(len(h.routes)) {
+		r := &h.routes[shard]
+		var taken []Message
+		r.mu.Lock()
+		former := r.former
+		if !r.open && !former.IsZero() && len(r.buffered) > 0 {
+			if at := former.Location(); handsOff(shard, membership.Node{Addr: at.Addr, UID: at.UID}) {
+				taken = r.takeUpTo(stopping.asks)
+			}
+		}
+		for i, m := range taken {
+			if stopping.asks(m) {
+				taken[i].mark, taken[i].From = hopsDependent, h.relayAnswer(r, m.From)
+			}
+		}
+		r.mu.Unlock()
+		if len(taken) > 0 {
+			h.transfer(former, taken)
+		}
+	}
+}
