@@ -44,7 +44,8 @@ func beginLeave(n *simtest.Node) *actor.System {
 // movers start a receiver on the nodes with the role "host".
 var movers = map[string]func(n *troupe.Node, r parcelFunc) (actor.Ref[Parcel], error){
 	"entity": func(n *troupe.Node, r parcelFunc) (none actor.Ref[Parcel], _ error) {
-		cfg := sharding.Config[Parcel]{Name: "slow", Role: "host", Shards: 1, New: func(*sharding.Entity) actor.Receiver[Parcel] { return r }}
+		cfg := sharding.Config[Parcel]{Name: "slow", Role: "host", Shards: 1}
+		cfg.New = func(*sharding.Entity) actor.Receiver[Parcel] { return r }
 		s, err := sharding.Start(n.Cluster(), cfg)
 		if err != nil {
 			return none, err
@@ -52,7 +53,8 @@ var movers = map[string]func(n *troupe.Node, r parcelFunc) (actor.Ref[Parcel], e
 		return s.Ref("1"), nil
 	},
 	"singleton": func(n *troupe.Node, r parcelFunc) (actor.Ref[Parcel], error) {
-		return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "slow", Role: "host", New: func() actor.Receiver[Parcel] { return r }})
+		cfg := singleton.Config[Parcel]{Name: "slow", Role: "host", New: func() actor.Receiver[Parcel] { return r }}
+		return singleton.Start(n.Cluster(), cfg)
 	},
 }
 
@@ -169,7 +171,7 @@ func TestABacklogThatCannotFollowInTimeIsCounted(t *testing.T) {
 				left := beginLeave(b.a)
 				w.Run(45 * time.Second)
 				dead := 0
-				for _, reason := range []actor.DropReason{actor.DropStopped, actor.DropUnreachable, actor.DropQuarantined} {
+				for _, reason := range []actor.DropReason{actor.DropStopped, actor.DropBackpressure, actor.DropQuarantined} {
 					dead += int(left.Dropped(reason) + b.b.System().Dropped(reason))
 				}
 				require.InDelta(t, b.sent, len(b.handled)+dead, 50, "only what the connection has taken is in doubt")
