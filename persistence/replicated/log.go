@@ -60,7 +60,7 @@ type Log struct {
 	Seen Version
 	// Read says up to which number the replica knows the journals of the others.
 	Read map[string]uint64
-	// Length is the number of events in the replica's own journal.
+	// Length is the number of entries in the replica's own journal. Changes of reminders make its last sequence number higher.
 	Length uint64
 	// Writers has the Writer of the last event of each replica, if it is known.
 	Writers map[string]uint64 `msgpack:",omitempty"`

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
@@ -39,15 +40,21 @@ func (r *replica[S, C, E]) answer(ctx *actor.Context, l Log, pull Message) {
 // page adds to the answer m the first entries after a position that the pull doesn't count.
 func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Message, after uint64, pull Message) (Message, error) {
 	bytes := 0
-	for stored, err := range r.cfg.Store.Journal.Replay(ctx, r.cfg.Store.ID, after+1, m.Position) {
+	for stored, err := range r.cfg.Store.Journal.Replay(ctx, r.cfg.Store.ID, after+1, persistence.SeqMax) {
 		if err != nil {
 			return m, err
+		}
+		if stored.Name == persistence.HandledName { // a change of reminders, which Log.Length doesn't count
+			continue
 		}
 		values, err := r.cfg.Store.Adapters.Decode(sys.Scope(), stored)
 		if err != nil {
 			return m, err
 		}
 		e, ok := values[0].(Entry)
+		if ok && !m.Seen.has(e) { // stored after the pull came
+			break
+		}
 		if !ok || pull.Seen.has(e) {
 			continue
 		}

@@ -80,7 +80,7 @@ func newWriter(sys *actor.System) (uint64, error) {
 	return xxhash.Sum64String(fmt.Sprint(sys.UID(), sys.Clock().Now().UnixNano(), count.Add(1))) | 1, nil
 }
 
-// StoresNoFeedPositions implements relay.Positionless: [Log.Length] must be the last sequence number.
+// StoresNoFeedPositions implements relay.Positionless: release 0.3 takes [Log.Length] for the last sequence number.
 func (*replica[S, C, E]) StoresNoFeedPositions() {}
 
 // RewritePayload implements [fields.Rewriter]: the event of another replica is stored in its original encoding.
