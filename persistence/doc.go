@@ -30,7 +30,8 @@
 //     are deleted only when a stored snapshot contains them.
 //   - A release destroys no stored field that its types lack. A durable state keeps such fields. A
 //     snapshot that lacks their effect is skipped by a release that has them, and replaces no events.
-//   - A redelivered command or record doesn't bring back what [Effects.Delete] has erased.
+//   - A redelivered command or record doesn't bring back what [Effects.Delete] has erased. This needs
+//     remembered commands or stored positions, which durable states and actors with SkipRecovery lack.
 //
 // # Duties
 //

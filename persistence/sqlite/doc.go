@@ -16,7 +16,7 @@
 //
 // Deleted events and snapshots are overwritten in the file.
 //
-// If the file, or its -wal or -shm file, is removed, moved, replaced or overwritten, the
+// If the file, or its -wal or -shm file, is removed, moved or replaced, or the file shrinks, the
 // store fails, so that it never acknowledges writes that would be lost. A file with an
 // owner ([Config.Owner]) can't be opened by other owners, and changes hands only through
 // [Config.TakeOverFrom].
@@ -26,7 +26,8 @@
 // Keep the file on a local disk: network volumes don't provide the locks and shared memory that the
 // write-ahead log needs. Back up the file with the .backup command of the sqlite3 shell, or copy
 // the file together with its -wal file while no process has it open. Vacuum the file, or restore a
-// backup, only while no process has the file open. Close the store after the actors that use it
+// backup, only while no process has the file open. Never truncate or overwrite the -wal file: the store
+// doesn't notice that, and the database becomes corrupt. Close the store after the actors that use it
 // have stopped. The file is created for the user who runs the program; to share the file among
 // users, first create an empty file with the mode you want.
 //
