@@ -19,7 +19,7 @@ import (
 // This file has the promises for leaves that meet a backlog, or another leave.
 
 func serviceOf(w *simtest.World, rate int, setup func(n *troupe.Node) error) *troupetest.Simulation {
-	w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: rate})
+	w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: rate, MemoryLimit: w.Swarm().MemoryLimit})
 	return troupetest.Simulate(w, func(n *troupe.Node) error {
 		if err := n.Register(troupe.Named[Parcel]("test.Parcel.v1")); err != nil {
 			return err
@@ -120,6 +120,18 @@ func TestABacklogFollowsItsReceiverInOrder(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestAnEntitysBacklogReachesAHostWhoseMailboxesAreFull(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{MemoryLimit: 16 << 20})
+		b := newBacklogged(w, "entity", 0, incompressible(10_000))
+		w.Run(time.Second)
+		w.Burst(b.b, 40*time.Second)
+		beginLeave(b.a)
+		w.Run(45 * time.Second)
+		require.Equal(t, b.sent, len(b.handled))
+	})
 }
 
 func TestEntitiesOfTwoLeavingNodesAnswerEachOther(t *testing.T) {
