@@ -15,7 +15,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/load"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
