@@ -107,7 +107,8 @@ func (e *entity) interrupt(cause error) bool {
 func (e *entity) ended(ctx *actor.Context, r result) {
 	a := e.attempt
 	e.attempt, e.doubt = nil, e.doubt || !r.harmless
-	if a.cause == nil && (e.cause == nil || e.reversed) && e.failedByStop(r) {
+	interrupted := a.cause != nil && a.abort.IsOpen() // the repetition after a deadline has a cause from its start
+	if !interrupted && (e.cause == nil || e.reversed) && e.failedByStop(r) {
 		e.repeatAt = ctx.Now().Add(repeatAfter)
 		e.advance(ctx)
 		return

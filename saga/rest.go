@@ -108,9 +108,12 @@ func (e *entity) recoverRest(now time.Time) {
 func (e *entity) tend(ctx *actor.Context, now time.Time) (next time.Time) {
 	want, r := e.wanted(now), &e.rest
 	stored := r.stored && r.rows.equal(want)
-	if e.attempt == nil {
+	switch {
+	case e.attempt == nil && e.overtime: // the deadline has passed, and no longer wakes the saga
+		next = e.repeatAt
+	case e.attempt == nil:
 		next = earliest(want.wake, e.repeatAt)
-	} else if e.abortable() && e.attempt.cause == nil {
+	case e.abortable() && e.attempt.cause == nil:
 		next = e.deadline
 	}
 	if len(e.waiters) > 0 {

@@ -266,3 +266,33 @@ func TestAnIrreversibleLastStepThatWasUnderWayDecidesAfterAMoveAndADeadline(t *t
 		})
 	}
 }
+
+func TestASecondMoveDoesNotDecideAnIrreversibleLastStepAfterTheDeadline(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		charge := w.action("charge")
+		charge.Compensate = nil
+		cfg := saga.Config[trip]{Deadline: 2 * time.Second, Steps: []step{w.action("flight"), charge}}
+		nodes := append(w.Start("a:1", "b:1"), w.Start("c:1")...) // the coordinator moves by age
+		w.when("1/charge", func(context.Context, saga.Call) error {
+			time.Sleep(10 * time.Second) // outlasts the hand-off, so the success isn't stored
+			return nil
+		})
+		require.NoError(t, startAs(w, nodes[0], cfg).Begin(t.Context(), "1", trip{}))
+		w.awaitCall("1", "charge")
+		w.when("1/charge", func(context.Context, saga.Call) error {
+			time.Sleep(2 * time.Second)
+			return errors.New("the client is closed")
+		})
+		w.Stop(nodes[0])
+		startAs(w, nodes[1], cfg)
+		w.Until("the step is repeated", time.Minute, func() bool { return len(w.called("1")) == 3 })
+		w.when("1/charge", func(context.Context, saga.Call) error { return nil })
+		require.NoError(t, nodes[1].System().OnStop(actor.PhaseServiceStop, "drain", func(context.Context) error {
+			time.Sleep(4 * time.Second) // the step fails before the hand-off
+			return nil
+		}))
+		w.Stop(nodes[1])
+		w.awaitStatus(startAs(w, nodes[2], cfg).Type, "1", saga.Completed)
+		require.NotContains(t, w.called("1"), "flight:compensate")
+	})
+}
