@@ -789,10 +789,10 @@ sharding:
   # handOffTimeout is how long the entities of a shard that moves may take to finish their
   # mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits that work
   # when an entity is passivated. Default 8 s, or less if the node's shutdown allows less. After
-  # that they are stopped, and the remaining messages become dead letters. If an entity still
-  # doesn't return from Receive, its shard stays where it is, and a node that is leaving stays in
-  # the cluster until the entity has returned or the process has ended. Start fails if a hand-off
-  # doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
+  # that they are stopped, and the remaining messages follow the shard, within bufferMax. If an
+  # entity still doesn't return from Receive, its shard stays where it is, and a node that is
+  # leaving stays in the cluster until the entity has returned or the process has ended. Start fails
+  # if a hand-off doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
   handOffTimeout:
   # backoff is how long an entity stays stopped after a failure; its messages wait, including those
   # that were in its mailbox and stash. It doubles with every failure. Default 200 ms to 10 s.
