@@ -12,11 +12,11 @@ require (
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261226214455-d6280640d55b
-	github.com/troupe-go/troupe/kafka v0.0.0-20261226214525-3304178a4a8a
+	github.com/troupe-go/troupe v0.0.0-20261227010341-eb93579f0d53
+	github.com/troupe-go/troupe/kafka v0.0.0-20261227010343-8cd785c1bc40
 	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261226214525-3304178a4a8a
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261226214525-3304178a4a8a
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261226214525-3304178a4a8a
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261227010343-8cd785c1bc40
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261227010343-8cd785c1bc40
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
