@@ -152,7 +152,7 @@ func (m *mailbox) pushFast(env envelope, size int64, a *overload.Account) bool {
 	}
 	b.mu.Lock()
 	n := len(b.in)
-	room := n < cap(b.in) && (size == 0 || b.spend(size, a.Grain()) || b.charge(a, size, false))
+	room := n < cap(b.in) && (size == 0 || b.spend(size, a.Grain()) || b.charge(a, env.msg, size, false))
 	if room {
 		b.in = b.in[:n+1]
 		b.in[n] = env
@@ -225,7 +225,7 @@ func (m *mailbox) append(env envelope, l limits) error {
 		b.mu.Unlock()
 		return ErrMailboxFull
 	}
-	if l.size > 0 && !b.charge(l.account, l.size, l.force) {
+	if l.size > 0 && !b.charge(l.account, env.msg, l.size, l.force) {
 		b.mu.Unlock()
 		return errOverBudget
 	}
@@ -246,7 +246,7 @@ func (m *mailbox) appendAll(envs []envelope, l limits) int {
 		return 0
 	}
 	defer b.mu.Unlock()
-	if l.most > 0 && len(envs) > l.most-m.users(b) || l.size > 0 && !b.charge(l.account, l.size, false) {
+	if l.most > 0 && len(envs) > l.most-m.users(b) || l.size > 0 && !b.charge(l.account, nil, l.size, false) {
 		return 0
 	}
 	if l.most > 0 {
@@ -274,7 +274,7 @@ func (m *mailbox) appendSegment(segment []envelope, l limits) (taken int, other 
 		return 0, nil
 	}
 	defer b.mu.Unlock()
-	if l.size > 0 && !b.charge(l.account, l.size, false) {
+	if l.size > 0 && !b.charge(l.account, nil, l.size, false) {
 		return 0, nil
 	}
 	other = b.exchange(segment)

@@ -62,12 +62,15 @@ func (c *cell) noteShape(msg any) {
 	}
 }
 
-func (s *System) measure(msg any) int64 {
+func (s *System) measure(msg any) int64 { return s.account.SizeOf(bare(msg)) }
+
+// bare returns a message without the runtime's wrappers.
+func bare(msg any) any {
 	switch msg.(type) {
-	case *traced, *adapted, *stashedOwn:
+	case *traced, *adapted:
 		_, msg = plain(PID{}, msg)
 	}
-	return s.account.SizeOf(msg)
+	return msg
 }
 
 func (s *System) sizeOfAll(envs []envelope) (size int64) {
@@ -167,8 +170,9 @@ func (b *buffer) spend(size, grain int64) bool {
 	return true
 }
 
-// charge counts bytes that arrive, and reports whether they fit. With force they always fit. The caller holds the lock.
-func (b *buffer) charge(a *overload.Account, size int64, force bool) bool {
+// charge counts bytes that arrive, and reports whether they fit. With force they always fit. msg is nil if the bytes belong to
+// several messages. The caller holds the lock.
+func (b *buffer) charge(a *overload.Account, msg any, size int64, force bool) bool {
 	if b.spend(size, a.Grain()) {
 		return true
 	}
@@ -177,7 +181,7 @@ func (b *buffer) charge(a *overload.Account, size int64, force bool) bool {
 	amount := int64(b.uncharged) + size + advance
 	if force {
 		a.Force(&ch.queue, amount)
-	} else if !a.Take(&ch.queue, amount) {
+	} else if !a.TakeFor(&ch.queue, amount, bare(msg), size) {
 		return false
 	}
 	ch.arrived, b.uncharged = ch.arrived+amount, int32(-advance)
@@ -214,6 +218,20 @@ func (m *mailbox) release(b *buffer) {
 	ch.account.Release(&ch.queue, ch.taken-keep)
 	ch.taken = keep
 	m.planRelease(b, ch)
+}
+
+// charged returns how many messages wait, or 0 if the account counts none of them. Only the consumer may call it.
+func (m *mailbox) charged() int {
+	b := m.buffer.Load()
+	if b == nil {
+		return 0
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if m.special != nil && m.special.queue.Held() > 0 || b.long != nil && b.long.charges != nil && b.long.charges.queue.Held() > 0 {
+		return b.length()
+	}
+	return 0
 }
 
 // releaseAll returns the bytes of a mailbox that is closed. The caller holds the lock.

@@ -209,7 +209,7 @@ func (d *priorityQueue) push(env envelope, priority int, l limits) (evicted *env
 	size := l.size
 	if l.force {
 		d.account.Force(&d.queue, size)
-	} else if size > 0 && !d.account.Take(&d.queue, size) {
+	} else if size > 0 && !d.account.TakeFor(&d.queue, size, bare(env.msg), size) {
 		return nil, errOverBudget
 	}
 	if d.Max > 0 && len(d.ranked)+len(d.front) >= d.Max && !d.admitting {

@@ -17,7 +17,8 @@ type Account struct {
 	grain int64
 	Sizes Sizes
 	Refusals
-	used atomic.Int64
+	used    atomic.Int64
+	fanouts fanouts
 }
 
 // NewAccount returns an account with a limit in bytes; 0 means no limit.
@@ -47,7 +48,10 @@ func (a *Account) SizeOf(msg any) int64 {
 }
 
 // Queue is the part of an [Account] that one consumer holds. The zero value holds nothing. A Queue is safe for concurrent use.
-type Queue struct{ held atomic.Int64 }
+type Queue struct {
+	held   atomic.Int64
+	shared atomic.Int64 // the part of held that the account counts for other queues
+}
 
 // Held returns how many bytes the queue holds.
 func (q *Queue) Held() int64 { return q.held.Load() }
@@ -71,7 +75,22 @@ func (a *Account) Force(q *Queue, n int64) {
 }
 
 // Release returns n bytes that no longer wait in a queue.
-func (a *Account) Release(q *Queue, n int64) { a.Force(q, -n) }
+func (a *Account) Release(q *Queue, n int64) {
+	if n == 0 {
+		return
+	}
+	shared := q.shared.Load()
+	left := q.held.Add(-n)
+	if shared != 0 {
+		if left > 0 {
+			shared = int64(float64(shared) * float64(n) / float64(left+n))
+		}
+		q.shared.Add(-shared)
+	}
+	if a.used.Add(shared-n) <= a.limit/32 && a.fanouts.inUse.Load() {
+		a.fanouts.forget()
+	}
+}
 
 // Allowance returns how many bytes a queue may hold while the other queues stay as they are. It is for a consumer that
 // slows its source down instead of refusing messages. Without a limit, it returns a huge number.
@@ -79,7 +98,7 @@ func (a *Account) Allowance(q *Queue) int64 {
 	if a.limit == 0 {
 		return sizeMax
 	}
-	return max((a.limit-a.used.Load()+q.held.Load())/2, a.grain)
+	return max((a.limit-a.used.Load()+q.held.Load()-q.shared.Load())/2, a.grain)
 }
 
 // Charge is the bytes of one message in a buffer. The charges of a buffer's messages share a [Queue], so the buffer needs no
@@ -104,7 +123,7 @@ func (a *Account) Charge(behind *Charge, msg any, force bool) (c *Charge, fits b
 		c.queue = &Queue{}
 	}
 	size := a.SizeOf(msg)
-	if !a.Take(c.queue, size) {
+	if !a.TakeFor(c.queue, size, msg, size) {
 		if !force && !IsOwn(msg, false) {
 			return nil, false
 		}

@@ -1,0 +1,141 @@
+package overload
+
+import (
+	"reflect"
+	"sync"
+	"sync/atomic"
+)
+
+// fanouts recognizes a payload that is being sent to many queues, as a topic or a broadcast does. The payload is in memory
+// once, for as long as the slowest queue holds it. So the account counts the payload only for the longest queues.
+// The zero value is ready, and safe for concurrent use.
+type fanouts struct {
+	inUse atomic.Bool // recent isn't empty
+
+	mu     sync.Mutex
+	recent [8]fanout
+	next   int
+}
+
+type fanout struct {
+	payload uint64
+	msg     any    // keeps the payload alive, so that no other payload gets its addresses
+	payer   *Queue // the account counts the payload for this queue
+}
+
+const (
+	// fanoutSizeMin is the size of a message below which sharing isn't worth finding.
+	fanoutSizeMin = 512
+	// blockSizeMin is the length below which a string or byte slice belongs to the message, like a recipient's name.
+	blockSizeMin = 256
+)
+
+// TakeFor is [Account.Take] for n bytes that include a message of the given size. If another queue has just taken the same
+// payload, the payload counts towards the share of q, but takes no room from other queues. TakeFor calls no user code.
+func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
+	if size < fanoutSizeMin || a.used.Load() <= a.limit/16 {
+		return a.Take(q, n)
+	}
+	p := a.Sizes.payloadOf(msg)
+	if p.id == 0 {
+		return a.Take(q, n)
+	}
+	f := &a.fanouts
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	known, held := f.find(p.id), q.Held()
+	if !a.Take(q, n) {
+		return false
+	}
+	switch {
+	case known == nil:
+		f.recent[f.next], f.next = fanout{p.id, msg, q}, (f.next+1)%len(f.recent)
+		f.inUse.Store(true)
+	case known.payer == q, held >= 2*known.payer.Held():
+		known.payer = q
+	default:
+		shared := int64(float64(n) * float64(max(size-p.rest, 0)) / float64(size)) // the message is a sample of its batch
+		q.shared.Add(shared)
+		a.used.Add(-shared)
+	}
+	return true
+}
+
+func (f *fanouts) find(payload uint64) *fanout {
+	for i := range f.recent {
+		if f.recent[i].payload == payload {
+			return &f.recent[i]
+		}
+	}
+	return nil
+}
+
+// forget lets go of the recent messages.
+func (f *fanouts) forget() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.inUse.Store(false)
+	clear(f.recent[:])
+	f.next = 0
+}
+
+// payload describes the memory that a message refers to.
+type payload struct {
+	id   uint64 // a hash of the addresses; 0: there are none, or they are unknown
+	rest int64  // the bytes that each copy of the message has for itself
+}
+
+func (s *Sizes) payloadOf(msg any) payload {
+	v := reflect.ValueOf(msg)
+	if v.Kind() == reflect.Pointer && !v.IsNil() {
+		if plan := s.planOf(v.Type()); !plan.own && !plan.sizer {
+			v = v.Elem()
+		}
+	}
+	p := payload{rest: MessageOverhead}
+	if !v.IsValid() || !s.addPayload(&p, v, carriersMax) {
+		return payload{}
+	}
+	p.rest += int64(v.Type().Size())
+	return p
+}
+
+// addPayload adds what v refers to. It returns false if that can't be told from the addresses in v.
+func (s *Sizes) addPayload(p *payload, v reflect.Value, depth int) bool {
+	plan := s.planOf(v.Type())
+	if plan.sizer && v.Kind() != reflect.Pointer || depth == 0 {
+		return false
+	}
+	switch v.Kind() {
+	case reflect.String, reflect.Slice:
+		if n := v.Len(); n < blockSizeMin && (n == 0 || v.Kind() == reflect.String || v.Type().Elem().Kind() == reflect.Uint8) {
+			p.rest += int64(n)
+		} else {
+			p.add(v.Pointer(), n)
+		}
+	case reflect.Map, reflect.Pointer:
+		if !v.IsNil() {
+			p.add(v.Pointer(), 0)
+		}
+	case reflect.Interface:
+		if !v.IsNil() {
+			p.rest += int64(v.Elem().Type().Size())
+			return s.addPayload(p, v.Elem(), depth-1)
+		}
+	case reflect.Struct:
+		for _, f := range plan.fields {
+			if !s.addPayload(p, v.Field(f.index), depth-1) {
+				return false
+			}
+		}
+	default:
+		return plan.fixed
+	}
+	return true
+}
+
+func (p *payload) add(address uintptr, length int) {
+	const odd = 0x9e3779b97f4a7c15
+	p.id = ((p.id^uint64(address))*odd ^ uint64(length)) * odd
+	p.id ^= p.id >> 32
+}
