@@ -23,6 +23,7 @@ type load struct {
 	stash   overload.Queue
 
 	unstashed int  // messages at the front of the mailbox that come from the stash
+	backlog   int  // messages behind those that were in the mailbox when the actor began to stash
 	partly    bool // the latest of them come from Unstash, and the actor counts on getting that many
 	admitted  bool // the stash takes the current message even if the account is full
 }
@@ -36,8 +37,13 @@ func (c *cell) ownLoad() *load {
 
 // begin is called when a message has left the mailbox to be handled. l may be nil.
 func (l *load) begin() {
-	if l != nil {
-		l.admitted, l.unstashed = l.unstashed > 0, max(l.unstashed-1, 0)
+	if l == nil {
+		return
+	}
+	if l.admitted = l.unstashed > 0 || l.backlog > 0; l.unstashed > 0 {
+		l.unstashed--
+	} else if l.backlog > 0 {
+		l.backlog--
 	}
 }
 
@@ -86,7 +92,8 @@ func (c *cell) sheds(env envelope) bool {
 // that unstashes one message at a time would never get to the rest.
 func (c *cell) replaceUnstashed() {
 	l := c.x.load
-	if l.begin(); !l.admitted || !l.partly || len(c.x.stash) == 0 {
+	unstashed := l.unstashed > 0
+	if l.begin(); !unstashed || !l.partly || len(c.x.stash) == 0 {
 		return
 	}
 	front := c.takeFront(l.unstashed)

@@ -43,18 +43,23 @@ func (c *Context) Stash() error {
 	return nil
 }
 
-// chargeStash counts the bytes of the message being handled for the stash, and reports whether they fit.
+// chargeStash counts the bytes of the message being handled for the stash, and reports whether they fit. The backlog that the
+// mailbox holds when the actor begins to stash always fits, because moving the backlog takes no memory.
 func (c *cell) chargeStash() bool {
 	if c.x.origin != nil || !c.sys.limited {
 		return true
 	}
-	size := c.sys.sizeOf(c.msg)
-	if c.sys.account.Take(&c.ownLoad().stash, size) {
+	size, l := c.sys.sizeOf(c.msg), c.ownLoad()
+	if len(c.x.stash) == 0 && !l.admitted && l.backlog == 0 {
+		l.backlog = c.mailbox.charged()
+		l.admitted = l.backlog > 0
+	}
+	if c.sys.account.TakeFor(&l.stash, size, c.msg, size) {
 		return true
 	}
-	own := c.x.load.admitted || c.admissionOf(envelope{msg: c.msg, from: c.from}) != allLimits
+	own := l.admitted || c.admissionOf(envelope{msg: c.msg, from: c.from}) != allLimits
 	if own {
-		c.sys.account.Force(&c.ownLoad().stash, size)
+		c.sys.account.Force(&l.stash, size)
 	}
 	return own
 }

@@ -235,3 +235,80 @@ func TestAStashKeepsWhatItHasAcceptedDuringAnUnrelatedFlood(t *testing.T) {
 		require.Equal(t, before, kept.Load())
 	})
 }
+
+func TestAStashTakesTheBacklogThatTheMailboxHasAccepted(t *testing.T) {
+	for title, opts := range map[string][]actor.SpawnOption{"in order": nil, "ranked": {actor.Mailbox{}}} {
+		t.Run(title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				sys := configured(t, actor.Config{MailboxBytes: 4 << 20})
+				var kept atomic.Int64
+				pid, err := sys.Spawn("", func() actor.Actor {
+					return actor.Func(func(ctx *actor.Context) {
+						if ctx.Message() == "stall" {
+							time.Sleep(time.Second / 2)
+						} else if ctx.Stash() == nil {
+							kept.Add(1)
+						}
+					})
+				}, opts...)
+				require.NoError(t, err)
+				pid.Tell("stall")
+				for range 180 {
+					require.NoError(t, pid.TryTell(upload{make([]byte, 10_000)}))
+				}
+				hot, _ := stalled(t, sys)
+				flood(hot)
+				time.Sleep(time.Second * 3 / 4)
+				require.EqualValues(t, 180, kept.Load())
+				pid.Tell(upload{make([]byte, 10_000)})
+				time.Sleep(time.Millisecond)
+				require.EqualValues(t, 180, kept.Load(), "a later message needs room")
+			})
+		})
+	}
+}
+
+func TestAPayloadThatManyActorsShareIsCountedOnce(t *testing.T) {
+	type addressed struct {
+		To   string
+		Body []byte
+	}
+	for title, message := range map[string]func(to string, body []byte) any{
+		"a value":   func(to string, body []byte) any { return addressed{to, body} },
+		"a pointer": func(to string, body []byte) any { return &addressed{to, body} },
+		"a slice":   func(_ string, body []byte) any { return body },
+	} {
+		for _, opts := range [][]actor.SpawnOption{nil, {actor.Mailbox{}}} {
+			t.Run(title, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					const limit = 8 << 20
+					sys := configured(t, actor.Config{MailboxBytes: limit})
+					var receivers []actor.PID
+					for range 100 {
+						pid, _ := stalled(t, sys, opts...)
+						receivers = append(receivers, pid)
+					}
+					send := func() (refused int) {
+						body := make([]byte, 100_000)
+						for _, pid := range receivers {
+							if pid.TryTell(message(pid.String(), body)) != nil {
+								refused++
+							}
+						}
+						return refused
+					}
+					for range 20 {
+						require.Zero(t, send())
+					}
+					require.InDelta(t, 2_500_000, sys.MailboxBytes(), 600_000)
+					for range 30 {
+						send()
+					}
+					require.Equal(t, 100, send(), "no receiver holds more than its share")
+					time.Sleep(2 * time.Second)
+					require.Zero(t, sys.MailboxBytes())
+				})
+			})
+		}
+	}
+}
