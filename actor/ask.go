@@ -18,7 +18,8 @@ type Returns[R any] struct{}
 func (Returns[R]) returns(R) {}
 
 // Ask sends a request and waits for the answer until ctx is done, or for the system's ask
-// timeout if ctx has no deadline. Inside Receive it blocks the actor, but no other actor;
+// timeout if ctx has no deadline. [WithAskTimeout] is the fastest way to set another timeout.
+// Inside Receive it blocks the actor, but no other actor;
 // [AskThen], [Go] and [Context.Tell] don't block.
 //
 // The deadline travels with the request, also to other nodes. The actor that handles the
@@ -102,8 +103,10 @@ type reply struct {
 	outcome any           // the answer, or a noReply
 	asked   *process      // where the request went
 	temp    atomic.Uint64 // its name, once another node knows it
+	onEnd   func(*worker) // continues an ask for which nobody waits; see decideBy
 
-	prev, next *reply // guarded by the system's askLimits
+	place      int32 // in the heap of the system's askLimits, from 1; guarded by its lock
+	ctxExpires bool  // the asker's context enforces the deadline
 }
 
 // noReply is the outcome of an ask that has failed.
@@ -118,59 +121,36 @@ func (r *reply) result() (any, error) {
 }
 
 // newReply returns a ref for an answer from to, which has to come within wait.
-func (s *System) newReply(to *process, wait time.Duration) *reply {
-	return s.newReplyAt(s.clock.Now(), to, wait)
-}
-
-// newReplyAt is newReply for a caller that has read the clock.
-func (s *System) newReplyAt(now time.Time, to *process, wait time.Duration) *reply {
-	r := &reply{asked: to}
-	r.process, r.deadline, r.timeLimit = process{sys: s, t: r}, now.Add(wait), wait
-	if stats := askStatsOf(to); stats != nil && stats.Sample(now) {
-		r.measure(stats, now)
-	}
+func (s *System) newReply(to *process, now time.Time, wait time.Duration) *reply {
+	r := &reply{}
+	r.begin(s, to, now, wait)
 	return r
 }
 
-// expire ends the ask after wait or at the end of the system, unless the result is stopped first.
-// ctxExpires says that the asker's context ends at the same deadline by the machine's clock.
-func (r *reply) expire(wait time.Duration, ctxExpires bool) askExpiry {
-	_, real := r.sys.clock.(realClock)
-	e := askExpiry{reply: r, shared: real && wait == r.sys.askTimeout}
-	if !r.sys.askLimits.add(r, e.shared) {
-		r.decide(nil, errSystemEnded)
-	} else if !e.shared && !(real && ctxExpires) {
-		e.timer = r.sys.clock.AfterFunc(wait, func() { r.timeout(wait) })
+func (r *reply) begin(s *System, to *process, now time.Time, wait time.Duration) {
+	r.process, r.asked, r.deadline, r.timeLimit = process{sys: s, t: r}, to, now.Add(wait), wait
+	if stats := askStatsOf(to); stats != nil && stats.Sample(now) {
+		r.measure(stats, now)
 	}
-	return e
-}
-
-func (r *reply) timeout(wait time.Duration) {
-	r.decide(nil, timedOut(wait))
 }
 
 func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) {
-	if own, inTurn := ctx.(*Context); inTurn {
+	now := s.clock.Now()
+	wait, err := s.askWait(ctx, now)
+	if err != nil {
+		return nil, err
+	}
+	if own, inTurn := turnOf(ctx); inTurn {
 		own.onTurn()
-		return own.cell.ask(to, msg)
+		return own.cell.ask(to, msg, now, wait)
 	}
-	if ctx.Err() != nil {
-		return nil, contextError(ctx, 0)
-	}
-	deadline, limited := ctx.Deadline()
-	now, wait := s.clock.Now(), s.askTimeout
-	if limited {
-		if wait = deadline.Sub(now); wait <= 0 {
-			return nil, timedOut(0)
-		}
-	}
-	r := s.newReplyAt(now, to, wait)
+	r := s.newReply(to, now, wait)
 	defer s.temps.remove(r)
 	if err := to.deliverAsk(envelope{msg: msg, from: &r.process}, ctx); err != nil {
 		r.decide(nil, err)
 	}
 	done := ctx.Done()
-	defer r.expire(wait, limited && done != nil).stop()
+	defer r.expire(done != nil && endsAt(ctx, r.deadline)).stop()
 	if s.own == nil { // other executors have to control every wait
 		s.waitIn(ctx, &r.gate, func() { r.decide(nil, contextError(ctx, wait)) })
 	} else if !r.gate.wait(&s.own.waiters, done) {
@@ -180,13 +160,15 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 	return r.result()
 }
 
+// endsAt reports whether ctx has that deadline.
+func endsAt(ctx context.Context, t time.Time) bool {
+	deadline, limited := ctx.Deadline()
+	return limited && deadline.Equal(t)
+}
+
 // ask blocks the turn until the answer comes. The actor can't stop in the meantime, so
 // only the timeout can end the wait early.
-func (c *cell) ask(to *process, msg any) (any, error) {
-	wait, err := c.sys.askWait(&c.ctx)
-	if err != nil {
-		return nil, err
-	}
+func (c *cell) ask(to *process, msg any, now time.Time, wait time.Duration) (any, error) {
 	if target := cellBehind(to.t, msg); target != nil {
 		c.asking.Store(target)
 		defer c.asking.Store(nil)
@@ -195,7 +177,7 @@ func (c *cell) ask(to *process, msg any) (any, error) {
 			return nil, fmt.Errorf("%w: %s", ErrCallCycle, cycle)
 		}
 	}
-	r := c.sys.newReply(to, wait)
+	r := c.sys.newReply(to, now, wait)
 	defer c.sys.temps.remove(r)
 	if remote, ok := to.t.(*remoteTarget); ok {
 		if err := remote.deliver(envelope{msg: c.ctx.carry(msg), from: &r.process}); err != nil {
@@ -204,7 +186,7 @@ func (c *cell) ask(to *process, msg any) (any, error) {
 	} else {
 		c.sendAsk(to, msg, r)
 	}
-	defer r.expire(wait, false).stop()
+	defer r.expire(false).stop()
 	if c.worker != nil && !r.gate.won.Load() {
 		c.worker.blocking()
 	}
@@ -233,89 +215,12 @@ func (c *cell) askCycle(target *cell) string {
 	return ""
 }
 
-// AskThen asks without blocking. When the answer comes, it runs then on a turn of the
-// actor, with the message and sender of the turn that called AskThen. It starts no
-// goroutine. The errors are those of [Ask]. If the actor stops or restarts first, then is
-// never called.
-func AskThen[M, R any](ctx *Context, to Ref[M], request Request[R], then func(R, error)) {
-	if _, ok := request.(M); !ok {
-		var none R
-		then(none, fmt.Errorf("ask %v: request %T is not a %v", to, request, reflect.TypeFor[M]()))
-		return
-	}
-	askThen(ctx, to.p, request, then)
-}
-
-// AskAsThen is [AskThen] for messages that don't name the type of their answer.
-func AskAsThen[R, M, T any](ctx *Context, to Ref[M], msg T, then func(R, error)) {
-	m := any(msg)
-	if err := takes(to, m); err != nil {
-		var none R
-		then(none, err)
-		return
-	}
-	askThen(ctx, to.p, m, then)
-}
-
-func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
-	ctx.onTurn()
-	c := ctx.cell
-	var none R
-	if to == nil {
-		then(none, fmt.Errorf("ask: %w", ErrNoRecipient))
-		return
-	}
-	wait, err := c.sys.askWait(ctx)
-	if err != nil {
-		then(none, fmt.Errorf("ask %v: %w", PID{p: to}, err))
-		return
-	}
-	r := c.sys.newReply(to, wait)
-	k := &continuation{incarnation: c.incarnation, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
-	c.answered = true
-	c.acceptWork(k)
-	request, answered := c.sys.traceAsk(ctx, to, msg)
-	expiry := r.expire(wait, false)
-	r.gate.Notify(func() {
-		expiry.stop()
-		c.sys.temps.remove(r)
-		value, err := r.result()
-		v, err := answer[R](to, msg, value, err)
-		k.fn = func() { then(v, err) }
-		if answered != nil {
-			answered(err)
-		}
-		c.signal(signal{kind: signalContinue, then: k})
-	})
-	c.sendAsk(to, request, r)
-}
-
-// askWait returns the longest time that an ask with ctx may wait.
-func (s *System) askWait(ctx context.Context) (time.Duration, error) {
-	if own, inTurn := ctx.(*Context); inTurn && !own.cell.mailbox.isClosed() {
-		return s.waitUntil(own.cell.askDeadline()) // own may have been kept from another turn
-	}
-	if err := ctx.Err(); err != nil {
-		return 0, contextError(ctx, 0)
-	}
-	return s.waitUntil(ctx.Deadline())
-}
-
-// waitUntil returns the time until the deadline, or the ask timeout if there is none.
-func (s *System) waitUntil(deadline time.Time, limited bool) (time.Duration, error) {
-	if !limited {
-		return s.askTimeout, nil
-	}
-	wait := deadline.Sub(s.clock.Now())
-	if wait <= 0 {
-		return 0, timedOut(0)
-	}
-	return wait, nil
-}
-
 // decide records the first outcome and wakes the asker. It reports false if there was one
 // already.
-func (r *reply) decide(value any, err error) bool {
+func (r *reply) decide(value any, err error) bool { return r.decideBy(nil, value, err) }
+
+// decideBy is decide in a turn that w runs. w may be nil.
+func (r *reply) decideBy(w *worker, value any, err error) bool {
 	if !r.gate.won.CompareAndSwap(false, true) {
 		return false
 	}
@@ -331,11 +236,16 @@ func (r *reply) decide(value any, err error) bool {
 	if r.outcome = value; err != nil {
 		r.outcome = noReply{err}
 	}
-	r.gate.Open()
+	if r.gate.Open(); r.onEnd != nil {
+		r.onEnd(w)
+	}
 	return true
 }
 
-func (r *reply) deliver(env envelope) error {
+func (r *reply) deliver(env envelope) error { return r.deliverFrom(env, nil) }
+
+// deliverFrom is deliver in a turn that w runs. w may be nil.
+func (r *reply) deliverFrom(env envelope, w *worker) error {
 	if r.sys.observer != nil {
 		var err error
 		if env, err = r.sys.observe(&r.process, env); err != nil {
@@ -343,7 +253,7 @@ func (r *reply) deliver(env envelope) error {
 			return err
 		}
 	}
-	if !r.decide(untraced(env.msg), nil) {
+	if !r.decideBy(w, untraced(env.msg), nil) {
 		r.sys.drop(PID{p: &r.process}, env.msg, PID{p: env.from}, DropLateReply)
 		return ErrStopped
 	}

@@ -1,8 +1,10 @@
 package actor
 
 import (
+	"container/heap"
 	"fmt"
 	"sync"
+	"time"
 )
 
 // errSystemEnded is the error of an ask that was still waiting when its system ended.
@@ -10,101 +12,114 @@ var errSystemEnded = fmt.Errorf("the system has %w before the answer came; the r
 
 // askLimits knows the asks that are waiting, and ends them when the system ends.
 //
-// It also enforces the deadlines of asks that use the system's ask timeout, as most do.
-// The oldest ask always expires first, so one timer is enough; a timer for each would
-// cost more than the rest of the ask. That timer is used with the machine's clock only, because
-// tests with other clocks count timers.
+// It also enforces their deadlines, with one timer for all asks; a timer for each would cost more than the rest
+// of the ask. That timer is used with the machine's clock only, because tests with other clocks count timers.
 type askLimits struct {
-	mu     sync.Mutex
-	shared askList // the asks that share the timer
-	others askList
-	timer  Timer // pending, even after the last ask has ended
-	closed bool
+	mu      sync.Mutex
+	waiting askHeap
+	timer   Timer
+	due     time.Time // when the timer fires, even if that ask has ended; zero: the timer isn't set
+	closed  bool
 }
 
-// askList is a doubly linked list of asks, oldest first.
-type askList struct{ first, last *reply }
+// askHeap has the ask with the first deadline on top. It implements heap.Interface.
+type askHeap []*reply
 
-func (l *askList) push(r *reply) {
-	if r.prev = l.last; r.prev != nil {
-		r.prev.next = r
-	} else {
-		l.first = r
-	}
-	l.last = r
+func (h askHeap) Len() int           { return len(h) }
+func (h askHeap) Less(i, j int) bool { return h[i].deadline.Before(h[j].deadline) }
+
+func (h askHeap) Swap(i, j int) {
+	h[i], h[j] = h[j], h[i]
+	h[i].place, h[j].place = int32(i+1), int32(j+1)
 }
 
-// unlink takes r out of the list, unless it has left already.
-func (l *askList) unlink(r *reply) {
-	if r.prev == nil && l.first != r {
-		return
-	}
-	if r.prev != nil {
-		r.prev.next = r.next
-	} else {
-		l.first = r.next
-	}
-	if r.next != nil {
-		r.next.prev = r.prev
-	} else {
-		l.last = r.prev
-	}
-	r.prev, r.next = nil, nil
+func (h *askHeap) Push(x any) {
+	r := x.(*reply)
+	*h = append(*h, r)
+	r.place = int32(len(*h))
 }
 
-func (l *askLimits) list(shared bool) *askList {
-	if shared {
-		return &l.shared
+// askHeapKept is the capacity beyond which an empty heap frees its memory.
+const askHeapKept = 4096
+
+func (h *askHeap) Pop() any {
+	last := len(*h) - 1
+	r := (*h)[last]
+	(*h)[last], r.place = nil, 0
+	if *h = (*h)[:last]; last == 0 && cap(*h) > askHeapKept {
+		*h = nil
 	}
-	return &l.others
+	return r
 }
 
 // add registers an ask. It returns false if the system has ended.
-func (l *askLimits) add(r *reply, shared bool) bool {
+func (l *askLimits) add(r *reply, timed bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
 		return false
 	}
-	l.list(shared).push(r)
-	if shared && l.timer == nil {
-		s := r.sys
-		l.timer = s.clock.AfterFunc(s.askTimeout, func() { l.expire(s) })
+	heap.Push(&l.waiting, r)
+	if timed && (l.due.IsZero() || r.deadline.Before(l.due)) {
+		l.setTimer(r.deadline)
 	}
 	return true
 }
 
+// setTimer makes the timer fire at the time. The caller holds the lock.
+func (l *askLimits) setTimer(due time.Time) {
+	if l.timer != nil {
+		l.timer.Stop()
+	}
+	l.due, l.timer = due, realClock{}.AfterFunc(realClock{}.MonotonicUntil(due), l.expire)
+}
+
+// expire ends the ask at its deadline or at the end of the system, unless the result is stopped first.
+// ctxExpires says that the asker's context ends at the same deadline by the machine's clock, and has the cause.
+func (r *reply) expire(ctxExpires bool) askExpiry {
+	_, real := r.sys.clock.(realClock)
+	r.ctxExpires = ctxExpires
+	e := askExpiry{reply: r}
+	if !r.sys.askLimits.add(r, real && !ctxExpires) {
+		r.decide(nil, errSystemEnded)
+	} else if !real {
+		e.timer = r.sys.clock.AfterFunc(r.timeLimit, r.timeout)
+	}
+	return e
+}
+
+func (r *reply) timeout() { r.decide(nil, timedOut(r.timeLimit)) }
+
 // askExpiry is the registration of an ask with askLimits.
 type askExpiry struct {
-	reply  *reply
-	shared bool
-	timer  Timer // of this ask alone; may be nil
+	reply *reply
+	timer Timer // of this ask alone; may be nil
 }
 
 // stop ends the registration.
 func (e askExpiry) stop() {
 	l := &e.reply.sys.askLimits
 	l.mu.Lock()
-	l.list(e.shared).unlink(e.reply)
+	if e.reply.place > 0 {
+		heap.Remove(&l.waiting, int(e.reply.place-1))
+	}
 	l.mu.Unlock()
 	if e.timer != nil {
 		e.timer.Stop()
 	}
 }
 
-// expire ends the asks whose deadline has passed, and sets the timer for the next one.
-func (l *askLimits) expire(s *System) {
-	now := s.clock.Now()
+// expire ends the asks whose deadline has passed, and sets the timer for the next deadline.
+func (l *askLimits) expire() {
 	var timeouts []func()
 	l.mu.Lock()
-	for r := l.shared.first; r != nil && !r.deadline.After(now); r = l.shared.first {
-		l.shared.unlink(r)
-		late := r
-		timeouts = append(timeouts, func() { late.timeout(s.askTimeout) })
+	for now := (realClock{}).Now(); len(l.waiting) > 0 && !l.waiting[0].deadline.After(now); {
+		if r := heap.Pop(&l.waiting).(*reply); !r.ctxExpires {
+			timeouts = append(timeouts, r.timeout)
+		}
 	}
-	l.timer = nil
-	if next := l.shared.first; next != nil {
-		l.timer = s.clock.AfterFunc(next.deadline.Sub(now), func() { l.expire(s) })
+	if l.due = (time.Time{}); len(l.waiting) > 0 {
+		l.setTimer(l.waiting[0].deadline)
 	}
 	l.mu.Unlock()
 	callAll(timeouts)
@@ -115,16 +130,12 @@ func (l *askLimits) close() {
 	var failures []func()
 	l.mu.Lock()
 	l.closed = true
-	for _, list := range []*askList{&l.shared, &l.others} {
-		for list.first != nil {
-			r := list.first
-			list.unlink(r)
-			failures = append(failures, func() { r.decide(nil, errSystemEnded) })
-		}
+	for len(l.waiting) > 0 {
+		r := heap.Pop(&l.waiting).(*reply)
+		failures = append(failures, func() { r.decide(nil, errSystemEnded) })
 	}
 	if l.timer != nil {
 		l.timer.Stop()
-		l.timer = nil
 	}
 	l.mu.Unlock()
 	callAll(failures)

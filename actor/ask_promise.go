@@ -11,8 +11,8 @@ type Promise struct{ reply *reply }
 // [Ask] if there is none within the time. then runs on the goroutine that answers, so it must not
 // block.
 func (s *System) Promise(within time.Duration, then func(answer any, err error)) Promise {
-	r := s.newReply(nil, within)
-	expiry := r.expire(within, false)
+	r := s.newReply(nil, s.clock.Now(), within)
+	expiry := r.expire(false)
 	r.gate.Notify(func() {
 		expiry.stop()
 		s.temps.remove(r)

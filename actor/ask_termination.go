@@ -38,10 +38,10 @@ func awaitEnd(ctx context.Context, who Addressable, request func(who, from *proc
 		return fmt.Errorf("await end: %w", ErrNoRecipient)
 	}
 	s := p.sys
-	if own, inTurn := ctx.(*Context); inTurn && own.cell.isOrIsBelow(p) {
+	if own, inTurn := turnOf(ctx); inTurn && own.cell.isOrIsBelow(p) {
 		return fmt.Errorf("await end of %v: %w: %s is, or is below, it", PID{p: p}, ErrCallCycle, own.cell.path())
 	}
-	wait, err := s.askWait(ctx)
+	wait, err := s.askWait(ctx, s.clock.Now())
 	if err != nil {
 		return fmt.Errorf("await end of %v: %w", PID{p: p}, err)
 	}

@@ -3,6 +3,7 @@ package actor_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -50,9 +51,7 @@ func BenchmarkOneWay(b *testing.B) {
 func BenchmarkPingPong(b *testing.B) {
 	sys := benchSystem(b)
 	done := make(chan struct{})
-	pong, _ := sys.Spawn("", func() actor.Actor {
-		return actor.Func(func(ctx *actor.Context) { ctx.Reply(ctx.Message()) })
-	})
+	pong := benchEcho(sys)
 	n := 0
 	ping, _ := sys.Spawn("", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
@@ -71,15 +70,60 @@ func BenchmarkPingPong(b *testing.B) {
 
 // BenchmarkAsk is workload L5: asks from a goroutine, one after another.
 func BenchmarkAsk(b *testing.B) {
-	sys := benchSystem(b)
-	pong, _ := sys.Spawn("", func() actor.Actor {
-		return actor.Func(func(ctx *actor.Context) { ctx.Reply(ctx.Message()) })
+	benchAsk(b, func() (context.Context, func()) { return context.Background(), func() {} })
+}
+
+func BenchmarkAskWithAskTimeout(b *testing.B) {
+	benchAsk(b, func() (context.Context, func()) {
+		return actor.WithAskTimeout(context.Background(), time.Second), func() {}
 	})
+}
+
+func BenchmarkAskWithDeadline(b *testing.B) {
+	benchAsk(b, func() (context.Context, func()) { return context.WithTimeout(context.Background(), time.Second) })
+}
+
+func benchAsk(b *testing.B, contextOfAsk func() (context.Context, func())) {
+	pong := benchEcho(benchSystem(b))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := actor.AskAs[int](context.Background(), pong, any(1)); err != nil {
+		ctx, cancel := contextOfAsk()
+		_, err := actor.AskAs[int](ctx, pong, any(1))
+		if cancel(); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+func benchEcho(sys *actor.System) actor.PID {
+	pid, _ := sys.Spawn("", func() actor.Actor {
+		return actor.Func(func(ctx *actor.Context) { ctx.Reply(ctx.Message()) })
+	})
+	return pid
+}
+
+// BenchmarkAskThen is BenchmarkPingPong with asks.
+func BenchmarkAskThen(b *testing.B) {
+	sys := benchSystem(b)
+	pong, done, n := benchEcho(sys), make(chan error), 0
+	ping, _ := sys.Spawn("", func() actor.Actor {
+		return actor.Func(func(ctx *actor.Context) {
+			var next func(int, error)
+			next = func(_ int, err error) {
+				if n++; n > b.N || err != nil {
+					done <- err
+					return
+				}
+				actor.AskAsThen(ctx, pong, any(1), next)
+			}
+			next(0, nil)
+		})
+	})
+	b.ReportAllocs()
+	b.ResetTimer()
+	ping.Tell(1)
+	if err := <-done; err != nil {
+		b.Fatal(err)
 	}
 }
 

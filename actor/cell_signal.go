@@ -45,6 +45,7 @@ type continuation struct {
 	msg         any
 	from        *process
 	span        *activeSpan
+	queued      waitingSignal // the memory of its one signal
 }
 
 // abandon ends the span of a continuation that never runs.
@@ -79,6 +80,9 @@ func (q *signals) push(s signal) bool {
 			return false
 		case top == nil && s.kind == signalStop && s.from == nil:
 			w = plainStop
+		case w == nil && s.kind == signalContinue:
+			w = &s.then.queued
+			*w = waitingSignal{signal: s, next: top}
 		case w == nil || w == plainStop:
 			w = &waitingSignal{signal: s, next: top}
 		default:

@@ -95,6 +95,10 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		to.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
 		return
 	}
+	if r, ok := pid.p.t.(*reply); ok {
+		_ = r.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker) // a drop has been counted
+		return
+	}
 	if v, ok := pid.p.t.(*virtualTarget); ok && v.pickingHandler != nil {
 		bare, own := traceOf(msg)
 		if to, what, ok := v.pickingHandler.Pick(bare); ok {

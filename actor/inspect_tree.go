@@ -119,7 +119,7 @@ func Inspect(ctx context.Context, who Addressable) (Inspection, error) {
 		t = byPath.find()
 	}
 	c, ok := t.(*cell)
-	switch own, inTurn := ctx.(*Context); {
+	switch own, inTurn := turnOf(ctx); {
 	case !ok:
 		return Inspection{}, fmt.Errorf("inspect %v: %w: it is not an actor of this system", who.PID(), ErrStopped)
 	case inTurn && own.cell == c:
@@ -127,7 +127,7 @@ func Inspect(ctx context.Context, who Addressable) (Inspection, error) {
 		q.run(c)
 		return *q.got, q.err
 	}
-	wait, err := c.sys.askWait(ctx)
+	wait, err := c.sys.askWait(ctx, c.sys.clock.Now())
 	if err != nil {
 		return Inspection{}, fmt.Errorf("inspect %v: %w", who.PID(), err)
 	}

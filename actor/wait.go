@@ -15,7 +15,7 @@ func (s *System) Wait(ctx context.Context, l *Latch) error {
 	if l.IsOpen() {
 		return nil
 	}
-	_, inTurn := ctx.(*Context)
+	_, inTurn := turnOf(ctx)
 	deadline, limited := ctx.Deadline()
 	if inTurn && !limited || !inTurn && ctx.Done() == nil {
 		s.waitIn(ctx, l, nil) // ctx can't end first
@@ -40,7 +40,7 @@ func (s *System) Wait(ctx context.Context, l *Latch) error {
 // ctx is the actor's own Context. Only its deadline can end it during the turn, and the
 // caller has a timer for that.
 func (s *System) waitIn(ctx context.Context, l *Latch, onDone func()) {
-	if own, inTurn := ctx.(*Context); inTurn {
+	if own, inTurn := turnOf(ctx); inTurn {
 		if w := own.cell.worker; w != nil && !l.IsOpen() {
 			w.blocking()
 		}

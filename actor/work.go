@@ -93,14 +93,20 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	ctx.onTurn()
 	c := ctx.cell
 	workCtx := c.extras().work.get(c, c.span())
-	k := &continuation{incarnation: c.incarnation, await: await, detached: c.detached, msg: c.saved(), from: c.from, span: c.span()}
-	c.answered = true
+	k := new(c.newContinuation(nil))
+	k.await = await
 	c.acceptWork(k)
 	if await {
 		c.awaiting++
 	}
 	c.sys.act(Activity{Kind: ActivityWork, Actor: ctx.Self()})
 	return workCtx, k
+}
+
+// newContinuation returns a continuation of the current turn, which may then answer later.
+func (c *cell) newContinuation(fn func()) continuation {
+	c.answered = true
+	return continuation{incarnation: c.incarnation, detached: c.detached, fn: fn, msg: c.saved(), from: c.from, span: c.span()}
 }
 
 func order[R any](ctx *Context, await bool, work func(context.Context) (R, error), then func(R, error)) {

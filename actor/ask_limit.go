@@ -1,0 +1,81 @@
+package actor
+
+import (
+	"context"
+	"time"
+)
+
+// WithAskTimeout returns a context with which each [Ask] or [Call] waits for at most d, in place of the system's ask
+// timeout. An earlier deadline of parent still applies. The context has no timer and needs no cancelling, so it costs
+// much less than context.WithTimeout, and one context can serve any number of asks. It limits nothing but asks.
+func WithAskTimeout(parent context.Context, d time.Duration) context.Context {
+	if outer, ok := parent.(*askTimeoutContext); ok {
+		parent = outer.Context
+	}
+	return &askTimeoutContext{parent, d}
+}
+
+type askTimeoutContext struct {
+	context.Context
+	timeout time.Duration
+}
+
+type askTimeoutKey struct{}
+
+// Value lets the timeout be found through derived contexts.
+func (c *askTimeoutContext) Value(key any) any {
+	if key == (askTimeoutKey{}) {
+		return c
+	}
+	return c.Context.Value(key)
+}
+
+// askTimeoutOf returns the result of [WithAskTimeout] that applies to ctx, or nil.
+func askTimeoutOf(ctx context.Context) *askTimeoutContext {
+	switch c := ctx.(type) {
+	case *askTimeoutContext:
+		return c
+	case *Context:
+		return nil
+	}
+	limit, _ := ctx.Value(askTimeoutKey{}).(*askTimeoutContext)
+	return limit
+}
+
+// turnOf returns the actor's Context if ctx is that Context, with or without an ask timeout.
+func turnOf(ctx context.Context) (own *Context, inTurn bool) {
+	if c, ok := ctx.(*askTimeoutContext); ok {
+		ctx = c.Context
+	}
+	own, inTurn = ctx.(*Context)
+	return own, inTurn
+}
+
+// askLimit returns how long an ask may wait. limit may be nil. The caller has the deadline if limited is set.
+func (s *System) askLimit(limit *askTimeoutContext, now, deadline time.Time, limited bool) (time.Duration, error) {
+	wait := s.askTimeout
+	if limited {
+		wait = deadline.Sub(now)
+	}
+	if limit != nil && (!limited || limit.timeout < wait) {
+		wait = limit.timeout
+	}
+	if wait <= 0 {
+		return 0, timedOut(0)
+	}
+	return wait, nil
+}
+
+// askWait returns the longest time that an ask with ctx may wait from now on.
+func (s *System) askWait(ctx context.Context, now time.Time) (time.Duration, error) {
+	limit := askTimeoutOf(ctx)
+	if own, inTurn := turnOf(ctx); inTurn && !own.cell.mailbox.isClosed() {
+		deadline, limited := own.cell.askDeadline() // own may have been kept from another turn
+		return s.askLimit(limit, now, deadline, limited)
+	}
+	if ctx.Err() != nil {
+		return 0, contextError(ctx, 0)
+	}
+	deadline, limited := ctx.Deadline()
+	return s.askLimit(limit, now, deadline, limited)
+}

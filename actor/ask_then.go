@@ -1,0 +1,86 @@
+package actor
+
+import (
+	"fmt"
+	"reflect"
+)
+
+// AskThen asks without blocking. When the answer comes, it runs then on a turn of the
+// actor, with the message and sender of the turn that called AskThen. It starts no
+// goroutine. The errors are those of [Ask]. If the actor stops or restarts first, then is
+// never called.
+func AskThen[M, R any](ctx *Context, to Ref[M], request Request[R], then func(R, error)) {
+	if _, ok := request.(M); !ok {
+		var none R
+		then(none, fmt.Errorf("ask %v: request %T is not a %v", to, request, reflect.TypeFor[M]()))
+		return
+	}
+	askThen(ctx, to.p, request, then)
+}
+
+// AskAsThen is [AskThen] for messages that don't name the type of their answer.
+func AskAsThen[R, M, T any](ctx *Context, to Ref[M], msg T, then func(R, error)) {
+	m := any(msg)
+	if err := takes(to, m); err != nil {
+		var none R
+		then(none, err)
+		return
+	}
+	askThen(ctx, to.p, m, then)
+}
+
+func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
+	ctx.onTurn()
+	c := ctx.cell
+	var none R
+	if to == nil {
+		then(none, fmt.Errorf("ask: %w", ErrNoRecipient))
+		return
+	}
+	now := c.sys.clock.Now()
+	wait, err := c.sys.askWait(ctx, now)
+	if err != nil {
+		then(none, fmt.Errorf("ask %v: %w", PID{p: to}, err))
+		return
+	}
+	a := &asyncAsk[R]{asker: c, request: msg, then: then}
+	a.begin(c.sys, to, now, wait)
+	a.onEnd, a.k = a.ended, c.newContinuation(a.run)
+	c.acceptWork(&a.k)
+	var request any
+	request, a.answered = c.sys.traceAsk(ctx, to, msg)
+	if timer := a.expire(false).timer; timer != nil {
+		a.gate.Notify(func() { timer.Stop() })
+	}
+	c.sendAsk(to, request, &a.reply)
+}
+
+// asyncAsk is everything that an [AskThen] needs, in one allocation.
+type asyncAsk[R any] struct {
+	reply
+	k        continuation
+	asker    *cell
+	request  any
+	answered func(error) // of the tracer; may be nil
+	then     func(R, error)
+	value    R
+	err      error
+}
+
+// ended schedules run. w is the worker that runs the answering turn, or nil.
+func (a *asyncAsk[R]) ended(w *worker) {
+	askExpiry{reply: &a.reply}.stop()
+	a.sys.temps.remove(&a.reply)
+	value, err := a.result()
+	if a.value, a.err = answer[R](a.asked, a.request, value, err); a.answered != nil {
+		a.answered(a.err)
+	}
+	a.asker.signalFrom(signal{kind: signalContinue, then: &a.k}, w)
+}
+
+// run calls then. The receiver may keep the ask's ref, so run lets go of the turn that has asked.
+func (a *asyncAsk[R]) run() {
+	then := a.then
+	a.k, a.request, a.answered, a.then = continuation{}, nil, nil, nil
+	then(a.value, a.err)
+}
