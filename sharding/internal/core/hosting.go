@@ -36,7 +36,7 @@ func (r *Region) ShardStopped(now time.Time, shard uint32) {
 	if r.ended {
 		return
 	}
-	r.refuse(Grant{Shard: shard, Epoch: h.epoch})
+	r.giveUp(Grant{Shard: shard, Epoch: h.epoch}, false)
 	if h.next != nil {
 		r.host(*h.next)
 	}
@@ -46,10 +46,15 @@ func (r *Region) ShardStopped(now time.Time, shard uint32) {
 // refuse tells the coordinator that the region doesn't host a shard under the grant, and
 // never will.
 func (r *Region) refuse(g Grant) {
+	r.giveUp(g, r.hosted[g.Shard] == nil && r.revoked[g.Shard].Older(g.Epoch))
+}
+
+// giveUp is refuse for a grant that the region may have used.
+func (r *Region) giveUp(g Grant, unused bool) {
 	if r.revoked[g.Shard].Older(g.Epoch) {
 		r.revoked[g.Shard] = g.Epoch
 	}
-	r.answer(Stopped{Head: r.head(), Grant: g})
+	r.answer(Stopped{Head: r.head(), Grant: g, Unused: unused})
 }
 
 func (r *Region) granted(g Grant) {

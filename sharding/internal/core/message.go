@@ -82,6 +82,8 @@ type (
 		Grant Grant
 		// Warm says that the region has states of the shard's entities for the next host.
 		Warm bool
+		// Unused says that the region has never hosted the shard under the grant. Release 0.3 neither sends nor reads the field.
+		Unused bool
 	}
 	// Held comes from the owner of the shards of a hand-off. It says that everything has
 	// arrived that Region had sent to these shards before it began to hold messages back.

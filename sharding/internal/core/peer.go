@@ -207,7 +207,7 @@ func (c *Coordinator) stopped(now time.Time, p *peer, g Grant) {
 	if s.owner != p || s.epoch != g.Epoch {
 		return
 	}
-	again := s.handOff != nil || s.started || len(s.asking) > 0 || c.PlaceAll
+	again := s.handOff != nil || s.started || len(s.asking) > 0 || s.warm != Home{} || c.PlaceAll
 	c.free(g.Shard)
 	if c.active {
 		if again {

@@ -18,7 +18,7 @@ type shard struct {
 	handOff  *handOff // nil: the shard isn't moving
 	asking   []*peer  // regions that wait for the shard's home
 	// warm is the latest grant, if it has ended and its region has states of the entities. The next
-	// grant, and no later one, has it as former.
+	// grant has it as former, and passes it on only if that grant is never used.
 	warm, former Home
 	waits        bool // listed in Coordinator.unplaced
 	unannounced  bool // listed in Coordinator.unannounced
@@ -138,10 +138,16 @@ func (c *Coordinator) grant(now time.Time, p *peer, g Grant) {
 	c.grants = append(c.grants, pending{g, now.Add(c.Retry)})
 }
 
-// offered notes that a region has states of the entities, if it reports the end of the current grant.
+// offered notes which region has states of the entities, if a region reports the end of the current grant.
 func (c *Coordinator) offered(p *peer, m Stopped) {
-	if id := m.Grant.Shard; m.Warm && id < c.Shards && c.shards[id].owner == p && c.shards[id].epoch == m.Grant.Epoch {
-		c.shards[id].warm = c.home(id)
+	id := m.Grant.Shard
+	if id >= c.Shards || c.shards[id].owner != p || c.shards[id].epoch != m.Grant.Epoch {
+		return
+	}
+	if s := &c.shards[id]; m.Warm {
+		s.warm = c.home(id)
+	} else if m.Unused && !s.started {
+		s.warm = s.former
 	}
 }
 

@@ -19,3 +19,11 @@ func TestOnlyTheNextGrantNamesTheFormerHostWithStates(t *testing.T) {
 	require.Empty(t, stopped(s.b, grant(1), true), "a late repeat")
 	require.Zero(t, stopped(host, next.Grant, false)[0].Former, "the states of the first grant are stale by now")
 }
+
+func TestAGrantThatWasNeverUsedPassesTheFormerHostOn(t *testing.T) {
+	s := newStaleCoordinator(t)
+	next := sends[HostShard](s.gets(Stopped{Head: s.at(s.b, 2), Grant: grant(1), Warm: true}))[0]
+	after := sends[HostShard](s.gets(Stopped{Head: s.at(s.home().node, 2), Grant: next.Grant, Unused: true}))[0]
+	require.NotEqual(t, next.Grant, after.Grant)
+	require.Equal(t, Home{Shard: 1, Node: s.b, Epoch: grant(1).Epoch}, after.Former)
+}

@@ -187,10 +187,12 @@ func (m Started) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Started) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head, the grant, and a 1 if Warm is set.
+// AppendWire appends the head, the grant, and a 1 if Warm is set or a 2 if Unused is set.
 func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	if b = appendGrant(m.Head.append(b), m.Grant); m.Warm {
 		b = wire.AppendUvarint(b, 1)
+	} else if m.Unused {
+		b = wire.AppendUvarint(b, 2)
 	}
 	return b, nil
 }
@@ -199,7 +201,9 @@ func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Stopped) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
-	m.Grant, m.Warm = readGrant(r), readOptional(r) == 1
+	m.Grant = readGrant(r)
+	outcome := readOptional(r)
+	m.Warm, m.Unused = outcome == 1, outcome == 2
 	return r.Err()
 }
 
