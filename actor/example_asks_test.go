@@ -59,6 +59,17 @@ func ExampleAskAs() {
 	// true reply is a string, not a int
 }
 
+func ExampleWithAskTimeout() {
+	sys := newShop()
+	defer sys.Stop(context.Background())
+
+	silent, _ := sys.Spawn("silent", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
+	ctx := actor.WithAskTimeout(context.Background(), 10*time.Millisecond) // for any number of asks
+	_, err := actor.AskAs[string](ctx, silent, any("hello"))
+	fmt.Println(errors.Is(err, actor.ErrTimeout))
+	// Output: true
+}
+
 func ExampleAskAsThen() {
 	sys := newShop()
 	defer sys.Stop(context.Background())
