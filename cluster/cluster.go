@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/crossing"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -98,6 +99,7 @@ type Cluster struct {
 	self   membership.Node
 	daemon actor.PID
 	audit  *audit.Audit
+	links  *crossing.Links
 
 	contacts *contacts
 	counters counters

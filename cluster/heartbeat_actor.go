@@ -113,7 +113,8 @@ func (h *heartbeatActor) checkLinks(now time.Time) {
 		return
 	}
 	h.linksAt = now.Add(zoneLinksEvery - h.cfg.Every/2) // the timer isn't exact
-	for _, n := range h.links.round(zones, func(n membership.Node) bool { return h.c.remote.PeerUID(n.Addr) == n.UID }) {
+	inUse := func(n membership.Node) bool { return h.c.remote.PeerUID(n.Addr) == n.UID || h.c.links.Uses(n) }
+	for _, n := range h.links.round(zones, inUse) {
 		h.c.refTo(n, heartbeatPath).Tell(heartbeat{h.c.self, h.seq})
 	}
 	if broken := h.links.broken(); !slices.Equal(broken, h.broken) {

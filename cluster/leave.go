@@ -20,8 +20,8 @@ import (
 // Leave follows the system's coordinated shutdown. Shards are handed over in
 // [actor.PhaseClusterShardingRegion]. The node becomes Leaving in
 // [actor.PhaseClusterLeave], and Exiting when the others agree. If there are other zones, it
-// then goes on forwarding their messages for 2.5 s, until they know. Singletons are handed
-// over in [actor.PhaseClusterExiting]. The node is removed in
+// then goes on forwarding their messages for 2.5 s, and until their senders confirm that they know.
+// Singletons are handed over in [actor.PhaseClusterExiting]. The node is removed in
 // [actor.PhaseClusterExitingDone]. If the others can't agree in time, because some are
 // unreachable, the node leaves anyway, and the rest declares it dead later. While an entity
 // or singleton doesn't return from Receive, the node stays in the cluster; see
@@ -44,7 +44,11 @@ func (c *Cluster) addLeaveTasks() error {
 			return nil
 		}},
 		{actor.PhaseClusterExiting, "wait until all others know", func(ctx context.Context) error {
-			return c.sys.Wait(ctx, &c.exiting)
+			if err := c.sys.Wait(ctx, &c.exiting); err != nil {
+				return err
+			}
+			c.links.Drain(ctx, c.sys.PhaseTimeout(actor.PhaseClusterExiting)*3/4, c.hasSuccessor())
+			return nil
 		}},
 		{actor.PhaseClusterExitingDone, "be removed from the cluster", func(ctx context.Context) error {
 			for _, hold := range started.All[started.ExitHold](c.sys) {
@@ -61,6 +65,7 @@ func (c *Cluster) addLeaveTasks() error {
 			return c.sys.Wait(ctx, &c.ended)
 		}},
 		{actor.PhaseClusterShutdown, "stop the cluster's actors", func(ctx context.Context) error {
+			c.links.Close()
 			// Stop the heartbeat actor first: if its parent stopped it, the messages in
 			// its mailbox would become dead letters.
 			err := c.sys.Wait(ctx, &c.silent)
@@ -107,12 +112,15 @@ func (c *Cluster) flush(ctx context.Context, removed *actor.Latch) (context.Cont
 // zone once a second, and their other members ask the observers once a second.
 const zoneNoticeMax = 2500 * time.Millisecond
 
-// awaitOtherZones waits while other zones may still send this node their messages for singletons
-// and entities. It doesn't wait if no member stays that could handle such messages.
+// hasSuccessor reports whether a member stays that can handle the messages which this node forwards.
+func (c *Cluster) hasSuccessor() bool {
+	return slices.ContainsFunc(c.State().Members(), func(m membership.Member) bool { return m.Status == membership.Up })
+}
+
+// awaitOtherZones waits while nodes of other zones may still begin to send this node their messages for singletons
+// and entities. A zone may know this node before this node has heard of the zone, so the view doesn't decide.
 func (c *Cluster) awaitOtherZones(ctx context.Context) {
-	v := c.State()
-	stays := slices.ContainsFunc(v.Members(), func(m membership.Member) bool { return m.Status == membership.Up })
-	if !stays || !slices.ContainsFunc(v.Zones(), func(z membership.Zone) bool { return !z.Unreachable }) {
+	if !c.cfg.zoned() || !c.hasSuccessor() {
 		return
 	}
 	var due actor.Latch

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/crossing"
 	"github.com/troupe-go/troupe/internal/directory"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -86,6 +87,10 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	defer c.spawned.Open()
 	d, err := newDaemon(c, core, cfg)
+	if err != nil {
+		return err
+	}
+	c.links, err = crossing.Start(crossing.Config{System: c.sys, Self: c.self, State: c.State, DeliverBy: c.remote.Config().DeliverBy})
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/crossing"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -25,7 +26,7 @@ type heartbeatAck struct {
 func register(reg *codec.Registry, zones bool) error {
 	var inZones error
 	if zones {
-		inZones = membership.RegisterZones(reg)
+		inZones = errors.Join(membership.RegisterZones(reg), crossing.Register(reg))
 	}
 	return errors.Join(
 		inZones,

@@ -50,9 +50,9 @@ func (z *zoneLinks) failed(addr string) {
 	z.unconnected[addr] = true
 }
 
-// round judges the last round, and returns the nodes that get the next heartbeat: the nodes with which this
-// node has exchanged messages, and the observers of a zone in which one of these is silent.
-func (z *zoneLinks) round(zones []membership.Zone, connected func(membership.Node) bool) (targets []membership.Node) {
+// round judges the last round, and returns the nodes that get the next heartbeat: the nodes whose links are
+// in use, and the observers of a zone in which one of these is silent.
+func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) bool) (targets []membership.Node) {
 	next := map[membership.Node]zoneLink{}
 	for _, zone := range zones {
 		if zone.Unreachable {
@@ -70,7 +70,7 @@ func (z *zoneLinks) round(zones []membership.Zone, connected func(membership.Nod
 		for _, m := range zone.State.Members() {
 			link, watched := z.links[m.Node]
 			if m.Status >= membership.Exiting ||
-				!watched && !connected(m.Node) && !z.unconnected[m.Addr] && !slices.Contains(witnesses, m.Node) {
+				!watched && !inUse(m.Node) && !z.unconnected[m.Addr] && !slices.Contains(witnesses, m.Node) {
 				continue
 			}
 			if watched && !link.answered && reached {

@@ -2,6 +2,7 @@ package cluster_test
 
 import (
 	"context"
+	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -185,7 +186,7 @@ func TestZonesThatMakeNoSense(t *testing.T) {
 	require.ErrorContains(t, cluster.Config{OtherZones: []string{"somewhere"}}.Validate(), `addresses in other zones: address "somewhere"`)
 }
 
-func TestEntrancesAvoidABrokenLinkToAnotherZone(t *testing.T) {
+func TestABrokenLinkToAnotherZoneIsFound(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		var us []*cluster.Cluster
 		for _, addr := range []string{"a:1", "b:1", "c:1"} {
@@ -193,28 +194,31 @@ func TestEntrancesAvoidABrokenLinkToAnotherZone(t *testing.T) {
 			w.AwaitUp(10*time.Second, us...)
 		}
 		eu := w.Open("x:1", inZone("eu", []string{"a:1"}, "x:1"))
-		entrances := func() (all string) {
-			v, _ := eu.State().InZone("us")
-			for key := range uint64(4) {
-				n, _ := v.Entrance("", key)
-				all += n.Addr
-			}
-			return all
-		}
-		const direct = "a:1b:1c:1a:1"
+		cutOff := func() []membership.Node { return eu.State().Zones()[0].CutOff }
 		<-time.After(15 * time.Second)
-		require.Equal(t, direct, entrances())
+		require.Empty(t, cutOff())
 		for _, breakLink := range []func(a, b string){w.Net.Stall, w.Net.Cut} {
 			breakLink("x:1", "a:1")
-			w.Until("only the keys of a move", 8*time.Second, func() bool { return entrances() == "b:1b:1c:1b:1" })
+			w.Until("only a is cut off", 8*time.Second, func() bool { return slices.Equal(cutOff(), []membership.Node{us[0].Self()}) })
 			w.Net.Heal("x:1", "a:1")
-			w.Until("they move back", 20*time.Second, func() bool { return entrances() == direct })
+			w.Until("a is back", 20*time.Second, func() bool { return len(cutOff()) == 0 })
 		}
 		w.Stall(eu)
 		for range 20 {
 			<-time.After(time.Second)
-			require.Equal(t, direct, entrances(), "no other link works")
+			require.Empty(t, cutOff(), "no other link works")
 		}
 		w.Heal(eu)
+	})
+}
+
+// The other zone may know the node already, and send to it.
+func TestALeavingNodeWaitsForAZoneThatItHasNotHeardOf(t *testing.T) {
+	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+		a, b := w.Open("a:1", inZone("us", nil, "a:1")), w.Open("b:1", inZone("us", nil, "a:1"))
+		w.AwaitUp(10*time.Second, a, b)
+		begin := time.Now()
+		w.Stop(b)
+		require.GreaterOrEqual(t, time.Since(begin), 2500*time.Millisecond)
 	})
 }

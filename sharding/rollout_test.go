@@ -73,7 +73,6 @@ func TestAnotherZoneLosesNothingWhenItsGatewaysLeave(t *testing.T) {
 			}
 		}()
 		for _, n := range us[:2] {
-			w.Until("the node knows the other zone", time.Minute, func() bool { return len(n.Cluster.State().Zones()) > 0 })
 			w.pass(5 * time.Second)
 			w.Stop(n.Cluster)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/crossing"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -20,7 +21,7 @@ const (
 	// zoneWait is how long after the start of sharding messages wait for their zone to become known.
 	zoneWait = 10 * time.Second
 	// probeTimeout limits the question whether a node of another zone has a region, and reprobeAfter
-	// is the time after which a node without one is asked again.
+	// is the time after which a node that hasn't confirmed one is asked again.
 	probeTimeout = 2 * time.Second
 	reprobeAfter = 10 * time.Second
 	// zoneQueueMax is how many messages wait for a zone before patient senders wait instead.
@@ -46,6 +47,7 @@ type zoneRouter struct {
 // regionProbe is what is known about the region of a node in another zone.
 type regionProbe struct {
 	answered, absent, asking bool
+	confirmed                bool // the region itself has answered
 	at                       time.Time
 }
 
@@ -75,14 +77,19 @@ func (z *zoneRouter) send(zone string, m host.Message) error {
 		return err
 	}
 	z.mu.Unlock()
-	return z.pass(gateway, err, m)
+	return z.pass(zone, gateway, err, m)
 }
 
-func (z *zoneRouter) pass(gateway membership.Node, err error, m host.Message) error {
+func (z *zoneRouter) pass(zone string, gateway membership.Node, err error, m host.Message) error {
 	if err != nil {
 		return z.host.Refuse(m, err)
 	}
-	return z.host.Forward(z.host.InboxAt(gateway), m)
+	return z.host.Forward(z.refAt(zone, gateway, host.InboxRoot+z.name), m)
+}
+
+// refAt returns a ref to a path of a gateway, which avoids a broken link.
+func (z *zoneRouter) refAt(zone string, gateway membership.Node, path string) actor.PID {
+	return crossing.Ref(z.sys, crossing.Target{Zone: zone, Node: gateway, Path: path, Role: z.config.Role})
 }
 
 // gateway returns the node through which messages for an entity enter a zone; zero if that isn't known
@@ -101,16 +108,15 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 	default:
 		return none, fmt.Errorf("no node of zone %q with the role %q is known", zone, z.config.Role)
 	}
-	for n, tries := first, 0; ; {
-		switch p := z.probe(n); {
+	for n := first; ; {
+		switch p := z.probe(zone, n); {
 		case !p.answered:
 			return none, nil
 		case !p.absent:
 			return n, nil
 		}
 		key++
-		n, _ = view.Entrance(z.config.Role, key) // several keys may lead to one node, so each member gets a key
-		if tries++; tries > len(view.Members()) {
+		if n, _ = view.Entrance(z.config.Role, key); n == first {
 			return none, fmt.Errorf("no node of zone %q has started sharding %q", zone, z.name)
 		}
 	}
@@ -118,14 +124,14 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 
 // probe returns what is known about the region of a node, and asks the node if that is due. The caller
 // holds the lock.
-func (z *zoneRouter) probe(n membership.Node) *regionProbe {
+func (z *zoneRouter) probe(zone string, n membership.Node) *regionProbe {
 	p := z.probes[n]
 	if p == nil {
 		z.forgetRemoved()
 		p = &regionProbe{}
 		z.probes[n] = p
 	}
-	if p.asking || p.answered && (!p.absent || z.sys.Clock().Now().Sub(p.at) < reprobeAfter) {
+	if p.asking || p.answered && (p.confirmed || z.sys.Clock().Now().Sub(p.at) < reprobeAfter) {
 		return p
 	}
 	p.asking = true
@@ -133,10 +139,11 @@ func (z *zoneRouter) probe(n membership.Node) *regionProbe {
 		promise := z.sys.Promise(probeTimeout, func(_ any, err error) {
 			z.mu.Lock()
 			defer z.mu.Unlock()
-			*p = regionProbe{answered: true, absent: isAbsent(err), at: z.sys.Clock().Now()} // a node that is cut off may well have one
+			// A node that is cut off may well have a region.
+			*p = regionProbe{answered: true, absent: isAbsent(err), confirmed: err == nil, at: z.sys.Clock().Now()}
 			z.flush()
 		})
-		_ = z.regionAt(n).TellFrom(actor.Identify{}, promise.PID()) // a drop fails the promise
+		_ = z.refAt(zone, n, "/system/"+actorName(z.name)).TellFrom(actor.Identify{}, promise.PID()) // a drop fails the promise
 	})
 	return p
 }
@@ -164,7 +171,7 @@ func (z *zoneRouter) flush() {
 				break
 			}
 			m.Patient = true
-			if retry, _ := host.Retry(z.pass(gateway, err, m)); retry != nil { // a drop is counted
+			if retry, _ := host.Retry(z.pass(zone, gateway, err, m)); retry != nil { // a drop is counted
 				z.flushAfter(retry)
 				break
 			}

@@ -6,7 +6,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/crossing"
 )
 
 // ProxyConfig says which singleton of another zone to reach. Name is required.
@@ -22,8 +24,8 @@ type ProxyConfig struct {
 //
 // Messages go to the oldest node of the role in that zone, which passes them on. They become
 // dead letters while this node doesn't know the zone, and after some seconds if the zone is
-// cut off. If only the link to that node is broken, messages take another node, and may overtake the
-// messages that wait for the link. The ref works on this node only.
+// cut off. If only the link to that node is broken, another node relays the messages, which stay
+// in order. The ref works on this node only.
 func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
 	if cfg.Name == "" {
 		return actor.Ref[M]{}, errors.New("singleton proxy: Name is empty: want the name of the singleton")
@@ -50,18 +52,26 @@ func (p *zoneProxy) DeliverTraced(msg any, from actor.PID, t actor.Trace) error 
 
 // NextHop lets an ask that has timed out report why the other zone's node isn't connected.
 func (p *zoneProxy) NextHop() actor.PID {
-	manager, _ := p.entrance()
-	return manager
+	if n, ok := p.oldest(); ok {
+		return managerAt(p.cluster.System(), n, p.cfg.Name)
+	}
+	return actor.PID{}
 }
 
-// entrance returns the manager that takes the messages for the other zone.
+// oldest returns the node that takes the messages for the other zone.
+func (p *zoneProxy) oldest() (membership.Node, bool) {
+	v, _ := p.cluster.State().InZone(p.cfg.Zone)
+	return v.Entrance(p.cfg.Role, 0)
+}
+
+// entrance returns a ref to the manager on that node, which avoids a broken link.
 func (p *zoneProxy) entrance() (manager actor.PID, ok bool) {
-	if v, ok := p.cluster.State().InZone(p.cfg.Zone); ok {
-		if n, ok := v.Entrance(p.cfg.Role, 0); ok {
-			return managerAt(p.cluster.System(), n, p.cfg.Name), true
-		}
+	n, ok := p.oldest()
+	if !ok {
+		return manager, false
 	}
-	return manager, false
+	target := crossing.Target{Zone: p.cfg.Zone, Node: n, Path: "/system/" + managerName(p.cfg.Name), Role: p.cfg.Role}
+	return crossing.Ref(p.cluster.System(), target), true
 }
 
 // DeliverOrRetry is DeliverTraced for a sender that waits while the connection is full.

@@ -94,3 +94,46 @@ func TestAHandOverLosesNoMessageOfAnotherZone(t *testing.T) {
 		require.Equal(t, sent, w.got)
 	})
 }
+
+func TestAProxyKeepsOrderAndGetsRepliesWhileALinkBreaksAndHeals(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		configure := w.Configure
+		w.Configure = func(c *clustertest.Config) {
+			configure(c)
+			c.Zone, c.Seeds = "eu", []string{"a:1"}
+			if c.Listen == "far:1" {
+				c.Zone, c.OtherZones, c.Seeds = "us", []string{"b:1"}, []string{"far:1"}
+			}
+		}
+		nodes := w.up("a:1", "b:1")
+		far := w.Open("far:1")
+		w.Until("far knows the zone", 10*time.Second, func() bool {
+			eu, ok := far.State().InZone("eu")
+			return ok && len(eu.ByAge("work")) == 2
+		})
+		to, err := singleton.Proxy[any](far, singleton.ProxyConfig{Zone: "eu", Name: "clerk", Role: "work"})
+		require.NoError(t, err)
+		sent := 0
+		send := func(count int) {
+			for range count {
+				to.Tell(order{sent})
+				sent++
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		send(20)
+		w.Net.Stall("far:1", "a:1")
+		send(100)
+		who, err := actor.Ask(context.Background(), to, whoIs{})
+		require.NoError(t, err)
+		require.Equal(t, "a:1", who.Node)
+		w.Net.Heal("far:1", "a:1")
+		send(100)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		require.IsIncreasing(t, w.got)
+		require.Equal(t, sent-120, w.got[len(w.got)-120], "only messages on the broken link are lost")
+		dead := far.System().Dropped(actor.DropUnreachable) + nodes[0].System().Dropped(actor.DropUnreachable)
+		require.GreaterOrEqual(t, len(w.got)+int(dead), sent, "losses are counted")
+	})
+}

@@ -19,8 +19,6 @@ type View struct {
 	// zone is the name of the viewing node's zone, and zones has the others.
 	zone  string
 	zones []Zone
-	// cutOff is Zone.CutOff in the view of another zone.
-	cutOff []Node
 }
 
 // ViewOf returns self's view of s.

@@ -20,11 +20,7 @@ type Zone struct {
 }
 
 // View returns the zone as seen by one of its members.
-func (z Zone) View() View {
-	v := ViewOf(z.State, Node{})
-	v.cutOff = z.CutOff
-	return v
-}
+func (z Zone) View() View { return ViewOf(z.State, Node{}) }
 
 // zoneSizeMax is the maximum length of the name of a zone in bytes.
 const zoneSizeMax = 63
@@ -121,7 +117,6 @@ func (v View) Observers(role string) []Node {
 // Entrance returns a member of the role ("" for all) that takes messages for the zone: one
 // that is Up and that its zone can reach. Different keys spread over all such members. With
 // key 0 it is the oldest, which runs the singletons. It returns false if there is none.
-// A member in [Zone].CutOff is replaced by another member, if there is one that this node can reach.
 func (v View) Entrance(role string, key uint64) (Node, bool) {
 	var open []Member
 	for i, m := range v.members {
@@ -132,16 +127,8 @@ func (v View) Entrance(role string, key uint64) (Node, bool) {
 	if len(open) == 0 {
 		return Node{}, false
 	}
-	first := 0
 	if key == 0 {
-		slices.SortFunc(open, CompareAge)
-	} else {
-		first = int(key % uint64(len(open)))
+		return slices.MinFunc(open, CompareAge).Node, true
 	}
-	for i := range open {
-		if n := open[(first+i)%len(open)].Node; !slices.Contains(v.cutOff, n) {
-			return n, true
-		}
-	}
-	return open[first].Node, true
+	return open[key%uint64(len(open))].Node, true
 }

@@ -7,7 +7,7 @@ func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"internal/asker", "internal/backpressure", "internal/condition", "internal/directory", "internal/owner", "internal/started", "internal/warm", "handoff", "stream", "internal/flow",
-		"client", "delivery", "internal/unregistered", "feed", "internal/relay", "testkit", "persistence", "internal/ending", "internal/intern", "internal/memory", "internal/overload", "internal/phi", "internal/roster", "internal/secret", "internal/wire",
+		"client", "delivery", "internal/crossing", "internal/unregistered", "feed", "internal/relay", "testkit", "persistence", "internal/ending", "internal/intern", "internal/memory", "internal/overload", "internal/phi", "internal/roster", "internal/secret", "internal/wire",
 	} {
 		if within(dir, tree) {
 			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode")

@@ -43,6 +43,7 @@ var layers = map[string]int{
 
 	"internal/certificate": 3,
 	"internal/owner":       3,
+	"internal/crossing":    3,
 	"cluster":              3,
 	"fencing":              3,
 	"stream":               3,

@@ -1,0 +1,339 @@
+package crossing
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+const (
+	// checkEvery is how often a channel without a route, or a leaving node, checks what it waits for.
+	checkEvery = 200 * time.Millisecond
+	// retryAfter is the pause after all routes have failed.
+	retryAfter = time.Second
+	// patientMax is how many messages wait for a route before patient senders wait instead, for at most
+	// patientWaitMax. queueMax is the limit for all senders.
+	patientMax     = 1000
+	patientWaitMax = 3 * time.Second
+	queueMax       = 100_000
+)
+
+// origin is what the channels of a node share.
+type origin struct {
+	Config
+	account *overload.Account
+	epochs  atomic.Uint64
+	queued  atomic.Int64 // messages in all channels
+	closed  atomic.Bool
+}
+
+// channel sends messages to one target. It holds no lock while it sends, because a drop may call the asker's code.
+type channel struct {
+	*origin
+	target   Target
+	self     actor.PID
+	direct   actor.PID // the target without a gate
+	testedAt time.Time // from then on, broken links to the zone are known
+	sending  atomic.Int64
+
+	mu      sync.Mutex
+	open    way // zero: there is none
+	legacy  bool
+	queue   []waiting
+	senders backpressure.Waiters
+	busy    bool // messages go to the queue, and advance is scheduled or running
+
+	// Only advance uses the following.
+	trial    *trial
+	failures int
+}
+
+// way is a route in one epoch.
+type way struct {
+	route
+	ref actor.PID
+}
+
+// waiting is a message that waits for a route.
+type waiting struct {
+	msg    any
+	from   actor.PID
+	since  time.Time
+	charge *overload.Charge
+}
+
+// trial is a probe that was sent.
+type trial struct {
+	way
+	closing bool // the probe follows the last message of its way
+	result  atomic.Pointer[error]
+	wake    atomic.Pointer[actor.Latch]
+}
+
+// Deliver sends a message.
+func (c *channel) Deliver(msg any, from actor.PID) error {
+	_, err := c.send(msg, from, false)
+	return err
+}
+
+// DeliverTraced sends a message with its trace.
+func (c *channel) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+	return c.Deliver(actor.WithTrace(msg, t), from)
+}
+
+// DeliverOrRetry is DeliverTraced for a sender that waits while the connection or the queue is full.
+func (c *channel) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (*actor.Latch, error) {
+	return c.send(actor.WithTrace(msg, t), from, true)
+}
+
+func (c *channel) send(msg any, from actor.PID, patient bool) (*actor.Latch, error) {
+	c.mu.Lock()
+	if c.busy || !c.suits(c.open.route) {
+		c.mu.Unlock()
+		return c.enqueue(msg, from, patient)
+	}
+	to := c.open.ref
+	c.sending.Add(1)
+	c.mu.Unlock()
+	defer c.sending.Add(-1)
+	if patient {
+		return actor.TellOrRetry(to, msg, from, true)
+	}
+	return nil, to.TellFrom(msg, from)
+}
+
+// routes appends the routes that suit the target now.
+func (c *channel) routes(routes []route) []route {
+	return routesTo(routes, c.target, zoneNamed(c.State(), c.target.Zone), c.System.Clock().Now().Before(c.testedAt))
+}
+
+// suits reports whether messages may take a route. The caller holds the lock.
+func (c *channel) suits(r route) bool {
+	var room [1]route
+	return c.legacy || slices.Contains(c.routes(room[:0]), r)
+}
+
+func (c *channel) enqueue(msg any, from actor.PID, patient bool) (*actor.Latch, error) {
+	retry, reason, fits := c.push(waiting{msg: msg, from: from, since: c.System.Clock().Now()}, patient)
+	switch {
+	case retry != nil:
+		return retry, actor.ErrBackpressure
+	case fits:
+		return nil, nil
+	}
+	c.System.Drop(c.direct, msg, from, reason)
+	return nil, &actor.DeadLetterError{Reason: reason}
+}
+
+// push adds a message to the queue, or returns when to try again, or why the message doesn't fit.
+func (c *channel) push(w waiting, patient bool) (retry *actor.Latch, _ actor.DropReason, fits bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if patient && len(c.queue) >= patientMax {
+		if retry := c.senders.Wait(&c.mu, backpressure.Idle(c.System.Clock(), patientWaitMax, nil)); retry != nil {
+			return retry, 0, false
+		}
+	}
+	var behind *overload.Charge
+	switch n := len(c.queue); {
+	case c.closed.Load():
+		return nil, actor.DropStopped, false
+	case n >= queueMax:
+		return nil, actor.DropBufferFull, false
+	case n > 0:
+		behind = c.queue[n-1].charge
+	}
+	if w.charge, fits = c.account.Charge(behind, w.msg, false); !fits {
+		return nil, actor.DropOverBudget, false
+	}
+	c.queue = append(c.queue, w)
+	c.queued.Add(1)
+	if !c.busy {
+		c.busy = true
+		c.after(0)
+	}
+	return nil, 0, true
+}
+
+func (c *channel) after(d time.Duration) { c.System.Clock().AfterFunc(d, c.advance) }
+
+// advance takes the next step towards a suitable route and an empty queue. Each call arranges exactly one further
+// call, or ends the busy state.
+func (c *channel) advance() {
+	c.expire()
+	if t := c.trial; t != nil {
+		if t.result.Load() == nil && c.awaits(t) {
+			c.await(t)
+			return
+		}
+		if exhausted := c.conclude(t); exhausted {
+			c.after(retryAfter)
+			return
+		}
+	}
+	c.mu.Lock()
+	open, suits := c.open, c.suits(c.open.route)
+	if len(c.queue) == 0 {
+		c.busy, c.queue = false, nil
+		c.mu.Unlock()
+		return
+	}
+	next := c.queue[0].msg
+	c.mu.Unlock()
+	switch {
+	case suits:
+		c.flush(open.ref)
+	case c.sending.Load() > 0: // the closing probe must follow those messages
+		c.after(time.Millisecond)
+	case open != way{}:
+		c.setOpen(way{}, false)
+		c.try(&trial{way: open, closing: true}, probe{})
+	default:
+		routes := c.routes(nil)
+		c.try(&trial{way: c.wayAlong(routes[c.failures%len(routes)])}, c.probeFor(next))
+	}
+}
+
+func (c *channel) setOpen(w way, legacy bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.open, c.legacy = w, legacy
+}
+
+// wayAlong begins a new epoch.
+func (c *channel) wayAlong(r route) way {
+	isDirect := r.first == c.target.Node
+	path := gateName{origin: c.Self, epoch: c.epochs.Add(1), retrace: r.retrace && isDirect, target: c.target.Path}.path()
+	if !isDirect {
+		path = relayPath(c.target.Node, path)
+	}
+	return way{r, refAt(c.System, r.first, path)}
+}
+
+func (c *channel) probeFor(msg any) probe {
+	msg, _ = wire.Untrace(msg)
+	t, err := c.System.Registry().Of(msg)
+	if err != nil {
+		return probe{} // the message is dropped when it is sent
+	}
+	return probe{Type: t.Name()}
+}
+
+func (c *channel) try(t *trial, p probe) {
+	c.trial = t
+	if !c.awaits(t) {
+		c.after(0)
+		return
+	}
+	answer := c.System.Promise(c.DeliverBy, func(_ any, err error) {
+		t.result.Store(&err)
+		backpressure.Open(t.wake.Load())
+	})
+	if retry, _ := actor.TellOrRetry(t.ref, p, answer.PID(), true); retry != nil { // a drop fails the promise
+		retry.Notify(func() { c.System.Clock().AfterFunc(0, func() { _ = t.ref.TellFrom(p, answer.PID()) }) })
+	}
+	c.await(t)
+}
+
+// awaits reports whether the answer to a probe is still worth waiting for.
+func (c *channel) awaits(t *trial) bool {
+	if c.closed.Load() {
+		return false
+	}
+	if t.closing {
+		return t.works(zoneNamed(c.State(), c.target.Zone))
+	}
+	return slices.ContainsFunc(c.routes(nil), func(r route) bool { return r.first == t.first })
+}
+
+// await calls advance when a probe is answered, or after checkEvery.
+func (c *channel) await(t *trial) {
+	wake := &actor.Latch{}
+	timer := c.System.Clock().AfterFunc(checkEvery, func() { wake.Open() })
+	wake.Notify(func() {
+		timer.Stop()
+		c.after(0)
+	})
+	if t.wake.Store(wake); t.result.Load() != nil {
+		wake.Open()
+	}
+}
+
+// conclude ends a trial, and reports whether all routes have failed.
+func (c *channel) conclude(t *trial) (exhausted bool) {
+	c.trial = nil
+	result := t.result.Load()
+	if t.closing || result == nil {
+		return false
+	}
+	switch letter, dropped := errors.AsType[*actor.DeadLetterError](*result); {
+	case *result == nil:
+		c.setOpen(t.way, false)
+	case dropped && letter.Reason == actor.DropDecode && t.first == c.target.Node:
+		c.setOpen(way{ref: c.direct}, true)
+	default:
+		c.failures++
+		return c.failures%len(c.routes(nil)) == 0
+	}
+	c.failures = 0
+	return false
+}
+
+// flush sends the queued messages as far as the connection takes them.
+func (c *channel) flush(to actor.PID) {
+	c.mu.Lock()
+	queue := c.queue
+	c.mu.Unlock()
+	for i, w := range queue {
+		if retry, _ := actor.TellOrRetry(to, w.msg, w.from, true); retry != nil { // a drop is counted
+			c.remove(i)
+			retry.Notify(func() { c.after(0) })
+			return
+		}
+	}
+	c.remove(len(queue))
+	c.after(0)
+}
+
+// expire drops the messages that have waited too long, or all messages if the node has ended.
+func (c *channel) expire() {
+	oldest := c.System.Clock().Now().Add(-c.DeliverBy)
+	c.mu.Lock()
+	n := 0
+	for n < len(c.queue) && (c.closed.Load() || !c.queue[n].since.After(oldest)) {
+		n++
+	}
+	c.mu.Unlock()
+	for _, w := range c.remove(n) {
+		cause := fmt.Errorf("no route to %s in zone %q works", c.target.Node.Addr, c.target.Zone)
+		asker.Refuse(c.System, c.direct, w.msg, w.from, actor.DropUnreachable, &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: cause})
+	}
+}
+
+// remove takes the first n messages from the queue.
+func (c *channel) remove(n int) []waiting {
+	if n == 0 {
+		return nil
+	}
+	c.mu.Lock()
+	removed := slices.Clone(c.queue[:n])
+	clear(c.queue[:n])
+	c.queue = c.queue[n:]
+	room := c.senders.Release()
+	c.mu.Unlock()
+	for _, w := range removed {
+		w.charge.Release()
+	}
+	c.queued.Add(-int64(n))
+	backpressure.Open(room)
+	return removed
+}

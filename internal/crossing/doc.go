@@ -1,0 +1,16 @@
+// Package crossing carries messages to an entrance: the node of another zone that passes them on to an entity or
+// a singleton. If the link to the entrance is broken, another member of that zone relays them to the same entrance.
+//
+// # Guarantees
+//
+//   - Messages of one node to one path of one entrance arrive in order, at most once. Each route has an epoch, and
+//     the entrance makes the messages of an earlier epoch dead letters.
+//   - A route that works is given up without loss: new messages wait until a probe has followed the older messages.
+//   - While a link to the zone is broken or untested, the reply to an ask returns along the route of its request.
+//   - Messages wait for a route for at most [Config.DeliverBy].
+//
+// Messages keep their type, sender and trace, because the route is encoded in the receiver's path. A node of
+// release 0.3 can't decode the probe. Such a node relays nothing, and gets its messages directly, without epochs.
+package crossing
+
+// Read wire.go, route.go (which route to take), channel.go (the sender), gate.go (the entrance and the relay), then links.go.

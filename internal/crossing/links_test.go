@@ -1,0 +1,116 @@
+package crossing
+
+import (
+	"context"
+	"encoding/hex"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/testkit/memnet"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+var golden = map[string]any{"0174": probe{Type: "t"}, "03613a310000000000000002": departure{membership.Node{Addr: "a:1", UID: 2}}}
+
+func TestMessagesOnTheWire(t *testing.T) {
+	reg := codec.NewRegistry()
+	require.NoError(t, Register(reg))
+	for bytes, msg := range golden {
+		name, b, err := reg.Encode(codec.Scope{}, nil, msg)
+		require.NoError(t, err)
+		require.Equal(t, bytes, hex.EncodeToString(b))
+		back, err := reg.Decode(codec.Scope{}, name, b)
+		require.NoError(t, err)
+		require.Equal(t, msg, back)
+	}
+}
+
+func FuzzPathsAndMessages(f *testing.F) {
+	gate := gateName{origin: membership.Node{Addr: "[::1]:1", UID: 2}, epoch: 3, retrace: true, target: "/system/x"}
+	relayed := relayPath(membership.Node{Addr: "a:1", UID: 4}, gate.path())
+	require.Equal(f, "/zone-relay/a:1/4/zone-gate/%5B::1%5D:1/2/3/true/system/x", relayed)
+	f.Add(relayed)
+	f.Fuzz(func(t *testing.T, text string) {
+		_ = new(probe).DecodeWire(codec.Scope{}, []byte(text))
+		_ = new(departure).DecodeWire(codec.Scope{}, []byte(text))
+		if _, path, ok := parseRelay(text); ok {
+			name, _ := parseGate(path)
+			again, ok := parseGate(name.path())
+			require.True(t, ok)
+			require.Equal(t, name, again)
+		}
+	})
+}
+
+// pair is a sender with links, and an entrance without, like a node of release 0.3.
+type pair struct {
+	net    *memnet.Network
+	sender *actor.System
+	ref    actor.PID
+	got    atomic.Int64 // how many numbers have arrived in order
+}
+
+func newPair(t *testing.T) *pair {
+	p := &pair{net: memnet.New()}
+	start := func(addr string) (*actor.System, membership.Node) {
+		sys, err := actor.NewSystem("test", actor.Config{})
+		require.NoError(t, err)
+		t.Cleanup(func() { require.NoError(t, sys.Stop(context.Background())) })
+		_, err = remote.Start(sys, remote.Config{Listen: addr, Transport: p.net.Node(addr)})
+		require.NoError(t, err)
+		return sys, membership.Node{Addr: addr, UID: sys.UID()}
+	}
+	old, entrance := start("old:1")
+	_, err := old.Spawn("counter", func() actor.Actor {
+		return actor.Func(func(ctx *actor.Context) {
+			if n, ok := ctx.Message().(int64); ok {
+				p.got.CompareAndSwap(n, n+1)
+			}
+		})
+	})
+	require.NoError(t, err)
+	sender, self := start("new:1")
+	require.NoError(t, Register(sender.Registry()))
+	_, err = Start(Config{System: sender, Self: self, State: func() membership.View { return membership.View{} }, DeliverBy: 20 * time.Second})
+	require.NoError(t, err)
+	p.sender, p.ref = sender, Ref(sender, Target{Zone: "us", Node: entrance, Path: "/user/counter"})
+	return p
+}
+
+func TestAnEntranceWithoutGatesGetsAllMessagesInOrder(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair(t)
+		for n := range int64(3 * patientMax) {
+			p.ref.Tell(n)
+		}
+		time.Sleep(time.Second)
+		require.EqualValues(t, 3*patientMax, p.got.Load())
+	})
+}
+
+func TestMessagesWithoutARouteBecomeDeadLetters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair(t)
+		p.net.Cut("new:1", "old:1")
+		var failure atomic.Pointer[error]
+		answer := p.sender.Promise(time.Minute, func(_ any, err error) { failure.Store(&err) })
+		require.NoError(t, p.ref.TellFrom(int64(0), answer.PID()))
+		time.Sleep(22 * time.Second)
+		require.NotNil(t, failure.Load())
+		require.ErrorContains(t, *failure.Load(), `no route to old:1 in zone "us" works`)
+		p.net.Heal("new:1", "old:1")
+		p.ref.Tell(int64(0))
+		time.Sleep(5 * time.Second)
+		require.EqualValues(t, 1, p.got.Load())
+	})
+}
