@@ -1,0 +1,248 @@
+import com.fasterxml.jackson.annotation.JsonCreator;
+import com.typesafe.config.ConfigFactory;
+import java.net.URI;
+import java.sql.DriverManager;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.IntConsumer;
+import java.util.function.IntFunction;
+import org.apache.pekko.actor.AddressFromURIString;
+import org.apache.pekko.actor.typed.*;
+import org.apache.pekko.actor.typed.javadsl.*;
+import org.apache.pekko.cluster.MemberStatus;
+import org.apache.pekko.cluster.sharding.typed.javadsl.*;
+import org.apache.pekko.cluster.typed.Cluster;
+import org.apache.pekko.cluster.typed.Join;
+import org.apache.pekko.persistence.typed.PersistenceId;
+import org.apache.pekko.persistence.typed.javadsl.*;
+
+/** The workloads of troupe.go with Apache Pekko's typed Java API. main.go describes the arguments and the output. */
+public class Workloads {
+  public interface Serialized {}
+  public interface Command extends Serialized {}
+  public record Note(long n, String text) implements Command {}
+  public record Count(long n, ActorRef<Total> replyTo) implements Command {}
+  public record Total(long n) implements Serialized {
+    @JsonCreator(mode = JsonCreator.Mode.PROPERTIES)
+    public Total {}
+  }
+  public record Deposit(long amount, String text, ActorRef<Total> replyTo) implements Serialized {}
+  public record Deposited(long amount, String text) implements Serialized {}
+  record Tick(long n) implements Command {}
+  record Ball(long left, ActorRef<Ball> from) {}
+
+  static final String NOTE = "x".repeat(16), MEMO = "x".repeat(100);
+  static final Duration TIMEOUT = Duration.ofMinutes(1);
+  static final int ENTITIES = 1000, CALLERS = 256;
+  static final EntityTypeKey<Command> COUNTERS = EntityTypeKey.create(Command.class, "counter");
+  static final EntityTypeKey<Deposit> ACCOUNTS = EntityTypeKey.create(Deposit.class, "account");
+
+  /** Counts what it is told. It avoids a ReceiveBuilder, which would be slower. */
+  static final class Counter extends ExtensibleBehavior<Command> {
+    private long told;
+
+    @Override
+    public Behavior<Command> receive(TypedActorContext<Command> ctx, Command message) {
+      if (message instanceof Count count) count.replyTo().tell(new Total(told));
+      else told++;
+      return this;
+    }
+
+    @Override
+    public Behavior<Command> receiveSignal(TypedActorContext<Command> ctx, Signal signal) {
+      return Behaviors.unhandled();
+    }
+  }
+
+  static final class Account extends EventSourcedBehavior<Deposit, Deposited, Long> {
+    Account(String id) {
+      super(PersistenceId.of(ACCOUNTS.name(), id));
+    }
+
+    @Override
+    public Long emptyState() {
+      return 0L;
+    }
+
+    @Override
+    public CommandHandler<Deposit, Deposited, Long> commandHandler() {
+      return (balance, d) -> Effect().persist(new Deposited(d.amount(), d.text())).thenReply(d.replyTo(), Total::new);
+    }
+
+    @Override
+    public EventHandler<Long, Deposited> eventHandler() {
+      return (balance, event) -> balance + event.amount();
+    }
+  }
+
+  final String id;
+  final ActorSystem<SpawnProtocol.Command> system;
+
+  Workloads(String id, boolean host, String database) throws Exception {
+    this.id = id;
+    String settings = """
+        pekko.loglevel = ERROR
+        pekko.stdout-loglevel = OFF
+        pekko.actor.provider = %s
+        pekko.actor.serialization-bindings { "Workloads$Serialized" = jackson-cbor }
+        pekko.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
+        pekko.cluster.roles = [%s]
+        """.formatted(id.startsWith("L") ? "local" : id.startsWith("R") ? "remote" : "cluster", host ? "host" : "");
+    if (id.equals("R1")) { // the default queue drops what exceeds 3,072 messages
+      settings += "pekko.remote.artery.advanced.outbound-message-queue-size = 2000000\n";
+    }
+    if (host && id.startsWith("P")) settings += journal(URI.create(database));
+    system = ActorSystem.create(SpawnProtocol.create(), "bench", ConfigFactory.load(ConfigFactory.parseString(settings)));
+  }
+
+  /** Creates the journal's tables, and returns the journal's settings. */
+  static String journal(URI database) throws Exception {
+    String url = "jdbc:postgresql://%s:%d%s?reWriteBatchedInserts=true".formatted(database.getHost(), database.getPort(), database.getPath());
+    String[] login = (database.getUserInfo() + ":").split(":", -1);
+    try (var connection = DriverManager.getConnection(url, login[0], login[1]);
+        var schema = Workloads.class.getResourceAsStream("/schema/postgres/postgres-create-schema.sql")) {
+      for (String statement : new String(schema.readAllBytes()).split(";")) {
+        if (!statement.isBlank()) connection.createStatement().execute(statement);
+      }
+    }
+    return """
+        pekko.persistence.journal.plugin = jdbc-journal
+        pekko.persistence.snapshot-store.plugin = jdbc-snapshot-store
+        jdbc-journal.use-shared-db = slick
+        jdbc-snapshot-store.use-shared-db = slick
+        pekko-persistence-jdbc.shared-databases.slick {
+          profile = "slick.jdbc.PostgresProfile$"
+          db { url = "%s", user = "%s", password = "%s", driver = org.postgresql.Driver }
+        }
+        """.formatted(url, login[0], login[1]);
+  }
+
+  <T> ActorRef<T> spawn(Behavior<T> behavior) {
+    return AskPattern.<SpawnProtocol.Command, ActorRef<T>>ask(
+        system, to -> new SpawnProtocol.Spawn<>(behavior, "", Props.empty(), to), TIMEOUT, system.scheduler()).toCompletableFuture().join();
+  }
+
+  ClusterSharding join(String seed) throws InterruptedException {
+    var cluster = Cluster.get(system);
+    cluster.manager().tell(Join.create(AddressFromURIString.parse(seed)));
+    var sharding = ClusterSharding.get(system);
+    if (id.startsWith("P")) sharding.init(Entity.of(ACCOUNTS, e -> new Account(e.getEntityId())).withRole("host"));
+    else sharding.init(Entity.of(COUNTERS, e -> new Counter()).withRole("host"));
+    while (cluster.selfMember().status() != MemberStatus.up()) Thread.sleep(10);
+    return sharding;
+  }
+
+  /** Starts the host, and returns its address. */
+  String serve() throws InterruptedException {
+    if (id.equals("R1")) return ActorRefResolver.get(system).toSerializationFormat(spawn(new Counter()));
+    join(system.address().toString());
+    return system.address().toString();
+  }
+
+  /** Returns a function that does a number of the workload's operations. */
+  IntConsumer operations(String host) throws InterruptedException {
+    switch (id) {
+      case "L1":
+        return tells(spawn(new Counter()), i -> new Tick(i));
+      case "R1":
+        return tells(ActorRefResolver.get(system).resolveActorRef(host), i -> new Note(i, NOTE));
+      case "L4":
+        return this::pingPong;
+      case "L5": {
+        var counter = spawn(new Counter());
+        return n -> calls(n, 1, i -> count(counter, i));
+      }
+      case "C2": {
+        var sharding = join(host);
+        return n -> calls(n, 1, i -> sharding.entityRefFor(COUNTERS, "e" + i % ENTITIES).ask(to -> new Count(i, to), TIMEOUT));
+      }
+      default: {
+        var sharding = join(host);
+        var started = new AtomicLong();
+        return n -> calls(n, CALLERS, i -> sharding.entityRefFor(ACCOUNTS, "e" + (id.equals("Pc") ? started.incrementAndGet() : i % ENTITIES))
+            .ask(to -> new Deposit(1, MEMO, to), TIMEOUT));
+      }
+    }
+  }
+
+  CompletionStage<Total> count(ActorRef<Command> counter, long n) {
+    return AskPattern.ask(counter, to -> new Count(n, to), TIMEOUT, system.scheduler());
+  }
+
+  /** Lets an actor tell the counter, and checks that everything has arrived. */
+  IntConsumer tells(ActorRef<Command> counter, IntFunction<Command> message) {
+    var told = new AtomicLong();
+    ActorRef<Count> sender = spawn(Behaviors.receiveMessage(order -> {
+      for (int i = 0; i < order.n(); i++) counter.tell(message.apply(i));
+      counter.tell(order);
+      return Behaviors.same();
+    }));
+    return n -> {
+      CompletionStage<Total> total = AskPattern.ask(sender, to -> new Count(n, to), TIMEOUT, system.scheduler());
+      if (total.toCompletableFuture().join().n() != told.addAndGet(n)) throw new IllegalStateException("messages were lost");
+    };
+  }
+
+  void pingPong(int n) {
+    var done = new CompletableFuture<Void>();
+    ActorRef<Ball> pong = spawn(Behaviors.receiveMessage(ball -> {
+      ball.from().tell(ball);
+      return Behaviors.same();
+    }));
+    spawn(Behaviors.<Ball>receive((ctx, ball) -> {
+      if (ball.left() == 0) done.complete(null);
+      else pong.tell(new Ball(ball.left() - 1, ctx.getSelf()));
+      return Behaviors.same();
+    })).tell(new Ball(n, null));
+    done.join();
+  }
+
+  /** Makes n calls. Each caller is a chain of futures that continues in the dispatcher, so no thread blocks. */
+  void calls(int n, int callers, IntFunction<CompletionStage<Total>> call) {
+    var done = new CompletableFuture<Void>();
+    var running = new AtomicInteger(callers);
+    class Caller {
+      void next(int i) {
+        if (i >= n) {
+          if (running.decrementAndGet() == 0) done.complete(null);
+          return;
+        }
+        call.apply(i).whenCompleteAsync((total, failure) -> {
+          if (failure != null) done.completeExceptionally(failure);
+          else next(i + callers);
+        }, system.executionContext());
+      }
+    }
+    for (int first = 0; first < callers; first++) new Caller().next(first);
+    done.join();
+  }
+
+  static void run(String role, String id, String where, int n, long warmUpMillis) throws Exception {
+    var workloads = new Workloads(id, role.equals("host"), where);
+    if (role.equals("host")) {
+      System.out.println(workloads.serve());
+      System.in.readAllBytes();
+      return;
+    }
+    var operations = workloads.operations(where);
+    long warm = System.nanoTime() + warmUpMillis * 1_000_000;
+    do operations.accept(Math.max(n / 10, ENTITIES));
+    while (System.nanoTime() < warm);
+    long begun = System.nanoTime();
+    operations.accept(n);
+    System.out.println("{\"\": " + (System.nanoTime() - begun) / 1e9 / n + "}");
+  }
+
+  public static void main(String[] args) {
+    try {
+      run(args[0], args[1], args[2], Integer.parseInt(args[3]), Long.parseLong(args[4]));
+      Runtime.getRuntime().halt(0);
+    } catch (Exception e) {
+      e.printStackTrace();
+      Runtime.getRuntime().halt(1);
+    }
+  }
+}

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"embed"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"time"
+)
+
+//go:embed pom.xml Workloads.java
+var sources embed.FS
+
+// buildPekko fetches Pekko from Maven Central, and compiles its workloads in dir.
+func buildPekko(java, dir string) (contender, error) {
+	if err := os.CopyFS(dir, sources); err != nil {
+		return contender{}, err
+	}
+	classPath := dir + string(os.PathListSeparator) + filepath.Join(dir, "libs", "*")
+	for _, step := range []*exec.Cmd{
+		exec.Command("mvn", "--batch-mode", "--quiet", "dependency:copy-dependencies", "-DoutputDirectory=libs"),
+		exec.Command("javac", "-parameters", "-proc:none", "-cp", classPath, "Workloads.java"),
+	} {
+		step.Dir = dir
+		if out, err := step.CombinedOutput(); err != nil {
+			return contender{}, fmt.Errorf("build Pekko's workloads, which needs Maven and a JDK: %s: %w\n%s", step.Args[0], err, out)
+		}
+	}
+	return contender{
+		program: java,
+		args: []string{
+			"-XX:+UseParallelGC", "-Xms3g", "-Xmx3g", "-XX:+AlwaysPreTouch", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+			"-cp", classPath, "Workloads",
+		},
+		warmUp: func(w workload) time.Duration { return w.warmUp },
+	}, nil
+}
