@@ -2,7 +2,7 @@ package main
 
 var overload = area{
 	name:   "overload",
-	checks: []check{scenarios(10, "TestAllComponentsSurviveFaultsAndARollingUpdate")},
+	checks: []check{scenarios(100, "TestAllComponentsSurviveFaultsAndARollingUpdate")},
 	mutants: []mutant{{
 		name: "own-messages-are-shed", file: "internal/overload/own.go",
 		old:    `return msg != nil && isOwn(`,
