@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"runtime/debug"
 	"slices"
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -187,11 +187,7 @@ func (n *Node) runTask(task func(context.Context) error) {
 }
 
 func callTask(ctx context.Context, task func(context.Context) error) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = &actor.PanicError{Value: v, Stack: debug.Stack()}
-		}
-	}()
+	defer contain.PanicAs(&err)
 	return task(ctx)
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/flow"
 )
@@ -111,11 +112,7 @@ func (o *outbox) abandon(conn *framing.Conn, cause error) {
 
 // flush waits until the latch of flushed opens, ctx ends, or limit has passed.
 func (o *outbox) flush(ctx context.Context, limit time.Duration) {
-	var done actor.Latch
-	o.flushed().Notify(func() { done.Open() })
-	timer := o.sys.Clock().AfterFunc(limit, func() { done.Open() })
-	defer timer.Stop()
-	_ = o.sys.Wait(ctx, &done) // the caller reports what remains
+	await.Within(ctx, o.sys, o.flushed(), limit) // the caller reports what remains
 }
 
 // flushed returns a latch that opens when no told message waits for a connection or for an

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"runtime/debug"
 	"sync"
 	"sync/atomic"
 
@@ -9,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/crossing"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -188,11 +188,10 @@ func (c *Cluster) OnMemberRemoved(f func()) { c.ended.Notify(c.guarded("OnMember
 // guarded recovers panics of f, which would end the cluster's actor and with it the node.
 func (c *Cluster) guarded(name string, f func()) func() {
 	return func() {
-		defer func() {
-			if p := recover(); p != nil {
-				c.sys.Log().Error().Str("callback", name).Interface("panic", p).Bytes("stack", debug.Stack()).Msg("a callback of the cluster has panicked")
-			}
-		}()
+		defer contain.Panic(func(p *actor.PanicError) {
+			c.sys.Log().Error().Str("callback", name).Interface("panic", p.Value).Bytes("stack", p.Stack).
+				Msg("a callback of the cluster has panicked")
+		})
 		f()
 	}
 }

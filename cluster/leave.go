@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/started"
 )
@@ -123,9 +124,8 @@ func (c *Cluster) awaitOtherZones(ctx context.Context) {
 	if !c.cfg.zoned() || !c.hasSuccessor() {
 		return
 	}
-	var due actor.Latch
-	defer c.sys.Clock().AfterFunc(min(zoneNoticeMax, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2), func() { due.Open() }).Stop()
-	_ = c.sys.Wait(ctx, &due) // the end of the phase only shortens the wait
+	limit := min(zoneNoticeMax, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2)
+	_ = await.Sleep(ctx, c.sys, limit) // the end of the phase only shortens the wait
 }
 
 // giveUp tells the daemon to end a node that can't leave in order.

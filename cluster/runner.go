@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 )
 
 // Runner runs a node until it has left its cluster, and can restart it in the same
@@ -72,10 +73,7 @@ func (r Runner) Run(ctx context.Context) error {
 		}
 		wait := pause.Delay(restarts, nil)
 		sys.Log().Warn().Err(err).Stringer("after", wait).Msg("the node restarts")
-		var over actor.Latch
-		timer := sys.Clock().AfterFunc(wait, func() { over.Open() })
-		if sys.Wait(ctx, &over) != nil {
-			timer.Stop()
+		if await.Sleep(ctx, sys, wait) != nil {
 			return nil
 		}
 		r.System.UID = 0

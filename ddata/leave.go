@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/started"
 )
 
@@ -78,7 +79,6 @@ func (d *Data) finishStoring(ctx context.Context, last bool) error {
 	}
 	for verify := last && unverified == nil; ; verify = false {
 		var unsaved error
-		var again actor.Latch
 		d.run(byLocalCaller, func(c *core.Core, _ time.Time) (nothing core.Output) {
 			if verify {
 				c.Verify(records)
@@ -89,9 +89,7 @@ func (d *Data) finishStoring(ctx context.Context, last bool) error {
 		if unsaved == nil {
 			return unverified
 		}
-		timer := d.sys.Clock().AfterFunc(storePollEvery, func() { again.Open() })
-		if d.sys.Wait(ctx, &again) != nil || ctx.Err() != nil {
-			timer.Stop()
+		if await.Sleep(ctx, d.sys, storePollEvery) != nil || ctx.Err() != nil {
 			return errors.Join(unsaved, unverified)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // Limits for calls of the store.
@@ -28,11 +29,7 @@ func withTimeout(ctx context.Context, clock actor.Clock, d time.Duration) (_ con
 func (d *Data) readStore(ctx context.Context) (records []Record, err error) {
 	ctx, end := withTimeout(ctx, d.sys.Clock(), loadTimeout)
 	defer end()
-	defer func() {
-		if v := recover(); v != nil {
-			err = fmt.Errorf("the store has panicked in Load: %v", v)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("the store has panicked in Load: %v", p.Value) })
 	records, err = d.cfg.Store.Load(ctx, d.cfg.name())
 	return records, withCause(ctx, err)
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 )
 
 const (
@@ -85,10 +86,7 @@ func (p *producers) finish(ctx context.Context) error {
 		if remaining != before {
 			before, stalled = remaining, 0
 		}
-		var due actor.Latch
-		timer := p.sys.Clock().AfterFunc(progressEvery, func() { due.Open() })
-		if err := p.sys.Wait(ctx, &due); err != nil {
-			timer.Stop()
+		if err := await.Sleep(ctx, p.sys, progressEvery); err != nil {
 			return err
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
 )
@@ -128,11 +129,9 @@ func (b *buffer) pauseIfFull() {
 func (b *buffer) setPaused(paused bool) {
 	if paused != b.paused && !b.ended {
 		b.paused = paused
-		defer func() {
-			if v := recover(); v != nil {
-				b.failure = fmt.Errorf("partition %v: Source.SetPaused has panicked: %v", b.id, v)
-			}
-		}()
+		defer contain.Panic(func(p *actor.PanicError) {
+			b.failure = fmt.Errorf("partition %v: Source.SetPaused has panicked: %v", b.id, p.Value)
+		})
 		b.source.SetPaused(b.id, paused)
 	}
 }

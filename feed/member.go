@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime/debug"
 	"slices"
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/ending"
 )
 
@@ -234,11 +234,7 @@ func (m *member) isolated(f func() error) error {
 	err := errors.New("the source has called runtime.Goexit")
 	m.sys.Executor().Go(func() {
 		defer ended.Open()
-		defer func() {
-			if v := recover(); v != nil {
-				err = &actor.PanicError{Value: v, Stack: debug.Stack()}
-			}
-		}()
+		defer contain.PanicAs(&err)
 		err = f()
 	})
 	m.sys.Executor().Wait(&ended)

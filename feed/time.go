@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/ending"
 )
 
@@ -23,7 +24,5 @@ func (s *shared) limit(parent context.Context, d time.Duration) (_ context.Conte
 
 // sleep waits for d, and reports whether ctx has lasted.
 func (s *shared) sleep(ctx context.Context, d time.Duration) bool {
-	var over actor.Latch
-	defer s.sys.Clock().AfterFunc(d, func() { over.Open() }).Stop()
-	return s.sys.Wait(ctx, &over) == nil && ctx.Err() == nil
+	return await.Sleep(ctx, s.sys, d) == nil && ctx.Err() == nil
 }

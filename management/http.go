@@ -9,7 +9,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // Limits of a page.
@@ -71,11 +73,7 @@ const stateMax = 1 << 20
 
 // encodeState encodes a value of the program, whose methods may fail in any way.
 func encodeState(v any) (text json.RawMessage, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			text, err = nil, fmt.Errorf("as JSON: panic: %v", p)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { text, err = nil, fmt.Errorf("as JSON: panic: %v", p.Value) })
 	text, err = json.Marshal(v)
 	switch {
 	case err != nil:

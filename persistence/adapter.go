@@ -3,11 +3,11 @@ package persistence
 import (
 	"fmt"
 	"reflect"
-	"runtime/debug"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // Adapters translate between what a journal contains and the event types of today's
@@ -280,11 +280,7 @@ func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, er
 
 // run translates an event. A panic becomes an error.
 func (a *Adapter) run(event any) (events []any, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			events, err = nil, fmt.Errorf("%s: %w", a.label(), &actor.PanicError{Value: v, Stack: debug.Stack()})
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { events, err = nil, fmt.Errorf("%s: %w", a.label(), p) })
 	return a.translate(event), nil
 }
 

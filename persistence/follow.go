@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -57,10 +58,7 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 				yield(Envelope{}, fmt.Errorf("follow events: the system has %w", actor.ErrStopped))
 				return
 			}
-			poll := sys.Clock().AfterFunc(PollEvery, func() { latch.Open() })
-			err := sys.Wait(ctx, latch)
-			poll.Stop()
-			if err != nil {
+			if err := await.Wake(ctx, sys, latch, PollEvery); err != nil {
 				yield(Envelope{}, err)
 				return
 			}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // idleTimeout is a context that ends with its parent, or after too long without progress by the
@@ -96,12 +96,10 @@ func attempt[R any](parent context.Context, sys *actor.System, idle time.Duratio
 	sys.Executor().Go(func() {
 		out := result{err: errors.New("the store has ended the goroutine that called it")}
 		defer func() {
-			if v := recover(); v != nil {
-				out.err = &actor.PanicError{Value: v, Stack: debug.Stack()}
-			}
 			results <- out // never blocks: the channel is buffered
 			l.over.Open()
 		}()
+		defer contain.PanicAs(&out.err)
 		out.value, out.err = work(l)
 	})
 	sys.Executor().Wait(&l.over)

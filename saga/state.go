@@ -7,22 +7,17 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
-	"runtime/debug"
 	"slices"
 	"strings"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/persistence"
 )
 
 // guarded calls user code, and returns its panic as an error.
 func guarded[R any](f func() (R, error)) (r R, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = &actor.PanicError{Value: v, Stack: debug.Stack()}
-		}
-	}()
+	defer contain.PanicAs(&err)
 	return f()
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -73,11 +74,9 @@ func (x extractor[M]) send(msg any, h host.Message) error {
 
 // extract calls the user's function.
 func (x extractor[M]) extract(m M) (_ string, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("sharding %q: the function of ByID panics on a %T: %v", x.name, m, p)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) {
+		err = fmt.Errorf("sharding %q: the function of ByID panics on a %T: %v", x.name, m, p.Value)
+	})
 	return x.id(m), nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/owner"
 )
 
@@ -41,9 +42,7 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 // flushZones waits until the messages for other zones have been sent, or refused.
 func (e *engine) flushZones(ctx context.Context) error {
 	for waited := time.Duration(0); !e.zones.isIdle() && waited <= probeTimeout; waited += tickEvery {
-		var due actor.Latch
-		e.sys.Clock().AfterFunc(tickEvery, func() { due.Open() })
-		if err := e.sys.Wait(ctx, &due); err != nil {
+		if err := await.Sleep(ctx, e.sys, tickEvery); err != nil {
 			return err
 		}
 	}

@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/flow"
 	"github.com/troupe-go/troupe/internal/lifecycle"
@@ -112,14 +112,11 @@ func usable(err error) error {
 func runDetached(sys *actor.System, f func() error, done func(error)) {
 	sys.Executor().Go(func() {
 		err := errExited
-		defer func() {
-			if v := recover(); v != nil {
-				failure := &actor.PanicError{Value: v, Stack: debug.Stack()}
-				sys.Log().Error().Err(failure).Bytes("stack", failure.Stack).Msg("the function of a stream has panicked")
-				err = failure
-			}
-			done(usable(err))
-		}()
+		defer func() { done(usable(err)) }()
+		defer contain.Panic(func(failure *actor.PanicError) {
+			sys.Log().Error().Err(failure).Bytes("stack", failure.Stack).Msg("the function of a stream has panicked")
+			err = failure
+		})
 		err = f()
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // wholeStream is the message that [actor.Tracer.Ask] gets for the span of a whole stream.
@@ -31,10 +32,8 @@ func traced(ctx context.Context, to actor.PID, subject any, run func(actor.Trace
 }
 
 func callTracer(sys *actor.System, call func()) {
-	defer func() {
-		if v := recover(); v != nil {
-			sys.Log().Error().Err(&actor.PanicError{Value: v}).Msg("Tracer.Ask has panicked; the stream goes on without a span")
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) {
+		sys.Log().Error().Err(p).Msg("Tracer.Ask has panicked; the stream goes on without a span")
+	})
 	call()
 }

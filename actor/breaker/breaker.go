@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // State is the state of a [Breaker].
@@ -357,10 +358,8 @@ func (b *Breaker) tell(k EventKind, elapsed time.Duration) {
 	if b.cfg.OnEvent == nil {
 		return
 	}
-	defer func() {
-		if v := recover(); v != nil {
-			b.sys.Log().Error().Str("breaker", b.cfg.Name).Err(&actor.PanicError{Value: v}).Msg("Config.OnEvent failed")
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) {
+		b.sys.Log().Error().Str("breaker", b.cfg.Name).Err(p).Msg("Config.OnEvent failed")
+	})
 	b.cfg.OnEvent(Event{Breaker: b.cfg.Name, Kind: k, Elapsed: elapsed})
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/ending"
 )
 
@@ -124,6 +125,5 @@ func pause(ctx context.Context, s *actor.System, d time.Duration) error {
 		return err
 	}
 	defer ending.AfterFunc(alive.Context, func() { over.Open() })()
-	defer s.Clock().AfterFunc(d, func() { over.Open() }).Stop()
-	return s.Wait(ctx, &over)
+	return await.Wake(ctx, s, &over, d)
 }

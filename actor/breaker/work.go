@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/ending"
 )
 
@@ -20,12 +20,8 @@ var errGoexit = errors.New("the work ended its goroutine with runtime.Goexit")
 func contained[R any](ctx context.Context, work func(context.Context) (R, error), done func(R, error)) {
 	var r R
 	err := errGoexit
-	defer func() {
-		if v := recover(); v != nil {
-			err = &actor.PanicError{Value: v, Stack: debug.Stack()}
-		}
-		done(r, err)
-	}()
+	defer func() { done(r, err) }()
+	defer contain.PanicAs(&err)
 	r, err = work(ctx)
 }
 

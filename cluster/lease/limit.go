@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/timelimit"
 )
 
@@ -82,12 +83,8 @@ func (l limited) do(ctx context.Context, op func(context.Context) error) error {
 	defer timer.Stop()
 	l.sys.Executor().Go(func() {
 		err := errors.New("the store has called runtime.Goexit")
-		defer func() {
-			if p := recover(); p != nil {
-				err = fmt.Errorf("the store has panicked: %v", p)
-			}
-			end(err)
-		}()
+		defer func() { end(err) }()
+		defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("the store has panicked: %v", p.Value) })
 		err = op(during)
 	})
 	if err := l.sys.Wait(ctx, &done); err != nil {

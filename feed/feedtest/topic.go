@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/feed"
+	"github.com/troupe-go/troupe/internal/await"
 )
 
 const (
@@ -147,10 +147,7 @@ func (m *member) Run(ctx context.Context, sink feed.Sink) error {
 		sink.Revoke(v.revoked...)
 		m.release(v.revoked)
 		if !v.more {
-			var due actor.Latch
-			timer := sys.Clock().AfterFunc(pollEvery, func() { due.Open() })
-			_ = sys.Wait(ctx, &due) // the loop looks at ctx
-			timer.Stop()
+			_ = await.Sleep(ctx, sys, pollEvery) // the loop looks at ctx
 		}
 	}
 	return nil

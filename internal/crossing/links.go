@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/overload"
 )
 
@@ -142,9 +143,7 @@ func (l *Links) Drain(ctx context.Context, limit time.Duration, tellOrigins bool
 		if confirmed = slices.DeleteFunc(confirmed, (*actor.Latch).IsOpen); len(confirmed) == 0 && l.queued.Load()+l.replies.pending.Load() == 0 {
 			return
 		}
-		var due actor.Latch
-		clock.AfterFunc(checkEvery, func() { due.Open() })
-		if l.System.Wait(ctx, &due) != nil {
+		if await.Sleep(ctx, l.System, checkEvery) != nil {
 			return
 		}
 	}

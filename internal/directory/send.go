@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // reach says which recipients a step of a delivery serves. A node that has just started serves its
@@ -134,11 +135,7 @@ func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, pa
 // deliverLocal is deliver for the recipients that this node has registered, with one deferred call for
 // all of them. It returns how many it has served, which is all unless one has panicked.
 func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
-	defer func() {
-		if r := recover(); r != nil {
-			d.panicked(refs[served-1], msg, r)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { d.panicked(refs[served-1], msg, p.Value) })
 	for _, ref := range refs {
 		served++
 		if ref.IsLocal() {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/overload"
 )
 
@@ -209,9 +210,7 @@ func (d *Directory) awaitSynchronized(ctx context.Context) error {
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = deadline.Sub(d.sys.Clock().Now())
 	}
-	timer := d.sys.Clock().AfterFunc(limit, func() { woken.Open() })
-	err := d.sys.Wait(ctx, &woken)
-	timer.Stop()
+	err := await.Wake(ctx, d.sys, &woken, limit)
 	d.mu.Lock()
 	s.waiters.remove(&woken)
 	ended := s.ended != nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/await"
 )
 
 // Client acquires and releases one lease for an actor. It outlives restarts of the actor, and is
@@ -108,9 +109,7 @@ func (c *Client) attempt(ctx *actor.Context, intent uint64, r Request) {
 // pause returns work that waits for d, or until its actor has stopped.
 func (c *Client) pause(d time.Duration) func(context.Context) (struct{}, error) {
 	return func(ctx context.Context) (struct{}, error) {
-		var due actor.Latch
-		defer c.sys.Clock().AfterFunc(d, func() { due.Open() }).Stop()
-		return struct{}{}, c.sys.Wait(ctx, &due)
+		return struct{}{}, await.Sleep(ctx, c.sys, d)
 	}
 }
 

@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime/debug"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/sqltable"
 )
@@ -67,7 +68,7 @@ func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) e
 	sys, self := ctx.System(), ctx.Self()
 	actor.Go(ctx, func(c context.Context) (bool, error) {
 		sys.Executor().Go(func() { t.do(sqltable.WithIdleTimeout(context.WithoutCancel(c), p.cfg.handleTimeout()), work) })
-		return await(sys, &t.done, holdsFor), nil
+		return await.Within(context.Background(), sys, &t.done, holdsFor), nil
 	}, func(done bool, _ error) {
 		if done {
 			p.finish(ctx, t)
@@ -86,11 +87,7 @@ func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) e
 // do calls work, and opens done.
 func (t *task) do(c context.Context, work func(context.Context, *task) error) {
 	defer t.done.Open()
-	defer func() {
-		if v := recover(); v != nil {
-			t.err = &actor.PanicError{Value: v, Stack: debug.Stack()}
-		}
-	}()
+	defer contain.PanicAs(&t.err)
 	c, cancel := context.WithCancel(c)
 	defer cancel()
 	t.cancel.Notify(cancel)
@@ -149,9 +146,9 @@ func (p *projection) drain(ctx *actor.Context) {
 	}
 	t.done.Notify(func() { p.ended.Open() })
 	err := fmt.Errorf("not done within StopTimeout, %v, when the projection stopped", p.cfg.stopTimeout())
-	if await(ctx.System(), &t.done, p.cfg.stopTimeout()) {
+	if await.Within(context.Background(), ctx.System(), &t.done, p.cfg.stopTimeout()) {
 		err = t.err
-	} else if t.cancel.Open(); await(ctx.System(), &t.done, cancelledWait) && t.err == nil {
+	} else if t.cancel.Open(); await.Within(context.Background(), ctx.System(), &t.done, cancelledWait) && t.err == nil {
 		err = nil
 	}
 	if b := t.batch.Load(); err != nil && b != nil {
@@ -167,13 +164,4 @@ func (p *projection) reportUnfinished(ctx *actor.Context, a attempt) {
 	case a.stored > 0:
 		ctx.Log().Warn().Str("projection", p.cfg.Name).Err(a.err).Msg(a.String() + " not handled when the projection stopped")
 	}
-}
-
-// await waits for a latch, at most for limit by the system's clock, and reports whether it is open.
-func await(sys *actor.System, l *actor.Latch, limit time.Duration) bool {
-	var over actor.Latch
-	l.Notify(func() { over.Open() })
-	defer sys.Clock().AfterFunc(limit, func() { over.Open() }).Stop()
-	_ = sys.Wait(context.Background(), &over) // fails only with its context
-	return l.IsOpen()
 }

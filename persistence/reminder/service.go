@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -98,11 +99,7 @@ func (s *Service[M]) roleOfEntities() string {
 
 // address calls functions of the user. If they panic, the delivery fails, not the worker.
 func (s *Service[M]) address(entity func(string) actor.Ref[M], id string, d Delivery) (to actor.Ref[M], msg M, err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = fmt.Errorf("make the message for %s: panic: %v", id, v)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("make the message for %s: panic: %v", id, p.Value) })
 	return entity(id), s.cfg.message(d), nil
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/await"
 )
 
 // Open returns an empty store.
@@ -239,9 +240,7 @@ func acquire(ctx context.Context, l *lease.Lease, lost func(error)) (token lease
 
 // pause waits for d on the clock of the system.
 func pause(sys *actor.System, d time.Duration) {
-	var over actor.Latch
-	sys.Clock().AfterFunc(d, func() { over.Open() })
-	sys.Executor().Wait(&over)
+	_ = await.Sleep(context.Background(), sys, d) // fails only with its context
 }
 
 // checkContenders has many owners that repeatedly acquire the lease, hold it for a moment

@@ -91,7 +91,8 @@ var layers = map[string]int{
 
 // layerOf returns the entry for a package's folder.
 func layerOf(dir string) (entry string, ok bool) {
-	if within(dir, "internal/directory") { // it lies between actor and actor/receptionist
+	// These packages lie between actor and the packages in its folder.
+	if within(dir, "internal/directory") || within(dir, "internal/await") || within(dir, "internal/contain") {
 		return "actor", true
 	}
 	for e := range layers {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // Probes are the checks of one management.
@@ -38,11 +39,7 @@ func (r Result) NotReady() []Failure {
 
 // ClusterReady is Cluster.Ready, but it also fails from the first phase of a shutdown on.
 func ClusterReady(cl *cluster.Cluster) (err error) {
-	defer func() {
-		if v := recover(); v != nil { // in a function that was given to ReadyWhen
-			err = fmt.Errorf("panic: %v", v)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { err = errors.New(p.Error()) }) // in a function that was given to ReadyWhen
 	if ShuttingDown(cl) {
 		return fmt.Errorf("%w: node %v is shutting down: %s", cluster.ErrNotReady, cl.Self(), cl.System().StopReason())
 	}

@@ -8,6 +8,9 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 )
 
 // Check is a named condition. Run returns an error if the condition isn't met.
@@ -101,12 +104,8 @@ func Call[T any](ctx context.Context, f func() (T, error)) (T, error) {
 	done := make(chan error, 1)
 	go func() {
 		err := errors.New("the function ended its goroutine")
-		defer func() {
-			if v := recover(); v != nil {
-				err = fmt.Errorf("panic: %v", v)
-			}
-			done <- err
-		}()
+		defer func() { done <- err }()
+		defer contain.Panic(func(p *actor.PanicError) { err = errors.New(p.Error()) })
 		value, err = f()
 	}()
 	select {

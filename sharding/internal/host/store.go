@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/ending"
 )
 
@@ -40,11 +41,7 @@ func callStore(ctx context.Context, clock actor.Clock, limit time.Duration, late
 		}
 		during.End(context.Canceled)
 	}).Stop()
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("the store panics: %v", p)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("the store panics: %v", p.Value) })
 	if err = call(during); err != nil && expired.Load() && !errors.Is(err, ErrReplaced) {
 		return timeout
 	}

@@ -1,0 +1,27 @@
+package await
+
+import (
+	"context"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Sleep waits for d. If ctx ends first, Sleep returns the error of [actor.System.Wait].
+func Sleep(ctx context.Context, sys *actor.System, d time.Duration) error {
+	return Wake(ctx, sys, &actor.Latch{}, d)
+}
+
+// Wake is [Sleep] that also ends when wake opens. It opens wake after d, so wake serves only this wait.
+func Wake(ctx context.Context, sys *actor.System, wake *actor.Latch, d time.Duration) error {
+	defer sys.Clock().AfterFunc(d, func() { wake.Open() }).Stop()
+	return sys.Wait(ctx, wake)
+}
+
+// Within waits until l opens, for at most d or until ctx ends. It reports whether l is open.
+func Within(ctx context.Context, sys *actor.System, l *actor.Latch, d time.Duration) bool {
+	var wake actor.Latch
+	l.Notify(func() { wake.Open() })
+	_ = Wake(ctx, sys, &wake, d) // l has the outcome
+	return l.IsOpen()
+}
