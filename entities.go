@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/config"
+	"github.com/troupe-go/troupe/internal/erasures"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -36,8 +37,7 @@ type entityType struct {
 	started    bool
 	persistent bool
 	adapters   *persistence.Adapters
-	ref        func(id string) actor.PID // nil until the entities have started
-	reminders  any                       // nil, or a *reminder.Service of the type's messages
+	reminders  any // nil, or a *reminder.Service of the type's messages
 }
 
 func (n *Node) entityType(name string) *entityType {
@@ -70,7 +70,10 @@ func Sharded[M any](n *Node, name string, newEntity func(e *Entity) actor.Receiv
 		return nil, fmt.Errorf("entities %q: %w", name, err)
 	}
 	c.New = newEntity
-	return startEntities(n, c)
+	if n.backend.Store == nil {
+		return startEntities(n, c, nil, nil)
+	}
+	return startEntities(n, c, n.backend.Store, n.backend.Store) // the factory may make persistent actors
 }
 
 func completeSharding[M any](n *Node, name string, c sharding.Config[M]) (sharding.Config[M], error) {
@@ -85,17 +88,27 @@ func completeSharding[M any](n *Node, name string, c sharding.Config[M]) (shardi
 	return config.Entities(c, n.settings.Config), err
 }
 
-func startEntities[M any](n *Node, c sharding.Config[M]) (*Entities[M], error) {
+// startEntities starts entities, and completes their postponed erasures in the stores unless journal is nil.
+func startEntities[M any](n *Node, c sharding.Config[M], journal persistence.Journal, snapshots persistence.SnapshotStore) (*Entities[M], error) {
 	t := n.entityType(c.Name)
 	reminders, ok := t.reminders.(*reminder.Service[M])
 	if t.reminders != nil && !ok {
 		return nil, fmt.Errorf("entities %q: their reminders are a %T, not a %T: make Reminders return the entities' type of messages", c.Name, t.reminders, reminders)
 	}
+	var ledger *erasures.Ledger
+	if journal != nil && !c.ProxyOnly && n.HasRole(c.Role) {
+		var err error
+		if ledger, err = erasures.Open(n.System(), erasures.Kind{Name: c.Name, Journal: journal, Snapshots: snapshots}); err != nil {
+			return nil, err
+		}
+	}
 	entities, err := sharding.Start(n.cluster, c)
 	if err != nil {
 		return nil, err
 	}
-	t.started, t.ref = true, func(id string) actor.PID { return entities.Ref(id).PID() }
+	if t.started = true; ledger != nil {
+		ledger.Start(func(id string) actor.PID { return entities.Ref(id).PID() })
+	}
 	if reminders != nil {
 		if err := reminders.Start(n.cluster, entities.Ref); err != nil {
 			return nil, err
@@ -169,7 +182,7 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 		c.ID, c.Epoch = name+"/"+e.ID(), e.Epoch()
 		return newEntity(e, c)
 	}
-	return startEntities(n, cfg.Sharding)
+	return startEntities(n, cfg.Sharding, cfg.Persistence.Journal, cfg.Persistence.Snapshots)
 }
 
 // unstorable stands in for an entity whose id no store accepts. The sender is at fault, so it refuses

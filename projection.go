@@ -6,11 +6,8 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"strings"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -41,9 +38,7 @@ func Projection(n *Node, name string, of sharding.Region, handle func(ctx contex
 		case n.backend.Offsets == nil:
 			return nil, errNoStore
 		}
-		return projection.AtLeastOnce(n.backend.Offsets, func(ctx context.Context, events []projection.Event) error {
-			return n.handled(cfg, events, handle(ctx, events))
-		}), nil
+		return projection.AtLeastOnce(n.backend.Offsets, handle), nil
 	})
 }
 
@@ -56,9 +51,7 @@ func SQLProjection(n *Node, name string, of sharding.Region, handle func(ctx con
 			return nil, errNoHandler
 		}
 		db, err := n.DB()
-		return projection.InTransaction(db, func(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
-			return n.handled(cfg, events, handle(ctx, tx, events))
-		}), err
+		return projection.InTransaction(db, handle), err
 	})
 }
 
@@ -87,32 +80,6 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 		err = projection.HoldDeletions(n.System(), name, cfg.Projection.Filter, ref)
 	}
 	return ref, err
-}
-
-// handled follows each call of a projection's handler, and returns the handler's error.
-func (n *Node) handled(cfg []ProjectionConfig, events []projection.Event, err error) error {
-	if err == nil && len(cfg) == 1 && cfg[0].HoldDeletions {
-		n.wakeDeleted(events)
-	}
-	return err
-}
-
-// wakeDeleted starts the entities whose deletion a projection sees late. The node that had postponed the erasure may have ended,
-// and a recovery completes the erasure.
-func (n *Node) wakeDeleted(events []projection.Event) {
-	sys := n.System()
-	for _, e := range events {
-		if e.Name != persistence.DeletedName || sys.Clock().Now().Sub(e.Time) < time.Second {
-			continue
-		}
-		kind, id, _ := strings.Cut(e.PersistenceID, "/")
-		if t := n.types[kind]; t != nil && t.ref != nil {
-			answer := sys.Promise(time.Minute, func(any, error) {})
-			if err := t.ref(id).Offer(actor.Identify{}, answer.PID()); err != nil {
-				answer.Fail(err)
-			}
-		}
-	}
 }
 
 func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, target func() (projection.Target, error)) (err error) {

@@ -27,7 +27,7 @@ func (c Closing) Decide(s Account, command Command) persistence.Effect[Account, 
 	if command.(Change).By == 0 {
 		return persistence.Reply(c.Delete(), command, Account{})
 	}
-	return c.Accounts.Decide(s, command)
+	return c.Accounts.Decide(s, command).Tag("changes")
 }
 
 // archive is a service whose projection must see every change of its accounts.
@@ -39,11 +39,13 @@ type archive struct {
 	down               atomic.Bool
 	sum                atomic.Int64
 	takes, stopTimeout time.Duration // of a batch
+	tag                string        // that the projection selects
+	released, skips    bool          // no HoldDeletions; SkipRecovery
 }
 
 func (a *archive) setup(n *troupe.Node) (err error) {
 	require.NoError(a.t, register(n))
-	stored := persistence.Config[Account]{SnapshotEvery: 2, DeleteEvents: true}
+	stored := persistence.Config[Account]{SnapshotEvery: 2, DeleteEvents: true, SkipRecovery: a.skips}
 	a.accounts, err = troupe.EventSourced(n, "account", Closing{}, troupe.EntityConfig[Account, Command]{Persistence: stored})
 	require.NoError(a.t, err)
 	_, err = troupe.Projection(n, "archive", a.accounts, func(ctx context.Context, events []projection.Event) error {
@@ -60,7 +62,9 @@ func (a *archive) setup(n *troupe.Node) (err error) {
 			a.sum.Add(int64(changed.By))
 		}
 		return nil
-	}, troupe.ProjectionConfig{HoldDeletions: true, Projection: projection.Config{StopTimeout: a.stopTimeout}})
+	}, troupe.ProjectionConfig{
+		HoldDeletions: !a.released, Projection: projection.Config{StopTimeout: a.stopTimeout, Filter: persistence.Filter{Tag: a.tag}},
+	})
 	return err
 }
 
@@ -132,6 +136,65 @@ func TestDeletionsWaitForAProjectionThatMustSeeEverything(t *testing.T) {
 			require.True(t, restarts || a.stored("busy") < 10, "retention has caught up")
 			require.NoError(t, a.waiting())
 		})
+	}
+}
+
+func TestAPostponedErasureIsCompletedAfterItsNodeHasEnded(t *testing.T) {
+	for title, c := range map[string]struct {
+		tag             string
+		released, skips bool
+		hidden          bool // by events of release 0.3, which has no checkpoints
+	}{
+		"the reader doesn't select the deletion": {tag: "changes"},
+		"the hold is removed":                    {released: true},
+		"the entity skips its recovery":          {skips: true},
+		"an older release hides the deletion":    {skips: true, hidden: true},
+	} {
+		t.Run(title, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				store := persistence.NewMemory()
+				a := &archive{t: t, backend: troupe.Backend{Store: store, Offsets: &projection.Memory{}}, tag: c.tag, skips: c.skips}
+				a.down.Store(true)
+				a.start("a")
+				for _, by := range []int{1, 0, 1, 1, 1, 1, 1} {
+					a.change("ada", by)
+				}
+				time.Sleep(time.Minute)
+				require.NoError(t, a.node.System().Stop(context.Background()))
+				time.Sleep(time.Minute)
+				isStored := func(id string) bool {
+					at, err := store.OffsetOf(t.Context(), id, 1)
+					require.NoError(t, err)
+					return !at.IsZero()
+				}
+				require.True(t, isStored("account/ada"))
+				if c.hidden {
+					appendCopies(t, store, "account/ada", 4)
+				}
+				a.down.Store(false)
+				a.released = c.released
+				a.start("b")
+				time.Sleep(2 * time.Minute)
+				require.NoError(t, a.node.System().Stop(context.Background()))
+				time.Sleep(2 * time.Minute)
+				require.False(t, isStored("account/ada"))
+				require.False(t, isStored("troupe.erasures/account"))
+				require.True(t, c.released || a.sum.Load() >= 6, "the reader has seen the erased event")
+			})
+		})
+	}
+}
+
+// appendCopies appends the last event of id n more times.
+func appendCopies(t *testing.T, store *persistence.Memory, id string, n int) {
+	var last persistence.Event
+	for e, err := range store.Replay(t.Context(), id, 1, persistence.SeqMax) {
+		require.NoError(t, err)
+		last = e
+	}
+	for range n {
+		last.Seq++
+		require.NoError(t, store.Append(t.Context(), id, last.Epoch, []persistence.Event{last}))
 	}
 }
 

@@ -77,7 +77,7 @@ func (b sharedNotebook) Evolve(s Notes, n Note, _ replicated.Origin) Notes {
 
 // feedInto starts entities of another type, and a feed to them.
 func feedInto[M any](w *world, n *node, newEntity func(*sharding.Entity) actor.Receiver[M], message func(Note) M) *sharding.Sharding[M] {
-	entities, err := sharding.Start(n.Cluster, sharding.Config[M]{Name: "other", Shards: 1, New: newEntity})
+	entities, err := sharding.Start(n.Cluster, sharding.Config[M]{Name: "other", Shards: 1, New: newEntity, PassivateAfter: w.shards.PassivateAfter})
 	require.NoError(w.t, err)
 	n.feed, err = feed.Start(n.Cluster, entities, feed.Config[M]{
 		Name: "notes", Source: w.topic.Source("g"), DeadLetter: w.deadLetter,
@@ -219,4 +219,59 @@ func TestCopiesOfAStashedRecordHaveNoEffectAfterItsConfirmation(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, []string{"open", "1", "2"}, s.Texts)
 	})
+}
+
+// diary is a durable state that ignores a repeated note.
+type diary struct {
+	persistence.StateEffects[Notes]
+}
+
+func (d diary) Decide(s Notes, n Note) persistence.Effect[Notes, Notes] {
+	switch {
+	case n.Text == "?" || slices.Contains(s.Texts, n.Text):
+		return d.None().Then(replyState)
+	case n.Text == "delete":
+		return d.Delete()
+	}
+	return d.Persist(notebook{}.Evolve(s, n))
+}
+
+func TestRedeliveredRecordsDoNotBringBackDeletedDataOfEntitiesThatReadOnlyTheirLastEvents(t *testing.T) {
+	for _, skips := range []bool{false, true} {
+		run(t, 2, func(t *testing.T, w *world) {
+			w.shards.PassivateAfter = 2 * time.Second
+			n := w.host()
+			diaries := feedInto(w, n, func(e *sharding.Entity) actor.Receiver[Note] {
+				cfg := persistence.Config[Notes]{ID: "diary/" + e.ID(), Epoch: e.Epoch(), Journal: w.store, SkipRecovery: skips}
+				return persistence.NewState[Notes, Note](diary{}, cfg)
+			}, func(n Note) Note { return n })
+			tell := func(texts ...string) {
+				for _, text := range texts {
+					diaries.Ref("a").Tell(Note{text})
+				}
+			}
+			passivate := func() {
+				time.Sleep(time.Second)
+				w.Until("the entity is passivated", time.Minute, func() bool { return diaries.Stats().Entities == 0 })
+			}
+			w.append(1, "a", "secret")
+			w.catchUp()
+			tell(numbers(0, 40)...) // earlier states are deleted
+			passivate()
+			w.append(0, "a", "other secret", "other secret")
+			w.catchUp()
+			tell("delete")
+			for _, want := range [][]string{nil, {"new"}} {
+				tell(want...)
+				passivate()
+				before := n.feed.Stats().Duplicates
+				w.topic.Rewind("g")
+				w.catchUp()
+				require.Equal(t, before+3, n.feed.Stats().Duplicates)
+				s, err := actor.AskAs[Notes](t.Context(), diaries.Ref("a"), Note{"?"})
+				require.NoError(t, err)
+				require.True(t, skips || slices.Equal(want, s.Texts), "%v", s.Texts)
+			}
+		})
+	}
 }

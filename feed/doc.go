@@ -8,8 +8,8 @@
 //     previous one. Entities don't wait for each other.
 //   - A record is committed only when it and all earlier records of its partition are confirmed, skipped, or
 //     stored as dead letters.
-//   - A record has exactly one effect on an event-sourced entity, through crashes, rebalances, hand-offs and
-//     deletions, and even if a former member still delivers it. The entity stores the record's position with
+//   - A record has exactly one effect on an event-sourced entity or a durable state, through crashes, rebalances,
+//     hand-offs and deletions, and even if a former member still delivers it. The entity stores the record's position with
 //     the record's events.
 //   - Any other entity gets a record at least once, and so does a replicated entity, or an entity to which the
 //     record is forwarded. While an entity stays in memory on one node, it isn't sent records

@@ -50,7 +50,7 @@ func TestARecoveryAllocatesForDecodingOnly(t *testing.T) {
 		const events = 1000
 		got := testing.AllocsPerRun(10, func() {
 			var r recovered[int]
-			if err := a.replay(l, sys, events, &r); err != nil || r.state != events {
+			if err := a.replay(l, sys, a.cfg.Journal.Replay(l, a.cfg.ID, 1, events), events, &r); err != nil || r.state != events {
 				t.Fatal(r.state, err)
 			}
 		})

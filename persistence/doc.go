@@ -30,8 +30,9 @@
 //     are deleted only when a stored snapshot contains them.
 //   - A release destroys no stored field that its types lack. A durable state keeps such fields. A
 //     snapshot that lacks their effect is skipped by a release that has them, and replaces no events.
-//   - A redelivered command or record doesn't bring back what [Effects.Delete] has erased. This needs
-//     remembered commands or stored positions, which durable states and actors with SkipRecovery lack.
+//   - A redelivered record or command doesn't bring back what [Effects.Delete] has erased.
+//     This holds for those that led to events, and needs [Config].RememberCommands for commands.
+//   - An erasure that was interrupted or postponed is completed by the actor's next recovery at the latest.
 //
 // # Duties
 //
@@ -65,6 +66,6 @@
 package persistence
 
 // Reading order: behaviour.go, effect.go, deduplication.go, positions.go, reminders.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
-// unknown.go, adapter.go, snapshotting.go, retention.go, timeout.go, permits.go; for stores event.go, head.go,
+// tail.go, unknown.go, adapter.go, snapshotting.go, retention.go, timeout.go, permits.go; for stores event.go, head.go,
 // journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go, stats.go,
 // driver.go, errors.go, mistakes.go, trace.go.

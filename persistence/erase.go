@@ -55,29 +55,6 @@ func (a *eventSourced[S, C, E]) delete(ctx *actor.Context, id CommandID, e Effec
 // deletionEventsMax is the most events that delete appends.
 const deletionEventsMax = 4
 
-// completeDeletion deletes what precedes a deletion at the end of the journal. It is for actors that skip their recovery.
-func (a *eventSourced[S, C, E]) completeDeletion(l *idleTimeout, highest uint64) error {
-	if highest < 2 {
-		return nil
-	}
-	var deletion uint64
-	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, highest-min(highest, deletionEventsMax)+1, highest) {
-		if errors.Is(err, ErrCorrupt) { // this actor doesn't need its events
-			break
-		}
-		if err != nil {
-			return err
-		}
-		if e.Name == DeletedName {
-			deletion = e.Seq
-		}
-	}
-	if l.progress(); deletion < 2 {
-		return nil
-	}
-	return a.eraseTo(l, deletion-1)
-}
-
 // erase deletes everything up to an event, and then carries out the rest of e.
 func (a *eventSourced[S, C, E]) erase(ctx *actor.Context, e Effect[S, E], to uint64) {
 	a.erased, a.dropped, a.kept = to, to, nil

@@ -140,7 +140,7 @@ func (a *eventSourced[S, C, E]) recovered(ctx *actor.Context, r recovered[S], er
 		return
 	}
 	a.state, a.seq, a.window, a.reminders, a.positions = r.state, r.seq, r.window, r.reminders, r.positions
-	a.ignored, a.original = r.ignored, r.original
+	a.ignored, a.original, a.erased = r.ignored, r.original, r.erase
 	a.warnOfIgnored(ctx)
 	if r.snapshot > 0 {
 		a.kept = []uint64{r.snapshot}
@@ -212,6 +212,7 @@ func (a *eventSourced[S, C, E]) verify(ctx *actor.Context, e Effect[S, E]) {
 		switch {
 		case err == nil:
 			a.finish(ctx, e)
+			a.noteConfirmed(ctx)
 			return
 		case errors.Is(err, ErrInDoubt):
 			err = fmt.Errorf("%w: %v", ErrUnavailable, err) // not in doubt: there was nothing to store
@@ -236,7 +237,9 @@ type commandWrite[S, E any] struct {
 func (a *eventSourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effect[S, E], changes tokens) {
 	w := &commandWrite[S, E]{effect: e, position: a.feedPosition(ctx), tokens: changes}
 	var err error
-	if w.stored, w.events, err = a.encode(ctx, e); err == nil && (len(changes) > 0 || w.position != nil) {
+	if w.stored, w.events, err = a.encode(ctx, e); err == nil && a.readsTail() {
+		err = a.addCheckpoint(ctx, w)
+	} else if err == nil && (len(changes) > 0 || w.position != nil) {
 		if len(changes) > 0 {
 			w.stored = a.prependHandled(ctx, changes.record(), w.stored)
 		}
@@ -287,7 +290,7 @@ func (a *eventSourced[S, C, E]) persisted(ctx *actor.Context, w *commandWrite[S,
 	if !a.saving && a.snapshotDue(before, w.events) {
 		a.saveSnapshot(ctx)
 	}
-	a.dropStale(ctx)
+	a.dropStale(ctx, before)
 	if a.cfg.Publish && len(w.events) > 0 {
 		ctx.System().Publish(Stored[E]{a.cfg.ID, a.seq, w.events})
 	}

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// positionsKey is the key of an outcome that has positions in place of answers.
+	// positionsKey is the key of an outcome that has positions in place of answers. In a checkpoint, the outcome's number
+	// is the last event of a postponed erasure.
 	positionsKey = "\x00troupe.feed.positions"
 	// positionsMax is how many logs an actor has positions for. It forgets the log that has been silent the
 	// longest.
@@ -68,17 +69,25 @@ func readPositions(o outcome) (p positions) {
 	return p
 }
 
-// feedPosition returns the position to store for the present command; none unless a feed has sent it, recoveries
-// read all events, and the behaviour allows other events in its journal.
+// feedPosition returns the position to store for the present command; none unless a feed has sent it, and
+// the behaviour allows other events in its journal.
 func (a *eventSourced[S, C, E]) feedPosition(ctx *actor.Context) positions {
 	step := relay.OwnStep(ctx)
-	if step == nil || a.whole || a.cfg.partial() {
+	if step == nil {
 		return nil
 	}
 	if _, none := a.hooks.(relay.Positionless); none {
 		return nil
 	}
 	return positionOf(step)
+}
+
+// noteConfirmed adds the position of a confirmed record without events, for the next deletion, snapshot or checkpoint. After a
+// deletion, a redelivery of the record might lead to events.
+func (a *eventSourced[S, C, E]) noteConfirmed(ctx *actor.Context) {
+	if p := a.feedPosition(ctx); p != nil && relay.OwnStep(ctx).IsConfirmed() {
+		a.positions = a.positions.merge(p)
+	}
 }
 
 var errUnhandled = errors.New("the entity doesn't handle the command")

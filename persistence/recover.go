@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"reflect"
 	"runtime/debug"
 	"time"
@@ -79,7 +80,7 @@ func (a *eventSourced[S, C, E]) rebuild(l *idleTimeout, sys *actor.System) (r re
 	highest := a.cfg.RecoverTo
 	if highest == 0 { // it will write
 		if !a.cfg.SkipRecovery {
-			l.Context = prefetch.With(l.Context, &prefetch.Request{Snapshot: a.cfg.Snapshots != nil, LastOnly: a.whole})
+			l.Context = prefetch.With(l.Context, &prefetch.Request{Snapshot: a.cfg.Snapshots != nil, LastOnly: a.whole, WithPrevious: a.whole})
 		}
 		if highest, err = a.cfg.Journal.Claim(l, a.cfg.ID, a.cfg.Epoch); err != nil {
 			return r, err
@@ -87,23 +88,30 @@ func (a *eventSourced[S, C, E]) rebuild(l *idleTimeout, sys *actor.System) (r re
 		l.progress()
 	}
 	if a.cfg.SkipRecovery {
-		return recovered[S]{state: a.firstState(), seq: highest}, a.completeDeletion(l, highest)
+		err = a.skipRecovery(l, highest, &r)
+	} else {
+		err = a.restore(l, sys, highest, &r)
 	}
-	if err := a.loadSnapshot(l, sys, highest, &r); err != nil {
-		return r, err
+	if err == nil {
+		err = a.completeErasure(l, &r)
+	}
+	return r, err
+}
+
+// restore puts the state after the event highest into r.
+func (a *eventSourced[S, C, E]) restore(l *idleTimeout, sys *actor.System, highest uint64, r *recovered[S]) error {
+	if err := a.loadSnapshot(l, sys, highest, r); err != nil || r.seq == highest {
+		return err
 	}
 	l.progress()
-	if a.whole && highest > 0 {
-		r.seq = highest - 1 // the last state is enough
-		if err := a.findHiddenDeletion(l, highest, &r); err != nil {
-			return r, err
-		}
+	if !a.whole {
+		return a.replay(l, sys, a.cfg.Journal.Replay(l, a.cfg.ID, r.seq+1, highest), highest, r)
 	}
-	if err := a.replay(l, sys, highest, &r); err != nil || r.erase == 0 || a.cfg.RecoverTo > 0 {
-		return r, err
+	tail, err := a.lastState(l, highest, r)
+	if err != nil {
+		return err
 	}
-	l.progress()
-	return r, a.eraseTo(l, r.erase)
+	return a.replay(l, sys, tail, highest, r)
 }
 
 // firstState returns the state before the first event.
@@ -183,11 +191,9 @@ func (a *eventSourced[S, C, E]) readSnapshot(sys *actor.System, snap Snapshot) (
 // tellEvery is how often a long recovery logs how far it has got.
 const tellEvery = 10 * time.Second
 
-// replay applies every event after r's snapshot, up to highest, to r.
-func (a *eventSourced[S, C, E]) replay(l *idleTimeout, sys *actor.System, highest uint64, r *recovered[S]) (err error) {
-	if r.seq == highest {
-		return nil
-	}
+// replay applies history, which has the events after r.seq and up to highest, to r.
+func (a *eventSourced[S, C, E]) replay(l *idleTimeout, sys *actor.System, history iter.Seq2[Event, error], highest uint64,
+	r *recovered[S]) (err error) {
 	defer func() {
 		if r.evolving != "" { // Evolve has panicked
 			v := recover()
@@ -196,7 +202,7 @@ func (a *eventSourced[S, C, E]) replay(l *idleTimeout, sys *actor.System, highes
 	}()
 	var events []E // what a stored event means; reused for the next one
 	told, layouts := l.progress(), &countsOf(sys).layouts
-	for stored, err := range a.cfg.Journal.Replay(l, a.cfg.ID, r.seq+1, highest) {
+	for stored, err := range history {
 		if err != nil {
 			return err
 		}
@@ -253,7 +259,7 @@ func (r *recovered[S]) remember(stored Event) error {
 // note adds a remembered command, positions of feeds, or a change of the reminders.
 func (r *recovered[S]) note(o outcome) {
 	if o.id.Key == positionsKey {
-		r.positions = r.positions.merge(readPositions(o))
+		r.positions, r.erase = r.positions.merge(readPositions(o)), max(r.erase, o.id.Number)
 		return
 	}
 	if o.id.Key == erasedKey {

@@ -30,7 +30,7 @@ func (c Config[S]) whenRead(l *idleTimeout, to uint64, erases bool, remove func(
 		}
 		return nil
 	}
-	switch now, err := gate.Admit(retention.Deletion{ID: c.ID, To: to, Erases: erases, Run: later}, c.writeTimeout()/2); {
+	switch now, err := gate.Admit(l, retention.Deletion{ID: c.ID, To: to, Erases: erases, Run: later}, c.writeTimeout()/2); {
 	case err != nil:
 		return fmt.Errorf("%w: %v", ErrUnavailable, err)
 	case !now:
@@ -40,30 +40,23 @@ func (c Config[S]) whenRead(l *idleTimeout, to uint64, erases bool, remove func(
 	return remove(l)
 }
 
-// isErasing reports whether a deletion is postponed. A snapshot would then hide the deletion from a recovery, which must complete it.
-func (a *eventSourced[S, C, E]) isErasing(sys *actor.System) bool {
+// erasingTo returns the last event of a postponed erasure, or 0. No later write may hide that erasure from a recovery, which must complete it.
+func (a *eventSourced[S, C, E]) erasingTo(sys *actor.System) uint64 {
 	gate, err := retention.Of(sys)
-	return err != nil || gate.IsErasing(a.cfg.ID)
+	if err != nil { // the system has stopped, so it is unknown whether the erasure has ended
+		return a.erased
+	}
+	return gate.ErasingTo(a.cfg.ID)
 }
 
-// findHiddenDeletion looks for a deletion among the states before the last one. A node that had postponed the erasure may have ended.
-func (a *eventSourced[S, C, E]) findHiddenDeletion(l *idleTimeout, highest uint64, r *recovered[S]) error {
-	if gate, err := retention.Of(l.sys); err != nil || highest < 3 || !gate.Holds(a.cfg.ID) {
+// completeErasure deletes what a recovery has found before a deletion. A ledger knows the deletions that release 0.3 has hidden.
+func (a *eventSourced[S, C, E]) completeErasure(l *idleTimeout, r *recovered[S]) error {
+	if gate, err := retention.Of(l.sys); err == nil {
+		r.erase = max(r.erase, gate.Owed(a.cfg.ID))
+	}
+	if r.erase == 0 || a.cfg.RecoverTo > 0 {
 		return nil
 	}
-	preceded := false
-	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, 1, highest-1) {
-		if errors.Is(err, ErrCorrupt) { // this actor doesn't need its earlier states
-			break
-		}
-		if err != nil {
-			return err
-		}
-		if e.Name == DeletedName && preceded {
-			r.erase = e.Seq - 1
-		}
-		preceded = true
-		l.progress()
-	}
-	return nil
+	l.progress()
+	return a.eraseTo(l, r.erase)
 }

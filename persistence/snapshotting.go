@@ -23,7 +23,7 @@ func (a *eventSourced[S, C, E]) snapshotDue(before uint64, events []E) bool {
 // can change the state meanwhile. Only one snapshot is saved at a time; one that falls due
 // in between is skipped.
 func (a *eventSourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
-	if a.cfg.partial() || a.isErasing(ctx.System()) {
+	if a.cfg.partial() || a.erasingTo(ctx.System()) > 0 {
 		return
 	}
 	sys := ctx.System()

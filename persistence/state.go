@@ -71,13 +71,13 @@ func (c Config[S]) checkWhole() error {
 	return nil
 }
 
-// dropStale deletes the states before the current one when there are enough of them.
-func (a *eventSourced[S, C, E]) dropStale(ctx *actor.Context) {
+// dropStale deletes the events up to a number, which precede the last append, when there are enough of them.
+func (a *eventSourced[S, C, E]) dropStale(ctx *actor.Context, to uint64) {
 	if !a.whole || a.saving || a.seq < a.dropped+staleMax {
 		return
 	}
 	a.saving = true
-	sys, cfg, to := ctx.System(), a.cfg, a.seq-1
+	sys, cfg := ctx.System(), a.cfg
 	actor.Go(ctx, func(c context.Context) (any, error) {
 		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) {
 			return nil, cfg.whenRead(l, to, false, func(l *idleTimeout) error {

@@ -7,7 +7,7 @@
 //     caught up, even if the actor has stopped meanwhile.
 //   - A reader that is behind delays only the deletions of the ids that it reads.
 //   - Postponed deletions are bounded, and [Gate.Err] reports them. They end with their node; the actor's next recovery or
-//     snapshot asks for them again.
+//     snapshot asks for them again. An erasure is recorded in its [Ledger] before it is postponed; see package erasures.
 package retention
 
 // Read gate.go.

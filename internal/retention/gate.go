@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -38,6 +39,14 @@ type Deletion struct {
 	Run func() error
 }
 
+// Ledger keeps the postponed erasures of one kind of entities beyond the life of their node.
+type Ledger interface {
+	// Record stores that the events of id are to be erased up to a sequence number.
+	Record(ctx context.Context, id string, to uint64) error
+	// Owed returns the sequence number of an erasure that is known to be incomplete, or 0. It doesn't block.
+	Owed(id string) uint64
+}
+
 type key struct {
 	id     string
 	erases bool
@@ -58,13 +67,14 @@ type Gate struct {
 
 	mu        sync.Mutex
 	queues    []*queue
+	ledgers   map[string]Ledger // by the part of the persistence id before the first slash
 	postponed map[key]*Deletion // each is in exactly one queue
 }
 
 // Of returns the gate of a system.
 func Of(sys *actor.System) (*Gate, error) {
 	return actor.Extension(sys, func(*actor.System) (*Gate, error) {
-		g := &Gate{sys: sys, life: ending.New()}
+		g := &Gate{sys: sys, life: ending.New(), ledgers: map[string]Ledger{}}
 		sys.Stopped().Notify(func() { g.life.End(actor.ErrStopped) })
 		return g, nil
 	})
@@ -90,15 +100,39 @@ func (g *Gate) queuesOf(id string) (found []*queue) {
 	return found
 }
 
-// Holds reports whether deletions of a persistence id may be postponed.
-func (g *Gate) Holds(id string) bool { return len(g.queuesOf(id)) > 0 }
+// AddLedger records the postponed erasures of the persistence ids that begin with kind and a slash.
+func (g *Gate) AddLedger(kind string, l Ledger) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.ledgers[kind] = l
+}
+
+func (g *Gate) ledgerOf(id string) Ledger {
+	kind, _, _ := strings.Cut(id, "/")
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.ledgers[kind]
+}
+
+// Owed returns the result of [Ledger.Owed], or 0 for an id without a ledger.
+func (g *Gate) Owed(id string) uint64 {
+	if l := g.ledgerOf(id); l != nil {
+		return l.Owed(id)
+	}
+	return 0
+}
 
 // Admit reports whether the caller may delete now, after waiting for the readers for at most limit. Otherwise the gate runs
 // the deletion later. Admit returns an error for an erasure that it can neither admit nor postpone.
-func (g *Gate) Admit(d Deletion, limit time.Duration) (bool, error) {
+func (g *Gate) Admit(ctx context.Context, d Deletion, limit time.Duration) (bool, error) {
 	behind, cause := g.awaitUnlessStuck(g.queuesOf(d.ID), d, min(limit, patience))
 	if behind == nil {
 		return true, nil
+	}
+	if l := g.ledgerOf(d.ID); l != nil && d.Erases && g.ErasingTo(d.ID) < d.To {
+		if err := l.Record(ctx, d.ID, d.To); err != nil {
+			return false, err
+		}
 	}
 	if !g.postpone(behind, d, cause) && d.Erases { // the next snapshot repeats a retention
 		return false, fmt.Errorf("%d deletions already wait, because %w", postponedMax, cause)
@@ -140,8 +174,11 @@ func (g *Gate) postpone(q *queue, d Deletion, cause error) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	k := key{d.ID, d.Erases}
-	if _, known := g.postponed[k]; !known && !g.enqueue(q, k, cause) {
+	switch waiting := g.postponed[k]; {
+	case waiting == nil && !g.enqueue(q, k, cause):
 		return false
+	case waiting != nil && d.Erases && waiting.To > d.To:
+		return true
 	}
 	if g.postponed == nil {
 		g.postponed = map[key]*Deletion{}
@@ -220,12 +257,14 @@ func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, st
 	return len(q.order) > 0, err != nil
 }
 
-// IsErasing reports whether the erasure of a persistence id is postponed.
-func (g *Gate) IsErasing(id string) bool {
+// ErasingTo returns the last event of the postponed erasure of a persistence id, or 0 if there is none.
+func (g *Gate) ErasingTo(id string) uint64 {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	_, postponed := g.postponed[key{id, true}]
-	return postponed
+	if d := g.postponed[key{id, true}]; d != nil {
+		return d.To
+	}
+	return 0
 }
 
 // Err says why deletions have been waiting for some time, or returns nil.

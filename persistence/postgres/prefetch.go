@@ -62,7 +62,10 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 		}
 		if h.Highest > h.DeletedTo {
 			from := h.DeletedTo + 1
-			if p.request.LastOnly {
+			switch {
+			case p.request.WithPrevious:
+				from = max(from, h.Highest-1)
+			case p.request.LastOnly:
 				from = h.Highest
 			}
 			eventIDs, afterSnapshot = append(eventIDs, w.id), append(afterSnapshot, p.request.Snapshot && !p.request.LastOnly)
@@ -116,9 +119,10 @@ func (s *Store) prefetchedIn(ctx context.Context, id string) *prefetched {
 	return nil
 }
 
-// covers reports whether the tail has exactly the events from one number to another.
+// covers reports whether the tail has exactly the events from one number to another, apart from deleted events.
 func (p *prefetched) covers(from, to uint64) bool {
 	events := p.tail.Events
+	from = max(from, p.tail.DeletedTo+1)
 	for i, e := range events {
 		if e.Seq != from+uint64(i) {
 			return false

@@ -14,7 +14,8 @@ import (
 //
 // It applies to persistence.Config.DeleteEvents, to earlier durable states and to the effect Delete. While the projection is behind,
 // these succeed as usual, and the node removes the data when the projection has caught up. If the node ends before that, the
-// actor's next recovery or snapshot takes over. The node's health reports deletions that wait.
+// actor's next recovery or snapshot takes over; package troupe starts an entity whose erasure is incomplete.
+// The node's health reports deletions that wait.
 func HoldDeletions(sys *actor.System, name string, filter persistence.Filter, ref actor.Ref[Command]) error {
 	gate, err := retention.Of(sys)
 	if err != nil {

@@ -42,6 +42,7 @@ var layers = map[string]int{
 	"handoff":               2,
 
 	"internal/certificate": 3,
+	"internal/erasures":    3,
 	"internal/owner":       3,
 	"internal/crossing":    3,
 	"cluster":              3,

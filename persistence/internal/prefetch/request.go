@@ -11,6 +11,8 @@ type Request struct {
 	Snapshot bool
 	// LastOnly says that the recovery replays only the last event.
 	LastOnly bool
+	// WithPrevious extends LastOnly to the last two events.
+	WithPrevious bool
 
 	result atomic.Pointer[any]
 }

@@ -1,0 +1,153 @@
+package erasures
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+const (
+	// sweepPause is the time between two passes over the records.
+	sweepPause = 30 * time.Second
+	// pagePause precedes the first page of a node's first pass, and the further pages of every pass.
+	pagePause = 7 * time.Second
+)
+
+// Start sweeps the records until the system stops. ref returns the entity with an id.
+func (l *Ledger) Start(ref func(id string) actor.PID) {
+	l.ref = ref
+	l.schedule(pagePause)
+	l.sys.Stopped().Notify(func() {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		l.timer.Stop()
+	})
+}
+
+func (l *Ledger) schedule(after time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.timer = l.sys.Clock().AfterFunc(after, func() {
+		if !l.sys.Stopping() {
+			l.sys.Executor().Go(l.run)
+		}
+	})
+}
+
+// run sweeps one page, and schedules the next sweep.
+func (l *Ledger) run() {
+	err := l.sweep()
+	if err != nil { // the store's health reports an outage
+		l.sys.Log().Debug().Str("id", l.id).Err(err).Msg("postponed erasures not checked")
+	}
+	switch {
+	case l.sys.Stopping():
+	case err == nil && l.cursor > 0:
+		l.schedule(pagePause)
+	default:
+		l.schedule(sweepPause)
+	}
+}
+
+// sweep checks the next page of records, starts the entities that owe an erasure, and deletes the leading records that are done.
+func (l *Ledger) sweep() error {
+	page, more, err := l.page()
+	if err != nil {
+		return err
+	}
+	owed, done := map[string]uint64{}, l.deletedTo
+	var ids []string
+	for _, e := range page {
+		r, err := decodeRecord(e.Payload)
+		pending := err == nil && l.gate.ErasingTo(r.id) >= r.to
+		if err == nil && !pending {
+			if pending, err = l.isOwed(r); err != nil {
+				return err
+			}
+			if pending {
+				owed[r.id], ids = r.to, append(ids, r.id)
+			}
+		}
+		if !pending && e.Seq == done+1 {
+			done++
+		}
+	}
+	l.mu.Lock()
+	l.owed = owed
+	l.mu.Unlock()
+	for _, id := range ids {
+		l.wake(id)
+	}
+	if l.cursor = 0; more {
+		l.cursor = page[len(page)-1].Seq
+	}
+	if done == l.deletedTo {
+		return nil
+	}
+	return l.call(func(ctx context.Context) error {
+		err := l.kind.Journal.DeleteTo(ctx, l.id, actor.Epoch{}, done)
+		if err == nil {
+			l.deletedTo = done
+		}
+		return err
+	})
+}
+
+// page reads the records after the cursor, and reports whether more follow.
+func (l *Ledger) page() (page []persistence.Event, more bool, err error) {
+	err = l.call(func(ctx context.Context) error {
+		for e, err := range l.kind.Journal.Replay(ctx, l.id, l.cursor+1, persistence.SeqMax) {
+			if more = len(page) == recordsMax; more || err != nil {
+				return err
+			}
+			page = append(page, e)
+		}
+		return nil
+	})
+	if len(page) > 0 && (l.cursor == 0 || page[0].Seq > l.cursor+1) { // a replay skips deleted events
+		l.deletedTo = page[0].Seq - 1
+	}
+	return page, more, err
+}
+
+// isOwed reports whether data is left before the deletion that a record names.
+func (l *Ledger) isOwed(r record) (left bool, err error) {
+	var follows bool
+	err = l.call(func(ctx context.Context) error {
+		for e, err := range l.kind.Journal.Replay(ctx, r.id, r.to+1, r.to+1) {
+			if err != nil {
+				return err
+			}
+			follows = e.Name == persistence.DeletedName
+		}
+		if !follows { // a later deletion has covered the data, or a repair has removed the deletion
+			return nil
+		}
+		for _, err := range l.kind.Journal.Replay(ctx, r.id, r.to, r.to) {
+			left = true
+			return err
+		}
+		if l.kind.Snapshots == nil {
+			return nil
+		}
+		snapshot, err := l.kind.Snapshots.LoadSnapshot(ctx, r.id, r.to)
+		left = snapshot.Seq > 0 || snapshot.Skipped > 0
+		return err
+	})
+	if errors.Is(err, persistence.ErrCorrupt) { // one damaged entity must not delay the others
+		return follows, nil
+	}
+	return left, err
+}
+
+// wake starts the entity with a persistence id. The next pass repeats a start that fails.
+func (l *Ledger) wake(id string) {
+	answer := l.sys.Promise(sweepPause, func(any, error) {})
+	if err := l.ref(strings.TrimPrefix(id, l.kind.Name+"/")).Offer(actor.Identify{}, answer.PID()); err != nil {
+		answer.Fail(err)
+	}
+}
