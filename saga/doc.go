@@ -15,6 +15,7 @@
 //     After a crash or a move, such a step is repeated even if the deadline has passed meanwhile.
 //   - An attempt that fails while its node stops is repeated without counting, unless the step was refused.
 //   - On one node, an attempt has returned before the next attempt or a compensation begins.
+//   - Requests that wait for a saga count towards the node's memory limit. A refused request is repeated.
 //   - A saga that sleeps, waits or is parked takes no memory.
 //   - A saga keeps the list of steps with which it began. If a release lacks a step that a saga
 //     needs, or can't read its state, the saga is parked until a release that can continue it runs.

@@ -19,6 +19,9 @@ type request struct {
 	JSON []byte `msgpack:"json,omitempty"`
 	// Parked identifies the parking that a retry or a skip ends; see [progress].parkedVersion.
 	Parked int `msgpack:"parked,omitempty"`
+	// FromProgram is true. Programs can cause any number of requests, so these must respect the node's limits. The value of a
+	// field of type any is what distinguishes such work from Troupe's own messages; see overload.IsOwn.
+	FromProgram any `msgpack:"program,omitempty"`
 }
 
 type operation string

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/erasures"
 	"github.com/troupe-go/troupe/internal/errclass"
 	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/started"
@@ -98,8 +100,15 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if entities.Remember == nil {
 		entities.Remember = remember.New(t.journal)
 	}
+	ledger, err := erasures.Open(t.sys, erasures.Kind{Name: kind, Journal: t.journal})
+	if err != nil {
+		return err
+	}
 	if t.entities, err = sharding.Start(t.cluster, entities); err != nil {
 		return err
+	}
+	if !entities.ProxyOnly && (entities.Role == "" || slices.Contains(t.cluster.Config().Roles, entities.Role)) {
+		ledger.Start(func(id string) actor.PID { return t.entities.Ref(id).PID() })
 	}
 	if err := t.reminders.Start(t.cluster, t.entities.Ref); err != nil {
 		return err
@@ -129,13 +138,14 @@ func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err err
 		return answer{}, err
 	}
 	giveUp := t.sys.Clock().Now().Add(callTimeout)
-	tries := 0
+	r.FromProgram = true
+	doubt := false // an earlier try may have had an effect
 	defer func() {
-		if tries > 0 {
+		if doubt {
 			err = afterEarlierRequest(err)
 		}
 	}()
-	for ; ; tries++ {
+	for tries := 0; ; tries++ {
 		try, end := t.limited(ctx, askTimeout)
 		a, err := actor.Ask(try, t.entities.Ref(id), r)
 		end()
@@ -148,6 +158,7 @@ func (t *Type) ask(ctx context.Context, id string, r request) (_ answer, err err
 		if ended := t.pause(ctx, actor.Backoff{Min: 50 * time.Millisecond, Max: time.Second}.Delay(tries, nil)); ended != nil {
 			return a, fmt.Errorf("%w; the last try: %w", ended, err)
 		}
+		doubt = doubt || clusterclass.Of(err) != errclass.NotDone
 	}
 }
 
