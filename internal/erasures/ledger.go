@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/retention"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -137,11 +138,7 @@ func (l *Ledger) call(f func(context.Context) error) (err error) {
 	ctx := ending.New()
 	defer l.sys.Clock().AfterFunc(storeTimeout, func() { ctx.End(actor.ErrTimeout) }).Stop()
 	defer ctx.End(context.Canceled)
-	defer func() {
-		if v := recover(); v != nil {
-			err = &actor.PanicError{Value: v}
-		}
-	}()
+	defer contain.PanicAs(&err)
 	return f(ctx)
 }
 

@@ -6,7 +6,7 @@ package lint
 func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
-		"internal/await", "internal/contain",
+		"internal/await", "internal/contain", "internal/erasures",
 		"internal/asker", "internal/backpressure", "internal/condition", "internal/directory", "internal/owner", "internal/started", "internal/warm", "handoff", "stream", "internal/flow",
 		"client", "delivery", "internal/crossing", "internal/unregistered", "feed", "internal/relay", "testkit", "persistence", "internal/ending", "internal/intern", "internal/memory", "internal/overload", "internal/phi", "internal/roster", "internal/secret", "internal/wire",
 	} {
