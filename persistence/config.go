@@ -78,7 +78,7 @@ type Config[S any] struct {
 	// more. Default false.
 	StoreTraces bool
 	// Permits limits how many actors recover at the same time. Default nil: the actors of a system
-	// that use the same journal share [PermitsDefault].
+	// that use the same journal share [PermitsDefault], which actors without events don't need.
 	Permits *Permits
 }
 

@@ -56,6 +56,10 @@ func (p *Permits) release() {
 	granted()
 }
 
+// claimsDefault is how many recoveries with the default permits may have begun. Only [PermitsDefault] of them read at a time. The
+// others claim their ids, which a journal commits together, and which is all that a new actor needs.
+const claimsDefault = 256
+
 // defaultPermits has the permits of actors whose Config has none. Each journal has its own, so one
 // that hangs holds up only the actors that need it.
 type defaultPermits struct {
@@ -64,12 +68,12 @@ type defaultPermits struct {
 }
 
 type sharedPermits struct {
-	*Permits
-	users int // recoveries that run or wait; without any, the permits are forgotten
+	begin, read *Permits
+	users       int // recoveries that run or wait; without any, the permits are forgotten
 }
 
 // take returns the permits for one recovery from a journal, and what to call after it.
-func (d *defaultPermits) take(j Journal) (permits *Permits, over func()) {
+func (d *defaultPermits) take(j Journal) (permits *sharedPermits, over func()) {
 	if !reflect.ValueOf(j).Comparable() {
 		j = nil // all journals that can't be compared share
 	}
@@ -80,11 +84,11 @@ func (d *defaultPermits) take(j Journal) (permits *Permits, over func()) {
 		if d.byJournal == nil {
 			d.byJournal = make(map[Journal]*sharedPermits)
 		}
-		shared = &sharedPermits{Permits: NewPermits(PermitsDefault)}
+		shared = &sharedPermits{begin: NewPermits(claimsDefault), read: NewPermits(PermitsDefault)}
 		d.byJournal[j] = shared
 	}
 	shared.users++
-	return shared.Permits, func() {
+	return shared, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		if shared.users--; shared.users == 0 {

@@ -2,10 +2,15 @@ package persistence
 
 import (
 	"context"
+	"iter"
+	"strconv"
 	"testing"
+	"testing/synctest"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -50,7 +55,7 @@ func TestEachJournalHasPermits(t *testing.T) {
 	c, overC := s.take(another)
 	require.Same(t, a, b)
 	require.NotSame(t, a, c)
-	require.Equal(t, PermitsDefault, a.free)
+	require.Equal(t, PermitsDefault, a.read.free)
 	overA()
 	still, overStill := s.take(one)
 	require.Same(t, a, still)
@@ -69,4 +74,37 @@ func TestEachJournalHasPermits(t *testing.T) {
 	type outer struct{ Journal } // its type can be compared, but not this value
 	f, _ := s.take(outer{wrapped{Journal: one}})
 	require.Same(t, d, f)
+}
+
+// stalledReplays is a journal whose replays block until they are released.
+type stalledReplays struct {
+	Journal
+	released chan struct{}
+}
+
+func (j stalledReplays) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[Event, error] {
+	<-j.released
+	return j.Journal.Replay(ctx, id, from, to)
+}
+
+func TestOnlyActorsWithEventsWaitForTheDefaultPermits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys, journal := testkit.New(t), stalledReplays{NewMemory(), make(chan struct{})}
+		start := func(id string) {
+			a := &eventSourced[int, int, int]{cfg: Config[int]{ID: id, Journal: journal}}
+			a.recovery(sys)(t.Context(), func(_ recovered[int], err error) { assert.NoError(t, err) })
+		}
+		for n := range PermitsDefault + 5 {
+			require.NoError(t, journal.Append(t.Context(), strconv.Itoa(n), actor.Epoch{}, []Event{{Seq: 1, Name: DeletedName}}))
+			start(strconv.Itoa(n))
+		}
+		synctest.Wait()
+		start("new")
+		synctest.Wait()
+		stats := StatsOf(sys)
+		require.Equal(t, []int{PermitsDefault, 5, 1}, []int{stats.Reading, stats.Waiting, int(stats.Recoveries)})
+		close(journal.released)
+		synctest.Wait()
+		require.EqualValues(t, PermitsDefault+6, StatsOf(sys).Recoveries)
+	})
 }

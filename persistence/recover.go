@@ -19,6 +19,7 @@ import (
 type recovered[S any] struct {
 	state    S
 	seq      uint64
+	pending  uint64       // the claim has found events up to this one, which are yet to be read
 	snapshot uint64       // the snapshot's event number; 0 without one
 	skipped  int          // damaged snapshots that were passed over
 	unread   error        // why the newest intact snapshot can't be read
@@ -41,15 +42,19 @@ func (a *eventSourced[S, C, E]) recovery(sys *actor.System) func(context.Context
 	return func(c context.Context, done func(recovered[S], error)) {
 		began, all := sys.Clock().Now(), countsOf(sys)
 		permits, over := a.cfg.Permits, func() {}
+		var reading *Permits
 		if permits == nil {
-			permits, over = all.permits.take(a.cfg.Journal)
+			var shared *sharedPermits
+			shared, over = all.permits.take(a.cfg.Journal)
+			permits, reading = shared.begin, shared.read
 		}
 		all.waiting.Add(1)
 		permits.acquire(func() {
 			all.waiting.Add(-1)
 			all.running.Add(1)
 			sys.Executor().Go(func() {
-				r, err := a.recover(c, sys, began, permits)
+				r, err := a.recover(c, sys, began, reading)
+				permits.release()
 				over()
 				all.running.Add(-1)
 				done(r, err)
@@ -58,15 +63,26 @@ func (a *eventSourced[S, C, E]) recovery(sys *actor.System) func(context.Context
 	}
 }
 
-// recover rebuilds the state, and returns the permit: it shuts out older owners, loads the
-// newest intact snapshot and replays the events after it. It runs outside the actor's turns,
+// recover rebuilds the state: it shuts out older owners, loads the newest intact snapshot and replays the events after it. Unless
+// reading is nil, an actor with events takes one of those permits before it reads. recover runs outside the actor's turns,
 // which wait for it, and reads only those fields of the actor that never change.
-func (a *eventSourced[S, C, E]) recover(ctx context.Context, sys *actor.System, began time.Time, permits *Permits) (r recovered[S], err error) {
-	defer permits.release()
+func (a *eventSourced[S, C, E]) recover(ctx context.Context, sys *actor.System, began time.Time, reading *Permits) (r recovered[S], err error) {
 	if err := ctx.Err(); err != nil { // the actor stopped while this waited for its permit
 		return r, err
 	}
-	r, err = attempt(ctx, sys, a.cfg.recoveryTimeout(), func(l *idleTimeout) (recovered[S], error) { return a.rebuild(l, sys) })
+	if !a.cfg.partial() {
+		ctx = prefetch.With(ctx, &prefetch.Request{Snapshot: a.cfg.Snapshots != nil, LastOnly: a.whole, WithPrevious: a.whole})
+	}
+	r, err = attempt(ctx, sys, a.cfg.recoveryTimeout(), func(l *idleTimeout) (recovered[S], error) {
+		highest, err := a.claim(l)
+		if err != nil || reading != nil && highest > 0 {
+			return recovered[S]{pending: highest}, err
+		}
+		return a.rebuild(l, sys, highest)
+	})
+	if err == nil && r.pending > 0 {
+		r, err = a.rebuildWhenPermitted(ctx, sys, r.pending, reading)
+	}
 	if err == nil {
 		all := countsOf(sys)
 		all.recoveries.Add(1)
@@ -76,17 +92,35 @@ func (a *eventSourced[S, C, E]) recover(ctx context.Context, sys *actor.System, 
 	return r, err
 }
 
-func (a *eventSourced[S, C, E]) rebuild(l *idleTimeout, sys *actor.System) (r recovered[S], err error) {
-	highest := a.cfg.RecoverTo
-	if highest == 0 { // it will write
-		if !a.cfg.SkipRecovery {
-			l.Context = prefetch.With(l.Context, &prefetch.Request{Snapshot: a.cfg.Snapshots != nil, LastOnly: a.whole, WithPrevious: a.whole})
-		}
-		if highest, err = a.cfg.Journal.Claim(l, a.cfg.ID, a.cfg.Epoch); err != nil {
-			return r, err
-		}
-		l.progress()
+// claim shuts out older owners if the actor will write, and returns the last event to recover.
+func (a *eventSourced[S, C, E]) claim(l *idleTimeout) (highest uint64, err error) {
+	if a.cfg.RecoverTo > 0 {
+		return a.cfg.RecoverTo, nil
 	}
+	defer l.progress()
+	return a.cfg.Journal.Claim(l, a.cfg.ID, a.cfg.Epoch)
+}
+
+// rebuildWhenPermitted waits for a permit, which doesn't count towards the recovery's timeout, and then rebuilds the state.
+func (a *eventSourced[S, C, E]) rebuildWhenPermitted(ctx context.Context, sys *actor.System, highest uint64, p *Permits) (recovered[S], error) {
+	var granted actor.Latch
+	if p.acquire(func() { granted.Open() }); !granted.IsOpen() {
+		all := countsOf(sys)
+		all.running.Add(-1)
+		all.waiting.Add(1)
+		sys.Executor().Wait(&granted)
+		all.waiting.Add(-1)
+		all.running.Add(1)
+	}
+	defer p.release()
+	if err := ctx.Err(); err != nil {
+		return recovered[S]{}, err
+	}
+	return attempt(ctx, sys, a.cfg.recoveryTimeout(), func(l *idleTimeout) (recovered[S], error) { return a.rebuild(l, sys, highest) })
+}
+
+// rebuild reads the state after the event highest, and completes an erasure.
+func (a *eventSourced[S, C, E]) rebuild(l *idleTimeout, sys *actor.System, highest uint64) (r recovered[S], err error) {
 	if a.cfg.SkipRecovery {
 		err = a.skipRecovery(l, highest, &r)
 	} else {
