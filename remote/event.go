@@ -40,7 +40,7 @@ type ConnectionLost struct {
 	UID  uint64
 	// Control is true for the connection for control messages.
 	Control bool
-	// Lost is how many messages the other node has not read, as it has confirmed. They
+	// Lost is how many messages the other node has certainly not read. They
 	// count as dropped for the reason [actor.DropConnectionLost].
 	Lost uint64
 	// InDoubt is how many messages the other node may or may not have read.

@@ -42,7 +42,9 @@ type inbound struct {
 	// hello.
 	frames    proto.Splitter
 	unlimited bool
-	said      uint64 // the last message number that the sender was told
+	said      uint64    // the last message number that the sender was told
+	unsaid    int       // bytes read since the last call of confirmProgress that read the clock
+	saidAt    time.Time // when the sender last got a sign of progress
 	delivery
 	parts    parts
 	pacer    queue.ReadPacer // of ordinary messages
@@ -53,6 +55,12 @@ type inbound struct {
 // receivedEvery is the number of messages after which the sender is told how many have
 // been read.
 const receivedEvery = 4096
+
+// While data arrives, the sender gets a sign of progress every progressEvery, but at most one for progressBytes.
+const (
+	progressEvery = 100 * time.Millisecond
+	progressBytes = 8 << 10
+)
 
 // inboundOwner is what an inbound connection needs of the layer above it.
 type inboundOwner interface {
@@ -137,6 +145,9 @@ func (i *inbound) finishPiece(size int, err error) {
 	i.count(size)
 	if i.got-i.said >= receivedEvery {
 		i.confirmReceived()
+	}
+	if i.unsaid += size; i.unsaid >= progressBytes {
+		i.confirmProgress()
 	}
 	switch {
 	case err == nil && i.unlimited:
@@ -469,6 +480,18 @@ func (i *inbound) system(body []byte) error {
 func (i *inbound) confirmReceived() {
 	if i.open.Load() && i.got != i.said && i.reply(proto.AppendNumber(nil, proto.KindReceived, i.got)) {
 		i.said = i.got
+	}
+}
+
+// confirmProgress tells the sender that this node still reads, even within a message. The sender can't see that by
+// itself, because the network may buffer many seconds of data. Only Data calls it.
+func (i *inbound) confirmProgress() {
+	i.unsaid = 0
+	if !i.open.Load() || i.dead.Load() || !i.lane.CarriesMessages() {
+		return
+	}
+	if now := i.arrival(); now.Sub(i.saidAt) >= progressEvery && i.reply(proto.AppendNumber(nil, proto.KindReceived, i.got)) {
+		i.said, i.saidAt = i.got, now
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
@@ -34,6 +35,7 @@ type node struct {
 	transport transport.Transport
 	stats     counters
 	overload  overload
+	departed  *backpressure.Departures
 	buffers   sync.Pool
 	secrets   atomic.Pointer[secretTable]
 
@@ -61,6 +63,7 @@ func (n *node) log() *zerolog.Logger {
 func newNode(sys *actor.System, cfg Config) *node {
 	n := &node{
 		sys: sys, cfg: cfg, limits: cfg.limits(), scope: sys.Scope(), clock: sys.Clock(), transport: cfg.Transport,
+		departed: backpressure.DeparturesOf(sys),
 	}
 	if n.transport == nil {
 		n.transport = &transport.TCP{}

@@ -54,7 +54,7 @@ type outbound struct {
 	uid     uint64 // the incarnation that has answered; touched by Data only
 
 	stream queue.Stream
-	rest   [][]byte // taken from the queue, and not yet by the transport; touched by Outgoing only
+	rest   unwritten
 
 	// Only the runner of the peer touches the rest.
 	to      uint64 // the incarnation that the stream led to once it was open
@@ -126,27 +126,16 @@ func (o *outbound) close() {
 
 // Outgoing implements transport.Handler.
 func (o *outbound) Outgoing() [][]byte {
-	if len(o.rest) == 0 {
-		o.rest = o.take()
-	}
-	n, size := 0, 0
-	for ; n < len(o.rest) && size < writeMax; n++ {
-		size += len(o.rest[n])
-	}
-	if n == 0 {
+	pieces, size := o.rest.next(o.take)
+	if size == 0 {
 		return nil
 	}
-	pieces := o.rest[:n:n]
-	o.rest = o.rest[n:]
 	o.box.instruments.sentBytes.Add(uint64(size))
 	if o.stream.IsOpened() {
-		o.box.moved[o.kind].Add(1)
+		o.box.noteMoved(o.kind)
 	}
 	return pieces
 }
-
-// writeMax is about how many bytes the transport gets at once. Its next request shows that a slow peer still reads.
-const writeMax = 128 << 10
 
 // take returns all that waits to be written.
 func (o *outbound) take() [][]byte {
@@ -196,7 +185,7 @@ func (o *outbound) frame(b []byte) error {
 	case proto.KindReceived, proto.KindStopped:
 		n, err := proto.ReadNumber(body)
 		if err == nil {
-			o.box.moved[o.kind].Add(1)
+			o.box.noteMoved(o.kind)
 			o.stream.Confirm(n, kind == proto.KindStopped)
 		}
 		return err
@@ -380,7 +369,7 @@ func (o *outbound) pingLast(uid, pong uint64) {
 }
 
 // settle accounts for the messages on a stream that has ended. Those that the other end
-// has not read are lost; if it could not say how many it has read, they are in doubt.
+// has not read are lost; if it could not say how many it has read, those that were written are in doubt.
 func (o *outbound) settle() {
 	missing, certain := o.stream.Missing()
 	if o.settled || missing == 0 && !o.broken {
@@ -389,13 +378,16 @@ func (o *outbound) settle() {
 	o.settled = true
 	b := o.box
 	lost := ConnectionLost{Addr: b.addr, UID: o.to, Control: o.kind == proto.LaneControl}
-	if certain {
-		lost.Lost = missing
-		b.instruments.dropMany(actor.DropConnectionLost, missing)
-		b.node.port.Lost(missing)
-	} else {
-		lost.InDoubt = missing
-		b.instruments.inDoubt.Add(missing)
+	if lost.Lost = missing; !certain {
+		lost.Lost = min(missing, o.rest.discard())
+	}
+	lost.InDoubt = missing - lost.Lost
+	b.instruments.dropMany(actor.DropConnectionLost, lost.Lost)
+	b.node.port.Lost(lost.Lost)
+	b.instruments.inDoubt.Add(lost.InDoubt)
+	if b.node.closing.Load() && lost.Lost > 0 { // no subscriber is left for the event
+		b.node.log().Warn().Str("peer", b.addr).Uint64("lost", lost.Lost).Uint64("inDoubt", lost.InDoubt).
+			Msg("this node stops, and the other node hasn't taken its last messages")
 	}
 	b.node.sys.Publish(lost)
 }

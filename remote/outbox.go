@@ -62,6 +62,14 @@ func (b *outbox) init(n *node, addr string) {
 	b.known.Store(&incarnations{})
 }
 
+// noteMoved records a sign that the peer reads a lane.
+func (b *outbox) noteMoved(lane proto.LaneID) {
+	if lane.CarriesMessages() {
+		b.moved[lane].Add(1)
+		b.node.departed.Add(1)
+	}
+}
+
 // progress returns a number that changes while the peer takes user messages.
 func (b *outbox) progress() (n uint64) {
 	for k := range b.lanes {

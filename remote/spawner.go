@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/callback"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -198,7 +199,27 @@ func (s *spawner) listOwned() (owned []ownedActor) {
 // drainOwned stops the actors that have an owner when they have finished their work. Owners such as
 // the pools of a cluster stop sending when the node begins to leave, so no accepted message is lost.
 func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error {
-	owned, err := awaitLastMessages(ctx, sys, spawner)
+	owned, err := actor.Ask(ctx, spawner, listOwned{})
+	if err != nil || len(owned) == 0 {
+		return err
+	}
+	arrivals := func() (n uint64) {
+		for _, o := range owned {
+			n += actor.Arrivals(o.owner)
+		}
+		return n
+	}
+	phase := sys.PhaseTimeout(actor.PhaseClusterExiting)
+	return backpressure.AfterTransit(ctx, sys, phase, arrivals,
+		func(ctx context.Context) {
+			awaitLastMessages(ctx, sys, spawner, int(phase/2/lastMessagesWait), arrivals)
+		},
+		func(ctx context.Context) error { return stopOwned(ctx, spawner) })
+}
+
+// stopOwned stops the actors that have an owner behind their messages, and waits for their end.
+func stopOwned(ctx context.Context, spawner actor.PID) error {
+	owned, err := actor.Ask(ctx, spawner, listOwned{})
 	if err != nil {
 		return err
 	}
@@ -215,25 +236,27 @@ func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error
 	return nil
 }
 
-// awaitLastMessages waits while data arrives from the nodes of the owners, for half of the phase at most, and
-// returns the actors that are left. A pool stops its routees behind its last message, which ends the wait.
-func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID) ([]ownedActor, error) {
-	limit := sys.Clock().Now().Add(sys.PhaseTimeout(actor.PhaseClusterExiting) / 2)
-	for before, first := uint64(0), true; ; first = false {
+// awaitLastMessages waits while data arrives from the nodes of the owners. A pool stops its routees behind its last
+// message, which ends the wait. For other owners, the wait ends after so many pauses.
+func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID, pauses int, arrivals func() uint64) {
+	for ; pauses > 0; pauses-- {
 		owned, err := actor.Ask(ctx, spawner, listOwned{})
-		var arrivals uint64
+		if err != nil || len(owned) == 0 {
+			return
+		}
+		began, asked := sys.Clock().Now(), map[string]bool{}
 		for _, o := range owned {
-			arrivals += actor.Arrivals(o.owner)
+			if addr := o.owner.Location().Addr; !asked[addr] {
+				asked[addr] = true
+				_, _ = actor.AskAs[actor.ActorIdentity](ctx, o.owner, any(actor.Identify{})) // any answer comes behind the data in transit
+			}
 		}
-		if err != nil || len(owned) == 0 || !first && (arrivals == before || sys.Clock().Now().After(limit)) {
-			return owned, err
-		}
-		before = arrivals
+		congested := sys.Clock().Now().Sub(began) >= lastMessagesWait
 		var due actor.Latch
-		timer := sys.Clock().AfterFunc(lastMessagesWait, func() { due.Open() })
-		if err := sys.Wait(ctx, &due); err != nil {
-			timer.Stop()
-			return nil, err
+		before, timer := arrivals(), sys.Clock().AfterFunc(lastMessagesWait, func() { due.Open() })
+		err = sys.Wait(ctx, &due)
+		if timer.Stop(); err != nil || !congested && arrivals() == before {
+			return
 		}
 	}
 }
