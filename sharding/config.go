@@ -74,11 +74,10 @@ type Config[M any] struct {
 	// to compare it with that of other nodes; it may reject those with -1 or a panic.
 	ShardOf func(id string) int
 	// BufferMax is how many messages may wait on this node, in total, for the home of a
-	// shard or the start of an entity. Default 100 000. No single entity, and no single
-	// shard without a home, may have more messages waiting than there is room left for
-	// others, which is half of BufferMax at most. The excess becomes dead letters with
-	// the reason "buffer full". A higher value bridges longer gaps, but takes more
-	// memory.
+	// shard or the start of an entity. Default 100 000. A single entity gets half of the
+	// room at most, and a single shard without a home three quarters. The excess becomes dead
+	// letters with the reason "buffer full". A backlog that follows its shard doesn't count.
+	// A higher value bridges longer gaps, but takes more memory.
 	BufferMax int
 	// HandOffTimeout is how long the entities of a shard that moves may take to finish
 	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits

@@ -18,9 +18,9 @@
 //     actor.Go, within [Config].HandOffTimeout. If the entity fails or runs out of time, the remaining
 //     messages wait for its next start, also on another node, ahead of later messages.
 //   - While a shard hands off, it still serves the asks of the entities that hand off, on any node.
-//   - Tell waits for a full connection, and for a full buffer until nothing has moved for 3 s.
+//   - Tell waits for a full connection, and for a full buffer while another node hands off or until nothing has moved for 3 s.
 //   - Every message that can't be delivered becomes a dead letter with a reason. Buffers
-//     are bounded by [Config].BufferMax.
+//     are bounded by [Config].BufferMax, except that a backlog that moves counts as a mailbox does.
 //   - When a host crashes, its shards get new homes once the host has been declared dead and the
 //     removal margin has passed; other shards aren't affected. Messages to known homes need no
 //     coordinator.
@@ -81,6 +81,6 @@
 package sharding
 
 // Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
-// lease, shardlease; placement, coordinator; zonerouter, region, region_lease, region_actor; engine, health, leave,
+// lease, shardlease; placement, coordinator; zonerouter, region, region_lease, region_transit, region_actor; engine, health, leave,
 // registry, sharding, declaration, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
 // protocol as values, and internal/host routes messages and runs the entities.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/sharding/internal/core"
@@ -56,6 +57,11 @@ type region struct {
 	left    bool           // the core has nothing left to hand over
 	granted core.HostShard // the latest
 	drains  []*drain
+
+	handOff    core.BeginHandOff                          // the latest of this node's own shards
+	heldAt     time.Time                                  // when a hand-off of another node has last begun, or was repeated
+	arrivals   map[membership.Node]*backpressure.Progress // while a leave waits for markers
+	departures backpressure.Progress
 }
 
 // regionRef is the region as its host sees it.

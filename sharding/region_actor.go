@@ -75,7 +75,10 @@ func (r *region) Receive(ctx *actor.Context) {
 	case core.Retired:
 		r.retire(m.From)
 		r.toCoordinator(ctx)
-	case core.Query, core.Registered, core.Refused, core.Homes, core.BeginHandOff, core.HandOff, core.LastSent, core.Released:
+	case core.Query, core.Registered, core.Refused, core.Homes, core.HandOff, core.LastSent, core.Released:
+		r.core.Receive(now, m)
+	case core.BeginHandOff:
+		r.noteHandOff(now, m)
 		r.core.Receive(now, m)
 	case core.HostShard:
 		r.granted = m
@@ -103,8 +106,7 @@ func (r *region) Receive(ctx *actor.Context) {
 		ctx.AfterKey(leaveLate{}, r.leaveMax, leaveLate{})
 		r.core.Leave(now)
 	case leaveLate:
-		r.core.Force()
-		ctx.After(r.leaveMax/20, leaveOver{})
+		r.forceLeave(ctx)
 	case leaveOver:
 		r.leaves.Expire() // the waiting engine then finds what hasn't stopped
 	case scale, getScale, host.Halted:
@@ -119,9 +121,20 @@ func (r *region) Receive(ctx *actor.Context) {
 	r.carryOut(ctx)
 }
 
+// forceLeave stops the remaining shards, unless messages of the hand-over have moved lately.
+func (r *region) forceLeave(ctx *actor.Context) {
+	if rest := r.leaves.Extend(ctx.Now(), r.leaveMax); rest > 0 {
+		ctx.AfterKey(leaveLate{}, rest, leaveLate{})
+		return
+	}
+	r.core.Force()
+	ctx.After(r.leaveMax/20, leaveOver{})
+}
+
 // tick does what is due.
 func (r *region) tick(ctx *actor.Context, now time.Time) {
 	r.core.Tick(now)
+	r.noteTransit(now)
 	r.host.ExpireOffers(now)
 	r.host.PassDependents(r.core.HandsOff)
 	r.host.Tick(now.Add(tickEvery + answerMargin))

@@ -58,7 +58,7 @@ func Register(reg *codec.Registry) error {
 		codec.Register[getScale](reg, "troupe.sharding.GetScale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[rescale](reg, "troupe.sharding.Rescale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[host.Woken](reg, "troupe.sharding.Woken.v1", codec.PermissionMember, codec.HighPriority),
-		codec.Register[host.GetStates](reg, "troupe.sharding.GetStates.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[host.GetStates](reg, "troupe.sharding.GetStates.v1", codec.PermissionMember, codec.Control),
 		codec.Register[host.States](reg, "troupe.sharding.States.v1", codec.PermissionMember, codec.MaxSize(2*warm.ShardSizeMax)),
 	} {
 		if err != nil {

@@ -21,11 +21,15 @@ type handOff struct {
 
 	holding  map[*peer]bool // regions that have not confirmed yet
 	begun    time.Time
+	movedAt  time.Time // when data of such a region last reached the owner; zero: never
 	resendAt time.Time
 }
 
 // slowAfter is how long a hand-off counts towards the limit on simultaneous moves.
 const slowAfter = time.Second
+
+// stillArriving is a value of Held.HandOff that no hand-off has.
+const stillArriving = 0
 
 // begin starts to hand over shards of an owner.
 func (c *Coordinator) begin(now time.Time, owner *peer, shards []uint32, must bool) {
@@ -100,6 +104,10 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 
 // held records that a region holds back its messages, as reported by the owner.
 func (c *Coordinator) held(now time.Time, p *peer, m Held) {
+	if m.HandOff == stillArriving {
+		c.arriving(now, p, c.peers[m.Region])
+		return
+	}
 	i, ok := slices.BinarySearchFunc(c.handOffs, m.HandOff, func(h *handOff, id uint64) int {
 		switch {
 		case h.id < id:
@@ -117,6 +125,22 @@ func (c *Coordinator) held(now time.Time, p *peer, m Held) {
 	if len(h.holding) == 0 {
 		h.stopping = true
 		c.push(now, h)
+	}
+}
+
+// arriving makes the hand-offs of a leaving owner wait longer for a region whose marker is behind other data. All
+// regions get BeginHandOff again: the owner then stays longer, and the senders of the others keep waiting.
+func (c *Coordinator) arriving(now time.Time, owner, from *peer) {
+	for _, h := range c.handOffs {
+		if h.owner != owner || !h.must || h.stopping || !h.holding[from] || now.Sub(h.movedAt) < arrivingEvery/2 {
+			continue
+		}
+		h.movedAt, h.resendAt = now, now.Add(c.Retry)
+		for _, p := range c.order {
+			if p.registered {
+				c.do(Send{To: p.node, Msg: BeginHandOff{Head: c.head(), ID: h.id, Owner: h.owner.node, Shards: c.current(h)}})
+			}
+		}
 	}
 }
 
@@ -195,7 +219,7 @@ func (c *Coordinator) advance(now time.Time) {
 					delete(h.holding, p)
 				}
 			}
-			late := now.Sub(h.begun) >= c.HoldMax
+			late := now.Sub(h.begun) >= c.HoldMax && now.Sub(h.movedAt) >= max(c.HoldMax, 2*arrivingEvery)
 			switch {
 			case len(h.holding) == 0 || late && h.must:
 				h.stopping = true

@@ -142,3 +142,30 @@ func (r *Region) ShardBusy(g Grant) {
 		r.ShardStuck(g.Shard)
 	}
 }
+
+// arrivingEvery is how often a leaving region reports the nodes whose data still arrives.
+const arrivingEvery = time.Second
+
+// AwaitsMarkers reports whether the region leaves, and has waited for the markers of a hand-off long enough to call
+// Arriving. It is called at each tick.
+func (r *Region) AwaitsMarkers(now time.Time) bool {
+	if !r.leaving {
+		return false
+	}
+	waits := false
+	for s, h := range r.hosted { //det:ok any one decides
+		waits = waits || !h.stopping && r.places[s].mode == held
+	}
+	due := waits && !r.arrivingAt.IsZero() && !now.Before(r.arrivingAt)
+	if !waits {
+		r.arrivingAt = time.Time{}
+	} else if due || r.arrivingAt.IsZero() {
+		r.arrivingAt = now.Add(arrivingEvery)
+	}
+	return due
+}
+
+// Arriving tells the coordinator that data from a node has arrived lately, so its marker may be behind that data.
+func (r *Region) Arriving(from Node) {
+	r.answer(Held{Head: r.head(), HandOff: stillArriving, Region: from})
+}

@@ -87,6 +87,7 @@ type (
 	}
 	// Held comes from the owner of the shards of a hand-off. It says that everything has
 	// arrived that Region had sent to these shards before it began to hold messages back.
+	// If HandOff is stillArriving, it only says that data from Region still arrives; release 0.3 ignores that.
 	Held struct {
 		Head
 		HandOff uint64

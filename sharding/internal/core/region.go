@@ -79,6 +79,7 @@ type Region struct {
 	unanswered int // registrations since the coordinator was last heard
 	askAt      time.Time
 	warnAt     time.Time
+	arrivingAt time.Time // see AwaitsMarkers
 
 	effects []Effect
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sort"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
@@ -28,7 +29,9 @@ type Message struct {
 	hops    uint8            // number of nodes that have forwarded it
 	mark    uint8            // if not 0, what Envelope.Hops is instead of a count
 	overdue bool             // it belongs to the backlog of its shard
+	exempt  bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
 	charge  *overload.Charge // while it is buffered
+	share   *share           // while it is in the buffer of a route
 }
 
 func (m Message) isAsk() bool { return asker.Is(m.From) }
@@ -51,6 +54,12 @@ func (m Message) waitsForRoom() bool {
 	return !m.AtOnce
 }
 
+// share is what one entity has in a buffer that it shares with others.
+type share struct {
+	messages atomic.Int64
+	last     *overload.Charge // of the entity's latest message
+}
+
 // takeMatching removes the messages that match from a queue, and returns them.
 func takeMatching(queue *[]Message, match func(Message) bool) (taken []Message) {
 	*queue = slices.DeleteFunc(*queue, func(m Message) bool {
@@ -69,7 +78,9 @@ type buffer struct {
 	sys     *actor.System
 	account *overload.Account
 	name    string
-	waiting atomic.Int64
+	waiting atomic.Int64  // messages that count towards max
+	exempt  atomic.Int64  // other messages
+	moved   atomic.Uint64 // changes while a hand-off makes progress
 	max     int64
 	timeout backpressure.After // of senders that wait for room
 }
@@ -78,20 +89,39 @@ type buffer struct {
 // longer than the room that is left for others, so that a single one can't keep out all
 // others. accepted says that the node has admitted the bytes of m before.
 func (b *buffer) reserve(m *Message, queue []Message, accepted bool) (_ actor.DropReason, fits bool) {
-	if n := b.waiting.Add(1); n > b.max || int64(len(queue)) > b.max-n {
-		b.waiting.Add(-1)
-		return actor.DropBufferFull, false
-	}
 	var behind *overload.Charge
 	if len(queue) > 0 {
 		behind = queue[len(queue)-1].charge
 	}
+	backlog := sort.Search(len(queue), func(i int) bool { return !queue[i].exempt }) // exempt messages come first
+	return b.admit(m, int64(len(queue)-backlog), behind, accepted)
+}
+
+// admit is reserve for a queue of a given length. behind is the charge whose bytes count together with those of m.
+func (b *buffer) admit(m *Message, length int64, behind *overload.Charge, accepted bool) (_ actor.DropReason, fits bool) {
+	count := b.countOf(m)
+	if n := count.Add(1); !m.exempt && (n > b.max || length > b.max-n) {
+		count.Add(-1)
+		return actor.DropBufferFull, false
+	}
+	m.share = nil
 	// A feed's record frees memory when it is done.
 	if m.charge, fits = b.account.Charge(behind, m.Msg, accepted || m.charge != nil || relay.StepOf(m.From) != nil); !fits {
-		b.waiting.Add(-1)
+		count.Add(-1)
 	}
 	return actor.DropOverBudget, fits
 }
+
+// countOf returns the count that a waiting message belongs to.
+func (b *buffer) countOf(m *Message) *atomic.Int64 {
+	if m.exempt {
+		return &b.exempt
+	}
+	return &b.waiting
+}
+
+// NoteProgress makes the senders that wait for room wait longer, because a hand-off has made progress.
+func (b *buffer) NoteProgress() { b.moved.Add(1) }
 
 // Reserve makes room for a message in a queue that the caller keeps, or drops the message.
 func (b *buffer) Reserve(m *Message, queue []Message) error {
@@ -106,9 +136,12 @@ func (b *buffer) Release(messages []Message) { b.release(messages) }
 
 // release frees the room of messages that no longer wait.
 func (b *buffer) release(messages []Message) {
-	b.waiting.Add(-int64(len(messages)))
 	for i := range messages {
-		messages[i].charge.Release()
+		m := &messages[i]
+		b.countOf(m).Add(-1)
+		if m.charge.Release(); m.share != nil {
+			m.share.messages.Add(-1)
+		}
 	}
 }
 
@@ -155,7 +188,7 @@ func (b *buffer) Refuse(m Message, cause error) error {
 }
 
 // Waiting returns how many messages wait on this node.
-func (b *buffer) Waiting() int { return int(b.waiting.Load()) }
+func (b *buffer) Waiting() int { return int(b.waiting.Load() + b.exempt.Load()) }
 
 // failStep ends the batch of a message that won't reach its entity, and reports whether the message
 // belongs to a batch. The feed sends the record again, so it is no dead letter.

@@ -19,6 +19,6 @@
 // stores remembered entities and hands off.
 package host
 
-// Reading order: id, wire, settings, states, offers, index, retry, buffer, store; the senders' path: entity, capacity, policy,
+// Reading order: id, wire, settings, states, offers, index, retry, buffer, shares, store; the senders' path: entity, capacity, policy,
 // entityset, backlog, batch, table, delay, ref; route, inbox, report; the shard's actor: remembered, shard, dependents, handoff,
 // backoff, idle, relocate, restore, verify, inherit, lease, actor; host, transfer.

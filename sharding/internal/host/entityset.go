@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
 )
 
@@ -78,6 +79,9 @@ func (s *entitySet) deliver(m Message, at **record) error {
 		if r.blocksSenders() {
 			return r.pid.Offer(m.Msg, m.From) // a sender waits before it takes the lock
 		}
+		if m.charge != nil { // it has waited in a buffer
+			return r.pid.Offer(overload.Admitted{Msg: m.Msg}, m.From)
+		}
 		return r.pid.TellFrom(m.Msg, m.From)
 	}
 	if r != nil && r.state == backingOff && !r.rare.backoffOver && r.rare.unstarted && m.isAsk() {
@@ -87,6 +91,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	if r != nil {
 		queue = r.buffered
 	}
+	m.exempt = s.inheriting // senders on other nodes can't wait for the backlog
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
 		if m.Patient && len(queue) > 0 && r.state != backingOff {
 			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.timeout); retry != nil {
@@ -284,7 +289,7 @@ func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 		m := Message{ID: r.id, Msg: left.Msg, From: left.From}
 		keeps := s.keeps(r, end, m, left.Stashed)
 		if !keeps && s.stopping && r.state == passivating && !r.isHalted() && end.Failure == nil && m.canFollow() {
-			keeps, m.overdue = true, true
+			keeps, m.overdue, m.exempt = true, true, true
 		}
 		if keeps {
 			_, keeps = s.buffer.reserve(&m, kept, true)

@@ -47,7 +47,8 @@ func (t *Table) inherit(m Message) error {
 				return
 			}
 			m.overdue = true // in case the shard moves on before the entity starts
-			// The former host has accepted the message, so the account of bytes doesn't refuse it.
+			m.exempt = true  // the former host has accepted the message, so no limit refuses it
+			t.NoteProgress()
 			if reason, fits = t.reserve(&m, s.inherited, true); fits {
 				s.inherited = append(s.inherited, m)
 			}

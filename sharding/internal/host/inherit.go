@@ -4,6 +4,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/warm"
 )
 
@@ -29,7 +30,7 @@ func (sh *shard) fetchStates(ctx *actor.Context) {
 	}
 	ctx.After(warm.Timeout, fetchExpired{actor.Arrivals(sh.former.Region)})
 	self, ended := ctx.Self(), &sh.ended
-	answer := ctx.System().Promise(offerKept, func(v any, err error) {
+	answer := ctx.System().Promise(backpressure.TransitMax, func(v any, err error) {
 		states, _ := v.(States)
 		if f, failed := v.(actor.Failure); failed {
 			err = f.Err

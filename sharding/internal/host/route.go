@@ -61,7 +61,7 @@ func (t *Table) open(r *route, target actor.PID) {
 		t.pace(r)
 		return
 	}
-	r.buffered = nil
+	r.buffered, r.shares = nil, nil
 	t.release(waiting)
 	for _, m := range waiting {
 		found := r.local.records.get(m.ID)
@@ -78,7 +78,7 @@ func (t *Table) close(r *route) {
 	t.endPace(r)
 	defer backpressure.Open(r.senders.Release())
 	waiting := r.buffered
-	r.buffered = nil
+	r.buffered, r.shares = nil, nil
 	r.mu.Unlock()
 	t.discard(waiting)
 }
@@ -95,7 +95,7 @@ func (t *Table) Exclude(why error) {
 		r := &t.routes[i]
 		r.mu.Lock()
 		waiting := r.buffered
-		r.buffered = nil
+		r.buffered, r.shares = nil, nil
 		t.endPace(r)
 		senders := r.senders.Release()
 		r.mu.Unlock()

@@ -54,6 +54,7 @@ type route struct {
 	target    actor.PID
 	local     *entitySet // nil unless this node hosts the shard
 	buffered  []Message
+	shares    shares // of the entities in buffered
 	delivered uint64 // messages that hosted shards have taken for their entities
 
 	paced   *actor.Latch         // not nil while the route is open and buffered waits for the connection
@@ -66,9 +67,10 @@ type route struct {
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
 	t := &Table{
-		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), timeout: backpressure.Idle(sys.Clock(), FullWaitMax, nil)},
+		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax)},
 		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region, asks: askstats.New(s.Name),
 	}
+	t.timeout = backpressure.Idle(sys.Clock(), FullWaitMax, t.moved.Load)
 	if s.EntitiesMax > 0 {
 		t.capacity = &capacity{max: s.EntitiesMax, counters: &t.counters, shards: map[*home]*shardPermits{}}
 	}
@@ -176,7 +178,7 @@ func (t *Table) awaitHome(shard uint32, m Message) error {
 		r.mu.Unlock()
 		return t.Refuse(m, why)
 	}
-	if reason, fits := t.reserve(&m, r.buffered, false); !fits {
+	if reason, fits := r.shares.reserve(&t.buffer, &m, r.buffered); !fits {
 		var retry *actor.Latch
 		if m.Patient && len(r.buffered) > 0 {
 			retry = r.senders.Wait(&r.mu, t.timeout)
@@ -327,7 +329,7 @@ func (t *Table) forwardPaced(shard uint32, m Message) error {
 		r.mu.Unlock()
 		return RetryAfter(paced)
 	}
-	if reason, fits := t.reserve(&m, r.buffered, false); !fits {
+	if reason, fits := r.shares.reserve(&t.buffer, &m, r.buffered); !fits {
 		r.mu.Unlock()
 		return t.drop(m, reason)
 	}
@@ -354,7 +356,7 @@ func (t *Table) pace(r *route) {
 	t.release(r.buffered[:sent])
 	clear(r.buffered[:sent])
 	if r.buffered = r.buffered[sent:]; retry == nil {
-		r.buffered = nil
+		r.buffered, r.shares = nil, nil
 		t.endPace(r)
 		return
 	}

@@ -1,0 +1,50 @@
+package sharding
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/sharding/internal/core"
+)
+
+// On a slow link, the markers and the backlogs of a hand-off take longer than its time limits. A leave and the
+// senders of held messages wait for as long as that data moves.
+
+// noteHandOff takes a BeginHandOff, which the coordinator repeats while markers are on their way.
+func (r *region) noteHandOff(now time.Time, m core.BeginHandOff) {
+	r.host.NoteProgress()
+	switch {
+	case m.Owner != r.self:
+		r.heldAt = now
+	case m.Term == r.handOff.Term && m.ID <= r.handOff.ID:
+		r.leaves.Moved(now)
+	default:
+		r.handOff = m
+	}
+}
+
+// noteTransit finds out whether the data moves for which a leave waits. It is called at each tick.
+func (r *region) noteTransit(now time.Time) {
+	if now.Sub(r.heldAt) < r.config.HandOffTimeout {
+		r.host.NoteProgress() // senders wait while the entities of another node finish their work
+	}
+	if r.departures.Changed(backpressure.DeparturesOf(r.sys).Load()) && r.host.IsPacing() {
+		r.leaves.Moved(now)
+	}
+	if !r.core.AwaitsMarkers(now) || !r.leaves.MayExtend(now) {
+		return
+	}
+	if r.arrivals == nil {
+		r.arrivals = map[membership.Node]*backpressure.Progress{}
+	}
+	for _, m := range r.cluster.State().Members() {
+		if r.arrivals[m.Node] == nil {
+			r.arrivals[m.Node] = &backpressure.Progress{}
+		}
+		if r.arrivals[m.Node].Changed(actor.Arrivals(r.regionAt(m.Node))) {
+			r.core.Arriving(m.Node)
+		}
+	}
+}
