@@ -18,7 +18,7 @@
 //     the next instance gets its unhandled messages.
 //   - Messages from one sender are delivered in order and at most once. While the location of the
 //     instance is unknown, messages are buffered, up to [Config].BufferMax, and Tell waits for
-//     room, as it does for a full connection. After 3 s without progress, the oldest messages become
+//     room, as it does for a full connection. After 3 s without progress or a hand-over, the oldest messages become
 //     dead letters. A hand-over loses no message; a crash loses the messages in flight to
 //     the node.
 //   - A node that is declared dead stops its instance immediately.

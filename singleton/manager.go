@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/owner"
 	"github.com/troupe-go/troupe/internal/sendable"
@@ -88,7 +89,11 @@ type manager struct {
 	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
 	unsent      []envelope  // unhandled messages that wait for the connection to the successor
 
-	arrivals   uint64 // from the nodes of the proxies that haven't paused yet
+	successionRead *actor.Latch // opens when the successor's node has the succession; nil: none is on its way
+
+	arrivals   backpressure.Progress // from the nodes of the proxies that haven't paused yet
+	departures backpressure.Progress
+	pausedAt   time.Time // when the proxy last got Pause, which a hand-over repeats while its messages move
 	leaves     owner.Leaves
 	handedOver bool // this node leaves, and runs no instance any more
 }
@@ -149,7 +154,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 		ctx.Log().Warn().Str("singleton", m.name).Str("role", m.core.Role).
 			Msg("no member has the role of the singleton, so it runs nowhere and messages to it wait: start a node with the role, or correct the role")
 	case tick:
-		m.notePauseProgress(ctx)
+		m.noteTransit(ctx)
 		m.core.Tick(now)
 		if m.review(now, m.core) {
 			ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
@@ -159,7 +164,10 @@ func (m *manager) Receive(ctx *actor.Context) {
 		}
 		m.diagnose(ctx)
 		m.absence.update(ctx, &m.proxy, m.obstacle)
-	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Pause, core.Paused, core.Unfit, core.Fitness, core.Yielded:
+	case core.Pause:
+		m.pausedAt = now
+		m.core.Message(now, msg)
+	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded:
 		m.core.Message(now, msg)
 	case carried:
 		m.proxy.accept(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
@@ -191,7 +199,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 		ctx.After(m.leaveMax, leaveExpired{})
 		m.core.Leave(now)
 	case leaveExpired:
-		m.leaves.Expire()
+		m.expireLeave(ctx)
 	case flushExpired:
 		m.endFlush(ctx)
 	default:
@@ -207,16 +215,13 @@ func (m *manager) Receive(ctx *actor.Context) {
 	m.front.update(&m.proxy, handled)
 }
 
-// notePauseProgress makes a hand-over wait longer for the proxies from whose nodes data still arrives.
-func (m *manager) notePauseProgress(ctx *actor.Context) {
-	var arrivals uint64
-	for _, n := range m.core.Pausing() {
-		arrivals += actor.Arrivals(managerAt(ctx.System(), n, m.name))
+// expireLeave ends the time for the hand-over, unless its messages have moved lately.
+func (m *manager) expireLeave(ctx *actor.Context) {
+	if rest := m.leaves.Extend(ctx.Now(), m.leaveMax); rest > 0 {
+		ctx.After(rest, leaveExpired{})
+		return
 	}
-	if arrivals != m.arrivals {
-		m.arrivals = arrivals
-		m.core.Progress(ctx.Now())
-	}
+	m.leaves.Expire()
 }
 
 // diagnose updates why messages wait. Askers on other nodes can't look that up, so their asks fail
@@ -387,7 +392,7 @@ func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.Spa
 func (m *manager) stop(ctx *actor.Context, now bool) {
 	switch l := m.proxy.life; {
 	case l == nil: // it waits for its lease, or for the answer of its successor
-		m.succeeding = false
+		m.succeeding, m.successionRead = false, nil
 		m.core.Stopped(ctx.Now())
 	case now:
 		m.forced = true
@@ -417,7 +422,6 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	}
 	next, direct, ok := m.core.Successor()
 	if !ok {
-		m.proxy.inherited = 0 // these messages were ahead of all that are buffered
 		m.proxy.requeue(ctx, l.unhandled...)
 		m.core.Stopped(ctx.Now())
 		return
@@ -446,18 +450,15 @@ type passOn struct {
 // Messages about the answer to a succession.
 type (
 	successionEnded struct{ err error }
-	// successionDue says that the answer has taken another warm.Timeout. read opens when the successor's node has
-	// the succession.
-	successionDue struct {
-		read  *actor.Latch
-		times int
-	}
+	// successionDue says that the answer hasn't come, and nothing has moved for warm.Timeout.
+	successionDue struct{}
 )
 
 // receiveSuccession handles the messages of both ends of a succession.
 func (m *manager) receiveSuccession(ctx *actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case unhandled:
+		m.front.moved.Add(1)
 		m.proxy.inherit(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
 	case succession:
 		if !m.core.HasRun() { // else the state is older than that of this node's instance
@@ -469,7 +470,7 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 	case successionEnded:
 		m.succeeded(ctx, msg.err)
 	case successionDue:
-		m.successionLate(ctx, msg)
+		m.succeeded(ctx, actor.ErrTimeout)
 	}
 }
 
@@ -478,7 +479,7 @@ func (m *manager) passOn(ctx *actor.Context, p passOn) {
 	self, to := ctx.Self(), managerAt(ctx.System(), p.successor, m.name)
 	for ; len(m.unsent) > 0; m.unsent = m.unsent[1:] {
 		e := m.unsent[0]
-		retry, _ := actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{msg} }), e.from, true) // a drop is counted
+		retry, _ := actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{carried{msg}} }), e.from, true) // a drop is counted
 		if retry != nil {
 			retry.Notify(func() { self.Tell(p) })
 			return
@@ -486,7 +487,7 @@ func (m *manager) passOn(ctx *actor.Context, p passOn) {
 	}
 	m.unsent = nil
 	sys := ctx.System()
-	answer := sys.Promise(m.leaveMax, func(v any, err error) {
+	answer := sys.Promise(backpressure.TransitMax, func(v any, err error) {
 		if f, failed := v.(actor.Failure); failed {
 			err = f.Err
 		}
@@ -495,16 +496,8 @@ func (m *manager) passOn(ctx *actor.Context, p passOn) {
 		}
 	})
 	ctx.TellFrom(to, p.last, answer)
-	ctx.After(warm.Timeout, successionDue{actor.Receipt(to), 1})
-}
-
-// successionLate gives up the answer, unless the succession is still on its way and there is time left.
-func (m *manager) successionLate(ctx *actor.Context, due successionDue) {
-	if due.times++; m.succeeding && !due.read.IsOpen() && time.Duration(due.times)*warm.Timeout <= m.leaveMax*2/3 {
-		ctx.After(warm.Timeout, due)
-		return
-	}
-	m.succeeded(ctx, actor.ErrTimeout)
+	m.successionRead = actor.Receipt(to)
+	ctx.AfterKey(successionDue{}, warm.Timeout, successionDue{})
 }
 
 // succeeded lets the successor start, whether it has confirmed the succession or not.
@@ -515,6 +508,28 @@ func (m *manager) succeeded(ctx *actor.Context, err error) {
 	if err != nil {
 		ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the next node hasn't confirmed the state and the unhandled messages of the instance")
 	}
-	m.succeeding = false
+	m.succeeding, m.successionRead = false, nil
 	m.core.Stopped(ctx.Now())
+}
+
+// noteTransit makes a hand-over wait longer while its messages move between nodes. It is called at each tick.
+func (m *manager) noteTransit(ctx *actor.Context) {
+	if !m.proxy.located() && ctx.Now().Sub(m.pausedAt) < m.stopMax {
+		m.front.moved.Add(1) // senders wait while the instance of another node finishes its work
+	}
+	var arrivals uint64
+	for _, n := range m.core.Pausing() {
+		arrivals += actor.Arrivals(managerAt(ctx.System(), n, m.name))
+	}
+	arriving := m.arrivals.Changed(arrivals) && arrivals != 0
+	departing := m.departures.Changed(backpressure.DeparturesOf(ctx.System()).Load())
+	unread := m.successionRead != nil && !m.successionRead.IsOpen()
+	if departing && unread {
+		ctx.AfterKey(successionDue{}, warm.Timeout, successionDue{})
+	}
+	if arriving || departing && (unread || len(m.unsent) > 0 || m.proxy.paced != nil) {
+		m.front.moved.Add(1)
+		m.leaves.Moved(ctx.Now())
+		m.core.Progress(ctx.Now(), arriving)
+	}
 }

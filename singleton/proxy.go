@@ -33,7 +33,7 @@ type proxy struct {
 	life    *life // nil unless the instance is on this node
 	buffer  []buffered
 	lookups []*lookup
-	// inherited is how many messages at the head of the buffer come from the former instance.
+	// inherited is how many messages at the head of the buffer come from the former host. They don't count towards bufferMax.
 	inherited int
 	// paced is not nil while the buffer waits for room on the connection to the instance's node.
 	paced *actor.Latch
@@ -85,12 +85,15 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
 	case limit <= 0:
 		ctx.System().Drop(ctx.Self(), e.msg, e.from, actor.DropBufferFull)
 		return
-	case len(p.buffer) >= limit:
+	case len(p.buffer)-p.inherited >= limit:
 		// Drop the oldest message: its sender is the first to have given up.
-		oldest := p.buffer[0]
+		oldest := p.buffer[p.inherited]
 		oldest.charge.Release()
-		p.buffer[0] = buffered{}
-		p.buffer, p.inherited = p.buffer[1:], max(0, p.inherited-1)
+		if p.inherited == 0 {
+			p.buffer[0], p.buffer = buffered{}, p.buffer[1:]
+		} else {
+			p.buffer = slices.Delete(p.buffer, p.inherited, p.inherited+1)
+		}
 		ctx.System().Drop(ctx.Self(), oldest.msg, oldest.from, actor.DropBufferFull)
 	}
 	b, fits := p.charge(ctx, e, false)
@@ -102,9 +105,14 @@ func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
 	p.core.Want(ctx.Now(), true)
 }
 
-// requeue buffers messages that an instance hasn't handled. They are older than the other messages
-// in the buffer.
+// requeue buffers messages that an instance on this node hasn't handled. They are older than all messages in the buffer.
 func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
+	p.inherited = 0
+	p.insert(ctx, 0, unhandled...)
+}
+
+// insert puts messages that were accepted before into the buffer.
+func (p *proxy) insert(ctx *actor.Context, at int, unhandled ...envelope) {
 	if len(unhandled) == 0 {
 		return
 	}
@@ -112,8 +120,7 @@ func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
 	for i, e := range unhandled {
 		older[i], _ = p.charge(ctx, e, true)
 	}
-	p.buffer = slices.Insert(p.buffer, p.inherited, older...)
-	p.inherited += len(unhandled)
+	p.buffer = slices.Insert(p.buffer, at, older...)
 	p.core.Want(ctx.Now(), true)
 	if p.core.Roster.SelfEnded() {
 		p.close(ctx)
@@ -123,11 +130,12 @@ func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
 // inherit takes a message that the former instance hasn't handled. Once the next instance has been
 // found, that message would come out of order.
 func (p *proxy) inherit(ctx *actor.Context, e envelope) {
-	if host, _ := p.core.Location(); host != (membership.Node{}) || p.inherited >= startBufferMax {
+	if host, _ := p.core.Location(); host != (membership.Node{}) {
 		refuse(ctx, p.name, e, errHandedOver)
 		return
 	}
-	p.requeue(ctx, e)
+	p.inherited++
+	p.insert(ctx, p.inherited-1, e)
 }
 
 // refuseAsks fails the buffered asks that match with err.

@@ -74,10 +74,10 @@ func (f *front) LocalActor(any) actor.PID {
 func (f *front) update(p *proxy, handled int) {
 	var waiting *actor.Latch
 	f.mu.Lock()
-	if f.paced = p.paced != nil; f.paced || len(p.buffer) < f.buffered {
+	if f.paced = p.paced != nil; f.paced || len(p.buffer)-p.inherited < f.buffered {
 		f.moved.Add(1)
 	}
-	f.admitted, f.buffered, f.instance = max(0, f.admitted-handled), len(p.buffer), actor.PID{}
+	f.admitted, f.buffered, f.instance = max(0, f.admitted-handled), len(p.buffer)-p.inherited, actor.PID{}
 	if p.life != nil {
 		f.instance = p.life.pid
 	}

@@ -166,7 +166,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	s := c.setup(cl)
 	s.front.diagnosis, s.front.limit = &s.diagnosis, s.bufferMax
 	s.front.timeout = backpressure.Idle(sys.Clock(), fullWaitMax, s.front.moved.Load)
-	s.leaveMax, s.core.PauseLimit = phase*95/100, phase*9/10
+	s.leaveMax, s.core.PauseLimit = phase*95/100, backpressure.TransitMax
 	if c.Lease != nil {
 		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
 		if err != nil {

@@ -19,8 +19,9 @@ type carried struct{ Msg any }
 // Messages from a leaving node to its successor, before it promises never to run the instance
 // again. Older releases don't know them; they are sent only if there is something to pass on.
 type (
-	// unhandled is a user message that the instance hasn't handled.
-	unhandled carried
+	// unhandled is a user message that the instance hasn't handled. The former host has accepted the message, so the
+	// limit for all mailboxes must not refuse it. With no field of type any, it counts as one of Troupe's own messages.
+	unhandled struct{ carried }
 	// succession follows all unhandled messages, and is answered with true.
 	succession struct {
 		// Token is the token of the instance's lease; 0 if it has none.
@@ -64,12 +65,6 @@ func (m *carried) DecodeWire(s codec.Scope, b []byte) (err error) {
 	m.Msg, _, err = s.Registry.Read(s, b)
 	return err
 }
-
-func (m unhandled) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
-	return carried(m).AppendWire(s, b)
-}
-
-func (m *unhandled) DecodeWire(s codec.Scope, b []byte) error { return (*carried)(m).DecodeWire(s, b) }
 
 func (m succession) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendBytes(wire.AppendUvarint(b, uint64(m.Token)), m.State), nil

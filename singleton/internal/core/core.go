@@ -70,6 +70,8 @@ type Core struct {
 	pausing    map[membership.Node]bool
 	pauseLimit time.Time // of pauseBy
 	pauseBy    time.Time
+	paused     []membership.Node // the proxies that were asked to pause
+	remindAt   time.Time         // when they may be asked again
 
 	succession
 	proxy location
@@ -361,7 +363,8 @@ func (c *Core) pauseProxies(now time.Time) {
 	c.running, c.pauseBy = isPausing, now.Add(c.PauseMax)
 	c.pauseLimit = now.Add(max(pauseExtensions*c.PauseMax, c.PauseLimit))
 	c.forgetLocation(now)
-	for _, n := range sorted(c.clients) {
+	c.paused, c.remindAt = sorted(c.clients), now.Add(c.Retry)
+	for _, n := range c.paused {
 		c.pausing[n] = true
 		c.send(n, Pause{From: c.Self, Epoch: c.epoch})
 	}
@@ -375,9 +378,18 @@ const pauseExtensions = 5
 // Pausing returns the nodes whose proxies a hand-over waits for.
 func (c *Core) Pausing() []membership.Node { return sorted(c.pausing) }
 
-// Progress says that data has arrived from one of those nodes, so its answer may be behind that data.
-func (c *Core) Progress(now time.Time) {
-	if c.running != isPausing {
+// Progress says that messages of a hand-over are moving between nodes. The proxies get Pause again, so that their
+// senders keep waiting. arriving says that data has come from a node in Pausing, whose answer may be behind that data.
+func (c *Core) Progress(now time.Time, arriving bool) {
+	if (c.running == isPausing || c.running == isStopping) && !now.Before(c.remindAt) {
+		c.remindAt = now.Add(c.Retry)
+		for _, n := range c.paused {
+			if !isGone(c.Roster.Status(n)) {
+				c.send(n, Pause{From: c.Self, Epoch: c.epoch})
+			}
+		}
+	}
+	if c.running != isPausing || !arriving {
 		return
 	}
 	if c.pauseBy = now.Add(c.PauseMax); c.pauseBy.After(c.pauseLimit) {
@@ -481,6 +493,10 @@ func (c *Core) answerWhere(m Where) {
 		c.clients[m.From] = true
 		c.send(m.From, Here{From: c.Self, Epoch: c.epoch})
 	case c.phase != phaseEnded && c.phase != phaseStopping && c.hostable():
+		if (c.running == isPausing || c.running == isStopping) && !slices.Contains(c.paused, m.From) {
+			c.paused = append(c.paused, m.From)
+			c.send(m.From, Pause{From: c.Self, Epoch: c.epoch}) // its senders wait for the hand-over too
+		}
 		c.waiting[m.From] = true
 		c.redirect(m)
 	}
