@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -473,5 +474,29 @@ func TestRequestsOfABrokenConnectionFailInOrder(t *testing.T) {
 		for i := range requests {
 			require.Equal(t, i, <-failed)
 		}
+	})
+}
+
+// The client needs longer for one piece of data than either end waits for a sign of progress.
+func TestAClientWhoseActorIsSlowStaysConnected(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		const count = 1500
+		p.spawn(t, "source", func(ctx *actor.Context) {
+			for i := range count {
+				ctx.Reply(i)
+			}
+		})
+		p.serve(t, gateway.Config{BufferMax: 64 << 10, Allow: []gateway.Target{gateway.Actor("/user/source")}})
+		var handled atomic.Int64
+		slow, err := p.outside.Spawn("slow", func() actor.Actor {
+			return actor.Func(func(*actor.Context) {
+				time.Sleep(50 * time.Millisecond)
+				handled.Add(1)
+			})
+		}, actor.Mailbox{Max: 10, Overflow: actor.BlockSender})
+		require.NoError(t, err)
+		require.NoError(t, client.Actor[any](p.connect(t, client.Config{}), "/user/source").TellFrom("begin", slow))
+		time.Sleep(2 * time.Minute)
+		require.EqualValues(t, count, handled.Load())
 	})
 }

@@ -166,7 +166,7 @@ func (c *connector) tick(ctx *actor.Context) {
 	if c.conn == nil {
 		return
 	}
-	if now := c.conn.Received(); now != c.received {
+	if now := c.conn.Progress(); now != c.received {
 		c.received, c.silent = now, 0
 	} else if c.silent++; c.silent >= pingsPerTimeout {
 		c.conn.Close(errSilent)
@@ -174,7 +174,7 @@ func (c *connector) tick(ctx *actor.Context) {
 		return
 	}
 	if c.connected {
-		c.write(core.Frame{Kind: core.Ping})
+		c.write(core.Frame{Kind: core.Ping, Number: c.received})
 	}
 }
 

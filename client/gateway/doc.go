@@ -14,15 +14,16 @@
 //     certificate authorities.
 //   - No input on the port makes the process panic. Each client has its own limits for requests,
 //     senders and bytes, so a client that exceeds them affects no other client.
-//   - A client that keeps reading stays connected; up to 100,000 messages wait for each of its actors and
-//     subscriptions. The end of a watched actor reaches the client after that actor's messages.
+//   - A client that keeps reading stays connected. On the gateway's node, Tell waits for an actor of the client that is
+//     50,000 messages behind, or earlier if memory is short. To publishers and other nodes, the client is an actor with a
+//     mailbox of 100,000 messages. The end of a watched actor reaches the client after that actor's messages.
 //   - A stopping gateway redirects its clients to other gateways, and answers its pending requests.
 //
 // # Duties
 //
 //   - Start the gateway after its targets, so that the first messages find them.
 //   - Treat clients as untrusted: validate their messages. A ref inside a message is data, and may
-//     point at any actor.
+//     point at any actor. An actor that must not wait for a slow client sends with TryTell.
 //   - If clients get refs to actors of other nodes, start a gateway and package receptionist on all
 //     nodes. Gateways then know each node's address some seconds after the node has joined. They
 //     send to no other address on behalf of a client.
@@ -40,4 +41,4 @@
 // the client's actor, since nothing in the cluster can reach the client itself.
 package gateway
 
-// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, tunnel, watch, stream.
+// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, front, tunnel, watch, stream.

@@ -63,9 +63,10 @@ type session struct {
 	refusedTells  uint64         // since the last acknowledgement; used by handle only
 	lastRefusal   string         // used by handle only
 
-	backlog   backlog
-	stall     backpressure.After // until a client with a full buffer counts as not reading
-	overdraft atomic.Int64       // bytes of small frames that were sent since the buffer is full
+	backlog    backlog
+	stall      backpressure.After // until a client with a full buffer counts as not reading
+	clientRead atomic.Uint64      // what the client's last ping has said about its progress
+	overdraft  atomic.Int64       // bytes of small frames that were sent since the buffer is full
 
 	mu            sync.Mutex
 	ended         bool
@@ -86,6 +87,7 @@ type session struct {
 // replyTunnel is a tunnel for answers, and how often it was used.
 type replyTunnel struct {
 	pid     actor.PID
+	ref     actor.PID // that programs get for pid
 	used    uint64
 	idle    int  // checks since it was last used
 	idleMax int  // the number of idle checks after which it ends
@@ -104,7 +106,7 @@ func newSession(g *Gateway, addr string) *session {
 	if g.account.Limit() > 0 {
 		s.conn.Counted = g.counter()
 	}
-	s.stall = backpressure.Idle(g.sys.Clock(), stallMax, s.conn.Sent)
+	s.stall = backpressure.Idle(g.sys.Clock(), stallMax, func() uint64 { return s.conn.Sent() + s.clientRead.Load() })
 	return s
 }
 
@@ -156,6 +158,10 @@ func (s *session) Frame(b []byte) error {
 	}
 	if !s.helloReceived {
 		return s.handshake(f)
+	}
+	if f.Kind == core.Ping { // the network may buffer many seconds of data, so only the client knows that it reads
+		s.clientRead.Store(min(f.Number, 2*s.conn.Sent()))
+		return nil
 	}
 	s.handleInOrder(f, b)
 	return nil
@@ -387,21 +393,30 @@ func (s *session) tunnel(to string, idleMax int) (actor.PID, error) {
 	if l := s.tunnels[to]; l != nil {
 		l.used++
 		l.idleMax = max(l.idleMax, idleMax)
-		return l.pid, nil
+		return l.ref, nil
 	}
 	if len(s.tunnels) >= actorsMax || s.ended {
 		return actor.PID{}, errMany
 	}
 	name := core.ProxyName(s.gateway.tunnels.Add(1), []byte(to))
-	pid, err := s.spawn(name, &tunnel{session: s, to: []byte(to), key: to})
-	if err == nil {
-		l := &replyTunnel{pid: pid, used: 1, idleMax: idleMax, stream: core.Target{Kind: core.Ref, Name: to}.IsEndpoint()}
-		if s.tunnels[to] = l; l.stream {
-			s.streams++
-			s.gateway.usesStreams()
-		}
+	t := &tunnel{session: s, to: []byte(to), key: to}
+	stream := core.Target{Kind: core.Ref, Name: to}.IsEndpoint()
+	if !stream { // a stream has flow control of its own
+		t.front = &front{session: s}
 	}
-	return pid, err
+	pid, err := s.spawn(name, t)
+	if err != nil {
+		return pid, err
+	}
+	l := &replyTunnel{pid: pid, ref: pid, used: 1, idleMax: idleMax, stream: stream}
+	if s.tunnels[to] = l; stream {
+		s.streams++
+		s.gateway.usesStreams()
+	} else {
+		t.front.tunnel = pid
+		l.ref = s.gateway.sys.NewRef(pid.Path(), t.front)
+	}
+	return l.ref, nil
 }
 
 // forgetTunnel removes a tunnel that exists. The caller holds the lock.

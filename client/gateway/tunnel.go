@@ -20,6 +20,7 @@ type tunnel struct {
 	// while. It is empty for a subscription.
 	key string
 
+	front   *front       // nil unless refs on this node lead through a front
 	holding *heldMessage // nil: none
 
 	used uint64    // how often the session had used it when it last checked
@@ -48,9 +49,11 @@ func (t *tunnel) PreStart(ctx *actor.Context) error {
 
 // Receive passes everything on.
 func (t *tunnel) Receive(ctx *actor.Context) {
+	t.releaseSenders()
 	switch msg := ctx.Message().(type) {
 	case expire:
-		used, ended := t.session.expire(t.key, t.used, t.busy)
+		queued, _, _ := ctx.Self().Pending()
+		used, ended := t.session.expire(t.key, t.used, t.busy || queued > 0)
 		if t.used, t.busy = used, false; ended {
 			ctx.Stop(ctx.Self())
 		}
@@ -61,6 +64,13 @@ func (t *tunnel) Receive(ctx *actor.Context) {
 	default:
 		t.busy = true
 		t.pass(ctx, msg)
+	}
+}
+
+// releaseSenders wakes the senders that wait for room in the mailbox.
+func (t *tunnel) releaseSenders() {
+	if t.front != nil {
+		t.front.release()
 	}
 }
 
@@ -99,8 +109,9 @@ func (t *tunnel) PostStop(ctx *actor.Context) {
 // flush asks a tunnel to open done when it has passed on its earlier messages.
 type flush struct{ done *actor.Latch }
 
-// Salvage answers the flushes that are still in the mailbox.
+// Salvage ends the waits of senders, and answers the flushes that are still in the mailbox.
 func (t *tunnel) Salvage(end lifecycle.End[actor.PID]) {
+	t.releaseSenders()
 	for i, left := range end.Messages {
 		if f, ok := left.Msg.(flush); ok {
 			f.done.Open()

@@ -40,7 +40,7 @@ const (
 	Gateways                    // from the gateway: Text has the addresses of all gateways, separated by commas
 	Goodbye                     // from the gateway: it stops soon, and only finishes what it was asked
 	Refused                     // from the gateway: Text says why it didn't accept something for Target; Number is its version if the Hello had another
-	Ping                        // a heartbeat
+	Ping                        // a heartbeat; from the client, Number grows while it reads, and is 0 in release 0.3
 	Watch                       // from the client: it wants to know when the actor at Target ends; it chooses the Number
 	Unwatch                     // from the client: the Number of the Watch
 	Ended                       // from the gateway: the Number of the Watch; there is no such actor any more

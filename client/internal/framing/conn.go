@@ -47,6 +47,7 @@ type Conn struct {
 	// Counted, if set before the first use, is told how the bytes that wait for the network change. It runs under a lock.
 	Counted  func(change int)
 	received atomic.Uint64
+	handled  atomic.Uint64 // frames
 	sent     atomic.Uint64
 	frameMax atomic.Int64
 	in       []byte // the beginning of a frame; used by Data only
@@ -193,6 +194,9 @@ func (c *Conn) Established() bool {
 // Received returns how many bytes have arrived. If it doesn't grow, the other end is silent.
 func (c *Conn) Received() uint64 { return c.received.Load() }
 
+// Progress returns a number that grows while bytes arrive, or a slow handler works through those that have arrived.
+func (c *Conn) Progress() uint64 { return c.received.Load() + c.handled.Load() }
+
 // Close ends the connection at once. The first cause counts.
 func (c *Conn) Close(cause error) {
 	c.mu.Lock()
@@ -265,6 +269,7 @@ func (c *Conn) handleFrames() {
 			c.current, c.unread = frame, after
 			err = c.handler.Frame(frame)
 			c.current = nil
+			c.handled.Add(1)
 		}
 		if err != nil {
 			c.fail(err)

@@ -1,0 +1,61 @@
+package gateway
+
+import (
+	"sync"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/overload"
+)
+
+// front is the handler behind this node's refs to an actor of a client. It passes all messages to the tunnel, and makes
+// Tell wait before the tunnel's mailbox would drop them. It is safe for concurrent use.
+type front struct {
+	session *session
+	tunnel  actor.PID // set before the ref is used
+
+	mu      sync.Mutex
+	senders backpressure.Waiters
+}
+
+// Actor makes watches, and other nodes, use the tunnel.
+func (f *front) Actor() actor.PID { return f.tunnel }
+
+// Deliver passes a message to the tunnel.
+func (f *front) Deliver(msg any, from actor.PID) error { return f.tunnel.TellFrom(msg, from) }
+
+// DeliverTraced is Deliver for a message with a trace.
+func (f *front) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+	return f.Deliver(actor.WithTrace(msg, t), from)
+}
+
+// DeliverAtOnce is DeliverTraced, which never waits.
+func (f *front) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
+	return f.DeliverTraced(msg, from, t)
+}
+
+// DeliverOrRetry is DeliverTraced for a sender that waits while the client is behind, for as long as the client reads.
+func (f *front) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (*actor.Latch, error) {
+	account := f.session.gateway.account
+	size := account.SizeOf(msg)
+	f.mu.Lock()
+	queued, _, _ := f.tunnel.Pending()
+	// The mailbox is taken to hold messages of this size. Half of its bound stays free for senders that can't wait.
+	if queued == 0 || queued < tunnelMailboxMax/2 && int64(queued+1)*size <= account.Allowance(&overload.Queue{}) {
+		f.mu.Unlock()
+		return nil, f.tunnel.Offer(overload.Admitted{Msg: actor.WithTrace(msg, t)}, from)
+	}
+	retry := f.senders.Wait(&f.mu, f.session.stall)
+	if f.mu.Unlock(); retry != nil {
+		return retry, actor.ErrBackpressure
+	}
+	return nil, f.DeliverTraced(msg, from, t)
+}
+
+// release lets the waiting senders try again, because a message has left the tunnel's mailbox.
+func (f *front) release() {
+	f.mu.Lock()
+	waiting := f.senders.Release()
+	f.mu.Unlock()
+	backpressure.Open(waiting)
+}
