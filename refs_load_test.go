@@ -107,6 +107,33 @@ func TestTheEndFollowsAllMessagesOnASlowLink(t *testing.T) {
 	}
 }
 
+func TestTellWaitsForAClientThatReadsSlowly(t *testing.T) {
+	const count = 400
+	load := incompressible(10_000)
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{MemoryLimit: 8 << 20})
+		s := serviceOf(w, 100_000, func(n *troupe.Node) error {
+			return errOf(actor.SpawnTyped(n.System(), "job", func() actor.Receiver[Parcel] {
+				return parcelFunc(func(ctx *actor.Context, _ Parcel) {
+					for range count {
+						ctx.Reply(Parcel{Load: load})
+					}
+					ctx.Stop(ctx.Self())
+				})
+			}))
+		})
+		outside, job := clientOf(w, addUp(w, s, "a"), "/user/job")
+		before := -1
+		outside.Do(func() {
+			pid, err := outside.System().Spawn("counter", counter(job, &before))
+			require.NoError(t, err)
+			pid.Tell("begin")
+		})
+		w.Until("Terminated arrives", time.Minute, simtest.That(func() bool { return before >= 0 }))
+		require.Equal(t, count, before)
+	})
+}
+
 // clientOf returns a client of a gateway with a small buffer, and its ref to an actor there.
 func clientOf(w *simtest.World, node *simtest.Node, path string) (outside *simtest.Node, ref actor.PID) {
 	addr := node.Name() + ":2560"

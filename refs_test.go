@@ -158,6 +158,7 @@ type depot struct {
 	refKind
 	network
 	connections         int
+	adjust              []func(*remote.Config)
 	front, host, sender process
 	to                  actor.Ref[Parcel]
 	systems             []*actor.System
@@ -224,6 +225,9 @@ func (d *depot) node(name, role string) process {
 		r := &cfg.Remote
 		r.Connections, r.BufferMax, r.Access.Spawn = d.connections, d.connections*4*depotFrameMax, []remote.Class{remote.Member}
 		r.FrameMax, r.LargeMax = depotFrameMax, depotLargeMax
+		for _, f := range d.adjust {
+			f(r)
+		}
 	}
 	var opened *cluster.Cluster
 	p := d.member(name, adjust, func(cl *cluster.Cluster) error {
@@ -244,8 +248,8 @@ func (d *depot) node(name, role string) process {
 	return p
 }
 
-func newDepot(net network, kind refKind, connections int) *depot {
-	d := &depot{refKind: kind, network: net, connections: connections, noise: make([]byte, 2*depotLargeMax)}
+func newDepot(net network, kind refKind, connections int, adjust ...func(*remote.Config)) *depot {
+	d := &depot{refKind: kind, network: net, connections: connections, adjust: adjust, noise: make([]byte, 2*depotLargeMax)}
 	_, _ = rand.NewChaCha8([32]byte{}).Read(d.noise)
 	d.front, d.host = d.node("f", "front"), d.node("a", "host")
 	d.sender = d.front

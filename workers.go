@@ -6,13 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -86,25 +87,40 @@ func routerName(workers string) string { return workers + "-router" }
 // routerCheckEvery is how often a leaving node asks a router that still sends to its workers.
 const routerCheckEvery = 100 * time.Millisecond
 
-// finishWorkers waits until the routers of the reachable members have sent their last messages to this node, for half
-// of the phase at most. Then it stops the pool behind those messages.
+// finishWorkers waits until the routers of the reachable members have sent their last messages to this node. Then it
+// stops the pool behind those messages.
 func finishWorkers(ctx context.Context, cl *cluster.Cluster, pool actor.PID, routerPath string) error {
 	sys, view := cl.System(), cl.State()
-	half := sys.PhaseTimeout(actor.PhaseClusterExiting) / 2
-	asking := ending.WithDeadline(sys.Clock().Now().Add(half))
-	defer sys.Clock().AfterFunc(half, func() { asking.End(context.DeadlineExceeded) }).Stop()
+	var routers []actor.PID
 	for _, m := range view.Members() {
 		unreachable := slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
-		if view.SelfMember().Status != membership.Exiting || m.Status == membership.Down || unreachable {
-			continue
-		}
-		at := sys.RefOf(actor.Location{System: sys.Name(), Addr: m.Addr, UID: m.UID, Path: routerPath})
-		for sendsHere(asking, at) {
-			var due actor.Latch
-			sys.Clock().AfterFunc(routerCheckEvery, func() { due.Open() })
-			_ = sys.Wait(asking, &due) // the next ask fails too
+		if view.SelfMember().Status == membership.Exiting && m.Status != membership.Down && !unreachable {
+			routers = append(routers, sys.RefOf(actor.Location{System: sys.Name(), Addr: m.Addr, UID: m.UID, Path: routerPath}))
 		}
 	}
+	var done atomic.Int64 // routers
+	arrivals := func() uint64 {
+		if i := int(done.Load()); i < len(routers) {
+			return actor.Arrivals(routers[i])
+		}
+		return 0
+	}
+	phase := sys.PhaseTimeout(actor.PhaseClusterExiting)
+	return backpressure.AfterTransit(ctx, sys, phase, arrivals, func(ctx context.Context) {
+		pauses := phase / 2 / routerCheckEvery // an answer that comes behind other data takes longer
+		for _, at := range routers {
+			for ; pauses >= 0 && sendsHere(ctx, at); pauses-- {
+				var due actor.Latch
+				sys.Clock().AfterFunc(routerCheckEvery, func() { due.Open() })
+				_ = sys.Wait(ctx, &due) // the next ask fails too
+			}
+			done.Add(1)
+		}
+	}, func(ctx context.Context) error { return stopWorkers(ctx, pool) })
+}
+
+// stopWorkers stops a pool behind its messages, and waits for its end.
+func stopWorkers(ctx context.Context, pool actor.PID) error {
 	pool.Tell(actor.PoisonPill{})
 	for {
 		err := actor.AwaitTermination(ctx, pool)
