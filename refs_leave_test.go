@@ -3,6 +3,7 @@ package troupe_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -284,6 +285,23 @@ func TestAFloodedEntityLeavesRoomForItsNeighboursDuringAHandOff(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestALeavingSenderSendsWhatWaitsForAnotherZone(t *testing.T) {
+	kinds := refKinds()
+	zoned := kinds[slices.IndexFunc(kinds, func(k refKind) bool { return k.zoned })]
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: 400_000})
+		d := newDepot(simulated{w}, zoned, 1, func(r *remote.Config) { r.BufferMax = 1 << 20 })
+		w.Run(3 * time.Second)
+		d.sender.Do(func() {
+			for range 1000 { // 30 s of data, which is more than DeliverBy
+				d.to.Tell(d.next(12_000))
+			}
+		})
+		beginLeave(d.front.(*simtest.Node))
+		d.awaitAll("all messages are handled")
+	})
 }
 
 func TestRouteesFinishTheJobsOnASlowLinkBeforeTheyLeave(t *testing.T) {

@@ -98,6 +98,7 @@ func (c *Cluster) flush(ctx context.Context, removed *actor.Latch) (context.Cont
 	}
 	timeout := c.sys.PhaseTimeout(actor.PhaseClusterExitingDone)
 	hold := c.sys.Clock().AfterFunc(timeout*3/4, func() { c.sys.HoldStop(removed, "other nodes are still reading its messages") })
+	c.links.Flush()
 	if err := c.remote.Flush(context.Background()); err != nil {
 		c.sys.Log().Info().Err(err).Msg("the node leaves although messages may still be on their way")
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/await"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/owner"
 )
 
@@ -41,12 +42,15 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 
 // flushZones waits until the messages for other zones have been sent, or refused.
 func (e *engine) flushZones(ctx context.Context) error {
-	for waited := time.Duration(0); !e.zones.isIdle() && waited <= probeTimeout; waited += tickEvery {
-		if err := await.Sleep(ctx, e.sys, tickEvery); err != nil {
-			return err
+	departures, phase := backpressure.DeparturesOf(e.sys).Load, e.sys.PhaseTimeout(actor.PhaseClusterShardingRegion)
+	return backpressure.AfterTransit(ctx, e.sys, phase, departures, func(ctx context.Context) {
+		var sent backpressure.Progress
+		for idle := time.Duration(0); !e.zones.isIdle() && idle <= probeTimeout && await.Sleep(ctx, e.sys, tickEvery) == nil; {
+			if idle += tickEvery; sent.Changed(departures()) {
+				idle = 0
+			}
 		}
-	}
-	return nil
+	}, func(context.Context) error { return nil })
 }
 
 // leave hands over the shards and waits until that is done. If some entities can't be

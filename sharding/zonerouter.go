@@ -33,7 +33,8 @@ const (
 type zoneRouter struct {
 	*node
 	host      *host.Host
-	waitUntil time.Time // for zones that aren't known
+	stall     backpressure.After // until senders give up a full buffer
+	waitUntil time.Time          // for zones that aren't known
 
 	mu       sync.Mutex
 	probes   map[membership.Node]*regionProbe
@@ -54,6 +55,7 @@ type regionProbe struct {
 func newZoneRouter(n *node, h *host.Host) *zoneRouter {
 	return &zoneRouter{
 		node: n, host: h, waitUntil: n.sys.Clock().Now().Add(zoneWait),
+		stall:  backpressure.Idle(n.sys.Clock(), host.FullWaitMax, backpressure.DeparturesOf(n.sys).Load),
 		probes: map[membership.Node]*regionProbe{}, buffered: map[string][]host.Message{},
 	}
 }
@@ -66,7 +68,7 @@ func (z *zoneRouter) send(zone string, m host.Message) error {
 	if err == nil && (gateway == membership.Node{} || len(queue) > 0) {
 		defer z.mu.Unlock()
 		if m.Patient && len(queue) >= zoneQueueMax {
-			if retry := z.senders.Wait(&z.mu, backpressure.Idle(z.sys.Clock(), host.FullWaitMax, nil)); retry != nil {
+			if retry := z.senders.Wait(&z.mu, z.stall); retry != nil {
 				return host.RetryAfter(retry)
 			}
 		}

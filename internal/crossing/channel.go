@@ -34,6 +34,16 @@ type origin struct {
 	epochs  atomic.Uint64
 	queued  atomic.Int64 // messages in all channels
 	closed  atomic.Bool
+	moves   atomic.Uint64 // signs that the messages ahead of a queue move
+	pacing  atomic.Int64  // channels that wait for room on a connection
+}
+
+// progress returns a number that changes while queued messages get closer to their departure.
+func (o *origin) progress() uint64 {
+	if o.pacing.Load() > 0 {
+		return o.moves.Load() + backpressure.DeparturesOf(o.System).Load()
+	}
+	return o.moves.Load()
 }
 
 // channel sends messages to one target. It holds no lock while it sends, because a drop may call the asker's code.
@@ -55,6 +65,8 @@ type channel struct {
 	// Only advance uses the following.
 	trial    *trial
 	failures int
+	flushing bool      // the queue waits for room on a connection, which has a timeout of its own
+	movedAt  time.Time // when the messages ahead of the queue last moved
 }
 
 // way is a route in one epoch.
@@ -77,6 +89,11 @@ type trial struct {
 	closing bool // the probe follows the last message of its way
 	result  atomic.Pointer[error]
 	wake    atomic.Pointer[actor.Latch]
+
+	began      time.Time
+	answer     actor.Promise
+	ahead      *actor.Latch // opens when the earlier messages to the first node have arrived; nil: no probe was sent
+	departures backpressure.Progress
 }
 
 // Deliver sends a message.
@@ -139,7 +156,7 @@ func (c *channel) push(w waiting, patient bool) (retry *actor.Latch, _ actor.Dro
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if patient && len(c.queue) >= patientMax {
-		if retry := c.senders.Wait(&c.mu, backpressure.Idle(c.System.Clock(), patientWaitMax, nil)); retry != nil {
+		if retry := c.senders.Wait(&c.mu, backpressure.Idle(c.System.Clock(), patientWaitMax, c.progress)); retry != nil {
 			return retry, 0, false
 		}
 	}
@@ -169,6 +186,7 @@ func (c *channel) after(d time.Duration) { c.System.Clock().AfterFunc(d, c.advan
 // advance takes the next step towards a suitable route and an empty queue. Each call arranges exactly one further
 // call, or ends the busy state.
 func (c *channel) advance() {
+	c.noteProgress()
 	c.expire()
 	if t := c.trial; t != nil {
 		if t.result.Load() == nil && c.awaits(t) {
@@ -203,6 +221,28 @@ func (c *channel) advance() {
 	}
 }
 
+// noteProgress makes the queue and the probe wait longer while earlier messages still move over a slow link. It fails
+// a probe when nothing has moved for DeliverBy.
+func (c *channel) noteProgress() {
+	now, t := c.System.Clock().Now(), c.trial
+	if c.flushing {
+		c.flushing, c.movedAt = false, now
+		c.pacing.Add(-1)
+		c.moves.Add(1)
+	}
+	if t == nil || t.ahead == nil || t.result.Load() != nil {
+		return
+	}
+	zone := zoneNamed(c.State(), c.target.Zone)
+	if t.departures.Changed(backpressure.DeparturesOf(c.System).Load()) && !t.ahead.IsOpen() && t.works(zone) && !zone.Unreachable {
+		c.movedAt = now
+		c.moves.Add(1)
+	}
+	if now.Sub(t.began) >= c.DeliverBy && now.Sub(c.movedAt) >= c.DeliverBy {
+		t.answer.Fail(actor.ErrTimeout)
+	}
+}
+
 func (c *channel) setOpen(w way, legacy bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -234,10 +274,11 @@ func (c *channel) try(t *trial, p probe) {
 		c.after(0)
 		return
 	}
-	answer := c.System.Promise(c.DeliverBy, func(_ any, err error) {
+	answer := c.System.Promise(max(c.DeliverBy, backpressure.TransitMax), func(_ any, err error) {
 		t.result.Store(&err)
 		backpressure.Open(t.wake.Load())
 	})
+	t.began, t.answer, t.ahead = c.System.Clock().Now(), answer, actor.Receipt(t.ref)
 	if retry, _ := actor.TellOrRetry(t.ref, p, answer.PID(), true); retry != nil { // a drop fails the promise
 		retry.Notify(func() { c.System.Clock().AfterFunc(0, func() { _ = t.ref.TellFrom(p, answer.PID()) }) })
 	}
@@ -272,6 +313,9 @@ func (c *channel) await(t *trial) {
 func (c *channel) conclude(t *trial) (exhausted bool) {
 	c.trial = nil
 	result := t.result.Load()
+	if result == nil && t.ahead != nil {
+		t.answer.Fail(actor.ErrStopped) // nobody waits for the answer any more
+	}
 	if t.closing || result == nil {
 		return false
 	}
@@ -296,6 +340,8 @@ func (c *channel) flush(to actor.PID) {
 	for i, w := range queue {
 		if retry, _ := actor.TellOrRetry(to, w.msg, w.from, true); retry != nil { // a drop is counted
 			c.remove(i)
+			c.flushing = true
+			c.pacing.Add(1)
 			retry.Notify(func() { c.after(0) })
 			return
 		}
@@ -309,7 +355,7 @@ func (c *channel) expire() {
 	oldest := c.System.Clock().Now().Add(-c.DeliverBy)
 	c.mu.Lock()
 	n := 0
-	for n < len(c.queue) && (c.closed.Load() || !c.queue[n].since.After(oldest)) {
+	for n < len(c.queue) && (c.closed.Load() || !c.queue[n].since.After(oldest) && !c.movedAt.After(oldest)) {
 		n++
 	}
 	c.mu.Unlock()

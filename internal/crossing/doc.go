@@ -7,7 +7,7 @@
 //     the entrance makes the messages of an earlier epoch dead letters.
 //   - A route that works is given up without loss: new messages wait until a probe has followed the older messages.
 //   - While a link to the zone is broken or untested, the reply to an ask returns along the route of its request.
-//   - Messages wait for a route for at most [Config.DeliverBy].
+//   - Messages wait for a route until nothing has moved for [Config.DeliverBy].
 //
 // Messages keep their type, sender and trace, because the route is encoded in the receiver's path. A node of
 // release 0.3 can't decode the probe. Such a node relays nothing, and gets its messages directly, without epochs.

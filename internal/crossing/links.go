@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/await"
+	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/overload"
 )
 
@@ -146,6 +147,19 @@ func (l *Links) Drain(ctx context.Context, limit time.Duration, tellOrigins bool
 		if await.Sleep(ctx, l.System, checkEvery) != nil {
 			return
 		}
+	}
+}
+
+// Flush waits for the queued messages for as long as they move over a slow link.
+func (l *Links) Flush() {
+	if l.queued.Load() == 0 || l.progress() == 0 {
+		return
+	}
+	clock := l.System.Clock()
+	var stalled actor.Latch
+	defer backpressure.Idle(clock, patientWaitMax, l.progress)(func() { stalled.Open() }).Stop()
+	for end := clock.Now().Add(backpressure.TransitMax); l.queued.Load() > 0 && !stalled.IsOpen() && clock.Now().Before(end); {
+		_ = await.Sleep(context.Background(), l.System, checkEvery) // fails only with its context
 	}
 }
 
