@@ -781,10 +781,10 @@ sharding:
   #    # window is the initial share of the window, above 0 and up to 1. Default 0.01.
   #    window: 0.01
   # bufferMax is how many messages may wait on this node, in total, for the home of a shard or the
-  # start of an entity. Default 100 000. No single entity, and no single shard without a home, may
-  # have more messages waiting than there is room left for others, which is half of bufferMax at
-  # most. The excess becomes dead letters with the reason "buffer full". A higher value bridges
-  # longer gaps, but takes more memory.
+  # start of an entity. Default 100 000. A single entity gets half of the room at most, and a single
+  # shard without a home three quarters. The excess becomes dead letters with the reason "buffer
+  # full". A backlog that follows its shard doesn't count. A higher value bridges longer gaps, but
+  # takes more memory.
   bufferMax: 100000
   # handOffTimeout is how long the entities of a shard that moves may take to finish their
   # mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits that work
