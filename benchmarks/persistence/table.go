@@ -4,8 +4,9 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"text/tabwriter"
+
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
 // row is one figure of one workload.
@@ -18,18 +19,11 @@ type row struct {
 // figureOrder is the order of the figures of a workload.
 var figureOrder = []string{"", "batch", "p50", "p99", "max", "heap"}
 
-// median returns the median of the samples, and their spread in per cent of it.
-func median(samples []float64) (mid, spread float64) {
-	s := slices.Sorted(slices.Values(samples))
-	mid = s[len(s)/2]
-	return mid, 100 * (s[len(s)-1] - s[0]) / cmp.Or(mid, 1)
-}
-
 func (r row) cell(contender string) string {
 	if len(r.samples[contender]) == 0 {
 		return "–"
 	}
-	mid, spread := median(r.samples[contender])
+	mid, spread := compare.Median(r.samples[contender])
 	return fmt.Sprintf("%.4g ±%.0f %%", mid, spread/2)
 }
 
@@ -38,8 +32,8 @@ func (r row) ratio() float64 {
 	if len(r.samples[bare]) == 0 || len(r.samples[entities]) == 0 {
 		return 0
 	}
-	base, _ := median(r.samples[bare])
-	mid, _ := median(r.samples[entities])
+	base, _ := compare.Median(r.samples[bare])
+	mid, _ := compare.Median(r.samples[entities])
 	return mid / cmp.Or(base, 1)
 }
 

@@ -1,4 +1,4 @@
-package main
+package kafka_test
 
 import (
 	"context"
@@ -34,15 +34,15 @@ type reading struct {
 
 // workload is a topic and its format. The topic has the workload's id as its name.
 type workload struct {
-	id, what string
-	perKey   int
-	encode   func(number int64) []byte
-	decode   func(value []byte) (reading, error)
+	id     string
+	perKey int
+	encode func(number int64) []byte
+	decode func(value []byte) (reading, error)
 }
 
 func workloads(scale int) []workload {
 	return []workload{{
-		id: "K1", what: "JSON values", perKey: max(1000/scale, 2),
+		id: "K1", perKey: max(1000/scale, 2),
 		encode: func(number int64) []byte {
 			return fmt.Appendf(nil, `{"number":%d,"value":%d.5,"unit":"celsius","site":"%s"}`, number, number%40, rand.Text())
 		},
@@ -51,7 +51,7 @@ func workloads(scale int) []workload {
 			return r, err
 		},
 	}, {
-		id: "K2", what: "values of one number", perKey: max(2000/scale, 2),
+		id: "K2", perKey: max(2000/scale, 2),
 		encode: func(number int64) []byte { return strconv.AppendInt(nil, number, 10) },
 		decode: func(value []byte) (r reading, err error) {
 			r.Number, err = strconv.ParseInt(string(value), 10, 64)

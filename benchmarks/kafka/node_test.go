@@ -1,4 +1,4 @@
-package main
+package kafka_test
 
 import (
 	"cmp"
@@ -165,7 +165,7 @@ func (n *node) placed() bool {
 }
 
 // measure starts the entities, lets the nodes at addrs fetch, and returns the records per second.
-func (n *node) measure(addrs []string, profile string) (rate float64, err error) {
+func (n *node) measure(addrs []string) (float64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), compare.RunTime-time.Minute)
 	defer cancel()
 	var controls []actor.PID
@@ -185,11 +185,6 @@ func (n *node) measure(addrs []string, profile string) (rate float64, err error)
 			return 0, fmt.Errorf("wait for the placement: %w", err)
 		}
 	}
-	stop, err := compare.Profile(profile, fmt.Sprintf("%s-colocated-%t", n.w.id, n.colocate))
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, stop()) }()
 	for _, control := range controls {
 		if _, err := actor.Ask(ctx, control, begin{}); err != nil {
 			return 0, err

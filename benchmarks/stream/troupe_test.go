@@ -1,10 +1,9 @@
-package main
+package stream_test
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
@@ -32,8 +31,8 @@ type (
 		Memory bool
 	}
 	state struct {
-		Told, Sent int64 // notes that were received as tells, and sent in the last stream
-		KiB        float64
+		Told int64 // notes that were received as tells
+		KiB  float64
 	}
 )
 
@@ -56,7 +55,6 @@ func newSystem() (*actor.System, *remote.Remote, error) {
 // peer is the actor in the other process.
 type peer struct {
 	told int64
-	sent atomic.Int64
 }
 
 func (p *peer) Receive(ctx *actor.Context) {
@@ -69,7 +67,6 @@ func (p *peer) Receive(ctx *actor.Context) {
 				if err := send(note{i, text}); err != nil {
 					return err
 				}
-				p.sent.Store(i + 1)
 			}
 			return nil
 		})
@@ -78,7 +75,6 @@ func (p *peer) Receive(ctx *actor.Context) {
 		if p.told = 0; m.Memory {
 			s.KiB = liveKiB()
 		}
-		s.Sent = p.sent.Load()
 		actor.Reply(ctx, m, s)
 	}
 }

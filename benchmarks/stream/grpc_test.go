@@ -1,4 +1,4 @@
-package main
+package stream_test
 
 import (
 	"context"
