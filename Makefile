@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test smoke race fresh fuzz lint storms campaign kills mutants stops refs overload drill drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test smoke race fresh fuzz lint storms campaign kills mutants stops refs overload drill flaws drills kafka bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -13,10 +13,10 @@ ci: ## everything that must hold before a change lands
 GOTEST = go test -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -vet=off -timeout 15m $(TESTFLAGS)
 
 test: ## the tests of the libraries, the command and the examples (TESTFLAGS=-count=1)
-	packages="$$(go list -e work)" && $(GOTEST) $$(echo "$$packages" | grep -Ev '/(benchmarks|internal/tools/release)(/|$$)')
+	packages="$$(go list -e work)" && $(GOTEST) $$(echo "$$packages" | grep -Ev '/(benchmarks|e2e|internal/tools/release)(/|$$)')
 
-smoke: ## the tests of the benchmarks and of the release tool
-	$(GOTEST) ./benchmarks/... ./internal/tools/release/...
+smoke: ## the short end-to-end tests, and the tests of the benchmarks and of the release tool
+	$(GOTEST) ./e2e/... ./benchmarks/... ./internal/tools/release/...
 
 race: ## the tests of the library and the simulator under the race detector
 	.ci/run --only fullrace
@@ -49,28 +49,30 @@ storms: ## every simulated scenario, in more than 100,000 worlds (hours)
 	CHAOS_SEEDS=$(or $(SEEDS),50000) SIM_TIMES=750 .ci/run --only simulation,cycles
 
 campaign: ## 60 kills, 60 pauses and 60 partitions of real processes (20 minutes; needs a machine to itself)
-	cd benchmarks && go test -timeout 2h ./cluster -run '^TestCampaign$$' -v -campaign.kills=60 -campaign.pauses=60 -campaign.partitions=60 -campaign.namespaces -campaign.strict
+	go test -timeout 2h ./e2e/membership -run '^TestCampaign$$' -v -campaign.kills=60 -campaign.pauses=60 -campaign.partitions=60 -campaign.namespaces -campaign.strict
 
 kills: ## kill the processes of a bank 60 times under load, and check every account; the same on PostgreSQL (30 minutes; KILLS=60)
-	go run ./examples/bank -kills $(or $(KILLS),60)
-	cd examples && go test -timeout 2h ./bank -run OnPostgreSQL -v -drill.kills $(or $(KILLS),60)
+	go test -timeout 2h ./e2e/bank -run '^TestKills' -v -drill.kills $(or $(KILLS),60) -drill.seed $(or $(SEED),0)
 
 mutants: ## plant mistakes in the safety rules, one at a time, and see which the tests catch (MUTANTS=sharding CHECKS=1; FIT=1 only checks their texts)
 	nice go run ./internal/tools/mutants $(if $(FIT),-fit) -jobs $(or $(JOBS),2) -cheapest $(or $(CHECKS),0) -run '$(MUTANTS)'
 
 stops: ## stop a hundred HTTP servers under load, update a cluster ten times, and make ten thousand commits of each kind fail (10 minutes)
 	go test -timeout 20m ./internal/httpserver -run StopsUnderLoad -v -stops 100
-	cd examples && go test -timeout 20m ./artifactstate -run 'RollingUpdate|Frozen' -v -updates 10 -freeze 60s
+	go test -timeout 20m ./e2e/artifactstate -run 'RollingUpdate|Frozen' -v -updates 10 -freeze 60s
 	cd persistence/sqlite && go test -timeout 20m . -run 'ComesBack|SaysSo' -v -failures 10000
 
 refs: ## check the promises of every kind of ref over real connections (1 minute)
 	go test -count=1 . -run '^TestEveryRefKeepsThePromisesOverTCP$$' -v -refs.tcp
 
 overload: ## offer three real processes more than they can do, and print what they answer (5 minutes; needs a machine to itself)
-	go test -count=1 -timeout 20m ./internal/testing/overloaddrill -v -overload full
+	go test -count=1 -timeout 20m ./e2e/overload -v -overload full
 
 drill: ## the shop on real processes under kills, partitions, failovers and more, then check history, money and table (DRILL=20m SEED=1)
-	go test -timeout 0 ./examples/shop -run '^TestDrill$$' -v -drill $(or $(DRILL),20m) -drill.seed $(or $(SEED),0)
+	go test -timeout 0 ./e2e/shop -run '^TestDrill$$' -v -drill $(or $(DRILL),20m) -drill.seed $(or $(SEED),0)
+
+flaws: ## show that the simulator and the drill find each flaw that can be planted in the shop (15 minutes)
+	.ci/run --only flaws
 
 kafka: ## the tests with a real Kafka broker, and a million records through 60 kills of nodes and 6 of the broker (needs Java; RECORDS=1000000 KILLS=60)
 	KAFKA_RECORDS=$(or $(RECORDS),1000000) KAFKA_KILLS=$(or $(KILLS),60) .ci/run --only kafka
@@ -79,10 +81,11 @@ drills: ## check the dashboard's headline in a browser during each fault (needs 
 	go test ./management/internal/dashboardtest -run '^Test(Drills|MembersComeAndGo)$$' -v -drills
 
 soak: ## the sample service under load for 20 minutes: no heap and no number of goroutines may grow (SOAK=20m)
-	cd examples && go test -timeout 24h ./artifactstate -run '^TestNothingGrows$$' -v -soak $(or $(SOAK),20m)
+	go test -timeout 24h ./e2e/artifactstate -run '^TestNothingGrows$$' -v -soak $(or $(SOAK),20m)
 
-cluster: ## measure membership, in processes and in simulation, with plots in /tmp/cluster
-	cd benchmarks && go run ./cluster -plots /tmp/cluster
+cluster: ## measure failure detection in simulation
+	go test -timeout 1h ./benchmarks/cluster -run '^$$' -bench CrashKnownToAll -benchtime 20x
+	go test -timeout 1h ./benchmarks/cluster -run '^$$' -bench FalseSuspicions -benchtime 120x
 
 docs: ## check that the code in README.md and docs/ is code that compiles
 	go test -run Snippets ./internal/tools/lint

@@ -11,6 +11,7 @@ updates:
       - /cluster/internal/kubernetestest
       - /cluster/lease/etcdv3
       - /codec/protobuf
+      - /e2e
       - /examples
       - /internal/tools/release
       - /kafka

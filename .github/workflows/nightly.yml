@@ -1,4 +1,4 @@
-# New seeds for the simulator, more repetitions than .ci/run has by default, mutants, and fuzzing.
+# New seeds for the simulator, more repetitions than .ci/run has by default, planted flaws, mutants, and fuzzing.
 name: nightly
 on:
   schedule:
@@ -28,7 +28,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        sections: [simulation, "kills,cycles", fullrace, drill, tutorial]
+        sections: [simulation, "kills,cycles", fullrace, drill, flaws, tutorial]
     env:
       CHAOS_SEEDS: 2000
       SIM_TIMES: 60

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/troupe-go/troupe/examples/artifactstate/internal/load"
+	"github.com/troupe-go/troupe/examples/artifactstate/loadgen"
 )
 
 func main() {
@@ -26,7 +26,7 @@ func main() {
 func run(args []string, stdout, stderr io.Writer) int {
 	flags := flag.NewFlagSet("load", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	var c load.Config
+	var c loadgen.Config
 	targets := flags.String("targets", "http://127.0.0.1:8082,http://127.0.0.1:8083", "base URLs of the endpoints, with commas between them")
 	flags.IntVar(&c.Users, "users", 1000, "how many users there are after the ramp")
 	flags.IntVar(&c.PairsPerUser, "pairs", 4, "artifacts per user")
@@ -34,7 +34,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.DurationVar(&c.Ramp, "ramp", 0, "until when all users are there (a quarter of the duration by default)")
 	flags.Float64Var(&c.Rate, "rate", 0, "arrivals per second of all users (one per user by default)")
 	flags.Uint64Var(&c.Seed, "seed", 0, "makes the arrivals repeatable (drawn by default)")
-	report := flags.String("report", "", "write an HTML page with plots to this file")
+	report := flags.String("report", "", "write an HTML page with the course of the run to this file")
 	if err := flags.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			return 0
@@ -58,10 +58,10 @@ var errWrong = errors.New("there were wrong answers")
 
 // drive runs the load and reports the result. An interrupt ends the arrivals; the results
 // so far are still reported.
-func drive(c load.Config, report string, stdout io.Writer) error {
+func drive(c loadgen.Config, report string, stdout io.Writer) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	g, err := load.New(c)
+	g, err := loadgen.New(c)
 	if err != nil {
 		return err
 	}

@@ -26,7 +26,7 @@ const (
 var update = flag.Bool("update", false, "record additions in the folder api")
 
 // private are import paths that users don't import.
-var private = regexp.MustCompile(`/(internal|examples|benchmarks)(/|$)`)
+var private = regexp.MustCompile(`/(internal|examples|benchmarks|e2e)(/|$)`)
 
 // crossing returns the internal packages that another module imports. A user can combine an old
 // version of the importing module with a new root module, so these packages are frozen too.

@@ -80,13 +80,13 @@ var layers = map[string]int{
 
 	".": 10, // the root package assembles all below it
 
-	"kafka":                          11,
-	"testkit/troupetest":             11,
-	"internal/testing/drivertest":    11,
-	"internal/testing/overloaddrill": 12,
+	"kafka":                       11,
+	"testkit/troupetest":          11,
+	"internal/testing/drivertest": 11,
 
 	"cmd":        12,
 	"benchmarks": 12, // they also measure in the simulator
+	"e2e":        12,
 	"examples":   12, // programs use all packages
 }
 
@@ -180,10 +180,10 @@ var foreign = map[string][]string{
 	"github.com/rs/zerolog":                {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "examples", "benchmarks", "cmd", "config", "management", "internal/slogbridge", "internal/testing/actortest", "internal/testing/clustertest"},
 	"github.com/hashicorp/golang-lru/v2":   {"actor", "sharding", "remote", "persistence", "client", "ddata"},
 	"github.com/cespare/xxhash/v2":         {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
-	"github.com/stretchr/testify":          {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest"},
+	"github.com/stretchr/testify":          {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
 	"github.com/anishathalye/porcupine":    {"testkit/simtest"}, // only tests import the simulator
 	"go.uber.org/goleak":                   {"testkit"},
-	"github.com/twmb/franz-go":             {"kafka", "examples", "benchmarks"}, // a module of its own
+	"github.com/twmb/franz-go":             {"kafka", "examples", "e2e"}, // a module of its own
 	"github.com/klauspost/compress":        {"remote"},
 	"github.com/netresearch/go-cron":       {"persistence/reminder"},
 	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
@@ -195,9 +195,9 @@ var foreign = map[string][]string{
 	"connectrpc.com":                       {"examples/grpc"},
 	"go.opentelemetry.io/otel":             {"telemetry/otel", "examples/artifactstate", "examples/grpc"},
 	"go.opentelemetry.io/contrib":          {"telemetry/otel/otlp", "examples/artifactstate"},
-	"go.etcd.io/etcd":                      {"cluster/lease/etcdv3"},                      // a module of its own
-	"google.golang.org/grpc":               {"cluster/lease/etcdv3", "benchmarks/stream"}, // etcd's client needs it anyway; the benchmark compares with it
-	"go.uber.org/zap":                      {"cluster/lease/etcdv3"},                      // etcd's client needs it anyway
+	"go.etcd.io/etcd":                      {"cluster/lease/etcdv3"}, // a module of its own
+	"google.golang.org/grpc":               {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
+	"go.uber.org/zap":                      {"cluster/lease/etcdv3"}, // etcd's client needs it anyway
 	"github.com/HdrHistogram/hdrhistogram": {"examples"},
 	"go.yaml.in/yaml/v3":                   {"config", "cmd"},
 	"github.com/asynkron/protoactor-go":    {"benchmarks/local", "benchmarks/remote"}, // for comparison, in a module that users don't fetch

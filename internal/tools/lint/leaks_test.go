@@ -12,13 +12,13 @@ import (
 // leakless are folders whose packages, and those below them, need not check for leaked
 // goroutines.
 var leakless = map[string]string{
-	"internal/tools/api":             "reads what the compiler writes and starts nothing",
-	"internal/testing/frozen":        "compares lines of text",
-	"internal/testing/overloaddrill": "a program whose test runs it as processes",
-	"internal/tools/lint":            "reads files and starts nothing",
-	"codec/protobuf":                 "a module that only encodes",
-	"benchmarks":                     "programs that measure, and end",
-	"examples":                       "programs whose tests run them as processes",
+	"internal/tools/api":      "reads what the compiler writes and starts nothing",
+	"internal/testing/frozen": "compares lines of text",
+	"e2e":                     "tests of programs that run as processes",
+	"internal/tools/lint":     "reads files and starts nothing",
+	"codec/protobuf":          "a module that only encodes",
+	"benchmarks":              "programs that measure, and end",
+	"examples":                "programs whose tests run them as processes",
 }
 
 // checkLeaks finds packages whose tests don't check for leaked goroutines.

@@ -119,7 +119,7 @@ func checkPackage(dir string, files []*source) []finding {
 			example = example || s.isTest() && strings.HasPrefix(f.Name.Name, "Example")
 		})
 	}
-	command := name == "main" || within(dir, "examples")
+	command := name == "main" || within(dir, "examples") || within(dir, "e2e")
 	switch {
 	case !code:
 	case command && documented == "":

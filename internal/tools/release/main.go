@@ -6,7 +6,7 @@
 //	release dist [-o FOLDER] [-platforms LIST]
 //	                         write HEAD as a file GOPROXY, with binaries and their checksums
 //
-// A module of go.work is published unless it is benchmarks or lies in an internal folder.
+// A module of go.work is published unless it is benchmarks or e2e, or lies in an internal folder.
 // docs/internals/releasing.md has the procedure.
 //
 // Reading order: main.go, repository.go, version.go, pin.go, archive.go, dist.go.

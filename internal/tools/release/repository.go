@@ -29,7 +29,7 @@ type member struct {
 
 // published reports whether users fetch the module.
 func (m *member) published() bool {
-	return m.dir != "benchmarks" && !slices.Contains(strings.Split(m.dir, "/"), "internal")
+	return m.dir != "benchmarks" && m.dir != "e2e" && !slices.Contains(strings.Split(m.dir, "/"), "internal")
 }
 
 // tag returns the git tag that gives the module a version.

@@ -1,0 +1,65 @@
+package artifactstate_test
+
+import (
+	"bytes"
+	"flag"
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+var platforms = flag.Bool("platforms", false, "run the files in deploy/ with Podman, Compose and Nomad (minutes)")
+
+// platform returns the path of a program that runs containers or jobs. Without it the test is
+// skipped; with CI=true it fails.
+func platform(t *testing.T, name, cure string) string {
+	t.Helper()
+	if !*platforms {
+		t.Skip("it takes minutes: run it with -platforms")
+	}
+	path, err := exec.LookPath(name)
+	if err == nil {
+		return path
+	}
+	missing := fmt.Sprintf("no %s: %s", name, cure)
+	if os.Getenv("CI") == "true" {
+		t.Fatal(missing)
+	}
+	t.Skip(missing)
+	return ""
+}
+
+// isolatedVar says that this process runs in the namespaces of isolated.
+const isolatedVar = "ARTIFACTSTATE_TEST_ISOLATED"
+
+// failures matches the first lines of a failed assertion, and of a condition that never held.
+var failures = regexp.MustCompile(`(Error Trace:|not within ).*\n(.*\n){0,5}`)
+
+// isolated returns true in a process with a network, mounts and processes of its own, which
+// all end with it. In the test's first process it runs that one and returns false. The shell
+// commands of prepare run before it, and the given versions of the program are built before it.
+func isolated(t *testing.T, prepare string, versions ...string) bool {
+	t.Helper()
+	if os.Getenv(isolatedVar) != "" {
+		return true
+	}
+	namespaces := []string{"--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"}
+	if out, err := exec.Command("unshare", append(namespaces, "true")...).CombinedOutput(); err != nil {
+		t.Skipf("it needs namespaces, so run it as root: %v: %s", err, out)
+	}
+	for _, version := range versions {
+		program(t, version)
+	}
+	script := "set -e\nip link set lo up\n" + prepare + "\nexec \"$0\" \"$@\""
+	cmd := exec.Command("unshare", append(namespaces, "sh", "-c", script, os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-platforms")...)
+	cmd.Env = append(os.Environ(), isolatedVar+"=1", "TROUPE_POSTGRES=") // it starts a server of its own
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	// The cleanups of the inner test print long logs after the cause, so the cause is repeated last.
+	require.NoError(t, err, "%s", bytes.Join(failures.FindAll(out, 5), nil))
+	return false
+}

@@ -1,0 +1,141 @@
+package bank_test
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+const (
+	answerWithin = 5 * time.Second // then an order is repeated
+	patience     = 2 * time.Minute // then something is wrong
+	amountMax    = 100
+)
+
+// tellers move money between accounts, and know what each of them should have.
+type tellers struct {
+	accounts  *sharding.Sharding[Command]
+	ids       []string
+	pause     time.Duration // between two orders of a teller
+	transfers atomic.Int64
+
+	mu       sync.Mutex
+	wants    map[string]int // the balances
+	receipts map[string][]receipt
+}
+
+// receipt is the answer to an order, with the time from the first question to the answer.
+type receipt struct {
+	Receipt
+	asked, answered time.Time
+}
+
+func newTellers(accounts *sharding.Sharding[Command], number int, pause time.Duration) *tellers {
+	t := &tellers{accounts: accounts, pause: pause, wants: map[string]int{}, receipts: map[string][]receipt{}}
+	for i := range number {
+		t.ids = append(t.ids, fmt.Sprintf("account-%d", i+1))
+	}
+	return t
+}
+
+// work gives orders until ctx ends, and returns when all are answered.
+func (t *tellers) work(ctx context.Context, number int) error {
+	errs := make(chan error, number)
+	for i := range number {
+		go func() { errs <- t.teller(ctx, fmt.Sprintf("teller-%d", i+1)) }()
+	}
+	var first error
+	for range number {
+		if err := <-errs; first == nil {
+			first = err
+		}
+	}
+	return first
+}
+
+func (t *tellers) teller(ctx context.Context, name string) error {
+	for number := uint64(1); ctx.Err() == nil; number++ {
+		from, to := t.ids[rand.IntN(len(t.ids))], t.ids[rand.IntN(len(t.ids))]
+		order := Order{Teller: name, Number: number, To: to, Amount: 1 + rand.IntN(amountMax)}
+		asked := time.Now()
+		got, err := insist(t.accounts.Ref(from), order)
+		if err != nil || got.Order != number {
+			return fmt.Errorf("%s has no answer to order %d: %w", name, number, errors.Join(err, fmt.Errorf("got %+v", got)))
+		}
+		t.transfers.Add(1)
+		t.mu.Lock()
+		t.wants[from] -= order.Amount
+		t.wants[to] += order.Amount
+		t.receipts[from] = append(t.receipts[from], receipt{got, asked, time.Now()})
+		t.mu.Unlock()
+		time.Sleep(t.pause)
+	}
+	return nil
+}
+
+// insist repeats a question until it is answered.
+func insist[R any](account actor.Ref[Command], question actor.Request[R]) (R, error) {
+	for until := time.Now().Add(patience); ; time.Sleep(100 * time.Millisecond) {
+		ctx, cancel := context.WithTimeout(context.Background(), answerWithin)
+		answer, err := actor.Ask(ctx, account, question)
+		cancel()
+		if err == nil || time.Now().After(until) {
+			return answer, err
+		}
+	}
+}
+
+// history checks that the orders of an account have become its payments one by one, each
+// once and none twice, and that an order that was given after the answer to another has
+// become a later payment.
+func history(all []receipt) error {
+	slices.SortFunc(all, func(a, b receipt) int { return cmp.Compare(a.Payment, b.Payment) })
+	var latest receipt // that was asked for last
+	for i, r := range all {
+		if r.Payment != uint64(i)+1 {
+			return fmt.Errorf("payment %d of %d is %+v", i+1, len(all), r.Receipt)
+		}
+		if r.answered.Before(latest.asked) {
+			return fmt.Errorf("payment %d was answered before somebody ordered payment %d", r.Payment, latest.Payment)
+		}
+		if r.asked.After(latest.asked) {
+			latest = r
+		}
+	}
+	return nil
+}
+
+// audit checks the history of each account, and waits until all payments have arrived. It
+// returns the sum of all accounts, and an error if an account doesn't have what it should.
+func (t *tellers) audit() (sum int, err error) {
+	until := time.Now().Add(patience)
+	for _, id := range t.ids {
+		if err := history(t.receipts[id]); err != nil {
+			return sum, fmt.Errorf("history of %s: %w", id, err)
+		}
+		for {
+			s, err := insist(t.accounts.Ref(id), Read{})
+			if err != nil {
+				return sum, fmt.Errorf("%s doesn't answer: %w", id, err)
+			}
+			if s.Open == 0 && s.Balance == t.wants[id] {
+				sum += s.Balance
+				break
+			}
+			if time.Now().After(until) {
+				return sum, fmt.Errorf("%s has %d and should have %d, with %d payments still open", id, s.Balance, t.wants[id], s.Open)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+	return sum, nil
+}

@@ -1,0 +1,99 @@
+package drill
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/testkit/multinode"
+)
+
+// exitCrashed is the exit code of a Go program after a panic or a fatal error.
+const exitCrashed = 2
+
+// Supervisor restarts the nodes that end, as a process supervisor does, and fails the test if a node crashes. Only the test's
+// goroutine calls its methods.
+type Supervisor struct {
+	T   *testing.T
+	Kit *multinode.Cluster
+	// Program returns the next process of a node.
+	Program func(node string) multinode.Program
+	// Patience bounds each wait, and Poll is the time between two checks of its condition.
+	Patience, Poll time.Duration
+	// State describes the workload when a wait fails. It may be nil.
+	State func() string
+
+	byAge   []string
+	started int
+}
+
+// Start starts a process of a node. With go test -artifacts, its output is kept in a file.
+func (s *Supervisor) Start(node string) {
+	s.started++
+	s.byAge = append(slices.DeleteFunc(s.ByAge(), func(n string) bool { return n == node }), node)
+	file := filepath.Join(s.T.ArtifactDir(), fmt.Sprintf("%03d-%s.log", s.started, node))
+	p := s.Kit.Start(node, s.Program(node))
+	saved := make(chan error, 1)
+	go func() {
+		<-p.Done()
+		saved <- os.WriteFile(file, []byte(p.Output()), 0o644)
+	}()
+	s.T.Cleanup(func() {
+		if !s.T.Failed() { // otherwise the kit asks the process for its goroutines
+			p.Kill()
+			require.NoError(s.T, <-saved)
+		}
+	})
+}
+
+// ByAge returns the nodes in the order in which their current processes were started.
+func (s *Supervisor) ByAge() []string { return slices.Clone(s.byAge) }
+
+// HasEnded reports whether the current process of a node has ended.
+func (s *Supervisor) HasEnded(node string) bool { return IsClosed(s.Kit.Process(node).Done()) }
+
+// RestartEnded restarts the nodes that have ended.
+func (s *Supervisor) RestartEnded() {
+	for _, node := range s.ByAge() {
+		if !s.HasEnded(node) {
+			continue
+		}
+		p := s.Kit.Process(node)
+		output := strings.TrimSpace(p.Output())
+		switch code := p.Wait(); {
+		case code == exitCrashed || strings.Contains(output, "WARNING: DATA RACE"):
+			s.T.Fatalf("%s has crashed, or has a data race", node)
+		case code > 0:
+			s.T.Logf("    %s has ended with the code %d: %s", node, code, output[strings.LastIndex(output, "\n")+1:])
+		}
+		s.Start(node)
+	}
+}
+
+// Await waits for a condition, and restarts the nodes that end meanwhile.
+func (s *Supervisor) Await(what string, holds func() bool) {
+	s.T.Helper()
+	s.AwaitFor(s.Patience, what, holds)
+}
+
+// AwaitFor is Await with another limit.
+func (s *Supervisor) AwaitFor(limit time.Duration, what string, holds func() bool) {
+	s.T.Helper()
+	held := false
+	defer func() {
+		if !held && s.State != nil {
+			s.T.Log(s.State())
+		}
+	}()
+	poll(s.T, s.Poll, limit, what, func() error {
+		s.RestartEnded()
+		held = holds()
+		return Unless(held, "the condition never held")
+	})
+}

@@ -1,0 +1,205 @@
+// The overload drill runs three processes of the service in service_test.go, offers them more
+// than they can do, and prints how much they answer.
+//
+//	make overload            the full drill, which needs a machine to itself
+//	.ci/run --only overload  the short form, with wide margins
+//
+// The bottleneck is a simulated disk, so the capacity is the same on every machine. Only one row overloads the
+// processor, and measures its capacity first. Requests arrive at random times, whether or not earlier requests were answered.
+package overload_test
+
+import (
+	"flag"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/testkit/multinode"
+)
+
+var formName = flag.String("overload", "", "the form of the drill to run: short or full")
+
+func TestMain(m *testing.M) { multinode.Main(m, main) }
+
+// form has the lengths and the targets of a drill.
+type form struct {
+	timeout, load, stall time.Duration // of an ask; of each row's load; of the disk
+	entities             int
+	multiples            []float64 // of the capacity
+
+	goodput, cpuGoodput float64       // the least share of the capacity that is answered
+	bystanders          float64       // the least share of the other entities' requests that is answered
+	recovery            time.Duration // after a load or a stall; twice as long if clients retry
+}
+
+var forms = map[string]form{
+	"short": {
+		timeout: 2 * time.Second, load: 4 * time.Second, stall: 3 * time.Second, entities: 30, multiples: []float64{2, 5},
+		goodput: 0.4, bystanders: 0.8, recovery: 20 * time.Second,
+	},
+	"full": {
+		timeout: 5 * time.Second, load: 20 * time.Second, stall: 20 * time.Second, entities: 60, multiples: []float64{0.5, 1, 1.5, 2, 3, 5},
+		goodput: 0.9, cpuGoodput: 0.6, bystanders: 0.999, recovery: 5 * time.Second,
+	},
+}
+
+// Commands a second: of the three disks together, and of one entity.
+const (
+	capacity       = 3 * float64(time.Second) / float64(eventTime)
+	entityCapacity = float64(time.Second) / float64(eventTime+ackTime)
+)
+
+// Ids of the entities that get too much. The other entities have lower ids.
+const (
+	hotID     = 1000
+	floodedID = 1001
+)
+
+// row is one kind of overload.
+type row struct {
+	name     string
+	load     load
+	capacity float64 // for the load, in commands a second
+	least    float64 // share of the capacity, or of a smaller load, that must be answered
+	beside   bool    // other entities get a tenth of the capacity meanwhile
+	stalls   bool    // the disks stall for the form's time
+}
+
+func (d *drill) usual(share float64) load {
+	return load{route: "/add/", n: d.entities, perSecond: share * capacity}
+}
+
+func (d *drill) rows() (rows []row) {
+	for _, multiple := range d.multiples {
+		rows = append(rows, row{name: fmt.Sprint(multiple, " times the capacity"), load: d.usual(multiple), capacity: capacity, least: d.goodput})
+	}
+	retrying := d.usual(0.8)
+	retrying.retries = true
+	hot, flood := load{"/add/", hotID, 1, 10 * entityCapacity, false}, load{"/tell/", floodedID, 1, 10 * entityCapacity, false}
+	return append(rows,
+		row{name: "a hot entity", load: hot, capacity: entityCapacity, least: d.goodput, beside: true},
+		row{name: "a flood of tells (accepted)", load: flood, capacity: entityCapacity, beside: true},
+		row{name: "a stall of the store, with retries", load: retrying, capacity: capacity, stalls: true},
+	)
+}
+
+// processorRow measures the capacity of the processors with clients that wait for their answers.
+func (d *drill) processorRow() row {
+	var answered atomic.Int64
+	var clients sync.WaitGroup
+	began := time.Now()
+	for id := range 3 * len(roles) {
+		clients.Go(func() {
+			for time.Since(began) < d.load/4 {
+				if d.call("POST", fmt.Sprint("/compute/", id)).answered {
+					answered.Add(1)
+				}
+			}
+		})
+	}
+	clients.Wait()
+	measured := float64(answered.Load()) / time.Since(began).Seconds()
+	require.Positive(d.t, measured)
+	return row{name: "an overloaded processor", load: load{"/compute/", 0, shards, 3 * measured, false}, capacity: measured, least: d.cpuGoodput}
+}
+
+// recover returns how long it takes from since until a second's requests at half of the capacity are all answered promptly.
+func (d *drill) recover(since time.Time, patience time.Duration) time.Duration {
+	for {
+		waited := time.Since(since)
+		late := func(r result) bool { return !r.answered || r.took > d.timeout/2 }
+		if !slices.ContainsFunc(d.offer(d.usual(0.5), time.Second), late) || waited > patience {
+			return waited
+		}
+	}
+}
+
+// run offers the load of a row, prints its figures and checks them.
+func (d *drill) run(r row) {
+	stop, began := d.watch(), time.Now()
+	duration, patience := d.load, d.recovery
+	if r.stalls {
+		patience *= 2
+		duration = d.stall + d.timeout/2
+		for range roles {
+			require.True(d.t, d.call("POST", fmt.Sprint("/stall/", d.stall)).answered)
+		}
+	}
+	var results, others []result
+	var loads sync.WaitGroup
+	loads.Go(func() { results = d.offer(r.load, duration) })
+	if r.beside {
+		loads.Go(func() { others = d.offer(d.usual(0.1), duration) })
+	}
+	time.Sleep(duration)
+	end := began.Add(duration)
+	if r.stalls {
+		end = began.Add(d.stall)
+	}
+	normalAfter := d.recover(end, patience)
+	loads.Wait()
+	alarms, peak := stop()
+
+	answered := goodput(results, began.Add(duration/2), duration/2)
+	served, memory := share(others, func(r result) bool { return r.answered }), float64(peak)/memoryLimit
+	unknown := 100 - 100*share(results, func(r result) bool { return r.answered || r.notDone })
+	fmt.Printf("| %s | %.0f | %.0f | %.0f | %.1f %% | %v | %.1f %% | %.2f | %v |\n", r.name, r.capacity, r.load.perSecond, answered,
+		unknown, refusalTime(results).Round(time.Millisecond), 100*served, memory, normalAfter.Round(100*time.Millisecond))
+	// Arrivals are random, so a period may have a tenth less than the mean.
+	assert.GreaterOrEqual(d.t, answered, r.least*min(r.capacity, 0.9*r.load.perSecond), "%s: answers a second", r.name)
+	assert.GreaterOrEqual(d.t, served, d.bystanders, "%s: requests of other entities", r.name)
+	assert.Less(d.t, memory, 1.0, "%s: memory as a share of GOMEMLIMIT", r.name)
+	assert.LessOrEqual(d.t, normalAfter, patience, "%s: recovery", r.name)
+	assert.Empty(d.t, alarms, r.name)
+}
+
+// goodput returns the answers a second that arrived in a period.
+func goodput(results []result, from time.Time, period time.Duration) float64 {
+	inPeriod := func(r result) bool { return r.answered && !r.ended.Before(from) && r.ended.Before(from.Add(period)) }
+	return share(results, inPeriod) * float64(len(results)) / period.Seconds()
+}
+
+// share returns the share of the results with a property, or 1 if there are no results.
+func share(results []result, has func(result) bool) float64 {
+	if len(results) == 0 {
+		return 1
+	}
+	lacking := slices.DeleteFunc(slices.Clone(results), has)
+	return 1 - float64(len(lacking))/float64(len(results))
+}
+
+// refusalTime returns the median time that a failed request took.
+func refusalTime(results []result) time.Duration {
+	var times []time.Duration
+	for _, r := range results {
+		if !r.answered {
+			times = append(times, r.took)
+		}
+	}
+	if slices.Sort(times); len(times) == 0 {
+		return 0
+	}
+	return times[len(times)/2]
+}
+
+func TestAnOverloadedClusterKeepsItsCapacity(t *testing.T) {
+	if *formName == "" {
+		t.Skip("needs -overload short or -overload full")
+	}
+	f, known := forms[*formName]
+	require.True(t, known, "-overload %s: want short or full", *formName)
+	d := start(t, f)
+	fmt.Println("| Load | Capacity/s | Offered/s | Answered/s | Outcome unknown | Refused after | Others answered | Memory / limit | Normal after |")
+	fmt.Println("|---|---|---|---|---|---|---|---|---|")
+	for _, r := range d.rows() {
+		d.run(r)
+	}
+	d.run(d.processorRow())
+	d.audit()
+}

@@ -1,0 +1,97 @@
+package overload_test
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+// shards is a multiple of the number of nodes. Ids are numbers, so that consecutive ids load the nodes evenly.
+const shards = 30
+
+func shardOf(id string) int {
+	n, _ := strconv.Atoi(id) // other ids are in shard 0
+	return n % shards
+}
+
+type (
+	// add asks a counter for its value, and first increases the value unless ReadOnly is set.
+	add struct {
+		actor.Returns[int]
+		ReadOnly bool
+		Payload  []byte
+	}
+	added   struct{}
+	counter struct {
+		persistence.Effects[int, added]
+	}
+
+	// compute keeps a processor busy for some milliseconds.
+	compute  struct{ actor.Returns[int] }
+	computer struct{}
+)
+
+func (c counter) Decide(value int, a add) persistence.Effect[int, added] {
+	if a.ReadOnly {
+		return persistence.Reply(c.None(), a, value)
+	}
+	return persistence.ReplyWith(c.Persist(added{}), a, func(value int) int { return value })
+}
+
+func (counter) Evolve(value int, _ added) int { return value + 1 }
+
+func (computer) Receive(ctx *actor.Context, m compute) {
+	var sum [sha256.Size]byte
+	for range 200_000 {
+		sum = sha256.Sum256(sum[:])
+	}
+	actor.Reply(ctx, m, int(sum[0]))
+}
+
+// floodBytes is the payload of a tell.
+const floodBytes = 128 << 10
+
+func main() { troupe.Main("drill", troupe.Options{}, setup) }
+
+func setup(n *troupe.Node) error {
+	err := n.Register(troupe.Named[add]("drill.Add.v1"), troupe.Named[added]("drill.Added.v1"), troupe.Named[compute]("drill.Compute.v1"))
+	if err != nil {
+		return err
+	}
+	store := &disk{Journal: persistence.NewMemory()}
+	counters, errCounters := troupe.EventSourced(n, "counter", counter{}, troupe.EntityConfig[int, add]{
+		Sharding:    sharding.Config[add]{Shards: shards, ShardOf: shardOf},
+		Persistence: persistence.Config[int]{Journal: store},
+	})
+	computers, err := troupe.Sharded(n, "computer", func(*troupe.Entity) actor.Receiver[compute] { return computer{} },
+		sharding.Config[compute]{Shards: shards, ShardOf: shardOf})
+	if err := errors.Join(errCounters, err); err != nil {
+		return err
+	}
+	mux := http.NewServeMux()
+	mux.HandleFunc("/add/{id}", func(w http.ResponseWriter, r *http.Request) {
+		value, err := actor.Ask(r.Context(), counters.Ref(r.PathValue("id")), add{ReadOnly: r.Method == http.MethodGet})
+		troupe.Statuses{}.Respond(w, r, value, err)
+	})
+	mux.HandleFunc("POST /tell/{id}", func(w http.ResponseWriter, r *http.Request) {
+		troupe.Statuses{}.Respond(w, r, 0, counters.Ref(r.PathValue("id")).TryTell(add{Payload: bytes.Repeat([]byte{1}, floodBytes)}))
+	})
+	mux.HandleFunc("POST /compute/{id}", func(w http.ResponseWriter, r *http.Request) {
+		value, err := actor.Ask(r.Context(), computers.Ref(r.PathValue("id")), compute{})
+		troupe.Statuses{}.Respond(w, r, value, err)
+	})
+	mux.HandleFunc("POST /stall/{duration}", func(w http.ResponseWriter, r *http.Request) {
+		d, err := time.ParseDuration(r.PathValue("duration"))
+		store.occupy(d)
+		troupe.Statuses{}.Respond(w, r, 0, err)
+	})
+	return n.Serve(mux)
+}
