@@ -162,6 +162,7 @@ type depot struct {
 	front, host, sender process
 	to                  actor.Ref[Parcel]
 	systems             []*actor.System
+	clusters            []*cluster.Cluster
 	noise               []byte
 
 	sent                      int
@@ -231,7 +232,7 @@ func (d *depot) node(name, role string) process {
 	}
 	var opened *cluster.Cluster
 	p := d.member(name, adjust, func(cl *cluster.Cluster) error {
-		opened, d.systems = cl, append(d.systems, cl.System())
+		opened, d.systems, d.clusters = cl, append(d.systems, cl.System()), append(d.clusters, cl)
 		_, err := troupe.Attach(cl, troupe.Backend{}, troupe.Settings{}, func(n *troupe.Node) error {
 			if err := n.Register(troupe.Named[Parcel]("test.Parcel.v1")); err != nil {
 				return err
@@ -255,6 +256,12 @@ func newDepot(net network, kind refKind, connections int, adjust ...func(*remote
 	d.sender = d.front
 	d.reach() // an entity starts on the first host
 	d.node("b", "host")
+	if d.zoned { // order holds only while the members that the sender knows stay the same
+		d.await("the front knows both hosts", func() bool {
+			hosts, _ := d.clusters[0].State().InZone("hosts")
+			return len(hosts.Members()) == 2 && hosts.Members()[1].Status.IsUp()
+		})
+	}
 	return d
 }
 
