@@ -15,8 +15,9 @@ import (
 
 // host is what the streams of a system share. The first stream creates it.
 type host struct {
-	sys   *actor.System
-	stats *flow.Stats
+	sys     *actor.System
+	stats   *flow.Stats
+	keepers *keepers
 
 	mu      sync.Mutex
 	secrets *rand.ChaCha8
@@ -28,7 +29,9 @@ func hostOf(sys *actor.System) (*host, error) {
 	}
 	return actor.Extension(sys, func(sys *actor.System) (*host, error) {
 		stats, err := flow.StatsOf(sys)
-		return &host{sys: sys, stats: stats, secrets: secret.Numbers(sys.Config().Seed, "stream")}, errors.Join(err, flow.Register(sys.Registry()))
+		h := &host{sys: sys, stats: stats, secrets: secret.Numbers(sys.Config().Seed, "stream")}
+		h.keepers = &keepers{sys: sys, byNode: map[actor.Location]*keeper{}}
+		return h, errors.Join(err, flow.Register(sys.Registry()))
 	})
 }
 
@@ -37,7 +40,7 @@ func (h *host) start(e *endpoint, p *port) (actor.PID, error) {
 	h.mu.Lock()
 	name := flow.EndpointName([2]uint64{h.secrets.Uint64(), h.secrets.Uint64()})
 	h.mu.Unlock()
-	e.resent = func(n int) { h.stats.Resent.Add(uint64(n)) }
+	e.host = h
 	pid, err := h.sys.Internal().Spawn(name, func() actor.Actor { return e }, actor.Supervise{MaxRestarts: -1})
 	if err != nil {
 		return pid, fmt.Errorf("%w: %w", ErrInterrupted, err)
@@ -61,8 +64,7 @@ type port struct {
 // wake makes the endpoint look at its port.
 type wake struct{}
 
-// wakeEndpoint is called with the lock held, so that no wake follows the end of the stream. If a wake is
-// dropped, the next tick replaces it.
+// wakeEndpoint is called with the lock held, so that no wake follows the end of the stream. No limit drops a wake.
 func (p *port) wakeEndpoint() {
 	if !p.woken && !p.over {
 		p.woken = true
@@ -83,10 +85,13 @@ type side interface {
 // endpoint is the actor that runs one side of a stream. It runs no code of the program.
 type endpoint struct {
 	side   side
-	resent func(batches int)
+	host   *host
 	peer   actor.PID     // zero until a peer joins
 	expiry time.Duration // how long to wait for a peer
 	done   bool
+
+	resting bool   // it has no ticks
+	unwatch func() // leaves the keeper of the peer's node; nil unless the endpoint has rested since the last frame
 }
 
 type (
@@ -113,6 +118,9 @@ func (e *endpoint) bind(ctx *actor.Context, peer actor.PID) {
 	ctx.CancelTimers()
 	ctx.Every(flow.TickInterval, tick{})
 	ctx.Watch(peer)
+	if flow.IsEndpoint(peer.Path()) { // a gateway hides the state of its client's connection
+		e.step(ctx, flow.Input{Kind: flow.Supervise})
+	}
 }
 
 // isLocalEndpoint is false for the local actor that stands for a client's endpoint.
@@ -134,6 +142,10 @@ func (e *endpoint) Receive(ctx *actor.Context) {
 		e.arrive(ctx, m)
 	case tick:
 		e.step(ctx, flow.Input{Kind: flow.Tick})
+	case silence:
+		if e.unwatch != nil {
+			e.step(ctx, flow.Input{Kind: flow.Silence})
+		}
 	case expire:
 		if e.peer.IsZero() {
 			e.step(ctx, flow.Input{Kind: flow.Leave, Err: fmt.Errorf("%w: nobody has used it within %v", ErrExpired, e.expiry)})
@@ -155,6 +167,7 @@ func (e *endpoint) arrive(ctx *actor.Context, f flow.Frame) {
 	switch {
 	case from.IsZero():
 	case from == e.peer:
+		e.leaveKeeper()
 		e.step(ctx, flow.Input{Kind: flow.Arrive, Frame: f})
 	case f.Kind == flow.Close:
 		ctx.Reply(flow.Frame{Kind: flow.Closed})
@@ -165,8 +178,18 @@ func (e *endpoint) arrive(ctx *actor.Context, f flow.Frame) {
 
 func (e *endpoint) step(ctx *actor.Context, in flow.Input) {
 	out := e.side.step(in)
+	switch {
+	case out.Rest:
+		e.rest(ctx)
+	case e.resting && in.Kind != flow.Tick && !out.Stop:
+		e.resting = false
+		ctx.Every(flow.TickInterval, tick{})
+	}
+	if out.Ended {
+		e.leaveKeeper()
+	}
 	if out.Resent > 0 {
-		e.resent(out.Resent)
+		e.host.stats.Resent.Add(uint64(out.Resent))
 	}
 	for _, f := range out.Send {
 		if err := e.send(ctx, f, out.Resent > 0); err != nil {
@@ -178,6 +201,21 @@ func (e *endpoint) step(ctx *actor.Context, in flow.Input) {
 		e.done = true
 		ctx.CancelTimers()
 		ctx.Tell(ctx.Self(), actor.PoisonPill{}) // after the wakes in the mailbox, which would be dead letters
+	}
+}
+
+// rest ends the ticks. The watch on the peer, and the keeper of the peer's node, detect failures meanwhile.
+func (e *endpoint) rest(ctx *actor.Context) {
+	ctx.CancelTimers()
+	if e.resting = true; e.unwatch == nil && !e.peer.IsLocal() {
+		e.unwatch = e.host.keepers.join(ctx.Self(), e.peer)
+	}
+}
+
+func (e *endpoint) leaveKeeper() {
+	if e.unwatch != nil {
+		e.unwatch()
+		e.unwatch = nil
 	}
 }
 

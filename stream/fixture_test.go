@@ -46,10 +46,11 @@ func registerTypes(reg *codec.Registry) error {
 // stage has the system of the producers, and that of the consumers, which may be the same.
 type stage struct {
 	*testing.T
-	server, caller *actor.System
-	net            *memnet.Network
-	systems        []*actor.System
-	cfg            actor.Config
+	server, caller  *actor.System
+	net             *memnet.Network
+	systems         []*actor.System
+	cfg             actor.Config
+	ignoresFailures bool // remoting reports no silent node, as in a cluster
 }
 
 // anywhere runs a test within one system, and between two nodes.
@@ -102,7 +103,7 @@ func (s *stage) system() *actor.System {
 
 func (s *stage) node(addr string) *actor.System {
 	sys := s.system()
-	_, err := remote.Start(sys, remote.Config{Listen: addr, Transport: s.net.Node(addr)})
+	_, err := remote.Start(sys, remote.Config{Listen: addr, Transport: s.net.Node(addr), IgnoreFailures: s.ignoresFailures})
 	require.NoError(s, err)
 	return sys
 }

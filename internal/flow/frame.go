@@ -15,7 +15,8 @@ type Kind uint8
 // The kinds, with the fields of Frame that they use.
 const (
 	// Credit, from the receiver: it has Received batches without a gap, has Consumed some of them, and
-	// allows a Window beyond those. If the frame answers a probe, it repeats Probe and Sent.
+	// allows a Window beyond those. If the frame answers a probe, it repeats Probe and Sent. A Patient
+	// receiver needs no probes to know that the sender lives; release 0.3 neither writes nor reads that field.
 	Credit Kind = 1
 	// Batch, from the sender: Count elements of Size bytes, with the number Seq, counted from 0. The Last
 	// batch has the producer's Err. After a batch that WantsCredit is consumed, the receiver sends a Credit.
@@ -53,6 +54,7 @@ const (
 type Frame struct {
 	Kind               Kind
 	Last, WantsCredit  bool
+	Patient            bool
 	Seq, Count, Size   uint64
 	Received, Consumed uint64
 	Probe, Sent        uint64
@@ -86,7 +88,9 @@ func (f Frame) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(b, byte(f.Kind))
 	switch f.Kind {
 	case Credit:
-		return appendAll(b, f.Received, f.Consumed, f.Window.Elements, f.Window.Bytes, f.Probe, f.Sent), nil
+		if b = appendAll(b, f.Received, f.Consumed, f.Window.Elements, f.Window.Bytes, f.Probe, f.Sent); f.Patient {
+			b = append(b, 1)
+		}
 	case Batch:
 		if f.Scope.Registry != nil {
 			f.transcode(s)
@@ -144,6 +148,7 @@ func (f *Frame) DecodeWire(s codec.Scope, b []byte) error {
 		f.Received, f.Consumed = r.Uvarint(), r.Uvarint()
 		f.Window = Window{r.Uvarint(), r.Uvarint()}
 		f.Probe, f.Sent = r.Uvarint(), r.Uvarint()
+		f.Patient = bytes.HasPrefix(r.Rest(), []byte{1})
 	case Batch:
 		f.Seq, f.Count, f.Size, f.Last, f.WantsCredit = r.Uvarint(), r.Uvarint(), r.Uvarint(), r.Bool(), r.Bool()
 		f.Body, f.Scope, failure = bytes.Clone(r.Bytes()), s, r.Bytes()

@@ -310,3 +310,31 @@ func TestAClaimedSizeDoesNotWidenTheWindow(t *testing.T) {
 	}
 	require.ErrorIs(t, err, codec.ErrMalformed)
 }
+
+// A side that isn't supervised behaves as in release 0.3.
+func TestASilentStreamSendsNothingOnlyIfBothSidesAreSupervised(t *testing.T) {
+	for _, supervised := range [][2]bool{{true, true}, {true, false}, {false, true}} {
+		r := newRun(t, flow.Window{Elements: 8, Bytes: 100}, false)
+		for i, s := range []*side{&r.producer, &r.consumer} {
+			if supervised[i] {
+				r.step(s, flow.Input{Kind: flow.Supervise})
+			}
+		}
+		r.settle()
+		r.produce(1, 1, false)
+		r.settle()
+		r.consume()
+		r.tick(2)
+		frames := 0
+		r.lose = func(flow.Frame) bool { frames++; return false }
+		r.tick(2 * flow.SilenceTicks)
+		require.False(t, r.producer.ended || r.consumer.ended)
+		require.Equal(t, supervised == [2]bool{true, true}, frames == 0)
+
+		r.lose = func(flow.Frame) bool { return true }
+		r.produce(1, 1, false)
+		r.lose = func(flow.Frame) bool { return false }
+		r.tick(2)
+		require.Len(t, r.delivered, 2, "a batch that is lost after the silence is sent again")
+	}
+}

@@ -37,7 +37,7 @@ func (r *Receiver) Step(in Input) (out Effects) {
 	if in.Kind == Arrive && in.Frame.Kind == Close && in.Frame.Err == nil {
 		in.Frame.Err = fmt.Errorf("%w: the other end has closed it without a cause", ErrInterrupted)
 	}
-	if !r.step(&in, &out) {
+	if !r.step(&in, true, &out) {
 		return out
 	}
 	switch in.Kind {
@@ -66,6 +66,7 @@ func (r *Receiver) received() uint64 { return r.consumed + uint64(len(r.delivere
 func (r *Receiver) credit(probe *Frame, out *Effects) {
 	out.Send = append(out.Send, Frame{
 		Kind: Credit, Received: r.received(), Consumed: r.consumed, Window: r.window, Probe: probe.Probe, Sent: probe.Sent,
+		Patient: r.supervised,
 	})
 }
 

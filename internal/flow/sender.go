@@ -16,6 +16,7 @@ type Sender struct {
 	received uint64
 	sent     uint64
 
+	patient   bool // the receiver needs no probes
 	probes    uint64
 	idle      int    // ticks since the last probe
 	evaluated uint64 // answers to probes up to this number say nothing new
@@ -32,7 +33,7 @@ func (s *Sender) Window() Window { return s.window }
 // Step handles an input.
 func (s *Sender) Step(in Input) (out Effects) {
 	begins := s.phase == waiting
-	if !s.step(&in, &out) {
+	if !s.step(&in, s.patient && len(s.kept) == 0, &out) {
 		return out
 	}
 	switch in.Kind {
@@ -86,6 +87,7 @@ func (s *Sender) arrive(f *Frame, out *Effects) error {
 	case f.Window.Elements == 0 || f.Window.Bytes == 0:
 		return violation("has an empty window")
 	}
+	s.patient = f.Patient
 	s.window = Window{min(f.Window.Elements, ElementsMax), min(f.Window.Bytes, BytesMax)}
 	for ; s.received < f.Received; s.received++ {
 		batch := &s.kept[s.received-s.consumed]

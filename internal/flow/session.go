@@ -9,6 +9,8 @@ const (
 	SilenceTicks = 30
 	// idleTicks is the interval of probes when nothing is outstanding.
 	idleTicks = 5
+	// restTicks is how long a side that may rest waits for a frame first. It outlasts the probes of a sender that doesn't rest.
+	restTicks = idleTicks + 2
 	// closeTicks is how often a Close is repeated.
 	closeTicks = 5
 )
@@ -32,6 +34,10 @@ const (
 	Produce
 	// Consume, for a Receiver: the consumer is done with the oldest batch that was delivered.
 	Consume
+	// Supervise: the owner learns when the peer ends, and can watch the peer's node with a [Pulse]. So this side may rest.
+	Supervise
+	// Silence: the peer's node has been unreachable for SilenceTicks.
+	Silence
 )
 
 // Input is something that happens to a side of a stream.
@@ -53,6 +59,9 @@ type Effects struct {
 	Err   error
 	// Stop is true once, with Ended or later: the side needs no more inputs.
 	Stop bool
+	// Rest is true only after a Tick: the side needs no ticks until its next other input. Until a frame arrives, the owner
+	// must watch the peer's node.
+	Rest bool
 }
 
 type phase uint8
@@ -70,14 +79,20 @@ type session struct {
 	phase phase
 	ticks int   // since the last frame, or since the first Close
 	err   error // of the Close
+
+	supervised bool
 }
 
-// step handles an input, and reports whether the side has to handle it too.
-func (s *session) step(in *Input, out *Effects) bool {
+// step handles an input, and reports whether the side has to handle it too. calm says that the side has nothing to repeat.
+func (s *session) step(in *Input, calm bool, out *Effects) bool {
 	switch {
 	case s.phase == stopped:
 	case s.phase == closing:
 		s.stepClosing(in, out)
+	case in.Kind == Supervise:
+		s.supervised = true
+	case in.Kind == Silence:
+		s.close(errSilent, out)
 	case in.Kind == Join:
 		s.phase = joining
 		return true
@@ -95,6 +110,10 @@ func (s *session) step(in *Input, out *Effects) bool {
 		s.close(in.Err, out)
 	case in.Kind != Tick:
 		return true
+	case s.phase == open && s.supervised && calm:
+		if s.ticks++; s.ticks >= restTicks {
+			s.ticks, out.Rest = 0, true
+		}
 	case s.phase != waiting:
 		if s.ticks++; s.ticks < SilenceTicks {
 			return true
