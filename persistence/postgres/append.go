@@ -26,14 +26,23 @@ import (
 // so deletes the former one first.
 const appendSQL = `SELECT @append($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, $11), ` + warningsSQL
 
+// listSQL follows the first append to a head, because every release lists an id only if its head says that it has events.
+const listSQL = `UPDATE @head h SET known_to = 1 FROM unnest($1::text[]) AS new(id)
+	WHERE h.id = new.id AND known_to = 0 AND EXISTS (SELECT FROM @event e WHERE e.id = new.id AND seq = 1 OFFSET 0)`
+
+// isFirst reports whether a request appends the first event of its id.
+func isFirst(r *request) bool { return len(r.Write.events) > 0 && r.Write.events[0].Seq == 1 }
+
 // split returns the requests of a batch that append events to heads with a claim, one for each
 // persistence id, and the others. No write overtakes an earlier one for its id, if the appends come
 // first.
 func (w *writer) split(batch []*request) (appends, others []*request) {
 	defer clear(w.seen)
 	appends = make([]*request, 0, len(batch))
+	// First appends share a transaction that is needed anyway, instead of waiting for a commit of their own.
+	transacts := slices.ContainsFunc(batch, func(r *request) bool { return len(r.Write.events) == 0 })
 	for _, r := range batch {
-		if !w.seen[r.Write.id] && w.claims.covers(r.Write) {
+		if !w.seen[r.Write.id] && w.claims.covers(r.Write) && !(transacts && isFirst(r)) {
 			appends = append(appends, r)
 		} else {
 			others = append(others, r)
@@ -89,6 +98,9 @@ const reuseMax = 1 << 20
 
 // call calls the function in the database.
 func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (stored bool, err error) {
+	if slices.ContainsFunc(appends, isFirst) {
+		return w.callAndList(ctx, conn, appends)
+	}
 	c := &w.reused
 	for _, r := range appends {
 		c.events.add(r.Write.id, r.Write.epoch, r.Write.events)
@@ -112,6 +124,24 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 	}
 	answer := result.Rows[0][0]
 	return len(answer) == 1 && answer[0] == 1, nil
+}
+
+// callAndList is call for appends of which some are the first of their ids. The statements of a batch are one transaction.
+func (w *writer) callAndList(ctx context.Context, conn *pgx.Conn, appends []*request) (stored bool, err error) {
+	var events eventColumns
+	var ids []string
+	for _, r := range appends {
+		if events.add(r.Write.id, r.Write.epoch, r.Write.events); isFirst(r) {
+			ids = append(ids, r.Write.id)
+		}
+	}
+	b := &pgx.Batch{}
+	b.Queue(fixedPlansSQL + ", set_config('lock_timeout', '100ms', true)")
+	b.Queue(qualify(appendSQL, w.cfg.schema()), append([]any{w.rowID}, events.args()...)...).
+		QueryRow(func(row pgx.Row) error { return row.Scan(&stored, nil) })
+	b.Queue(qualify(listSQL, w.cfg.schema()), ids)
+	err = confirmed(conn.PgConn(), func() error { return send(ctx, conn, b) })
+	return stored && err == nil, err
 }
 
 // execute executes the call. The server parses the statement once for each connection. Behind a
@@ -164,5 +194,5 @@ func (c *call) encode(writer pgtype.UUID) [][]byte {
 // releaseClaims gives up the writer's row, and with it all claims.
 func (w *writer) releaseClaims() {
 	w.rowID = pgtype.UUID{}
-	w.claims = newClaims()
+	w.claims.recent, w.claims.older = map[string]claim{}, nil
 }

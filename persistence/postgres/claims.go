@@ -10,6 +10,7 @@ const claimsMax = 1 << 15
 // valid while the writer has its row in the database. Two generations take half the memory of an LRU list.
 type claims struct {
 	recent, older map[string]claim
+	most          int // in a generation; 0: claimsMax
 }
 
 // claim is what a head has since the writer last wrote to it.
@@ -30,7 +31,7 @@ func (c *claims) get(id string) (claim, bool) {
 
 func (c *claims) put(id string, head claim) {
 	delete(c.older, id)
-	if c.recent[id] = head; len(c.recent) >= claimsMax {
+	if c.recent[id] = head; len(c.recent) >= max(c.most, claimsMax) {
 		c.recent, c.older = map[string]claim{}, c.recent
 	}
 }
@@ -61,8 +62,7 @@ func (c *claims) forget(ids []string) {
 // learn takes the heads of a transaction that has committed.
 func (c *claims) learn(tx *transaction) {
 	for id, h := range tx.heads {
-		// A head without events would have to be written later, or nobody could list its id.
-		if h.writer == tx.writer && !h.locked && h.Highest > 0 {
+		if h.writer == tx.writer && !h.locked {
 			c.put(id, claim{h.Fence, h.Highest})
 		}
 	}

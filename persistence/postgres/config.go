@@ -30,9 +30,9 @@ type Config struct {
 	// a node's health checks do. Default 5 s. A higher value notices an outage later. Negative means never,
 	// which lets a serverless database sleep.
 	CheckEvery time.Duration
-	// Writers is the number of connections that write. Default 4. Each writes and commits
-	// for its share of the persistence ids. With more, more commits overlap; with fewer,
-	// more writes share a commit.
+	// Writers is the number of connections that write. Each writes and commits for its share of the
+	// persistence ids. With more, more commits overlap; with fewer, more writes share a commit.
+	// Default 0: one connection, and 4 while writes wait for commits that are slow or nearly full.
 	Writers int
 	// Readers is the number of connections that read. Default 4. With more, more recoveries
 	// run in parallel; with fewer, they queue.

@@ -35,7 +35,10 @@ func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
 		return rereadCredentials(url, conn)
 	}
 	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error { return inspect(ctx, conn, cfg) }
-	c.PrepareConn = func(_ context.Context, conn *pgx.Conn) (bool, error) { return !demoted(conn), nil }
+	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
+		noteUse(ctx, conn)
+		return !demoted(conn), nil
+	}
 	conn := c.ConnConfig
 	// Prepared statements on the server don't survive a proxy that pools transactions. This mode
 	// caches only their types, on the client, and returns rows in the binary format.

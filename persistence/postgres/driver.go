@@ -56,7 +56,7 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	if d.Connections < 0 || d.Connections > 1024 {
 		return nil, fmt.Errorf("%w: Connections is %d; choose 1 to 1024, or 0 for the default", persistence.ErrInvalid, d.Connections)
 	}
-	return d.openDB(at, cmp.Or(d.Connections, 8))
+	return d.openDB(at, cmp.Or(d.Connections, 8), 0)
 }
 
 // runtimeConnections is the most connections of [Driver.OpenRuntimeDB].
@@ -65,15 +65,16 @@ const runtimeConnections = 4
 // OpenRuntimeDB returns a second pool for the database of [Driver.OpenDB]. A node uses it for reminders and the
 // progress of projections, so that the application's queries can't take their connections.
 func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
-	return d.openDB(at, runtimeConnections)
+	return d.openDB(at, runtimeConnections, 1)
 }
 
-func (d Driver) openDB(at persistence.Location, most int) (*sql.DB, error) {
+// openDB returns a pool that keeps some of its connections while it is idle.
+func (d Driver) openDB(at persistence.Location, most, kept int) (*sql.DB, error) {
 	connections, err := pool(at.URL, d.config(at), most)
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(poolConnector{stdlib.GetPoolConnector(connections), connections})
+	db := sql.OpenDB(poolConnector{stdlib.GetPoolConnector(connections), connections, startTrimming(d.config(at), kept, connections)})
 	db.SetMaxIdleConns(0) // idle connections go back to the pool, which checks them
 	return db, nil
 }
@@ -81,10 +82,12 @@ func (d Driver) openDB(at persistence.Location, most int) (*sql.DB, error) {
 // poolConnector makes sql.DB.Close close the pool.
 type poolConnector struct {
 	driver.Connector
-	pool *pgxpool.Pool
+	pool         *pgxpool.Pool
+	stopTrimming func()
 }
 
 func (c poolConnector) Close() error {
+	c.stopTrimming()
 	c.pool.Close()
 	return nil
 }

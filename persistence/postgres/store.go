@@ -22,16 +22,18 @@ import (
 // database. It also stores leases, see [Store.Leases]. It is safe for concurrent use. The
 // zero value is not usable; make one with [Open].
 type Store struct {
-	cfg         Config
-	metadata    metadata
-	readers     *pgxpool.Pool
-	writing     *pgxpool.Pool
-	writers     []*writer
-	health      *health
-	hints       *hints
-	maintenance *maintenance
-	purger      *purge.Purger
-	closed      atomic.Bool
+	cfg          Config
+	metadata     metadata
+	readers      *pgxpool.Pool
+	writing      *pgxpool.Pool
+	writers      []*writer
+	crew         *crew
+	health       *health
+	hints        *hints
+	maintenance  *maintenance
+	stopTrimming func()
+	purger       *purge.Purger
+	closed       atomic.Bool
 
 	committed notify.List
 	migrator  migrator
@@ -109,11 +111,13 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	}
 	s.health = newHealth(cfg.OnChange, s.probe)
 	s.maintenance = startMaintenance(ctx, cfg, s.readers, s.writing, pooled)
+	s.stopTrimming = startTrimming(cfg, 1, s.readers, s.writing)
 	s.hints = startHints(cfg, s.readers)
 	s.committed.Add(s.hints.committed)
 	for range cfg.writers() {
-		s.writers = append(s.writers, startWriter(cfg, s.metadata, s.writing, s.readers, s.health, &s.committed))
+		s.writers = append(s.writers, newWriter(cfg, s.metadata, s.writing, s.readers, s.health, &s.committed))
 	}
+	s.crew = startCrew(cfg, s.writers)
 	s.checkIdle()
 	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
 	return s, nil
@@ -172,6 +176,7 @@ func (s *Store) Close() error {
 	s.health.close()
 	s.hints.close()
 	s.maintenance.close()
+	s.stopTrimming()
 	s.writing.Close()
 	s.readers.Close()
 	return nil

@@ -26,6 +26,7 @@ type writer struct {
 
 	committed *notify.List
 	queue     *groupcommit.Queue[*write]
+	collected []*request      // from the queue; reused
 	parked    []parked        // their heads are locked by other transactions
 	reused    call            // parameters of the last call
 	scratch   scratchBuffer   // for the messages of a call
@@ -35,58 +36,10 @@ type writer struct {
 	rowID  pgtype.UUID // the writer's row in the database
 }
 
-func startWriter(cfg Config, known metadata, pool, readers *pgxpool.Pool, health *health, committed *notify.List) *writer {
-	w := &writer{
+func newWriter(cfg Config, known metadata, pool, readers *pgxpool.Pool, health *health, committed *notify.List) *writer {
+	return &writer{
 		cfg: cfg, metadata: known, pool: pool, readers: readers, health: health, committed: committed,
 		queue: groupcommit.New[*write](cfg.queueMax()), seen: map[string]bool{}, claims: newClaims(),
-	}
-	go w.run()
-	return w
-}
-
-func (w *writer) run() {
-	defer w.queue.Ended()
-	retry := time.NewTicker(lockRetry)
-	defer retry.Stop()
-	retry.Stop()
-	waiting := false
-	var batch []*request
-	for {
-		if now := len(w.parked) > 0; now != waiting {
-			if waiting = now; waiting {
-				retry.Reset(lockRetry)
-			} else {
-				retry.Stop()
-			}
-		}
-		select {
-		case <-w.queue.Ready():
-			if batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax); len(batch) > 0 {
-				w.process(batch)
-				clear(batch)
-			}
-		case <-retry.C:
-			w.unpark()
-		case <-w.queue.Quit():
-			w.drain(batch)
-			return
-		}
-	}
-}
-
-// drain writes the requests that were queued before the store closed. One that arrives
-// later stays in the queue, and its caller sees that the writer has ended.
-func (w *writer) drain(batch []*request) {
-	for {
-		if batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax); len(batch) == 0 {
-			break
-		}
-		w.process(batch)
-		clear(batch)
-	}
-	for len(w.parked) > 0 {
-		time.Sleep(lockRetry)
-		w.unpark()
 	}
 }
 

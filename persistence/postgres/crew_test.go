@@ -1,0 +1,130 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+func TestFurtherWritersWorkOnlyWhileOneIsNotEnough(t *testing.T) {
+	const fast, slow = time.Millisecond, 10 * time.Millisecond
+	for title, c := range map[string]struct {
+		writes                int // in each commit
+		took                  time.Duration
+		delaying, split, want bool
+	}{
+		"fast commits with room":         {writes: 128, took: fast, delaying: true},
+		"slow commits of one caller":     {writes: 1, took: slow},
+		"slow commits that delay others": {writes: 2, took: slow, delaying: true, want: true},
+		"full commits":                   {writes: 512, took: fast, delaying: true, want: true},
+		"split, and as many writes":      {writes: 128, took: fast, split: true, want: true},
+		"split, and slow commits":        {writes: 1, took: slow, split: true, want: true},
+		"split, and small fast commits":  {writes: 8, took: fast, delaying: true, split: true},
+	} {
+		var l load
+		for range commitsMin {
+			l.add(c.writes, c.delaying)
+		}
+		require.Equal(t, c.want, l.needsSplit(c.split, c.took, 512), title)
+	}
+}
+
+func TestAFastCommitIsRememberedForAMinuteOrTwo(t *testing.T) {
+	var f floor
+	began := time.Now()
+	f.add(began, time.Millisecond)
+	for minutes, want := range []time.Duration{time.Millisecond, time.Millisecond, time.Second} {
+		f.add(began.Add(time.Duration(minutes)*time.Minute), time.Second)
+		require.Equal(t, want, f.duration())
+	}
+}
+
+func TestWritesStayInOrderWhileTheWritersSplitAndMerge(t *testing.T) {
+	t.Parallel()
+	const ids, events = 8, 12
+	ctx, s := context.Background(), openOn(t, pgtest.Database(t))
+	flip := func() {
+		s.crew.mode.Lock()
+		defer s.crew.mode.Unlock()
+		for _, w := range s.writers {
+			if len(w.parked) > 0 {
+				return
+			}
+		}
+		s.crew.split = !s.crew.split
+	}
+	var all sync.WaitGroup
+	for n := range ids {
+		all.Go(func() {
+			_, err := s.Claim(ctx, fmt.Sprint(n), epoch)
+			for seq := uint64(1); seq <= events && err == nil; seq++ {
+				if err = s.Append(ctx, fmt.Sprint(n), epoch, []persistence.Event{{Seq: seq, Name: "e"}}); n == 0 && seq%3 == 0 {
+					flip()
+				}
+			}
+			assert.NoError(t, err)
+		})
+	}
+	all.Wait()
+	for n := range ids {
+		highest, err := s.Claim(ctx, fmt.Sprint(n), epoch.Next())
+		require.NoError(t, err)
+		require.EqualValues(t, events, highest)
+	}
+}
+
+func TestAFirstAppendAfterAClaimNeedsNoTransactionAndListsItsID(t *testing.T) {
+	t.Parallel()
+	ctx, url := context.Background(), pgtest.Database(t)
+	s := openOn(t, url)
+	for _, id := range []string{"empty", "written"} {
+		_, err := s.Claim(ctx, id, epoch)
+		require.NoError(t, err)
+	}
+	events := []persistence.Event{{Seq: 1, Name: "e"}, {Seq: 2, Name: "e"}}
+	require.NoError(t, s.Append(ctx, "written", epoch, events))
+	var known int64
+	require.NoError(t, connect(t, url).QueryRow(ctx, s.sql("SELECT known_to FROM @head WHERE id = 'written'")).Scan(&known))
+	require.EqualValues(t, 1, known, "a transaction would have stored the last number")
+	ids, err := s.IDs(ctx, "", "", 10)
+	require.NoError(t, err)
+	require.Equal(t, []string{"written"}, ids)
+
+	_, err = openOn(t, url).Claim(ctx, "empty", epoch.Next())
+	require.NoError(t, err)
+	require.ErrorIs(t, s.Append(ctx, "empty", epoch, events), persistence.ErrFenced)
+}
+
+func TestAnIdlePoolClosesItsSurplusConnections(t *testing.T) {
+	t.Parallel()
+	ctx := context.Background()
+	p, err := pool(pgtest.Database(t), Config{}, 3)
+	require.NoError(t, err)
+	defer p.Close()
+	began := time.Now()
+	var burst []*pgxpool.Conn
+	for range 3 {
+		conn, err := p.Acquire(ctx)
+		require.NoError(t, err)
+		burst = append(burst, conn)
+	}
+	for _, conn := range burst {
+		conn.Release()
+	}
+	for _, c := range []struct {
+		kept, left int
+		before     time.Time
+	}{{1, 3, began.Add(-time.Hour)}, {1, 1, began.Add(time.Hour)}, {0, 0, began.Add(time.Hour)}} {
+		trim(ctx, p, c.kept, c.before)
+		require.EqualValues(t, c.left, p.Stat().TotalConns())
+	}
+}

@@ -1,0 +1,66 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+)
+
+// A burst fills a pool, and the server has few connections for many nodes. The driver's own limit for idle connections
+// either closes the last one too, or reconnects all the time, which keeps a serverless database awake.
+const (
+	surplusIdleMax = 15 * time.Second
+	trimEvery      = 5 * time.Second
+
+	lastUseKey = "troupe.lastUse"
+)
+
+// trimming marks the context with which trim acquires connections.
+type trimming struct{}
+
+func noteUse(ctx context.Context, conn *pgx.Conn) {
+	if ctx.Value(trimming{}) == nil {
+		conn.PgConn().CustomData()[lastUseKey] = time.Now()
+	}
+}
+
+func lastUse(conn *pgxpool.Conn) time.Time {
+	at, _ := conn.Conn().PgConn().CustomData()[lastUseKey].(time.Time)
+	return at
+}
+
+// trim closes the idle connections that were last used before a time, except for the kept most recent ones.
+func trim(ctx context.Context, pool *pgxpool.Pool, kept int, before time.Time) {
+	if int(pool.Stat().IdleConns()) <= kept {
+		return
+	}
+	idle := pool.AcquireAllIdle(context.WithValue(ctx, trimming{}, true))
+	// The pool hands out the connection that was released last, so the others stay unused.
+	slices.SortFunc(idle, func(a, b *pgxpool.Conn) int { return lastUse(a).Compare(lastUse(b)) })
+	var surplus []*pgx.Conn
+	for i, conn := range idle {
+		if i < len(idle)-kept && lastUse(conn).Before(before) {
+			surplus = append(surplus, conn.Hijack())
+		} else {
+			conn.Release()
+		}
+	}
+	for _, conn := range surplus {
+		_ = conn.Close(ctx)
+	}
+}
+
+// startTrimming trims pools periodically, until stop is called.
+func startTrimming(cfg Config, kept int, pools ...*pgxpool.Pool) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	u := &maintenance{cfg: cfg, stop: cancel}
+	u.every(ctx, trimEvery, func(ctx context.Context) {
+		for _, pool := range pools {
+			trim(ctx, pool, kept, time.Now().Add(-surplusIdleMax))
+		}
+	})
+	return u.close
+}
