@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"strconv"
 	"time"
 
@@ -59,11 +60,16 @@ type (
 func (w *worker) PreStart(ctx *actor.Context) error {
 	random := ctx.System().Rand("reminders " + w.kind)
 	w.scheduler = core.New(core.Config{
-		Slots: w.inFlightMax, Bytes: inFlightBytesMax, ReadEvery: readEvery, Lead: lead,
+		Slots: w.inFlightMax, Bytes: inFlightBytesMax, ReadEvery: w.readInterval(), Lead: lead,
 		Delay: func(failures int) time.Duration { return w.retry.Delay(failures, random) },
 	})
 	w.step(ctx, core.Tick{})
 	return nil
+}
+
+// readInterval is up to a second below readEvery. Idle workers that read in step would keep several connections in use.
+func (w *worker) readInterval() time.Duration {
+	return readEvery - time.Duration(crc32.ChecksumIEEE(fmt.Append(nil, w.kind, w.slices))%1000)*time.Millisecond
 }
 
 // PostStop withdraws the worker's error.
