@@ -361,7 +361,8 @@ func (c *channel) expire() {
 	c.mu.Unlock()
 	for _, w := range c.remove(n) {
 		cause := fmt.Errorf("no route to %s in zone %q works", c.target.Node.Addr, c.target.Zone)
-		asker.Refuse(c.System, c.direct, w.msg, w.from, actor.DropUnreachable, &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: cause})
+		letter := &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: cause}
+		asker.Refuse(c.System, c.direct, w.msg, w.from, letter.Reason, letter)
 	}
 }
 
