@@ -34,6 +34,8 @@ func (Returns[R]) returns(R) {}
 //   - [ErrCallCycle]: the actors that have to answer are waiting for this one
 //   - the cause of ctx, if ctx was cancelled
 //   - the error of a [Failure]
+//
+// Prefer [Call], which the compiler checks. Use Ask for a request that doesn't embed [MessageOf].
 func Ask[M, R any](ctx context.Context, to Ref[M], request Request[R]) (R, error) {
 	if _, ok := request.(M); !ok {
 		var none R
@@ -45,6 +47,8 @@ func Ask[M, R any](ctx context.Context, to Ref[M], request Request[R]) (R, error
 // AskAs is [Ask] for messages that don't name the type of their answer, such as those to
 // a [PID]: AskAs[int](ctx, pid, "how many?"). It fails at once if to doesn't take the
 // message.
+//
+// Prefer [Call] for a request that can embed [Returns].
 func AskAs[R, M, T any](ctx context.Context, to Ref[M], msg T) (R, error) {
 	m := any(msg) // convert only once: it may allocate
 	if err := takes(to, m); err != nil {

@@ -9,6 +9,8 @@ import (
 // actor, with the message and sender of the turn that called AskThen. It starts no
 // goroutine. The errors are those of [Ask]. If the actor stops or restarts first, then is
 // never called.
+//
+// Prefer [CallThen], which the compiler checks. Use AskThen for a request that doesn't embed [MessageOf].
 func AskThen[M, R any](ctx *Context, to Ref[M], request Request[R], then func(R, error)) {
 	if _, ok := request.(M); !ok {
 		var none R
@@ -19,6 +21,7 @@ func AskThen[M, R any](ctx *Context, to Ref[M], request Request[R], then func(R,
 }
 
 // AskAsThen is [AskThen] for messages that don't name the type of their answer.
+// Prefer [CallThen] for a request that can embed [Returns].
 func AskAsThen[R, M, T any](ctx *Context, to Ref[M], msg T, then func(R, error)) {
 	m := any(msg)
 	if err := takes(to, m); err != nil {

@@ -53,6 +53,7 @@ func (c *Context) Now() time.Time { return c.cell.sys.clock.Now() }
 
 // Log returns the actor's logger, which adds the actor's path to each line, and the trace of the
 // message that is being handled, if it has one. Don't keep it: [System.SetLogLevel] replaces it.
+// Prefer [Context.Slog], unless the program already uses zerolog.
 func (c *Context) Log() *zerolog.Logger {
 	c.onTurn()
 	x, now := c.cell.extras(), c.cell.sys.logging.now.Load()

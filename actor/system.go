@@ -246,6 +246,7 @@ func (s *System) Registry() *codec.Registry { return s.registry }
 func (s *System) Scope() codec.Scope { return codec.Scope{Registry: s.registry, System: s} }
 
 // Log returns the system's logger. Don't keep it: [System.SetLogLevel] replaces it.
+// Prefer [System.Slog], unless the program already uses zerolog.
 func (s *System) Log() *zerolog.Logger { return &s.logging.now.Load().log }
 
 // Spawn starts an actor below /user. If name is empty, the actor gets a generated one.

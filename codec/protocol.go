@@ -23,6 +23,7 @@ func Named[T any](name string, opts ...Option) Registration {
 //	)
 //
 // It carries out every registration, and returns the errors of all that failed.
+// Use RegisterAll in a program without package troupe. A service calls troupe.Node.Register.
 func RegisterAll(reg *Registry, all ...Registration) error {
 	if reg == nil {
 		return errors.New("register types: the registry is nil")

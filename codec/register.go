@@ -90,6 +90,8 @@ func (a Alias) apply(t *Type) error {
 // an embedded field, an unexported field without the tag "-", a channel or function, two
 // fields with one name, and a pointer to something that may be nil; [DialectLegacy] waives
 // most of them for types that are already stored. The same registration may be repeated.
+//
+// Use Register for a single type in a program without package troupe. A service calls troupe.Node.Register.
 func Register[T any](reg *Registry, name string, opts ...Option) error {
 	typ := reflect.TypeFor[T]()
 	if reg == nil {

@@ -116,6 +116,9 @@ func (k Key[T]) Get(ctx context.Context, level Level) (T, error) {
 // modify should make its result from its argument. Another value, such as a zero value or that of an
 // earlier read, takes effect where the intent is clear: it replaces the content of a register, its
 // elements are added to a [GSet], and it becomes the value of an empty key. Otherwise Update fails.
+//
+// If part of an update has no effect on this node, as in a retry, or another node still has an entry that the
+// update removes, Update also reads at its level, which repairs the other nodes.
 func (k Key[T]) Update(ctx context.Context, level Level, modify func(T) T) (value T, err error) {
 	fail := func(err error) (T, error) { return value, fmt.Errorf("update %q: %w", k.name, err) }
 	for {

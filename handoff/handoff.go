@@ -7,6 +7,7 @@ const (
 	// SizeMax is the largest encoded state of one actor: 1 MiB.
 	SizeMax = warm.SizeMax
 	// ShardSizeMax is the largest size of the encoded states of one shard: 8 MiB.
+	// The entities that stop last are left out.
 	ShardSizeMax = warm.ShardSizeMax
 	// Timeout is how long a move waits for the transfer: 2 s.
 	Timeout = warm.Timeout

@@ -21,6 +21,9 @@ import (
 // Consume passes the records of topics to entities; see [troupe.Feed] and package feed. Call it on every node
 // that is to read. The consumer group defaults to the service's name, a dot and the name, so that services with
 // feeds of one name don't divide the records among them.
+//
+// A new group starts at the oldest record, unless the Client options have kgo.ConsumeStartOffset. The starting
+// position is committed when a partition is assigned.
 func Consume[M any](n *troupe.Node, name string, to *troupe.Entities[M], decode func(r *feed.Record) (M, error),
 	cfg SourceConfig, optional ...feed.Config[M]) (*feed.Feed, error) {
 	cfg.Group = cmp.Or(cfg.Group, n.System().Name()+"."+name)

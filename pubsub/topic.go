@@ -39,6 +39,8 @@ func (t Topic[M]) Subscribe(s *actor.System, ref actor.Ref[M]) error {
 }
 
 // Unsubscribe ends a subscription.
+// For an entity or a singleton, a node that has just started defers the call until it has the cluster's
+// subscriptions.
 func (t Topic[M]) Unsubscribe(s *actor.System, ref actor.Ref[M]) error {
 	return unsubscribe(s, t.key(s), ref.PID())
 }

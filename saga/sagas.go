@@ -27,6 +27,7 @@ func (s *Sagas[S]) Begin(ctx context.Context, id string, state S) error {
 // Wait blocks until a saga has a result or ctx ends, and returns the saga's last state. The error is nil if the
 // saga has completed, and wraps [ErrCompensated] or [ErrParked] if it has failed. Wait continues while the saga
 // moves, or waits for a compatible release. It also fails if the saga can't be reached for 30 s.
+// Wait keeps a sleeping saga in memory.
 func (s *Sagas[S]) Wait(ctx context.Context, id string) (S, error) {
 	state, err := s.await(ctx, id, request{Op: opWait})
 	return state, s.wrap("wait for", id, err)

@@ -55,6 +55,9 @@ func (c PoolConfig) Validate() error {
 // router.AdjustPoolSize sets the Total to the current number of routees plus Change. PerNode
 // still applies: if the nodes are full, the rest starts when other nodes join, and the log
 // says so.
+//
+// router.RemoveRoutee stops a routee and lowers the Total by one. A PoisonPill inside a router.Broadcast stops
+// the pool.
 func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic, opts ...router.Option) (actor.PID, error) {
 	if err := cfg.Validate(); err != nil {
 		return actor.PID{}, fmt.Errorf("spawn router %q: PoolConfig: %w", name, err)

@@ -6,9 +6,9 @@
 //	go run ./examples/journal copy journal.db postgres://localhost/shop -apply
 //	go run ./examples/journal sql 0
 //	go run ./examples/journal finalize journal.db -apply
-//
-// Read main.go, schema.go.
 package main
+
+// Read main.go, schema.go.
 
 import (
 	"context"

@@ -85,6 +85,8 @@ type Status struct {
 	Temporary bool
 	// Missed counts how often, since it started on its node, the projection has found that events of a
 	// persistence id were deleted before it had read them. It is a lower bound. The log names an id.
+	// Replaced durable states don't count. With a tag in the filter, every id counts whose deleted events had any
+	// tag.
 	Missed uint64
 }
 

@@ -112,6 +112,7 @@ func (c *Cluster) Setenv(key, value string, names ...string) {
 // packages troupe and config read: TROUPE_CLUSTER_LISTEN, TROUPE_CLUSTER_ADVERTISE, TROUPE_CLUSTER_SEEDS,
 // TROUPE_HTTP_LISTEN (the [Control.Port] "http") and TROUPE_MANAGEMENT_LISTEN (the port "management").
 // A process with any other name is outside of the network, like the test itself.
+// An empty TROUPE_CLUSTER_SEEDS in Program.Env removes the seeds.
 func (c *Cluster) Start(name string, program Program) *Process {
 	c.t.Helper()
 	p := c.start(name, program, func(p *Process, text string) { p.stdout.add(text) })
