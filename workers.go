@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/router"
 )
@@ -110,9 +111,7 @@ func finishWorkers(ctx context.Context, cl *cluster.Cluster, pool actor.PID, rou
 		pauses := phase / 2 / routerCheckEvery // an answer that comes behind other data takes longer
 		for _, at := range routers {
 			for ; pauses >= 0 && sendsHere(ctx, at); pauses-- {
-				var due actor.Latch
-				sys.Clock().AfterFunc(routerCheckEvery, func() { due.Open() })
-				_ = sys.Wait(ctx, &due) // the next ask fails too
+				_ = await.Sleep(ctx, sys, routerCheckEvery) // the next ask fails too
 			}
 			done.Add(1)
 		}

@@ -4,10 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
-	"runtime/debug"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/relay"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/remind"
@@ -322,11 +322,7 @@ func (a *eventSourced[S, C, E]) evolved(events []E) (next S, err error) {
 
 // guard returns a panic of f as an error.
 func guard(what string, f func()) (err error) {
-	defer func() {
-		if v := recover(); v != nil {
-			err = fmt.Errorf("%s: %w", what, &actor.PanicError{Value: v, Stack: debug.Stack()})
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("%s: %w", what, p) })
 	f()
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/erasures"
 	"github.com/troupe-go/troupe/internal/errclass"
 	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
@@ -175,9 +176,7 @@ func (t *Type) pause(ctx context.Context, d time.Duration) error {
 	if t.sys.Stopped().IsOpen() {
 		return actor.ErrStopped
 	}
-	var over actor.Latch
-	defer t.sys.Clock().AfterFunc(d, func() { over.Open() }).Stop()
-	return t.sys.Wait(ctx, &over)
+	return await.Sleep(ctx, t.sys, d)
 }
 
 // wrap adds the call and the saga to an error, unless it is nil.

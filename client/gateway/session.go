@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/asker"
 	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/flow"
 	"github.com/troupe-go/troupe/internal/unregistered"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -334,11 +335,7 @@ func (e notSent) Unwrap() error { return e.error }
 // pass sends a message. The way to a target can lead through functions of the program, such
 // as one that finds the shard of an entity: if one panics, only this message fails.
 func (r route) pass(m envelope) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = notSent{&actor.PanicError{Value: p}}
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) { err = notSent{p} })
 	return r.send(m)
 }
 

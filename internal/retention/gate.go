@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/ending"
 )
 
@@ -226,10 +227,7 @@ func (g *Gate) work(q *queue) {
 			return
 		}
 		if stuck {
-			var over actor.Latch
-			timer := g.sys.Clock().AfterFunc(patience, func() { over.Open() })
-			_ = g.sys.Wait(g.life, &over) // the loop looks at life
-			timer.Stop()
+			_ = await.Sleep(g.life, g.sys, patience) // the loop looks at life
 		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/askstats"
 	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/contain"
 	"github.com/troupe-go/troupe/internal/lifecycle"
 	"github.com/troupe-go/troupe/internal/overload"
 	"github.com/troupe-go/troupe/internal/relay"
@@ -115,11 +116,9 @@ func (t *Table) IsolatedShardOf(id string) (uint32, error) {
 
 // customShardOf calls the user's function.
 func (t *Table) customShardOf(id string) (_ uint32, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("Config.ShardOf(%.40q) of sharding %q panics: %v", id, t.name, p)
-		}
-	}()
+	defer contain.Panic(func(p *actor.PanicError) {
+		err = fmt.Errorf("Config.ShardOf(%.40q) of sharding %q panics: %v", id, t.name, p.Value)
+	})
 	shard := t.shardOf(id)
 	if shard < 0 || shard >= len(t.routes) {
 		return 0, fmt.Errorf("Config.ShardOf(%.40q) of sharding %q is %d: want 0 to %d", id, t.name, shard, len(t.routes)-1)
