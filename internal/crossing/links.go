@@ -31,19 +31,20 @@ type Links struct {
 
 	mu       sync.Mutex
 	firstUse map[string]time.Time // by zone
-	channels map[Target]*channel
-	fences   map[fenceKey]*fence
+	channels map[flow]*channel
+	fences   map[flow]*fence
 }
 
-type fenceKey struct {
-	origin membership.Node
-	target string
+// flow identifies the messages that share one sequence of epochs. A second channel for a flow would fence off the first.
+type flow struct {
+	peer membership.Node // the entrance of a channel, or the origin of a fence
+	path string
 }
 
 // Start starts the links of a node. Call it once, after [Register].
 func Start(cfg Config) (*Links, error) {
 	return actor.Extension(cfg.System, func(sys *actor.System) (*Links, error) {
-		l := &Links{firstUse: map[string]time.Time{}, channels: map[Target]*channel{}, fences: map[fenceKey]*fence{}}
+		l := &Links{firstUse: map[string]time.Time{}, channels: map[flow]*channel{}, fences: map[flow]*fence{}}
 		l.Config, l.replies.sys = cfg, sys
 		l.account, _ = actor.Extension(sys, overload.Unlimited)
 		departures := sys.NewRef(originPath, departures{cfg})
@@ -69,20 +70,21 @@ func (l *Links) ref(t Target) actor.PID {
 	if t.Zone == view.Zone() {
 		return refAt(l.System, t.Node, t.Path)
 	}
+	key := flow{t.Node, t.Path}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if c := l.channels[t]; c != nil {
+	if c := l.channels[key]; c != nil {
 		return c.self
 	}
-	maps.DeleteFunc(l.channels, func(t Target, _ *channel) bool { // a forgotten channel still empties its queue
-		_, member := zoneOf(view, t.Node)
+	maps.DeleteFunc(l.channels, func(key flow, _ *channel) bool { // a forgotten channel still empties its queue
+		_, member := zoneOf(view, key.peer)
 		return !member
 	})
 	if _, used := l.firstUse[t.Zone]; !used {
 		l.firstUse[t.Zone] = l.System.Clock().Now()
 	}
 	c := &channel{origin: &l.origin, target: t, direct: refAt(l.System, t.Node, t.Path), testedAt: l.firstUse[t.Zone].Add(untestedFor)}
-	c.self, l.channels[t] = l.System.NewRef("/zone-channel/"+nodeText(t.Node)+t.Path, c), c
+	c.self, l.channels[key] = l.System.NewRef("/zone-channel/"+nodeText(t.Node)+t.Path, c), c
 	return c.self
 }
 
@@ -105,12 +107,12 @@ func (l *Links) gateAt(path string) (actor.PID, bool) {
 }
 
 func (l *Links) fenceOf(name gateName) *fence {
-	now, key := l.System.Clock().Now(), fenceKey{name.origin, name.target}
+	now, key := l.System.Clock().Now(), flow{name.origin, name.target}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.fences[key] == nil {
-		maps.DeleteFunc(l.fences, func(key fenceKey, f *fence) bool {
-			_, member := zoneOf(l.State(), key.origin)
+		maps.DeleteFunc(l.fences, func(key flow, f *fence) bool {
+			_, member := zoneOf(l.State(), key.peer)
 			return !member && now.Sub(time.Unix(0, f.used.Load())) > forgetAfter
 		})
 		l.fences[key] = &fence{}
@@ -169,8 +171,8 @@ func (l *Links) activeOrigins() (origins []membership.Node) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key, f := range l.fences { //det:ok the result is sorted
-		if zone, _ := zoneOf(l.State(), key.origin); f.used.Load() > since && !zone.Unreachable {
-			origins = append(origins, key.origin)
+		if zone, _ := zoneOf(l.State(), key.peer); f.used.Load() > since && !zone.Unreachable {
+			origins = append(origins, key.peer)
 		}
 	}
 	slices.SortFunc(origins, membership.Node.Compare)

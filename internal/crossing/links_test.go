@@ -52,12 +52,20 @@ func FuzzPathsAndMessages(f *testing.F) {
 	})
 }
 
-// pair is a sender with links, and an entrance without, like a node of release 0.3.
+// pair is a sender with links, and an entrance that starts without, like a node of release 0.3.
 type pair struct {
-	net    *memnet.Network
-	sender *actor.System
-	ref    actor.PID
-	got    atomic.Int64 // how many numbers have arrived in order
+	net      *memnet.Network
+	sender   *actor.System
+	entrance *actor.System
+	target   Target
+	ref      actor.PID
+	got      atomic.Int64 // how many numbers have arrived in order
+}
+
+func startLinks(t *testing.T, sys *actor.System, self membership.Node) {
+	require.NoError(t, Register(sys.Registry()))
+	_, err := Start(Config{System: sys, Self: self, State: func() membership.View { return membership.View{} }, DeliverBy: 20 * time.Second})
+	require.NoError(t, err)
 }
 
 func newPair(t *testing.T) *pair {
@@ -80,10 +88,9 @@ func newPair(t *testing.T) *pair {
 	})
 	require.NoError(t, err)
 	sender, self := start("new:1")
-	require.NoError(t, Register(sender.Registry()))
-	_, err = Start(Config{System: sender, Self: self, State: func() membership.View { return membership.View{} }, DeliverBy: 20 * time.Second})
-	require.NoError(t, err)
-	p.sender, p.ref = sender, Ref(sender, Target{Zone: "us", Node: entrance, Path: "/user/counter"})
+	startLinks(t, sender, self)
+	p.sender, p.entrance, p.target = sender, old, Target{Zone: "us", Node: entrance, Path: "/user/counter"}
+	p.ref = Ref(sender, p.target)
 	return p
 }
 
@@ -112,5 +119,19 @@ func TestMessagesWithoutARouteBecomeDeadLetters(t *testing.T) {
 		p.ref.Tell(int64(0))
 		time.Sleep(5 * time.Second)
 		require.EqualValues(t, 1, p.got.Load())
+	})
+}
+
+func TestTargetsThatDifferOnlyInTheirRoleLoseNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := newPair(t)
+		startLinks(t, p.entrance, p.target.Node)
+		p.target.Role = "work"
+		refs := []actor.PID{p.ref, Ref(p.sender, p.target)}
+		for n := range int64(6) {
+			refs[n%2].Tell(n)
+			time.Sleep(100 * time.Millisecond)
+		}
+		require.EqualValues(t, 6, p.got.Load())
 	})
 }
