@@ -474,6 +474,9 @@ func (c *cell) ended(err error) {
 			c.sys.suspended.remove(c)
 		}
 	}
+	if c.parent == c.sys.system {
+		c.sys.standIns.Delete(&c.process)
+	}
 	c.endContexts()
 	late := c.signals.close()
 	c.leaveFamily() // before the parent receives Terminated: then the name is free

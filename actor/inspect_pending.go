@@ -41,6 +41,14 @@ func withoutStandIn(t target) target {
 	return t
 }
 
+// addStandIn records the ref of the standInHandler in front of a child of /system, until that actor stops.
+func (s *System) addStandIn(actor, front *process) {
+	s.standIns.Store(actor, front)
+	if c, ok := actor.t.(*cell); ok && c.mailbox.isClosed() {
+		s.standIns.Delete(actor)
+	}
+}
+
 // withStandIn returns the ref of the standInHandler in front of an actor, and other refs unchanged. Both have one
 // location, and programs know only the handler's ref.
 func withStandIn(pid PID) PID {

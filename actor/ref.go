@@ -318,7 +318,7 @@ func (v *VirtualRef) Init(s *System, h Handler) {
 		t.watches = &watches{handler: w}
 	}
 	if in, ok := h.(standInHandler); ok {
-		s.standIns.Store(in.Actor().p, &t.process)
+		s.addStandIn(in.Actor().p, &t.process)
 	}
 }
 

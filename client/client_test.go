@@ -500,3 +500,18 @@ func TestAClientWhoseActorIsSlowStaysConnected(t *testing.T) {
 		require.EqualValues(t, count, handled.Load())
 	})
 }
+
+func TestTheRefOfAClientsActorIsEqualAfterARoundTrip(t *testing.T) {
+	inBubble(t, func(t *testing.T, p pair) {
+		senders := make(chan actor.PID, 1)
+		p.spawn(t, "server", func(ctx *actor.Context) { senders <- ctx.Sender() })
+		p.serve(t, gateway.Config{Allow: []gateway.Target{gateway.Actor("/user/server")}})
+		caller, err := p.outside.Spawn("caller", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
+		require.NoError(t, err)
+		require.NoError(t, client.Actor[any](p.connect(t, client.Config{}), "/user/server").TellFrom("hello", caller))
+		sender := <-senders
+		parsed, err := p.inside.ParseRef(sender.String())
+		require.NoError(t, err)
+		require.True(t, parsed == sender)
+	})
+}

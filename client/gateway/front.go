@@ -21,6 +21,9 @@ type front struct {
 // Actor makes watches, and other nodes, use the tunnel.
 func (f *front) Actor() actor.PID { return f.tunnel }
 
+// StandsIn makes a ref to the tunnel that comes back from another node equal to the ref of the front.
+func (*front) StandsIn() {}
+
 // Deliver passes a message to the tunnel.
 func (f *front) Deliver(msg any, from actor.PID) error { return f.tunnel.TellFrom(msg, from) }
 
