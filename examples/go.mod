@@ -6,15 +6,14 @@ require (
 	connectrpc.com/connect/v2 v2.0.2
 	connectrpc.com/otelconnect v0.12.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
-	github.com/anishathalye/porcupine v1.3.1
 	github.com/hashicorp/hcl/v2 v2.25.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-isatty v0.0.24
 	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261227010341-eb93579f0d53
-	github.com/troupe-go/troupe/kafka v0.0.0-20261227010343-8cd785c1bc40
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261226214525-3304178a4a8a
+	github.com/troupe-go/troupe v0.0.0-20261227061818-b9faa7f368c5
+	github.com/troupe-go/troupe/kafka v0.0.0-20261227061821-51eec7f70cdd
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261227061821-51eec7f70cdd
 	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261227010343-8cd785c1bc40
 	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261227010343-8cd785c1bc40
 	github.com/twmb/franz-go v1.22.4
@@ -28,12 +27,12 @@ require (
 	go.yaml.in/yaml/v3 v3.0.6
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12
-	modernc.org/sqlite v1.60.1
 )
 
 require (
 	connectrpc.com/connect v1.19.1 // indirect
 	github.com/agext/levenshtein v1.2.1 // indirect
+	github.com/anishathalye/porcupine v1.3.1 // indirect
 	github.com/apparentlymart/go-textseg/v15 v15.0.0 // indirect
 	github.com/apparentlymart/go-textseg/v17 v17.0.1 // indirect
 	github.com/beorn7/perks v1.0.1 // indirect
@@ -99,4 +98,5 @@ require (
 	modernc.org/libc v1.77.1 // indirect
 	modernc.org/mathutil v1.7.1 // indirect
 	modernc.org/memory v1.12.1 // indirect
+	modernc.org/sqlite v1.60.1 // indirect
 )
