@@ -7,7 +7,8 @@ import (
 
 // WithAskTimeout returns a context with which each [Ask] or [Call] waits for at most d, in place of the system's ask
 // timeout. An earlier deadline of parent still applies. The context has no timer and needs no cancelling, so it costs
-// much less than context.WithTimeout, and one context can serve any number of asks. It limits nothing but asks.
+// much less than context.WithTimeout, and one context can serve any number of asks.
+// The timeout also applies to [Inspect], [GracefulStop] and [AwaitTermination], but never ends the context.
 func WithAskTimeout(parent context.Context, d time.Duration) context.Context {
 	if outer, ok := parent.(*askTimeoutContext); ok {
 		parent = outer.Context

@@ -312,3 +312,18 @@ func TestAPayloadThatManyActorsShareIsCountedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestAPayloadStaysCountedWhenTheOtherOfTwoReceiversIsDone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sys := configured(t, actor.Config{MailboxBytes: 16 << 20})
+		first, _ := stalled(t, sys)
+		time.Sleep(time.Second / 2)
+		second, _ := stalled(t, sys)
+		for range 40 {
+			msg := upload{make([]byte, 100_000)}
+			require.NoError(t, errors.Join(first.TryTell(msg), second.TryTell(msg)))
+		}
+		time.Sleep(time.Second * 3 / 4)
+		require.GreaterOrEqual(t, sys.MailboxBytes(), int64(4_000_000))
+	})
+}

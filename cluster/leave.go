@@ -20,8 +20,8 @@ import (
 //
 // Leave follows the system's coordinated shutdown. Shards are handed over in
 // [actor.PhaseClusterShardingRegion]. The node becomes Leaving in
-// [actor.PhaseClusterLeave], and Exiting when the others agree. If there are other zones, it
-// then goes on forwarding their messages for 2.5 s, and until their senders confirm that they know.
+// [actor.PhaseClusterLeave], and Exiting when the others agree. If zones are configured, it
+// then goes on forwarding the messages of other zones for 2.5 s, and until their senders confirm that they know.
 // Singletons are handed over in [actor.PhaseClusterExiting]. The node is removed in
 // [actor.PhaseClusterExitingDone]. If the others can't agree in time, because some are
 // unreachable, the node leaves anyway, and the rest declares it dead later. While an entity

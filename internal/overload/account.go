@@ -79,13 +79,14 @@ func (a *Account) Release(q *Queue, n int64) {
 	if n == 0 {
 		return
 	}
-	shared := q.shared.Load()
-	left := q.held.Add(-n)
-	if shared != 0 {
-		if left > 0 {
-			shared = int64(float64(shared) * float64(n) / float64(left+n))
+	left, shared := q.held.Add(-n), int64(0)
+	for all := q.shared.Load(); all != 0; all, shared = q.shared.Load(), 0 {
+		if shared = all; left > 0 {
+			shared = int64(float64(all) * float64(n) / float64(left+n))
 		}
-		q.shared.Add(-shared)
+		if q.shared.CompareAndSwap(all, all-shared) {
+			break
+		}
 	}
 	if a.used.Add(shared-n) <= a.limit/32 && a.fanouts.inUse.Load() {
 		a.fanouts.forget()

@@ -21,6 +21,39 @@ type fanout struct {
 	payload uint64
 	msg     any    // keeps the payload alive, so that no other payload gets its addresses
 	payer   *Queue // the account counts the payload for this queue
+
+	// A forwarded message passes through a few queues, and only the last queue keeps it. So the first sharers pay, and get
+	// their discount only when a further queue proves the fan-out.
+	first   [2]discount
+	sharers int
+}
+
+// discount is bytes that the account needn't count for a queue.
+type discount struct {
+	queue *Queue
+	bytes int64
+}
+
+// grant applies a discount, unless the queue has been emptied in the meantime.
+func (a *Account) grant(d discount) {
+	d.queue.shared.Add(d.bytes)
+	a.used.Add(-d.bytes)
+	if d.queue.shared.Load() > d.queue.Held() {
+		a.used.Add(d.queue.shared.Swap(0))
+	}
+}
+
+func (a *Account) share(f *fanout, d discount) {
+	if f.sharers++; f.sharers <= len(f.first) {
+		f.first[f.sharers-1] = d
+		return
+	}
+	if f.sharers == len(f.first)+1 {
+		for _, earlier := range f.first {
+			a.grant(earlier)
+		}
+	}
+	a.grant(d)
 }
 
 const (
@@ -49,14 +82,13 @@ func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
 	}
 	switch {
 	case known == nil:
-		f.recent[f.next], f.next = fanout{p.id, msg, q}, (f.next+1)%len(f.recent)
+		f.recent[f.next], f.next = fanout{payload: p.id, msg: msg, payer: q}, (f.next+1)%len(f.recent)
 		f.inUse.Store(true)
 	case known.payer == q, held >= 2*known.payer.Held():
 		known.payer = q
 	default:
 		shared := int64(float64(n) * float64(max(size-p.rest, 0)) / float64(size)) // the message is a sample of its batch
-		q.shared.Add(shared)
-		a.used.Add(-shared)
+		a.share(known, discount{q, shared})
 	}
 	return true
 }

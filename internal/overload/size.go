@@ -9,8 +9,7 @@ import (
 
 // Sizes estimates the memory that values hold. It counts strings, slices and maps, and what exported pointers lead to.
 // It doesn't look at what is probably shared and changing: unexported pointers, structs with a lock, the entries of maps behind
-// pointers (but for a message's own exported fields), and values that many messages point to. The zero value is ready,
-// and safe for concurrent use.
+// pointers, and values that many messages point to. The zero value is ready, and safe for concurrent use.
 type Sizes struct {
 	recent [256]atomic.Pointer[plan] // by the address of the type
 	plans  sync.Map                  // reflect.Type → *plan
@@ -124,7 +123,7 @@ func (s *Sizes) ofMessage(v reflect.Value, p *plan, carriers int) int64 {
 	case v.Kind() == reflect.Struct:
 		return p.size + s.behindStruct(v, p, visitsMax, 0)
 	case v.Kind() == reflect.Pointer && !v.IsNil():
-		return s.behindPointer(v, visitsMax, inMessage)
+		return s.behindPointer(v, visitsMax)
 	}
 	return p.size + s.behind(v, visitsMax, 0)
 }
@@ -150,7 +149,6 @@ type place uint8
 const (
 	inHiddenField place = 1 << iota // through an unexported field
 	behindPointer
-	inMessage // in the struct to which the message itself points
 )
 
 // behind returns the bytes that v refers to. Without visits, only lengths count.
@@ -170,11 +168,11 @@ func (s *Sizes) behind(v reflect.Value, visits int, at place) int64 {
 		return s.behindMap(v, visits, at)
 	case reflect.Interface:
 		if visits > 0 && !v.IsNil() {
-			return int64(v.Elem().Type().Size()) + s.behind(v.Elem(), visits-1, at&^inMessage)
+			return int64(v.Elem().Type().Size()) + s.behind(v.Elem(), visits-1, at)
 		}
 	case reflect.Pointer:
 		if visits > 0 && at&inHiddenField == 0 && !v.IsNil() && !s.shared.has(v.Pointer()) {
-			size := s.behindPointer(v, visits-1, 0)
+			size := s.behindPointer(v, visits-1)
 			s.shared.note(v.Pointer(), size)
 			return size
 		}
@@ -182,11 +180,11 @@ func (s *Sizes) behind(v reflect.Value, visits int, at place) int64 {
 	return 0
 }
 
-func (s *Sizes) behindPointer(v reflect.Value, visits int, at place) int64 {
+func (s *Sizes) behindPointer(v reflect.Value, visits int) int64 {
 	if s.planOf(v.Type()).sizer && v.CanInterface() {
 		return int64(max(v.Interface().(sizer).MessageSize(), 0))
 	}
-	return int64(v.Type().Elem().Size()) + s.behind(v.Elem(), visits, at|behindPointer)
+	return int64(v.Type().Elem().Size()) + s.behind(v.Elem(), visits, behindPointer)
 }
 
 func (s *Sizes) behindStruct(v reflect.Value, p *plan, visits int, at place) (size int64) {
@@ -226,7 +224,7 @@ func (s *Sizes) behindMap(v reflect.Value, visits int, at place) int64 {
 	key, element := s.planOf(v.Type().Key()), s.planOf(v.Type().Elem())
 	size := int64(n) * (key.size + element.size)
 	// A map behind a pointer may be in use, and iterating over a map that changes ends the process.
-	if visits == 0 || key.fixed && element.fixed || at&behindPointer != 0 && at != behindPointer|inMessage {
+	if visits == 0 || key.fixed && element.fixed || at&behindPointer != 0 {
 		return size
 	}
 	samples, sum := min(n, entriesMax), int64(0)

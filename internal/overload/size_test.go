@@ -48,7 +48,6 @@ func TestASizeIncludesWhatAValueHolds(t *testing.T) {
 		"a map":                     {map[string]string{"a": kB}, 1000},
 		"a large map":               {many, 20_000_000},
 		"a long slice":              {slices.Repeat([]node{{Any: kB}}, 10_000), 10_000_000},
-		"a map in a pointer":        {&struct{ Parts map[int]string }{many}, 20_000_000},
 		"an array":                  {[3]string{kB, kB}, 2000},
 		"unexported fields":         {lowerCase{[]byte(kB), map[string][]byte{"": []byte(kB)}}, 2000},
 		"a method of a field":       {node{Any: &sized{7000}}, 7000},
@@ -76,6 +75,7 @@ func TestAValueThatManyMessagesPointToIsNotCountedForEach(t *testing.T) {
 func TestTheEntriesOfAMapBehindAPointerAreNotRead(t *testing.T) {
 	inUse := map[string]panics{"a": {}}
 	require.Positive(t, new(overload.Sizes).Of(&node{Any: inUse}))
+	require.Positive(t, new(overload.Sizes).Of(&struct{ Entries map[string]panics }{inUse}))
 	require.Panics(t, func() { new(overload.Sizes).Of(node{Any: inUse}) })
 }
 
