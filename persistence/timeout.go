@@ -87,6 +87,7 @@ var errSilent = errors.New("no answer from the store")
 // ignores its context: work is then abandoned, and its result is dropped.
 func attempt[R any](parent context.Context, sys *actor.System, idle time.Duration, work func(l *idleTimeout) (R, error)) (R, error) {
 	l := newIdleTimeout(parent, sys.Clock(), idle)
+	defer l.end() // also if a simulated process dies during the wait
 	l.sys = sys
 	type result struct {
 		value R
