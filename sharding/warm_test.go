@@ -111,3 +111,31 @@ func TestAnEntityStartsColdRatherThanStale(t *testing.T) {
 		})
 	}
 }
+
+// stoppingCache is a cache that calls a function when it stops.
+type stoppingCache struct {
+	*cache
+	stopped func()
+}
+
+func (c stoppingCache) PostStop(*actor.Context) { c.stopped() }
+
+func TestAShardThatGivesUpTheStatesKeepsNoRequestOpen(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a := w.startCaches("a:1")
+		b := w.startCaches("b:1", func(c *sharding.Config[command]) {
+			c.New = func(e *sharding.Entity) actor.Receiver[command] {
+				return stoppingCache{&cache{id: e.ID(), node: "b:1"}, func() { w.Net.Stall("b:1", "c:1") }}
+			}
+		})
+		require.NoError(t, a.sh.Drain(t.Context()))
+		a.sh.Ref("e").Tell(add{N: 1})
+		require.Equal(t, "b:1", a.mustRead("e").Node)
+		c := w.startCaches("c:1")
+		require.NoError(t, b.sh.Drain(t.Context()))
+		require.Equal(t, reading{ID: "e", Node: "c:1"}, a.mustRead("e"))
+		synctest.Wait()
+		require.Zero(t, c.System().TempNames())
+		w.Net.Heal("b:1", "c:1")
+	})
+}

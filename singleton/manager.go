@@ -89,7 +89,8 @@ type manager struct {
 	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
 	unsent      []envelope  // unhandled messages that wait for the connection to the successor
 
-	successionRead *actor.Latch // opens when the successor's node has the succession; nil: none is on its way
+	confirmation   *actor.Promise // takes the successor's answer; nil: none is expected
+	successionRead *actor.Latch   // opens when the successor's node has the succession; nil: none is on its way
 
 	arrivals   backpressure.Progress // from the nodes of the proxies that haven't paused yet
 	departures backpressure.Progress
@@ -392,7 +393,7 @@ func (m *manager) run(ctx *actor.Context, epoch actor.Epoch, guards ...actor.Spa
 func (m *manager) stop(ctx *actor.Context, now bool) {
 	switch l := m.proxy.life; {
 	case l == nil: // it waits for its lease, or for the answer of its successor
-		m.succeeding, m.successionRead = false, nil
+		m.endSuccession()
 		m.core.Stopped(ctx.Now())
 	case now:
 		m.forced = true
@@ -496,7 +497,7 @@ func (m *manager) passOn(ctx *actor.Context, p passOn) {
 		}
 	})
 	ctx.TellFrom(to, p.last, answer)
-	m.successionRead = actor.Receipt(to)
+	m.confirmation, m.successionRead = &answer, actor.Receipt(to)
 	ctx.AfterKey(successionDue{}, warm.Timeout, successionDue{})
 }
 
@@ -508,8 +509,16 @@ func (m *manager) succeeded(ctx *actor.Context, err error) {
 	if err != nil {
 		ctx.Log().Warn().Str("singleton", m.name).Err(err).Msg("the next node hasn't confirmed the state and the unhandled messages of the instance")
 	}
-	m.succeeding, m.successionRead = false, nil
+	m.endSuccession()
 	m.core.Stopped(ctx.Now())
+}
+
+// endSuccession stops waiting for the successor, and closes the request.
+func (m *manager) endSuccession() {
+	if m.confirmation != nil {
+		m.confirmation.Fail(actor.ErrStopped)
+	}
+	m.succeeding, m.confirmation, m.successionRead = false, nil, nil
 }
 
 // noteTransit makes a hand-over wait longer while its messages move between nodes. It is called at each tick.

@@ -20,6 +20,7 @@ func (sh *shard) PreStart(ctx *actor.Context) error {
 // PostStop returns the messages that have waited for entities to the route.
 func (sh *shard) PostStop(ctx *actor.Context) {
 	sh.ended.Store(true)
+	sh.endFetch()
 	sh.endServingDependents(ctx)
 	sh.table.detach(sh.entitySet)
 }

@@ -39,7 +39,16 @@ func (sh *shard) fetchStates(ctx *actor.Context) {
 			self.Tell(fetchEnded{states, err})
 		}
 	})
+	sh.fetch = &answer
 	ctx.TellFrom(sh.former.Region, GetStates{Shard: sh.number, Epoch: sh.former.Epoch, TakesBacklog: true}, answer)
+}
+
+// endFetch closes the request for the states, so that a late answer becomes a dead letter.
+func (sh *shard) endFetch() {
+	if sh.fetch != nil {
+		sh.fetch.Fail(actor.ErrTimeout)
+		sh.fetch = nil
+	}
 }
 
 // fetchExpired gives up the states, unless data still arrives from the former host.
@@ -57,6 +66,7 @@ func (sh *shard) fetched(ctx *actor.Context, former States, err error) {
 		return
 	}
 	sh.former = Former{}
+	sh.endFetch()
 	if err != nil {
 		sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("the states of the entities haven't arrived from the former host; the entities start cold")
 	}

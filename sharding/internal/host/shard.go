@@ -30,9 +30,10 @@ type shard struct {
 	toRelocate   []string // remembered entities that now belong to other shards
 
 	handOff   handOffStage
-	cancelled *atomic.Bool // takes back the Drains of the current hand-off
-	ended     atomic.Bool  // its actor has stopped
-	former    Former       // zero once its states have been fetched
+	cancelled *atomic.Bool   // takes back the Drains of the current hand-off
+	ended     atomic.Bool    // its actor has stopped
+	former    Former         // zero once its states have been fetched
+	fetch     *actor.Promise // of the request for those states; nil: none is open
 
 	lease         *owner.Client // of this shard alone; nil: it has none
 	leaseWanted   time.Time     // when the shard has started to wait for its lease
