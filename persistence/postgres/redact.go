@@ -3,6 +3,7 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"net"
 	"regexp"
 	"strings"
 
@@ -50,18 +51,27 @@ func withoutPassword(url string, err error) error {
 	if !ok {
 		return err
 	}
+	// Without "@host", the user is taken for the host, and the password for the port or the database.
+	if lookup, unknown := errors.AsType[*net.DNSError](err); unknown && strings.Contains(url, "://") && !strings.Contains(url, "@") {
+		return fmt.Errorf("%w: %w; a URL with a user has the form postgres://user:password@host/database", kindOf(err), lookup)
+	}
 	c := connect.Config
 	shown := fmt.Sprint(c.Host, " ", c.User, " ", c.Database, " ", c.RuntimeParams)
 	refusal, refused := errors.AsType[*pgconn.PgError](err)
 	if !strayAt.MatchString(url) && !passwordKeyword.MatchString(shown) && !(refused && refusal.Code == undefinedObject && c.Password != "") {
 		return err
 	}
-	kind, cause := persistence.ErrInvalid, "can't connect"
-	if errors.Is(err, persistence.ErrUnavailable) {
-		kind = persistence.ErrUnavailable
-	}
+	cause := "can't connect"
 	if refused {
 		cause = "the server refuses with SQLSTATE " + refusal.Code
 	}
-	return fmt.Errorf("%w: %s, and the details may show the password; check the connection string: %s", kind, cause, quotingAdvice)
+	return fmt.Errorf("%w: %s, and the details may show the password; check the connection string: %s", kindOf(err), cause, quotingAdvice)
+}
+
+// kindOf returns the exported error that stays when the details of a failure to connect are removed.
+func kindOf(err error) error {
+	if errors.Is(err, persistence.ErrUnavailable) {
+		return persistence.ErrUnavailable
+	}
+	return persistence.ErrInvalid
 }

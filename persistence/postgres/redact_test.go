@@ -14,6 +14,7 @@ func TestNoErrorShowsAPartOfThePassword(t *testing.T) {
 		"postgres://app:a@Hidden@127.0.0.1:1/db":                          "%40",
 		"postgres://app:a@127.0.0.1:1/Hidden@db/shop":                     "%40",
 		"postgres://127.0.0.1:1/Hidden@db/shop":                           "%2F",
+		"postgres://a..pp:1/Hidden":                                       "user:password@host", // no valid name, so no resolver is asked
 		"postgres://app:a/Hidden@127.0.0.1:1/db":                          "invalid port",
 		"postgres://app:Hidden%zz@127.0.0.1:1/db":                         "failed to parse as URL",
 		"postgres://127.0.0.1:1/db?password=a&Hidden":                     "failed to parse as URL",
