@@ -28,7 +28,8 @@ func TestTopAsText(t *testing.T) {
 		})
 		got := enter(s.managements, "troupe top -sort processed")
 		require.Regexp(t, `^3 members, leader 10\.0\.0\.1:2551\n\nNODE +CPU +HEAP .* LOST/S\n`, got)
-		require.Regexp(t, `(?m)^10\.0\.0\.2:2551 +[\d.]+MiB +0B +\d+ +0 +\d+\.\d+ +\d+ +0\.0$`, got)
+		// A heartbeat or a tick may wait in a mailbox at the instant of the sample.
+		require.Regexp(t, `(?m)^10\.0\.0\.2:2551 +[\d.]+MiB +0B +\d+ +\d +\d+\.\d+ +\d+ +0\.0$`, got)
 		require.Regexp(t, `(?m)^ON 10\.0\.0\.1:2551 +SHARDS +ENTITIES +WAITING\ncart +\d+ +\d+ +0$`, got)
 		require.Regexp(t, `(?m)^0 +5\.0 +15 +0 +/user/checkout/payment$`, got)
 		require.Regexp(t, `(?m)^4 +\d\.\ds +yes +0\.0 +0 +0 +/user/checkout/mail$`, got)
