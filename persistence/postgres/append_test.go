@@ -72,7 +72,7 @@ func TestANewWriterWaitsForTheFormerOne(t *testing.T) {
 	s, next, conn, looking := openOn(t, url), openOn(t, url), connect(t, url), connect(t, url)
 	first := []persistence.Event{{Seq: 1, Name: "e"}}
 	require.NoError(t, s.Append(ctx, "x", epoch, first))
-	writer := s.writers[0].rowID
+	writer := s.scheduler.shared.rowID
 	tx, err := conn.Begin(ctx)
 	require.NoError(t, err)
 	require.True(t, called(t, conn, s, writer, appendingOne(t, "x", 2), appendingOne(t, "y", 1)))

@@ -32,7 +32,7 @@ type Config struct {
 	CheckEvery time.Duration
 	// Writers is the number of connections that write. Each writes and commits for its share of the
 	// persistence ids. With more, more commits overlap; with fewer, more writes share a commit.
-	// Default 0: one connection, and 4 while writes wait for commits that are slow or nearly full.
+	// Default 0: one connection, and 4 while writes wait for commits that are slow, stalled or nearly full.
 	Writers int
 	// Readers is the number of connections that read. Default 4. With more, more recoveries
 	// run in parallel; with fewer, they queue.

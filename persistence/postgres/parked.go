@@ -3,6 +3,7 @@ package postgres
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
@@ -28,9 +29,25 @@ func (w *writer) park(live []*request, deadline time.Time) {
 	}
 }
 
-// unpark retries requests that wait for a lock, and gives up those that have waited too
-// long.
-func (w *writer) unpark() {
+// parkBlocked parks the requests for some ids, and returns the rest of the batch.
+func (w *writer) parkBlocked(batch []*request, blocked map[string]bool) []*request {
+	return slices.DeleteFunc(batch, func(r *request) bool {
+		if blocked[r.Write.id] {
+			w.parked = append(w.parked, parked{r, time.Now().Add(w.cfg.timeout())})
+		}
+		return blocked[r.Write.id]
+	})
+}
+
+// drainParked returns when no request is parked any more.
+func (w *writer) drainParked() {
+	for w.unpark(nil); len(w.parked) > 0; w.unpark(nil) {
+		time.Sleep(lockRetry)
+	}
+}
+
+// unpark retries the parked requests, except those for blocked ids, and gives up those that have waited too long.
+func (w *writer) unpark(blocked map[string]bool) {
 	was := w.parked
 	w.parked = nil
 	now := time.Now()
@@ -44,6 +61,8 @@ func (w *writer) unpark() {
 			if p.Take() {
 				p.Answer(errLocked)
 			}
+		case blocked[p.Write.id]:
+			w.parked = append(w.parked, p)
 		default:
 			again = append(again, p.request)
 			until[p.request] = p.until

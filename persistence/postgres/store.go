@@ -27,7 +27,7 @@ type Store struct {
 	readers      *pgxpool.Pool
 	writing      *pgxpool.Pool
 	writers      []*writer
-	crew         *crew
+	scheduler    *scheduler
 	health       *health
 	hints        *hints
 	maintenance  *maintenance
@@ -115,9 +115,9 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	s.hints = startHints(cfg, s.readers)
 	s.committed.Add(s.hints.committed)
 	for range cfg.writers() {
-		s.writers = append(s.writers, newWriter(cfg, s.metadata, s.writing, s.readers, s.health, &s.committed))
+		s.writers = append(s.writers, s.newWriter())
 	}
-	s.crew = startCrew(cfg, s.writers)
+	s.scheduler = startScheduler(cfg, s.newWriter(), s.writers)
 	s.checkIdle()
 	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
 	return s, nil

@@ -27,7 +27,7 @@ type writer struct {
 	committed *notify.List
 	queue     *groupcommit.Queue[*write]
 	collected []*request      // from the queue; reused
-	parked    []parked        // their heads are locked by other transactions
+	parked    []parked        // their heads are locked by other transactions, or their ids are blocked
 	reused    call            // parameters of the last call
 	scratch   scratchBuffer   // for the messages of a call
 	seen      map[string]bool // for split
@@ -36,10 +36,10 @@ type writer struct {
 	rowID  pgtype.UUID // the writer's row in the database
 }
 
-func newWriter(cfg Config, known metadata, pool, readers *pgxpool.Pool, health *health, committed *notify.List) *writer {
+func (s *Store) newWriter() *writer {
 	return &writer{
-		cfg: cfg, metadata: known, pool: pool, readers: readers, health: health, committed: committed,
-		queue: groupcommit.New[*write](cfg.queueMax()), seen: map[string]bool{}, claims: newClaims(),
+		cfg: s.cfg, metadata: s.metadata, pool: s.writing, readers: s.readers, health: s.health, committed: &s.committed,
+		queue: groupcommit.New[*write](s.cfg.queueMax()), seen: map[string]bool{}, claims: newClaims(),
 	}
 }
 

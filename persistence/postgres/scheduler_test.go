@@ -16,7 +16,7 @@ import (
 )
 
 func TestFurtherWritersWorkOnlyWhileOneIsNotEnough(t *testing.T) {
-	const fast, slow = time.Millisecond, 10 * time.Millisecond
+	const fast, slow = time.Millisecond / 2, 2 * time.Millisecond
 	for title, c := range map[string]struct {
 		writes                int // in each commit
 		took                  time.Duration
@@ -39,7 +39,7 @@ func TestFurtherWritersWorkOnlyWhileOneIsNotEnough(t *testing.T) {
 }
 
 func TestAFastCommitIsRememberedForAMinuteOrTwo(t *testing.T) {
-	var f floor
+	var f windowedMin
 	began := time.Now()
 	f.add(began, time.Millisecond)
 	for minutes, want := range []time.Duration{time.Millisecond, time.Millisecond, time.Second} {
@@ -53,14 +53,9 @@ func TestWritesStayInOrderWhileTheWritersSplitAndMerge(t *testing.T) {
 	const ids, events = 8, 12
 	ctx, s := context.Background(), openOn(t, pgtest.Database(t))
 	flip := func() {
-		s.crew.mode.Lock()
-		defer s.crew.mode.Unlock()
-		for _, w := range s.writers {
-			if len(w.parked) > 0 {
-				return
-			}
-		}
-		s.crew.split = !s.crew.split
+		s.scheduler.mu.Lock()
+		defer s.scheduler.mu.Unlock()
+		s.scheduler.split = !s.scheduler.split || s.scheduler.active > 0 || len(s.scheduler.pending) > 0
 	}
 	var all sync.WaitGroup
 	for n := range ids {
@@ -80,6 +75,42 @@ func TestWritesStayInOrderWhileTheWritersSplitAndMerge(t *testing.T) {
 		require.NoError(t, err)
 		require.EqualValues(t, events, highest)
 	}
+}
+
+func TestAStalledCommitDelaysOnlyItsOwnIDs(t *testing.T) {
+	t.Parallel()
+	ctx := context.Background()
+	s, err := Open(ctx, pgtest.Database(t), Config{Timeout: time.Minute})
+	require.NoError(t, err)
+	defer s.Close()
+	events := func(seq uint64) []persistence.Event { return []persistence.Event{{Seq: seq, Name: "e"}} }
+	const others = 16 // some in each queue
+	for n := range others {
+		require.NoError(t, s.Append(ctx, fmt.Sprint(n), epoch, events(1)))
+	}
+	require.Eventually(t, func() bool { // a slow machine may have caused a split
+		s.scheduler.mu.Lock()
+		defer s.scheduler.mu.Unlock()
+		s.scheduler.split, s.scheduler.load = s.scheduler.active > 0, load{since: time.Now()}
+		return !s.scheduler.split
+	}, time.Minute, time.Millisecond)
+
+	// An answer that blocks stalls the writer as a silent connection does, but leaves no lock that would keep the order.
+	stalled, resumed := make(chan struct{}), make(chan struct{})
+	resume := sync.OnceFunc(func() { close(resumed) })
+	defer resume()
+	require.True(t, s.Submit(ctx, "stalled", epoch, events(1), func(error) { close(stalled); <-resumed }))
+	<-stalled
+	next := make(chan error, 1)
+	require.True(t, s.Submit(ctx, "stalled", epoch, events(2), func(err error) { next <- err }))
+	limited, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	for n := range others {
+		require.NoError(t, s.Append(limited, fmt.Sprint(n), epoch, events(2)))
+	}
+	require.Empty(t, next, "a write has overtaken the stalled commit of its id")
+	resume()
+	require.NoError(t, <-next)
 }
 
 func TestAFirstAppendAfterAClaimNeedsNoTransactionAndListsItsID(t *testing.T) {

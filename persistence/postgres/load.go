@@ -1,0 +1,54 @@
+package postgres
+
+import "time"
+
+const (
+	// A change of the mode costs each active id a transaction with two round trips, so changes are rare.
+	splitAfter, mergeAfter = 250 * time.Millisecond, 10 * time.Second
+	// stallAfter is how long a write waits for the shared writer before the dedicated writers take over.
+	stallAfter = 250 * time.Millisecond
+	// If even the fastest commit takes slowCommit, the writer waits for the disk or the network, and commits should overlap.
+	slowCommit = 2 * time.Millisecond
+	// commitsMin is how many commits it takes to judge a load.
+	commitsMin = 8
+)
+
+// load describes the recent commits.
+type load struct {
+	since           time.Time
+	commits, writes int
+	delaying        int // commits at whose end other writes were waiting
+}
+
+func (l *load) add(writes int, delaying bool) {
+	if l.commits, l.writes = l.commits+1, l.writes+writes; delaying {
+		l.delaying++
+	}
+}
+
+// needsSplit reports whether a load is for several writers, given whether several have carried it.
+func (l load) needsSplit(split bool, fastest time.Duration, batchMax int) bool {
+	if split {
+		return fastest >= slowCommit/2 || l.writes >= l.commits*batchMax/16
+	}
+	full := l.writes >= l.commits*batchMax*3/4
+	return 2*l.delaying >= l.commits && (full || fastest >= slowCommit)
+}
+
+// windowedMin is the shortest duration of the last minute or two.
+type windowedMin struct {
+	since           time.Time
+	recent, earlier time.Duration
+}
+
+func (m *windowedMin) add(now time.Time, took time.Duration) {
+	if m.since.IsZero() {
+		m.recent = took
+	}
+	if now.Sub(m.since) >= time.Minute {
+		*m = windowedMin{since: now, recent: took, earlier: m.recent}
+	}
+	m.recent = min(m.recent, took)
+}
+
+func (m windowedMin) duration() time.Duration { return min(m.recent, m.earlier) }
