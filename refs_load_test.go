@@ -134,11 +134,101 @@ func TestTellWaitsForAClientThatReadsSlowly(t *testing.T) {
 	})
 }
 
+func TestAStoppingGatewayPassesOnWhatWaitsForItsClients(t *testing.T) {
+	const count = 300 // 3 s of data, and more than the gateway buffers
+	load := incompressible(5000)
+	simtest.Run(t, 1, func(w *simtest.World) {
+		a := addUp(w, serviceOf(w, slowLink, func(n *troupe.Node) error {
+			return errOf(actor.SpawnTyped(n.System(), "job", func() actor.Receiver[Parcel] {
+				return parcelFunc(func(ctx *actor.Context, _ Parcel) {
+					for range count {
+						ctx.Reply(Parcel{Load: load})
+					}
+					ctx.System().BeginStop("the test")
+				})
+			}))
+		}), "a")
+		outside, job := clientOf(w, a, "/user/job")
+		got := 0
+		outside.Do(func() {
+			pid, err := outside.System().Spawn("counter", func() actor.Actor { return actor.Func(func(*actor.Context) { got++ }) })
+			require.NoError(t, err)
+			require.NoError(t, job.TellFrom(Parcel{}, pid))
+		})
+		w.Until("all messages arrive", time.Minute, simtest.That(func() bool { return got == count }))
+	})
+}
+
+func TestAVerySlowClientBlocksAnActorForALimitedTime(t *testing.T) {
+	load := incompressible(100_000)
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{MemoryLimit: 128 << 20})
+		finished := false
+		a := addUp(w, serviceOf(w, 50_000, func(n *troupe.Node) error {
+			return errOf(actor.SpawnTyped(n.System(), "job", func() actor.Receiver[Parcel] {
+				return parcelFunc(func(ctx *actor.Context, _ Parcel) {
+					for range 1500 {
+						ctx.Reply(Parcel{Load: load})
+					}
+					finished = true
+				})
+			}))
+		}), "a")
+		outside, job := clientWith(w, a, "/user/job", 8<<20) // half of the buffer takes 80 s
+		outside.Do(func() {
+			pid, err := outside.System().Spawn("counter", counter(job, new(int)))
+			require.NoError(t, err)
+			pid.Tell("begin")
+		})
+		w.Run(30 * time.Second)
+		require.False(t, finished, "the actor waits for a client that reads")
+		w.Until("the actor continues", 40*time.Second, simtest.That(func() bool { return finished }))
+	})
+}
+
+// The table in delivery.md says that other nodes don't wait for a client.
+func TestMessagesOfOtherNodesForASlowClientArriveOrAreCounted(t *testing.T) {
+	const count = 1000
+	load := make([]byte, 10_000) // compressed between nodes, but not towards the client
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{MemoryLimit: 8 << 20})
+		var sender actor.PID
+		s := serviceOf(w, slowLink, func(n *troupe.Node) error {
+			return errOf(actor.SpawnTyped(n.System(), "job", func() actor.Receiver[Parcel] {
+				return parcelFunc(func(ctx *actor.Context, _ Parcel) { sender = ctx.Sender() })
+			}))
+		})
+		a, b := addUp(w, s, "a"), addUp(w, s, "b")
+		outside, job := clientOf(w, a, "/user/job")
+		var got uint64
+		outside.Do(func() {
+			pid, err := outside.System().Spawn("counter", func() actor.Actor { return actor.Func(func(*actor.Context) { got++ }) })
+			require.NoError(t, err)
+			require.NoError(t, job.TellFrom(Parcel{}, pid))
+		})
+		w.Run(time.Second)
+		b.Do(func() {
+			for to, i := b.System().RefOf(sender.Location()), 0; i < count; i++ {
+				to.Tell(Parcel{Load: load})
+			}
+		})
+		w.Until("all arrive or are counted", time.Minute, simtest.That(func() bool {
+			return got+a.System().Dropped(actor.DropOverBudget) == count
+		}))
+		require.Less(t, got, uint64(count))
+	})
+}
+
 // clientOf returns a client of a gateway with a small buffer, and its ref to an actor there.
 func clientOf(w *simtest.World, node *simtest.Node, path string) (outside *simtest.Node, ref actor.PID) {
+	return clientWith(w, node, path, 400_000)
+}
+
+func clientWith(w *simtest.World, node *simtest.Node, path string, bufferMax int) (outside *simtest.Node, ref actor.PID) {
 	addr := node.Name() + ":2560"
 	node.Do(func() {
-		cfg := gateway.Config{Listen: addr, Transport: node.Transport(), BufferMax: 400_000, Allow: []gateway.Target{gateway.Actor(path)}}
+		allow := []gateway.Target{gateway.Actor(path)}
+		cfg := gateway.Config{Listen: addr, Transport: node.Transport(), BufferMax: bufferMax, Allow: allow}
 		require.NoError(w.T(), errOf(gateway.Start(node.System(), cfg)))
 	})
 	outside = w.Node("client", simtest.Boot(func(n *simtest.Node) error {

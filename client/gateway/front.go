@@ -2,11 +2,16 @@ package gateway
 
 import (
 	"sync"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/overload"
 )
+
+// tellWaitMax is how long Tell waits for a message to leave the mailbox of a tunnel. The limit keeps a very slow client from
+// blocking an actor. A client that doesn't read at all is disconnected earlier.
+const tellWaitMax = time.Minute
 
 // front is the handler behind this node's refs to an actor of a client. It passes all messages to the tunnel, and makes
 // Tell wait before the tunnel's mailbox would drop them. It is safe for concurrent use.
@@ -37,7 +42,7 @@ func (f *front) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
 	return f.DeliverTraced(msg, from, t)
 }
 
-// DeliverOrRetry is DeliverTraced for a sender that waits while the client is behind, for as long as the client reads.
+// DeliverOrRetry is DeliverTraced for a sender that waits while the client is behind.
 func (f *front) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (*actor.Latch, error) {
 	account := f.session.gateway.account
 	size := account.SizeOf(msg)
@@ -48,7 +53,7 @@ func (f *front) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (
 		f.mu.Unlock()
 		return nil, f.tunnel.Offer(overload.Admitted{Msg: actor.WithTrace(msg, t)}, from)
 	}
-	retry := f.senders.Wait(&f.mu, f.session.stall)
+	retry := f.senders.Wait(&f.mu, backpressure.Idle(f.session.gateway.sys.Clock(), tellWaitMax, nil))
 	if f.mu.Unlock(); retry != nil {
 		return retry, actor.ErrBackpressure
 	}

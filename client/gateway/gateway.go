@@ -146,7 +146,7 @@ func (g *Gateway) Clients() []string {
 var errClosed = errors.New("the gateway stops")
 
 // Close sends the clients to other gateways, and waits until they have the answers to what
-// they have asked, or until ctx ends. Closing again does nothing.
+// they have asked and the messages for their actors, or until ctx ends. Closing again does nothing.
 func (g *Gateway) Close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.open {
@@ -176,7 +176,7 @@ func (g *Gateway) Close(ctx context.Context) error {
 	for _, s := range sessions {
 		s.conn.Close(errClosed)
 	}
-	return fmt.Errorf("close the gateway for clients: not all requests were answered in time: %w", context.Cause(ctx))
+	return fmt.Errorf("close the gateway for clients: not all answers and messages were sent in time: %w", context.Cause(ctx))
 }
 
 func (g *Gateway) stopHelpers() {

@@ -263,14 +263,14 @@ func (s *session) goodbye() {
 }
 
 // finish changes the state of the session, and ends it if the client has left and has all
-// its answers.
+// its answers and messages.
 func (s *session) finish(change func()) {
 	s.mu.Lock()
 	change()
 	done := s.saidGoodbye && len(s.asks) == 0
 	s.mu.Unlock()
 	if done {
-		s.conn.CloseWritten()
+		afterFlush(s.replyTunnels(), s.conn.CloseWritten)
 	}
 }
 

@@ -109,6 +109,18 @@ func (t *tunnel) PostStop(ctx *actor.Context) {
 // flush asks a tunnel to open done when it has passed on its earlier messages.
 type flush struct{ done *actor.Latch }
 
+// afterFlush calls f when tunnels have passed on the messages that they have now.
+func afterFlush(tunnels []actor.PID, f func()) {
+	for i, t := range tunnels {
+		var flushed actor.Latch
+		if _, _, alive := t.Pending(); alive && t.TryTell(flush{&flushed}) == nil {
+			flushed.Notify(func() { afterFlush(tunnels[i+1:], f) })
+			return
+		}
+	}
+	f()
+}
+
 // Salvage ends the waits of senders, and answers the flushes that are still in the mailbox.
 func (t *tunnel) Salvage(end lifecycle.End[actor.PID]) {
 	t.releaseSenders()

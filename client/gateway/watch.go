@@ -22,27 +22,16 @@ func (s *watcher) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive tells the client that the actor has ended.
+// Receive tells the client that the actor has ended, once the tunnels have passed on the actor's last messages.
 func (s *watcher) Receive(ctx *actor.Context) {
 	if _, ended := ctx.Message().(actor.Terminated); ended {
-		s.endAfter(ctx, s.session.replyTunnels())
-	}
-}
-
-// endAfter tells the client once the tunnels have passed on the actor's last messages.
-func (s *watcher) endAfter(ctx *actor.Context, tunnels []actor.PID) {
-	for ; len(tunnels) > 0; tunnels = tunnels[1:] {
-		var flushed actor.Latch
-		if _, _, alive := tunnels[0].Pending(); !alive || tunnels[0].TryTell(flush{&flushed}) != nil {
-			continue
-		}
 		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
-			flushed.Notify(func() { done(struct{}{}, nil) })
-		}, func(struct{}, error) { s.endAfter(ctx, tunnels[1:]) })
-		return
+			afterFlush(s.session.replyTunnels(), func() { done(struct{}{}, nil) })
+		}, func(struct{}, error) {
+			s.session.watchEnded(s.number)
+			ctx.Stop(ctx.Self())
+		})
 	}
-	s.session.watchEnded(s.number)
-	ctx.Stop(ctx.Self())
 }
 
 // replyTunnels returns the tunnels to the client's actors.
