@@ -104,6 +104,9 @@ func (d *daemon) PostStop(ctx *actor.Context) {
 func (d *daemon) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case membership.ZoneQuestion:
+		if m.Zone != d.cfg.Zone {
+			d.c.links.NoteContact()
+		}
 		d.stepZones(ctx, d.zones.Asked(ctx.Now(), m))
 		d.arm(ctx)
 	case membership.ZoneAnswer:

@@ -8,7 +8,6 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/await"
 	"github.com/troupe-go/troupe/internal/ending"
 	"github.com/troupe-go/troupe/internal/started"
 )
@@ -20,8 +19,8 @@ import (
 //
 // Leave follows the system's coordinated shutdown. Shards are handed over in
 // [actor.PhaseClusterShardingRegion]. The node becomes Leaving in
-// [actor.PhaseClusterLeave], and Exiting when the others agree. If zones are configured, it
-// then goes on forwarding the messages of other zones for 2.5 s, and until their senders confirm that they know.
+// [actor.PhaseClusterLeave], and Exiting when the others agree. If there are other zones, it
+// then goes on forwarding their messages for 2.5 s, and until their senders have sent the last message.
 // Singletons are handed over in [actor.PhaseClusterExiting]. The node is removed in
 // [actor.PhaseClusterExitingDone]. If the others can't agree in time, because some are
 // unreachable, the node leaves anyway, and the rest declares it dead later. While an entity
@@ -48,8 +47,7 @@ func (c *Cluster) addLeaveTasks() error {
 			if err := c.sys.Wait(ctx, &c.exiting); err != nil {
 				return err
 			}
-			c.links.Drain(ctx, c.sys.PhaseTimeout(actor.PhaseClusterExiting)*3/4, c.hasSuccessor())
-			return nil
+			return c.links.Drain(ctx, c.sys.PhaseTimeout(actor.PhaseClusterExiting), c.hasSuccessor())
 		}},
 		{actor.PhaseClusterExitingDone, "be removed from the cluster", func(ctx context.Context) error {
 			for _, hold := range started.All[started.ExitHold](c.sys) {
@@ -120,13 +118,12 @@ func (c *Cluster) hasSuccessor() bool {
 }
 
 // awaitOtherZones waits while nodes of other zones may still begin to send this node their messages for singletons
-// and entities. A zone may know this node before this node has heard of the zone, so the view doesn't decide.
+// and entities.
 func (c *Cluster) awaitOtherZones(ctx context.Context) {
 	if !c.cfg.zoned() || !c.hasSuccessor() {
 		return
 	}
-	limit := min(zoneNoticeMax, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2)
-	_ = await.Sleep(ctx, c.sys, limit) // the end of the phase only shortens the wait
+	c.links.AwaitNotice(ctx, min(zoneNoticeMax, c.sys.PhaseTimeout(actor.PhaseClusterLeave)/2))
 }
 
 // giveUp tells the daemon to end a node that can't leave in order.

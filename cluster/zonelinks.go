@@ -69,7 +69,8 @@ func (z *zoneLinks) round(zones []membership.Zone, inUse func(membership.Node) b
 		}
 		for _, m := range zone.State.Members() {
 			link, watched := z.links[m.Node]
-			if m.Status >= membership.Exiting ||
+			relayed := m.Status == membership.Exiting && link.strikes >= zoneStrikesMax // its last messages still need a relay
+			if m.Status >= membership.Exiting && !relayed ||
 				!watched && !inUse(m.Node) && !z.unconnected[m.Addr] && !slices.Contains(witnesses, m.Node) {
 				continue
 			}

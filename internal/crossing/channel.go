@@ -25,14 +25,17 @@ const (
 	patientMax     = 1000
 	patientWaitMax = 3 * time.Second
 	queueMax       = 100_000
+	// windowMax is how many bytes a channel sends through a relay before it waits for their arrival at the entrance.
+	windowMax = 1 << 20
 )
 
 // origin is what the channels of a node share.
 type origin struct {
 	Config
 	account *overload.Account
+	sizes   *overload.Account // measures messages also on a node without a memory limit
 	epochs  atomic.Uint64
-	queued  atomic.Int64 // messages in all channels
+	queued  atomic.Int64 // messages in all channels and backlogs
 	closed  atomic.Bool
 	moves   atomic.Uint64 // signs that the messages ahead of a queue move
 	pacing  atomic.Int64  // channels that wait for room on a connection
@@ -54,6 +57,7 @@ type channel struct {
 	direct   actor.PID // the target without a gate
 	testedAt time.Time // from then on, broken links to the zone are known
 	sending  atomic.Int64
+	window   atomic.Int64 // bytes sent through a relay since the last probe
 
 	mu      sync.Mutex
 	open    way // zero: there is none
@@ -86,7 +90,7 @@ type waiting struct {
 // trial is a probe that was sent.
 type trial struct {
 	way
-	closing bool // the probe follows the last message of its way
+	closing bool // the probe follows the last message of its way or window
 	result  atomic.Pointer[error]
 	wake    atomic.Pointer[actor.Latch]
 
@@ -114,18 +118,39 @@ func (c *channel) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool)
 
 func (c *channel) send(msg any, from actor.PID, patient bool) (*actor.Latch, error) {
 	c.mu.Lock()
-	if c.busy || !c.suits(c.open.route) {
+	if c.busy || c.window.Load() >= windowMax || !c.suits(c.open.route) {
 		c.mu.Unlock()
 		return c.enqueue(msg, from, patient)
 	}
-	to := c.open.ref
+	open := c.open
 	c.sending.Add(1)
 	c.mu.Unlock()
 	defer c.sending.Add(-1)
-	if patient {
-		return actor.TellOrRetry(to, msg, from, true)
+	return c.tell(open, msg, from, patient)
+}
+
+// tell sends a message along a way, and counts the message in the window if the way has a relay.
+func (c *channel) tell(w way, msg any, from actor.PID, patient bool) (retry *actor.Latch, err error) {
+	var size int64
+	if w.ref != c.direct && w.first != c.target.Node {
+		plain, _ := wire.Untrace(msg)
+		size = c.sizes.SizeOf(plain)
 	}
-	return nil, to.TellFrom(msg, from)
+	if patient {
+		retry, err = actor.TellOrRetry(w.ref, msg, from, true)
+	} else {
+		err = w.ref.TellFrom(msg, from)
+	}
+	if size > 0 && err == nil {
+		c.window.Add(size)
+	}
+	return retry, err
+}
+
+func (c *channel) isBusy() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.busy
 }
 
 // routes appends the routes that suit the target now.
@@ -208,12 +233,15 @@ func (c *channel) advance() {
 	next := c.queue[0].msg
 	c.mu.Unlock()
 	switch {
-	case suits:
-		c.flush(open.ref)
+	case suits && c.window.Load() < windowMax:
+		c.flush(open)
 	case c.sending.Load() > 0: // the closing probe must follow those messages
 		c.after(time.Millisecond)
 	case open != way{}:
-		c.setOpen(way{}, false)
+		if !suits {
+			c.setOpen(way{}, false)
+		}
+		c.window.Store(0)
 		c.try(&trial{way: open, closing: true}, probe{})
 	default:
 		routes := c.routes(nil)
@@ -316,6 +344,10 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	if result == nil && t.ahead != nil {
 		t.answer.Fail(actor.ErrStopped) // nobody waits for the answer any more
 	}
+	if t.closing && result != nil && *result == nil { // the messages ahead of the queue have arrived
+		c.movedAt = c.System.Clock().Now()
+		c.moves.Add(1)
+	}
 	if t.closing || result == nil {
 		return false
 	}
@@ -332,13 +364,17 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	return false
 }
 
-// flush sends the queued messages as far as the connection takes them.
-func (c *channel) flush(to actor.PID) {
+// flush sends the queued messages as far as the connection and the window take them.
+func (c *channel) flush(open way) {
 	c.mu.Lock()
 	queue := c.queue
 	c.mu.Unlock()
 	for i, w := range queue {
-		if retry, _ := actor.TellOrRetry(to, w.msg, w.from, true); retry != nil { // a drop is counted
+		if c.window.Load() >= windowMax {
+			queue = queue[:i]
+			break
+		}
+		if retry, _ := c.tell(open, w.msg, w.from, true); retry != nil { // a drop is counted
 			c.remove(i)
 			c.flushing = true
 			c.pacing.Add(1)

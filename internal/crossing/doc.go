@@ -7,10 +7,12 @@
 //     the entrance makes the messages of an earlier epoch dead letters.
 //   - A route that works is given up without loss: new messages wait until a probe has followed the older messages.
 //   - While a link to the zone is broken or untested, the reply to an ask returns along the route of its request.
+//   - Senders wait for a relay as for a connection: after each megabyte, a probe confirms the arrival at the entrance.
+//   - A leaving entrance or relay stays until its origins have sent their last messages, for as long as those move.
 //   - Messages wait for a route until nothing has moved for [Config.DeliverBy].
 //
 // Messages keep their type, sender and trace, because the route is encoded in the receiver's path. A node of
 // release 0.3 can't decode the probe. Such a node relays nothing, and gets its messages directly, without epochs.
 package crossing
 
-// Read wire.go, route.go (which route to take), channel.go (the sender), gate.go (the entrance and the relay), then links.go.
+// Read wire.go, route.go (which route to take), channel.go (the sender), gate.go (the entrance), relay.go, links.go, then leave.go.

@@ -26,6 +26,13 @@ type fence struct {
 type replies struct {
 	sys     *actor.System
 	pending atomic.Int64
+	passed  atomic.Uint64 // messages of other zones
+}
+
+// note records that a message of another zone has arrived.
+func (r *replies) note(f *fence) {
+	f.used.Store(r.sys.Clock().Now().UnixNano())
+	r.passed.Add(1)
 }
 
 // through returns a sender on this node that passes its reply on to from, if from is an ask.
@@ -64,7 +71,7 @@ func (g *gate) Deliver(msg any, from actor.PID) error { return g.DeliverTraced(m
 
 // DeliverTraced is Deliver for a message with a trace.
 func (g *gate) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	g.fence.used.Store(g.sys.Clock().Now().UnixNano())
+	g.note(g.fence)
 	g.fence.mu.Lock()
 	defer g.fence.mu.Unlock()
 	g.fence.epoch = max(g.fence.epoch, g.epoch)
@@ -83,23 +90,4 @@ func (g *gate) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 		g.sys.Drop(g.to, msg, from, actor.DropBackpressure)
 	}
 	return err
-}
-
-// relay passes messages on to a gate of another node in this zone.
-type relay struct {
-	*replies
-	to actor.PID
-}
-
-// Deliver passes a message on.
-func (r *relay) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
-
-// DeliverTraced is Deliver for a message with a trace.
-func (r *relay) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	if p, isProbe := msg.(probe); isProbe && p.Type != "" {
-		if _, err := r.sys.Registry().Named(p.Type); err != nil {
-			return from.TellFrom(actor.Failure{Err: err}, actor.PID{})
-		}
-	}
-	return r.to.TellFrom(actor.WithTrace(msg, t), r.through(from))
 }

@@ -1,25 +1,20 @@
 package crossing
 
 import (
-	"context"
 	"errors"
 	"maps"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/await"
-	"github.com/troupe-go/troupe/internal/backpressure"
 	"github.com/troupe-go/troupe/internal/overload"
 )
 
 const (
 	// untestedFor is how long the cluster's heartbeats need, from the first message to a zone, to find its broken links.
 	untestedFor = 10 * time.Second
-	// activeFor is how long after its last message an origin is asked whether it knows of a departure.
-	activeFor = time.Minute
 	// forgetAfter is how long the fence of an origin that isn't a member outlives its last message.
 	forgetAfter = time.Hour
 )
@@ -27,12 +22,14 @@ const (
 // Links is a node's part in the traffic between zones. It is safe for concurrent use.
 type Links struct {
 	origin
-	replies replies
+	replies   replies
+	contacted atomic.Bool
 
 	mu       sync.Mutex
 	firstUse map[string]time.Time // by zone
 	channels map[flow]*channel
 	fences   map[flow]*fence
+	backlogs map[membership.Node]*backlog // by entrance
 }
 
 // flow identifies the messages that share one sequence of epochs. A second channel for a flow would fence off the first.
@@ -45,9 +42,10 @@ type flow struct {
 func Start(cfg Config) (*Links, error) {
 	return actor.Extension(cfg.System, func(sys *actor.System) (*Links, error) {
 		l := &Links{firstUse: map[string]time.Time{}, channels: map[flow]*channel{}, fences: map[flow]*fence{}}
-		l.Config, l.replies.sys = cfg, sys
+		l.Config, l.replies.sys, l.backlogs = cfg, sys, map[membership.Node]*backlog{}
 		l.account, _ = actor.Extension(sys, overload.Unlimited)
-		departures := sys.NewRef(originPath, departures{cfg})
+		l.sizes = overload.NewAccount(windowMax)
+		departures := sys.NewRef(originPath, departures{l})
 		return l, errors.Join(
 			sys.Resolve(gateRoot, l.gateAt),
 			sys.Resolve(relayRoot, l.relayAt),
@@ -126,86 +124,22 @@ func (l *Links) relayAt(path string) (actor.PID, bool) {
 	if _, member := l.State().Member(entrance); !ok || !member {
 		return actor.PID{}, false
 	}
-	return l.System.NewRef(path, &relay{&l.replies, refAt(l.System, entrance, gate)}), true
+	name, _ := parseGate(gate) // parseRelay has checked the path
+	return l.System.NewRef(path, &relay{&l.replies, l.backlogFor(entrance), l.fenceOf(name), refAt(l.System, entrance, gate)}), true
 }
 
-// Drain prepares the end of a leaving node. It waits, for at most limit, until the node has sent its queued messages
-// and the replies that it owes. If tellOrigins is set, it also waits until the nodes that send to this entrance confirm
-// that they know of the departure.
-func (l *Links) Drain(ctx context.Context, limit time.Duration, tellOrigins bool) {
-	clock := l.System.Clock()
-	var confirmed []*actor.Latch
-	end := clock.Now().Add(limit)
-	if tellOrigins {
-		for _, n := range l.activeOrigins() {
-			confirmed = append(confirmed, &actor.Latch{})
-			l.announce(n, end, confirmed[len(confirmed)-1])
-		}
-	}
-	for clock.Now().Before(end) {
-		if confirmed = slices.DeleteFunc(confirmed, (*actor.Latch).IsOpen); len(confirmed) == 0 && l.queued.Load()+l.replies.pending.Load() == 0 {
-			return
-		}
-		if await.Sleep(ctx, l.System, checkEvery) != nil {
-			return
-		}
-	}
-}
-
-// Flush waits for the queued messages for as long as they move over a slow link.
-func (l *Links) Flush() {
-	if l.queued.Load() == 0 || l.progress() == 0 {
-		return
-	}
-	clock := l.System.Clock()
-	var stalled actor.Latch
-	defer backpressure.Idle(clock, patientWaitMax, l.progress)(func() { stalled.Open() }).Stop()
-	for end := clock.Now().Add(backpressure.TransitMax); l.queued.Load() > 0 && !stalled.IsOpen() && clock.Now().Before(end); {
-		_ = await.Sleep(context.Background(), l.System, checkEvery) // fails only with its context
-	}
-}
-
-// activeOrigins returns the nodes that have recently sent to this entrance, except those of unreachable zones.
-func (l *Links) activeOrigins() (origins []membership.Node) {
-	since := l.System.Clock().Now().Add(-activeFor).UnixNano()
+func (l *Links) backlogFor(entrance membership.Node) *backlog {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for key, f := range l.fences { //det:ok the result is sorted
-		if zone, _ := zoneOf(l.State(), key.peer); f.used.Load() > since && !zone.Unreachable {
-			origins = append(origins, key.peer)
-		}
+	if l.backlogs[entrance] == nil {
+		maps.DeleteFunc(l.backlogs, func(n membership.Node, _ *backlog) bool {
+			_, member := l.State().Member(n)
+			return !member
+		})
+		l.backlogs[entrance] = &backlog{origin: &l.origin}
 	}
-	slices.SortFunc(origins, membership.Node.Compare)
-	return slices.Compact(origins)
-}
-
-// announce asks an origin until it knows of this node's departure, or can't answer.
-func (l *Links) announce(origin membership.Node, end time.Time, done *actor.Latch) {
-	clock := l.System.Clock()
-	answer := l.System.Promise(max(end.Sub(clock.Now()), time.Millisecond), func(known any, _ error) {
-		if known == false && clock.Now().Before(end) {
-			clock.AfterFunc(checkEvery, func() { l.announce(origin, end, done) })
-			return
-		}
-		done.Open()
-	})
-	_ = refAt(l.System, origin, originPath).TellFrom(departure{l.Self}, answer.PID()) // a drop fails the promise
+	return l.backlogs[entrance]
 }
 
 // Close makes the messages that still wait for a route dead letters.
 func (l *Links) Close() { l.closed.Store(true) }
-
-// departures tells leaving entrances whether this node still sends to them.
-type departures struct{ Config }
-
-// Deliver answers a departure.
-func (d departures) Deliver(msg any, from actor.PID) error {
-	m, ok := msg.(departure)
-	if !ok {
-		d.System.Drop(actor.PID{}, msg, from, actor.DropRefused)
-		return errors.New("only a departure can be sent to " + originPath)
-	}
-	zone, _ := zoneOf(d.State(), m.Node)
-	member, known := zone.State.Member(m.Node)
-	return from.TellFrom(!known || !member.Status.IsUp(), actor.PID{})
-}

@@ -19,13 +19,14 @@ const (
 	originPath = "/zone-origin/" // takes a departure
 )
 
-// probe opens or closes a route. The gate answers it with true.
+// probe opens or closes a route, or ends a window. The gate answers it with true.
 type probe struct {
 	// Type is the name of a message type that a relay must know.
 	Type string
 }
 
-// departure asks an origin whether it knows that a node is leaving. The answer is a bool.
+// departure says that a node is leaving. The answer is a bool: an origin says whether it has sent its last message to
+// the node, and a member of the node's zone says whether it has had no contact with another zone.
 type departure struct{ Node membership.Node }
 
 // Register registers the messages of this package.
