@@ -120,7 +120,7 @@ func refKinds() []refKind {
 			return firstReceiver(n), nil
 		})},
 		{name: "entity", moves: true, watch: atOnce, start: entityOf("")},
-		{name: "entity of another zone", zoned: true, watch: atOnce, start: entityOf("hosts")},
+		{name: "entity of another zone", zoned: true, moves: true, watch: atOnce, start: entityOf("hosts")},
 		{name: "singleton", moves: true, watch: never, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
 			return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "receiver", Role: "host", BufferMax: 50, New: r})
 		}},
@@ -256,7 +256,7 @@ func newDepot(net network, kind refKind, connections int, adjust ...func(*remote
 	d.sender = d.front
 	d.reach() // an entity starts on the first host
 	d.node("b", "host")
-	if d.zoned { // order holds only while the members that the sender knows stay the same
+	if d.zoned { // else the leave of the first host leaves the sender without a way into the zone
 		d.await("the front knows both hosts", func() bool {
 			hosts, _ := d.clusters[0].State().InZone("hosts")
 			return len(hosts.Members()) == 2 && hosts.Members()[1].Status.IsUp()

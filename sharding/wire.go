@@ -46,6 +46,7 @@ func Register(reg *codec.Registry) error {
 		relay.Register(reg),
 		// The inner message has already been checked against its own limit.
 		codec.Register[host.Envelope](reg, "troupe.sharding.Envelope.v1", codec.PermissionMember, codec.MaxSize(envelopeMax)),
+		codec.Register[host.Flush](reg, "troupe.sharding.Flush.v1", codec.PermissionMember),
 		codec.Register[getAllocation](reg, "troupe.sharding.GetAllocation.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[allocation](reg, "troupe.sharding.Allocation.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[moveShard](reg, "troupe.sharding.Move.v1", codec.PermissionMember, codec.HighPriority),

@@ -10,8 +10,9 @@ import (
 // sharding of this name.
 //
 // Messages enter the zone at one of its nodes that have started sharding of this name, which finds
-// the entity. They stay in order while the members of the zone stay the same, also if another
-// member relays them around a broken link. None is lost when a member leaves gracefully.
+// the entity. They stay in order when members join or leave, and when another member relays them around
+// a broken link. Order is lost only if that node becomes unreachable, or leaves and has no home for
+// the shard within 3 s. No message is lost when a member leaves gracefully.
 // They become dead letters if this node doesn't know the zone 10 s after
 // [Start], and after some seconds if the zone is cut off. The ref works on this node only.
 func (s *Sharding[M]) RefIn(zone, id string) actor.Ref[M] {

@@ -26,6 +26,8 @@ const (
 	reprobeAfter = 10 * time.Second
 	// zoneQueueMax is how many messages wait for a zone before patient senders wait instead.
 	zoneQueueMax = 1000
+	// zoneSlots is the number of groups of entities that share a gateway into a zone.
+	zoneSlots = 256
 )
 
 // zoneRouter sends messages into other zones, each through a node there that has a region. It is safe
@@ -38,11 +40,18 @@ type zoneRouter struct {
 
 	mu       sync.Mutex
 	probes   map[membership.Node]*regionProbe
-	buffered map[string][]host.Message // by zone
-	senders  backpressure.Waiters      // for room in buffered
-	room     *actor.Latch              // the latest that flushAfter has waited for
+	gateways map[zoneSlot]membership.Node // in use
+	buffered map[string][]host.Message    // by zone
+	senders  backpressure.Waiters         // for room in buffered
+	room     *actor.Latch                 // the latest that flushAfter has waited for
 	retrying bool
 	closed   bool
+}
+
+// zoneSlot is a group of entities of another zone.
+type zoneSlot struct {
+	zone string
+	key  uint64
 }
 
 // regionProbe is what is known about the region of a node in another zone.
@@ -50,6 +59,8 @@ type regionProbe struct {
 	answered, absent, asking bool
 	confirmed                bool // the region itself has answered
 	at                       time.Time
+	flush                    *actor.Promise // not nil once the leaving node was asked to pass on this node's messages
+	flushed                  bool
 }
 
 func newZoneRouter(n *node, h *host.Host) *zoneRouter {
@@ -57,6 +68,7 @@ func newZoneRouter(n *node, h *host.Host) *zoneRouter {
 		node: n, host: h, waitUntil: n.sys.Clock().Now().Add(zoneWait),
 		stall:  backpressure.Idle(n.sys.Clock(), host.FullWaitMax, backpressure.DeparturesOf(n.sys).Load),
 		probes: map[membership.Node]*regionProbe{}, buffered: map[string][]host.Message{},
+		gateways: map[zoneSlot]membership.Node{},
 	}
 }
 
@@ -101,7 +113,8 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 		return none, fmt.Errorf("this node has ended: %w", actor.ErrStopped)
 	}
 	view, _ := z.cluster.State().InZone(zone)
-	key := xxhash.Sum64String(id) | 1
+	slot := zoneSlot{zone, xxhash.Sum64String(id)%zoneSlots + 1}
+	key := slot.key
 	first, known := view.Entrance(z.config.Role, key)
 	switch {
 	case known:
@@ -110,11 +123,25 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 	default:
 		return none, fmt.Errorf("no node of zone %q with the role %q is known", zone, z.config.Role)
 	}
+	// A slot keeps its gateway, because messages through another node could overtake earlier messages.
+	former := z.gateways[slot]
+	lost := slices.ContainsFunc(view.Unreachable(), func(m membership.Member) bool { return m.Node == former })
+	if m, member := view.Member(former); member && !lost && !z.probe(zone, former).absent {
+		if m.Status.IsUp() {
+			return former, nil
+		} else if !z.isFlushed(zone, former) {
+			return none, nil
+		}
+	}
+	if p := z.probes[former]; p != nil && p.flush != nil {
+		p.flush.Fail(actor.ErrStopped) // nobody waits for the answer any more
+	}
 	for n := first; ; {
 		switch p := z.probe(zone, n); {
 		case !p.answered:
 			return none, nil
 		case !p.absent:
+			z.gateways[slot] = n
 			return n, nil
 		}
 		key++
@@ -142,12 +169,40 @@ func (z *zoneRouter) probe(zone string, n membership.Node) *regionProbe {
 			z.mu.Lock()
 			defer z.mu.Unlock()
 			// A node that is cut off may well have a region.
-			*p = regionProbe{answered: true, absent: isAbsent(err), confirmed: err == nil, at: z.sys.Clock().Now()}
+			p.answered, p.asking, p.absent, p.confirmed, p.at = true, false, isAbsent(err), err == nil, z.sys.Clock().Now()
 			z.flush()
 		})
 		_ = z.refAt(zone, n, "/system/"+actorName(z.name)).TellFrom(actor.Identify{}, promise.PID()) // a drop fails the promise
 	})
 	return p
+}
+
+// isFlushed reports whether a leaving gateway has passed on this node's messages, or can't say so. It asks the gateway
+// once. The caller holds the lock.
+func (z *zoneRouter) isFlushed(zone string, n membership.Node) bool {
+	p := z.probe(zone, n)
+	if p.flush != nil {
+		return p.flushed
+	}
+	promise := z.sys.Promise(backpressure.TransitMax, func(any, error) {
+		z.sys.Clock().AfterFunc(0, func() { // the caller may hold the lock
+			z.mu.Lock()
+			defer z.mu.Unlock()
+			p.flushed = true
+			z.flush()
+		})
+	})
+	p.flush = &promise
+	z.sys.Executor().Go(func() {
+		for {
+			retry, _ := actor.TellOrRetry(z.refAt(zone, n, host.InboxRoot+z.name), host.Flush{}, promise.PID(), true)
+			if retry == nil { // a drop fails the promise
+				return
+			}
+			z.sys.Executor().Wait(retry)
+		}
+	})
+	return false
 }
 
 // forgetRemoved forgets the nodes that are no longer members of any zone.

@@ -2,6 +2,8 @@ package host
 
 import (
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -15,6 +17,10 @@ func (i inbox) Deliver(msg any, from actor.PID) error { return i.DeliverTraced(m
 
 // DeliverTraced takes an envelope whose message has a trace.
 func (i inbox) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
+	if _, ok := msg.(Flush); ok {
+		i.t.flush(0, i.t.sys.Clock().Now().Add(FullWaitMax), from)
+		return nil
+	}
 	e, ok := msg.(Envelope)
 	if !ok {
 		i.t.sys.Drop(i.t.region.Ref(), msg, from, actor.DropRefused)
@@ -31,6 +37,34 @@ func (i inbox) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
 // DeliverAtOnce is DeliverTraced, which never waits.
 func (i inbox) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) error {
 	return i.DeliverTraced(msg, from, trace)
+}
+
+// flushEvery is how often a Flush checks a route whose messages wait.
+const flushEvery = 50 * time.Millisecond
+
+// flush answers a Flush when the routes from a shard on have sent their buffered messages, and those have arrived.
+// Other senders may keep a buffer filled, so flush waits for buffers only until end.
+func (t *Table) flush(shard int, end time.Time, asker actor.PID) {
+	var targets []actor.PID
+	for i := range t.routes {
+		r := &t.routes[i]
+		r.mu.Lock()
+		waits, target := len(r.buffered) > 0, r.target
+		r.mu.Unlock()
+		if waits && i >= shard && t.sys.Clock().Now().Before(end) {
+			t.sys.Clock().AfterFunc(flushEvery, func() { t.flush(i, end, asker) })
+			return
+		}
+		if !slices.Contains(targets, target) {
+			targets = append(targets, target)
+		}
+	}
+	t.sys.Executor().Go(func() {
+		for _, target := range targets {
+			t.sys.Executor().Wait(actor.Receipt(target))
+		}
+		_ = asker.TellFrom(true, actor.PID{}) // a drop is counted
+	})
 }
 
 // InboxAt returns the inbox of another node.

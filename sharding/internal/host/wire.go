@@ -23,6 +23,8 @@ type (
 	Halt struct{}
 	// Halted answers a Halt once the entity no longer runs.
 	Halted struct{ ID string }
+	// Flush asks an inbox to answer true when the messages before the Flush have reached the hosts of their entities.
+	Flush struct{}
 )
 
 // hopsMax is how often a message may be forwarded by regions that don't host its shard.
@@ -84,6 +86,12 @@ func (Halt) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil 
 
 // DecodeWire reads nothing.
 func (*Halt) DecodeWire(codec.Scope, []byte) error { return nil }
+
+// AppendWire appends nothing.
+func (Flush) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
+
+// DecodeWire reads nothing.
+func (*Flush) DecodeWire(codec.Scope, []byte) error { return nil }
 
 // AppendWire appends the id.
 func (h Halted) AppendWire(s codec.Scope, b []byte) ([]byte, error) { return Woken(h).AppendWire(s, b) }

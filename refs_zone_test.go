@@ -1,0 +1,99 @@
+package troupe_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/testkit/simtest"
+)
+
+// This file has the promises for messages to another zone that don't fit the table of refs_test.go.
+
+// zonedDepot has the sender f in one zone, and the hosts a and b in another zone.
+func zonedDepot(w *simtest.World, rate int, adjust ...func(*remote.Config)) *depot {
+	kinds := refKinds()
+	w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: rate})
+	return newDepot(simulated{w}, kinds[slices.IndexFunc(kinds, func(k refKind) bool { return k.zoned })], 1, adjust...)
+}
+
+func withMegabyteBuffer(r *remote.Config) { r.BufferMax = 1 << 20 }
+
+func (d *depot) burst(count, size int) {
+	for range count {
+		d.to.Tell(d.next(size))
+	}
+}
+
+// congest keeps the connection between two nodes full for a while.
+func congest(w *simtest.World, from, to *simtest.Node, d time.Duration) {
+	to.Do(func() {
+		require.NoError(w.T(), errOf(to.System().Spawn("sink", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })))
+	})
+	load, end := incompressible(12_000), w.Elapsed()+d
+	from.Go(func() {
+		for sink := from.System().RefAt(to.Addr(), "/user/sink"); w.Elapsed() < end; {
+			sink.Tell(Parcel{Load: load})
+		}
+	})
+}
+
+func TestTellWaitsForARelayWhoseConnectionIsFull(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		d := zonedDepot(w, 2_000_000)
+		f, entrance, relay := w.Nodes()[0], w.Nodes()[1], w.Nodes()[2]
+		w.Partition(w.Side(f), w.Side(entrance))
+		w.Run(8 * time.Second)
+		congest(w, relay, entrance, time.Second)
+		d.sender.Do(func() { d.burst(1000, 3000) })
+		d.awaitAll("all messages are handled")
+	})
+}
+
+func TestALeavingEntranceGetsItsLastMessagesThroughARelay(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		d := zonedDepot(w, 100_000, withMegabyteBuffer)
+		f, entrance := w.Nodes()[0], w.Nodes()[1]
+		w.Partition(w.Side(f), w.Side(entrance))
+		w.Run(8 * time.Second)
+		d.sender.Do(func() { d.burst(150, 10_000) }) // 15 s of data, in two windows
+		beginLeave(entrance)
+		d.awaitAll("all messages are handled")
+		w.Heal()
+	})
+}
+
+func TestOrderIntoAZoneHoldsWhileItsMembersChange(t *testing.T) {
+	for name, change := range map[string]func(w *simtest.World, d *depot){
+		"a node joins":        func(_ *simtest.World, d *depot) { d.node("c", "host") },
+		"the entrance leaves": func(w *simtest.World, _ *depot) { beginLeave(w.Nodes()[1]) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				d := zonedDepot(w, 50_000, withMegabyteBuffer)
+				w.Run(10 * time.Second)
+				d.sender.Do(func() { d.burst(1, 0); d.burst(20, 48_000) }) // 19 s of data
+				change(w, d)
+				for range 30 {
+					d.sender.Do(func() { d.burst(1, 0) })
+					w.Run(500 * time.Millisecond)
+				}
+				d.awaitAll("all messages are handled")
+			})
+		})
+	}
+}
+
+func TestALeaveFromTheOnlyZoneWaitsForNoOtherZone(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond})
+		nodes := w.Fleet(3, simtest.Clustered{Adjust: func(_ *simtest.Node, cfg *cluster.Config) { cfg.Zone = "eu" }})
+		w.Until("all are up", time.Minute, w.AllUp(nodes...))
+		w.Until("the node has left", 2*time.Second, simtest.That(beginLeave(nodes[2]).Stopped().IsOpen))
+	})
+}
