@@ -57,11 +57,11 @@ func TestTellWaitsForARelayWhoseConnectionIsFull(t *testing.T) {
 
 func TestALeavingEntranceGetsItsLastMessagesThroughARelay(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
-		d := zonedDepot(w, 100_000, withMegabyteBuffer)
+		d := zonedDepot(w, slowLink, withMegabyteBuffer)
 		f, entrance := w.Nodes()[0], w.Nodes()[1]
 		w.Partition(w.Side(f), w.Side(entrance))
 		w.Run(8 * time.Second)
-		d.sender.Do(func() { d.burst(150, 10_000) }) // 15 s of data, in two windows
+		d.sender.Do(func() { d.burst(400, 10_000) }) // 8 s of data on each link, in four windows
 		beginLeave(entrance)
 		d.awaitAll("all messages are handled")
 		w.Heal()
