@@ -217,6 +217,8 @@ func TestALeavingNodeWaitsForAZoneThatItHasNotHeardOf(t *testing.T) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
 		a, b := w.Open("a:1", inZone("us", nil, "a:1")), w.Open("b:1", inZone("us", nil, "a:1"))
 		w.AwaitUp(10*time.Second, a, b)
+		x := w.Open("x:1", inZone("eu", []string{"a:1"}, "x:1"))
+		w.Until("a has answered the other zone", 10*time.Second, func() bool { return len(x.State().Zones()) == 1 })
 		begin := time.Now()
 		w.Stop(b)
 		require.GreaterOrEqual(t, time.Since(begin), 2500*time.Millisecond)
