@@ -208,8 +208,8 @@ func completePersistence[S any](n *Node, name string, c persistence.Config[S], e
 		return c, errors.New("each entity gets its own Reminders: leave that field empty, and call troupe.Reminders first")
 	case c.Journal == nil && n.backend.Store == nil:
 		return c, errNoStore
-	case !eventSourced && (c.Snapshots != nil || c.SnapshotEvery > 0 || c.RememberCommands > 0):
-		return c, errors.New("durable state takes no snapshots and remembers no commands: leave Snapshots, SnapshotEvery and RememberCommands empty")
+	case !eventSourced && (c.Snapshots != nil || c.SnapshotEvery > 0):
+		return c, errors.New("durable state takes no snapshots: leave Snapshots and SnapshotEvery empty")
 	case c.Journal == nil:
 		c.Journal = n.backend.Store
 		// Also without SnapshotEvery: an earlier release may have deleted the events before a snapshot.

@@ -275,3 +275,36 @@ func TestRedeliveredRecordsDoNotBringBackDeletedDataOfEntitiesThatReadOnlyTheirL
 		})
 	}
 }
+
+func TestARecordWithoutEventsDoesNotBringBackDeletedDataAfterARestart(t *testing.T) {
+	run(t, 2, func(t *testing.T, w *world) {
+		w.shards.PassivateAfter = 2 * time.Second
+		n := w.host()
+		diaries := feedInto(w, n, func(e *sharding.Entity) actor.Receiver[Note] {
+			return persistence.NewState[Notes, Note](diary{}, persistence.Config[Notes]{ID: "diary/" + e.ID(), Epoch: e.Epoch(), Journal: w.store})
+		}, func(n Note) Note { return n })
+		tellAndPassivate := func(text string) {
+			diaries.Ref("a").Tell(Note{text})
+			time.Sleep(time.Second)
+			w.Until("the entity is passivated", time.Minute, func() bool { return diaries.Stats().Entities == 0 })
+		}
+		tellAndPassivate("secret")
+		for partition := range 2 { // each by another incarnation
+			for range 20 {
+				w.append(partition, "a", "secret", "secret")
+				w.catchUp()
+			}
+			tellAndPassivate("?")
+		}
+		highest, err := w.store.HighestSeq(t.Context(), "diary/a")
+		require.NoError(t, err)
+		require.EqualValues(t, 1, highest, "the entity's own history doesn't grow")
+		tellAndPassivate("delete")
+		w.topic.Rewind("g")
+		w.append(0, "a", "new")
+		w.catchUp()
+		s, err := actor.AskAs[Notes](t.Context(), diaries.Ref("a"), Note{"?"})
+		require.NoError(t, err)
+		require.Equal(t, []string{"new"}, s.Texts)
+	})
+}

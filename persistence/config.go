@@ -69,6 +69,7 @@ type Config[S any] struct {
 	// Choose more than can come between the first and the last attempt of a command. A higher
 	// value takes more memory, and makes snapshots larger. All nodes that may run the actor must
 	// know this setting before it is used: older releases can't read what it stores.
+	// A durable state stores 20 bytes for each remembered command with every change, and only the last answer.
 	RememberCommands int
 	// Reminders lets effects set and cancel reminders; see [Effect.Remind]. Pass the result of the method
 	// Of of the entities' reminder.Service. Default: such effects are refused.

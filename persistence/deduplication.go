@@ -151,8 +151,11 @@ func (w *dedupWindow) erasedRecord() outcome {
 	return record
 }
 
-// addErased remembers the commands in the result of erasedRecord.
-func (w *dedupWindow) addErased(record outcome) {
+// setErased replaces the remembered commands by those in the result of erasedRecord.
+func (w *dedupWindow) setErased(record outcome) {
+	if w != nil {
+		w.commands.Purge()
+	}
 	for _, a := range record.answers {
 		w.add(outcome{id: CommandID{erasedKey + a.name, wire.NewReader(a.payload).Uvarint()}})
 	}

@@ -21,7 +21,7 @@
 //     The former owner stops when it learns of the replacement.
 //   - With [Config].RememberCommands, commands are deduplicated: a duplicate of a recent command
 //     has no second effect, even after a crash or on another node. The duplicate's sender gets the
-//     stored reply.
+//     stored reply; a durable state stores only its last reply.
 //   - A record of a feed (package feed) has one effect, however often it is delivered: its position is
 //     stored with its events.
 //   - A reminder that an effect sets or cancels ([Effect.Remind]) changes if and only if the
@@ -31,7 +31,7 @@
 //   - A release destroys no stored field that its types lack. A durable state keeps such fields. A
 //     snapshot that lacks their effect is skipped by a release that has them, and replaces no events.
 //   - A redelivered record or command doesn't bring back what [Effects.Delete] has erased.
-//     This holds for those that led to events, and needs [Config].RememberCommands for commands.
+//     This holds for confirmed records, and with [Config].RememberCommands for commands that led to events.
 //   - An erasure that was interrupted or postponed is completed by the actor's next recovery at the latest.
 //
 // # Duties
@@ -65,7 +65,7 @@
 // copies journals.
 package persistence
 
-// Reading order: behaviour.go, effect.go, deduplication.go, positions.go, reminders.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
+// Reading order: behaviour.go, effect.go, deduplication.go, positions.go, confirmed.go, reminders.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
 // tail.go, unknown.go, adapter.go, snapshotting.go, retention.go, timeout.go, permits.go; for stores event.go, head.go,
 // journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go, stats.go,
 // driver.go, errors.go, mistakes.go, trace.go.

@@ -43,8 +43,8 @@ func (a *eventSourced[S, C, E]) delete(ctx *actor.Context, id CommandID, e Effec
 			a.fail(ctx, "persist", err)
 			return
 		}
-		a.window, a.reminders, a.ignored, a.original = newDedupWindow(a.cfg.RememberCommands), nil, nil, nil
-		a.window.addErased(commands)
+		a.reminders, a.ignored, a.original = nil, nil, nil
+		a.window.setErased(commands)
 		if a.apply(w); a.cfg.Publish {
 			ctx.System().Publish(Stored[E]{ID: a.cfg.ID, Seq: a.seq})
 		}

@@ -171,3 +171,69 @@ func TestAnInterruptedDeletionRemovesASnapshotThatCannotBeRead(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, snap.Seq)
 }
+
+// till is a durable state that takes payments.
+type till struct {
+	persistence.StateEffects[purse]
+}
+
+func (b till) Decide(s purse, p pay) persistence.Effect[purse, purse] {
+	e := b.Persist(purse{Balance: s.Balance + p.Amount})
+	switch p.How {
+	case "delete":
+		e = b.Delete()
+	case "look":
+		e = b.None()
+	}
+	return persistence.ReplyWith(e, p, func(s purse) int { return s.Balance })
+}
+
+func TestARepeatedCommandDoesNotBringBackADeletedState(t *testing.T) {
+	sys, store := system(t), persistencetest.NewFaulty(persistence.NewMemory(), nil)
+	remembered := 3
+	send := func(p pay) (int, error) { // to a new incarnation
+		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[pay] {
+			return persistence.NewState(till{}, persistence.Config[purse]{ID: id, Journal: store, RememberCommands: remembered})
+		})
+		require.NoError(t, err)
+		defer func() { sys.StopActor(ref); gone(t, sys, ref) }()
+		return actor.Ask(t.Context(), ref, p)
+	}
+	expect := func(want int, p pay) {
+		t.Helper()
+		got, err := send(p)
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+	}
+	repeated := func(all ...pay) {
+		t.Helper()
+		for _, p := range all {
+			_, err := send(p)
+			require.ErrorIs(t, err, persistence.ErrRepeated)
+		}
+	}
+	ada, bye := payBy("ada@example.com", 0, 10), pay{ID: persistence.CommandID{Key: "bye"}, How: "delete"}
+	expect(10, ada)
+	for n := range 10 { // earlier states are deleted
+		expect(11+n, payBy("importer", uint64(n+1), 1))
+		expect(11+n, payBy("importer", uint64(n+1), 1))
+	}
+	expect(21, pay{Amount: 1})
+	repeated(ada, payBy("importer", 10, 1))
+	expect(0, bye)
+	repeated(ada, payBy("importer", 10, 1))
+	for e, err := range store.Replay(t.Context(), id, 1, persistence.SeqMax) {
+		require.NoError(t, err)
+		require.NotContains(t, string(e.Payload), ada.ID.Key)
+	}
+	expect(5, pay{Amount: 5})
+	repeated(ada, payBy("importer", 10, 1), bye)
+	expect(6, payBy("importer", 11, 1))
+
+	store.FailNext(1, persistencetest.OpDeleteTo, persistencetest.Refuse())
+	_, err := send(pay{ID: persistence.CommandID{Key: "again"}, How: "delete"})
+	require.ErrorIs(t, err, persistence.ErrInDoubt)
+	remembered = 0
+	expect(0, pay{How: "look"})
+	require.Len(t, names(t, store, id), 3, "the deletion and its remembered commands")
+}

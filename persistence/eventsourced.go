@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -44,7 +45,9 @@ type eventSourced[S, C, E any] struct {
 	ignored  ignoredFields
 	original *Event // whole only: the stored state, if it has fields that this release lacks
 
-	positions positions // of the feeds that have sent records
+	positions positions  // of the feeds that have sent records
+	unsaved   bool       // positions may have a record without events that isn't stored
+	confirmed *confirmed // nil until the actor has stored such a position
 
 	reminders tokens   // the current ones
 	outdated  []string // tokens of reminders whose rows are yet to be removed
@@ -161,7 +164,9 @@ func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	if step := relay.OwnStep(ctx); step != nil {
 		// A new record with a repeated command is no duplicate of a record, from which a feed may infer that its topic is new.
 		if duplicate := a.positions.covers(step) || step.IsConfirmed(); duplicate || remembered {
-			step.Confirm(duplicate)
+			if step.Confirm(duplicate); !duplicate {
+				a.finishWithoutEvents(ctx, Effect[S, E]{})
+			}
 			return
 		}
 	}
@@ -196,7 +201,7 @@ func (a *eventSourced[S, C, E]) carryOut(ctx *actor.Context, id CommandID, e Eff
 	case a.cfg.RecoverTo > 0 && (len(e.events) > 0 || e.deletes || len(changes) > 0):
 		a.refuse(ctx, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; send the command to one without Config.RecoverTo", ErrInvalid, a.seq))
 	case e.deletes:
-		a.delete(ctx, id, e)
+		a.withConfirmed(ctx, func() { a.delete(ctx, id, e) })
 	case len(e.events) > 0 || len(changes) > 0:
 		a.persist(ctx, id, e, changes)
 	case (a.cfg.VerifyOwner || relay.OwnStep(ctx) != nil) && a.cfg.RecoverTo == 0: // a replaced owner must not confirm a record
@@ -211,8 +216,7 @@ func (a *eventSourced[S, C, E]) verify(ctx *actor.Context, e Effect[S, E]) {
 	a.append(ctx, nil, func(err error) {
 		switch {
 		case err == nil:
-			a.finish(ctx, e)
-			a.noteConfirmed(ctx)
+			a.finishWithoutEvents(ctx, e)
 			return
 		case errors.Is(err, ErrInDoubt):
 			err = fmt.Errorf("%w: %v", ErrUnavailable, err) // not in doubt: there was nothing to store
@@ -230,6 +234,8 @@ type commandWrite[S, E any] struct {
 	position positions // of the command's record in a feed, or nil
 	tokens   tokens    // the change of reminders
 	outcome  *outcome  // nil unless the command is remembered
+
+	outcomeAt int // where outcome belongs in stored
 }
 
 // persist stores the events of e. It applies them to the state first, so that an event on
@@ -241,10 +247,10 @@ func (a *eventSourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effe
 		err = a.addCheckpoint(ctx, w)
 	} else if err == nil && (len(changes) > 0 || w.position != nil) {
 		if len(changes) > 0 {
-			w.stored = a.prependHandled(ctx, changes.record(), w.stored)
+			w.stored = a.insertHandled(ctx, w.stored, 0, changes.record())
 		}
 		if w.position != nil {
-			w.stored = a.prependHandled(ctx, w.position.record(), w.stored)
+			w.stored = a.insertHandled(ctx, w.stored, 0, w.position.record())
 		}
 		err = CheckAppend(a.cfg.ID, w.stored)
 	}
@@ -257,7 +263,7 @@ func (a *eventSourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effe
 	}
 	if w.next, err = a.evolved(w.events); err == nil && id.Key != "" {
 		if err = a.remember(ctx, id, w, a.seq+uint64(len(w.stored))+1); err == nil {
-			w.stored = a.prependHandled(ctx, *w.outcome, w.stored)
+			w.stored = a.insertHandled(ctx, w.stored, w.outcomeAt, *w.outcome)
 		}
 	}
 	if err != nil {
@@ -267,12 +273,13 @@ func (a *eventSourced[S, C, E]) persist(ctx *actor.Context, id CommandID, e Effe
 	a.append(ctx, w.stored, func(err error) { a.persisted(ctx, w, err) })
 }
 
-// prependHandled puts the event that stores o before the other events, so that the command's last event stays the last one.
-func (a *eventSourced[S, C, E]) prependHandled(ctx *actor.Context, o outcome, events []Event) []Event {
-	for i := range events {
-		events[i].Seq++
+// insertHandled puts the event that stores o before the event with an index, so that the command's last event stays the last one.
+func (a *eventSourced[S, C, E]) insertHandled(ctx *actor.Context, events []Event, at int, o outcome) []Event {
+	events = slices.Insert(events, at, Event{Name: HandledName, Time: ctx.Now(), Payload: o.append(nil)})
+	for i := at; i < len(events); i++ {
+		events[i].Seq = a.seq + uint64(i) + 1
 	}
-	return append([]Event{{Seq: a.seq + 1, Name: HandledName, Time: ctx.Now(), Payload: o.append(nil)}}, events...)
+	return events
 }
 
 // persisted handles the result of the append of w.

@@ -36,8 +36,9 @@ func positionOf(step *relay.Step) positions {
 }
 
 // covers reports whether a record has been handled.
-func (p positions) covers(step *relay.Step) bool {
-	log, at := step.Origin()
+func (p positions) covers(step *relay.Step) bool { return p.includes(step.Origin()) }
+
+func (p positions) includes(log string, at relay.Position) bool {
 	return slices.ContainsFunc(p, func(one logPosition) bool { return one.log == log && !at.After(one.at) })
 }
 
@@ -50,6 +51,12 @@ func (p positions) merge(newer positions) positions {
 		p = append(slices.DeleteFunc(p, func(one logPosition) bool { return one.log == n.log }), n)
 	}
 	return p[max(0, len(p)-positionsMax):]
+}
+
+// latest returns the later position of p and q for each log. It changes neither.
+func (p positions) latest(q positions) positions {
+	later := slices.DeleteFunc(slices.Clone(q), func(one logPosition) bool { return p.includes(one.log, one.at) })
+	return slices.Clone(p).merge(later)
 }
 
 // record returns the stored form of p.
@@ -80,14 +87,6 @@ func (a *eventSourced[S, C, E]) feedPosition(ctx *actor.Context) positions {
 		return nil
 	}
 	return positionOf(step)
-}
-
-// noteConfirmed adds the position of a confirmed record without events, for the next deletion, snapshot or checkpoint. After a
-// deletion, a redelivery of the record might lead to events.
-func (a *eventSourced[S, C, E]) noteConfirmed(ctx *actor.Context) {
-	if p := a.feedPosition(ctx); p != nil && relay.OwnStep(ctx).IsConfirmed() {
-		a.positions = a.positions.merge(p)
-	}
 }
 
 var errUnhandled = errors.New("the entity doesn't handle the command")

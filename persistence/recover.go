@@ -297,7 +297,7 @@ func (r *recovered[S]) note(o outcome) {
 		return
 	}
 	if o.id.Key == erasedKey {
-		r.window.addErased(o)
+		r.window.setErased(o)
 		return
 	}
 	if o.id.Key == "" {

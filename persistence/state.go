@@ -65,9 +65,6 @@ func (c Config[S]) checkWhole() error {
 	if c.Reminders != (Reminders{}) {
 		return fmt.Errorf("%w: %q stores its state whole, so its effects can't set reminders; call reminder.Service.Set before the change, or use New", ErrInvalid, c.ID)
 	}
-	if c.RememberCommands > 0 {
-		return fmt.Errorf("%w: %q stores its state whole, so it can't remember commands; keep their ids in the state, or use New", ErrInvalid, c.ID)
-	}
 	return nil
 }
 

@@ -11,20 +11,27 @@ import (
 // Durable states and actors with SkipRecovery read only the tail of their events. So each of their appends repeats what a
 // recovery must know in a checkpoint: the positions of all feeds, and the end of a postponed erasure. The checkpoint is the
 // second last event, because release 0.3 takes the last event for the durable state. An actor with neither has no checkpoints.
+//
+// A durable state that remembers commands repeats them too, as a deletion stores them: the digests of the earlier commands, and
+// then the present command with its reply. Both precede the checkpoint.
 
 // readsTail reports whether a recovery reads only the last events.
 func (a *eventSourced[S, C, E]) readsTail() bool { return a.whole || a.cfg.SkipRecovery }
 
-// addCheckpoint adds the checkpoint to w, if there is anything to repeat.
+// addCheckpoint adds the earlier commands and the checkpoint to w, if there is anything to repeat.
 func (a *eventSourced[S, C, E]) addCheckpoint(ctx *actor.Context, w *commandWrite[S, E]) error {
-	all, erasing := slices.Clone(a.positions).merge(w.position), a.erasingTo(ctx.System())
-	if len(all) == 0 && erasing == 0 {
+	if commands := a.window.erasedRecord(); len(commands.answers) > 0 {
+		w.stored = a.insertHandled(ctx, w.stored, len(w.stored)-1, commands)
+	}
+	w.outcomeAt = len(w.stored) - 1
+	if all, erasing := slices.Clone(a.positions).merge(w.position), a.erasingTo(ctx.System()); len(all) > 0 || erasing > 0 {
+		o := all.record()
+		o.id.Number = erasing
+		w.stored = a.insertHandled(ctx, w.stored, len(w.stored)-1, o)
+	}
+	if len(w.stored) == len(w.effect.events) {
 		return nil
 	}
-	o, last := all.record(), len(w.stored)-1
-	o.id.Number = erasing
-	w.stored = slices.Insert(w.stored, last, Event{Seq: w.stored[last].Seq, Name: HandledName, Time: ctx.Now(), Payload: o.append(nil)})
-	w.stored[last+1].Seq++
 	return CheckAppend(a.cfg.ID, w.stored)
 }
 
@@ -58,28 +65,45 @@ func (a *eventSourced[S, C, E]) skipRecovery(l *idleTimeout, highest uint64, r *
 	return nil
 }
 
-// lastState reads the checkpoint of a durable state into r, and returns the events that r has to replay.
+// lastState reads what precedes a durable state or its deletion into r, and returns the events that r has to replay.
 func (a *eventSourced[S, C, E]) lastState(l *idleTimeout, highest uint64, r *recovered[S]) (iter.Seq2[Event, error], error) {
-	var tail []Event
-	r.seq = highest - 1
-	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, max(highest-1, 1), highest) {
-		if errors.Is(err, ErrCorrupt) { // an earlier state may be damaged
-			return a.cfg.Journal.Replay(l, a.cfg.ID, highest, highest), nil
-		}
-		if err != nil {
-			return nil, err
-		}
-		tail = append(tail, e)
+	count := uint64(2)
+	if r.window != nil {
+		count = deletionEventsMax // as many as a state with its commands and its checkpoint
 	}
-	switch {
-	case len(tail) == 2 && tail[1].Name == HandledName: // it follows a deletion, or Config.RecoverTo is a checkpoint
-		r.seq--
-	case len(tail) > 0 && tail[0].Seq < highest:
-		r.noteCheckpoint(tail[0])
-		tail = tail[1:]
+	tail, err := a.lastEvents(l, highest, count)
+	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == HandledName && tail[1].Name == HandledName {
+		tail, err = a.lastEvents(l, highest, deletionEventsMax) // commands were remembered until now
+	}
+	if r.seq = highest - 1; len(tail) > 0 {
+		first := len(tail) - 1
+		for first > 0 && tail[first].Name == HandledName { // they follow a deletion, or Config.RecoverTo is one of them
+			first--
+		}
+		for _, e := range tail[:first] {
+			if e.Name == HandledName {
+				_ = r.remember(e) // the state doesn't depend on an event that can't be decoded
+			}
+		}
+		r.seq, tail = tail[first].Seq-1, tail[first:]
 	}
 	return func(yield func(Event, error) bool) {
 		for i := 0; i < len(tail) && yield(tail[i], nil); i++ {
 		}
-	}, nil
+	}, err
+}
+
+// lastEvents returns count events up to highest; fewer if an earlier one is deleted or damaged.
+func (a *eventSourced[S, C, E]) lastEvents(l *idleTimeout, highest, count uint64) (tail []Event, err error) {
+	var e Event
+	for e, err = range a.cfg.Journal.Replay(l, a.cfg.ID, highest-min(highest, count)+1, highest) {
+		if err != nil {
+			break
+		}
+		tail = append(tail, e)
+	}
+	if errors.Is(err, ErrCorrupt) && count > 1 { // after the loop, which may hold a connection
+		return a.lastEvents(l, highest, count-1)
+	}
+	return tail, err
 }

@@ -192,6 +192,14 @@ func (s *Step) IsConfirmed() bool {
 	return r.cursor.begun && !r.items[s.index].At.After(r.cursor.confirmed)
 }
 
+// HasNext reports whether the batch has gone on to a later record, which the entity hasn't answered yet.
+func (s *Step) HasNext() bool {
+	r := s.run
+	r.inlet.mu.Lock()
+	defer r.inlet.mu.Unlock()
+	return !r.ended && r.next > s.index
+}
+
 // IsFor reports whether the feed has sent the record to an entity.
 func (s *Step) IsFor(entityType, id string) bool {
 	e := &s.run.inlet.entity
