@@ -1,9 +1,7 @@
 package main
 
 import (
-	"math/rand/v2"
 	"sync"
-	"sync/atomic"
 	"time"
 )
 
@@ -114,9 +112,9 @@ type request struct {
 	reply chan answer
 }
 
-// asker starts a server, and returns a function that asks it and one that stops it.
-func (f baseline) asker(s style) (ask func(i int), stop func()) {
+func (f baseline) ask(s style, askers, n int) time.Duration {
 	server := f.box(1024)
+	defer server.send(nil)
 	go func() {
 		for {
 			r, ok := server.recv().(request)
@@ -126,7 +124,7 @@ func (f baseline) asker(s style) (ask func(i int), stop func()) {
 			r.reply <- answer{r.n}
 		}
 	}()
-	ask = func(i int) {
+	return askAll(askers, n, func(i int) {
 		ctx, cancel := s.context()
 		defer cancel()
 		r := request{i, make(chan answer, 1)}
@@ -140,14 +138,7 @@ func (f baseline) asker(s style) (ask func(i int), stop func()) {
 		case <-ctx.Done():
 			panic(ctx.Err())
 		}
-	}
-	return ask, func() { server.send(nil) }
-}
-
-func (f baseline) ask(s style, askers, n int) time.Duration {
-	ask, stop := f.asker(s)
-	defer stop()
-	return askAll(askers, n, ask)
+	})
 }
 
 func (f baseline) spawn(n int) (spawn time.Duration, bytes float64, stop time.Duration) {
@@ -168,94 +159,4 @@ func (f baseline) spawn(n int) (spawn time.Duration, bytes float64, stop time.Du
 	}
 	done.Wait()
 	return spawn, bytes, time.Since(begun)
-}
-
-func (f baseline) ring(size, hops int) time.Duration {
-	first := f.box(1)
-	done := make(chan struct{})
-	in := first
-	for i := range size {
-		out := f.box(1)
-		if i == size-1 {
-			out = first
-		}
-		go func(in, out box) {
-			for {
-				left, ok := in.recv().(tick)
-				if !ok {
-					return
-				}
-				if left.N == 0 {
-					close(done)
-					return
-				}
-				out.send(tick{left.N - 1})
-			}
-		}(in, out)
-		in = out
-	}
-	begun := time.Now()
-	first.send(tick{hops})
-	<-done
-	return time.Since(begun)
-}
-
-func (f baseline) skynet(leaves int) time.Duration {
-	var node func(up box, number, size int)
-	node = func(up box, number, size int) {
-		if size == 1 {
-			up.send(answer{number})
-			return
-		}
-		own := f.box(10)
-		for i := range 10 {
-			go node(own, number+i*size/10, size/10)
-		}
-		sum := 0
-		for range 10 {
-			sum += own.recv().(answer).N
-		}
-		up.send(answer{sum})
-	}
-	begun := time.Now()
-	up := f.box(1)
-	go node(up, 0, leaves)
-	if got := up.recv().(answer).N; got != leaves*(leaves-1)/2 {
-		panic("skynet: wrong sum")
-	}
-	return time.Since(begun)
-}
-
-func (f baseline) peers(actors, n int) time.Duration {
-	boxes := make([]box, actors)
-	for i := range boxes {
-		boxes[i] = f.box(n)
-	}
-	var left atomic.Int64
-	left.Store(int64(n))
-	var done sync.WaitGroup
-	begun := time.Now()
-	for i := range boxes {
-		done.Go(func() {
-			random := rand.New(rand.NewPCG(uint64(i), 1))
-			for {
-				if boxes[i].recv() == nil {
-					return
-				}
-				l := left.Add(-1)
-				if l == 0 {
-					for _, b := range boxes {
-						b.send(nil)
-					}
-					continue
-				}
-				boxes[random.IntN(actors)].send(tick{int(l)})
-			}
-		})
-	}
-	for _, b := range boxes {
-		b.send(tick{})
-	}
-	done.Wait()
-	return time.Since(begun)
 }

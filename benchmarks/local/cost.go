@@ -2,12 +2,15 @@ package main
 
 import (
 	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/benchmarks/internal/scrape"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/management"
 )
 
 // bare is a system whose actors have no options.
@@ -78,7 +81,7 @@ func costs(scale int) []workload {
 	for _, k := range kinds {
 		all = append(all, workload{
 			id: k.id, what: k.what, unit: "ns", contenders: names,
-			run: func(contender string, _ float64) figures {
+			run: func(contender string) figures {
 				f := featureOf(contender)
 				p := newTroupe(f.cfg)
 				defer p.stop()
@@ -109,25 +112,53 @@ func featureOf(name string) feature {
 // metrics collector would, until the returned function is called.
 func (p troupe) lookOn() (end func()) {
 	var waiting atomic.Int64
-	return scrape.Every(10*time.Millisecond, func() {
+	return every(10*time.Millisecond, func() {
 		for info := range p.sys.Tree() {
 			waiting.Add(int64(info.Waiting))
 		}
 	})
 }
 
-// scrape reads the metrics all the time, until the returned function is called.
-func (p troupe) scrape() (end func()) { return scrape.Every(scrape.Pause, p.metrics()) }
-
-// metrics makes the system a node of a cluster, and returns a function that reads its metrics.
-func (p troupe) metrics() (read func()) {
+// scrape makes the system a node of a cluster, and reads its metrics every 100 ms until the
+// returned function is called.
+func (p troupe) scrape() (end func()) {
+	const token = "read the metrics"
 	cl, err := cluster.Start(context.Background(), p.sys, cluster.Config{Listen: "127.0.0.1:0"})
 	if err != nil {
 		panic(err)
 	}
-	read, err = scrape.Reader(cl)
+	handler, err := management.Handler(cl, management.Config{Token: token})
 	if err != nil {
 		panic(err)
 	}
-	return read
+	return every(100*time.Millisecond, func() {
+		r := httptest.NewRequest(http.MethodGet, "http://localhost/metrics", nil)
+		r.Header.Set("Authorization", "Bearer "+token)
+		w := httptest.NewRecorder()
+		if handler.ServeHTTP(w, r); w.Code != http.StatusOK {
+			panic(fmt.Sprintf("read the metrics: %d %s", w.Code, w.Body))
+		}
+	})
+}
+
+// every calls f periodically on another goroutine, until the returned function is called.
+func every(interval time.Duration, f func()) (end func()) {
+	stop, stopped := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(stopped)
+		tick := time.NewTicker(interval)
+		defer tick.Stop()
+		for {
+			select {
+			case <-tick.C:
+				f()
+			case <-stop:
+				return
+			}
+		}
+	}()
+	return func() {
+		close(stop)
+		<-stopped
+	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -22,11 +21,7 @@ type workload struct {
 	// contenders are compared with each other. If the workload has a baseline, they are
 	// the baselines and the product; otherwise the others are compared with the first.
 	contenders []string
-	run        func(contender string, rate float64) figures
-	// load is the fraction of the capacity at which an open loop is driven; the capacity
-	// is the product's main figure in the workload with the id of.
-	load float64
-	of   string
+	run        func(contender string) figures
 }
 
 // The contenders of a workload with a baseline.
@@ -38,8 +33,6 @@ const (
 	protoActor = "protoactor"
 )
 
-var besideBaseline = []string{channels, queue, product}
-
 // hasBaseline reports whether the workload has a baseline.
 func (w workload) hasBaseline() bool { return slices.Contains(w.contenders, channels) }
 
@@ -47,21 +40,6 @@ func (w workload) hasBaseline() bool { return slices.Contains(w.contenders, chan
 func (w workload) family() string {
 	first, _, _ := strings.Cut(w.id, " ")
 	return first
-}
-
-// beside runs the baselines and the product.
-func beside(baselineRun func(f baseline) figures, productRun func(p troupe) figures) func(string, float64) figures {
-	return func(contender string, _ float64) figures {
-		switch contender {
-		case channels:
-			return baselineRun(baseline{newChanBox})
-		case queue:
-			return baselineRun(baseline{newQueueBox})
-		}
-		p := newTroupe(actor.Config{})
-		defer p.stop()
-		return productRun(p)
-	}
 }
 
 // messaging has the workloads that the baselines, the product and other runtimes all implement.
@@ -74,20 +52,21 @@ type messaging interface {
 
 // common completes a workload that all contenders implement.
 func common(w workload, run func(m messaging) figures) workload {
-	own := beside(func(f baseline) figures { return run(f) }, func(p troupe) figures { return run(p) })
-	w.contenders = slices.Concat(besideBaseline, otherRuntimes())
-	w.run = func(contender string, rate float64) figures {
-		if contender == protoActor {
+	w.contenders = append([]string{channels, queue, product}, otherRuntimes()...)
+	w.run = func(contender string) figures {
+		switch contender {
+		case channels:
+			return run(baseline{newChanBox})
+		case queue:
+			return run(baseline{newQueueBox})
+		case protoActor:
 			return run(newProtoActor())
 		}
-		return own(contender, rate)
+		p := newTroupe(actor.Config{})
+		defer p.stop()
+		return run(p)
 	}
 	return w
-}
-
-// alone runs the product without a baseline.
-func alone(run func(p troupe) figures) func(string, float64) figures {
-	return beside(nil, run)
 }
 
 // rate returns millions of messages a second.
@@ -100,27 +79,13 @@ func each(n int, d time.Duration) figures {
 	return figures{"": float64(d.Nanoseconds()) / float64(n)}
 }
 
-// milliseconds returns how long it took.
-func milliseconds(d time.Duration) figures {
-	return figures{"": float64(d.Microseconds()) / 1000}
-}
-
 // workloads returns all workloads, with their sizes divided by scale.
 func workloads(scale int) []workload {
-	return slices.Concat(tellsAndAsks(scale), topologies(scale), openLoops(scale), costs(scale), metricsCost(scale), sleepers(scale))
+	return slices.Concat(tellsAndAsks(scale), costs(scale))
 }
 
 // sized divides the size of a workload.
 func sized(full, scale int) int { return max(full/scale, 1000) }
-
-// skynetSize returns a power of ten, as skynet needs it.
-func skynetSize(full, scale int) int {
-	n := full
-	for n > 1000 && full/n < scale {
-		n /= 10
-	}
-	return n
-}
 
 // tellsAndAsks are the workloads L1 to L6. A row without a label is ordinary code.
 func tellsAndAsks(scale int) []workload {
@@ -167,38 +132,11 @@ func tellsAndAsks(scale int) []workload {
 func contextCost(n int) workload {
 	names, styles := []string{"context.Background", "timeout unused", "timeout passed"}, []style{tuned, unusedContext, ordinary}
 	return workload{id: "L5x", what: "ask", unit: "ns", contenders: names,
-		run: func(contender string, _ float64) figures {
+		run: func(contender string) figures {
 			p := newTroupe(actor.Config{})
 			defer p.stop()
 			return each(n, p.ask(styles[slices.Index(names, contender)], 1, n))
 		}}
-}
-
-// topologies are the workloads L7 to L9, F1 and F2.
-func topologies(scale int) []workload {
-	million := sized(1_000_000, scale)
-	skynet := func(id string, leaves int) workload {
-		return workload{id: id, what: fmt.Sprintf("skynet, %d leaves", leaves), unit: "ms", target: 1.5, contenders: besideBaseline,
-			run: beside(
-				func(f baseline) figures { return milliseconds(f.skynet(leaves)) },
-				func(p troupe) figures { return milliseconds(p.skynet(leaves)) })}
-	}
-	return []workload{
-		{id: "L7", what: "ring of 10 000, a hop", unit: "ns", target: 0.26, contenders: besideBaseline,
-			run: beside(
-				func(f baseline) figures { return each(million, f.ring(10_000, million)) },
-				func(p troupe) figures { return each(million, p.ring(10_000, million)) })},
-		skynet("L8", skynetSize(100_000, scale)),
-		skynet("L8 1M", skynetSize(1_000_000, scale)),
-		{id: "L9", what: "100 actors, random peers", unit: "M/s", higher: true, target: 1.5, contenders: besideBaseline,
-			run: beside(
-				func(f baseline) figures { return rate(million, f.peers(100, million)) },
-				func(p troupe) figures { return rate(million, p.peers(100, million)) })},
-		{id: "F1", what: "asks answered of 800, askers block", higher: true, contenders: []string{product},
-			run: alone(func(p troupe) figures { return figures{"": float64(p.blockedAsks(50 * time.Millisecond))} })},
-		{id: "F2", what: "sends refused of 100 to a mailbox of 10", higher: true, contenders: []string{product},
-			run: alone(func(p troupe) figures { return figures{"": float64(p.refused())} })},
-	}
 }
 
 // spawned returns a function that makes the three figures of L6.

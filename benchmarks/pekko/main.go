@@ -58,7 +58,7 @@ type contender struct {
 
 type options struct {
 	compare.Flags
-	java       string
+	java, svg  string
 	postgres   *pgtest.Server
 	contenders map[string]contender
 }
@@ -66,7 +66,7 @@ type options struct {
 func main() {
 	var o options
 	o.Define("comma-separated workloads, such as L5,P")
-	o.DefineChart()
+	flag.StringVar(&o.svg, "svg", "", "write a chart of the ratios to this file")
 	flag.StringVar(&o.java, "java", "java", "the program that runs Pekko")
 	os.Exit(o.Main("pekko", o.do))
 }
@@ -106,7 +106,12 @@ func (o *options) do() error {
 	if err != nil {
 		return err
 	}
-	return o.Print(rows)
+	if o.svg != "" {
+		if err := os.WriteFile(o.svg, chart(rows), 0o644); err != nil {
+			return err
+		}
+	}
+	return compare.Table(os.Stdout, rows)
 }
 
 func (o *options) rows(w workload) ([]compare.Row, error) {
@@ -114,7 +119,6 @@ func (o *options) rows(w workload) ([]compare.Row, error) {
 	samples, err := compare.InTurn(o.Runs, names, func(name string) (compare.Figures, error) { return o.run(w, o.contenders[name]) })
 	return []compare.Row{{
 		ID: w.id, What: w.what, Unit: w.unit, Higher: strings.HasSuffix(w.unit, "/s"), Contenders: names, Samples: samples[""],
-		Part: "Troupe's speed as a multiple of Pekko's",
 	}}, err
 }
 

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
 func TestTroupesWorkloadsWithoutADatabaseRun(t *testing.T) {
@@ -23,4 +25,11 @@ func TestTroupesWorkloadsWithoutADatabaseRun(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestALongerBarIsFasterWhateverTheUnit(t *testing.T) {
+	row := compare.Row{Contenders: []string{"Pekko", "Troupe"}, Samples: map[string][]float64{"Pekko": {10}, "Troupe": {20}}}
+	require.Contains(t, string(chart([]compare.Row{row})), ">0.50<")
+	row.Higher = true
+	require.Contains(t, string(chart([]compare.Row{row})), ">2.00<")
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -162,22 +163,11 @@ func (d *pgxDriver) close(ctx context.Context) error { return d.conn.Close(ctx) 
 // seed appends n events to each id, in large transactions.
 func seed(ctx context.Context, s persistence.Journal, ids, n int) error {
 	const most = 5000
-	room := make(chan struct{}, 64)
-	errs := make(chan error, ids)
-	for i := range ids {
-		room <- struct{}{}
-		go func() {
-			defer func() { <-room }()
-			var err error
-			for from := 1; from <= n && err == nil; from += most {
-				err = s.Append(ctx, idOf(i), epoch, stored(from, min(from+most-1, n)))
-			}
-			errs <- err
-		}()
-	}
-	var err error
-	for range ids {
-		err = errors.Join(err, <-errs)
-	}
+	_, err := compare.Each(ids, 64, func(i int) (err error) {
+		for from := 1; from <= n && err == nil; from += most {
+			err = s.Append(ctx, idOf(i), epoch, stored(from, min(from+most-1, n)))
+		}
+		return err
+	})
 	return err
 }

@@ -1,11 +1,7 @@
 // Command persistence measures event-sourced entities on SQLite, and on PostgreSQL where it
 // is installed: appends, recoveries, projections and memory. Appends and recoveries are
 // compared with the bare database driver on the same tables. The README of the benchmarks
-// explains the workloads and the table.
-//
-// Every figure is the median of several runs, each in a fresh process with a new database.
-// The contenders take turns, so the drift of the machine affects all of them alike. On
-// another machine, only the ratios are comparable.
+// explains the method. Each run has a new database.
 package main
 
 import (
@@ -66,7 +62,7 @@ func (o *options) do() error {
 	if err != nil {
 		return err
 	}
-	return table(os.Stdout, rows)
+	return compare.Table(os.Stdout, rows)
 }
 
 // wants reports whether the workload is among those to run.
@@ -103,7 +99,7 @@ func (o options) run(w workload, contender string) (got figures, err error) {
 }
 
 // rows measures a workload. The bare driver gets the size of batches that the contender before it had.
-func (o options) rows(w workload) (rows []row, err error) {
+func (o options) rows(w workload) (rows []compare.Row, err error) {
 	var batch float64
 	samples, err := compare.InTurn(o.Runs, w.contenders, func(c string) (compare.Figures, error) {
 		if c == w.contenders[0] {
@@ -115,9 +111,7 @@ func (o options) rows(w workload) (rows []row, err error) {
 		return got, o.hideURL(err)
 	})
 	for _, figure := range figureOrder {
-		if samples[figure] != nil {
-			rows = append(rows, row{workload: w, figure: figure, samples: samples[figure]})
-		}
+		rows = append(rows, w.rows(figure, samples[figure])...)
 	}
 	return rows, err
 }

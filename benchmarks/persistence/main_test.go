@@ -46,19 +46,18 @@ func TestWants(t *testing.T) {
 		}
 		return n
 	}
-	require.Equal(t, []int{15, 2, 7, 3}, []int{count(""), count("A"), count("sqlite"), count("R,M")})
+	require.Equal(t, []int{13, 2, 6, 3}, []int{count(""), count("A"), count("sqlite"), count("R,M")})
 }
 
-func TestTable(t *testing.T) {
-	w := workload{id: "A", on: database.SQLite, what: "appends", unit: "k/s", target: "≥ 0.6"}
+func TestRowsCompareWithTheBareDriverIfItHasTheFigure(t *testing.T) {
+	w := workload{id: "A", on: database.SQLite, what: "appends", unit: "k/s", higher: true, target: 0.6}
 	var b strings.Builder
-	require.NoError(t, table(&b, []row{
-		{workload: w, samples: map[string][]float64{bare: {20, 18, 22}, entities: {10}}},
-		{workload: w, figure: "batch", samples: map[string][]float64{entities: {400}}},
-	}))
+	require.NoError(t, compare.Table(&b, append(
+		w.rows("", map[string][]float64{bare: {20, 18, 22}, entities: {10}}),
+		w.rows("batch", map[string][]float64{entities: {400}})...)))
 	lines := strings.Split(b.String(), "\n")
-	require.Equal(t, "A sqlite appends 20 ±10 % – 10 ±0 % k/s 0.50 ≥ 0.6", strings.Join(strings.Fields(lines[1]), " "))
-	require.Equal(t, "A sqlite appends, batch – – 400 ±0 % writes", strings.Join(strings.Fields(lines[2]), " "))
+	require.Equal(t, "A sqlite appends bare 20 ±10 % entities 10 ±0 % k/s 0.50 ≥ 0.6", strings.Join(strings.Fields(lines[1]), " "))
+	require.Equal(t, "A sqlite appends, batch entities 400 ±0 % writes –", strings.Join(strings.Fields(lines[2]), " "))
 }
 
 // The bare driver must find what the journal writes, and fill the same columns.

@@ -76,7 +76,6 @@ func projected(db database.Database, s database.Store, all *accounts, done func(
 func (s sizes) lag(ctx context.Context, set setting) (got figures, err error) {
 	const perSecond, ids = 5000, 500
 	loop := openloop.New(s.of(10*perSecond), perSecond)
-	loop.Sleeps = true
 	store, err := set.db.Open(ctx)
 	if err != nil {
 		return nil, err
@@ -107,9 +106,7 @@ func (s sizes) lag(ctx context.Context, set setting) (got figures, err error) {
 	if err != nil {
 		return nil, err
 	}
-	got = openloop.Percentiles(loop.Steady(nil), time.Millisecond)
-	delete(got, "p99.9")
-	return got, nil
+	return openloop.Percentiles(loop.Steady(), time.Millisecond), nil
 }
 
 // project measures how fast a projection handles events that are stored already.

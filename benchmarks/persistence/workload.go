@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -32,10 +34,36 @@ type setting struct {
 // workload is one or more rows of the table.
 type workload struct {
 	id, on, what, unit string
-	target             string
+	higher             bool     // higher figures are better
+	target             float64  // for the ratio to the bare driver; without that contender, for the figure itself
 	targetOf           string   // the figure that has the target
 	contenders         []string // in the order of their runs: the bare driver takes over the journal's batches
 	run                func(ctx context.Context, s setting) (figures, error)
+}
+
+// figureOrder is the order of the figures of a workload.
+var figureOrder = []string{"", "batch", "p50", "p99", "max", "heap"}
+
+// rows returns a row for each contender that has the figure, compared with the bare driver if possible.
+func (w workload) rows(figure string, samples map[string][]float64) (rows []compare.Row) {
+	for _, c := range []string{journal, entities} {
+		if samples[c] == nil {
+			continue
+		}
+		r := compare.Row{ID: w.id + " " + w.on, What: w.what, Higher: w.higher, Contenders: []string{c}, Samples: samples}
+		r.Unit = cmp.Or(map[string]string{"batch": "writes", "heap": "MB"}[figure], w.unit)
+		if figure != "" {
+			r.What += ", " + figure
+		}
+		if samples[bare] != nil {
+			r.Contenders = []string{bare, c}
+		}
+		if c == entities && figure == w.targetOf {
+			r.Target = w.target
+		}
+		rows = append(rows, r)
+	}
+	return rows
 }
 
 // sizes divides the sizes of the workloads.
@@ -49,13 +77,18 @@ func workloads(scale int) []workload {
 	var all []workload
 	for _, on := range []string{database.SQLite, database.Postgres} {
 		all = append(all,
-			workload{id: "A", on: on, what: "appends of 1,000 entities", unit: "k/s", target: "≥ 0.6", contenders: beside, run: s.appends(1000, 200_000)},
-			workload{id: "S", on: on, what: "appends of one entity, each", unit: "µs", target: "≤ 1.3", contenders: beside, run: s.appends(1, 2000)},
-			workload{id: "R", on: on, what: "recovery of 100,000 events", unit: "k/s", target: "≥ 0.5", contenders: beside, run: s.recovery},
-			workload{id: "B", on: on, what: "10,000 entities back after a restart", unit: "s", target: "10 s", contenders: []string{entities}, run: s.restart},
-			workload{id: "L", on: on, what: "from command to projection at 5,000/s", unit: "ms", target: "100 ms", targetOf: "p99", contenders: []string{entities}, run: s.lag},
-			workload{id: "X", on: on, what: "exactly-once projection", unit: "k/s", target: "≥ 20 k/s", contenders: []string{entities}, run: s.project},
-			workload{id: "T", on: on, what: "reminders due while 1,000,000 wait", unit: "ms late", target: "10 MB", targetOf: "heap", contenders: []string{entities}, run: s.remind},
+			workload{id: "A", on: on, what: "appends of 1,000 entities", unit: "k/s", higher: true, target: 0.6,
+				contenders: beside, run: s.appends(1000, 200_000)},
+			workload{id: "S", on: on, what: "appends of one entity, each", unit: "µs", target: 1.3,
+				contenders: beside, run: s.appends(1, 2000)},
+			workload{id: "R", on: on, what: "recovery of 100,000 events", unit: "k/s", higher: true, target: 0.5,
+				contenders: beside, run: s.recovery},
+			workload{id: "L", on: on, what: "from command to projection at 5,000/s", unit: "ms", target: 100, targetOf: "p99",
+				contenders: []string{entities}, run: s.lag},
+			workload{id: "X", on: on, what: "exactly-once projection", unit: "k/s", higher: true, target: 20,
+				contenders: []string{entities}, run: s.project},
+			workload{id: "T", on: on, what: "reminders due while 1,000,000 wait", unit: "ms late", target: 10, targetOf: "heap",
+				contenders: []string{entities}, run: s.remind},
 		)
 	}
 	return append(all, workload{id: "M", on: database.None, what: "an idle entity", unit: "B", contenders: []string{entities, bare}, run: s.memory})
@@ -197,25 +230,6 @@ func (s sizes) recovery(ctx context.Context, set setting) (got figures, err erro
 		return nil, fmt.Errorf("%d events read, want %d", count, n)
 	}
 	return figures{"": float64(n) / took.Seconds() / 1000}, nil
-}
-
-// restart measures how long it takes until all entities of a node answer again.
-func (s sizes) restart(ctx context.Context, set setting) (got figures, err error) {
-	const each = 10
-	ids := s.of(10_000)
-	store, err := seeded(ctx, set.db, ids, each)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, store.Close()) }()
-	begun := time.Now()
-	all, err := start(store, ids)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = all.stop() }()
-	err = all.recovered(ctx, each)
-	return figures{"": time.Since(begun).Seconds()}, err
 }
 
 // memory measures idle entities, and as their base idle actors.

@@ -75,15 +75,15 @@ func dialBaseline(addr string) (*baseline, error) {
 	return &baseline{conn, bufio.NewReaderSize(conn, 64<<10), bufio.NewWriterSize(conn, 64<<10)}, nil
 }
 
-func frameOf(kind byte, size int) []byte {
-	b := make([]byte, 4+1+8+size)
+func frameOf(kind byte) []byte {
+	b := make([]byte, 4+1+8+len(text))
 	binary.BigEndian.PutUint32(b, uint32(len(b)-4))
 	b[4] = kind
 	return b
 }
 
-func (f *baseline) oneWay(n, size, window int) (time.Duration, error) {
-	plain, last := frameOf(frameOneWay, size), frameOf(frameAnswered, size)
+func (f *baseline) oneWay(n, window int) (time.Duration, error) {
+	plain, last := frameOf(frameOneWay), frameOf(frameAnswered)
 	buf := make([]byte, len(last))
 	begun := time.Now()
 	for i := 1; i <= n; i++ {
@@ -123,7 +123,7 @@ func (f *baseline) rounds(n, atOnce int, _ bool) (time.Duration, error) {
 			<-room
 		}
 	})
-	b := frameOf(frameAnswered, 16)
+	b := frameOf(frameAnswered)
 	for range n {
 		select {
 		case room <- struct{}{}:

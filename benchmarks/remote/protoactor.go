@@ -11,6 +11,8 @@ import (
 	protoremote "github.com/asynkron/protoactor-go/remote"
 	"google.golang.org/protobuf/types/known/emptypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
 // otherRuntimes returns the contenders that are other actor runtimes.
@@ -59,8 +61,7 @@ func (p *protoEnd) ask() error {
 	return err
 }
 
-func (p *protoEnd) oneWay(n, size, window int) (time.Duration, error) {
-	text := string(make([]byte, size))
+func (p *protoEnd) oneWay(n, window int) (time.Duration, error) {
 	begun := time.Now()
 	for i := 1; i <= n; i++ {
 		p.root.Send(p.there, wrapperspb.String(text))
@@ -77,5 +78,5 @@ func (p *protoEnd) rounds(n, atOnce int, askers bool) (time.Duration, error) {
 	if !askers {
 		return 0, fmt.Errorf("%s is only measured with separate askers", protoActor)
 	}
-	return askAll(n, atOnce, p.ask)
+	return compare.Each(n, atOnce, func(int) error { return p.ask() })
 }

@@ -3,121 +3,139 @@ package main
 import (
 	"context"
 	"errors"
-	"sync"
+	"fmt"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/benchmarks/internal/keys"
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/remote"
-	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// begin tells the pinging actor to ask n questions, with a limited number at a time.
-type begin struct {
-	actor.Returns[answer]
-	n, atOnce int
-}
+const askTimeout = 10 * time.Second
 
-func newSystem(cfg remote.Config) (*actor.System, *remote.Remote, error) {
-	sys, err := newAlone()
+type (
+	// note is the measured message.
+	note struct {
+		N    int64
+		Text string
+	}
+	// question is answered with the number of notes before it.
+	question struct {
+		actor.Returns[answer]
+		N int64
+	}
+	answer struct{ N int64 }
+	// begin tells the pinging actor to start.
+	begin struct{ actor.Returns[answer] }
+)
+
+// newSystem starts a system with remoting. Compression is off, because the baseline doesn't compress.
+func newSystem() (*actor.System, *remote.Remote, error) {
+	reg := codec.NewRegistry()
+	err := codec.RegisterAll(reg, codec.Named[note]("note"), codec.Named[question]("question"), codec.Named[answer]("answer"))
 	if err != nil {
 		return nil, nil, err
 	}
-	rem, err := remote.Start(sys, cfg)
+	quiet := zerolog.Nop()
+	sys, err := actor.NewSystem("bench", actor.Config{Logger: &quiet, Registry: reg})
+	if err != nil {
+		return nil, nil, err
+	}
+	rem, err := remote.Start(sys, remote.Config{CompressFrom: -1})
 	return sys, rem, err
 }
 
-// newAlone returns a system without remoting.
-func newAlone() (*actor.System, error) {
-	reg := codec.NewRegistry()
-	if err := register(reg); err != nil {
-		return nil, err
+func serveTroupe() (string, error) {
+	sys, rem, err := newSystem()
+	if err != nil {
+		return "", err
 	}
-	quiet := zerolog.Nop()
-	return actor.NewSystem("bench", actor.Config{Logger: &quiet, Registry: reg})
-}
-
-// configOf returns the remoting settings for a contender. Compression is off, because the
-// baseline doesn't compress.
-func configOf(name, dir string) (remote.Config, error) {
-	cfg := remote.Config{CompressFrom: -1}
-	switch name {
-	case withTLS:
-		tcp, err := keys.Transport(dir)
-		cfg.Transport = tcp
-		return cfg, err
-	case polling:
-		cfg.Transport = &transport.TCP{Poll: 50 * time.Microsecond}
-	}
-	return cfg, nil
+	_, err = sys.Spawn("there", func() actor.Actor {
+		got := int64(0)
+		return actor.Func(func(ctx *actor.Context) {
+			switch m := ctx.Message().(type) {
+			case note:
+				got++
+			case question:
+				actor.Reply(ctx, m, answer{got})
+			}
+		})
+	})
+	return rem.Addr(), err
 }
 
 // troupe is a system that talks to another one.
 type troupe struct {
-	sys          *actor.System
-	rem          *remote.Remote
-	there, heart actor.PID
-	before       int  // notes sent by earlier calls of oneWay
-	tuned        bool // messages encode themselves, and asks have no context with a timeout
+	sys   *actor.System
+	there actor.PID
+	notes int // sent so far
 }
 
-func troupeAt(sys *actor.System, rem *remote.Remote, addr string) *troupe {
-	return &troupe{sys: sys, rem: rem, there: sys.RefAt(addr, "/user/there"), heart: sys.RefAt(addr, "/user/heart")}
-}
-
-func dialTroupe(addr string, cfg remote.Config) (*troupe, error) {
-	sys, rem, err := newSystem(cfg)
+func dialTroupe(addr string) (*troupe, error) {
+	sys, _, err := newSystem()
 	if err != nil {
 		return nil, err
 	}
-	t := troupeAt(sys, rem, addr)
+	t := &troupe{sys: sys, there: sys.RefAt(addr, "/user/there")}
 	_, err = t.ask() // connects
 	return t, err
 }
 
-func (t *troupe) oneWay(n, size, window int) (time.Duration, error) {
-	text := string(make([]byte, size))
+func (t *troupe) ask() (answer, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), askTimeout)
+	defer cancel()
+	return actor.Ask(ctx, t.there, question{})
+}
+
+// confirm fails unless all notes have arrived. There is no room for its question while the
+// notes fill the buffer.
+func (t *troupe) confirm() error {
+	for {
+		a, err := t.ask()
+		if errors.Is(err, actor.ErrBackpressure) {
+			time.Sleep(time.Millisecond)
+			continue
+		}
+		if err == nil && a.N != int64(t.notes) {
+			err = fmt.Errorf("%d of %d messages have arrived", a.N, t.notes)
+		}
+		return err
+	}
+}
+
+func (t *troupe) oneWay(n, window int) (time.Duration, error) {
 	begun := time.Now()
 	for i := 1; i <= n; i++ {
-		if m := (note{int64(i), text}); t.tuned {
-			t.there.Tell(tunedNote(m))
-		} else {
-			t.there.Tell(m)
-		}
-		if window > 0 && i%window == 0 {
-			if _, err := t.ask(); err != nil {
+		t.there.Tell(note{int64(i), text})
+		if t.notes++; i == n || window > 0 && i%window == 0 {
+			if err := t.confirm(); err != nil {
 				return 0, err
 			}
 		}
 	}
-	_, err := t.last(t.before + n)
-	t.before += n
-	return time.Since(begun), err
+	return time.Since(begun), nil
 }
 
 func (t *troupe) rounds(n, atOnce int, askers bool) (time.Duration, error) {
 	if askers {
-		return askAll(n, atOnce, func() error { _, err := t.ask(); return err })
+		return compare.Each(n, atOnce, func(int) error { _, err := t.ask(); return err })
 	}
 	var ping any = question{}
-	if t.tuned {
-		ping = tunedQuestion{}
-	}
 	pinger, err := t.sys.Spawn("pinger", func() actor.Actor {
 		var owner actor.PID
 		sent, got := 0, 0
 		return actor.Func(func(ctx *actor.Context) {
-			switch m := ctx.Message().(type) {
+			switch ctx.Message().(type) {
 			case begin:
 				owner = ctx.Sender()
-				for range m.atOnce {
+				for range atOnce {
 					ctx.Tell(t.there, ping)
 				}
-				sent = m.atOnce
-			case answer, tunedAnswer:
+				sent = atOnce
+			case answer:
 				if got++; got == n {
 					ctx.Tell(owner, answer{int64(got)})
 				} else if sent < n {
@@ -133,24 +151,6 @@ func (t *troupe) rounds(n, atOnce int, askers bool) (time.Duration, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute)
 	defer cancel()
 	begun := time.Now()
-	_, err = actor.Ask(ctx, pinger, begin{n: n, atOnce: atOnce})
+	_, err = actor.Ask(ctx, pinger, begin{})
 	return time.Since(begun), err
-}
-
-// askAll makes n asks, from atOnce goroutines.
-func askAll(n, atOnce int, ask func() error) (time.Duration, error) {
-	errs := make([]error, atOnce)
-	var all sync.WaitGroup
-	begun := time.Now()
-	for k := range atOnce {
-		all.Go(func() {
-			for range n / atOnce {
-				if errs[k] = ask(); errs[k] != nil {
-					return
-				}
-			}
-		})
-	}
-	all.Wait()
-	return time.Since(begun), errors.Join(errs...)
 }

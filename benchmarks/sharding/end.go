@@ -87,7 +87,6 @@ func (s sizes) leave(full int) func(setting) (figures, error) {
 			left <- time.Since(begun)
 		})
 		load := openloop.New(int((peace+loadTime/time.Duration(s)).Seconds()*asksPerSecond), asksPerSecond)
-		load.Sleeps = true
 		var failed atomic.Int64
 		err = load.Each(func(i int) error {
 			if _, err := actor.Ask(context.Background(), refs[i*7919%len(refs)], question{}); err != nil {
@@ -95,7 +94,7 @@ func (s sizes) leave(full int) func(setting) (figures, error) {
 			}
 			return nil
 		})
-		out := openloop.Percentiles(load.Steady(nil), time.Millisecond)
+		out := openloop.Percentiles(load.Steady(), time.Millisecond)
 		return figures{"took": float64((<-left).Microseconds()) / 1e3, "max": out["max"], "failed": float64(failed.Load())}, err
 	}
 }

@@ -1,15 +1,7 @@
 // Command sharding measures entities beside plain actors: asks to entities on another
 // node and on the same one, activations, memory; and how long a leaving host takes, and
 // entities whose host was killed are gone. The README of the benchmarks explains the
-// workloads and the table.
-//
-// The main rows are ordinary code: plain structs, a context with a timeout for each ask, and
-// the default GOMAXPROCS. The rows labelled as tuned have messages that encode themselves, ask
-// with context.Background, and give each of two processes half of the processors.
-//
-// Every figure is the median of several runs, each in fresh processes that form a cluster
-// over the loopback interface. The contenders take turns, so the drift of the machine
-// affects both alike. On another machine, only the ratios are comparable.
+// method.
 package main
 
 import (
@@ -35,7 +27,6 @@ type options struct {
 func main() {
 	var o options
 	o.Define("comma-separated ids of the workloads to run")
-	o.DefineChart()
 	flag.IntVar(&o.entities, "entities", 100_000, "entities on the host that leaves")
 	flag.StringVar(&o.to, "to", "", "internal: the addresses of the hosts")
 	flag.BoolVar(&o.serve, "serve", false, "internal: be a host")
@@ -65,7 +56,7 @@ func (o *options) do() error {
 	if err != nil {
 		return err
 	}
-	return o.Print(rows)
+	return compare.Table(os.Stdout, rows)
 }
 
 func idOf(w workload) string { return w.id }

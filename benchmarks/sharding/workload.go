@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"runtime"
 	"sync"
@@ -53,20 +52,10 @@ type figure struct {
 }
 
 func (w workload) row(f figure, samples map[string][]float64) compare.Row {
-	r := compare.Row{
+	return compare.Row{
 		ID: w.id, What: f.what, Unit: f.unit, Higher: f.higher, Target: f.target, Absolute: f.absolute,
-		Contenders: w.contenders, Samples: samples, Part: "entities: times as good as plain actors (the line)",
+		Contenders: w.contenders, Samples: samples,
 	}
-	if w.contenders[0] == onHalf {
-		r.Part = "default GOMAXPROCS: times as good as half of the processors for each process (the line)"
-	}
-	if w.contenders[0] == unleased {
-		r.Part = "the singleton has a lease: times as good as without (the line)"
-	}
-	if w.contenders[0] == younger {
-		r.Part = "the oldest host ends: times as good as another host (the line)"
-	}
-	return r
 }
 
 // sizes divides the sizes of the workloads.
@@ -77,22 +66,16 @@ func (s sizes) of(full int) int { return max(full/int(s), 200) }
 func workloads(s sizes, onLeaving int) []workload {
 	beside, ends := []string{actors, entities}, []string{younger, oldest}
 	return []workload{
-		{id: "A1", contenders: beside, hosts: 1, run: s.asks(askOrdinary, 30_000, 1, 1000, time.Microsecond),
+		{id: "A1", contenders: beside, hosts: 1, run: s.asks(askOrdinary, 30_000, 1, time.Microsecond),
 			figures: []figure{{what: "ask one of 1000 on another node", unit: "µs", target: 1.1}}},
-		{id: "A1t", contenders: beside, hosts: 1, half: true, run: s.asks(askTuned, 30_000, 1, 1000, time.Microsecond),
+		{id: "A1t", contenders: beside, hosts: 1, half: true, run: s.asks(askTuned, 30_000, 1, time.Microsecond),
 			figures: []figure{{what: "the same, tuned", unit: "µs", target: 1.1}}},
-		{id: "A64", contenders: beside, hosts: 1, run: s.asks(askOrdinary, 500_000, 64, 1000, 0),
+		{id: "A64", contenders: beside, hosts: 1, run: s.asks(askOrdinary, 500_000, 64, 0),
 			figures: []figure{{what: "64 askers of 1000 on another node", unit: "k/s", higher: true, target: 0.85}}},
-		{id: "A64t", contenders: beside, hosts: 1, half: true, run: s.asks(askTuned, 500_000, 64, 1000, 0),
-			figures: []figure{{what: "the same, tuned", unit: "k/s", higher: true, target: 0.85}}},
-		{id: "A64x1", contenders: beside, hosts: 1, run: s.asks(askOrdinary, 500_000, 64, 1, 0),
-			figures: []figure{{what: "64 askers of one on another node", unit: "k/s", higher: true, target: 0.85}}},
-		{id: "G1", contenders: []string{onHalf, onAll}, hosts: 1, run: s.asks(askOrdinary, 30_000, 1, 1000, time.Microsecond),
+		{id: "G1", contenders: []string{onHalf, onAll}, hosts: 1, run: s.asks(askOrdinary, 30_000, 1, time.Microsecond),
 			figures: []figure{{what: "A1 for entities, by processors of each process", unit: "µs", target: 1.3}}},
-		{id: "A0", contenders: beside, run: s.asks(askOrdinary, 1_000_000, 1, 1000, time.Nanosecond),
+		{id: "A0", contenders: beside, run: s.asks(askOrdinary, 1_000_000, 1, time.Nanosecond),
 			figures: []figure{{what: "ask one of 1000 on the same node", unit: "ns", target: 1.1}}},
-		{id: "A0t", contenders: beside, run: s.asks(askTuned, 1_000_000, 1, 1000, time.Nanosecond),
-			figures: []figure{{what: "the same, tuned", unit: "ns", target: 1.1}}},
 		{id: "S", contenders: beside, run: s.start(500_000), figures: []figure{
 			{name: "started", what: "start with the first message", unit: "k/s", higher: true, target: 300, absolute: true},
 			{name: "bytes", what: "memory of an idle one", unit: "B", target: 600, absolute: true},
@@ -145,25 +128,16 @@ func (s setting) refs(ask askFunc, n int) ([]actor.Ref[any], error) {
 
 // askAll asks the refs one after another, n times in all.
 func askAll(ask askFunc, refs []actor.Ref[any], n, askers int) error {
-	errs := make([]error, askers)
-	var all sync.WaitGroup
-	for k := range askers {
-		all.Go(func() {
-			for i := k; i < n && errs[k] == nil; i += askers {
-				errs[k] = ask(refs[i%len(refs)])
-			}
-		})
-	}
-	all.Wait()
-	return errors.Join(errs...)
+	_, err := compare.Each(n, askers, func(i int) error { return ask(refs[i%len(refs)]) })
+	return err
 }
 
-// asks measures asks to a number of targets: the time of one in a unit, or with 0 how many
+// asks measures asks to 1,000 targets: the time of one in a unit, or with 0 how many
 // thousand there are each second.
-func (s sizes) asks(ask askFunc, full, askers, targets int, unit time.Duration) func(setting) (figures, error) {
+func (s sizes) asks(ask askFunc, full, askers int, unit time.Duration) func(setting) (figures, error) {
 	n := s.of(full)
 	return func(set setting) (figures, error) {
-		refs, err := set.refs(ask, targets)
+		refs, err := set.refs(ask, 1000)
 		if err != nil {
 			return nil, err
 		}

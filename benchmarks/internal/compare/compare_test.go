@@ -1,7 +1,6 @@
 package compare_test
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"os"
@@ -66,8 +65,8 @@ func TestMedian(t *testing.T) {
 func rows() []compare.Row {
 	two := map[string][]float64{"bare": {10}, "actor": {20}}
 	return []compare.Row{
-		{ID: "A", What: "round trip", Unit: "µs", Target: 1.5, Contenders: []string{"bare", "actor"}, Samples: two, Part: "first"},
-		{ID: "B", What: "one way", Unit: "k/s", Target: 300, Absolute: true, Higher: true, Contenders: []string{"bare", "actor"}, Samples: two, Part: "second"},
+		{ID: "A", What: "round trip", Unit: "µs", Target: 1.5, Contenders: []string{"bare", "actor"}, Samples: two},
+		{ID: "B", What: "one way", Unit: "k/s", Target: 300, Absolute: true, Higher: true, Contenders: []string{"bare", "actor"}, Samples: two},
 		{ID: "C", What: "memory", Unit: "B", Contenders: []string{"actor"}, Samples: two},
 	}
 }
@@ -85,14 +84,6 @@ func TestTable(t *testing.T) {
 		"B one way bare 10 ±0 % actor 20 ±0 % k/s 2.00 ≥ 300 k/s",
 		"C memory actor 20 ±0 % B –",
 	}, lines)
-}
-
-func TestChart(t *testing.T) {
-	svg := compare.Chart(rows())
-	require.Equal(t, 2, bytes.Count(svg, []byte("<rect")), "all that have a base")
-	for _, want := range []string{"first", ">0.50<", "second", ">2.00<"} {
-		require.Contains(t, string(svg), want)
-	}
 }
 
 func ExampleTable() {

@@ -17,8 +17,6 @@ type Flags struct {
 	Only        string
 	// One is the workload and the contender that a child process runs, separated by commas.
 	One string
-
-	svg string
 }
 
 // Define defines the flags. only is the help of -only.
@@ -27,11 +25,6 @@ func (f *Flags) Define(only string) {
 	flag.IntVar(&f.Scale, "scale", 1, "divide the sizes of the workloads")
 	flag.StringVar(&f.Only, "only", "", only+"; empty: all")
 	flag.StringVar(&f.One, "one", "", "internal: run this workload,contender and print its figures")
-}
-
-// DefineChart defines -svg, for programs that call [Flags.Print].
-func (f *Flags) DefineChart() {
-	flag.StringVar(&f.svg, "svg", "", "write a chart of the ratios to this file")
 }
 
 // Main parses the flags and runs the program. It returns the exit code.
@@ -46,16 +39,6 @@ func (f *Flags) Main(name string, program func() error) int {
 		return 1
 	}
 	return 0
-}
-
-// Print prints the table, and writes the chart if -svg asks for one.
-func (f *Flags) Print(rows []Row) error {
-	if f.svg != "" {
-		if err := os.WriteFile(f.svg, Chart(rows), 0o644); err != nil {
-			return err
-		}
-	}
-	return Table(os.Stdout, rows)
 }
 
 // Measure returns the rows of all workloads, and shows its progress by their ids.

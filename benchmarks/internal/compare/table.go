@@ -4,10 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"text/tabwriter"
-
-	"github.com/troupe-go/troupe/benchmarks/internal/chart"
 )
 
 // Row is one figure of one workload.
@@ -24,8 +21,6 @@ type Row struct {
 	Contenders []string
 	// Samples are the figures of all runs, by contender.
 	Samples map[string][]float64
-	// Part is the title of the part of the chart to which the row belongs.
-	Part string
 }
 
 // Ratio returns the median of the second contender divided by that of the first; 0 if
@@ -78,26 +73,4 @@ func Table(to io.Writer, rows []Row) error {
 		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t\n", r.ID, r.What, base, r.cell(r.Contenders[len(r.Contenders)-1]), r.Unit, ratio, r.target())
 	}
 	return out.Flush()
-}
-
-// Chart returns the ratios as SVG, with a part for each title in the order of the rows.
-func Chart(rows []Row) []byte { return chart.Draw(sections(rows)) }
-
-func sections(rows []Row) (all []chart.Section) {
-	for _, r := range rows {
-		good := r.Ratio()
-		if good == 0 {
-			continue
-		}
-		if !r.Higher {
-			good = 1 / good
-		}
-		at := slices.IndexFunc(all, func(s chart.Section) bool { return s.Title == r.Part })
-		if at < 0 {
-			at = len(all)
-			all = append(all, chart.Section{Title: r.Part})
-		}
-		all[at].Bars = append(all[at].Bars, chart.Bar{Name: r.ID + " " + r.What, Good: good})
-	}
-	return all
 }

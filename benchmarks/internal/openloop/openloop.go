@@ -3,7 +3,6 @@ package openloop
 import (
 	"errors"
 	"math"
-	"runtime"
 	"slices"
 	"time"
 )
@@ -13,11 +12,6 @@ const UnderWayMax = 10_000
 
 // Loop is one measurement. Make one with [New]; it is used once.
 type Loop struct {
-	// Sleeps makes the loop sleep until the next operation is due, which leaves the
-	// processor to others but is some 100 µs late. Default: the loop spins, which is
-	// exact but occupies a processor.
-	Sleeps bool
-
 	n     int
 	gap   float64 // nanoseconds
 	begun time.Time
@@ -40,11 +34,7 @@ func (l *Loop) Drive(send func(i int) error) error {
 	l.begun = time.Now()
 	for i := 0; i < l.n; {
 		if left := l.due(i) - time.Since(l.begun); left > 0 {
-			if l.Sleeps {
-				sleep(left)
-			} else {
-				runtime.Gosched()
-			}
+			sleep(left)
 			continue
 		}
 		if err := send(i); err != nil {
@@ -80,23 +70,14 @@ func (l *Loop) Each(ask func(i int) error) error {
 	return err
 }
 
-// Steady returns the times of the operations that fit (nil: all), without the first
-// tenth, in which heaps grow and workers wake.
-func (l *Loop) Steady(fits func(i int) bool) []time.Duration {
-	var out []time.Duration
-	for i := l.n / 10; i < l.n; i++ {
-		if fits == nil || fits(i) {
-			out = append(out, l.each[i])
-		}
-	}
-	return out
-}
+// Steady returns the times of the operations without the first tenth, in which heaps grow and workers wake.
+func (l *Loop) Steady() []time.Duration { return l.each[l.n/10:] }
 
-// Percentiles returns p50, p99, p99.9 and max in a unit. There must be at least one time.
+// Percentiles returns p50, p99 and max in a unit. There must be at least one time.
 func Percentiles(each []time.Duration, unit time.Duration) map[string]float64 {
 	s := slices.Sorted(slices.Values(each))
 	out := map[string]float64{}
-	for name, part := range map[string]float64{"p50": 0.5, "p99": 0.99, "p99.9": 0.999, "max": 1} {
+	for name, part := range map[string]float64{"p50": 0.5, "p99": 0.99, "max": 1} {
 		out[name] = float64(s[max(int(math.Ceil(part*float64(len(s))))-1, 0)]) / float64(unit)
 	}
 	return out

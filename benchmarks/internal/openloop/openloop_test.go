@@ -19,27 +19,22 @@ func Example() {
 		asked.Add(1)
 		return nil
 	})
-	fmt.Println(asked.Load(), err, len(openloop.Percentiles(l.Steady(nil), time.Microsecond)))
-	// Output: 100 <nil> 4
+	fmt.Println(asked.Load(), err, len(openloop.Percentiles(l.Steady(), time.Microsecond)))
+	// Output: 100 <nil> 3
 }
 
 func TestNoneIsSentBeforeItIsDue(t *testing.T) {
-	for _, sleeps := range []bool{false, true} {
-		t.Run(fmt.Sprintf("sleeps: %v", sleeps), func(t *testing.T) {
-			l := openloop.New(200, 10_000)
-			l.Sleeps = sleeps
-			next := 0
-			require.NoError(t, l.Drive(func(i int) error {
-				require.Equal(t, next, i)
-				next++
-				l.Done(i)
-				return nil
-			}))
-			require.Equal(t, l.Len(), next)
-			for _, took := range l.Steady(nil) {
-				require.GreaterOrEqual(t, took, time.Duration(0))
-			}
-		})
+	l := openloop.New(200, 10_000)
+	next := 0
+	require.NoError(t, l.Drive(func(i int) error {
+		require.Equal(t, next, i)
+		next++
+		l.Done(i)
+		return nil
+	}))
+	require.Equal(t, l.Len(), next)
+	for _, took := range l.Steady() {
+		require.GreaterOrEqual(t, took, time.Duration(0))
 	}
 }
 
@@ -53,9 +48,7 @@ func TestAHeldUpSenderMakesTheOthersLate(t *testing.T) {
 		l.Done(i)
 		return nil
 	}))
-	late := l.Steady(func(i int) bool { return i == n/2 })
-	require.Len(t, late, 1)
-	require.Greater(t, late[0], held/2, "it was due after 5 ms")
+	require.Greater(t, l.Steady()[n/2-n/10], held/2, "it was due after 5 ms")
 }
 
 func TestErrors(t *testing.T) {
@@ -82,5 +75,5 @@ func TestPercentiles(t *testing.T) {
 	for n := range 1000 {
 		each = append(each, time.Duration(1000-n)*time.Microsecond)
 	}
-	require.Equal(t, map[string]float64{"p50": 500, "p99": 990, "p99.9": 999, "max": 1000}, openloop.Percentiles(each, time.Microsecond))
+	require.Equal(t, map[string]float64{"p50": 500, "p99": 990, "max": 1000}, openloop.Percentiles(each, time.Microsecond))
 }

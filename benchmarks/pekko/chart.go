@@ -1,0 +1,49 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"html"
+
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+)
+
+// Measures of the chart, in pixels.
+const (
+	chartLeft  = 400
+	chartWidth = 520
+	chartLine  = 26
+	chartHead  = 40
+)
+
+// speed returns how many times as fast as Pekko Troupe is, whatever the row's unit.
+func speed(r compare.Row) float64 {
+	if r.Higher {
+		return r.Ratio()
+	}
+	return 1 / r.Ratio()
+}
+
+// chart draws a bar for each row as SVG. Pekko's speed is a dashed line.
+func chart(rows []compare.Row) []byte {
+	most := 1.0
+	for _, r := range rows {
+		most = max(most, speed(r))
+	}
+	bottom := chartHead + chartLine*len(rows)
+	var out bytes.Buffer
+	fmt.Fprintf(&out, `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" font-family="sans-serif" font-size="12">`,
+		chartLeft+chartWidth+80, bottom+20)
+	out.WriteString(`<style>text{fill:#222}rect{fill:#3b6ea5}line{stroke:#c33}`)
+	out.WriteString(`@media(prefers-color-scheme:dark){text{fill:#ddd}rect{fill:#6fa3d8}}</style>`)
+	fmt.Fprintf(&out, `<text x="%d" y="22">Troupe's speed as a multiple of Pekko's</text>`, chartLeft)
+	for i, r := range rows {
+		y, length := chartHead+i*chartLine, speed(r)/most*chartWidth
+		fmt.Fprintf(&out, `<text x="%d" y="%d" text-anchor="end">%s</text>`, chartLeft-8, y+15, html.EscapeString(r.ID+" "+r.What))
+		fmt.Fprintf(&out, `<rect x="%d" y="%d" width="%.1f" height="%d"/>`, chartLeft, y, length, chartLine-6)
+		fmt.Fprintf(&out, `<text x="%.1f" y="%d">%.2f</text>`, chartLeft+length+6, y+15, speed(r))
+	}
+	x := chartLeft + chartWidth/most
+	fmt.Fprintf(&out, `<line x1="%.1f" y1="%d" x2="%.1f" y2="%d" stroke-dasharray="4 3"/></svg>`+"\n", x, chartHead-6, x, bottom)
+	return out.Bytes()
+}
