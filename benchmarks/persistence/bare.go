@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -160,14 +159,11 @@ func (d *pgxDriver) scan(ctx context.Context, id string) (int, error) {
 
 func (d *pgxDriver) close(ctx context.Context) error { return d.conn.Close(ctx) }
 
-// seed appends n events to each id, in large transactions.
-func seed(ctx context.Context, s persistence.Journal, ids, n int) error {
+// seed appends n events to the first id, in large transactions.
+func seed(ctx context.Context, s persistence.Journal, n int) (err error) {
 	const most = 5000
-	_, err := compare.Each(ids, 64, func(i int) (err error) {
-		for from := 1; from <= n && err == nil; from += most {
-			err = s.Append(ctx, idOf(i), epoch, stored(from, min(from+most-1, n)))
-		}
-		return err
-	})
+	for from := 1; from <= n && err == nil; from += most {
+		err = s.Append(ctx, idOf(0), epoch, stored(from, min(from+most-1, n)))
+	}
 	return err
 }

@@ -1,5 +1,5 @@
 // Command persistence measures event-sourced entities on SQLite, and on PostgreSQL where it
-// is installed: appends, recoveries, projections and memory. Appends and recoveries are
+// is installed: appends, recoveries and memory. Appends and recoveries are
 // compared with the bare database driver on the same tables. The README of the benchmarks
 // explains the method. Each run has a new database.
 package main

@@ -46,7 +46,7 @@ func TestWants(t *testing.T) {
 		}
 		return n
 	}
-	require.Equal(t, []int{13, 2, 6, 3}, []int{count(""), count("A"), count("sqlite"), count("R,M")})
+	require.Equal(t, []int{7, 2, 3, 3}, []int{count(""), count("A"), count("sqlite"), count("R,M")})
 }
 
 func TestRowsCompareWithTheBareDriverIfItHasTheFigure(t *testing.T) {

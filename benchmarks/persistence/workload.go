@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,14 +34,13 @@ type setting struct {
 type workload struct {
 	id, on, what, unit string
 	higher             bool     // higher figures are better
-	target             float64  // for the ratio to the bare driver; without that contender, for the figure itself
-	targetOf           string   // the figure that has the target
+	target             float64  // for the ratio to the bare driver
 	contenders         []string // in the order of their runs: the bare driver takes over the journal's batches
 	run                func(ctx context.Context, s setting) (figures, error)
 }
 
 // figureOrder is the order of the figures of a workload.
-var figureOrder = []string{"", "batch", "p50", "p99", "max", "heap"}
+var figureOrder = []string{"", "batch"}
 
 // rows returns a row for each contender that has the figure, compared with the bare driver if possible.
 func (w workload) rows(figure string, samples map[string][]float64) (rows []compare.Row) {
@@ -50,15 +48,14 @@ func (w workload) rows(figure string, samples map[string][]float64) (rows []comp
 		if samples[c] == nil {
 			continue
 		}
-		r := compare.Row{ID: w.id + " " + w.on, What: w.what, Higher: w.higher, Contenders: []string{c}, Samples: samples}
-		r.Unit = cmp.Or(map[string]string{"batch": "writes", "heap": "MB"}[figure], w.unit)
-		if figure != "" {
-			r.What += ", " + figure
+		r := compare.Row{ID: w.id + " " + w.on, What: w.what, Unit: w.unit, Higher: w.higher, Contenders: []string{c}, Samples: samples}
+		if figure == "batch" {
+			r.What, r.Unit = w.what+", batch", "writes"
 		}
 		if samples[bare] != nil {
 			r.Contenders = []string{bare, c}
 		}
-		if c == entities && figure == w.targetOf {
+		if c == entities && figure == "" {
 			r.Target = w.target
 		}
 		rows = append(rows, r)
@@ -83,12 +80,6 @@ func workloads(scale int) []workload {
 				contenders: beside, run: s.appends(1, 2000)},
 			workload{id: "R", on: on, what: "recovery of 100,000 events", unit: "k/s", higher: true, target: 0.5,
 				contenders: beside, run: s.recovery},
-			workload{id: "L", on: on, what: "from command to projection at 5,000/s", unit: "ms", target: 100, targetOf: "p99",
-				contenders: []string{entities}, run: s.lag},
-			workload{id: "X", on: on, what: "exactly-once projection", unit: "k/s", higher: true, target: 20,
-				contenders: []string{entities}, run: s.project},
-			workload{id: "T", on: on, what: "reminders due while 1,000,000 wait", unit: "ms late", target: 10, targetOf: "heap",
-				contenders: []string{entities}, run: s.remind},
 		)
 	}
 	return append(all, workload{id: "M", on: database.None, what: "an idle entity", unit: "B", contenders: []string{entities, bare}, run: s.memory})
@@ -168,13 +159,13 @@ func appendEach(ctx context.Context, set setting, ids, each int) (took time.Dura
 	return time.Since(begun), float64(ids*each) / float64(max(commits.Load(), 1)), err
 }
 
-// seeded opens a journal with the same number of events for each id.
-func seeded(ctx context.Context, db database.Database, ids, each int) (database.Store, error) {
+// seeded opens a journal with events of one id.
+func seeded(ctx context.Context, db database.Database, events int) (database.Store, error) {
 	s, err := db.Open(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := errors.Join(seed(ctx, s, ids, each), s.Close(), db.Analyze(ctx)); err != nil {
+	if err := errors.Join(seed(ctx, s, events), s.Close(), db.Analyze(ctx)); err != nil {
 		return nil, err
 	}
 	return db.Open(ctx)
@@ -183,7 +174,7 @@ func seeded(ctx context.Context, db database.Database, ids, each int) (database.
 // recovery measures how fast the events of one entity are read.
 func (s sizes) recovery(ctx context.Context, set setting) (got figures, err error) {
 	n := s.of(100_000)
-	store, err := seeded(ctx, set.db, 1, n)
+	store, err := seeded(ctx, set.db, n)
 	if err != nil {
 		return nil, err
 	}

@@ -1,11 +1,9 @@
-// Command sharding measures entities beside plain actors: asks to entities on another
-// node and on the same one, activations, memory; and how long a leaving host takes, and
-// entities whose host was killed are gone. The README of the benchmarks explains the
-// method.
+// Command sharding measures entities beside plain actors: asks on the same node and on another node,
+// activations and memory. It also measures how long failover takes after a host was killed. The
+// README of the benchmarks explains the method.
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -18,7 +16,6 @@ import (
 // options are the flags.
 type options struct {
 	compare.Flags
-	entities int
 
 	to    string // for the processes that this one starts
 	serve bool
@@ -27,20 +24,16 @@ type options struct {
 func main() {
 	var o options
 	o.Define("comma-separated ids of the workloads to run")
-	flag.IntVar(&o.entities, "entities", 100_000, "entities on the host that leaves")
 	flag.StringVar(&o.to, "to", "", "internal: the addresses of the hosts")
 	flag.BoolVar(&o.serve, "serve", false, "internal: be a host")
 	os.Exit(o.Main("sharding", o.do))
 }
 
 func (o *options) do() error {
-	if o.entities < 1 {
-		return errors.New("-entities must be above zero")
-	}
 	if o.serve {
 		return host(compare.Addrs(o.to))
 	}
-	all, err := chosen(workloads(sizes(o.Scale), o.entities), o.Only)
+	all, err := chosen(workloads(sizes(o.Scale)), o.Only)
 	if err != nil {
 		return err
 	}
@@ -96,5 +89,5 @@ func (o options) sample(w workload, contender string) (figures, error) {
 		defer os.RemoveAll(dir)
 		env = append(env, variable+"="+dir)
 	}
-	return compare.RunWithHosts(w.hosts, env, "-scale", fmt.Sprint(o.Scale), "-entities", fmt.Sprint(o.entities), "-only", w.id, "-one", w.id+","+contender)
+	return compare.RunWithHosts(w.hosts, env, "-scale", fmt.Sprint(o.Scale), "-only", w.id, "-one", w.id+","+contender)
 }

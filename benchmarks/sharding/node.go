@@ -30,8 +30,8 @@ const (
 // arrive is told to a new actor or entity of the same process.
 type arrive struct{ all *sync.WaitGroup }
 
-// end tells a host to leave the cluster, or to be killed.
-type end struct{ Killed bool }
+// end tells a host to kill its process.
+type end struct{}
 
 // answering is the behaviour of all actors and entities. It has no state, so what an idle
 // one takes is the runtime's.
@@ -131,15 +131,12 @@ func startHost(seeds []string) (*node, error) {
 		}
 	}
 	_, err = n.sys.Spawn("end", func() actor.Actor {
-		return actor.Func(func(ctx *actor.Context) {
-			if m, ok := ctx.Message().(end); ok && m.Killed {
-				self, err := os.FindProcess(os.Getpid())
-				if err == nil {
-					err = self.Kill()
-				}
-				panic(err)
+		return actor.Func(func(*actor.Context) {
+			self, err := os.FindProcess(os.Getpid())
+			if err == nil {
+				err = self.Kill()
 			}
-			n.sys.BeginStop("it is told to leave")
+			panic(err)
 		})
 	})
 	return n, err

@@ -63,7 +63,7 @@ type sizes int
 
 func (s sizes) of(full int) int { return max(full/int(s), 200) }
 
-func workloads(s sizes, onLeaving int) []workload {
+func workloads(s sizes) []workload {
 	beside, ends := []string{actors, entities}, []string{younger, oldest}
 	return []workload{
 		{id: "A1", contenders: beside, hosts: 1, run: s.asks(askOrdinary, 30_000, 1, time.Microsecond),
@@ -79,11 +79,6 @@ func workloads(s sizes, onLeaving int) []workload {
 		{id: "S", contenders: beside, run: s.start(500_000), figures: []figure{
 			{name: "started", what: "start with the first message", unit: "k/s", higher: true, target: 300, absolute: true},
 			{name: "bytes", what: "memory of an idle one", unit: "B", target: 600, absolute: true},
-		}},
-		{id: "L", contenders: ends, hosts: 2, run: s.leave(onLeaving), figures: []figure{
-			{name: "took", what: fmt.Sprintf("a host with %d entities leaves", s.of(onLeaving)), unit: "ms", target: 2000, absolute: true},
-			{name: "max", what: "slowest ask meanwhile", unit: "ms"},
-			{name: "failed", what: "asks that fail", unit: ""},
 		}},
 		{id: "K", contenders: ends, hosts: 2, run: killed, figures: []figure{
 			{what: "kill -9 of a host, until its entities answer", unit: "s", target: 12, absolute: true, slowest: true},

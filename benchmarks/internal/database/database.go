@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"github.com/jackc/pgx/v5"
-	_ "github.com/jackc/pgx/v5/stdlib" // the driver for the tables of projections
 
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/postgres"
@@ -29,7 +28,6 @@ const (
 // Store is what both journals have in common.
 type Store interface {
 	persistence.Journal
-	persistence.ReadJournal
 	persistence.Notifier
 	Close() error
 }
@@ -104,19 +102,6 @@ func (db Database) Open(ctx context.Context) (Store, error) {
 		return postgres.Open(ctx, db.URL(), postgres.Config{})
 	}
 	return sqlite.Open(db.File("journal.db"), sqlite.Config{})
-}
-
-// Tables opens a database for what projections write: the journal's on PostgreSQL, a second
-// File on SQLite.
-func (db Database) Tables() (*sql.DB, error) {
-	if db.On == Postgres {
-		pool, err := sql.Open("pgx", db.URL())
-		if err == nil {
-			pool.SetMaxOpenConns(8)
-		}
-		return pool, err
-	}
-	return OpenFile(db.File("tables.db"))
 }
 
 // OpenFile opens an SQLite file with the settings of the journal.
