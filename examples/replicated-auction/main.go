@@ -17,9 +17,10 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/examples/internal/database"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/postgres"
 	"github.com/troupe-go/troupe/persistence/replicated"
+	"github.com/troupe-go/troupe/persistence/sqlite"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -103,20 +104,21 @@ type world struct {
 // zone is a node with its own database.
 type zone struct {
 	sys     *actor.System
-	db      *database.DB
+	db      persistence.DurableStore
 	auction actor.Ref[Command]
 }
 
 func (w *world) open(ctx context.Context, name string) (*zone, error) {
 	data, registry := w.data, codec.NewRegistry()
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	var driver persistence.Driver = postgres.Driver{}
 	if !strings.Contains(data, "://") {
-		data = filepath.Join(data, name+".db")
+		driver, data = sqlite.Driver{}, "sqlite://"+filepath.Join(data, name+".db")
 	}
 	if err := register(registry); err != nil {
 		return nil, err
 	}
-	db, err := database.Open(ctx, data)
+	db, err := driver.OpenStore(ctx, persistence.Location{URL: data})
 	if err != nil {
 		return nil, err
 	}
