@@ -9,6 +9,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -70,7 +71,7 @@ func run(in io.Reader, out io.Writer, args []string) error {
 	name := flags.String("name", "ada", "who you are")
 	listen := flags.String("listen", "127.0.0.1:0", "address to listen on")
 	peer := flags.String("peer", "", "address of the other one; empty: wait for it")
-	dir := flags.String("tls", "", "use TLS, with a test authority in this directory, which is created if it is missing")
+	tls := flags.String("tls", "", "encrypt: PEM files of the node's certificate, its key and the trusted authorities, with commas")
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
@@ -88,8 +89,12 @@ func run(in io.Reader, out io.Writer, args []string) error {
 	}
 	defer func() { _ = sys.Stop(context.Background()) }()
 	cfg := remote.Config{Listen: *listen}
-	if *dir != "" {
-		keys, err := testKeys(*dir, *name)
+	if *tls != "" {
+		files := strings.Split(*tls, ",")
+		if len(files) != 3 {
+			return fmt.Errorf("-tls names %d files and needs three: certificate, key, authorities", len(files))
+		}
+		keys, err := transport.LoadKeys(files[0], files[1], files[2])
 		if err != nil {
 			return err
 		}

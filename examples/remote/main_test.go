@@ -2,19 +2,23 @@ package main
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
 func TestMain(m *testing.M) { multinode.Main(m, main) }
 
 func TestTwoTerminals(t *testing.T) {
-	for title, more := range map[string][]string{"plain": nil, "TLS": {"-tls", filepath.Join(t.TempDir(), "keys")}} {
+	ca, dir := testca.New("127.0.0.1"), testca.Dir(t.TempDir())
+	require.NoError(t, dir.Trust(ca))
+	require.NoError(t, dir.Show(ca.Issue()))
+	cert, key, authorities := dir.Files()
+	for title, more := range map[string][]string{"plain": nil, "TLS": {"-tls", cert + "," + key + "," + authorities}} {
 		t.Run(title, func(t *testing.T) {
 			const next = ".*"
 			typeIn := func(p *multinode.Process, text string) {
