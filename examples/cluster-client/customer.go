@@ -9,9 +9,9 @@ import (
 	"github.com/troupe-go/troupe/client"
 )
 
-// newCustomer returns a system that is no part of the cluster. It passes on the address of each node
+// newCustomer returns a system that is no part of the cluster. It prints the address of each node
 // that its client connects to.
-func newCustomer(connected chan<- string) (*actor.System, error) {
+func newCustomer() (*actor.System, error) {
 	logger := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelError}))
 	sys, err := actor.NewSystem("customer", actor.Config{Logger: logger})
 	if err != nil {
@@ -24,7 +24,6 @@ func newCustomer(connected chan<- string) (*actor.System, error) {
 		return actor.Func(func(ctx *actor.Context) {
 			if e, ok := ctx.Message().(client.Connected); ok {
 				fmt.Println("connected to", e.Addr)
-				connected <- e.Addr
 			}
 		})
 	})
@@ -40,8 +39,8 @@ type reader struct{}
 // Receive gets what is published in the cluster.
 func (reader) Receive(_ *actor.Context, offer string) { fmt.Println("offer:", offer) }
 
-// hear subscribes an actor of this process to a topic of the cluster.
-func hear(sys *actor.System, shop *client.Client) error {
+// subscribe connects an actor of this process to a topic of the cluster.
+func subscribe(sys *actor.System, shop *client.Client) error {
 	ref, err := actor.SpawnTyped(sys, "reader", func() actor.Receiver[string] { return reader{} })
 	if err != nil {
 		return err

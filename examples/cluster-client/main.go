@@ -1,85 +1,53 @@
 // Command cluster-client orders from a shop that is a cluster, without being a member of it.
-// In the middle, the node that it is connected to is killed.
+// With -contacts it is the client, and otherwise a node of the shop.
 package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
-	"maps"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client"
 	"github.com/troupe-go/troupe/examples/internal/node"
-	"github.com/troupe-go/troupe/examples/internal/terminal"
 )
 
 func main() {
 	flags := node.Flags{Cluster: "shop", Listen: "127.0.0.1:0", Quiet: true}
 	flags.Define(flag.CommandLine)
-	name := flag.String("name", "", "be a node of the shop; without it, start a shop and be its client")
+	contacts := flag.String("contacts", "", "be a client of the gateways at these addresses, with commas")
+	every := flag.Duration("every", time.Second, "time between two orders of the client")
 	flag.Parse()
-	if *name != "" {
+	if *contacts == "" {
 		serve(flags)
-		return
-	}
-	nodes, err := terminal.Open("store", "door1", "door2")
-	if err != nil {
-		log.Fatal(err)
-	}
-	err = order(nodes[1:])
-	nodes.Close()
-	if err != nil {
-		log.Fatal(err)
+	} else {
+		log.Fatal(order(strings.Split(*contacts, ","), *every))
 	}
 }
 
-// order orders pens ten times. After the fifth order it kills the door that it came through.
-func order(doors terminal.Terminals) error {
-	at := map[string]*terminal.Terminal{}
-	for _, door := range doors {
-		addr, err := door.Line(`clients at (\S+)`)
-		if err != nil {
-			return err
-		}
-		at[addr] = door
-	}
-	connected := make(chan string, 10)
-	sys, err := newCustomer(connected)
+// order orders pens until the process ends. It returns only if the client can't start.
+func order(contacts []string, every time.Duration) error {
+	sys, err := newCustomer()
 	if err != nil {
 		return err
 	}
-	ctx := context.Background()
-	defer func() { _ = sys.Stop(ctx) }()
-	shop, err := client.Start(sys, client.Config{Contacts: slices.Collect(maps.Keys(at))})
+	shop, err := client.Start(sys, client.Config{Contacts: contacts})
 	if err != nil {
 		return err
 	}
-	if err := hear(sys, shop); err != nil {
+	if err := subscribe(sys, shop); err != nil {
 		return err
 	}
-
 	clerk := client.Singleton[Next](shop, "clerk")
 	pens := client.Entity[Take](shop, "article", "pens")
-	for n := 1; n <= 10; n++ {
-		err := orderPen(ctx, clerk, pens)
-		for errors.Is(err, client.ErrDisconnected) { // the door was gone before the client knew
-			err = orderPen(ctx, clerk, pens)
-		}
-		if err != nil {
-			return err
-		}
-		if n == 5 {
-			if err := at[<-connected].Kill(); err != nil {
-				return err
-			}
+	for ; ; time.Sleep(every) {
+		if err := orderPen(context.Background(), clerk, pens); err != nil {
+			fmt.Println("failed:", err) // after client.ErrDisconnected, the order may have been handled
 		}
 	}
-	return nil
 }
 
 func orderPen(ctx context.Context, clerk actor.Ref[Next], pens actor.Ref[Take]) error {

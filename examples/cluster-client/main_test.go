@@ -1,6 +1,9 @@
 package main
 
 import (
+	"maps"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,11 +13,24 @@ import (
 
 func TestMain(m *testing.M) { multinode.Main(m, main) }
 
-// The client takes all ten orders, whatever happens to the door that it came through.
-func TestTheClientGoesOn(t *testing.T) {
-	p := multinode.New(t, multinode.Config{}).Start("cluster-client", multinode.Self())
-	p.Line(`^order 5 took`)
-	p.Line(`^door\d is killed`)
-	p.Line(`^order 10 took`)
-	require.Zero(t, p.Wait())
+func TestTheClientFailsOverToAnotherGateway(t *testing.T) {
+	nodes := multinode.New(t, multinode.Config{})
+	after := func(p *multinode.Process, prefix string) string {
+		return strings.TrimPrefix(p.Line("^"+prefix), prefix)
+	}
+	seed := after(nodes.Start("store", multinode.Self()), "node at ")
+	gateways := map[string]*multinode.Process{}
+	for _, name := range []string{"gateway1", "gateway2"} {
+		p := nodes.Start(name, multinode.Self("-seeds", seed))
+		gateways[after(p, "clients at ")] = p
+	}
+	contacts := strings.Join(slices.Sorted(maps.Keys(gateways)), ",")
+	customer := nodes.Start("customer", multinode.Self("-contacts", contacts, "-every", "20ms"))
+	first := after(customer, "connected to ")
+	customer.Line(`^offer: only \d+ pens left`)
+	customer.Line(`^order \d+ took`)
+
+	gateways[first].Kill()
+	require.NotEqual(t, first, after(customer, "connected to "))
+	customer.Line(`^order \d+ took`)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/examples/internal/node"
-	"github.com/troupe-go/troupe/examples/internal/terminal"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/receptionist"
 	"github.com/troupe-go/troupe/sharding"
@@ -31,7 +30,7 @@ type Take struct {
 	N int
 }
 
-// offers is a topic that all clients hear.
+// offers is a topic that all clients subscribe to.
 const offers = pubsub.Topic[string]("offers")
 
 // register names what travels between the shop and its clients.
@@ -59,12 +58,11 @@ func (a *article) Receive(ctx *actor.Context, m Take) {
 	a.left -= m.N
 	actor.Reply(ctx, m, a.left)
 	if a.left%3 == 0 {
-		_ = offers.Publish(ctx.System(), fmt.Sprintf("only %d %s left!", a.left, a.name)) // nobody may hear it
+		_ = offers.Publish(ctx.System(), fmt.Sprintf("only %d %s left!", a.left, a.name)) // there may be no subscriber
 	}
 }
 
-// serve runs a node of the shop. The first one has the stock and the clerk; the others are doors for
-// clients.
+// serve runs a node of the shop. The first one has the stock and the clerk; all nodes have a gateway.
 func serve(flags node.Flags) {
 	runner, err := flags.Runner()
 	if err != nil {
@@ -82,7 +80,6 @@ func serve(flags node.Flags) {
 	runner.Up = func(_ context.Context, cl *cluster.Cluster) error {
 		fmt.Println("node at", cl.Self().Addr)
 		fmt.Println("clients at", gate.Addr())
-		terminal.LeaveAtEOF(cl) // the shop closes when the client ends
 		return nil
 	}
 	node.Main(runner)
@@ -94,7 +91,7 @@ func open(cl *cluster.Cluster) (*gateway.Gateway, error) {
 		return nil, err
 	}
 	articles, err := sharding.Start(cl, sharding.Config[Take]{
-		Name: "article", Role: "store", New: func(e *sharding.Entity) actor.Receiver[Take] { return &article{e.ID(), 20} },
+		Name: "article", Role: "store", New: func(e *sharding.Entity) actor.Receiver[Take] { return &article{e.ID(), 1000} },
 	})
 	if err != nil {
 		return nil, err
