@@ -66,7 +66,7 @@ func (c *client) close() {
 	}
 }
 
-// pick returns the next endpoint in turn that is not resting and is not the endpoint not.
+// pick returns the next endpoint in turn that is not in backoff and differs from the argument.
 // If there is none, it returns the next one in turn.
 func (c *client) pick(not *endpoint) *endpoint {
 	turn := int(c.next.Add(1) % uint64(len(c.endpoints)))

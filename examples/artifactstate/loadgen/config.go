@@ -1,6 +1,7 @@
 package loadgen
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -42,8 +43,7 @@ type Config struct {
 	// Name is part of the users' names, so that each run starts with unused pairs. Default:
 	// a random name.
 	Name string
-	// Progress receives a progress bar if it is a terminal, and otherwise a line every ten
-	// seconds. Default nil: no progress is shown.
+	// Progress receives a line every two seconds. Default nil: no progress is shown.
 	Progress io.Writer
 	// Observe is called for every finished request, from many goroutines at once. It may be
 	// nil.
@@ -77,24 +77,16 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-func or[T comparable](value, otherwise T) T {
-	var zero T
-	if value == zero {
-		return otherwise
-	}
-	return value
-}
-
 // filled returns c with its defaults.
 func (c Config) filled() Config {
-	c.Users = or(c.Users, 1000)
-	c.PairsPerUser = or(c.PairsPerUser, 4)
-	c.Duration = or(c.Duration, time.Minute)
-	c.Ramp = max(or(c.Ramp, c.Duration/4), 0)
-	c.Rate = or(c.Rate, float64(c.Users))
-	c.Timeout = or(c.Timeout, 10*time.Second)
-	c.LateWithin = or(c.LateWithin, 5*time.Second)
-	c.OutstandingMax = or(c.OutstandingMax, 20_000)
+	c.Users = cmp.Or(c.Users, 1000)
+	c.PairsPerUser = cmp.Or(c.PairsPerUser, 4)
+	c.Duration = cmp.Or(c.Duration, time.Minute)
+	c.Ramp = max(cmp.Or(c.Ramp, c.Duration/4), 0)
+	c.Rate = cmp.Or(c.Rate, float64(c.Users))
+	c.Timeout = cmp.Or(c.Timeout, 10*time.Second)
+	c.LateWithin = cmp.Or(c.LateWithin, 5*time.Second)
+	c.OutstandingMax = cmp.Or(c.OutstandingMax, 20_000)
 	targets := make([]string, len(c.Targets))
 	for i, target := range c.Targets {
 		targets[i] = strings.TrimRight(target, "/")

@@ -1,6 +1,7 @@
 package loadgen
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/rand/v2"
@@ -52,11 +53,11 @@ func New(config Config) (*Generator, error) {
 		return nil, err
 	}
 	c := config.filled()
-	c.Seed = or(c.Seed, rand.Uint64()|1)
+	c.Seed = cmp.Or(c.Seed, rand.Uint64()|1)
 	g := &Generator{config: c, client: newClient(c), record: newRecorder(c), random: rand.New(rand.NewPCG(c.Seed, 0))}
 	// The name doesn't depend on the seed: a second run with the same seed needs unused
 	// pairs too.
-	name := or(c.Name, fmt.Sprintf("%08x", rand.Uint32()))
+	name := cmp.Or(c.Name, fmt.Sprintf("%08x", rand.Uint32()))
 	for u := range c.Users {
 		for a := range c.PairsPerUser {
 			// Spaces and slashes test whether the service escapes user ids correctly.

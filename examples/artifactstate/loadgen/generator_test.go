@@ -1,7 +1,6 @@
 package loadgen
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -328,12 +327,8 @@ func TestValidateNamesWhatIsWrong(t *testing.T) {
 func TestProgressLines(t *testing.T) {
 	g, err := New(Config{Targets: []string{"http://127.0.0.1:1"}, Duration: 40 * time.Second})
 	require.NoError(t, err)
-	require.False(t, isTerminal(&bytes.Buffer{}))
-	line := g.progressLine(10*time.Second, false)
-	require.True(t, strings.HasSuffix(line, "wrong 0\n") && strings.HasPrefix(line, " 10s of 40s"), line)
-	bar := g.progressLine(20*time.Second, true)
-	require.Contains(t, bar, strings.Repeat("█", 12)+strings.Repeat("░", 12)+" ")
-	require.NotContains(t, bar, "\n")
+	line := g.progressLine(10 * time.Second)
+	require.True(t, strings.HasSuffix(line, "wrong 0") && strings.HasPrefix(line, " 10s of 40s"), line)
 }
 
 func TestAnswersAreReadStrictly(t *testing.T) {

@@ -2,40 +2,28 @@ package loadgen
 
 import (
 	"fmt"
-	"io"
-	"os"
-	"strings"
 	"sync"
 	"time"
-
-	"github.com/mattn/go-isatty"
 )
 
-// startProgress shows the progress of the run until stop is called: a moving bar on a
-// terminal, a line every ten seconds elsewhere.
+// progressInterval is the time between two lines of progress.
+const progressInterval = 2 * time.Second
+
+// startProgress prints the progress of the run until stop is called.
 func (g *Generator) startProgress(start time.Time) (stop func()) {
-	w := g.config.Progress
-	if w == nil {
+	if g.config.Progress == nil {
 		return func() {}
-	}
-	terminal := isTerminal(w)
-	every := 10 * time.Second
-	if terminal {
-		every = 100 * time.Millisecond
 	}
 	done := make(chan struct{})
 	var shown sync.WaitGroup
 	shown.Go(func() {
-		ticker := time.NewTicker(every)
+		ticker := time.NewTicker(progressInterval)
 		defer ticker.Stop()
 		for {
 			select {
 			case <-ticker.C:
-				fmt.Fprint(w, g.progressLine(time.Since(start), terminal))
+				fmt.Fprintln(g.config.Progress, g.progressLine(time.Since(start)))
 			case <-done:
-				if terminal {
-					fmt.Fprint(w, "\r\x1b[K")
-				}
 				return
 			}
 		}
@@ -43,21 +31,9 @@ func (g *Generator) startProgress(start time.Time) (stop func()) {
 	return func() { close(done); shown.Wait() }
 }
 
-// progressLine returns the bar at one moment.
-func (g *Generator) progressLine(since time.Duration, terminal bool) string {
+func (g *Generator) progressLine(since time.Duration) string {
 	ok, failed, wrong, p99 := g.record.now()
-	done := min(since.Seconds()/g.config.Duration.Seconds(), 1)
-	status := fmt.Sprintf("%3.0fs of %.0fs  %d users  %.0f/s  p99 %s  outstanding %d  failed %d  wrong %d", since.Seconds(), g.config.Duration.Seconds(),
-		g.users.Load(), float64(ok)/max(since.Seconds(), 0.001), short(p99), g.outstanding.Load(), failed, wrong)
-	if !terminal {
-		return status + "\n"
-	}
-	const width = 24
-	full := int(done * width)
-	return "\r\x1b[K" + strings.Repeat("█", full) + strings.Repeat("░", width-full) + " " + status
-}
-
-func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && (isatty.IsTerminal(f.Fd()) || isatty.IsCygwinTerminal(f.Fd()))
+	return fmt.Sprintf("%3.0fs of %.0fs  %d users  %.0f/s  p99 %s  outstanding %d  failed %d  wrong %d",
+		since.Seconds(), g.config.Duration.Seconds(), g.users.Load(), float64(ok)/since.Seconds(),
+		short(p99), g.outstanding.Load(), failed, wrong)
 }

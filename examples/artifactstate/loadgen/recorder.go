@@ -33,8 +33,8 @@ type recorder struct {
 	width     time.Duration // of an interval
 	all       *hdrhistogram.Histogram
 	failed    *hdrhistogram.Histogram
-	routes    map[string]*routeRecord
-	intervals []*intervalRecord
+	routes    map[string]*tally
+	intervals []*tally
 	errors    map[string]int64
 	wrong     []string
 	wrongs    int64
@@ -42,12 +42,8 @@ type recorder struct {
 	marks     []Mark
 }
 
-type routeRecord struct {
-	latency *hdrhistogram.Histogram
-	errors  int64
-}
-
-type intervalRecord struct {
+// tally has the outcomes of one route or one interval.
+type tally struct {
 	latency *hdrhistogram.Histogram
 	errors  int64
 }
@@ -58,7 +54,7 @@ func newRecorder(c Config) *recorder {
 		width:  max(time.Second, (c.Duration / intervalsMax).Round(time.Second)),
 		all:    hdrhistogram.New(1, latencyMax, 3),
 		failed: hdrhistogram.New(1, latencyMax, 3),
-		routes: map[string]*routeRecord{},
+		routes: map[string]*tally{},
 		errors: map[string]int64{},
 	}
 }
@@ -127,25 +123,25 @@ func (r *recorder) countError(kind string) {
 }
 
 // route returns the record of a route. The caller must hold mu.
-func (r *recorder) route(name string) *routeRecord {
+func (r *recorder) route(name string) *tally {
 	if r.routes[name] == nil {
-		r.routes[name] = &routeRecord{latency: hdrhistogram.New(1, latencyMax, 3)}
+		r.routes[name] = &tally{latency: hdrhistogram.New(1, latencyMax, 3)}
 	}
 	return r.routes[name]
 }
 
 // interval returns the record of the interval that contains a time. The caller must hold
 // mu.
-func (r *recorder) interval(at time.Time) *intervalRecord {
+func (r *recorder) interval(at time.Time) *tally {
 	i := min(max(int(at.Sub(r.start)/r.width), 0), 2*intervalsMax)
 	for len(r.intervals) <= i {
-		// Two digits are enough for a plot, and save memory, as there are many intervals.
-		r.intervals = append(r.intervals, &intervalRecord{latency: hdrhistogram.New(1, latencyMax, 2)})
+		// Two digits are enough here, and save memory, as there are many intervals.
+		r.intervals = append(r.intervals, &tally{latency: hdrhistogram.New(1, latencyMax, 2)})
 	}
 	return r.intervals[i]
 }
 
-// now returns the current figures for a progress bar.
+// now returns the current figures for a line of progress.
 func (r *recorder) now() (ok, failed, wrong int64, p99 time.Duration) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -157,7 +153,7 @@ func (r *recorder) result(elapsed time.Duration) *Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	res := &Result{
-		Config: r.config, Started: r.start, Elapsed: elapsed, Latency: latencyOf(r.all), Failures: latencyOf(r.failed),
+		Config: r.config, Elapsed: elapsed, Latency: latencyOf(r.all), Failures: latencyOf(r.failed),
 		WrongTotal: r.wrongs, Wrong: slices.Clone(r.wrong), Retries: r.retries, Marks: slices.Clone(r.marks), Interval: r.width,
 	}
 	if elapsed > 0 {
@@ -174,9 +170,6 @@ func (r *recorder) result(elapsed time.Duration) *Result {
 	}
 	for _, in := range r.intervals {
 		res.Series = append(res.Series, Point{Latency: latencyOf(in.latency), Errors: in.errors})
-	}
-	for _, q := range quantiles(r.all.TotalCount()) {
-		res.Percentiles = append(res.Percentiles, Percentile{Percent: q, Latency: at(r.all, q)})
 	}
 	return res
 }
@@ -195,14 +188,4 @@ func latencyOf(h *hdrhistogram.Histogram) Latency {
 		P50:   at(h, 50), P95: at(h, 95), P99: at(h, 99), P999: at(h, 99.9),
 		Max: at(h, 100),
 	}
-}
-
-// quantiles returns the percentages of a percentile plot: evenly spaced by the number of
-// nines, up to the last one that count values can resolve.
-func quantiles(count int64) []float64 {
-	var out []float64
-	for left := 1.0; left > 1/float64(max(count, 1)); left /= 1.1220184543 { // 20 steps a decade
-		out = append(out, 100*(1-left))
-	}
-	return append(out, 100)
 }

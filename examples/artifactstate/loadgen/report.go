@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// WriteHTML writes a self-contained page with the text of [Result.WriteText], the course of the run and the percentiles.
+// WriteHTML writes a self-contained page with the text of [Result.WriteText] and the course of the run.
 func (r *Result) WriteHTML(w io.Writer) error {
 	var text strings.Builder
 	_ = r.WriteText(&text) // a strings.Builder never fails
@@ -24,10 +24,6 @@ func (r *Result) WriteHTML(w io.Writer) error {
 	}
 	for _, m := range r.Marks {
 		fmt.Fprintf(table, "%v\t%s\n", m.At.Round(time.Millisecond), m.Label)
-	}
-	fmt.Fprintln(table, "\npercentile\tlatency")
-	for _, p := range r.Percentiles {
-		fmt.Fprintf(table, "%.6g %%\t%s\n", p.Percent, short(p.Latency))
 	}
 	_ = table.Flush()
 	const page = "<!doctype html>\n<meta charset=\"utf-8\"/>\n<title>artifactstate under load</title>\n<pre>\n%s</pre>\n"

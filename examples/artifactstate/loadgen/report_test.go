@@ -45,11 +45,6 @@ func TestResultAddsUp(t *testing.T) {
 	require.Equal(t, Point{Latency: r.Series[8].Latency, Errors: 50}, r.Series[8])
 	require.Equal(t, int64(50), r.Series[8].Latency.Count)
 	require.Equal(t, int64(1), r.WrongAnswers())
-	last := r.Percentiles[len(r.Percentiles)-1]
-	require.Equal(t, Percentile{100, r.Latency.Max}, last)
-	for i := 1; i < len(r.Percentiles); i++ {
-		require.GreaterOrEqual(t, r.Percentiles[i].Latency, r.Percentiles[i-1].Latency)
-	}
 }
 
 func TestTextEndsWithTheVerdict(t *testing.T) {
@@ -68,7 +63,7 @@ func TestTextEndsWithTheVerdict(t *testing.T) {
 func TestThePageHasTheCourseOfTheRun(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, sample().WriteHTML(&b))
-	for _, want := range []string{`throughput +95.0/s`, `\n8s +50 +50 `, `\n8s +kill -9 &lt;entity-1&gt;`, `\n100 % +100 ms`} {
+	for _, want := range []string{`throughput +95.0/s`, `\n8s +50 +50 `, `\n8s +kill -9 &lt;entity-1&gt;`} {
 		require.Regexp(t, want, b.String())
 	}
 	require.NoError(t, newRecorder(Config{}.filled()).result(0).WriteHTML(&b), "a run without requests")

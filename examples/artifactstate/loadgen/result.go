@@ -12,8 +12,6 @@ import (
 type Result struct {
 	// Config is the configuration of the run, with its defaults filled in.
 	Config Config
-	// Started is when the run began.
-	Started time.Time
 	// Elapsed is how long requests kept arriving.
 	Elapsed time.Duration
 	// Throughput is the number of answered requests per second of Elapsed.
@@ -40,8 +38,6 @@ type Result struct {
 	Interval time.Duration
 	// Series has latency and errors by the time of intended arrival.
 	Series []Point
-	// Percentiles is the distribution of Latency.
-	Percentiles []Percentile
 	// Marks are events during the run.
 	Marks []Mark
 }
@@ -78,14 +74,6 @@ type Point struct {
 	Latency Latency
 	// Errors is the number of those that failed.
 	Errors int64
-}
-
-// Percentile is one point of a distribution.
-type Percentile struct {
-	// Percent is the percentage of requests that took no longer than Latency.
-	Percent float64
-	// Latency is the latency at that percentage.
-	Latency time.Duration
 }
 
 // Mark is an event during the run.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -188,10 +189,7 @@ func (l *Launcher) start(i int, n Node) *process {
 func (l *Launcher) stop() error {
 	l.mu.Lock()
 	l.leave()
-	running := make(map[string]*process, len(l.running))
-	for name, p := range l.running {
-		running[name] = p
-	}
+	running := maps.Clone(l.running)
 	l.mu.Unlock()
 
 	ctx, cancel := context.WithTimeout(context.Background(), orTime(l.config.LeaveWithin, 13*time.Second))
