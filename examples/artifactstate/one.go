@@ -6,13 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"os"
 	"os/signal"
 	"syscall"
 	"time"
-
-	"github.com/mattn/go-isatty"
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/launch"
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
@@ -44,7 +42,7 @@ func runOne(o options, stdout, stderr io.Writer) int {
 	}
 	wire, err := o.trust.settings()
 	if err != nil {
-		log.Error().Err(err).Msg("can't start")
+		log.Error("can't start", "error", err)
 		return launch.ExitConfig
 	}
 	config := o.config()
@@ -61,10 +59,10 @@ func runOne(o options, stdout, stderr io.Writer) int {
 	err = node.Run(ctx, config)
 	switch {
 	case err == nil:
-		log.Info().Msg("left")
+		log.Info("left")
 		return launch.ExitLeft
 	case errors.Is(err, node.ErrRemoved):
-		log.Error().Err(err).Int("exit code", launch.ExitDowned).Msg("ended: start a new process to join again")
+		log.Error("ended: start a new process to join again", "error", err, "exitCode", launch.ExitDowned)
 		return launch.ExitDowned
 	}
 	fmt.Fprintln(stderr, "artifactstate:", err)
@@ -116,15 +114,11 @@ func checkOne(o options) error {
 	return errors.Join(errs...)
 }
 
-// logger writes readable lines. They omit the node's name under a launcher, which adds it
-// itself.
-func logger(o options, stdout io.Writer) zerolog.Logger {
-	zerolog.TimeFieldFormat = time.RFC3339Nano // with less precision, the order of lines would be unclear
-	plain := o.supervised || stdout != os.Stdout || !isatty.IsTerminal(os.Stdout.Fd())
-	out := zerolog.ConsoleWriter{Out: stdout, TimeFormat: "15:04:05.000", NoColor: plain}
-	log := zerolog.New(out).Level(o.level).With().Timestamp()
-	if !o.supervised {
-		log = log.Str("node", cmp.Or(o.name, o.role+"@"+o.listen[0]))
+// logger omits the node's name under a launcher, which adds the name itself.
+func logger(o options, stdout io.Writer) *slog.Logger {
+	log := slog.New(slog.NewTextHandler(stdout, &slog.HandlerOptions{Level: levels[o.level]}))
+	if o.supervised {
+		return log
 	}
-	return log.Logger()
+	return log.With("node", cmp.Or(o.name, o.role+"@"+o.listen[0]))
 }

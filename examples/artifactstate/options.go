@@ -6,11 +6,11 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"log/slog"
+	"math"
 	"net"
 	"strings"
 	"time"
-
-	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/telemetry/otel/otlp"
@@ -34,7 +34,7 @@ type options struct {
 	dashboard           string // where it is served; empty: nowhere
 	verifyReads         bool
 	askTimeout, drain   time.Duration
-	level               zerolog.Level
+	level               string // a key of levels
 	trust               trust
 	discovery           discovery
 	settings            settings // from a file, without what became flags
@@ -58,6 +58,12 @@ const (
 	defaultData   = "artifactstate.db"
 	defaultBoard  = "127.0.0.1:8558"
 )
+
+// levels are the values of -log.
+var levels = map[string]slog.Level{
+	"trace": slog.LevelDebug - 4, "debug": slog.LevelDebug, "info": slog.LevelInfo, "warn": slog.LevelWarn, "error": slog.LevelError,
+	"fatal": slog.LevelError + 4, "panic": slog.LevelError + 4, "disabled": math.MaxInt,
+}
 
 // tokenVariable has the token for the dashboard, as for the troupe command. Other users of
 // the machine could read it on a command line.
@@ -105,8 +111,8 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("what is %q? There are only flags; see -help", flags.Arg(0))
 	}
-	var err error
-	if o.level, err = zerolog.ParseLevel(*level); err != nil || *level == "" {
+	o.level = strings.ToLower(*level)
+	if _, known := levels[o.level]; !known {
 		return o, fmt.Errorf("-log %q: choose debug, info, warn or error", *level)
 	}
 	if o.askTimeout <= 0 {

@@ -3,13 +3,14 @@ package main
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"os"
 	"time"
 
-	"github.com/rs/zerolog"
 	"go.opentelemetry.io/otel"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 
+	"github.com/troupe-go/troupe/examples/artifactstate/internal/httpapi"
 	"github.com/troupe-go/troupe/telemetry/otel/otlp"
 )
 
@@ -17,19 +18,19 @@ import (
 const flushWithin = 2 * time.Second
 
 // startTraces returns nil unless the configuration file or the environment names a collector.
-func startTraces(ctx context.Context, o options, log zerolog.Logger) (*sdk.TracerProvider, error) {
-	rare := log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Minute})
-	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { rare.Warn().Err(err).Msg("spans were lost") }))
+func startTraces(ctx context.Context, o options, log *slog.Logger) (*sdk.TracerProvider, error) {
+	rare := httpapi.Sampled(log, time.Minute)
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { rare.Warn("spans were lost", "error", err) }))
 	to := o.settings.Traces
 	to.Service = cmp.Or(to.Service, os.Getenv("OTEL_SERVICE_NAME"), "artifactstate")
 	return otlp.Open(ctx, to, o.listen[0])
 }
 
 // stopTraces sends the last spans.
-func stopTraces(traces *sdk.TracerProvider, log zerolog.Logger) {
+func stopTraces(traces *sdk.TracerProvider, log *slog.Logger) {
 	ctx, cancel := context.WithTimeout(context.Background(), flushWithin)
 	defer cancel()
 	if err := traces.Shutdown(ctx); err != nil {
-		log.Warn().Err(err).Msg("the last spans were lost")
+		log.Warn("the last spans were lost", "error", err)
 	}
 }

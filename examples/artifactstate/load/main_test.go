@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
@@ -42,7 +41,7 @@ func (s *service) Ask(_ context.Context, p artifact.Pair, c artifact.Command) (h
 func TestExitCodes(t *testing.T) {
 	serve := func(forgetful bool) string {
 		s := &service{forgetful: forgetful, states: map[artifact.Pair]artifact.State{}}
-		server := httptest.NewServer(httpapi.New(httpapi.Config{Entities: s, Log: zerolog.Nop()}))
+		server := httptest.NewServer(httpapi.New(httpapi.Config{Entities: s}))
 		t.Cleanup(server.Close)
 		return server.URL
 	}

@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
@@ -63,7 +62,7 @@ func endpoints(t *testing.T, s *service) []*httptest.Server {
 	t.Helper()
 	var out []*httptest.Server
 	for range 2 {
-		server := httptest.NewServer(httpapi.New(httpapi.Config{Entities: s, Log: zerolog.Nop()}))
+		server := httptest.NewServer(httpapi.New(httpapi.Config{Entities: s}))
 		t.Cleanup(server.Close)
 		out = append(out, server)
 	}
@@ -224,7 +223,7 @@ func TestRequestsOfAPairDontOverlap(t *testing.T) {
 		busy[p] = false
 		mu.Unlock()
 		return a, err
-	}), Log: zerolog.Nop()})
+	})})
 	server := httptest.NewServer(api)
 	defer server.Close()
 	c := config([]*httptest.Server{server})

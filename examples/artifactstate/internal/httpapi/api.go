@@ -1,16 +1,16 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"log"
+	"log/slog"
 	"net/http"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/rs/zerolog"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
@@ -83,8 +83,8 @@ type Config struct {
 	Stats func(ctx context.Context) (Stats, error)
 	// Traces gets a span for each request about an entity. Default nil: there are none.
 	Traces trace.TracerProvider
-	// Log receives errors of this service. The zero value discards them.
-	Log zerolog.Logger
+	// Log receives errors of this service. Default nil: they are discarded.
+	Log *slog.Logger
 }
 
 func (c Config) askTimeout() time.Duration {
@@ -106,7 +106,7 @@ type API struct {
 	config   Config
 	routes   map[string]route
 	inFlight atomic.Int64
-	noisy    zerolog.Logger
+	noisy    *slog.Logger
 }
 
 // under begins the path of every route that asks an entity.
@@ -120,9 +120,10 @@ type route struct {
 
 // New returns the handler of all routes.
 func New(config Config) *API {
+	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
 	a := &API{config: config}
 	// One line a second is enough. A lost shard would otherwise fill the log.
-	a.noisy = config.Log.Sample(&zerolog.BurstSampler{Burst: 1, Period: time.Second})
+	a.noisy = Sampled(config.Log, time.Second)
 	post := []string{http.MethodPost}
 	get := []string{http.MethodGet, http.MethodHead}
 	a.routes = map[string]route{
@@ -148,14 +149,14 @@ func New(config Config) *API {
 func (a *API) Limit(server *http.Server) {
 	server.ReadTimeout, server.WriteTimeout, server.IdleTimeout = 10*time.Second, a.config.askTimeout()+10*time.Second, time.Minute
 	server.MaxHeaderBytes = 16 << 10
-	server.ErrorLog = log.New(a.noisy, "", 0)
+	server.ErrorLog = slog.NewLogLogger(a.noisy.Handler(), slog.LevelWarn)
 }
 
 // ServeHTTP answers a request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			a.config.Log.Error().Interface("panic", cause).Str("path", shorten(r.URL.Path)).Msg("a request broke its handler")
+			a.config.Log.Error("a request broke its handler", "panic", cause, "path", shorten(r.URL.Path))
 			problem(http.StatusInternalServerError, "something went wrong on our side; the log of the node says what").write(w)
 		}
 	}()
@@ -196,10 +197,10 @@ func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair, comma
 		}
 		return answer.State, nil
 	case errors.Is(err, ErrNoAnswer), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, artifact.ErrTooLate):
-		a.noisy.Warn().Err(err).Str("pair", p.ID()).Msg("an entity did not answer; more of these may have been left out")
+		a.noisy.Warn("an entity did not answer; more of these may have been left out", "error", err, "pair", p.ID())
 		return artifact.State{}, unavailable("the entity did not answer in time; the request may be repeated, also when it was a set")
 	}
-	a.noisy.Error().Err(err).Str("pair", p.ID()).Msg("an entity gave no usable answer")
+	a.noisy.Error("an entity gave no usable answer", "error", err, "pair", p.ID())
 	return artifact.State{}, problem(http.StatusInternalServerError, "something went wrong on our side; the log of the node says what")
 }
 

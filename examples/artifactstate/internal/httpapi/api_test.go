@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/artifact"
@@ -58,7 +57,7 @@ func (m *memory) Ask(ctx context.Context, p artifact.Pair, c artifact.Command) (
 }
 
 func newAPI(m *memory) *API {
-	return New(Config{Entities: m, Log: zerolog.Nop()})
+	return New(Config{Entities: m})
 }
 
 const root = "/artifactState/"
@@ -281,7 +280,7 @@ func TestPanicIs500(t *testing.T) {
 
 func TestTooManyRequestsInProgress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := New(Config{Entities: &memory{silent: true}, InFlightMax: 2, Log: zerolog.Nop()})
+		a := New(Config{Entities: &memory{silent: true}, InFlightMax: 2})
 		codes := make(chan *httptest.ResponseRecorder, 3)
 		for range 2 {
 			go func() { codes <- do(a, "POST", root+"getAllStates", `{"artifactId":1,"userId":"M"}`) }()
@@ -299,7 +298,7 @@ func TestTooManyRequestsInProgress(t *testing.T) {
 
 func TestReadyAndAlive(t *testing.T) {
 	var notReady error
-	a := New(Config{Entities: &memory{}, Ready: func() error { return notReady }, Log: zerolog.Nop()})
+	a := New(Config{Entities: &memory{}, Ready: func() error { return notReady }})
 	require.JSONEq(t, `{"ready":true}`, do(a, "GET", "/ready", "").Body.String())
 	require.JSONEq(t, `{"alive":true}`, do(a, "GET", "/alive", "").Body.String())
 

@@ -20,4 +20,4 @@
 // server, which package troupe runs.
 package httpapi
 
-// Reading order: api.go, stats.go, decode.go, problem.go, trace.go.
+// Reading order: api.go, stats.go, decode.go, problem.go, trace.go, sampled.go.

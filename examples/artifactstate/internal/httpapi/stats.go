@@ -28,7 +28,7 @@ func (a *API) stats(w http.ResponseWriter, r *http.Request) *Problem {
 	defer cancel()
 	stats, err := a.config.Stats(ctx)
 	if err != nil {
-		a.noisy.Warn().Err(err).Msg("nobody has the figures of the cluster; more of these may have been left out")
+		a.noisy.Warn("nobody has the figures of the cluster; more of these may have been left out", "error", err)
 		return unavailable("the entity node that collects the figures did not answer; if it has gone, another takes over within seconds")
 	}
 	writeJSON(w, "application/json", http.StatusOK, stats)

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
-	"github.com/rs/zerolog"
 	"go.opentelemetry.io/otel/trace"
 
 	"github.com/troupe-go/troupe"
@@ -81,8 +81,8 @@ type Config struct {
 	// Traces gets the spans of requests, and of the actors that handle them. Default nil:
 	// there are none.
 	Traces trace.TracerProvider
-	// Log is the node's logger.
-	Log zerolog.Logger
+	// Log is the node's logger. Default nil: the log is discarded.
+	Log *slog.Logger
 }
 
 // origin returns Origin or its default.
@@ -97,7 +97,7 @@ func (c Config) origin() string {
 func (c Config) options() troupe.Options {
 	s := &troupe.Settings{Config: c.Settings, Store: troupe.StoreSettings{URL: troupe.None}}
 	o := troupe.Options{Settings: s, Loaded: true, JournalKey: settingJournal}
-	s.System.Logger = &c.Log
+	s.System.Logger = c.Log
 	if c.Traces != nil {
 		s.System.Tracer = oteltroupe.NewTracer(c.Traces)
 	}

@@ -3,8 +3,7 @@ package node
 import (
 	"context"
 	"errors"
-
-	"github.com/rs/zerolog"
+	"log/slog"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence"
@@ -17,7 +16,7 @@ import (
 // would then be unknown. The store limits how long a write takes.
 type journal struct {
 	persistence.Journal
-	log zerolog.Logger
+	log *slog.Logger
 	// fenced receives the first refusal because of an epoch. It must have room for one.
 	fenced chan<- error
 }
@@ -51,7 +50,7 @@ func (j *journal) notice(id string, epoch actor.Epoch, err error) error {
 	}
 	select {
 	case j.fenced <- err:
-		j.log.Error().Err(err).Str("id", id).Stringer("epoch", epoch).Msg(what)
+		j.log.Error(what, "error", err, "id", id, "epoch", epoch)
 	default: // one is enough
 	}
 	return err

@@ -2,10 +2,10 @@ package node
 
 import (
 	"context"
+	"log/slog"
 	"path/filepath"
 	"testing"
 
-	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -15,7 +15,7 @@ import (
 
 func TestJournalNoticesThatItWasReplaced(t *testing.T) {
 	fenced := make(chan error, 1)
-	j := &journal{Journal: persistence.NewMemory(), log: zerolog.Nop(), fenced: fenced}
+	j := &journal{Journal: persistence.NewMemory(), log: slog.New(slog.DiscardHandler), fenced: fenced}
 	ctx := context.Background()
 	older, newer := actor.Epoch{Cluster: 1, Count: 1}, actor.Epoch{Cluster: 1, Count: 2}
 	event := func(seq uint64) []persistence.Event { return []persistence.Event{{Seq: seq, Name: "x"}} }
@@ -37,7 +37,7 @@ func TestJournalNoticesThatItWasReplaced(t *testing.T) {
 }
 
 func TestJournalFinishesWhatWasBegun(t *testing.T) {
-	j := &journal{Journal: persistence.NewMemory(), log: zerolog.Nop(), fenced: make(chan error, 1)}
+	j := &journal{Journal: persistence.NewMemory(), log: slog.New(slog.DiscardHandler), fenced: make(chan error, 1)}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	require.NoError(t, j.Append(ctx, "id", actor.Epoch{}, []persistence.Event{{Seq: 1, Name: "x"}}))
@@ -51,7 +51,7 @@ func TestSubmittedWritesAreFinishedAndNoticedToo(t *testing.T) {
 	require.NoError(t, err)
 	defer store.Close()
 	fenced := make(chan error, 1)
-	j := &journal{Journal: store, log: zerolog.Nop(), fenced: fenced}
+	j := &journal{Journal: store, log: slog.New(slog.DiscardHandler), fenced: fenced}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
 	submit := func(count, seq uint64) error {

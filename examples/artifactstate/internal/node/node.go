@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"strconv"
 	"sync/atomic"
@@ -59,7 +60,8 @@ func Run(ctx context.Context, config Config) error {
 	if err := config.Validate(); err != nil {
 		return err
 	}
-	config.Log.Info().Int("pid", os.Getpid()).Str("role", config.Role).Str("version", config.Version).Str("listen", config.Listen).Strs("seeds", config.Seeds).Msg("starting")
+	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
+	config.Log.Info("starting", "pid", os.Getpid(), "role", config.Role, "version", config.Version, "listen", config.Listen, "seeds", config.Seeds)
 	n := &service{config: config, fenced: make(chan error, 1)}
 	ended, stopping := make(chan error, 1), make(chan struct{})
 	go func() {
@@ -75,7 +77,7 @@ func Run(ctx context.Context, config Config) error {
 	case <-stopping:
 	}
 	if ctx.Err() != nil {
-		config.Log.Info().Msg("leaving")
+		config.Log.Info("leaving")
 	}
 	select {
 	case err := <-ended:
@@ -130,7 +132,7 @@ func (n *service) startEntities() (err error) {
 // node's entities then, so the others have removed this node, even if it doesn't know yet. Downing
 // itself stops all entities at once, before they give outdated answers.
 func (n *service) endIfReplaced(ctx context.Context) error {
-	n.config.Log.Info().Str("incarnation", fmt.Sprint(n.Cluster().Self())).Msg("up")
+	n.config.Log.Info("up", "incarnation", fmt.Sprint(n.Cluster().Self()))
 	select {
 	case <-n.fenced:
 		n.replaced.Store(true)

@@ -37,10 +37,10 @@ func (c *contact) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestANodeWithoutSeedsFindsItsCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		net, log := memnet.New(), testkit.Logger(t)
+		net, log := memnet.New(), testkit.Slog(t)
 		others := &contact{}
 		find := bootstrap.Config{Discovery: bootstrap.Static{"first:8558"}, Required: 1, Transport: others}
-		sys, err := actor.NewSystem(systemName, actor.Config{Logger: &log})
+		sys, err := actor.NewSystem(systemName, actor.Config{Logger: log})
 		require.NoError(t, err)
 		first, err := cluster.Open(sys, cluster.Config{Listen: "first:2551", Bootstrap: find, Remote: remote.Config{Transport: net.Node("first:2551")}})
 		require.NoError(t, err)
