@@ -3,7 +3,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"log"
@@ -48,8 +47,7 @@ func main() {
 	}
 	debug.SetMemoryLimit(memoryMax)
 	runner.Prepare = func(sys *actor.System) error {
-		reg := sys.Registry()
-		return errors.Join(codec.Register[Factorial](reg, "factorials.Factorial.v1"), codec.Register[Product](reg, "factorials.Product.v1"), clustermetrics.Register(reg))
+		return codec.RegisterAll(sys.Registry(), codec.Named[Factorial]("factorials.Factorial.v1"), codec.Named[Product]("factorials.Product.v1"), clustermetrics.Register)
 	}
 	runner.Up = func(_ context.Context, cl *cluster.Cluster) error {
 		fmt.Println("node at", cl.Self().Addr)

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log"
 
@@ -35,7 +34,7 @@ const offers = pubsub.Topic[string]("offers")
 
 // register names what travels between the shop and its clients.
 func register(sys *actor.System) error {
-	return errors.Join(codec.Register[Next](sys.Registry(), "shop.Next.v1"), codec.Register[Take](sys.Registry(), "shop.Take.v1"))
+	return codec.RegisterAll(sys.Registry(), codec.Named[Next]("shop.Next.v1"), codec.Named[Take]("shop.Take.v1"))
 }
 
 // clerk is a singleton: there is one in the cluster.

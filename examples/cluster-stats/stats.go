@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -36,8 +35,7 @@ func (w Word) HashKey() string { return w.Text }
 
 // register gives the messages their names on the wire.
 func register(sys *actor.System) error {
-	reg := sys.Registry()
-	return errors.Join(codec.Register[Job](reg, "stats.Job.v1"), codec.Register[Result](reg, "stats.Result.v1"), codec.Register[Word](reg, "stats.Word.v1"))
+	return codec.RegisterAll(sys.Registry(), codec.Named[Job]("stats.Job.v1"), codec.Named[Result]("stats.Result.v1"), codec.Named[Word]("stats.Word.v1"))
 }
 
 // worker remembers the lengths of the words that it has seen.

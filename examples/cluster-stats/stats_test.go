@@ -23,8 +23,8 @@ func TestEveryNodeComputesTheMean(t *testing.T) {
 		n.Barrier("started")
 
 		ask := func(role string) {
-			service := n.System().RefAt(n.Addr(role), "/user/stats")
-			result, err := actor.AskAs[Result](t.Context(), service, Job{Text: "this is the text that will be analyzed"})
+			service := actor.Narrow[Job](n.System().RefAt(n.Addr(role), "/user/stats"))
+			result, err := actor.Call(t.Context(), service, Job{Text: "this is the text that will be analyzed"})
 			require.NoError(t, err)
 			require.Equal(t, Result{Mean: 3.875, Node: n.Addr(role)}, result)
 		}

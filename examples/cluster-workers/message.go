@@ -1,8 +1,6 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 )
@@ -26,10 +24,9 @@ type (
 
 // register gives the messages their names on the wire.
 func register(sys *actor.System) error {
-	reg := sys.Registry()
-	return errors.Join(
-		codec.Register[Transform](reg, "workers.Transform.v1"),
-		codec.Register[Transformed](reg, "workers.Transformed.v1"),
-		codec.Register[Available](reg, "workers.Available.v1"),
+	return codec.RegisterAll(sys.Registry(),
+		codec.Named[Transform]("workers.Transform.v1"),
+		codec.Named[Transformed]("workers.Transformed.v1"),
+		codec.Named[Available]("workers.Available.v1"),
 	)
 }

@@ -76,10 +76,7 @@ func run(in io.Reader, out io.Writer, args []string) error {
 		return err
 	}
 	reg := codec.NewRegistry()
-	if err := codec.Register[Hello](reg, "chat.Hello.v1"); err != nil {
-		return err
-	}
-	if err := codec.Register[Said](reg, "chat.Said.v1"); err != nil {
+	if err := codec.RegisterAll(reg, codec.Named[Hello]("chat.Hello.v1"), codec.Named[Said]("chat.Said.v1")); err != nil {
 		return err
 	}
 	log := slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))

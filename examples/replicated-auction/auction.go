@@ -1,8 +1,6 @@
 package main
 
 import (
-	"errors"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
@@ -46,10 +44,10 @@ type Best struct {
 
 // register names everything that travels between nodes or is stored.
 func register(r *codec.Registry) error {
-	return errors.Join(
-		replicated.Register(r),
-		codec.Register[Replication](r, "auction.Replication.v1"),
-		codec.Register[Offered](r, "auction.Offered.v1"),
+	return codec.RegisterAll(r,
+		replicated.Register,
+		codec.Named[Replication]("auction.Replication.v1"),
+		codec.Named[Offered]("auction.Offered.v1"),
 	)
 }
 

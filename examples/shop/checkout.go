@@ -56,7 +56,7 @@ func (c checkout) release(ctx context.Context, call saga.Call, o *Order) error {
 }
 
 func (c checkout) quote(ctx context.Context, _ saga.Call, o *Order) error {
-	q, err := actor.Ask(ctx, c.pricing, GetQuote{Pieces: o.Pieces, Price: o.Price})
+	q, err := actor.Call(ctx, c.pricing, GetQuote{Pieces: o.Pieces, Price: o.Price})
 	o.Total = q.Total
 	return err
 }

@@ -9,6 +9,7 @@ const pricingRole = "pricing"
 type (
 	// GetQuote asks what pieces cost together.
 	GetQuote struct {
+		actor.MessageOf[GetQuote]
 		actor.Returns[Quote]
 		Pieces, Price int64
 	}
@@ -26,5 +27,5 @@ func (pricer) Receive(ctx *actor.Context, q GetQuote) {
 	if q.Pieces >= 10 {
 		total -= total / 10
 	}
-	ctx.Reply(Quote{total})
+	actor.Reply(ctx, q, Quote{total})
 }

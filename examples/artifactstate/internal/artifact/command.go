@@ -14,8 +14,8 @@ var ErrTooLate = errors.New("too late, nobody waits for it any more")
 // Command is a message to an entity: [MarkRead], [AddToFeed], [RemoveFromFeed] or
 // [GetState]. All are answered with a [Reply].
 type Command interface {
+	actor.Protocol[Command]
 	actor.Request[Reply]
-	isCommand()
 }
 
 // Reply is the answer of an entity. Changes are answered once they are durable.
@@ -30,7 +30,8 @@ type Reply struct {
 
 // MarkRead marks the artifact as read by the user.
 type MarkRead struct {
-	actor.Returns[Reply] `msgpack:"-"`
+	actor.MessageOf[Command]
+	actor.Returns[Reply]
 
 	// Until is when the sender stops waiting; from then on the command is refused. The zero
 	// value means never.
@@ -39,7 +40,8 @@ type MarkRead struct {
 
 // AddToFeed adds the artifact to the user's feed.
 type AddToFeed struct {
-	actor.Returns[Reply] `msgpack:"-"`
+	actor.MessageOf[Command]
+	actor.Returns[Reply]
 
 	// Until is when the sender stops waiting; from then on the command is refused. The zero
 	// value means never.
@@ -48,7 +50,8 @@ type AddToFeed struct {
 
 // RemoveFromFeed removes the artifact from the user's feed.
 type RemoveFromFeed struct {
-	actor.Returns[Reply] `msgpack:"-"`
+	actor.MessageOf[Command]
+	actor.Returns[Reply]
 
 	// Until is when the sender stops waiting; from then on the command is refused. The zero
 	// value means never.
@@ -57,13 +60,9 @@ type RemoveFromFeed struct {
 
 // GetState asks for the state of the pair. It changes nothing, so it has no deadline.
 type GetState struct {
-	actor.Returns[Reply] `msgpack:"-"`
+	actor.MessageOf[Command]
+	actor.Returns[Reply]
 }
-
-func (MarkRead) isCommand()       {}
-func (AddToFeed) isCommand()      {}
-func (RemoveFromFeed) isCommand() {}
-func (GetState) isCommand()       {}
 
 // Decide returns the event for c in the state s at the time now, or none if c changes
 // nothing. If the deadline of c has passed, it returns no event and an error that wraps

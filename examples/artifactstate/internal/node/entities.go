@@ -20,7 +20,7 @@ type entities struct {
 // Ask sends a command to the entity of p, on whichever node it runs, and waits for its
 // answer.
 func (e entities) Ask(ctx context.Context, p artifact.Pair, c artifact.Command) (httpapi.Answer, error) {
-	reply, err := actor.Ask[artifact.Command, artifact.Reply](ctx, e.shards.Ref(p.ID()), c)
+	reply, err := actor.Call(ctx, e.shards.Ref(p.ID()), c)
 	var wrongType *actor.ReplyTypeError
 	switch {
 	case errors.As(err, &wrongType):

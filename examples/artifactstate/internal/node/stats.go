@@ -29,32 +29,32 @@ const (
 // The messages between endpoints, the collector and the reporters.
 type (
 	// statsQuery asks the collector for the figures of the cluster.
-	statsQuery struct{ actor.Returns[httpapi.Stats] }
+	statsQuery struct {
+		actor.MessageOf[toCollector]
+		actor.Returns[httpapi.Stats]
+	}
 	// reportQuery asks the reporter of an entity node for a report.
 	reportQuery struct{ actor.Returns[report] }
 	// report has the figures of one entity node.
 	report struct {
+		actor.MessageOf[toCollector]
 		Node     string // its address
 		Pairs    int
 		Commands uint64
 	}
 	// reportsDue tells the collector to ask all reporters.
-	reportsDue struct{}
+	reportsDue struct{ actor.MessageOf[toCollector] }
 )
 
 // toCollector is a message that the collector takes.
-type toCollector interface{ toCollector() }
-
-func (statsQuery) toCollector() {}
-func (report) toCollector()     {}
-func (reportsDue) toCollector() {}
+type toCollector interface{ actor.Protocol[toCollector] }
 
 func registerStats(reg *codec.Registry) error {
-	return errors.Join(
-		codec.Register[statsQuery](reg, "artifactstate.StatsQuery.v1"),
-		codec.Register[httpapi.Stats](reg, "artifactstate.Stats.v1"),
-		codec.Register[reportQuery](reg, "artifactstate.ReportQuery.v1"),
-		codec.Register[report](reg, "artifactstate.Report.v1"),
+	return codec.RegisterAll(reg,
+		codec.Named[statsQuery]("artifactstate.StatsQuery.v1"),
+		codec.Named[httpapi.Stats]("artifactstate.Stats.v1"),
+		codec.Named[reportQuery]("artifactstate.ReportQuery.v1"),
+		codec.Named[report]("artifactstate.Report.v1"),
 	)
 }
 
@@ -160,5 +160,5 @@ func entityNodes(view membership.View) (addrs []string) {
 
 // askStats asks the collector.
 func (n *service) askStats(ctx context.Context) (httpapi.Stats, error) {
-	return actor.Ask(ctx, n.stats, statsQuery{})
+	return actor.Call(ctx, n.stats, statsQuery{})
 }

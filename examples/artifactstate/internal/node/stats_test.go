@@ -19,7 +19,7 @@ import (
 func TestReports(t *testing.T) {
 	now := time.Date(2026, 12, 24, 12, 0, 0, 0, time.UTC)
 	ago := func(d time.Duration, node string, pairs int, commands uint64) dated {
-		return dated{report{node, pairs, commands}, now.Add(-d)}
+		return dated{report{Node: node, Pairs: pairs, Commands: commands}, now.Add(-d)}
 	}
 	for title, c := range map[string]struct {
 		reports []dated
@@ -71,7 +71,7 @@ func TestTheFiguresSurviveTheirNodes(t *testing.T) {
 		ask := func() (httpapi.Stats, error) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			return actor.Ask(ctx, collectors[nodes[1]], statsQuery{})
+			return actor.Call(ctx, collectors[nodes[1]], statsQuery{})
 		}
 		await := func(what string, within time.Duration, pairs int, missing ...string) {
 			w.Until(what, within, func() bool {

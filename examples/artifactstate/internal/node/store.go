@@ -80,6 +80,7 @@ func explainOwner(data string, err error) error {
 
 // storeQuery asks a node whether its store can be written to.
 type storeQuery struct {
+	actor.MessageOf[storeQuery]
 	actor.Returns[storeState]
 }
 
@@ -90,9 +91,9 @@ type storeState struct {
 }
 
 func registerStore(reg *codec.Registry) error {
-	return errors.Join(
-		codec.Register[storeQuery](reg, "artifactstate.StoreQuery.v1"),
-		codec.Register[storeState](reg, "artifactstate.StoreState.v1"),
+	return codec.RegisterAll(reg,
+		codec.Named[storeQuery]("artifactstate.StoreQuery.v1"),
+		codec.Named[storeState]("artifactstate.StoreState.v1"),
 	)
 }
 
@@ -136,7 +137,7 @@ func (n *service) askStores() error {
 	for _, addr := range entityNodes(n.Cluster().State()) {
 		asked.Go(func() {
 			ref := actor.Narrow[storeQuery](n.System().RefAt(addr, "/user/"+storeName))
-			state, err := actor.Ask(ctx, ref, storeQuery{})
+			state, err := actor.Call(ctx, ref, storeQuery{})
 			if err != nil || state.Trouble == "" {
 				return
 			}
