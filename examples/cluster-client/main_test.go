@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/troupe-go/troupe/testkit/multinode"
 )
 
@@ -27,10 +25,13 @@ func TestTheClientFailsOverToAnotherGateway(t *testing.T) {
 	contacts := strings.Join(slices.Sorted(maps.Keys(gateways)), ",")
 	customer := nodes.Start("customer", multinode.Self("-contacts", contacts, "-every", "20ms"))
 	first := after(customer, "connected to ")
-	customer.Line(`^offer: only \d+ pens left`)
 	customer.Line(`^order \d+ took`)
 
 	gateways[first].Kill()
-	require.NotEqual(t, first, after(customer, "connected to "))
+	delete(gateways, first)
+	for other := range gateways {
+		customer.Line("^connected to " + other + "$")
+	}
 	customer.Line(`^order \d+ took`)
+	customer.Line(`^offer: only -?\d+ pens left`)
 }
