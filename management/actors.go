@@ -38,7 +38,7 @@ type selection struct {
 	total    int
 	page     []actor.ActorInfo
 	children []int // of those on the page, in the order of the tree
-	above    []int // the places on the page of the present actor's ancestors; -1: not there
+	above    []int // the places on the page of the current actor's ancestors; -1: not there
 }
 
 func selectionOf(q url.Values) (*selection, error) {

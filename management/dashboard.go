@@ -24,8 +24,8 @@ const dashboardPath = "/dashboard"
 const pagePolicy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 
-// kinds are the content types of the page's files, whatever the operating system thinks.
-var kinds = map[string]string{
+// contentTypes are the types of the page's files, independent of the system's MIME table.
+var contentTypes = map[string]string{
 	".html": "text/html; charset=utf-8",
 	".css":  "text/css; charset=utf-8",
 	".js":   "text/javascript; charset=utf-8",
@@ -49,13 +49,13 @@ func serveDashboard(w http.ResponseWriter, r *http.Request) {
 		name = "index.html"
 	}
 	text, err := dashboardFiles.ReadFile("dashboard/" + name)
-	kind := kinds[path.Ext(name)]
-	if err != nil || kind == "" {
+	contentType := contentTypes[path.Ext(name)]
+	if err != nil || contentType == "" {
 		writeError(w, r, http.StatusNotFound, "the dashboard has no such file")
 		return
 	}
 	h := w.Header()
-	h.Set("Content-Type", kind)
+	h.Set("Content-Type", contentType)
 	h.Set("Content-Security-Policy", pagePolicy)
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	h.Set("Referrer-Policy", "no-referrer")

@@ -56,7 +56,7 @@ func (h eventsHandler) domainEvents(w http.ResponseWriter, r *http.Request) {
 			}
 		}
 	}()
-	first, ok := <-texts // the present state: from now on, the client misses nothing
+	first, ok := <-texts // the current state: from now on, the client misses nothing
 	if !ok {
 		return
 	}

@@ -48,8 +48,8 @@ func (h feedsHandler) describe(s feed.Stats) adminapi.Feed {
 	}
 	for _, p := range s.Partitions {
 		one := adminapi.FeedPartition{Partition: p.Partition.String(), Lag: p.Lag, Buffered: p.Buffered, Stopped: p.Stopped != nil}
-		if trouble := cmp.Or(p.Stopped, p.Stalled); trouble != nil {
-			one.Trouble = trouble.Error()
+		if err := cmp.Or(p.Stopped, p.Stalled); err != nil {
+			one.Trouble = err.Error()
 		}
 		if p.Skippable {
 			one.Offset, one.Temporary = &p.Offset, h.blameless(p)

@@ -85,7 +85,7 @@ func (h doctorHandler) health(w http.ResponseWriter, r *http.Request) {
 const examineAfter = 10 * time.Second
 
 // examined says that the node is examined after its start, which happens once, however
-// many managements it has.
+// many management servers it has.
 type examined struct{}
 
 // examineOnce logs what the doctor finds when the node has been up for a while.

@@ -46,7 +46,7 @@ func auditedForm(r *http.Request) string {
 	return text[:min(len(text), auditedFormMax)]
 }
 
-// auditedFormMax limits them in the log, in bytes.
+// auditedFormMax limits the form in the log, in bytes.
 const auditedFormMax = 500
 
 // writeError says why a request isn't answered.

@@ -93,7 +93,7 @@ func TestEventsAreThoseOfAkkaManagement(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 		defer cancel()
 		text := nodes[0].answer("GET", "/cluster/domain-events?type=MemberUp&type=LeaderChanged&type=MemberRemoved", func(r *http.Request) { *r = *r.WithContext(ctx) }).Body.String()
-		require.Equal(t, 2, strings.Count(text, "event: MemberUp\n"), "the present members come first")
+		require.Equal(t, 2, strings.Count(text, "event: MemberUp\n"), "the current members come first")
 		require.Contains(t, text, fmt.Sprintf(`"uniqueAddress":{"address":"troupe://shop@b:1","longUid":%d},"dataCenter":"default"`, nodes[1].cl.Self().UID))
 		require.Regexp(t, `"type":"LeaderChanged".*,"address":"troupe://shop@a:1"}`, text)
 		require.Regexp(t, `"type":"MemberRemoved".*"previousStatus":"(Exiting|Leaving)"`, text)

@@ -71,10 +71,10 @@ func (h liveLogHandler) tail(w http.ResponseWriter, r *http.Request) {
 func (f *logTail) run(ctx context.Context, texts chan<- string) {
 	ticks := time.NewTicker(tailInterval)
 	defer ticks.Stop()
-	for told := ""; ; {
+	for reported := ""; ; {
 		body := f.ask(ctx)
-		if silent := fmt.Sprint(body.Silent); len(body.Lines) > 0 || body.Gap || silent != told {
-			told = silent
+		if silent := fmt.Sprint(body.Silent); len(body.Lines) > 0 || body.Gap || silent != reported {
+			reported = silent
 			text, _ := json.Marshal(body) // this body can always be encoded
 			select {
 			case texts <- fmt.Sprintf("event: lines\ndata: %s\n\n", text):

@@ -75,7 +75,7 @@ func (m *metrics) ofHealth(e examination) {
 	}
 	m.gauge("health_status", "The worst finding of the doctor: 0 for none, 1 for a warning, 2 for a critical one.", sampleValue(slices.Index([]string{statusOK, statusWarning, statusCritical}, e.status())))
 	m.gauge("health_condition", "Whether the doctor has a finding for a rule.", conditions...)
-	m.gauge("health_condition_since_seconds", "Start of a present finding, in Unix time.", since...)
+	m.gauge("health_condition_since_seconds", "Start of a current finding, in Unix time.", since...)
 }
 
 // askStatsOf returns the figures of the asks that this node sends to each type of entities.

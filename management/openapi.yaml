@@ -55,7 +55,7 @@ paths:
       responses: {"200": {$ref: "#/components/responses/message"}, default: {$ref: "#/components/responses/message"}}
   /cluster/domain-events:
     get:
-      summary: The present members as events, and then what happens in the cluster
+      summary: The current members as events, and then what happens in the cluster
       parameters:
         - {name: type, in: query, description: "A type of event, MemberEvent, ReachabilityEvent or DataCenterReachabilityEvent. May be repeated", schema: {type: string}, example: MemberEvent}
       responses:
@@ -464,7 +464,7 @@ paths:
         default: {$ref: "#/components/responses/problem"}
   /api/v1/doctor:
     get:
-      summary: The present trouble of this node, and settings that should be changed
+      summary: The current faults of this node, and settings that should be changed
       parameters: [{$ref: "#/components/parameters/node"}]
       responses:
         "200":
@@ -1013,13 +1013,13 @@ components:
         id: {type: string}
         status: {type: string, description: "running, waiting, compensating, parked, completed or compensated; deleted after a change; unreadable in a list"}
         step: {type: string}
-        failures: {type: integer, description: Failed attempts of the present step}
+        failures: {type: integer, description: Failed attempts of the current step}
         error: {type: string, description: "The error of the last attempt, or why the saga is parked or unreadable"}
         incompatible: {type: boolean, description: Whether the saga is parked because the release can't continue it}
         cause: {type: string, description: Why the saga is or was compensated}
         started: {type: string}
         updated: {type: string}
-        wake: {type: string, description: "When the present sleep, wait or pause ends"}
+        wake: {type: string, description: "When the current sleep, wait or pause ends"}
         deadline: {type: string}
     SagaDetails:
       type: object

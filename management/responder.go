@@ -22,7 +22,7 @@ type responder struct {
 }
 
 // startResponder starts the responder of a system, unless it runs already: if a system has several
-// managements, the first one serves the other nodes.
+// management servers, the first one serves the other nodes.
 func startResponder(cl *cluster.Cluster, peers *peers, history *eventHistory) error {
 	_, err := actor.Extension(cl.System(), func(sys *actor.System) (*responder, error) {
 		a := &responder{cl: cl, peers: peers, history: history}
@@ -36,7 +36,7 @@ func startResponder(cl *cluster.Cluster, peers *peers, history *eventHistory) er
 }
 
 func (a *responder) PreStart(ctx *actor.Context) error {
-	a.busy = 0 // a restart takes the results away
+	a.busy = 0 // a restart discards the pending results
 	a.cl.Subscribe(ctx.Self())
 	return actor.Subscribe[downing.Decision](ctx.System(), ctx.Self())
 }

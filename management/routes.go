@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 )
 
-// dependencies are what the handlers of one management are built from. Each handler gets only
+// dependencies are what the handlers of one management server are built from. Each handler gets only
 // those that it needs.
 type dependencies struct {
 	cl        *cluster.Cluster

@@ -68,7 +68,7 @@ func (h sagasHandler) allTypes(ctx context.Context) adminapi.SagaTypes {
 			}
 			sum := &all[i]
 			sum.Nodes, sum.Trouble = append(sum.Nodes, t.Nodes...), cmp.Or(sum.Trouble, t.Trouble)
-			sum.Parked = max(sum.Parked, t.Parked) // each node counts those of the whole cluster
+			sum.Parked = max(sum.Parked, t.Parked) // each node counts the parked sagas of the whole cluster
 			sum.InMemory += t.InMemory
 			sum.Overdue += t.Overdue
 			sum.Started += t.Started

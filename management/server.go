@@ -23,7 +23,7 @@ type Server struct {
 	http     *http.Server
 	listener net.Listener
 	socket   *socket // nil: there is none
-	known    string  // by which others reach it
+	advertised string // the address by which clients reach the server
 }
 
 // Start serves on a separate port until the system stops. The server outlives the node's
@@ -50,7 +50,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 		return nil, fmt.Errorf("%w; choose another address with Listen", err)
 	}
 	port := newPort(cl.System(), cfg)
-	s := &Server{listener: l, known: cmp.Or(cfg.Advertise, l.Addr().String()), http: &http.Server{
+	s := &Server{listener: l, advertised: cmp.Or(cfg.Advertise, l.Addr().String()), http: &http.Server{
 		Handler: limited(port, handler), TLSConfig: cfg.TLS.Clone(), ConnContext: markSocket,
 		ErrorLog:          slog.NewLogLogger(cl.System().Slog().Handler(), slog.LevelWarn),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, IdleTimeout: time.Minute, MaxHeaderBytes: 16 << 10,
@@ -78,7 +78,7 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
 	}
-	cl.System().Log().Info().Str("address", s.Addr()).Str("known as", s.known).Bool("writes", cfg.Writes).Msg("management is served")
+	cl.System().Log().Info().Str("address", s.Addr()).Str("known as", s.advertised).Bool("writes", cfg.Writes).Msg("management is served")
 	if ip := l.Addr().(*net.TCPAddr).IP; cfg.Token != "" && cfg.TLS == nil && !ip.IsLoopback() {
 		cl.System().Log().Warn().Msg("other machines reach the management, and clients send it their token unencrypted; set TLS, or Listen on the loopback interface")
 	}
@@ -110,7 +110,7 @@ func limited(port *httpserver.Port, handler http.Handler) http.Handler {
 	})
 }
 
-// serve serves until the server closes. It logs why, if that isn't meant.
+// serve serves until the server closes. It logs any other error.
 func (s *Server) serve(cl *cluster.Cluster, serve func() error) {
 	if err := serve(); !errors.Is(err, http.ErrServerClosed) {
 		cl.System().Log().Error().Err(err).Msg("management isn't served any more")
@@ -122,7 +122,7 @@ func (s *Server) Addr() string { return s.listener.Addr().String() }
 
 // Advertised returns the address by which others reach the server: Config.Advertise, or else that
 // on which it listens. Register it where nodes look for their cluster.
-func (s *Server) Advertised() string { return s.known }
+func (s *Server) Advertised() string { return s.advertised }
 
 // closeTimeout is how long pending answers may take when the server closes.
 const closeTimeout = time.Second

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// Update is a live update: a new level of stock, or the present bestsellers.
+// Update is a live update: a new level of stock, or the current bestsellers.
 type Update struct {
 	Stock       *Level  `json:"stock,omitempty"`
 	Bestsellers []Sales `json:"bestsellers,omitempty"`

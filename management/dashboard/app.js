@@ -39,7 +39,7 @@ function route() {
 	return { name: pages[name] ? name : "overview", query: Object.fromEntries(new URLSearchParams(query)) };
 }
 
-// go changes the query of the present page. Undefined values are left out.
+// go changes the query of the current page. Undefined values are left out.
 function go(change) {
 	const { name, query } = route();
 	const next = Object.entries({ ...query, ...change }).filter(([, v]) => v !== undefined && v !== "");

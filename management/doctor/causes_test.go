@@ -41,7 +41,7 @@ func TestAnOutageHidesNoOtherCause(t *testing.T) {
 	for rule, change := range map[string]func(*facts){
 		"not-ready":        func(f *facts) { f.checks.Ready = []health.Failure{{Name: "cache", Reason: "cold"}} },
 		"lease-store-down": func(f *facts) { f.work.leasesInDatabase = false },
-		"crash-loop":       sick["crash-loop"],
+		"crash-loop":       violations["crash-loop"],
 		"projection-stuck": withProjection(projection.Status{Trouble: "unknown currency", Failing: persistence.Position{ID: "cart/1", Seq: 1}}),
 	} {
 		f := outage()

@@ -55,8 +55,8 @@ func (f *facts) join(addrs []string, version string, roles ...string) {
 
 var three = []string{"10.0.0.1:2551", "10.0.0.2:2551", "10.0.0.3:2551"}
 
-// sick has a case for every rule: what to change about three healthy nodes.
-var sick = map[string]func(f *facts){
+// violations has a case for every rule: what to change about three healthy nodes.
+var violations = map[string]func(f *facts){
 	"downing-off": func(f *facts) { f.config.Downing = downing.Off{} },
 	"remembered-without-downing": func(f *facts) {
 		f.config.Downing, f.work.remembered = downing.Off{}, []string{"cart"}
@@ -226,9 +226,9 @@ func TestEachRuleFindsItsFault(t *testing.T) {
 	page, err := os.ReadFile("../../docs/operate/doctor.md")
 	require.NoError(t, err)
 	for _, r := range all() {
-		require.Contains(t, sick, r.name)
+		require.Contains(t, violations, r.name)
 		f := healthy(three...)
-		sick[r.name](f)
+		violations[r.name](f)
 		var names []string
 		for _, found := range examine(f) {
 			names = append(names, found.Rule)
@@ -238,7 +238,7 @@ func TestEachRuleFindsItsFault(t *testing.T) {
 		require.Contains(t, string(page), "\n### "+r.name+"\n", "each rule has a section")
 		require.True(t, Known(r.name))
 	}
-	require.Len(t, sick, len(all()))
+	require.Len(t, violations, len(all()))
 	require.Equal(t, len(all()), strings.Count(string(page), "\n### "), "each section has a rule")
 	require.False(t, Known("no-such-rule"))
 }

@@ -60,7 +60,7 @@ type process struct {
 	openFiles   int
 }
 
-// work is what the node does. Counts are those of a present or recent episode, see [episode].
+// work is what the node does. Counts are those of a current or recent episode, see [episode].
 type work struct {
 	unreplicated   string            // a topic or service that is used without the cluster's receptionist
 	waiting, stuck map[string]int    // messages that wait for entities, and shards that can't be stopped, by type

@@ -8,7 +8,7 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// Finding is a present condition of a node, or a setting that should be changed.
+// Finding is a current condition of a node, or a setting that should be changed.
 type Finding struct {
 	// Rule is the name of the rule, such as "one-seed". It doesn't change between versions.
 	Rule string `json:"rule"`
@@ -19,7 +19,7 @@ type Finding struct {
 	Problem string `json:"problem"`
 	Cure    string `json:"cure"`
 	// Setting says that the finding is about the configuration or the deployment, and not about
-	// present trouble.
+	// a current fault.
 	Setting bool `json:"setting,omitempty"`
 	// Since is when the node first noticed the finding, by its own clock.
 	Since time.Time `json:"since,omitzero"`
@@ -28,7 +28,7 @@ type Finding struct {
 // String returns problem and cure in one line.
 func (f Finding) String() string { return f.Problem + ": " + f.Cure }
 
-// Examine returns the findings of a node: critical ones first, and present trouble before settings.
+// Examine returns the findings of a node: critical ones first, and current faults before settings.
 // A consequence of another finding is part of that finding.
 // Rules named in accepted are left out. It doesn't block, and is safe to call from anywhere.
 //

@@ -39,7 +39,7 @@ type monitor struct {
 
 	mu           sync.Mutex
 	timer        actor.Timer
-	since        map[string]time.Time // of the present findings, by rule
+	since        map[string]time.Time // of the current findings, by rule
 	backlogs     backlogs
 	waiting      map[string]time.Time // since when messages wait for entities, by type
 	consequences map[string]attribution
@@ -150,7 +150,7 @@ func (m *monitor) addHistory(w *work, now time.Time) {
 	}
 }
 
-// examine returns the present findings, except the accepted ones.
+// examine returns the current findings, except the accepted ones.
 func (m *monitor) examine(accepted ...string) []Finding {
 	f := factsOf(m.cl)
 	m.journal.checked(f.checks)

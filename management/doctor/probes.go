@@ -29,7 +29,7 @@ func probeIdle(cl *cluster.Cluster) {
 	}
 }
 
-// faultsOf describes the present faults of a kind.
+// faultsOf describes the current faults of a kind.
 func faultsOf(board *condition.Board, kind condition.Kind) (all []string) {
 	for _, f := range board.Faults(kind) {
 		all = append(all, f.Name+" ("+excerpt(f.Reason)+")")

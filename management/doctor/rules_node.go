@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// nodeRules judge the present state of the node and of its connections.
+// nodeRules judge the current state of the node and of its connections.
 var nodeRules = []rule{
 	{"journal-down", true, "look at the database and the way to it; the node recovers by itself", func(f *facts) string {
 		if len(f.checks.Journal) > 0 {
@@ -70,7 +70,7 @@ var nodeRules = []rule{
 		}
 		return "members can't be reached: " + strings.Join(all, ", ")
 	}},
-	{"zone-unreachable", true, "look at the network between the zones; if a zone has ended for good: troupe cluster forget-zone", func(f *facts) string {
+	{"zone-unreachable", true, "look at the network between the zones; if a zone has ended permanently: troupe cluster forget-zone", func(f *facts) string {
 		return listed("zones can't be reached", f.unreachableZones)
 	}},
 	{"certificate", true, "replace the certificate's files; the node loads the files of its settings by itself", expiringCertificates},

@@ -7,8 +7,7 @@ import (
 	"github.com/troupe-go/troupe/internal/directory"
 )
 
-// openFilesMin is how many open files a node with a hundred members and some clients
-// gets by with.
+// openFilesMin is how many open files a node with a hundred members and some clients needs.
 const openFilesMin = 4096
 
 // processRules judge the limits of the process.

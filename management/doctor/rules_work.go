@@ -179,7 +179,7 @@ func failsAtEvent(p projection.Instance) bool {
 	return !p.Status.Stopped && p.Status.Failing.ID != "" && !p.Status.Temporary
 }
 
-// skipAdvice returns what a rule of projections or feeds adds to its fix if events are at fault for all their trouble. During an outage
+// skipAdvice returns what a rule of projections or feeds adds to its fix if events are at fault for all their failures. During an outage
 // or a rollout, skipping would lose a good event.
 func skipAdvice(rule string, f *facts) string {
 	stopped := rule == "projection-stopped"

@@ -241,7 +241,7 @@ func (s *Server) Stop() {
 	_ = os.RemoveAll(s.dir)
 }
 
-// account is the user that the server runs as; nil for the present one.
+// account is the user that the server runs as; nil for the current one.
 type account struct{ uid, gid int }
 
 // ordinary returns a user other than root, because PostgreSQL refuses to run as root.

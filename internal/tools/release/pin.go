@@ -204,8 +204,8 @@ func (r *repository) require(modules []*member, versions pins) error {
 // unpinned is the version by which a go.mod asks for its first pin.
 const unpinned = "v0.0.0"
 
-// refuseDowngrade refuses a pin below the present one. The go command selects the highest version, so
-// users of the present pin would get new code together with the old module below it.
+// refuseDowngrade refuses a pin below the current one. The go command selects the highest version, so
+// users of the current pin would get new code together with the old module below it.
 func refuseDowngrade(f *modfile.File, below *member, version string) error {
 	for _, required := range f.Require {
 		if now := required.Mod.Version; required.Mod.Path == below.path && now != unpinned && semver.Compare(version, now) < 0 {

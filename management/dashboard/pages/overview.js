@@ -50,7 +50,7 @@ function sample(all) {
 	if (samples.length > samplesMax) samples.shift();
 }
 
-// conditions returns what somebody should look into: critical ones first, and present trouble before
+// conditions returns what somebody should look into: critical ones first, and current faults before
 // settings. What several nodes report is listed once.
 function conditions({ nodes, now }, cluster) {
 	const all = new Map();

@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/contain"
 )
 
-// Probes are the checks of one management.
+// Probes are the checks of one management server.
 type Probes struct {
 	// Journal and Ready decide about readiness, together with [ClusterReady].
 	Journal, Ready, Alive *Probe
@@ -52,7 +52,7 @@ func ShuttingDown(cl *cluster.Cluster) bool {
 	return cl.System().Stopping() && (why == nil || errors.Is(why, cluster.ErrLeft))
 }
 
-// Node has the probes of all managements of a node.
+// Node has the probes of all management servers of a node.
 type Node struct {
 	cl         *cluster.Cluster
 	refreshing atomic.Bool
@@ -71,7 +71,7 @@ func Of(cl *cluster.Cluster) *Node {
 	return n
 }
 
-// Add registers the probes of a management.
+// Add registers the probes of a management server.
 func (n *Node) Add(p Probes) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -108,7 +108,7 @@ func (n *Node) runAll(ctx context.Context) {
 	n.refreshed = n.cl.System().Clock().Now()
 }
 
-// freshFor is how long RefreshLater is content with the last results.
+// freshFor is how long RefreshLater reuses the last results.
 const freshFor = time.Second
 
 // RefreshLater is Refresh for callers that must not block. It does nothing if the results are fresh.
@@ -124,7 +124,7 @@ func (n *Node) RefreshLater() {
 	}
 }
 
-// Latest returns the present state of the cluster and the latest results of the checks. It doesn't
+// Latest returns the current state of the cluster and the latest results of the checks. It doesn't
 // block.
 func (n *Node) Latest() Result {
 	r := Result{Cluster: ClusterReady(n.cl)}
@@ -134,7 +134,7 @@ func (n *Node) Latest() Result {
 	return r
 }
 
-// Accepted returns the rules that any management of the node accepts.
+// Accepted returns the rules that any management server of the node accepts.
 func (n *Node) Accepted() (rules []string) {
 	for _, p := range n.all() {
 		rules = union(rules, p.Accepted)
