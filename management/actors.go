@@ -16,7 +16,10 @@ import (
 )
 
 func actorOf(a actor.ActorInfo) adminapi.Actor {
-	return adminapi.Actor{Path: a.Path, Depth: a.Depth, Waiting: a.Waiting, OldestSeconds: a.Oldest.Seconds(), Busy: a.Busy, Processed: a.Processed, Restarts: a.Restarts}
+	return adminapi.Actor{
+		Path: a.Path, Depth: a.Depth, Waiting: a.Waiting, OldestSeconds: a.Oldest.Seconds(), Busy: a.Busy, Processed: a.Processed,
+		Restarts: a.Restarts,
+	}
 }
 
 // ranks are the figures by which actors can be sorted, highest first.

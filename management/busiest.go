@@ -76,21 +76,28 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 		if !ok {
 			continue
 		}
-		load := adminapi.Load{Type: e.typ, Shard: e.shard, ID: validText(e.id), Path: a.Path, PerSecond: float64(handled) / seconds, Waiting: a.Waiting}
+		load := adminapi.Load{
+			Type: e.typ, Shard: e.shard, ID: validText(e.id), Path: a.Path, PerSecond: float64(handled) / seconds, Waiting: a.Waiting,
+		}
 		if entities = append(entities, load); len(entities) == pageMax {
 			entities = busiest(entities)
 		}
 		e.id = ""
-		shards[e] = adminapi.Load{Type: e.typ, Shard: e.shard, PerSecond: shards[e].PerSecond + load.PerSecond, Waiting: shards[e].Waiting + load.Waiting}
+		shards[e] = adminapi.Load{
+			Type: e.typ, Shard: e.shard, PerSecond: shards[e].PerSecond + load.PerSecond, Waiting: shards[e].Waiting + load.Waiting,
+		}
 	}
-	return adminapi.Busiest{Node: h.sys.Addr(), Entities: busiest(entities), Shards: busiest(slices.AppendSeq([]adminapi.Load{}, maps.Values(shards)))}
+	return adminapi.Busiest{
+		Node: h.sys.Addr(), Entities: busiest(entities), Shards: busiest(slices.AppendSeq([]adminapi.Load{}, maps.Values(shards))),
+	}
 }
 
 // busiest keeps the highest loads. A waiting message counts like one that was handled in a second, so
 // an entity that is stuck stands out, too.
 func busiest(all []adminapi.Load) []adminapi.Load {
 	slices.SortFunc(all, func(a, b adminapi.Load) int {
-		return cmp.Or(cmp.Compare(b.PerSecond+float64(b.Waiting), a.PerSecond+float64(a.Waiting)), cmp.Compare(a.Type, b.Type), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.ID, b.ID))
+		return cmp.Or(cmp.Compare(b.PerSecond+float64(b.Waiting), a.PerSecond+float64(a.Waiting)), cmp.Compare(a.Type, b.Type),
+			cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.ID, b.ID))
 	})
 	return all[:min(len(all), busiestMax)]
 }

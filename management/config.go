@@ -105,7 +105,8 @@ func (c Config) Validate() error {
 	case strings.TrimSpace(c.Token) != c.Token:
 		return fmt.Errorf("Token begins or ends with white space, which no client can send; if it comes from a file, use strings.TrimSpace")
 	case len(c.Certificates) > 0 && (c.Token == "" || c.TLS == nil || c.TLS.ClientAuth < tls.VerifyClientCertIfGiven):
-		return fmt.Errorf("Certificates needs Token, which the nodes need among themselves, and TLS with ClientCAs and a ClientAuth that verifies certificates")
+		return fmt.Errorf("Certificates needs Token, which the nodes need among themselves, " +
+			"and TLS with ClientCAs and a ClientAuth that verifies certificates")
 	case c.Writes && c.Token == "":
 		return fmt.Errorf("Writes is set without Token: anybody could stop the cluster")
 	case c.Socket != "" && c.Token == "":

@@ -88,7 +88,9 @@ func domainEventsOf(cl *cluster.Cluster, e membership.Event, first bool) []admin
 	body := &all[0]
 	if m := plain.Member; m != nil {
 		uid, _ := strconv.ParseUint(m.NodeUID, 10, 64) // memberOf has formatted it
-		body.Member = &adminapi.EventMember{Member: *m, UniqueAddress: adminapi.UniqueAddress{Address: m.Node, LongUID: uid}, DataCenter: dataCenter(cl.Config().Zone)}
+		body.Member = &adminapi.EventMember{
+			Member: *m, UniqueAddress: adminapi.UniqueAddress{Address: m.Node, LongUID: uid}, DataCenter: dataCenter(cl.Config().Zone),
+		}
 	}
 	switch e := e.(type) {
 	case membership.LeaderChanged, membership.RoleLeaderChanged:

@@ -125,7 +125,8 @@ func jsonFields(body []byte, isMessage bool) (url.Values, error) {
 		return url.Values{"message": {string(body)}}, nil
 	}
 	if err != nil || members == nil || !utf8.Valid(body) {
-		return nil, fmt.Errorf("the body must be one JSON object in UTF-8, with the fields of the request: %w", cmp.Or(err, errors.New("it isn't")))
+		return nil, fmt.Errorf("the body must be one JSON object in UTF-8, with the fields of the request: %w",
+			cmp.Or(err, errors.New("it isn't")))
 	}
 	fields := url.Values{}
 	for name, raw := range members {

@@ -78,6 +78,7 @@ func (g guard) allowsHost(host string) bool {
 // audit logs a request for a change. Its form has been read.
 func (g guard) audit(r *http.Request) {
 	if isWrite(r) {
-		g.sys.Log().Warn().Str("from", clientOf(r)).Str("method", r.Method).Str("path", r.URL.EscapedPath()).Str("form", auditedForm(r)).Msg("management: a client requests a change")
+		g.sys.Log().Warn().Str("from", clientOf(r)).Str("method", r.Method).Str("path", r.URL.EscapedPath()).Str("form", auditedForm(r)).
+			Msg("management: a client requests a change")
 	}
 }

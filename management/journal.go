@@ -46,7 +46,9 @@ func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 		if body.More = len(body.Problems) == limit; body.More {
 			break
 		}
-		body.Problems = append(body.Problems, adminapi.JournalProblem{ID: p.ID, Kind: string(p.Kind), Seq: p.Seq, Error: p.Err.Error(), Cure: p.Cure})
+		body.Problems = append(body.Problems, adminapi.JournalProblem{
+			ID: p.ID, Kind: string(p.Kind), Seq: p.Seq, Error: p.Err.Error(), Cure: p.Cure,
+		})
 	}
 	writeJSON(w, http.StatusOK, body)
 }

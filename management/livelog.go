@@ -61,7 +61,8 @@ func (h liveLogHandler) tail(w http.ResponseWriter, r *http.Request) {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	texts := make(chan string)
-	f := &logTail{h.cl, h.peers, node, url.Values{"level": r.Form["level"], "logger": r.Form["logger"], "text": r.Form["text"]}, map[string]uint64{}}
+	query := url.Values{"level": r.Form["level"], "logger": r.Form["logger"], "text": r.Form["text"]}
+	f := &logTail{h.cl, h.peers, node, query, map[string]uint64{}}
 	go f.run(ctx, texts)
 	w.Header().Set("Content-Type", "text/event-stream")
 	stream(ctx, w, ": listening\n\n", texts)

@@ -47,7 +47,8 @@ func (h logLevelsHandler) get(w http.ResponseWriter, r *http.Request) {
 func (h logLevelsHandler) set(w http.ResponseWriter, r *http.Request) {
 	level, ok := levelOf(r.FormValue("level"))
 	if !ok {
-		writeError(w, r, http.StatusBadRequest, "unknown level: choose TRACE, DEBUG, INFO, WARN, ERROR, OFF, or DEFAULT to take back what was set")
+		writeError(w, r, http.StatusBadRequest,
+			"unknown level: choose TRACE, DEBUG, INFO, WARN, ERROR, OFF, or DEFAULT to take back what was set")
 		return
 	}
 	if err := h.sys.SetLogLevel(loggerOf(r), level); err != nil {

@@ -14,7 +14,10 @@ type membersHandler struct{ cl *cluster.Cluster }
 
 func (h membersHandler) list(w http.ResponseWriter, _ *http.Request) {
 	v := h.cl.State()
-	body := adminapi.Members{SelfNode: nodeName(h.cl, v.Self.Addr), Zone: v.Zone(), Members: []adminapi.Member{}, Unreachable: []adminapi.Unreachable{}, OldestPerRole: map[string]string{}}
+	body := adminapi.Members{
+		SelfNode: nodeName(h.cl, v.Self.Addr), Zone: v.Zone(), Members: []adminapi.Member{}, Unreachable: []adminapi.Unreachable{},
+		OldestPerRole: map[string]string{},
+	}
 	for _, x := range v.Members() {
 		body.Members = append(body.Members, memberOf(h.cl, x))
 		for _, role := range x.Roles {

@@ -68,12 +68,14 @@ func (m *metrics) ofHealth(e examination) {
 			kind = "setting"
 		}
 		at := slices.IndexFunc(e.findings, func(f doctor.Finding) bool { return f.Rule == rule.Name })
-		conditions = append(conditions, Sample{sampleFlag(at >= 0).Value, []string{"kind", kind, "rule", rule.Name, "severity", severityOf(rule.Critical)}})
+		conditions = append(conditions,
+			Sample{sampleFlag(at >= 0).Value, []string{"kind", kind, "rule", rule.Name, "severity", severityOf(rule.Critical)}})
 		if at >= 0 {
 			since = append(since, Sample{float64(e.findings[at].Since.Unix()), []string{"rule", rule.Name}})
 		}
 	}
-	m.gauge("health_status", "The worst finding of the doctor: 0 for none, 1 for a warning, 2 for a critical one.", sampleValue(slices.Index([]string{statusOK, statusWarning, statusCritical}, e.status())))
+	m.gauge("health_status", "The worst finding of the doctor: 0 for none, 1 for a warning, 2 for a critical one.",
+		sampleValue(slices.Index([]string{statusOK, statusWarning, statusCritical}, e.status())))
 	m.gauge("health_condition", "Whether the doctor has a finding for a rule.", conditions...)
 	m.gauge("health_condition_since_seconds", "Start of a current finding, in Unix time.", since...)
 }
@@ -98,8 +100,10 @@ func (m *metrics) ofAsks(all []askstats.Snapshot) {
 		}
 		latency.add(s.Name, times, s.Sum)
 	}
-	m.counter("shard_asks_failed_total", "Asks of this node to entities that timed out, were not delivered, or were answered with a failure.", failed...)
-	m.histogram("shard_ask_seconds", "Time until asks of this node to entities end, measured for one ask in each millisecond at most.", latency)
+	m.counter("shard_asks_failed_total", "Asks of this node to entities that timed out, were not delivered, or were answered with a failure.",
+		failed...)
+	m.histogram("shard_ask_seconds", "Time until asks of this node to entities end, measured for one ask in each millisecond at most.",
+		latency)
 }
 
 func (m *metrics) ofActors(sys *actor.System) {
@@ -148,7 +152,8 @@ func (m *metrics) ofTypes(all []actor.TypeStats) {
 	m.counter("actor_created_total", "Actors that have started.", created...)
 	m.counter("actor_stopped_total", "Actors that have stopped.", stopped...)
 	m.gauge("actor_mailbox_size", "Messages in the mailboxes of actors.", waiting...)
-	m.gauge("actor_mailbox_oldest_seconds", "How long the oldest of these messages has been waiting, counted from the scrape that first found it.", oldest...)
+	m.gauge("actor_mailbox_oldest_seconds",
+		"How long the oldest of these messages has been waiting, counted from the scrape that first found it.", oldest...)
 	m.histogram("actor_mailbox_seconds", "Time that messages wait in the mailbox, measured for about one in 128.", waits)
 	m.histogram("actor_processing_seconds", "Time that actors take for a message, measured for one turn in 128.", times)
 }
@@ -202,7 +207,8 @@ func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 
 // ofOwners adds what went wrong with singletons, shards and their entities.
 func (m *metrics) ofOwners(cl *cluster.Cluster) {
-	m.counter("cluster_claimed_twice_total", "Singletons and shards that ran on two nodes, as found by this node.", sampleValue(cl.Audit().Found()))
+	m.counter("cluster_claimed_twice_total", "Singletons and shards that ran on two nodes, as found by this node.",
+		sampleValue(cl.Audit().Found()))
 	m.counter("fenced_total", "Writes that were refused because there is a newer owner.", sampleValue(persistence.Fenced(cl.System()).Load()))
 }
 
@@ -223,18 +229,29 @@ func (m *metrics) ofSharding(sys *actor.System) {
 	}
 	m.gauge("shards", "Shards on this node.", each(func(s sharding.Stats) Sample { return sampleValue(s.Shards) })...)
 	m.gauge("shard_entities", "Entities that run on this node.", each(func(s sharding.Stats) Sample { return sampleValue(s.Entities) })...)
-	m.gauge("shard_messages_waiting", "Messages that wait for a shard or an entity to start.", each(func(s sharding.Stats) Sample { return sampleValue(s.Waiting) })...)
-	m.counter("shard_messages_delivered_total", "Messages that entities on this node were sent.", each(func(s sharding.Stats) Sample { return sampleValue(s.Delivered) })...)
-	m.counter("shard_entities_started_total", "Starts of entities.", each(func(s sharding.Stats) Sample { return sampleValue(s.Activated) })...)
-	m.counter("shard_entities_passivated_total", "Entities that were stopped because they were idle or asked for it.", each(func(s sharding.Stats) Sample { return sampleValue(s.Passivated) })...)
+	m.gauge("shard_messages_waiting", "Messages that wait for a shard or an entity to start.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.Waiting) })...)
+	m.counter("shard_messages_delivered_total", "Messages that entities on this node were sent.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.Delivered) })...)
+	m.counter("shard_entities_started_total", "Starts of entities.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.Activated) })...)
+	m.counter("shard_entities_passivated_total", "Entities that were stopped because they were idle or asked for it.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.Passivated) })...)
 	m.counter("shard_entities_failed_total", "Entities that failed.", each(func(s sharding.Stats) Sample { return sampleValue(s.Failed) })...)
-	m.counter("shards_started_total", "Shards that this node has begun to host.", each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStarted) })...)
-	m.counter("shards_stopped_total", "Shards that this node has given up, mostly because they moved.", each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStopped) })...)
-	m.counter("shard_homes_found_total", "Times that messages waited for the home of a shard.", each(func(s sharding.Stats) Sample { return sampleValue(s.Homes) })...)
-	m.counter("shard_home_seconds_total", "Time that they waited.", each(func(s sharding.Stats) Sample { return Sample{Value: s.FindingHomes.Seconds()} })...)
-	m.counter("shard_hand_offs_total", "Shards that this node has stopped so that they could move.", each(func(s sharding.Stats) Sample { return sampleValue(s.HandOffs) })...)
-	m.counter("shard_hand_off_seconds_total", "Time that their entities took to stop.", each(func(s sharding.Stats) Sample { return Sample{Value: s.HandingOff.Seconds()} })...)
-	m.counter("shards_stuck_total", "Shards that could not be stopped to move.", each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStuck) })...)
+	m.counter("shards_started_total", "Shards that this node has begun to host.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStarted) })...)
+	m.counter("shards_stopped_total", "Shards that this node has given up, mostly because they moved.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStopped) })...)
+	m.counter("shard_homes_found_total", "Times that messages waited for the home of a shard.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.Homes) })...)
+	m.counter("shard_home_seconds_total", "Time that they waited.",
+		each(func(s sharding.Stats) Sample { return Sample{Value: s.FindingHomes.Seconds()} })...)
+	m.counter("shard_hand_offs_total", "Shards that this node has stopped so that they could move.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.HandOffs) })...)
+	m.counter("shard_hand_off_seconds_total", "Time that their entities took to stop.",
+		each(func(s sharding.Stats) Sample { return Sample{Value: s.HandingOff.Seconds()} })...)
+	m.counter("shards_stuck_total", "Shards that could not be stopped to move.",
+		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStuck) })...)
 }
 
 // ofPersistence adds what event-sourced actors do.
@@ -295,7 +312,8 @@ func (m *metrics) ofFeeds(sys *actor.System) {
 	for _, f := range feed.Running(sys) {
 		s := f.Stats()
 		of := []string{"feed", s.Name}
-		records = append(records, Sample{float64(s.Confirmed), append(of, "result", "confirmed")}, Sample{float64(s.Duplicates), append(of, "result", "duplicate")},
+		records = append(records, Sample{float64(s.Confirmed), append(of, "result", "confirmed")},
+			Sample{float64(s.Duplicates), append(of, "result", "duplicate")},
 			Sample{float64(s.Skipped), append(of, "result", "skipped")}, Sample{float64(s.DeadLetters), append(of, "result", "dead_letter")})
 		retries, down = append(retries, Sample{float64(s.Retries), of}), append(down, Sample{sampleFlag(s.Broker != nil).Value, of})
 		for _, p := range s.Partitions {
@@ -341,7 +359,8 @@ func (m *metrics) ofData(sys *actor.System) {
 		replicas = append(replicas, Sample{float64(d.Replicas()), of})
 		ready = append(ready, Sample{sampleFlag(d.Ready()).Value, of})
 		s := d.Stats()
-		keys, updates, sent = append(keys, Sample{float64(s.Keys), of}), append(updates, Sample{float64(s.Updates), of}), append(sent, Sample{float64(s.SentBytes), of})
+		keys, updates = append(keys, Sample{float64(s.Keys), of}), append(updates, Sample{float64(s.Updates), of})
+		sent = append(sent, Sample{float64(s.SentBytes), of})
 		gets = append(gets, Sample{float64(s.Found), append(of, "result", "found")},
 			Sample{float64(s.Missing), append(of, "result", "missing")}, Sample{float64(s.Failed), append(of, "result", "failed")})
 	}
@@ -384,9 +403,11 @@ func (m *metrics) ofRemote(s remote.Stats) {
 	m.counter("remote_messages_received_total", "Messages from other nodes.", sampleValue(s.Received))
 	m.counter("remote_bytes_sent_total", "Bytes to other nodes.", sampleValue(s.SentBytes))
 	m.counter("remote_bytes_received_total", "Bytes from other nodes.", sampleValue(s.ReceivedBytes))
-	m.counter("remote_encoding_seconds_total", "Time for encoding messages, measured for one in 256.", Sample{Value: s.Encoding.Total.Seconds()})
+	m.counter("remote_encoding_seconds_total", "Time for encoding messages, measured for one in 256.",
+		Sample{Value: s.Encoding.Total.Seconds()})
 	m.counter("remote_encoding_measured_total", "Messages for which that was measured.", sampleValue(s.Encoding.Samples))
-	m.counter("remote_decoding_seconds_total", "Time for decoding messages, measured for one in 256.", Sample{Value: s.Decoding.Total.Seconds()})
+	m.counter("remote_decoding_seconds_total", "Time for decoding messages, measured for one in 256.",
+		Sample{Value: s.Decoding.Total.Seconds()})
 	m.counter("remote_decoding_measured_total", "Messages for which that was measured.", sampleValue(s.Decoding.Samples))
 	m.gauge("remote_queue_size", "Messages that wait to be sent.", sampleValue(s.Queued))
 	m.gauge("remote_queue_bytes", "Bytes that wait to be sent.", sampleValue(s.QueuedBytes))
@@ -413,9 +434,11 @@ func (m *metrics) ofProcess(of actor.Memory) {
 	m.gauge("go_goroutines", "Goroutines of the process.", sampleValue(runtime.NumGoroutine()))
 	m.gauge("go_heap_bytes", "Bytes of the heap in use.", sampleValue(now.HeapAlloc))
 	m.gauge("go_heap_live_bytes", "Bytes of the heap that the last garbage collection could not free.", sampleValue(memory.LiveHeap()))
-	m.gauge("go_live_bytes", "Bytes that the process needs: what the last garbage collection could not free, stacks, and the memory of the runtime itself.", sampleValue(of.Live()))
+	m.gauge("go_live_bytes", "Bytes that the process needs: what the last garbage collection could not free, stacks, "+
+		"and the memory of the runtime itself.", sampleValue(of.Live()))
 	m.gauge("go_limit_bytes", "Bytes that the process may use.", limit...)
 	m.counter("go_allocated_bytes_total", "Bytes that were allocated.", sampleValue(now.TotalAlloc))
 	m.counter("go_collections_total", "Garbage collections.", sampleValue(uint64(now.NumGC)))
-	m.counter("go_pause_seconds_total", "Time for which garbage collections stopped the process.", Sample{Value: float64(now.PauseTotalNs) / 1e9})
+	m.counter("go_pause_seconds_total", "Time for which garbage collections stopped the process.",
+		Sample{Value: float64(now.PauseTotalNs) / 1e9})
 }

@@ -49,7 +49,8 @@ func (h nodesHandler) figures(w http.ResponseWriter, r *http.Request) {
 	}
 	if remoting := h.cl.Remote(); remoting != nil {
 		s := remoting.Stats()
-		body.Sent, body.Received, body.SentBytes, body.ReceivedBytes, body.QueuedBytes = s.Sent, s.Received, s.SentBytes, s.ReceivedBytes, s.QueuedBytes
+		body.Sent, body.Received = s.Sent, s.Received
+		body.SentBytes, body.ReceivedBytes, body.QueuedBytes = s.SentBytes, s.ReceivedBytes, s.QueuedBytes
 	}
 	if load, ok := loadOf(h.cl); ok {
 		body.CPU = &load.CPU

@@ -54,7 +54,8 @@ func (h profilesHandler) record(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusConflict, "another profile is being recorded; try again when it has ended")
 		return
 	}
-	h.sys.Log().Warn().Str("from", cmp.Or(clientOf(r), "another node")).Str("profile", pathRest(r)).Int("seconds", seconds).Msg("management: a client records a profile")
+	h.sys.Log().Warn().Str("from", cmp.Or(clientOf(r), "another node")).Str("profile", pathRest(r)).Int("seconds", seconds).
+		Msg("management: a client records a profile")
 	out := &limitedBuffer{max: profileMax}
 	if err = record(r.Context(), out, time.Duration(seconds)*time.Second); err == nil && out.full {
 		err = errProfileTooLarge

@@ -118,7 +118,8 @@ func (h projectionsHandler) command(w http.ResponseWriter, r *http.Request, p pr
 		return
 	}
 	if err != nil {
-		writeError(w, r, http.StatusGatewayTimeout, fmt.Sprintf("%s has got the command, but hasn't carried it out yet; it first finishes its batch: %v", p.Name, err))
+		writeError(w, r, http.StatusGatewayTimeout,
+			fmt.Sprintf("%s has got the command, but hasn't carried it out yet; it first finishes its batch: %v", p.Name, err))
 		return
 	}
 	writeJSON(w, http.StatusOK, h.statusOf(p, s, nil))
@@ -132,7 +133,8 @@ func (h projectionsHandler) nodeOf(ctx context.Context, name string) (node strin
 	case len(found) == 1:
 		return found[0].Node, 0, nil
 	case len(found) > 1:
-		return "", http.StatusConflict, fmt.Errorf("%s runs on several nodes, such as %s and %s: choose one with node=", name, found[0].Node, found[1].Node)
+		return "", http.StatusConflict,
+			fmt.Errorf("%s runs on several nodes, such as %s and %s: choose one with node=", name, found[0].Node, found[1].Node)
 	case len(all.Unasked) > 0:
 		return "", http.StatusNotFound, fmt.Errorf("no projection [%s] found, but not all nodes have answered: %s", name, all.Unasked[0].Error)
 	}

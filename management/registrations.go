@@ -26,7 +26,8 @@ type registrationsHandler struct{ cl *cluster.Cluster }
 
 // page returns a page of what is registered, and what after has to be for the next one.
 // If that fails, it refuses the request.
-func (h registrationsHandler) page(w http.ResponseWriter, r *http.Request, list lister) (page []receptionist.Registration, next string, ok bool) {
+func (h registrationsHandler) page(w http.ResponseWriter, r *http.Request,
+	list lister) (page []receptionist.Registration, next string, ok bool) {
 	q := r.URL.Query()
 	limit, err := intParam(q, "limit", pageSize, 1, pageSize)
 	if err != nil {

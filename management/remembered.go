@@ -58,7 +58,8 @@ func (h rememberedHandler) compare(w http.ResponseWriter, r *http.Request, rebui
 		return
 	}
 	writeJSON(w, http.StatusOK, adminapi.Remembered{
-		Type: region.Name(), Node: h.cl.Self().Addr, Entities: found.Entities, Missing: sampleOf(found.Missing), Surplus: sampleOf(found.Surplus), Rebuilt: rebuild,
+		Type: region.Name(), Node: h.cl.Self().Addr, Entities: found.Entities, Missing: sampleOf(found.Missing),
+		Surplus: sampleOf(found.Surplus), Rebuilt: rebuild,
 	})
 }
 

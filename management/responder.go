@@ -52,7 +52,8 @@ func (a *responder) Receive(ctx *actor.Context) {
 	case peerRequest:
 		a.respond(ctx, http.MethodGet, e)
 	case peerChange:
-		ctx.Log().Warn().Str("from", ctx.Sender().Location().Addr).Str("path", e.Path).Str("form", auditedForm(&http.Request{URL: &url.URL{RawQuery: e.Query}})).Msg("management: another node requests a change")
+		ctx.Log().Warn().Str("from", ctx.Sender().Location().Addr).Str("path", e.Path).
+			Str("form", auditedForm(&http.Request{URL: &url.URL{RawQuery: e.Query}})).Msg("management: another node requests a change")
 		a.respond(ctx, http.MethodPut, peerRequest(e))
 	default:
 		ctx.Unhandled()
@@ -66,13 +67,15 @@ func (a *responder) respond(ctx *actor.Context, method string, q peerRequest) {
 		return
 	}
 	a.busy++
-	actor.Go(ctx, func(work context.Context) (peerResponse, error) { return a.peers.serveLocally(work, method, q), nil }, func(r peerResponse, err error) {
+	serve := func(work context.Context) (peerResponse, error) { return a.peers.serveLocally(work, method, q), nil }
+	actor.Go(ctx, serve, func(r peerResponse, err error) {
 		a.busy--
 		if err != nil {
 			r = peerResponse{Status: http.StatusInternalServerError, Kind: "text/plain", Body: []byte(err.Error())}
 		}
 		if len(r.Body) > responseBodyMax {
-			why := fmt.Sprintf("the answer has %d bytes, and nodes pass on %d at most: ask the management of that node itself", len(r.Body), responseBodyMax)
+			why := fmt.Sprintf("the answer has %d bytes, and nodes pass on %d at most: ask the management of that node itself",
+				len(r.Body), responseBodyMax)
 			r = peerResponse{Status: http.StatusInsufficientStorage, Kind: "text/plain", Body: []byte(why)}
 		}
 		ctx.Reply(r)

@@ -36,7 +36,8 @@ func (h runtimeHandler) get(w http.ResponseWriter, _ *http.Request) {
 		Time: h.sys.Clock().Now().UTC(), Version: runtime.Version(),
 		Goroutines: uint64(now[0]), Runnable: uint64(now[1]), Threads: uint64(now[2]),
 		MaxProcs: runtime.GOMAXPROCS(0), Processors: runtime.NumCPU(), GroupProcessors: cgroup.Processors(cgroup.Text(os.ReadFile, "cpu.max")),
-		HeapBytes: heap.HeapAlloc, HeapGoalBytes: uint64(now[3]), TotalBytes: uint64(now[5] - now[6]), MemoryLimit: memory.Limit(), GroupMemory: groupMemory,
+		HeapBytes: heap.HeapAlloc, HeapGoalBytes: uint64(now[3]), TotalBytes: uint64(now[5] - now[6]),
+		MemoryLimit: memory.Limit(), GroupMemory: groupMemory,
 		GOGC: int64(now[4]), Collections: uint64(heap.NumGC), PauseSeconds: float64(heap.PauseTotalNs) / 1e9,
 		CollectShare: now[7] / max(now[8]-now[9], 1e-9), BusySeconds: busySeconds(os.ReadFile), AllocatedBytes: heap.TotalAlloc,
 	}

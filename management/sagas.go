@@ -210,6 +210,7 @@ func (h sagasHandler) inspect(ctx context.Context, t *saga.Type, id string) (adm
 func sagaOf(t *saga.Type, i saga.Info) adminapi.Saga {
 	return adminapi.Saga{
 		Type: t.Name(), ID: i.ID, Status: cmp.Or(string(i.Status), adminapi.SagaUnreadable), Step: i.Step, Failures: i.Failures, Error: i.Error,
-		Incompatible: i.Incompatible, Cause: i.Cause, Started: i.Started.UTC(), Updated: i.Updated.UTC(), Wake: i.Wake.UTC(), Deadline: i.Deadline.UTC(),
+		Incompatible: i.Incompatible, Cause: i.Cause, Started: i.Started.UTC(), Updated: i.Updated.UTC(), Wake: i.Wake.UTC(),
+		Deadline: i.Deadline.UTC(),
 	}
 }

@@ -20,10 +20,10 @@ import (
 
 // Server serves the management of a node. Make one with [Start].
 type Server struct {
-	http     *http.Server
-	listener net.Listener
-	socket   *socket // nil: there is none
-	advertised string // the address by which clients reach the server
+	http       *http.Server
+	listener   net.Listener
+	socket     *socket // nil: there is none
+	advertised string  // the address by which clients reach the server
 }
 
 // Start serves on a separate port until the system stops. The server outlives the node's
@@ -43,7 +43,8 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 		return nil, err
 	}
 	if b := bootstrap.Of(cl); b != nil && b.Addr() == "" && (b.Scheme() == "https") != (cfg.TLS != nil) {
-		return nil, fmt.Errorf("the cluster's Bootstrap asks other nodes over %s, and they would answer with the other: set TLS in both configurations, or in none", b.Scheme())
+		return nil, fmt.Errorf("the cluster's Bootstrap asks other nodes over %s, and they would answer with the other: "+
+			"set TLS in both configurations, or in none", b.Scheme())
 	}
 	l, err := net.Listen("tcp", cfg.listen())
 	if err != nil {
@@ -80,7 +81,8 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	}
 	cl.System().Log().Info().Str("address", s.Addr()).Str("known as", s.advertised).Bool("writes", cfg.Writes).Msg("management is served")
 	if ip := l.Addr().(*net.TCPAddr).IP; cfg.Token != "" && cfg.TLS == nil && !ip.IsLoopback() {
-		cl.System().Log().Warn().Msg("other machines reach the management, and clients send it their token unencrypted; set TLS, or Listen on the loopback interface")
+		cl.System().Log().Warn().Msg("other machines reach the management, and clients send it their token unencrypted; set TLS, " +
+			"or Listen on the loopback interface")
 	}
 	return s, nil
 }

@@ -55,7 +55,8 @@ func (h shardsHandler) regions(w http.ResponseWriter, _ *http.Request) {
 		coordinator, registered := region.Coordinator()
 		body.Types = append(body.Types, adminapi.Region{
 			Type: region.Name(), Coordinator: coordinator.Addr, Registered: registered, Shards: s.Shards, Entities: s.Entities, Waiting: s.Waiting,
-			Activated: s.Activated, Passivated: s.Passivated, Failed: s.Failed, ShardsStarted: s.ShardsStarted, ShardsStopped: s.ShardsStopped, ShardsStuck: s.ShardsStuck,
+			Activated: s.Activated, Passivated: s.Passivated, Failed: s.Failed, ShardsStarted: s.ShardsStarted, ShardsStopped: s.ShardsStopped,
+			ShardsStuck: s.ShardsStuck,
 		})
 	}
 	writeJSON(w, http.StatusOK, body)
@@ -136,7 +137,9 @@ func (h shardsHandler) moveShard(w http.ResponseWriter, r *http.Request, region 
 		writeError(w, r, http.StatusConflict, err.Error())
 		return
 	}
-	writeJSON(w, http.StatusOK, adminapi.Message{Message: fmt.Sprintf("Moving shard %d of %s to %s", shard, region.Name(), nodeName(h.cl, to.Addr))})
+	writeJSON(w, http.StatusOK, adminapi.Message{
+		Message: fmt.Sprintf("Moving shard %d of %s to %s", shard, region.Name(), nodeName(h.cl, to.Addr)),
+	})
 }
 
 // entityOf returns the type and the id of the entity that a request is about. If there is no such

@@ -36,7 +36,9 @@ func (s *slowTurnLog) Deliver(event any, _ actor.PID) error {
 		s.total.Add(1)
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.ring.add(adminapi.SlowTurn{Time: s.sys.Clock().Now().UTC(), Actor: refName(e.Actor), For: e.For.String(), Stack: e.Stack[:min(len(e.Stack), stackMax)]})
+		s.ring.add(adminapi.SlowTurn{
+			Time: s.sys.Clock().Now().UTC(), Actor: refName(e.Actor), For: e.For.String(), Stack: e.Stack[:min(len(e.Stack), stackMax)],
+		})
 	}
 	return nil
 }

@@ -83,7 +83,8 @@ type sqliteDriver struct {
 
 func (d *sqliteDriver) insert(ctx context.Context, seq, count int) (err error) {
 	if d.stmt == nil {
-		d.stmt, err = d.pool.PrepareContext(ctx, "INSERT INTO event (head, seq, epoch, name, payload, at, tags, crc) VALUES (?, ?, ?, ?, ?, ?, NULL, ?)")
+		d.stmt, err = d.pool.PrepareContext(ctx,
+			"INSERT INTO event (head, seq, epoch, name, payload, at, tags, crc) VALUES (?, ?, ?, ?, ?, ?, NULL, ?)")
 		if err != nil {
 			return err
 		}

@@ -82,7 +82,9 @@ func workloads(scale int) []workload {
 				contenders: beside, run: s.recovery},
 		)
 	}
-	return append(all, workload{id: "M", on: database.None, what: "an idle entity", unit: "B", contenders: []string{entities, bare}, run: s.memory})
+	return append(all, workload{
+		id: "M", on: database.None, what: "an idle entity", unit: "B", contenders: []string{entities, bare}, run: s.memory,
+	})
 }
 
 // appends measures n appends, one event each, of so many ids at once.

@@ -89,9 +89,10 @@ func workloads(s sizes) []workload {
 		{id: "KE", contenders: ends, hosts: 2, leases: map[string]string{younger: eachEnv, oldest: eachEnv}, run: killed, figures: []figure{
 			{what: "the same, with a lease for each shard", unit: "s", slowest: true},
 		}},
-		{id: "KS", contenders: []string{unleased, leased}, hosts: 2, leases: map[string]string{leased: singletonEnv}, run: killedSingleton, figures: []figure{
-			{what: "kill -9 of a host, until its singleton answers", unit: "s", target: 9, absolute: true, slowest: true},
-		}},
+		{id: "KS", contenders: []string{unleased, leased}, hosts: 2, leases: map[string]string{leased: singletonEnv}, run: killedSingleton,
+			figures: []figure{
+				{what: "kill -9 of a host, until its singleton answers", unit: "s", target: 9, absolute: true, slowest: true},
+			}},
 	}
 }
 

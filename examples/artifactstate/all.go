@@ -41,7 +41,8 @@ func runAll(o options, stdout, stderr io.Writer) int {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second/2, stop) }) // a second interrupt ends this process at once; the nodes notice and leave
+	// a second interrupt ends this process at once; the nodes notice and leave
+	context.AfterFunc(ctx, func() { time.AfterFunc(time.Second/2, stop) })
 
 	nodes := nodesOf(o, data)
 	token := cmp.Or(os.Getenv(tokenVariable), rand.Text())
@@ -113,7 +114,8 @@ func nodesOf(o options, data string) []launch.Node {
 		if i == 3 && o.dashboard != "" {
 			args = append(args, "-dashboard", o.dashboard)
 		}
-		n.Args = append([]string{"-node", n.Role, "-name", n.Name, "-listen", listen, "-seeds", strings.Join(o.seeds, ","), "-log", o.level, "-supervised"}, append(args, o.trust.args()...)...)
+		n.Args = append([]string{"-node", n.Role, "-name", n.Name, "-listen", listen, "-seeds", strings.Join(o.seeds, ","), "-log", o.level,
+			"-supervised"}, append(args, o.trust.args()...)...)
 		nodes = append(nodes, n)
 	}
 	return nodes
@@ -127,11 +129,13 @@ func writeWelcome(w io.Writer, nodes []launch.Node, data string, took time.Durat
 	fmt.Fprintf(w, "\n  data in %s (remove it to begin with nothing)\n", node.DataName(data))
 	fmt.Fprintf(w, "\nTo try it:\n\n")
 	const body = `'{"artifactId":1,"userId":"Michael"}'`
-	for _, route := range []string{"setArtifactReadByUser", "setArtifactAddedToUserFeed", "isArtifactReadByUser", "isArtifactInUserFeed", "setArtifactRemovedFromUserFeed"} {
+	for _, route := range []string{"setArtifactReadByUser", "setArtifactAddedToUserFeed", "isArtifactReadByUser", "isArtifactInUserFeed",
+		"setArtifactRemovedFromUserFeed"} {
 		fmt.Fprintf(w, "  curl -H 'Content-Type: application/json' -d %s %s/artifactState/%s\n", body, first, route)
 	}
 	fmt.Fprintf(w, "  curl '%s/artifactState/getAllStates?artifactId=1&userId=Michael'\n", second)
 	fmt.Fprintf(w, "  curl %s/members\n", second)
 	fmt.Fprintf(w, "  curl %s/stats\n", second)
-	fmt.Fprintf(w, "\nTo drive it (in another terminal):\n\n  go run ./examples/artifactstate/load -users 1000 -duration 60s -targets %s,%s\n\n", first, second)
+	fmt.Fprintf(w, "\nTo drive it (in another terminal):\n\n"+
+		"  go run ./examples/artifactstate/load -users 1000 -duration 60s -targets %s,%s\n\n", first, second)
 }

@@ -23,10 +23,12 @@ type discovery struct {
 }
 
 func (d *discovery) define(flags *flag.FlagSet) {
-	flags.Func("discover", "instead of -seeds, where to find the other nodes: pods:NAMESPACE/LABELS asks the Kubernetes API, dns:NAME the name servers;\n"+
-		"given several times, the next one is asked when the one before finds nothing", d.add)
+	flags.Func("discover",
+		"instead of -seeds, where to find the other nodes: pods:NAMESPACE/LABELS asks the Kubernetes API, dns:NAME the name servers;\n"+
+			"given several times, the next one is asked when the one before finds nothing", d.add)
 	flags.StringVar(&d.pod, "pod", "", "name of this pod: Kubernetes then removes pods with few entities first")
-	flags.IntVar(&d.required, "required", 2, "with -discover: how many nodes must have found each other before they form a cluster; more than half of all")
+	flags.IntVar(&d.required, "required", 2,
+		"with -discover: how many nodes must have found each other before they form a cluster; more than half of all")
 }
 
 // add adds a place to look in.

@@ -91,16 +91,28 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	var o options
 	flags.StringVar(&o.role, "node", "", "run a single node of this role: endpoint or entity (all five processes by default)")
 	flags.StringVar(&o.name, "name", "", "name of the node in its log (its role and address by default)")
-	listen := flags.String("listen", "", "address in the cluster, host:port; for all five: the three entity nodes', then the two endpoints', with commas\n(default "+defaultListen+"; for a single node the first of them)")
-	web := flags.String("http", "", "address to serve HTTP on, host:port; for all five: the two endpoints', with a comma\n(default "+defaultHTTP+"; for a single endpoint the first of them, for an entity node none)")
-	seeds := flags.String("seeds", "", "addresses of the nodes to join through, with commas; the first of them may form a cluster alone\n(default the entity nodes: "+defaultSeeds+")")
+	listen := flags.String("listen", "",
+		"address in the cluster, host:port; for all five: the three entity nodes', then the two endpoints', with commas\n"+
+			"(default "+defaultListen+"; for a single node the first of them)")
+	web := flags.String("http", "",
+		"address to serve HTTP on, host:port; for all five: the two endpoints', with a comma\n"+
+			"(default "+defaultHTTP+"; for a single endpoint the first of them, for an entity node none)")
+	seeds := flags.String("seeds", "",
+		"addresses of the nodes to join through, with commas; the first of them may form a cluster alone\n"+
+			"(default the entity nodes: "+defaultSeeds+")")
 	o.discovery.define(flags)
-	flags.StringVar(&o.data, "data", defaultData, "where entities are stored: an SQLite file, which the entity nodes of one machine share, or the postgres:// URL of a database,\nwhich nodes anywhere share (its password is better kept in PGPASSWORD than in the URL)")
-	flags.StringVar(&o.takeOverFrom, "take-over-from", "", "take the data over from the cluster of this name, once none of its nodes runs any more")
-	flags.BoolVar(&o.verifyReads, "verify-reads", false, "entity nodes ask the journal whether they still own an entity before they answer a question")
+	flags.StringVar(&o.data, "data", defaultData,
+		"where entities are stored: an SQLite file, which the entity nodes of one machine share, or the postgres:// URL of a database,\n"+
+			"which nodes anywhere share (its password is better kept in PGPASSWORD than in the URL)")
+	flags.StringVar(&o.takeOverFrom, "take-over-from", "",
+		"take the data over from the cluster of this name, once none of its nodes runs any more")
+	flags.BoolVar(&o.verifyReads, "verify-reads", false,
+		"entity nodes ask the journal whether they still own an entity before they answer a question")
 	flags.DurationVar(&o.askTimeout, "ask-timeout", 3*time.Second, "how long an endpoint waits for an entity before it answers 503")
 	flags.DurationVar(&o.drain, "drain", time.Second, "how long a leaving endpoint keeps answering after it has reported that it isn't ready")
-	flags.StringVar(&o.dashboard, "dashboard", "", "address to serve the dashboard on, host:port, or none; a single node takes the token from $"+tokenVariable+"\n(default "+defaultBoard+" on the first endpoint of all five; for a single node none)")
+	flags.StringVar(&o.dashboard, "dashboard", "",
+		"address to serve the dashboard on, host:port, or none; a single node takes the token from $"+tokenVariable+"\n"+
+			"(default "+defaultBoard+" on the first endpoint of all five; for a single node none)")
 	o.trust.define(flags)
 	file := flags.String("config", "", "file with settings of a single node, see docs/operate/configuration.md; flags win over it")
 	level := flags.String("log", "info", "lowest level that is logged: debug, info, warn or error")

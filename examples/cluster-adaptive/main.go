@@ -47,7 +47,8 @@ func main() {
 	}
 	debug.SetMemoryLimit(memoryMax)
 	runner.Prepare = func(sys *actor.System) error {
-		return codec.RegisterAll(sys.Registry(), codec.Named[Factorial]("factorials.Factorial.v1"), codec.Named[Product]("factorials.Product.v1"), clustermetrics.Register)
+		return codec.RegisterAll(sys.Registry(), codec.Named[Factorial]("factorials.Factorial.v1"),
+			codec.Named[Product]("factorials.Product.v1"), clustermetrics.Register)
 	}
 	runner.Up = func(_ context.Context, cl *cluster.Cluster) error {
 		fmt.Println("node at", cl.Self().Addr)
@@ -57,7 +58,9 @@ func main() {
 		case *client:
 			_, err = cl.System().Spawn("client", func() actor.Actor { return &asker{cl: cl, metrics: metrics} })
 		default:
-			_, err = actor.SpawnTyped(cl.System(), "computer", func() actor.Receiver[Factorial] { return &computer{node: cl.Self().Addr, fill: *fill} })
+			_, err = actor.SpawnTyped(cl.System(), "computer", func() actor.Receiver[Factorial] {
+				return &computer{node: cl.Self().Addr, fill: *fill}
+			})
 		}
 		return err
 	}

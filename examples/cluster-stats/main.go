@@ -25,7 +25,8 @@ const compute = "compute"
 func main() {
 	flags := node.Flags{Cluster: "stats", Listen: "127.0.0.1:0", Quiet: true}
 	flags.Define(flag.CommandLine)
-	form := flag.String("form", "group", "group: each node starts a worker; pool: services start workers on all nodes; master: a pool, and one service in the cluster")
+	form := flag.String("form", "group",
+		"group: each node starts a worker; pool: services start workers on all nodes; master: a pool, and one service in the cluster")
 	client := flag.Bool("client", false, "ask instead of doing the work")
 	flag.Parse()
 	runner, err := flags.Runner()
@@ -72,9 +73,11 @@ func work(cl *cluster.Cluster, form string) error {
 func workers(parent actor.Spawner, cl *cluster.Cluster, form string) (actor.Ref[Word], error) {
 	roles, byWord := []string{compute}, router.ConsistentHash{}
 	if form == "group" {
-		return clusterrouter.GroupTyped[Word](parent, "workers", clusterrouter.GroupConfig{Cluster: cl, Paths: []string{"/user/worker"}, Roles: roles}, byWord)
+		return clusterrouter.GroupTyped[Word](parent, "workers",
+			clusterrouter.GroupConfig{Cluster: cl, Paths: []string{"/user/worker"}, Roles: roles}, byWord)
 	}
-	return clusterrouter.PoolTyped[Word](parent, "workers", clusterrouter.PoolConfig{Cluster: cl, Kind: "worker", PerNode: 3, Roles: roles}, byWord)
+	return clusterrouter.PoolTyped[Word](parent, "workers",
+		clusterrouter.PoolConfig{Cluster: cl, Kind: "worker", PerNode: 3, Roles: roles}, byWord)
 }
 
 // master returns the ref to the one service of the cluster, which runs on the oldest node.

@@ -35,7 +35,8 @@ func (w Word) HashKey() string { return w.Text }
 
 // register gives the messages their names on the wire.
 func register(sys *actor.System) error {
-	return codec.RegisterAll(sys.Registry(), codec.Named[Job]("stats.Job.v1"), codec.Named[Result]("stats.Result.v1"), codec.Named[Word]("stats.Word.v1"))
+	return codec.RegisterAll(sys.Registry(), codec.Named[Job]("stats.Job.v1"), codec.Named[Result]("stats.Result.v1"),
+		codec.Named[Word]("stats.Word.v1"))
 }
 
 // worker remembers the lengths of the words that it has seen.

@@ -23,7 +23,8 @@ func main() {
 	flags := node.Flags{Cluster: "weather", Listen: "127.0.0.1:0", Quiet: true}
 	flags.Define(flag.CommandLine)
 	address := flag.String("http", "127.0.0.1:8080", "address for HTTP")
-	data := flag.String("data", "weather.db", "file for the readings, the same for all nodes, or the URL of a PostgreSQL database: postgres://…")
+	data := flag.String("data", "weather.db",
+		"file for the readings, the same for all nodes, or the URL of a PostgreSQL database: postgres://…")
 	service := flag.String("fog", "", "simulate stations that send to the service at this URL, instead of being a node")
 	stations := flag.Int("stations", 3, "with -fog: how many stations")
 	every := flag.Duration("every", 100*time.Millisecond, "with -fog: how long an hour takes")
@@ -41,7 +42,8 @@ func main() {
 	s := troupe.Settings{HTTP: troupe.HTTPSettings{Listen: *address}}
 	s.System, s.Cluster, s.Management.Listen = runner.System, runner.Cluster, troupe.None
 	s.Store = troupe.StoreSettings{URL: *data, Owner: troupe.None} // with free ports, there is no fixed first seed
-	troupe.Main(runner.Name, troupe.Options{Settings: &s, Loaded: true, Drivers: []persistence.Driver{sqlite.Driver{}, postgres.Driver{}}}, setup)
+	drivers := []persistence.Driver{sqlite.Driver{}, postgres.Driver{}}
+	troupe.Main(runner.Name, troupe.Options{Settings: &s, Loaded: true, Drivers: drivers}, setup)
 }
 
 // setup starts a node's share of the stations, and HTTP in front of all of them.

@@ -25,7 +25,8 @@ import (
 )
 
 func main() {
-	data := flag.String("data", "", "folder for a file of each zone, or the URL of an empty PostgreSQL database: postgres://…; empty: a temporary folder")
+	data := flag.String("data", "",
+		"folder for a file of each zone, or the URL of an empty PostgreSQL database: postgres://…; empty: a temporary folder")
 	flag.Parse()
 	if err := run(context.Background(), os.Stdout, *data); err != nil {
 		fmt.Fprintln(os.Stderr, "replicated-auction:", err)

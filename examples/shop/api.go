@@ -45,9 +45,10 @@ func (a api) routes(n *troupe.Node) http.Handler {
 }
 
 var (
-	errDelivery = errors.New("a delivery needs pieces (1 to 1000000) and price (cents, 1 to 1000000); ids have 1 to 64 letters, digits, - and _")
-	errOrder    = errors.New("an order needs customer, product and pieces (1 to 1000000); ids have 1 to 64 letters, digits, - and _")
-	errReused   = errors.New("another order has this id")
+	errDelivery = errors.New("a delivery needs pieces (1 to 1000000) and price (cents, 1 to 1000000); " +
+		"ids have 1 to 64 letters, digits, - and _")
+	errOrder  = errors.New("an order needs customer, product and pieces (1 to 1000000); ids have 1 to 64 letters, digits, - and _")
+	errReused = errors.New("another order has this id")
 )
 
 var statuses = troupe.Statuses{

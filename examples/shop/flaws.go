@@ -57,7 +57,8 @@ func useNewKeys(step *saga.Step[Order]) {
 
 // projectAtLeastOnce commits the table and the progress separately, so a failure between the two counts
 // events twice.
-func projectAtLeastOnce(n *troupe.Node, name string, of sharding.Region, handle sqlHandler, cfg ...troupe.ProjectionConfig) (actor.Ref[projection.Command], error) {
+func projectAtLeastOnce(n *troupe.Node, name string, of sharding.Region, handle sqlHandler,
+	cfg ...troupe.ProjectionConfig) (actor.Ref[projection.Command], error) {
 	return troupe.Projection(n, name, of, func(ctx context.Context, events []projection.Event) error {
 		tx, err := n.Backend().DB.BeginTx(ctx, nil)
 		if err != nil {

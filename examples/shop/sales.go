@@ -23,7 +23,8 @@ func openSales(n *troupe.Node) (*sql.DB, error) {
 		return nil, err
 	}
 	for range 2 { // in PostgreSQL, the statement fails if another node creates the table at the same moment
-		_, err = db.ExecContext(n.Context(), `CREATE TABLE IF NOT EXISTS sales (product TEXT PRIMARY KEY, pieces BIGINT NOT NULL, revenue BIGINT NOT NULL)`)
+		_, err = db.ExecContext(n.Context(),
+			`CREATE TABLE IF NOT EXISTS sales (product TEXT PRIMARY KEY, pieces BIGINT NOT NULL, revenue BIGINT NOT NULL)`)
 		if err == nil {
 			return db, nil
 		}
@@ -57,7 +58,8 @@ func countSales(ctx context.Context, tx *sql.Tx, events []projection.Event) erro
 
 // bestsellers returns the products with the highest revenue.
 func bestsellers(ctx context.Context, db *sql.DB, limit int) ([]Sales, error) {
-	rows, err := db.QueryContext(ctx, `SELECT product, pieces, revenue FROM sales WHERE pieces <> 0 ORDER BY revenue DESC, product LIMIT $1`, limit)
+	rows, err := db.QueryContext(ctx,
+		`SELECT product, pieces, revenue FROM sales WHERE pieces <> 0 ORDER BY revenue DESC, product LIMIT $1`, limit)
 	if err != nil {
 		return nil, err
 	}

@@ -20,7 +20,8 @@ type shop struct {
 	stockConfig troupe.EntityConfig[Stock, StockCommand]
 	wrapStock   func(Stocks) stockBehaviour
 	steps       func(checkout) []saga.Step[Order]
-	project     func(n *troupe.Node, name string, of sharding.Region, handle sqlHandler, cfg ...troupe.ProjectionConfig) (actor.Ref[projection.Command], error)
+	project     func(n *troupe.Node, name string, of sharding.Region, handle sqlHandler,
+		cfg ...troupe.ProjectionConfig) (actor.Ref[projection.Command], error)
 }
 
 type sqlHandler = func(context.Context, *sql.Tx, []projection.Event) error

@@ -156,7 +156,8 @@ func (m *monitor) examine(accepted ...string) []Finding {
 	m.journal.checked(f.checks)
 	failures := m.cl.System().RecentFailures()
 	f.work.crashing = crashLoops(failures, f.now)
-	f.work.crashesByStore = crashLoops(slices.DeleteFunc(failures, func(r actor.FailureRecord) bool { return health.StoreFailure(r.Err) }), f.now) == nil
+	f.work.crashesByStore = crashLoops(slices.DeleteFunc(failures, func(r actor.FailureRecord) bool { return health.StoreFailure(r.Err) }),
+		f.now) == nil
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.addHistory(&f.work, f.now)

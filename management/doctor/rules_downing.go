@@ -10,17 +10,19 @@ import (
 
 // downingRules judge who survives when members can't reach each other.
 var downingRules = []rule{
-	{"downing-off", true, "set Downing to KeepMajority, or watch for unreachable members and down them: troupe cluster down", func(f *facts) string {
-		if _, off := f.config.Downing.(downing.Off); off && f.work.remembered == nil {
-			return "Downing is Off, so an unreachable member stays: nobody can join or leave, and what ran on it starts nowhere else"
-		}
-		return ""
-	}},
+	{"downing-off", true, "set Downing to KeepMajority, or watch for unreachable members and down them: troupe cluster down",
+		func(f *facts) string {
+			if _, off := f.config.Downing.(downing.Off); off && f.work.remembered == nil {
+				return "Downing is Off, so an unreachable member stays: nobody can join or leave, and what ran on it starts nowhere else"
+			}
+			return ""
+		}},
 	{"remembered-without-downing", true, "set Downing to KeepMajority", func(f *facts) string {
 		if _, off := f.config.Downing.(downing.Off); !off || f.work.remembered == nil {
 			return ""
 		}
-		return "Downing is Off, so entities that must always run stay away when their node crashes, until somebody downs it: " + strings.Join(f.work.remembered, ", ")
+		return "Downing is Off, so entities that must always run stay away when their node crashes, until somebody downs it: " +
+			strings.Join(f.work.remembered, ", ")
 	}},
 	{"two-members", false, "add a third member, or use LeaseMajority", func(f *facts) string {
 		s, ok := f.config.Downing.(downing.KeepMajority)
@@ -49,7 +51,8 @@ var downingRules = []rule{
 	})},
 	{"downing-role", true, "correct Role in Downing, or give the role to more than half of the nodes", func(f *facts) string {
 		if _, role, _ := f.downing(); role != "" && f.joined() && f.voters(role) == 0 {
-			return fmt.Sprintf("only members with the role %q decide who survives, and there are none: if a member becomes unreachable, all stop", role)
+			return fmt.Sprintf("only members with the role %q decide who survives, and there are none: if a member becomes unreachable, all stop",
+				role)
 		}
 		return ""
 	}},
@@ -71,7 +74,8 @@ var downingRules = []rule{
 		if _, off := s.(downing.Off); off || t.StableAfter >= own {
 			return ""
 		}
-		return fmt.Sprintf("StableAfter is %v, and %d members need %v: the sides of a partition may decide before they know all of it, and both carry on or both stop", t.StableAfter, f.voters(""), own)
+		return fmt.Sprintf("StableAfter is %v, and %d members need %v: the sides of a partition may decide before they know all of it, "+
+			"and both carry on or both stop", t.StableAfter, f.voters(""), own)
 	}},
 	{"unstable-for-never", false, "leave UnstableFor 0", func(f *facts) string {
 		if s, _, t := f.downing(); t.UnstableFor < 0 {

@@ -23,10 +23,12 @@ var memberRules = []rule{
 		return fmt.Sprintf("%s is the only seed: while it is down, nobody can join", f.config.Seeds[0])
 	}},
 	{"seeds-gone", false, "update Seeds to addresses of members", func(f *facts) string {
-		if f.config.Bootstrap != nil || len(f.config.Seeds) == 0 || !f.joined() || slices.ContainsFunc(f.members, func(m membership.Member) bool { return slices.Contains(f.config.Seeds, m.Addr) }) {
+		if f.config.Bootstrap != nil || len(f.config.Seeds) == 0 || !f.joined() ||
+			slices.ContainsFunc(f.members, func(m membership.Member) bool { return slices.Contains(f.config.Seeds, m.Addr) }) {
 			return ""
 		}
-		return fmt.Sprintf("no seed is a member (%s): new nodes can't join, and if the first seed starts alone, it forms a second cluster", strings.Join(f.config.Seeds, ", "))
+		return fmt.Sprintf("no seed is a member (%s): new nodes can't join, and if the first seed starts alone, it forms a second cluster",
+			strings.Join(f.config.Seeds, ", "))
 	}},
 	{"form-quorum", true, "leave FormQuorum 0, or set it to more than half of the seeds", func(f *facts) string {
 		n, seeds := f.config.Membership.FormQuorum, len(f.config.Seeds)
@@ -76,20 +78,23 @@ var memberRules = []rule{
 		}
 		return ""
 	}},
-	{"phases-short", false, "raise the Timeout of the phase cluster-exiting in actor.Config.Shutdown, or lower StableAfter", func(f *facts) string {
-		s, _, t := f.downing()
-		h := f.config.Heartbeat
-		if _, off := s.(downing.Off); off || h.AcceptablePause > pauseLong {
+	{"phases-short", false, "raise the Timeout of the phase cluster-exiting in actor.Config.Shutdown, or lower StableAfter",
+		func(f *facts) string {
+			s, _, t := f.downing()
+			h := f.config.Heartbeat
+			if _, off := s.(downing.Off); off || h.AcceptablePause > pauseLong {
+				return ""
+			}
+			if gone := h.Every + h.AcceptablePause + t.StableAfter; gone > f.leaveTimeout {
+				return fmt.Sprintf("a crashed member is declared dead after %v, and a node that leaves meanwhile waits %v for the others: "+
+					"it ends before they have let it go, and counts as dead, too", gone, f.leaveTimeout)
+			}
 			return ""
-		}
-		if gone := h.Every + h.AcceptablePause + t.StableAfter; gone > f.leaveTimeout {
-			return fmt.Sprintf("a crashed member is declared dead after %v, and a node that leaves meanwhile waits %v for the others: it ends before they have let it go, and counts as dead, too", gone, f.leaveTimeout)
-		}
-		return ""
-	}},
+		}},
 	{"heartbeats-rare", false, "lower Heartbeat.Every, or raise AcceptablePause", func(f *facts) string {
 		if h := f.config.Heartbeat; h.Every*2 > h.AcceptablePause {
-			return fmt.Sprintf("heartbeats are sent every %v, and AcceptablePause is %v: a node looks dead if a single one is late", h.Every, h.AcceptablePause)
+			return fmt.Sprintf("heartbeats are sent every %v, and AcceptablePause is %v: a node looks dead if a single one is late", h.Every,
+				h.AcceptablePause)
 		}
 		return ""
 	}},

@@ -24,13 +24,16 @@ var nodeRules = []rule{
 		}
 		return ""
 	}},
-	{"lease-store-down", true, "look at the store and the way to it; singletons and shards stop when their leases expire, and LeaseMajority survives no partition", func(f *facts) string {
+	{"lease-store-down", true, "look at the store and the way to it; singletons and shards stop when their leases expire, " +
+		"and LeaseMajority survives no partition", func(f *facts) string {
 		return listed("the store of these leases fails", f.work.leaseStores)
 	}},
-	{"data-store-down", true, "look at the store and the way to it; the node retries, and a restart loses the changes that no other node has", func(f *facts) string {
-		return listed("durable keys of distributed data can't be stored", f.work.dataStores)
-	}},
-	{"reminder-store-down", true, "look at the store and the way to it; the node retries, and reminders and sleeping sagas are late meanwhile", func(f *facts) string {
+	{"data-store-down", true, "look at the store and the way to it; the node retries, and a restart loses the changes that no other node has",
+		func(f *facts) string {
+			return listed("durable keys of distributed data can't be stored", f.work.dataStores)
+		}},
+	{"reminder-store-down", true, "look at the store and the way to it; the node retries, " +
+		"and reminders and sleeping sagas are late meanwhile", func(f *facts) string {
 		return listed("the store of these reminders fails", f.work.reminderStores)
 	}},
 	{"not-ready", true, "do what it says; docs/operate/troubleshoot.md has more", func(f *facts) string {
@@ -70,9 +73,10 @@ var nodeRules = []rule{
 		}
 		return "members can't be reached: " + strings.Join(all, ", ")
 	}},
-	{"zone-unreachable", true, "look at the network between the zones; if a zone has ended permanently: troupe cluster forget-zone", func(f *facts) string {
-		return listed("zones can't be reached", f.unreachableZones)
-	}},
+	{"zone-unreachable", true, "look at the network between the zones; if a zone has ended permanently: troupe cluster forget-zone",
+		func(f *facts) string {
+			return listed("zones can't be reached", f.unreachableZones)
+		}},
 	{"certificate", true, "replace the certificate's files; the node loads the files of its settings by itself", expiringCertificates},
 	{"overloaded", true, "add nodes or memory; troupe actor list shows what is behind", func(f *facts) string {
 		if !f.remote.Overloaded {

@@ -14,25 +14,29 @@ const openFilesMin = 4096
 var processRules = []rule{
 	{"threads", false, "don't set GOMAXPROCS; Go then follows the limit", func(f *facts) string {
 		if p := f.process; p.processors > 0 && float64(p.threads) > max(2, math.Ceil(p.processors)) {
-			return fmt.Sprintf("GOMAXPROCS is %d, and the container may use %.3g processors: it is throttled, and looks dead meanwhile", p.threads, p.processors)
+			return fmt.Sprintf("GOMAXPROCS is %d, and the container may use %.3g processors: it is throttled, and looks dead meanwhile", p.threads,
+				p.processors)
 		}
 		return ""
 	}},
 	{"cpu-quota", false, "allow at least one processor, or set no limit", func(f *facts) string {
 		if p := f.process.processors; p > 0 && p < 1 {
-			return fmt.Sprintf("the container may use %.3g processors: a short burst of work stops it for up to a tenth of a second, again and again", p)
+			return fmt.Sprintf("the container may use %.3g processors: a short burst of work stops it for up to a tenth of a second, "+
+				"again and again", p)
 		}
 		return ""
 	}},
 	{"memory-unlimited", true, "set GOMEMLIMIT to 90 % of the container's memory", func(f *facts) string {
 		if p := f.process; p.groupMemory > 0 && p.memoryLimit == 0 {
-			return fmt.Sprintf("the container has %s, and Go doesn't know: the kernel kills the process before garbage is collected", size(p.groupMemory))
+			return fmt.Sprintf("the container has %s, and Go doesn't know: the kernel kills the process before garbage is collected",
+				size(p.groupMemory))
 		}
 		return ""
 	}},
 	{"memory-limit-high", true, "set GOMEMLIMIT to 90 % of the container's memory", func(f *facts) string {
 		if p := f.process; p.groupMemory > 0 && p.memoryLimit > p.groupMemory/100*95 {
-			return fmt.Sprintf("GOMEMLIMIT is %s, and the container has %s: the kernel may kill the process", size(p.memoryLimit), size(p.groupMemory))
+			return fmt.Sprintf("GOMEMLIMIT is %s, and the container has %s: the kernel may kill the process", size(p.memoryLimit),
+				size(p.groupMemory))
 		}
 		return ""
 	}},

@@ -24,40 +24,46 @@ var workRules = []rule{
 	{"actors-blocked", true, "troupe slowturns shows where they are. Bound the calls that they make, or use actor.Go", func(f *facts) string {
 		return listed(fmt.Sprintf("actors have been busy with a single message for more than %v", blockedAfter), f.work.blocked)
 	}},
-	{"crash-loop", true, "the log has the errors with their stacks; fix the handler, or stop the sender of the failing messages", func(f *facts) string {
-		return listed("actors fail again and again", f.work.crashing)
-	}},
-	{"projection-stuck", true, "fix the handler or its store, or finish the rollout", projections("projections are stuck", func(s projection.Status) string {
-		if s.Stopped || s.Trouble == "" {
-			return ""
-		}
-		return failingAt(s) + s.Trouble
-	})},
-	{"projection-stopped", true, "fix the cause, then run troupe projection resume or rewind", projections("projections wait for an operator", func(s projection.Status) string {
-		if !s.Stopped {
-			return ""
-		}
-		return failingAt(s) + s.Trouble
-	})},
-	{"projection-behind", false, "resume it if it is paused; otherwise make its handler faster, or split it into more parts", projections("projections are behind", func(s projection.Status) string {
-		switch {
-		case s.Trouble != "" || s.Behind <= projectionLagMax:
-			return ""
-		case s.Paused:
-			return "paused, " + s.Behind.Round(time.Minute).String()
-		}
-		return s.Behind.Round(time.Minute).String()
-	})},
-	{"sagas-parked", false, "troupe saga list TYPE parked shows why; fix the cause, then run troupe saga retry or skip", func(f *facts) string {
-		return nonZero("sagas are parked", f.work.parkedSagas)
-	}},
+	{"crash-loop", true, "the log has the errors with their stacks; fix the handler, or stop the sender of the failing messages",
+		func(f *facts) string {
+			return listed("actors fail again and again", f.work.crashing)
+		}},
+	{"projection-stuck", true, "fix the handler or its store, or finish the rollout",
+		projections("projections are stuck", func(s projection.Status) string {
+			if s.Stopped || s.Trouble == "" {
+				return ""
+			}
+			return failingAt(s) + s.Trouble
+		})},
+	{"projection-stopped", true, "fix the cause, then run troupe projection resume or rewind",
+		projections("projections wait for an operator", func(s projection.Status) string {
+			if !s.Stopped {
+				return ""
+			}
+			return failingAt(s) + s.Trouble
+		})},
+	{"projection-behind", false, "resume it if it is paused; otherwise make its handler faster, or split it into more parts",
+		projections("projections are behind", func(s projection.Status) string {
+			switch {
+			case s.Trouble != "" || s.Behind <= projectionLagMax:
+				return ""
+			case s.Paused:
+				return "paused, " + s.Behind.Round(time.Minute).String()
+			}
+			return s.Behind.Round(time.Minute).String()
+		})},
+	{"sagas-parked", false, "troupe saga list TYPE parked shows why; fix the cause, then run troupe saga retry or skip",
+		func(f *facts) string {
+			return nonZero("sagas are parked", f.work.parkedSagas)
+		}},
 	{"sagas-failing", false, "fix the service that the step calls; the sagas retry by themselves", func(f *facts) string {
 		return listed("sagas fail again and again", f.work.failingSagas)
 	}},
 	{"saga-steps-overdue", false, "the log names the sagas; make their steps return when the context ends", func(f *facts) string {
 		return nonZero("steps of sagas ignore their timeout", f.work.overdueSteps)
 	}},
-	{"mailboxes-growing", false, "make the handler faster, spread the work over more actors, or slow the senders down; troupe actor list shows all mailboxes", func(f *facts) string {
+	{"mailboxes-growing", false, "make the handler faster, spread the work over more actors, or slow the senders down; " +
+		"troupe actor list shows all mailboxes", func(f *facts) string {
 		return listed("actors are overloaded, and their messages wait", f.work.overloaded)
 	}},
 	{"entities-wait", false, "troupe shard show says where the shards are; the log says why an entity doesn't start", func(f *facts) string {
@@ -81,38 +87,42 @@ var workRules = []rule{
 	{"component-absent", false, "start the component on every member of its role, or finish the rolling update", func(f *facts) string {
 		return listed("components don't run where they should", f.work.absent)
 	}},
-	{"singleton-missing", true, "start it on every member of its role, or give it a role; if it waits for its lease or fails, the log of the oldest member says why", func(f *facts) string {
+	{"singleton-missing", true, "start it on every member of its role, or give it a role; if it waits for its lease or fails, " +
+		"the log of the oldest member says why", func(f *facts) string {
 		return listed("singletons or shard coordinators aren't running", f.work.singletons)
 	}},
 	{"router-empty", false, "start members with the router's roles, and start or offer its routees on them", func(f *facts) string {
 		return listed("cluster routers have no routees", f.work.routers)
 	}},
-	{"delivery-stalled", false, "check that the consumer runs and confirms each delivery, and that the producer's store answers", func(f *facts) string {
-		return listed("producers of reliable delivery make no progress", f.work.producers)
-	}},
+	{"delivery-stalled", false, "check that the consumer runs and confirms each delivery, and that the producer's store answers",
+		func(f *facts) string {
+			return listed("producers of reliable delivery make no progress", f.work.producers)
+		}},
 	{"feed-broker-down", true, "check the broker, the topics and the credentials; the feed retries by itself", func(f *facts) string {
 		return listed("feeds can't use their broker", f.work.feedBrokers)
 	}},
 	{"feed-stopped", true, "fix the cause and resume the partition; troupe feed list shows the commands", func(f *facts) string {
 		return listed("feeds have stopped partitions", f.work.feedsStopped)
 	}},
-	{"feed-behind", false, "check that the entities confirm each record and that their store answers, or add nodes and partitions", func(f *facts) string {
-		return listed("feeds are behind", f.work.feedsBehind)
-	}},
+	{"feed-behind", false, "check that the entities confirm each record and that their store answers, or add nodes and partitions",
+		func(f *facts) string {
+			return listed("feeds are behind", f.work.feedsBehind)
+		}},
 	{"deletions-waiting", false, "repair or resume the projection; troupe projection list shows its state", func(f *facts) string {
 		if f.work.deletions == nil {
 			return ""
 		}
 		return f.work.deletions.Error()
 	}},
-	{"work-refused", false, "make the handler or its store faster, spread the work over more entities or nodes, or slow the senders down", func(f *facts) string {
-		r := f.work.refusals
-		if r.Asks+r.Bytes == 0 {
-			return ""
-		}
-		return fmt.Sprintf("overload: %d asks were refused for lack of time, and %d messages for lack of memory; the hottest receiver is %s",
-			r.Asks, r.Bytes, r.Target)
-	}},
+	{"work-refused", false, "make the handler or its store faster, spread the work over more entities or nodes, or slow the senders down",
+		func(f *facts) string {
+			r := f.work.refusals
+			if r.Asks+r.Bytes == 0 {
+				return ""
+			}
+			return fmt.Sprintf("overload: %d asks were refused for lack of time, and %d messages for lack of memory; the hottest receiver is %s",
+				r.Asks, r.Bytes, r.Target)
+		}},
 	{"mailboxes-full", false, "troupe actor list shows which actors are behind", func(f *facts) string {
 		if f.work.mailboxDrops == 0 {
 			return ""

@@ -70,7 +70,8 @@ func Table(to io.Writer, rows []Row) error {
 		if len(r.Contenders) > 1 {
 			base, ratio = r.cell(r.Contenders[0]), fmt.Sprintf("%.2f", r.Ratio())
 		}
-		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t\n", r.ID, r.What, base, r.cell(r.Contenders[len(r.Contenders)-1]), r.Unit, ratio, r.target())
+		fmt.Fprintf(out, "%s\t%s\t%s\t%s\t%s\t%s\t%s\t\n", r.ID, r.What, base, r.cell(r.Contenders[len(r.Contenders)-1]), r.Unit, ratio,
+			r.target())
 	}
 	return out.Flush()
 }

@@ -31,8 +31,10 @@ const under = "/artifactState/"
 // operations are all routes of the service. Weights are percentages.
 var operations = [...]operation{
 	{name: "setArtifactReadByUser", method: "POST", path: under + "setArtifactReadByUser", weight: 12, set: true, fact: factRead, value: true},
-	{name: "setArtifactAddedToUserFeed", method: "POST", path: under + "setArtifactAddedToUserFeed", weight: 19, set: true, fact: factInFeed, value: true},
-	{name: "setArtifactRemovedFromUserFeed", method: "POST", path: under + "setArtifactRemovedFromUserFeed", weight: 19, set: true, fact: factInFeed, value: false},
+	{name: "setArtifactAddedToUserFeed", method: "POST", path: under + "setArtifactAddedToUserFeed", weight: 19, set: true,
+		fact: factInFeed, value: true},
+	{name: "setArtifactRemovedFromUserFeed", method: "POST", path: under + "setArtifactRemovedFromUserFeed", weight: 19, set: true,
+		fact: factInFeed, value: false},
 	{name: "isArtifactReadByUser", method: "POST", path: under + "isArtifactReadByUser", weight: 15, reads: []int{factRead}},
 	{name: "isArtifactInUserFeed", method: "POST", path: under + "isArtifactInUserFeed", weight: 15, reads: []int{factInFeed}},
 	{name: "getAllStates (POST)", method: "POST", path: under + "getAllStates", weight: 10, reads: []int{factRead, factInFeed}},

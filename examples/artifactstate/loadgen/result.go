@@ -118,7 +118,8 @@ func (r *Result) WriteText(w io.Writer) error {
 	fmt.Fprintln(table, "route\tanswered\tfailed\tp50\tp95\tp99\tmax")
 	for _, route := range r.Routes {
 		l := route.Latency
-		fmt.Fprintf(table, "%s\t%d\t%d\t%s\t%s\t%s\t%s\n", route.Name, l.Count, route.Errors, short(l.P50), short(l.P95), short(l.P99), short(l.Max))
+		fmt.Fprintf(table, "%s\t%d\t%d\t%s\t%s\t%s\t%s\n", route.Name, l.Count, route.Errors,
+			short(l.P50), short(l.P95), short(l.P99), short(l.Max))
 	}
 	_ = table.Flush() // a strings.Builder never fails
 	b.WriteString("\n")

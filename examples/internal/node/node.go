@@ -38,7 +38,8 @@ func (f *Flags) Define(set *flag.FlagSet) {
 	set.StringVar(&f.Cluster, "cluster", f.Cluster, "name of the cluster")
 	set.StringVar(&f.Listen, "listen", f.Listen, "host:port to listen on; port 0 is a free one")
 	set.StringVar(&f.Advertise, "advertise", f.Advertise, "host:port by which others know this node, if it differs from -listen")
-	set.StringVar(&f.Seeds, "seeds", f.Seeds, "host:port of the nodes to join through, with commas; every node lists the same, and only the first forms a cluster; default: this node")
+	set.StringVar(&f.Seeds, "seeds", f.Seeds,
+		"host:port of the nodes to join through, with commas; every node lists the same, and only the first forms a cluster; default: this node")
 	set.StringVar(&f.Secret, "secret", f.Secret, "file with a secret that all nodes share; beyond this machine it needs -tls or -plaintext")
 	set.BoolVar(&f.Plaintext, "plaintext", f.Plaintext, "with -secret: talk to other machines unencrypted, in a private network")
 	set.StringVar(&f.TLS, "tls", f.TLS, "encrypt: PEM files of the node's certificate, its key and the trusted authorities, with commas")

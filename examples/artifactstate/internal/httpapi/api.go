@@ -127,14 +127,20 @@ func New(config Config) *API {
 	post := []string{http.MethodPost}
 	get := []string{http.MethodGet, http.MethodHead}
 	a.routes = map[string]route{
-		under + "setArtifactReadByUser":          {post, a.set(func(until time.Time) artifact.Command { return artifact.MarkRead{Until: until} })},
-		under + "setArtifactAddedToUserFeed":     {post, a.set(func(until time.Time) artifact.Command { return artifact.AddToFeed{Until: until} })},
-		under + "setArtifactRemovedFromUserFeed": {post, a.set(func(until time.Time) artifact.Command { return artifact.RemoveFromFeed{Until: until} })},
-		under + "isArtifactReadByUser":           {post, a.is(func(s artifact.State) bool { return s.Read })},
-		under + "isArtifactInUserFeed":           {post, a.is(func(s artifact.State) bool { return s.InFeed })},
-		under + "getAllStates":                   {append(slices.Clone(get), http.MethodPost), a.all},
-		"/ready":                                 {get, a.ready},
-		"/alive":                                 {get, alive},
+		under + "setArtifactReadByUser": {post, a.set(func(until time.Time) artifact.Command {
+			return artifact.MarkRead{Until: until}
+		})},
+		under + "setArtifactAddedToUserFeed": {post, a.set(func(until time.Time) artifact.Command {
+			return artifact.AddToFeed{Until: until}
+		})},
+		under + "setArtifactRemovedFromUserFeed": {post, a.set(func(until time.Time) artifact.Command {
+			return artifact.RemoveFromFeed{Until: until}
+		})},
+		under + "isArtifactReadByUser": {post, a.is(func(s artifact.State) bool { return s.Read })},
+		under + "isArtifactInUserFeed": {post, a.is(func(s artifact.State) bool { return s.InFeed })},
+		under + "getAllStates":         {append(slices.Clone(get), http.MethodPost), a.all},
+		"/ready":                       {get, a.ready},
+		"/alive":                       {get, alive},
 	}
 	if config.Members != nil {
 		a.routes["/members"] = route{get, a.members}
@@ -179,7 +185,8 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *Problem {
 }
 
 // ask sends a command to the entity of p, and turns errors into problems for the client.
-func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair, command func(until time.Time) artifact.Command) (artifact.State, *Problem) {
+func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair,
+	command func(until time.Time) artifact.Command) (artifact.State, *Problem) {
 	defer a.inFlight.Add(-1)
 	if a.inFlight.Add(1) > a.config.inFlightMax() {
 		return artifact.State{}, unavailable("too many requests are in progress")
@@ -196,7 +203,8 @@ func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair, comma
 			w.Header().Set(HostHeader, answer.Host)
 		}
 		return answer.State, nil
-	case errors.Is(err, ErrNoAnswer), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled), errors.Is(err, artifact.ErrTooLate):
+	case errors.Is(err, ErrNoAnswer), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled),
+		errors.Is(err, artifact.ErrTooLate):
 		a.noisy.Warn("an entity did not answer; more of these may have been left out", "error", err, "pair", p.ID())
 		return artifact.State{}, unavailable("the entity did not answer in time; the request may be repeated, also when it was a set")
 	}

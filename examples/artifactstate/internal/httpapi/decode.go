@@ -143,7 +143,8 @@ func (d *draft) readField(dec *json.Decoder) *Problem {
 func pairOfQuery(raw string) (artifact.Pair, *Problem) {
 	values, err := url.ParseQuery(raw)
 	if err != nil {
-		return artifact.Pair{}, problem(http.StatusBadRequest, "the query is malformed; escape what is not a letter or a digit, as in ?artifactId=1&userId=a%%2Fb")
+		return artifact.Pair{}, problem(http.StatusBadRequest,
+			"the query is malformed; escape what is not a letter or a digit, as in ?artifactId=1&userId=a%%2Fb")
 	}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if name != fieldArtifact && name != fieldUser {

@@ -268,7 +268,8 @@ func (l *Launcher) awaitFormed(ctx context.Context, began time.Time) {
 			return
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				l.fatal <- fmt.Errorf("the cluster did not form within %v: not Up: %s (%w)", orTime(l.config.FormWithin, 30*time.Second), strings.Join(missing, ", "), errors.Join(err, ctx.Err()))
+				l.fatal <- fmt.Errorf("the cluster did not form within %v: not Up: %s (%w)", orTime(l.config.FormWithin, 30*time.Second),
+					strings.Join(missing, ", "), errors.Join(err, ctx.Err()))
 			}
 			return
 		}

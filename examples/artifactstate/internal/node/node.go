@@ -61,7 +61,8 @@ func Run(ctx context.Context, config Config) error {
 		return err
 	}
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
-	config.Log.Info("starting", "pid", os.Getpid(), "role", config.Role, "version", config.Version, "listen", config.Listen, "seeds", config.Seeds)
+	config.Log.Info("starting", "pid", os.Getpid(), "role", config.Role, "version", config.Version, "listen", config.Listen,
+		"seeds", config.Seeds)
 	n := &service{config: config, fenced: make(chan error, 1)}
 	ended, stopping := make(chan error, 1), make(chan struct{})
 	go func() {
@@ -107,7 +108,8 @@ func (n *service) setup() (err error) {
 		}
 	}
 	api := httpapi.New(httpapi.Config{
-		Entities: entities{n.shards}, AskTimeout: n.config.AskTimeout, Ready: n.ready, Members: n.members, Stats: n.askStats, Traces: n.config.Traces, Log: n.config.Log,
+		Entities: entities{n.shards}, AskTimeout: n.config.AskTimeout, Ready: n.ready, Members: n.members, Stats: n.askStats,
+		Traces: n.config.Traces, Log: n.config.Log,
 	})
 	return errors.Join(n.Serve(api.Traced(), api.Limit), n.OnUp(n.endIfReplaced))
 }
@@ -158,7 +160,8 @@ func (n *service) verdict(err error) error {
 		return explainOwner(n.config.Data, err)
 	}
 	cause := n.Cluster().Err()
-	if n.replaced.Load() || errors.Is(cause, cluster.ErrDowned) || errors.Is(cause, cluster.ErrEvicted) || errors.Is(cause, cluster.ErrFailed) {
+	if n.replaced.Load() || errors.Is(cause, cluster.ErrDowned) || errors.Is(cause, cluster.ErrEvicted) ||
+		errors.Is(cause, cluster.ErrFailed) {
 		return fmt.Errorf("%w: %w", ErrRemoved, cmp.Or(cause, err, persistence.ErrFenced))
 	}
 	return err

@@ -75,7 +75,8 @@ func explainOwner(data string, err error) error {
 		return err
 	}
 	return fmt.Errorf("%s belongs to the cluster %s, and this is %s: use another place, with -data; "+
-		"or, when nothing of that cluster runs any more, take it over, with -take-over-from %s", DataName(data), owner.Owner, owner.Caller, owner.Owner)
+		"or, when nothing of that cluster runs any more, take it over, with -take-over-from %s",
+		DataName(data), owner.Owner, owner.Caller, owner.Owner)
 }
 
 // storeQuery asks a node whether its store can be written to.
