@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path"
-	"strings"
 	"sync"
 )
 
@@ -67,7 +65,6 @@ func (r *report) end(least float64) error {
 			counted++
 		}
 	}
-	r.summary()
 	share := 100.0
 	if counted > 0 {
 		share = 100 * float64(caught) / float64(counted)
@@ -78,37 +75,4 @@ func (r *report) end(least float64) error {
 		errs = append(errs, fmt.Errorf("%.1f %% of the mutants were caught, want %g %%: write the test that is missing", share, least))
 	}
 	return errors.Join(errs...)
-}
-
-// summary prints a table in Markdown: for each protocol, who caught its mutants.
-func (r *report) summary() {
-	type count struct{ all, own, other, simulated, survived, equivalent int }
-	var names []string
-	counts := map[string]*count{}
-	for i, m := range r.mutants {
-		name, _, _ := strings.Cut(m.name, "/")
-		c := counts[name]
-		if c == nil {
-			c = &count{}
-			names, counts[name] = append(names, name), c
-		}
-		c.all++
-		switch v := r.verdicts[i]; {
-		case m.equivalent != "":
-			c.equivalent++
-		case !v.caught:
-			c.survived++
-		case v.by.pkg() == path.Dir(m.file):
-			c.own++
-		case v.by.pkg() == "testkit/simtest":
-			c.simulated++
-		default:
-			c.other++
-		}
-	}
-	fmt.Fprint(r.out, "\n| protocol | mutants | caught by the package's own tests | by those of another package | in the simulator | survived | equivalent |\n|---|---|---|---|---|---|---|\n")
-	for _, name := range names {
-		c := counts[name]
-		fmt.Fprintf(r.out, "| %s | %d | %d | %d | %d | %d | %d |\n", name, c.all, c.own, c.other, c.simulated, c.survived, c.equivalent)
-	}
 }
