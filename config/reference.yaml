@@ -731,8 +731,8 @@ management:
 # sharding has what all types of entities have in common.
 sharding:
   # role is the role of the nodes that host entities; "" means all nodes. A node without the role
-  # only sends. Start sharding under this name on every node of the role: a node that doesn't hosts
-  # nothing, and no entity runs while that node is the oldest.
+  # only sends. Start sharding under this name on every node of the role: a node that omits this
+  # call hosts no shards, and no entity runs while that node is the oldest.
   role:
   # shards is the number of shards that the entities are divided into. Default 128. Ten times the
   # largest number of hosts is a good value: with fewer, hosts get unequal shares; with many more,

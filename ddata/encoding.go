@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// Values can be in messages, answers and snapshots. They travel as they are shared, without the
-// name of their type. What is received is
-// for reading: changes to it belong to no node.
+// Values can be in messages, answers and snapshots. They use the replication encoding,
+// without the name of their type. A received value is read-only, because changes to it
+// would belong to no node.
 
 // append appends the encoded value: nothing if there is none.
 func (v view) append(b []byte) ([]byte, error) {

@@ -58,7 +58,7 @@ type buffer struct {
 	failure        error // see Sink.Fail
 	stopped        error // the rejection that has stopped the partition
 	stalled        error
-	troubleAt      int64 // the offset of the record that has stopped or stalled the partition
+	conditionAt    int64 // the offset of the record that has stopped or stalled the partition
 }
 
 // wake tells a partition's actor that its inbox has messages.
@@ -183,10 +183,10 @@ func (b *buffer) fail(cause error) (previous error) {
 	return previous
 }
 
-func (b *buffer) setTrouble(stopped, stalled error, offset int64) {
+func (b *buffer) setCondition(stopped, stalled error, offset int64) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.stopped, b.stalled, b.troubleAt = stopped, stalled, offset
+	b.stopped, b.stalled, b.conditionAt = stopped, stalled, offset
 }
 
 // release ends the calls to the source about the partition.
@@ -236,8 +236,8 @@ func (b *buffer) stats() PartitionStats {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	s := PartitionStats{Partition: b.id, Buffered: b.records, Stopped: b.stopped, Stalled: b.stalled}
-	if (b.stopped != nil || b.stalled != nil) && b.troubleAt >= 0 {
-		s.Skippable, s.Offset = true, b.troubleAt
+	if (b.stopped != nil || b.stalled != nil) && b.conditionAt >= 0 {
+		s.Skippable, s.Offset = true, b.conditionAt
 	}
 	if s.Stopped == nil {
 		s.Stopped = b.failure

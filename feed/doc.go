@@ -38,5 +38,5 @@
 // record by record.
 package feed
 
-// Reading order: source.go, config.go, ring.go, window.go, buffer.go, time.go, partition.go, trouble.go, operate.go, member.go,
+// Reading order: source.go, config.go, ring.go, window.go, buffer.go, time.go, partition.go, condition.go, operate.go, member.go,
 // colocate.go, feed.go.

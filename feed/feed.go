@@ -23,7 +23,7 @@ const reportEvery = time.Second
 // Feed is this node's part of a feed. Make it with [Start]. All methods are safe for concurrent use.
 type Feed struct {
 	m          *member
-	left       actor.Latch // the source has returned for good
+	left       actor.Latch // the source has returned permanently
 	removeTask func() bool
 }
 

@@ -22,7 +22,7 @@ func (p *partition) resume(ctx *actor.Context, m resume) {
 		return
 	}
 	p.stoppedSeq = 0
-	p.reportTrouble(ctx)
+	p.reportCondition(ctx)
 	ctx.Reply(struct{}{})
 }
 

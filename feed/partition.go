@@ -94,7 +94,7 @@ func (p *partition) PreStart(ctx *actor.Context) error {
 // PostStop ends the waits for the partition. An assignment that outlives its actor is stopped.
 func (p *partition) PostStop(*actor.Context) {
 	if !p.draining {
-		p.setTrouble(fmt.Errorf("partition %v: its actor has ended; restart the node", p.id), nil, -1)
+		p.setCondition(fmt.Errorf("partition %v: its actor has ended; restart the node", p.id), nil, -1)
 	}
 	p.drained.Open()
 }
@@ -124,7 +124,7 @@ func (p *partition) Receive(ctx *actor.Context) {
 		p.resume(ctx, m)
 	case check:
 		p.window.shrink()
-		p.reportTrouble(ctx)
+		p.reportCondition(ctx)
 	}
 	p.work(ctx)
 }
@@ -141,13 +141,13 @@ func (p *partition) work(ctx *actor.Context) {
 	if t := w.trim(); t.records > 0 {
 		p.advance(t, p.topicID)
 		if p.isStalled {
-			p.reportTrouble(ctx)
+			p.reportCondition(ctx)
 		}
 	}
 	if r, stopped := w.stoppedAt(); stopped && p.stoppedSeq != r.seq+1 {
 		p.stoppedSeq = r.seq + 1
 		p.logRecord(ctx.Log().Error(), r.Rejection).Msg("partition stopped at a rejected record: deploy a fix, set Config.DeadLetter, or use troupe feed skip")
-		p.reportTrouble(ctx)
+		p.reportCondition(ctx)
 	}
 	if !w.stops && len(w.rejected) > 0 && !p.storing.busy {
 		p.storeDeadLetters(ctx)
@@ -164,7 +164,7 @@ func (p *partition) add(ctx *actor.Context, f Fetch) {
 		p.forget(f.Records[0].Offset)
 		p.free(old.records, old.bytes)
 		p.window, p.log, p.stoppedSeq, p.oldest = newWindow(p.parallelism, p.window.stops), "", 0, -1
-		p.reportTrouble(ctx)
+		p.reportCondition(ctx)
 	}
 	if p.log == "" {
 		p.log, p.unread = logID(p.name, p.id, f.TopicID), f.Unread && f.TopicID == ""

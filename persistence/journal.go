@@ -51,7 +51,7 @@ type EventWriter interface {
 	// is final, except for the caller's own writes. If an append of the same process was in
 	// doubt, its outcome is settled when Claim returns.
 	//
-	// Claiming the present fence again is fine; an older epoch is refused with [ErrFenced].
+	// Claiming the current fence again is fine; an older epoch is refused with [ErrFenced].
 	// The zero epoch means that the caller isn't fenced; it is refused as soon as any other
 	// epoch has claimed the id.
 	Claim(ctx context.Context, id string, epoch actor.Epoch) (highest uint64, err error)

@@ -144,7 +144,7 @@ func (f Filter) Part(i, n int) Filter {
 
 // ErrOffsetAhead says that a reader has seen events that the journal no longer has: the
 // journal was restored from a backup, lost them in a failover, or is another journal. PostgreSQL and
-// SQLite refuse such an offset for good, however many events follow. The reader must continue from an
+// SQLite refuse such an offset permanently, however many events follow. The reader must continue from an
 // offset that the journal has issued, or from the zero one.
 var ErrOffsetAhead = errors.New("offset is ahead of the journal")
 

@@ -20,16 +20,16 @@ type entity struct {
 	id       string
 	store    actor.Receiver[commit]
 
-	deleted  bool
-	attempt  *attempt  // nil: none is running
-	doubt    bool      // the action of the present step may have had an effect
-	repeatAt time.Time // when an interrupted attempt is repeated; zero: none was interrupted
-	overtime bool      // the deadline has passed, but the last step is repeated to learn its result
-	expirer  actor.PID // has delivered the reminder that is the only record of the expiry, and waits for the confirmation
-	waiters  []waiter  // oldest first
-	timer    time.Time
-	rest     resting
-	stopped  atomic.Bool
+	deleted     bool
+	attempt     *attempt  // nil: none is running
+	doubt       bool      // the action of the current step may have had an effect
+	repeatAt    time.Time // when an interrupted attempt is repeated; zero: none was interrupted
+	overtime    bool      // the deadline has passed, but the last step is repeated to learn its result
+	expirer     actor.PID // has delivered the reminder that is the only record of the expiry, and waits for the confirmation
+	waiters     []waiter  // oldest first
+	timer       time.Time
+	passivation passivation
+	stopped     atomic.Bool
 }
 
 // tick is the message, and the key, of an entity's timer.
@@ -90,7 +90,7 @@ func (e *entity) PostStop(ctx *actor.Context) {
 func (e *entity) Receive(ctx *actor.Context, msg any) {
 	switch m := msg.(type) {
 	case request:
-		e.rest.used = ctx.Now()
+		e.passivation.used = ctx.Now()
 		e.handle(ctx, m)
 		return
 	case attemptEnded:
@@ -152,7 +152,7 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 	}
 	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Persist(events...).Then(func(ctx *actor.Context, p progress) {
 		before := e.progress
-		e.progress, e.rest.used, e.repeatAt, e.overtime = p, now, time.Time{}, false
+		e.progress, e.passivation.used, e.repeatAt, e.overtime = p, now, time.Time{}, false
 		e.failing.observe(e, events)
 		e.doubt = e.doubt && p.at == before.at
 		if p.status() != before.status() {
@@ -206,7 +206,7 @@ func (e *entity) advance(ctx *actor.Context) {
 		e.erase(ctx, nil)
 		return
 	}
-	if at := e.tend(ctx, now); !at.IsZero() && (e.timer.IsZero() || at.Before(e.timer)) {
+	if at := e.reconcile(ctx, now); !at.IsZero() && (e.timer.IsZero() || at.Before(e.timer)) {
 		e.timer = at
 		ctx.AfterKey(tick{}, max(0, at.Sub(now)), tick{})
 	}

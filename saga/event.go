@@ -44,13 +44,13 @@ type eventKind string
 const (
 	eventStarted      eventKind = "started"
 	eventWaiting      eventKind = "waiting"      // a sleep or a wait for a signal has begun
-	eventSignalled    eventKind = "signalled"    // for the present step or a later one
+	eventSignalled    eventKind = "signalled"    // for the current step or a later one
 	eventDone         eventKind = "done"         // a step, in the forward direction
 	eventFailed       eventKind = "failed"       // an attempt, which is retried
 	eventAborted      eventKind = "aborted"      // the saga won't complete; an attempt may still be running
 	eventReversed     eventKind = "reversed"     // no attempt is running, and the compensations begin
 	eventCompensated  eventKind = "compensated"  // a step
-	eventParked       eventKind = "parked"       // a compensation has failed for good
+	eventParked       eventKind = "parked"       // a compensation has failed permanently
 	eventIncompatible eventKind = "incompatible" // parked, because the release can't continue the saga
 	eventResumed      eventKind = "resumed"
 	eventSkipped      eventKind = "skipped"

@@ -30,9 +30,9 @@ type Info struct {
 	ID string
 	// Status is its status.
 	Status Status
-	// Step is the name of the present step; empty after the end.
+	// Step is the name of the current step; empty after the end.
 	Step string
-	// Failures is how many attempts of the present action or compensation have failed.
+	// Failures is how many attempts of the current action or compensation have failed.
 	Failures int
 	// Error is the error of the last of those attempts, or why the saga is parked.
 	Error string
@@ -42,7 +42,7 @@ type Info struct {
 	Cause string
 	// Started and Updated are the times of the first and the last event.
 	Started, Updated time.Time
-	// Wake is when the present sleep, wait or pause ends.
+	// Wake is when the current sleep, wait or pause ends.
 	Wake time.Time
 	// Deadline is when the saga is compensated, unless it has completed.
 	Deadline time.Time

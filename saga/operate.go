@@ -77,7 +77,7 @@ type Stats struct {
 	Parked int
 }
 
-// Stats returns the present figures. It doesn't block.
+// Stats returns the current figures. It doesn't block.
 func (t *Type) Stats() Stats {
 	c := &t.counts
 	failing, last := t.failing.count(t.sys.Clock().Now())

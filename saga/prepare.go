@@ -34,7 +34,7 @@ type release struct {
 	plan      []planned // of new sagas
 	signals   []string  // of all steps
 	omittable []string  // fields of the state
-	// prepare returns the task for the present step of a saga, or why this release can't continue it.
+	// prepare returns the task for the current step of a saga, or why this release can't continue it.
 	prepare func(p progress, call Call) (task, error)
 }
 

@@ -22,11 +22,11 @@ type progress struct {
 	paused   bool      // a wait, a backoff or a parking has begun, for which a reminder may have been stored
 	lastWake time.Time // the end of the latest wait or backoff
 
-	at       int      // index of the present step; len(plan) or -1 after the end
+	at       int      // index of the current step; len(plan) or -1 after the end
 	cause    *failure // why the saga won't complete
-	reversed bool     // the present step is to be compensated
+	reversed bool     // the current step is to be compensated
 
-	// Of the present step:
+	// Of the current step:
 	waiting       bool      // its wait has begun
 	until         time.Time // the end of its wait or backoff
 	failures      int       // attempts
@@ -116,7 +116,7 @@ func (p progress) withSignal(name string, value []byte) progress {
 	return p
 }
 
-// moveTo makes a step the present one. In the reverse direction it passes steps without a compensation.
+// moveTo makes a step the current one. In the reverse direction it passes steps without a compensation.
 func (p progress) moveTo(at int) progress {
 	for p.reversed && at >= 0 && (at >= len(p.plan) || !p.plan[at].Compensates) {
 		at--
@@ -127,7 +127,7 @@ func (p progress) moveTo(at int) progress {
 
 func (p progress) exists() bool { return p.version > 0 }
 
-// step returns the present step, or the zero one after the end.
+// step returns the current step, or the zero one after the end.
 func (p progress) step() planned {
 	if p.at < 0 || p.at >= len(p.plan) {
 		return planned{}
@@ -169,7 +169,7 @@ func (p progress) mayHaveCompleted() bool {
 	return p.atLastIrreversible() && p.step().Kind == kindAction && p.parking == "" && p.updated.Before(p.deadline) && p.until.Before(p.deadline)
 }
 
-// signalled reports whether the present step waits for a signal that has come.
+// signalled reports whether the current step waits for a signal that has come.
 func (p progress) signalled() bool {
 	_, ok := p.signals[p.step().Name]
 	return ok

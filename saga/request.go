@@ -165,7 +165,7 @@ func (e *entity) answerWaiters(ctx *actor.Context, now time.Time) {
 	}
 	for len(e.waiters) > 0 && (result.Status != "" || due(e.waiters[0].until, now)) {
 		ctx.Tell(e.waiters[0].asker, result)
-		e.waiters, e.rest.used = e.waiters[1:], now
+		e.waiters, e.passivation.used = e.waiters[1:], now
 	}
 }
 

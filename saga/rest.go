@@ -50,8 +50,8 @@ func (r rows) shared(other rows) rows {
 
 func wakeName(at time.Time) string { return "wake-" + strconv.FormatInt(at.UnixNano(), 36) }
 
-// resting is how far an entity is on its way out of memory.
-type resting struct {
+// passivation is the state of an entity that is being passivated.
+type passivation struct {
 	used     time.Time   // when the last request or event came
 	rows     rows        // that may exist
 	stored   bool        // they do exist
@@ -69,7 +69,7 @@ type restStored struct {
 	err     error
 }
 
-// wanted returns the rows for the present progress.
+// wanted returns the rows for the current progress.
 func (e *entity) wanted(now time.Time) rows {
 	r := rows{entry: e.entry(e.id), wake: earliest(e.wake(), e.expiry())}
 	if e.parking == eventIncompatible {
@@ -92,21 +92,21 @@ func recheckAt(parked, after time.Time) time.Time {
 
 // recoverRest notes the rows that an earlier incarnation may have stored.
 func (e *entity) recoverRest(now time.Time) {
-	e.rest.used = now
+	e.passivation.used = now
 	if e.waiting || e.parking != "" || !e.until.IsZero() || e.status().finished() {
-		e.rest.rows = e.wanted(now)
+		e.passivation.rows = e.wanted(now)
 	}
 	for _, at := range []time.Time{e.deadline, e.lastWake} {
 		if e.paused && at.After(now) {
-			e.rest.orphans = append(e.rest.orphans, at)
+			e.passivation.orphans = append(e.passivation.orphans, at)
 		}
 	}
 }
 
-// tend removes outdated rows, and takes an idle entity out of memory. It returns when the entity has to advance
+// reconcile removes outdated rows, and takes an idle entity out of memory. It returns when the entity has to advance
 // again without a message, or the zero time.
-func (e *entity) tend(ctx *actor.Context, now time.Time) (next time.Time) {
-	want, r := e.wanted(now), &e.rest
+func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
+	want, r := e.wanted(now), &e.passivation
 	stored := r.stored && r.rows.equal(want)
 	switch {
 	case e.attempt == nil && e.overtime: // the deadline has passed, and no longer wakes the saga
@@ -143,7 +143,7 @@ func (e *entity) tend(ctx *actor.Context, now time.Time) (next time.Time) {
 }
 
 func (e *entity) storeRows(ctx *actor.Context, want rows) {
-	e.rest.rows = want
+	e.passivation.rows = want
 	e.callStore(ctx, restStored{}, func(c context.Context) error {
 		if !want.wake.IsZero() {
 			if err := e.reminders.Set(c, reminder.Reminder{Entity: e.id, Name: wakeName(want.wake), At: want.wake}); err != nil {
@@ -156,12 +156,12 @@ func (e *entity) storeRows(ctx *actor.Context, want rows) {
 
 // removeRows removes the rows that may exist and aren't wanted. A reminder that is due is left to its delivery.
 func (e *entity) removeRows(ctx *actor.Context, now time.Time, want rows) {
-	old, done := e.rest.rows, restStored{removed: true, kept: e.rest.rows.shared(want), swept: want.entry == entry{}}
+	old, done := e.passivation.rows, restStored{removed: true, kept: e.passivation.rows.shared(want), swept: want.entry == entry{}}
 	wakes := []time.Time{old.wake}
 	if done.swept {
-		wakes = append(wakes, e.rest.orphans...)
+		wakes = append(wakes, e.passivation.orphans...)
 	}
-	e.rest.stored = false
+	e.passivation.stored = false
 	e.callStore(ctx, done, func(c context.Context) error {
 		for _, at := range wakes {
 			if !at.After(now) || at.Equal(want.wake) {
@@ -179,7 +179,7 @@ func (e *entity) removeRows(ctx *actor.Context, now time.Time, want rows) {
 }
 
 func (e *entity) callStore(ctx *actor.Context, done restStored, call func(context.Context) error) {
-	e.rest.busy = true
+	e.passivation.busy = true
 	self := ctx.Self()
 	e.local.submit(e.sys, func() {
 		if e.stopped.Load() {
@@ -194,7 +194,7 @@ func (e *entity) callStore(ctx *actor.Context, done restStored, call func(contex
 }
 
 func (e *entity) restStored(ctx *actor.Context, m restStored) {
-	r := &e.rest
+	r := &e.passivation
 	r.busy = false
 	if m.err != nil {
 		e.local.writeFailed(ctx.Now(), m.err)

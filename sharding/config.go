@@ -42,7 +42,7 @@ type Config[M any] struct {
 	Name string
 	// Role is the role of the nodes that host entities; "" means all nodes. A node
 	// without the role only sends. Start sharding under this name on every node of the role:
-	// a node that doesn't hosts nothing, and no entity runs while that node is the oldest.
+	// a node that omits this call hosts no shards, and no entity runs while that node is the oldest.
 	Role string
 	// Shards is the number of shards that the entities are divided into. Default 128. Ten
 	// times the largest number of hosts is a good value: with fewer, hosts get unequal

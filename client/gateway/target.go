@@ -26,8 +26,8 @@ type Target struct {
 type route struct {
 	// send sends a message to the target. nil: it takes no messages.
 	send func(m envelope) error
-	// find returns the way to a ref that the client was given, if the target includes what it
-	// leads to. nil: the target includes no refs.
+	// find returns the route to a ref, if this target allows its actor.
+	// nil: the target includes no refs.
 	find func(at actor.Location) (route, bool)
 	// subscribe makes an actor hear the target until it stops. nil: clients can't hear it.
 	subscribe func(who actor.PID) error
@@ -128,7 +128,7 @@ func Publish[M any](topic pubsub.Topic[M]) Target {
 	}}
 }
 
-// Subscribe lets clients hear what is published to a topic.
+// Subscribe lets clients subscribe to a topic.
 func Subscribe[M any](topic pubsub.Topic[M]) Target {
 	return Target{core.Target{Kind: core.Subscription, Name: string(topic)}, func(sys *actor.System) (route, error) {
 		return route{subscribe: func(who actor.PID) error { return topic.Subscribe(sys, actor.Narrow[M](who)) }}, nil

@@ -20,11 +20,11 @@ type health struct {
 
 	unconfirmed atomic.Bool // err has returned nil since the last test of an idle store
 
-	mu      sync.Mutex
-	trouble error // nil: none
-	ctx     context.Context
-	stop    context.CancelFunc
-	probing sync.WaitGroup
+	mu        sync.Mutex
+	lastError error // nil: none
+	ctx       context.Context
+	stop      context.CancelFunc
+	probing   sync.WaitGroup
 }
 
 func newHealth(onChange func(err error), probe func(ctx context.Context) error) *health {
@@ -36,8 +36,8 @@ func newHealth(onChange func(err error), probe func(ctx context.Context) error) 
 func (h *health) err() error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.unconfirmed.Store(h.trouble == nil)
-	return h.trouble
+	h.unconfirmed.Store(h.lastError == nil)
+	return h.lastError
 }
 
 // failed records an error of a write, unless the write itself was at fault, and starts
@@ -47,8 +47,8 @@ func (h *health) failed(err error) {
 		return
 	}
 	h.mu.Lock()
-	first := h.trouble == nil && h.ctx.Err() == nil
-	h.trouble = err
+	first := h.lastError == nil && h.ctx.Err() == nil
+	h.lastError = err
 	if first {
 		h.probing.Go(h.recover)
 	}
@@ -73,7 +73,7 @@ func (h *health) recover() {
 			return
 		}
 		h.mu.Lock()
-		h.trouble = err
+		h.lastError = err
 		h.mu.Unlock()
 		if err == nil {
 			if h.onChange != nil {

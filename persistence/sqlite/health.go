@@ -20,12 +20,12 @@ const probeBytes = 64 << 10
 
 // health records whether writes work, judging by the latest attempts.
 type health struct {
-	trouble  atomic.Pointer[error] // nil: none
-	onChange func(err error)       // may be nil
+	lastError atomic.Pointer[error] // nil: none
+	onChange  func(err error)       // may be nil
 }
 
 func (h *health) err() error {
-	if err := h.trouble.Load(); err != nil {
+	if err := h.lastError.Load(); err != nil {
 		return *err
 	}
 	return nil
@@ -37,14 +37,14 @@ func (h *health) failed(err error) {
 	if !affectsStore(err) {
 		return
 	}
-	if h.trouble.Swap(&err) == nil && h.onChange != nil {
+	if h.lastError.Swap(&err) == nil && h.onChange != nil {
 		h.onChange(err)
 	}
 }
 
 // recovered records that a probe was written.
 func (h *health) recovered() {
-	if h.trouble.Swap(nil) != nil && h.onChange != nil {
+	if h.lastError.Swap(nil) != nil && h.onChange != nil {
 		h.onChange(nil)
 	}
 }

@@ -149,7 +149,7 @@ func (tx *transaction) metadata() (metadata, error) {
 	return scanMetadata(tx.selectSelf.QueryRowContext(context.Background()))
 }
 
-// discard closes the connection for good; SQLite then undoes its open transaction.
+// discard closes the connection permanently; SQLite then undoes its open transaction.
 // Statements prepared on a sql.Conn aren't closed with it, and SQLite keeps the connection
 // open until they are. Errors are ignored: they add nothing.
 func (tx *transaction) discard() {

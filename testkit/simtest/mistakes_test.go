@@ -14,12 +14,12 @@ import (
 // nil *mistakes makes none.
 type mistakes struct {
 	r *rand.Rand
-	// slow, stuck and sick are the chances that a command takes up to 2 s, that it takes
+	// slow, stuck and startFailureRate are the chances that a command takes up to 2 s, that it takes
 	// up to a minute, and that an entity can't start.
-	slow, stuck, sick float64
-	// odd is a node that shards with another number of shards, or not at all if that is 0.
-	odd    *simtest.Node
-	shards int
+	slow, stuck, startFailureRate float64
+	// misconfigured is a node that shards with another number of shards, or not at all if that is 0.
+	misconfigured *simtest.Node
+	shards        int
 
 	blocked, failed, misfits int
 }
@@ -31,30 +31,30 @@ func drawMistakes(r *rand.Rand, nodes []*simtest.Node) *mistakes {
 	for _, chance := range []struct {
 		of   *float64
 		most float64
-	}{{&m.slow, 0.1}, {&m.stuck, 0.05}, {&m.sick, 0.3}} {
+	}{{&m.slow, 0.1}, {&m.stuck, 0.05}, {&m.startFailureRate, 0.3}} {
 		if r.IntN(2) == 0 {
 			*chance.of = r.Float64() * chance.most
 		}
 	}
 	if r.IntN(2) == 0 {
-		m.odd, m.shards = nodes[r.IntN(len(nodes))], r.IntN(2)*(31+r.IntN(9))
+		m.misconfigured, m.shards = nodes[r.IntN(len(nodes))], r.IntN(2)*(31+r.IntN(9))
 	}
 	return m
 }
 
 // end makes no more mistakes, and restarts the node that doesn't fit.
 func (m *mistakes) end(w *simtest.World) {
-	m.slow, m.stuck, m.sick = 0, 0, 0
-	if odd := m.odd; odd != nil {
-		m.odd = nil
-		w.Crash(odd)
-		w.Restart(odd)
+	m.slow, m.stuck, m.startFailureRate = 0, 0, 0
+	if misconfigured := m.misconfigured; misconfigured != nil {
+		m.misconfigured = nil
+		w.Crash(misconfigured)
+		w.Restart(misconfigured)
 	}
 }
 
 // shardsOn returns how many shards a node starts sharding with; 0 means that it doesn't.
 func (m *mistakes) shardsOn(n *simtest.Node, right int) int {
-	if m == nil || n != m.odd {
+	if m == nil || n != m.misconfigured {
 		return right
 	}
 	m.misfits++
@@ -63,7 +63,7 @@ func (m *mistakes) shardsOn(n *simtest.Node, right int) int {
 
 // starts fails if an entity is to fail at its start.
 func (m *mistakes) starts() error {
-	if m != nil && m.r.Float64() < m.sick {
+	if m != nil && m.r.Float64() < m.startFailureRate {
 		m.failed++
 		return errSick
 	}

@@ -68,7 +68,7 @@ func newService(w *simtest.World, size int) *service {
 	s.clerks = simtest.NewInstances(w, "singleton", w.Members())
 	s.entities.About = func(id string) []string {
 		for n, d := range s.refs {
-			if s.wrong != nil && n == s.wrong.odd {
+			if s.wrong != nil && n == s.wrong.misconfigured {
 				continue
 			}
 			shard := d.tallies.ShardOf(id) // the same on all nodes

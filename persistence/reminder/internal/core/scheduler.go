@@ -16,7 +16,7 @@ type Config struct {
 	// Lead is how long before its time an occurrence may be marked as begun. The scheduler wakes
 	// for that half as early, so that one write marks many.
 	Lead time.Duration
-	// Delay returns the pause after so many failures before the present one.
+	// Delay returns the pause after so many failures before the current one.
 	Delay func(failures int) time.Duration
 }
 

@@ -14,8 +14,8 @@ func (p *partition) logRecord(e *zerolog.Event, r Rejection) *zerolog.Event {
 	return e.Str("feed", p.name).Str("topic", p.id.Topic).Int32("partition", p.id.Number).Int64("offset", r.Record.Offset).Err(r.Cause)
 }
 
-// reportTrouble publishes whether the partition is stopped or stalled.
-func (p *partition) reportTrouble(ctx *actor.Context) {
+// reportCondition publishes whether the partition is stopped or stalled.
+func (p *partition) reportCondition(ctx *actor.Context) {
 	w := p.window
 	var stopped, stalled error
 	var offset int64
@@ -33,7 +33,7 @@ func (p *partition) reportTrouble(ctx *actor.Context) {
 		stalled = fmt.Errorf("offset %d has waited for %v: %w", offset, waited.Round(time.Second), p.obstacle())
 	}
 	p.isStalled = stalled != nil
-	p.setTrouble(stopped, stalled, offset)
+	p.setCondition(stopped, stalled, offset)
 }
 
 // obstacle returns what the oldest record waits for.
