@@ -118,7 +118,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	level := flags.String("log", "info", "lowest level that is logged: debug, info, warn or error")
 	flags.BoolVar(&o.supervised, "supervised", false, "leave when standard input ends, and leave interrupts to the parent process")
 	if err := flags.Parse(args); err != nil {
-		return o, cmp.Or(keep(err, flag.ErrHelp), errUsage)
+		return o, errors.Join(err, errUsage)
 	}
 	if flags.NArg() > 0 {
 		return o, fmt.Errorf("what is %q? There are only flags; see -help", flags.Arg(0))
@@ -127,14 +127,8 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	if _, known := levels[o.level]; !known {
 		return o, fmt.Errorf("-log %q: choose debug, info, warn or error", *level)
 	}
-	if o.askTimeout <= 0 {
-		return o, fmt.Errorf("-ask-timeout %v: it must be greater than zero", o.askTimeout)
-	}
-	if o.drain < 0 || o.drain > time.Minute {
-		return o, fmt.Errorf("-drain %v: choose 0 to 1m", o.drain)
-	}
-	if o.role == roleEndpoint && (o.takeOverFrom != "" || o.verifyReads) {
-		return o, errors.New("-take-over-from and -verify-reads are for entity nodes, which have the data")
+	if err := o.validate(); err != nil {
+		return o, err
 	}
 	if *file != "" {
 		if err := o.load(*file, listen, seeds); err != nil {
@@ -153,10 +147,16 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 	return o, o.addresses(*listen, *web, *seeds)
 }
 
-// keep returns want if err wraps it, and nil otherwise.
-func keep(err, want error) error {
-	if errors.Is(err, want) {
-		return want
+// validate checks the durations, and the flags that depend on the role.
+func (o *options) validate() error {
+	if o.askTimeout <= 0 {
+		return fmt.Errorf("-ask-timeout %v: it must be greater than zero", o.askTimeout)
+	}
+	if o.drain < 0 || o.drain > time.Minute {
+		return fmt.Errorf("-drain %v: choose 0 to 1m", o.drain)
+	}
+	if o.role == roleEndpoint && (o.takeOverFrom != "" || o.verifyReads) {
+		return errors.New("-take-over-from and -verify-reads are for entity nodes, which have the data")
 	}
 	return nil
 }
