@@ -160,8 +160,8 @@ func (n *service) verdict(err error) error {
 		return explainOwner(n.config.Data, err)
 	}
 	cause := n.Cluster().Err()
-	if n.replaced.Load() || errors.Is(cause, cluster.ErrDowned) || errors.Is(cause, cluster.ErrEvicted) ||
-		errors.Is(cause, cluster.ErrFailed) {
+	replaced := n.replaced.Load() || persistence.IsOwned(err) // package troupe may notice a takeover before endIfReplaced does
+	if replaced || errors.Is(cause, cluster.ErrDowned) || errors.Is(cause, cluster.ErrEvicted) || errors.Is(cause, cluster.ErrFailed) {
 		return fmt.Errorf("%w: %w", ErrRemoved, cmp.Or(cause, err, persistence.ErrFenced))
 	}
 	return err
