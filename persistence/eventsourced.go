@@ -28,22 +28,22 @@ import (
 //
 // While it recovers, persists or verifies, messages wait in the mailbox (actor.Await).
 type eventSourced[S, C, E any] struct {
-	behaviour Behaviour[S, C, E]
-	hooks     any // the user's behaviour, for the optional interfaces it may implement
-	cfg       Config[S]
-	whole     bool // each event is a whole state, see [NewState]
+	behaviour    Behaviour[S, C, E]
+	hooks        any // the user's behaviour, for the optional interfaces it may implement
+	cfg          Config[S]
+	durableState bool // each event is a whole state, see [NewState]
 
 	state   S
 	seq     uint64
 	window  *dedupWindow // of remembered commands
 	saving  bool         // a snapshot is being saved
-	dropped uint64       // whole only: states up to this one are deleted
+	dropped uint64       // durableState only: states up to this one are deleted
 	erased  uint64       // everything up to this event was deleted by an Effect
 	kept    []uint64     // snapshots that are known to be stored, oldest first
 	room    int          // the size of the last event: the next one is probably as large
 
 	ignored  ignoredFields
-	original *Event // whole only: the stored state, if it has fields that this release lacks
+	original *Event // durableState only: the stored state, if it has fields that this release lacks
 
 	positions positions  // of the feeds that have sent records
 	unsaved   bool       // positions may have a record without events that isn't stored
@@ -106,7 +106,7 @@ func (a *eventSourced[S, C, E]) check(reg *codec.Registry) error {
 	if _, asks := a.hooks.(Snapshotter[S, E]); asks && a.cfg.Snapshots == nil {
 		return fmt.Errorf("%w: %T asks for snapshots; set Config.Snapshots for %q", ErrInvalid, a.hooks, a.cfg.ID)
 	}
-	if a.whole {
+	if a.durableState {
 		if err := a.cfg.checkWhole(); err != nil {
 			return err
 		}

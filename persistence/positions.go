@@ -76,7 +76,7 @@ func readPositions(o outcome) (p positions) {
 	return p
 }
 
-// feedPosition returns the position to store for the present command; none unless a feed has sent it, and
+// feedPosition returns the position to store for the current command; none unless a feed has sent it, and
 // the behaviour allows other events in its journal.
 func (a *eventSourced[S, C, E]) feedPosition(ctx *actor.Context) positions {
 	step := relay.OwnStep(ctx)

@@ -71,7 +71,7 @@ func (a *eventSourced[S, C, E]) recover(ctx context.Context, sys *actor.System, 
 		return r, err
 	}
 	if !a.cfg.partial() {
-		ctx = prefetch.With(ctx, &prefetch.Request{Snapshot: a.cfg.Snapshots != nil, LastOnly: a.whole, WithPrevious: a.whole})
+		ctx = prefetch.With(ctx, &prefetch.Request{Snapshot: a.cfg.Snapshots != nil, LastOnly: a.durableState, WithPrevious: a.durableState})
 	}
 	r, err = attempt(ctx, sys, a.cfg.recoveryTimeout(), func(l *idleTimeout) (recovered[S], error) {
 		highest, err := a.claim(l)
@@ -138,7 +138,7 @@ func (a *eventSourced[S, C, E]) restore(l *idleTimeout, sys *actor.System, highe
 		return err
 	}
 	l.progress()
-	if !a.whole {
+	if !a.durableState {
 		return a.replay(l, sys, a.cfg.Journal.Replay(l, a.cfg.ID, r.seq+1, highest), highest, r)
 	}
 	tail, err := a.lastState(l, highest, r)
@@ -309,7 +309,7 @@ func (r *recovered[S]) note(o outcome) {
 // readEvents appends what a stored event means today to events.
 func (a *eventSourced[S, C, E]) readEvents(sys *actor.System, events []E, stored Event) ([]E, error) {
 	adapters, scope := a.cfg.Adapters, sys.Scope()
-	if a.whole || !adapters.reads(stored.Name) {
+	if a.durableState || !adapters.reads(stored.Name) {
 		value, err := adapters.decodeOne(scope, stored.Name, stored.Payload)
 		if err != nil {
 			return events, fmt.Errorf("event %d: %w", stored.Seq, err)

@@ -43,7 +43,7 @@ func NewState[S, C any](behaviour StateBehaviour[S, C], cfg Config[S]) actor.Rec
 	if behaviour == nil {
 		return New[S, C, S](nil, cfg)
 	}
-	return &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}, hooks: behaviour, cfg: cfg, whole: true}
+	return &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}, hooks: behaviour, cfg: cfg, durableState: true}
 }
 
 // stateful is a behaviour whose events are whole states.
@@ -70,7 +70,7 @@ func (c Config[S]) checkWhole() error {
 
 // dropStale deletes the events up to a number, which precede the last append, when there are enough of them.
 func (a *eventSourced[S, C, E]) dropStale(ctx *actor.Context, to uint64) {
-	if !a.whole || a.saving || a.seq < a.dropped+staleMax {
+	if !a.durableState || a.saving || a.seq < a.dropped+staleMax {
 		return
 	}
 	a.saving = true

@@ -16,7 +16,7 @@ import (
 // then the present command with its reply. Both precede the checkpoint.
 
 // readsTail reports whether a recovery reads only the last events.
-func (a *eventSourced[S, C, E]) readsTail() bool { return a.whole || a.cfg.SkipRecovery }
+func (a *eventSourced[S, C, E]) readsTail() bool { return a.durableState || a.cfg.SkipRecovery }
 
 // addCheckpoint adds the earlier commands and the checkpoint to w, if there is anything to repeat.
 func (a *eventSourced[S, C, E]) addCheckpoint(ctx *actor.Context, w *commandWrite[S, E]) error {

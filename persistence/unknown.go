@@ -55,10 +55,10 @@ func (a *eventSourced[S, C, E]) stillIgnored(sys *actor.System, listed ignoredFi
 
 // inspect notes the unknown fields of a stored event that was decoded.
 func (a *eventSourced[S, C, E]) inspect(sys *actor.System, layouts *fields.Index, r *recovered[S], stored Event) {
-	if !a.whole && a.cfg.Snapshots == nil || a.cfg.Adapters.drops(stored.Name) {
+	if !a.durableState && a.cfg.Snapshots == nil || a.cfg.Adapters.drops(stored.Name) {
 		return
 	}
-	if r.ignored = layouts.Unknown(sys.Registry(), r.ignored, stored.Name, stored.Payload); a.whole && len(r.ignored) > 0 {
+	if r.ignored = layouts.Unknown(sys.Registry(), r.ignored, stored.Name, stored.Payload); a.durableState && len(r.ignored) > 0 {
 		r.original = &Event{Name: stored.Name, Payload: stored.Payload}
 	}
 }
