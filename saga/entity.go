@@ -90,7 +90,7 @@ func (e *entity) PostStop(ctx *actor.Context) {
 func (e *entity) Receive(ctx *actor.Context, msg any) {
 	switch m := msg.(type) {
 	case request:
-		e.passivation.used = ctx.Now()
+		e.passivation.used, e.passivation.unasked = ctx.Now(), false
 		e.handle(ctx, m)
 		return
 	case attemptEnded:
@@ -167,6 +167,7 @@ func (e *entity) persist(ctx *actor.Context, events []event, then func()) {
 
 func (e *entity) statusChanged(ctx *actor.Context, before Status) {
 	e.local.set(e, e.status())
+	e.passivation.unasked = e.status().finished() && len(e.waiters) == 0
 	if before == "" {
 		e.counts.started.Add(1)
 	}

@@ -20,7 +20,8 @@ import (
 const (
 	// lingerFor is how long an idle entity stays in memory, for the request that often follows, such as a wait.
 	lingerFor = 250 * time.Millisecond
-	// stayFor is the longest wait that an entity spends in memory, with a timer.
+	// stayFor is the longest wait that an entity spends in memory, with a timer. A saga that ends without a waiter also stays
+	// that long for the first request, which would otherwise cost a recovery.
 	stayFor = 2 * time.Second
 	// replayMax is the number of events up to which a saga leaves memory between two attempts. Each return reads all events, so
 	// without a limit the work would grow with the square of the attempts.
@@ -53,6 +54,7 @@ func wakeName(at time.Time) string { return "wake-" + strconv.FormatInt(at.UnixN
 // passivation is the state of an entity that is being passivated.
 type passivation struct {
 	used     time.Time   // when the last request or event came
+	unasked  bool        // the saga has ended without a waiter, and no request has come since
 	rows     rows        // that may exist
 	stored   bool        // they do exist
 	orphans  []time.Time // reminders that an earlier incarnation may not have removed
@@ -129,6 +131,8 @@ func (e *entity) reconcile(ctx *actor.Context, now time.Time) (next time.Time) {
 		e.storeRows(ctx, want)
 	case e.attempt != nil || len(e.waiters) > 0 || due(want.wake, now.Add(stayFor)):
 	case !e.repeatAt.IsZero(), e.failures > 0 && e.parking == "" && e.version > replayMax:
+	case r.unasked && r.used.Add(stayFor).After(now):
+		return earliest(next, r.used.Add(stayFor))
 	case r.used.Add(lingerFor).After(now):
 		return earliest(next, r.used.Add(lingerFor))
 	case !want.equal(rows{}) && !stored:

@@ -85,6 +85,23 @@ func TestAttemptThatTimedOutHasEndedBeforeItsRetry(t *testing.T) {
 	})
 }
 
+func TestAFinishedSagaStaysBrieflyForItsFirstWait(t *testing.T) {
+	run(t, func(t *testing.T, w *world) {
+		s := w.alone(w.action("flight"))
+		for _, id := range []string{"awaited", "ignored"} {
+			require.NoError(t, s.Begin(t.Context(), id, trip{}))
+		}
+		time.Sleep(time.Second)
+		require.Equal(t, 2, s.Stats().InMemory)
+		_, err := s.Wait(t.Context(), "awaited")
+		require.NoError(t, err)
+		time.Sleep(500 * time.Millisecond)
+		require.Equal(t, 1, s.Stats().InMemory)
+		time.Sleep(time.Second)
+		require.Zero(t, s.Stats().InMemory)
+	})
+}
+
 func TestSleepingSagaIsNotInMemoryAndWakesOnTime(t *testing.T) {
 	run(t, func(t *testing.T, w *world) {
 		past := saga.SleepUntil("past", func(trip) time.Time { return time.Time{} })
