@@ -57,7 +57,8 @@ func TestTellWaitsForARelayWhoseConnectionIsFull(t *testing.T) {
 
 func TestALeavingEntranceGetsItsLastMessagesThroughARelay(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
-		d := zonedDepot(w, slowLink, withMegabyteBuffer)
+		// The entrance's question to the sender fails before the last message has arrived.
+		d := zonedDepot(w, slowLink, withMegabyteBuffer, func(r *remote.Config) { r.DeliverBy = 6 * time.Second })
 		f, entrance := w.Nodes()[0], w.Nodes()[1]
 		w.Partition(w.Side(f), w.Side(entrance))
 		w.Run(8 * time.Second)

@@ -8,7 +8,8 @@
 //   - A route that works is given up without loss: new messages wait until a probe has followed the older messages.
 //   - While a link to the zone is broken or untested, the reply to an ask returns along the route of its request.
 //   - Senders wait for a relay as for a connection: after each megabyte, a probe confirms the arrival at the entrance.
-//   - A leaving entrance or relay stays until its origins have sent their last messages, for as long as those move.
+//   - A leaving entrance or relay stays until its origins have sent their last messages, while those move, for at most
+//     two minutes. An entrance behind a relay sees only whole messages move, and waits half of its stop phase for the next.
 //   - Messages wait for a route until nothing has moved for [Config.DeliverBy].
 //
 // Messages keep their type, sender and trace, because the route is encoded in the receiver's path. A node of

@@ -51,13 +51,13 @@ func (l *Links) ask(n membership.Node, limit time.Duration, then func(any, error
 func (l *Links) Drain(ctx context.Context, phase time.Duration, tellOrigins bool) error {
 	var origins []membership.Node
 	if tellOrigins {
-		origins = l.activeOrigins()
+		origins = l.activeOrigins(activeFor)
 	}
 	var over actor.Latch
 	defer over.Open()
 	confirmed := make([]actor.Latch, len(origins))
 	for i, n := range origins {
-		l.announce(n, &over, &confirmed[i])
+		l.announce(n, phase/2, &over, &confirmed[i])
 	}
 	unconfirmed := func() (nodes []membership.Node) {
 		for i, n := range origins {
@@ -95,9 +95,9 @@ func (l *Links) Flush() {
 	}
 }
 
-// activeOrigins returns the nodes that have recently sent to this entrance or relay, except those of unreachable zones.
-func (l *Links) activeOrigins() (origins []membership.Node) {
-	since := l.System.Clock().Now().Add(-activeFor).UnixNano()
+// activeOrigins returns the nodes that have sent to this entrance or relay within a time, except those of unreachable zones.
+func (l *Links) activeOrigins(within time.Duration) (origins []membership.Node) {
+	since := l.System.Clock().Now().Add(-within).UnixNano()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key, f := range l.fences { //det:ok the result is sorted
@@ -109,11 +109,12 @@ func (l *Links) activeOrigins() (origins []membership.Node) {
 	return slices.Compact(origins)
 }
 
-// announce asks an origin until it has sent its last message to this node, or can't answer, or over opens.
-func (l *Links) announce(origin membership.Node, over, done *actor.Latch) {
-	l.ask(origin, backpressure.TransitMax, func(finished any, _ error) {
-		if finished == false && !over.IsOpen() {
-			l.System.Clock().AfterFunc(checkEvery, func() { l.announce(origin, over, done) })
+// announce asks an origin until it has sent its last message to this node, or over opens. An origin that can't answer
+// may still send through a relay, so that origin counts as finished only after it has sent nothing for the time quiet.
+func (l *Links) announce(origin membership.Node, quiet time.Duration, over, done *actor.Latch) {
+	l.ask(origin, backpressure.TransitMax, func(finished any, err error) {
+		if sends := finished == false || err != nil && slices.Contains(l.activeOrigins(quiet), origin); sends && !over.IsOpen() {
+			l.System.Clock().AfterFunc(checkEvery, func() { l.announce(origin, quiet, over, done) })
 			return
 		}
 		done.Open()
