@@ -25,7 +25,8 @@ type ProxyConfig struct {
 // Messages go to the oldest node of the role in that zone, which passes them on. They become
 // dead letters while this node doesn't know the zone, and after some seconds if the zone is
 // cut off. If only the link to that node is broken, another node relays the messages, which stay
-// in order. The ref works on this node only.
+// in order. When that node leaves, later messages can overtake those that are still on their way to that node.
+// The ref works on this node only.
 func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
 	if cfg.Name == "" {
 		return actor.Ref[M]{}, errors.New("singleton proxy: Name is empty: want the name of the singleton")
