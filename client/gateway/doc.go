@@ -16,11 +16,10 @@
 //     senders and bytes, so a client that exceeds them affects no other client.
 //   - A client that keeps reading stays connected. On the gateway's node, Tell waits for an actor of the client that is
 //     50,000 messages behind, or earlier if memory is short, until that actor has taken no message for a minute. To
-//     publishers and other nodes, the client is an actor with a mailbox of 100,000 messages. Unless that mailbox is full,
-//     the end of a watched actor reaches the client after that actor's messages.
+//     publishers and other nodes, the client is an actor with a mailbox of 100,000 messages. The end of a watched actor
+//     reaches the client after that actor's messages.
 //   - A stopping gateway redirects its clients to other gateways, answers its pending requests, and sends the messages
-//     that wait for their actors, except those in a full mailbox. Subscriptions continue at the next gateway, without
-//     the publications that still wait.
+//     that wait for their actors. Waiting publications precede the redirection; see [Gateway.Close].
 //
 // # Duties
 //
@@ -44,4 +43,4 @@
 // the client's actor, since nothing in the cluster can reach the client itself.
 package gateway
 
-// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, front, tunnel, watch, stream.
+// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, front, tunnel, watch, stream, goodbye.

@@ -146,7 +146,8 @@ func (g *Gateway) Clients() []string {
 var errClosed = errors.New("the gateway stops")
 
 // Close sends the clients to other gateways, and waits until they have the answers to what
-// they have asked and the messages for their actors, or until ctx ends. Closing again does nothing.
+// they have asked and the messages for their actors, or until ctx ends. Waiting publications go first, and may
+// take half of the time to the deadline of ctx. Closing again does nothing.
 func (g *Gateway) Close(ctx context.Context) error {
 	g.mu.Lock()
 	if !g.open {
@@ -170,7 +171,20 @@ func (g *Gateway) Close(ctx context.Context) error {
 	for _, s := range sessions {
 		s.goodbye()
 	}
+	var cutShort atomic.Bool
+	if deadline, ok := ctx.Deadline(); ok {
+		defer g.sys.Clock().AfterFunc(deadline.Sub(g.sys.Clock().Now())/2, func() {
+			for _, s := range sessions {
+				if s.redirect() {
+					cutShort.Store(true)
+				}
+			}
+		}).Stop()
+	}
 	if g.sys.Wait(ctx, idle) == nil {
+		if cutShort.Load() {
+			return errors.New("close the gateway for clients: not all publications were sent in time; allow more time for the stop")
+		}
 		return nil
 	}
 	for _, s := range sessions {

@@ -68,6 +68,7 @@ type session struct {
 	stall      backpressure.After // until a client with a full buffer counts as not reading
 	clientRead atomic.Uint64      // what the client's last ping has said about its progress
 	overdraft  atomic.Int64       // bytes of small frames that were sent since the buffer is full
+	redirected atomic.Bool        // the gateway has said goodbye
 
 	mu            sync.Mutex
 	ended         bool
@@ -247,19 +248,6 @@ func (s *session) announce() {
 	if text := s.gateway.known(); text != "" {
 		s.send(core.Frame{Kind: core.Gateways, Text: text})
 	}
-}
-
-// goodbye sends the client to another gateway. The client answers with a goodbye, after
-// which it sends nothing more.
-func (s *session) goodbye() {
-	s.mu.Lock()
-	handshaking := s.pingEvery == 0
-	s.mu.Unlock()
-	if handshaking {
-		s.conn.Close(errClosed)
-		return
-	}
-	s.send(core.Frame{Kind: core.Goodbye})
 }
 
 // finish changes the state of the session, and ends it if the client has left and has all
