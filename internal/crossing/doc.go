@@ -9,11 +9,12 @@
 //   - While a link to the zone is broken or untested, the reply to an ask returns along the route of its request.
 //   - Senders wait for a relay as for a connection: after each megabyte, a probe confirms the arrival at the entrance.
 //   - A leaving entrance or relay stays until its origins have sent their last messages, while those move, for at most
-//     two minutes. An entrance behind a relay sees only whole messages move, and waits half of its stop phase for the next.
+//     two minutes. An entrance also asks its relays, which ask the origins and confirm the arrival of the last message.
 //   - Messages wait for a route until nothing has moved for [Config.DeliverBy].
 //
 // Messages keep their type, sender and trace, because the route is encoded in the receiver's path. A node of
 // release 0.3 can't decode the probe. Such a node relays nothing, and gets its messages directly, without epochs.
 package crossing
 
-// Read wire.go, route.go (which route to take), channel.go (the sender), gate.go (the entrance), relay.go, links.go, then leave.go.
+// Read wire.go, route.go (which route to take), channel.go (the sender), gate.go (the entrance), relay.go, links.go,
+// leave.go, then ending.go (a relay whose entrance leaves).

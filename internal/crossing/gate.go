@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/asker"
 )
 
@@ -19,7 +20,8 @@ var errOvertaken = errors.New("the message has waited for a broken link between 
 type fence struct {
 	mu    sync.Mutex // held during a delivery, so that a message of the next epoch can't overtake
 	epoch uint64
-	used  atomic.Int64 // in Unix nanoseconds
+	used  atomic.Int64                    // in Unix nanoseconds
+	via   atomic.Pointer[membership.Node] // the sender of the newest epoch's probes: the origin or a relay
 }
 
 // replies passes the replies to asks back along the route of their requests.
@@ -76,6 +78,9 @@ func (g *gate) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	defer g.fence.mu.Unlock()
 	g.fence.epoch = max(g.fence.epoch, g.epoch)
 	if _, isProbe := msg.(probe); isProbe {
+		if via := nodeOf(from); g.epoch == g.fence.epoch {
+			g.fence.via.Store(&via)
+		}
 		return from.TellFrom(true, actor.PID{})
 	}
 	if g.epoch < g.fence.epoch {

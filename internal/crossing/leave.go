@@ -42,25 +42,29 @@ func (l *Links) AwaitNotice(ctx context.Context, limit time.Duration) {
 
 // ask sends this node's departure to another node.
 func (l *Links) ask(n membership.Node, limit time.Duration, then func(any, error)) {
-	_ = refAt(l.System, n, originPath).TellFrom(departure{l.Self}, l.System.Promise(limit, then).PID()) // a drop fails the promise
+	l.askAt(n, originPath, departure{l.Self}, limit, then)
+}
+
+func (l *Links) askAt(n membership.Node, path string, m departure, limit time.Duration, then func(any, error)) {
+	_ = refAt(l.System, n, path).TellFrom(m, l.System.Promise(limit, then).PID()) // a drop fails the promise
 }
 
 // Drain is the body of a stop task whose time is phase. It waits until the node has sent its queued messages and the
 // replies that it owes. If tellOrigins is set, it also waits until the nodes that send to this entrance or relay
 // confirm that they have sent their last message. Drain gives up when no data of those nodes arrives.
 func (l *Links) Drain(ctx context.Context, phase time.Duration, tellOrigins bool) error {
-	var origins []membership.Node
+	var senders []membership.Node
 	if tellOrigins {
-		origins = l.activeOrigins(activeFor)
+		senders = append(l.activeOrigins(activeFor), l.relays()...)
 	}
 	var over actor.Latch
 	defer over.Open()
-	confirmed := make([]actor.Latch, len(origins))
-	for i, n := range origins {
+	confirmed := make([]actor.Latch, len(senders))
+	for i, n := range senders {
 		l.announce(n, phase/2, &over, &confirmed[i])
 	}
 	unconfirmed := func() (nodes []membership.Node) {
-		for i, n := range origins {
+		for i, n := range senders {
 			if !confirmed[i].IsOpen() {
 				nodes = append(nodes, n)
 			}
@@ -109,12 +113,32 @@ func (l *Links) activeOrigins(within time.Duration) (origins []membership.Node) 
 	return slices.Compact(origins)
 }
 
-// announce asks an origin until it has sent its last message to this node, or over opens. An origin that can't answer
-// may still send through a relay, so that origin counts as finished only after it has sent nothing for the time quiet.
-func (l *Links) announce(origin membership.Node, quiet time.Duration, over, done *actor.Latch) {
-	l.ask(origin, backpressure.TransitMax, func(finished any, err error) {
-		if sends := finished == false || err != nil && slices.Contains(l.activeOrigins(quiet), origin); sends && !over.IsOpen() {
-			l.System.Clock().AfterFunc(checkEvery, func() { l.announce(origin, quiet, over, done) })
+// relays returns the members of this zone through which origins currently reach this entrance.
+func (l *Links) relays() (relays []membership.Node) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, f := range l.fences { //det:ok the result is sorted
+		if via := f.via.Load(); via != nil {
+			if _, local := l.State().Member(*via); local {
+				relays = append(relays, *via)
+			}
+		}
+	}
+	slices.SortFunc(relays, membership.Node.Compare)
+	return slices.Compact(relays)
+}
+
+// announce asks an origin or a relay until it has sent its last message to this node, or over opens. Each answer counts
+// as progress. An origin that can't answer may still send through a relay, so that origin counts as finished only after
+// it has sent nothing for the time quiet.
+func (l *Links) announce(n membership.Node, quiet time.Duration, over, done *actor.Latch) {
+	path := originPath
+	if _, isRelay := l.State().Member(n); isRelay {
+		path = backlogPath
+	}
+	l.askAt(n, path, departure{l.Self}, backpressure.TransitMax, func(finished any, err error) {
+		if sends := finished == false || err != nil && slices.Contains(l.activeOrigins(quiet), n); sends && !over.IsOpen() {
+			l.System.Clock().AfterFunc(checkEvery, func() { l.announce(n, quiet, over, done) })
 			return
 		}
 		done.Open()
@@ -138,7 +162,7 @@ func (d departures) Deliver(msg any, from actor.PID) error {
 	if member, known := zone.State.Member(m.Node); known && member.Status.IsUp() || d.queuesFor(m.Node) {
 		return from.TellFrom(false, actor.PID{})
 	}
-	actor.Receipt(refAt(d.System, m.Node, originPath)).Notify(func() { // a reply could overtake the last messages
+	actor.Receipt(refAt(d.System, nodeOf(from), originPath)).Notify(func() { // a reply could overtake the last messages
 		d.System.Clock().AfterFunc(0, func() { _ = from.TellFrom(true, actor.PID{}) }) // a drop is counted
 	})
 	return nil

@@ -46,10 +46,12 @@ func Start(cfg Config) (*Links, error) {
 		l.account, _ = actor.Extension(sys, overload.Unlimited)
 		l.sizes = overload.NewAccount(windowMax)
 		departures := sys.NewRef(originPath, departures{l})
+		endings := sys.NewRef(backlogPath, endings{l})
 		return l, errors.Join(
 			sys.Resolve(gateRoot, l.gateAt),
 			sys.Resolve(relayRoot, l.relayAt),
 			sys.Resolve(originPath, func(string) (actor.PID, bool) { return departures, true }),
+			sys.Resolve(backlogPath, func(string) (actor.PID, bool) { return endings, true }),
 		)
 	})
 }
@@ -125,7 +127,9 @@ func (l *Links) relayAt(path string) (actor.PID, bool) {
 		return actor.PID{}, false
 	}
 	name, _ := parseGate(gate) // parseRelay has checked the path
-	return l.System.NewRef(path, &relay{&l.replies, l.backlogFor(entrance), l.fenceOf(name), refAt(l.System, entrance, gate)}), true
+	b := l.backlogFor(entrance)
+	b.ending.add(name.origin, l.State())
+	return l.System.NewRef(path, &relay{&l.replies, b, l.fenceOf(name), refAt(l.System, entrance, gate)}), true
 }
 
 func (l *Links) backlogFor(entrance membership.Node) *backlog {

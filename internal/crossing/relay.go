@@ -35,6 +35,8 @@ type backlog struct {
 	*origin
 	mu    sync.Mutex
 	queue []relayed // flush runs or is scheduled while there is a message
+
+	ending ending
 }
 
 type relayed struct {

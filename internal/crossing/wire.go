@@ -14,9 +14,10 @@ import (
 
 // The paths of this package. A node is written as its escaped address, a slash and its uid.
 const (
-	gateRoot   = "/zone-gate/"   // then the origin, the epoch, whether replies retrace the route, and the target's path
-	relayRoot  = "/zone-relay/"  // then the entrance, and the path of its gate
-	originPath = "/zone-origin/" // takes a departure
+	gateRoot    = "/zone-gate/"    // then the origin, the epoch, whether replies retrace the route, and the target's path
+	relayRoot   = "/zone-relay/"   // then the entrance, and the path of its gate
+	originPath  = "/zone-origin/"  // takes a departure
+	backlogPath = "/zone-backlog/" // takes the departure of an entrance to which this node relays
 )
 
 // probe opens or closes a route, or ends a window. The gate answers it with true.
@@ -25,8 +26,8 @@ type probe struct {
 	Type string
 }
 
-// departure says that a node is leaving. The answer is a bool: an origin says whether it has sent its last message to
-// the node, and a member of the node's zone says whether it has had no contact with another zone.
+// departure says that a node is leaving. The answer is a bool: an origin or a relay says whether it has sent its last
+// message to the node, and a member of the node's zone says whether it has had no contact with another zone.
 type departure struct{ Node membership.Node }
 
 // Register registers the messages of this package.
@@ -102,6 +103,11 @@ func cutNode(text string) (n membership.Node, rest string, ok bool) {
 	addr, addrErr := url.PathUnescape(parts[0])
 	uid, uidErr := strconv.ParseUint(parts[1], 10, 64)
 	return membership.Node{Addr: addr, UID: uid}, parts[2], addrErr == nil && uidErr == nil
+}
+
+func nodeOf(pid actor.PID) membership.Node {
+	at := pid.Location()
+	return membership.Node{Addr: at.Addr, UID: at.UID}
 }
 
 func refAt(sys *actor.System, n membership.Node, path string) actor.PID {
