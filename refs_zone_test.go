@@ -7,9 +7,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/remote"
+	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -67,6 +69,44 @@ func TestALeavingEntranceGetsItsLastMessagesThroughARelay(t *testing.T) {
 		d.awaitAll("all messages are handled")
 		w.Heal()
 	})
+}
+
+func TestALeavingEntranceWaitsForLargeMessagesOnTheirWayThroughARelay(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		d := zonedDepot(w, 100_000, func(r *remote.Config) { r.LargeMax, r.BufferMax = 4<<20, 8<<20 })
+		d.noise = incompressible(1 << 20)
+		f, entrance := w.Nodes()[0], w.Nodes()[1]
+		w.Partition(w.Side(f), w.Side(entrance))
+		w.Run(8 * time.Second)
+		d.sender.Do(func() { d.burst(3, 1_000_000) }) // 10 s for each message on each link
+		left := beginLeave(entrance).Stopped()
+		w.Until("the entrance has left", 100*time.Second, simtest.That(left.IsOpen))
+		d.awaitAll("all messages are handled")
+		w.Heal()
+	})
+}
+
+func TestOrderThroughASingletonProxyHoldsWhileItsEntranceLeaves(t *testing.T) {
+	kind := refKind{zoned: true, start: func(n *troupe.Node, r func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
+		if !n.HasRole("host") {
+			return singleton.Proxy[Parcel](n.Cluster(), singleton.ProxyConfig{Zone: "hosts", Name: "receiver", Role: "host"})
+		}
+		return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "receiver", Role: "host", New: r})
+	}}
+	for _, rate := range []int{50_000, slowLink} {
+		simtest.Run(t, 1, func(w *simtest.World) {
+			w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: rate})
+			d := newDepot(simulated{w}, kind, 1, withMegabyteBuffer)
+			w.Run(10 * time.Second)
+			d.sender.Do(func() { d.burst(1, 0); d.burst(20, 48_000) })
+			beginLeave(w.Nodes()[1])
+			for range 300 {
+				d.sender.Do(func() { d.burst(1, 0) })
+				w.Run(100 * time.Millisecond)
+			}
+			d.awaitAll("all messages are handled")
+		})
+	}
 }
 
 func TestOrderIntoAZoneHoldsWhileItsMembersChange(t *testing.T) {

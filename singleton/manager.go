@@ -174,6 +174,8 @@ func (m *manager) Receive(ctx *actor.Context) {
 		m.proxy.accept(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
 	case unhandled, succession, passOn, successionEnded, successionDue:
 		m.receiveSuccession(ctx)
+	case flush:
+		m.proxy.flushes = append(m.proxy.flushes, ctx.Sender())
 	case connectionFree:
 		m.proxy.flush(ctx)
 	case instanceStarted:
@@ -184,10 +186,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 			m.terminated(ctx, msg.Cause)
 		}
 	case forceStop:
-		if m.proxy.life != nil {
-			ctx.Log().Warn().Str("singleton", m.name).Stringer("after", m.stopMax).Msg("instance has not stopped in time; stopping it without handling its queued messages")
-			m.stop(ctx, true)
-		}
+		m.forceStop(ctx)
 	case leaseLost:
 		if !m.hold.Valid() && m.proxy.life != nil {
 			ctx.Log().Warn().Str("singleton", m.name).Err(msg.why).Msg("the lease is lost; the instance stops")
@@ -214,6 +213,15 @@ func (m *manager) Receive(ctx *actor.Context) {
 	}
 	m.carryOut(ctx)
 	m.front.update(&m.proxy, handled)
+}
+
+// forceStop stops an instance that hasn't finished its work in time.
+func (m *manager) forceStop(ctx *actor.Context) {
+	if m.proxy.life != nil {
+		ctx.Log().Warn().Str("singleton", m.name).Stringer("after", m.stopMax).
+			Msg("instance has not stopped in time; stopping it without handling its queued messages")
+		m.stop(ctx, true)
+	}
 }
 
 // expireLeave ends the time for the hand-over, unless its messages have moved lately.
@@ -266,6 +274,7 @@ func (m *manager) carryOut(ctx *actor.Context) {
 			m.carry(ctx, e)
 		}
 	}
+	m.proxy.answerFlushes(ctx.System())
 	if m.leasing && m.core.Idle() && !m.core.Oldest() { // the oldest starts the next instance under the same lease
 		m.release(ctx)
 	}

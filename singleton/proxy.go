@@ -33,6 +33,7 @@ type proxy struct {
 	life    *life // nil unless the instance is on this node
 	buffer  []buffered
 	lookups []*lookup
+	flushes []actor.PID // the senders of flush that have no answer yet
 	// inherited is how many messages at the head of the buffer come from the former host. They don't count towards bufferMax.
 	inherited int
 	// paced is not nil while the buffer waits for room on the connection to the instance's node.
@@ -241,6 +242,7 @@ func (p *proxy) close(ctx *actor.Context) {
 	}
 	p.buffer, p.inherited = nil, 0
 	p.answerLookups()
+	p.answerFlushes(ctx.System())
 }
 
 // lookUp answers l as soon as the instance is located.
@@ -264,4 +266,21 @@ func (p *proxy) answerLookups() {
 		l.done.Open()
 	}
 	p.lookups = nil
+}
+
+// answerFlushes answers the proxies of other zones, once their earlier messages have reached the node of the instance.
+func (p *proxy) answerFlushes(sys *actor.System) {
+	if len(p.flushes) == 0 || len(p.buffer) > 0 {
+		return
+	}
+	var next actor.PID
+	if host, _ := p.core.Location(); host != (membership.Node{}) {
+		next = managerAt(sys, host, p.name)
+	}
+	for _, asker := range p.flushes {
+		actor.Receipt(next).Notify(func() {
+			sys.Clock().AfterFunc(0, func() { _ = asker.TellFrom(true, actor.PID{}) }) // a drop is counted
+		})
+	}
+	p.flushes = nil
 }

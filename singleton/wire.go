@@ -16,6 +16,9 @@ import (
 // carried is a user message on its way from a proxy to the instance.
 type carried struct{ Msg any }
 
+// flush asks a manager to answer true when it has passed on the messages before the flush.
+type flush struct{}
+
 // Messages from a leaving node to its successor, before it promises never to run the instance
 // again. Older releases don't know them; they are sent only if there is something to pass on.
 type (
@@ -47,6 +50,7 @@ func Register(reg *codec.Registry) error {
 		codec.Register[core.Fitness](reg, "troupe.singleton.Fitness.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.Yielded](reg, "troupe.singleton.Yielded.v1", codec.PermissionMember, codec.Control),
 		codec.Register[carried](reg, "troupe.singleton.Carried.v1", codec.PermissionMember),
+		codec.Register[flush](reg, "troupe.singleton.Flush.v1", codec.PermissionMember),
 		codec.Register[unhandled](reg, "troupe.singleton.Unhandled.v1", codec.PermissionMember),
 		codec.Register[succession](reg, "troupe.singleton.Succession.v1", codec.PermissionMember, codec.MaxSize(2*warm.SizeMax)),
 	} {
@@ -65,6 +69,10 @@ func (m *carried) DecodeWire(s codec.Scope, b []byte) (err error) {
 	m.Msg, _, err = s.Registry.Read(s, b)
 	return err
 }
+
+func (flush) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
+
+func (*flush) DecodeWire(codec.Scope, []byte) error { return nil }
 
 func (m succession) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendBytes(wire.AppendUvarint(b, uint64(m.Token)), m.State), nil

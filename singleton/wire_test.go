@@ -27,6 +27,7 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Pause.v1", core.Pause{From: wireNode, Epoch: wireEpoch}, "03613a31000000000000000200000000000000030405"},
 	{"troupe.singleton.Paused.v1", core.Paused{From: wireNode, Epoch: wireEpoch}, "03613a31000000000000000200000000000000030405"},
 	{"troupe.singleton.Carried.v1", carried{"hi"}, "06737472696e67026869"},
+	{"troupe.singleton.Flush.v1", flush{}, ""},
 	{"troupe.singleton.Unhandled.v1", unhandled{carried{"hi"}}, "06737472696e67026869"},
 	{"troupe.singleton.Succession.v1", succession{3, []byte{7}}, "030107"},
 	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},

@@ -3,6 +3,8 @@ package singleton
 import (
 	"errors"
 	"fmt"
+	"sync"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
@@ -25,7 +27,7 @@ type ProxyConfig struct {
 // Messages go to the oldest node of the role in that zone, which passes them on. They become
 // dead letters while this node doesn't know the zone, and after some seconds if the zone is
 // cut off. If only the link to that node is broken, another node relays the messages, which stay
-// in order. When that node leaves, later messages can overtake those that are still on their way to that node.
+// in order. When that node leaves, later messages wait until that node has passed on the earlier messages.
 // The ref works on this node only.
 func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
 	if cfg.Name == "" {
@@ -44,6 +46,15 @@ type zoneProxy struct {
 	cluster *cluster.Cluster
 	cfg     ProxyConfig
 	self    actor.PID
+
+	mu      sync.Mutex
+	current *entrance // nil before the first message
+}
+
+// entrance is the manager through which messages enter the zone.
+type entrance struct {
+	crossing.Target
+	sending atomic.Int64 // calls that have chosen this entrance, and haven't returned yet
 }
 
 // DeliverTraced sends a message with its trace.
@@ -65,28 +76,38 @@ func (p *zoneProxy) oldest() (membership.Node, bool) {
 	return v.Entrance(p.cfg.Role, 0)
 }
 
-// entrance returns a ref to the manager on that node, which avoids a broken link.
-func (p *zoneProxy) entrance() (manager actor.PID, ok bool) {
+// enter returns the entrance for one message, or nil. The caller decrements sending after it has sent the message.
+func (p *zoneProxy) enter() *entrance {
+	p.mu.Lock()
+	defer p.mu.Unlock()
 	n, ok := p.oldest()
 	if !ok {
-		return manager, false
+		return nil
 	}
-	target := crossing.Target{Zone: p.cfg.Zone, Node: n, Path: "/system/" + managerName(p.cfg.Name), Role: p.cfg.Role}
-	return crossing.Ref(p.cluster.System(), target), true
+	if former := p.current; former == nil || former.Node != n {
+		p.current = &entrance{Target: crossing.Target{Zone: p.cfg.Zone, Node: n, Path: "/system/" + managerName(p.cfg.Name), Role: p.cfg.Role}}
+		if former != nil {
+			crossing.Follow(p.cluster.System(), former.Target, p.current.Target, &former.sending, flush{})
+		}
+	}
+	p.current.sending.Add(1)
+	return p.current
 }
 
 // DeliverOrRetry is DeliverTraced for a sender that waits while the connection is full.
 func (p *zoneProxy) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
-	if manager, ok := p.entrance(); ok {
-		return actor.TellOrRetry(manager, actor.WithTrace(msg, t), from, atOnce)
+	if e := p.enter(); e != nil {
+		defer e.sending.Add(-1)
+		return actor.TellOrRetry(crossing.Ref(p.cluster.System(), e.Target), actor.WithTrace(msg, t), from, atOnce)
 	}
 	return nil, p.DeliverTraced(msg, from, t)
 }
 
 // Deliver sends a message to the other zone.
 func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
-	if manager, ok := p.entrance(); ok {
-		return manager.TellFrom(msg, from)
+	if e := p.enter(); e != nil {
+		defer e.sending.Add(-1)
+		return crossing.Ref(p.cluster.System(), e.Target).TellFrom(msg, from)
 	}
 	err := fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)
 	asker.Refuse(p.cluster.System(), p.self, msg, from, actor.DropUnreachable, err)

@@ -58,6 +58,7 @@ type channel struct {
 	testedAt time.Time // from then on, broken links to the zone are known
 	sending  atomic.Int64
 	window   atomic.Int64 // bytes sent through a relay since the last probe
+	holds    atomic.Int64 // see Follow
 
 	mu      sync.Mutex
 	open    way // zero: there is none
@@ -71,6 +72,8 @@ type channel struct {
 	failures int
 	flushing bool      // the queue waits for room on a connection, which has a timeout of its own
 	movedAt  time.Time // when the messages ahead of the queue last moved
+
+	heldProgress backpressure.Progress
 }
 
 // way is a route in one epoch.
@@ -118,7 +121,7 @@ func (c *channel) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool)
 
 func (c *channel) send(msg any, from actor.PID, patient bool) (*actor.Latch, error) {
 	c.mu.Lock()
-	if c.busy || c.window.Load() >= windowMax || !c.suits(c.open.route) {
+	if c.busy || c.holds.Load() > 0 || c.window.Load() >= windowMax || !c.suits(c.open.route) {
 		c.mu.Unlock()
 		return c.enqueue(msg, from, patient)
 	}
@@ -233,6 +236,8 @@ func (c *channel) advance() {
 	next := c.queue[0].msg
 	c.mu.Unlock()
 	switch {
+	case c.holds.Load() > 0:
+		c.after(checkEvery)
 	case suits && c.window.Load() < windowMax:
 		c.flush(open)
 	case c.sending.Load() > 0: // the closing probe must follow those messages
@@ -257,6 +262,11 @@ func (c *channel) noteProgress() {
 		c.flushing, c.movedAt = false, now
 		c.pacing.Add(-1)
 		c.moves.Add(1)
+	}
+	if c.holds.Load() > 0 && !zoneNamed(c.State(), c.target.Zone).Unreachable { // a hold has a time limit of its own
+		if c.movedAt = now; c.heldProgress.Changed(backpressure.DeparturesOf(c.System).Load()) {
+			c.moves.Add(1)
+		}
 	}
 	if t == nil || t.ahead == nil || t.result.Load() != nil {
 		return

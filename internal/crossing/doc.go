@@ -17,4 +17,4 @@
 package crossing
 
 // Read wire.go, route.go (which route to take), channel.go (the sender), gate.go (the entrance), relay.go, links.go,
-// leave.go, then ending.go (a relay whose entrance leaves).
+// leave.go, ending.go (a relay whose entrance leaves), then follow.go (a change of the entrance).

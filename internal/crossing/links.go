@@ -58,23 +58,23 @@ func Start(cfg Config) (*Links, error) {
 
 // Ref returns the ref through which a node of a cluster sends to a target.
 func Ref(sys *actor.System, t Target) actor.PID {
-	l, err := actor.Extension(sys, func(*actor.System) (*Links, error) { return nil, errors.New("the system is in no cluster") })
-	if err != nil {
+	l, err := linksOf(sys)
+	if err != nil || t.Zone == l.State().Zone() {
 		return refAt(sys, t.Node, t.Path)
 	}
-	return l.ref(t)
+	return l.channelTo(t).self
 }
 
-func (l *Links) ref(t Target) actor.PID {
-	view := l.State()
-	if t.Zone == view.Zone() {
-		return refAt(l.System, t.Node, t.Path)
-	}
-	key := flow{t.Node, t.Path}
+func linksOf(sys *actor.System) (*Links, error) {
+	return actor.Extension(sys, func(*actor.System) (*Links, error) { return nil, errors.New("the system is in no cluster") })
+}
+
+func (l *Links) channelTo(t Target) *channel {
+	view, key := l.State(), flow{t.Node, t.Path}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if c := l.channels[key]; c != nil {
-		return c.self
+		return c
 	}
 	maps.DeleteFunc(l.channels, func(key flow, _ *channel) bool { // a forgotten channel still empties its queue
 		_, member := zoneOf(view, key.peer)
@@ -85,7 +85,7 @@ func (l *Links) ref(t Target) actor.PID {
 	}
 	c := &channel{origin: &l.origin, target: t, direct: refAt(l.System, t.Node, t.Path), testedAt: l.firstUse[t.Zone].Add(untestedFor)}
 	c.self, l.channels[key] = l.System.NewRef("/zone-channel/"+nodeText(t.Node)+t.Path, c), c
-	return c.self
+	return c
 }
 
 // Uses reports whether this node has sent to the zone of another node. Any member of such a zone may reply.
