@@ -25,6 +25,9 @@ type Host struct {
 	shards   map[actor.PID]*hosted // owned by the region's turn
 	// transfers may still have messages to send. The region's turn owns the slice.
 	transfers []*route
+	// answered has a latch for each shard whose backlog was fetched, which opens when the states have followed.
+	// The region's turn owns the map.
+	answered map[uint32]*actor.Latch
 }
 
 // hosted is what the region's turn knows about a shard.

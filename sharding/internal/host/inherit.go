@@ -40,7 +40,11 @@ func (sh *shard) fetchStates(ctx *actor.Context) {
 		}
 	})
 	sh.fetch = &answer
-	ctx.TellFrom(sh.former.Region, GetStates{Shard: sh.number, Epoch: sh.former.Epoch, TakesBacklog: true}, answer)
+	sh.requestStates(ctx)
+}
+
+func (sh *shard) requestStates(ctx *actor.Context) {
+	ctx.TellFrom(sh.former.Region, GetStates{Shard: sh.number, Epoch: sh.former.Epoch, TakesBacklog: true}, *sh.fetch)
 }
 
 // endFetch closes the request for the states, so that a late answer becomes a dead letter.
@@ -51,10 +55,12 @@ func (sh *shard) endFetch() {
 	}
 }
 
-// fetchExpired gives up the states, unless data still arrives from the former host.
+// fetchExpired gives up the states, unless data still arrives from the former host's address. That data may be unrelated, so the
+// request is repeated: it fails if the host has ended, and otherwise its answer follows the first answer, or replaces a lost answer.
 func (sh *shard) fetchExpired(ctx *actor.Context, m fetchExpired) {
 	if arrivals := actor.Arrivals(sh.former.Region); !sh.former.Region.IsZero() && arrivals != m.arrivals {
 		ctx.After(warm.Timeout/2, fetchExpired{arrivals})
+		sh.requestStates(ctx)
 		return
 	}
 	sh.fetched(ctx, States{}, actor.ErrTimeout)

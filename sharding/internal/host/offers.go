@@ -59,11 +59,8 @@ func (o *offers) OffersAny() bool {
 	return false
 }
 
-// takeOffer removes and returns what the next host asks for; nothing if the offer has expired.
+// takeOffer removes and returns what the next host asks for.
 func (o *offers) takeOffer(m GetStates) offer {
-	if !o.Offers(m.Shard, m.Epoch) {
-		return offer{}
-	}
 	defer delete(o.byShard, m.Shard)
 	return o.byShard[m.Shard]
 }

@@ -11,7 +11,14 @@ import (
 
 // AnswerFetch sends the backlog and then the states of a shard to the next host, which is the sender.
 func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
-	found, self, next := h.takeOffer(m), ctx.Self(), ctx.Sender()
+	self, next := ctx.Self(), ctx.Sender()
+	if !h.Offers(m.Shard, m.Epoch) { // the request may be a repeat, whose answer must not overtake the backlog or the states
+		if answered := h.answered[m.Shard]; answered == nil || answered.IsOpen() {
+			actor.Receipt(next).Notify(func() { h.soon(func() { _ = next.TellFrom(States{}, self) }) })
+		}
+		return
+	}
+	found := h.takeOffer(m)
 	if len(found.backlog) == 0 || !m.TakesBacklog {
 		h.discard(found.backlog)
 		ctx.Reply(found.states)
@@ -25,12 +32,18 @@ func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 	for i := range found.backlog {
 		found.backlog[i].mark = hopsBacklog
 	}
+	if h.answered == nil {
+		h.answered = map[uint32]*actor.Latch{}
+	}
+	answered := &actor.Latch{}
+	h.answered[m.Shard] = answered
 	h.paced.Add(1) // a leaving node waits until it has answered
 	h.transfer(inbox, found.backlog).Notify(func() {
 		h.soon(func() {
 			actor.Receipt(inbox).Notify(func() {
 				h.soon(func() {
 					_ = next.TellFrom(found.states, self) // a drop is counted
+					answered.Open()
 					h.paced.Add(-1)
 				})
 			})
