@@ -67,7 +67,7 @@ func (c *client) close() {
 }
 
 // pick returns the next endpoint in turn that is not in backoff and differs from the argument.
-// If there is none, it returns the next one in turn.
+// If there is none, it prefers an endpoint in backoff, which may be back, to the argument, which has just failed.
 func (c *client) pick(not *endpoint) *endpoint {
 	turn := int(c.next.Add(1) % uint64(len(c.endpoints)))
 	now := time.Now().UnixNano()
@@ -76,6 +76,9 @@ func (c *client) pick(not *endpoint) *endpoint {
 		if e != not && e.restUntil.Load() <= now {
 			return e
 		}
+	}
+	if c.endpoints[turn] == not {
+		turn = (turn + 1) % len(c.endpoints)
 	}
 	return c.endpoints[turn]
 }
