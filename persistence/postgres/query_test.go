@@ -106,7 +106,7 @@ func TestReadsContinueWhenTheServerForgetsPreparedStatements(t *testing.T) {
 		return n
 	}
 	require.Equal(t, 3, read())
-	require.Positive(t, postgres.ForgetStatements(t, s))
+	until(t, "the connection is idle", func() bool { return postgres.ForgetStatements(t, s) > 0 })
 	require.Equal(t, 3, read())
 	require.Zero(t, postgres.ForgetStatements(t, s), "the connection prepares nothing any more")
 }
@@ -114,7 +114,7 @@ func TestReadsContinueWhenTheServerForgetsPreparedStatements(t *testing.T) {
 func TestWritesContinueWhenTheServerForgetsPreparedStatements(t *testing.T) {
 	s := open(t, pgtest.Database(t), postgres.Config{Writers: 1})
 	require.NoError(t, s.Append(t.Context(), "a", owner, persistencetest.Events("a", owner, 1, 3)))
-	require.Positive(t, postgres.ForgetStatements(t, s))
+	until(t, "the connection is idle", func() bool { return postgres.ForgetStatements(t, s) > 0 })
 	highest, err := s.Claim(t.Context(), "a", owner)
 	require.NoError(t, err)
 	require.EqualValues(t, 3, highest)
