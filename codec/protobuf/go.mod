@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261226214455-d6280640d55b
+	github.com/troupe-go/troupe v0.0.0-20261227101250-fb1164573c86
 	google.golang.org/protobuf v1.36.12
 )
 
