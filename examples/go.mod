@@ -9,12 +9,13 @@ require (
 	github.com/hashicorp/hcl/v2 v2.25.0
 	github.com/jackc/pgx/v5 v5.13.0
 	github.com/mattn/go-isatty v0.0.24
+	github.com/rs/zerolog v1.35.1
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261227061818-b9faa7f368c5
-	github.com/troupe-go/troupe/kafka v0.0.0-20261227061821-51eec7f70cdd
-	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261227061821-51eec7f70cdd
-	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261227010343-8cd785c1bc40
-	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261227010343-8cd785c1bc40
+	github.com/troupe-go/troupe v0.0.0-20261227101250-fb1164573c86
+	github.com/troupe-go/troupe/kafka v0.0.0-20261227102339-2240c5b5026d
+	github.com/troupe-go/troupe/persistence/postgres v0.0.0-20261227102339-2240c5b5026d
+	github.com/troupe-go/troupe/persistence/sqlite v0.0.0-20261227102339-2240c5b5026d
+	github.com/troupe-go/troupe/telemetry/otel v0.0.0-20261227102339-2240c5b5026d
 	github.com/twmb/franz-go v1.22.4
 	github.com/twmb/franz-go/pkg/kadm v1.20.1
 	github.com/twmb/franz-go/pkg/kfake v0.0.0-20260918054303-01f206a7e32c
@@ -62,7 +63,6 @@ require (
 	github.com/prometheus/otlptranslator v1.0.0 // indirect
 	github.com/prometheus/procfs v0.22.0 // indirect
 	github.com/remyoudompheng/bigfft v0.0.0-20230129092748-24d4a6f8daec // indirect
-	github.com/rs/zerolog v1.35.1 // indirect
 	github.com/twmb/franz-go/pkg/kmsg v1.15.2 // indirect
 	github.com/vmihailenco/msgpack/v5 v5.3.6 // indirect
 	github.com/vmihailenco/tagparser/v2 v2.0.0 // indirect
