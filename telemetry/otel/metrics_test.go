@@ -169,9 +169,14 @@ func served(t *testing.T, node *cluster.Cluster) []string {
 	return names(slices.DeleteFunc(strings.Split(strings.TrimSpace(w.Body.String()), "\n"), func(line string) bool { return line[0] == '#' }))
 }
 
-// names returns the lines without their values, sorted.
+// names returns the lines without their values, sorted. It omits the timings of the runtime's actors: a reading causes turns
+// of those actors, and turns are timed at random, so each reading may add series.
 func names(lines []string) (all []string) {
 	for _, line := range lines {
+		timing := strings.HasPrefix(line, "troupe_actor_mailbox_seconds_") || strings.HasPrefix(line, "troupe_actor_processing_seconds_")
+		if timing && !strings.Contains(line, "napper") {
+			continue
+		}
 		all = append(all, line[:strings.LastIndexByte(line, ' ')])
 	}
 	slices.Sort(all)
