@@ -58,7 +58,7 @@ mutants: ## plant mistakes in the safety rules, one at a time, and see which the
 	nice go run ./internal/tools/mutants $(if $(FIT),-fit) -jobs $(or $(JOBS),2) -cheapest $(or $(CHECKS),0) -run '$(MUTANTS)'
 
 stops: ## stop a hundred HTTP servers under load, update a cluster ten times, and make ten thousand commits of each kind fail (10 minutes)
-	go test -timeout 20m ./internal/httpserver -run StopsUnderLoad -v -stops 100
+	go test -timeout 20m ./internal/ops/httpserver -run StopsUnderLoad -v -stops 100
 	go test -timeout 20m ./e2e/artifactstate -run 'RollingUpdate|Frozen' -v -updates 10 -freeze 60s
 	cd persistence/sqlite && go test -timeout 20m . -run 'ComesBack|SaysSo' -v -failures 10000
 

@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/certificate"
-	"github.com/troupe-go/troupe/internal/ending"
-	"github.com/troupe-go/troupe/internal/httpserver"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
 // web is the HTTP side of a node.

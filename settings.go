@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/config"
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // Settings configure a node. The zero value runs one node on loopback. Later sources win: the values

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/config"
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
 )
 

@@ -7,9 +7,9 @@ import (
 	"log/slog"
 	"net/http"
 
-	"github.com/troupe-go/troupe/internal/errclass"
-	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
-	"github.com/troupe-go/troupe/internal/httpserver"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
+	"github.com/troupe-go/troupe/internal/ops/httpserver"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding"
 )

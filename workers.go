@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/await"
-	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/router"
 )
 

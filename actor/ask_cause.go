@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // delayReporter is a [Handler] that may keep messages for a while.

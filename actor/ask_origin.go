@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // askHandler is a [Handler] of Troupe's own that has to know which actor waits for an answer.

@@ -3,7 +3,7 @@ package actor
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/askstats"
+	"github.com/troupe-go/troupe/internal/base/askstats"
 )
 
 // measuredHandler is the [Handler] of a virtual ref whose asks are measured.

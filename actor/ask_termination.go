@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // GracefulStop sends an actor a [PoisonPill], so that it stops after the messages that

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // draining is the state of an actor that has received a lifecycle.Drain.

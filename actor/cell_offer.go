@@ -3,7 +3,7 @@ package actor
 import (
 	"time"
 
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // Offer is [Ref.TellFrom] that never waits: a full [Mailbox] with BlockSender refuses the

@@ -3,7 +3,7 @@ package actor
 import (
 	"errors"
 
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // ShedAsks is the spawn option that keeps an overloaded actor useful. While messages wait behind an ask that can't be

@@ -1,6 +1,6 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/lifecycle"
+import "github.com/troupe-go/troupe/internal/base/lifecycle"
 
 // Run is one turn: signals first, then messages, then signals again. Only the executor
 // calls it.

@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"runtime"
 
-	"github.com/troupe-go/troupe/internal/mistake"
+	"github.com/troupe-go/troupe/internal/base/mistake"
 )
 
 // Reply answers the request that is being handled. The compiler checks the type of the answer. If request

@@ -4,8 +4,8 @@ import (
 	"reflect"
 	"sync/atomic"
 
-	"github.com/troupe-go/troupe/internal/mistake"
-	"github.com/troupe-go/troupe/internal/sendable"
+	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
 // mistakes reports the mistakes in a program's actors that the runtime can see.

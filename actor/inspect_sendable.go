@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/sendable"
+	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
 // sendableCheck implements Observer.Unsendable. Components show it the messages that they are sent.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/internal/slogbridge"
+	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
 // Slog returns the system's log as a *slog.Logger. Unlike [System.Log], the logger follows

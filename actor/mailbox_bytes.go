@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math/bits"
 
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Most messages need no

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/lifecycle"
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // Overflow says what happens to a message that arrives at a full mailbox.

@@ -4,7 +4,7 @@ import (
 	"runtime"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/memory"
+	"github.com/troupe-go/troupe/internal/base/memory"
 )
 
 // Memory is the injected dependency that tells a system how much memory it has. The

@@ -12,7 +12,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/intern"
+	"github.com/troupe-go/troupe/internal/base/intern"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

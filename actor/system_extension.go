@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
 // extensions holds the values of which a system has one each, by type.

@@ -11,8 +11,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/callback"
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // Phase is a step of the coordinated shutdown. The phases run in the order in which they

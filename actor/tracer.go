@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"github.com/troupe-go/troupe/internal/ending"
-	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // Tracer turns the traces of messages into the spans of a tracing library. Module

@@ -3,7 +3,7 @@ package actor
 import (
 	"context"
 
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // Wait blocks until l is open or ctx is done. In the latter case it returns the cause of

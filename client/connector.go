@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
-	"github.com/troupe-go/troupe/internal/certificate"
-	"github.com/troupe-go/troupe/internal/release"
+	"github.com/troupe-go/troupe/internal/base/release"
+	"github.com/troupe-go/troupe/internal/clustered/certificate"
 )
 
 // The messages of the connector.

@@ -13,8 +13,8 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/backpressure"
-	"github.com/troupe-go/troupe/internal/unregistered"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/unregistered"
 )
 
 // outbox sends messages to the cluster on the goroutines of their senders, and passes on the

@@ -3,7 +3,7 @@ package client
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/intern"
+	"github.com/troupe-go/troupe/internal/base/intern"
 )
 
 // refs resolves the refs in messages from the cluster. Refs to the same actor are equal, as long

@@ -7,7 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
 // comparer exchanges declarations with other nodes for the comparison, and reports the

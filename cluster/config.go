@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
 )
 

@@ -9,7 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // downer drives the downing resolver, and gets the cluster's lease for it. It runs on the turn of

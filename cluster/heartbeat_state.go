@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/phi"
+	"github.com/troupe-go/troupe/internal/base/phi"
 )
 
 // heartbeatState decides which nodes get heartbeats, and which have been silent for too

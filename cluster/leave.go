@@ -8,8 +8,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/ending"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/local/started"
 )
 
 // Leave hands over what runs on this node, takes the node out of the cluster and stops

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/await"
+	"github.com/troupe-go/troupe/internal/local/await"
 )
 
 // Runner runs a node until it has left its cluster, and can restart it in the same

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // The texts in this file are a wire format: release 0.2 compares them byte by byte. A new

@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // The texts in these tests are those of release 0.2, whose nodes compare them byte by byte.

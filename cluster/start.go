@@ -7,8 +7,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/crossing"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/clustered/crossing"
+	"github.com/troupe-go/troupe/internal/local/directory"
 	"github.com/troupe-go/troupe/remote"
 )
 

@@ -8,7 +8,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // nestingMax bounds references in the defaults of references.

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/lease/etcd"
 	"github.com/troupe-go/troupe/cluster/lease/kubernetes"
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/remote"
 	"github.com/troupe-go/troupe/remote/transport"
 	"github.com/troupe-go/troupe/sharding"

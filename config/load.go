@@ -8,7 +8,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // Load sets the fields of a struct, usually a [Config], from a YAML file and then from the

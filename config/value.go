@@ -5,7 +5,7 @@ import (
 	"reflect"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // value is what a file or a variable says about a setting.

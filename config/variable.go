@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // place is a key with the way to it from the root.

@@ -3,7 +3,7 @@ package ddata
 import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata/internal/core"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/local/started"
 )
 
 // Running returns all distributed data that was started on a system, sorted by name. That of

@@ -11,8 +11,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/overload"
-	"github.com/troupe-go/troupe/internal/sendable"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
 // Register registers the messages of this package. [NewProducer], [NewEntityProducer],

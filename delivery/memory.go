@@ -2,7 +2,7 @@ package delivery
 
 import (
 	"github.com/troupe-go/troupe/delivery/internal/core"
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // unconfirmed counts the bytes of a producer's unconfirmed messages in the node's account, and lowers the demand to what

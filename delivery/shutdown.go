@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/await"
+	"github.com/troupe-go/troupe/internal/local/await"
 )
 
 const (

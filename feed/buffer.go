@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/contain"
-	"github.com/troupe-go/troupe/internal/overload"
-	"github.com/troupe-go/troupe/internal/relay"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
 // roomWait is how long a source waits for room in a partition before the partition is paused. A pause makes

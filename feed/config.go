@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/relay"
+	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
 var (

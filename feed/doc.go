@@ -34,7 +34,7 @@
 // feedtest, which also has a broker in memory.
 //
 // Each assigned partition has an actor. It decodes the records, sorts them into a lane for each entity, and
-// sends each lane's records in batches. On the entity's node, package internal/relay passes a batch to the entity
+// sends each lane's records in batches. On the entity's node, package internal/local/relay passes a batch to the entity
 // record by record.
 package feed
 

@@ -9,11 +9,11 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/condition"
-	"github.com/troupe-go/troupe/internal/ending"
-	"github.com/troupe-go/troupe/internal/overload"
-	"github.com/troupe-go/troupe/internal/owner"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/sharding"
 )
 

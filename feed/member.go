@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/contain"
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
 // member is the [Sink] of a feed. It has the partitions that are assigned to this node, and commits their

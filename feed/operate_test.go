@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor/breaker"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/persistence"
 )
 

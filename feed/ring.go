@@ -3,7 +3,7 @@ package feed
 import (
 	"math/bits"
 
-	"github.com/troupe-go/troupe/internal/relay"
+	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
 // entry is a record in a window. It repeats what batches need, because the records of an entity lie far apart

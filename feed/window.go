@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/relay"
+	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
 // A batch has at most batchRecords records. It ends with the record that takes it to batchBytes.

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/certificate"
+	"github.com/troupe-go/troupe/internal/clustered/certificate"
 )
 
 // watchCertificate lets the doctor report the client certificate of kgo.DialTLSConfig, until forget is called.

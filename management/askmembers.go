@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
 // askMembers returns what each member answers about itself at a path, and why the others don't answer. It asks

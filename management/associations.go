@@ -5,7 +5,7 @@ import (
 	"strconv"
 
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
 // associationsHandler serves the state of remoting.

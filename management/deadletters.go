@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/adminapi"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
 // deadLettersPerSecond limits how many are kept, so that a flood doesn't displace what came before it.

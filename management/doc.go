@@ -46,7 +46,7 @@
 //
 // Command troupe in cmd/troupe makes these requests from the shell.
 //
-// Each resource has its own handler type, and the JSON bodies are in internal/adminapi.
+// Each resource has its own handler type, and the JSON bodies are in internal/ops/adminapi.
 package management
 
 // Read config.go, server.go, handler.go and routes.go for the path of a request; http.go, form.go,

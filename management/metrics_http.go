@@ -2,8 +2,8 @@ package management
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/httpserver"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
 // ofHTTP adds the load and the limits of the service's port and of the management's port.

@@ -12,8 +12,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/internal/adminapi"
-	"github.com/troupe-go/troupe/internal/askstats"
+	"github.com/troupe-go/troupe/internal/base/askstats"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
 	"github.com/troupe-go/troupe/sharding"
 )
 

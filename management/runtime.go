@@ -14,8 +14,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/adminapi"
-	"github.com/troupe-go/troupe/internal/cgroup"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/cgroup"
 )
 
 // runtimeHandler serves the figures of Go's runtime.

@@ -13,9 +13,9 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap"
-	"github.com/troupe-go/troupe/internal/certificate"
-	"github.com/troupe-go/troupe/internal/httpserver"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
 // Server serves the management of a node. Make one with [Start].

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/contain"
+	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
 // Adapters translate between what a journal contains and the event types of today's

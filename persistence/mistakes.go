@@ -4,8 +4,8 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/mistake"
-	"github.com/troupe-go/troupe/internal/sendable"
+	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
 func mistakesOf(sys *actor.System) *mistake.Reporter {

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/errclass"
-	"github.com/troupe-go/troupe/internal/retention"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/retention"
 )
 
 // whenRead calls remove, which deletes the events up to a number, once the readers that must see them have done so; see

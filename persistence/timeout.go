@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/contain"
+	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
 // idleTimeout is a context that ends with its parent, or after too long without progress by the

@@ -12,8 +12,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/directory"
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // Errors of a [Stream]. Test for them with errors.Is.

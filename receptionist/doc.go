@@ -33,7 +33,7 @@
 //
 // # Design
 //
-// Package internal/directory has the table and sends the messages. This package replicates the
+// Package internal/local/directory has the table and sends the messages. This package replicates the
 // table through distributed data, and relays publications. The data has three kinds of keys: the
 // chunks of each node, the buckets with entities and singletons, and the legacy keys for nodes of
 // release 0.2.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // The entries of entities and singletons belong to no node. They are spread over a fixed number of

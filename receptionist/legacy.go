@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/ddata"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // legacyRefs is the format of release 0.2: a key of the distributed data for each zone and each

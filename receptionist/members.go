@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // members is what the replicator knows of the cluster.

@@ -2,7 +2,7 @@ package receptionist
 
 import (
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // relayActor passes the publications of other nodes to the subscribers on this node. It does nothing

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // elements is the value of a chunk or a bucket in the distributed data.

@@ -9,7 +9,7 @@ import (
 	local "github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/ddata"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // The actors of each node. Other nodes know their paths.

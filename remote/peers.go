@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/intern"
+	"github.com/troupe-go/troupe/internal/base/intern"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
 // The router actor calls functions of the program. If it failed with them, it would restart, and

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
+	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 )
 
 // attempt is a task that is running.

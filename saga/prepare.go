@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/errclass"
-	"github.com/troupe-go/troupe/internal/errclass/clusterclass"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 )
 
 // task is the user code that a saga runs next.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/contain"
+	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/persistence"
 )
 

@@ -6,8 +6,8 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/asker"
-	"github.com/troupe-go/troupe/internal/contain"
+	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 

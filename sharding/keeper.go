@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 

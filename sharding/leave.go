@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/await"
-	"github.com/troupe-go/troupe/internal/backpressure"
-	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
 // addStopTasks makes this node hand over its shards when it leaves, and then give back its

@@ -3,7 +3,7 @@ package sharding
 import (
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
 // strategy returns the placement strategy, guarded unless it is Troupe's own.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // shardLeases has the leases of the shards that this node hosts or has hosted, see

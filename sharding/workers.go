@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/asker"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 

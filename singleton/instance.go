@@ -5,9 +5,9 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/lifecycle"
-	"github.com/troupe-go/troupe/internal/overload"
-	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/warm"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/backpressure"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
 // fullWaitMax is how long Tell waits for a full buffer that doesn't move, as while no instance runs.

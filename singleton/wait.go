@@ -9,7 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/condition"
+	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
 // diagnosis says why messages to a singleton wait on this node. The manager's turn updates it; asks

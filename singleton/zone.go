@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/asker"
-	"github.com/troupe-go/troupe/internal/crossing"
+	"github.com/troupe-go/troupe/internal/clustered/crossing"
+	"github.com/troupe-go/troupe/internal/local/asker"
 )
 
 // ProxyConfig says which singleton of another zone to reach. Name is required.

@@ -39,7 +39,7 @@
 // [Batch], [Throttle] and [Merge]. Flow states their guarantees.
 //
 // Each end of a stream is an actor below /system, the endpoint, which runs the protocol of package
-// internal/flow. The program's goroutine exchanges batches with the endpoint through an outlet or an
+// internal/local/flow. The program's goroutine exchanges batches with the endpoint through an outlet or an
 // inlet.
 package stream
 

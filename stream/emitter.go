@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/ending"
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // Overflow says what [Emitter.Emit] does with a full buffer.

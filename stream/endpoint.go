@@ -9,8 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/flow"
-	"github.com/troupe-go/troupe/internal/secret"
+	"github.com/troupe-go/troupe/internal/base/secret"
+	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
 // host is what the streams of a system share. The first stream creates it.

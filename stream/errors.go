@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/flow"
-	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
 // Errors of streams. errors.Is recognises them on every node.

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
 // keepers watch the nodes with which streams rest, so that a silent stream needs neither a timer nor frames of its own.

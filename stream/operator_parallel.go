@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // ParallelConfig limits the calls of [AskEach], [AskEachByKey], [Parallel] and [ParallelByKey].

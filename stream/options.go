@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
 // Option changes a stream: [Window] or [ExpireAfter]. An invalid option is an error of the stream.

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/contain"
+	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
 // wholeStream is the message that [actor.Tracer.Ask] gets for the span of a whole stream.

@@ -13,7 +13,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/slogbridge"
+	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
 // Config configures [Start]. The zero value does what [New] does.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/rs/zerolog"
 
-	"github.com/troupe-go/troupe/internal/slogbridge"
+	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
 // Logs collects the log lines of a system, so that a test can expect them. It also

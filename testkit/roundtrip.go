@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/sendable"
+	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
 // roundTrip encodes and decodes every message of a system, as if it went to another node.

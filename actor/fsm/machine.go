@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // Definition describes a finite state machine: an actor that handles messages depending

@@ -4,7 +4,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // receptionist is the default receptionist. It watches and notifies for the system's directory, and

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/directory"
+	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
 // The protocol of a receptionist: the messages that [ServiceKey] sends to one that was chosen with

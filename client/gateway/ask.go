@@ -6,7 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
-	"github.com/troupe-go/troupe/internal/unregistered"
+	"github.com/troupe-go/troupe/internal/local/unregistered"
 )
 
 var errNoAnswers = errors.New("a topic doesn't answer; tell it instead")

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/backpressure"
-	"github.com/troupe-go/troupe/internal/overload"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
 // tellWaitMax is how long Tell waits for a message to leave the mailbox of a tunnel. The limit keeps a very slow client from

@@ -10,7 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
 // streams is what a gateway knows of package stream. A client needs no entry in Config.Allow to reach

@@ -16,9 +16,9 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/certificate"
-	"github.com/troupe-go/troupe/internal/httpserver"
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/clustered/certificate"
+	"github.com/troupe-go/troupe/internal/ops/httpserver"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
 const actorName = "bootstrap"

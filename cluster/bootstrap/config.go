@@ -8,7 +8,7 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
 // Config configures how a node finds its cluster. Only Discovery is required. All nodes

@@ -11,7 +11,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
 // Consul finds contact points in the catalog of Consul: all instances of a service, healthy

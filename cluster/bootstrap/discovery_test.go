@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster/bootstrap"
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
 )
 

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
 // Kubernetes finds contact points by asking the Kubernetes API, either for the pods with

@@ -12,8 +12,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/bootstrap/internal/core"
-	"github.com/troupe-go/troupe/internal/platform"
-	"github.com/troupe-go/troupe/internal/timelimit"
+	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
 // answerBytesMax is the size up to which an answer is read.

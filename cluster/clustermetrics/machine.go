@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/cgroup"
+	"github.com/troupe-go/troupe/internal/ops/cgroup"
 )
 
 var (

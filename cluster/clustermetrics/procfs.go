@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/cgroup"
+	"github.com/troupe-go/troupe/internal/ops/cgroup"
 )
 
 // The functions in this file read the files in which Linux reports usage. Text that has

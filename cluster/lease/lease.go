@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/started"
+	"github.com/troupe-go/troupe/internal/local/started"
 )
 
 // Settings configure a [Lease]. Name and Owner are required.

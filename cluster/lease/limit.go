@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/condition"
-	"github.com/troupe-go/troupe/internal/contain"
-	"github.com/troupe-go/troupe/internal/timelimit"
+	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
 // limited is a store whose operations have a time limit.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
 // extend makes this owner rely on the lease for validFor, counted from start. The caller

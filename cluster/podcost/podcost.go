@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/platform"
-	"github.com/troupe-go/troupe/internal/timelimit"
+	"github.com/troupe-go/troupe/internal/ops/platform"
+	"github.com/troupe-go/troupe/internal/ops/timelimit"
 )
 
 // Config configures [Start]. Pod and Cost are required.

@@ -13,9 +13,9 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/adminapi"
-	"github.com/troupe-go/troupe/internal/redact"
-	"github.com/troupe-go/troupe/internal/setting"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/redact"
+	"github.com/troupe-go/troupe/internal/ops/setting"
 )
 
 // call is a command in execution.

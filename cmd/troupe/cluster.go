@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
 // address returns the host:port in the name of a node, which may have a scheme and a system or not.

@@ -3,7 +3,7 @@ package main
 import (
 	"net/url"
 
-	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
 func ddataList(c *call, _ []string) error {

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/adminapi"
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
 func persistenceList(c *call, args []string) error {

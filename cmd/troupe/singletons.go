@@ -1,6 +1,6 @@
 package main
 
-import "github.com/troupe-go/troupe/internal/adminapi"
+import "github.com/troupe-go/troupe/internal/ops/adminapi"
 
 func singletonList(c *call, _ []string) error {
 	return show(c, "/api/v1/singletons", func(all adminapi.Singletons, t *table) {

@@ -14,7 +14,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/feed"
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // Broker is what the conformance kit needs of a broker: an empty topic with the partitions 0 and 1, and a new

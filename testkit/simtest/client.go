@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/ending"
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // clientLatency is the mean time of a round trip between a client and a node.

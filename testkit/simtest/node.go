@@ -9,7 +9,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/slogbridge"
+	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
 // port is the port that every node listens on; the name of a node is its host.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/flow"
+	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
 // RefTo returns the target for a ref that was in a message to the client.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
 // Config configures a [Store]. The zero value uses an etcd on this machine.

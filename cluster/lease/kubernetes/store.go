@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 )
 
 // Config configures a [Store]. In a pod, the zero value suffices.

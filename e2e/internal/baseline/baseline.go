@@ -60,7 +60,10 @@ func (tree Tree) Build(t *testing.T, folder, version string) string {
 	dir, executable := tree.Folder(folder), filepath.Join(t.TempDir(), filepath.Base(folder))
 	env := []string{"GOWORK=" + tree.Folder("go.work"), "PWD=" + dir}
 	// An installed build names its release in the handshake, which the other release has to accept.
-	link := "-ldflags=-X=main.version=" + version + " -X=" + modulePath + "/internal/release.linked=v0.0.0-20260101000000-0123456789ab"
+	link := "-ldflags=-X=main.version=" + version
+	for _, pkg := range []string{"/internal/release", "/internal/base/release"} { // the first is the path in 0.3
+		link += " -X=" + modulePath + pkg + ".linked=v0.0.0-20260101000000-0123456789ab"
+	}
 	outputOf(t, dir, env, "go", "build", "-buildvcs=false", link, "-o", executable, ".")
 
 	for line := range strings.Lines(outputOf(t, dir, env, "go", "list", "-buildvcs=false", "-deps", "-f", "{{.ImportPath}} {{.Dir}}", ".")) {

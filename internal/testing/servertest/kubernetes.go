@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/troupe-go/troupe/internal/platform"
+	"github.com/troupe-go/troupe/internal/ops/platform"
 	"github.com/troupe-go/troupe/internal/testing/testca"
 )
 

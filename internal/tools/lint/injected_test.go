@@ -6,9 +6,10 @@ package lint
 func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
-		"internal/await", "internal/contain", "internal/erasures",
-		"internal/asker", "internal/backpressure", "internal/condition", "internal/directory", "internal/owner", "internal/started", "internal/warm", "handoff", "stream", "internal/flow",
-		"client", "delivery", "internal/crossing", "internal/unregistered", "feed", "internal/relay", "testkit", "persistence", "internal/ending", "internal/intern", "internal/memory", "internal/overload", "internal/phi", "internal/roster", "internal/secret", "internal/wire",
+		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence", "internal/local", "internal/wire",
+		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/clustered/roster",
+		"internal/base/ending", "internal/base/intern", "internal/base/memory", "internal/base/overload", "internal/base/phi",
+		"internal/base/secret",
 	} {
 		if within(dir, tree) {
 			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode")
@@ -37,7 +38,7 @@ type implementation struct {
 
 var injected = []implementation{
 	{"actor/clock.go", clock, "the production clock"},
-	{"internal/ending/ending.go", goroutine, "the context of an ask is the caller's: package context reports its end on a goroutine of its own"},
+	{"internal/base/ending/ending.go", goroutine, "the context of an ask is the caller's: package context reports its end on a goroutine of its own"},
 	{"actor/system.go", chance, "the UID and the seed of a system whose Config names none"},
 	{"actor/sched_group.go", goroutine, "all goroutines of the production executor"},
 	{"actor/sched_executor.go", choice, "with the production executor, an ask waits for its answer or for its context"},
@@ -51,8 +52,8 @@ var injected = []implementation{
 	{"cluster/lease/etcdv3/retry.go", chance, "jitter between requests to a real etcd"},
 	{"cluster/lease/leasetest/kit.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
 	{"ddata/ddatatest/store.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
-	{"internal/intern/map.go", machine, "unused values are removed by the garbage collector; nothing depends on when"},
-	{"internal/memory/memory.go", machine, "it reads the memory limit and use of the process"},
+	{"internal/base/intern/map.go", machine, "unused values are removed by the garbage collector; nothing depends on when"},
+	{"internal/base/memory/memory.go", machine, "it reads the memory limit and use of the process"},
 	{"persistence/internal/groupcommit/queue.go", choice, "callers of stores that write on goroutines of their own; no simulated store uses it"},
 	{"persistence/internal/paging/replay.go", goroutine, "stores read from databases on goroutines; no simulated store uses it"},
 	{"persistence/internal/purge/purge.go", goroutine, "stores remove rows in the background; no simulated store uses it"},
@@ -64,7 +65,7 @@ var injected = []implementation{
 	{"persistence/persistencetest/query.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
 	{"persistence/persistencetest/race.go", goroutine, "the conformance kit provokes real races; it runs in tests only"},
 	{"remote/nonce.go", chance, "nonces must be unpredictable, so they can't come from a seed"},
-	{"internal/secret/secret.go", chance, "some names are permissions; with Config.Seed they come from the seed"},
+	{"internal/base/secret/secret.go", chance, "some names are permissions; with Config.Seed they come from the seed"},
 	{"remote/transport/conn.go", goroutine, "reading and writing a socket block"},
 	{"remote/transport/conn.go", clock, "deadlines of sockets are in the machine's time"},
 	{"remote/transport/conn.go", choice, "a socket has bytes to write, or is closed"},

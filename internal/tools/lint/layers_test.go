@@ -25,26 +25,13 @@ var layers = map[string]int{
 	"cluster/audit":   2,
 	"cluster/downing": 2,
 	"cluster/lease":   2,
-	"internal/roster": 2,
 
 	"internal/testing/actortest": 2,
 
-	"internal/unregistered": 2,
-	"internal/asker":        2,
-	"internal/backpressure": 2,
-	"internal/started":      2,
-	"internal/condition":    2,
-	"internal/warm":         2,
-	"internal/relay":        2,
-	"internal/flow":         2,
-	"internal/retention":    2,
-	"internal/errclass":     2,
-	"handoff":               2,
+	"internal/local": 2,
+	"handoff":        2,
 
-	"internal/certificate": 3,
-	"internal/erasures":    3,
-	"internal/owner":       3,
-	"internal/crossing":    3,
+	"internal/clustered":   3,
 	"cluster":              3,
 	"fencing":              3,
 	"stream":               3,
@@ -55,7 +42,7 @@ var layers = map[string]int{
 	"cluster/clusterrouter":        4,
 	"internal/testing/clustertest": 4,
 
-	"internal/errclass/clusterclass": 4,
+	"internal/local/errclass/clusterclass": 4,
 
 	"singleton": 4,
 	"ddata":     4,
@@ -93,7 +80,7 @@ var layers = map[string]int{
 // layerOf returns the entry for a package's folder.
 func layerOf(dir string) (entry string, ok bool) {
 	// These packages lie between actor and the packages in its folder.
-	if within(dir, "internal/directory") || within(dir, "internal/await") || within(dir, "internal/contain") {
+	if within(dir, "internal/local/directory") || within(dir, "internal/local/await") || within(dir, "internal/local/contain") {
 		return "actor", true
 	}
 	for e := range layers {
@@ -146,7 +133,7 @@ func checkLayers(all []*source) []finding {
 func pure(dir string) bool {
 	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||
 		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
-		within(dir, "internal/phi") || within(dir, "internal/wire") ||
+		within(dir, "internal/base/phi") || within(dir, "internal/wire") ||
 		strings.HasSuffix(dir, "/internal/core") || strings.Contains(dir, "/internal/core/")
 }
 
@@ -177,7 +164,7 @@ func checkPure(all []*source) []finding {
 var foreign = map[string][]string{
 	"github.com/vmihailenco/msgpack/v5":    {"codec", "actor", "stream", "persistence/internal/fields"},
 	"github.com/vmihailenco/tagparser/v2":  {"codec"}, // msgpack needs it anyway
-	"github.com/rs/zerolog":                {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/slogbridge", "internal/testing/actortest", "internal/testing/clustertest"},
+	"github.com/rs/zerolog":                {".", "actor", "remote", "cluster", "singleton", "sharding", "persistence", "feed", "router", "testkit", "benchmarks", "cmd", "config", "management", "internal/base/slogbridge", "internal/testing/actortest", "internal/testing/clustertest"},
 	"github.com/hashicorp/golang-lru/v2":   {"actor", "sharding", "remote", "persistence", "client", "ddata"},
 	"github.com/cespare/xxhash/v2":         {"codec", "actor", "remote", "sharding", "router", "cluster", "internal", "testkit", "persistence", "ddata"},
 	"github.com/stretchr/testify":          {"testkit", "internal/testing/drivertest", "persistence/persistencetest", "cluster/lease", "remote/transport/transporttest", "kafka/internal/kafkatest", "e2e"},
@@ -188,9 +175,9 @@ var foreign = map[string][]string{
 	"github.com/netresearch/go-cron":       {"persistence/reminder"},
 	"github.com/jackc/pgx/v5":              {"persistence/postgres", "examples", "benchmarks"},
 	"modernc.org/sqlite":                   {"persistence/sqlite", "examples"},
-	"golang.org/x/sys":                     {"internal/httpserver"},    // a filter of the kernel, in place of deprecated calls of package syscall
-	"golang.org/x/tools":                   {"cmd/troupe"},             // troupe vet; no library imports it
-	"golang.org/x/mod":                     {"internal/tools/release"}, // a module of its own, which users don't fetch
+	"golang.org/x/sys":                     {"internal/ops/httpserver"}, // a filter of the kernel, in place of deprecated calls of package syscall
+	"golang.org/x/tools":                   {"cmd/troupe"},              // troupe vet; no library imports it
+	"golang.org/x/mod":                     {"internal/tools/release"},  // a module of its own, which users don't fetch
 	"google.golang.org/protobuf":           {"codec/protobuf", "benchmarks", "examples/grpc"},
 	"connectrpc.com":                       {"examples/grpc"},
 	"go.opentelemetry.io/otel":             {"telemetry/otel", "examples/artifactstate", "examples/grpc"},

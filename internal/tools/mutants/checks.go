@@ -10,7 +10,7 @@ import (
 var (
 	membershipTests  = check{"./cluster/membership", 4 * time.Minute}
 	clusterTests     = check{"./cluster", 3 * time.Minute}
-	phiTests         = check{"./internal/phi", time.Minute}
+	phiTests         = check{"./internal/base/phi", time.Minute}
 	downingTests     = check{"./cluster/downing", 2 * time.Minute}
 	leaseTests       = check{"./cluster/lease", 2 * time.Minute}
 	etcdTests        = check{"./cluster/lease/etcd", time.Minute}

@@ -60,7 +60,7 @@ var sharding = area{
 		new:    `return r.local != nil && (r.open`,
 		breaks: "messages reach a shard during its hand-off and start entities in it",
 	}, {
-		name: "leaves-with-a-busy-entity", file: "internal/owner/leave.go",
+		name: "leaves-with-a-busy-entity", file: "internal/clustered/owner/leave.go",
 		checks: []check{shardingTests, shardingSim},
 		old:    "\t\tsys.HoldStop(&l.complete, why)\n",
 		new:    "",

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/troupe-go/troupe/internal/release"
+	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

@@ -3,7 +3,7 @@ package proto
 import (
 	"fmt"
 
-	"github.com/troupe-go/troupe/internal/release"
+	"github.com/troupe-go/troupe/internal/base/release"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

@@ -1,6 +1,6 @@
 package host
 
-import "github.com/troupe-go/troupe/internal/relay"
+import "github.com/troupe-go/troupe/internal/local/relay"
 
 // deliverBatch passes the first record of a feed's batch to an entity. The entity's inlet sends the other
 // records. The caller holds the route's lock.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // A shard that hands off takes no more messages, and waits for the open asks of its entities. If such an ask is for

@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
-	"github.com/troupe-go/troupe/internal/owner"
+	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
 // leaseLost says that another node may get the shard's lease soon.

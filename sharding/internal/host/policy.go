@@ -1,7 +1,7 @@
 package host
 
 import (
-	"github.com/troupe-go/troupe/internal/callback"
+	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/askstats"
+	"github.com/troupe-go/troupe/internal/base/askstats"
 )
 
 // refs has one ref for each entity, so that refs to the same entity are equal. It doesn't

@@ -12,7 +12,7 @@ import (
 	"go.opentelemetry.io/otel/sdk/resource"
 	"go.opentelemetry.io/otel/sdk/trace"
 
-	"github.com/troupe-go/troupe/internal/redact"
+	"github.com/troupe-go/troupe/internal/ops/redact"
 )
 
 // Config says where spans go. Headers, certificates and the rest of OpenTelemetry's settings are in

@@ -1,0 +1,98 @@
+package crossing
+
+import (
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/asker"
+)
+
+// replyWaitMax is how long a reply is awaited if the ask has no deadline.
+const replyWaitMax = time.Minute
+
+var errOvertaken = errors.New("the message has waited for a broken link between zones, and newer messages have taken another route")
+
+// fence has the newest epoch of one origin's messages to one path.
+type fence struct {
+	mu    sync.Mutex // held during a delivery, so that a message of the next epoch can't overtake
+	epoch uint64
+	used  atomic.Int64                    // in Unix nanoseconds
+	via   atomic.Pointer[membership.Node] // the sender of the newest epoch's probes: the origin or a relay
+}
+
+// replies passes the replies to asks back along the route of their requests.
+type replies struct {
+	sys     *actor.System
+	pending atomic.Int64
+	passed  atomic.Uint64 // messages of other zones
+}
+
+// note records that a message of another zone has arrived.
+func (r *replies) note(f *fence) {
+	f.used.Store(r.sys.Clock().Now().UnixNano())
+	r.passed.Add(1)
+}
+
+// through returns a sender on this node that passes its reply on to from, if from is an ask.
+func (r *replies) through(from actor.PID) actor.PID {
+	if !asker.Is(from) {
+		return from
+	}
+	now := r.sys.Clock().Now()
+	deadline, known := actor.AskDeadline(from)
+	if !known {
+		deadline = now.Add(replyWaitMax)
+	}
+	r.pending.Add(1)
+	return r.sys.Promise(max(deadline.Sub(now), time.Millisecond), func(reply any, err error) {
+		defer r.pending.Add(-1)
+		if err != nil {
+			if !r.sys.Clock().Now().Before(deadline) {
+				return // the asker reports its own timeout
+			}
+			reply = actor.Failure{Err: err}
+		}
+		_ = from.TellFrom(reply, actor.PID{}) // a drop is counted
+	}).PID()
+}
+
+// gate takes the messages of one epoch at an entrance.
+type gate struct {
+	*replies
+	gateName
+	fence *fence
+	to    actor.PID
+}
+
+// Deliver passes a message on, unless a message of a later epoch has arrived.
+func (g *gate) Deliver(msg any, from actor.PID) error { return g.DeliverTraced(msg, from, "") }
+
+// DeliverTraced is Deliver for a message with a trace.
+func (g *gate) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+	g.note(g.fence)
+	g.fence.mu.Lock()
+	defer g.fence.mu.Unlock()
+	g.fence.epoch = max(g.fence.epoch, g.epoch)
+	if _, isProbe := msg.(probe); isProbe {
+		if via := nodeOf(from); g.epoch == g.fence.epoch {
+			g.fence.via.Store(&via)
+		}
+		return from.TellFrom(true, actor.PID{})
+	}
+	if g.epoch < g.fence.epoch {
+		asker.Refuse(g.sys, g.to, msg, from, actor.DropUnreachable, &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: errOvertaken})
+		return errOvertaken
+	}
+	if g.retrace {
+		from = g.through(from)
+	}
+	retry, err := actor.TellOrRetry(g.to, actor.WithTrace(msg, t), from, true)
+	if retry != nil { // the connection's goroutine can't wait
+		g.sys.Drop(g.to, msg, from, actor.DropBackpressure)
+	}
+	return err
+}

@@ -1,0 +1,184 @@
+package directory
+
+import (
+	"iter"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/sendable"
+)
+
+// Directory has the services and topics that one system knows. It is safe for concurrent use.
+type Directory struct {
+	sys          *actor.System
+	receptionist atomic.Pointer[actor.PID] // nil: not started, or replaced by the program
+	check        sendable.Check            // nil outside tests
+
+	mu      sync.Mutex
+	types   matcher
+	random  *rand.Rand
+	entries map[Address][]*entry
+	groups  map[string]*set[Address]   // by the name of the topic
+	byActor map[actor.PID]*set[*entry] // where an actor is registered or listens
+
+	panicLogged time.Time
+
+	work         work
+	proxies      proxies
+	replication  replication
+	startup      startup
+	unreplicated unreplicated
+	streams      streams
+	unheard      unheard
+}
+
+// entry has the actors under an address, for one description of the message type.
+type entry struct {
+	key       Key
+	local     set[actor.PID]
+	remote    []*remoteRefs  // sorted by node
+	durable   []*durableRefs // sorted by zone
+	listeners set[actor.PID]
+	listings  map[actor.PID]func(Found) any // by listener
+	listed    bool                          // the listeners have had a listing
+}
+
+func (e *entry) hasActors() bool { return e.local.size+len(e.remote)+len(e.durable) > 0 }
+
+// Of returns the directory of a system.
+func Of(sys *actor.System) (*Directory, error) {
+	return actor.Extension(sys, func(sys *actor.System) (*Directory, error) {
+		check, _ := actor.Extension(sys, sendable.Off)
+		return &Directory{
+			sys: sys, check: check, random: sys.Rand("receptionist"),
+			types:   matcher{sys.Registry(), map[goName]bool{}},
+			entries: map[Address][]*entry{}, groups: map[string]*set[Address]{}, byActor: map[actor.PID]*set[*entry]{},
+			proxies: proxies{
+				families: map[string]*set[string]{}, uses: map[string]int{},
+				singletons: map[string]actor.PID{}, nodes: map[string][]Node{},
+			},
+			unheard:     unheard{to: sys.NewRef("/system/receptionist", nil)},
+			replication: replication{members: Members{Zones: []string{""}}},
+		}, nil
+	})
+}
+
+// Open returns the directory of a system, after start has started its receptionist if necessary.
+// If the program has replaced the receptionist, Open returns that actor and no directory.
+func Open(sys *actor.System, start func(*actor.System) (actor.PID, error)) (d *Directory, custom actor.PID, err error) {
+	if d, err = Of(sys); err != nil {
+		return nil, actor.PID{}, err
+	}
+	if d.receptionist.Load() == nil {
+		if custom, err = start(sys); err != nil || d.receptionist.Load() == nil {
+			return nil, custom, err
+		}
+	}
+	if sys.Stopped().IsOpen() {
+		return nil, actor.PID{}, actor.ErrStopped
+	}
+	return d, actor.PID{}, nil
+}
+
+// unlock releases the lock, and then wakes the actors that have new work.
+func (d *Directory) unlock() {
+	serve, replicate := d.work.wake(), d.replication.wake()
+	replicator := d.replication.replicator
+	d.mu.Unlock()
+	if serve {
+		d.receptionist.Load().Tell(workDue{})
+	}
+	if replicate {
+		replicator.Wake()
+	}
+}
+
+// find returns the entry of exactly this key, or nil.
+func (d *Directory) find(key Key) *entry {
+	for _, e := range d.entries[key.Address] {
+		if e.key.Type.identical(key.Type) {
+			return e
+		}
+	}
+	return nil
+}
+
+// matching yields the entries that a look-up of the key combines.
+func (d *Directory) matching(key Key) iter.Seq[*entry] {
+	return func(yield func(*entry) bool) {
+		d.types.note(key.Type)
+		for _, e := range d.entries[key.Address] {
+			if d.types.matches(key.Type, e.key.Type) && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// groupsOf yields the keys of the groups that a topic may have.
+func (d *Directory) groupsOf(topic Key) iter.Seq[Key] {
+	return func(yield func(Key) bool) {
+		if groups := d.groups[topic.Name]; groups != nil {
+			for _, group := range groups.all() {
+				if !yield(Key{group, topic.Type}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// ensure returns the entry of exactly this key, which it creates if necessary.
+func (d *Directory) ensure(key Key) *entry {
+	if e := d.find(key); e != nil {
+		return e
+	}
+	e := &entry{key: key}
+	d.types.note(key.Type)
+	d.entries[key.Address] = append(d.entries[key.Address], e)
+	if key.Kind == Group {
+		addTo(d.groups, key.Name, key.Address)
+	}
+	return e
+}
+
+// prune removes an entry that is empty. Iterations over the address may continue.
+func (d *Directory) prune(e *entry) {
+	if e.hasActors() || e.listeners.size > 0 {
+		return
+	}
+	at := e.key.Address
+	if others := slices.DeleteFunc(slices.Clone(d.entries[at]), func(o *entry) bool { return o == e }); len(others) > 0 {
+		d.entries[at] = others
+		return
+	}
+	delete(d.entries, at)
+	if at.Kind == Group {
+		removeFrom(d.groups, at.Name, at)
+	}
+}
+
+// addTo adds an element to the set under a key, and reports whether it has created the set.
+func addTo[K, T comparable](sets map[K]*set[T], key K, element T) (created bool) {
+	s := sets[key]
+	if created = s == nil; created {
+		s = &set[T]{}
+		sets[key] = s
+	}
+	s.add(element)
+	return created
+}
+
+// removeFrom removes an element from the set under a key, and reports whether it was the last.
+func removeFrom[K, T comparable](sets map[K]*set[T], key K, element T) (emptied bool) {
+	s := sets[key]
+	if s == nil || !s.remove(element) || s.size > 0 {
+		return false
+	}
+	delete(sets, key)
+	return true
+}

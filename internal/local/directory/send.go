@@ -1,0 +1,230 @@
+package directory
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/contain"
+)
+
+// reach says which recipients a step of a delivery serves. A node that has just started serves its
+// own actors at once, and the others when it knows them.
+type reach struct{ local, others bool }
+
+// target is one recipient of a message.
+type target struct {
+	ref      actor.PID
+	relayKey string  // not empty: ref is the relay of another node
+	durable  Durable // if ref is zero
+}
+
+// delivery is one message on its way.
+type delivery struct {
+	d      *Directory
+	key    Key
+	msg    any
+	sender actor.PID
+	toOne  bool
+	served set[Address] // the keys of which one actor has got the message
+	heard  bool
+	// patient says that the sender waits for a full connection. dropped says that a recipient has made a dead letter
+	// of the message.
+	patient, dropped bool
+}
+
+// Broadcast sends msg to all actors under the key, and to one of each group of a topic. If there is
+// none, msg becomes a dead letter, or counts as [Directory.Unheard].
+// sender is the sender for the members of groups.
+func (d *Directory) Broadcast(key Key, msg any, sender actor.PID) {
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, patient: true})
+}
+
+// Send sends msg to one actor under the key: on this node, or else in this zone, if there is any.
+// If there is none at all, msg becomes a dead letter.
+func (d *Directory) Send(key Key, msg any, sender actor.PID) {
+	d.dispatch(delivery{d: d, key: key, msg: msg, sender: sender, toOne: true, patient: true})
+}
+
+func (d *Directory) dispatch(m delivery) {
+	d.reportUnreplicated(m.key)
+	if d.check != nil {
+		d.checkSendable(m)
+	}
+	if !d.mustHold(m.key) {
+		m.run(reach{local: true, others: true})
+		m.finish(actor.DropNoRecipient)
+		return
+	}
+	if m.run(reach{local: true}); !m.toOne || !m.heard {
+		d.hold(m)
+	}
+}
+
+// finish makes the message a dead letter if nobody has got it.
+func (m *delivery) finish(reason actor.DropReason) {
+	if !m.heard && !m.dropped && (reason != actor.DropNoRecipient || !m.d.noteUnheard(m.key, m.msg, m.sender)) {
+		m.d.sys.Drop(*m.d.receptionist.Load(), m.msg, m.sender, reason)
+	}
+}
+
+func (m *delivery) run(r reach) {
+	if m.toOne {
+		m.sendToOne(m.key, r)
+		return
+	}
+	d := m.d
+	var localBuffer [2][]actor.PID
+	var targetBuffer [4]target
+	local, targets := localBuffer[:0], targetBuffer[:0]
+	var groups []Key
+	d.mu.Lock()
+	for e := range d.matching(m.key) {
+		if r.local && e.local.size > 0 {
+			local = append(local, e.local.all())
+		}
+		if r.others {
+			targets = d.appendRemote(targets, e)
+		}
+	}
+	if r.others {
+		for _, durable := range d.durablesOf(m.key) {
+			targets = append(targets, target{durable: durable})
+		}
+	}
+	if m.key.Kind == Topic && d.groups[m.key.Name] != nil {
+		groups = slices.Collect(d.groupsOf(m.key))
+	}
+	d.mu.Unlock()
+
+	m.heard = m.heard || len(local)+len(targets) > 0
+	d.deliverAll(local, targets, m.msg, m.patient)
+	for _, group := range groups {
+		if !m.served.has(group.Address) && m.sendToOne(group, r) && !r.others {
+			m.served.add(group.Address)
+		}
+	}
+}
+
+// appendRemote appends the actors of an entry on other nodes that can be reached.
+func (d *Directory) appendRemote(targets []target, e *entry) []target {
+	for _, r := range e.remote {
+		if d.replication.members.Nodes[r.node.UID].Reachable {
+			for _, ref := range r.refs.all() {
+				targets = append(targets, target{ref: ref, relayKey: r.relayKey})
+			}
+		}
+	}
+	return targets
+}
+
+func (d *Directory) deliverAll(local [][]actor.PID, others []target, msg any, patient bool) {
+	for _, refs := range local {
+		for len(refs) > 0 {
+			refs = refs[d.deliverLocal(refs, msg):]
+		}
+	}
+	for _, t := range others {
+		d.deliver(t, msg, patient)
+	}
+}
+
+// deliverLocal is deliver for the recipients that this node has registered, with one deferred call for
+// all of them. It returns how many it has served, which is all unless one has panicked.
+func (d *Directory) deliverLocal(refs []actor.PID, msg any) (served int) {
+	defer contain.Panic(func(p *actor.PanicError) { d.panicked(refs[served-1], msg, p.Value) })
+	for _, ref := range refs {
+		served++
+		if ref.IsLocal() {
+			_ = ref.Offer(msg, nil) // a drop has been counted
+		} else {
+			ref.Tell(msg)
+		}
+	}
+	return served
+}
+
+// deliver sends a message to one of several recipients. Like Tell, it waits for a full connection as
+// long as the other node accepts messages.
+func (d *Directory) deliver(t target, msg any, patient bool) {
+	defer d.contain(t.ref, msg)
+	switch ref, msg, ok := d.route(t, msg); {
+	case !ok:
+		d.sys.Drop(ref, msg, actor.PID{}, actor.DropUnreachable)
+	case ref.IsLocal():
+		_ = d.offer(ref, msg, actor.PID{}, patient) // a drop has been counted
+	default:
+		ref.Tell(msg)
+	}
+}
+
+// offer sends a message without waiting for a mailbox. A patient sender waits for a full connection, also one
+// behind the ref of an entity or a singleton.
+func (d *Directory) offer(ref actor.PID, msg any, sender actor.PID, patient bool) error {
+	if !patient {
+		return ref.Offer(msg, sender)
+	}
+	for {
+		retry, err := actor.TellOrRetry(ref, msg, sender, true)
+		if retry == nil {
+			return err
+		}
+		_ = d.sys.Wait(context.Background(), retry) // the context never ends
+	}
+}
+
+// try sends the message to one recipient, and reports whether the recipient has taken it.
+func (m *delivery) try(t target) (taken bool) {
+	d, sender := m.d, m.sender
+	defer d.contain(t.ref, m.msg)
+	if t.relayKey != "" {
+		sender = actor.PID{}
+	}
+	ref, msg, ok := d.route(t, m.msg)
+	if !ok {
+		return false
+	}
+	err := d.offer(ref, msg, sender, m.patient)
+	m.dropped = m.dropped || errors.Is(err, actor.ErrBackpressure)
+	return err == nil
+}
+
+// route returns the ref and the message for a target.
+func (d *Directory) route(t target, msg any) (actor.PID, any, bool) {
+	switch {
+	case t.relayKey != "":
+		return t.ref, d.replication.replicator.Relay(t.relayKey, msg), true // set before any relay is known
+	case t.ref.IsZero():
+		ref, ok := d.resolve(t.durable)
+		return ref, msg, ok
+	}
+	return t.ref, msg, true
+}
+
+// panicLogEvery limits the log lines about panics, which can follow every publication.
+const panicLogEvery = 10 * time.Second
+
+// contain keeps a panic in the code behind one recipient from the other recipients. Defer it.
+func (d *Directory) contain(recipient actor.PID, msg any) {
+	if r := recover(); r != nil {
+		d.panicked(recipient, msg, r)
+	}
+}
+
+// panicked reports the panic r of a recipient, and drops its message.
+func (d *Directory) panicked(recipient actor.PID, msg, r any) {
+	now := d.sys.Clock().Now()
+	d.mu.Lock()
+	log := now.Sub(d.panicLogged) >= panicLogEvery
+	if log {
+		d.panicLogged = now
+	}
+	d.mu.Unlock()
+	if log {
+		d.sys.Log().Error().Stringer("recipient", recipient).Str("panic", fmt.Sprint(r)).Msg("a recipient of a topic or a service panicked")
+	}
+	d.sys.Drop(recipient, msg, actor.PID{}, actor.DropRefused)
+}

@@ -1,0 +1,18 @@
+package clusterclass
+
+import (
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/local/errclass"
+)
+
+var rules = []errclass.Rule{
+	{Class: errclass.InDoubt, Targets: []error{
+		cluster.ErrNotReady, cluster.ErrNotJoined, cluster.ErrLeft, cluster.ErrDowned, cluster.ErrEvicted, cluster.ErrSuperseded,
+		cluster.ErrFailed, lease.ErrUnknown, lease.ErrLost,
+	}},
+	{Class: errclass.NotDone, Targets: []error{lease.ErrHeld, lease.ErrChanged}},
+}
+
+// Of returns the class of an error.
+func Of(err error) errclass.Class { return errclass.Of(err, rules...) }

@@ -1,0 +1,126 @@
+package relay
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Position is the place of a record in its log. Positions grow even if a log is truncated and reuses
+// offsets, because the epoch grows then.
+type Position struct {
+	Epoch  int32
+	Offset int64
+}
+
+// After reports whether p is later than q.
+func (p Position) After(q Position) bool {
+	return cmp.Or(cmp.Compare(p.Epoch, q.Epoch), cmp.Compare(p.Offset, q.Offset)) > 0
+}
+
+// Append appends the position. The form is also stored in journals.
+func (p Position) Append(b []byte) []byte {
+	return wire.AppendVarint(wire.AppendVarint(b, int64(p.Epoch)), p.Offset)
+}
+
+// ReadPosition reverses [Position.Append].
+func ReadPosition(r *wire.Reader) Position { return Position{int32(r.Varint()), r.Varint()} }
+
+// Item is a decoded record.
+type Item struct {
+	Msg   any
+	Trace actor.Trace
+	At    Position
+}
+
+// Batch is the oldest records of one log that an entity hasn't confirmed. Nobody changes Items.
+type Batch struct {
+	// Log identifies one partition as read by one feed.
+	Log   string
+	Items []Item
+}
+
+// PacesItself implements overload.Paced: a feed has one batch on its way to an entity.
+func (Batch) PacesItself(overload.PacedMark) {}
+
+// Result answers a Batch.
+type Result struct {
+	// Confirmed is how many of the first items are done. Duplicates of them had been confirmed before.
+	Confirmed, Duplicates int
+	// Err is why the next item isn't done; nil if it hasn't been tried.
+	Err error
+	// Refused says that Err is the entity's answer, and doesn't look temporary.
+	Refused bool
+}
+
+// Register registers the messages of the package.
+func Register(reg *codec.Registry) error {
+	return errors.Join(
+		// Each item is checked against the limit of its own type.
+		codec.Register[Batch](reg, "troupe.feed.Batch.v1", codec.PermissionMember, codec.MaxSize(64<<20)),
+		codec.Register[Result](reg, "troupe.feed.Result.v1", codec.PermissionMember, codec.HighPriority),
+	)
+}
+
+// AppendWire appends the log, and the position, trace and message of each item.
+func (m Batch) AppendWire(s codec.Scope, b []byte) (_ []byte, err error) {
+	b = wire.AppendUvarint(wire.AppendString(b, m.Log), uint64(len(m.Items)))
+	for i := range m.Items {
+		item := &m.Items[i]
+		if b, err = s.Registry.Append(s, wire.AppendString(item.At.Append(b), string(item.Trace)), item.Msg); err != nil {
+			return b, err
+		}
+	}
+	return b, nil
+}
+
+// DecodeWire reverses AppendWire.
+func (m *Batch) DecodeWire(s codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Log = r.String()
+	m.Items = make([]Item, r.Count(4))
+	for i := 0; i < len(m.Items) && r.Err() == nil; i++ {
+		item := &m.Items[i]
+		item.At, item.Trace = ReadPosition(r), actor.Trace(r.String())
+		r.Part(func(b []byte) (rest []byte, err error) {
+			item.Msg, rest, err = s.Registry.Read(s, b)
+			return rest, err
+		})
+	}
+	return r.Err()
+}
+
+// AppendWire appends the counts, and the error if there is one.
+func (m Result) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+	b = wire.AppendUvarint(wire.AppendUvarint(b, uint64(m.Confirmed)), uint64(m.Duplicates))
+	var failure []byte
+	if m.Err != nil {
+		var err error
+		if failure, err = (actor.Failure{Err: m.Err}).AppendWire(s, nil); err != nil {
+			return b, err
+		}
+	}
+	return wire.AppendBytes(wire.AppendBool(b, m.Refused), failure), nil
+}
+
+// DecodeWire reverses AppendWire.
+func (m *Result) DecodeWire(s codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	confirmed, duplicates := r.Uvarint(), r.Uvarint()
+	if confirmed > 1<<30 || duplicates > confirmed {
+		r.Fail("%d duplicates among %d records", duplicates, confirmed)
+	}
+	m.Confirmed, m.Duplicates, m.Refused = int(confirmed), int(duplicates), r.Bool()
+	encoded := r.Bytes()
+	if r.Err() != nil || len(encoded) == 0 {
+		return r.Err()
+	}
+	var failure actor.Failure
+	err := failure.DecodeWire(s, encoded)
+	m.Err = failure.Err
+	return err
+}

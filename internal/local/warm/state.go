@@ -1,0 +1,108 @@
+package warm
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/base/sendable"
+)
+
+// The limits of a transfer; package handoff documents them.
+const (
+	SizeMax      = 1 << 20
+	ShardSizeMax = 8 << 20
+	Timeout      = 2 * time.Second
+)
+
+// State refers to the variable that holds the state of an actor. The zero State refers to none.
+type State struct{ variable variable }
+
+type variable interface {
+	load() any
+	store(value any) error
+}
+
+type pointer[S any] struct{ to *S }
+
+func (p pointer[S]) load() any { return *p.to }
+
+func (p pointer[S]) store(value any) error {
+	s, ok := value.(S)
+	if !ok && value != nil {
+		return fmt.Errorf("the state is a %T, and this actor wants a %T", value, s)
+	}
+	*p.to = s
+	return nil
+}
+
+// Of returns the State for a variable.
+func Of[S any](variable *S) State {
+	if variable == nil {
+		return State{}
+	}
+	return State{pointer[S]{variable}}
+}
+
+// StateOf returns the state of a user's receiver, which is zero unless it is a handoff.Stateful.
+func StateOf(receiver any) State {
+	if s, ok := receiver.(interface{ WarmState() State }); ok {
+		return s.WarmState()
+	}
+	return State{}
+}
+
+// Encode returns the value of the state's variable with its registered name; nil for the zero State.
+func Encode(sys *actor.System, s State) (b []byte, err error) {
+	if s.variable == nil {
+		return nil, nil
+	}
+	err = isolated(func() (err error) {
+		b, err = sys.Registry().Append(scope(sys), nil, s.variable.load())
+		return err
+	})
+	if err == nil && len(b) > SizeMax {
+		err = fmt.Errorf("the state has %d bytes, and handoff.SizeMax is %d", len(b), SizeMax)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return b, nil
+}
+
+// Decode sets the state's variable to what [Encode] has returned. It leaves the variable alone if b
+// is empty, or after an error.
+func Decode(sys *actor.System, s State, b []byte) error {
+	if s.variable == nil {
+		return nil
+	}
+	if check, _ := actor.Extension(sys, sendable.Off); check != nil { // a test with one node never encodes the state
+		check("the successor of an actor with warm state", s.variable.load(), actor.PID{})
+	}
+	if len(b) == 0 {
+		return nil
+	}
+	return isolated(func() error {
+		value, _, err := sys.Registry().Read(scope(sys), b)
+		if err != nil {
+			return err
+		}
+		return s.variable.store(value)
+	})
+}
+
+func scope(sys *actor.System) codec.Scope { return codec.Scope{Registry: sys.Registry(), System: sys} }
+
+// isolated runs f, which may call a user's serializer.
+func isolated(f func() error) (err error) {
+	switch panicked, returned := callback.Isolate(func() { err = f() }); {
+	case panicked != nil:
+		return fmt.Errorf("the serializer of the state has panicked: %v", panicked)
+	case !returned:
+		return errors.New("the serializer of the state has called runtime.Goexit")
+	}
+	return err
+}

@@ -1,0 +1,215 @@
+package platform
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/redact"
+)
+
+const (
+	requestLimit = 30 * time.Second
+	idleMax      = 10       // connections that wait for the next request
+	answerMax    = 64 << 20 // bytes; a page of 500 pods can have some megabytes
+	saidMax      = 300      // bytes of an error that are the service's own words
+)
+
+// Transport returns a transport without a proxy. A nil config trusts the authorities of the
+// system.
+func Transport(config *tls.Config) *http.Transport {
+	config = config.Clone()
+	if config != nil {
+		config.NextProtos = nil // a server that shares the config has added HTTP/2
+	}
+	return &http.Transport{TLSClientConfig: config, MaxIdleConnsPerHost: idleMax, IdleConnTimeout: time.Minute}
+}
+
+// Client exchanges JSON with one service. It is safe for concurrent use.
+type Client struct {
+	base      string
+	http      *http.Client
+	answerMax int64
+}
+
+// NewClient returns a client of the service at base, such as "https://10.0.0.1:2379".
+func NewClient(base string, transport http.RoundTripper) (*Client, error) {
+	at, err := url.Parse(base)
+	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" || redact.Ambiguous(base) {
+		return nil, fmt.Errorf("address %q: want one like https://10.0.0.1:2379", redact.Address(base))
+	}
+	return &Client{
+		base: strings.TrimSuffix(base, "/"), answerMax: answerMax,
+		http: &http.Client{Transport: transport, Timeout: requestLimit, CheckRedirect: Stay},
+	}, nil
+}
+
+// Stay makes a client return redirects instead of following them.
+func Stay(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+
+// Close closes idle connections. The client can still be used.
+func (c *Client) Close() { c.http.CloseIdleConnections() }
+
+// Request is what a [Client] sends.
+type Request struct {
+	Method string
+	Path   string // with its query
+	Header map[string]string
+	Body   any // is encoded as JSON; nil: none
+}
+
+// Do sends a request and decodes the answer into answer. It returns the header of the
+// answer, or a [*Refusal] if its status isn't one of success.
+func (c *Client) Do(ctx context.Context, r Request, answer any) (http.Header, error) {
+	header, err := c.do(ctx, r, answer)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", redact.Address(c.base), err)
+	}
+	return header, nil
+}
+
+func (c *Client) do(ctx context.Context, r Request, answer any) (http.Header, error) {
+	request, err := c.request(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	got, err := c.http.Do(request)
+	if err != nil {
+		c.Close() // the other connections may be broken, too
+		return nil, noAnswer(ctx, err)
+	}
+	defer func() { _ = got.Body.Close() }()
+	text, err := io.ReadAll(io.LimitReader(got.Body, c.answerMax+1))
+	switch {
+	case got.StatusCode < 200 || got.StatusCode > 299:
+		return nil, &Refusal{got.StatusCode, said(got.Header, text), parseRetryAfter(got.Header)}
+	case err != nil:
+		return nil, fmt.Errorf("the answer breaks off: %w", noAnswer(ctx, err))
+	case int64(len(text)) > c.answerMax:
+		return nil, fmt.Errorf("the answer has more than %d bytes", c.answerMax)
+	}
+	if err := json.Unmarshal(text, answer); err != nil {
+		if ctx.Err() != nil { // a service that sees its caller go may still send an empty answer
+			return nil, noAnswer(ctx, err)
+		}
+		return nil, fmt.Errorf("the answer can't be read: %w", err)
+	}
+	return got.Header, nil
+}
+
+func (c *Client) request(ctx context.Context, r Request) (*http.Request, error) {
+	var content io.Reader = http.NoBody
+	if r.Body != nil {
+		text, err := json.Marshal(r.Body)
+		if err != nil {
+			return nil, err
+		}
+		content = bytes.NewReader(text)
+	}
+	request, err := http.NewRequestWithContext(ctx, r.Method, c.base+r.Path, content)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set("Accept", "application/json")
+	if r.Body != nil {
+		request.Header.Set("Content-Type", "application/json")
+	}
+	for name, value := range r.Header {
+		request.Header.Set(name, value)
+	}
+	return request, nil
+}
+
+// Refusal is an answer whose status isn't one of success.
+type Refusal struct {
+	Status     int
+	Said       string        // the service's own words, or ""
+	RetryAfter time.Duration // how long the service wants to be left alone, or 0
+}
+
+// Error returns the status and what the service has said.
+func (r *Refusal) Error() string {
+	text := fmt.Sprintf("the API answers %d %s", r.Status, http.StatusText(r.Status))
+	if r.Said != "" && r.Said != http.StatusText(r.Status) {
+		text += ": " + r.Said
+	}
+	return text
+}
+
+// Refused reports whether err is a [*Refusal] with one of some statuses.
+func Refused(err error, statuses ...int) bool {
+	refusal, ok := errors.AsType[*Refusal](err)
+	for _, s := range statuses {
+		if ok && refusal.Status == s {
+			return true
+		}
+	}
+	return false
+}
+
+// said returns the first line of what a service says about a refusal. It ignores HTML, which
+// comes from a proxy in between.
+func said(header http.Header, body []byte) string {
+	var object struct {
+		Message string `json:"message"`
+		Error   string `json:"error"`
+	}
+	text := ""
+	if json.Unmarshal(body, &object) == nil {
+		text = cmp.Or(object.Message, object.Error)
+	} else if strings.HasPrefix(header.Get("Content-Type"), "text/plain") {
+		text = string(body)
+	}
+	text, _, _ = strings.Cut(strings.TrimSpace(text), "\n")
+	if len(text) > saidMax {
+		text = text[:saidMax] + "…"
+	}
+	return strings.ToValidUTF8(text, "")
+}
+
+// reason returns why a request has failed.
+func reason(ctx context.Context, err error) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return Reason(err)
+}
+
+// Reason returns the part of an error of package net or net/http that stays the same: it
+// leaves out the address and the local port.
+func Reason(err error) error {
+	if failed, ok := errors.AsType[*net.DNSError](err); ok && failed.IsTimeout {
+		return fmt.Errorf("lookup %s: no answer from the name server", failed.Name)
+	}
+	if failed, ok := errors.AsType[*net.OpError](err); ok {
+		return failed.Err
+	}
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		return failed.Err
+	}
+	return err
+}
+
+// Secret returns the text of a file that has a token or a password.
+func Secret(path string) (string, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return "", err
+	}
+	secret := strings.TrimSpace(string(text))
+	if secret == "" {
+		return "", fmt.Errorf("%s is empty", path)
+	}
+	return secret, nil
+}

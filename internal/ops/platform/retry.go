@@ -1,0 +1,132 @@
+package platform
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/timelimit"
+)
+
+const (
+	retryFor   = 5 * time.Second // if the context has no time limit
+	backoffMin = 50 * time.Millisecond
+	backoffMax = 500 * time.Millisecond
+	attemptMin = 100 * time.Millisecond // no retry begins with less time left
+)
+
+// Kinds of failures, for errors.Is.
+var (
+	// ErrUncertain: a write was retried, and an earlier attempt may have taken effect. The
+	// conflict that the last attempt has met may therefore be the caller's own write.
+	ErrUncertain = errors.New("an earlier attempt may have succeeded")
+
+	errTemporary  = errors.New("temporary failure")
+	errUnanswered = errors.New("no answer")
+)
+
+// unanswered is the failure of a request that got no complete answer.
+type unanswered struct {
+	error
+	permanent bool // TLS has failed
+	unsent    bool // there was no connection, so the request had no effect
+}
+
+func noAnswer(ctx context.Context, err error) *unanswered {
+	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
+	op, isOp := errors.AsType[*net.OpError](err)
+	return &unanswered{
+		error:     reason(ctx, err),
+		permanent: untrusted || errors.Is(err, http.ErrSchemeMismatch) || isOp && op.Op == "remote error",
+		unsent:    isOp && op.Op == "dial",
+	}
+}
+
+func (u *unanswered) Unwrap() error { return u.error }
+
+func (u *unanswered) Is(kind error) bool {
+	return kind == errUnanswered || kind == errTemporary && !u.permanent
+}
+
+// Is reports whether the refusal is temporary: throttling, or a failure of the server.
+func (r *Refusal) Is(kind error) bool {
+	return kind == errTemporary && (r.Status == http.StatusTooManyRequests ||
+		r.Status >= http.StatusInternalServerError && r.Status != http.StatusNotImplemented)
+}
+
+// mayHaveHappened reports whether a request that has failed with err may have taken effect.
+func mayHaveHappened(err error) bool {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return refusal.Status >= http.StatusInternalServerError
+	}
+	failed, ok := errors.AsType[*unanswered](err)
+	return ok && !failed.unsent
+}
+
+// parseRetryAfter reads the header Retry-After, which holds seconds or a date. It returns 0 for
+// anything else.
+func parseRetryAfter(header http.Header) time.Duration {
+	text := header.Get("Retry-After")
+	if seconds, err := strconv.ParseUint(text, 10, 31); err == nil || errors.Is(err, strconv.ErrRange) {
+		return time.Duration(seconds) * time.Second
+	}
+	date, err := http.ParseTime(text)
+	if err != nil {
+		return 0
+	}
+	now, err := http.ParseTime(header.Get("Date")) // the server's clock may differ from the local one
+	if err != nil {
+		now = time.Now()
+	}
+	return max(date.Sub(now), 0)
+}
+
+// RetryAfter returns how long the service that has refused with err wants to be left alone, up to
+// 30 seconds, or 0.
+func RetryAfter(err error) time.Duration {
+	if refusal, ok := errors.AsType[*Refusal](err); ok {
+		return min(refusal.RetryAfter, requestLimit)
+	}
+	return 0
+}
+
+// timeLeft returns how long the attempts of a request may go on.
+func timeLeft(ctx context.Context) time.Duration {
+	if left, ok := timelimit.Left(ctx, time.Now()); ok {
+		return min(left, requestLimit)
+	}
+	return retryFor
+}
+
+// retry repeats attempt while it fails temporarily, with exponential backoff and never sooner than
+// Retry-After says. When the next attempt wouldn't fit into the time limit of ctx, retry returns
+// the last failure at once.
+func retry(ctx context.Context, attempt func() error) error {
+	end := time.Now().Add(timeLeft(ctx))
+	var previous error
+	for backoff := backoffMin; ; backoff = min(2*backoff, backoffMax) {
+		err := attempt()
+		switch {
+		case err != nil && ctx.Err() != nil && previous != nil:
+			return fmt.Errorf("%w, after: %w", context.Cause(ctx), previous)
+		case ctx.Err() != nil || !errors.Is(err, errTemporary):
+			return err
+		}
+		wait := RetryAfter(err) + backoff/2 + rand.N(backoff/2)
+		if wait+attemptMin > time.Until(end) {
+			return err
+		}
+		previous = err
+		select {
+		case <-time.After(wait):
+		case <-ctx.Done():
+			return fmt.Errorf("%w, after: %w", context.Cause(ctx), previous)
+		}
+	}
+}
