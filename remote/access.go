@@ -164,20 +164,20 @@ func (o operation) String() string {
 	return [...]string{"send to", "watch", "unwatch", "report an end to", "stop"}[o]
 }
 
-// zone is the part of the actor tree that an actor lives in; permissions depend on it.
-type zone uint8
+// pathKind is the part of the actor tree that an actor lives in; permissions depend on it.
+type pathKind uint8
 
 const (
-	zoneExported zone = iota // Access.Exported names it
-	zoneReply                // it waits for an answer
-	zoneUser                 // the users' actors
-	zoneGuardian             // takes selections and requests to spawn, whose types demand permissions
-	zoneInternal             // the runtime's actors, and everything else
-	zoneCount
+	pathExported pathKind = iota // Access.Exported names it
+	pathReply                    // it waits for an answer
+	pathUser                     // the users' actors
+	pathGuardian                 // takes selections and requests to spawn, whose types demand permissions
+	pathInternal                 // the runtime's actors, and everything else
+	pathKindCount
 )
 
-func (z zone) String() string {
-	return [...]string{"exported", "reply", "user", "guardian", "internal"}[z]
+func (kind pathKind) String() string {
+	return [...]string{"exported", "reply", "user", "guardian", "internal"}[kind]
 }
 
 // The parent of the actors that other nodes have started; see [Remote.Offer].
@@ -189,22 +189,22 @@ const (
 // replyPrefix begins the paths of asks and of other receivers that wait for an answer.
 const replyPrefix = "/temp/"
 
-// zoneOf returns the zone of a path. A path that isn't canonical is internal, so no
+// pathKindOf returns the kind of a path. A path that isn't canonical is internal, so no
 // spelling gets around the rules.
-func (a Access) zoneOf(path string) zone {
+func (a Access) pathKindOf(path string) pathKind {
 	switch {
 	case !strings.HasPrefix(path, "/"), strings.Contains(path, "//"), strings.HasSuffix(path, "/"):
-		return zoneInternal
+		return pathInternal
 	case path == "/user", path == spawnedPath:
-		return zoneGuardian
+		return pathGuardian
 	case matchesAny(a.Exported, path):
-		return zoneExported
+		return pathExported
 	case strings.HasPrefix(path, replyPrefix):
-		return zoneReply
+		return pathReply
 	case strings.HasPrefix(path, "/user/"):
-		return zoneUser
+		return pathUser
 	}
-	return zoneInternal
+	return pathInternal
 }
 
 // ruling is one cell of the table of rules.
@@ -216,39 +216,39 @@ const (
 	granted // if the operation's list in Access has the class
 )
 
-// rules says what each class may do in each zone. Everything else is forbidden.
-var rules = [operationCount][zoneCount][classCount]ruling{
+// rules says what each class may do for each kind of path. Everything else is forbidden.
+var rules = [operationCount][pathKindCount][classCount]ruling{
 	opTell: {
-		zoneExported: {Member: always, Client: always, Observer: never},
-		zoneReply:    {Member: always, Client: always, Observer: always},
-		zoneUser:     {Member: always},
-		zoneGuardian: {Member: always, Client: always, Observer: never},
-		zoneInternal: {Member: always},
+		pathExported: {Member: always, Client: always, Observer: never},
+		pathReply:    {Member: always, Client: always, Observer: always},
+		pathUser:     {Member: always},
+		pathGuardian: {Member: always, Client: always, Observer: never},
+		pathInternal: {Member: always},
 	},
 	opWatch: {
-		zoneExported: {Member: always, Client: always, Observer: always},
-		zoneReply:    {Member: always, Client: always, Observer: always},
-		zoneUser:     {Member: always},
-		zoneGuardian: {Member: always},
-		zoneInternal: {Member: always},
+		pathExported: {Member: always, Client: always, Observer: always},
+		pathReply:    {Member: always, Client: always, Observer: always},
+		pathUser:     {Member: always},
+		pathGuardian: {Member: always},
+		pathInternal: {Member: always},
 	},
 	opUnwatch: {
-		zoneExported: {Member: always, Client: always, Observer: always},
-		zoneReply:    {Member: always, Client: always, Observer: always},
-		zoneUser:     {Member: always, Client: always, Observer: always},
-		zoneGuardian: {Member: always, Client: always, Observer: always},
-		zoneInternal: {Member: always, Client: always, Observer: always},
+		pathExported: {Member: always, Client: always, Observer: always},
+		pathReply:    {Member: always, Client: always, Observer: always},
+		pathUser:     {Member: always, Client: always, Observer: always},
+		pathGuardian: {Member: always, Client: always, Observer: always},
+		pathInternal: {Member: always, Client: always, Observer: always},
 	},
 	opTerminated: {
-		zoneExported: {Member: always, Client: always, Observer: always},
-		zoneReply:    {Member: always, Client: always, Observer: always},
-		zoneUser:     {Member: always, Client: always, Observer: always},
-		zoneGuardian: {Member: always, Client: always, Observer: always},
-		zoneInternal: {Member: always, Client: always, Observer: always},
+		pathExported: {Member: always, Client: always, Observer: always},
+		pathReply:    {Member: always, Client: always, Observer: always},
+		pathUser:     {Member: always, Client: always, Observer: always},
+		pathGuardian: {Member: always, Client: always, Observer: always},
+		pathInternal: {Member: always, Client: always, Observer: always},
 	},
 	opStop: {
-		zoneExported: {Member: granted, Client: granted},
-		zoneUser:     {Member: granted},
+		pathExported: {Member: granted, Client: granted},
+		pathUser:     {Member: granted},
 	},
 }
 
@@ -260,7 +260,7 @@ func (a Access) permits(class Class, op operation, path string) bool {
 	if class == Member && op != opStop {
 		return true // all rules allow it, and this runs for every message
 	}
-	switch rules[op][a.zoneOf(path)][class] {
+	switch rules[op][a.pathKindOf(path)][class] {
 	case always:
 		return true
 	case granted:
@@ -273,12 +273,12 @@ func (a Access) permits(class Class, op operation, path string) bool {
 // path. It names the setting of this node that would allow it.
 func (a Access) lacking(class Class, op operation, path string) error {
 	setting := "that node's Access.Exported would have to name it"
-	switch z := a.zoneOf(path); {
+	switch kind := a.pathKindOf(path); {
 	case class == Observer && op != opWatch:
 		setting = "that node's Access.Default, Access.Certificates or secrets would have to make this one a client or a member"
-	case op == opStop && z != zoneExported && z != zoneUser:
+	case op == opStop && kind != pathExported && kind != pathUser:
 		setting = "it belongs to the runtime, and no setting grants that"
-	case op == opStop && (z == zoneExported || class == Member):
+	case op == opStop && (kind == pathExported || class == Member):
 		setting = "that node's Access.Stop would have to list the class"
 	case op == opStop:
 		setting = "that node's Access.Exported would have to name it, and Access.Stop to list the class"

@@ -11,7 +11,7 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// TestEveryCellOfTheTable repeats the whole table, so a new operation, zone or class fails the test
+// TestEveryCellOfTheTable repeats the whole table, so a new operation, kind of path or class fails the test
 // until its permissions are written down here.
 func TestEveryCellOfTheTable(t *testing.T) {
 	paths := map[string]string{"exported": "/user/api", "reply": "/temp/1z", "user": "/user/other", "guardian": "/user", "internal": "/system/cluster"}
@@ -43,7 +43,7 @@ func TestEveryCellOfTheTable(t *testing.T) {
 		stop             guardian  no     no     no
 		stop             internal  no     no     no`
 	lines := strings.Split(strings.TrimSpace(table), "\n")[1:]
-	require.Len(t, lines, int(operationCount)*int(zoneCount))
+	require.Len(t, lines, int(operationCount)*int(pathKindCount))
 	for _, line := range lines {
 		words := strings.Fields(line)
 		n := len(words) - 4
@@ -59,7 +59,7 @@ func TestEveryCellOfTheTable(t *testing.T) {
 				got := a.permits(class, operationNamed(t, name), paths[zone])
 				require.Equal(t, ok, got, "%v may %s %s, granted %v", class, name, zone, given)
 			}
-			require.Equal(t, zone, Access{Exported: []string{"/user/api"}}.zoneOf(paths[zone]).String())
+			require.Equal(t, zone, Access{Exported: []string{"/user/api"}}.pathKindOf(paths[zone]).String())
 		}
 	}
 	require.False(t, Access{}.permits(classCount, opTell, "/user/api"))
@@ -87,14 +87,14 @@ func TestEverySystemMessageIsAnOperation(t *testing.T) {
 
 func TestPathsThatAreNotCanonicalAreInternal(t *testing.T) {
 	a := Access{Exported: []string{"/user/api", "/user/open/*", "/user/all/**"}}
-	for path, want := range map[string]zone{
-		"/user/api": zoneExported, "/user/open/x": zoneExported, "/user/all/x/y": zoneExported,
-		"/user/open": zoneUser, "/user": zoneGuardian, "/user/spawned": zoneGuardian, "/user/spawned/x": zoneUser,
-		"/user/open/x/y": zoneUser, "/user/all": zoneUser, "/user/apix": zoneUser, "/user/api/x": zoneUser,
-		"": zoneInternal, "/": zoneInternal, "user/api": zoneInternal, "xuser/api": zoneInternal, "//user/api": zoneInternal, "/user//api": zoneInternal,
-		"/user/api/": zoneInternal, "/user/": zoneInternal, "/system/x": zoneInternal, "/sharding/account/ada": zoneInternal, "/User/api": zoneInternal,
+	for path, want := range map[string]pathKind{
+		"/user/api": pathExported, "/user/open/x": pathExported, "/user/all/x/y": pathExported,
+		"/user/open": pathUser, "/user": pathGuardian, "/user/spawned": pathGuardian, "/user/spawned/x": pathUser,
+		"/user/open/x/y": pathUser, "/user/all": pathUser, "/user/apix": pathUser, "/user/api/x": pathUser,
+		"": pathInternal, "/": pathInternal, "user/api": pathInternal, "xuser/api": pathInternal, "//user/api": pathInternal, "/user//api": pathInternal,
+		"/user/api/": pathInternal, "/user/": pathInternal, "/system/x": pathInternal, "/sharding/account/ada": pathInternal, "/User/api": pathInternal,
 	} {
-		require.Equal(t, want, a.zoneOf(path), path)
+		require.Equal(t, want, a.pathKindOf(path), path)
 	}
 }
 

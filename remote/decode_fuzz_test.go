@@ -58,8 +58,8 @@ func fitsTwin(pattern, path string) bool {
 	return len(want) == len(names)
 }
 
-// FuzzPaths checks the zone of a path from a peer, and whether the path fits a pattern: no spelling
-// of a path gets from one zone into another.
+// FuzzPaths checks the kind of a path from a peer, and whether the path fits a pattern: no spelling
+// of a path gets from one kind to another.
 func FuzzPaths(f *testing.F) {
 	for _, c := range [][2]string{
 		{"/user/api/*", "/user/api/x"}, {"/user/**", "/user/a/b"}, {"/user/a", "/user//a"}, {"/user/*", "/user/"}, {"/user/*", "/user/../system/x"},
@@ -72,22 +72,22 @@ func FuzzPaths(f *testing.F) {
 		if checkPatterns([]string{pattern}) == nil {
 			a.Exported = []string{pattern}
 		}
-		var z zone
-		bound.Allocation(t, len(path), func() { z = a.zoneOf(path) })
+		var kind pathKind
+		bound.Allocation(t, len(path), func() { kind = a.pathKindOf(path) })
 		canonical := strings.HasPrefix(path, "/") && !strings.Contains(path, "//") && !strings.HasSuffix(path, "/")
 		if !canonical {
-			require.Equal(t, zoneInternal, z)
+			require.Equal(t, pathInternal, kind)
 			return
 		}
 		switch {
 		case path == "/user" || path == spawnedPath:
-			require.Equal(t, zoneGuardian, z)
+			require.Equal(t, pathGuardian, kind)
 		case a.Exported != nil && fitsTwin(pattern, path):
-			require.Equal(t, zoneExported, z)
+			require.Equal(t, pathExported, kind)
 		default:
-			require.NotEqual(t, zoneExported, z)
-			require.Equal(t, z == zoneUser, strings.HasPrefix(path, "/user/"))
-			require.Equal(t, z == zoneReply, strings.HasPrefix(path, "/temp/"))
+			require.NotEqual(t, pathExported, kind)
+			require.Equal(t, kind == pathUser, strings.HasPrefix(path, "/user/"))
+			require.Equal(t, kind == pathReply, strings.HasPrefix(path, "/temp/"))
 		}
 	})
 }
