@@ -34,22 +34,22 @@ type Answer struct {
 
 // point is a contact point: an address at which a node may answer.
 type point struct {
-	addr        string
-	known       time.Time // last listed by a lookup, answered, or asked this node
-	told        time.Time // last named by another node
-	asked       time.Time // when answer was asked for; zero: never answered
-	answer      Answer
-	lastFailure string // why the last question has no answer
+	addr         string
+	lastSeen     time.Time // last listed by a lookup, answered, or asked this node
+	lastReported time.Time // last named by another node
+	asked        time.Time // when answer was asked for; zero: never answered
+	answer       Answer
+	lastFailure  string // why the last question has no answer
 }
 
 // Core is what a node knows about its contact points.
 type Core struct {
 	cfg         Config
 	points      []point   // in the order of their addresses
-	looked      time.Time // end of the last successful lookup; zero: none
+	lastLookup  time.Time // end of the last successful lookup; zero: none
 	lastFailure string    // why the last lookup failed
 	changed     time.Time // when a contact point was added, or another node answered at one
-	acted       time.Time // when this node last tried to join or form a cluster
+	lastAttempt time.Time // when this node last tried to join or form a cluster
 }
 
 // New returns the core of a node that has found nothing yet.
@@ -57,9 +57,9 @@ func New(cfg Config) *Core { return &Core{cfg: cfg} }
 
 // Listed records the result of a lookup.
 func (c *Core) Listed(now time.Time, addrs []string) {
-	c.looked, c.lastFailure = now, ""
+	c.lastLookup, c.lastFailure = now, ""
 	for _, a := range addrs {
-		c.at(now, a).known = now
+		c.at(now, a).lastSeen = now
 	}
 }
 
@@ -67,7 +67,7 @@ func (c *Core) Listed(now time.Time, addrs []string) {
 func (c *Core) NotListed(why string) { c.lastFailure = why }
 
 // AskedBy records a question from the node with the contact point from.
-func (c *Core) AskedBy(now time.Time, from string) { c.at(now, from).known = now }
+func (c *Core) AskedBy(now time.Time, from string) { c.at(now, from).lastSeen = now }
 
 // Answered records the answer to a question that was asked at the time asked.
 func (c *Core) Answered(now, asked time.Time, addr string, a Answer) {
@@ -75,12 +75,12 @@ func (c *Core) Answered(now, asked time.Time, addr string, a Answer) {
 	if p.answer.Node != a.Node || p.answer.Cluster != a.Cluster {
 		c.changed = now
 	}
-	p.known, p.asked, p.answer, p.lastFailure = now, asked, a, ""
+	p.lastSeen, p.asked, p.answer, p.lastFailure = now, asked, a, ""
 	if a.Cluster != c.cfg.Cluster {
 		return
 	}
 	for _, other := range a.Points {
-		c.at(now, other).told = now
+		c.at(now, other).lastReported = now
 	}
 }
 
@@ -101,12 +101,12 @@ func (c *Core) Points(now time.Time) []string {
 	return all
 }
 
-// Known returns the contact points to tell others about. Those known from hearsay aren't
-// among them: otherwise nodes would keep reminding each other of one that is gone.
+// Known returns the contact points to tell others about. It omits points that only other nodes reported:
+// otherwise nodes would keep reminding each other of a point that is gone.
 func (c *Core) Known(now time.Time) []string {
 	var all []string
 	for _, p := range c.points {
-		if now.Sub(p.known) <= c.cfg.Margin && !c.otherCluster(p) {
+		if now.Sub(p.lastSeen) <= c.cfg.Margin && !c.otherCluster(p) {
 			all = append(all, p.addr)
 		}
 	}
@@ -152,11 +152,11 @@ func (c *Core) forget(now time.Time) {
 		return
 	}
 	c.points = slices.DeleteFunc(c.points, func(p point) bool {
-		return now.Sub(p.known) > c.cfg.Margin && now.Sub(p.told) > c.cfg.Margin
+		return now.Sub(p.lastSeen) > c.cfg.Margin && now.Sub(p.lastReported) > c.cfg.Margin
 	})
 }
 
 // lookedUp reports whether a lookup has succeeded lately.
 func (c *Core) lookedUp(now time.Time) bool {
-	return !c.looked.IsZero() && now.Sub(c.looked) <= c.cfg.Margin
+	return !c.lastLookup.IsZero() && now.Sub(c.lastLookup) <= c.cfg.Margin
 }

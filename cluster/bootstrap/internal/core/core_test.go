@@ -175,7 +175,7 @@ func TestTheAgeOfAnAnswerCountsFromTheQuestion(t *testing.T) {
 }
 
 // Nodes must not keep reminding each other of one that is gone.
-func TestHearsayIsNotPassedOn(t *testing.T) {
+func TestReportedPointsAreNotPassedOn(t *testing.T) {
 	c, now := core.New(core.Config{Self: node(1), Cluster: "shop", Required: 1, Margin: margin, Fresh: fresh}), time.Unix(1000, 0)
 	a := idle(2)
 	a.Points = []string{point(3)}

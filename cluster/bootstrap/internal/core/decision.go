@@ -105,7 +105,7 @@ func (c *Core) Decide(now time.Time) Decision {
 	switch addressConflict := c.addressConflict(s.nodes); {
 	case addressConflict != "":
 		d.Why = addressConflict
-	case !c.acted.IsZero() && now.Sub(c.acted) < 2*c.cfg.Margin:
+	case !c.lastAttempt.IsZero() && now.Sub(c.lastAttempt) < 2*c.cfg.Margin:
 		d.Why = "it is joining a cluster"
 	case len(s.seeds) > 0:
 		d.Action, d.Seeds = Join, s.seeds
@@ -115,7 +115,7 @@ func (c *Core) Decide(now time.Time) Decision {
 		}
 	}
 	if d.Action != Wait {
-		c.acted = now
+		c.lastAttempt = now
 	}
 	return d
 }

@@ -25,7 +25,7 @@ const (
 	inOneClusterWithin = 30 * time.Second // what the package promises
 )
 
-// process is a node: it is gone for good when its pod ends.
+// process is a node: it is permanently gone when its pod ends.
 type process struct {
 	self    membership.Node
 	point   string
