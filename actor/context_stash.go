@@ -204,7 +204,7 @@ type origin interface {
 	// restore makes the origin pending again, because its message enters the stash. It returns false
 	// if the origin has been cancelled.
 	restore(c *cell) bool
-	// consume is called when the message leaves the stash for good. It returns false if the
+	// consume is called when the message leaves the stash permanently. It returns false if the
 	// origin has been cancelled.
 	consume(c *cell) bool
 }

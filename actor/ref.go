@@ -176,7 +176,7 @@ type pathTarget struct {
 	loc    Location
 	latest atomic.Pointer[cell] // result of the last lookup; nil: no actor
 	// virtual is the virtual ref at the path. It needs only one lookup, because it leads
-	// to the same handler for good.
+	// to the same handler permanently.
 	virtual atomic.Pointer[virtualTarget]
 }
 

@@ -122,7 +122,7 @@ func (p *Port) Serial(pid PID) uint64 {
 // an actor of that node, to an actor of this system.
 func (p *Port) DeliverSystem(kind byte, to, from PID) { p.sys.deliverSystem(kind, to.p, from.p) }
 
-// NodeGone declares that the incarnation uid of the node at addr is gone for good. Every
+// NodeGone declares that the incarnation uid of the node at addr is permanently gone. Every
 // actor here that watches an actor of that node receives its Terminated. Repeated calls
 // for the same incarnation have no effect. Asks that wait for an answer from there fail.
 func (p *Port) NodeGone(addr string, uid uint64) {

@@ -8,7 +8,7 @@ import (
 )
 
 // Terminated tells a watcher that Ref, which it watched, has stopped, or that its node is
-// gone for good. It arrives exactly once for every watched incarnation, after all
+// permanently gone. It arrives exactly once for every watched incarnation, after all
 // messages that the actor had sent before.
 type Terminated struct {
 	Ref PID

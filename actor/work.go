@@ -79,7 +79,7 @@ func AwaitCall[R any](ctx *Context, start func(ctx context.Context, done func(R,
 		}
 	}
 	err := callback.ErrGoexit
-	defer func() { // also if start calls runtime.Goexit: a resumed actor would wait for good
+	defer func() { // also if start calls runtime.Goexit: a resumed actor would wait forever
 		if err != nil {
 			var none R
 			done(none, err)

@@ -94,7 +94,7 @@ func (c *Cluster) SetAppVersion(v string) error {
 	return nil
 }
 
-// Down declares the member at addr dead, for good. Use it for a node that is known to be
+// Down declares the member at addr permanently dead. Use it for a node that is known to be
 // dead when no downing strategy says so; a node that is in fact alive stops itself when
 // it hears of it. Down returns [ErrNoMember] if no member has the address.
 func (c *Cluster) Down(addr string) error { return c.submit(DownMember{Addr: canonicalAddr(addr)}) }
@@ -111,7 +111,7 @@ func (c *Cluster) RequestLeave(addr string) error {
 // any order. It can't be undone.
 func (c *Cluster) PrepareForShutdown() error { return c.submit(PrepareShutdown{}) }
 
-// ForgetZone declares all members of another zone dead, for good, after they have crashed. All
+// ForgetZone declares all members of another zone permanently dead, after they have crashed. All
 // nodes of all zones then no longer wait for the zone: watchers of its actors get their Terminated
 // some seconds later, and distributed data stops keeping things for it. It returns an error if this
 // node can reach the zone, or doesn't know it. Members that are in fact alive are refused by the

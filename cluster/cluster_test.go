@@ -238,7 +238,7 @@ func TestCrash(t *testing.T) { // F-01
 		got := watch(t, nodes[0], echo(t, nodes[4], "x", nodes[0]))
 		synctest.Wait()
 		dead := nodes[4]
-		// The node is cut off for good before it is stopped, so the time counts from
+		// The node is cut off permanently before it is stopped, so the time counts from
 		// here.
 		for _, o := range nodes[:4] {
 			w.Net.Cut(dead.Self().Addr, o.Self().Addr)

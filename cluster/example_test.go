@@ -25,7 +25,7 @@ func Example() {
 		fmt.Println(err)
 		return
 	}
-	for ev := range cl.Events(ctx) { // the present state first, then changes
+	for ev := range cl.Events(ctx) { // the current state first, then changes
 		switch ev := ev.(type) {
 		case membership.Snapshot:
 			self := ev.View.SelfMember()

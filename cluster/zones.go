@@ -6,7 +6,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// zoneGiveUpAfter is how long remoting waits for a node before it declares it gone for good, in a
+// zoneGiveUpAfter is how long remoting waits for a node before it declares it gone permanently, in a
 // cluster with zones: a zone that is cut off for a day must be able to come back.
 const zoneGiveUpAfter = 24 * time.Hour
 

@@ -13,7 +13,7 @@ import (
 // second last event, because release 0.3 takes the last event for the durable state. An actor with neither has no checkpoints.
 //
 // A durable state that remembers commands repeats them too, as a deletion stores them: the digests of the earlier commands, and
-// then the present command with its reply. Both precede the checkpoint.
+// then the current command with its reply. Both precede the checkpoint.
 
 // readsTail reports whether a recovery reads only the last events.
 func (a *eventSourced[S, C, E]) readsTail() bool { return a.durableState || a.cfg.SkipRecovery }

@@ -55,7 +55,7 @@ type decoderExit struct {
 type rejection struct {
 	reason actor.DropReason
 	cause  error
-	uid    uint64 // the incarnation of this node that the message is for; 0: the present one
+	uid    uint64 // the incarnation of this node that the message is for; 0: the current one
 	fatal  error  // ends the connection; nil: it goes on
 }
 

@@ -546,7 +546,7 @@ func (p *peer) remember(now time.Time) {
 	}
 }
 
-// knownAlive reports whether the present incarnation is known to be alive although this node hasn't
+// knownAlive reports whether the current incarnation is known to be alive although this node hasn't
 // used it: it is connected, or the cluster judges its members.
 func (p *peer) knownAlive() bool {
 	uid := p.assoc.Peer().UID

@@ -47,7 +47,7 @@ func (r *Remote) linkTo(to actor.Location) actor.Link {
 	return newLink(p, to)
 }
 
-// Quarantine declares the incarnation uid of the node at addr dead, for good. Its
+// Quarantine declares the incarnation uid of the node at addr permanently dead. Its
 // connections are closed, watchers of its actors get their Terminated, and it is refused
 // when it connects again. Uid 0 means the incarnation that is known; if none is, nothing
 // happens. Another incarnation at the same address is let in at once. Quarantine returns

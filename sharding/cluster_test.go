@@ -141,7 +141,7 @@ func (w *world) up(addrs ...string) []*node {
 // pass lets the time d pass.
 func (w *world) pass(d time.Duration) { time.Sleep(d) }
 
-// crash cuts a node off from all others for good. The checks ignore it from then on.
+// crash cuts a node off from all others permanently. The checks ignore it from then on.
 func (w *world) crash(n *node) {
 	w.Cut(n.Cluster)
 	dead := n.Self().Addr

@@ -131,7 +131,7 @@ func (l *leases) read(ctx context.Context) (owners []string, err error) {
 	return owners, nil
 }
 
-// release releases this node's lease for good.
+// release releases this node's lease permanently.
 func (l *leases) release(ctx context.Context) error {
 	l.ended.Store(true)
 	if s := l.mine.Swap(nil); s != nil {

@@ -14,7 +14,7 @@ import (
 //
 // A call that takes more than 10 s is cancelled, and repeated with twice the time. Besides the
 // shards of a type of entities, the store gets shard 0 of the name with ".shards" appended, which
-// lists the numbers of shards in use, and shards above the present number, which may have entities
+// lists the numbers of shards in use, and shards above the current number, which may have entities
 // from a time with more shards.
 type EntityStore interface {
 	// Open returns the remembered entities of a shard, in any order. From then on, writes

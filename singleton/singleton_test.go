@@ -101,7 +101,7 @@ func (w *world) up(addrs ...string) (nodes []*node) {
 	return nodes
 }
 
-// crash cuts a node off from all others for good. The oracles ignore it from then on.
+// crash cuts a node off from all others permanently. The oracles ignore it from then on.
 func (w *world) crash(n *node) {
 	w.Cut(n.Cluster)
 	w.mu.Lock()

@@ -296,7 +296,7 @@ func Call[R any](ctx context.Context, b *Breaker, work func(context.Context) (R,
 		return none, err
 	}
 	begun, o := b.sys.Clock().Now(), callAbandoned
-	// Also if a callback ends the goroutine: a trial without an outcome would block all calls for good.
+	// Also if a callback ends the goroutine: a trial without an outcome would block all calls forever.
 	defer func() { b.ended(round, o, b.sys.Clock().Now().Sub(begun)) }()
 	if trial {
 		b.tell(Trying, 0)

@@ -73,7 +73,7 @@ func (r *registration) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive writes the key again, or deletes it for good.
+// Receive writes the key again, or deletes it permanently.
 func (r *registration) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case writeKey:

@@ -65,7 +65,7 @@ func (s *slot) start(ctx *actor.Context) {
 	}, func(routee actor.PID, err error) {
 		if err != nil {
 			pause, event := s.retry(ctx, true), ctx.Log().Warn
-			if s.warned { // a node without the routees, such as a lighthouse, refuses for good
+			if s.warned { // a node without the routees, such as a lighthouse, refuses permanently
 				event = ctx.Log().Debug
 			}
 			s.warned = true

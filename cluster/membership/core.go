@@ -184,7 +184,7 @@ func (c *Core) warn(format string, args ...any) {
 	c.out = append(c.out, Warning{fmt.Sprintf(format, args...)})
 }
 
-// end stops the core for good.
+// end stops the core permanently.
 func (c *Core) end(reason Reason, detail string) {
 	if c.ended {
 		return

@@ -41,7 +41,7 @@ type (
 	MemberExited struct{ Member Member }
 	// MemberDowned says that a member was declared dead.
 	MemberDowned struct{ Member Member }
-	// MemberRemoved says that a member is gone for good. Member has status Removed, and
+	// MemberRemoved says that a member is permanently gone. Member has status Removed, and
 	// Before is its previous status.
 	MemberRemoved struct {
 		Member Member

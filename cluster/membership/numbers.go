@@ -2,7 +2,7 @@ package membership
 
 import "math"
 
-// An up-number fixes a member's age for good, and epochs are built on it. So no two
+// An up-number fixes a member's age permanently, and epochs are built on it. So no two
 // members may ever have the same one in any view. That includes the view of a leader that
 // crashes before it has told anyone of its decision.
 //

@@ -14,7 +14,7 @@ const (
 	Reachable ReachStatus = iota
 	// Unreachable: heartbeats are missing, but may return.
 	Unreachable
-	// Terminated: this incarnation is gone for good. Final.
+	// Terminated: this incarnation is permanently gone. Final.
 	Terminated
 )
 

@@ -264,7 +264,7 @@ func (s State) without(n Node, at int64) State {
 	return s
 }
 
-// declaredDead returns s after by has learned that the process of n is gone for good.
+// declaredDead returns s after by has learned that the process of n is permanently gone.
 func (s State) declaredDead(by, n Node) State {
 	m, _ := s.Member(n)
 	return s.withReach(s.reach.Change(by, n, Terminated)).apply(by, []Change{{Node: n, From: m.Status, To: Down}}, 0)

@@ -24,7 +24,7 @@ type world struct {
 	rand    *rand.Rand
 	now     time.Time
 	reg     *codec.Registry
-	nodes   map[string]*simNode // by address; the present incarnation
+	nodes   map[string]*simNode // by address; the current incarnation
 	queue   eventHeap
 	formed  map[int64]bool // stamps of all clusters so far
 	pushes  int

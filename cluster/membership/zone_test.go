@@ -323,20 +323,20 @@ func TestWhatANodeBelievesOfAnotherZone(t *testing.T) {
 		gone   []Node
 	}{
 		{"the first report", []heard{{0, 0, one}}, one, false, nil},
-		{"one from hearsay, long after the zone fell silent", []heard{{0, time.Minute, one}}, one, true, nil},
+		{"one reported by others, long after the zone fell silent", []heard{{0, time.Minute, one}}, one, true, nil},
 		{"a later one", []heard{{0, 0, one}, {time.Second, 0, both}}, both, false, nil},
 		{"an older one from a member that is behind", []heard{{0, 0, both}, {time.Second, 0, one}}, both, false, nil},
 		{"news from a member that is behind", []heard{{0, 0, both}, {time.Second, 0, one.with(Member{Node: Node{"z:1", 4}, Status: Joining}).changedBy(x).changedBy(x)}}, both, false, nil},
-		{"an older one from hearsay", []heard{{0, 0, one}, {time.Second, 2 * time.Second, both}}, one, false, nil},
+		{"an older one reported by others", []heard{{0, 0, one}, {time.Second, 2 * time.Second, both}}, one, false, nil},
 		{"a removal", []heard{{0, 0, both}, {time.Second, 0, both.without(y, 1).changedBy(x)}}, both.without(y, 1).changedBy(x), false, []Node{y}},
 		{"a removal, then news of a member that doesn't know it", []heard{{0, 0, both.without(y, 1).changedBy(x)}, {time.Second, 0, both.changedBy(y)}}, both.without(y, 1).changedBy(x), false, nil},
 		{"a removal without a trace", []heard{{0, 0, both}, {time.Hour, 0, both.without(y, 1).cleared(1).changedBy(x)}}, both.without(y, 1).cleared(1).changedBy(x), false, []Node{y}},
 		{"a second cluster beside the first", []heard{{0, 0, one}, {time.Second, 0, again}}, one, false, nil},
 		{"a second cluster after the first", []heard{{0, 0, one}, {11 * time.Second, 0, again}}, again, false, []Node{x}},
-		{"the first cluster again, from hearsay", []heard{{0, 0, one}, {11 * time.Second, 0, again}, {22 * time.Second, 15 * time.Second, one}}, again, true, []Node{x}},
+		{"the first cluster again, reported by others", []heard{{0, 0, one}, {11 * time.Second, 0, again}, {22 * time.Second, 15 * time.Second, one}}, again, true, []Node{x}},
 		{"its end, by an operator's word", []heard{{0, 0, both}, {11 * time.Second, time.Minute, both.forgotten(now)}}, State{}, true, []Node{x, y}},
 		{"its end, although it can be reached", []heard{{0, 0, both}, {time.Second, 0, both.forgotten(now)}}, both, false, nil},
-		{"its end, then hearsay of a node that doesn't know it", []heard{{0, 0, one}, {11 * time.Second, time.Minute, one.forgotten(now)}, {12 * time.Second, 9 * time.Second, one}}, State{}, true, []Node{x}},
+		{"its end, then a report of a node that doesn't know it", []heard{{0, 0, one}, {11 * time.Second, time.Minute, one.forgotten(now)}, {12 * time.Second, 9 * time.Second, one}}, State{}, true, []Node{x}},
 		{"its end, then a new one", []heard{{0, 0, one}, {11 * time.Second, time.Minute, one.forgotten(now)}, {12 * time.Second, 0, again}}, again, false, []Node{x}},
 	} {
 		t.Run(c.title, func(t *testing.T) {

@@ -66,7 +66,7 @@ type contact struct {
 }
 
 // ZonesChanged says that a [ZoneTable] has changed. Gone has the nodes that their zones have
-// removed for good.
+// removed permanently.
 type ZonesChanged struct {
 	Zones  []Zone
 	Events []Event
@@ -368,7 +368,7 @@ func (s State) removed(n Node, o State) bool {
 	return s.Created != o.Created || s.Buried(n) || s.Horizon > o.Horizon
 }
 
-// Forget declares all members of an unreachable zone dead, for good. The other nodes, in all
+// Forget declares all members of an unreachable zone permanently dead. The other nodes, in all
 // zones, learn of it. If the zone is formed again, it counts as a new one.
 func (t *ZoneTable) Forget(now time.Time, name string) []Effect {
 	for i := range t.zones {

@@ -183,7 +183,7 @@ func clusterPrepare(c *call, _ []string) error {
 
 func clusterForgetZone(c *call, args []string) error {
 	if !c.yes {
-		return usage("all members of zone %q would be dead for the other zones, for good. If you know that these processes have ended, add -yes", args[0])
+		return usage("all members of zone %q would be permanently dead for the other zones. If you know that these processes have ended, add -yes", args[0])
 	}
 	return change(c, http.MethodPut, "/cluster", url.Values{"operation": {"Forget-zone"}, "zone": args})
 }

@@ -107,7 +107,7 @@ func sagaCancel(c *call, args []string) error {
 
 func sagaDelete(c *call, args []string) error {
 	if !c.yes {
-		return usage("the state and the events of %s %s would be deleted for good. If you mean it, add -yes", args[0], args[1])
+		return usage("the state and the events of %s %s would be deleted permanently. If you mean it, add -yes", args[0], args[1])
 	}
 	return c.changeSaga(args, url.Values{"operation": {"Delete"}})
 }

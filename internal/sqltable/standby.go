@@ -13,7 +13,7 @@ import (
 const (
 	// serverSQL identifies a run of a server, whatever the session's time zone is.
 	serverSQL = `extract(epoch FROM pg_postmaster_start_time())::text`
-	// durableSQL makes the commit of the present transaction wait for the disk, as the journal's commits do.
+	// durableSQL makes the commit of the current transaction wait for the disk, as the journal's commits do.
 	durableSQL = `CASE WHEN current_setting('synchronous_commit') = 'off' THEN set_config('synchronous_commit', 'on', true) END`
 	// replicatedSQL is true if commits with durableSQL wait for a standby.
 	replicatedSQL = `(current_setting('synchronous_standby_names') <> '' AND current_setting('synchronous_commit') <> 'local')`

@@ -127,7 +127,7 @@ func finish(tx *sql.Tx, work func(tx *sql.Tx) error) error {
 	return tx.Commit()
 }
 
-// release returns conn to its pool, or closes it for good.
+// release returns conn to its pool, or closes it permanently.
 func release(conn *sql.Conn, discard bool) {
 	if discard {
 		_ = conn.Raw(func(any) error { return driver.ErrBadConn })

@@ -80,7 +80,7 @@ func (r *Reader) Done() error {
 // Len returns the number of bytes not yet read.
 func (r *Reader) Len() int { return len(r.buf) - r.off }
 
-// Fail records an error at the present offset, unless there is one already.
+// Fail records an error at the current offset, unless there is one already.
 func (r *Reader) Fail(format string, args ...any) {
 	if r.err == nil {
 		r.err = fmt.Errorf("%w at offset %d: %s", ErrMalformed, r.off, fmt.Sprintf(format, args...))

@@ -167,7 +167,7 @@ func (s *Store) update(ctx context.Context, id sharding.ShardID, sh *shard, epoc
 	return nil
 }
 
-// reread reads a shard again. If the journal has lost events of the present host, as in a failover
+// reread reads a shard again. If the journal has lost events of the current host, as in a failover
 // to an asynchronous standby, their changes are written again.
 func (s *Store) reread(ctx context.Context, id sharding.ShardID, sh *shard, epoch actor.Epoch) error {
 	known, last, same := sh.ids, sh.last, sh.epoch == epoch

@@ -16,7 +16,7 @@ import (
 const relaunchDefault = 2 * time.Second
 
 // Clustered makes the program of a node that is a member of a cluster. It is an option of
-// [World.Node]. A process that is out of its cluster for good exits, and is restarted
+// [World.Node]. A process that has left its cluster permanently exits, and is restarted
 // after the node's [Relaunch], by default 2 s.
 type Clustered struct {
 	// Seeds are the names of the nodes to join through, the same for all.

@@ -265,7 +265,7 @@ func TestTheMembershipOracleSeesWhatIsWrong(t *testing.T) {
 	w := &witness{latest: map[membership.Node]membership.Status{one: membership.Down}, gone: map[membership.Node]bool{}}
 	view := membership.ViewOf(membership.State{Created: 5}, two)
 	require.NoError(t, m.statuses(w, view))
-	require.True(t, w.gone[one], "a missing member is gone for good")
+	require.True(t, w.gone[one], "a missing member is permanently gone")
 	w.begun, w.view = true, membership.ViewOf(membership.State{Created: 4}, two)
 	require.ErrorContains(t, m.oneCluster(w, view), "MB-9")
 

@@ -178,7 +178,7 @@ func (c *Core) Seal(why error) (last bool) {
 	return c.closed == nil
 }
 
-// End says that this node is no member any more, for good. Operations that need other nodes fail with why.
+// End says that the membership of this node has ended permanently. Operations that need other nodes fail with why.
 // So do all changes, unless the node was the last one and has left in order.
 func (c *Core) End(now time.Time, why error) (out Output) {
 	if c.ended = cmp.Or(c.ended, why); !c.sealed || c.closed != nil {

@@ -29,7 +29,7 @@ const (
 	kinds
 )
 
-// Fault is the present fault of a component.
+// Fault is the current fault of a component.
 type Fault struct {
 	Name, Reason string
 	expires      time.Time // zero: never
@@ -38,7 +38,7 @@ type Fault struct {
 // faultsMax limits the faults of one kind. Further faults aren't recorded.
 const faultsMax = 1000
 
-// Board has the present faults of a system. It is safe for concurrent use.
+// Board has the current faults of a system. It is safe for concurrent use.
 type Board struct {
 	clock actor.Clock
 
@@ -81,7 +81,7 @@ func (b *Board) SetUntil(kind Kind, name string, err error, expires time.Time) {
 	}
 }
 
-// Faults returns the present faults of a kind, sorted by name.
+// Faults returns the current faults of a kind, sorted by name.
 func (b *Board) Faults(kind Kind) []Fault {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -31,7 +31,7 @@ type Saga struct {
 	ID           string    `json:"id"`
 	Status       string    `json:"status"` // that of package saga, SagaDeleted or SagaUnreadable
 	Step         string    `json:"step,omitempty"`
-	Failures     int       `json:"failures,omitempty"` // of the present step
+	Failures     int       `json:"failures,omitempty"` // of the current step
 	Error        string    `json:"error,omitempty"`
 	Incompatible bool      `json:"incompatible,omitempty"`
 	Cause        string    `json:"cause,omitempty"` // of the compensation

@@ -238,7 +238,7 @@ type Stats struct {
 	Refused                        [refusals]uint64 // requests, by Refusal
 }
 
-// Stats returns the present figures.
+// Stats returns the current figures.
 func (p *Port) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()

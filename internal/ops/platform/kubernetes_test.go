@@ -50,7 +50,7 @@ func TestKubernetesRetriesTemporaryFailures(t *testing.T) {
 		{"throttled", "2", 429, 2, 4 * time.Second, 5 * time.Second, ""},
 		{"throttled until a date", "Sat, 01 Jan 2000 00:00:03 GMT", 429, 1, 3 * time.Second, 4 * time.Second, ""},
 		{"restarting", "soon", 503, 4, 300 * time.Millisecond, time.Second, ""},
-		{"down for good", "", 500, 1000, 9 * time.Second, 10 * time.Second, "500 Internal Server Error"},
+		{"down permanently", "", 500, 1000, 9 * time.Second, 10 * time.Second, "500 Internal Server Error"},
 		{"throttled beyond the deadline", "11", 429, 1, 0, 0, "429 Too Many Requests"},
 		{"throttled for ages", "99999999999999999999", 429, 1, 0, 0, "429 Too Many Requests"},
 		{"forbidden", "1", 403, 1, 0, 0, "403 Forbidden"},

@@ -23,11 +23,11 @@ type Association struct {
 	lim  Limits
 	rand *rand.Rand // spreads the waits between attempts; nil: they aren't spread
 
-	peer            proto.Identity // the present incarnation; UID 0: unknown
+	peer            proto.Identity // the current incarnation; UID 0: unknown
 	gone            []uint64       // newest last
 	pendingInbounds []pendingInbound
 	suspect         uint64 // an incarnation, other than the known one, that messages refer to; 0: none
-	doubted         bool   // the present incarnation is asked whether it is still there
+	doubted         bool   // the current incarnation is asked whether it is still there
 
 	lanes []lane // by proto.LaneID: the fixed ones and Limits.Lanes ordinary ones
 
@@ -96,10 +96,10 @@ func (a *Association) Effects() []Effect {
 
 func (a *Association) emit(e Effect) { a.effects = append(a.effects, e) }
 
-// Peer returns the present incarnation; its UID is 0 if that is unknown.
+// Peer returns the current incarnation; its UID is 0 if that is unknown.
 func (a *Association) Peer() proto.Identity { return a.peer }
 
-// Gone returns the incarnations that are gone for good. The caller must not change the slice.
+// Gone returns the incarnations that are permanently gone. The caller must not change the slice.
 func (a *Association) Gone() []uint64 { return a.gone }
 
 func (a *Association) isGone(uid uint64) bool { return slices.Contains(a.gone, uid) }
@@ -218,8 +218,8 @@ func (a *Association) learn(now time.Time, peer proto.Identity) {
 	}
 }
 
-// Quarantine ends an incarnation for good, because the user or the cluster demands it.
-// uid 0 means the present one.
+// Quarantine ends an incarnation permanently, because the user or the cluster demands it.
+// uid 0 means the current one.
 func (a *Association) Quarantine(now time.Time, uid uint64) {
 	if uid == 0 {
 		uid = a.peer.UID
@@ -230,7 +230,7 @@ func (a *Association) Quarantine(now time.Time, uid uint64) {
 	a.endIncarnation(now, uid, Quarantined)
 }
 
-// endIncarnation ends everything with an incarnation, for good.
+// endIncarnation permanently ends all communication with an incarnation.
 func (a *Association) endIncarnation(now time.Time, uid uint64, why Reason) {
 	a.Used(now)
 	again := a.isGone(uid)

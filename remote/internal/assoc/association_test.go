@@ -231,11 +231,11 @@ func TestAssociation(t *testing.T) {
 			"knock 3 6 => dial probe", "after 5s => close probe; refuse 3 code 5"),
 		"a dialed stream shows the new incarnation": append(known[:2:2],
 			"demand ordinary => dial ordinary", "up ordinary 8 => close control; gone 7: replaced by a new incarnation; peer 8; open ordinary to 8"),
-		"quarantine is for good, and per uid": append(known[:2:2],
+		"quarantine is permanent, and per uid": append(known[:2:2],
 			"quarantine 7 => close control; gone 7: declared dead", "quarantine 7 =>", "knock 2 7 => refuse 2 code 4",
 			"demand control => dial control", "up control 7 => close control; drop control: quarantined", "after 999ms =>", "after 1ms => close control",
 			"send 7 => gone 7: replaced by a new incarnation", "knock 3 8 => welcome 3; peer 8", "send 8 => dial control"),
-		"quarantine of uid 0 means the present incarnation": append(known[:2:2], "quarantine 0 => close control; gone 7: declared dead"),
+		"quarantine of uid 0 means the current incarnation": append(known[:2:2], "quarantine 0 => close control; gone 7: declared dead"),
 		"quarantine of an incarnation never met": {
 			"quarantine 9 => gone 9: declared dead", "knock 1 9 => refuse 1 code 4", "knock 2 7 => welcome 2; peer 7",
 		},
@@ -491,7 +491,7 @@ func TestAssociationSurvivesAnything(t *testing.T) {
 				gone[u] = true
 			}
 			for u := range gone {
-				require.True(t, s.a.isGone(u), "seed %d: gone is for good", seed)
+				require.True(t, s.a.isGone(u), "seed %d: gone is permanent", seed)
 			}
 			require.False(t, s.a.peer.UID != 0 && s.a.isGone(s.a.peer.UID), "seed %d: %s", seed, line)
 			require.LessOrEqual(t, len(s.a.out.kept), 5)

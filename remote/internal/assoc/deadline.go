@@ -11,8 +11,8 @@ type ShellState struct {
 	Wanted     [proto.LaneMax]bool   // messages wait on the lane
 	Unused     [proto.LaneMax]bool   // the lane was closed because nothing was sent since the last check
 	Sent       [proto.LaneMax]uint64 // messages ever sent on the lane
-	KnownAlive bool                  // the present incarnation is known to be alive, although it isn't used
-	Watched    bool                  // an actor here watches an actor of the present incarnation
+	KnownAlive bool                  // the current incarnation is known to be alive, although it isn't used
+	Watched    bool                  // an actor here watches an actor of the current incarnation
 }
 
 // laneDeadlines and deadlines list everything that an association does by the clock, in

@@ -1,5 +1,5 @@
 // Package assoc is the association of this node with one other address, as a value: which
-// incarnation lives there, which ones are gone for good, the state of the lanes to it, and the
+// incarnation lives there, which ones are permanently gone, the state of the lanes to it, and the
 // acknowledged stream of system messages.
 //
 // # Guarantees

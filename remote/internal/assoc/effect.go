@@ -65,7 +65,7 @@ type (
 	}
 	// Met reports which incarnation is at the address.
 	Met struct{ Peer proto.Identity }
-	// Ended reports that an incarnation is gone for good.
+	// Ended reports that an incarnation is permanently gone.
 	Ended struct {
 		UID   uint64 // 0: one that has never answered
 		Why   Reason

@@ -30,7 +30,7 @@ func (a *Association) Phi(now time.Time) float64 {
 	return a.watch.phi.Phi(now)
 }
 
-// startHeartbeat begins to check the heartbeat of the present incarnation.
+// startHeartbeat begins to check the heartbeat of the current incarnation.
 func (a *Association) startHeartbeat(now time.Time) {
 	if a.watch.on {
 		return

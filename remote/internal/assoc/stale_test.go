@@ -24,7 +24,7 @@ type staleWorld struct {
 	uids      []uint64
 	gone      map[uint64]bool
 	delivered map[uint64]uint64 // by incarnation: the last number
-	kept      int               // messages to the present one that it has not acknowledged
+	kept      int               // messages to the current one that it has not acknowledged
 	sent      uint64            // numbers given to it
 	acked     uint64            // by it
 }
@@ -54,7 +54,7 @@ func (w *staleWorld) arrive() {
 	require.Equal(w.t, uid, w.a.peer.UID)
 }
 
-// anyone returns an incarnation, often the present one.
+// anyone returns an incarnation, often the current one.
 func (w *staleWorld) anyone() uint64 {
 	if w.r.IntN(2) == 0 && w.present != 0 {
 		return w.present

@@ -179,7 +179,7 @@ func (a *Association) resendAt() time.Time {
 
 func (a *Association) resend(now time.Time, _ ShellState) { a.write(a.out.due(now, a.lim.Window)) }
 
-// giveUpAt is when the present incarnation has left messages unacknowledged for too long.
+// giveUpAt is when the current incarnation has left messages unacknowledged for too long.
 func (a *Association) giveUpAt() time.Time {
 	if len(a.out.kept) == 0 {
 		return time.Time{}

@@ -145,7 +145,7 @@ func (f *Splitter) complete(each func([]byte) error) error {
 	f.count++
 	err := each(frame)
 	if cap(f.partial) > partialKept {
-		f.partial = nil // one large frame must not hold its memory for good
+		f.partial = nil // one large frame must not hold its memory forever
 	}
 	return err
 }

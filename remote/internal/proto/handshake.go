@@ -55,7 +55,7 @@ const (
 	RefusedVersion RefusalCode = 1  // no version in common
 	RefusedAddress RefusalCode = 2  // the hello was for another address
 	RefusedCluster RefusalCode = 3  // the hello was from another cluster
-	RefusedGone    RefusalCode = 4  // the dialer's incarnation has been declared gone here, for good
+	RefusedGone    RefusalCode = 4  // the dialer's incarnation has been declared gone here permanently
 	RefusedStale   RefusalCode = 5  // another incarnation answers at the dialer's address
 	RefusedBusy    RefusalCode = 6  // too many peers or connections
 	RefusedClosing RefusalCode = 7  // the acceptor is stopping

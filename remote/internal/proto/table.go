@@ -159,7 +159,7 @@ func validKey(kind int, key string) bool {
 type Tally struct {
 	max    int // entries of a kind
 	counts [TableKinds]map[string]int
-	Used   [TableKinds][]int // by index of the present table
+	Used   [TableKinds][]int // by index of the current table
 	keys   [TableKinds][]string
 	seen   int
 	period int
@@ -247,7 +247,7 @@ func halved(counts map[string]int) map[string]int {
 	return counts
 }
 
-// Adopt makes keys the present table, whose uses are counted in Used.
+// Adopt makes keys the current table, whose uses are counted in Used.
 func (t *Tally) Adopt(keys [TableKinds][]string) {
 	t.keys = keys
 	for kind := range keys {

@@ -37,7 +37,7 @@ type Lane struct {
 	messages uint64   // put since the start
 	puts     uint64   // frames put since the start
 	lastPuts uint64   // puts at the last CloseUnused
-	pings    uint64   // put for the present stream
+	pings    uint64   // put for the current stream
 	table    *proto.NameTable
 	adopted  []*proto.NameTable // tables that pending changes to, in order
 	waiters  backpressure.Waiters

@@ -8,7 +8,7 @@ import (
 // Queue is what the association with a node needs of each of its queues. All methods are safe for
 // concurrent use. Frames are returned without their length.
 type Queue interface {
-	// Write appends a frame of the protocol itself, which is for the present connection
+	// Write appends a frame of the protocol itself, which is for the current connection
 	// only. It returns false if the queue is full.
 	Write(frame []byte) bool
 	// Open attaches a stream to peer, which takes messages in form f. It returns messages

@@ -26,7 +26,7 @@ type tenant struct {
 	leases            Leases
 	acting, formerly  uint64 // the sessions during which the coordinator and the zombie may act
 
-	apart bool      // cut off from all others for good
+	apart bool      // cut off from all others permanently
 	wake  time.Time // frozen until then
 }
 
@@ -167,7 +167,7 @@ func (s *sim) look(n *simNode) func() func() {
 	}
 }
 
-// part cuts a node off for good, and perhaps freezes it for a while. The others declare it dead.
+// part cuts a node off permanently, and perhaps freezes it for a while. The others declare it dead.
 // It declares them dead too, and goes on alone in a cluster of its own.
 func (s *sim) part(n *simNode) {
 	if n.going {

@@ -34,7 +34,7 @@ const (
 	unknown mode = iota // holds them: the region doesn't know where the shard is
 	held                // holds them: the shard is being handed over
 	open
-	closed // drops them, for good
+	closed // drops them permanently
 )
 
 // place is what a region knows about a shard. It is small because there may be very many.
@@ -66,7 +66,7 @@ type Region struct {
 	// second instance.
 	revoked map[uint32]actor.Epoch
 
-	session uint64 // number of the present lease; 0: none
+	session uint64 // number of the current lease; 0: none
 
 	mismatch             bool // the other regions have another number of shards
 	draining             bool // gives up its shards while its node stays

@@ -131,7 +131,7 @@ func (sh *shard) endBackoff(ctx *actor.Context, id string) {
 	}
 }
 
-// halted answers the halts of an entity that has stopped for good. The messages that wait for it go
+// halted answers the halts of an entity that has stopped permanently. The messages that wait for it go
 // to whatever the factory makes in its place.
 func (sh *shard) halted(id string, waiting []Message, halts []actor.PID) {
 	if len(halts) == 0 {

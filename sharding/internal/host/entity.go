@@ -111,7 +111,7 @@ type record struct {
 
 // rareFields are the fields of a record that most entities never need.
 type rareFields struct {
-	halts []actor.PID    // senders of Halt, which wait for the entity to stop for good
+	halts []actor.PID    // senders of Halt, which wait for the entity to stop permanently
 	room  lifecycle.Room // of the latest incarnation, if its mailbox blocks senders
 
 	senders backpressure.Waiters // for room in buffered
@@ -145,7 +145,7 @@ func (r *record) rareFields() *rareFields {
 	return r.rare
 }
 
-// isHalted reports whether somebody waits for the entity to stop for good.
+// isHalted reports whether somebody waits for the entity to stop permanently.
 func (r *record) isHalted() bool { return r.rare != nil && len(r.rare.halts) > 0 }
 
 // records has the records of a shard.

@@ -115,7 +115,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	return nil
 }
 
-// halt stops an entity for good and then answers.
+// halt stops an entity permanently and then answers.
 func (s *entitySet) halt(m Message) {
 	r := s.records.get(m.ID)
 	if r == nil {

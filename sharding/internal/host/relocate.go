@@ -130,7 +130,7 @@ func (a *adoption) update(ctx context.Context, s Store, shard int, add, remove [
 // searchPending stands among the numbers of shards while the search of a store that had none isn't over.
 const searchPending = "unknown"
 
-// run records the present number of shards, empties the shards above it, and then removes the former
+// run records the current number of shards, empties the shards above it, and then removes the former
 // numbers. It returns how many entities it has moved.
 func (a *adoption) run(ctx context.Context) (moved int, _ error) {
 	present := strconv.Itoa(a.settings.Shards)
@@ -156,7 +156,7 @@ func (a *adoption) run(ctx context.Context) (moved int, _ error) {
 	return a.moved, a.update(ctx, a.settings.ShardCounts, 0, nil, former)
 }
 
-// emptyAll empties the shards between the present number and the largest of the former ones. An entity
+// emptyAll empties the shards between the current number and the largest of the former ones. An entity
 // that doesn't start holds up no others.
 func (a *adoption) emptyAll(ctx context.Context, former []string) (unfinished error) {
 	end, searching := 0, slices.Contains(former, searchPending)

@@ -69,7 +69,7 @@ func (t *Table) open(r *route, target actor.PID) {
 	}
 }
 
-// Close drops all messages for a shard, for good.
+// Close drops all messages for a shard permanently.
 func (t *Table) Close(shard uint32) { t.close(&t.routes[shard]) }
 
 func (t *Table) close(r *route) {

@@ -19,7 +19,7 @@ type (
 	Wake struct{}
 	// Woken answers a Wake.
 	Woken struct{ ID string }
-	// Halt stops an entity for good. Later messages go to whatever the factory makes in its place.
+	// Halt stops an entity permanently. Later messages go to whatever the factory makes in its place.
 	Halt struct{}
 	// Halted answers a Halt once the entity no longer runs.
 	Halted struct{ ID string }
