@@ -85,9 +85,9 @@ func (p *zoneProxy) enter() *entrance {
 		return nil
 	}
 	if former := p.current; former == nil || former.Node != n {
-		p.current = &entrance{Target: crossing.Target{Zone: p.cfg.Zone, Node: n, Path: "/system/" + managerName(p.cfg.Name), Role: p.cfg.Role}}
-		if former != nil {
-			crossing.Follow(p.cluster.System(), former.Target, p.current.Target, &former.sending, flush{})
+		next := crossing.Target{Zone: p.cfg.Zone, Node: n, Path: "/system/" + managerName(p.cfg.Name), Role: p.cfg.Role}
+		if former == nil || crossing.Follow(p.cluster.System(), former.Target, next, &former.sending, flush{}) {
+			p.current = &entrance{Target: next}
 		}
 	}
 	p.current.sending.Add(1)

@@ -236,7 +236,7 @@ func (c *channel) advance() {
 	next := c.queue[0].msg
 	c.mu.Unlock()
 	switch {
-	case c.holds.Load() > 0:
+	case suits && c.holds.Load() > 0: // a route is opened first, so that a leaving entrance waits for this node
 		c.after(checkEvery)
 	case suits && c.window.Load() < windowMax:
 		c.flush(open)

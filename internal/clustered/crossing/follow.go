@@ -9,37 +9,50 @@ import (
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
-// Follow keeps the order of messages when their entrance changes. Messages to next wait until former has answered the
-// request flush, or is removed or unreachable, for at most two minutes. The request is sent once sending is 0, which is
-// the number of calls that still send to former. Follow doesn't block, and sends nothing on the caller's goroutine.
-func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush any) {
+// Follow keeps the order of messages when their entrance changes: messages to next wait for [Flushed]. While the messages
+// to former wait in that way, Follow returns false, and the caller keeps former: two entrances must not wait for each other.
+func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush any) (changed bool) {
 	l, err := linksOf(sys)
 	if err != nil || next.Zone == l.State().Zone() || !l.isReachable(former) {
-		return
+		return true
+	}
+	if l.channelTo(former).holds.Load() > 0 {
+		return false
 	}
 	held := l.channelTo(next)
 	held.holds.Add(1)
-	var over actor.Latch
-	answer := sys.Promise(backpressure.TransitMax, func(any, error) {
-		held.holds.Add(-1)
-		over.Open()
-	})
-	var check func(sent bool)
-	check = func(sent bool) {
+	Flushed(sys, former, sending, flush).Notify(func() { held.holds.Add(-1) })
+	return true
+}
+
+// Flushed returns a latch that opens when an entrance has answered the request flush, or is removed or unreachable, or after
+// two minutes. The request is sent once sending is 0, which is the number of calls that still send to the entrance.
+// Flushed doesn't block, and sends nothing on the caller's goroutine.
+func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush any) *actor.Latch {
+	l, err := linksOf(sys)
+	over := &actor.Latch{}
+	answer := sys.Promise(backpressure.TransitMax, func(any, error) { over.Open() })
+	var send, check func()
+	send = func() {
 		if over.IsOpen() {
 			return
 		}
-		if l.closed.Load() || !l.isReachable(former) {
-			answer.Fail(actor.ErrStopped)
-			return
+		if sending.Load() > 0 {
+			sys.Clock().AfterFunc(checkEvery, send)
+		} else if retry, _ := actor.TellOrRetry(Ref(sys, entrance), flush, answer.PID(), true); retry != nil { // a drop fails the promise
+			retry.Notify(func() { sys.Clock().AfterFunc(0, send) })
 		}
-		if !sent && sending.Load() == 0 {
-			retry, _ := actor.TellOrRetry(Ref(sys, former), flush, answer.PID(), true) // a drop fails the promise
-			sent = retry == nil
-		}
-		sys.Clock().AfterFunc(checkEvery, func() { check(sent) })
 	}
-	sys.Clock().AfterFunc(0, func() { check(false) })
+	check = func() {
+		if err != nil || l.closed.Load() || !l.isReachable(entrance) {
+			answer.Fail(actor.ErrStopped)
+		} else if !over.IsOpen() {
+			sys.Clock().AfterFunc(checkEvery, check)
+		}
+	}
+	sys.Clock().AfterFunc(0, send)
+	sys.Clock().AfterFunc(checkEvery, check)
+	return over
 }
 
 // isReachable reports whether the node of a target is a member that its own zone can reach.
