@@ -26,7 +26,7 @@ type Statuses map[error]int
 //   - 400 for an invalid entity id, and 413 for a message that is too large;
 //   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status rules the call out;
 //   - 503 if the same request may succeed later: after a timeout, overload, a failure of a node or of
-//     a database. The request may have had its effect nevertheless, unless [NotDone] reports otherwise;
+//     a database. The status is the same for a write whose outcome is unknown: only [NotDone] proves that a request had no effect;
 //   - 500 for all other errors.
 func (s Statuses) Of(err error) int {
 	status, _ := s.classify(err)

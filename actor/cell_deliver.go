@@ -105,7 +105,7 @@ func (c *cell) limits(size int64) limits {
 	return limits{most: c.spec.mailboxMax, account: c.sys.account, size: size}
 }
 
-// push appends a message to the mailbox, within the limits that apply to the message.
+// push appends a message within the limits that apply to it. A full mailbox, or one short of memory (MailboxBytes), may shed a message.
 func (c *cell) push(env envelope, size int64) error {
 	if d := c.mailbox.special; d != nil && d.Overflow == DropOldest && c.admissionOf(env) == noLimit {
 		return c.pushUnlimited(env, size) // where it can't be evicted

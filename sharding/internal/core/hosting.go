@@ -93,6 +93,7 @@ func (r *Region) host(g Grant) {
 	r.open(g.Shard, r.Self)
 }
 
+// beginHandOff has the messages of the shards held (buffered) during a hand-off, and tells their owner that the last message was sent.
 func (r *Region) beginHandOff(m BeginHandOff) {
 	for _, s := range m.Shards {
 		if r.valid(s) {
