@@ -18,7 +18,6 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
-// web is the HTTP side of a node.
 type web struct {
 	handler   http.Handler // nil: setup hasn't called Serve
 	port      *httpserver.Port
@@ -65,7 +64,6 @@ func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server
 	return nil
 }
 
-// portName is the label of the port in metrics.
 const portName = "service"
 
 func (n *Node) newPort() *httpserver.Port {

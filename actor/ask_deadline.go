@@ -96,7 +96,6 @@ type askExpiry struct {
 	timer Timer // of this ask alone; may be nil
 }
 
-// stop ends the registration.
 func (e askExpiry) stop() {
 	l := &e.reply.sys.askLimits
 	l.mu.Lock()

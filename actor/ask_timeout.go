@@ -26,7 +26,6 @@ func (e *timeoutError) Error() string {
 	return fmt.Sprintf("%s (%v)", text, context.DeadlineExceeded)
 }
 
-// Unwrap returns all errors that a timeout matches.
 func (e *timeoutError) Unwrap() []error {
 	all := []error{ErrTimeout, context.DeadlineExceeded}
 	if e.cause != nil {

@@ -146,7 +146,6 @@ func (c *cell) label() string {
 // children returns the family, which is nil until the first child is spawned.
 func (c *cell) children() *family { return c.family.Load() }
 
-// ownFamily returns the family, and creates it if necessary.
 func (c *cell) ownFamily() *family {
 	if f := c.family.Load(); f != nil {
 		return f
@@ -171,7 +170,6 @@ func (c *cell) behaviours(stack []func(*Context)) {
 	}
 }
 
-// path returns the absolute path.
 func (c *cell) path() string {
 	var room [128]byte
 	return string(c.appendPath(room[:0]))

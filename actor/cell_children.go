@@ -143,7 +143,6 @@ func (f *family) empty() bool {
 	return f.size == 0
 }
 
-// close refuses further children.
 func (f *family) close() {
 	if f != nil {
 		f.mu.Lock()
@@ -152,7 +151,6 @@ func (f *family) close() {
 	}
 }
 
-// get returns the child with the label.
 func (f *family) get(label string) *cell {
 	if f == nil {
 		return nil
@@ -169,7 +167,6 @@ func (f *family) get(label string) *cell {
 	return f.byName(label)
 }
 
-// all returns the children, oldest first.
 func (f *family) all() []*cell {
 	if f == nil {
 		return nil

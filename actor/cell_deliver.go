@@ -100,7 +100,6 @@ func (c *cell) accept(env envelope, size int64, w *worker) error {
 	return err
 }
 
-// limits returns the limits of the mailbox for a message of the given size.
 func (c *cell) limits(size int64) limits {
 	return limits{most: c.spec.mailboxMax, account: c.sys.account, size: size}
 }

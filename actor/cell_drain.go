@@ -124,7 +124,6 @@ func (c *cell) acceptWork(k *continuation) {
 // doneMarker is the lifecycle.Marker of a cell.
 type doneMarker struct{ c *cell }
 
-// MarkDone implements lifecycle.Marker.
 func (m doneMarker) MarkDone() { m.c.extras().done = true }
 
 // unmarkDone takes back MarkDone if env comes from outside of the actor and its children.

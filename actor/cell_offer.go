@@ -86,7 +86,6 @@ func (c *cell) blocksSenders() bool {
 // mailboxRoom is the lifecycle.Room of a cell that blocks senders.
 type mailboxRoom struct{ c *cell }
 
-// IsFull implements lifecycle.Room.
 func (r mailboxRoom) IsFull() bool {
 	q := r.c.mailbox.special
 	q.mu.Lock()
@@ -94,7 +93,6 @@ func (r mailboxRoom) IsFull() bool {
 	return !q.closed && q.Max > 0 && len(q.ranked)+len(q.front) >= q.Max
 }
 
-// Admit implements lifecycle.Room.
 func (r mailboxRoom) Admit(all bool) {
 	q := r.c.mailbox.special
 	q.mu.Lock()
@@ -102,7 +100,6 @@ func (r mailboxRoom) Admit(all bool) {
 	q.admitting = all
 }
 
-// Await implements lifecycle.Room.
 func (r mailboxRoom) Await(since time.Time) bool {
 	return r.c.awaitRoom(since.Add(r.c.mailbox.special.Wait), false, nil)
 }

@@ -107,7 +107,6 @@ func (c *cell) allForOneGroup() *group {
 	return nil
 }
 
-// members returns the children of the group, oldest first.
 func (g *group) members() (all []*cell) {
 	for _, m := range g.cell.children().all() {
 		if m.spec.group == g {

@@ -23,12 +23,10 @@ type Timer interface {
 // realClock is the machine's clock.
 type realClock struct{}
 
-// Now returns time.Now.
 func (realClock) Now() time.Time { return time.Now() }
 
 // MonotonicUntil returns time.Until, which reads one of the two clocks that time.Now reads. Package
 // remote calls it for each ask.
 func (realClock) MonotonicUntil(t time.Time) time.Duration { return time.Until(t) }
 
-// AfterFunc calls time.AfterFunc.
 func (realClock) AfterFunc(d time.Duration, f func()) Timer { return time.AfterFunc(d, f) }

@@ -93,7 +93,6 @@ func (c *Context) Unstash(n int) {
 	}
 }
 
-// takeOldestStashed removes n messages from the stash.
 func (c *cell) takeOldestStashed(n int) []envelope {
 	oldest := slices.Clone(c.x.stash[:n])
 	c.x.stash = slices.Delete(c.x.stash, 0, n)
@@ -109,7 +108,6 @@ func (c *cell) unstash(envs []envelope) {
 	c.mailbox.prepend(envs, c.sys)
 }
 
-// takeFront removes n unstashed messages from the front of the mailbox.
 func (c *cell) takeFront(n int) []envelope {
 	front := make([]envelope, n)
 	for i := range front {
@@ -236,7 +234,6 @@ func (c *cell) saved() any {
 // endMessage forgets what belongs to the message that has been handled.
 func (x *extras) endMessage() { x.origin, x.stashedAt = nil, notStashed }
 
-// takeStash empties the stash and returns its messages.
 func (c *cell) takeStash() (all []envelope) {
 	if c.x != nil && len(c.x.stash) > 0 {
 		all, c.x.stash = c.x.stash, nil

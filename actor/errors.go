@@ -81,7 +81,6 @@ func (e *ReplyTypeError) Error() string {
 	return fmt.Sprintf("reply is a %T, not a %s", e.Got, e.Want)
 }
 
-// noAnswer is the type of [ErrTimeout].
 type noAnswer struct{}
 
 func (noAnswer) Error() string { return "no answer in time" }

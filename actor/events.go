@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 )
 
-// eventStream knows the subscribers of each event type.
 type eventStream struct {
 	process             // watches the subscribers
 	any     atomic.Bool // set by the first subscription, never reset

@@ -18,7 +18,6 @@ type FailureRecord struct {
 
 const failuresKept = 128
 
-// failureLog keeps the latest failures.
 type failureLog struct {
 	mu      sync.Mutex
 	records []FailureRecord

@@ -155,7 +155,6 @@ func (s *System) observe(to *process, env envelope) (envelope, error) {
 	return env, nil
 }
 
-// observeBirth lets the observer replace the factory of a child.
 func (c *cell) observeBirth(child *cell) {
 	o := c.sys.observer
 	if o == nil {
@@ -169,7 +168,6 @@ func (c *cell) observeBirth(child *cell) {
 	}
 }
 
-// observeHandling informs the observer that the cell is about to handle a message.
 func (c *cell) observeHandling(env envelope, own bool) {
 	if c.sys.observer == nil || isDrain(env.msg) {
 		return
@@ -205,7 +203,6 @@ func (c *cell) dropBecause(env envelope, reason DropReason, cause error) {
 // [Inspect] shows the inner actor.
 type wrapper interface {
 	Actor
-	// Wrapped returns the inner actor.
 	Wrapped() Actor
 }
 

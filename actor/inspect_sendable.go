@@ -37,7 +37,6 @@ type replyRoute struct{ from, to *process }
 // hide the replies that are under way.
 const sendableRoutesMax = 1 << 14
 
-// checkSendable turns the check on if the observer asks for it.
 func (s *System) checkSendable() {
 	if s.observer == nil || s.observer.Unsendable == nil {
 		return
@@ -148,7 +147,6 @@ type watchedError struct {
 	component string
 }
 
-// Unwrap returns the original error.
 func (e *watchedError) Unwrap() error { return e.error }
 
 // Is reports a target that only the original error matches. The match itself is left to Unwrap.

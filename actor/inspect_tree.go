@@ -98,7 +98,6 @@ type Inspection struct {
 	State any
 }
 
-// inspection is a request for an Inspection.
 type inspection struct {
 	over Latch
 	got  *Inspection

@@ -12,7 +12,6 @@ type Intercept func(ctx *Context, msg any, next func(msg any))
 
 func (i Intercept) applySpawn(o *options) { o.intercept = append(o.intercept, i) }
 
-// intercepted is an actor with interceptors.
 type intercepted struct {
 	Actor
 	receive func(*Context)

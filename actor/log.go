@@ -18,7 +18,6 @@ import (
 	"github.com/rs/zerolog"
 )
 
-// stackField is the log field that holds the stack of a panic.
 const stackField = "stack"
 
 // checkLogger reports an error if Config.Logger has an unsupported type or is a nil
@@ -36,7 +35,6 @@ func checkLogger(l any) error {
 	return fmt.Errorf("Config.Logger is a %T: must be a *slog.Logger, a *zerolog.Logger or a zerolog.Logger", l)
 }
 
-// checkLogLevels reports what is wrong with Config.LogLevels.
 func checkLogLevels(levels map[string]zerolog.Level) error {
 	if len(levels) > logLevelsMax {
 		return fmt.Errorf("Config.LogLevels has %d paths; %d may have a level", len(levels), logLevelsMax)
@@ -143,7 +141,6 @@ func writeStack(fields map[string]any, line *bytes.Buffer) error {
 // no fractions of a second unless a process-wide setting is changed.
 type stamp struct{ clock Clock }
 
-// Run adds the time to a line.
 func (s stamp) Run(e *zerolog.Event, _ zerolog.Level, _ string) {
 	e.Str(zerolog.TimestampFieldName, s.clock.Now().Format(time.RFC3339Nano))
 }
@@ -151,7 +148,6 @@ func (s stamp) Run(e *zerolog.Event, _ zerolog.Level, _ string) {
 // traceField adds a trace to each line. As a hook, it costs little if no line is written.
 type traceField Trace
 
-// Run adds the trace to a line.
 func (t traceField) Run(e *zerolog.Event, _ zerolog.Level, _ string) { e.Str("trace", string(t)) }
 
 // slogWriter forwards the lines of a zerolog.Logger to a log/slog handler.

@@ -124,7 +124,6 @@ type actorLog struct {
 	from tappedLogger // to add hooks
 }
 
-// logOf makes the logger of an actor.
 func (s *System) logOf(now *levels, path string) *actorLog {
 	from := now.from
 	if level, ok := now.of(path); ok {

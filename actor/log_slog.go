@@ -35,7 +35,6 @@ type slogSink struct {
 	trace Trace
 }
 
-// Enabled implements slogbridge.Sink.
 func (s slogSink) Enabled(ctx context.Context, level slog.Level) bool {
 	l := &s.sys.logging
 	if least, set := l.now.Load().of(s.path); set {

@@ -43,7 +43,6 @@ func (s *stacks) due(place panicPlace, now time.Time) bool {
 	return true
 }
 
-// placeOf returns the place where the actor panicked with p.
 func placeOf(actor any, p *PanicError) panicPlace {
 	return panicPlace{fmt.Sprintf("%T", actor), p.pc}
 }

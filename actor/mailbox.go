@@ -108,7 +108,6 @@ func (m *mailbox) settle(receptive bool, handled uint32) bool {
 	}
 }
 
-// count adds to the number of handled messages.
 func (m *mailbox) count(handled uint32) {
 	if handled > 0 {
 		m.state.Add(uint64(handled) << flagBits)
@@ -456,5 +455,4 @@ func (m *mailbox) close() []envelope {
 	return rest
 }
 
-// isClosed reports whether the mailbox refuses all messages.
 func (m *mailbox) isClosed() bool { return m.state.Load()&shut != 0 }

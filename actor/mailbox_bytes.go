@@ -18,7 +18,6 @@ var errOverBudget error = overBudget{fmt.Errorf("%w: the receiver holds its shar
 // overBudget is a full mailbox that also matches [ErrOverloaded].
 type overBudget struct{ error }
 
-// Unwrap returns both errors.
 func (e overBudget) Unwrap() []error { return []error{e.error, ErrOverloaded} }
 
 // MailboxBytes returns how many bytes are waiting in all mailboxes, stashes and buffers, as estimated for

@@ -114,7 +114,6 @@ type unranked struct {
 	since time.Time
 }
 
-// endsActor reports whether a message tells the actor to end.
 func endsActor(msg any) bool {
 	switch untraced(msg).(type) {
 	case PoisonPill, Kill, lifecycle.Drain:
@@ -144,7 +143,6 @@ func (h *rankedHeap) push(r ranked) {
 
 func (h *rankedHeap) pop() ranked { return h.remove(0) }
 
-// remove removes and returns the message at index i.
 func (h *rankedHeap) remove(i int) ranked {
 	all, last := *h, len(*h)-1
 	r := all[i]

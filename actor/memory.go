@@ -21,7 +21,6 @@ type Memory interface {
 	Collect()
 }
 
-// processMemory is the memory of this process.
 type processMemory struct {
 	mu        sync.Mutex
 	meter     *memory.Meter

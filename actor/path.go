@@ -10,8 +10,7 @@ import (
 
 const (
 	// nameMax bounds the length of an actor's name, in bytes.
-	nameMax = 512
-	// selectionMax bounds the length of a path and of a selection.
+	nameMax      = 512
 	selectionMax = 4096
 )
 

@@ -70,7 +70,6 @@ func (h *heldAsks) put(t *remoteTarget) bool {
 	return false
 }
 
-// grow doubles the size of the table.
 func (h *heldAsks) grow(evict func(*remoteTarget)) {
 	old := h.places
 	h.places = make([]*remoteTarget, max(2*len(old), asksFirst))

@@ -53,7 +53,6 @@ type lane struct {
 	idle    bool // the goroutine of a pinned lane is sleeping
 }
 
-// lanes holds the lane of each Dedicated class.
 type lanes struct {
 	mu sync.Mutex
 	m  map[string]*lane

@@ -158,7 +158,6 @@ type stopwatch struct {
 	began time.Time
 }
 
-// timeArrival starts a stopwatch if the next message is to be timed.
 func (c *cell) timeArrival() {
 	if c.mailbox.state.Load()&timed != 0 {
 		c.startStopwatch()

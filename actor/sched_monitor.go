@@ -34,7 +34,6 @@ const (
 	monitorLooks = 1000
 )
 
-// wakeUp wakes the monitor if it is parked.
 func (m *monitor) wakeUp() {
 	if m.parked.CompareAndSwap(true, false) {
 		select {

@@ -27,7 +27,6 @@ func (p *workers) takeOver(q *queue, from *worker, requested bool) {
 	}
 }
 
-// giveBack returns an unneeded spare worker to the pool.
 func (p *workers) giveBack(w *worker) {
 	p.mu.Lock()
 	w.queue = nil

@@ -57,7 +57,6 @@ const (
 	spareMax = monitorBurstMax
 )
 
-// fifo is a queue of cells.
 type fifo struct {
 	cells []*cell
 	head  int
@@ -247,7 +246,6 @@ func (w *worker) loop() {
 	}
 }
 
-// turn runs a cell.
 func (w *worker) turn(c *cell) {
 	w.sends = 0
 	c.worker = w

@@ -121,10 +121,8 @@ func (s Selection) Tell(msg any) {
 	_ = s.DeliverTraced(plain, PID{}, t)
 }
 
-// Deliver implements [Handler].
 func (s Selection) Deliver(msg any, from PID) error { return s.DeliverTraced(msg, from, "") }
 
-// DeliverTraced implements [traceHandler].
 func (s Selection) DeliverTraced(msg any, from PID, t Trace) error {
 	if s.addr != "" {
 		return s.sys.RefAt(s.addr, "/user").TellFrom(WithTrace(selected{pattern: s.pattern, msg: msg}, t), from)
@@ -165,7 +163,6 @@ type selected struct {
 	msg     any
 }
 
-// deliverSelected delivers a message to all matches.
 func (s *System) deliverSelected(m selected, from PID, t Trace) error {
 	env := envelope{msg: WithTrace(m.msg, t), from: from.p}
 	cells := s.matching(m.pattern)
@@ -189,7 +186,6 @@ func (s *System) deliverSelected(m selected, from PID, t Trace) error {
 	return ErrStopped
 }
 
-// matching returns the running cells whose paths match the pattern.
 func (s *System) matching(pattern string) []*cell {
 	level := []*cell{s.root}
 	for _, element := range strings.Split(strings.Trim(pattern, "/"), "/") {

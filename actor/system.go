@@ -264,7 +264,6 @@ func (s *System) Internal() Spawner { return internal{s} }
 
 type internal struct{ s *System }
 
-// System returns the system.
 func (i internal) System() *System { return i.s }
 
 func (i internal) Spawn(name string, factory func() Actor, opts ...SpawnOption) (PID, error) {

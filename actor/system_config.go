@@ -100,7 +100,6 @@ func (c Config) Validate() error {
 	return notNegative(length("Config.AskTimeout", c.AskTimeout), length("Config.StopTimeout", c.StopTimeout), setting{"Config.TurnMax", int64(c.TurnMax)})
 }
 
-// withDefaults returns c with the defaults filled in.
 func (c Config) withDefaults() Config {
 	c.AskTimeout = cmp.Or(c.AskTimeout, 5*time.Second)
 	c.StopTimeout = cmp.Or(c.StopTimeout, 10*time.Second)

@@ -36,7 +36,6 @@ func (s *System) Counts() Counts {
 	}
 }
 
-// lineCounts counts lines of a log by level, from trace to panic.
 type lineCounts [zerolog.PanicLevel - zerolog.TraceLevel + 1]atomic.Uint64
 
 func (l *lineCounts) add(level zerolog.Level) {

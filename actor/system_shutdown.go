@@ -112,7 +112,6 @@ func phaseOrder(cfg map[Phase]PhaseConfig) ([]Phase, error) {
 	return order, nil
 }
 
-// shutdown is the coordinated shutdown of a system.
 type shutdown struct {
 	order []Phase // order and cfg are set when the system starts
 	cfg   map[Phase]PhaseConfig
@@ -137,7 +136,6 @@ type hold struct {
 // holdMax is how long [System.Stop] waits for a hold.
 const holdMax = 30 * time.Second
 
-// stopTask is a task of the coordinated shutdown.
 type stopTask struct {
 	shutdown *shutdown
 	phase    Phase

@@ -21,7 +21,6 @@ type actorTypes struct {
 	counts [typesMax + 1]struct{ created, stopped atomic.Uint64 }
 }
 
-// number returns the number of a type.
 func (t *actorTypes) number(of reflect.Type) uint32 {
 	if n, known := t.numbers.Load(of); known {
 		return n.(uint32)

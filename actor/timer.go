@@ -107,7 +107,6 @@ func (c *Context) CancelTimers() {
 	}
 }
 
-// timers are the pending timers of one actor.
 type timers struct {
 	live    map[*timer]struct{}
 	byKey   map[any]*timer
@@ -226,7 +225,6 @@ func (t *timer) restore(c *cell) bool {
 	return !t.cancelled
 }
 
-// consume implements origin.
 func (t *timer) consume(c *cell) bool {
 	if t.every <= 0 {
 		c.x.timers.forget(t)

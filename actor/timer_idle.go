@@ -72,13 +72,11 @@ func (t *idleTick) tick(c *cell) (envelope, bool) {
 	return envelope{msg: ReceiveTimeout{After: i.after}, from: &c.process}, true
 }
 
-// restore implements origin.
 func (t *idleTick) restore(c *cell) bool {
 	t.stashed = true
 	return c.x.idle.current == t
 }
 
-// consume implements origin.
 func (t *idleTick) consume(c *cell) bool { return c.x.idle.current == t }
 
 // touch records that msg was handled by an actor with a receive timeout.

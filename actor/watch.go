@@ -146,7 +146,6 @@ func (n *terminatedNote) consume(c *cell) bool {
 	return true
 }
 
-// watch starts watching p.
 func (c *cell) watch(p *process, message any) {
 	if p == nil || p == &c.process {
 		return

@@ -26,7 +26,6 @@ func (r Ref[M]) IsWatchable() bool {
 	return !virtual || t.watches != nil || t.behind() != nil
 }
 
-// watches are the watchers of a virtual ref.
 type watches struct {
 	handler watchable
 

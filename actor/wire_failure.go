@@ -38,7 +38,6 @@ func (e *RemoteError) Error() string { return e.Text }
 func (e *RemoteError) Unwrap() []error { return e.causes }
 
 const (
-	// errorTextMax bounds the text of an error on the wire, in bytes.
 	errorTextMax = 4 << 10
 	// factsMax bounds the number of facts about an error that are read.
 	factsMax = 32

@@ -88,12 +88,10 @@ func (i *ActorIdentity) DecodeWire(s codec.Scope, b []byte) error {
 	return r.Done()
 }
 
-// AppendWire appends the pattern and the message.
 func (m selected) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return s.Registry.Append(s, wire.AppendString(b, m.pattern), m.msg)
 }
 
-// DecodeWire reads what AppendWire wrote.
 func (m *selected) DecodeWire(s codec.Scope, b []byte) (err error) {
 	r := wire.NewReader(b)
 	m.pattern = r.String()

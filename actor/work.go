@@ -33,7 +33,6 @@ func (w *workContext) cancel() {
 // incarnation is the lifecycle.Incarnation of a cell.
 type incarnation struct{ ctx *Context }
 
-// Values implements lifecycle.Incarnation.
 func (i incarnation) Values() context.Context {
 	i.ctx.onTurn()
 	if s := i.ctx.cell.span(); s != nil {
@@ -42,7 +41,6 @@ func (i incarnation) Values() context.Context {
 	return context.Background()
 }
 
-// OnEnd implements lifecycle.Incarnation.
 func (i incarnation) OnEnd(f func(restarts bool, failure error)) (stop func() bool) {
 	i.ctx.onTurn()
 	c := i.ctx.cell

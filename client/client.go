@@ -129,10 +129,8 @@ type remoteRef struct {
 	pid    actor.PID
 }
 
-// Deliver sends a message to the cluster.
 func (r *remoteRef) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
 
-// DeliverTraced is Deliver for a message with a trace.
 func (r *remoteRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return r.out.send(r, msg, from, t)
 }

@@ -23,7 +23,6 @@ type (
 		conn  *framing.Conn
 		frame core.Frame
 	}
-	// ended reports the end of a connection.
 	ended struct {
 		conn *framing.Conn
 		err  error
@@ -80,7 +79,6 @@ func newConnector(sys *actor.System, cfg Config, out *outbox) *connector {
 	}
 }
 
-// PreStart begins to connect.
 func (c *connector) PreStart(ctx *actor.Context) error {
 	c.out.start()
 	certificate.WatchTransport(ctx.System(), component(ctx), c.cfg.Transport)

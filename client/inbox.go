@@ -22,7 +22,6 @@ type inbox struct {
 	conn      *framing.Conn
 }
 
-// Frame implements [framing.Handler].
 func (i *inbox) Frame(b []byte) error {
 	if i.stopped.Load() {
 		return ErrClosed
@@ -48,7 +47,6 @@ func (i *inbox) Frame(b []byte) error {
 	return i.connector.TryTell(incoming{i.conn, f})
 }
 
-// Aborted implements [framing.AbortHandler].
 func (i *inbox) Aborted(b []byte, cause error) {
 	f, _ := core.Decode(b) // Frame has decoded it before
 	if f.Kind == core.Answer {
@@ -89,7 +87,6 @@ func (i *inbox) deliver(f core.Frame) {
 	_ = i.refs.sys.RefOf(loc).TellFrom(msg, i.refs.sender(f.Text)) // drops are counted
 }
 
-// Closed implements [framing.Handler].
 func (i *inbox) Closed(cause error) {
 	if !i.stopped.Load() {
 		_ = i.connector.TryTell(ended{i.conn, cause}) // a drop has been counted

@@ -264,7 +264,6 @@ func (o *outbox) failWaitingAsks(cause error) {
 	}
 }
 
-// answered passes an answer to the asker.
 func (o *outbox) answered(number uint64, answer any) {
 	o.mu.Lock()
 	ask, waits := o.asks[number]
@@ -324,7 +323,6 @@ func (o *outbox) subscribe(yes bool, all ...subscription) {
 	}
 }
 
-// subscribed returns the subscriptions of an actor.
 func (o *outbox) subscribed(who actor.PID) (all []subscription) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -92,7 +92,6 @@ func (o ForgetZone) check(v membership.View) error {
 	return fmt.Errorf("forget zone %.80q: node %v knows no such zone, only %q", o.Zone, v.Self, known)
 }
 
-// registerCommands registers the commands and their answer with the codec registry.
 func registerCommands(reg *codec.Registry) error {
 	return errors.Join(
 		codec.Register[DownMember](reg, "troupe.cluster.DownMember.v1", codec.PermissionMember, codec.HighPriority),

@@ -12,7 +12,6 @@ import (
 )
 
 const (
-	// compareEvery is the time between two comparisons.
 	compareEvery = time.Second
 	// differsFor is how long a difference must last before it is reported: a node starts
 	// its components one after the other.
@@ -188,7 +187,6 @@ func (a *comparison) faults() (texts []string) {
 	return texts
 }
 
-// compare finds all current differences.
 func (a *comparison) compare() (found []difference) {
 	self := a.view.SelfMember()
 	if !isActive(self) {

@@ -100,7 +100,6 @@ func (d *daemon) PostStop(ctx *actor.Context) {
 	d.c.stopped.Open()
 }
 
-// Receive implements actor.Actor.
 func (d *daemon) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case membership.ZoneQuestion:
@@ -430,7 +429,6 @@ func (d *daemon) subscribe(ctx *actor.Context, s subscribe) {
 	notify(s.who, d.initialChange(s.from))
 }
 
-// initialChange returns the first Change of a subscriber.
 func (d *daemon) initialChange(from subscribeOptions) Change {
 	if d.over {
 		return d.c.lastChange(from)
@@ -439,7 +437,6 @@ func (d *daemon) initialChange(from subscribeOptions) Change {
 	return Change{View: v, Events: from.of(v)}
 }
 
-// tell passes a change to all readers and subscribers.
 func (d *daemon) tell(c Change) {
 	d.c.publish(c.View, c.Events)
 	for _, who := range d.subscribers {

@@ -107,7 +107,6 @@ type profile struct {
 // declared takes a declaration to the daemon.
 type declared struct{ Declaration }
 
-// AppendWire appends the wire form.
 func (m profile) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUint64(wire.AppendUint64(m.From.Append(b), m.Digest), m.Known)
 	return appendDeclarations(b, m.Declarations), nil
@@ -135,7 +134,6 @@ func digestOf(all []Declaration) uint64 {
 	return max(h.Sum64(), 1)
 }
 
-// DecodeWire reads the wire form.
 func (m *profile) DecodeWire(_ codec.Scope, b []byte) error {
 	from, rest, err := membership.DecodeNode(b)
 	if err != nil {

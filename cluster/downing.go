@@ -97,7 +97,6 @@ func (d *downer) answered(ctx *actor.Context, err error) {
 	}
 }
 
-// releaseLease releases the lease if this node holds it.
 func (d *downer) releaseLease(ctx *actor.Context) {
 	if d.lease == nil || !d.lease.Held() {
 		return

@@ -70,7 +70,6 @@ var reasonErrors = map[membership.Reason]error{
 	membership.NotJoined: ErrNotJoined, membership.Superseded: ErrSuperseded,
 }
 
-// endError returns the error for a node that has ended.
 func endError(self membership.Node, e membership.Ended) error {
 	err := fmt.Errorf("node %v: %w", self, reasonErrors[e.Reason])
 	if e.Detail != "" {

@@ -36,7 +36,6 @@ type (
 // lateEvery bounds how often late heartbeats are logged.
 const lateEvery = time.Minute
 
-// Receive implements actor.Actor.
 func (h *heartbeatActor) Receive(ctx *actor.Context) {
 	if h.c.last.Load() != nil {
 		return // the node has ended

@@ -41,7 +41,6 @@ func newHeartbeatState(cfg Heartbeat, self membership.Node) *heartbeatState {
 	}
 }
 
-// setView takes a new view of the cluster.
 func (p *heartbeatState) setView(now time.Time, v membership.View) {
 	before := p.active()
 	p.view = v

@@ -28,7 +28,6 @@ import (
 // [actor.System.HoldStop].
 func (c *Cluster) Leave(ctx context.Context) error { return c.sys.Stop(ctx) }
 
-// addLeaveTasks adds the cluster's tasks to the coordinated shutdown.
 func (c *Cluster) addLeaveTasks() error {
 	for _, t := range []struct {
 		phase actor.Phase

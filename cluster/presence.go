@@ -77,7 +77,6 @@ func (p *presence) check() error {
 	return nil
 }
 
-// PreStart implements actor.PreStarter.
 func (p *presence) PreStart(ctx *actor.Context) error {
 	p.busy = false
 	ctx.Every(presenceEvery, presenceDue{})

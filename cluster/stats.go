@@ -42,7 +42,6 @@ type counters struct {
 // decided counts a decision that names members, or asks for the lease.
 func (f *counters) decided(v downing.Verdict) { f.decisions[v-downing.DownOthers].Add(1) }
 
-// snapshot returns the current values.
 func (f *counters) snapshot() Stats {
 	s := Stats{
 		GossipSent: f.sent.Load(), GossipReceived: f.received.Load(),

@@ -16,13 +16,11 @@ type heartbeat struct {
 	Seq  uint64
 }
 
-// heartbeatAck is the sign of life.
 type heartbeatAck struct {
 	From membership.Node
 	Seq  uint64
 }
 
-// register registers the messages of the cluster with the codec registry.
 func register(reg *codec.Registry, zones bool) error {
 	var inZones error
 	if zones {
@@ -39,12 +37,10 @@ func register(reg *codec.Registry, zones bool) error {
 	)
 }
 
-// AppendWire appends the wire form.
 func (m heartbeat) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendUvarint(m.From.Append(b), m.Seq), nil
 }
 
-// DecodeWire reads the wire form.
 func (m *heartbeat) DecodeWire(_ codec.Scope, b []byte) error {
 	from, rest, err := membership.DecodeNode(b)
 	if err != nil {
@@ -55,12 +51,10 @@ func (m *heartbeat) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// AppendWire appends the wire form.
 func (m heartbeatAck) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendUvarint(m.From.Append(b), m.Seq), nil
 }
 
-// DecodeWire reads the wire form.
 func (m *heartbeatAck) DecodeWire(_ codec.Scope, b []byte) error {
 	from, rest, err := membership.DecodeNode(b)
 	if err != nil {

@@ -28,7 +28,6 @@ func (c Config) zoneTable(self membership.Node) membership.ZoneConfig {
 	return membership.ZoneConfig{Self: self, Zone: c.Zone, Contacts: c.OtherZones}
 }
 
-// emptyView returns the view of a node that is in no cluster.
 func (c *Cluster) emptyView() membership.View {
 	return membership.ViewOf(membership.State{}, c.self).WithZones(c.cfg.Zone, nil)
 }

@@ -76,7 +76,6 @@ func aliased(schema map[string]*schemaType, name string) string {
 	return ""
 }
 
-// schemaType is a type as described in a schema.
 type schemaType struct {
 	name, encoding string
 	options        map[string]string

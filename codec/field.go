@@ -56,7 +56,6 @@ type fieldCollector struct {
 	omit    bool // omit all empty fields
 }
 
-// tagged is a field with its parsed tag.
 type tagged struct {
 	reflect.StructField
 	name    string

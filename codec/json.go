@@ -39,7 +39,6 @@ func (JSON) Decode(s Scope, typ reflect.Type, body []byte) (any, error) {
 	return JSON{}.of(typ).Decode(s, typ, body)
 }
 
-// jsonOf is JSON for one type.
 type jsonOf struct {
 	JSON
 	walked bool // values must be walked: they contain times or fields of type any
@@ -73,7 +72,6 @@ func jsonWalked(typ reflect.Type, seen map[reflect.Type]bool) bool {
 	return false
 }
 
-// Append appends msg as JSON.
 func (j jsonOf) Append(_ Scope, b []byte, msg any) ([]byte, error) {
 	if j.walked {
 		if err := checkJSONValue(reflect.ValueOf(msg), 0); err != nil {
@@ -90,7 +88,6 @@ func (j jsonOf) Append(_ Scope, b []byte, msg any) ([]byte, error) {
 	return append(b, body...), nil
 }
 
-// Decode reads JSON.
 func (j jsonOf) Decode(_ Scope, typ reflect.Type, body []byte) (any, error) {
 	if err := checkJSON(body, false); err != nil {
 		return nil, err

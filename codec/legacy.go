@@ -163,7 +163,6 @@ func inUTC(value any) any {
 	return value
 }
 
-// legacyStruct decodes a struct.
 type legacyStruct struct {
 	packStruct
 	currentOnly map[string]bool // keys that only the current dialect writes

@@ -214,7 +214,6 @@ func emptyBy(typ reflect.Type) func(v reflect.Value) bool {
 	return reflect.Value.IsZero
 }
 
-// packField is a field of a struct with the plan of its type.
 type packField struct {
 	field
 	plan *plan

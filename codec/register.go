@@ -139,7 +139,6 @@ func checkName(name string) error {
 	return nil
 }
 
-// choose selects the encoding of T.
 func choose[T any](reg *Registry, t *Type) error {
 	typ := t.goType
 	if typ.Kind() == reflect.Interface {

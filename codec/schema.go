@@ -26,7 +26,6 @@ type Describer interface {
 	Fields(typ reflect.Type) []Field
 }
 
-// schemaHead is the first line of every schema.
 const schemaHead = "troupe schema 1"
 
 // Schema describes all registered types except the simple ones as text: a line for each
@@ -80,7 +79,6 @@ func (t *Type) Fields() []Field {
 	return nil
 }
 
-// description collects fields.
 type description struct {
 	tag    string
 	legacy bool // describe the legacy dialect

@@ -30,7 +30,6 @@ func (r *packReader) unexpected(typ reflect.Type) error {
 	return fmt.Errorf("a value with the first byte %#x does not fit into a %v", r.buf[r.off], typ)
 }
 
-// skip skips a value.
 func (r *packReader) skip() error {
 	n, _, err := walk(r.buf[r.off:])
 	r.off += n

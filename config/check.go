@@ -159,7 +159,6 @@ func substitutes(v reflect.Value) (all []reflect.Value) {
 	return all
 }
 
-// messages returns the texts of all errors that were joined.
 func messages(err error) (all []string) {
 	if joined, ok := err.(interface{ Unwrap() []error }); ok {
 		for _, e := range joined.Unwrap() {

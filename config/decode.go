@@ -15,7 +15,6 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// decoder puts values into structs.
 type decoder struct {
 	forms    catalog
 	into     reflect.Value
@@ -31,7 +30,6 @@ type decoder struct {
 	keys     map[*transport.TLS]*transport.Keys
 }
 
-// newDecoder returns a decoder for what a pointer points to.
 func newDecoder(forms catalog, into any) *decoder {
 	v := reflect.ValueOf(into).Elem()
 	all := sync.OnceValue(func() []place { return forms.settings(v.Type()) })
@@ -199,7 +197,6 @@ func choose(all []form, v *value) (int, *value) {
 	return i, inner
 }
 
-// unknown reports a key that isn't there.
 func (d *decoder) unknown(t reflect.Type, v *value, path, key string) {
 	if t == reflect.TypeFor[secret]() && distance(key, nearest(key, []string{"file", "variable"})) > typosMax { // it may be the secret
 		d.fail(v, "%s has an unknown key: want file or variable, which say where the secret is", path)

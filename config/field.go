@@ -147,7 +147,6 @@ var words = map[reflect.Type][]string{
 	reflect.TypeFor[remote.Class]():             {"member", "client", "observer"},
 }
 
-// sizes are fields that count bytes.
 var sizes = map[string]bool{
 	"actor.Config.MailboxBytes":      true,
 	"client.Config.BufferMax":        true,
@@ -160,7 +159,6 @@ var sizes = map[string]bool{
 	"remote.Config.MemoryMax":        true,
 }
 
-// addresses are fields with the addresses of nodes.
 var addresses = map[string]bool{
 	"client.Config.Contacts":    true,
 	"cluster.Config.Advertise":  true,
@@ -171,7 +169,6 @@ var addresses = map[string]bool{
 	"remote.Config.Listen":      true,
 }
 
-// secrets are fields with a secret as a text.
 var secrets = map[string]bool{
 	"cluster/bootstrap.Config.Token": true,
 	"management.Config.Token":        true,

@@ -102,7 +102,6 @@ func As[W, T any](name string, make func(W) (T, error)) Form {
 // mapping whose only key is the name of one.
 type catalog map[reflect.Type][]form
 
-// with returns a catalog that has more forms.
 func (c catalog) with(more []Form) catalog {
 	if len(more) == 0 {
 		return c

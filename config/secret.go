@@ -177,7 +177,6 @@ func (f tlsFiles) config() (*tls.Config, error) {
 	return c, nil
 }
 
-// isSecret reports whether a type is written as a secret.
 func (c catalog) isSecret(t reflect.Type) bool {
 	all := c[t]
 	return len(all) == 1 && all[0].written == reflect.TypeFor[secret]()

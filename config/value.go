@@ -35,7 +35,6 @@ const (
 // String says what a value is, for an error.
 func (k kind) String() string { return [...]string{"nothing", "a text", "a list", "a mapping"}[k] }
 
-// at returns where a value is written.
 func (v *value) at() string {
 	if v.line == 0 {
 		return v.source

@@ -71,7 +71,6 @@ func (c catalog) locate(all []place, name string) (place, bool) {
 	return place{}, false
 }
 
-// elementOf returns the type of the items of a list.
 func (c catalog) elementOf(t reflect.Type) reflect.Type {
 	if all := c[t]; len(all) == 1 {
 		return c.elementOf(all[0].written)

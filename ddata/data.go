@@ -149,7 +149,6 @@ func (d *Data) dispatch(out *core.Output) {
 	}
 }
 
-// lookup returns this node's value of a key.
 func (d *Data) lookup(key string) (item core.Item, own uint64, ok bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -258,7 +257,6 @@ func (d *Data) await(ctx context.Context, op uint64, w *waiter) error {
 	return w.err
 }
 
-// endError returns why the node has ended.
 func (d *Data) endError() error {
 	if why := d.cluster.Err(); why != nil {
 		return fmt.Errorf("%w: %w", actor.ErrStopped, why)
@@ -281,7 +279,6 @@ func (d *Data) endWith(end func(c *core.Core, now time.Time, why error) core.Out
 	d.finish(&out)
 }
 
-// hasEnded reports whether the node has ended.
 func (d *Data) hasEnded() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -305,7 +302,6 @@ func (d *Data) watch(key string) (l *actor.Latch, stop func()) {
 	}
 }
 
-// checkName returns an error for an invalid name of a key.
 func checkName(name string) error {
 	if name == "" || len(name) > keyMax || strings.HasSuffix(name, "*") {
 		return fmt.Errorf("key %.300q: want 1 to %d bytes, and no * at the end, which stands for a prefix", name, keyMax)
@@ -315,10 +311,8 @@ func checkName(name string) error {
 
 const keyMax = 1024
 
-// counts are the counters of [Stats].
 type counts struct{ updates, found, missing, failed atomic.Uint64 }
 
-// countGet counts a call of [Key.Get].
 func (c *counts) countGet(found bool, err error) {
 	switch {
 	case err != nil && !errors.Is(err, ErrDeleted):

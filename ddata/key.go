@@ -61,7 +61,6 @@ func (k Key[T]) wrap(stored crdt.Value, earlier *crdt.Index) T {
 	return zero.wrap(v)
 }
 
-// value returns an item's value as a T.
 func (k Key[T]) value(i core.Item, ok bool) (value T, err error) {
 	var zero T
 	switch {

@@ -77,7 +77,6 @@ func after(prefix string) string {
 	return prefix[:last] + string([]byte{prefix[last] + 1})
 }
 
-// at returns the value at a path.
 func (m ORMap[K, V]) at(path string) V {
 	var zero V
 	v, all := m.v, as[crdt.Keyed](m.v)
@@ -150,7 +149,6 @@ func (m ORMap[K, V]) Has(key K) bool {
 	return ok && m.has(k)
 }
 
-// has reports whether an encoded key is in the map.
 func (m ORMap[K, V]) has(k string) bool {
 	for range as[crdt.Keyed](m.v).Within(pathOf(k)).All() {
 		return true
@@ -158,7 +156,6 @@ func (m ORMap[K, V]) has(k string) bool {
 	return false
 }
 
-// keys yields the encoded keys.
 func (m ORMap[K, V]) keys() iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for next, more := "", true; more; {

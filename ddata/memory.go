@@ -14,7 +14,6 @@ type Memory struct {
 	records map[string]map[string]Record // by data and key
 }
 
-// Load implements [Store].
 func (m *Memory) Load(ctx context.Context, data string) ([]Record, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -28,7 +27,6 @@ func (m *Memory) Load(ctx context.Context, data string) ([]Record, error) {
 	return all, nil
 }
 
-// Save implements [Store].
 func (m *Memory) Save(ctx context.Context, data string, changes []Replacement) (others []Record, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

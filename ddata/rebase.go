@@ -66,7 +66,6 @@ func (v view) withElements(g crdt.Grow) view {
 	return v
 }
 
-// addCount increases a counter by n.
 func (v *view) addCount(n int64) {
 	if n != 0 {
 		count, _ := v.value.(crdt.Counter)

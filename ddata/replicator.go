@@ -32,7 +32,6 @@ func newReplicator(d *Data) *replicator {
 
 var errInterrupted = errors.New("the replicator has restarted")
 
-// PreStart subscribes to the membership.
 func (r *replicator) PreStart(ctx *actor.Context) error {
 	r.saving = time.Time{}
 	r.saved(ctx, nil, errInterrupted) // if a former incarnation was writing
@@ -45,14 +44,12 @@ func (r *replicator) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop ends all waits when the system stops.
 func (r *replicator) PostStop(ctx *actor.Context) {
 	if ctx.System().Stopping() {
 		r.d.stop()
 	}
 }
 
-// Receive passes messages to the core.
 func (r *replicator) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case envelope:

@@ -68,7 +68,6 @@ func (s *subscriptions) subscribe(ctx *actor.Context, m subscribe) {
 	}
 }
 
-// unsubscribe removes a subscription, if it exists.
 func (s *subscriptions) unsubscribe(ctx *actor.Context, who actor.PID, name string) {
 	position, known := s.byActor[who][name]
 	if !known {
@@ -97,7 +96,6 @@ func (s *subscriptions) publishDemand() {
 	s.d.hasSubscribers = len(s.byActor) > 0
 }
 
-// notify sends the value of a key to its subscribers.
 func (s *subscriptions) notify(ctx *actor.Context, key string) {
 	item, _, ok := s.d.lookup(key)
 	if !ok { // it has expired

@@ -45,12 +45,10 @@ func Register(reg *codec.Registry) error {
 	return nil
 }
 
-// AppendWire implements codec's encoding.
 func (c envelope) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return append(c.From.Append(b), c.encoded...), nil
 }
 
-// DecodeWire implements codec's decoding.
 func (c *envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 	c.From, b, err = membership.DecodeNode(b)
 	for err == nil && len(b) > 0 {
@@ -147,7 +145,6 @@ type transfer struct {
 	sum  uint64
 }
 
-// replicatorAt returns the ref of the replicator on another node.
 func (s *sender) replicatorAt(n membership.Node) actor.PID {
 	return s.sys.RefOf(actor.Location{System: s.sys.Name(), Addr: n.Addr, UID: n.UID, Path: s.path})
 }

@@ -130,7 +130,6 @@ type consumer struct {
 	stopped   bool
 }
 
-// PreStart joins the producer.
 func (c *consumer) PreStart(ctx *actor.Context) error {
 	c.pid, c.parent = ctx.Self(), ctx.Parent()
 	if c.producer.Location().ID != 0 {
@@ -141,7 +140,6 @@ func (c *consumer) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive passes messages to the core.
 func (c *consumer) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case core.Joined, core.Refused, core.Dismissed, core.Gone, core.Items:

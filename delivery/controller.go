@@ -29,7 +29,6 @@ type random struct {
 	number func() uint64
 }
 
-// newID returns a new random number for a producer.
 func newID(sys *actor.System) (uint64, error) {
 	r, err := actor.Extension(sys, func(sys *actor.System) (*random, error) {
 		return &random{number: sys.Rand("delivery").Uint64}, nil

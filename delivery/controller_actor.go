@@ -47,7 +47,6 @@ func (c controllerActor) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive passes messages to the core.
 func (c controllerActor) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case wakeUp:
@@ -210,7 +209,6 @@ func (c controllerActor) invite(ctx *actor.Context, i core.Invitation) {
 	}
 }
 
-// sendTo sends a message to a consumer.
 func (c controllerActor) sendTo(ctx *actor.Context, s core.Send[actor.PID]) {
 	m, ok := s.Msg.(core.Items)
 	switch {

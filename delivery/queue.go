@@ -45,10 +45,8 @@ type storedQueue struct {
 	conflict *atomic.Bool
 }
 
-// InitialState returns an empty queue.
 func (storedQueue) InitialState() core.Backlog { return core.NewBacklog() }
 
-// Decide stores what is new in a change.
 func (q storedQueue) Decide(b core.Backlog, command any) persistence.Effect[core.Backlog, core.Change] {
 	switch m := command.(type) {
 	case load:
@@ -68,7 +66,6 @@ func (q storedQueue) Decide(b core.Backlog, command any) persistence.Effect[core
 	return q.Unhandled()
 }
 
-// Evolve applies a change.
 func (storedQueue) Evolve(b core.Backlog, c core.Change) core.Backlog { return b.Apply(c) }
 
 const (
@@ -129,7 +126,6 @@ func (q *queue) spawn(ctx *actor.Context) (err error) {
 	return nil
 }
 
-// idle reports whether everything is stored.
 func (q *queue) idle() bool {
 	return q == nil || q.pending == nil && len(q.unstored)+len(q.confirmed) == 0
 }

@@ -64,7 +64,6 @@ type buffer struct {
 // wake tells a partition's actor that its inbox has messages.
 type wake struct{}
 
-// post passes a message to the partition's actor.
 func (b *buffer) post(to actor.PID, msg any) {
 	b.mu.Lock()
 	b.inbox = append(b.inbox, msg)

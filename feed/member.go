@@ -45,10 +45,8 @@ func newMember(s *shared, to destination) *member {
 
 func (m *member) sealed() {}
 
-// System implements [Sink].
 func (m *member) System() *actor.System { return m.sys }
 
-// Assign implements [Sink].
 func (m *member) Assign(partitions ...Partition) {
 	m.Lose(partitions...) // if the source assigns a partition again, it starts over
 	for _, id := range partitions {
@@ -92,7 +90,6 @@ func (m *member) active(id Partition) *assignment {
 	return nil
 }
 
-// all returns the assignments, sorted by partition.
 func (m *member) all() []*assignment {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -110,7 +107,6 @@ func (m *member) find(partitions []Partition) (found []*assignment) {
 	return found
 }
 
-// Deliver implements [Sink].
 func (m *member) Deliver(f Fetch) {
 	a := m.active(f.Partition)
 	if a == nil {
@@ -128,7 +124,6 @@ func (m *member) Deliver(f Fetch) {
 	}
 }
 
-// Revoke implements [Sink].
 func (m *member) Revoke(partitions ...Partition) {
 	if err := m.finish(m.life, m.find(partitions)); err != nil && m.life.Err() == nil {
 		m.sys.Log().Warn().Str("feed", m.name).Err(err).Msg("the progress of revoked partitions isn't committed; their next owner reads some records again")
@@ -158,7 +153,6 @@ func (m *member) finish(ctx context.Context, some []*assignment) error {
 	return m.commit(ctx)
 }
 
-// Lose implements [Sink].
 func (m *member) Lose(partitions ...Partition) { m.end(m.find(partitions)) }
 
 func (m *member) end(some []*assignment) {
@@ -173,14 +167,12 @@ func (m *member) end(some []*assignment) {
 	}
 }
 
-// Fail implements [Sink].
 func (m *member) Fail(p Partition, cause error) {
 	if a := m.active(p); a != nil && cause != nil && a.fail(fmt.Errorf("topic %s, partition %d: %w", p.Topic, p.Number, cause)) == nil {
 		m.sys.Log().Error().Str("feed", m.name).Str("topic", p.Topic).Int32("partition", p.Number).Err(cause).Msg("partition stopped: it can't be read")
 	}
 }
 
-// Report implements [Sink].
 func (m *member) Report(err error) { m.setFault(&m.sourceFault, err, "reading") }
 
 func (m *member) setFault(fault *error, err error, work string) {

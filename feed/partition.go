@@ -82,7 +82,6 @@ type attempts struct {
 	cause    error
 }
 
-// PreStart begins the checks.
 func (p *partition) PreStart(ctx *actor.Context) error {
 	p.window, p.oldest = newWindow(p.parallelism, p.deadLetter == nil), -1
 	p.deadLettersAtOnce = deadLettersMax

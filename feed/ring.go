@@ -27,7 +27,6 @@ func (r *ring) len() int { return int(r.end - r.base) }
 
 func (r *ring) at(seq int64) *entry { return &r.slots[seq&int64(len(r.slots)-1)] }
 
-// reserve makes room for n more entries.
 func (r *ring) reserve(n int) {
 	if r.len()+n <= len(r.slots) {
 		return

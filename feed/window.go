@@ -123,7 +123,6 @@ func (w *window) route(l *lane, msg any) {
 // ignore makes the undecoded record done.
 func (w *window) ignore() { w.at(w.decoded).done = true }
 
-// rejectUndecoded rejects the undecoded record.
 func (w *window) rejectUndecoded(cause error) {
 	w.reject(w.decoded, nil, cause)
 	w.decoded++

@@ -29,7 +29,6 @@ func parseToken(text string) (actor.Epoch, error) {
 	return parse(text, 16, text[:16], text[16:32], text[32:])
 }
 
-// parseEpoch reads what [actor.Epoch.String] returns.
 func parseEpoch(text string) (actor.Epoch, error) {
 	parts := strings.SplitN(text, ".", 4)
 	if len(parts) != 3 {

@@ -26,5 +26,3 @@
 // Implement [Stateful] on the actor. In its method, call [Of] with the field that holds the state,
 // and return the result.
 package handoff
-
-// Read handoff.go.

@@ -164,7 +164,6 @@ func (p *producer) flush(ctx context.Context, run []*kgo.Record) (rest []*kgo.Re
 // lastConnect remembers why the last connection of a client has failed, because the client retries silently.
 type lastConnect struct{ err atomic.Pointer[error] }
 
-// OnBrokerConnect implements kgo.HookBrokerConnect.
 func (l *lastConnect) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	if err == nil {
 		l.err.Store(nil)

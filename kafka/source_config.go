@@ -36,7 +36,6 @@ type SourceConfig struct {
 	Client []kgo.Opt
 }
 
-// userOptions returns the defaults and the user's options.
 func (c SourceConfig) userOptions() []kgo.Opt {
 	return slices.Concat([]kgo.Opt{
 		batchLimit(c.Brokers, c.Client),

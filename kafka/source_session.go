@@ -172,7 +172,6 @@ func newFetch(id feed.Partition, topicID [16]byte, p *kgo.FetchPartition) feed.F
 	return f
 }
 
-// fetchFailed deals with the error of a partition, if there is one.
 func (s *session) fetchFailed(id feed.Partition, err error) error {
 	if err == nil {
 		return nil

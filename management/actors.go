@@ -106,7 +106,6 @@ func (s *selection) add(a actor.ActorInfo) {
 	}
 }
 
-// actorsHandler serves the tree of actors.
 type actorsHandler struct{ sys *actor.System }
 
 // list answers with a page of the tree, or with those that rank highest.

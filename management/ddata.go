@@ -14,7 +14,6 @@ func dataOf(d *ddata.Data) adminapi.Data {
 	return adminapi.Data{Name: d.Name(), Ready: d.Ready(), Replicas: d.Replicas()}
 }
 
-// dataHandler serves distributed data.
 type dataHandler struct {
 	sys        *actor.System
 	showValues bool
@@ -46,7 +45,6 @@ func (h dataHandler) get(w http.ResponseWriter, r *http.Request) {
 	writeError(w, r, http.StatusNotFound, "no distributed data ["+name+"] on this node")
 }
 
-// keys answers with a page of the keys.
 func keys(w http.ResponseWriter, r *http.Request, d *ddata.Data) {
 	q := r.URL.Query()
 	limit, err := intParam(q, "limit", pageSize, 1, pageMax)
@@ -65,7 +63,6 @@ func keys(w http.ResponseWriter, r *http.Request, d *ddata.Data) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// value answers with this node's value of a key.
 func (h dataHandler) value(w http.ResponseWriter, r *http.Request, d *ddata.Data, key string) {
 	if !h.showValues {
 		writeError(w, r, http.StatusNotFound, "this node shows no values: its management.Config has no Values")

@@ -17,7 +17,6 @@ const (
 	entityRefRoot = "/sharding/"
 )
 
-// entityPath is the parsed path of an entity's actor.
 type entityPath struct {
 	typ   string
 	shard int

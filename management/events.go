@@ -24,7 +24,6 @@ var groups = map[string][]string{
 	"DataCenterReachabilityEvent": {"UnreachableDataCenter", "ReachableDataCenter"},
 }
 
-// eventsHandler streams the events of the cluster.
 type eventsHandler struct {
 	cl    *cluster.Cluster
 	slots streamSlots

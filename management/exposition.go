@@ -53,7 +53,6 @@ func (p *exposition) add(prefix string, m Metric) {
 	}
 }
 
-// metricsHandler serves the metrics to Prometheus.
 type metricsHandler struct {
 	cl          *cluster.Cluster
 	application func() []Metric // nil: the program has none
@@ -62,7 +61,6 @@ type metricsHandler struct {
 	logged atomic.Pointer[string] // the last error of application, which each scrape would repeat
 }
 
-// scrape answers with the metrics of this node.
 func (h *metricsHandler) scrape(w http.ResponseWriter, r *http.Request) {
 	var p exposition
 	for _, m := range Metrics(h.cl) {

@@ -129,7 +129,6 @@ func (h feedsHandler) nodeOf(ctx context.Context, name string, p feed.Partition)
 	return "", fmt.Errorf("no node has partition %v of a feed [%s]", p, name)
 }
 
-// feedChangeOf returns the partition and the operation of a request.
 func feedChangeOf(r *http.Request) (p feed.Partition, operation func(context.Context, *feed.Feed) error, err error) {
 	text := r.FormValue("partition")
 	slash := strings.LastIndex(text, "/")

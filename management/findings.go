@@ -39,7 +39,6 @@ func severityOf(critical bool) string {
 	return statusWarning
 }
 
-// status returns the severity of the worst finding.
 func (e examination) status() string {
 	if len(e.findings) == 0 {
 		return statusOK

@@ -25,7 +25,6 @@ var (
 	errMediaType    = errors.New("send application/x-www-form-urlencoded, multipart/form-data or application/json, uncompressed")
 )
 
-// statusOf returns the status for an error of readForm.
 func statusOf(err error) int {
 	switch {
 	case errors.Is(err, errBodyTooLarge):

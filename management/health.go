@@ -13,7 +13,6 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
-// newProbes returns the checks of a configuration.
 func newProbes(sys *actor.System, cfg Config) health.Probes {
 	probe := func(checks ...Check) *health.Probe {
 		var all []health.Check
@@ -40,7 +39,6 @@ type probesHandler struct {
 	guard  guard
 }
 
-// alive answers whether the process works at all.
 func (h probesHandler) alive(w http.ResponseWriter, r *http.Request) {
 	h.write(w, r, h.probes.Alive.Run(r.Context()))
 }

@@ -20,7 +20,6 @@ const (
 	pageMax  = 1000
 )
 
-// intParam returns a number from a query.
 func intParam(q url.Values, name string, otherwise, least, most int) (int, error) {
 	if !q.Has(name) {
 		return otherwise, nil

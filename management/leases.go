@@ -9,10 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// leasesHandler serves the leases of this node.
 type leasesHandler struct{ sys *actor.System }
 
-// list answers with the leases that this node uses.
 func (h leasesHandler) list(w http.ResponseWriter, _ *http.Request) {
 	body := adminapi.Leases{Leases: []adminapi.Lease{}}
 	for _, l := range lease.Running(h.sys) {

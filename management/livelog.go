@@ -31,7 +31,6 @@ const (
 	tailedMax    = 24 // nodes
 )
 
-// liveLogHandler streams the logs of nodes.
 type liveLogHandler struct {
 	cl    *cluster.Cluster
 	peers *peers

@@ -11,13 +11,11 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// logLevelsHandler shows and changes log levels.
 type logLevelsHandler struct {
 	sys    *actor.System
 	writes bool
 }
 
-// list answers with all levels of the node's log.
 func (h logLevelsHandler) list(w http.ResponseWriter, _ *http.Request) {
 	sys := h.sys
 	body := adminapi.LogLevels{Level: levelName(sys.LogLevel("")), Paths: map[string]string{}, Writes: h.writes}

@@ -9,7 +9,6 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// membersHandler shows and changes the membership.
 type membersHandler struct{ cl *cluster.Cluster }
 
 func (h membersHandler) list(w http.ResponseWriter, _ *http.Request) {

@@ -123,7 +123,6 @@ func (h messagesHandler) replyOf(got any) adminapi.Reply {
 	return body
 }
 
-// publish publishes a client's message to a topic.
 func (h messagesHandler) publish(w http.ResponseWriter, r *http.Request) {
 	msg, err := h.messageOf(r)
 	if err != nil {

@@ -59,7 +59,6 @@ func Metrics(cl *cluster.Cluster) []Metric {
 	return all
 }
 
-// ofHealth adds the findings of the doctor.
 func (m *metrics) ofHealth(e examination) {
 	var conditions, since []Sample
 	for _, rule := range doctor.Rules() {
@@ -351,7 +350,6 @@ func (m *metrics) ofStreams(sys *actor.System) {
 	m.counter("stream_batches_resent_total", "Batches of elements that were sent again because they had not arrived.", resent...)
 }
 
-// ofData adds the figures of distributed data.
 func (m *metrics) ofData(sys *actor.System) {
 	var replicas, ready, keys, updates, gets, sent []Sample
 	for _, d := range ddata.Running(sys) {

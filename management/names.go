@@ -66,7 +66,6 @@ func refName(p actor.PID) string {
 	return truncated(p.String())
 }
 
-// truncated shortens a name that is too long.
 func truncated(name string) string {
 	if len(name) > refMax {
 		name = strings.ToValidUTF8(name[:refMax], "") + "…"

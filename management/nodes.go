@@ -17,14 +17,12 @@ import (
 	"github.com/troupe-go/troupe/sharding"
 )
 
-// nodesHandler serves the figures of nodes.
 type nodesHandler struct {
 	cl     *cluster.Cluster
 	peers  *peers
 	doctor doctorHandler
 }
 
-// figures answers with the figures of this node.
 func (h nodesHandler) figures(w http.ResponseWriter, r *http.Request) {
 	sys := h.cl.System()
 	body := adminapi.Figures{

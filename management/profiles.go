@@ -29,7 +29,6 @@ const (
 
 var errProfileTooLarge = errors.New("the recording is larger than 64 MiB; choose fewer seconds")
 
-// profilesHandler records profiles of the process.
 type profilesHandler struct {
 	sys       *actor.System
 	recording chan struct{} // limits profiles to one at a time

@@ -26,7 +26,6 @@ const (
 	statusTimeout = 2 * time.Second
 )
 
-// projectionsHandler shows and controls projections.
 type projectionsHandler struct {
 	cl    *cluster.Cluster
 	peers *peers
@@ -69,7 +68,6 @@ func (h projectionsHandler) statusOf(p projection.Instance, s projection.Status,
 	return b
 }
 
-// all asks all members.
 func (h projectionsHandler) all(ctx context.Context) adminapi.Projections {
 	answers, unasked := askMembers[adminapi.Projections](ctx, h.peers, projectionsPath)
 	body := adminapi.Projections{Projections: []adminapi.Projection{}, Unasked: unasked}

@@ -61,7 +61,6 @@ func (h registrationsHandler) services(w http.ResponseWriter, r *http.Request) {
 	writeJSON(w, http.StatusOK, body)
 }
 
-// topics answers with the topics that have subscribers.
 func (h registrationsHandler) topics(w http.ResponseWriter, r *http.Request) {
 	page, next, ok := h.page(w, r, pubsub.Topics)
 	if !ok {

@@ -42,7 +42,6 @@ func (t routeTable) find(path string) (found *route, rest string) {
 	return nil, ""
 }
 
-// dispatch calls the handler for the method of a request.
 func (rt *route) dispatch(w http.ResponseWriter, r *http.Request) {
 	method := r.Method
 	if method == http.MethodHead {

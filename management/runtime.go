@@ -18,7 +18,6 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/cgroup"
 )
 
-// runtimeHandler serves the figures of Go's runtime.
 type runtimeHandler struct{ sys *actor.System }
 
 // get answers with what Go's runtime says about this process.

@@ -24,7 +24,6 @@ const (
 	sagaTimeout = 8 * time.Second
 )
 
-// sagasHandler shows and controls sagas.
 type sagasHandler struct {
 	cl         *cluster.Cluster
 	peers      *peers

@@ -87,7 +87,6 @@ func start(cl *cluster.Cluster, cfg Config) (*Server, error) {
 	return s, nil
 }
 
-// portName is the label of the port in metrics.
 const portName = "management"
 
 // newPort returns the limits of the port. They ignore a shortage of memory, which an operator must be able to examine.

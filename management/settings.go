@@ -23,7 +23,6 @@ type settingsHandler struct {
 	cfg Config
 }
 
-// get answers with the configuration in force.
 func (h settingsHandler) get(w http.ResponseWriter, _ *http.Request) {
 	own := h.cfg
 	own.Token, own.Listen = "***", own.listen()

@@ -25,7 +25,6 @@ func findRegion(w http.ResponseWriter, r *http.Request, sys *actor.System, name 
 	return nil
 }
 
-// shardsHandler shows and moves shards.
 type shardsHandler struct{ cl *cluster.Cluster }
 
 func (h shardsHandler) entityTypes(w http.ResponseWriter, _ *http.Request) {
@@ -119,7 +118,6 @@ func (h shardsHandler) changeRegion(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// moveShard moves one shard to the node that the request names.
 func (h shardsHandler) moveShard(w http.ResponseWriter, r *http.Request, region sharding.Region) {
 	shard, err := strconv.Atoi(r.FormValue("shard"))
 	if err != nil {
@@ -149,7 +147,6 @@ func entityOf(w http.ResponseWriter, r *http.Request, sys *actor.System) (region
 	return findRegion(w, r, sys, name), id
 }
 
-// locate answers where an entity is.
 func (h shardsHandler) locate(w http.ResponseWriter, r *http.Request) {
 	region, id := entityOf(w, r, h.cl.System())
 	if region == nil {

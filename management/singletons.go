@@ -13,7 +13,6 @@ import (
 // instancesTimeout is how long other nodes may take to say where singletons run.
 const instancesTimeout = 2 * time.Second
 
-// singletonsHandler serves the locations of singletons.
 type singletonsHandler struct{ sys *actor.System }
 
 // list answers with the singletons that were started on this node, and where they run.

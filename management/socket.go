@@ -83,7 +83,6 @@ func markSocket(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// clientOf returns the address of a client for the log.
 func clientOf(r *http.Request) string {
 	if cameBySocket(r) {
 		return "the socket"
@@ -91,5 +90,4 @@ func clientOf(r *http.Request) string {
 	return r.RemoteAddr
 }
 
-// cameBySocket reports whether a request came through the socket.
 func cameBySocket(r *http.Request) bool { return r.Context().Value(bySocket{}) != nil }

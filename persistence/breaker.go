@@ -50,18 +50,15 @@ func (g guarded) call(ctx context.Context, f func(ctx context.Context) (uint64, 
 	return 0, fmt.Errorf("%w: %w", ErrInDoubt, err)
 }
 
-// Claim implements [EventWriter].
 func (g guarded) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	return g.call(ctx, func(ctx context.Context) (uint64, error) { return g.Journal.Claim(ctx, id, epoch) })
 }
 
-// Append implements [EventWriter].
 func (g guarded) Append(ctx context.Context, id string, epoch actor.Epoch, events []Event) error {
 	_, err := g.call(ctx, func(ctx context.Context) (uint64, error) { return 0, g.Journal.Append(ctx, id, epoch, events) })
 	return err
 }
 
-// DeleteTo implements [EventWriter].
 func (g guarded) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	_, err := g.call(ctx, func(ctx context.Context) (uint64, error) { return 0, g.Journal.DeleteTo(ctx, id, epoch, seq) })
 	return err

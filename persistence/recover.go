@@ -15,7 +15,6 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/prefetch"
 )
 
-// recovered is the result of a recovery.
 type recovered[S any] struct {
 	state    S
 	seq      uint64
@@ -194,7 +193,6 @@ func (a *eventSourced[S, C, E]) loadSnapshot(l *idleTimeout, sys *actor.System, 
 	return nil
 }
 
-// snapshotContent is a decoded snapshot.
 type snapshotContent[S any] struct {
 	state    S
 	outcomes []outcome

@@ -49,7 +49,6 @@ func NewState[S, C any](behaviour StateBehaviour[S, C], cfg Config[S]) actor.Rec
 // stateful is a behaviour whose events are whole states.
 type stateful[S, C any] struct{ StateBehaviour[S, C] }
 
-// Evolve implements [Behaviour].
 func (stateful[S, C]) Evolve(_, next S) S { return next }
 
 // staleMax is how many earlier states stay in the journal, so that not every write needs a

@@ -54,14 +54,12 @@ type counts struct {
 	permits defaultPermits
 }
 
-// wrote counts a write.
 func (c *counts) wrote(events int, took time.Duration) {
 	c.writes.Add(1)
 	c.events.Add(uint64(events))
 	c.writing.Add(int64(took))
 }
 
-// snapshotEnded counts a snapshot.
 func (c *counts) snapshotEnded(err error) {
 	if err != nil {
 		c.failedSnapshots.Add(1)

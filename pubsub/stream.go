@@ -175,7 +175,6 @@ func wake(readers []*actor.Latch) {
 // streamInput is a stream as the directory and the publishers see it.
 type streamInput[M any] struct{ s *Stream[M] }
 
-// Deliver implements actor.Handler.
 func (in streamInput[M]) Deliver(published any, from actor.PID) error {
 	s := in.s
 	msg, ok := published.(M)
@@ -208,10 +207,8 @@ func (in streamInput[M]) DeliverAtOnce(msg any, from actor.PID, _ actor.Trace) e
 	return in.Deliver(msg, from)
 }
 
-// End implements directory.Stream.
 func (in streamInput[M]) End(cause error) { in.s.end(cause, false) }
 
-// Interrupt implements directory.Stream.
 func (in streamInput[M]) Interrupt(member string) {
 	in.s.end(fmt.Errorf("%w: member %s was unreachable", ErrGap, member), false)
 }

@@ -26,7 +26,6 @@ func bucketOf(element string) string {
 	return fmt.Sprintf("%s%02x", bucketPrefix, crc32.ChecksumIEEE([]byte(element))%bucketCount)
 }
 
-// writeBuckets writes local changes, which the directory has already.
 func (r *replicator) writeBuckets(ctx *actor.Context, changes []directory.Change) {
 	byBucket := map[string]map[string]bool{}
 	for _, c := range changes {

@@ -9,7 +9,6 @@ import (
 // else, so publications never wait for registrations or look-ups.
 type relayActor struct{ dir *directory.Directory }
 
-// Receive handles a relay.
 func (a relayActor) Receive(ctx *actor.Context) {
 	m, ok := ctx.Message().(relay)
 	if !ok {

@@ -214,7 +214,6 @@ func (r *replicator) checkReady(ctx *actor.Context, again time.Duration) {
 	}
 }
 
-// forward sends a registration to the node of its actor.
 func (r *replicator) forward(ctx *actor.Context, m forward) {
 	at, key := m.ref.Location(), m.key.Text()
 	if r.peers[at.UID] != nil {
@@ -285,27 +284,22 @@ type link struct {
 	replicator actor.PID
 }
 
-// Wake implements [directory.Replicator].
 func (l link) Wake() {
 	if !l.cluster.Ended().IsOpen() { // otherwise nobody listens, and the replicator is about to stop
 		l.replicator.Tell(syncDue{})
 	}
 }
 
-// Forward implements [directory.Replicator].
 func (l link) Forward(key directory.Key, ref actor.PID, add bool) {
 	l.replicator.Tell(forward{key, ref, add})
 }
 
-// Announce implements [directory.Replicator].
 func (l link) Announce(topic directory.Key, done *actor.Latch) {
 	l.replicator.Tell(announce{topic, done})
 }
 
-// Relay implements [directory.Replicator].
 func (link) Relay(key string, msg any) any { return relay{key, msg} }
 
 var errNoCopy = errors.New("no other member has sent its copy of the distributed data")
 
-// Waiting implements [directory.Replicator].
 func (l link) Waiting() error { return cmp.Or(l.cluster.Ready(), errNoCopy) }

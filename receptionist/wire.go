@@ -45,12 +45,10 @@ func registerTypes(reg *codec.Registry) error {
 	return nil
 }
 
-// AppendWire implements codec's encoding.
 func (m relay) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return s.Registry.Append(s, wire.AppendString(b, m.Key), m.Msg)
 }
 
-// DecodeWire implements codec's decoding.
 func (m *relay) DecodeWire(s codec.Scope, b []byte) (err error) {
 	r := wire.NewReader(b)
 	if m.Key = r.String(); r.Err() != nil {
@@ -63,12 +61,10 @@ func (m *relay) DecodeWire(s codec.Scope, b []byte) (err error) {
 	return err
 }
 
-// AppendWire implements codec's encoding.
 func (m registration) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	return m.Ref.AppendWire(s, wire.AppendString(wire.AppendBool(b, m.Register), m.Key))
 }
 
-// DecodeWire implements codec's decoding.
 func (m *registration) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	if m.Register, m.Key = r.Bool(), r.String(); r.Err() != nil {

@@ -38,7 +38,6 @@ func (a *admission) step(now time.Time, needed int64) (turned bool) {
 	return true
 }
 
-// watchMemory begins to check the memory, if there is a limit.
 func (n *node) watchMemory() {
 	limit := n.cfg.MemoryMax
 	if limit == 0 {

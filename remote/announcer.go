@@ -29,7 +29,6 @@ func (a *announcer) met(who proto.Identity) {
 	}
 }
 
-// gone reports that an incarnation has ended.
 func (a *announcer) gone(e assoc.Ended) {
 	a.box.node.log().WithLevel(levelOf(e.Why)).Str("peer", a.box.addr).Uint64("uid", e.UID).Stringer("reason", e.Why).Msg("peer is gone")
 	a.box.node.sys.Publish(Gone{Addr: a.box.addr, UID: e.UID, Reason: e.Why.String()})
@@ -45,7 +44,6 @@ func levelOf(why assoc.Reason) zerolog.Level {
 	return zerolog.InfoLevel
 }
 
-// declaredDead reports that the peer has declared this node dead.
 func (a *announcer) declaredDead(e assoc.DeclaredDead) {
 	a.box.node.log().Warn().Str("peer", a.box.addr).Uint64("uid", e.UID).Msg("that node has declared this one dead: " + e.Text)
 	a.box.node.sys.Publish(DeclaredDead{By: a.box.addr, UID: e.UID})

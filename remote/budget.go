@@ -32,7 +32,6 @@ func (b *budget) reserve(owner uint64, n int, then func()) bool {
 	return false
 }
 
-// release gives n bytes back.
 func (b *budget) release(n int) {
 	b.mu.Lock()
 	b.free += n

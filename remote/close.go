@@ -52,7 +52,6 @@ func (r *Remote) whenIdle(peers []*peer, f func()) actor.Timer {
 	})(f)
 }
 
-// beginClose starts the goodbye.
 func (r *Remote) beginClose() {
 	if !r.closing.CompareAndSwap(false, true) {
 		return
@@ -77,7 +76,6 @@ func (r *Remote) left() {
 	r.finishSoon()
 }
 
-// finish closes everything.
 func (r *Remote) finish() {
 	if !r.over.CompareAndSwap(false, true) {
 		return

@@ -225,7 +225,6 @@ func (c Config) capabilities() proto.Capabilities {
 	return can
 }
 
-// limits returns the settings of associations.
 func (c Config) limits() assoc.Limits {
 	l := assoc.Limits{
 		Lanes:         c.Connections,

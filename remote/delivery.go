@@ -59,7 +59,6 @@ type rejection struct {
 	fatal  error  // ends the connection; nil: it goes on
 }
 
-// Error returns the cause.
 func (r *rejection) Error() string { return r.cause.Error() }
 
 var (
@@ -176,7 +175,6 @@ func (d *delivery) collect(to *receiver, msg any, from actor.PID) {
 	}
 }
 
-// handOver delivers the messages that were collected.
 func (d *delivery) handOver() { d.port.Flush() }
 
 // receiver looks up the receiver of a message that gives it by name, and checks whether
@@ -246,7 +244,6 @@ func (d *delivery) sender(m *proto.Message) (actor.PID, error) {
 	return pid, nil
 }
 
-// typeOf returns the type with that name.
 func (d *delivery) typeOf(name []byte) (*codec.Decoding, error) {
 	if typ, ok := d.types.find(name); ok {
 		d.indexes.count(proto.TableNames, name)
@@ -318,7 +315,6 @@ func (d *delivery) undecodable(m *proto.Message, to *receiver, err error) error 
 	return &rejection{reason: actor.DropDecode, cause: err, fatal: d.countUndecodable(err)}
 }
 
-// nameOf returns the name of a message's type.
 func (d *delivery) nameOf(m *proto.Message) string {
 	if m.Flags&proto.NameIndex != 0 {
 		return d.indexes.table.names.Keys[proto.TableNames][m.NameAt]

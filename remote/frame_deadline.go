@@ -62,7 +62,6 @@ func (d *frameDeadline) check(clock actor.Clock, within time.Duration, late func
 	}
 }
 
-// end stops the checks.
 func (d *frameDeadline) end() {
 	d.over.Store(true)
 	if t := d.timer.Load(); t != nil {

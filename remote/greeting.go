@@ -27,7 +27,6 @@ type unproved struct {
 	said  proto.Transcript
 }
 
-// dialerRefusal is the refusal of a dialer.
 type dialerRefusal struct {
 	who proto.Identity
 	why proto.Refusal
@@ -35,7 +34,6 @@ type dialerRefusal struct {
 	note string
 }
 
-// Error returns the text of the refusal.
 func (t *dialerRefusal) Error() string { return t.why.Text }
 
 // next takes the next frame of the dialer. It returns the hello once everything about it
@@ -110,7 +108,6 @@ func (g *greeting) checkCertificate(h proto.Hello) (proto.Refusal, bool) {
 	return proto.Refusal{}, true
 }
 
-// classOf returns the class of the dialer.
 func (g *greeting) classOf() Class {
 	return g.node.cfg.Access.classOf(certificateOf(g.conn), g.session.Load() != nil, g.class)
 }

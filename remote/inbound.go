@@ -89,7 +89,6 @@ func hostOf(addr string) string {
 	return addr
 }
 
-// Data reads what the other node sends.
 func (i *inbound) Data(b []byte) {
 	if !i.enter() {
 		return
@@ -368,7 +367,6 @@ func (i *inbound) refuseDialer(t *dialerRefusal) error {
 	return errNoMore
 }
 
-// greet continues the handshake.
 func (i *inbound) greet(kind proto.Kind, body []byte) error {
 	h, challenge, err := i.greeting.next(kind, body)
 	if no, ok := errors.AsType[*dialerRefusal](err); ok {
@@ -428,7 +426,6 @@ func (i *inbound) refuse(r proto.Refusal) {
 	i.finish()
 }
 
-// Closed ends the connection.
 func (i *inbound) Closed(err error) {
 	if errors.Is(err, transport.ErrTLS) {
 		i.node.stats.refused.Add(1)

@@ -38,7 +38,6 @@ var errIndex = fmt.Errorf("%w: an index that is not in the table", proto.ErrMalf
 // isDue counts a message and reports whether it is time to offer another table.
 func (x *indexes) isDue() bool { return x.tally != nil && x.tally.Due() }
 
-// count counts a name.
 func (x *indexes) count(kind int, key []byte) {
 	if x.tally != nil {
 		x.tally.Count(kind, key)

@@ -133,7 +133,6 @@ func (t *Timing) add(o Timing) {
 	t.Longest = max(t.Longest, o.Longest)
 }
 
-// add adds the traffic of another peer.
 func (t *Traffic) add(o Traffic) {
 	t.Sent += o.Sent
 	t.Received += o.Received

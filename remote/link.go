@@ -233,7 +233,6 @@ func (l *link) ConnectionError() error {
 	return nil
 }
 
-// SendSystem sends a system message, which the peer acknowledges.
 func (l *link) SendSystem(kind byte, sender actor.PID) {
 	from := sender.Location()
 	f := proto.SystemFrame{

@@ -77,7 +77,6 @@ func newOutbound(host outboundHost, box *outbox, open *openStreams, lane proto.L
 	return o
 }
 
-// dial connects.
 func (o *outbound) dial() {
 	o.box.node.alive.begin()
 	cancel := o.box.node.transport.Dial(o.box.addr, o.dialed)
@@ -90,7 +89,6 @@ func (o *outbound) dial() {
 	}
 }
 
-// dialed is called with the outcome of Dial.
 func (o *outbound) dialed(conn transport.Conn, err error) {
 	if err != nil {
 		o.host.laneDown(o, err)
@@ -124,7 +122,6 @@ func (o *outbound) close() {
 	}
 }
 
-// Outgoing implements transport.Handler.
 func (o *outbound) Outgoing() [][]byte {
 	pieces, size := o.rest.next(o.take)
 	if size == 0 {
@@ -152,7 +149,6 @@ func (o *outbound) take() [][]byte {
 	return o.box.lanes[o.kind].Take(&o.stream)
 }
 
-// Data implements transport.Handler.
 func (o *outbound) Data(b []byte) {
 	err := o.frames.Feed(b, o.frame)
 	if err == nil {
@@ -333,7 +329,6 @@ func (o *outbound) refused(body []byte) error {
 	return errNoMore
 }
 
-// Closed implements transport.Handler.
 func (o *outbound) Closed(err error) {
 	if err == nil {
 		err = errNoMore
@@ -392,7 +387,6 @@ func (o *outbound) settle() {
 	b.node.sys.Publish(lost)
 }
 
-// openStreams are the streams to a peer that have a connection.
 type openStreams struct {
 	mu  sync.Mutex
 	all [proto.LaneMax]*outbound

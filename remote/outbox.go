@@ -139,7 +139,6 @@ func withLength(frame []byte) []byte {
 	return proto.EndFrame(append(make([]byte, proto.HeaderSize, proto.HeaderSize+len(frame)), frame...), 0)
 }
 
-// traffic returns the counts of the peer.
 func (b *outbox) traffic() Traffic {
 	t := b.instruments.traffic()
 	t.Sent = b.put() - b.countedSent.Load()

@@ -57,7 +57,6 @@ func (p *parts) add(body []byte, isRefused func(head []byte) bool) (message []by
 	return nil, false, nil
 }
 
-// next continues with the next message.
 func (p *parts) next() {
 	p.release(false)
 	p.grant()

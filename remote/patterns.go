@@ -27,7 +27,6 @@ func checkPatterns(patterns []string) error {
 	return nil
 }
 
-// matchesAny reports whether one of the patterns matches a path.
 func matchesAny(patterns []string, path string) bool {
 	for _, p := range patterns {
 		if matchesPath(p, path) {

@@ -179,7 +179,6 @@ func (p *peer) shellState() assoc.ShellState {
 	return s
 }
 
-// dial opens a stream for a lane.
 func (p *peer) dial(lane proto.LaneID) {
 	secret, class := p.secret(p.node.secrets.Load())
 	if lane == proto.LaneProbe {

@@ -6,7 +6,6 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// peerClass is what is known about the class of a peer.
 type peerClass struct {
 	admitted atomic.Pointer[admitted] // the last incarnation that was let in
 

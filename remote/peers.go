@@ -71,7 +71,6 @@ func (d *peers) sortedPeers() []*peer {
 	return sorted
 }
 
-// remember keeps a peer.
 func (d *peers) remember(p *peer) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -6,7 +6,6 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// secretTable has the secrets of each class.
 type secretTable [classCount][]Secret
 
 func newSecretTable(c *Config) *secretTable {

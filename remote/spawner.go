@@ -79,7 +79,6 @@ type spawner struct {
 	owned  map[actor.PID][]actor.PID // by owner
 }
 
-// Receive takes requests.
 func (s *spawner) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case SpawnRequest:

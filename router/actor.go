@@ -61,7 +61,6 @@ type routerActor struct {
 	cancels  []func()                // unsubscribe from the sources
 }
 
-// routee is the router actor's record of a routee.
 type routee struct {
 	ref     actor.PID
 	slot    *workerSlot // in a balancing pool
@@ -95,7 +94,6 @@ func (a *routerActor) PreStart(ctx *actor.Context) error {
 	return a.fill(ctx)
 }
 
-// fill spawns the first routees of a pool.
 func (a *routerActor) fill(ctx *actor.Context) error {
 	n := a.cfg.n
 	if a.cfg.resizer != nil {
@@ -119,7 +117,6 @@ func (a *routerActor) fill(ctx *actor.Context) error {
 	return nil
 }
 
-// follow subscribes to the source of a group.
 func (a *routerActor) follow(ctx *actor.Context) error {
 	self, cancelled := ctx.Self(), &atomic.Bool{}
 	cancel, err := a.cfg.source.Follow(func(refs []actor.PID) {
@@ -134,7 +131,6 @@ func (a *routerActor) follow(ctx *actor.Context) error {
 	return nil
 }
 
-// followWeights subscribes to the source of the weights.
 func (a *routerActor) followWeights(ctx *actor.Context, source WeightSource) error {
 	self, cancelled := ctx.Self(), &atomic.Bool{}
 	cancel, err := source.FollowWeights(func(weight func(actor.PID) float64) {
@@ -300,7 +296,6 @@ func handledBeforeStart(msg any) bool {
 	return false
 }
 
-// route routes a message from the mailbox.
 func (a *routerActor) route(ctx *actor.Context, msg any) {
 	all := a.table.toAll != nil && a.table.toAll.matches(withoutKey(msg))
 	if _, broadcast := msg.(Broadcast); !all && !broadcast && a.table.dispatch == asking {
@@ -310,7 +305,6 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 	a.ref.routeOnTurn(a.table, envelope{msg, ctx.Sender(), ctx.Trace()}, a.forwarder(ctx))
 }
 
-// spawn starts a routee of a pool.
 func (a *routerActor) spawn(ctx *actor.Context) error {
 	a.names++
 	var slot *workerSlot
@@ -328,7 +322,6 @@ func (a *routerActor) spawn(ctx *actor.Context) error {
 	return nil
 }
 
-// add adds an existing actor as a routee.
 func (a *routerActor) add(ctx *actor.Context, ref actor.PID) {
 	most := routeesMax
 	if a.cfg.resizer != nil {
@@ -382,7 +375,6 @@ func (a *routerActor) retire(ctx *actor.Context, from, to int) {
 	a.members = slices.Delete(a.members, from, to)
 }
 
-// adjust changes the size of a pool on request.
 func (a *routerActor) adjust(ctx *actor.Context, change int) {
 	if a.cfg.source != nil {
 		if s, ok := a.cfg.source.(interface{ AdjustPoolSize(change int) }); ok {
@@ -417,7 +409,6 @@ func (a *routerActor) grow(ctx *actor.Context, change int) {
 	}
 }
 
-// routeeStopped removes a routee that has stopped.
 func (a *routerActor) routeeStopped(ctx *actor.Context, ref actor.PID) {
 	i := a.index(ref)
 	if i < 0 {

@@ -72,7 +72,6 @@ func (e AdaptiveResizer) check() error {
 	return nil
 }
 
-// withDefaults returns e with its defaults filled in.
 func (e AdaptiveResizer) withDefaults() AdaptiveResizer {
 	e.Lower, e.Upper = e.bounds()
 	_, e.Interval = e.due()

@@ -6,7 +6,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// teller sends a message to a routee.
 type teller func(to actor.PID, msg any, from actor.PID) error
 
 func tellFrom(to actor.PID, msg any, from actor.PID) error { return to.TellFrom(msg, from) }

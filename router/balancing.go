@@ -100,7 +100,6 @@ func (q *queue) assign(w *worker, e envelope) {
 	q.busy = append(q.busy, w)
 }
 
-// join adds w as a free worker.
 func (q *queue) join(w *worker) { q.next(w) }
 
 // done records that w has finished its item, and gives it the next one.
@@ -144,7 +143,6 @@ func (q *queue) next(w *worker) {
 	_ = e.send(w.pid) // if this fails, the message becomes a dead letter
 }
 
-// leave removes the workers for which gone returns true.
 func (q *queue) leave(gone func(*worker) bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -160,7 +158,6 @@ func (q *queue) retire(slot *workerSlot) {
 	q.leave(func(w *worker) bool { return w.slot == slot })
 }
 
-// start makes the queue accept messages.
 func (q *queue) start() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -296,7 +293,6 @@ func (m *balancedActor) PreRestart(ctx *actor.Context, cause error) {
 	}
 }
 
-// PostStop leaves the queue and runs the user's hook.
 func (m *balancedActor) PostStop(ctx *actor.Context) {
 	m.leave()
 	if h, ok := m.hooks.(actor.PostStopper); ok {

@@ -83,13 +83,11 @@ func (r Rendezvous) newPicker(routees []actor.PID, _ Picker, _ *rand.Rand) Picke
 	return &hashed{key: r.Key, nodes: newRanks(namesOf(routees))}
 }
 
-// hashed picks routees by key.
 type hashed struct {
 	key   func(msg any) string
 	nodes interface{ find(key uint64) int }
 }
 
-// Pick returns the routee that owns the key of msg.
 func (h *hashed) Pick(msg any) int {
 	key := h.keyOf(msg)
 	if key == "" {

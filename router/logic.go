@@ -73,7 +73,6 @@ type roundRobin struct {
 	next    atomic.Uint64
 }
 
-// Pick returns the next routee in turn.
 func (p *roundRobin) Pick(any) int { return int((p.next.Add(1) - 1) % uint64(len(p.routees))) }
 
 // position returns where to continue in a new list of routees: at the next routee in turn
@@ -106,7 +105,6 @@ type randomPicker struct {
 	random *rand.Rand
 }
 
-// Pick returns a random routee.
 func (p randomPicker) Pick(any) int { return p.random.IntN(p.n) }
 
 // SmallestMailbox sends each message to the routee with the fewest messages, including the

@@ -54,14 +54,12 @@ type routingRef struct {
 	buffered  []buffered
 }
 
-// envelope is a waiting message.
 type envelope struct {
 	msg   any
 	from  actor.PID
 	trace actor.Trace
 }
 
-// buffered is a message in a queue of the router.
 type buffered struct {
 	envelope
 	charge *overload.Charge
@@ -88,10 +86,8 @@ func (r *routingRef) refuse(e envelope, reason actor.DropReason) error {
 	return actor.ErrMailboxFull
 }
 
-// send sends the message to an actor.
 func (e envelope) send(to actor.PID) error { return send(to, e.msg, e.from, e.trace) }
 
-// send is TellFrom with a trace, if there is one.
 func send(to actor.PID, msg any, from actor.PID, trace actor.Trace) error {
 	if trace != "" {
 		msg = actor.WithTrace(msg, trace)
@@ -206,7 +202,6 @@ func (t *table) broadcast(msg any) (what any, ok bool) {
 // Deliver routes one message. Messages for the router itself go to the router actor.
 func (r *routingRef) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
 
-// DeliverTraced is Deliver for a message with a trace.
 func (r *routingRef) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
 	switch msg.(type) {
 	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.Kill, actor.Identify:

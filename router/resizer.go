@@ -90,7 +90,6 @@ func checkBounds(name string, r Resizer) error {
 
 func (r Resize) start() decider { return r }
 
-// pressure counts the busy routees.
 func (r Resize) pressure(loads []Load) int {
 	queued, busy := cmp.Or(r.Queued, 1), 0
 	for _, l := range loads {

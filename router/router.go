@@ -21,7 +21,6 @@ var (
 	ErrBusy = codec.NewError("troupe.router.Busy", "too many requests are pending")
 )
 
-// routeesMax limits the number of routees of a router.
 const routeesMax = 100_000
 
 // Option is one of the options of [Pool] and [Group]: [RouteeOptions],
@@ -109,7 +108,6 @@ func isNil(v any) bool {
 // ToAll sends msg to every routee of a router. It is the typed form of [Broadcast].
 func ToAll[M any](to actor.Ref[M], msg M) { to.PID().Tell(Broadcast{Message: msg}) }
 
-// systemOf returns the system that a Spawner belongs to.
 func systemOf(parent actor.Spawner) (*actor.System, error) {
 	if isNil(parent) {
 		return nil, errors.New("there is no parent to spawn it on")
@@ -123,7 +121,6 @@ func systemOf(parent actor.Spawner) (*actor.System, error) {
 	return nil, fmt.Errorf("routers are spawned on a *actor.System, its Internal, a *actor.Context or its Group, not on a %T", parent)
 }
 
-// spawn starts a router.
 func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routingRef, error) {
 	fail := func(err error) (*routingRef, error) {
 		return nil, fmt.Errorf("spawn router %q: %w", name, err)

@@ -60,12 +60,10 @@ type follower[M any] struct {
 	publish func([]actor.PID)
 }
 
-// PreStart subscribes to the key.
 func (f *follower[M]) PreStart(ctx *actor.Context) error {
 	return f.Key.Subscribe(f.System, ctx.Self())
 }
 
-// Receive gets the current listing.
 func (f *follower[M]) Receive(ctx *actor.Context) {
 	l, ok := ctx.Message().(receptionist.Listing[M])
 	if !ok {

@@ -95,7 +95,6 @@ func (s *session) PostStop(*actor.Context) {
 	}
 }
 
-// Receive handles answers and timers.
 func (s *session) Receive(ctx *actor.Context) {
 	switch ctx.Message().(type) {
 	case askNext:

@@ -48,10 +48,8 @@ type commit = persistence.Effect[progress, event]
 
 type behaviour struct{ entity *entity }
 
-// Decide implements persistence.Behaviour.
 func (behaviour) Decide(_ progress, c commit) commit { return c }
 
-// Evolve implements persistence.Behaviour.
 func (behaviour) Evolve(p progress, e event) progress { return p.evolve(e) }
 
 // Signal continues the saga after its recovery.
@@ -74,7 +72,6 @@ func (b behaviour) Signal(ctx *actor.Context, p progress, signal any) {
 	e.advance(ctx)
 }
 
-// PreStart begins the recovery.
 func (e *entity) PreStart(ctx *actor.Context) error { return e.store.(actor.PreStarter).PreStart(ctx) }
 
 // PostStop lets the waiters ask the next incarnation.

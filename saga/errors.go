@@ -42,7 +42,6 @@ func Permanent(err error) error {
 
 type permanentError struct{ error }
 
-// Unwrap returns the error that was marked.
 func (e permanentError) Unwrap() error { return e.error }
 
 func isPermanent(err error) bool {
@@ -93,8 +92,6 @@ type restoredError struct {
 	named []error
 }
 
-// Error returns the text of the original.
 func (e *restoredError) Error() string { return e.text }
 
-// Unwrap returns the named errors.
 func (e *restoredError) Unwrap() []error { return e.named }

@@ -13,8 +13,7 @@ const (
 	// failingLasts is how long a saga counts as failing after its next attempt should have begun or ended.
 	// The saga may have moved to another node.
 	failingLasts = 30 * time.Second
-	// failingMax limits the sagas that are counted.
-	failingMax = 10_000
+	failingMax   = 10_000
 )
 
 // failing counts the sagas of a node that keep failing, also while they are out of memory.

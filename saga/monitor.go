@@ -44,7 +44,6 @@ func (m *monitor) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive handles a message.
 func (m *monitor) Receive(ctx *actor.Context, msg any) {
 	switch q := msg.(type) {
 	case findLocal:

@@ -17,7 +17,6 @@ type task struct {
 	retry   Retry
 }
 
-// result is what a task returns.
 type result struct {
 	state []byte    // nil: unchanged
 	waits bool      // the task has begun a wait

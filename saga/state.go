@@ -165,7 +165,6 @@ func lostIn(before, after json.RawMessage) (path string, lost bool) {
 	return "", false
 }
 
-// isZero reports whether a JSON value is that of a Go zero value.
 func isZero(value json.RawMessage) bool {
 	switch string(value) {
 	case "null", "false", "0", `""`, "[]", `"0001-01-01T00:00:00Z"`:

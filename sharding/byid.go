@@ -25,12 +25,10 @@ type extractor[M any] struct {
 	id func(M) string
 }
 
-// DeliverTraced forwards a message with its trace.
 func (x extractor[M]) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return x.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from})
 }
 
-// Deliver forwards a message.
 func (x extractor[M]) Deliver(msg any, from actor.PID) error {
 	return x.send(msg, host.Message{Msg: msg, From: from})
 }
@@ -72,7 +70,6 @@ func (x extractor[M]) send(msg any, h host.Message) error {
 	return x.host.Send(h)
 }
 
-// extract calls the user's function.
 func (x extractor[M]) extract(m M) (_ string, err error) {
 	defer contain.Panic(func(p *actor.PanicError) {
 		err = fmt.Errorf("sharding %q: the function of ByID panics on a %T: %v", x.name, m, p.Value)

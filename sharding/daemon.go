@@ -102,10 +102,8 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 // workers move.
 type roundRobin struct{}
 
-// Allocate implements [Strategy].
 func (roundRobin) Allocate(shard int, hosts []Host) int { return shard % max(1, len(hosts)) }
 
-// Rebalance implements [Strategy].
 func (s roundRobin) Rebalance(owners []int, hosts []Host) (moves []int) {
 	for _, h := range hosts {
 		if h.Outdated {
@@ -166,12 +164,10 @@ func (r workerRef[M]) NextHop() actor.PID {
 	return actor.PID{}
 }
 
-// DeliverTraced sends a message with its trace.
 func (r workerRef[M]) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return r.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from})
 }
 
-// Deliver sends a message.
 func (r workerRef[M]) Deliver(msg any, from actor.PID) error {
 	return r.send(msg, host.Message{Msg: msg, From: from})
 }

@@ -13,7 +13,6 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// keeperPhase is what a keeper waits for.
 type keeperPhase uint8
 
 const (
@@ -30,7 +29,6 @@ const (
 	rescalesMax = 64
 )
 
-// keepAlive makes the keeper check the workers.
 type keepAlive struct{}
 
 // keeper is the singleton that decides the scale of a daemon, tells it to all nodes, and wakes the
@@ -95,7 +93,6 @@ func (k *keeper) Receive(ctx *actor.Context, msg any) {
 	k.advance(ctx)
 }
 
-// enter begins a phase.
 func (k *keeper) enter(ctx *actor.Context, phase keeperPhase) {
 	k.phase = phase
 	if phase == halting {

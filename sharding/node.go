@@ -35,7 +35,6 @@ const tickEvery = 250 * time.Millisecond
 
 type tick struct{}
 
-// regionAt returns the region on a node.
 func (n *node) regionAt(at membership.Node) actor.PID {
 	if at == n.self {
 		return n.region
@@ -49,7 +48,6 @@ func (n *node) send(ctx *actor.Context, to membership.Node, msg any) {
 	ctx.Tell(n.regionAt(to), msg)
 }
 
-// log logs a note of the core.
 func (n *node) log(ctx *actor.Context, note core.Note) {
 	ev := ctx.Log().Info()
 	if note.Warn {

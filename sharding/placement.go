@@ -19,7 +19,6 @@ func (n *node) strategy() Strategy {
 // answers instead.
 type guardedStrategy struct{ *node }
 
-// Allocate calls the user's strategy.
 func (g guardedStrategy) Allocate(shard int, hosts []Host) (i int) {
 	if !g.call(func() { i = g.config.Placement.Allocate(shard, hosts) }) {
 		return LeastShards{}.Allocate(shard, hosts)
@@ -27,7 +26,6 @@ func (g guardedStrategy) Allocate(shard int, hosts []Host) (i int) {
 	return i
 }
 
-// Rebalance calls the user's strategy.
 func (g guardedStrategy) Rebalance(owners []int, hosts []Host) (moves []int) {
 	g.call(func() { moves = g.config.Placement.Rebalance(owners, hosts) })
 	return moves

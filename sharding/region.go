@@ -28,7 +28,6 @@ type (
 		done actor.Latch
 		err  error
 	}
-	// resume ends all drains.
 	resume struct{}
 	// shardStuck says that a shard should stop, but some entities don't return from
 	// Receive.
@@ -70,13 +69,10 @@ type regionRef struct {
 	registration *registration
 }
 
-// Ref implements host.Region.
 func (r regionRef) Ref() actor.PID { return r.region }
 
-// WantHome implements host.Region.
 func (r regionRef) WantHome(shard uint32) { r.region.Tell(wantShard{shard: shard}) }
 
-// WhyNoHome implements host.Region.
 func (r regionRef) WhyNoHome() error {
 	if why := r.registration.leaseErr.Load(); why != nil {
 		return fmt.Errorf("this node has no lease for sharding %q: %v", r.name, *why)
@@ -87,16 +83,13 @@ func (r regionRef) WhyNoHome() error {
 	return errors.New("this node is not a member of a cluster")
 }
 
-// LeaseStoreFailed implements host.Region.
 func (r regionRef) LeaseStoreFailed() { r.region.Tell(probeStore{}) }
 
-// ShardStuck implements host.Region.
 func (r regionRef) ShardStuck(shard uint32, epoch actor.Epoch, entities []string) {
 	r.sys.Publish(ShardStuck{Sharding: r.name, Shard: int(shard), Epoch: epoch, Entities: entities})
 	r.region.Tell(shardStuck{shard: shard})
 }
 
-// ShardBusy implements host.Region.
 func (r regionRef) ShardBusy(shard uint32, epoch actor.Epoch, blocked []string) {
 	if len(blocked) > 0 {
 		r.sys.Publish(ShardStuck{Sharding: r.name, Shard: int(shard), Epoch: epoch, Entities: blocked})
@@ -122,7 +115,6 @@ func (r *region) carryOut(ctx *actor.Context) {
 	}
 }
 
-// endDrains ends the calls of Drain.
 func (r *region) endDrains(err error) {
 	for _, d := range r.drains {
 		d.err = err

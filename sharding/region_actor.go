@@ -17,7 +17,6 @@ import (
 // answerMargin is the time that an answer may need to reach another node.
 const answerMargin = 50 * time.Millisecond
 
-// PreStart subscribes to the membership.
 func (r *region) PreStart(ctx *actor.Context) error {
 	// If this actor has failed, its shards have stopped with it. The coordinator learns
 	// that from the next registration.
@@ -131,7 +130,6 @@ func (r *region) forceLeave(ctx *actor.Context) {
 	ctx.After(r.leaveMax/20, leaveOver{})
 }
 
-// tick does what is due.
 func (r *region) tick(ctx *actor.Context, now time.Time) {
 	r.core.Tick(now)
 	r.noteTransit(now)

@@ -39,18 +39,15 @@ var ErrReplaced = host.ErrReplaced
 // An ask of that entity returns it.
 var ErrInvalidID = host.ErrInvalidID
 
-// namedStore is an EntityStore for one type of entities.
 type namedStore struct {
 	store EntityStore
 	name  string
 }
 
-// Open implements host.Store.
 func (s namedStore) Open(ctx context.Context, shard uint32, epoch actor.Epoch) ([]string, error) {
 	return s.store.Open(ctx, ShardID{Sharding: s.name, Shard: int(shard)}, epoch)
 }
 
-// Update implements host.Store.
 func (s namedStore) Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error {
 	return s.store.Update(ctx, ShardID{Sharding: s.name, Shard: int(shard)}, epoch, started, stopped)
 }

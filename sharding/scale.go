@@ -92,7 +92,6 @@ func readCount(r *wire.Reader) int {
 	return int(n)
 }
 
-// AppendWire appends the count.
 func (m rescale) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendUvarint(b, uint64(m.Count)), nil
 }

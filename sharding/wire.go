@@ -102,7 +102,6 @@ func (getCounts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b,
 
 func (*getCounts) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends the shards and then their numbers of entities.
 func (c counts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendNumbers(appendNumbers(b, c.Shards), c.Entities), nil
 }
@@ -122,7 +121,6 @@ type moveShard struct {
 	To    membership.Node
 }
 
-// AppendWire appends the shard and the node.
 func (m moveShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendNode(wire.AppendUvarint(b, uint64(m.Shard)), m.To), nil
 }

@@ -210,7 +210,6 @@ func (forwarder) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive forwards a message.
 func (f forwarder) Receive(ctx *actor.Context) {
 	if _, started := ctx.Message().(tick); started {
 		host.Passivate(ctx)

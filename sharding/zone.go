@@ -26,12 +26,10 @@ type crossZoneRef struct {
 	zone, id string
 }
 
-// DeliverTraced sends a message with its trace.
 func (z *crossZoneRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return z.Deliver(actor.WithTrace(msg, t), from)
 }
 
-// Deliver sends a message to the other zone.
 func (z *crossZoneRef) Deliver(msg any, from actor.PID) error {
 	return z.forward(host.Message{ID: z.id, Msg: msg, From: from})
 }

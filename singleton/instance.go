@@ -106,7 +106,6 @@ func (i *instance) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PreRestart runs the user's hook.
 func (i *instance) PreRestart(ctx *actor.Context, cause error) {
 	if s, ok := i.Actor.(actor.PreRestarter); ok {
 		s.PreRestart(ctx, cause)

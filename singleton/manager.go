@@ -103,7 +103,6 @@ func newManager(s *setup) *manager {
 	return &manager{setup: s, proxy: proxy{name: s.name, core: s.core, bufferMax: s.bufferMax}}
 }
 
-// PreStart subscribes to the membership.
 func (m *manager) PreStart(ctx *actor.Context) error {
 	if !m.core.Idle() { // the instance stopped together with the previous manager
 		m.leasing = m.lease != nil
@@ -247,7 +246,6 @@ func (m *manager) diagnose(ctx *actor.Context) {
 	})
 }
 
-// members takes a new view of the membership.
 func (m *manager) members(ctx *actor.Context, v membership.View) {
 	m.core.Members(ctx.Now(), uint64(v.Created), v.Members())
 	ctx.After(m.core.Margin, tick{}) // then the hosts that have gone with this change are over

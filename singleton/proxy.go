@@ -66,14 +66,12 @@ type connectionFree struct{}
 // PreStart, or for a full connection, if BufferMax is lower.
 const startBufferMax = 100_000
 
-// deliver sends a message to the instance, or buffers it.
 func (p *proxy) deliver(ctx *actor.Context, e envelope) {
 	if len(p.buffer) > 0 || !p.send(ctx, e) {
 		p.enqueue(ctx, e)
 	}
 }
 
-// enqueue buffers a message.
 func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
 	limit := p.bufferMax
 	if p.life != nil || p.paced != nil {
@@ -139,7 +137,6 @@ func (p *proxy) inherit(ctx *actor.Context, e envelope) {
 	p.insert(ctx, p.inherited-1, e)
 }
 
-// refuseAsks fails the buffered asks that match with err.
 func (p *proxy) refuseAsks(ctx *actor.Context, err error, match func(asker actor.PID) bool) {
 	kept, inherited := p.buffer[:0], 0
 	for i, e := range p.buffer {

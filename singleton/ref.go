@@ -35,10 +35,8 @@ func (f *front) Actor() actor.PID { return f.manager }
 // StandsIn makes actor.System.Info and Pending describe the manager.
 func (*front) StandsIn() {}
 
-// Deliver passes a message to the manager.
 func (f *front) Deliver(msg any, from actor.PID) error { return f.manager.TellFrom(msg, from) }
 
-// DeliverTraced is Deliver for a message with a trace.
 func (f *front) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return f.Deliver(actor.WithTrace(msg, t), from)
 }

@@ -227,7 +227,6 @@ func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
 	}
 }
 
-// setup fills in the defaults.
 func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 	backoff := actor.Backoff{Min: cmp.Or(c.Backoff.Min, 200*time.Millisecond)}
 	backoff.Max = max(backoff.Min, cmp.Or(c.Backoff.Max, 10*time.Second))

@@ -52,7 +52,6 @@ func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
 	d.current.Store(&w)
 }
 
-// whyMissing returns why the proxy hasn't located the instance.
 func whyMissing(p *proxy, obstacle error) error {
 	oldest, found := p.core.Roster.Oldest()
 	switch {

@@ -84,10 +84,8 @@ func (m *succession) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-// managerName returns the name of a singleton's manager actor on every node.
 func managerName(name string) string { return "singleton-" + name }
 
-// managerAt returns the manager of a singleton on a node.
 func managerAt(sys *actor.System, n membership.Node, name string) actor.PID {
 	return sys.RefOf(actor.Location{System: sys.Name(), Addr: n.Addr, UID: n.UID, Path: "/system/" + managerName(name)})
 }

@@ -57,7 +57,6 @@ type entrance struct {
 	sending atomic.Int64 // calls that have chosen this entrance, and haven't returned yet
 }
 
-// DeliverTraced sends a message with its trace.
 func (p *zoneProxy) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return p.Deliver(actor.WithTrace(msg, t), from)
 }
@@ -103,7 +102,6 @@ func (p *zoneProxy) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnc
 	return nil, p.DeliverTraced(msg, from, t)
 }
 
-// Deliver sends a message to the other zone.
 func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
 	if e := p.enter(); e != nil {
 		defer e.sending.Add(-1)

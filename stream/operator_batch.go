@@ -56,7 +56,6 @@ func Batch[T any](sys *actor.System, in Flow[T], cfg BatchConfig[T]) Flow[[]T] {
 	})
 }
 
-// batcher is the operator of [Batch].
 type batcher[T any] struct {
 	*stage
 	cfg    BatchConfig[T]

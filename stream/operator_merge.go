@@ -19,7 +19,6 @@ func Merge[T any](sys *actor.System, inputs ...Flow[T]) Flow[T] {
 	return operate("Merge", sys, invalid, func(s *stage) operator[T] { return newMerger(s, inputs...) })
 }
 
-// merger is the operator of [Merge].
 type merger[T any] struct{ ready fifo[*mergeSlot[T]] }
 
 // mergeSlot has room for one element of one input.

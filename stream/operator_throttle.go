@@ -49,7 +49,6 @@ func Throttle[T any](sys *actor.System, in Flow[T], cfg ThrottleConfig) Flow[T] 
 	})
 }
 
-// throttler is the operator of [Throttle].
 type throttler[T any] struct {
 	*stage
 	input    *merger[T]

@@ -34,7 +34,6 @@ const (
 	expiryDefault  = 30 * time.Second
 )
 
-// streamOptions are the options of one end of a stream.
 type streamOptions struct {
 	consumes, expires bool // which options apply
 	window            flow.Window
@@ -42,7 +41,6 @@ type streamOptions struct {
 	expiry            time.Duration
 }
 
-// with returns o with the defaults and the options filled in.
 func (o streamOptions) with(opts []Option) (streamOptions, error) {
 	o.window, o.expiry = flow.Window{Elements: windowElements, Bytes: windowBytes}, expiryDefault
 	for _, opt := range opts {

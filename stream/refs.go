@@ -208,7 +208,6 @@ func (r streamRef) encodeMsgpack(enc *msgpack.Encoder) error {
 	return r.sentIn(scope).EncodeMsgpack(enc)
 }
 
-// decode sets the ref to what read decodes.
 func (r *streamRef) decode(read func(*actor.PID) error) error {
 	var pid actor.PID
 	if err := read(&pid); err != nil {

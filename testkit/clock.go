@@ -49,7 +49,6 @@ func (c *Clock) AfterFunc(d time.Duration, f func()) actor.Timer {
 	return k
 }
 
-// Stop cancels the call.
 func (k *call) Stop() bool {
 	c := k.clock
 	c.mu.Lock()
@@ -86,7 +85,6 @@ func (c *Clock) Pending() int {
 	return len(c.calls)
 }
 
-// next returns the time of the next call.
 func (c *Clock) next() (time.Time, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

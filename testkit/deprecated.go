@@ -210,7 +210,6 @@ func (l *MessageChecker) Wrong(sys *actor.System) []string { return l.Violations
 //go:fix inline
 func (l *LifecycleChecker) Broken() []string { return l.Violations() }
 
-// callAct calls the deprecated function Act of an observer, if it has one.
 func callAct(o *actor.Observer, a actor.Activity) {
 	//lint:ignore SA1019 observers that set the field must keep working
 	if act := o.Act; act != nil {

@@ -178,7 +178,6 @@ func (h *Harness) Stop() []Effect {
 	return h.RunAll()
 }
 
-// take returns the new effects.
 func (h *Harness) take() []Effect {
 	if !h.ended && !h.pid.IsZero() && !h.Alive() {
 		h.ended = true
@@ -191,7 +190,6 @@ func (h *Harness) take() []Effect {
 
 func (h *Harness) note(e Effect) { h.effects = append(h.effects, e) }
 
-// spawned replaces a child by an inbox.
 func (h *Harness) spawned(parent, child actor.PID, s actor.Supervise, factory func() actor.Actor) func() actor.Actor {
 	if h.pid.IsZero() || parent != h.pid {
 		return factory
@@ -206,7 +204,6 @@ func (h *Harness) spawned(parent, child actor.PID, s actor.Supervise, factory fu
 	return i.actor
 }
 
-// sent records what the actor sends.
 func (h *Harness) sent(m actor.Sending) (any, error) {
 	if h.exec.acting() {
 		switch {

@@ -31,7 +31,6 @@ type LifecycleChecker struct {
 	violations []string
 }
 
-// watchPair names a watch.
 type watchPair struct{ watcher, watched actor.PID }
 
 // stage is the part of its life that an actor is in.
@@ -128,7 +127,6 @@ func (l *LifecycleChecker) violation(format string, args ...any) {
 	l.violations = append(l.violations, fmt.Sprintf(format, args...))
 }
 
-// happens records a moment.
 func (l *LifecycleChecker) happens(ctx *actor.Context, m moment) {
 	self := ctx.Self()
 	l.mu.Lock()
@@ -154,7 +152,6 @@ func (l *LifecycleChecker) happens(ctx *actor.Context, m moment) {
 	}
 }
 
-// birth records a new actor.
 func (l *LifecycleChecker) birth(self actor.PID) *life {
 	v := &life{pid: self, path: self.Path()}
 	l.lives[self] = v

@@ -52,10 +52,8 @@ func NewProbe(t testing.TB, sys *actor.System) *Probe {
 	return p
 }
 
-// watch asks the probe to watch an actor.
 type watch struct{ who actor.PID }
 
-// spawn asks the probe for a child.
 type spawn struct {
 	name    string
 	factory func() actor.Actor
@@ -209,7 +207,6 @@ func (p *Probe) ExpectNoMessage(d time.Duration) {
 	p.silent = true
 }
 
-// take waits up to d for a message.
 func (p *Probe) take(d time.Duration) (Received, bool) {
 	p.silent = false
 	var expired <-chan time.Time

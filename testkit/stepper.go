@@ -94,7 +94,6 @@ func (e *stepper) other() bool {
 	return true
 }
 
-// turn runs one turn of the actor.
 func (e *stepper) turn() bool {
 	e.mu.Lock()
 	if len(e.own) == 0 {

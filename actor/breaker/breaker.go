@@ -71,7 +71,6 @@ type Config struct {
 	OnEvent func(Event)
 }
 
-// validate returns an error if the config is invalid.
 func (c Config) validate() error {
 	switch {
 	case c.Growth != 0 && !(c.Growth >= 1):

@@ -27,7 +27,6 @@ type RetryPolicy struct {
 	Again func(result any, err error) bool
 }
 
-// validate returns an error if the policy is invalid.
 func (p RetryPolicy) validate() error {
 	if p.Max < 0 {
 		return errors.New("RetryPolicy.Max must not be negative")

@@ -5,5 +5,3 @@
 // of each. Spawn an actor with the definition's New method as the factory. Handlers access the
 // running actor through a [Machine].
 package fsm
-
-// Reading order: machine.

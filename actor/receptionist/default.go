@@ -17,7 +17,6 @@ func (r receptionist) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// PostStop releases what the directory still holds.
 func (r receptionist) PostStop(*actor.Context) { r.directory.Stop() }
 
 // Receive handles the protocol, and the directory's own messages.

@@ -11,7 +11,6 @@ type box interface {
 	recv() any
 }
 
-// chanBox is a channel.
 type chanBox chan any
 
 func newChanBox(room int) box { return make(chanBox, room) }

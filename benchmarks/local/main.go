@@ -16,7 +16,6 @@ import (
 // ownCosts are the workloads that compare Troupe with itself.
 const ownCosts = "S1,S2,S3"
 
-// options are the flags.
 type options struct {
 	compare.Flags
 	cost bool

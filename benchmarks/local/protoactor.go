@@ -10,7 +10,6 @@ import (
 	proto "github.com/asynkron/protoactor-go/actor"
 )
 
-// otherRuntimes returns the contenders that are other actor runtimes.
 func otherRuntimes() []string { return []string{protoActor} }
 
 // protoSystem runs the workloads with Proto.Actor in its default configuration.

@@ -41,7 +41,6 @@ func (s style) tick(i int) any {
 	return tick{} // the compiler converts a constant only once
 }
 
-// context returns the context for one ask.
 func (s style) context() (context.Context, context.CancelFunc) {
 	if s == tuned {
 		return context.Background(), func() {}

@@ -87,7 +87,6 @@ func (p troupe) pingPong(s style, pairs, n int) time.Duration {
 	return time.Since(begun)
 }
 
-// server answers questions.
 type server struct{}
 
 func (server) Receive(ctx *actor.Context, q question) { actor.Reply(ctx, q, answer{q.N}) }

@@ -33,7 +33,6 @@ const (
 	protoActor = "protoactor"
 )
 
-// hasBaseline reports whether the workload has a baseline.
 func (w workload) hasBaseline() bool { return slices.Contains(w.contenders, channels) }
 
 // family returns the first word of the id, by which -only selects workloads.
@@ -79,12 +78,10 @@ func each(n int, d time.Duration) figures {
 	return figures{"": float64(d.Nanoseconds()) / float64(n)}
 }
 
-// workloads returns all workloads, with their sizes divided by scale.
 func workloads(scale int) []workload {
 	return slices.Concat(tellsAndAsks(scale), costs(scale))
 }
 
-// sized divides the size of a workload.
 func sized(full, scale int) int { return max(full/scale, 1000) }
 
 // tellsAndAsks are the workloads L1 to L6. A row without a label is ordinary code.

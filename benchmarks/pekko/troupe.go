@@ -45,7 +45,6 @@ type (
 	}
 )
 
-// counter counts what it is told.
 type counter struct{ told int }
 
 func (c *counter) Receive(ctx *actor.Context, msg any) {
@@ -76,7 +75,6 @@ type node struct {
 	accounts *troupe.Entities[deposit]
 }
 
-// runTroupe is the contender's program.
 func runTroupe(args []string) error {
 	var role, id, where string
 	var operations, warmUp int

@@ -26,7 +26,6 @@ const (
 )
 
 type (
-	// deposited is the event.
 	deposited struct {
 		Number int
 		Note   []byte
@@ -78,7 +77,6 @@ type account struct {
 	persistence.Effects[int, deposited]
 }
 
-// Decide implements [persistence.Behaviour].
 func (a account) Decide(count int, command any) persistence.Effect[int, deposited] {
 	switch m := command.(type) {
 	case deposit:
@@ -89,7 +87,6 @@ func (a account) Decide(count int, command any) persistence.Effect[int, deposite
 	return a.Unhandled()
 }
 
-// Evolve implements [persistence.Behaviour].
 func (account) Evolve(count int, _ deposited) int { return count + 1 }
 
 // accounts are running entities.
@@ -148,10 +145,8 @@ func together(n int, f func(i int) error) error {
 // nowhere is a journal that keeps nothing, so that only entities take memory.
 type nowhere struct{ persistence.Journal }
 
-// Claim implements [persistence.EventWriter].
 func (nowhere) Claim(context.Context, string, actor.Epoch) (uint64, error) { return 0, nil }
 
-// Replay implements [persistence.EventReader].
 func (nowhere) Replay(context.Context, string, uint64, uint64) iter.Seq2[persistence.Event, error] {
 	return func(func(persistence.Event, error) bool) {}
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
-// options are the flags.
 type options struct {
 	compare.Flags
 	dir, postgres, profiles string

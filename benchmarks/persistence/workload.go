@@ -23,7 +23,6 @@ const (
 // figures are the results of one run of a workload, by name; "" is the main figure.
 type figures map[string]float64
 
-// setting has the parameters of a run.
 type setting struct {
 	contender string
 	db        database.Database
@@ -251,5 +250,4 @@ func (s sizes) memory(ctx context.Context, set setting) (figures, error) {
 // idle is an actor that does nothing.
 type idle struct{}
 
-// Receive implements [actor.Receiver].
 func (*idle) Receive(*actor.Context, any) {}

@@ -57,7 +57,6 @@ func echoBaseline(f *baseline) {
 	}
 }
 
-// read returns the next frame, with its length.
 func (f *baseline) read(buf []byte) ([]byte, error) {
 	if _, err := io.ReadFull(f.in, buf[:4]); err != nil {
 		return nil, err

@@ -13,7 +13,6 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// options are the flags.
 type options struct {
 	compare.Flags
 

@@ -15,7 +15,6 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// otherRuntimes returns the contenders that are other actor runtimes.
 func otherRuntimes() []string { return []string{protoActor} }
 
 // protoEnd runs the exchanges with Proto.Actor in its default configuration. Its remote messages must be

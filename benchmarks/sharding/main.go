@@ -13,7 +13,6 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// options are the flags.
 type options struct {
 	compare.Flags
 
@@ -54,7 +53,6 @@ func (o *options) do() error {
 
 func idOf(w workload) string { return w.id }
 
-// chosen returns the workloads whose ids are in the list.
 func chosen(all []workload, only string) ([]workload, error) {
 	return compare.Chosen(all, only, idOf)
 }

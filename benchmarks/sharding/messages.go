@@ -38,7 +38,6 @@ func register(reg *codec.Registry) error {
 	)
 }
 
-// askFunc asks an actor or an entity once.
 type askFunc func(actor.Ref[any]) error
 
 func askOrdinary(to actor.Ref[any]) error {
@@ -53,21 +52,17 @@ func askTuned(to actor.Ref[any]) error {
 	return err
 }
 
-// AppendWire appends the question.
 func (m tunedQuestion) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return appendNumber(b, m.N)
 }
 
-// DecodeWire reads the question.
 func (m *tunedQuestion) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.N, err = readNumber(b)
 	return err
 }
 
-// AppendWire appends the answer.
 func (m tunedAnswer) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return appendNumber(b, m.N) }
 
-// DecodeWire reads the answer.
 func (m *tunedAnswer) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.N, err = readNumber(b)
 	return err

@@ -37,7 +37,6 @@ type end struct{}
 // one takes is the runtime's.
 type answering struct{}
 
-// Receive answers a question.
 func (answering) Receive(ctx *actor.Context, msg any) {
 	switch m := msg.(type) {
 	case question:
@@ -142,7 +141,6 @@ func startHost(seeds []string) (*node, error) {
 	return n, err
 }
 
-// host is the program of a host.
 func host(seeds []string) error {
 	n, err := startHost(seeds)
 	if err == nil {

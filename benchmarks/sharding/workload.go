@@ -25,7 +25,6 @@ const (
 // figures are the results of one run of a workload, by name.
 type figures = compare.Figures
 
-// setting has the parameters of a run.
 type setting struct {
 	contender string
 	hosts     []string // addresses, the oldest first

@@ -35,7 +35,6 @@ func announcedBy(name string) (addr string, ok bool) {
 	return addr, ok && err == nil
 }
 
-// PreStart registers the gateway and subscribes to all others.
 func (a *announcer) PreStart(ctx *actor.Context) error {
 	if err := gateways.Register(ctx.System(), actor.Self[contact](ctx)); err != nil {
 		return err
@@ -43,7 +42,6 @@ func (a *announcer) PreStart(ctx *actor.Context) error {
 	return gateways.Subscribe(ctx.System(), ctx.Self())
 }
 
-// Receive passes on the current gateways.
 func (a *announcer) Receive(ctx *actor.Context) {
 	m, ok := ctx.Message().(receptionist.Listing[contact])
 	if !ok {

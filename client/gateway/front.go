@@ -29,10 +29,8 @@ func (f *front) Actor() actor.PID { return f.tunnel }
 // StandsIn makes a ref to the tunnel that comes back from another node equal to the ref of the front.
 func (*front) StandsIn() {}
 
-// Deliver passes a message to the tunnel.
 func (f *front) Deliver(msg any, from actor.PID) error { return f.tunnel.TellFrom(msg, from) }
 
-// DeliverTraced is Deliver for a message with a trace.
 func (f *front) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return f.Deliver(actor.WithTrace(msg, t), from)
 }

@@ -248,7 +248,6 @@ func (g *Gateway) admit(s *session) error {
 	return nil
 }
 
-// remove forgets a session, and reports whether it was a client's.
 func (g *Gateway) remove(s *session) (client bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -262,7 +261,6 @@ func (g *Gateway) remove(s *session) (client bool) {
 	return client
 }
 
-// setNodes notes which nodes have a gateway.
 func (g *Gateway) setNodes(nodes map[string]bool) {
 	g.mu.Lock()
 	defer g.mu.Unlock()

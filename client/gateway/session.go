@@ -148,7 +148,6 @@ func (s *session) tick() {
 	}
 }
 
-// Frame implements [framing.Handler].
 func (s *session) Frame(b []byte) error {
 	f, err := core.Decode(b)
 	if !s.helloReceived && f.Kind == core.Hello && f.Number != 0 && f.Number != core.Version { // its other fields may have another layout
@@ -197,7 +196,6 @@ func (s *session) handle(f core.Frame) (retry *actor.Latch) {
 	return nil
 }
 
-// Aborted implements [framing.AbortHandler].
 func (s *session) Aborted(b []byte, cause error) {
 	f, _ := core.Decode(b) // Frame has decoded it before
 	s.abort(f, cause)
@@ -317,7 +315,6 @@ func (s *session) acknowledge() {
 // notSent is the error for a message that has reached no ref, so no dead letter counts it yet.
 type notSent struct{ error }
 
-// Unwrap returns the cause.
 func (e notSent) Unwrap() error { return e.error }
 
 // pass sends a message. The way to a target can lead through functions of the program, such
@@ -460,7 +457,6 @@ func (s *session) encode(msg any) ([]byte, error) {
 	return b, err
 }
 
-// Closed implements [framing.Handler].
 func (s *session) Closed(cause error) {
 	s.mu.Lock()
 	s.ended = true

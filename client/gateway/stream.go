@@ -22,7 +22,6 @@ type streams struct {
 	nodes *simplelru.LRU[string, struct{}] // addresses of endpoints that clients were given; nil: none
 }
 
-// streamNodesMax bounds streams.nodes.
 const streamNodesMax = 4096
 
 // usesStreams registers the frames when the first stream passes, so that a node without streams keeps its schema.
@@ -59,7 +58,6 @@ func (g *Gateway) hostsStreams(addr string) bool {
 	return g.streams.nodes != nil && g.streams.nodes.Contains(addr)
 }
 
-// routeToEndpoint returns the way to the endpoint of a stream.
 func (g *Gateway) routeToEndpoint(t core.Target) route {
 	g.usesStreams()
 	at, _ := t.Location() // IsEndpoint has decoded it

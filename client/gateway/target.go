@@ -220,7 +220,6 @@ func (p *providers[M]) set(refs []actor.Ref[M]) {
 	p.refs.Store(&refs)
 }
 
-// find returns the way to a provider.
 func (p *providers[M]) find(at actor.Location) (route, bool) {
 	if refs := p.refs.Load(); refs != nil {
 		for _, ref := range *refs {
@@ -238,12 +237,10 @@ type listener[M any] struct {
 	providers *providers[M]
 }
 
-// PreStart subscribes to the key.
 func (l *listener[M]) PreStart(ctx *actor.Context) error {
 	return l.key.Subscribe(ctx.System(), ctx.Self())
 }
 
-// Receive gets the current listing.
 func (l *listener[M]) Receive(ctx *actor.Context) {
 	if m, ok := ctx.Message().(receptionist.Listing[M]); ok {
 		l.providers.set(m.Refs)

@@ -47,7 +47,6 @@ func (t *tunnel) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive passes everything on.
 func (t *tunnel) Receive(ctx *actor.Context) {
 	t.releaseSenders()
 	switch msg := ctx.Message().(type) {

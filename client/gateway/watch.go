@@ -16,7 +16,6 @@ type watcher struct {
 	ref     actor.PID
 }
 
-// PreStart begins to watch.
 func (s *watcher) PreStart(ctx *actor.Context) error {
 	ctx.Watch(s.ref)
 	return nil

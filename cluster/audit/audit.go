@@ -90,13 +90,11 @@ type auditor struct{ *Audit }
 
 type tick struct{}
 
-// PreStart starts the rounds.
 func (a auditor) PreStart(ctx *actor.Context) error {
 	ctx.Every(roundEvery, tick{})
 	return nil
 }
 
-// Receive handles questions, answers and the time.
 func (a auditor) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case tick:

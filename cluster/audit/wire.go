@@ -32,12 +32,10 @@ func Register(reg *codec.Registry) error {
 	)
 }
 
-// AppendWire appends the round.
 func (m question) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendUvarint(b, m.Round), nil
 }
 
-// DecodeWire reads the wire form.
 func (m *question) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Round = r.Uvarint()
@@ -55,7 +53,6 @@ func (m report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeWire reads the wire form.
 func (m *report) DecodeWire(_ codec.Scope, b []byte) error {
 	from, reset, err := membership.DecodeNode(b)
 	if err != nil {

@@ -67,7 +67,6 @@ type registration struct {
 	lastFailure string       // of the last attempt
 }
 
-// PreStart writes the key.
 func (r *registration) PreStart(ctx *actor.Context) error {
 	r.write(ctx)
 	return nil

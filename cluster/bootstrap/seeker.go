@@ -37,14 +37,12 @@ func newDiscoverer(b *Bootstrap) *discoverer {
 	return &discoverer{b: b, core: b.core(), random: b.cl.System().Rand("cluster/bootstrap")}
 }
 
-// PreStart begins to look.
 func (s *discoverer) PreStart(ctx *actor.Context) error {
 	s.lookUp(ctx)
 	s.askAll(ctx)
 	return nil
 }
 
-// Receive goes on looking.
 func (s *discoverer) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case lookUp:
@@ -123,7 +121,6 @@ func (s *discoverer) askAll(ctx *actor.Context) {
 	}
 }
 
-// decide does what the core decides.
 func (s *discoverer) decide(ctx *actor.Context) {
 	if s.b.settled() {
 		return

@@ -51,7 +51,6 @@ func newCollector(m *Metrics) *collector {
 	return &collector{m: m, core: &core{self: m.cl.Self(), halfLife: m.cfg.halfLife(), random: m.cl.System().Rand(collectorName)}}
 }
 
-// PreStart subscribes to the membership.
 func (c *collector) PreStart(ctx *actor.Context) error {
 	c.sampling = time.Time{} // a restart takes the result away
 	c.m.cl.Subscribe(ctx.Self())
@@ -60,7 +59,6 @@ func (c *collector) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// Receive implements actor.Actor.
 func (c *collector) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case gossip:

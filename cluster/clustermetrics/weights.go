@@ -29,7 +29,6 @@ type weights struct {
 	headroom func(Load) float64
 }
 
-// FollowWeights implements router.WeightSource.
 func (w weights) FollowWeights(publish func(weight func(routee actor.PID) float64)) (cancel func(), err error) {
 	if w.headroom == nil {
 		return nil, errors.New("Metrics.By was given no function")
@@ -50,13 +49,11 @@ type weightUpdater struct {
 	publish func(weight func(routee actor.PID) float64)
 }
 
-// PreStart subscribes to the loads.
 func (f *weightUpdater) PreStart(ctx *actor.Context) error {
 	f.m.Subscribe(ctx.Self())
 	return nil
 }
 
-// Receive implements actor.Actor.
 func (f *weightUpdater) Receive(ctx *actor.Context) {
 	changed, ok := ctx.Message().(Changed)
 	if !ok {

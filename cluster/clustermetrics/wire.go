@@ -38,7 +38,6 @@ func (g gossip) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return b, nil
 }
 
-// DecodeWire implements codec's decoding.
 func (g *gossip) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	n := r.Count(reportMin)

@@ -65,14 +65,12 @@ type (
 	retireDue    struct{ slot actor.PID }
 )
 
-// PreStart subscribes to the cluster.
 func (d *deployment) PreStart(ctx *actor.Context) error {
 	d.refusing, d.retiring = map[membership.Node]bool{}, map[actor.PID]membership.Node{}
 	d.pool.cfg.Cluster.Subscribe(ctx.Self())
 	return nil
 }
 
-// Receive implements actor.Actor.
 func (d *deployment) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case cluster.Change:
@@ -257,7 +255,6 @@ func (d *deployment) excess(total int) map[*slotState]bool {
 	return excess
 }
 
-// adjust changes the number of routees.
 func (d *deployment) adjust(ctx *actor.Context, change int) {
 	change = min(max(change, -totalDefault), totalDefault)
 	total := min(max(d.usable()+change, 1), totalDefault)

@@ -53,14 +53,12 @@ type (
 	probeOverdue struct{ *probe }
 )
 
-// PreStart subscribes to the cluster.
 func (l *lookup) PreStart(ctx *actor.Context) error {
 	l.probes = map[membership.Node]*probe{}
 	l.cfg.Cluster.Subscribe(ctx.Self())
 	return nil
 }
 
-// Receive implements actor.Actor.
 func (l *lookup) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case cluster.Change:

@@ -168,7 +168,6 @@ type source struct {
 	actor   func(publish func([]actor.PID)) actor.Actor
 }
 
-// Follow implements router.Source.
 func (s source) Follow(publish func([]actor.PID)) (cancel func(), err error) {
 	_, cancel, err = s.spawn(publish)
 	return cancel, err

@@ -85,7 +85,6 @@ type pool struct {
 	deployment actor.PID    // used on the turns of the router only
 }
 
-// Follow implements router.Source.
 func (p *pool) Follow(publish func([]actor.PID)) (cancel func(), err error) {
 	p.deployment, cancel, err = p.spawn(publish)
 	return cancel, err
@@ -97,7 +96,6 @@ func (p *pool) RemoveRoutee(routee actor.PID) { p.deployment.Tell(remove{routee}
 // Drain stops all routees behind their mailboxes, and calls done when they have ended.
 func (p *pool) Drain(done func()) { p.deployment.Tell(drain{done}) }
 
-// AdjustPoolSize changes the number of routees.
 func (p *pool) AdjustPoolSize(change int) { p.deployment.Tell(adjust{change}) }
 
 // PoolTyped is [Pool] for routees that take messages of type M. The caller vouches for

@@ -34,13 +34,11 @@ type (
 	retire   struct{}
 )
 
-// PreStart starts the routee.
 func (s *slot) PreStart(ctx *actor.Context) error {
 	s.start(ctx)
 	return nil
 }
 
-// Receive implements actor.Actor.
 func (s *slot) Receive(ctx *actor.Context) {
 	switch ctx.Message().(type) {
 	case startDue:
@@ -94,7 +92,6 @@ func (s *slot) retire(ctx *actor.Context) {
 	}, func(any, error) { ctx.Stop(ctx.Self()) })
 }
 
-// PostStop ends the wait for the routee.
 func (s *slot) PostStop(*actor.Context) {
 	if s.flush != nil {
 		s.flush.Fail(actor.ErrStopped)

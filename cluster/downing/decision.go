@@ -69,7 +69,6 @@ func (d Decision) String() string {
 	return fmt.Sprintf("%v [%s]: %s", d.Verdict, strings.Join(names, " "), d.Why)
 }
 
-// survive returns the decision that the members in set survive and all others go down.
 func (g *graph) survive(set []bool, why string) Decision {
 	d := Decision{Verdict: DownOwn, Why: why}
 	for i, m := range g.members {
@@ -83,7 +82,6 @@ func (g *graph) survive(set []bool, why string) Decision {
 	return d
 }
 
-// downAll returns the decision that all members go down.
 func (g *graph) downAll(why string) Decision {
 	d := g.survive(make([]bool, len(g.members)), why)
 	d.Verdict = DownAll

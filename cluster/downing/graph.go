@@ -88,7 +88,6 @@ func (g *graph) pairs() [][2]membership.Node {
 	return out
 }
 
-// total returns how many members count.
 func (g *graph) total() int { return g.weight(g.allMembers()) }
 
 func (g *graph) allMembers() []bool {

@@ -160,7 +160,6 @@ func (r *Resolver) noteFresh(now time.Time, g *graph) {
 	r.fresh = fresh
 }
 
-// restart starts a new wait.
 func (r *Resolver) restart(now time.Time, members int) {
 	timing := r.strategy.Timing()
 	r.stable, r.unstable, r.selfDownAt = now.Add(timing.stableAfter(members)), now.Add(timing.unstableAfter(members)), time.Time{}

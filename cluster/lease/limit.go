@@ -31,7 +31,6 @@ func WithTimeout(sys *actor.System, store Store, most time.Duration) Store {
 	return limited{sys, store, most, condition.Of(sys)}
 }
 
-// Get implements [Store].
 func (l limited) Get(ctx context.Context, name string) (Record, error) {
 	var found Record // a late answer may write it, but then it is no longer read
 	err := l.do(ctx, func(ctx context.Context) (err error) {
@@ -44,7 +43,6 @@ func (l limited) Get(ctx context.Context, name string) (Record, error) {
 	return found, nil
 }
 
-// Swap implements [Store].
 func (l limited) Swap(ctx context.Context, name string, old, next Record) error {
 	err := l.do(ctx, func(ctx context.Context) error { return l.store.Swap(ctx, name, old, next) })
 	l.report(ctx, name, err)

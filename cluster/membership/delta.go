@@ -123,7 +123,6 @@ func (s State) recordsSince(base State) (out []Record) {
 	return out
 }
 
-// reserve allocates space for n rows.
 func (s *State) reserve(n int) {
 	s.members = make([]Member, 0, n)
 	s.clock.entries = make([]clockEntry, 0, n)

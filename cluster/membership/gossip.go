@@ -2,7 +2,6 @@ package membership
 
 import "time"
 
-// receive handles a message from another core.
 func (c *Core) receive(m Message) {
 	switch m := m.(type) {
 	case InitJoin:
@@ -279,7 +278,6 @@ func (c *Core) takeEarly() {
 	c.early = early{}
 }
 
-// tell sends a member the current state.
 func (c *Core) tell(to Node) { c.tellOf(to, c.state, c.valueHash()) }
 
 // tellOf sends a member the state s in the cheapest way: as changes since a value that the

@@ -114,7 +114,6 @@ func (c *Core) admitPending() {
 	}
 }
 
-// leave moves the member at addr to Leaving.
 func (c *Core) leave(addr string) {
 	if !c.joined() {
 		if addr == c.me.Addr {

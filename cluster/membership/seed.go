@@ -25,7 +25,6 @@ type seeding struct {
 	spelling []Setting // of a member that compares settings by their text
 }
 
-// idleSeed is a seed known to be in no cluster.
 type idleSeed struct {
 	addr           string
 	at             time.Time // when this became known

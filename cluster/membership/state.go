@@ -52,7 +52,6 @@ func claimOf(m Member) (number uint64, given bool) {
 	return m.promised, false
 }
 
-// mergeTombstones merges two tombstones of one node.
 func mergeTombstones(a, b Tombstone) Tombstone {
 	a.At = max(a.At, b.At)
 	return a.claiming(b.number, b.given)
@@ -231,7 +230,6 @@ func (s State) changedBy(self Node) State {
 	return s
 }
 
-// seenBy returns s with n in the seen table.
 func (s State) seenBy(n Node) State {
 	if !s.has(n) || s.Seen(n) {
 		return s

@@ -22,7 +22,6 @@ func (s State) digest() uint64 {
 	return h.Sum64()
 }
 
-// seenDigest returns a hash of the seen table of s.
 func (s State) seenDigest() uint64 {
 	h := fnv.New64a()
 	for _, n := range s.seen {

@@ -24,5 +24,3 @@
 //
 // Call [Start] once on each node.
 package podcost
-
-// Reading order: podcost.go.

@@ -72,16 +72,13 @@ type annotator struct {
 	failed  bool // so did the last one
 }
 
-// PreStart implements actor.PreStarter.
 func (a *annotator) PreStart(ctx *actor.Context) error {
 	ctx.Every(cmp.Or(a.cfg.Every, time.Minute), look{})
 	return nil
 }
 
-// PostStop closes the connection to the API.
 func (a *annotator) PostStop(*actor.Context) { a.api.Close() }
 
-// Receive implements actor.Actor.
 func (a *annotator) Receive(ctx *actor.Context) {
 	if _, ok := ctx.Message().(look); !ok {
 		ctx.Unhandled()

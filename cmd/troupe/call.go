@@ -59,7 +59,6 @@ func newCall(sh shell, o options) (*call, error) {
 	return c, c.findToken()
 }
 
-// throughSocket makes requests through a Unix socket.
 func throughSocket(path string) http.RoundTripper {
 	return &http.Transport{DisableKeepAlives: true, DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return new(net.Dialer).DialContext(ctx, "unix", path)
@@ -84,7 +83,6 @@ func (c *call) findToken() error {
 	return nil
 }
 
-// answerMax limits an answer, in bytes.
 const answerMax = 64 << 20
 
 // about adds the member that a request is about to its path, unless that is the node itself.
@@ -103,7 +101,6 @@ func (c *call) about(method, path string) (string, error) {
 	return path + separator + url.Values{"node": {c.member}}.Encode(), nil
 }
 
-// request makes a request to the node.
 func (c *call) request(method, path string, form url.Values) (*http.Request, error) {
 	path, err := c.about(method, path)
 	if err != nil {
@@ -173,7 +170,6 @@ func (c *call) refusal(path string, status int, body []byte) error {
 	return fmt.Errorf("%s%s answers %d %s: %s", c.base, path, status, http.StatusText(status), hint)
 }
 
-// read reads a value of type T from a path.
 func read[T any](c *call, path string) (v T, body []byte, err error) {
 	if body, err = c.ask(http.MethodGet, path, nil); err != nil {
 		return v, nil, err
@@ -216,7 +212,6 @@ func showChanged[T any](c *call, path string, form url.Values, tabulate func(v T
 	return c.print(&t)
 }
 
-// printBody prints an answer with indentation, or as YAML.
 func (c *call) printBody(body []byte) error {
 	if c.output == "yaml" {
 		return printYAML(c.out, body)
@@ -230,7 +225,6 @@ func (c *call) printBody(body []byte) error {
 	return err
 }
 
-// printValue prints a value of the program's own as JSON.
 func (c *call) printValue(v any) error {
 	body, err := json.Marshal(v)
 	if err != nil {

@@ -116,7 +116,6 @@ func nodeCommands() []command {
 	}
 }
 
-// options are the values of all flags.
 type options struct {
 	node, token, tokenFile, certificate string
 	member                              string
@@ -135,7 +134,6 @@ type options struct {
 	nodeOptions
 }
 
-// common are the flags that every command has.
 const common = "node member token token-file certificate timeout json o"
 
 // flagSet returns the flags with these names. Their defaults are the current values.
@@ -257,7 +255,6 @@ func interspersed(fs *flag.FlagSet, args []string) (rest []string, err error) {
 	}
 }
 
-// String returns how to write the command.
 func (c command) String() string { return strings.TrimSpace("troupe " + c.name + " " + c.args) }
 
 // arguments returns how many arguments the command needs, and how many it takes.
@@ -330,7 +327,6 @@ func groupOf(words []string) (t table) {
 	return t
 }
 
-// describe lists flags.
 func describe(w io.Writer, names string) error {
 	if names == "" {
 		return nil

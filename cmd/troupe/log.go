@@ -37,7 +37,6 @@ func logShow(c *call, args []string) error {
 	return c.printLog(string(body))
 }
 
-// printLog prints the lines in an answer.
 func (c *call) printLog(data string) error {
 	var all adminapi.Log
 	if err := json.Unmarshal([]byte(data), &all); err != nil {

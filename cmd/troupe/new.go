@@ -30,7 +30,6 @@ type service struct {
 	Version string // of Troupe; empty: the latest
 }
 
-// create writes the skeleton of a service into a new folder.
 func create(c *call, args []string) error {
 	s := service{Module: args[0], Name: path.Base(args[0]), Version: released()}
 	if !serviceName.MatchString(s.Name) {

@@ -17,7 +17,6 @@ type table struct {
 	wide  bool     // with the columns that -o wide adds
 }
 
-// add adds a line.
 func (t *table) add(cells ...any) {
 	if len(cells) > 1 {
 		key := fmt.Sprint(cells[0])

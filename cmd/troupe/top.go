@@ -208,7 +208,6 @@ func cut(lines []string, most int) []string {
 	return append(lines[:most-1:most-1], fmt.Sprintf("and %d more", len(lines)-most+1))
 }
 
-// size returns a number of bytes with a unit.
 func size(bytes uint64) string {
 	units := []string{"B", "KiB", "MiB", "GiB"}
 	value, unit := float64(bytes), 0

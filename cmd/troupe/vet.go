@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-go/troupe/cmd/troupe/internal/vet"
 )
 
-// vetPackages reports the mistakes in Go packages.
 func vetPackages(c *call, patterns []string) error {
 	if len(patterns) == 0 {
 		patterns = []string{"./..."}

@@ -27,5 +27,3 @@
 // [Cache.Remove]. The cache is built on package [github.com/troupe-go/troupe/ddata]: each key is an
 // LWWRegister.
 package cache
-
-// Read cache.go.

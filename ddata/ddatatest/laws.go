@@ -55,7 +55,6 @@ type laws[V ddata.Merger[V]] struct {
 	deltas   []V // what they gave to Merge
 }
 
-// encode returns the bytes of a value.
 func (l *laws[V]) encode(value V) []byte {
 	l.t.Helper()
 	_, b, err := l.scope.Registry.Encode(l.scope, nil, value)

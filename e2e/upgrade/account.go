@@ -61,7 +61,6 @@ type account struct {
 // InitialState returns an account without entries.
 func (account) InitialState() Ledger { return Ledger{Entries: map[string]int{}} }
 
-// Decide turns a command into an effect.
 func (a account) Decide(l Ledger, command any) persistence.Effect[Ledger, Added] {
 	add := func(entry string, once bool) persistence.Effect[Ledger, Added] {
 		if once && l.Entries[entry] > 0 {

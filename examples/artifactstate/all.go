@@ -101,7 +101,6 @@ func checkAll(o options, data string) error {
 	return store.Close()
 }
 
-// nodesOf returns the five nodes.
 func nodesOf(o options, data string) []launch.Node {
 	var nodes []launch.Node
 	for i, listen := range o.listen {

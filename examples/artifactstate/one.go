@@ -16,7 +16,6 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
 )
 
-// runOne runs a single node.
 func runOne(o options, stdout, stderr io.Writer) int {
 	log := logger(o, stdout)
 	ctx, stop := signal.NotifyContext(context.Background(), stopSignals(o)...)

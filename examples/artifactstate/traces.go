@@ -26,7 +26,6 @@ func startTraces(ctx context.Context, o options, log *slog.Logger) (*sdk.TracerP
 	return otlp.Open(ctx, to, o.listen[0])
 }
 
-// stopTraces sends the last spans.
 func stopTraces(traces *sdk.TracerProvider, log *slog.Logger) {
 	ctx, cancel := context.WithTimeout(context.Background(), flushWithin)
 	defer cancel()

@@ -68,7 +68,6 @@ func StartManager(sys *actor.System, newDevice func(id string) actor.Receiver[De
 	return Managers.Register(sys, manager)
 }
 
-// errNoManager says that no manager is registered.
 var errNoManager = errors.New("no manager is registered")
 
 // FindManager returns the manager of a system.

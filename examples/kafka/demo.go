@@ -45,7 +45,6 @@ func (s *service) prepare(n *troupe.Node) error {
 	return n.OnUp(func(ctx context.Context) error { return s.demonstrate(ctx, client) })
 }
 
-// createTopics creates the topics that are missing.
 func createTopics(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()

@@ -40,7 +40,6 @@ func newTicker(db *sql.DB, updates *troupe.TopicRef[Update]) func() actor.Receiv
 	return func() actor.Receiver[tick] { return ticker{db, updates} }
 }
 
-// PreStart sets the first timer.
 func (ticker) PreStart(ctx *actor.Context) error {
 	ctx.After(tickEvery, tick{})
 	return nil

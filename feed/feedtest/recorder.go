@@ -63,10 +63,8 @@ func (t *trial) violate(format string, args ...any) {
 	}
 }
 
-// System implements [feed.Sink].
 func (r *recorder) System() *actor.System { return r.sys }
 
-// Assign implements [feed.Sink].
 func (r *recorder) Assign(partitions ...feed.Partition) {
 	r.update(func() {
 		for _, p := range partitions {
@@ -78,7 +76,6 @@ func (r *recorder) Assign(partitions ...feed.Partition) {
 	})
 }
 
-// Deliver implements [feed.Sink].
 func (r *recorder) Deliver(f feed.Fetch) {
 	r.update(func() {
 		log := r.logs[f.Partition.Number]
@@ -122,7 +119,6 @@ func (r *recorder) Revoke(partitions ...feed.Partition) {
 	r.Lose(partitions...)
 }
 
-// Lose implements [feed.Sink].
 func (r *recorder) Lose(partitions ...feed.Partition) {
 	r.update(func() {
 		for _, p := range partitions {
@@ -131,12 +127,10 @@ func (r *recorder) Lose(partitions ...feed.Partition) {
 	})
 }
 
-// Fail implements [feed.Sink].
 func (r *recorder) Fail(p feed.Partition, cause error) {
 	r.update(func() { r.violate("partition %v has failed: %w", p, cause) })
 }
 
-// Report implements [feed.Sink].
 func (r *recorder) Report(err error) { r.update(func() { r.healthy = err == nil }) }
 
 // values returns the values that a partition has had since it was assigned. The caller holds the lock.

@@ -132,7 +132,6 @@ type visit struct {
 	err                     error
 }
 
-// Run implements [feed.Source].
 func (m *member) Run(ctx context.Context, sink feed.Sink) error {
 	sys := sink.System()
 	defer m.leave()
@@ -224,7 +223,6 @@ func (m *member) leave() {
 	m.next = nil
 }
 
-// Commit implements [feed.Source].
 func (m *member) Commit(_ context.Context, progress []feed.Progress) error {
 	m.topic.mu.Lock()
 	defer m.topic.mu.Unlock()
@@ -240,7 +238,6 @@ func (m *member) Commit(_ context.Context, progress []feed.Progress) error {
 	return nil
 }
 
-// SetPaused implements [feed.Source].
 func (m *member) SetPaused(p feed.Partition, paused bool) {
 	m.topic.mu.Lock()
 	defer m.topic.mu.Unlock()

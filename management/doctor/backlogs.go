@@ -34,7 +34,6 @@ type progress struct {
 	processed uint64
 }
 
-// fullestMailboxes returns the actors with the longest backlogs.
 func fullestMailboxes(sys *actor.System) []actor.ActorInfo {
 	var all []actor.ActorInfo
 	keepFullest := func() {

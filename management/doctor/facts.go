@@ -165,7 +165,6 @@ func processOf(read func(string) ([]byte, error), memory actor.Memory) process {
 	}
 }
 
-// gcEnabled reports whether GOGC is on.
 func gcEnabled() bool {
 	s := []metrics.Sample{{Name: "/gc/gogc:percent"}}
 	metrics.Read(s)

@@ -112,7 +112,6 @@ var memberRules = []rule{
 	}},
 }
 
-// hostOf returns the host of an address.
 func hostOf(addr string) string {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {

@@ -37,5 +37,4 @@ var networkRules = []rule{
 	}},
 }
 
-// size returns a number of bytes for readers.
 func size(bytes int64) string { return fmt.Sprintf("%d MiB", bytes>>20) }

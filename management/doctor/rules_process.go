@@ -10,7 +10,6 @@ import (
 // openFilesMin is how many open files a node with a hundred members and some clients needs.
 const openFilesMin = 4096
 
-// processRules judge the limits of the process.
 var processRules = []rule{
 	{"threads", false, "don't set GOMAXPROCS; Go then follows the limit", func(f *facts) string {
 		if p := f.process; p.processors > 0 && float64(p.threads) > max(2, math.Ceil(p.processors)) {

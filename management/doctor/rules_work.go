@@ -178,7 +178,6 @@ func listed(what string, all []string) string {
 	return what + ": " + strings.Join(all, ", ")
 }
 
-// excerpt returns the beginning of an error text.
 func excerpt(text string) string {
 	line, _, _ := strings.Cut(text, "\n")
 	return fmt.Sprintf("%.400s", line)

@@ -87,7 +87,6 @@ func wantError(t testing.TB, what string, err, want error) {
 	}
 }
 
-// collect reads a whole replay.
 func collect(t testing.TB, j persistence.EventReader, id string, from, to uint64) []persistence.Event {
 	t.Helper()
 	var events []persistence.Event

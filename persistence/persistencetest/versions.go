@@ -138,7 +138,6 @@ func writeVersion(file string, events []persistence.Event) error {
 	return errors.Join(err, f.Close())
 }
 
-// readVersions reads the files of all versions.
 func readVersions(dir string) (files [][]persistence.Event, err error) {
 	for {
 		file := filepath.Join(dir, fmt.Sprintf("%d.events", len(files)+1))

@@ -49,7 +49,6 @@ func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq 
 	return nil
 }
 
-// purgeStep is purge.Store.Step.
 func (s *Store) purgeStep(ctx context.Context, id string, after uint64, most int) (last uint64, more bool, err error) {
 	if s.closed.Load() {
 		return 0, false, persistence.ErrClosed
@@ -65,7 +64,6 @@ func (s *Store) purgeStep(ctx context.Context, id string, after uint64, most int
 	return last, more, explain(mapDeadline(err))
 }
 
-// unfinished is purge.Store.Unfinished.
 func (s *Store) unfinished(ctx context.Context, after string, most int) (ids []string, next string, err error) {
 	if s.metadata.check(s.metadata.id, s.cfg) != nil { // the store may only read
 		return nil, "", nil

@@ -89,7 +89,6 @@ func (h *hints) announce() {
 // startListening makes the store listen. Stores without readers need no connection for that.
 func (h *hints) startListening() { h.once.Do(func() { close(h.wanted) }) }
 
-// listen listens until the store is closed.
 func (h *hints) listen() {
 	select {
 	case <-h.wanted:

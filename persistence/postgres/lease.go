@@ -17,7 +17,6 @@ func (s *Store) Leases() lease.Store { return leases{s} }
 
 type leases struct{ *Store }
 
-// Get implements [lease.Store].
 func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	if err := lease.ValidName(name); err != nil {
 		return lease.Record{}, err

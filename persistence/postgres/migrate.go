@@ -99,7 +99,6 @@ const (
 	lockWaitMax = 1500 * time.Millisecond
 )
 
-// migrator migrates one schema.
 type migrator struct {
 	cfg     Config
 	scripts []migration.Script

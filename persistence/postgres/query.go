@@ -126,7 +126,6 @@ func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (end bool, 
 	return end && err == nil, err
 }
 
-// survey is paging.Source.Survey.
 func (s *Store) survey(ctx context.Context, f persistence.Filter, after persistence.Offset, window int) (r paging.Range, err error) {
 	position := signed(after.Commit)
 	if after.Index == 0 && position > 0 { // before the first event of its transaction
@@ -166,7 +165,6 @@ func (s *Store) survey(ctx context.Context, f persistence.Filter, after persiste
 	return r, nil
 }
 
-// fetch is paging.Source.Fetch.
 func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *paging.EventPage) error {
 	query, plan := eventsOfAllSQL, genericPlan
 	if f.ID != "" {
@@ -211,7 +209,6 @@ func eventAt(row [][]byte) scan.Event {
 	}
 }
 
-// OffsetOf implements [persistence.ReadJournal].
 func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (persistence.Offset, error) {
 	var tx, nr int64
 	err := persistence.CheckID(id)

@@ -106,7 +106,6 @@ func (w *writer) retry(ctx context.Context, live []*request, doubt bool) (left [
 	return nil, true, nil
 }
 
-// answerTaken answers requests that were taken.
 func (w *writer) answerTaken(live []*request, err error) {
 	w.health.failed(err)
 	for _, r := range live {

@@ -180,7 +180,6 @@ func (r *eventReader) event(id string, row [][]byte) (persistence.Event, error) 
 	return e, nil
 }
 
-// keep returns a copy of a payload.
 func (r *eventReader) keep(payload []byte) []byte {
 	if len(payload) > sharedMost {
 		return bytes.Clone(payload)
@@ -201,7 +200,6 @@ type snapshotRow struct {
 	at             pgtype.Int8
 }
 
-// columns returns the targets for a scan.
 func (r *snapshotRow) columns() []any {
 	return []any{&r.seq, &r.epoch, &r.name, &r.payload, &r.at, &r.crc}
 }

@@ -51,7 +51,6 @@ func (w *writer) process(batch []*request) {
 	}
 }
 
-// transact writes a batch in one transaction.
 func (w *writer) transact(batch []*request, deadline time.Time) {
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()

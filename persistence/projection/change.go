@@ -60,7 +60,6 @@ func (p *projection) answer(ctx *actor.Context, c change, err error) {
 	}
 }
 
-// dequeue removes the first change and returns it.
 func (p *projection) dequeue() change {
 	c := p.changes[0]
 	p.changes = p.changes[1:]

@@ -95,8 +95,7 @@ type (
 	// checkJournal says that there may be new events, or that a pause after a failure is over.
 	checkJournal struct{}
 	// tooLong says that a task has exceeded its time limit.
-	tooLong struct{ task *task }
-	// taskEnded says that a long task has ended.
+	tooLong   struct{ task *task }
 	taskEnded struct{ task *task }
 	// locateAgain repeats the search for the offset that somebody waits for.
 	locateAgain struct{ search *search }

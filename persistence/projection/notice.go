@@ -31,7 +31,6 @@ const (
 	rivalText = "another instance keeps changing the progress, and each gets only some of the events; run a projection once, and give each a name of its own"
 )
 
-// trouble returns the text for Status.Trouble.
 func (n notices) trouble(now time.Time) string {
 	switch {
 	case n.rivalAgain && now.Sub(n.rivalAt) < noticeFor:

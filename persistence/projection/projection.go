@@ -55,7 +55,6 @@ type projection struct {
 	searching []*search
 }
 
-// PreStart starts reading the projection's progress.
 func (p *projection) PreStart(ctx *actor.Context) error {
 	if err := p.cfg.Validate(); err != nil {
 		return err
@@ -89,7 +88,6 @@ func (p *projection) PostStop(ctx *actor.Context) {
 	}
 }
 
-// Receive handles a command.
 func (p *projection) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
 	case checkJournal:
@@ -121,7 +119,6 @@ func (p *projection) show(ctx *actor.Context) {
 	_ = started.Put(ctx.System(), registryKey(p.cfg.Name, p.self), e) // after an error, only Running misses this status
 }
 
-// report returns the status as it is now.
 func (p *projection) report(ctx *actor.Context) Status {
 	s := p.status
 	s.Stopped = p.halt.kind != notHalted
@@ -146,7 +143,6 @@ func (p *projection) poll(ctx *actor.Context, every time.Duration) {
 	}
 }
 
-// next starts the next task, if there is one.
 func (p *projection) next(ctx *actor.Context) {
 	if by := p.halt.holder; by != nil && by.ended.IsOpen() {
 		p.halt = halt{}

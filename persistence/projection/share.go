@@ -65,7 +65,6 @@ type sharing struct {
 	catching []*search
 }
 
-// PreStart starts the parts.
 func (s *sharing) PreStart(ctx *actor.Context) error {
 	if err := s.share.check(s.cfg); err != nil {
 		return err

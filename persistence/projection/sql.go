@@ -52,7 +52,6 @@ type inTransaction struct {
 	handle func(ctx context.Context, tx *sql.Tx, events []Event) error
 }
 
-// Apply implements [Target].
 func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	table, err := t.tableOf(ctx, name)
 	if err != nil {
@@ -100,7 +99,6 @@ func (o *SQLOffsets) tables() *sync.Map {
 	return o.located.Load()
 }
 
-// Claim implements [Offsets].
 func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
 	c, fence := callOf(ctx), sortable(epoch)
 	table, err := o.locate(ctx, name)
@@ -145,7 +143,6 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 	return r.progress, nil
 }
 
-// Save implements [Offsets].
 func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error {
 	table, err := o.tableOf(ctx, name)
 	if err != nil {
@@ -158,7 +155,6 @@ func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, f
 	return o.writer.Transact(ctx, o.DB, sqltable.Options{}, func(tx *sql.Tx) error { return table.save(ctx, tx, name, epoch, from, to) })
 }
 
-// querier is a database or a transaction.
 type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 }

@@ -15,7 +15,6 @@ import (
 // ownTable is the table of a database without a journal.
 const ownTable = "troupe_projection"
 
-// progressTable is a table with progress.
 type progressTable struct {
 	name      string
 	hasSource bool // tables of earlier releases lack the column

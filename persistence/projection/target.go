@@ -59,7 +59,6 @@ type atLeastOnce struct {
 	handle func(ctx context.Context, events []Event) error
 }
 
-// Apply implements [Target].
 func (t atLeastOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	if err := t.handle(ctx, events); err != nil {
 		return err
@@ -103,13 +102,11 @@ type atMostOnce struct {
 	handle func(ctx context.Context, events []Event) error
 }
 
-// Claim implements [Offsets].
 func (t atMostOnce) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
 	callOf(ctx).atMostOnce = true
 	return t.Offsets.Claim(ctx, name, epoch)
 }
 
-// Apply implements [Target].
 func (t atMostOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	if err := t.Save(ctx, name, epoch, from, to); err != nil {
 		return ofStore(err)
@@ -131,7 +128,6 @@ type remembered struct {
 	fence actor.Epoch
 }
 
-// Claim implements [Offsets].
 func (m *Memory) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
 	if err := m.check(name, epoch); err != nil {
 		return Progress{}, err
@@ -167,7 +163,6 @@ func (m *Memory) records() map[string]record {
 	return all
 }
 
-// Save implements [Offsets].
 func (m *Memory) Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -71,7 +71,6 @@ func (c Config[M]) Validate() error {
 	return fmt.Errorf("%w: %s", persistence.ErrInvalid, what)
 }
 
-// message returns the message that contains d.
 func (c Config[M]) message(d Delivery) M {
 	if c.Message == nil {
 		return any(d).(M)

@@ -45,7 +45,6 @@ type carrier interface{ delivery() Delivery }
 
 func (d Delivery) delivery() Delivery { return d }
 
-// Add implements remind.Store.
 func (e effectRows[M]) Add(ctx context.Context, seq uint64, r remind.Reminder) (token string, err error) {
 	s := e.service
 	record, err := e.record(r)
@@ -80,7 +79,6 @@ func (e effectRows[M]) record(r remind.Reminder) (Record, error) {
 	return s.record(Reminder{Entity: e.entity, Name: r.Name, At: r.At, Every: r.Every, Value: r.Value, Cron: r.Cron, Zone: r.Zone}, r.Name)
 }
 
-// Remove implements remind.Store.
 func (e effectRows[M]) Remove(ctx context.Context, token string) error {
 	s := e.service
 	return s.call(ctx, func(ctx context.Context) error {
@@ -89,7 +87,6 @@ func (e effectRows[M]) Remove(ctx context.Context, token string) error {
 	})
 }
 
-// Rows implements remind.Store.
 func (e effectRows[M]) Rows(ctx context.Context) (rows []remind.Row, err error) {
 	records, err := e.service.records(ctx, e.entity)
 	for _, r := range records {
@@ -100,7 +97,6 @@ func (e effectRows[M]) Rows(ctx context.Context) (rows []remind.Row, err error) 
 	return rows, err
 }
 
-// Delivered implements remind.Store.
 func (effectRows[M]) Delivered(command any) (remind.Row, bool) {
 	msg, ok := command.(carrier)
 	if !ok {
@@ -110,5 +106,4 @@ func (effectRows[M]) Delivered(command any) (remind.Row, bool) {
 	return parseToken(d.Name, d.ID[:max(0, strings.LastIndexByte(d.ID, '.'))])
 }
 
-// Confirmation implements remind.Store.
 func (effectRows[M]) Confirmation() any { return Done{} }

@@ -16,7 +16,6 @@ type Memory struct {
 	kinds map[string]*schedule
 }
 
-// schedule has the reminders of one kind.
 type schedule struct {
 	byName map[string]map[string]*Record // by entity, then by name
 	byTime [][]*Record                   // sorted, in blocks that aren't empty, so that a change moves few records
@@ -98,18 +97,15 @@ func (m *Memory) use(ctx context.Context, kind string, f func(s *schedule)) erro
 	return nil
 }
 
-// Set implements [Store].
 func (m *Memory) Set(ctx context.Context, kind string, r Record) error {
 	return m.use(ctx, kind, func(s *schedule) { s.set(r) })
 }
 
-// Cancel implements [Store].
 func (m *Memory) Cancel(ctx context.Context, kind string, key Key) (found bool, err error) {
 	err = m.use(ctx, kind, func(s *schedule) { found = s.remove(key) })
 	return found, err
 }
 
-// List implements [Store].
 func (m *Memory) List(ctx context.Context, kind, entity string) (found []Record, err error) {
 	err = m.use(ctx, kind, func(s *schedule) {
 		for _, r := range s.byName[entity] { //det:ok sorted below
@@ -120,7 +116,6 @@ func (m *Memory) List(ctx context.Context, kind, entity string) (found []Record,
 	return found, err
 }
 
-// Next implements [Store].
 func (m *Memory) Next(ctx context.Context, kind string, in Slices, most int) (found []Record, err error) {
 	err = m.use(ctx, kind, func(s *schedule) {
 		for r := range s.all {
@@ -135,7 +130,6 @@ func (m *Memory) Next(ctx context.Context, kind string, in Slices, most int) (fo
 	return found, err
 }
 
-// Update implements [Store].
 func (m *Memory) Update(ctx context.Context, kind string, changes []Change) error {
 	return m.use(ctx, kind, func(s *schedule) {
 		for _, c := range changes {

@@ -103,13 +103,11 @@ func (s *Service[M]) address(entity func(string) actor.Ref[M], id string, d Deli
 	return entity(id), s.cfg.message(d), nil
 }
 
-// slicesOf returns the slices of one of count workers.
 func slicesOf(worker, count int) Slices {
 	from, to := persistence.Filter{}.Part(worker, count).Slices()
 	return Slices{from, to}
 }
 
-// workerOf returns which of count workers has a slice.
 func workerOf(slice, count int) int { return ((slice+1)*count - 1) / persistence.SliceCount }
 
 // Set stores a reminder in place of the one with the same entity and name, if there is one.
@@ -236,7 +234,6 @@ func limited(ctx context.Context, clock actor.Clock) (limited context.Context, e
 
 var errSilent = fmt.Errorf("%w: no answer within %v", persistence.ErrUnavailable, storeTimeout)
 
-// valueOf decodes the value of a reminder.
 func valueOf(sys *actor.System, r Record) (any, error) {
 	_, r, err := unwrap(r)
 	if err != nil || r.Type == "" {

@@ -30,7 +30,6 @@ FROM pg_namespace s JOIN pg_class r ON r.relnamespace = s.oid AND r.relname = 'r
 	selectOwner  = "SELECT journal FROM troupe_reminder_owner WHERE kind = $1"
 )
 
-// journalSchema is a schema in PostgreSQL that has a journal.
 type journalSchema struct {
 	name, quoted       string
 	writable, readable bool

@@ -41,10 +41,8 @@ func (e lockedError) Error() string {
 	return fmt.Sprintf("%d reminders are locked by other transactions, such as %q of %q; try again", len(e.keys), e.keys[0].Name, e.keys[0].Entity)
 }
 
-// Unwrap returns persistence.ErrUnavailable.
 func (lockedError) Unwrap() error { return persistence.ErrUnavailable }
 
-// statement is SQL with its arguments.
 type statement struct {
 	text string
 	args []any

@@ -39,7 +39,6 @@ func (t *table) item(r Record, size int) core.Item {
 	return i
 }
 
-// firstMatch returns the first occurrence of a calendar reminder.
 func (t *table) firstMatch(r Reminder) (time.Time, error) {
 	c, err := t.calendars.get(r.Cron, r.Zone)
 	if err != nil {

@@ -75,7 +75,6 @@ func (w *worker) readInterval() time.Duration {
 // PostStop withdraws the worker's error.
 func (w *worker) PostStop(*actor.Context) { w.health.set(w.slices, nil) }
 
-// Receive handles a signal.
 func (w *worker) Receive(ctx *actor.Context, msg signal) {
 	switch m := msg.(type) {
 	case changed:
@@ -166,7 +165,6 @@ func (w *worker) ask(ctx *actor.Context, work func(c context.Context) (any, erro
 	return call
 }
 
-// answered handles the end of a call of the store.
 func (w *worker) answered(ctx *actor.Context, call int, event any, err error) {
 	ctx.CancelKey(callTimer{call})
 	switch call { // any other call was given up

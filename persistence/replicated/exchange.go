@@ -143,7 +143,6 @@ func (r *replica[S, C, E]) diverge(ctx *actor.Context, origin string, m Message)
 	}
 }
 
-// send sends a message to another replica, if that is known.
 func (r *replica[S, C, E]) send(to string, m Message) {
 	m.From = r.cfg.Replica
 	if ref := r.cfg.Ref(to); !ref.IsZero() {
@@ -156,7 +155,6 @@ func (r *replica[S, C, E]) summary(l Log, to string) Message {
 	return Message{Seen: maps.Clone(l.Seen), Writers: maps.Clone(l.Writers), Notifies: slices.Contains(r.cfg.Others, to)}
 }
 
-// pullTimer is the key of the timer for pullAll.
 type pullTimer struct{}
 
 // schedule starts the timer, unless all replicas are known to have the same events.

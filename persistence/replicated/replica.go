@@ -68,7 +68,6 @@ type replica[S, C, E any] struct {
 	diverged error  // why it stores no more events, or nil
 }
 
-// starts counts the starts of replicas in a system.
 type starts struct{ atomic.Uint64 }
 
 // newWriter returns a number that no other start of a replica has, and that isn't 0.
@@ -88,12 +87,10 @@ func (*replica[S, C, E]) RewritePayload(payload []byte) []byte {
 	return fields.Unwrapped(payload, "Encoded", "Event")
 }
 
-// InitialState implements [persistence.Initializer].
 func (r *replica[S, C, E]) InitialState() State[S] {
 	return State[S]{Value: initial.State[S](r.inner)}
 }
 
-// Decide implements [persistence.Behaviour].
 func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[State[S], Entry] {
 	if m, ok := any(command).(interface{ replication() Message }); ok {
 		return r.replicate(s, m.replication())
@@ -134,7 +131,6 @@ func (r *replica[S, C, E]) behind(l Log) bool {
 		r.cfg.CatchUpFirst && slices.ContainsFunc(r.cfg.Others, func(other string) bool { return !r.peer(other).caughtUp })
 }
 
-// Evolve implements [persistence.Behaviour].
 func (r *replica[S, C, E]) Evolve(s State[S], e Entry) State[S] {
 	event, ok := e.Event.(E)
 	if !ok {
@@ -144,7 +140,6 @@ func (r *replica[S, C, E]) Evolve(s State[S], e Entry) State[S] {
 	return State[S]{Value: r.inner.Evolve(s.Value, event, from), Log: log}
 }
 
-// Tags implements [persistence.Tagger].
 func (r *replica[S, C, E]) Tags(e Entry) []string {
 	tagger, ok := r.inner.(persistence.Tagger[E])
 	event, is := e.Event.(E)

@@ -90,7 +90,6 @@ func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (u
 	return last, last > 0 && last < deletedTo, nil
 }
 
-// unfinished is purge.Store.Unfinished.
 func (s *Store) unfinished(ctx context.Context, after string, most int) (ids []string, next string, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, "", err

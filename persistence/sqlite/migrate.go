@@ -58,7 +58,6 @@ func (s *Store) finalize(ctx context.Context) error {
 // migrationLimitMin is how long migrations may keep other processes from writing if BusyTimeout is shorter.
 const migrationLimitMin = 2 * time.Second
 
-// migrator migrates one file.
 type migrator struct {
 	cfg     Config
 	scripts []migration.Script
@@ -91,7 +90,6 @@ func (m migrator) transact(ctx context.Context, db *sql.DB, work func(*sql.Conn)
 	})
 }
 
-// recordTablesSQL creates the version table and the checksum table.
 const recordTablesSQL = `CREATE TABLE IF NOT EXISTS schema_version (version INTEGER PRIMARY KEY, name TEXT NOT NULL) STRICT;
 CREATE TABLE IF NOT EXISTS migration_checksum (version INTEGER PRIMARY KEY, name TEXT NOT NULL, checksum TEXT NOT NULL) STRICT`
 
@@ -155,7 +153,6 @@ func recordChecksum(ctx context.Context, conn *sql.Conn, s migration.Script) err
 	return err
 }
 
-// querier is a connection or a pool.
 type querier interface {
 	QueryContext(ctx context.Context, query string, args ...any) (*sql.Rows, error)
 	QueryRowContext(ctx context.Context, query string, args ...any) *sql.Row

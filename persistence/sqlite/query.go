@@ -58,7 +58,6 @@ var errSliceFunction = engine.RegisterDeterministicScalarFunction("troupe_slice"
 	return int64(persistence.SliceOf(id)), nil
 })
 
-// Events implements [persistence.ReadJournal].
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return paging.Source{Journal: s.id, Survey: s.survey, AtEnd: s.atEnd, Fetch: s.fetch}.Events(ctx, f, after)
 }
@@ -74,7 +73,6 @@ func (s *Store) atEnd(ctx context.Context, after persistence.Offset) (bool, erro
 	return err == nil && issued == after.Commit, s.readError(ctx, err)
 }
 
-// survey is paging.Source.Survey.
 func (s *Store) survey(ctx context.Context, _ persistence.Filter, after persistence.Offset, window int) (paging.Range, error) {
 	if err := s.begin(ctx); err != nil {
 		return paging.Range{}, err
@@ -97,7 +95,6 @@ func (s *Store) survey(ctx context.Context, _ persistence.Filter, after persiste
 	return paging.Range{End: persistence.Offset{Commit: issued}}, nil
 }
 
-// fetch is paging.Source.Fetch.
 func (s *Store) fetch(ctx context.Context, f persistence.Filter, after, end persistence.Offset, page *paging.EventPage) error {
 	if errSliceFunction != nil {
 		return errSliceFunction
@@ -143,7 +140,6 @@ func (s *Store) eachRow(ctx context.Context, query string, args, into []any, row
 	return s.readError(ctx, errors.Join(err, rows.Err(), rows.Close()))
 }
 
-// OffsetOf implements [persistence.ReadJournal].
 func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (o persistence.Offset, err error) {
 	if err = persistence.CheckID(id); err == nil {
 		err = s.begin(ctx)

@@ -29,7 +29,6 @@ func openReaders(path string, cfg Config) (*readers, error) {
 	return &readers{db: db, prepared: map[string]*sql.Stmt{}}, nil
 }
 
-// query runs a query that returns rows.
 func (r *readers) query(ctx context.Context, text string, args ...any) (*sql.Rows, error) {
 	stmt, err := r.prepare(ctx, text)
 	if err != nil {
@@ -67,5 +66,4 @@ func (r *readers) prepare(ctx context.Context, text string) (*sql.Stmt, error) {
 	return stmt, nil
 }
 
-// close closes the connections, and with them their statements.
 func (r *readers) close() error { return r.db.Close() }

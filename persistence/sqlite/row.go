@@ -39,7 +39,6 @@ type column[T int64 | string | []byte] struct {
 	valid bool
 }
 
-// Scan implements [sql.Scanner].
 func (c *column[T]) Scan(value any) error {
 	*c = column[T]{}
 	if value == nil {
@@ -159,7 +158,6 @@ func (c *eventColumns) event(id string) (persistence.Event, error) {
 	return e, nil
 }
 
-// snapshotColumns are the columns of one snapshot.
 type snapshotColumns struct {
 	seq     int64
 	epoch   []byte

@@ -86,7 +86,6 @@ type statement struct {
 	sql  string
 }
 
-// statements returns all statements, prepared or not.
 func (tx *transaction) statements() []statement {
 	all := []statement{
 		{&tx.beginStmt, "BEGIN IMMEDIATE"},

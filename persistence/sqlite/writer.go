@@ -41,7 +41,6 @@ func startWriter(path string, cfg Config, db *sql.DB, id string, place fileSet) 
 	return w
 }
 
-// close lets the writer finish what is queued and closes its connection.
 func (w *writer) close() error {
 	w.queue.Close()
 	if w.files.check() == nil { // otherwise the log, or the file, may belong to another database
@@ -176,7 +175,6 @@ func (w *writer) applyAll(live []*request) ([]error, error) {
 	return results, w.tx.flush()
 }
 
-// writeEach writes the requests of a failed batch one by one.
 func (w *writer) writeEach(live []*request, cause error) {
 	for _, r := range live {
 		if len(live) > 1 {
@@ -206,7 +204,6 @@ func (w *writer) writeSingly(r *request) error {
 	return nil
 }
 
-// commit commits the transaction and answers the requests.
 func (w *writer) commit(live []*request, results []error) {
 	err := w.commitChecked()
 	if err != nil {

@@ -69,7 +69,6 @@ func (c *tcpConn) Flush() {
 	}
 }
 
-// Yield implements YieldingConn.
 func (c *tcpConn) Yield() {
 	if c.yields.skip() {
 		return

@@ -15,7 +15,6 @@ var ErrTLS = errors.New("TLS handshake")
 // exporterLabel names the bytes that tie the handshake by shared secret to a connection.
 const exporterLabel = "EXPORTER-troupe-handshake"
 
-// tlsConn is a tcpConn over TLS.
 type tlsConn struct {
 	*tcpConn
 	tls    *tls.Conn
@@ -62,7 +61,6 @@ func newTLSConn(plain *tcpConn, over *tls.Conn, policy *TLS, use x509.ExtKeyUsag
 	return &tlsConn{tcpConn: plain, tls: over, policy: policy, use: use}
 }
 
-// ChannelBinding implements SecureConn.
 func (c *tlsConn) ChannelBinding() []byte {
 	s := c.tls.ConnectionState()
 	b, err := s.ExportKeyingMaterial(exporterLabel, nil, 32)
@@ -72,7 +70,6 @@ func (c *tlsConn) ChannelBinding() []byte {
 	return b
 }
 
-// VerifyAddr implements SecureConn.
 func (c *tlsConn) VerifyAddr(addr string) error {
 	if cert := c.Certificate(); cert != nil {
 		return verifyAddr(cert, addr)
@@ -80,7 +77,6 @@ func (c *tlsConn) VerifyAddr(addr string) error {
 	return errNoCertificate
 }
 
-// Certificate implements CertifiedConn.
 func (c *tlsConn) Certificate() *x509.Certificate {
 	if certs := c.tls.ConnectionState().PeerCertificates; len(certs) > 0 {
 		return certs[0]
@@ -88,5 +84,4 @@ func (c *tlsConn) Certificate() *x509.Certificate {
 	return nil
 }
 
-// Revalidate implements CertifiedConn.
 func (c *tlsConn) Revalidate() error { return c.policy.revalidate(c.tls.ConnectionState(), c.use) }

@@ -15,7 +15,6 @@ type yieldSkip struct {
 	slow int // slow yields in a row
 }
 
-// skip reports whether to skip the next yield.
 func (s *yieldSkip) skip() bool {
 	if s.left == 0 {
 		return false

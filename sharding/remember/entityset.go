@@ -20,7 +20,6 @@ type entitySet struct {
 	Entities map[string]uint64 `msgpack:"n"`
 }
 
-// Merge implements ddata.Merger.
 func (r entitySet) Merge(o entitySet) entitySet {
 	claimed := r.Claimed
 	if claimed.Older(o.Claimed) {

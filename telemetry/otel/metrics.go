@@ -30,7 +30,6 @@ type producer struct {
 	began time.Time
 }
 
-// Produce implements metric.Producer.
 func (p *producer) Produce(context.Context) ([]metricdata.ScopeMetrics, error) {
 	out := metricdata.ScopeMetrics{Scope: instrumentation.Scope{Name: scope}}
 	all, now := management.Metrics(p.cl), p.cl.System().Clock().Now()

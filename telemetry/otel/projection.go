@@ -28,7 +28,6 @@ type tracedTarget struct {
 	tracer trace.Tracer
 }
 
-// Apply implements [projection.Target].
 func (t tracedTarget) Apply(ctx context.Context, name string, epoch actor.Epoch, events []projection.Event, from, to projection.Progress) error {
 	var spans []trace.Span
 	handling, begun := ctx, map[actor.Trace]bool{}

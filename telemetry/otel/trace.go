@@ -43,7 +43,6 @@ func (c *carrier) trace() actor.Trace {
 	return actor.Trace(c.parent + " " + state)
 }
 
-// Get implements [propagation.TextMapCarrier].
 func (c *carrier) Get(key string) string {
 	switch key {
 	case "traceparent":
@@ -54,7 +53,6 @@ func (c *carrier) Get(key string) string {
 	return ""
 }
 
-// Set implements [propagation.TextMapCarrier].
 func (c *carrier) Set(key, value string) {
 	switch key {
 	case "traceparent":
@@ -64,10 +62,8 @@ func (c *carrier) Set(key, value string) {
 	}
 }
 
-// Keys implements [propagation.TextMapCarrier].
 func (c *carrier) Keys() []string { return []string{"traceparent", "tracestate"} }
 
-// contextOf returns a context with the span context of a trace, if it is one.
 func contextOf(t actor.Trace) context.Context {
 	return propagation.TraceContext{}.Extract(context.Background(), carrierOf(t))
 }

@@ -31,7 +31,6 @@ const (
 
 var system = semconv.MessagingSystemKey.String("troupe")
 
-// tracer is an [actor.Tracer].
 type tracer struct {
 	trace.Tracer
 	classes sync.Map // names of actor classes, by the reflect.Type of the actor
@@ -120,7 +119,6 @@ func (t *tracer) moment(of actor.Trace, name string, kind trace.SpanKind, about 
 	return Trace(ctx)
 }
 
-// server returns the attributes of the node at an address.
 func server(addr string) []attribute.KeyValue {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -133,7 +131,6 @@ func server(addr string) []attribute.KeyValue {
 	return []attribute.KeyValue{semconv.ServerAddress(host), semconv.ServerPort(number)}
 }
 
-// end ends a span, with the error if there is one.
 func end(span trace.Span, err error) {
 	if err != nil {
 		var more []trace.EventOption

@@ -97,7 +97,6 @@ type listener struct {
 	accept func(transport.Conn)
 }
 
-// Listen accepts connections at addr.
 func (m *node) Listen(addr string, accept func(transport.Conn)) (transport.Listener, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {

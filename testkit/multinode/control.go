@@ -46,7 +46,6 @@ const (
 	opHeal      = "heal"
 )
 
-// String describes the request for the report.
 func (r request) String() string {
 	text := strings.TrimSpace(r.Op + " " + strings.Join(r.Names, ", "))
 	switch r.Op {

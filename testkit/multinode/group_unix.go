@@ -23,7 +23,6 @@ type group struct {
 	lifeline io.Closer
 }
 
-// startGroup starts cmd in a new group.
 func startGroup(cmd *exec.Cmd) (*group, error) {
 	g := &group{watchdog: exec.Command("/bin/sh", "-c", watchdogScript)}
 	g.watchdog.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

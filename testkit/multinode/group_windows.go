@@ -31,7 +31,6 @@ type group struct {
 	pid int
 }
 
-// startGroup starts cmd in a new group.
 func startGroup(cmd *exec.Cmd) (*group, error) {
 	kernel := syscall.NewLazyDLL("kernel32.dll")
 	job, _, err := kernel.NewProc("CreateJobObjectW").Call(0, 0)

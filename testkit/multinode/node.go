@@ -69,7 +69,6 @@ type Node struct {
 	ending  atomic.Bool // the next answer is for the end of the body
 }
 
-// runNode runs the body in the process of a node.
 func runNode(t *testing.T, id identity, cfg Config, body func(*testing.T, *Node)) {
 	n := &Node{id: id, roles: cfg.Roles, out: os.Stdout, in: bufio.NewReader(os.Stdin), answers: make(chan string)}
 	n.Control = Control{t: t, do: n.send}

@@ -77,7 +77,6 @@ func (s *stream) kept() (lines []line, dropped int) {
 	return slices.Clone(s.lines), s.dropped
 }
 
-// merge returns the lines of streams by time.
 func merge(streams ...*stream) (all []line) {
 	for _, s := range streams {
 		lines, _ := s.kept()
@@ -96,7 +95,6 @@ func textOf(lines []line) string {
 	return b.String()
 }
 
-// readLines calls each for every line, until r ends.
 func readLines(r io.Reader, each func(string)) {
 	buffered := bufio.NewReaderSize(r, lineMax)
 	for {

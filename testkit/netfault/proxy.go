@@ -191,7 +191,6 @@ func (p *Proxy) awaitAudible(way func(*Faults) *Direction) {
 	}
 }
 
-// carry forwards one connection.
 func (p *Proxy) carry(c net.Conn) {
 	p.awaitAudible(out)
 	p.mu.Lock()
@@ -227,7 +226,6 @@ func (p *Proxy) carry(c net.Conn) {
 	p.mu.Unlock()
 }
 
-// reset closes a connection with a TCP reset.
 func reset(c net.Conn) {
 	if t, ok := c.(*net.TCPConn); ok {
 		_ = t.SetLinger(0) // without it the other end sees an orderly close

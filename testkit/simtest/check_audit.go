@@ -5,7 +5,6 @@ package simtest
 // on one owner.
 type audited struct{}
 
-// Name names the invariant.
 func (audited) Name() string { return "one owner, says the audit" }
 
 // Check has nothing to do after an event.

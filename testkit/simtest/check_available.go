@@ -65,7 +65,6 @@ type decisions struct {
 	p *process
 }
 
-// Deliver implements actor.Handler.
 func (d decisions) Deliver(event any, _ actor.PID) error {
 	w, v := d.p.w, d.p.cluster.State()
 	decision, _ := event.(downing.Decision)

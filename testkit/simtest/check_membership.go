@@ -71,10 +71,8 @@ func NewMembership() *Membership {
 	}
 }
 
-// Name implements Checker.
 func (m *Membership) Name() string { return "MB" }
 
-// Check implements Checker.
 func (m *Membership) Check(*World) error { return m.err }
 
 // Saw tells the oracle that the current process of n has a new view.
@@ -209,7 +207,6 @@ func (m *Membership) sample(_ *witness, v membership.View) error {
 	return nil
 }
 
-// stateBytes returns the wire form of a state.
 func stateBytes(s membership.State) []byte {
 	b, err := membership.Gossip{State: s}.AppendWire(codec.Scope{}, nil)
 	if err != nil {

@@ -33,7 +33,6 @@ type Violation struct {
 // Error returns the text.
 func (v *Violation) Error() string { return v.Text }
 
-// violation makes a Violation.
 func violation(about []string, format string, args ...any) error {
 	return &Violation{About: about, Text: fmt.Sprintf(format, args...)}
 }

@@ -65,7 +65,6 @@ func (e *entry) lose(why string) {
 	}
 }
 
-// result records what an operation returned.
 func (e *entry) result(value any, err error) {
 	switch {
 	case e == nil:
@@ -87,7 +86,6 @@ type chronicle struct {
 	entries  []*entry
 }
 
-// record adds an entry at the current time.
 func (w *World) record(e entry) *entry {
 	c := &w.chronicle
 	if len(c.entries) == chronicleMax {

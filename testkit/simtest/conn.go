@@ -77,10 +77,8 @@ func (n *network) newConn(client, server *process) *conn {
 	return c
 }
 
-// Peer implements transport.Conn.
 func (e *end) Peer() string { return e.peer.node.addr }
 
-// Start implements transport.Conn.
 func (e *end) Start(h transport.Handler) {
 	if e.h != nil || e.gone {
 		if e.gone && e.h == nil && !e.p.dead {
@@ -96,7 +94,6 @@ func (e *end) Start(h transport.Handler) {
 	e.Flush()
 }
 
-// Flush implements transport.Conn.
 func (e *end) Flush() {
 	if e.flushing || e.full || e.gone {
 		return
@@ -337,7 +334,6 @@ func (e *end) fails(err error, after time.Duration) {
 	})
 }
 
-// tell calls the handler's Closed.
 func (e *end) tell(err error) {
 	h := e.h
 	if h == nil || e.p.dead {
@@ -359,7 +355,6 @@ func (e *end) halfOpen() {
 	}
 }
 
-// Close implements transport.Conn.
 func (e *end) Close() {
 	if e.gone {
 		return

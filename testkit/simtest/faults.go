@@ -2,7 +2,6 @@ package simtest
 
 import "time"
 
-// brief rounds a duration, for readability.
 func brief(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
 
 // lasting describes the duration of a fault, for which 0 means no limit.

@@ -52,7 +52,6 @@ func callers() (frames []frame) {
 	return slices.DeleteFunc(frames, frame.machinery)
 }
 
-// listFrames returns the first frames, one in each line.
 func listFrames(frames []frame, most int) string {
 	var lines []string
 	for _, f := range frames[:min(most, len(frames))] {

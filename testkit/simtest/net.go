@@ -82,7 +82,6 @@ func (n *network) latency(from, to *Node) time.Duration {
 	return max(d+l.far, time.Duration(l.clogged-n.w.now))
 }
 
-// between draws a duration.
 func (n *network) between(lo, hi time.Duration) time.Duration {
 	return lo + time.Duration(n.rng.Int64N(int64(hi-lo)+1))
 }
@@ -173,7 +172,6 @@ func (l *listener) Close() {
 	}
 }
 
-// Listen implements transport.Transport.
 func (t processNetwork) Listen(addr string, accept func(transport.Conn)) (transport.Listener, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -197,7 +195,6 @@ func (t processNetwork) Listen(addr string, accept func(transport.Conn)) (transp
 	return l, nil
 }
 
-// dial is one attempt to connect.
 type dial struct {
 	t    processNetwork
 	addr string
@@ -206,7 +203,6 @@ type dial struct {
 	over bool
 }
 
-// Dial implements transport.Transport.
 func (t processNetwork) Dial(addr string, done func(transport.Conn, error)) (cancel func()) {
 	d := &dial{t: t, addr: addr, done: done}
 	host, _, err := net.SplitHostPort(addr)

@@ -15,7 +15,6 @@ import (
 // port is the port that every node listens on; the name of a node is its host.
 const port = ":2551"
 
-// systemName is the name of every node's actor system.
 const systemName = "sim"
 
 // Node is a machine that runs one process at a time. Its address stays the same. After a

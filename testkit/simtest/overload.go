@@ -63,7 +63,6 @@ func (m memory) Live() int64 {
 // ballast stands for the messages of a burst.
 type ballast int
 
-// MessageSize implements actor.Sizer.
 func (b ballast) MessageSize() int { return int(b) }
 
 // Burst floods an unrelated actor of a node for the time d, so that the limit for all mailboxes is reached. In the second half of

@@ -19,7 +19,6 @@ type plan struct {
 	mishaps    []mishap
 }
 
-// operationID identifies an operation of a client.
 type operationID struct{ load, number int }
 
 // injection is a fault of Chaos, with all that is needed to inject it without the others.

@@ -20,7 +20,6 @@ type take struct {
 	follow   []record // see trace
 }
 
-// outcome is the result of one run.
 type outcome struct {
 	take
 	index   int // in the list of seeds

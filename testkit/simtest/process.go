@@ -67,7 +67,6 @@ func (p *process) turnDelay() time.Duration {
 	return time.Duration(p.rng.Int64N(int64(p.w.swarm.TurnMax) + 1))
 }
 
-// Schedule implements actor.Executor.
 func (p *process) Schedule(t actor.Task) {
 	if p.dead || p.w.closed {
 		return
@@ -75,7 +74,6 @@ func (p *process) Schedule(t actor.Task) {
 	p.w.push(event{kind: kindTurn, proc: p, task: t}, p.turnDelay())
 }
 
-// Go implements actor.Executor.
 func (p *process) Go(f func()) {
 	if p.dead || p.w.closed {
 		return
@@ -83,7 +81,6 @@ func (p *process) Go(f func()) {
 	p.w.push(event{kind: kindGo, proc: p, call: f}, p.turnDelay())
 }
 
-// Wait implements actor.Executor.
 func (p *process) Wait(g *actor.Latch) { p.w.wait(p, g) }
 
 // clock is the actor.Clock of a process: the world's time, plus the skew of the node's wall

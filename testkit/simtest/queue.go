@@ -45,7 +45,6 @@ type event struct {
 	call   func()
 }
 
-// Stop implements actor.Timer.
 func (e *event) Stop() bool {
 	if e.done {
 		return false

@@ -61,7 +61,6 @@ func (s *scenario) explain(failed *outcome, others []*outcome) string {
 	return r.text(s.writePage(r))
 }
 
-// summary describes the size of a run.
 func (u *usage) summary() string {
 	text := fmt.Sprintf("%d (operations: %d, faults: %d, lost or late calls: %d", u.events(), len(u.operations), len(u.faults), len(u.mishaps))
 	for _, name := range slices.Sorted(maps.Keys(u.sizes)) {
@@ -83,7 +82,6 @@ func (r *report) failure() string {
 	return first
 }
 
-// title names the subjects of the story.
 func (s *story) title() string {
 	switch {
 	case len(s.subjects) == 0:
@@ -126,7 +124,6 @@ func (r *report) text(page string) string {
 	return strings.Join(lines, "\n")
 }
 
-// place says where an entry happened.
 func (e *entry) place() string {
 	switch e.topic {
 	case topicFault:

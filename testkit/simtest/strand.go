@@ -133,7 +133,6 @@ func apart(f func()) {
 	<-done
 }
 
-// wait implements Executor.Wait.
 func (w *World) wait(p *process, g *actor.Latch) {
 	if g.IsOpen() {
 		return
@@ -156,7 +155,6 @@ func (w *World) wait(p *process, g *actor.Latch) {
 	s.park()
 }
 
-// wake schedules a parked strand.
 func (w *World) wake(s *strand) {
 	if s.ended || s.proc == nil || s.proc.dead {
 		return

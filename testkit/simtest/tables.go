@@ -40,7 +40,6 @@ func (o offsets) Claim(ctx context.Context, name string, epoch actor.Epoch) (pro
 	return p, err
 }
 
-// Save implements [projection.Offsets].
 func (o offsets) Save(ctx context.Context, name string, epoch actor.Epoch, from, to projection.Progress) error {
 	return o.save(ctx, name, epoch, from, to, nil)
 }
@@ -61,7 +60,6 @@ func (o offsets) save(ctx context.Context, name string, epoch actor.Epoch, from,
 	})
 }
 
-// Apply implements [projection.Target].
 func (t *table) Apply(ctx context.Context, name string, epoch actor.Epoch, events []projection.Event, from, to projection.Progress) error {
 	return t.save(ctx, name, epoch, from, to, func() error { return t.apply(events) })
 }
@@ -80,7 +78,6 @@ func (r reminders) writing(kind, entity string, text func() string) *entry {
 	return r.s.d.scribe.writing(r.s.p, kind+"/"+entity, text)
 }
 
-// Set implements [reminder.Store].
 func (r reminders) Set(ctx context.Context, kind string, record reminder.Record) error {
 	d := r.s.d
 	e := r.writing(kind, record.Entity, func() string {
@@ -89,7 +86,6 @@ func (r reminders) Set(ctx context.Context, kind string, record reminder.Record)
 	return r.s.do(ctx, "remind "+record.Entity, "", e, func() error { return d.reminders.Set(context.Background(), kind, record) })
 }
 
-// Cancel implements [reminder.Store].
 func (r reminders) Cancel(ctx context.Context, kind string, key reminder.Key) (bool, error) {
 	d, found := r.s.d, false
 	e := r.writing(kind, key.Entity, func() string { return fmt.Sprintf("cancels the reminder %s of %s", key.Name, key.Entity) })
@@ -100,7 +96,6 @@ func (r reminders) Cancel(ctx context.Context, kind string, key reminder.Key) (b
 	return found && err == nil, err
 }
 
-// List implements [reminder.Store].
 func (r reminders) List(ctx context.Context, kind, entity string) ([]reminder.Record, error) {
 	if err := r.s.read(ctx, "reminders of "+entity); err != nil {
 		return nil, err
@@ -108,7 +103,6 @@ func (r reminders) List(ctx context.Context, kind, entity string) ([]reminder.Re
 	return r.s.d.reminders.List(context.Background(), kind, entity)
 }
 
-// Next implements [reminder.Store].
 func (r reminders) Next(ctx context.Context, kind string, in reminder.Slices, most int) ([]reminder.Record, error) {
 	if err := r.s.read(ctx, "next reminders"); err != nil {
 		return nil, err
@@ -116,7 +110,6 @@ func (r reminders) Next(ctx context.Context, kind string, in reminder.Slices, mo
 	return r.s.d.reminders.Next(context.Background(), kind, in, most)
 }
 
-// Update implements [reminder.Store].
 func (r reminders) Update(ctx context.Context, kind string, changes []reminder.Change) error {
 	changes = append([]reminder.Change(nil), changes...) // the write may arrive after the call has returned
 	return r.s.do(ctx, "update reminders", "", nil, func() error { return r.s.d.reminders.Update(context.Background(), kind, changes) })

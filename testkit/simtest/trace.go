@@ -90,7 +90,6 @@ func mix(a, b uint64) uint64 {
 	return hi ^ lo
 }
 
-// taskName returns the name of a task that has one, as actors do.
 func taskName(t actor.Task) string {
 	if s, ok := t.(fmt.Stringer); ok {
 		return s.String()

@@ -115,7 +115,6 @@ func (t *trip[R]) giveUp(why string, cause error) {
 	}
 }
 
-// reply sends the answer back to the caller.
 func (t *trip[R]) reply(caller *process, answer R, err error) {
 	if t.entry != nil {
 		t.entry.result(answer, err)

@@ -14,7 +14,6 @@ import (
 // heapMax is the memory that all worlds of a test may use together.
 const heapMax = 8 << 30
 
-// patience has the limits of a watchdog.
 type patience struct {
 	tick    time.Duration // between two inspections
 	blocked int           // inspections in a row that find all goroutines of the world blocked

@@ -306,7 +306,6 @@ func (w *World) fail(text string) {
 	w.t.Fatalf("%s", text)
 }
 
-// line adds a line to the log of the seed.
 func (w *World) line(who, text string) {
 	line := fmt.Sprintf("%14.6f  %-8s %s\n", time.Duration(w.now).Seconds(), who, text)
 	w.logs.add(line)
@@ -315,7 +314,6 @@ func (w *World) line(who, text string) {
 	}
 }
 
-// close stops everything in the world.
 func (w *World) close() {
 	if w.closed {
 		return

@@ -41,7 +41,6 @@ func configOf(t testing.TB, optional []Config) Config {
 	return optional[0]
 }
 
-// hasStore reports whether a node with the roles has a store.
 func (c Config) hasStore(roles ...string) bool {
 	return c.StoreRoles == nil || slices.ContainsFunc(roles, func(role string) bool { return slices.Contains(c.StoreRoles, role) })
 }

@@ -1,4 +1,2 @@
 // Package database gives each run of a benchmark a new, empty database, on SQLite or PostgreSQL.
 package database
-
-// Read database.go.

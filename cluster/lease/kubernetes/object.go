@@ -52,7 +52,6 @@ func newObject(name string) object {
 	return object{APIVersion: "coordination.k8s.io/v1", Kind: "Lease", Metadata: metadata{Name: name}}
 }
 
-// with returns a copy of the object that holds r.
 func (o object) with(r lease.Record) (object, error) {
 	if r.Token > math.MaxInt32 {
 		return object{}, fmt.Errorf("token %d: Kubernetes keeps tokens up to %d", r.Token, math.MaxInt32)

@@ -128,7 +128,6 @@ func checkRace(t *testing.T, stores ...lease.Store) {
 	}
 }
 
-// system returns an actor system for leases.
 func system(t *testing.T) *actor.System {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("lease", actor.Config{Logger: &quiet})

@@ -45,7 +45,6 @@ func (l *expiryState) refuses(v crdt.Value, now time.Time) bool {
 	return ok && (l.After > 0 && r.Time <= now.Add(-l.After).UnixNano() || l.KeysMax > 0 && l.keys >= l.KeysMax && r.Time <= l.cutoff)
 }
 
-// countLimited counts a new key of a limit.
 func (c *Core) countLimited(now time.Time, l *expiryState, v crdt.Value, out *Output) {
 	if r, ok := v.(crdt.Register); ok {
 		l.oldest = min(l.oldest, r.Time)

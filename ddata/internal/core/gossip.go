@@ -57,7 +57,6 @@ func (c *Core) answerSum(now time.Time, from membership.Node, m Digests, out *Ou
 	}
 }
 
-// inPart yields the entries of one part of the keys.
 func (c *Core) inPart(part, parts uint32) iter.Seq[*entry] {
 	return func(yield func(*entry) bool) {
 		for _, s := range c.slots {

@@ -21,7 +21,6 @@ import (
 // receiver is in the part, so the receiver sends no values back.
 const handOverParts = math.MaxUint32
 
-// handOver is the state of a handover.
 type handOver struct {
 	op       uint64
 	deadline time.Time

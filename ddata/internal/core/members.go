@@ -9,7 +9,6 @@ import (
 
 // Members are the nodes that have the data. All but Zones belong to the zone of this node.
 type Members struct {
-	// Up says that this node is up.
 	Up bool
 	// Peers are the other nodes that are up, until they are removed.
 	Peers []membership.Node
@@ -89,7 +88,6 @@ func sorted(nodes []membership.Node) []membership.Node {
 	return nodes
 }
 
-// contains reports whether a node is among sorted nodes.
 func contains(nodes []membership.Node, n membership.Node) bool {
 	_, ok := slices.BinarySearchFunc(nodes, n, membership.Node.Compare)
 	return ok

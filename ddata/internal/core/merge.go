@@ -20,7 +20,6 @@ type slot struct {
 
 func (s slot) in(part, parts uint32) bool { return s.hash%uint64(parts) == uint64(part) }
 
-// insert adds the entry of a new key.
 func (c *Core) insert(key string) *entry {
 	e := &entry{Item: Item{Key: key}, version: c.store.records[key].version, slot: len(c.slots)}
 	c.entries.Set(key, e)
@@ -28,7 +27,6 @@ func (c *Core) insert(key string) *entry {
 	return e
 }
 
-// drop forgets a key.
 func (c *Core) drop(key string) {
 	e, _ := c.entries.Get(key)
 	c.sizes.total -= e.counted
@@ -53,7 +51,6 @@ func (c *Core) newVersion(e *entry) {
 	}
 }
 
-// changed notes that the value of an entry has changed.
 func (c *Core) changed(e *entry, out *Output) {
 	c.newVersion(e)
 	out.Changed = append(out.Changed, e.Key)
@@ -108,7 +105,6 @@ func (c *Core) mergeValue(e *entry, i Item, out *Output) error {
 	return err
 }
 
-// mergeRemote merges an item from another node.
 func (c *Core) mergeRemote(now time.Time, from membership.Node, i Item, out *Output) error {
 	changed := len(out.Changed)
 	err := c.merge(now, i, out)

@@ -107,7 +107,6 @@ func (c *Core) ask(now time.Time, r *request, out *Output) {
 	}
 }
 
-// answered returns the nodes that have answered an operation.
 func (o *operation) answered() []membership.Node {
 	if o.request == nil {
 		return nil

@@ -4,7 +4,6 @@ import "strings"
 
 // KeyInfo describes a key.
 type KeyInfo struct {
-	// Name is the name of the key.
 	Name string
 	// Type is the type for which it is used, such as "ORSet of string".
 	Type string

@@ -102,7 +102,6 @@ func (c *Core) trace(set uint64) uint64 {
 	return h.Sum64()
 }
 
-// memberSum returns a digest of the members.
 func (c *Core) memberSum() uint64 {
 	var b []byte
 	for _, n := range c.members {

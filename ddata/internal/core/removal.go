@@ -42,12 +42,10 @@ func (c *Core) allAgree(now time.Time) bool {
 	return c.up && c.pulled && !c.store.unknown && !now.Before(c.store.until)
 }
 
-// mayRemove reports whether this node may remove the record of a key.
 func (c *Core) mayRemove(now time.Time, key string) bool {
 	return c.allAgree(now) && (!c.store.records[key].inherited || now.Sub(c.store.loaded) >= min(probation, c.cfg.PruneAfter))
 }
 
-// postpone postpones the removal of a record.
 func (d *storeState) postpone(key string) {
 	d.unsaved = d.unsaved.Delete(key)
 	if delete(d.failed, key); len(d.failed) == 0 {

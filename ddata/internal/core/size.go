@@ -77,7 +77,6 @@ func (c *Core) checkSizes(out *Output) {
 	}
 }
 
-// largest returns the largest keys.
 func (c *Core) largest() (keys []KeyInfo) {
 	for _, e := range c.entries.All() {
 		if len(keys) == largeMax && e.size <= keys[largeMax-1].Bytes {

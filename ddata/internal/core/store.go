@@ -178,7 +178,6 @@ func (c *Core) loadRecord(now time.Time, r Record, out *Output) error {
 	return nil
 }
 
-// unsaved notes that a key has changed.
 func (c *Core) unsaved(key string) {
 	if c.isKept(key) {
 		c.store.unsaved = c.store.unsaved.Set(key, struct{}{})

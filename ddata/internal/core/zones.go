@@ -38,7 +38,6 @@ func crossZoneOf(m Members) crossZone {
 
 func (a *crossZone) has(n membership.Node) bool { return contains(a.nodes, n) }
 
-// reachable returns the zones that can be reached.
 func (a *crossZone) reachable() (zones []Zone) {
 	for _, z := range a.zones {
 		if len(z.Gateways) > 0 {

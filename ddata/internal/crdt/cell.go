@@ -88,7 +88,6 @@ func (c cells) prune(set uint64, p *RetiredSets) (cells, error) {
 
 func sameValue(a, b Value) bool { return a == nil || b == nil || Same(a, b) }
 
-// value returns the merged value of the cells.
 func (c cells) value() (Value, error) {
 	if len(c) == 0 {
 		return nil, nil

@@ -141,7 +141,6 @@ func (k Keyed) reconcile(theirs Summary, p *RetiredSets) Turn {
 	return Turn{forOwn.change(), forThem.change(), reply}
 }
 
-// dotsIn returns the dots of the entries in a range.
 func (k Keyed) dotsIn(r keyRange) (all dots) {
 	for _, c := range k.summed().in(r) {
 		all = c.appendDots(all)

@@ -15,7 +15,6 @@ type Register struct {
 	// Replica is the replica that set the content. Between equal times, the smaller one
 	// wins.
 	Replica Replica
-	// Content is the content.
 	Content string
 }
 
@@ -40,7 +39,6 @@ func (g Register) compare(o Register) int {
 // Kind implements [Value].
 func (Register) Kind() Kind { return KindRegister }
 
-// Merge implements [Value].
 func (g Register) Merge(other Value, _ *RetiredSets) (Value, error) {
 	o, ok := other.(Register)
 	switch {
@@ -52,7 +50,6 @@ func (g Register) Merge(other Value, _ *RetiredSets) (Value, error) {
 	return o, nil
 }
 
-// Append implements [Value].
 func (g Register) Append(b []byte) []byte {
 	return wire.AppendString(wire.AppendUint64(wire.AppendVarint(b, g.Time), uint64(g.Replica)), g.Content)
 }

@@ -20,7 +20,6 @@ const (
 
 // Value is one of this package's types: [Counter], [Register], [Grow] or [Keyed].
 type Value interface {
-	// Kind returns the type.
 	Kind() Kind
 	// Merge returns a value with the changes of both. It fails if o is of another kind, and
 	// with an [UnknownSetError] if p misses a set to which only one of them refers. Without

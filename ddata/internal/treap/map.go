@@ -22,7 +22,6 @@ type node[V any] struct {
 
 func priorityOf(key string) uint32 { return uint32(xxhash.Sum64String(key) >> 32) }
 
-// sizeOver returns the size of a node with two children.
 func sizeOver[V any](left, right *node[V]) uint32 { return uint32(left.len() + 1 + right.len()) }
 
 // Len returns the number of keys.
@@ -91,7 +90,6 @@ func (n *node[V]) from(first string, yield func(string, V) bool) bool {
 	return n.left.from(first, yield) && yield(n.key, n.value) && n.right.all(yield)
 }
 
-// with returns a copy of n with the given children.
 func (n *node[V]) with(left, right *node[V]) *node[V] {
 	return &node[V]{key: n.key, priority: n.priority, size: sizeOver(left, right), value: n.value, left: left, right: right}
 }

@@ -25,7 +25,6 @@ func (t *Mutable[V]) Set(key string, value V) { t.m.root = t.m.root.setInPlace(k
 // Delete removes a key.
 func (t *Mutable[V]) Delete(key string) { t.m.root = t.m.root.deleteInPlace(key) }
 
-// link sets the children of n, and returns n.
 func (n *node[V]) link(left, right *node[V]) *node[V] {
 	n.left, n.right, n.size = left, right, sizeOver(left, right)
 	return n

@@ -135,7 +135,6 @@ func (c *Consumer) Step(msg any) (out Result) {
 	return out
 }
 
-// take handles the arrival of messages.
 func (c *Consumer) take(m Items, out *Result) {
 	if c.stream == (Stream{}) || m.Stream != c.stream || len(m.Items) == 0 {
 		return

@@ -242,7 +242,6 @@ const (
 	flagSkip
 )
 
-// last returns the number of the last message.
 func (m Items) last() uint64 { return m.Seq + uint64(len(m.Items)) - 1 }
 
 // AppendWire implements codec's encoding.

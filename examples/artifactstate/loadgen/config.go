@@ -77,7 +77,6 @@ func (c Config) Validate() error {
 	return errors.Join(errs...)
 }
 
-// filled returns c with its defaults.
 func (c Config) filled() Config {
 	c.Users = cmp.Or(c.Users, 1000)
 	c.PairsPerUser = cmp.Or(c.PairsPerUser, 4)

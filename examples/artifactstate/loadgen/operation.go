@@ -61,7 +61,6 @@ type arrival struct {
 	intended time.Time
 }
 
-// request makes the HTTP request to target.
 func (o *operation) request(target string, p *pair) (*http.Request, error) {
 	if o.method == http.MethodGet {
 		query := url.Values{"artifactId": {strconv.FormatInt(p.artifact, 10)}, "userId": {p.user}}

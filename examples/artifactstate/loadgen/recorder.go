@@ -13,14 +13,12 @@ import (
 
 const (
 	// latencyMax is the largest latency that histograms distinguish, in microseconds.
-	latencyMax = int64(5 * time.Minute / time.Microsecond)
-	// intervalsMax limits the intervals of a report.
+	latencyMax   = int64(5 * time.Minute / time.Microsecond)
 	intervalsMax = 600
 	// wrongMax limits the wrong answers that are kept as examples.
 	wrongMax = 50
 	// kindsMax limits the kinds of errors that are counted separately.
 	kindsMax = 50
-	// marksMax limits the marks of a report.
 	marksMax = 100
 )
 

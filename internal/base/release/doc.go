@@ -3,5 +3,3 @@
 //
 // The release is for people to read. No decision depends on it.
 package release
-
-// Read release.go.

@@ -32,17 +32,14 @@ type step struct {
 	attrs []slog.Attr
 }
 
-// WithAttrs implements slog.Handler.
 func (h handler) WithAttrs(attrs []slog.Attr) slog.Handler {
 	return handler{h.Sink, append(slices.Clip(h.steps), step{attrs: attrs})}
 }
 
-// WithGroup implements slog.Handler.
 func (h handler) WithGroup(name string) slog.Handler {
 	return handler{h.Sink, append(slices.Clip(h.steps), step{group: name})}
 }
 
-// Handle implements slog.Handler.
 func (h handler) Handle(ctx context.Context, record slog.Record) error {
 	if len(h.steps) == 0 {
 		return h.Sink.Handle(ctx, record)
@@ -79,7 +76,6 @@ func Level(level slog.Level) zerolog.Level {
 // Zerolog is the sink that writes to a zerolog logger.
 type Zerolog struct{ Log zerolog.Logger }
 
-// Enabled implements [Sink].
 func (z Zerolog) Enabled(_ context.Context, level slog.Level) bool {
 	return Level(level) >= max(z.Log.GetLevel(), zerolog.GlobalLevel())
 }
@@ -120,7 +116,6 @@ func normalize(attrs []slog.Attr) (out []slog.Attr) {
 	return out
 }
 
-// add adds a normalized attribute to a line.
 func add(line *zerolog.Event, attr slog.Attr) {
 	switch key, value := attr.Key, attr.Value; value.Kind() {
 	case slog.KindGroup:

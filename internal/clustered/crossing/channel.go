@@ -103,13 +103,11 @@ type trial struct {
 	departures backpressure.Progress
 }
 
-// Deliver sends a message.
 func (c *channel) Deliver(msg any, from actor.PID) error {
 	_, err := c.send(msg, from, false)
 	return err
 }
 
-// DeliverTraced sends a message with its trace.
 func (c *channel) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return c.Deliver(actor.WithTrace(msg, t), from)
 }

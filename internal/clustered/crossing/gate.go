@@ -71,7 +71,6 @@ type gate struct {
 // Deliver passes a message on, unless a message of a later epoch has arrived.
 func (g *gate) Deliver(msg any, from actor.PID) error { return g.DeliverTraced(msg, from, "") }
 
-// DeliverTraced is Deliver for a message with a trace.
 func (g *gate) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	g.note(g.fence)
 	g.fence.mu.Lock()

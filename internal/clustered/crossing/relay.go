@@ -15,10 +15,8 @@ type relay struct {
 	to      actor.PID
 }
 
-// Deliver passes a message on.
 func (r *relay) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
 
-// DeliverTraced is Deliver for a message with a trace.
 func (r *relay) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	r.note(r.fence)
 	if p, isProbe := msg.(probe); isProbe && p.Type != "" {

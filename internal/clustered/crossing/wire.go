@@ -38,22 +38,18 @@ func Register(reg *codec.Registry) error {
 	return codec.Register[departure](reg, "troupe.crossing.Departure.v1", codec.PermissionMember)
 }
 
-// AppendWire appends the wire form.
 func (m probe) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	return wire.AppendBytes(b, []byte(m.Type)), nil
 }
 
-// DecodeWire reads the wire form.
 func (m *probe) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Type = string(r.Bytes())
 	return r.Err()
 }
 
-// AppendWire appends the wire form.
 func (m departure) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Node.Append(b), nil }
 
-// DecodeWire reads the wire form.
 func (m *departure) DecodeWire(_ codec.Scope, b []byte) (err error) {
 	m.Node, _, err = membership.DecodeNode(b)
 	return err

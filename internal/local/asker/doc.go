@@ -2,5 +2,3 @@
 // shards. When a message can't be delivered, a sender that waits for an answer gets the cause at
 // once instead of a timeout.
 package asker
-
-// Read asker.go.

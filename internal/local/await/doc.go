@@ -1,4 +1,2 @@
 // Package await waits for a limited time through the clock and the executor of a system, so that the simulator controls the wait.
 package await
-
-// Read await.go.

@@ -55,7 +55,6 @@ func (t *idleTimer) check() {
 	}
 }
 
-// Stop implements actor.Timer.
 func (t *idleTimer) Stop() bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()

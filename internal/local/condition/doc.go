@@ -2,5 +2,3 @@
 // answer. A system has one [Board]. Package management/doctor turns its entries into findings, so
 // a component needs no exported health API.
 package condition
-
-// Read board.go.

@@ -98,7 +98,6 @@ func (t Type) accepts(msg any) bool {
 	return t.goType == nil || msg == nil || reflect.TypeOf(msg).AssignableTo(t.goType)
 }
 
-// goName is the full Go name of a type.
 type goName struct{ pkg, short string }
 
 // matcher decides whether two descriptions mean the same type.
@@ -131,7 +130,6 @@ func (m *matcher) matches(own, other Type) bool {
 	return own.isInterface() && !m.interfaces[goName{other.Package, other.Short}]
 }
 
-// canonical resolves an alias.
 func (m *matcher) canonical(name string) string {
 	if t, err := m.registry.Named(name); err == nil {
 		return t.Name()

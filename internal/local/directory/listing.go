@@ -24,7 +24,6 @@ type listener struct {
 	listing func(Found) any
 }
 
-// notice is a listing to send.
 type notice struct {
 	key      Key
 	snapshot snapshot

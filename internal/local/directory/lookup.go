@@ -217,7 +217,6 @@ func (d *Directory) countTopics() (n int) {
 	return n
 }
 
-// countTypes returns the number of topics with a name.
 func (d *Directory) countTypes(name string) int {
 	topic, types := Key{Address: Address{Kind: Topic, Name: name}}, make([]Type, 0, 2)
 	add := func(at Address) {

@@ -15,7 +15,6 @@ import (
 // own actors at once, and the others when it knows them.
 type reach struct{ local, others bool }
 
-// target is one recipient of a message.
 type target struct {
 	ref      actor.PID
 	relayKey string  // not empty: ref is the relay of another node

@@ -18,7 +18,6 @@ type Stream interface {
 	Interrupt(member string)
 }
 
-// streams are the open streams of a directory.
 type streams struct {
 	open  set[Stream]
 	ended error // not nil: the node has ended

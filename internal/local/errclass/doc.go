@@ -10,5 +10,3 @@
 // Errors of higher layers are identified by their names from codec.NewError, so they keep their class on other nodes.
 // Package clusterclass adds the errors of the cluster, which have no names.
 package errclass
-
-// Read class.go.

@@ -9,5 +9,3 @@
 //   - Postponed deletions are bounded, and [Gate.Err] reports them. They end with their node; the actor's next recovery or
 //     snapshot asks for them again. An erasure is recorded in its [Ledger] before it is postponed; see package erasures.
 package retention
-
-// Read gate.go.

@@ -1,4 +1,2 @@
 // Package redact removes credentials from addresses that errors quote.
 package redact
-
-// Read redact.go.

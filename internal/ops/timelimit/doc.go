@@ -5,5 +5,3 @@
 // virtual, and package net would compare a deadline with the real clock. [With] records the limit
 // of such a context.
 package timelimit
-
-// Read timelimit.go.

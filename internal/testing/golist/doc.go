@@ -2,5 +2,3 @@
 // packages from source, which takes a small part of the time that compiling them takes, and read
 // other packages from the compiler's export data.
 package golist
-
-// Read golist.go.

@@ -4,5 +4,3 @@
 // variable TROUPE_TEST_LIMITS, which the section limits of .ci/run sets, a figure beyond its limit fails
 // the test. Times in virtual time are exact, and need no such care.
 package measured
-
-// Read measured.go.

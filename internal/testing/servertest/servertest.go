@@ -54,7 +54,6 @@ func Listen() (l net.Listener, err error) {
 	return l, err
 }
 
-// server is a running server.
 type server struct {
 	cmd   *exec.Cmd
 	trust *tls.Config // for those that answer over TLS

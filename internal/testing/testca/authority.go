@@ -76,7 +76,6 @@ func (a *Authority) Revoke(certs ...*x509.Certificate) []byte {
 
 const lifetime = 24 * time.Hour
 
-// template returns the fields that all certificates have in common.
 func template(commonName string) *x509.Certificate {
 	now := time.Now()
 	return &x509.Certificate{

@@ -12,5 +12,3 @@
 // To add a test, write only the commands, run the package's tests with -rewrite, and review the
 // output that the flag has written into the file.
 package transcript
-
-// Read transcript.go.

@@ -60,7 +60,6 @@ func (r *repository) pinCommits(all bool, out io.Writer) error {
 	})
 }
 
-// stale returns the modules that need new pins, or all of them.
 func (r *repository) stale(modules []*member, all bool) (found []*member, err error) {
 	for _, m := range modules {
 		current, err := r.hasCurrentPins(m)

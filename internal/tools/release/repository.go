@@ -128,7 +128,6 @@ func (r *repository) readMod(m *member) (*modfile.File, error) {
 	return modfile.Parse(name, text, nil)
 }
 
-// editMod rewrites a module's go.mod.
 func (r *repository) editMod(m *member, edit func(*modfile.File) error) error {
 	f, err := r.readMod(m)
 	if err != nil {

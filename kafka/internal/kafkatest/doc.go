@@ -5,5 +5,3 @@
 // [Broker.Topic] and their groups from [Name]. [Fake] always returns kfake, for tests that inject faults
 // or need TLS. A package's TestMain runs [Tests].
 package kafkatest
-
-// Read broker.go.

@@ -30,7 +30,6 @@ type layout struct {
 	plain  []string // the names of the opaque fields of a struct, in the order of their declaration
 }
 
-// field is a field of a struct.
 type field struct {
 	*layout
 	embedded bool // encoded under its own name only if its fields can't be inlined
@@ -152,7 +151,6 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 	}
 }
 
-// hasMethod reports whether t implements one of these interfaces.
 func hasMethod(t reflect.Type, interfaces ...reflect.Type) bool {
 	return slices.ContainsFunc(interfaces, t.Implements)
 }

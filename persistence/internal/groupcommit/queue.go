@@ -109,7 +109,6 @@ func (q *Queue[W]) put(r *Request[W]) (full <-chan struct{}) {
 	return nil
 }
 
-// signal wakes the writer.
 func (q *Queue[W]) signal() {
 	select {
 	case q.ready <- struct{}{}:

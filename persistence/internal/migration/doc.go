@@ -11,5 +11,3 @@
 // docs/operate/schema-migrations.md says how to add a migration. The store modules import this package
 // across a module boundary, so its API only grows.
 package migration
-
-// Read migration.go.

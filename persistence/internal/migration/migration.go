@@ -27,8 +27,7 @@ const (
 type Script struct {
 	// Version is the number of the script, from 1.
 	Version int
-	// Name is the name of its file.
-	Name string
+	Name    string
 	// Kind follows from the name.
 	Kind Kind
 	// SQL is the text of the file, with Unix line endings.

@@ -1,4 +1,2 @@
 // Package notify tells listeners that a store has committed something.
 package notify
-
-// Read list.go.

@@ -105,7 +105,6 @@ func begin(ctx context.Context, read func(ctx context.Context) (Page, error)) *r
 	return r
 }
 
-// page waits for the page.
 func (r *reading) page() (Page, error) {
 	if r == nil {
 		return Page{}, nil

@@ -9,5 +9,3 @@
 // An unfinished deletion is finished in the background: after a failed step, when the store reports it with
 // [Purger.Resume], and when a store is opened. A store runs one step at a time.
 package purge
-
-// Read purge.go.

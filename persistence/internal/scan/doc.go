@@ -7,5 +7,3 @@
 //
 // The store modules import this package across a module boundary, so its API only grows.
 package scan
-
-// Read scan.go.

@@ -16,7 +16,6 @@ const (
 	laneWaiting                  // for the next attempt
 )
 
-// lane is the state of a lane's connection.
 type lane struct {
 	phase          lanePhase
 	uid            uint64    // open: the incarnation at the other end

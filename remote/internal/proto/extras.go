@@ -38,7 +38,6 @@ func AppendExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
 	return wire.AppendBytes(b, extras)
 }
 
-// appendTimeout appends the entry for a timeout.
 func appendTimeout(b []byte, timeout time.Duration) []byte {
 	micros := (uint64(timeout) + 999) / 1000 // rounded up: the receiver must not give up before the asker
 	at := len(b) + 1

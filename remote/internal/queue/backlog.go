@@ -25,7 +25,6 @@ type backlog struct {
 	kept     int      // bytes of spare
 }
 
-// add appends a frame.
 func (q *backlog) add(frame []byte) {
 	c := q.room(len(frame))
 	*c = append(*c, frame...)

@@ -58,7 +58,6 @@ type Large struct {
 	unsettled unsettled
 }
 
-// largeEntry is a message that waits in a Large.
 type largeEntry struct {
 	frame    []byte
 	after    *actor.Latch // must be open before the message leaves; may be nil
@@ -148,7 +147,6 @@ func (l *Large) put(e largeEntry, to Receiver, fits, patient bool) Result {
 	return Result{Status: Queued, Demand: l.announce()}
 }
 
-// wake makes the transport ask for more.
 func (l *Large) wake() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -157,7 +155,6 @@ func (l *Large) wake() {
 	}
 }
 
-// Receipt implements Queue.
 func (l *Large) Receipt(broken bool) (read *actor.Latch, demand bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -168,7 +165,6 @@ func (l *Large) Receipt(broken bool) (read *actor.Latch, demand bool) {
 	return read, read != nil && l.announce()
 }
 
-// Answered implements Queue.
 func (l *Large) Answered(s *Stream, pongs uint64) {
 	var due []*actor.Latch
 	l.mu.Lock()
@@ -208,7 +204,6 @@ func (l *Large) announce() (demand bool) {
 	return demand
 }
 
-// Write implements Queue.
 func (l *Large) Write(frame []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -301,7 +296,6 @@ func (l *Large) Detach(s *Stream) (pings uint64, ok bool) {
 	return l.pings, true
 }
 
-// Attach implements Queue.
 func (l *Large) Attach(s *Stream) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -309,14 +303,12 @@ func (l *Large) Attach(s *Stream) {
 	s.conn.Flush()
 }
 
-// Load implements Queue.
 func (l *Large) Load() (messages, bytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.waiting), l.inParts.bytes + l.follow.bytes
 }
 
-// CloseUnused implements Queue.
 func (l *Large) CloseUnused() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -338,14 +330,12 @@ func (l *Large) leave() {
 	}
 }
 
-// Pings implements Queue.
 func (l *Large) Pings() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.pings
 }
 
-// End implements Queue.
 func (l *Large) End() [][]byte {
 	l.mu.Lock()
 	l.over = true
@@ -355,7 +345,6 @@ func (l *Large) End() [][]byte {
 	return l.Drop(0)
 }
 
-// Idle implements Queue.
 func (l *Large) Idle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -366,7 +355,6 @@ func (l *Large) Idle() bool {
 	return l.demanded
 }
 
-// HasPending implements Queue.
 func (l *Large) HasPending() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -377,14 +365,12 @@ func (l *Large) pending() bool {
 	return len(l.waiting) > 0 || len(l.own) > 0 || len(l.receipts.waiting) > 0
 }
 
-// Position implements Queue.
 func (l *Large) Position() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.messages
 }
 
-// Take implements Queue.
 func (l *Large) Take(s *Stream) [][]byte {
 	l.mu.Lock()
 	if l.stream != s {
@@ -441,7 +427,6 @@ func (l *Large) isWholeNext() bool {
 	return len(l.waiting) > 0 && l.waiting[0].follower && !longer(l.waiting[0].frame, l.peer.FrameMax)
 }
 
-// pop removes the first message.
 func (l *Large) pop() {
 	l.count(l.waiting[0], -1)
 	l.waiting[0] = largeEntry{}

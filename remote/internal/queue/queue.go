@@ -29,7 +29,6 @@ type Queue interface {
 	// Idle notes that the association no longer wants a stream for the queue. It reports
 	// whether something was put meanwhile; then the association has to want one again.
 	Idle() bool
-	// HasPending reports whether anything waits.
 	HasPending() bool
 	// Take returns what to write next on stream s, in non-empty pieces.
 	Take(s *Stream) [][]byte

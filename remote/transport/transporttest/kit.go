@@ -120,7 +120,6 @@ func (n *node) put(count int) {
 	}
 }
 
-// Outgoing implements transport.Handler.
 func (n *node) Outgoing() [][]byte {
 	if n.writing.Add(1) > 1 {
 		n.fail("calls of Outgoing overlap")
@@ -133,7 +132,6 @@ func (n *node) Outgoing() [][]byte {
 	return pieces
 }
 
-// Data implements transport.Handler.
 func (n *node) Data(b []byte) {
 	if n.reading.Add(1) > 1 {
 		n.fail("calls of Data overlap")
@@ -152,7 +150,6 @@ func (n *node) Data(b []byte) {
 	}
 }
 
-// Closed implements transport.Handler.
 func (n *node) Closed(err error) {
 	if n.reading.Load()+n.writing.Load() > 0 {
 		n.fail("Closed comes before the last call of Data or Outgoing has returned")

@@ -34,7 +34,6 @@ type Home struct {
 
 // Head is the first part of every message between a region and a coordinator.
 type Head struct {
-	// From is the sender's node.
 	From Node
 	// Term is the coordinator's term. In messages of a region it is the newest term that
 	// the region knows.

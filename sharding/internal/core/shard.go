@@ -151,7 +151,6 @@ func (c *Coordinator) offered(p *peer, m Stopped) {
 	}
 }
 
-// placePending places the shards on the waiting list.
 func (c *Coordinator) placePending(now time.Time) {
 	if len(c.unplaced) == 0 || len(c.candidates()) == 0 {
 		return

@@ -13,8 +13,7 @@ import (
 
 // Host is a region that may host shards, as a [Strategy] sees it.
 type Host struct {
-	Node membership.Node
-	// Shards is the number of shards that it hosts.
+	Node   membership.Node
 	Shards int
 	// Outdated says that another host has a newer version of the application.
 	Outdated bool

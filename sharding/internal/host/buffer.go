@@ -60,7 +60,6 @@ type share struct {
 	last     *overload.Charge // of the entity's latest message
 }
 
-// takeMatching removes the messages that match from a queue, and returns them.
 func takeMatching(queue *[]Message, match func(Message) bool) (taken []Message) {
 	*queue = slices.DeleteFunc(*queue, func(m Message) bool {
 		matches := match(m)

@@ -51,7 +51,6 @@ type observer interface {
 	salvage(r *record, end lifecycle.End[actor.PID])
 }
 
-// mayRun reports whether the entities may run.
 func (h *home) mayRun() bool { return h.leased == nil || h.leased() }
 
 // state is the state of an entity.
@@ -148,7 +147,6 @@ func (r *record) rareFields() *rareFields {
 // isHalted reports whether somebody waits for the entity to stop permanently.
 func (r *record) isHalted() bool { return r.rare != nil && len(r.rare.halts) > 0 }
 
-// records has the records of a shard.
 type records = index[*record, record]
 
 func (r *record) of(id string) *record {
@@ -160,7 +158,6 @@ func (r *record) of(id string) *record {
 
 func (r *record) gone() bool { return r == nil }
 
-// newActor makes the actor of the user's receiver.
 func (r *record) newActor() actor.Actor {
 	r.Actor = r.home.factory(&r.Entity)
 	return r
@@ -191,7 +188,6 @@ func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 	next(msg)
 }
 
-// Salvage implements lifecycle.Salvager.
 func (r *record) Salvage(end lifecycle.End[actor.PID]) {
 	// r.Actor is still set if PostStop has panicked.
 	if variable := r.home.states.release(r.id); end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
@@ -200,7 +196,6 @@ func (r *record) Salvage(end lifecycle.End[actor.PID]) {
 	r.home.observer.salvage(r, end)
 }
 
-// PostStop runs the PostStop of the entity, if it has one.
 func (r *record) PostStop(ctx *actor.Context) {
 	defer r.home.observer.stopped(r) // even if PostStop panics
 	if s, ok := r.Actor.(actor.PostStopper); ok {

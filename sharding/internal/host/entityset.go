@@ -47,7 +47,6 @@ type entitySet struct {
 
 // Messages from an entity set to the shard's actor. A *record asks for its entity to be started.
 type (
-	// backoffOver ends the backoff of an entity.
 	backoffOver struct{ id string }
 	// allStopped says that the last entity has stopped for a hand-off.
 	allStopped struct{}
@@ -151,7 +150,6 @@ func (s *entitySet) evictOldest() bool {
 	return len(running) > 0
 }
 
-// releasePermit returns the permit of an entity, if it has one.
 func (s *entitySet) releasePermit(r *record) {
 	if r.permit == permitHeld {
 		r.permit = noPermit
@@ -174,7 +172,6 @@ func (s *entitySet) stop(id string) {
 	}
 }
 
-// remove forgets an entity.
 func (s *entitySet) remove(id string) {
 	if r := s.records.get(id); r != nil {
 		r.removed = true
@@ -225,7 +222,6 @@ func (s *entitySet) ids(match func(r *record) bool) (ids []string) {
 	return ids
 }
 
-// inTurn reports whether an entity is in the middle of a turn.
 func inTurn(r *record) bool {
 	_, busy, _ := r.pid.Pending()
 	return busy

@@ -234,7 +234,6 @@ func (sh *shard) stopUnflushed(ctx *actor.Context) {
 	ctx.Stop(ctx.Self())
 }
 
-// reportStuck reports the entities that can't be stopped, if there are any.
 func (sh *shard) reportStuck(ctx *actor.Context) {
 	busy := sh.busy()
 	if len(busy) == 0 {
@@ -254,5 +253,4 @@ func (sh *shard) busy() []string {
 	return sh.ids(inTurn)
 }
 
-// firstOf returns the first few ids, for the log.
 func firstOf(ids []string) []string { return ids[:min(len(ids), 5)] }

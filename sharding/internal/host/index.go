@@ -28,7 +28,6 @@ func (x *index[E, V]) get(id string) *V {
 	return x.others[id].of(id)
 }
 
-// add adds the entry of an entity that has none.
 func (x *index[E, V]) add(id string, e E) {
 	switch hash := xxhash.Sum64String(id); {
 	case x.hashed[hash].gone():
@@ -47,7 +46,6 @@ func (x *index[E, V]) put(hash uint64, e E) {
 	x.hashed[hash] = e
 }
 
-// remove removes the entry of an entity, if there is one.
 func (x *index[E, V]) remove(id string) {
 	if hash := xxhash.Sum64String(id); x.hashed[hash].of(id) != nil {
 		delete(x.hashed, hash)
@@ -88,7 +86,6 @@ func (x *index[E, V]) needsSweep() bool {
 	return false
 }
 
-// len returns the number of entries.
 func (x *index[E, V]) len() int { return len(x.hashed) + len(x.others) }
 
 // all yields the entries in no particular order: callers have to sort what can be seen.

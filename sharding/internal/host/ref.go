@@ -59,7 +59,6 @@ type entityRef struct {
 
 func newRefs(t *Table) *refs { return &refs{table: t, asks: t.asks, prefix: refPrefix(t.name)} }
 
-// get returns the ref to an entity.
 func (r *refs) get(id string) actor.PID {
 	p := &r.parts[xxhash.Sum64String(id)%uint64(len(r.parts))]
 	p.mu.Lock()
@@ -95,15 +94,12 @@ func (r *refs) resolve(path string) (actor.PID, bool) {
 // AskStats makes package actor measure the asks to the entity.
 func (e *entityRef) AskStats() *askstats.Stats { return e.refs.asks }
 
-// Path returns the path of the ref.
 func (e *entityRef) Path() string { return e.refs.prefix + Escape(e.id) }
 
-// DeliverTraced sends a message with its trace to the entity.
 func (e *entityRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 	return e.Deliver(actor.WithTrace(msg, t), from)
 }
 
-// Deliver sends a message to the entity.
 func (e *entityRef) Deliver(msg any, from actor.PID) error {
 	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: msg, From: from}, &e.at)
 }

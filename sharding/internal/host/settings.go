@@ -71,7 +71,6 @@ type Store interface {
 // ErrReplaced is what a [Store] returns to the former host of a shard.
 var ErrReplaced = codec.NewError("troupe.sharding.Replaced", "another node hosts the shard under a newer epoch")
 
-// counters count what has happened on a host.
 type counters struct {
 	hosted atomic.Int64 // shards, now
 

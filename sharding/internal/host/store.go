@@ -67,7 +67,6 @@ type storeFailure struct {
 	timeouts int // in a row
 }
 
-// Open implements [Store].
 func (s *checkedStore) Open(ctx context.Context, shard uint32, epoch actor.Epoch) (ids []string, err error) {
 	err = s.call(ctx, shard, func(ctx context.Context) (err error) {
 		ids, err = s.store.Open(ctx, shard, epoch)
@@ -76,7 +75,6 @@ func (s *checkedStore) Open(ctx context.Context, shard uint32, epoch actor.Epoch
 	return ids, err
 }
 
-// Update implements [Store].
 func (s *checkedStore) Update(ctx context.Context, shard uint32, epoch actor.Epoch, started, stopped []string) error {
 	return s.call(ctx, shard, func(ctx context.Context) error { return s.store.Update(ctx, shard, epoch, started, stopped) })
 }

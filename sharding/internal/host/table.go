@@ -114,7 +114,6 @@ func (t *Table) IsolatedShardOf(id string) (uint32, error) {
 	return shard, err
 }
 
-// customShardOf calls the user's function.
 func (t *Table) customShardOf(id string) (_ uint32, err error) {
 	defer contain.Panic(func(p *actor.PanicError) {
 		err = fmt.Errorf("Config.ShardOf(%.40q) of sharding %q panics: %v", id, t.name, p.Value)

@@ -2,5 +2,3 @@
 // Pass [Test] a function that opens a store. A store that passes remembers which entities run, lets
 // only the newest host of a shard write, and still works after many changes and with many entities.
 package remembertest
-
-// Reading order: remembertest.

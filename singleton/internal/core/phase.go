@@ -50,10 +50,8 @@ var phaseNames = map[phase]string{
 	phaseStopping: "stopping", phaseEnded: "ended",
 }
 
-// String returns the name of the phase.
 func (p phase) String() string { return phaseNames[p] }
 
-// mayBecome reports whether the table allows the transition.
 func (p phase) mayBecome(next phase) bool {
 	for _, t := range transitions[p] {
 		if t == next {

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/tools/go/analysis"
 )
 
-// reporter reports a mistake at a node.
 type reporter func(at ast.Node, format string, args ...any)
 
 // Analyzers returns all checks.

@@ -45,7 +45,6 @@ func checkDecideState(p *program, report reporter) {
 	}
 }
 
-// clones reports whether a write assigns a clone.
 func (p *program) clones(w write) bool {
 	for call := range nodes[*ast.CallExpr](w.at) {
 		if strings.HasSuffix(p.callee(call), ".Clone") {

@@ -35,7 +35,6 @@ func indirect(steps []string) bool {
 	return slices.Contains(steps, pointee) || slices.Contains(steps, element)
 }
 
-// placeOf returns the place that e denotes.
 func (p *program) placeOf(e ast.Expr) place {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.Ident:

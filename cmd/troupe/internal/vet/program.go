@@ -150,7 +150,6 @@ func named(t types.Type) *types.Named {
 	return n
 }
 
-// isNamed reports whether t is or points to one of the named types.
 func isNamed(t types.Type, names ...string) bool {
 	n := named(t)
 	return n != nil && slices.Contains(names, nameOf(n.Obj()))

@@ -63,7 +63,6 @@ var senders = map[string]sender{
 	"actor.Responder.Reply":     {answers, toUnknown, 0},
 }
 
-// send is a call that sends a message.
 type send struct {
 	call    *ast.CallExpr
 	kind    sendKind
@@ -71,7 +70,6 @@ type send struct {
 	message ast.Expr
 }
 
-// sends returns all sends of the package.
 func (p *program) sends() (all []send) {
 	for _, call := range everywhere[*ast.CallExpr](p) {
 		spec, ok := senders[p.callee(call)]

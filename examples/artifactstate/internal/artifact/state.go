@@ -2,9 +2,7 @@ package artifact
 
 // State is the state of a pair. The zero value is its state before the first event.
 type State struct {
-	// Read says that the user has read the artifact.
-	Read bool `msgpack:"read"`
-	// InFeed says that the artifact is in the user's feed.
+	Read   bool `msgpack:"read"`
 	InFeed bool `msgpack:"inFeed"`
 }
 

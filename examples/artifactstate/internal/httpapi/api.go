@@ -44,9 +44,8 @@ type Entities interface {
 // Member is an entry of /members.
 type Member struct {
 	// Address is the host:port in the cluster, not of HTTP.
-	Address string `json:"address"`
-	// Roles are the roles of the node.
-	Roles []string `json:"roles"`
+	Address string   `json:"address"`
+	Roles   []string `json:"roles"`
 	// Version is the version of the program on the node; empty if it was built without one.
 	Version string `json:"version,omitempty"`
 	// Status is the member's status: joining, up, leaving, …
@@ -218,7 +217,6 @@ func unavailable(detail string) *Problem {
 	return p
 }
 
-// setAnswer is the body of a successful set.
 type setAnswer struct {
 	Success bool `json:"success"`
 }

@@ -12,11 +12,9 @@ import (
 // Problem is the body of every unsuccessful answer (RFC 9457).
 type Problem struct {
 	// Type is always "about:blank", because the status says enough.
-	Type string `json:"type"`
-	// Title is the text of the status.
-	Title string `json:"title"`
-	// Status repeats the status code.
-	Status int `json:"status"`
+	Type   string `json:"type"`
+	Title  string `json:"title"`
+	Status int    `json:"status"`
 	// Detail says what is wrong with this request and what to do about it.
 	Detail string `json:"detail"`
 	// Field names the invalid field of the body or query; empty if no field is at fault.
@@ -31,7 +29,6 @@ func problem(status int, format string, args ...any) *Problem {
 	return &Problem{Type: "about:blank", Title: http.StatusText(status), Status: status, Detail: fmt.Sprintf(format, args...)}
 }
 
-// badField returns the Problem for an invalid field.
 func badField(field, format string, args ...any) *Problem {
 	p := problem(http.StatusBadRequest, format, args...)
 	p.Field = field

@@ -18,7 +18,6 @@ import (
 type Node struct {
 	// Name is printed before the node's lines.
 	Name string
-	// Role is the role of the node.
 	Role string
 	// Listen is its address in the cluster, host:port.
 	Listen string
@@ -93,7 +92,6 @@ func New(config Config) *Launcher {
 
 const self = "launcher"
 
-// say prints a line from the launcher itself.
 func (l *Launcher) say(format string, args ...any) {
 	l.stream.line(len(l.config.Nodes), self, fmt.Appendf(nil, format, args...))
 }

@@ -45,7 +45,6 @@ func (s *stream) line(i int, name string, line []byte) {
 	_, _ = fmt.Fprintf(s.out, "%s%s\n", prefix, line) // errors have no one to go to
 }
 
-// text prints text from the launcher itself.
 func (s *stream) text(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -90,7 +89,6 @@ func (p *prefixer) put(line []byte) {
 	p.stream.line(p.index, p.name, line)
 }
 
-// flush writes an unfinished line.
 func (p *prefixer) flush() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -147,8 +145,6 @@ func (p *process) wait() {
 	close(p.ended)
 }
 
-// askToLeave asks the process to leave the cluster and end.
 func (p *process) askToLeave() { _ = p.stdin.Close() }
 
-// kill kills the process.
 func (p *process) kill() { _ = p.cmd.Process.Kill() }

@@ -85,7 +85,6 @@ type Config struct {
 	Log *slog.Logger
 }
 
-// origin returns Origin or its default.
 func (c Config) origin() string {
 	if c.Origin == "" {
 		return c.Seeds[0]

@@ -42,7 +42,6 @@ const (
 	graceMargin = 5 * time.Second
 )
 
-// service is what the example adds to a node.
 type service struct {
 	*troupe.Node
 	config   Config

@@ -33,7 +33,6 @@ type (
 		actor.MessageOf[toCollector]
 		actor.Returns[httpapi.Stats]
 	}
-	// reportQuery asks the reporter of an entity node for a report.
 	reportQuery struct{ actor.Returns[report] }
 	// report has the figures of one entity node.
 	report struct {
@@ -74,7 +73,6 @@ func startStats(cl *cluster.Cluster, role string, own func() sharding.Stats) (ac
 	})
 }
 
-// reporter reports the figures of its node.
 type reporter struct {
 	node string
 	own  func() sharding.Stats
@@ -158,7 +156,6 @@ func entityNodes(view membership.View) (addrs []string) {
 	return addrs
 }
 
-// askStats asks the collector.
 func (n *service) askStats(ctx context.Context) (httpapi.Stats, error) {
 	return actor.Call(ctx, n.stats, statsQuery{})
 }

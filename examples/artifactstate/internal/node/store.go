@@ -85,7 +85,6 @@ type storeQuery struct {
 	actor.Returns[storeState]
 }
 
-// storeState is the answer to a storeQuery.
 type storeState struct {
 	// Trouble says why the store can't be written to; empty if it can.
 	Trouble string
@@ -98,7 +97,6 @@ func registerStore(reg *codec.Registry) error {
 	)
 }
 
-// storeActor reports the health of this node's store.
 type storeActor struct{ store persistence.DurableStore }
 
 func (a storeActor) Receive(ctx *actor.Context, q storeQuery) {

@@ -26,7 +26,6 @@ func (o *outcomes) add(now time.Time, d Delivery, retry Occurrence) {
 	*o = append((*o)[max(0, len(*o)+1-outcomesMax):], outcome{d.Revision, d.Due, now, retry})
 }
 
-// expire forgets old outcomes.
 func (o *outcomes) expire(now time.Time) {
 	for len(*o) > 0 && now.Sub((*o)[0].ended) > outcomeAgeMax {
 		*o = (*o)[1:]

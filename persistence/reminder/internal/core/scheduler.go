@@ -244,7 +244,6 @@ func (s *Scheduler) change(i Item, c Change, marked *Item) {
 	}
 }
 
-// busy reports whether the store is reading or writing.
 func (s *Scheduler) busy() bool { return s.reading || s.writing > 0 }
 
 // plan begins the next work of the store. There is only one write at a time, so that outcomes that
