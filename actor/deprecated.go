@@ -9,147 +9,105 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
-// Gate is the former name of [Latch].
-//
-// Deprecated: Use [Latch].
+// Deprecated: Renamed to [Latch].
 //
 //go:fix inline
 type Gate = Latch
 
-// Control is the former name of [ControlMessage].
-//
-// Deprecated: Use [ControlMessage].
+// Deprecated: Renamed to [ControlMessage].
 //
 //go:fix inline
 type Control = ControlMessage
 
-// Act is the former name of [Activity].
-//
-// Deprecated: Use [Activity].
+// Deprecated: Renamed to [Activity].
 //
 //go:fix inline
 type Act = Activity
 
-// ActKind is the former name of [ActivityKind].
-//
-// Deprecated: Use [ActivityKind].
+// Deprecated: Renamed to [ActivityKind].
 //
 //go:fix inline
 type ActKind = ActivityKind
 
-// ActHandled is the former name of [ActivityHandled].
-//
-// Deprecated: Use [ActivityHandled].
+// Deprecated: Renamed to [ActivityHandled].
 //
 //go:fix inline
 const ActHandled = ActivityHandled
 
-// ActStashed is the former name of [ActivityStashed].
-//
-// Deprecated: Use [ActivityStashed].
+// Deprecated: Renamed to [ActivityStashed].
 //
 //go:fix inline
 const ActStashed = ActivityStashed
 
-// ActDropped is the former name of [ActivityDropped].
-//
-// Deprecated: Use [ActivityDropped].
+// Deprecated: Renamed to [ActivityDropped].
 //
 //go:fix inline
 const ActDropped = ActivityDropped
 
-// ActUnhandled is the former name of [ActivityUnhandled].
-//
-// Deprecated: Use [ActivityUnhandled].
+// Deprecated: Renamed to [ActivityUnhandled].
 //
 //go:fix inline
 const ActUnhandled = ActivityUnhandled
 
-// ActWatched is the former name of [ActivityWatched].
-//
-// Deprecated: Use [ActivityWatched].
+// Deprecated: Renamed to [ActivityWatched].
 //
 //go:fix inline
 const ActWatched = ActivityWatched
 
-// ActUnwatched is the former name of [ActivityUnwatched].
-//
-// Deprecated: Use [ActivityUnwatched].
+// Deprecated: Renamed to [ActivityUnwatched].
 //
 //go:fix inline
 const ActUnwatched = ActivityUnwatched
 
-// ActTimerSet is the former name of [ActivityTimerSet].
-//
-// Deprecated: Use [ActivityTimerSet].
+// Deprecated: Renamed to [ActivityTimerSet].
 //
 //go:fix inline
 const ActTimerSet = ActivityTimerSet
 
-// ActTimerCancelled is the former name of [ActivityTimerCancelled].
-//
-// Deprecated: Use [ActivityTimerCancelled].
+// Deprecated: Renamed to [ActivityTimerCancelled].
 //
 //go:fix inline
 const ActTimerCancelled = ActivityTimerCancelled
 
-// ActReceiveTimeout is the former name of [ActivityReceiveTimeout].
-//
-// Deprecated: Use [ActivityReceiveTimeout].
+// Deprecated: Renamed to [ActivityReceiveTimeout].
 //
 //go:fix inline
 const ActReceiveTimeout = ActivityReceiveTimeout
 
-// ActStop is the former name of [ActivityStop].
-//
-// Deprecated: Use [ActivityStop].
+// Deprecated: Renamed to [ActivityStop].
 //
 //go:fix inline
 const ActStop = ActivityStop
 
-// ActFailed is the former name of [ActivityFailed].
-//
-// Deprecated: Use [ActivityFailed].
+// Deprecated: Renamed to [ActivityFailed].
 //
 //go:fix inline
 const ActFailed = ActivityFailed
 
-// ActPublished is the former name of [ActivityPublished].
-//
-// Deprecated: Use [ActivityPublished].
+// Deprecated: Renamed to [ActivityPublished].
 //
 //go:fix inline
 const ActPublished = ActivityPublished
 
-// ActAdapted is the former name of [ActivityAdapted].
-//
-// Deprecated: Use [ActivityAdapted].
+// Deprecated: Renamed to [ActivityAdapted].
 //
 //go:fix inline
 const ActAdapted = ActivityAdapted
 
-// ActWork is the former name of [ActivityWork].
-//
-// Deprecated: Use [ActivityWork].
+// Deprecated: Renamed to [ActivityWork].
 //
 //go:fix inline
 const ActWork = ActivityWork
 
-// DropNobody is the former name of [DropNoRecipient].
-//
-// Deprecated: Use [DropNoRecipient].
+// Deprecated: Renamed to [DropNoRecipient].
 //
 //go:fix inline
 const DropNobody = DropNoRecipient
 
-// ErrNobody is the former name of [ErrNoRecipient].
-//
-// Deprecated: Use [ErrNoRecipient].
+// Deprecated: Renamed to [ErrNoRecipient].
 var ErrNobody = ErrNoRecipient
 
-// AwaitEnd is the former name of [AwaitTermination].
-//
-// Deprecated: Use [AwaitTermination].
+// Deprecated: Renamed to [AwaitTermination].
 //
 //go:fix inline
 func AwaitEnd(ctx context.Context, who Addressable) error { return AwaitTermination(ctx, who) }
@@ -161,9 +119,7 @@ func GracefulStopWith(ctx context.Context, who Addressable, msg any) error {
 	return awaitEnd(ctx, who, func(p, _ *process) { _ = p.t.deliver(envelope{msg: msg}) })
 }
 
-// Session is the former name of [Context.SpawnTemporary].
-//
-// Deprecated: Use [Context.SpawnTemporary].
+// Deprecated: Renamed to [Context.SpawnTemporary].
 //
 //go:fix inline
 func Session(ctx *Context, within time.Duration, factory func() Actor, opts ...SpawnOption) (PID, error) {

@@ -7,37 +7,27 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
-// Order is the former name of [Command].
-//
-// Deprecated: Use [Command].
+// Deprecated: Renamed to [Command].
 //
 //go:fix inline
 type Order = Command
 
-// DismissMember is the former name of [LeaveMember].
-//
-// Deprecated: Use [LeaveMember].
+// Deprecated: Renamed to [LeaveMember].
 //
 //go:fix inline
 type DismissMember = LeaveMember
 
-// Desk is the former name of [Cluster.AdminRef].
-//
-// Deprecated: Use [Cluster.AdminRef].
+// Deprecated: Renamed to [Cluster.AdminRef].
 //
 //go:fix inline
 func (c *Cluster) Desk(addr string) actor.Ref[Command] { return c.AdminRef(addr) }
 
-// Dismiss is the former name of [Cluster.RequestLeave].
-//
-// Deprecated: Use [Cluster.RequestLeave].
+// Deprecated: Renamed to [Cluster.RequestLeave].
 //
 //go:fix inline
 func (c *Cluster) Dismiss(addr string) error { return c.RequestLeave(addr) }
 
-// IsSingleton is the former name of [Cluster.IsSingleMember].
-//
-// Deprecated: Use [Cluster.IsSingleMember].
+// Deprecated: Renamed to [Cluster.IsSingleMember].
 //
 //go:fix inline
 func (c *Cluster) IsSingleton() bool { return c.IsSingleMember() }

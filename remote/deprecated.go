@@ -10,130 +10,94 @@ import (
 	"github.com/troupe-go/troupe/testkit/memnet"
 )
 
-// Transport is the former name of [transport.Transport].
-//
-// Deprecated: Use [transport.Transport].
+// Deprecated: Renamed to [transport.Transport].
 //
 //go:fix inline
 type Transport = transport.Transport
 
-// Listener is the former name of [transport.Listener].
-//
-// Deprecated: Use [transport.Listener].
+// Deprecated: Renamed to [transport.Listener].
 //
 //go:fix inline
 type Listener = transport.Listener
 
-// Conn is the former name of [transport.Conn].
-//
-// Deprecated: Use [transport.Conn].
+// Deprecated: Renamed to [transport.Conn].
 //
 //go:fix inline
 type Conn = transport.Conn
 
-// Handler is the former name of [transport.Handler].
-//
-// Deprecated: Use [transport.Handler].
+// Deprecated: Renamed to [transport.Handler].
 //
 //go:fix inline
 type Handler = transport.Handler
 
-// SecureTransport is the former name of [transport.SecureTransport].
-//
-// Deprecated: Use [transport.SecureTransport].
+// Deprecated: Renamed to [transport.SecureTransport].
 //
 //go:fix inline
 type SecureTransport = transport.SecureTransport
 
-// YieldingConn is the former name of [transport.YieldingConn].
-//
-// Deprecated: Use [transport.YieldingConn].
+// Deprecated: Renamed to [transport.YieldingConn].
 //
 //go:fix inline
 type YieldingConn = transport.YieldingConn
 
-// TCP is the former name of [transport.TCP].
-//
-// Deprecated: Use [transport.TCP].
+// Deprecated: Renamed to [transport.TCP].
 //
 //go:fix inline
 type TCP = transport.TCP
 
-// TLS is the former name of [transport.TLS].
-//
-// Deprecated: Use [transport.TLS].
+// Deprecated: Renamed to [transport.TLS].
 //
 //go:fix inline
 type TLS = transport.TLS
 
-// Keys is the former name of [transport.Keys].
-//
-// Deprecated: Use [transport.Keys].
+// Deprecated: Renamed to [transport.Keys].
 //
 //go:fix inline
 type Keys = transport.Keys
 
-// MemNet is the former name of [memnet.Network].
-//
-// Deprecated: Use [memnet.Network].
+// Deprecated: Renamed to [memnet.Network].
 //
 //go:fix inline
 type MemNet = memnet.Network
 
-// Order is the former name of [SpawnRequest].
-//
-// Deprecated: Use [SpawnRequest].
+// Deprecated: Renamed to [SpawnRequest].
 //
 //go:fix inline
 type Order = SpawnRequest
 
-// Barred is the former name of [Throttled].
-//
-// Deprecated: Use [Throttled].
+// Deprecated: Renamed to [Throttled].
 //
 //go:fix inline
 type Barred = Throttled
 
-// Renewed is the former name of [ConnectionRotated].
-//
-// Deprecated: Use [ConnectionRotated].
+// Deprecated: Renamed to [ConnectionRotated].
 //
 //go:fix inline
 type Renewed = ConnectionRotated
 
-// LoadKeys is the former name of [transport.LoadKeys].
-//
-// Deprecated: Use [transport.LoadKeys].
+// Deprecated: Renamed to [transport.LoadKeys].
 //
 //go:fix inline
 func LoadKeys(certFile, keyFile, authoritiesFile string) (*transport.Keys, error) {
 	return transport.LoadKeys(certFile, keyFile, authoritiesFile)
 }
 
-// NewMemNet is the former name of [memnet.New].
-//
-// Deprecated: Use [memnet.New].
+// Deprecated: Renamed to [memnet.New].
 //
 //go:fix inline
 func NewMemNet() *memnet.Network { return memnet.New() }
 
-// Peer is the former name of [Remote.PeerUID].
-//
-// Deprecated: Use [Remote.PeerUID].
+// Deprecated: Renamed to [Remote.PeerUID].
 //
 //go:fix inline
 func (r *Remote) Peer(addr string) uint64 { return r.PeerUID(addr) }
 
-// Recheck is the former name of [Remote.RevalidateCertificates].
-//
-// Deprecated: Use [Remote.RevalidateCertificates].
+// Deprecated: Renamed to [Remote.RevalidateCertificates].
 //
 //go:fix inline
 func (r *Remote) Recheck() int { return r.RevalidateCertificates() }
 
-// Renew is the former name of [Remote.RotateConnections].
-//
-// Deprecated: Use [Remote.RotateConnections].
+// Deprecated: Renamed to [Remote.RotateConnections].
 //
 //go:fix inline
 func (r *Remote) Renew(over time.Duration) { r.RotateConnections(over) }

@@ -1,15 +1,11 @@
 package router
 
-// Explore is the former name of [AdaptiveResizer].
-//
-// Deprecated: Use [AdaptiveResizer].
+// Deprecated: Renamed to [AdaptiveResizer].
 //
 //go:fix inline
 type Explore = AdaptiveResizer
 
-// HeadOptions is the former name of [RouterOptions].
-//
-// Deprecated: Use [RouterOptions].
+// Deprecated: Renamed to [RouterOptions].
 //
 //go:fix inline
 type HeadOptions = RouterOptions

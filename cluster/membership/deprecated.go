@@ -2,9 +2,7 @@ package membership
 
 import "slices"
 
-// Order is the former name of [Ordering].
-//
-// Deprecated: Use [Ordering].
+// Deprecated: Renamed to [Ordering].
 //
 //go:fix inline
 type Order = Ordering

@@ -5,5 +5,3 @@
 //   - An implementation of ddata.Store that passes [Store] keeps records intact, replaces only the
 //     records that the writer knows, and returns the other records to the writer.
 package ddatatest
-
-// Read laws.go, store.go.

@@ -1,8 +1,6 @@
 package transport
 
-// Revocations is the former name of [Keys.SetRevocationList].
-//
-// Deprecated: Use [Keys.SetRevocationList].
+// Deprecated: Renamed to [Keys.SetRevocationList].
 //
 //go:fix inline
 func (k *Keys) Revocations(file string) error { return k.SetRevocationList(file) }

@@ -15,5 +15,3 @@
 // For faults of real sockets see testkit/netfault; for deterministic simulation of whole clusters
 // see testkit/simtest.
 package memnet
-
-// Read the files in this order: memnet, conn.

@@ -1,15 +1,11 @@
 package simtest
 
-// Live is the former name of [Instances].
-//
-// Deprecated: Use [Instances].
+// Deprecated: Renamed to [Instances].
 //
 //go:fix inline
 type Live = Instances
 
-// NewLive is the former name of [NewInstances].
-//
-// Deprecated: Use [NewInstances].
+// Deprecated: Renamed to [NewInstances].
 //
 //go:fix inline
 func NewLive(w *World, what string, members *Membership) *Instances {

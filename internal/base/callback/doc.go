@@ -1,5 +1,3 @@
 // Package callback protects the caller of user code from runtime.Goexit, which no deferred
 // function can stop.
 package callback
-
-// Reading order: isolate, runner.

@@ -10,5 +10,3 @@
 // The records of one kind of entities are the events of the persistence id "troupe.erasures/" + kind. They have the name
 // persistence.HandledName, which projections of every release skip.
 package erasures
-
-// Reading order: ledger.go, sweep.go.

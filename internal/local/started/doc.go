@@ -2,5 +2,3 @@
 // singletons, distributed data, leases, projections. A system has one [Registry] for each Go type
 // of component. Management reads the registries, and a second start of a name finds the first.
 package started
-
-// Read registry.go, exit.go.

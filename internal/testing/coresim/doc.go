@@ -4,5 +4,3 @@
 // A protocol with timeouts runs in a [Loop], where messages take time. A protocol that must tolerate
 // any order keeps its messages in a [Wire], which delivers them at random.
 package coresim
-
-// Read loop.go, network.go.

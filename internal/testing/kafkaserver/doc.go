@@ -5,5 +5,3 @@
 // fetch the broker once into the user's cache folder. The package imports no Kafka client, so
 // every module can use it.
 package kafkaserver
-
-// Read server.go, install.go.

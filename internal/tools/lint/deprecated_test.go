@@ -19,7 +19,7 @@ func checkDeprecated(all []*source) []finding {
 			declared[name.Name] = true
 			marked := !name.IsExported()
 			for _, doc := range docs {
-				marked = marked || strings.Contains(doc.Text(), "\n\nDeprecated: ")
+				marked = marked || strings.Contains("\n\n"+doc.Text(), "\n\nDeprecated: ")
 			}
 			if !marked {
 				out = append(out, s.found(name, `%s needs a paragraph "Deprecated: …" that names its replacement`, name.Name))
@@ -55,6 +55,8 @@ func TestDeprecated(t *testing.T) {
 // Deprecated: Use Latch.
 type Gate struct{}
 func (Gate) Open() {}
+// Deprecated: Renamed to Stop.
+func End() {}
 // Await is old.
 func Await() {}
 func (s *System) Halt() {}

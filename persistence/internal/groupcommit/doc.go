@@ -13,5 +13,3 @@
 // [Request.Take] on each request before it writes any part of it, answers the requests it took,
 // and calls [Queue.Ended] when it returns.
 package groupcommit
-
-// Read queue.go, events.go.

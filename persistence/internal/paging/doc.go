@@ -1,5 +1,3 @@
 // Package paging reads events page by page, so that a slow consumer holds
 // neither a connection nor a transaction of its database.
 package paging
-
-// Read replay.go, events.go.

@@ -10,5 +10,3 @@
 // Put a [Config] into the struct that package config fills, and give the provider of [Open] to
 // oteltroupe.NewTracer. A program that sets up OpenTelemetry by itself doesn't need this package.
 package otlp
-
-// Read otlp.go, exporter.go.

@@ -20,5 +20,3 @@
 // than required to form one go on asking their contact points, which makes them known. They
 // must find a new node, or be found by one, within the stable margin.
 package core
-
-// Read core.go, decision.go.
