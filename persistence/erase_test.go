@@ -230,9 +230,15 @@ func TestARepeatedCommandDoesNotBringBackADeletedState(t *testing.T) {
 	repeated(ada, payBy("importer", 10, 1), bye)
 	expect(6, payBy("importer", 11, 1))
 
-	store.FailNext(1, persistencetest.OpDeleteTo, persistencetest.Refuse())
+	store.Decide(func(call op, _ string, _ int) (fault persistencetest.Fault) {
+		if call == persistencetest.OpDeleteTo { // every call, because an earlier incarnation's clean-up may come first
+			fault = persistencetest.Refuse()
+		}
+		return fault
+	})
 	_, err := send(pay{ID: persistence.CommandID{Key: "again"}, How: "delete"})
 	require.ErrorIs(t, err, persistence.ErrInDoubt)
+	store.Decide(nil)
 	remembered = 0
 	expect(0, pay{How: "look"})
 	require.Len(t, names(t, store, id), 3, "the deletion and its remembered commands")
