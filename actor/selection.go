@@ -121,8 +121,10 @@ func (s Selection) Tell(msg any) {
 	_ = s.DeliverTraced(plain, PID{}, t)
 }
 
+// Deliver implements [Handler].
 func (s Selection) Deliver(msg any, from PID) error { return s.DeliverTraced(msg, from, "") }
 
+// DeliverTraced implements [traceHandler].
 func (s Selection) DeliverTraced(msg any, from PID, t Trace) error {
 	if s.addr != "" {
 		return s.sys.RefAt(s.addr, "/user").TellFrom(WithTrace(selected{pattern: s.pattern, msg: msg}, t), from)

@@ -14,6 +14,7 @@ type Memory struct {
 	records map[string]map[string]Record // by data and key
 }
 
+// Load implements [Store].
 func (m *Memory) Load(ctx context.Context, data string) ([]Record, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -27,6 +28,7 @@ func (m *Memory) Load(ctx context.Context, data string) ([]Record, error) {
 	return all, nil
 }
 
+// Save implements [Store].
 func (m *Memory) Save(ctx context.Context, data string, changes []Replacement) (others []Record, err error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err

@@ -43,6 +43,7 @@ const (
 	deleteRow  = "DELETE FROM troupe_data WHERE data = $1 AND name = $2 AND revision = $3"
 )
 
+// Load implements [Store].
 func (s *SQL) Load(ctx context.Context, data string) (all []Record, err error) {
 	table, err := s.prepare(ctx)
 	if err != nil {
@@ -65,6 +66,7 @@ func (s *SQL) Load(ctx context.Context, data string) (all []Record, err error) {
 	return all, rows.Err()
 }
 
+// Save implements [Store].
 func (s *SQL) Save(ctx context.Context, data string, changes []Replacement) (others []Record, err error) {
 	table, err := s.prepare(ctx)
 	if err != nil {

@@ -23,6 +23,7 @@ type Transport struct {
 	Base http.RoundTripper
 }
 
+// RoundTrip implements http.RoundTripper.
 func (t Transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context()) // a RoundTripper must not change the request
 	if r.Header == nil {

@@ -75,6 +75,7 @@ func (s *Source) Run(ctx context.Context, sink feed.Sink) error {
 	return (&session{source: s, sink: sink}).run(ctx)
 }
 
+// Commit implements [feed.Source].
 func (s *Source) Commit(ctx context.Context, progress []feed.Progress) (failure error) {
 	running := s.session.Load()
 	if running == nil {
@@ -151,6 +152,7 @@ func (s *Source) topicIDs(ctx context.Context, client *kgo.Client) (map[string]s
 	return ids, nil
 }
 
+// SetPaused implements [feed.Source].
 func (s *Source) SetPaused(p feed.Partition, paused bool) {
 	client, which := s.client(), map[string][]int32{p.Topic: {p.Number}}
 	switch {

@@ -38,6 +38,7 @@ type memoryID struct {
 // NewMemory returns an empty store.
 func NewMemory() *Memory { return &Memory{} }
 
+// Claim implements [EventWriter].
 func (m *Memory) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	if err := ready(ctx, id); err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
@@ -53,6 +54,7 @@ func (m *Memory) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint6
 	return head.Highest, nil
 }
 
+// Append implements [EventWriter].
 func (m *Memory) Append(ctx context.Context, id string, epoch actor.Epoch, events []Event) error {
 	if err := CheckAppend(id, events); err != nil {
 		return fmt.Errorf("append: %w", err)
@@ -91,6 +93,7 @@ func (m *Memory) append(id string, epoch actor.Epoch, events []Event) (tell []li
 	return tell, nil
 }
 
+// DeleteTo implements [EventWriter].
 func (m *Memory) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	if err := ready(ctx, id); err != nil {
 		return fmt.Errorf("delete: %w", err)
@@ -109,6 +112,7 @@ func (m *Memory) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq
 	return nil
 }
 
+// Replay implements [EventReader].
 func (m *Memory) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		if err := ready(ctx, id); err != nil {
@@ -143,6 +147,7 @@ func (m *Memory) between(id string, fromSeq, toSeq uint64) []Event {
 	return slices.Clone(entry.events[fromSeq-first : toSeq-first+1])
 }
 
+// HighestSeq implements [EventReader].
 func (m *Memory) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	if err := ready(ctx, id); err != nil {
 		return 0, fmt.Errorf("highest sequence number: %w", err)
@@ -155,6 +160,7 @@ func (m *Memory) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	return 0, nil
 }
 
+// SaveSnapshot implements [SnapshotStore].
 func (m *Memory) SaveSnapshot(ctx context.Context, s Snapshot) error {
 	if err := s.Check(); err != nil {
 		return fmt.Errorf("save snapshot: %w", err)
@@ -178,6 +184,7 @@ func (m *Memory) SaveSnapshot(ctx context.Context, s Snapshot) error {
 	return nil
 }
 
+// LoadSnapshot implements [SnapshotStore].
 func (m *Memory) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (Snapshot, error) {
 	if err := ready(ctx, id); err != nil {
 		return Snapshot{}, fmt.Errorf("load snapshot: %w", err)
@@ -197,6 +204,7 @@ func (m *Memory) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (Sna
 	return s, nil
 }
 
+// DeleteSnapshots implements [SnapshotStore].
 func (m *Memory) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
 	if err := ready(ctx, id); err != nil {
 		return fmt.Errorf("delete snapshots: %w", err)

@@ -22,6 +22,7 @@ type place struct {
 // memoryWindow is the most events that a Memory inspects for a scan.
 const memoryWindow = 16_384
 
+// Events implements [ReadJournal].
 func (m *Memory) Events(ctx context.Context, f Filter, after Offset) iter.Seq2[Envelope, error] {
 	return func(yield func(Envelope, error) bool) {
 		if err := m.events(ctx, f, after, func(e Envelope) bool { return yield(e, nil) }); err != nil {
@@ -122,6 +123,7 @@ func (m *Memory) at(n uint64) (Event, bool) {
 	return entry.events[i], entry.places[i] == n // another event may have got its number after a repair
 }
 
+// OffsetOf implements [ReadJournal].
 func (m *Memory) OffsetOf(ctx context.Context, id string, seq uint64) (Offset, error) {
 	if err := ready(ctx, id); err != nil {
 		return Offset{}, fmt.Errorf("offset: %w", err)
@@ -135,6 +137,7 @@ func (m *Memory) OffsetOf(ctx context.Context, id string, seq uint64) (Offset, e
 	return Offset{Commit: entry.places[seq-entry.head.DeletedTo-1]}, nil
 }
 
+// IDs implements [IDReader].
 func (m *Memory) IDs(ctx context.Context, prefix, after string, limit int) (ids []string, err error) {
 	if err := context.Cause(ctx); err != nil {
 		return nil, fmt.Errorf("ids: %w", err)
@@ -150,6 +153,7 @@ func (m *Memory) IDs(ctx context.Context, prefix, after string, limit int) (ids 
 	return ids[:min(len(ids), max(limit, 0))], nil
 }
 
+// Notify implements [Notifier].
 func (m *Memory) Notify(f func()) (stop func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -6,6 +6,7 @@ import (
 	"slices"
 )
 
+// ReadHead implements [Repairer].
 func (m *Memory) ReadHead(ctx context.Context, id string) (Head, error) {
 	if err := ready(ctx, id); err != nil {
 		return Head{}, fmt.Errorf("read head: %w", err)
@@ -18,6 +19,7 @@ func (m *Memory) ReadHead(ctx context.Context, id string) (Head, error) {
 	return Head{}, nil
 }
 
+// SetHead implements [Repairer].
 func (m *Memory) SetHead(ctx context.Context, id string, h Head) error {
 	if err := ready(ctx, id); err != nil {
 		return fmt.Errorf("set head: %w", err)

@@ -35,8 +35,10 @@ const (
 	ReleaseAfter  = 40 * time.Second
 )
 
+// Timing implements Strategy.
 func (s LeaseMajority) Timing() Timing { return Timing{s.StableAfter, s.UnstableFor} }
 
+// String implements Strategy.
 func (s LeaseMajority) String() string {
 	return fmt.Sprintf("lease-majority(%s%v delay=%v release=%v)", among(s.Role), s.Timing(), s.minorityDelay(), s.releaseAfter())
 }

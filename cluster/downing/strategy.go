@@ -82,12 +82,15 @@ type KeepMajority struct {
 	Role string
 }
 
+// Timing implements Strategy.
 func (s KeepMajority) Timing() Timing { return Timing{s.StableAfter, s.UnstableFor} }
 
+// String implements Strategy.
 func (s KeepMajority) String() string {
 	return fmt.Sprintf("keep-majority(%s%v)", among(s.Role), s.Timing())
 }
 
+// Decide implements Strategy.
 func (s KeepMajority) Decide(v membership.View) Decision {
 	g := newGraph(v, s.Role)
 	switch {
@@ -158,12 +161,15 @@ type StaticQuorum struct {
 	Role string
 }
 
+// Timing implements Strategy.
 func (s StaticQuorum) Timing() Timing { return Timing{s.StableAfter, s.UnstableFor} }
 
+// String implements Strategy.
 func (s StaticQuorum) String() string {
 	return fmt.Sprintf("static-quorum(%d %s%v)", s.Size, among(s.Role), s.Timing())
 }
 
+// Decide implements Strategy.
 func (s StaticQuorum) Decide(v membership.View) Decision {
 	g := newGraph(v, s.Role)
 	if g.whole() {
@@ -197,12 +203,15 @@ type KeepOldest struct {
 	Role string
 }
 
+// Timing implements Strategy.
 func (s KeepOldest) Timing() Timing { return Timing{s.StableAfter, s.UnstableFor} }
 
+// String implements Strategy.
 func (s KeepOldest) String() string {
 	return fmt.Sprintf("keep-oldest(even-if-alone=%v %s%v)", s.EvenIfAlone, among(s.Role), s.Timing())
 }
 
+// Decide implements Strategy.
 func (s KeepOldest) Decide(v membership.View) Decision {
 	g := newGraph(v, s.Role)
 	if g.whole() {
@@ -272,10 +281,13 @@ type All struct {
 	StableAfter, UnstableFor time.Duration
 }
 
+// Timing implements Strategy.
 func (s All) Timing() Timing { return Timing(s) }
 
+// String implements Strategy.
 func (s All) String() string { return fmt.Sprintf("down-all(%v)", s.Timing()) }
 
+// Decide implements Strategy.
 func (s All) Decide(v membership.View) Decision {
 	g := newGraph(v, "")
 	if g.whole() {

@@ -34,6 +34,7 @@ func NewFiles(dir string) (*Files, error) {
 // readTries limits the retries when versions are replaced before they can be read.
 const readTries = 100
 
+// Get implements [Store].
 func (f *Files) Get(ctx context.Context, name string) (Record, error) {
 	if err := ValidName(name); err != nil {
 		return Record{}, err
@@ -55,6 +56,7 @@ func (f *Files) Get(ctx context.Context, name string) (Record, error) {
 	return Record{}, fmt.Errorf("lease %s: it changes faster than it can be read", name)
 }
 
+// Swap implements [Store].
 func (f *Files) Swap(ctx context.Context, name string, old, next Record) error {
 	if err := errors.Join(ValidName(name), ctx.Err()); err != nil {
 		return err

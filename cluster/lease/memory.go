@@ -15,6 +15,7 @@ type Memory struct {
 // NewMemory returns an empty store.
 func NewMemory() *Memory { return &Memory{records: map[string]Record{}} }
 
+// Get implements [Store].
 func (m *Memory) Get(ctx context.Context, name string) (Record, error) {
 	if err := ctx.Err(); err != nil {
 		return Record{}, err
@@ -24,6 +25,7 @@ func (m *Memory) Get(ctx context.Context, name string) (Record, error) {
 	return m.records[name], nil
 }
 
+// Swap implements [Store].
 func (m *Memory) Swap(ctx context.Context, name string, old, next Record) error {
 	if err := ctx.Err(); err != nil {
 		return err

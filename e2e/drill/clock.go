@@ -28,6 +28,7 @@ func ClockNotice(offset time.Duration) string {
 	return fmt.Sprintf("the wall clock is off by %v.", offset)
 }
 
+// Now implements actor.Clock.
 func (c *SkewedClock) Now() time.Time { return shiftWall(time.Now(), time.Duration(c.offset.Load())) }
 
 // AfterFunc implements actor.Clock.

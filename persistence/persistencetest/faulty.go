@@ -147,6 +147,7 @@ func (f *Faulty) call(ctx context.Context, op Op, id string, carryOut func() err
 	return fault.After
 }
 
+// Claim implements [persistence.EventWriter].
 func (f *Faulty) Claim(ctx context.Context, id string, e actor.Epoch) (highest uint64, err error) {
 	err = f.call(ctx, OpClaim, id, func() (err error) {
 		highest, err = f.Journal.Claim(ctx, id, e)
@@ -155,14 +156,17 @@ func (f *Faulty) Claim(ctx context.Context, id string, e actor.Epoch) (highest u
 	return highest, err
 }
 
+// Append implements [persistence.EventWriter].
 func (f *Faulty) Append(ctx context.Context, id string, e actor.Epoch, events []persistence.Event) error {
 	return f.call(ctx, OpAppend, id, func() error { return f.Journal.Append(ctx, id, e, events) })
 }
 
+// DeleteTo implements [persistence.EventWriter].
 func (f *Faulty) DeleteTo(ctx context.Context, id string, e actor.Epoch, seq uint64) error {
 	return f.call(ctx, OpDeleteTo, id, func() error { return f.Journal.DeleteTo(ctx, id, e, seq) })
 }
 
+// HighestSeq implements [persistence.EventReader].
 func (f *Faulty) HighestSeq(ctx context.Context, id string) (highest uint64, err error) {
 	err = f.call(ctx, OpHighestSeq, id, func() (err error) {
 		highest, err = f.Journal.HighestSeq(ctx, id)
@@ -171,6 +175,7 @@ func (f *Faulty) HighestSeq(ctx context.Context, id string) (highest uint64, err
 	return highest, err
 }
 
+// Replay implements [persistence.EventReader].
 func (f *Faulty) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
 	return func(yield func(persistence.Event, error) bool) {
 		fault := f.next(OpReplay, id)
@@ -197,10 +202,12 @@ func (f *Faulty) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) i
 	}
 }
 
+// SaveSnapshot implements [persistence.SnapshotStore].
 func (f *Faulty) SaveSnapshot(ctx context.Context, s persistence.Snapshot) error {
 	return f.call(ctx, OpSaveSnapshot, s.PersistenceID, func() error { return f.snapshots.SaveSnapshot(ctx, s) })
 }
 
+// LoadSnapshot implements [persistence.SnapshotStore].
 func (f *Faulty) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (s persistence.Snapshot, err error) {
 	err = f.call(ctx, OpLoadSnapshot, id, func() (err error) {
 		s, err = f.snapshots.LoadSnapshot(ctx, id, toSeq)
@@ -209,6 +216,7 @@ func (f *Faulty) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (s p
 	return s, err
 }
 
+// DeleteSnapshots implements [persistence.SnapshotStore].
 func (f *Faulty) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
 	return f.call(ctx, OpDeleteSnapshots, id, func() error { return f.snapshots.DeleteSnapshots(ctx, id, fromSeq, toSeq) })
 }

@@ -42,6 +42,7 @@ func (d Driver) config(at persistence.Location) Config {
 	return cfg
 }
 
+// OpenStore implements [persistence.Driver].
 func (d Driver) OpenStore(ctx context.Context, at persistence.Location) (persistence.DurableStore, error) {
 	store, err := Open(ctx, at.URL, d.config(at))
 	if err != nil {
@@ -50,6 +51,7 @@ func (d Driver) OpenStore(ctx context.Context, at persistence.Location) (persist
 	return store, nil
 }
 
+// OpenDB implements [persistence.Driver].
 func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	if d.Connections < 0 || d.Connections > 1024 {
 		return nil, fmt.Errorf("%w: Connections is %d; choose 1 to 1024, or 0 for the default", persistence.ErrInvalid, d.Connections)

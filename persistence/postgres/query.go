@@ -209,6 +209,7 @@ func eventAt(row [][]byte) scan.Event {
 	}
 }
 
+// OffsetOf implements [persistence.ReadJournal].
 func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (persistence.Offset, error) {
 	var tx, nr int64
 	err := persistence.CheckID(id)

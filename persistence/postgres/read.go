@@ -46,6 +46,7 @@ const lastSQL = `(SELECT seq FROM @event WHERE id = $1 ORDER BY seq DESC LIMIT 1
 
 var pageTypes = []uint32{pgtype.TextOID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID, pgtype.Int8OID}
 
+// Replay implements [persistence.EventReader].
 func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
 	return func(yield func(persistence.Event, error) bool) {
 		err := paging.Replay(ctx, id, fromSeq, toSeq, (&replay{store: s}).page, func(e persistence.Event) bool { return yield(e, nil) })
@@ -116,6 +117,7 @@ func readPage(rows *pgconn.ResultReader, events *eventReader, id string, to uint
 	return p, false, nil
 }
 
+// HighestSeq implements [persistence.EventReader].
 func (s *Store) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	var highest int64
 	err := persistence.CheckID(id)
@@ -133,6 +135,7 @@ func (s *Store) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	return uint64(highest), nil
 }
 
+// IDs implements [persistence.IDReader].
 func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) (ids []string, err error) {
 	err = s.read(ctx, func(ctx context.Context) error {
 		rows, err := s.readers.Query(ctx, s.sql(`SELECT id FROM @head WHERE id >= $1 AND id > $2 AND known_to > 0 ORDER BY id LIMIT $3`), prefix, after, max(limit, 0))
@@ -151,6 +154,7 @@ func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) (ids [
 	return ids, nil
 }
 
+// LoadSnapshot implements [persistence.SnapshotStore].
 func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (snap persistence.Snapshot, err error) {
 	if known := s.prefetchedIn(ctx, id); known != nil && known.snapshot != nil && known.snapshot.Seq <= toSeq {
 		snap = *known.snapshot

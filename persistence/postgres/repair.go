@@ -75,6 +75,7 @@ const (
 		ON CONFLICT (id) DO UPDATE SET known_to = excluded.known_to, deleted_to = excluded.deleted_to, fence = excluded.fence`
 )
 
+// ReadHead implements [persistence.Repairer].
 func (s *Store) ReadHead(ctx context.Context, id string) (h persistence.Head, err error) {
 	if err := persistence.CheckID(id); err != nil {
 		return h, fmt.Errorf("read head: %w", err)

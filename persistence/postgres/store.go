@@ -203,6 +203,7 @@ func (s *Store) writerOf(id string) *writer {
 	return s.writers[persistence.SliceOf(id)%len(s.writers)]
 }
 
+// Claim implements [persistence.EventWriter].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	var highest uint64
 	w := &write{id: id, decide: func(h persistence.Head) (persistence.Head, error) {
@@ -226,6 +227,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	return highest, nil
 }
 
+// Append implements [persistence.EventWriter].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	w, size, err := appending(id, epoch, events)
 	if err == nil {
@@ -234,6 +236,7 @@ func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events
 	return appended(err)
 }
 
+// Submit implements [persistence.Submitter].
 func (s *Store) Submit(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event, done func(error)) bool {
 	w, size, err := appending(id, epoch, events)
 	return err == nil && s.writerOf(id).queue.Submit(ctx, size, w, done)
@@ -252,6 +255,7 @@ func appended(err error) error {
 	return nil
 }
 
+// SaveSnapshot implements [persistence.SnapshotStore].
 func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
 	err := snap.Check()
 	if err == nil {

@@ -99,6 +99,7 @@ func (o *SQLOffsets) tables() *sync.Map {
 	return o.located.Load()
 }
 
+// Claim implements [Offsets].
 func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
 	c, fence := callOf(ctx), sortable(epoch)
 	table, err := o.locate(ctx, name)
@@ -143,6 +144,7 @@ func (o *SQLOffsets) Claim(ctx context.Context, name string, epoch actor.Epoch) 
 	return r.progress, nil
 }
 
+// Save implements [Offsets].
 func (o *SQLOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error {
 	table, err := o.tableOf(ctx, name)
 	if err != nil {

@@ -128,6 +128,7 @@ type remembered struct {
 	fence actor.Epoch
 }
 
+// Claim implements [Offsets].
 func (m *Memory) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
 	if err := m.check(name, epoch); err != nil {
 		return Progress{}, err
@@ -163,6 +164,7 @@ func (m *Memory) records() map[string]record {
 	return all
 }
 
+// Save implements [Offsets].
 func (m *Memory) Save(ctx context.Context, name string, epoch actor.Epoch, from, to Progress) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

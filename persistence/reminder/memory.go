@@ -97,15 +97,18 @@ func (m *Memory) use(ctx context.Context, kind string, f func(s *schedule)) erro
 	return nil
 }
 
+// Set implements [Store].
 func (m *Memory) Set(ctx context.Context, kind string, r Record) error {
 	return m.use(ctx, kind, func(s *schedule) { s.set(r) })
 }
 
+// Cancel implements [Store].
 func (m *Memory) Cancel(ctx context.Context, kind string, key Key) (found bool, err error) {
 	err = m.use(ctx, kind, func(s *schedule) { found = s.remove(key) })
 	return found, err
 }
 
+// List implements [Store].
 func (m *Memory) List(ctx context.Context, kind, entity string) (found []Record, err error) {
 	err = m.use(ctx, kind, func(s *schedule) {
 		for _, r := range s.byName[entity] { //det:ok sorted below
@@ -116,6 +119,7 @@ func (m *Memory) List(ctx context.Context, kind, entity string) (found []Record,
 	return found, err
 }
 
+// Next implements [Store].
 func (m *Memory) Next(ctx context.Context, kind string, in Slices, most int) (found []Record, err error) {
 	err = m.use(ctx, kind, func(s *schedule) {
 		for r := range s.all {
@@ -130,6 +134,7 @@ func (m *Memory) Next(ctx context.Context, kind string, in Slices, most int) (fo
 	return found, err
 }
 
+// Update implements [Store].
 func (m *Memory) Update(ctx context.Context, kind string, changes []Change) error {
 	return m.use(ctx, kind, func(s *schedule) {
 		for _, c := range changes {

@@ -71,6 +71,7 @@ ON CONFLICT (kind, entity, name) DO UPDATE SET revision = excluded.revision, eve
 	first      = "slice BETWEEN $2 AND $3 ORDER BY at_ns LIMIT $4"
 )
 
+// Set implements [Store].
 func (s *SQL) Set(ctx context.Context, kind string, r Record) error {
 	insert, err := s.sql(ctx, kind, insertRow)
 	if err != nil {
@@ -81,6 +82,7 @@ func (s *SQL) Set(ctx context.Context, kind string, r Record) error {
 	return err
 }
 
+// Cancel implements [Store].
 func (s *SQL) Cancel(ctx context.Context, kind string, key Key) (bool, error) {
 	cancel, err := s.sql(ctx, kind, cancelRow)
 	if err != nil {
@@ -90,12 +92,14 @@ func (s *SQL) Cancel(ctx context.Context, kind string, key Key) (bool, error) {
 	return rows > 0, err
 }
 
+// List implements [Store].
 func (s *SQL) List(ctx context.Context, kind, entity string) ([]Record, error) {
 	found, err := s.records(ctx, ofEntity, kind, entity)
 	slices.SortFunc(found, func(a, b Record) int { return cmp.Compare(a.Name, b.Name) }) // databases differ in how they sort text
 	return found, err
 }
 
+// Next implements [Store].
 func (s *SQL) Next(ctx context.Context, kind string, in Slices, most int) ([]Record, error) {
 	return s.records(ctx, first, kind, in.From, in.To, most)
 }

@@ -50,6 +50,7 @@ func pathOf(url string) string {
 	return url
 }
 
+// OpenStore implements [persistence.Driver].
 func (d Driver) OpenStore(_ context.Context, at persistence.Location) (persistence.DurableStore, error) {
 	if at.Schema != "" {
 		return nil, fmt.Errorf("%w: the schema is %q, but SQLite has no schemas; leave it out, and use one file for each cluster", persistence.ErrInvalid, at.Schema)

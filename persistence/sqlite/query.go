@@ -58,6 +58,7 @@ var errSliceFunction = engine.RegisterDeterministicScalarFunction("troupe_slice"
 	return int64(persistence.SliceOf(id)), nil
 })
 
+// Events implements [persistence.ReadJournal].
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return paging.Source{Journal: s.id, Survey: s.survey, AtEnd: s.atEnd, Fetch: s.fetch}.Events(ctx, f, after)
 }
@@ -140,6 +141,7 @@ func (s *Store) eachRow(ctx context.Context, query string, args, into []any, row
 	return s.readError(ctx, errors.Join(err, rows.Err(), rows.Close()))
 }
 
+// OffsetOf implements [persistence.ReadJournal].
 func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (o persistence.Offset, err error) {
 	if err = persistence.CheckID(id); err == nil {
 		err = s.begin(ctx)

@@ -18,6 +18,7 @@ const pageSQL = `SELECT h.highest, h.deleted_to, e.seq, e.epoch, e.name, e.paylo
 FROM head h LEFT JOIN event e ON e.head = h.key AND e.seq BETWEEN max(?, h.deleted_to + 1) AND ?
 WHERE h.id = ? ORDER BY e.seq LIMIT CAST(? AS INTEGER)`
 
+// Replay implements [persistence.EventReader].
 func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
 	return func(yield func(persistence.Event, error) bool) {
 		err := paging.Replay(ctx, id, fromSeq, toSeq, s.page, func(e persistence.Event) bool { return yield(e, nil) })
@@ -60,6 +61,7 @@ func (s *Store) page(ctx context.Context, id string, from, to uint64, most int) 
 	return p, nil
 }
 
+// HighestSeq implements [persistence.EventReader].
 func (s *Store) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	highest, err := s.highest(ctx, id)
 	if err != nil {
@@ -83,6 +85,7 @@ func (s *Store) highest(ctx context.Context, id string) (uint64, error) {
 	return highest, s.readError(ctx, err)
 }
 
+// IDs implements [persistence.IDReader].
 func (s *Store) IDs(ctx context.Context, prefix, after string, limit int) ([]string, error) {
 	ids, err := s.ids(ctx, prefix, after, limit)
 	if err != nil {
@@ -114,6 +117,7 @@ func (s *Store) ids(ctx context.Context, prefix, after string, limit int) (ids [
 	return ids, s.readError(ctx, rows.Err())
 }
 
+// LoadSnapshot implements [persistence.SnapshotStore].
 func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (persistence.Snapshot, error) {
 	snap, err := s.loadSnapshot(ctx, id, toSeq)
 	if err != nil {

@@ -27,6 +27,7 @@ func checkExclusive(path string) (err error) {
 
 var errNoRepair = fmt.Errorf("%w: the journal wasn't opened for repairs; stop all nodes and set Config.Repair", persistence.ErrInvalid)
 
+// ReadHead implements [persistence.Repairer].
 func (s *Store) ReadHead(ctx context.Context, id string) (h persistence.Head, err error) {
 	if err = persistence.CheckID(id); err == nil {
 		err = s.begin(ctx)
@@ -47,6 +48,7 @@ func (s *Store) ReadHead(ctx context.Context, id string) (h persistence.Head, er
 	return h, nil
 }
 
+// SetHead implements [persistence.Repairer].
 func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) error {
 	err := errNoRepair
 	if s.repairs {

@@ -178,6 +178,7 @@ func (s *Store) begin(ctx context.Context) error {
 	return nil
 }
 
+// Claim implements [persistence.EventWriter].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
 	var highest uint64
 	var unpurged bool
@@ -200,6 +201,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	return highest, nil
 }
 
+// Append implements [persistence.EventWriter].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	write, size, err := appending(id, epoch, events)
 	if err == nil {
@@ -208,6 +210,7 @@ func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events
 	return appended(err)
 }
 
+// Submit implements [persistence.Submitter].
 func (s *Store) Submit(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event, done func(error)) bool {
 	write, size, err := appending(id, epoch, events)
 	return err == nil && s.writer.queue.Submit(ctx, size, write, done)
@@ -241,6 +244,7 @@ func appended(err error) error {
 	return nil
 }
 
+// SaveSnapshot implements [persistence.SnapshotStore].
 func (s *Store) SaveSnapshot(ctx context.Context, snap persistence.Snapshot) error {
 	err := snap.Check()
 	if err == nil {

@@ -58,6 +58,7 @@ type LFU struct {
 	Ageless bool
 }
 
+// New implements [Strategy].
 func (s LFU) New(limit int) Policy {
 	return &lfu{counts: list.New(), at: map[string]*counted{}, limit: limit, ageless: s.Ageless}
 }

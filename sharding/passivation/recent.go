@@ -62,6 +62,7 @@ type SegmentedLRU struct {
 	Protected float64
 }
 
+// New implements [Strategy].
 func (s SegmentedLRU) New(limit int) Policy { return newSegmented(limit, s.Protected) }
 
 type segmented struct {

@@ -13,6 +13,7 @@ type TinyLFU struct {
 	Window float64
 }
 
+// New implements [Strategy].
 func (s TinyLFU) New(limit int) Policy {
 	share := s.Window
 	if share <= 0 || share > 1 {

@@ -53,6 +53,7 @@ func (s *Shared) key(ctx context.Context, id sharding.ShardID) (ddata.Key[shared
 	return ddata.Use[sharedSet](s.data, fmt.Sprintf("%s/%d", id.Sharding, id.Shard))
 }
 
+// Open implements [sharding.EntityStore].
 func (s *Shared) Open(ctx context.Context, id sharding.ShardID, epoch actor.Epoch) ([]string, error) {
 	k, err := s.key(ctx, id)
 	if err != nil {
@@ -98,6 +99,7 @@ func read(ctx context.Context, k ddata.Key[sharedSet], epoch actor.Epoch) (entit
 	return r, err
 }
 
+// Update implements [sharding.EntityStore].
 func (s *Shared) Update(ctx context.Context, id sharding.ShardID, epoch actor.Epoch, started, stopped []string) error {
 	if err := s.update(ctx, id, epoch, started, stopped); err != nil {
 		return sharedFailure("write", id, err)

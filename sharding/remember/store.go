@@ -85,6 +85,7 @@ func (s *Store) putBack(id sharding.ShardID, sh *shard) {
 	}
 }
 
+// Open implements [sharding.EntityStore].
 func (s *Store) Open(ctx context.Context, id sharding.ShardID, epoch actor.Epoch) ([]string, error) {
 	sh := s.take(id)
 	defer s.putBack(id, sh)
@@ -139,6 +140,7 @@ func failure(what string, id sharding.ShardID, err error) error {
 	return fmt.Errorf("%s the entities of shard %d of %q: %w", what, id.Shard, id.Sharding, err)
 }
 
+// Update implements [sharding.EntityStore].
 func (s *Store) Update(ctx context.Context, id sharding.ShardID, epoch actor.Epoch, started, stopped []string) error {
 	sh := s.take(id)
 	defer s.putBack(id, sh)

@@ -52,6 +52,7 @@ type sentence struct {
 
 func newDowned(w *World) *Downed { return &Downed{w: w, known: map[condemnation]bool{}} }
 
+// Name implements Checker.
 func (d *Downed) Name() string { return "SB" }
 
 // Declared returns how many times a living process was declared dead.
@@ -97,6 +98,7 @@ func (w *World) processOf(n membership.Node) *process {
 	return nil
 }
 
+// Check implements Checker.
 func (d *Downed) Check(w *World) error {
 	if len(d.due)+len(d.later)+len(d.expired) == 0 {
 		return d.err

@@ -59,8 +59,10 @@ func NewInstances(w *World, what string, members *Membership) *Instances {
 	return l
 }
 
+// Name implements Checker.
 func (l *Instances) Name() string { return "one instance of each " + l.what }
 
+// Check implements Checker.
 func (l *Instances) Check(*World) error { return l.err }
 
 // Began reports that an instance of id has started on n.

@@ -71,8 +71,10 @@ func NewMembership() *Membership {
 	}
 }
 
+// Name implements Checker.
 func (m *Membership) Name() string { return "MB" }
 
+// Check implements Checker.
 func (m *Membership) Check(*World) error { return m.err }
 
 // Saw tells the oracle that the current process of n has a new view.

@@ -44,8 +44,10 @@ func NewWrites(w *World) *Writes {
 	return c
 }
 
+// Name implements Checker.
 func (c *Writes) Name() string { return "one writer, no lost events" }
 
+// Check implements Checker.
 func (c *Writes) Check(*World) error { return c.err }
 
 // Total returns the number of stored events.

@@ -280,6 +280,7 @@ func (d *disk) decide(p *process, id string) {
 	}
 }
 
+// Claim implements [persistence.EventWriter].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highest uint64, err error) {
 	node, uid := s.p.node, s.p.uid
 	err = s.do(ctx, "claim "+id, id, nil, func() (err error) {
@@ -297,6 +298,7 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (highes
 	return highest, nil
 }
 
+// Append implements [persistence.EventWriter].
 func (s *Store) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
 	return s.do(ctx, "append "+id, id, s.d.scribe.appending(s.p, id, events), s.appending(id, epoch, events))
 }
@@ -332,6 +334,7 @@ func (s *Store) appending(id string, epoch actor.Epoch, events []persistence.Eve
 	}
 }
 
+// DeleteTo implements [persistence.EventWriter].
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	return s.do(ctx, "delete "+id, id, nil, func() error {
 		return s.d.store.DeleteTo(context.WithoutCancel(ctx), id, epoch, seq)
@@ -349,6 +352,7 @@ func (s *Store) read(ctx context.Context, label string) error {
 	return nil
 }
 
+// Replay implements [persistence.EventReader].
 func (s *Store) Replay(ctx context.Context, id string, fromSeq, toSeq uint64) iter.Seq2[persistence.Event, error] {
 	return func(yield func(persistence.Event, error) bool) {
 		if err := s.read(ctx, "replay "+id); err != nil {
@@ -372,6 +376,7 @@ func breakOff[T any](d *disk, label string, all iter.Seq2[T, error], yield func(
 	}
 }
 
+// Events implements [persistence.ReadJournal].
 func (s *Store) Events(ctx context.Context, f persistence.Filter, after persistence.Offset) iter.Seq2[persistence.Envelope, error] {
 	return func(yield func(persistence.Envelope, error) bool) {
 		if err := s.read(ctx, "events"); err != nil {
@@ -384,6 +389,7 @@ func (s *Store) Events(ctx context.Context, f persistence.Filter, after persiste
 	}
 }
 
+// OffsetOf implements [persistence.ReadJournal].
 func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (persistence.Offset, error) {
 	if err := s.read(ctx, "offset "+id); err != nil {
 		return persistence.Offset{}, err
@@ -399,6 +405,7 @@ func (s *Store) Transact(ctx context.Context, table string, f func() error) erro
 	return s.do(ctx, label, table, s.d.scribe.writing(s.p, "", func() string { return label }), f)
 }
 
+// HighestSeq implements [persistence.EventReader].
 func (s *Store) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	if err := s.read(ctx, "highest "+id); err != nil {
 		return 0, err
@@ -406,12 +413,14 @@ func (s *Store) HighestSeq(ctx context.Context, id string) (uint64, error) {
 	return s.d.store.HighestSeq(context.Background(), id)
 }
 
+// SaveSnapshot implements [persistence.SnapshotStore].
 func (s *Store) SaveSnapshot(ctx context.Context, snapshot persistence.Snapshot) error {
 	return s.do(ctx, "snapshot "+snapshot.PersistenceID, snapshot.PersistenceID, nil, func() error {
 		return s.d.store.SaveSnapshot(context.Background(), snapshot)
 	})
 }
 
+// LoadSnapshot implements [persistence.SnapshotStore].
 func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (persistence.Snapshot, error) {
 	if err := s.read(ctx, "load "+id); err != nil {
 		return persistence.Snapshot{}, err
@@ -419,6 +428,7 @@ func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (pers
 	return s.d.store.LoadSnapshot(context.Background(), id, toSeq)
 }
 
+// DeleteSnapshots implements [persistence.SnapshotStore].
 func (s *Store) DeleteSnapshots(ctx context.Context, id string, fromSeq, toSeq uint64) error {
 	return s.do(ctx, "prune "+id, id, nil, func() error {
 		return s.d.store.DeleteSnapshots(context.Background(), id, fromSeq, toSeq)

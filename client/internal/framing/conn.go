@@ -224,6 +224,7 @@ func (c *Conn) CloseWritten() {
 	}
 }
 
+// Data implements [transport.Handler].
 func (c *Conn) Data(b []byte) {
 	c.received.Add(uint64(len(b)))
 	if c.closed() {
@@ -304,6 +305,7 @@ func (c *Conn) next(b []byte) (frame, after []byte, err error) {
 	return b[:n:n], b[n:], nil
 }
 
+// Outgoing implements [transport.Handler].
 func (c *Conn) Outgoing() [][]byte {
 	c.mu.Lock()
 	if c.written = c.handed; c.written == len(c.writing) {
@@ -334,6 +336,7 @@ func (c *Conn) Outgoing() [][]byte {
 	return c.pieces[:]
 }
 
+// Closed implements [transport.Handler].
 func (c *Conn) Closed(err error) {
 	c.mu.Lock()
 	if c.cause == nil {

@@ -71,6 +71,7 @@ type value struct {
 	TTL   string      `json:"ttl"`
 }
 
+// Get implements [lease.Store].
 func (s *Store) Get(ctx context.Context, name string) (lease.Record, error) {
 	if err := errors.Join(lease.ValidName(name), ctx.Err()); err != nil {
 		return lease.Record{}, err
@@ -91,6 +92,7 @@ func (s *Store) Get(ctx context.Context, name string) (lease.Record, error) {
 	return lease.Record{Version: found.Version, Owner: v.Owner, Token: v.Token, TTL: ttl}, nil
 }
 
+// Swap implements [lease.Store].
 func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	if err := errors.Join(lease.ValidName(name), ctx.Err()); err != nil {
 		return err

@@ -48,6 +48,7 @@ type value struct {
 	TTL   string      `json:"ttl"`
 }
 
+// Get implements [lease.Store].
 func (s *Store) Get(ctx context.Context, name string) (lease.Record, error) {
 	if err := errors.Join(lease.ValidName(name), ctx.Err()); err != nil {
 		return lease.Record{}, err
@@ -77,6 +78,7 @@ func (s *Store) get(ctx context.Context, key string, options ...clientv3.OpOptio
 	return found, err
 }
 
+// Swap implements [lease.Store].
 func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	if err := errors.Join(lease.ValidName(name), ctx.Err()); err != nil {
 		return err

@@ -60,6 +60,7 @@ func (s *Store) Close() { s.api.Close() }
 
 const group = "apis/coordination.k8s.io/v1"
 
+// Get implements [lease.Store].
 func (s *Store) Get(ctx context.Context, name string) (lease.Record, error) {
 	if err := errors.Join(lease.ValidName(name), ctx.Err()); err != nil {
 		return lease.Record{}, err
@@ -71,6 +72,7 @@ func (s *Store) Get(ctx context.Context, name string) (lease.Record, error) {
 	return found.record, nil
 }
 
+// Swap implements [lease.Store].
 func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	if err := errors.Join(lease.ValidName(name), ctx.Err()); err != nil {
 		return err

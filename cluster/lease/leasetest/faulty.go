@@ -47,6 +47,7 @@ func (f *Faulty) fault(ctx context.Context) (doubt, err error) {
 	return doubt, err
 }
 
+// Get implements [lease.Store].
 func (f *Faulty) Get(ctx context.Context, name string) (lease.Record, error) {
 	if _, err := f.fault(ctx); err != nil {
 		return lease.Record{}, err
@@ -54,6 +55,7 @@ func (f *Faulty) Get(ctx context.Context, name string) (lease.Record, error) {
 	return f.store.Get(ctx, name)
 }
 
+// Swap implements [lease.Store].
 func (f *Faulty) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	doubt, err := f.fault(ctx)
 	if err != nil {

@@ -55,6 +55,7 @@ func (c Counter) Count() int64 {
 // Kind implements [Value].
 func (Counter) Kind() Kind { return KindCounter }
 
+// Merge implements [Value].
 func (c Counter) Merge(other Value, p *RetiredSets) (Value, error) {
 	o, ok := other.(Counter)
 	if !ok {
@@ -153,6 +154,7 @@ func (c Counter) trace(b []byte, set uint64, p *RetiredSets) []byte {
 	return b
 }
 
+// Append implements [Value].
 func (c Counter) Append(b []byte) []byte {
 	b = wire.AppendUvarint(wire.AppendUvarint(b, c.retired), uint64(len(c.parts)))
 	for _, p := range c.parts {

@@ -42,6 +42,7 @@ func (g Grow) All() iter.Seq[string] {
 // Kind implements [Value].
 func (Grow) Kind() Kind { return KindGrow }
 
+// Merge implements [Value].
 func (g Grow) Merge(other Value, _ *RetiredSets) (Value, error) {
 	o, ok := other.(Grow)
 	if !ok {
@@ -56,6 +57,7 @@ func (g Grow) Merge(other Value, _ *RetiredSets) (Value, error) {
 	return g, nil
 }
 
+// Append implements [Value].
 func (g Grow) Append(b []byte) []byte {
 	b = wire.AppendUvarint(b, uint64(g.Len()))
 	for element := range g.All() {

@@ -117,6 +117,7 @@ func (k Keyed) From(first string) iter.Seq[string] {
 // Kind implements [Value].
 func (Keyed) Kind() Kind { return KindKeyed }
 
+// Merge implements [Value].
 func (k Keyed) Merge(other Value, p *RetiredSets) (Value, error) {
 	o, ok := other.(Keyed)
 	if !ok {
@@ -208,6 +209,7 @@ func (k *Keyed) set(key string, was, c cells) {
 	}
 }
 
+// Append implements [Value].
 func (k Keyed) Append(b []byte) []byte {
 	b = k.appendHeader(b)
 	for key, c := range k.entries.All() {

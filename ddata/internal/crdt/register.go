@@ -39,6 +39,7 @@ func (g Register) compare(o Register) int {
 // Kind implements [Value].
 func (Register) Kind() Kind { return KindRegister }
 
+// Merge implements [Value].
 func (g Register) Merge(other Value, _ *RetiredSets) (Value, error) {
 	o, ok := other.(Register)
 	switch {
@@ -50,6 +51,7 @@ func (g Register) Merge(other Value, _ *RetiredSets) (Value, error) {
 	return o, nil
 }
 
+// Append implements [Value].
 func (g Register) Append(b []byte) []byte {
 	return wire.AppendString(wire.AppendUint64(wire.AppendVarint(b, g.Time), uint64(g.Replica)), g.Content)
 }

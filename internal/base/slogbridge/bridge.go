@@ -76,6 +76,7 @@ func Level(level slog.Level) zerolog.Level {
 // Zerolog is the sink that writes to a zerolog logger.
 type Zerolog struct{ Log zerolog.Logger }
 
+// Enabled implements [Sink].
 func (z Zerolog) Enabled(_ context.Context, level slog.Level) bool {
 	return Level(level) >= max(z.Log.GetLevel(), zerolog.GlobalLevel())
 }

@@ -142,6 +142,7 @@ func (l *Ledger) call(f func(context.Context) error) (err error) {
 	return f(ctx)
 }
 
+// Owed implements retention.Ledger.
 func (l *Ledger) Owed(id string) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

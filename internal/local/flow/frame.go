@@ -72,6 +72,7 @@ type Frame struct {
 
 func (f *Frame) amount() Window { return Window{f.Count, f.Size} }
 
+// MessageSize implements actor.Sizer.
 func (f Frame) MessageSize() int { return len(f.Body) }
 
 // frameMax is above every limit of a transport.
@@ -82,6 +83,7 @@ func Register(reg *codec.Registry) error {
 	return codec.Register[Frame](reg, "troupe.stream.frame.v1", codec.MaxSize(frameMax))
 }
 
+// AppendWire implements codec.Appender.
 func (f Frame) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(b, byte(f.Kind))
 	switch f.Kind {

@@ -122,12 +122,15 @@ func truncate(r *big.Rat, negative bool) (int64, error) {
 // DurationFlag is a [flag.Value] that takes what [ParseDuration] does.
 type DurationFlag time.Duration
 
+// Set implements [flag.Value].
 func (f *DurationFlag) Set(s string) error {
 	d, err := ParseDuration(s)
 	*f = DurationFlag(d)
 	return err
 }
 
+// Get implements [flag.Getter].
 func (f *DurationFlag) Get() any { return time.Duration(*f) }
 
+// String implements [flag.Value].
 func (f *DurationFlag) String() string { return time.Duration(*f).String() }

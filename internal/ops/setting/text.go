@@ -92,6 +92,7 @@ func Addresses(s string) (all []string) {
 // BoolFlag is a [flag.Value] that takes what [ParseBool] and package flag do.
 type BoolFlag bool
 
+// Set implements [flag.Value].
 func (f *BoolFlag) Set(s string) error {
 	b, err := strconv.ParseBool(s)
 	if err != nil {
@@ -101,9 +102,11 @@ func (f *BoolFlag) Set(s string) error {
 	return err
 }
 
+// Get implements [flag.Getter].
 func (f *BoolFlag) Get() any { return bool(*f) }
 
 // IsBoolFlag lets the flag stand without a value.
 func (f *BoolFlag) IsBoolFlag() bool { return true }
 
+// String implements [flag.Value].
 func (f *BoolFlag) String() string { return strconv.FormatBool(bool(*f)) }

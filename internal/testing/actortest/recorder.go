@@ -48,6 +48,7 @@ func SpawnRecorder(t *testing.T, s actor.Spawner, name string) (*Recorder, actor
 	return r, pid
 }
 
+// Receive implements [actor.Actor].
 func (r *Recorder) Receive(ctx *actor.Context) { r.Add(ctx.Message()) }
 
 // Add records a value.

@@ -97,6 +97,7 @@ func (l *Lane) put(frame []byte, f *proto.Form, patient bool, limit int) Result 
 	return done
 }
 
+// Write implements Queue.
 func (l *Lane) Write(frame []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -121,6 +122,7 @@ func (l *Lane) write(frame []byte) {
 	}
 }
 
+// Receipt implements Queue.
 func (l *Lane) Receipt(broken bool) (read *actor.Latch, demand bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -140,6 +142,7 @@ func (l *Lane) probe() {
 	}
 }
 
+// Answered implements Queue.
 func (l *Lane) Answered(s *Stream, pongs uint64) {
 	var due []*actor.Latch
 	l.mu.Lock()
@@ -209,24 +212,28 @@ func (l *Lane) writeDeferred() {
 	}
 }
 
+// Position implements Queue.
 func (l *Lane) Position() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.messages
 }
 
+// Load implements Queue.
 func (l *Lane) Load() (messages, bytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return int(l.pending.messages), l.pending.bytes
 }
 
+// HasPending implements Queue.
 func (l *Lane) HasPending() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.wantsStream()
 }
 
+// Open implements Queue.
 func (l *Lane) Open(s *Stream, peer proto.Identity, f *proto.Form) (dropped, tooLarge [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -258,6 +265,7 @@ func (l *Lane) Adopt(s *Stream, table *proto.NameTable) {
 	s.conn.Flush()
 }
 
+// Close implements Queue.
 func (l *Lane) Close() (waiting bool, dropped [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -300,6 +308,7 @@ func (l *Lane) Attach(s *Stream) {
 	s.conn.Flush()
 }
 
+// Pings implements Queue.
 func (l *Lane) Pings() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -316,6 +325,7 @@ func (l *Lane) pingsTaken() uint64 {
 	return pings
 }
 
+// End implements Queue.
 func (l *Lane) End() [][]byte {
 	l.mu.Lock()
 	l.over = true
@@ -325,6 +335,7 @@ func (l *Lane) End() [][]byte {
 	return l.Drop(0)
 }
 
+// CloseUnused implements Queue.
 func (l *Lane) CloseUnused() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -339,6 +350,7 @@ func (l *Lane) CloseUnused() bool {
 	return unused
 }
 
+// Idle implements Queue.
 func (l *Lane) Idle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -349,6 +361,7 @@ func (l *Lane) Idle() bool {
 	return l.demanded
 }
 
+// Take implements Queue.
 func (l *Lane) Take(s *Stream) [][]byte {
 	l.mu.Lock()
 	if l.stream != s {
@@ -370,6 +383,7 @@ func (l *Lane) Take(s *Stream) [][]byte {
 	return pieces
 }
 
+// Drop implements Queue.
 func (l *Lane) Drop(uid uint64) [][]byte {
 	var due []*actor.Latch
 	defer func() { backpressure.Open(due...) }()

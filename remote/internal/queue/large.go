@@ -155,6 +155,7 @@ func (l *Large) wake() {
 	}
 }
 
+// Receipt implements Queue.
 func (l *Large) Receipt(broken bool) (read *actor.Latch, demand bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -165,6 +166,7 @@ func (l *Large) Receipt(broken bool) (read *actor.Latch, demand bool) {
 	return read, read != nil && l.announce()
 }
 
+// Answered implements Queue.
 func (l *Large) Answered(s *Stream, pongs uint64) {
 	var due []*actor.Latch
 	l.mu.Lock()
@@ -204,6 +206,7 @@ func (l *Large) announce() (demand bool) {
 	return demand
 }
 
+// Write implements Queue.
 func (l *Large) Write(frame []byte) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -296,6 +299,7 @@ func (l *Large) Detach(s *Stream) (pings uint64, ok bool) {
 	return l.pings, true
 }
 
+// Attach implements Queue.
 func (l *Large) Attach(s *Stream) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -303,12 +307,14 @@ func (l *Large) Attach(s *Stream) {
 	s.conn.Flush()
 }
 
+// Load implements Queue.
 func (l *Large) Load() (messages, bytes int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return len(l.waiting), l.inParts.bytes + l.follow.bytes
 }
 
+// CloseUnused implements Queue.
 func (l *Large) CloseUnused() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -330,12 +336,14 @@ func (l *Large) leave() {
 	}
 }
 
+// Pings implements Queue.
 func (l *Large) Pings() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.pings
 }
 
+// End implements Queue.
 func (l *Large) End() [][]byte {
 	l.mu.Lock()
 	l.over = true
@@ -345,6 +353,7 @@ func (l *Large) End() [][]byte {
 	return l.Drop(0)
 }
 
+// Idle implements Queue.
 func (l *Large) Idle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -355,6 +364,7 @@ func (l *Large) Idle() bool {
 	return l.demanded
 }
 
+// HasPending implements Queue.
 func (l *Large) HasPending() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -365,12 +375,14 @@ func (l *Large) pending() bool {
 	return len(l.waiting) > 0 || len(l.own) > 0 || len(l.receipts.waiting) > 0
 }
 
+// Position implements Queue.
 func (l *Large) Position() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.messages
 }
 
+// Take implements Queue.
 func (l *Large) Take(s *Stream) [][]byte {
 	l.mu.Lock()
 	if l.stream != s {
