@@ -3,6 +3,7 @@ package actor
 import (
 	"container/heap"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -17,6 +18,7 @@ var errSystemEnded = fmt.Errorf("the system has %w before the answer came; the r
 type askLimits struct {
 	mu      sync.Mutex
 	waiting askHeap
+	untimed askHeap // asks that their contexts end; unordered, to save time
 	timer   Timer
 	due     time.Time // when the timer fires, even if that ask has ended; zero: the timer isn't set
 	closed  bool
@@ -59,6 +61,10 @@ func (l *askLimits) add(r *reply, timed bool) bool {
 	if l.closed {
 		return false
 	}
+	if r.ctxExpires {
+		l.untimed.Push(r)
+		return true
+	}
 	heap.Push(&l.waiting, r)
 	if timed && (l.due.IsZero() || r.deadline.Before(l.due)) {
 		l.setTimer(r.deadline)
@@ -80,7 +86,7 @@ func (r *reply) expire(ctxExpires bool) askExpiry {
 	_, real := r.sys.clock.(realClock)
 	r.ctxExpires = ctxExpires
 	e := askExpiry{reply: r}
-	if !r.sys.askLimits.add(r, real && !ctxExpires) {
+	if !r.sys.askLimits.add(r, real) {
 		r.decide(nil, errSystemEnded)
 	} else if !real {
 		e.timer = r.sys.clock.AfterFunc(r.timeLimit, r.timeout)
@@ -99,8 +105,11 @@ type askExpiry struct {
 func (e askExpiry) stop() {
 	l := &e.reply.sys.askLimits
 	l.mu.Lock()
-	if e.reply.place > 0 {
-		heap.Remove(&l.waiting, int(e.reply.place-1))
+	if i := int(e.reply.place - 1); i >= 0 && e.reply.ctxExpires {
+		l.untimed.Swap(i, len(l.untimed)-1)
+		l.untimed.Pop()
+	} else if i >= 0 {
+		heap.Remove(&l.waiting, i)
 	}
 	l.mu.Unlock()
 	if e.timer != nil {
@@ -113,9 +122,7 @@ func (l *askLimits) expire() {
 	var timeouts []func()
 	l.mu.Lock()
 	for now := (realClock{}).Now(); len(l.waiting) > 0 && !l.waiting[0].deadline.After(now); {
-		if r := heap.Pop(&l.waiting).(*reply); !r.ctxExpires {
-			timeouts = append(timeouts, r.timeout)
-		}
+		timeouts = append(timeouts, heap.Pop(&l.waiting).(*reply).timeout)
 	}
 	if l.due = (time.Time{}); len(l.waiting) > 0 {
 		l.setTimer(l.waiting[0].deadline)
@@ -129,10 +136,11 @@ func (l *askLimits) close() {
 	var failures []func()
 	l.mu.Lock()
 	l.closed = true
-	for len(l.waiting) > 0 {
-		r := heap.Pop(&l.waiting).(*reply)
+	for _, r := range slices.Concat(l.waiting, l.untimed) {
+		r.place = 0
 		failures = append(failures, func() { r.decide(nil, errSystemEnded) })
 	}
+	l.waiting, l.untimed = nil, nil
 	if l.timer != nil {
 		l.timer.Stop()
 	}
