@@ -41,7 +41,7 @@ func contains(v, want reflect.Value, depth int) bool {
 // equal compares two values of one type. Unlike reflect.DeepEqual, it doesn't read the contents of maps.
 func equal(a, b reflect.Value, depth int) bool {
 	switch kind := a.Kind(); {
-	case depth == 0:
+	case depth == 0, a.Type().Size() == 0:
 	case kind == reflect.Struct:
 		for i := range a.NumField() {
 			if !equal(a.Field(i), b.Field(i), depth-1) {
