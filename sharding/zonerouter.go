@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -59,8 +60,8 @@ type regionProbe struct {
 	answered, absent, asking bool
 	confirmed                bool // the region itself has answered
 	at                       time.Time
-	flush                    *actor.Promise // not nil once the leaving node was asked to pass on this node's messages
-	flushed                  bool
+	sending                  atomic.Int64 // calls that have chosen the node as their gateway, and haven't returned yet
+	flushed                  *actor.Latch // opens when the leaving node has passed on this node's messages; nil: not asked
 }
 
 func newZoneRouter(n *node, h *host.Host) *zoneRouter {
@@ -89,6 +90,10 @@ func (z *zoneRouter) send(zone string, m host.Message) error {
 			z.retryLater()
 		}
 		return err
+	}
+	if p := z.probes[gateway]; p != nil {
+		p.sending.Add(1)
+		defer p.sending.Add(-1)
 	}
 	z.mu.Unlock()
 	return z.pass(zone, gateway, err, m)
@@ -129,12 +134,15 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 	if m, member := view.Member(former); member && !lost && !z.probe(zone, former).absent {
 		if m.Status.IsUp() {
 			return former, nil
-		} else if !z.isFlushed(zone, former) {
+		}
+		p := z.probes[former]
+		if p.flushed == nil {
+			inbox := crossing.Target{Zone: zone, Node: former, Path: host.InboxRoot + z.name, Role: z.config.Role}
+			p.flushed = crossing.Flushed(z.sys, inbox, &p.sending, host.Flush{})
+		}
+		if !p.flushed.IsOpen() {
 			return none, nil
 		}
-	}
-	if p := z.probes[former]; p != nil && p.flush != nil {
-		p.flush.Fail(actor.ErrStopped) // nobody waits for the answer any more
 	}
 	for n := first; ; {
 		switch p := z.probe(zone, n); {
@@ -175,34 +183,6 @@ func (z *zoneRouter) probe(zone string, n membership.Node) *regionProbe {
 		_ = z.refAt(zone, n, "/system/"+actorName(z.name)).TellFrom(actor.Identify{}, promise.PID()) // a drop fails the promise
 	})
 	return p
-}
-
-// isFlushed reports whether a leaving gateway has passed on this node's messages, or can't say so. It asks the gateway
-// once. The caller holds the lock.
-func (z *zoneRouter) isFlushed(zone string, n membership.Node) bool {
-	p := z.probe(zone, n)
-	if p.flush != nil {
-		return p.flushed
-	}
-	promise := z.sys.Promise(backpressure.TransitMax, func(any, error) {
-		z.sys.Clock().AfterFunc(0, func() { // the caller may hold the lock
-			z.mu.Lock()
-			defer z.mu.Unlock()
-			p.flushed = true
-			z.flush()
-		})
-	})
-	p.flush = &promise
-	z.sys.Executor().Go(func() {
-		for {
-			retry, _ := actor.TellOrRetry(z.refAt(zone, n, host.InboxRoot+z.name), host.Flush{}, promise.PID(), true)
-			if retry == nil { // a drop fails the promise
-				return
-			}
-			z.sys.Executor().Wait(retry)
-		}
-	})
-	return false
 }
 
 // forgetRemoved forgets the nodes that are no longer members of any zone.
