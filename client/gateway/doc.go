@@ -15,7 +15,7 @@
 //   - No input on the port makes the process panic. Each client has its own limits for requests,
 //     senders and bytes, so a client that exceeds them affects no other client.
 //   - A client that keeps reading stays connected. On the gateway's node, Tell waits for an actor of the client that is
-//     50,000 messages behind, or earlier if memory is short, until that actor has taken no message for a minute. To
+//     50,000 messages behind, or earlier if memory is short, until that backlog has not shrunk for a minute. To
 //     publishers and other nodes, the client is an actor with a mailbox of 100,000 messages. The end of a watched actor
 //     reaches the client after that actor's messages.
 //   - A stopping gateway redirects its clients to other gateways, answers its pending requests, and sends the messages

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -95,4 +96,51 @@ func TestAStoppingGatewaySendsWaitingPublicationsBeforeItsGoodbye(t *testing.T) 
 			})
 		})
 	}
+}
+
+func TestTellGivesUpWaitingWhileOtherSendersRefillTheMailbox(t *testing.T) {
+	senders := make(chan actor.PID, 1)
+	receive := func(ctx *actor.Context) { senders <- ctx.Sender() }
+	inBubble(t, gateway.Config{BufferMax: 16 << 10}, receive, func(t *testing.T, net *memnet.Network, g *gateway.Gateway) {
+		s := dial(net, "home:1")
+		s.send(hello)
+		api := core.Target{Kind: core.Actor, Name: "/user/api"}
+		s.send(core.Frame{Kind: core.Tell, Target: api, Actor: []byte("reader"), Body: encoded(t, "hello")})
+		reader, load := <-senders, any(strings.Repeat("x", 1000))
+		refill := func(count int) {
+			for range count {
+				require.NoError(t, reader.TryTell(load))
+			}
+			synctest.Wait()
+		}
+		refill(60_000)
+		var told atomic.Bool
+		go func() {
+			reader.Tell("patient")
+			told.Store(true)
+		}()
+		synctest.Wait()
+		read := func(seconds int) {
+			for range seconds {
+				refill(200)
+				for range 100 {
+					s.next()
+				}
+				s.send(core.Frame{Kind: core.Ping})
+				time.Sleep(time.Second)
+			}
+		}
+		read(55)
+		early := told.Load()
+		read(10)
+		late, clients := told.Load(), g.Clients()
+		for s.conn.Close(context.Canceled); len(s.frames) > 0; synctest.Wait() {
+			for len(s.frames) > 0 {
+				<-s.frames
+			}
+		}
+		require.False(t, early, "Tell waits for a client that reads")
+		require.True(t, late)
+		require.Len(t, clients, 1)
+	})
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 )
 
-// tellWaitMax is how long Tell waits for a message to leave the mailbox of a tunnel. The limit keeps a very slow client from
-// blocking an actor. A client that doesn't read at all is disconnected earlier.
+// tellWaitMax is how long Tell waits for the mailbox of a tunnel to get shorter. The limit keeps a very slow client, or senders
+// that refill the mailbox, from blocking an actor. A client that doesn't read at all is disconnected earlier.
 const tellWaitMax = time.Minute
 
 // front is the handler behind this node's refs to an actor of a client. It passes all messages to the tunnel, and makes
@@ -19,8 +19,10 @@ type front struct {
 	session *session
 	tunnel  actor.PID // set before the ref is used
 
-	mu      sync.Mutex
-	senders backpressure.Waiters
+	mu       sync.Mutex
+	senders  backpressure.Waiters
+	shortest int       // the least length of the mailbox that waiting senders have seen
+	since    time.Time // when they first saw that length; zero: a sender has found room since
 }
 
 // Actor makes watches, and other nodes, use the tunnel.
@@ -48,10 +50,15 @@ func (f *front) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (
 	queued, _, _ := f.tunnel.Pending()
 	// The mailbox is taken to hold messages of this size. Half of its bound stays free for senders that can't wait.
 	if queued == 0 || queued < tunnelMailboxMax/2 && int64(queued+1)*size <= account.Allowance(&overload.Queue{}) {
+		f.since = time.Time{}
 		f.mu.Unlock()
 		return nil, f.tunnel.Offer(overload.Admitted{Msg: actor.WithTrace(msg, t)}, from)
 	}
-	retry := f.senders.Wait(&f.mu, backpressure.Idle(f.session.gateway.sys.Clock(), tellWaitMax, nil))
+	clock := f.session.gateway.sys.Clock()
+	if now := clock.Now(); queued < f.shortest || now.Sub(f.since) >= 2*tellWaitMax { // senders that gave up wait again later
+		f.shortest, f.since = queued, now
+	}
+	retry := f.senders.Wait(&f.mu, backpressure.Idle(clock, tellWaitMax-clock.Now().Sub(f.since), nil))
 	if f.mu.Unlock(); retry != nil {
 		return retry, actor.ErrBackpressure
 	}
