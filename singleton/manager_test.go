@@ -247,3 +247,28 @@ func (m *managed) requireLeased(t *testing.T) {
 	}
 	require.Equal(t, m.ended.Load()+1, m.started.Load())
 }
+
+func TestAManagerThatGivesUpItsSuccessorKeepsNoRequestOpen(t *testing.T) {
+	manage(t, nil, func(t *testing.T, m *managed) {
+		var asked atomic.Bool
+		_, err := m.sys.Internal().Spawn(managerName("clerk"), func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				if _, ok := ctx.Message().(succession); ok {
+					asked.Store(ctx.Sender().Location().Path != "") // names the request, as a connection would
+				}
+			})
+		})
+		require.NoError(t, err)
+		m.state = "warm"
+		silent := membership.Member{Node: membership.Node{Addr: m.sys.Addr(), UID: m.sys.UID()}, Status: membership.Up, UpNumber: 2}
+		members := []membership.Member{{Node: nodeA, Status: membership.Up, UpNumber: 1}, silent}
+		m.manager.Tell(cluster.Change{View: membership.ViewOf(membership.Assemble(7, members), nodeA)})
+		time.Sleep(2 * simMargin)
+		m.manager.Tell(&owner.Leave{})
+		time.Sleep(warm.Timeout / 2)
+		require.True(t, asked.Load())
+		require.Equal(t, 1, m.sys.TempNames())
+		time.Sleep(warm.Timeout)
+		require.Zero(t, m.sys.TempNames())
+	})
+}
