@@ -250,6 +250,9 @@ func (m *manager) members(ctx *actor.Context, v membership.View) {
 	m.core.Members(ctx.Now(), uint64(v.Created), v.Members())
 	ctx.After(m.core.Margin, tick{}) // then the hosts that have gone with this change are over
 	roster := m.core.Roster
+	m.proxy.hostLeaves = slices.ContainsFunc(roster.Hosts(), func(h membership.Member) bool {
+		return h.Status == membership.Leaving || h.Status == membership.Exiting
+	})
 	if roster.SelfEnded() && !m.proxy.located() {
 		m.proxy.close(ctx)
 	}

@@ -36,6 +36,8 @@ type proxy struct {
 	flushes []actor.PID // the senders of flush that have no answer yet
 	// inherited is how many messages at the head of the buffer come from the former host. They don't count towards bufferMax.
 	inherited int
+	// hostLeaves says that a host is leaving. Senders of other zones can't wait for the hand-over, so the buffer grows instead.
+	hostLeaves bool
 	// paced is not nil while the buffer waits for room on the connection to the instance's node.
 	paced *actor.Latch
 }
@@ -63,7 +65,7 @@ func (p *proxy) charge(ctx *actor.Context, e envelope, accepted bool) (b buffere
 type connectionFree struct{}
 
 // startBufferMax is how many messages may wait for an instance on this node that is still in
-// PreStart, or for a full connection, if BufferMax is lower.
+// PreStart, for a full connection, or for a hand-over, if BufferMax is lower.
 const startBufferMax = 100_000
 
 func (p *proxy) deliver(ctx *actor.Context, e envelope) {
@@ -74,7 +76,7 @@ func (p *proxy) deliver(ctx *actor.Context, e envelope) {
 
 func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
 	limit := p.bufferMax
-	if p.life != nil || p.paced != nil {
+	if p.life != nil || p.paced != nil || p.hostLeaves && limit > 0 {
 		limit = max(limit, startBufferMax)
 	}
 	switch {

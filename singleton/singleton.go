@@ -43,7 +43,8 @@ type Config[M any] struct {
 
 	// BufferMax is how many messages wait on this node while the location of the instance
 	// is unknown. Default 1000; negative means none. When the buffer is full, the message
-	// that has waited longest becomes a dead letter with the reason "buffer full".
+	// that has waited longest becomes a dead letter with the reason "buffer full". While a
+	// host leaves, 100,000 messages fit.
 	BufferMax int
 	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and
 	// the results of [actor.Go]; a stash has half as long. Default 8 s, or less if the node's

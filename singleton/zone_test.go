@@ -137,3 +137,43 @@ func TestAProxyKeepsOrderAndGetsRepliesWhileALinkBreaksAndHeals(t *testing.T) {
 		require.GreaterOrEqual(t, len(w.got)+int(dead), sent, "losses are counted")
 	})
 }
+
+func TestABurstOfAnotherZoneWaitsForTheEndOfAHandOver(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		configure := w.Configure
+		w.Configure = func(c *clustertest.Config) {
+			configure(c)
+			c.Zone, c.Seeds = "eu", []string{"a:1"}
+			if c.Listen == "far:1" {
+				c.Zone, c.OtherZones, c.Seeds = "us", []string{"a:1"}, []string{"far:1"}
+			}
+		}
+		nodes := w.up("a:1", "b:1")
+		w.slow = 5 * time.Second
+		far := w.Open("far:1")
+		enteredAt := func(addr string) bool {
+			eu, _ := far.State().InZone("eu")
+			n, _ := eu.Entrance("work", 0)
+			return n.Addr == addr && len(eu.Members()) == 2
+		}
+		w.Until("far knows the zone", 10*time.Second, func() bool { return enteredAt("a:1") })
+		to, err := singleton.Proxy[any](far, singleton.ProxyConfig{Zone: "eu", Name: "clerk", Role: "work"})
+		require.NoError(t, err)
+		to.Tell(order{0})
+		left := make(chan error, 1)
+		go func() { left <- nodes[0].Leave(context.Background()) }()
+		w.Until("far knows of the leave", 10*time.Second, func() bool { return enteredAt("b:1") })
+		const count = 1500 // more than the default of BufferMax
+		for i := 1; i < count; i++ {
+			to.Tell(order{i})
+		}
+		require.NoError(t, <-left)
+		who, err := actor.Ask(context.Background(), to, whoIs{}) // follows the burst
+		require.NoError(t, err)
+		require.Equal(t, "b:1", who.Node)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		require.Equal(t, count, len(w.got))
+		require.IsIncreasing(t, w.got)
+	})
+}
