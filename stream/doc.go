@@ -14,7 +14,7 @@
 //     context ends with the cause.
 //   - A stream ends with [ErrInterrupted] when its actor restarts or stops, and so also at passivation,
 //     hand-off and shutdown, which the stream doesn't delay. Elements that were sent before still
-//     arrive while the node runs. An end that is unreachable for 30 s counts as gone.
+//     arrive while the node runs. An end that is unreachable for about 30 s counts as gone.
 //   - Between nodes, streams that have been silent for some seconds share one heartbeat for each peer node.
 //   - An entity that has an open stream isn't passivated for being idle.
 //   - A [Source] or a [Sink] can be used once, on any node. Unused, it expires.

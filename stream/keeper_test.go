@@ -49,7 +49,25 @@ func TestBothEndsOfASilentStreamNoticeAPartition(t *testing.T) {
 			if err := <-ended; pause == time.Hour {
 				require.ErrorIs(s, err, stream.ErrInterrupted)
 			}
-			require.InDelta(s, 88, time.Since(began).Seconds(), 4)
+			require.InDelta(s, 93, time.Since(began).Seconds(), 3)
+		})
+	}
+}
+
+func TestASilentStreamSurvivesAPartitionOfLessThan30Seconds(t *testing.T) {
+	for _, c := range []struct{ stallAt, pause time.Duration }{
+		{5500 * time.Millisecond, 6 * time.Second},  // an element is sent before the stream rests
+		{7500 * time.Millisecond, 2 * time.Minute},  // before the first heartbeat
+		{62500 * time.Millisecond, 2 * time.Minute}, // before a later heartbeat
+	} {
+		onStage(t, func(s *stage) {
+			s.ignoresFailures = true
+			s.server, s.caller = s.node("server:1"), s.node("caller:1")
+			time.AfterFunc(c.stallAt, func() { s.net.Stall("server:1", "caller:1") })
+			time.AfterFunc(c.stallAt+28*time.Second, func() { s.net.Heal("server:1", "caller:1") })
+			got, err := drain(s, stream.Ask(s.Context(), answering(s, pausing(c.pause, make(chan error, 1))), wantInts{}))
+			require.NoError(s, err, "%+v", c)
+			require.Equal(s, []int{0, 1}, got)
 		})
 	}
 }

@@ -108,6 +108,9 @@ func (s *session) step(in *Input, calm bool, out *Effects) bool {
 		s.stop(errLost, out)
 	case in.Kind == Leave:
 		s.close(in.Err, out)
+	case in.Kind == Produce && s.supervised && calm: // the peer has owed no frame until now
+		s.ticks = 0
+		return true
 	case in.Kind != Tick:
 		return true
 	case s.phase == open && s.supervised && calm:
