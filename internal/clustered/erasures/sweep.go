@@ -13,7 +13,7 @@ import (
 const (
 	// sweepPause is the time between two passes over the records.
 	sweepPause = 30 * time.Second
-	// pagePause precedes the first page of a node's first pass, and the further pages of every pass.
+	// pagePause precedes the first page of a node's first pass, and the further pages while a reader holds deletions back.
 	pagePause = 7 * time.Second
 )
 
@@ -46,10 +46,12 @@ func (l *Ledger) run() {
 	}
 	switch {
 	case l.sys.Stopping():
-	case err == nil && l.cursor > 0:
+	case err != nil || l.cursor == 0:
+		l.schedule(sweepPause)
+	case l.gate.Err() != nil: // the entities would only fill the memory, and postpone their erasures again
 		l.schedule(pagePause)
 	default:
-		l.schedule(sweepPause)
+		l.schedule(0)
 	}
 }
 
@@ -79,9 +81,7 @@ func (l *Ledger) sweep() error {
 	l.mu.Lock()
 	l.owed = owed
 	l.mu.Unlock()
-	for _, id := range ids {
-		l.wake(id)
-	}
+	l.wake(ids)
 	if l.cursor = 0; more {
 		l.cursor = page[len(page)-1].Seq
 	}
@@ -144,10 +144,19 @@ func (l *Ledger) isOwed(r record) (left bool, err error) {
 	return left, err
 }
 
-// wake starts the entity with a persistence id. The next pass repeats a start that fails.
-func (l *Ledger) wake(id string) {
-	answer := l.sys.Promise(sweepPause, func(any, error) {})
-	if err := l.ref(strings.TrimPrefix(id, l.kind.Name+"/")).Offer(actor.Identify{}, answer.PID()); err != nil {
-		answer.Fail(err)
+// wake starts the entities with the persistence ids, and waits for their recoveries. The next pass repeats a start that fails.
+func (l *Ledger) wake(ids []string) {
+	answered := make([]actor.Latch, len(ids))
+	for i, id := range ids {
+		answer := l.sys.Promise(sweepPause, func(any, error) { answered[i].Open() })
+		if err := l.ref(strings.TrimPrefix(id, l.kind.Name+"/")).Offer(actor.Identify{}, answer.PID()); err != nil {
+			answer.Fail(err)
+		}
 	}
+	_ = l.call(func(ctx context.Context) (err error) { // a slow entity must not delay the next page for long
+		for i := 0; i < len(ids) && err == nil; i++ {
+			err = l.sys.Wait(ctx, &answered[i])
+		}
+		return err
+	})
 }
