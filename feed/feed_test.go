@@ -343,17 +343,19 @@ func TestAWriteInDoubtHasOneEffect(t *testing.T) {
 }
 
 func TestAReplacedEntityDoesNotRefuseARecordFromItsOutdatedState(t *testing.T) {
-	run(t, 1, func(t *testing.T, w *world) {
-		w.config.DeadLetter = w.deadLetter
-		n := w.start()
-		w.append(0, "a", "1")
-		w.catchUp()
-		_, err := w.store.Claim(t.Context(), "notebook/a", n.entities.Shards()[0].Epoch.Next())
-		require.NoError(t, err)
-		w.append(0, "a", "refuse")
-		w.awaitFault(n, condition.FeedLagging, "fenced")
-		require.Empty(t, w.deadLetters())
-	})
+	for _, text := range []string{"refuse", "unhandled"} {
+		run(t, 1, func(t *testing.T, w *world) {
+			w.config.DeadLetter = w.deadLetter
+			n := w.start()
+			w.append(0, "a", "1")
+			w.catchUp()
+			_, err := w.store.Claim(t.Context(), "notebook/a", n.entities.Shards()[0].Epoch.Next())
+			require.NoError(t, err)
+			w.append(0, "a", text)
+			w.awaitFault(n, condition.FeedLagging, "fenced")
+			require.Empty(t, w.deadLetters())
+		})
+	}
 }
 
 func TestFullMailboxesLoseNoRecord(t *testing.T) {

@@ -16,6 +16,10 @@ import (
 // store its position too. Until then, the position is kept under a second persistence id, where it neither lengthens the
 // actor's history nor shows as a change of a durable state. Each event of that id has all positions. Recoveries don't read it.
 
+// refusedSuffix follows the name of a log in the position of the last refused record. Only a deletion adds such a position to those
+// of the actor, which then refuses the record again. Confirming the record instead could lose its dead letter.
+const refusedSuffix = "!"
+
 // confirmed is the last event of the second persistence id. Its zero value is an id without events.
 type confirmed struct {
 	seq       uint64
@@ -64,8 +68,8 @@ func (c Config[S]) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 	return next, c.Journal.DeleteTo(scan.Superseded(l), id, actor.Epoch{}, last.seq)
 }
 
-// finishWithoutEvents carries out e, and then stores the position of the command's record, if the record is confirmed. In the
-// other order, a deletion could hide a record that was refused or interrupted.
+// finishWithoutEvents carries out e, and then stores the position of the command's record, if the record is confirmed or
+// refused. In the other order, a deletion could hide a record that was interrupted.
 func (a *eventSourced[S, C, E]) finishWithoutEvents(ctx *actor.Context, e Effect[S, E]) {
 	step, p := relay.OwnStep(ctx), a.feedPosition(ctx)
 	if p == nil || a.cfg.RecoverTo > 0 {
@@ -80,17 +84,21 @@ func (a *eventSourced[S, C, E]) finishWithoutEvents(ctx *actor.Context, e Effect
 	}
 	e.stop = false // a stop would cancel the write
 	if a.finish(ctx, e); step.IsConfirmed() {
-		a.positions, a.unsaved = a.positions.merge(p), true
+		a.positions, a.unsaved = a.positions.merge(p), a.unsaved.merge(p)
+	} else if step.IsRefused() {
+		a.unsaved = a.unsaved.latest(positions{{p[0].log + refusedSuffix, p[0].at}})
 	}
-	if !a.unsaved || !stop && step.HasNext() { // the position of the next record covers this record
+	if len(a.unsaved) == 0 || !stop && step.HasNext() { // the position of the next record covers this record
 		end()
 		return
 	}
-	sys, known, all := ctx.System(), a.confirmed, slices.Clone(a.positions)
+	sys, known, all := ctx.System(), a.confirmed, slices.Clone(a.unsaved)
 	actor.Await(ctx, func(c context.Context) (confirmed, error) {
 		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (confirmed, error) { return a.cfg.saveConfirmed(l, known, all) })
 	}, func(last confirmed, err error) {
-		if a.confirmed, a.unsaved = &last, err != nil; err != nil {
+		if err == nil {
+			a.confirmed, a.unsaved = &last, nil
+		} else {
 			a.confirmed = nil
 			ctx.Log().Warn().Str("id", a.cfg.ID).Err(err).Msg("can't store the position of a record without events; the next such record retries")
 		}
@@ -98,8 +106,8 @@ func (a *eventSourced[S, C, E]) finishWithoutEvents(ctx *actor.Context, e Effect
 	})
 }
 
-// withConfirmed adds the positions of the second persistence id to those of the actor, and calls then.
-func (a *eventSourced[S, C, E]) withConfirmed(ctx *actor.Context, then func()) {
+// withAllPositions calls then with the positions of the second persistence id, of the actor, and of the command's record.
+func (a *eventSourced[S, C, E]) withAllPositions(ctx *actor.Context, then func(positions)) {
 	sys := ctx.System()
 	actor.Await(ctx, func(c context.Context) (confirmed, error) {
 		return attempt(c, sys, a.cfg.writeTimeout(), a.cfg.loadConfirmed)
@@ -108,7 +116,6 @@ func (a *eventSourced[S, C, E]) withConfirmed(ctx *actor.Context, then func()) {
 			a.fail(ctx, "persist", fmt.Errorf("%w: nothing is deleted: %v", ErrUnavailable, err))
 			return
 		}
-		a.positions = last.positions.latest(a.positions)
-		then()
+		then(last.positions.latest(a.unsaved).latest(a.positions).latest(a.feedPosition(ctx)))
 	})
 }

@@ -31,7 +31,8 @@
 //   - A release destroys no stored field that its types lack. A durable state keeps such fields. A
 //     snapshot that lacks their effect is skipped by a release that has them, and replaces no events.
 //   - A redelivered record or command doesn't bring back what [Effects.Delete] has erased.
-//     This holds for confirmed records, and with [Config].RememberCommands for commands that led to events.
+//     This holds for confirmed and refused records, unless the actor or its store fails just after
+//     the answer, and with [Config].RememberCommands for commands that led to events.
 //   - An erasure that was interrupted or postponed is completed by the actor's next recovery at the latest.
 //
 // # Duties

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -14,8 +13,8 @@ import (
 // store or the process failed in between, the next recovery finds it and deletes it.
 
 // delete stores the deletion, followed by what recognizes redeliveries: the remembered commands, and the positions of feeds.
-func (a *eventSourced[S, C, E]) delete(ctx *actor.Context, id CommandID, e Effect[S, E]) {
-	w := &commandWrite[S, E]{effect: e, next: a.firstState(), position: a.feedPosition(ctx)}
+func (a *eventSourced[S, C, E]) delete(ctx *actor.Context, id CommandID, e Effect[S, E], all positions) {
+	w := &commandWrite[S, E]{effect: e, next: a.firstState(), position: all}
 	w.stored = []Event{{Seq: a.seq + 1, Name: DeletedName, Time: ctx.Now(), Tags: e.tags}}
 	if err := id.check(len(w.stored)); err != nil {
 		a.refuse(ctx, err)
@@ -35,7 +34,7 @@ func (a *eventSourced[S, C, E]) delete(ctx *actor.Context, id CommandID, e Effec
 		}
 		keep(*w.outcome)
 	}
-	if all := slices.Clone(a.positions).merge(w.position); len(all) > 0 {
+	if len(all) > 0 {
 		keep(all.record())
 	}
 	a.append(ctx, w.stored, func(err error) {

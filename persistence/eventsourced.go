@@ -46,7 +46,7 @@ type eventSourced[S, C, E any] struct {
 	original *Event // durableState only: the stored state, if it has fields that this release lacks
 
 	positions positions  // of the feeds that have sent records
-	unsaved   bool       // positions may have a record without events that isn't stored
+	unsaved   positions  // of records without events; not yet stored
 	confirmed *confirmed // nil until the actor has stored such a position
 
 	reminders tokens   // the current ones
@@ -162,11 +162,16 @@ func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	id := a.identify(command)
 	done, remembered := a.window.find(id)
 	if step := relay.OwnStep(ctx); step != nil {
+		log, at := step.Origin()
 		// A new record with a repeated command is no duplicate of a record, from which a feed may infer that its topic is new.
-		if duplicate := a.positions.covers(step) || step.IsConfirmed(); duplicate || remembered {
+		if duplicate := a.positions.includes(log, at) || step.IsConfirmed(); duplicate || remembered {
 			if step.Confirm(duplicate); !duplicate {
 				a.finishWithoutEvents(ctx, Effect[S, E]{})
 			}
+			return
+		}
+		if a.positions.includes(log+refusedSuffix, at) {
+			ctx.Reply(actor.Failure{Err: errRefusedBefore})
 			return
 		}
 	}
@@ -186,8 +191,9 @@ func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	case e.verdict == stashed:
 		_ = ctx.Stash() // if the stash is full, the command becomes a dead letter
 	case e.verdict == unhandled:
-		ctx.Unhandled()
-		refuseRecord(ctx, command)
+		if ctx.Unhandled(); relay.StepOf(ctx.Sender()) != nil { // a feed needs an answer
+			a.carryOut(ctx, id, Effects[S, E]{}.Refuse(fmt.Errorf("%w %T", errUnhandled, command)), nil)
+		}
 	case len(e.reminders) > 0:
 		a.persistWithReminders(ctx, id, e)
 	default:
@@ -201,7 +207,7 @@ func (a *eventSourced[S, C, E]) carryOut(ctx *actor.Context, id CommandID, e Eff
 	case a.cfg.RecoverTo > 0 && (len(e.events) > 0 || e.deletes || len(changes) > 0):
 		a.refuse(ctx, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; send the command to one without Config.RecoverTo", ErrInvalid, a.seq))
 	case e.deletes:
-		a.withConfirmed(ctx, func() { a.delete(ctx, id, e) })
+		a.withAllPositions(ctx, func(all positions) { a.delete(ctx, id, e, all) })
 	case len(e.events) > 0 || len(changes) > 0:
 		a.persist(ctx, id, e, changes)
 	case (a.cfg.VerifyOwner || relay.OwnStep(ctx) != nil) && a.cfg.RecoverTo == 0: // a replaced owner must not confirm a record
@@ -231,7 +237,7 @@ type commandWrite[S, E any] struct {
 	stored   []Event   // the append, including the events named HandledName
 	events   []E       // as Evolve has got them
 	next     S         // the state after events
-	position positions // of the command's record in a feed, or nil
+	position positions // of the command's record in a feed, or nil; all positions for a deletion
 	tokens   tokens    // the change of reminders
 	outcome  *outcome  // nil unless the command is remembered
 
@@ -387,7 +393,7 @@ func (a *eventSourced[S, C, E]) refuse(ctx *actor.Context, cause error) {
 		record.Fail(err) // the program is at fault, not the record
 		return
 	}
-	ctx.Reply(actor.Failure{Err: err})
+	a.finishWithoutEvents(ctx, Effects[S, E]{}.Refuse(err))
 }
 
 // finish carries out the rest of the effect after its events.

@@ -2,7 +2,6 @@ package persistence
 
 import (
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
@@ -30,14 +29,7 @@ type logPosition struct {
 	at  relay.Position
 }
 
-func positionOf(step *relay.Step) positions {
-	log, at := step.Origin()
-	return positions{{log, at}}
-}
-
-// covers reports whether a record has been handled.
-func (p positions) covers(step *relay.Step) bool { return p.includes(step.Origin()) }
-
+// includes reports whether p has a position in log that isn't before at.
 func (p positions) includes(log string, at relay.Position) bool {
 	return slices.ContainsFunc(p, func(one logPosition) bool { return one.log == log && !at.After(one.at) })
 }
@@ -86,14 +78,11 @@ func (a *eventSourced[S, C, E]) feedPosition(ctx *actor.Context) positions {
 	if _, none := a.hooks.(relay.Positionless); none {
 		return nil
 	}
-	return positionOf(step)
+	log, at := step.Origin()
+	return positions{{log, at}}
 }
 
-var errUnhandled = errors.New("the entity doesn't handle the command")
-
-// refuseRecord tells a feed that the behaviour doesn't handle its record.
-func refuseRecord(ctx *actor.Context, command any) {
-	if relay.StepOf(ctx.Sender()) != nil {
-		ctx.Reply(actor.Failure{Err: fmt.Errorf("%w %T", errUnhandled, command)})
-	}
-}
+var (
+	errUnhandled     = errors.New("the entity doesn't handle the command")
+	errRefusedBefore = errors.New("the entity has refused the record before deleting its data; skip the record, or publish it again")
+)

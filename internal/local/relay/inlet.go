@@ -67,6 +67,7 @@ type run struct {
 	timer      actor.Timer
 	expired    bool
 	ended      bool
+	refused    bool // the entity has refused the item next
 }
 
 // Step is the sender of one record. The first message to it confirms or refuses the record.
@@ -192,6 +193,14 @@ func (s *Step) IsConfirmed() bool {
 	return r.cursor.begun && !r.items[s.index].At.After(r.cursor.confirmed)
 }
 
+// IsRefused reports whether the entity has refused the record with an error that doesn't look temporary.
+func (s *Step) IsRefused() bool {
+	r := s.run
+	r.inlet.mu.Lock()
+	defer r.inlet.mu.Unlock()
+	return r.refused && r.next == s.index
+}
+
 // HasNext reports whether the batch has gone on to a later record, which the entity hasn't answered yet.
 func (s *Step) HasNext() bool {
 	r := s.run
@@ -241,6 +250,7 @@ func (s *Step) finish(err error, refused bool) {
 		return
 	}
 	r.end()
+	r.refused = refused
 	promise := s.promise
 	r.inlet.mu.Unlock()
 	release(promise)
