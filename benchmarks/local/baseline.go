@@ -62,7 +62,7 @@ func (b *queueBox) recv() any {
 // supervision, watches or orderly stop.
 type baseline struct{ box func(room int) box }
 
-func (f baseline) oneWay(s style, senders, pairs, n int) time.Duration {
+func (f baseline) oneWay(senders, pairs, n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
 	for range pairs {
@@ -75,7 +75,7 @@ func (f baseline) oneWay(s style, senders, pairs, n int) time.Duration {
 		for range senders {
 			done.Go(func() {
 				for i := range n {
-					b.send(s.tick(i))
+					b.send(tick{i})
 				}
 			})
 		}
@@ -84,7 +84,7 @@ func (f baseline) oneWay(s style, senders, pairs, n int) time.Duration {
 	return time.Since(begun)
 }
 
-func (f baseline) pingPong(s style, pairs, n int) time.Duration {
+func (f baseline) pingPong(pairs, n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
 	for range pairs {
@@ -96,7 +96,7 @@ func (f baseline) pingPong(s style, pairs, n int) time.Duration {
 		})
 		done.Go(func() {
 			for i := range n {
-				b.send(s.tick(i))
+				b.send(tick{i})
 				a.recv()
 			}
 		})

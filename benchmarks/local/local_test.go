@@ -36,23 +36,16 @@ func TestWorkloadsHaveNames(t *testing.T) {
 	}
 }
 
-func TestRowsCompareWithTheBetterBaselineOrTheFirstContender(t *testing.T) {
+func TestRowsCompareWithTheBetterBaseline(t *testing.T) {
 	samples := map[string][]float64{channels: {200}, queue: {400}, product: {100}}
 	w := workload{contenders: []string{channels, queue, product}}
 	require.Equal(t, 0.5, w.rows("", samples)[0].Ratio(), "lower is better")
 	w.higher = true
 	require.Equal(t, 0.25, w.rows("", samples)[0].Ratio(), "higher is better")
-
-	rows := workload{contenders: []string{bare, "a", "b"}}.rows("", map[string][]float64{bare: {50}, "a": {75}, "b": {100}})
-	require.Len(t, rows, 2)
-	require.Equal(t, []float64{1.5, 2}, []float64{rows[0].Ratio(), rows[1].Ratio()})
 }
 
-func TestOnlyOrdinaryCodeMakesMessagesAndContexts(t *testing.T) {
-	var kept any
-	for s, allocations := range map[style]float64{ordinary: 1, tuned: 0} {
-		require.Equal(t, allocations, testing.AllocsPerRun(100, func() { kept = s.tick(1000 + int(s)) }))
-		require.IsType(t, tick{}, kept)
+func TestOnlyOrdinaryCodeMakesContexts(t *testing.T) {
+	for _, s := range []style{ordinary, tuned} {
 		ctx, cancel := s.context()
 		_, limited := ctx.Deadline()
 		cancel()

@@ -1,10 +1,8 @@
-// Command local measures message passing inside one process: throughput compared with raw
-// goroutines (L1 to L6), and the cost of each safety feature (S1 to S3). With the build tag
-// protoactor, L1 to L6 also run on Proto.Actor. The README of the benchmarks explains the method.
+// Command local measures message passing inside one process, compared with raw goroutines. With the build tag
+// protoactor, the workloads also run on Proto.Actor. The README of the benchmarks explains the method.
 package main
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -13,18 +11,11 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// ownCosts are the workloads that compare Troupe with itself.
-const ownCosts = "S1,S2,S3"
-
-type options struct {
-	compare.Flags
-	cost bool
-}
+type options struct{ compare.Flags }
 
 func main() {
 	var o options
 	o.Define("comma-separated workloads to run, such as L1,L5")
-	flag.BoolVar(&o.cost, "cost", false, "only what safety features and reading the metrics cost, like -only "+ownCosts)
 	os.Exit(o.Main("local", o.do))
 }
 
@@ -37,9 +28,6 @@ func (o *options) do() error {
 			return fmt.Errorf("-one %q: there is no such workload", o.One)
 		}
 		return compare.Report(all[i].run(contender))
-	}
-	if o.cost {
-		o.Only = ownCosts
 	}
 	all, err := compare.Chosen(all, o.Only, workload.family)
 	if err != nil {
@@ -67,8 +55,7 @@ func (o *options) measure(w workload) (rows []compare.Row, err error) {
 	return rows, err
 }
 
-// rows compares the product with the better baseline and with the other runtimes. In a workload
-// without a baseline, it compares each contender with the first.
+// rows compares the product with the better baseline and with the other runtimes.
 func (w workload) rows(figure string, samples map[string][]float64) (rows []compare.Row) {
 	r := compare.Row{ID: w.id, What: w.what, Unit: w.unit, Higher: w.higher, Target: w.target, Samples: samples}
 	switch figure {
@@ -76,13 +63,6 @@ func (w workload) rows(figure string, samples map[string][]float64) (rows []comp
 		r.ID, r.What, r.Unit, r.Target = "L6 bytes", "heap and stack of an idle actor", "B", 0
 	case "stop":
 		r.ID, r.What, r.Target = "L6 stop", "stop all", 0
-	}
-	if !w.hasBaseline() {
-		for _, c := range w.contenders[1:] {
-			r.Contenders = []string{w.contenders[0], c}
-			rows = append(rows, r)
-		}
-		return rows
 	}
 	ofChannels, _ := compare.Median(samples[channels])
 	ofQueue, _ := compare.Median(samples[queue])

@@ -29,7 +29,7 @@ func (p protoSystem) onTick(handle func(proto.Context)) *proto.PID {
 	}))
 }
 
-func (p protoSystem) oneWay(s style, senders, pairs, n int) time.Duration {
+func (p protoSystem) oneWay(senders, pairs, n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
 	for range pairs {
@@ -45,7 +45,7 @@ func (p protoSystem) oneWay(s style, senders, pairs, n int) time.Duration {
 		for range senders {
 			p.root.Send(p.onTick(func(ctx proto.Context) {
 				for i := range n {
-					ctx.Send(sink, s.tick(i))
+					ctx.Send(sink, tick{i})
 				}
 			}), tick{})
 		}
@@ -54,7 +54,7 @@ func (p protoSystem) oneWay(s style, senders, pairs, n int) time.Duration {
 	return time.Since(begun)
 }
 
-func (p protoSystem) pingPong(s style, pairs, n int) time.Duration {
+func (p protoSystem) pingPong(pairs, n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
 	for range pairs {
@@ -66,7 +66,7 @@ func (p protoSystem) pingPong(s style, pairs, n int) time.Duration {
 				done.Done()
 				return
 			}
-			ctx.Request(pong, s.tick(left))
+			ctx.Request(pong, tick{left})
 		}), tick{})
 	}
 	done.Wait()

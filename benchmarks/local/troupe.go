@@ -12,15 +12,11 @@ import (
 )
 
 // troupe runs the workloads with actors.
-type troupe struct {
-	sys  *actor.System
-	opts []actor.SpawnOption // of the actors that receive in oneWay, pingPong and ask
-}
+type troupe struct{ sys *actor.System }
 
-func newTroupe(cfg actor.Config) troupe {
+func newTroupe() troupe {
 	quiet := zerolog.Nop()
-	cfg.Logger, cfg.StopTimeout = &quiet, time.Minute
-	sys, err := actor.NewSystem("bench", cfg)
+	sys, err := actor.NewSystem("bench", actor.Config{Logger: &quiet, StopTimeout: time.Minute})
 	if err != nil {
 		panic(err)
 	}
@@ -33,15 +29,15 @@ func (p troupe) stop() {
 	}
 }
 
-func (p troupe) spawnFunc(f func(*actor.Context), opts ...actor.SpawnOption) actor.PID {
-	pid, err := p.sys.Spawn("", func() actor.Actor { return actor.Func(f) }, opts...)
+func (p troupe) spawnFunc(f func(*actor.Context)) actor.PID {
+	pid, err := p.sys.Spawn("", func() actor.Actor { return actor.Func(f) })
 	if err != nil {
 		panic(err)
 	}
 	return pid
 }
 
-func (p troupe) oneWay(s style, senders, pairs, n int) time.Duration {
+func (p troupe) oneWay(senders, pairs, n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
 	for range pairs {
@@ -53,11 +49,11 @@ func (p troupe) oneWay(s style, senders, pairs, n int) time.Duration {
 					done.Done()
 				}
 			}
-		}, p.opts...)
+		})
 		for range senders {
 			p.spawnFunc(func(ctx *actor.Context) {
 				for i := range n {
-					ctx.Tell(sink, s.tick(i))
+					ctx.Tell(sink, tick{i})
 				}
 			}).Tell(nil)
 		}
@@ -68,20 +64,20 @@ func (p troupe) oneWay(s style, senders, pairs, n int) time.Duration {
 
 func echo(ctx *actor.Context) { ctx.Reply(ctx.Message()) }
 
-func (p troupe) pingPong(s style, pairs, n int) time.Duration {
+func (p troupe) pingPong(pairs, n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
 	for range pairs {
 		done.Add(1)
-		pong := p.spawnFunc(echo, p.opts...)
+		pong := p.spawnFunc(echo)
 		left := n
 		p.spawnFunc(func(ctx *actor.Context) {
 			if left--; left < 0 {
 				done.Done()
 				return
 			}
-			ctx.Tell(pong, s.tick(left))
-		}, p.opts...).Tell(tick{})
+			ctx.Tell(pong, tick{left})
+		}).Tell(tick{})
 	}
 	done.Wait()
 	return time.Since(begun)
@@ -92,7 +88,7 @@ type server struct{}
 func (server) Receive(ctx *actor.Context, q question) { actor.Reply(ctx, q, answer{q.N}) }
 
 func (p troupe) ask(s style, askers, n int) time.Duration {
-	to, err := actor.SpawnTyped(p.sys, "", func() actor.Receiver[question] { return server{} }, p.opts...)
+	to, err := actor.SpawnTyped(p.sys, "", func() actor.Receiver[question] { return server{} })
 	if err != nil {
 		panic(err)
 	}

@@ -11,16 +11,13 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
-	"github.com/troupe-go/troupe/persistence"
 )
 
-// driver is the baseline: a database driver that writes and reads the journal's tables, and
+// driver is the baseline: a database driver that writes to the journal's tables, and
 // does nothing else. It checks no sequence numbers, epochs or checksums.
 type driver interface {
 	// insert writes events of different ids with one number, in one transaction.
 	insert(ctx context.Context, seq, count int) error
-	// scan reads all events of an id and returns how many there are.
-	scan(ctx context.Context, id string) (int, error)
 	close(ctx context.Context) error
 }
 
@@ -65,17 +62,6 @@ func inBatches(ctx context.Context, drivers []driver, n, batch int) error {
 	return errors.Join(errs...)
 }
 
-// scanned is what a driver returns of an event.
-type scanned struct {
-	seq, at, crc   *int64
-	epoch, payload []byte
-	name, tags     *string
-}
-
-func (s *scanned) into() []any {
-	return []any{&s.seq, &s.epoch, &s.name, &s.payload, &s.at, &s.tags, &s.crc}
-}
-
 type sqliteDriver struct {
 	pool *sql.DB
 	stmt *sql.Stmt
@@ -100,22 +86,6 @@ func (d *sqliteDriver) insert(ctx context.Context, seq, count int) (err error) {
 		}
 	}
 	return tx.Commit()
-}
-
-func (d *sqliteDriver) scan(ctx context.Context, id string) (n int, err error) {
-	rows, err := d.pool.QueryContext(ctx, `SELECT seq, epoch, name, payload, at, tags, crc FROM event
-		WHERE head = (SELECT key FROM head WHERE id = ?) ORDER BY seq`, id)
-	if err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, rows.Close()) }()
-	for ; rows.Next(); n++ {
-		var s scanned
-		if err := rows.Scan(s.into()...); err != nil {
-			return n, err
-		}
-	}
-	return n, rows.Err()
 }
 
 func (d *sqliteDriver) close(context.Context) error { return d.pool.Close() }
@@ -144,27 +114,4 @@ func (d *pgxDriver) insert(ctx context.Context, seq, count int) error {
 	return err
 }
 
-func (d *pgxDriver) scan(ctx context.Context, id string) (int, error) {
-	rows, err := d.conn.Query(ctx, "SELECT seq, epoch, name, payload, at, tags::text, crc FROM troupe.event WHERE id = $1 ORDER BY seq", id)
-	if err != nil {
-		return 0, err
-	}
-	n := 0
-	var s scanned
-	_, err = pgx.ForEachRow(rows, s.into(), func() error {
-		n, s = n+1, scanned{}
-		return nil
-	})
-	return n, err
-}
-
 func (d *pgxDriver) close(ctx context.Context) error { return d.conn.Close(ctx) }
-
-// seed appends n events to the first id, in large transactions.
-func seed(ctx context.Context, s persistence.Journal, n int) (err error) {
-	const most = 5000
-	for from := 1; from <= n && err == nil; from += most {
-		err = s.Append(ctx, idOf(0), epoch, stored(from, min(from+most-1, n)))
-	}
-	return err
-}

@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"os"
-	"runtime"
 	"sync"
 	"time"
 
@@ -140,22 +138,4 @@ func together(n int, f func(i int) error) error {
 	}
 	group.Wait()
 	return cmp.Or(errs...)
-}
-
-// nowhere is a journal that keeps nothing, so that only entities take memory.
-type nowhere struct{ persistence.Journal }
-
-func (nowhere) Claim(context.Context, string, actor.Epoch) (uint64, error) { return 0, nil }
-
-func (nowhere) Replay(context.Context, string, uint64, uint64) iter.Seq2[persistence.Event, error] {
-	return func(func(persistence.Event, error) bool) {}
-}
-
-// heapAndStacks returns the bytes in use after a collection.
-func heapAndStacks() uint64 {
-	runtime.GC()
-	runtime.GC() // the first one may have begun before
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapInuse + m.StackInuse
 }

@@ -1,6 +1,5 @@
-// Command persistence measures event-sourced entities on SQLite, and on PostgreSQL where it
-// is installed: appends, recoveries and memory. Appends and recoveries are
-// compared with the bare database driver on the same tables. The README of the benchmarks
+// Command persistence measures the appends of event-sourced entities on SQLite, and on PostgreSQL where it
+// is installed, compared with the bare database driver on the same tables. The README of the benchmarks
 // explains the method. Each run has a new database.
 package main
 
@@ -21,17 +20,16 @@ import (
 
 type options struct {
 	compare.Flags
-	dir, postgres, profiles string
+	dir, postgres string
 
 	batch float64 // for the processes that this one starts
 }
 
 func main() {
 	var o options
-	o.Define("comma-separated workloads or databases, such as A,R or sqlite")
+	o.Define("comma-separated workloads or databases, such as A,S or sqlite")
 	flag.StringVar(&o.dir, "dir", "", "folder for the databases; it decides which disk is measured; empty: the temporary folder")
 	flag.StringVar(&o.postgres, "postgres", "", "URL of the PostgreSQL server, whose user may create databases; empty: start one")
-	flag.StringVar(&o.profiles, "profiles", "", "write a processor profile of every run to this directory")
 	flag.Float64Var(&o.batch, "batch", 1, "internal: writes in one transaction of the bare driver")
 	os.Exit(o.Main("persistence", o.do))
 }
@@ -89,23 +87,18 @@ func (o options) run(w workload, contender string) (got figures, err error) {
 		return nil, err
 	}
 	defer func() { err = errors.Join(err, db.Drop(ctx)) }()
-	stop, err := compare.Profile(o.profiles, w.id+"-"+w.on+"-"+contender)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, stop()) }()
 	return w.run(ctx, setting{contender: contender, db: db, batch: max(1, int(o.batch+0.5))})
 }
 
 // rows measures a workload. The bare driver gets the size of batches that the contender before it had.
 func (o options) rows(w workload) (rows []compare.Row, err error) {
 	var batch float64
-	samples, err := compare.InTurn(o.Runs, w.contenders, func(c string) (compare.Figures, error) {
-		if c == w.contenders[0] {
+	samples, err := compare.InTurn(o.Runs, contenders, func(c string) (compare.Figures, error) {
+		if c == contenders[0] {
 			batch = 1
 		}
 		got, err := compare.Run(nil, "-scale", fmt.Sprint(o.Scale), "-dir", o.dir, "-postgres", o.postgres,
-			"-profiles", o.profiles, "-one", w.id+","+w.on+","+c, "-batch", fmt.Sprint(batch))
+			"-one", w.id+","+w.on+","+c, "-batch", fmt.Sprint(batch))
 		batch = cmp.Or(got["batch"], batch)
 		return got, o.hideURL(err)
 	})

@@ -24,13 +24,13 @@ func TestEveryWorkloadRuns(t *testing.T) {
 			if w.on == database.Postgres {
 				o.postgres = pgtest.Database(t)
 			}
-			for _, c := range w.contenders {
+			for _, c := range contenders {
 				got, err := o.run(w, c)
 				require.NoError(t, err, c)
 				require.NotEmpty(t, got, c)
 				for name, v := range got {
 					require.Contains(t, figureOrder, name, "it wouldn't be printed")
-					require.False(t, math.IsNaN(v) || math.IsInf(v, 0), "%s, %s", c, name) // a heap may also shrink
+					require.False(t, math.IsNaN(v) || math.IsInf(v, 0), "%s, %s", c, name)
 				}
 			}
 		})
@@ -46,7 +46,7 @@ func TestWants(t *testing.T) {
 		}
 		return n
 	}
-	require.Equal(t, []int{7, 2, 3, 3}, []int{count(""), count("A"), count("sqlite"), count("R,M")})
+	require.Equal(t, []int{4, 2, 2, 4}, []int{count(""), count("A"), count("sqlite"), count("A,S")})
 }
 
 func TestRowsCompareWithTheBareDriverIfItHasTheFigure(t *testing.T) {

@@ -3,14 +3,11 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync/atomic"
 	"time"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/benchmarks/internal/database"
-	"github.com/troupe-go/troupe/persistence"
 )
 
 // Contenders.
@@ -19,6 +16,9 @@ const (
 	journal  = "journal"  // the journal without actors
 	bare     = "bare"     // the database driver on the journal's tables
 )
+
+// contenders are in the order of their runs: the bare driver takes over the journal's batches.
+var contenders = []string{entities, journal, bare}
 
 // figures are the results of one run of a workload, by name; "" is the main figure.
 type figures map[string]float64
@@ -32,9 +32,8 @@ type setting struct {
 // workload is one or more rows of the table.
 type workload struct {
 	id, on, what, unit string
-	higher             bool     // higher figures are better
-	target             float64  // for the ratio to the bare driver
-	contenders         []string // in the order of their runs: the bare driver takes over the journal's batches
+	higher             bool    // higher figures are better
+	target             float64 // for the ratio to the bare driver
 	run                func(ctx context.Context, s setting) (figures, error)
 }
 
@@ -69,21 +68,16 @@ func (s sizes) of(full int) int { return max(full/int(s), 10) }
 
 func workloads(scale int) []workload {
 	s := sizes(scale)
-	beside := []string{entities, journal, bare}
 	var all []workload
 	for _, on := range []string{database.SQLite, database.Postgres} {
 		all = append(all,
 			workload{id: "A", on: on, what: "appends of 1,000 entities", unit: "k/s", higher: true, target: 0.6,
-				contenders: beside, run: s.appends(1000, 200_000)},
+				run: s.appends(1000, 200_000)},
 			workload{id: "S", on: on, what: "appends of one entity, each", unit: "µs", target: 1.3,
-				contenders: beside, run: s.appends(1, 2000)},
-			workload{id: "R", on: on, what: "recovery of 100,000 events", unit: "k/s", higher: true, target: 0.5,
-				contenders: beside, run: s.recovery},
+				run: s.appends(1, 2000)},
 		)
 	}
-	return append(all, workload{
-		id: "M", on: database.None, what: "an idle entity", unit: "B", contenders: []string{entities, bare}, run: s.memory,
-	})
+	return all
 }
 
 // appends measures n appends, one event each, of so many ids at once.
@@ -159,95 +153,3 @@ func appendEach(ctx context.Context, set setting, ids, each int) (took time.Dura
 	})
 	return time.Since(begun), float64(ids*each) / float64(max(commits.Load(), 1)), err
 }
-
-// seeded opens a journal with events of one id.
-func seeded(ctx context.Context, db database.Database, events int) (database.Store, error) {
-	s, err := db.Open(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if err := errors.Join(seed(ctx, s, events), s.Close(), db.Analyze(ctx)); err != nil {
-		return nil, err
-	}
-	return db.Open(ctx)
-}
-
-// recovery measures how fast the events of one entity are read.
-func (s sizes) recovery(ctx context.Context, set setting) (got figures, err error) {
-	n := s.of(100_000)
-	store, err := seeded(ctx, set.db, n)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, store.Close()) }()
-	var took time.Duration
-	count := 0
-	switch set.contender {
-	case bare:
-		drivers, err := openBare(ctx, set.db)
-		if err != nil {
-			return nil, err
-		}
-		begun := time.Now()
-		count, err = drivers[0].scan(ctx, idOf(0))
-		took = time.Since(begun)
-		for _, d := range drivers {
-			err = errors.Join(err, d.close(ctx))
-		}
-		if err != nil {
-			return nil, err
-		}
-	case journal:
-		begun := time.Now()
-		for _, err := range store.Replay(ctx, idOf(0), 1, persistence.SeqMax) {
-			if err != nil {
-				return nil, err
-			}
-			count++
-		}
-		took = time.Since(begun)
-	default:
-		begun := time.Now()
-		all, err := start(store, 1)
-		if err != nil {
-			return nil, err
-		}
-		defer func() { _ = all.stop() }()
-		if err := all.recovered(ctx, n); err != nil {
-			return nil, err
-		}
-		count, took = n, time.Since(begun)
-	}
-	if count != n {
-		return nil, fmt.Errorf("%d events read, want %d", count, n)
-	}
-	return figures{"": float64(n) / took.Seconds() / 1000}, nil
-}
-
-// memory measures idle entities, and as their base idle actors.
-func (s sizes) memory(ctx context.Context, set setting) (figures, error) {
-	n := s.of(100_000)
-	before, running := heapAndStacks(), 0
-	if set.contender == entities {
-		running = n
-	}
-	all, err := start(nowhere{}, running)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = all.stop() }()
-	for range n - running {
-		if _, err := actor.SpawnTyped(all.sys, "", func() actor.Receiver[any] { return &idle{} }); err != nil {
-			return nil, err
-		}
-	}
-	if err := all.recovered(ctx, 0); err != nil {
-		return nil, err
-	}
-	return figures{"": float64(heapAndStacks()-before) / float64(n)}, nil
-}
-
-// idle is an actor that does nothing.
-type idle struct{}
-
-func (*idle) Receive(*actor.Context, any) {}

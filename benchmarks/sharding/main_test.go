@@ -10,17 +10,14 @@ import (
 // process: the figures mean nothing.
 func TestWorkloads(t *testing.T) {
 	for _, w := range workloads(5000) {
-		if w.id[0] == 'K' {
-			continue // it kills a process
-		}
-		for _, c := range w.contenders {
+		for _, c := range []string{actors, entities} {
 			t.Run(w.id+", "+c, func(t *testing.T) {
 				t.Parallel()
 				set := setting{contender: c}
 				for range w.hosts {
-					n, err := startHost(set.hosts)
+					addr, err := startHost()
 					require.NoError(t, err)
-					set.hosts = append(set.hosts, n.cluster.Self().Addr)
+					set.hosts = append(set.hosts, addr)
 				}
 				got, err := w.run(set)
 				require.NoError(t, err)
@@ -31,13 +28,4 @@ func TestWorkloads(t *testing.T) {
 			})
 		}
 	}
-}
-
-func TestChosen(t *testing.T) {
-	some, err := chosen(workloads(1), "S,A1")
-	require.NoError(t, err)
-	require.Len(t, some, 2)
-	require.Equal(t, "A1", some[1].id)
-	_, err = chosen(workloads(1), "A1,A77")
-	require.ErrorContains(t, err, `no workload "A77"`)
 }

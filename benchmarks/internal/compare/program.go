@@ -5,9 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
-	"runtime"
-	"runtime/pprof"
 	"strings"
 )
 
@@ -55,16 +52,6 @@ func Measure[W, R any](all []W, id func(W) string, measure func(W) ([]R, error))
 	return rows, nil
 }
 
-// Processors returns the environment of a child process. Two processes that stand for two machines
-// get half of the processors each.
-func Processors(half bool) []string {
-	n := runtime.GOMAXPROCS(0)
-	if half {
-		n = max(n/2, 1)
-	}
-	return []string{fmt.Sprintf("GOMAXPROCS=%d", n)}
-}
-
 // RunWithHosts is [Run] for a process that joins a cluster of hosts. All processes get args, and with
 // -to the addresses of the hosts before them. The hosts also get -serve.
 func RunWithHosts(hosts int, env []string, args ...string) (Figures, error) {
@@ -83,16 +70,4 @@ func RunWithHosts(hosts int, env []string, args ...string) (Figures, error) {
 // Addrs returns the addresses in the value of -to.
 func Addrs(to string) []string {
 	return strings.FieldsFunc(to, func(r rune) bool { return r == ',' })
-}
-
-// Profile starts a CPU profile in dir, unless dir is empty.
-func Profile(dir, name string) (stop func() error, err error) {
-	if dir == "" {
-		return func() error { return nil }, nil
-	}
-	file, err := os.Create(filepath.Join(dir, name+".pprof"))
-	if err != nil {
-		return nil, err
-	}
-	return func() error { pprof.StopCPUProfile(); return file.Close() }, pprof.StartCPUProfile(file)
 }

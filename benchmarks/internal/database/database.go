@@ -22,7 +22,6 @@ import (
 const (
 	SQLite   = "sqlite"
 	Postgres = "postgres"
-	None     = "memory"
 )
 
 // Store is what both journals have in common.
@@ -34,7 +33,7 @@ type Store interface {
 
 // Database is a new, empty database for one run.
 type Database struct {
-	On     string // SQLite, Postgres or None
+	On     string // SQLite or Postgres
 	path   string // of the SQLite file
 	server string // URL of the PostgreSQL server
 	name   string // of the PostgreSQL database
@@ -44,26 +43,10 @@ type Database struct {
 func New(ctx context.Context, on, dir, server string) (Database, error) {
 	db := Database{On: on, server: server, name: "run_" + strings.ToLower(rand.Text())}
 	db.path = filepath.Join(dir, db.name)
-	switch on {
-	case SQLite:
-		return db, os.Mkdir(db.path, 0o700)
-	case Postgres:
-		return db, db.administer(ctx, "CREATE DATABASE "+db.name)
+	if on == Postgres {
+		return db, execute(ctx, server, "CREATE DATABASE "+db.name)
 	}
-	return db, nil
-}
-
-// Analyze tells PostgreSQL how large its tables are. Otherwise it finds out within a minute.
-func (db Database) Analyze(ctx context.Context) error {
-	if db.On != Postgres {
-		return nil
-	}
-	return execute(ctx, db.URL(), "ANALYZE")
-}
-
-// administer runs a statement outside the database.
-func (db Database) administer(ctx context.Context, statement string) error {
-	return execute(ctx, db.server, statement)
+	return db, os.Mkdir(db.path, 0o700)
 }
 
 func execute(ctx context.Context, url, statement string) error {
@@ -78,7 +61,7 @@ func execute(ctx context.Context, url, statement string) error {
 // Drop removes the database.
 func (db Database) Drop(ctx context.Context) error {
 	if db.On == Postgres {
-		return db.administer(ctx, "DROP DATABASE "+db.name+" WITH (FORCE)")
+		return execute(ctx, db.server, "DROP DATABASE "+db.name+" WITH (FORCE)")
 	}
 	return os.RemoveAll(db.path)
 }
@@ -86,7 +69,7 @@ func (db Database) Drop(ctx context.Context) error {
 // URL returns the URL of a database on PostgreSQL.
 func (db Database) URL() string {
 	u, err := url.Parse(db.server)
-	if err != nil { // administer has used it
+	if err != nil { // New has used it
 		panic(err)
 	}
 	u.Path = "/" + db.name

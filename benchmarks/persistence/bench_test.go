@@ -1,0 +1,69 @@
+package main
+
+import (
+	"context"
+	"iter"
+	"runtime"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/benchmarks/internal/database"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// BenchmarkRecovery lets one entity recover 100,000 events.
+func BenchmarkRecovery(b *testing.B) {
+	const events, batch = 100_000, 5000
+	for _, on := range []string{database.SQLite, database.Postgres} {
+		b.Run(on, func(b *testing.B) {
+			var server string
+			if on == database.Postgres {
+				server = pgtest.Database(b)
+			}
+			db, err := database.New(b.Context(), on, b.TempDir(), server)
+			require.NoError(b, err)
+			store, err := db.Open(b.Context())
+			require.NoError(b, err)
+			defer func() { require.NoError(b, store.Close()) }()
+			for from := 1; from <= events; from += batch {
+				require.NoError(b, store.Append(b.Context(), idOf(0), epoch, stored(from, from+batch-1)))
+			}
+			for b.Loop() {
+				all, err := start(store, 1)
+				require.NoError(b, err)
+				require.NoError(b, all.recovered(b.Context(), events))
+				require.NoError(b, all.stop())
+			}
+		})
+	}
+}
+
+// BenchmarkIdle reports the heap and stack of an idle entity.
+func BenchmarkIdle(b *testing.B) {
+	before := heapAndStacks()
+	all, err := start(nowhere{}, b.N)
+	require.NoError(b, err)
+	require.NoError(b, all.recovered(b.Context(), 0))
+	b.ReportMetric((heapAndStacks()-before)/float64(b.N), "B/entity")
+	require.NoError(b, all.stop())
+}
+
+// nowhere is a journal that keeps nothing, so that only entities take memory.
+type nowhere struct{ persistence.Journal }
+
+func (nowhere) Claim(context.Context, string, actor.Epoch) (uint64, error) { return 0, nil }
+
+func (nowhere) Replay(context.Context, string, uint64, uint64) iter.Seq2[persistence.Event, error] {
+	return func(func(persistence.Event, error) bool) {}
+}
+
+func heapAndStacks() float64 {
+	runtime.GC()
+	runtime.GC() // the first collection keeps the contents of each sync.Pool
+	var m runtime.MemStats
+	runtime.ReadMemStats(&m)
+	return float64(m.HeapInuse + m.StackInuse)
+}
