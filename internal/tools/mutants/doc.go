@@ -12,9 +12,8 @@
 // file, the list is wrong and the run fails. The flag -fit checks only the texts, and
 // builds nothing.
 //
-// The test that caught a mutant is recorded in caught.txt, and runs first the next time. A
-// check that has caught something also runs on the unchanged code: if it fails there too, it
-// has caught nothing.
+// A check that has caught something also runs on the unchanged code: if it fails there too,
+// it has caught nothing.
 //
 // The lists are in files named after what they break: membership.go, heartbeat.go,
 // downing.go, lease.go, singleton.go, sharding.go, persistence.go, postgres.go, overload.go,

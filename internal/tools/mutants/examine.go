@@ -21,7 +21,6 @@ type verdict struct {
 	caught bool
 	by     check  // the check that caught it
 	how    string // the test that failed, or what else happened
-	test   string // the test that failed, if it is known
 	took   time.Duration
 	err    error // the mutant can't be planted, or doesn't compile
 }
@@ -37,7 +36,6 @@ const memoryMax = 12 << 20
 type lab struct {
 	root    string
 	scratch string // overlays, one for each mutant
-	record  *record
 
 	mu     sync.Mutex
 	proven map[check]func() error // the checks that have run on the unchanged code
@@ -62,14 +60,10 @@ func (l *lab) sound(ctx context.Context, c check) error {
 	return f()
 }
 
-// examine plants a mutant and runs its checks until one catches it. It begins with the
-// test that caught it last time.
+// examine plants a mutant and runs its checks until one catches it.
 func (l *lab) examine(ctx context.Context, m mutant) verdict {
 	start := time.Now()
 	v := l.search(ctx, m)
-	if v.caught && v.err == nil {
-		v.err = l.record.note(m, killer{v.by.pkg(), v.test})
-	}
 	if v.err != nil {
 		v.err = fmt.Errorf("mutant %s: %w", m.name, v.err)
 	}
@@ -81,12 +75,6 @@ func (l *lab) search(ctx context.Context, m mutant) verdict {
 	overlay, err := l.overlay(m)
 	if err != nil {
 		return verdict{err: err}
-	}
-	if whole, part, ok := l.record.hint(m); ok {
-		if v := l.run(ctx, part, overlay); v.caught {
-			v.by, v.err = whole, l.sound(ctx, whole)
-			return v
-		}
 	}
 	for _, c := range m.checks {
 		v := l.run(ctx, c, overlay)
@@ -145,8 +133,7 @@ func (l *lab) run(ctx context.Context, c check, overlay string) verdict {
 	case bytes.Contains(out, []byte("[no tests to run]")) || !bytes.Contains(out, []byte("FAIL")):
 		v.err = fmt.Errorf("%v didn't run: %w\n%s", c, err, head(out))
 	default:
-		v.caught, v.test = true, culprit(out)
-		v.how = cmp.Or(cause(out), v.test, "failed")
+		v.caught, v.how = true, cmp.Or(cause(out), culprit(out), "failed")
 	}
 	if err == nil && bytes.Contains(out, []byte("[no tests to run]")) {
 		v.err = fmt.Errorf("%v runs no test", c)

@@ -11,10 +11,8 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"sync"
-	"time"
 )
 
 func main() {
@@ -32,8 +30,6 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	jobs := flags.Int("jobs", 2, "how many are examined at a time")
 	least := flags.Float64("least", 95, "per cent of the mutants that must be caught")
 	cheapest := flags.Int("cheapest", 0, "run only so many checks of each mutant, the cheapest; 0: all")
-	patience := flags.Int("patience", 1, "on a busy machine: how many times as long as usual a check may take")
-	list := flags.Bool("list", false, "say what there is, and plant nothing")
 	fit := flags.Bool("fit", false, "only check that each mutant still fits the code")
 	if err := flags.Parse(args); err != nil {
 		return err
@@ -46,17 +42,10 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	if len(mutants) == 0 {
 		return fmt.Errorf("no mutant matches %q", *pattern)
 	}
-	if *list {
-		for _, m := range mutants {
-			fmt.Fprintf(out, "%-58s %s\n", m.name, m.breaks)
+	if *cheapest > 0 {
+		for i, m := range mutants {
+			mutants[i].checks = m.checks[:min(*cheapest, len(m.checks))]
 		}
-		return nil
-	}
-	for i, m := range mutants {
-		if *cheapest > 0 {
-			m.checks = m.checks[:min(*cheapest, len(m.checks))]
-		}
-		mutants[i].checks = patient(m.checks, *patience)
 	}
 	root, err := rootOf(ctx)
 	if err != nil {
@@ -70,11 +59,7 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	defer os.RemoveAll(scratch)
-	known, err := readRecord(root)
-	if err != nil {
-		return err
-	}
-	l := &lab{root: root, scratch: scratch, record: known, proven: map[check]func() error{}}
+	l := &lab{root: root, scratch: scratch, proven: map[check]func() error{}}
 	r := &report{out: out, verdicts: make([]verdict, len(mutants)), mutants: mutants}
 	each(len(mutants), *jobs, func(i int) {
 		if v := l.examine(ctx, mutants[i]); ctx.Err() == nil {
@@ -97,15 +82,6 @@ func checkFit(root string, mutants []mutant, out io.Writer) error {
 	}
 	fmt.Fprintf(out, "%d of %d mutants fit the code\n", len(mutants)-len(errs), len(mutants))
 	return errors.Join(errs...)
-}
-
-// patient returns the checks with limits that are so many times as long.
-func patient(checks []check, times int) []check {
-	out := slices.Clone(checks)
-	for i := range out {
-		out[i].limit *= time.Duration(times)
-	}
-	return out
 }
 
 // rootOf returns the root of the repository, from any folder in it.

@@ -21,9 +21,6 @@ type mutant struct {
 	new    string // replaces old
 	breaks string // what it breaks, in a sentence
 	checks []check
-
-	// equivalent, if not empty, says why no test can tell the mutant from the code.
-	equivalent string
 }
 
 // check is a run of go test that should catch something. Its time limit starts with the
@@ -44,22 +41,6 @@ func (c check) pkg() string {
 		}
 	}
 	return ""
-}
-
-// picks returns the pattern of the tests that the check runs; empty: all.
-func (c check) picks() string {
-	_, after, _ := strings.Cut(c.args, "-run ")
-	pattern, _, _ := strings.Cut(after, " ")
-	return pattern
-}
-
-// only returns the part of the check that runs one test.
-func (c check) only(test string) check {
-	pattern := "-run ^" + test + "$"
-	if was := c.picks(); was != "" {
-		return check{strings.Replace(c.args, "-run "+was, pattern, 1), c.limit}
-	}
-	return check{c.args + " " + pattern, c.limit}
 }
 
 // area is the mutants of one protocol, and the checks for mutants that don't name any.

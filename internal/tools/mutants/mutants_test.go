@@ -15,8 +15,6 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-const root = "../../.."
-
 func TestEveryMutantSaysWhatItBreaksAndWhoShouldCatchIt(t *testing.T) {
 	seen := map[string]bool{}
 	named := regexp.MustCompile(`^[a-z]+/[a-z0-9]+(-[a-z0-9]+)+$`)
@@ -62,16 +60,12 @@ func guarded(t *testing.T) *lab {
 	} {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	require.NoError(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(recordFile)), 0o700))
-	known, err := readRecord(dir)
-	require.NoError(t, err)
-	return &lab{root: dir, scratch: t.TempDir(), record: known, proven: map[check]func() error{}}
+	return &lab{root: dir, scratch: t.TempDir(), proven: map[check]func() error{}}
 }
 
 func TestMutantsAreExamined(t *testing.T) {
 	l := guarded(t)
 	tests := check{"./.", time.Minute}
-	l.record.order = []mutant{{name: "guard/a-mistake"}}
 	examine := func(old, replacement string) verdict {
 		return l.examine(t.Context(), mutant{name: "guard/a-mistake", file: "guard.go", old: old, new: replacement, checks: []check{tests}})
 	}
@@ -79,13 +73,6 @@ func TestMutantsAreExamined(t *testing.T) {
 	require.NoError(t, caught.err)
 	require.True(t, caught.caught)
 	require.Equal(t, "TestLeast", caught.how)
-	again, err := readRecord(l.root)
-	require.NoError(t, err)
-	whole, part, ok := again.hint(mutant{name: "guard/a-mistake", checks: []check{tests}})
-	require.True(t, ok, "the next run knows which test caught it")
-	require.Equal(t, tests, whole)
-	require.Equal(t, "./. -run ^TestLeast$", part.args)
-	require.True(t, examine("n >= 3", "n > 3").caught, "and runs only that one")
 	survivor := examine("n <= 5", "n < 5")
 	require.NoError(t, survivor.err)
 	require.False(t, survivor.caught)
@@ -126,18 +113,6 @@ func TestAFailureWithoutAMutantCatchesNothing(t *testing.T) {
 	require.ErrorContains(t, l.examine(t.Context(), m).err, "fails without any mutant, in TestLeast")
 }
 
-func TestARecordNamesTheTestThatCatchesAMutant(t *testing.T) {
-	known, err := readRecord(root)
-	require.NoError(t, err)
-	named := map[string]bool{}
-	for _, m := range known.order {
-		named[m.name] = true
-	}
-	for name := range known.by {
-		require.True(t, named[name], "%s names %s, which isn't in the list: take the line out", recordFile, name)
-	}
-}
-
 func TestWhatEndedATestIsNamed(t *testing.T) {
 	for _, c := range []struct{ title, out, test, cause string }{
 		{"a test", "=== RUN\n--- FAIL: TestA (0.1s)\n    --- FAIL: TestA/b\nFAIL\n", "TestA", ""},
@@ -156,10 +131,7 @@ func TestWhatEndedATestIsNamed(t *testing.T) {
 
 func TestTheTable(t *testing.T) {
 	tests := check{"./guard", time.Minute}
-	mutants := []mutant{
-		{name: "guard/caught", breaks: "one"}, {name: "guard/survived", breaks: "two"},
-		{name: "guard/the-same", breaks: "three", equivalent: "nobody can tell"},
-	}
+	mutants := []mutant{{name: "guard/caught", breaks: "one"}, {name: "guard/survived", breaks: "two"}}
 	caught := verdict{caught: true, by: tests, how: "TestLeast", took: 2 * time.Second}
 	end := func(least float64, verdicts ...verdict) (string, error) {
 		var out bytes.Buffer
@@ -172,24 +144,18 @@ func TestTheTable(t *testing.T) {
 		return out.String(), err
 	}
 
-	out, err := end(50, caught, verdict{}, verdict{})
+	out, err := end(50, caught, verdict{})
 	require.NoError(t, err)
 	require.Contains(t, out, "TestLeast of guard")
 	require.Contains(t, out, "SURVIVED  two")
-	require.Contains(t, out, "equivalent: nobody can tell")
-	require.Contains(t, out, "3 mutants: 1 caught, 1 survived (50.0 % caught), 1 equivalent, 0 errors")
+	require.Contains(t, out, "2 mutants: 1 caught, 1 survived (50.0 % caught), 0 errors")
 
-	_, err = end(95, caught, verdict{}, verdict{})
+	_, err = end(95, caught, verdict{})
 	require.ErrorContains(t, err, "50.0 % of the mutants were caught, want 95 %")
-	_, err = end(95, caught, caught, caught)
-	require.ErrorContains(t, err, "guard/the-same is said to be equivalent and was caught")
-	_, err = end(95, caught, caught, verdict{err: os.ErrNotExist})
+	_, err = end(95, caught, verdict{err: os.ErrNotExist})
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
 func TestNothingMatches(t *testing.T) {
 	require.ErrorContains(t, run(t.Context(), []string{"-run", "gizmo"}, &bytes.Buffer{}), `no mutant matches "gizmo"`)
-	var out bytes.Buffer
-	require.NoError(t, run(t.Context(), []string{"-list", "-run", "^lease/"}, &out))
-	require.Equal(t, len(lease.mutants), strings.Count(out.String(), "\n"))
 }

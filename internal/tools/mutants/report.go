@@ -32,12 +32,8 @@ func (r *report) row(i int) string {
 	switch {
 	case v.err != nil:
 		what = "ERROR     " + v.err.Error()
-	case v.caught && m.equivalent != "":
-		what = "CAUGHT, though said to be equivalent, by " + v.how + " of " + v.by.pkg()
 	case v.caught:
 		what = "caught    " + v.how + " of " + v.by.pkg()
-	case m.equivalent != "":
-		what = "equivalent: " + m.equivalent
 	}
 	return fmt.Sprintf("%-58s %4.0f s  %s", m.name, v.took.Seconds(), what)
 }
@@ -47,30 +43,19 @@ func (r *report) row(i int) string {
 func (r *report) end(least float64) error {
 	fmt.Fprintln(r.out)
 	var errs []error
-	caught, counted, equivalent := 0, 0, 0
-	for i, m := range r.mutants {
+	caught := 0
+	for i, v := range r.verdicts {
 		fmt.Fprintln(r.out, r.row(i))
-		v := r.verdicts[i]
-		switch {
-		case v.err != nil:
+		if v.err != nil {
 			errs = append(errs, v.err)
-		case m.equivalent != "" && v.caught:
-			errs = append(errs, fmt.Errorf("mutant %s is said to be equivalent and was caught by %s: take the reason out of the list", m.name, v.how))
-		case m.equivalent != "":
-			equivalent++
-		case v.caught:
+		} else if v.caught {
 			caught++
-			counted++
-		default:
-			counted++
 		}
 	}
-	share := 100.0
-	if counted > 0 {
-		share = 100 * float64(caught) / float64(counted)
-	}
-	fmt.Fprintf(r.out, "\n%d mutants: %d caught, %d survived (%.1f %% caught), %d equivalent, %d errors of the list\n",
-		len(r.mutants), caught, counted-caught, share, equivalent, len(errs))
+	counted := len(r.mutants) - len(errs)
+	share := 100 * float64(caught) / float64(max(counted, 1))
+	fmt.Fprintf(r.out, "\n%d mutants: %d caught, %d survived (%.1f %% caught), %d errors of the list\n",
+		len(r.mutants), caught, counted-caught, share, len(errs))
 	if share < least {
 		errs = append(errs, fmt.Errorf("%.1f %% of the mutants were caught, want %g %%: write the test that is missing", share, least))
 	}
