@@ -84,28 +84,25 @@ func (f baseline) oneWay(senders, pairs, n int) time.Duration {
 	return time.Since(begun)
 }
 
-func (f baseline) pingPong(pairs, n int) time.Duration {
+func (f baseline) pingPong(n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
-	for range pairs {
-		a, b := f.box(1), f.box(1)
-		done.Go(func() {
-			for range n {
-				a.send(b.recv())
-			}
-		})
-		done.Go(func() {
-			for i := range n {
-				b.send(tick{i})
-				a.recv()
-			}
-		})
-	}
+	a, b := f.box(1), f.box(1)
+	done.Go(func() {
+		for range n {
+			a.send(b.recv())
+		}
+	})
+	done.Go(func() {
+		for i := range n {
+			b.send(tick{i})
+			a.recv()
+		}
+	})
 	done.Wait()
 	return time.Since(begun)
 }
 
-// request is a question with the channel for its answer.
 type request struct {
 	n     int
 	reply chan answer
@@ -140,22 +137,17 @@ func (f baseline) ask(s style, askers, n int) time.Duration {
 	})
 }
 
-func (f baseline) spawn(n int) (spawn time.Duration, bytes float64, stop time.Duration) {
+func (f baseline) idleBytes(n int) float64 {
 	boxes := make([]box, n)
 	before := heapAndStacks()
-	var done sync.WaitGroup
-	begun := time.Now()
 	for i := range boxes {
 		b := f.box(1)
 		boxes[i] = b
-		done.Go(func() { b.recv() })
+		go func() { b.recv() }()
 	}
-	spawn = time.Since(begun)
-	bytes = float64(heapAndStacks()-before) / float64(n)
-	begun = time.Now()
+	grown := heapAndStacks() - before
 	for _, b := range boxes {
 		b.send(nil)
 	}
-	done.Wait()
-	return spawn, bytes, time.Since(begun)
+	return float64(grown) / float64(n)
 }

@@ -14,12 +14,9 @@ func TestEveryWorkloadRuns(t *testing.T) {
 	for _, w := range workloads(5000) {
 		t.Run(w.id, func(t *testing.T) {
 			for _, c := range w.contenders {
-				f := w.run(c)
-				require.NotEmpty(t, f, c)
-				for name, v := range f {
-					require.Contains(t, figureOrder, name, "would not be printed")
-					require.GreaterOrEqual(t, v, 0.0, "%s, %s", c, name)
-				}
+				figure, ok := w.run(c)[""]
+				require.True(t, ok, c)
+				require.GreaterOrEqual(t, figure, 0.0, c)
 			}
 		})
 	}
@@ -39,9 +36,9 @@ func TestWorkloadsHaveNames(t *testing.T) {
 func TestRowsCompareWithTheBetterBaseline(t *testing.T) {
 	samples := map[string][]float64{channels: {200}, queue: {400}, product: {100}}
 	w := workload{contenders: []string{channels, queue, product}}
-	require.Equal(t, 0.5, w.rows("", samples)[0].Ratio(), "lower is better")
+	require.Equal(t, 0.5, w.rows(samples)[0].Ratio(), "lower is better")
 	w.higher = true
-	require.Equal(t, 0.25, w.rows("", samples)[0].Ratio(), "higher is better")
+	require.Equal(t, 0.25, w.rows(samples)[0].Ratio(), "higher is better")
 }
 
 func TestOnlyOrdinaryCodeMakesContexts(t *testing.T) {

@@ -40,30 +40,16 @@ func (o *options) do() error {
 	return compare.Table(os.Stdout, rows)
 }
 
-// figureOrder is the order of the figures of a workload.
-var figureOrder = []string{"", "bytes", "stop"}
-
-func (o *options) measure(w workload) (rows []compare.Row, err error) {
+func (o *options) measure(w workload) ([]compare.Row, error) {
 	samples, err := compare.InTurn(o.Runs, w.contenders, func(c string) (figures, error) {
 		return compare.Run(nil, "-scale", fmt.Sprint(o.Scale), "-one", w.id+","+c)
 	})
-	for _, figure := range figureOrder {
-		if samples[figure] != nil {
-			rows = append(rows, w.rows(figure, samples[figure])...)
-		}
-	}
-	return rows, err
+	return w.rows(samples[""]), err
 }
 
 // rows compares the product with the better baseline and with the other runtimes.
-func (w workload) rows(figure string, samples map[string][]float64) (rows []compare.Row) {
+func (w workload) rows(samples map[string][]float64) (rows []compare.Row) {
 	r := compare.Row{ID: w.id, What: w.what, Unit: w.unit, Higher: w.higher, Target: w.target, Samples: samples}
-	switch figure {
-	case "bytes":
-		r.ID, r.What, r.Unit, r.Target = "L6 bytes", "heap and stack of an idle actor", "B", 0
-	case "stop":
-		r.ID, r.What, r.Target = "L6 stop", "stop all", 0
-	}
 	ofChannels, _ := compare.Median(samples[channels])
 	ofQueue, _ := compare.Median(samples[queue])
 	better := channels

@@ -4,6 +4,7 @@ package main
 
 import (
 	"log/slog"
+	"runtime"
 	"sync"
 	"time"
 
@@ -54,21 +55,19 @@ func (p protoSystem) oneWay(senders, pairs, n int) time.Duration {
 	return time.Since(begun)
 }
 
-func (p protoSystem) pingPong(pairs, n int) time.Duration {
+func (p protoSystem) pingPong(n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
-	for range pairs {
-		done.Add(1)
-		pong := p.onTick(func(ctx proto.Context) { ctx.Respond(ctx.Message()) })
-		left := n
-		p.root.Send(p.onTick(func(ctx proto.Context) {
-			if left--; left < 0 {
-				done.Done()
-				return
-			}
-			ctx.Request(pong, tick{left})
-		}), tick{})
-	}
+	done.Add(1)
+	pong := p.onTick(func(ctx proto.Context) { ctx.Respond(ctx.Message()) })
+	left := n
+	p.root.Send(p.onTick(func(ctx proto.Context) {
+		if left--; left < 0 {
+			done.Done()
+			return
+		}
+		ctx.Request(pong, tick{left})
+	}), tick{})
 	done.Wait()
 	return time.Since(begun)
 }
@@ -87,31 +86,19 @@ func (p protoSystem) ask(_ style, askers, n int) time.Duration {
 	})
 }
 
-func (p protoSystem) spawn(n int) (spawn time.Duration, bytes float64, stop time.Duration) {
-	var started, stopped sync.WaitGroup
+func (p protoSystem) idleBytes(n int) float64 {
+	var started sync.WaitGroup
 	started.Add(n)
-	stopped.Add(n)
 	idle := proto.PropsFromFunc(func(ctx proto.Context) {
-		switch ctx.Message().(type) {
-		case *proto.Started:
+		if _, ok := ctx.Message().(*proto.Started); ok {
 			started.Done()
-		case *proto.Stopped:
-			stopped.Done()
 		}
 	})
-	all := make([]*proto.PID, n)
 	before := heapAndStacks()
-	begun := time.Now()
-	for i := range all {
-		all[i] = p.root.Spawn(idle)
+	for range n {
+		p.root.Spawn(idle)
 	}
-	spawn = time.Since(begun)
 	started.Wait()
-	bytes = float64(heapAndStacks()-before) / float64(n)
-	begun = time.Now()
-	for _, pid := range all {
-		p.root.Stop(pid)
-	}
-	stopped.Wait()
-	return spawn, bytes, time.Since(begun)
+	defer runtime.KeepAlive(p.root)
+	return float64(heapAndStacks()-before) / float64(n)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/troupe-go/troupe/actor"
 )
 
-// troupe runs the workloads with actors.
 type troupe struct{ sys *actor.System }
 
 func newTroupe() troupe {
@@ -64,21 +63,19 @@ func (p troupe) oneWay(senders, pairs, n int) time.Duration {
 
 func echo(ctx *actor.Context) { ctx.Reply(ctx.Message()) }
 
-func (p troupe) pingPong(pairs, n int) time.Duration {
+func (p troupe) pingPong(n int) time.Duration {
 	var done sync.WaitGroup
 	begun := time.Now()
-	for range pairs {
-		done.Add(1)
-		pong := p.spawnFunc(echo)
-		left := n
-		p.spawnFunc(func(ctx *actor.Context) {
-			if left--; left < 0 {
-				done.Done()
-				return
-			}
-			ctx.Tell(pong, tick{left})
-		}).Tell(tick{})
-	}
+	done.Add(1)
+	pong := p.spawnFunc(echo)
+	left := n
+	p.spawnFunc(func(ctx *actor.Context) {
+		if left--; left < 0 {
+			done.Done()
+			return
+		}
+		ctx.Tell(pong, tick{left})
+	}).Tell(tick{})
 	done.Wait()
 	return time.Since(begun)
 }
@@ -101,10 +98,9 @@ func (p troupe) ask(s style, askers, n int) time.Duration {
 	})
 }
 
-func (p troupe) spawn(n int) (spawn time.Duration, bytes float64, stop time.Duration) {
+func (p troupe) idleBytes(n int) float64 {
 	idle := func() actor.Actor { return actor.Func(func(*actor.Context) {}) }
 	before := heapAndStacks()
-	begun := time.Now()
 	ready := make(chan struct{})
 	p.spawnFunc(func(ctx *actor.Context) {
 		for range n {
@@ -116,14 +112,10 @@ func (p troupe) spawn(n int) (spawn time.Duration, bytes float64, stop time.Dura
 	}).Tell(nil)
 	<-ready
 	// The last actor answers only after all others have started.
-	spawn = time.Since(begun)
 	if _, err := actor.AskAs[int](context.Background(), p.spawnFunc(echo), any(1)); err != nil {
 		panic(err)
 	}
-	bytes = float64(heapAndStacks()-before) / float64(n)
-	begun = time.Now()
-	p.stop()
-	return spawn, bytes, time.Since(begun)
+	return float64(heapAndStacks()-before) / float64(n)
 }
 
 // heapAndStacks returns the bytes in use by live objects and stacks.

@@ -7,8 +7,6 @@ import (
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 )
 
-// figures are the results of one run of a workload: the main figure has the name "", the
-// others have names.
 type figures = compare.Figures
 
 // workload is one measurement, for several contenders that take turns.
@@ -38,12 +36,11 @@ func (w workload) family() string {
 // messaging has the workloads that the baselines, the product and other runtimes all implement.
 type messaging interface {
 	oneWay(senders, pairs, n int) time.Duration
-	pingPong(pairs, n int) time.Duration
+	pingPong(n int) time.Duration
 	ask(s style, askers, n int) time.Duration
-	spawn(n int) (spawn time.Duration, bytes float64, stop time.Duration)
+	idleBytes(n int) float64
 }
 
-// common completes a workload that all contenders implement.
 func common(w workload, run func(m messaging) figures) workload {
 	w.contenders = append([]string{channels, queue, product}, otherRuntimes()...)
 	w.run = func(contender string) figures {
@@ -89,18 +86,13 @@ func workloads(scale int) []workload {
 		oneWay("L1", "1 sender → 1 actor", 0.75, 1, 1, ten),
 		oneWay("L2", "8 senders → 1 actor", 0.75, 8, 1, million),
 		oneWay("L3", "8 pairs, one way", 0.9, 1, 8, million),
-		common(workload{id: "L3pp", what: "8 pairs, ping-pong", unit: "M/s", higher: true, target: 2},
-			func(m messaging) figures { return rate(16*(million/4), m.pingPong(8, million/4)) }),
 		common(workload{id: "L4", what: "ping-pong of one pair", unit: "ns", target: 0.4},
-			func(m messaging) figures { return each(million, m.pingPong(1, million)) }),
+			func(m messaging) figures { return each(million, m.pingPong(million)) }),
 		ask("L5", "ask with a timeout", 1.5, ordinary),
 		ask("L5 tuned", "the same, context.Background", 1.5, tuned),
 		common(workload{id: "L5c", what: "64 concurrent askers", unit: "M/s", higher: true, target: 0.65},
 			func(m messaging) figures { return rate(million, m.ask(ordinary, 64, million)) }),
-		common(workload{id: "L6 spawn", what: "start actors that stay", unit: "ns", target: 0.4},
-			func(m messaging) figures {
-				spawn, bytes, stop := m.spawn(million)
-				return figures{"": each(million, spawn)[""], "bytes": bytes, "stop": each(million, stop)[""]}
-			}),
+		common(workload{id: "L6", what: "heap and stack of an idle actor", unit: "B"},
+			func(m messaging) figures { return figures{"": m.idleBytes(million)} }),
 	}
 }

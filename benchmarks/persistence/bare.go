@@ -5,7 +5,6 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"sync"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
@@ -43,23 +42,6 @@ func openBare(ctx context.Context, db database.Database) (all []driver, err erro
 		all = append(all, &pgxDriver{conn: conn, number: i})
 	}
 	return all, nil
-}
-
-// inBatches inserts n events or a few more, batch of them in one transaction, with all
-// drivers at once.
-func inBatches(ctx context.Context, drivers []driver, n, batch int) error {
-	errs := make([]error, len(drivers))
-	share := batch * len(drivers)
-	var group sync.WaitGroup
-	for i, d := range drivers {
-		group.Go(func() {
-			for seq := 1; seq <= (n+share-1)/share && errs[i] == nil; seq++ {
-				errs[i] = d.insert(ctx, seq, batch)
-			}
-		})
-	}
-	group.Wait()
-	return errors.Join(errs...)
 }
 
 type sqliteDriver struct {

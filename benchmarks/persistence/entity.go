@@ -2,17 +2,16 @@ package main
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
-	"sync"
 	"time"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -33,7 +32,6 @@ type (
 		actor.Returns[int]
 		Number int
 	}
-	// show asks for the number of events.
 	show struct{ actor.Returns[int] }
 )
 
@@ -126,16 +124,6 @@ func (a *accounts) ask(ctx context.Context, i int, command any, want int) error 
 
 // recovered waits until every entity has answered that it has so many events.
 func (a *accounts) recovered(ctx context.Context, events int) error {
-	return together(len(a.refs), func(i int) error { return a.ask(ctx, i, show{}, events) })
-}
-
-// together calls f for 0 to n-1, all at the same time, and returns the first error.
-func together(n int, f func(i int) error) error {
-	errs := make([]error, n)
-	var group sync.WaitGroup
-	for i := range n {
-		group.Go(func() { errs[i] = f(i) })
-	}
-	group.Wait()
-	return cmp.Or(errs...)
+	_, err := compare.Each(len(a.refs), len(a.refs), func(i int) error { return a.ask(ctx, i, show{}, events) })
+	return err
 }

@@ -62,7 +62,6 @@ func (o *options) do() error {
 	return compare.Table(os.Stdout, rows)
 }
 
-// wants reports whether the workload is among those to run.
 func (o options) wants(w workload) bool {
 	return o.Only == "" || slices.ContainsFunc(strings.Split(o.Only, ","), func(name string) bool { return name == w.id || name == w.on })
 }

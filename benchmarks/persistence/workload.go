@@ -104,14 +104,20 @@ func (s sizes) appends(ids, full int) func(context.Context, setting) (figures, e
 	}
 }
 
+// appendBare inserts n events or a few more, a batch in each transaction.
 func appendBare(ctx context.Context, set setting, ids, n int) (took time.Duration, err error) {
 	drivers, err := openBare(ctx, set.db)
 	if err != nil {
 		return 0, err
 	}
-	begun := time.Now()
-	err = inBatches(ctx, drivers[:min(len(drivers), ids)], n, set.batch)
-	took = time.Since(begun)
+	writers := min(len(drivers), ids)
+	share := set.batch * writers
+	took, err = compare.Each(writers, writers, func(i int) (err error) {
+		for seq := 1; seq <= (n+share-1)/share && err == nil; seq++ {
+			err = drivers[i].insert(ctx, seq, set.batch)
+		}
+		return err
+	})
 	for _, d := range drivers {
 		err = errors.Join(err, d.close(ctx))
 	}
@@ -142,8 +148,7 @@ func appendEach(ctx context.Context, set setting, ids, each int) (took time.Dura
 	}
 	var commits atomic.Int64
 	defer store.Notify(func() { commits.Add(1) })()
-	begun := time.Now()
-	err = together(ids, func(i int) error {
+	took, err = compare.Each(ids, ids, func(i int) error {
 		for seq := 1; seq <= each; seq++ {
 			if err := one(i, seq); err != nil {
 				return err
@@ -151,5 +156,5 @@ func appendEach(ctx context.Context, set setting, ids, each int) (took time.Dura
 		}
 		return nil
 	})
-	return time.Since(begun), float64(ids*each) / float64(max(commits.Load(), 1)), err
+	return took, float64(ids*each) / float64(max(commits.Load(), 1)), err
 }

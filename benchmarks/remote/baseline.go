@@ -15,7 +15,6 @@ const (
 	frameAnswered = 'r' // the other end sends it back unchanged
 )
 
-// baseline is a bare TCP connection.
 type baseline struct {
 	conn net.Conn
 	in   *bufio.Reader
@@ -81,29 +80,16 @@ func frameOf(kind byte) []byte {
 	return b
 }
 
-func (f *baseline) oneWay(n, window int) (time.Duration, error) {
-	plain, last := frameOf(frameOneWay), frameOf(frameAnswered)
-	buf := make([]byte, len(last))
+func (f *baseline) oneWay(n int) (time.Duration, error) {
+	plain := frameOf(frameOneWay)
 	begun := time.Now()
-	for i := 1; i <= n; i++ {
-		answered := i == n || window > 0 && i%window == 0
-		b := plain
-		if answered {
-			b = last
-		}
-		if _, err := f.out.Write(b); err != nil {
+	for range n - 1 {
+		if _, err := f.out.Write(plain); err != nil {
 			return 0, err
 		}
-		if answered {
-			if err := f.out.Flush(); err != nil {
-				return 0, err
-			}
-			if _, err := f.read(buf); err != nil {
-				return 0, err
-			}
-		}
 	}
-	return time.Since(begun), nil
+	_, err := f.rounds(1, 1, false)
+	return time.Since(begun), err
 }
 
 func (f *baseline) rounds(n, atOnce int, _ bool) (time.Duration, error) {

@@ -60,17 +60,14 @@ func (p *protoEnd) ask() error {
 	return err
 }
 
-func (p *protoEnd) oneWay(n, window int) (time.Duration, error) {
+func (p *protoEnd) oneWay(n int) (time.Duration, error) {
 	begun := time.Now()
-	for i := 1; i <= n; i++ {
+	for range n {
 		p.root.Send(p.there, wrapperspb.String(text))
-		if p.notes++; i == n || window > 0 && i%window == 0 {
-			if err := p.ask(); err != nil {
-				return 0, err
-			}
-		}
 	}
-	return time.Since(begun), nil
+	p.notes += n
+	err := p.ask()
+	return time.Since(begun), err
 }
 
 func (p *protoEnd) rounds(n, atOnce int, askers bool) (time.Duration, error) {

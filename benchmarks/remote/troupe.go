@@ -28,8 +28,7 @@ type (
 		N int64
 	}
 	answer struct{ N int64 }
-	// begin tells the pinging actor to start.
-	begin struct{ actor.Returns[answer] }
+	begin  struct{ actor.Returns[answer] }
 )
 
 // newSystem starts a system with remoting. Compression is off, because the baseline doesn't compress.
@@ -67,7 +66,6 @@ func serveTroupe() (string, error) {
 	return rem.Addr(), err
 }
 
-// troupe is a system that talks to another one.
 type troupe struct {
 	sys   *actor.System
 	there actor.PID
@@ -106,17 +104,14 @@ func (t *troupe) confirm() error {
 	}
 }
 
-func (t *troupe) oneWay(n, window int) (time.Duration, error) {
+func (t *troupe) oneWay(n int) (time.Duration, error) {
 	begun := time.Now()
 	for i := 1; i <= n; i++ {
 		t.there.Tell(note{int64(i), text})
-		if t.notes++; i == n || window > 0 && i%window == 0 {
-			if err := t.confirm(); err != nil {
-				return 0, err
-			}
-		}
 	}
-	return time.Since(begun), nil
+	t.notes += n
+	err := t.confirm()
+	return time.Since(begun), err
 }
 
 func (t *troupe) rounds(n, atOnce int, askers bool) (time.Duration, error) {

@@ -27,9 +27,8 @@ type workload struct {
 
 // exchanger is one end of a connection to the other process.
 type exchanger interface {
-	// oneWay sends n messages, and returns the time until the last has arrived. window > 0
-	// limits the unanswered messages.
-	oneWay(n, window int) (time.Duration, error)
+	// oneWay sends n messages, and returns the time until the last has arrived.
+	oneWay(n int) (time.Duration, error)
 	// rounds asks n questions, atOnce at a time, each from a separate asker or all from one.
 	rounds(n, atOnce int, askers bool) (time.Duration, error)
 }
@@ -61,7 +60,7 @@ func (w workload) run(contender, addr string) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	if _, err := c.oneWay(warmUp, 100); err != nil {
+	if _, err := c.oneWay(warmUp); err != nil {
 		return 0, err
 	}
 	return w.measure(c)
@@ -75,7 +74,7 @@ func (s sizes) of(full int) int { return max(full/int(s), 200) }
 func (s sizes) oneWay(full int) func(exchanger) (float64, error) {
 	n := s.of(full)
 	return func(c exchanger) (float64, error) {
-		d, err := c.oneWay(n, 0)
+		d, err := c.oneWay(n)
 		return float64(n) / d.Seconds() / 1e6, err
 	}
 }

@@ -88,7 +88,6 @@ func (s setting) refs(n int) ([]actor.Ref[any], error) {
 	return refs, askAll(refs, 10_000, 64)
 }
 
-// askAll asks the refs one after another, n times in all.
 func askAll(refs []actor.Ref[any], n, askers int) error {
 	_, err := compare.Each(n, askers, func(i int) error { return ask(refs[i%len(refs)]) })
 	return err
