@@ -110,7 +110,6 @@ func killProcesses(t *testing.T, p places) {
 	for _, i := range killed {
 		f.start(t, i)
 	}
-	w.generator.Mark("restart")
 	joined := f.awaitUp(t, 0, f.listen...)
 	after := f.incarnations(t)
 	for _, i := range killed {
@@ -128,7 +127,6 @@ func (f *five) killEntities(t *testing.T, w *witness, node int, oldest bool) {
 	require.Equal(t, oldest, f.oldest(t) == lost, "the oldest entity node is %s", f.oldest(t))
 	homes, at := w.homes(), time.Now()
 	f.nodes[node].Kill()
-	w.generator.Mark("kill -9 " + f.nodes[node].Name())
 	took := w.awaitRecovery(t, at, lost, homes)
 	unaffected := w.requireUnaffected(t, at, lost, homes)
 	f.awaitStats(t)
@@ -139,7 +137,6 @@ func (f *five) killEntities(t *testing.T, w *witness, node int, oldest bool) {
 func (f *five) killEndpoint(t *testing.T, w *witness) {
 	at := time.Now()
 	f.nodes[4].Kill()
-	w.generator.Mark("kill -9 endpoint-2")
 	t.Logf("the last request that failed arrived %.1f s later", w.awaitRecovery(t, at, "", nil).Seconds())
 	for _, o := range w.since(at) {
 		if o.Err != "" {
@@ -198,7 +195,6 @@ func freezeProcess(t *testing.T, p places) {
 	homes := w.homes()
 
 	frozen := freezeWhileWriting(t, pid, p.data)
-	w.generator.Mark("SIGSTOP entity-2")
 	others := slices.Delete(slices.Clone(p.listen), 1, 2)
 	p.awaitUp(t, 0, others...)
 	downed := time.Since(frozen)

@@ -43,7 +43,6 @@ func (f *five) update(t *testing.T, w *witness, binary, version string) {
 	t.Helper()
 	f.binary = binary
 	for _, i := range []int{3, 4, 2, 1, 0} {
-		w.generator.Mark(f.nodes[i].Name() + " to " + version)
 		f.nodes[i].Signal(syscall.SIGTERM)
 		awaitExit(t, f.nodes[i], time.Minute, exitLeft)
 		f.start(t, i)

@@ -21,7 +21,6 @@ import (
 	"github.com/troupe-go/troupe/examples/artifactstate/internal/node"
 )
 
-// runAll runs the five processes until all have left.
 func runAll(o options, stdout, stderr io.Writer) int {
 	data, err := o.data, error(nil)
 	if !node.IsDatabase(data) {

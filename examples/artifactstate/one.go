@@ -105,10 +105,8 @@ func checkOne(o options) error {
 	if o.dashboard != "" {
 		errs = append(errs, launch.CheckListen(o.dashboard, "-dashboard"))
 	}
-	if o.role == roleEntity {
-		if !node.IsDatabase(o.data) {
-			errs = append(errs, launch.CheckFile(o.data, "-data"))
-		}
+	if o.role == roleEntity && !node.IsDatabase(o.data) {
+		errs = append(errs, launch.CheckFile(o.data, "-data"))
 	}
 	return errors.Join(errs...)
 }

@@ -16,10 +16,6 @@
 // Duties: the service must refuse a set that reaches it later than Config.LateWithin after
 // it was sent. Without such a limit, no checker could tell a delayed write from a wrong
 // answer.
-//
-// Tour: [New] makes a [Generator], [Generator.Run] runs it to the end, [Generator.Verify]
-// reads every pair back, and the [Result] can be written as text ([Result.WriteText]) or as
-// an HTML page ([Result.WriteHTML]).
 package loadgen
 
 // Reading order: config.go, model.go, operation.go, client.go, generator.go,

@@ -15,8 +15,7 @@ type Outcome struct {
 	// Route is the name of the route; "getAllStates (GET)" and "(POST)" differ.
 	Route string
 	// Set says that the request was a change.
-	Set bool
-	// User and Artifact identify the pair.
+	Set      bool
 	User     string
 	Artifact int64
 	// Intended is the time at which the request should have arrived, Sent the start of its
@@ -92,8 +91,6 @@ func (g *Generator) arrive(ctx context.Context, start time.Time) {
 	c := g.config
 	end := start.Add(c.Duration)
 	next := start
-	timer := time.NewTimer(0)
-	defer timer.Stop()
 	for {
 		users := g.usersAt(next.Sub(start))
 		g.users.Store(int64(users))
@@ -107,9 +104,8 @@ func (g *Generator) arrive(ctx context.Context, start time.Time) {
 			next = end
 		}
 		if wait := time.Until(next); wait > 0 {
-			timer.Reset(wait)
 			select {
-			case <-timer.C:
+			case <-time.After(wait):
 			case <-ctx.Done():
 				return
 			}
@@ -190,9 +186,6 @@ func (g *Generator) perform(ctx context.Context, p *pair, o *operation, intended
 	return out
 }
 
-// Mark records an event at the current time, for the report. It does nothing before Run.
-func (g *Generator) Mark(label string) { g.record.mark(label) }
-
 // Verification is the result of [Generator.Verify].
 type Verification struct {
 	// Pairs is how many pairs were read back.
@@ -247,16 +240,13 @@ func (g *Generator) Verify(ctx context.Context) (Verification, error) {
 
 // readBack reads one pair, and retries until there is an answer.
 func (g *Generator) readBack(ctx context.Context, p *pair) (Outcome, error) {
-	pause := time.NewTimer(0)
-	defer pause.Stop()
 	for {
 		out := g.perform(ctx, p, &operations[opVerify], time.Now())
 		if out.Err == "" {
 			return out, nil
 		}
-		pause.Reset(100 * time.Millisecond)
 		select {
-		case <-pause.C:
+		case <-time.After(100 * time.Millisecond):
 		case <-ctx.Done():
 			return out, fmt.Errorf("pair %s/%d could not be read back: %s: %w", p.user, p.artifact, out.Err, ctx.Err())
 		}

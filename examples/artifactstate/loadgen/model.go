@@ -54,7 +54,6 @@ const (
 	factCount
 )
 
-// pair is a pair of user and artifact, with its model and its waiting requests.
 type pair struct {
 	user     string
 	artifact int64

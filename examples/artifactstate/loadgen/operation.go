@@ -11,7 +11,6 @@ import (
 	"time"
 )
 
-// operation is one kind of request to the service.
 type operation struct {
 	// name is the route, and the method if the route has several.
 	name   string
@@ -41,7 +40,6 @@ var operations = [...]operation{
 	{name: "getAllStates (GET)", method: "GET", path: under + "getAllStates", weight: 10, reads: []int{factRead, factInFeed}},
 }
 
-// opVerify is the operation that reads a pair back.
 const opVerify = len(operations) - 1
 
 // draw picks a random operation by weight.

@@ -6,7 +6,6 @@ import (
 	"time"
 )
 
-// progressInterval is the time between two lines of progress.
 const progressInterval = 2 * time.Second
 
 // startProgress prints the progress of the run until stop is called.
@@ -17,11 +16,10 @@ func (g *Generator) startProgress(start time.Time) (stop func()) {
 	done := make(chan struct{})
 	var shown sync.WaitGroup
 	shown.Go(func() {
-		ticker := time.NewTicker(progressInterval)
-		defer ticker.Stop()
+		ticker := time.Tick(progressInterval)
 		for {
 			select {
-			case <-ticker.C:
+			case <-ticker:
 				fmt.Fprintln(g.config.Progress, g.progressLine(time.Since(start)))
 			case <-done:
 				return

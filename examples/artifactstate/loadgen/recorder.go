@@ -15,11 +15,9 @@ const (
 	// latencyMax is the largest latency that histograms distinguish, in microseconds.
 	latencyMax   = int64(5 * time.Minute / time.Microsecond)
 	intervalsMax = 600
-	// wrongMax limits the wrong answers that are kept as examples.
-	wrongMax = 50
+	wrongMax     = 50
 	// kindsMax limits the kinds of errors that are counted separately.
 	kindsMax = 50
-	marksMax = 100
 )
 
 // recorder collects outcomes. It is safe for concurrent use.
@@ -37,7 +35,6 @@ type recorder struct {
 	wrong     []string
 	wrongs    int64
 	retries   int64
-	marks     []Mark
 }
 
 // tally has the outcomes of one route or one interval.
@@ -104,14 +101,6 @@ func (r *recorder) notSent(a arrival) {
 	r.interval(a.intended).errors++
 }
 
-func (r *recorder) mark(label string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.start.IsZero() && len(r.marks) < marksMax {
-		r.marks = append(r.marks, Mark{At: time.Since(r.start), Label: label})
-	}
-}
-
 // countError counts an error. The caller must hold mu.
 func (r *recorder) countError(kind string) {
 	if _, ok := r.errors[kind]; !ok && len(r.errors) >= kindsMax {
@@ -146,13 +135,12 @@ func (r *recorder) now() (ok, failed, wrong int64, p99 time.Duration) {
 	return r.all.TotalCount(), r.failed.TotalCount(), r.wrongs, at(r.all, 99)
 }
 
-// result returns the result after the run.
 func (r *recorder) result(elapsed time.Duration) *Result {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	res := &Result{
 		Config: r.config, Elapsed: elapsed, Latency: latencyOf(r.all), Failures: latencyOf(r.failed),
-		WrongTotal: r.wrongs, Wrong: slices.Clone(r.wrong), Retries: r.retries, Marks: slices.Clone(r.marks), Interval: r.width,
+		WrongTotal: r.wrongs, Wrong: slices.Clone(r.wrong), Retries: r.retries, Interval: r.width,
 	}
 	if elapsed > 0 {
 		res.Throughput = float64(res.Latency.Count) / elapsed.Seconds()

@@ -19,12 +19,6 @@ func (r *Result) WriteHTML(w io.Writer) error {
 		l, at := p.Latency, time.Duration(i)*r.Interval
 		fmt.Fprintf(table, "%v\t%d\t%d\t%s\t%s\t%s\t%s\n", at, l.Count, p.Errors, short(l.P50), short(l.P95), short(l.P99), short(l.Max))
 	}
-	if len(r.Marks) > 0 {
-		fmt.Fprintln(table, "\ntime\tevent")
-	}
-	for _, m := range r.Marks {
-		fmt.Fprintf(table, "%v\t%s\n", m.At.Round(time.Millisecond), m.Label)
-	}
 	_ = table.Flush()
 	const page = "<!doctype html>\n<meta charset=\"utf-8\"/>\n<title>artifactstate under load</title>\n<pre>\n%s</pre>\n"
 	if _, err := fmt.Fprintf(w, page, html.EscapeString(text.String())); err != nil {

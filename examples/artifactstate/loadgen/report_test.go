@@ -26,10 +26,7 @@ func sample() *Result {
 		r.outcome(o)
 	}
 	r.retried("connection lost")
-	r.mark("kill -9 <entity-1>")
-	res := r.result(20 * time.Second)
-	res.Marks[0].At = 8 * time.Second
-	return res
+	return r.result(20 * time.Second)
 }
 
 func TestResultAddsUp(t *testing.T) {
@@ -63,7 +60,7 @@ func TestTextEndsWithTheVerdict(t *testing.T) {
 func TestThePageHasTheCourseOfTheRun(t *testing.T) {
 	var b strings.Builder
 	require.NoError(t, sample().WriteHTML(&b))
-	for _, want := range []string{`throughput +95.0/s`, `\n8s +50 +50 `, `\n8s +kill -9 &lt;entity-1&gt;`} {
+	for _, want := range []string{`throughput +95.0/s`, `\n8s +50 +50 `} {
 		require.Regexp(t, want, b.String())
 	}
 	require.NoError(t, newRecorder(Config{}.filled()).result(0).WriteHTML(&b), "a run without requests")

@@ -16,12 +16,9 @@ type Result struct {
 	Elapsed time.Duration
 	// Throughput is the number of answered requests per second of Elapsed.
 	Throughput float64
-	// Latency is the latency of the answered requests.
-	Latency Latency
-	// Failures is the latency of the requests that failed.
-	Failures Latency
-	// Routes has a result for each route.
-	Routes []RouteResult
+	Latency    Latency
+	Failures   Latency
+	Routes     []RouteResult
 	// Errors are the failures by kind, most frequent first. A kind that ends in "retried"
 	// counts failed attempts whose requests succeeded after a retry.
 	Errors []ErrorCount
@@ -38,13 +35,10 @@ type Result struct {
 	Interval time.Duration
 	// Series has latency and errors by the time of intended arrival.
 	Series []Point
-	// Marks are events during the run.
-	Marks []Mark
 }
 
 // Latency summarises a distribution.
 type Latency struct {
-	// Count is the number of values.
 	Count int64
 	// P50, P95, P99 and P999 are percentiles, Max is the largest value.
 	P50, P95, P99, P999, Max time.Duration
@@ -52,19 +46,14 @@ type Latency struct {
 
 // RouteResult is one route of a [Result].
 type RouteResult struct {
-	// Name is the route.
-	Name string
-	// Latency is the latency of its answered requests.
+	Name    string
 	Latency Latency
-	// Errors is the number of failed requests.
-	Errors int64
+	Errors  int64
 }
 
 // ErrorCount is one kind of error.
 type ErrorCount struct {
-	// Kind describes the error.
-	Kind string
-	// Count is how often it happened.
+	Kind  string
 	Count int64
 }
 
@@ -74,14 +63,6 @@ type Point struct {
 	Latency Latency
 	// Errors is the number of those that failed.
 	Errors int64
-}
-
-// Mark is an event during the run.
-type Mark struct {
-	// At is how long after the start it happened.
-	At time.Duration
-	// Label says what happened.
-	Label string
 }
 
 // Failed returns the number of requests that failed even after a retry.

@@ -14,9 +14,6 @@
 //
 // Duties: the clocks of the machines must agree to well within the ask timeout, because one
 // machine sets the deadline of a command and another one checks it.
-//
-// Tour: a [Pair] identifies an entity, a [Command] is a request to it, [Decide] turns a
-// command into events, and [State.Evolve] applies an event.
 package artifact
 
 // Reading order: pair.go, command.go, state.go, wire.go.

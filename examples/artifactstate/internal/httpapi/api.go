@@ -63,7 +63,6 @@ type Member struct {
 
 // Config configures an API. Only Entities is required.
 type Config struct {
-	// Entities gives access to the entities.
 	Entities Entities
 	// AskTimeout limits the wait for an entity. Default 3 s. With a higher value, requests
 	// survive longer moves of a shard but clients may wait longer.
@@ -71,7 +70,7 @@ type Config struct {
 	// InFlightMax limits the number of requests in progress. Default 8192. With a higher
 	// value, requests take more memory while entities don't answer; with a lower one, the
 	// API refuses them earlier, with 503.
-	InFlightMax int
+	InFlightMax int64
 	// Ready returns an error if the node can't serve yet. Default nil: always ready.
 	Ready func() error
 	// Members returns the cluster as this node sees it. Default nil: there is no route
@@ -86,20 +85,6 @@ type Config struct {
 	Log *slog.Logger
 }
 
-func (c Config) askTimeout() time.Duration {
-	if c.AskTimeout <= 0 {
-		return 3 * time.Second
-	}
-	return c.AskTimeout
-}
-
-func (c Config) inFlightMax() int64 {
-	if c.InFlightMax <= 0 {
-		return 8192
-	}
-	return int64(c.InFlightMax)
-}
-
 // API is the handler of all routes. It is safe for concurrent use.
 type API struct {
 	config   Config
@@ -111,7 +96,6 @@ type API struct {
 // under begins the path of every route that asks an entity.
 const under = "/artifactState/"
 
-// route is a path with its methods and its handler.
 type route struct {
 	methods []string
 	handle  func(w http.ResponseWriter, r *http.Request) *Problem
@@ -120,6 +104,7 @@ type route struct {
 // New returns the handler of all routes.
 func New(config Config) *API {
 	config.Log = cmp.Or(config.Log, slog.New(slog.DiscardHandler))
+	config.AskTimeout, config.InFlightMax = cmp.Or(config.AskTimeout, 3*time.Second), cmp.Or(config.InFlightMax, 8192)
 	a := &API{config: config}
 	// One line a second is enough. A lost shard would otherwise fill the log.
 	a.noisy = Sampled(config.Log, time.Second)
@@ -152,7 +137,7 @@ func New(config Config) *API {
 
 // Limit sets the limits of the server that serves the API, and its log.
 func (a *API) Limit(server *http.Server) {
-	server.ReadTimeout, server.WriteTimeout, server.IdleTimeout = 10*time.Second, a.config.askTimeout()+10*time.Second, time.Minute
+	server.ReadTimeout, server.WriteTimeout, server.IdleTimeout = 10*time.Second, a.config.AskTimeout+10*time.Second, time.Minute
 	server.MaxHeaderBytes = 16 << 10
 	server.ErrorLog = slog.NewLogLogger(a.noisy.Handler(), slog.LevelWarn)
 }
@@ -187,10 +172,10 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request) *Problem {
 func (a *API) ask(w http.ResponseWriter, r *http.Request, p artifact.Pair,
 	command func(until time.Time) artifact.Command) (artifact.State, *Problem) {
 	defer a.inFlight.Add(-1)
-	if a.inFlight.Add(1) > a.config.inFlightMax() {
+	if a.inFlight.Add(1) > a.config.InFlightMax {
 		return artifact.State{}, unavailable("too many requests are in progress")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), a.config.askTimeout())
+	ctx, cancel := context.WithTimeout(r.Context(), a.config.AskTimeout)
 	defer cancel()
 	until, _ := ctx.Deadline()
 	answer, err := a.config.Entities.Ask(ctx, p, command(until))
@@ -257,7 +242,6 @@ func (a *API) is(fact func(artifact.State) bool) func(http.ResponseWriter, *http
 	}
 }
 
-// allAnswer is the body of the answer to getAllStates.
 type allAnswer struct {
 	ArtifactID     int64  `json:"artifactId"`
 	UserID         string `json:"userId"`

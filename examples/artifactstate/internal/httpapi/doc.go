@@ -15,9 +15,6 @@
 //
 // Duties: [Entities] must obey its context, and the Ready function must answer quickly,
 // since orchestrators call it often.
-//
-// Tour: [New] makes the handler, [API.Traced] adds spans, and [API.Limit] configures the
-// server, which package troupe runs.
 package httpapi
 
 // Reading order: api.go, stats.go, decode.go, problem.go, trace.go, sampled.go.

@@ -18,7 +18,6 @@ type sampler struct {
 	next     atomic.Int64 // Unix time in nanoseconds before which lines are dropped
 }
 
-// Handle implements [slog.Handler].
 func (s *sampler) Handle(ctx context.Context, line slog.Record) error {
 	next := s.next.Load()
 	if line.Time.UnixNano() < next || !s.next.CompareAndSwap(next, line.Time.Add(s.interval).UnixNano()) {

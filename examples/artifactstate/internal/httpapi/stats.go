@@ -21,10 +21,10 @@ type Stats struct {
 
 func (a *API) stats(w http.ResponseWriter, r *http.Request) *Problem {
 	defer a.inFlight.Add(-1)
-	if a.inFlight.Add(1) > a.config.inFlightMax() {
+	if a.inFlight.Add(1) > a.config.InFlightMax {
 		return unavailable("too many requests are in progress")
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), a.config.askTimeout())
+	ctx, cancel := context.WithTimeout(r.Context(), a.config.AskTimeout)
 	defer cancel()
 	stats, err := a.config.Stats(ctx)
 	if err != nil {

@@ -15,8 +15,6 @@
 // Duties: the child processes must leave when their standard input closes, ignore the
 // interrupt that a terminal also sends to them, and end with the exit codes of this
 // package.
-//
-// Tour: call [CheckListen] and [CheckFile] first, then [Launcher.Run].
 package launch
 
 // Reading order: check.go, process.go, launcher.go, banner.go.

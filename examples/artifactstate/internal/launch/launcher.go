@@ -1,6 +1,7 @@
 package launch
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,13 +24,11 @@ type Node struct {
 	Listen string
 	// HTTP is the address on which it serves HTTP, host:port; empty if it doesn't.
 	HTTP string
-	// Args are the command line arguments of this node.
 	Args []string
 }
 
 // Config configures a launcher. Binary, Nodes and Out are required.
 type Config struct {
-	// Binary is the program that every node runs.
 	Binary string
 	// Env is the environment of the nodes. Default nil: that of this process.
 	Env []string
@@ -38,10 +37,8 @@ type Config struct {
 	// LeaveOrder has rows of names of nodes. The nodes in a row leave together, and the
 	// next row begins when they have ended. Nodes in no row leave first.
 	LeaveOrder [][]string
-	// Out receives the lines of all nodes and of the launcher.
-	Out io.Writer
-	// Color prints the names in colour.
-	Color bool
+	Out        io.Writer
+	Color      bool
 	// FormWithin is how long the cluster may take to form. Default 30 s.
 	FormWithin time.Duration
 	// LeaveWithin is how long all nodes together may take to leave before they are killed.
@@ -57,20 +54,12 @@ type Config struct {
 	Formed func(w io.Writer, took time.Duration, members []httpapi.Member)
 }
 
-func orTime(d, standard time.Duration) time.Duration {
-	if d <= 0 {
-		return standard
-	}
-	return d
-}
-
 // Launcher runs the nodes. Make one with [New].
 type Launcher struct {
 	config Config
 	stream *stream
 	// fatal receives errors that make it pointless to continue.
-	fatal chan error
-	// leaving ends when the nodes are to leave.
+	fatal   chan error
 	leaving context.Context
 	leave   context.CancelFunc
 	nodes   sync.WaitGroup
@@ -124,10 +113,9 @@ func (l *Launcher) Run(ctx context.Context) error {
 	return errors.Join(failed, err)
 }
 
-// supervise runs a node, and restarts it when it fails.
 func (l *Launcher) supervise(i int, n Node) {
-	pause := orTime(l.config.RestartMin, time.Second)
-	most := orTime(l.config.RestartMax, 10*time.Second)
+	pause := cmp.Or(l.config.RestartMin, time.Second)
+	most := cmp.Or(l.config.RestartMax, 10*time.Second)
 	for {
 		p := l.start(i, n)
 		if p == nil {
@@ -149,18 +137,16 @@ func (l *Launcher) supervise(i int, n Node) {
 			return
 		}
 		if time.Since(p.started) > most {
-			pause = orTime(l.config.RestartMin, time.Second)
+			pause = cmp.Or(l.config.RestartMin, time.Second)
 		}
 		if p.code == ExitDowned {
 			l.say("%s was removed from the cluster (exit code %d); it restarts in %v", n.Name, p.code, pause)
 		} else {
 			l.say("%s ended by itself (%s); it restarts in %v", n.Name, p.how, pause)
 		}
-		wait := time.NewTimer(pause)
 		select {
-		case <-wait.C:
+		case <-time.After(pause):
 		case <-l.leaving.Done():
-			wait.Stop()
 			return
 		}
 		pause = min(2*pause, most)
@@ -190,7 +176,7 @@ func (l *Launcher) stop() error {
 	running := maps.Clone(l.running)
 	l.mu.Unlock()
 
-	ctx, cancel := context.WithTimeout(context.Background(), orTime(l.config.LeaveWithin, 13*time.Second))
+	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(l.config.LeaveWithin, 13*time.Second))
 	defer cancel()
 	var errs []error
 	for _, row := range l.rows() {
@@ -209,7 +195,6 @@ func (l *Launcher) stop() error {
 	return errors.Join(errs...)
 }
 
-// awaitLeft waits until a node that was asked to leave has ended.
 func (l *Launcher) awaitLeft(ctx context.Context, name string, p *process) error {
 	select {
 	case <-p.ended:
@@ -241,14 +226,13 @@ func (l *Launcher) rows() [][]string {
 
 // awaitFormed waits until every node that can be asked sees all nodes as up.
 func (l *Launcher) awaitFormed(ctx context.Context, began time.Time) {
-	ctx, cancel := context.WithTimeout(ctx, orTime(l.config.FormWithin, 30*time.Second))
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(l.config.FormWithin, 30*time.Second))
 	defer cancel()
 	ask := l.config.Members
 	if ask == nil {
 		ask = l.askNodes
 	}
-	ticker := time.NewTicker(50 * time.Millisecond)
-	defer ticker.Stop()
+	ticker := time.Tick(50 * time.Millisecond)
 	for {
 		members, err := ask(ctx)
 		missing := l.missing(members)
@@ -261,12 +245,12 @@ func (l *Launcher) awaitFormed(ctx context.Context, began time.Time) {
 			return
 		}
 		select {
-		case <-ticker.C:
+		case <-ticker:
 		case <-l.leaving.Done():
 			return
 		case <-ctx.Done():
 			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
-				l.fatal <- fmt.Errorf("the cluster did not form within %v: not Up: %s (%w)", orTime(l.config.FormWithin, 30*time.Second),
+				l.fatal <- fmt.Errorf("the cluster did not form within %v: not Up: %s (%w)", cmp.Or(l.config.FormWithin, 30*time.Second),
 					strings.Join(missing, ", "), errors.Join(err, ctx.Err()))
 			}
 			return

@@ -3,7 +3,6 @@ package node
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
@@ -30,7 +29,6 @@ const (
 // Config configures a node. Role, Listen and either Seeds or Bootstrap are required, and
 // Data too for the role RoleEntity.
 type Config struct {
-	// Role is RoleEndpoint or RoleEntity.
 	Role string
 	// Version is the version of the program, for rolling updates. Default empty: none.
 	Version string
@@ -131,35 +129,17 @@ func (c Config) management() management.Config {
 // kill its process earlier.
 func (c Config) StopsWithin() time.Duration { return c.Drain + c.AskTimeout + stopWithin }
 
-// Validate returns an error for all invalid fields together.
+// Validate returns an error for all that is missing. The command line's parser checks the single values.
 func (c Config) Validate() error {
 	var errs []error
-	if c.Role != RoleEndpoint && c.Role != RoleEntity {
-		errs = append(errs, fmt.Errorf("role %q: choose %s or %s", c.Role, RoleEndpoint, RoleEntity))
-	}
-	if c.Listen == "" {
-		errs = append(errs, errors.New("no address to listen on"))
-	}
-	if len(c.Seeds) == 0 && c.Bootstrap == nil {
-		errs = append(errs, errors.New("no seeds: name the nodes to join through"))
-	}
 	if c.Bootstrap != nil && (len(c.Seeds) > 0 || c.Origin == "") {
 		errs = append(errs, errors.New("nodes that find each other need an origin, and no seeds"))
 	}
 	if c.Role == RoleEntity && c.Data == "" {
 		errs = append(errs, errors.New("no data: an entity node needs a file or a database"))
 	}
-	if c.Role != RoleEntity && (c.TakeOverFrom != "" || c.VerifyReads) {
-		errs = append(errs, errors.New("taking a data file over and verifying reads is for entity nodes"))
-	}
 	if c.Dashboard != "" && c.Token == "" {
 		errs = append(errs, errors.New("the dashboard needs a token"))
-	}
-	if c.AskTimeout < 0 {
-		errs = append(errs, fmt.Errorf("ask timeout %v: it can't be negative", c.AskTimeout))
-	}
-	if c.Drain < 0 {
-		errs = append(errs, fmt.Errorf("drain %v: it can't be negative", c.Drain))
 	}
 	return errors.Join(errs...)
 }

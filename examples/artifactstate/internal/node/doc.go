@@ -13,11 +13,6 @@
 //
 // Duties: start a new process when one ends with ErrRemoved, use the same seeds for all
 // nodes, and let all entity nodes of the cluster share one data file or database.
-//
-// Tour: [Run] passes the settings and a setup function to package troupe, which opens the store,
-// joins, serves HTTP and shuts down. entity.go has the actor for a pair, and
-// entities.go sends commands to it. stats.go has the singleton that collects the figures of all
-// entity nodes through a cluster router.
 package node
 
 // Reading order: config.go, store.go, entity.go, journal.go, entities.go, stats.go,

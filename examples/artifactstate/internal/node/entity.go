@@ -26,5 +26,4 @@ func (e entity) Decide(s artifact.State, c artifact.Command) persistence.Effect[
 	})
 }
 
-// Evolve applies an event.
 func (entity) Evolve(s artifact.State, e artifact.Event) artifact.State { return s.Evolve(e) }

@@ -27,7 +27,6 @@ import (
 var ErrRemoved = errors.New("removed from the cluster")
 
 const (
-	// systemName is the name of the actor systems, and so of the cluster.
 	systemName = "artifactstate"
 	// entityName is the type of the entities, and the kind in their persistence ids.
 	entityName = "artifactstate"

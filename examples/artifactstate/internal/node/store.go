@@ -79,7 +79,6 @@ func explainOwner(data string, err error) error {
 		DataName(data), owner.Owner, owner.Caller, owner.Owner)
 }
 
-// storeQuery asks a node whether its store can be written to.
 type storeQuery struct {
 	actor.MessageOf[storeQuery]
 	actor.Returns[storeState]
@@ -126,7 +125,6 @@ func (n *service) storesReady() error {
 	return n.stores.last
 }
 
-// askStores asks all entity nodes for the health of their stores.
 func (n *service) askStores() error {
 	ctx, cancel := context.WithTimeout(context.Background(), storeTimeout)
 	defer cancel()
