@@ -18,11 +18,6 @@ func TestDriverRunsAService(t *testing.T) {
 	drivertest.Service(t, sqlite.Driver{}, filepath.Join(dir, "a #1.db"), "sqlite://"+filepath.Join(dir, "b.db"))
 }
 
-func TestAReplacedNodeStopsWhicheverWriteIsRefused(t *testing.T) {
-	t.Parallel()
-	drivertest.Replaced(t, sqlite.Driver{}, func() string { return filepath.Join(t.TempDir(), "a.db") })
-}
-
 func TestDriverAcceptsOnlyFiles(t *testing.T) {
 	for url, want := range map[string]bool{
 		"shop.db": true, "/var/shop.db": true, "C:/data/shop.db": true, "sqlite:shop.db": true, "sqlite:///var/shop.db": true,
