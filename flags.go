@@ -17,7 +17,6 @@ import (
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
-// errUsage marks an error in the command line.
 var errUsage = errors.New("see -help")
 
 // commandLine has the application's flags, and those of this package whose names are still free.

@@ -77,7 +77,6 @@ func (n *Node) newPort() *httpserver.Port {
 
 var errPortFull = fmt.Errorf("the HTTP port is at a limit: %w", actor.ErrOverloaded)
 
-// nodeKey finds the node in the context of a request.
 type nodeKey struct{}
 
 // streamGrace is how long a stream may still write when the node stops.

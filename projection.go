@@ -109,7 +109,6 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	return c.Validate()
 }
 
-// follow selects the events of a type of entities.
 func (cfg *ProjectionConfig) follow(n *Node, of sharding.Region) error {
 	c, t := &cfg.Projection, n.types[of.Name()]
 	switch {

@@ -73,7 +73,6 @@ func Run(ctx context.Context, name string, o Options, setup func(n *Node) error)
 	return run(ctx, name, o, setup, false)
 }
 
-// exitUsage is the exit code of package flag.
 const exitUsage = 2
 
 // ExitCode returns the exit code for the result of [Run]: 0 after -help, 2 for a wrong command line,

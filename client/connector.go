@@ -89,7 +89,6 @@ func (c *connector) PreStart(ctx *actor.Context) error {
 	return nil
 }
 
-// component names the client in the doctor's findings.
 func component(ctx *actor.Context) string { return "the client " + ctx.Self().Path() }
 
 // PostStop ends the connection and tells everybody who waits.

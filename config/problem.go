@@ -9,7 +9,6 @@ import (
 	"unicode"
 )
 
-// problem is an error about a value.
 type problem struct {
 	where *value
 	text  string

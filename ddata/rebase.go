@@ -6,7 +6,6 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/crdt"
 )
 
-// errUnrelated is the error for a result that can't be turned into a change.
 var errUnrelated = errors.New("the function returned a value that wasn't made from its argument, and the difference can't be merged; " +
 	"change the argument and return the result, and call Remove to take elements out")
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"iter"
 	"reflect"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -66,7 +67,6 @@ func as[V crdt.Value](v view) V {
 	return value
 }
 
-// changed returns v after a change.
 func (v view) changed(next, delta crdt.Value) view {
 	v.apply(next, delta)
 	return v
@@ -192,11 +192,7 @@ func nameOf[E any](reg *codec.Registry) (string, error) {
 
 // collect returns all elements; without any, a list that is empty in JSON, too.
 func collect[E any](all iter.Seq[E]) []E {
-	list := []E{}
-	for e := range all {
-		list = append(list, e)
-	}
-	return list
+	return slices.AppendSeq([]E{}, all)
 }
 
 // textOf returns a key of a map as text: itself, or else its JSON.

@@ -23,7 +23,6 @@ func Register(reg *codec.Registry) error { return core.RegisterTypes(reg) }
 // stopOnFailure makes failures end an actor, because its protocol can't go on.
 var stopOnFailure = actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 
-// random has the random numbers of this package in a system.
 type random struct {
 	mu     sync.Mutex
 	number func() uint64

@@ -25,7 +25,6 @@ func askCycleLogOf(sys *actor.System) (*askCycleLog, error) {
 	})
 }
 
-// Deliver takes the event of a cycle.
 func (c *askCycleLog) Deliver(event any, _ actor.PID) error {
 	if e, ok := event.(actor.CallCycle); ok {
 		c.mu.Lock()

@@ -8,7 +8,6 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
 )
 
-// associationsHandler serves the state of remoting.
 type associationsHandler struct{ cl *cluster.Cluster }
 
 // list answers with the traffic between this node and each other one.

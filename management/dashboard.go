@@ -2,6 +2,7 @@ package management
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"embed"
 	"fmt"
@@ -45,9 +46,7 @@ func serveDashboard(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusFound)
 		return
 	}
-	if name == "" {
-		name = "index.html"
-	}
+	name = cmp.Or(name, "index.html")
 	text, err := dashboardFiles.ReadFile("dashboard/" + name)
 	contentType := contentTypes[path.Ext(name)]
 	if err != nil || contentType == "" {

@@ -54,7 +54,6 @@ func (e examination) findingBodies() []adminapi.Finding {
 	return all
 }
 
-// doctorHandler serves the health of this node.
 type doctorHandler struct {
 	cl       *cluster.Cluster
 	accepted []string

@@ -33,7 +33,6 @@ func intParam(q url.Values, name string, otherwise, least, most int) (int, error
 
 const pathRestKey = "rest"
 
-// pathRest returns the part of the path that follows the route.
 func pathRest(r *http.Request) string { return r.PathValue(pathRestKey) }
 
 // auditedForm returns what a change is about, for the log, without the content of messages.

@@ -13,7 +13,6 @@ import (
 	"github.com/troupe-go/troupe/persistence/repair"
 )
 
-// journalHandler serves stored events.
 type journalHandler struct {
 	sys    *actor.System
 	reader persistence.EventReader // nil: none are shown
@@ -64,7 +63,6 @@ func (h journalHandler) journal(w http.ResponseWriter, r *http.Request) persiste
 	return h.reader
 }
 
-// listIDs answers with a page of the persistence ids in the journal.
 func (h journalHandler) listIDs(w http.ResponseWriter, r *http.Request) {
 	journal := h.journal(w, r)
 	if journal == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -69,8 +70,7 @@ func (h liveLogHandler) tail(w http.ResponseWriter, r *http.Request) {
 
 // run sends what is new, until ctx ends.
 func (f *logTail) run(ctx context.Context, texts chan<- string) {
-	ticks := time.NewTicker(tailInterval)
-	defer ticks.Stop()
+	ticks := time.Tick(tailInterval)
 	for reported := ""; ; {
 		body := f.ask(ctx)
 		if silent := fmt.Sprint(body.Silent); len(body.Lines) > 0 || body.Gap || silent != reported {
@@ -83,7 +83,7 @@ func (f *logTail) run(ctx context.Context, texts chan<- string) {
 			}
 		}
 		select {
-		case <-ticks.C:
+		case <-ticks:
 		case <-ctx.Done():
 			return
 		}
@@ -98,9 +98,7 @@ func (f *logTail) ask(ctx context.Context) adminapi.LiveLog {
 	var asked sync.WaitGroup
 	for i, addr := range members {
 		query := url.Values{"after": {strconv.FormatUint(f.after[addr], 10)}}
-		for name, values := range f.query {
-			query[name] = values
-		}
+		maps.Copy(query, f.query)
 		asked.Go(func() { answers[i], errs[i] = f.logOf(ctx, addr, query) })
 	}
 	asked.Wait()

@@ -68,7 +68,6 @@ func (h messagesHandler) messageOf(r *http.Request) (any, error) {
 	return msg, nil
 }
 
-// askActor sends a message to an actor, and answers with its answer.
 func (h messagesHandler) askActor(w http.ResponseWriter, r *http.Request) {
 	h.ask(w, r, h.sys.RefAt("", "/"+pathRest(r)))
 }

@@ -102,7 +102,6 @@ func (m Metric) validate() error {
 	return nil
 }
 
-// metricPrefix begins the names of Troupe's own metrics at /metrics.
 const metricPrefix = "troupe_"
 
 // family returns the name without the suffix of a histogram's part.

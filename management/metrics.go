@@ -211,7 +211,6 @@ func (m *metrics) ofOwners(cl *cluster.Cluster) {
 	m.counter("fenced_total", "Writes that were refused because there is a newer owner.", sampleValue(persistence.Fenced(cl.System()).Load()))
 }
 
-// ofSharding adds the figures of each type of entities.
 func (m *metrics) ofSharding(sys *actor.System) {
 	regions := sharding.Regions(sys)
 	stats := make([]sharding.Stats, len(regions))
@@ -253,7 +252,6 @@ func (m *metrics) ofSharding(sys *actor.System) {
 		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStuck) })...)
 }
 
-// ofPersistence adds what event-sourced actors do.
 func (m *metrics) ofPersistence(sys *actor.System) {
 	s := persistence.StatsOf(sys)
 	m.counter("persistence_writes_total", "Writes to the journal.", sampleValue(s.Writes))
@@ -286,7 +284,6 @@ func (m *metrics) ofProjections(sys *actor.System) {
 	m.gauge("projection_offset", "Number of the journal's transaction with the last event that a projection has handled.", offset...)
 }
 
-// ofSagas adds the figures of the types of sagas that this node has started.
 func (m *metrics) ofSagas(sys *actor.System) {
 	var started, completed, compensated, failed, inMemory, overdue, parked []Sample
 	for _, t := range saga.Types(sys) {
@@ -329,7 +326,6 @@ func (m *metrics) ofFeeds(sys *actor.System) {
 	m.gauge("feed_partition_stopped", "Whether an assigned partition waits for an operator.", stopped...)
 }
 
-// ofStreams adds the figures of this node's ends of streams.
 func (m *metrics) ofStreams(sys *actor.System) {
 	var open, elements, ended, resent []Sample
 	if stats, err := flow.StatsOf(sys); err == nil {

@@ -6,7 +6,6 @@ import (
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
 )
 
-// ofHTTP adds the load and the limits of the service's port and of the management's port.
 func (m *metrics) ofHTTP(sys *actor.System) {
 	var connections, connectionsMax, requests, requestsMax, streams, evicted, refused []Sample
 	for _, port := range started.All[*httpserver.Port](sys) {

@@ -21,7 +21,6 @@ const (
 // lister is receptionist.Services or pubsub.Topics.
 type lister func(ctx context.Context, sys *actor.System, after string, limit int) ([]receptionist.Registration, error)
 
-// registrationsHandler serves services and topics.
 type registrationsHandler struct{ cl *cluster.Cluster }
 
 // page returns a page of what is registered, and what after has to be for the next one.

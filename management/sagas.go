@@ -154,7 +154,6 @@ func (h sagasHandler) serve(w http.ResponseWriter, r *http.Request, do func(ctx 
 	}
 }
 
-// badSagaRequest says what is wrong with the fields of a request.
 type badSagaRequest string
 
 func (e badSagaRequest) Error() string { return string(e) }

@@ -17,7 +17,6 @@ import (
 // flatConfig has the values of a configuration by their keys.
 type flatConfig map[string]string
 
-// settingsHandler serves the effective configuration.
 type settingsHandler struct {
 	cl  *cluster.Cluster
 	cfg Config

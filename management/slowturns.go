@@ -30,7 +30,6 @@ func slowTurnLogOf(sys *actor.System) (*slowTurnLog, error) {
 	})
 }
 
-// Deliver takes the event of a slow turn.
 func (s *slowTurnLog) Deliver(event any, _ actor.PID) error {
 	if e, ok := event.(actor.SlowTurn); ok {
 		s.total.Add(1)

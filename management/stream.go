@@ -33,8 +33,7 @@ func (s streamSlots) release() { <-s }
 // more.
 func stream(ctx context.Context, w http.ResponseWriter, text string, texts <-chan string) {
 	control := http.NewResponseController(w)
-	ticks := time.NewTicker(keepAliveInterval)
-	defer ticks.Stop()
+	ticks := time.Tick(keepAliveInterval)
 	for {
 		_ = control.SetWriteDeadline(time.Now().Add(writeTimeout)) // not every server supports it
 		if _, err := w.Write([]byte(text)); err != nil || control.Flush() != nil {
@@ -47,7 +46,7 @@ func stream(ctx context.Context, w http.ResponseWriter, text string, texts <-cha
 				if !ok { // the node has ended, or the client was too slow
 					return
 				}
-			case <-ticks.C:
+			case <-ticks:
 				text = ":\n\n"
 			case <-ctx.Done():
 				return

@@ -122,7 +122,6 @@ func (a *Adapters) add(one *Adapter) error {
 	return nil
 }
 
-// check compares the types of an adapter with those in the registry.
 func (a *Adapters) check(reg *codec.Registry, one *Adapter) error {
 	if one.from == nil {
 		return nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -122,15 +123,7 @@ func (f Filter) Matches(e Event) bool {
 			return false
 		}
 	}
-	if f.Tag == "" {
-		return true
-	}
-	for _, tag := range e.Tags {
-		if tag == f.Tag {
-			return true
-		}
-	}
-	return false
+	return f.Tag == "" || slices.Contains(e.Tags, f.Tag)
 }
 
 // Part returns the filter of the i-th of n readers that share the events of f, counted from

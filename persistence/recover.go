@@ -147,7 +147,6 @@ func (a *eventSourced[S, C, E]) restore(l *idleTimeout, sys *actor.System, highe
 	return a.replay(l, sys, tail, highest, r)
 }
 
-// firstState returns the state before the first event.
 func (a *eventSourced[S, C, E]) firstState() S { return initial.State[S](a.hooks) }
 
 // loadSnapshot puts the newest snapshot into r, or the initial state if there is none.

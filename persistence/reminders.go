@@ -38,7 +38,6 @@ type Reminder struct {
 	Value any
 }
 
-// reminderChange sets a reminder, or cancels the one with its name.
 type reminderChange struct {
 	Reminder
 	cancels bool

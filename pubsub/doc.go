@@ -40,5 +40,3 @@
 // To send to one actor by name, or to all actors with that name, register the actors under a
 // receptionist.ServiceKey and call its Send or SendToAll.
 package pubsub
-
-// Read topic.go, stream.go, list.go.

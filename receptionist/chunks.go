@@ -158,7 +158,6 @@ func (o *ownChunks) evacuate(name string) {
 	}
 }
 
-// share records a change of a local actor for other nodes.
 func (r *replicator) share(ctx *actor.Context, c directory.Change) {
 	entry := localEntry{c.Key, c.Ref}
 	if !c.Add {
@@ -185,7 +184,6 @@ func (r *replicator) share(ctx *actor.Context, c directory.Change) {
 	r.own.add(element)
 }
 
-// writeChunks writes the pending changes to the distributed data.
 func (r *replicator) writeChunks(ctx *actor.Context) {
 	for len(r.own.dirty) > 0 {
 		c := r.own.dirty[0]

@@ -56,7 +56,6 @@ func (r *replicator) setKnown(bucket, element string, present bool) {
 	}
 }
 
-// readBucket applies the changes of a bucket to the directory.
 func (r *replicator) readBucket(ctx *actor.Context, name string) {
 	value, err := read[elements](r.data, name)
 	if err != nil {

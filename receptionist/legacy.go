@@ -58,7 +58,6 @@ func parseLegacyName(name string) (zone, text string) {
 	return strings.TrimPrefix(zone, "."), text
 }
 
-// readLegacy applies the changes of a legacy key to the directory.
 func (r *replicator) readLegacy(ctx *actor.Context, name string) {
 	value, err := read[legacyRefs](r.data, name)
 	if err != nil {

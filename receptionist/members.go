@@ -10,7 +10,6 @@ import (
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
-// members is what the replicator knows of the cluster.
 type members struct {
 	view         membership.View
 	joined       bool

@@ -78,7 +78,6 @@ func newReplicator(cl *cluster.Cluster, data *ddata.Data, dir *directory.Directo
 	return r
 }
 
-// PreStart subscribes to the members and to the distributed data.
 func (r *replicator) PreStart(ctx *actor.Context) error {
 	for _, prefix := range []string{chunkPrefix, bucketPrefix} {
 		all, err := ddata.Use[elements](r.data, prefix)

@@ -38,7 +38,6 @@ func (Balancing) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil 
 // because their mailbox was full or the runtime handled the message.
 const sweepEvery = 10 * time.Millisecond
 
-// queue is shared by the workers of a balancing pool.
 type queue struct {
 	max   int
 	clock actor.Clock

@@ -16,8 +16,7 @@ const (
 	routeesWaitMax = 3 * time.Second
 	// workWaitMax is how long a routee that has handled its mailbox may take for its stash and for
 	// the work that it has started with actor.Go.
-	workWaitMax = 30 * time.Second
-	// sessionCheckEvery is how often a draining router checks whether its sessions have answered.
+	workWaitMax       = 30 * time.Second
 	sessionCheckEvery = 10 * time.Millisecond
 )
 

@@ -24,7 +24,6 @@ func mix(x uint64) uint64 {
 // next number of one sequence, without a lock.
 type sharedSource struct{ state atomic.Uint64 }
 
-// Uint64 returns the next number.
 func (s *sharedSource) Uint64() uint64 { return mix(s.state.Add(golden)) }
 
 // newRandom returns a generator that is safe for concurrent use, because rand.Rand has no

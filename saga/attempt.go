@@ -22,7 +22,6 @@ type attempt struct {
 	cancellers []actor.PID // wait to learn whether their cancellation has taken effect
 }
 
-// attemptEnded is the message with which an entity handles the result of its attempt.
 type attemptEnded struct{ result }
 
 // repeatAfter is the pause before an attempt that the stop of its node has interrupted is repeated on that node.

@@ -29,7 +29,6 @@ type Page struct {
 	Next string
 }
 
-// pageMax is the most sagas that one call of List reads.
 const pageMax = 1000
 
 // List returns a page of the sagas of all nodes, in memory or not. The pages have each saga at most once, and

@@ -30,7 +30,6 @@ type foundLocal struct {
 }
 
 const (
-	// countEvery is the time between two counts of the parked sagas.
 	countEvery = 10 * time.Second
 	// countMax is where a count stops.
 	countMax = 10_000

@@ -51,7 +51,6 @@ func (r rows) shared(other rows) rows {
 
 func wakeName(at time.Time) string { return "wake-" + strconv.FormatInt(at.UnixNano(), 36) }
 
-// passivation is the state of an entity that is being passivated.
 type passivation struct {
 	used     time.Time   // when the last request or event came
 	unasked  bool        // the saga has ended without a waiter, and no request has come since

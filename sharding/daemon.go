@@ -65,9 +65,7 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	case cfg.KeepAliveEvery < 0:
 		return fail(fmt.Errorf("KeepAliveEvery %v: want a positive time, or 0 for the default", cfg.KeepAliveEvery))
 	}
-	if cfg.KeepAliveEvery == 0 {
-		cfg.KeepAliveEvery = 10 * time.Second
-	}
+	cfg.KeepAliveEvery = cmp.Or(cfg.KeepAliveEvery, 10*time.Second)
 	e, err := startEngine(cl, cfg.Count, Config[M]{
 		Name: cfg.Name, Role: cfg.Role, Shards: workersMax, PassivateAfter: -1, Placement: roundRobin{},
 		ShardOf: func(id string) int {

@@ -71,7 +71,6 @@ func (k *keeper) PostStop(*actor.Context) {
 	}
 }
 
-// Receive keeps the workers running, and changes their number.
 func (k *keeper) Receive(ctx *actor.Context, msg any) {
 	switch m := msg.(type) {
 	case keepAlive:

@@ -12,7 +12,6 @@ import (
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
-// registry has the entity types that were started on a system.
 type registry struct{ *started.Registry[*engine] }
 
 func settingsOf[M any](cfg Config[M]) started.Settings {

@@ -23,7 +23,6 @@ type (
 		Active      bool
 		Loads       []core.Load
 	}
-	// getCounts asks a region what it hosts.
 	getCounts struct{}
 	// counts answers getCounts: the number of entities in each shard.
 	counts struct {

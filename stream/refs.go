@@ -161,7 +161,6 @@ func (s Sink[T]) send(ctx context.Context, produce Producer[T]) error {
 	return err
 }
 
-// streamRef is the ref to an endpoint that waits for its peer.
 type streamRef struct {
 	pid  actor.PID
 	used *atomic.Bool // shared by the copies of the value

@@ -131,12 +131,7 @@ func (l *MessageChecker) Violations(sys *actor.System) []string {
 }
 
 func (l *MessageChecker) sorted() []actor.PID {
-	pids := make([]actor.PID, 0, len(l.accounts))
-	for p := range l.accounts { //det:ok sorted below
-		pids = append(pids, p)
-	}
-	slices.SortFunc(pids, byBirth)
-	return pids
+	return slices.SortedFunc(maps.Keys(l.accounts), byBirth)
 }
 
 // byBirth orders the actors of one system by the time of their spawn.

@@ -7,7 +7,6 @@ import (
 	"go.uber.org/goleak"
 )
 
-// pollEvery is the time between two checks.
 const pollEvery = 10 * time.Millisecond
 
 // Eventually calls check until it returns nil. If that takes longer than timeout, the

@@ -132,7 +132,6 @@ func (k *kit) strict(a actor.Activity) {
 	}
 }
 
-// stop stops the system and checks what it leaves behind.
 func (k *kit) stop() {
 	k.mu.Lock()
 	k.stopping = true
@@ -169,7 +168,6 @@ func Logger(t testing.TB) zerolog.Logger {
 // Slog is [Logger] as a *slog.Logger.
 func Slog(t testing.TB) *slog.Logger { return slogbridge.New(slogbridge.Zerolog{Log: Logger(t)}) }
 
-// testWriter writes lines to the log of a test.
 type testWriter struct{ t testing.TB }
 
 func (w testWriter) Write(p []byte) (int, error) {

@@ -33,7 +33,6 @@ type LifecycleChecker struct {
 
 type watchPair struct{ watcher, watched actor.PID }
 
-// stage is the part of its life that an actor is in.
 type stage uint8
 
 const (
@@ -49,7 +48,6 @@ var stageNames = [...]string{"unborn", "starting", "alive", "replaced", "failed 
 
 func (s stage) String() string { return stageNames[s] }
 
-// moment is an event in the life of an actor.
 type moment uint8
 
 const (

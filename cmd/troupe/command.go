@@ -22,10 +22,8 @@ type command struct {
 	run   func(*call, []string) error
 }
 
-// commands returns all commands, in the order in which the help lists them.
 func commands() []command { return append(clusterCommands(), nodeCommands()...) }
 
-// clusterCommands are about the members and what they run together.
 func clusterCommands() []command {
 	return []command{
 		{"cluster status", "", "members by status, leader, oldest, who is unreachable; exits with 3 if somebody is", "", clusterStatus},
@@ -79,7 +77,6 @@ func clusterCommands() []command {
 	}
 }
 
-// nodeCommands are about single nodes, or need none.
 func nodeCommands() []command {
 	return []command{
 		{"actor list", "", "the actors of the node that are furthest behind", "sort under limit", actorList},
@@ -293,7 +290,6 @@ func find(words []string) (cmd command, rest []string, err error) {
 	return command{}, nil, usage("unknown command %q; see troupe help", words[0])
 }
 
-// help describes a command, a group of them, or the whole program.
 func help(w io.Writer, words []string) error {
 	if len(words) > 0 {
 		cmd, _, err := find(words)

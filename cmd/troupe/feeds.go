@@ -37,9 +37,7 @@ func (t *table) addFeeds(all ...adminapi.Feed) {
 func feedList(c *call, _ []string) error {
 	return show(c, "/api/v1/feeds", func(all adminapi.Feeds, t *table) {
 		t.addFeeds(all.Feeds...)
-		for _, u := range all.Unasked {
-			t.add(u.Node + " was not asked: " + u.Error)
-		}
+		t.addUnasked(all.Unasked)
 	})
 }
 

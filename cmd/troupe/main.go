@@ -29,7 +29,6 @@ const (
 	exitUnreachable = 4 // there is no answer
 )
 
-// exit is an error with an exit code of its own.
 type exit struct {
 	code int
 	error
@@ -57,7 +56,6 @@ func main() {
 	os.Exit(run(shell{os.Stdout, os.Stderr, os.Getenv, http.DefaultTransport}, os.Args[1:]))
 }
 
-// run executes a command line and returns its exit code.
 func run(sh shell, args []string) int {
 	err := execute(sh, args)
 	if err == nil {

@@ -29,9 +29,7 @@ func (t *table) addProjections(all ...adminapi.Projection) {
 func projectionList(c *call, _ []string) error {
 	return show(c, "/api/v1/projections", func(all adminapi.Projections, t *table) {
 		t.addProjections(all.Projections...)
-		for _, u := range all.Unasked {
-			t.add(u.Node + " was not asked: " + u.Error)
-		}
+		t.addUnasked(all.Unasked)
 	})
 }
 
@@ -57,7 +55,6 @@ func projectionSkip(c *call, args []string) error {
 	return c.changeProjection(args[0], url.Values{"operation": {"Skip"}, "id": {args[1]}, "seq": {args[2]}})
 }
 
-// changeProjection requests a change, and prints the projection afterwards.
 func (c *call) changeProjection(name string, form url.Values) error {
 	return showChanged(c, "/api/v1/projections/"+url.PathEscape(name), form, func(p adminapi.Projection, t *table) { t.addProjections(p) })
 }

@@ -25,6 +25,12 @@ func (t *table) addNext(next string) {
 	}
 }
 
+func (t *table) addUnasked(nodes []adminapi.NodeError) {
+	for _, u := range nodes {
+		t.add(u.Node + " was not asked: " + u.Error)
+	}
+}
+
 func serviceList(c *call, _ []string) error {
 	return show(c, "/api/v1/services"+c.page(), func(all adminapi.Services, t *table) {
 		t.add("SERVICE", "MESSAGES", "ACTORS", "")

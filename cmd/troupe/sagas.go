@@ -31,9 +31,7 @@ func sagaTypes(c *call, _ []string) error {
 			t.add(s.Name, s.Parked, s.InMemory, s.Started, s.Completed, s.Compensated, s.FailedAttempts, note)
 			t.name(s.Name)
 		}
-		for _, u := range all.Unasked {
-			t.add(u.Node + " was not asked: " + u.Error)
-		}
+		t.addUnasked(all.Unasked)
 	})
 }
 

@@ -107,8 +107,7 @@ func live(c *call, s *screen, p *page) error {
 	notifyResized(resized)
 	keys, samples := make(chan byte), make(chan sample, 1)
 	go readKeys(keys)
-	ticks := time.NewTicker(c.every)
-	defer ticks.Stop()
+	ticks := time.Tick(c.every)
 	sort, of, reading := p.now.sort, p.now.of, false
 	refresh := func() {
 		if !reading {
@@ -123,7 +122,7 @@ func live(c *call, s *screen, p *page) error {
 			return nil
 		case <-resized:
 			s.measure()
-		case <-ticks.C:
+		case <-ticks:
 			refresh()
 		case next := <-samples:
 			reading = false

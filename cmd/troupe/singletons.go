@@ -1,15 +1,17 @@
 package main
 
-import "github.com/troupe-go/troupe/internal/ops/adminapi"
+import (
+	"cmp"
+
+	"github.com/troupe-go/troupe/internal/ops/adminapi"
+)
 
 func singletonList(c *call, _ []string) error {
 	return show(c, "/api/v1/singletons", func(all adminapi.Singletons, t *table) {
 		t.add("SINGLETON", "NODE", "ROLE", "EPOCH")
 		for _, s := range all.Singletons {
 			node := s.Node
-			if node == "" {
-				node = "not found"
-			}
+			node = cmp.Or(node, "not found")
 			t.add(s.Name, node, s.Role, s.Epoch)
 		}
 	})

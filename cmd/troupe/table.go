@@ -9,7 +9,6 @@ import (
 	"unicode"
 )
 
-// table has lines of cells in columns.
 type table struct {
 	lines []string
 	keys  []string // the first cells of the lines with several cells, unchanged

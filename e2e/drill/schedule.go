@@ -1,6 +1,7 @@
 package drill
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -88,9 +89,7 @@ func (s Schedule) Run(t *testing.T) {
 
 // round returns the selected faults, each as often as it occurs.
 func (s Schedule) round() (round []Fault, _ error) {
-	if s.Only == "" {
-		s.Only = *faultsFlag
-	}
+	s.Only = cmp.Or(s.Only, *faultsFlag)
 	var known []string
 	for _, f := range s.Faults {
 		if known = append(known, f.Name); s.Only == "" {

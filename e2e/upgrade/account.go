@@ -58,7 +58,6 @@ type account struct {
 	persistence.Effects[Ledger, Added]
 }
 
-// InitialState returns an account without entries.
 func (account) InitialState() Ledger { return Ledger{Entries: map[string]int{}} }
 
 func (a account) Decide(l Ledger, command any) persistence.Effect[Ledger, Added] {
@@ -83,7 +82,6 @@ func (a account) Decide(l Ledger, command any) persistence.Effect[Ledger, Added]
 	return a.Unhandled()
 }
 
-// Evolve applies an event.
 func (account) Evolve(l Ledger, e Added) Ledger {
 	l.Entries[e.Entry]++
 	return l
@@ -91,14 +89,13 @@ func (account) Evolve(l Ledger, e Added) Ledger {
 
 func count(from int, node string) stream.Producer[Number] {
 	return func(ctx context.Context, send func(Number) error) error {
-		pace := time.NewTicker(100 * time.Millisecond)
-		defer pace.Stop()
+		pace := time.Tick(100 * time.Millisecond)
 		for value := from; ; value++ {
 			if err := send(Number{value, node, version}); err != nil {
 				return err
 			}
 			select {
-			case <-pace.C:
+			case <-pace:
 			case <-ctx.Done():
 				return ctx.Err()
 			}

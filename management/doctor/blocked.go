@@ -34,7 +34,6 @@ const (
 	blockedAfter = 10 * time.Second
 )
 
-// Deliver takes the event of a slow turn.
 func (b *blocked) Deliver(event any, _ actor.PID) error {
 	e, ok := event.(actor.SlowTurn)
 	if !ok {

@@ -70,7 +70,6 @@ type journalFailures struct {
 	checkFailed bool   // the last check of the journal has failed
 }
 
-// Deliver takes the event of a failure.
 func (j *journalFailures) Deliver(event any, _ actor.PID) error {
 	e, ok := event.(persistence.Failed)
 	if ok && health.StoreFailure(e.Err) {

@@ -22,7 +22,6 @@ type stuckShard struct {
 	entities []suspect
 }
 
-// Deliver takes the event of a stuck shard.
 func (s *stuckShards) Deliver(event any, _ actor.PID) error {
 	e, ok := event.(sharding.ShardStuck)
 	if !ok {

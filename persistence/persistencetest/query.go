@@ -35,7 +35,6 @@ func ReadJournal(t testing.TB, open func(t testing.TB) ReadableJournal) {
 	})
 }
 
-// read returns all events after an offset.
 func read(t testing.TB, j persistence.ReadJournal, f persistence.Filter, after persistence.Offset) []persistence.Envelope {
 	t.Helper()
 	var all []persistence.Envelope

@@ -13,7 +13,6 @@ import (
 // its binary format directly. The driver would look up a codec for each value and allocate
 // memory for it, which takes longer than the rest of the call.
 
-// inBinary says that all parameters, or all columns, are in the binary format.
 var inBinary = []int16{pgtype.BinaryFormatCode}
 
 // scratchBuffer is memory that a writer lends the driver for the messages of a call. By itself, the driver

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 
 	"github.com/troupe-go/troupe/cluster/lease"
@@ -27,12 +28,8 @@ func (d Database) Open(ctx context.Context) (*Store, error) { return Open(ctx, d
 //
 // It blocks like [Open]. A program that has a Store takes [Store.Leases] instead.
 func (d Database) Leases() (lease.Store, error) {
-	if d.Writers == 0 {
-		d.Writers = 1 // leases need few connections
-	}
-	if d.Readers == 0 {
-		d.Readers = 1
-	}
+	d.Writers = cmp.Or(d.Writers, 1) // leases need few connections
+	d.Readers = cmp.Or(d.Readers, 1)
 	s, err := d.Open(context.Background())
 	if err != nil {
 		return nil, err

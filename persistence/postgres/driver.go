@@ -59,7 +59,6 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	return d.openDB(at, cmp.Or(d.Connections, 8), 0)
 }
 
-// runtimeConnections is the most connections of [Driver.OpenRuntimeDB].
 const runtimeConnections = 4
 
 // OpenRuntimeDB returns a second pool for the database of [Driver.OpenDB]. A node uses it for reminders and the

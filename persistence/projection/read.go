@@ -44,12 +44,10 @@ type batch struct {
 	store  bool // reached becomes the stored progress
 }
 
-// position returns the last event.
 func (b batch) position() persistence.Position {
 	return persistence.Position{ID: b.last.PersistenceID, Seq: b.last.Seq}
 }
 
-// String names the events.
 func (b batch) String() string {
 	last := fmt.Sprintf("event %d of %q", b.last.Seq, b.last.PersistenceID)
 	if b.stored > 1 {
@@ -154,7 +152,6 @@ func (r reader) peek(ctx context.Context, t *task) error {
 // A batch that has fewEvents is likely to fill up, and reserves memory for up to reserveMax events at once.
 const fewEvents, reserveMax = 32, 1024
 
-// add decodes an event and adds it.
 func (b *batch) add(r reader, e persistence.Envelope) error {
 	values, err := r.cfg.Adapters.Decode(r.sys.Scope(), e.Event)
 	if err != nil {

@@ -100,7 +100,6 @@ func (c *copier) copyEvents(ctx context.Context, replay iter.Seq2[persistence.Ev
 	return b.flush(ctx)
 }
 
-// batch gathers events that are written together.
 type batch struct {
 	copier *copier
 	events []persistence.Event

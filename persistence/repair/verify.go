@@ -118,7 +118,6 @@ type verification struct {
 	found   []Problem
 }
 
-// foundMax limits the problems of one id.
 const foundMax = 100
 
 func (v *verification) report(p Problem) {

@@ -37,7 +37,6 @@ func (r *readers) query(ctx context.Context, text string, args ...any) (*sql.Row
 	return stmt.QueryContext(ctx, args...)
 }
 
-// queryRow runs a query that returns at most one row.
 func (r *readers) queryRow(ctx context.Context, text string, args ...any) *sql.Row {
 	stmt, err := r.prepare(ctx, text)
 	if err != nil { // only database/sql can put an error into a Row

@@ -132,7 +132,6 @@ func (c *eventColumns) into() []any {
 	return []any{&c.seq, &c.epoch, &c.name, &c.payload, &c.at, &c.tags, &c.crc}
 }
 
-// event decodes the columns and checks the checksum.
 func (c *eventColumns) event(id string) (persistence.Event, error) {
 	fail := func(err error) (persistence.Event, error) {
 		return persistence.Event{}, fmt.Errorf("event %d of %q: %w", c.seq.value, id, err)

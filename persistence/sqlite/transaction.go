@@ -220,7 +220,6 @@ func (tx *transaction) head(id string) (row knownHead, known bool, err error) {
 	return row, err == nil, err
 }
 
-// insertEvents inserts the values of events under their head's key.
 func (tx *transaction) insertEvents(key int64, values []any) error {
 	for i := 0; i < len(values); i += eventWidth {
 		values[i] = key

@@ -6,6 +6,7 @@ import (
 	"database/sql/driver"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
@@ -123,14 +124,7 @@ func (w *writer) process(batch []*request) {
 // lock begins the transaction. If another process has the lock, it waits while any caller
 // of the batch still does, for BusyTimeout at most.
 func (w *writer) lock(batch []*request) error {
-	return w.beginChecked(func() bool {
-		for _, r := range batch {
-			if r.Wanted() {
-				return true
-			}
-		}
-		return false
-	})
+	return w.beginChecked(func() bool { return slices.ContainsFunc(batch, (*request).Wanted) })
 }
 
 // beginChecked begins a transaction on the file that was opened, if the file still has the same

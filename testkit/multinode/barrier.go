@@ -6,7 +6,6 @@ import (
 	"strconv"
 )
 
-// endBarrier is the name of the barrier that follows the body.
 const endBarrier = ""
 
 // barriers is the state of the barriers of one test. It has no clock and does no I/O.

@@ -17,8 +17,7 @@ const (
 	// subnet has the addresses of the roles. They are loopback addresses, so that a node needs neither
 	// TLS nor a secret, and the test can listen on the same addresses in its own namespace.
 	subnet = "127.77.0."
-	// mtu is the size of the largest packet.
-	mtu = 9000
+	mtu    = 9000
 	// queueMax is how many packets may wait on a route. Further packets are dropped.
 	queueMax = 1024
 	// backlogMax is how long a packet may wait for a throttled route. Later packets are dropped.
@@ -41,7 +40,6 @@ type namespaceHost struct {
 	tun            *os.File
 }
 
-// packet is an IP packet and the time at which it arrives.
 type packet struct {
 	data []byte
 	due  time.Time

@@ -32,7 +32,6 @@ func (w *World) Chaos(d time.Duration, nodes ...*Node) {
 	}
 }
 
-// chaos draws and injects faults.
 type chaos struct {
 	w      *World
 	number int           // of the call of Chaos

@@ -33,9 +33,7 @@ type Clustered struct {
 
 func (c Clustered) applyNode(n *Node) {
 	n.boot = c.boot
-	if n.relaunch == 0 {
-		n.relaunch = relaunchDefault
-	}
+	n.relaunch = cmp.Or(n.relaunch, relaunchDefault)
 }
 
 func (c Clustered) boot(n *Node) error {

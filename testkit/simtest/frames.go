@@ -12,7 +12,6 @@ import (
 // framesMax is the number of frames of a stack that a report shows.
 const framesMax = 5
 
-// module is the prefix of Troupe's import paths.
 const module = "github.com/troupe-go/troupe"
 
 // frame is a call on a stack.

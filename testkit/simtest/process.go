@@ -2,6 +2,7 @@ package simtest
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -108,12 +109,7 @@ func (p *process) kill() {
 	}
 	p.dead = true
 	p.held = nil
-	ids := make([]uint64, 0, len(p.parked))
-	for id := range p.parked {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	for _, id := range ids {
+	for _, id := range slices.Sorted(maps.Keys(p.parked)) {
 		p.w.unwind(p.parked[id])
 	}
 	p.parked = nil
@@ -141,7 +137,6 @@ func (p *process) resume() {
 	}
 }
 
-// logWriter writes the log lines of one process to the log of the seed.
 type logWriter struct{ p *process }
 
 func (l logWriter) Write(line []byte) (int, error) {

@@ -103,7 +103,6 @@ func (q *queue) pop() *event {
 	return nil
 }
 
-// peek returns the time of the next event.
 func (q *queue) peek() (at int64, ok bool) {
 	for len(q.events) > 0 {
 		if e := q.events[0]; !e.done {

@@ -17,7 +17,6 @@ const (
 	lineWidth    = 170
 )
 
-// report explains the failure of a seed.
 type report struct {
 	run      *outcome // whose failure and chronicle are shown
 	story    *story

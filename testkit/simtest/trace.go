@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"cmp"
 	"fmt"
 	"math/bits"
 	"strings"
@@ -28,9 +29,7 @@ type record struct {
 
 func (r record) String() string {
 	node := r.node
-	if node == "" {
-		node = "-"
-	}
+	node = cmp.Or(node, "-")
 	return fmt.Sprintf("%14.6f  %-8s %-7s %s %#x (event %d)",
 		time.Duration(r.at).Seconds(), node, r.kind, r.label, r.arg, r.seq)
 }

@@ -118,7 +118,6 @@ func (w *World) Rand(stream string) *rand.Rand {
 	return rand.New(rand.NewPCG(w.seed, h.Sum64()))
 }
 
-// push schedules an event for d from now.
 func (w *World) push(what event, d time.Duration) *event {
 	return w.enqueue(w.queue.fresh(what), d)
 }
@@ -132,7 +131,6 @@ func (w *World) enqueue(e *event, d time.Duration) *event {
 	return e
 }
 
-// after schedules a call by the world itself.
 func (w *World) after(d time.Duration, k kind, label string, arg uint64, f func()) {
 	w.push(event{kind: k, label: label, arg: arg, call: f}, d)
 }

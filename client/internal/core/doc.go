@@ -4,5 +4,3 @@
 // [Frame.Append] and [Decode] are inverse. Decode never panics, and allocates no more than
 // the length of its input. A decoded frame refers to the input: copy what has to outlive it.
 package core
-
-// Read frame.go, ref.go, contacts.go.

@@ -15,7 +15,6 @@ import (
 
 // Config configures a core. Fields are required unless they say otherwise.
 type Config struct {
-	// Self is this node.
 	Self membership.Node
 	// GossipEvery is the time between two comparisons with another node.
 	GossipEvery time.Duration
@@ -36,8 +35,7 @@ type Config struct {
 	ItemBytes int
 	// SameType reports whether two different names mean one type; nil: they never do.
 	SameType func(a, b string) bool
-	// Random chooses the nodes to gossip with.
-	Random *rand.Rand
+	Random   *rand.Rand
 }
 
 // Core is the replicator of one node. Its methods return an [Output] for the caller to

@@ -232,7 +232,6 @@ func (c *Core) explain(o *operation) error {
 	return c.notStored()
 }
 
-// missing describes the answers that an operation lacks.
 func (c *Core) missing(o *operation) (text string) {
 	const most = 5
 	silent := without(c.peers, func(n membership.Node) bool { return slices.Contains(o.answered(), n) })

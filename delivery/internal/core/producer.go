@@ -13,8 +13,7 @@ const WindowMax = 1 << 16
 // Settings configure a [Producer].
 type Settings struct {
 	// ID identifies this incarnation of the producer: random, and not 0.
-	ID uint64
-	// Type is the type of the messages.
+	ID   uint64
 	Type string
 	// Source is the name of the stored queue, if there is one. The producer then waits for
 	// [Producer.Restore], and keeps each message back until [Producer.Stored].
@@ -48,8 +47,7 @@ type Producer[P comparable] struct {
 
 // Output is what the caller of a Producer must do.
 type Output[P comparable] struct {
-	Sends []Send[P]
-	// Confirmed are the IDs of confirmed messages.
+	Sends     []Send[P]
 	Confirmed []uint64
 	// Invitations are for entities that should join.
 	Invitations []Invitation

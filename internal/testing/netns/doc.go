@@ -5,5 +5,3 @@
 // machine. It needs the capability CAP_SYS_ADMIN and the program ip; on other systems [New] returns
 // an error.
 package netns
-
-// Reading order: netns.go, netns_linux.go, netns_other.go.

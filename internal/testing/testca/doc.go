@@ -16,5 +16,3 @@
 // the keys are not protected. Give names and options that are valid in a certificate: others
 // are a mistake in the test itself, and panic.
 package testca
-
-// Reading order: authority.go, option.go, dir.go.

@@ -15,7 +15,5 @@
 // A check that has caught something also runs on the unchanged code: if it fails there too,
 // it has caught nothing.
 //
-// The lists are in files named after what they break: membership.go, heartbeat.go,
-// downing.go, lease.go, singleton.go, sharding.go, persistence.go, postgres.go, overload.go,
-// and processes.go for sagas, feeds and streams.
+// The lists are in files named after what they break; processes.go has sagas, feeds and streams.
 package main

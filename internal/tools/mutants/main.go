@@ -61,11 +61,18 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 	defer os.RemoveAll(scratch)
 	l := &lab{root: root, scratch: scratch, proven: map[check]func() error{}}
 	r := &report{out: out, verdicts: make([]verdict, len(mutants)), mutants: mutants}
-	each(len(mutants), *jobs, func(i int) {
-		if v := l.examine(ctx, mutants[i]); ctx.Err() == nil {
-			r.add(i, v)
-		}
-	})
+	var running sync.WaitGroup
+	slots := make(chan struct{}, max(*jobs, 1))
+	for i, m := range mutants {
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			if v := l.examine(ctx, m); ctx.Err() == nil {
+				r.add(i, v)
+			}
+		})
+	}
+	running.Wait()
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -94,22 +101,4 @@ func rootOf(ctx context.Context) (string, error) {
 		return filepath.Dir(path), nil
 	}
 	return "", errors.New("no go.work above this folder: run it inside of the repository")
-}
-
-// each calls f for 0 to n-1, several at a time.
-func each(n, jobs int, f func(i int)) {
-	next := make(chan int)
-	var wg sync.WaitGroup
-	for range max(jobs, 1) {
-		wg.Go(func() {
-			for i := range next {
-				f(i)
-			}
-		})
-	}
-	for i := range n {
-		next <- i
-	}
-	close(next)
-	wg.Wait()
 }

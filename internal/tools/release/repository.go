@@ -32,7 +32,6 @@ func (m *member) published() bool {
 	return m.dir != "benchmarks" && m.dir != "e2e" && !slices.Contains(strings.Split(m.dir, "/"), "internal")
 }
 
-// tag returns the git tag that gives the module a version.
 func (m *member) tag(version string) string { return path.Join(m.dir, version) }
 
 func openRepository(dir string) (*repository, error) {
@@ -114,7 +113,6 @@ func (r *repository) levels() ([][]*member, error) {
 	return levels, nil
 }
 
-// file returns the path of a file in a module's folder.
 func (r *repository) file(m *member, name string) string {
 	return filepath.Join(r.root, filepath.FromSlash(m.dir), name)
 }

@@ -248,7 +248,6 @@ func (r *Region) Want(now time.Time, shard uint32) {
 	}
 }
 
-// askMax is the maximum number of shards in one question.
 const askMax = 10_000
 
 func (r *Region) ask(shards []uint32) {

@@ -35,7 +35,6 @@ type pending struct {
 	at    time.Time // when to send it again
 }
 
-// homesMax is the maximum number of homes in one message.
 const homesMax = 500
 
 // give makes a region the owner of a shard that has none.

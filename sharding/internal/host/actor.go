@@ -25,7 +25,6 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 	sh.table.detach(sh.entitySet)
 }
 
-// Receive starts, stops and passivates entities.
 func (sh *shard) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *record:

@@ -15,7 +15,6 @@ type inbox struct{ t *Table }
 // Deliver takes an envelope from another node.
 func (i inbox) Deliver(msg any, from actor.PID) error { return i.DeliverTraced(msg, from, "") }
 
-// DeliverTraced takes an envelope whose message has a trace.
 func (i inbox) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
 	if _, ok := msg.(Flush); ok {
 		i.t.flush(0, i.t.sys.Clock().Now().Add(FullWaitMax), from)

@@ -48,7 +48,6 @@ const (
 	verifyTries = 100
 )
 
-// errStoreBusy is the answer if the store stays busy.
 var errStoreBusy = errors.New("the store hasn't been read yet, or a write to it doesn't end: see the log, and try again")
 
 // verify compares the store with what the shard has written. Nothing else is written meanwhile.

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -546,10 +547,5 @@ func (c *Core) locate(now time.Time) {
 }
 
 func sorted(set map[membership.Node]bool) []membership.Node {
-	nodes := make([]membership.Node, 0, len(set))
-	for n := range set {
-		nodes = append(nodes, n)
-	}
-	slices.SortFunc(nodes, membership.Node.Compare)
-	return nodes
+	return slices.SortedFunc(maps.Keys(set), membership.Node.Compare)
 }

@@ -51,12 +51,3 @@ var phaseNames = map[phase]string{
 }
 
 func (p phase) String() string { return phaseNames[p] }
-
-func (p phase) mayBecome(next phase) bool {
-	for _, t := range transitions[p] {
-		if t == next {
-			return true
-		}
-	}
-	return false
-}

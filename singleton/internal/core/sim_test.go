@@ -212,7 +212,7 @@ func (s *sim) carryOut(n *simNode) {
 			n.left = true
 		case PhaseChanged:
 			s.log = append(s.log, fmt.Sprintf("%v %v %v->%v", s.Now.Sub(time.Unix(1000, 0)), n.node.Addr, e.From, e.To))
-			require.True(s.t, e.From.mayBecome(e.To), "%v -> %v\n%v", e.From, e.To, s.log)
+			require.Contains(s.t, transitions[e.From], e.To, "%v -> %v\n%v", e.From, e.To, s.log)
 		}
 	}
 }
