@@ -243,3 +243,24 @@ func TestARepeatedCommandDoesNotBringBackADeletedState(t *testing.T) {
 	expect(0, pay{How: "look"})
 	require.Len(t, names(t, store, id), 3, "the deletion and its remembered commands")
 }
+
+// Commit 7a3f5a9c wrote this durable state, with the digest of an earlier command and the reply to the last command.
+func TestStoredCommandsOfADurableStateStillDeduplicate(t *testing.T) {
+	sys, store := system(t), persistence.NewMemory()
+	const digest = ",\x98\xae\x93f2\xf8;c\xbb\f\x98\x1d\xfc\x19<"
+	require.NoError(t, store.Append(t.Context(), id, actor.Epoch{}, []persistence.Event{
+		{Seq: 1, Name: persistence.HandledName, Payload: []byte("\bimporter\a\x01\x03int\x01\x14")},
+		{Seq: 2, Name: "wallet.Purse.v1", Payload: []byte("\x83\xa7Balance\n\xa7History\xc0\xa6Frozen\xc2")},
+		{Seq: 3, Name: persistence.HandledName, Payload: []byte("\x0e\x00troupe.erased\x00\x01\x10" + digest + "\x01\a")},
+		{Seq: 4, Name: persistence.HandledName, Payload: []byte("\x03ada\x00\x01\x03int\x01\x1e")},
+		{Seq: 5, Name: "wallet.Purse.v1", Payload: []byte("\x83\xa7Balance\x0f\xa7History\xc0\xa6Frozen\xc2")},
+	}))
+	ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[pay] {
+		return persistence.NewState(till{}, persistence.Config[purse]{ID: id, Journal: store, RememberCommands: 3})
+	})
+	require.NoError(t, err)
+	_, err = actor.Ask(t.Context(), ref, payBy("importer", 7, 10))
+	require.ErrorIs(t, err, persistence.ErrRepeated)
+	testkit.ExpectReply(t, ref, payBy("importer", 8, 1), 16)
+	testkit.ExpectReply(t, ref, payBy("ada", 0, 5), 15)
+}

@@ -80,3 +80,10 @@ func TestASweepPausesBetweenPagesWhileAReaderIsBehind(t *testing.T) {
 		require.EqualValues(t, recordsMax+1, recovered.Load())
 	})
 }
+
+// Commit 7a3f5a9c wrote this record.
+func TestAStoredRecordStillDecodes(t *testing.T) {
+	r, err := decodeRecord([]byte("\bcart/ada\xac\x02"))
+	require.NoError(t, err)
+	require.Equal(t, record{"cart/ada", 300}, r)
+}
