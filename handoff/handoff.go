@@ -1,6 +1,6 @@
 package handoff
 
-import "github.com/troupe-go/troupe/internal/local/warm"
+import "github.com/troupe-go/troupe/internal/warm"
 
 // The limits of a transfer.
 const (

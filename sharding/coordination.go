@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/roster"
+	"github.com/troupe-go/troupe/internal/roster"
 )
 
 // view is the membership at one moment. Its roster is never changed.

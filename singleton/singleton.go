@@ -17,7 +17,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/started"
-	"github.com/troupe-go/troupe/internal/local/warm"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
 

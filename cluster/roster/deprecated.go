@@ -2,7 +2,7 @@ package roster
 
 import (
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/roster"
+	"github.com/troupe-go/troupe/internal/roster"
 )
 
 // Roster keeps the hosts of a role by age, and the hosts that have gone recently.

@@ -7,9 +7,9 @@ func core(dir string) bool {
 	for _, tree := range []string{
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence", "internal/local", "internal/wire",
-		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/clustered/roster",
+		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/roster",
 		"internal/base/ending", "internal/base/intern", "internal/base/memory", "internal/base/overload", "internal/base/phi",
-		"internal/base/secret",
+		"internal/base/secret", "internal/warm",
 	} {
 		if within(dir, tree) {
 			return !within(dir, "persistence/sqlite") && !within(dir, "persistence/postgres") && !within(dir, "testkit/multinode")

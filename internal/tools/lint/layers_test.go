@@ -28,8 +28,10 @@ var layers = map[string]int{
 
 	"internal/testing/actortest": 2,
 
-	"internal/local": 2,
-	"handoff":        2,
+	"internal/local":  2,
+	"internal/roster": 2,
+	"internal/warm":   2,
+	"handoff":         2,
 
 	"internal/clustered":   3,
 	"cluster":              3,

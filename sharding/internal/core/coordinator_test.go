@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/roster"
+	"github.com/troupe-go/troupe/internal/roster"
 )
 
 // scene is a coordinator on node a. Tests only send it messages.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/local/warm"
+	"github.com/troupe-go/troupe/internal/warm"
 )
 
 // Messages about the states of the former host.

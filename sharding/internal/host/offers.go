@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/warm"
+	"github.com/troupe-go/troupe/internal/warm"
 )
 
 // offers has the states and backlogs of shards that have left this node, until their next hosts fetch them or

@@ -12,7 +12,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/local/warm"
+	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 

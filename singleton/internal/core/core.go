@@ -7,7 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/roster"
+	"github.com/troupe-go/troupe/internal/roster"
 )
 
 // Settings are the parameters of a core.
