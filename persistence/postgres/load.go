@@ -4,7 +4,7 @@ import "time"
 
 const (
 	// A change of the mode costs each active id a transaction with two round trips, so changes are rare.
-	splitAfter, mergeAfter = 250 * time.Millisecond, 10 * time.Second
+	splitAfter, mergeAfter = 500 * time.Millisecond, 10 * time.Second
 	// stallAfter is how long a write waits for the shared writer before the dedicated writers take over.
 	stallAfter = 250 * time.Millisecond
 	// If even the fastest commit takes slowCommit, the writer waits for the disk or the network, and commits should overlap.
@@ -17,13 +17,23 @@ const (
 type load struct {
 	since           time.Time
 	commits, writes int
-	delaying        int // commits at whose end other writes were waiting
+	delaying        int           // commits at whose end other writes were waiting
+	busy            time.Duration // sum of the commits' durations
 }
 
-func (l *load) add(writes int, delaying bool) {
-	if l.commits, l.writes = l.commits+1, l.writes+writes; delaying {
+func (l *load) add(writes int, took time.Duration, delaying bool) {
+	if l.commits, l.writes, l.busy = l.commits+1, l.writes+writes, l.busy+took; delaying {
 		l.delaying++
 	}
+}
+
+// sufficient reports whether the load has enough commits to be judged. Before a split only busy time counts, because the
+// first commits of a new connection are slow on any server.
+func (l load) sufficient(split bool, now time.Time) bool {
+	if split {
+		return l.commits >= commitsMin && now.Sub(l.since) >= mergeAfter
+	}
+	return l.commits >= commitsMin && l.busy >= splitAfter
 }
 
 // needsSplit reports whether a load is for several writers, given whether several have carried it.

@@ -181,17 +181,13 @@ func (s *scheduler) commit(w *writer, batch []*request) {
 	delaying := slices.ContainsFunc(s.dedicated, func(other *writer) bool { return other.queue.Len() > 0 })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.load.add(len(batch), delaying)
+	s.load.add(len(batch), took, delaying)
 	s.fastest.add(began, took)
 }
 
 // adapt changes the mode if the load calls for that. The caller holds the lock.
 func (s *scheduler) adapt() {
-	age := time.Since(s.load.since)
-	if s.fixed || s.load.commits < commitsMin || age < splitAfter {
-		return
-	}
-	if s.split && (age < mergeAfter || s.active > 0 || len(s.pending) > 0) {
+	if s.fixed || !s.load.sufficient(s.split, time.Now()) || s.split && (s.active > 0 || len(s.pending) > 0) {
 		return
 	}
 	s.split, s.load = s.load.needsSplit(s.split, s.fastest.duration(), s.shared.cfg.batchMax()), load{since: time.Now()}

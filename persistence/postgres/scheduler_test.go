@@ -32,10 +32,23 @@ func TestFurtherWritersWorkOnlyWhileOneIsNotEnough(t *testing.T) {
 	} {
 		var l load
 		for range commitsMin {
-			l.add(c.writes, c.delaying)
+			l.add(c.writes, c.took, c.delaying)
 		}
 		require.Equal(t, c.want, l.needsSplit(c.split, c.took, 512), title)
 	}
+}
+
+func TestTheSlowFirstCommitsOfAnIdleStoreCauseNoSplit(t *testing.T) {
+	l := load{since: time.Now()}
+	later := l.since.Add(time.Hour)
+	for range 2 * commitsMin {
+		l.add(64, 5*time.Millisecond, true)
+	}
+	require.False(t, l.sufficient(false, later))
+	l.add(64, splitAfter, true)
+	require.True(t, l.sufficient(false, later))
+	require.False(t, l.sufficient(true, l.since.Add(mergeAfter/2)))
+	require.True(t, l.sufficient(true, later))
 }
 
 func TestAFastCommitIsRememberedForAMinuteOrTwo(t *testing.T) {
