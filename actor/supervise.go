@@ -75,10 +75,10 @@ type Supervise struct {
 	Scope Scope
 }
 
-// Backoff is a delay that doubles with every restart, from Min up to Max, plus a random
-// part of up to a fifth. It starts again at Min after the actor has run for Max without a
-// failure. The zero value means no delay; if Max is 0, the delay stays at Min. A Max
-// below Min or a negative number makes the spawn fail.
+// Backoff is a supervisor's exponential backoff: a delay that doubles with every restart, from Min
+// up to Max, plus a random jitter of up to a fifth. The delay starts again at Min after the actor
+// has run for Max without a failure. The zero value means no delay; if Max is 0, the delay stays
+// at Min. A Max below Min or a negative number makes the spawn fail.
 type Backoff struct {
 	Min, Max time.Duration
 }

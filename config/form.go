@@ -119,7 +119,7 @@ var forms = catalog{
 	reflect.TypeFor[cluster.Bootstrapper](): {itself[bootstrap.Config]()},
 	reflect.TypeFor[bootstrap.Discovery](): {
 		itself[bootstrap.Static](), itself[bootstrap.DNS](), itself[bootstrap.Kubernetes](), itself[bootstrap.Consul](),
-		pointed[bootstrap.Etcd](), made("firstOf", "a list of discoveries, of which the first counts that finds something", firstOf),
+		pointed[bootstrap.Etcd](), made("firstOf", "a list of discoveries; the first non-empty result is used", firstOf),
 	},
 	reflect.TypeFor[downing.Strategy](): {
 		itself[downing.KeepMajority](), itself[downing.StaticQuorum](), itself[downing.KeepOldest](),

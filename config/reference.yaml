@@ -177,7 +177,7 @@ cluster:
   #        # clientCertificates makes this server refuse clients without a certificate of one of the
   #        # authorities.
   #        clientCertificates: false
-  #    # firstOf: a list of discoveries, of which the first counts that finds something.
+  #    # firstOf: a list of discoveries; the first non-empty result is used.
   #    firstOf:
   #  # listen is the address on which this node answers the questions of others, such as ":8558".
   #  # Default: none; package management then answers, or a server of the program that has the
@@ -608,14 +608,14 @@ cluster:
     bufferMax: 4MiB
     # controlBufferMax is the same for control messages. Default 8 MiB.
     controlBufferMax: 8MiB
-    # memoryMax is how much memory this process should get by with. While a garbage collection would
-    # leave less than a tenth of it free, user messages from other nodes become dead letters here,
-    # with the reason DropOverloaded, and their askers get actor.ErrOverloaded. Control and system
-    # messages, types registered with codec.HighPriority and answers to asks of this node still
-    # pass. Other messages pass again once 15 % are free, after a second at least; see Overloaded.
-    # Lower leaves more to other processes, and refuses sooner. Default: the limit that the system's
-    # Memory has (GOMEMLIMIT) when remoting starts. If there is none, or memoryMax is negative,
-    # nothing is refused.
+    # memoryMax is the memory budget of this process. While a garbage collection would leave less
+    # than a tenth of it free, user messages from other nodes become dead letters here, with the
+    # reason DropOverloaded, and their askers get actor.ErrOverloaded. Control and system messages,
+    # types registered with codec.HighPriority and answers to asks of this node still pass. Other
+    # messages pass again once 15 % are free, after a second at least; see Overloaded. Lower leaves
+    # more to other processes, and refuses sooner. Default: the limit that the system's Memory has
+    # (GOMEMLIMIT) when remoting starts. If there is none, or memoryMax is negative, nothing is
+    # refused.
     memoryMax:
     # handshakeTimeout bounds connecting and the handshake. Default 5 s.
     handshakeTimeout: 5s
@@ -631,7 +631,8 @@ cluster:
     # survives longer outages, and delivers older messages after them. Default 20 s.
     deliverBy: 20s
     # giveUpAfter is how long a known incarnation may leave system messages (watch, terminated,
-    # stop) unacknowledged before it is declared gone. Default 10 min.
+    # stop) unacknowledged before it is declared gone. Default 10 min, or 24 h in a cluster with
+    # zones.
     giveUpAfter: 10m
     # reconnectMax is the longest pause between attempts to connect. The first pause is 50 ms, each
     # further one twice as long, less a random part of up to half. Shorter finds a node that is back
@@ -745,10 +746,10 @@ sharding:
   # half as long later. Default 2 minutes; negative means never. A higher value keeps more entities
   # in memory; with a lower one, entities are started more often.
   passivateAfter: 2m
-  # entitiesMax is how many entities may run on this node. Default 0: any number. To start one more,
-  # the node stops another, chosen by passivation, and waits for that. The limit is divided equally
-  # among the node's shards. A higher value means that more messages find their entity running, but
-  # takes more memory.
+  # entitiesMax is how many entities may run on this node. Default 0: any number. At the limit, the
+  # node stops an entity, chosen by passivation, before it starts another entity. The limit is
+  # divided equally among the node's shards. A higher value means that more messages find their
+  # entity running, but takes more memory.
   entitiesMax: 0
   # passivation chooses the entity to stop when entitiesMax is reached. Default lru.
   #passivation:
@@ -831,12 +832,12 @@ sharding:
   # rebalanceEvery is how often the coordinator checks whether shards should move. After a new host
   # has joined, it checks within retryEvery. Default 10 s.
   rebalanceEvery: 10s
-  # removalMargin is how long after a host was declared dead its shards get new homes: by then, the
-  # host has stopped its entities, even if it was alive. Default 2.75 s, or more if the cluster's
-  # settings need more; Start fails if the value is too low for them, see
+  # removalMargin is how long after a host was declared dead its shards get new hosts. By then, a
+  # host that was wrongly declared dead has stopped its entities. Default 2.75 s, or more if the
+  # cluster's settings need more; Start fails if the value is too low for those settings, see
   # cluster.Cluster.RemovalMargin. A higher value means a longer gap after a crash; with a lower
-  # one, a paused process may run an entity for a moment beside its successor, whose epoch is newer.
-  # It doesn't count with leases, unless each shard has one.
+  # value, a paused process may run an entity for a moment beside its successor, whose epoch is
+  # newer. With leases, the margin applies only if leasePerShard is set.
   removalMargin:
   # leases is a store of leases, one for each node. A node hosts shards only while it has its lease,
   # and the shards of a dead node start elsewhere when its lease has run out, instead of after

@@ -97,7 +97,7 @@ type Config struct {
 	// ControlBufferMax is the same for control messages. Default 8 MiB.
 	ControlBufferMax int
 
-	// MemoryMax is how much memory this process should get by with. While a garbage
+	// MemoryMax is the memory budget of this process. While a garbage
 	// collection would leave less than a tenth of it free, user messages from other nodes
 	// become dead letters here, with the reason DropOverloaded, and their askers get
 	// [actor.ErrOverloaded]. Control and system messages, types registered with
@@ -124,7 +124,7 @@ type Config struct {
 	// Default 20 s.
 	DeliverBy time.Duration
 	// GiveUpAfter is how long a known incarnation may leave system messages (watch, terminated, stop)
-	// unacknowledged before it is declared gone. Default 10 min.
+	// unacknowledged before it is declared gone. Default 10 min, or 24 h in a cluster with zones.
 	GiveUpAfter time.Duration
 	// ReconnectMax is the longest pause between attempts to connect. The first pause is
 	// 50 ms, each further one twice as long, less a random part of up to half. Shorter

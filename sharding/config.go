@@ -60,10 +60,10 @@ type Config[M any] struct {
 	// value keeps more entities in memory; with a lower one, entities are started more
 	// often.
 	PassivateAfter time.Duration
-	// EntitiesMax is how many entities may run on this node. Default 0: any number. To
-	// start one more, the node stops another, chosen by Passivation, and waits for that. The
-	// limit is divided equally among the node's shards. A higher value means that more messages find their
-	// entity running, but takes more memory.
+	// EntitiesMax is how many entities may run on this node. Default 0: any number. At the
+	// limit, the node stops an entity, chosen by Passivation, before it starts another entity. The
+	// limit is divided equally among the node's shards. A higher value means that more messages
+	// find their entity running, but takes more memory.
 	EntitiesMax int
 	// Passivation chooses the entity to stop when EntitiesMax is reached. Default
 	// [passivation.LRU].
@@ -108,13 +108,13 @@ type Config[M any] struct {
 	// RebalanceEvery is how often the coordinator checks whether shards should move.
 	// After a new host has joined, it checks within RetryEvery. Default 10 s.
 	RebalanceEvery time.Duration
-	// RemovalMargin is how long after a host was declared dead its shards get new homes:
-	// by then, the host has stopped its entities, even if it was alive. Default 2.75 s, or
-	// more if the cluster's settings need more; [Start] fails if the value is too low for
-	// them, see [cluster.Cluster.RemovalMargin]. A higher value means a longer gap after
-	// a crash; with a lower one, a paused process may run an entity for a moment beside
-	// its successor, whose epoch is newer. It doesn't count with Leases, unless each shard
-	// has one.
+	// RemovalMargin is how long after a host was declared dead its shards get new hosts.
+	// By then, a host that was wrongly declared dead has stopped its entities. Default 2.75 s, or
+	// more if the cluster's settings need more; [Start] fails if the value is too low for those
+	// settings, see [cluster.Cluster.RemovalMargin]. A higher value means a longer gap after
+	// a crash; with a lower value, a paused process may run an entity for a moment beside
+	// its successor, whose epoch is newer. With Leases, the margin applies only if
+	// LeasePerShard is set.
 	RemovalMargin time.Duration
 	// Remember is a store that knows which entities run. Use it for entities that work
 	// without being sent messages. Remembered entities start by themselves when their

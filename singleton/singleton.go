@@ -58,12 +58,12 @@ type Config[M any] struct {
 	// doubles each time. Default 200 ms to 10 s.
 	Backoff actor.Backoff
 	// RemovalMargin is how long after a node was declared dead another node may start the
-	// instance: by then, the first has stopped its own, even if it was alive. Default 2.75
-	// s, or more if the cluster's settings need more; [Start] fails if the value is too
-	// low for them, see [cluster.Cluster.RemovalMargin]. A higher value means a longer
-	// gap after a crash; with a lower one, a paused process may run its instance for a
-	// moment beside the next one, whose epoch is newer. Negative means none, which suits
-	// instances that may run twice. With a Lease the default is none, too.
+	// instance. By then, a node that was wrongly declared dead has stopped its instance. Default
+	// 2.75 s, or more if the cluster's settings need more; [Start] fails if the value is too
+	// low for those settings, see [cluster.Cluster.RemovalMargin]. A higher value means a longer
+	// gap after a crash; with a lower value, a paused process may run its instance for a
+	// moment beside the successor, whose epoch is newer. A negative value means no margin, which
+	// suits instances that may run twice. With a Lease, the default is no margin.
 	RemovalMargin time.Duration
 	// Lease is a store of leases. With it, the instance starts only when its node has got
 	// the singleton's lease, and stops when the lease is lost. The lease is checked before

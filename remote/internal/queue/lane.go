@@ -79,7 +79,7 @@ func (l *Lane) put(frame []byte, f *proto.Form, patient bool, limit int) Result 
 	case l.over:
 		return Result{Status: Ended}
 	case l.pending.bytes+len(frame) <= limit:
-	case patient:
+	case patient: // back-pressure: the sender waits while the connection's buffer is full
 		return Result{Retry: l.waiters.Wait(&l.mu, l.timeout)}
 	default:
 		return Result{Status: Full}
