@@ -11,7 +11,7 @@ import (
 
 // Weighted sends each message to a random routee, in proportion to the routees' weights.
 // Until the source has published weights, or if all are 0, all routees are equally likely: a
-// message to a busy routee arrives late, but one without a routee would be lost.
+// message to a busy routee arrives late, whereas choosing no routee would lose it.
 type Weighted struct {
 	// Weights provides the weights. It is required.
 	Weights WeightSource

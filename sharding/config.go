@@ -46,7 +46,7 @@ type Config[M any] struct {
 	Role string
 	// Shards is the number of shards that the entities are divided into. Default 128. Ten
 	// times the largest number of hosts is a good value: with fewer, hosts get unequal
-	// shares; with many more, the coordinator has more to do. It can't be changed while
+	// shares; with many more, the coordinator has more to do. Shards can't change while
 	// any node of the cluster is running; remembered entities survive a change between runs.
 	Shards int
 	// New makes an entity. It is called when a message arrives for an entity that isn't
@@ -70,26 +70,26 @@ type Config[M any] struct {
 	Passivation passivation.Strategy
 	// ShardOf returns the shard of an entity, from 0 to Shards-1. It must be pure, and
 	// the same on all nodes. Default: a hash of the id. Use it to keep related entities
-	// together, or to follow the partitions of another system. [Start] calls it on sample ids,
-	// to compare it with that of other nodes; it may reject those with -1 or a panic.
+	// together, or to follow the partitions of another system. [Start] calls ShardOf on sample ids,
+	// to compare the results across nodes; ShardOf may reject those ids with -1 or a panic.
 	ShardOf func(id string) int
 	// BufferMax is how many messages may wait on this node, in total, for the home of a
-	// shard or the start of an entity. Default 100 000. A single entity gets half of the
-	// room at most, and a single shard without a home three quarters. The excess becomes dead
-	// letters with the reason "buffer full". A backlog that follows its shard doesn't count.
-	// A higher value bridges longer gaps, but takes more memory.
+	// shard or the start of an entity. Default 100 000. A single entity gets at most half of the
+	// buffer, and a single shard without a home at most three quarters. The excess becomes dead
+	// letters with the reason "buffer full". Unhandled messages that move with their shard don't count.
+	// A higher value bridges longer outages, but takes more memory.
 	BufferMax int
 	// HandOffTimeout is how long the entities of a shard that moves may take to finish
 	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits
 	// that work when an entity is passivated. Default 8 s, or less if the node's shutdown allows
-	// less. After that they are stopped, and the remaining messages follow the shard, within BufferMax.
+	// less. After the timeout the entities are stopped, and the remaining messages follow the shard.
 	// If an entity still doesn't return from Receive, its shard stays where it is, and a
 	// node that is leaving stays in the cluster until the entity has returned or the
 	// process has ended. [Start] fails if a hand-off doesn't fit into the timeout of
 	// [actor.PhaseClusterShardingRegion].
 	HandOffTimeout time.Duration
 	// Backoff is how long an entity stays stopped after a failure; its messages wait,
-	// including those that were in its mailbox and stash. It
+	// including those that were in its mailbox and stash. The pause
 	// doubles with every failure. Default 200 ms to 10 s.
 	Backoff actor.Backoff
 	// Options are the spawn options of entities, such as [actor.Bounded]. An
@@ -98,7 +98,7 @@ type Config[M any] struct {
 	Options []actor.SpawnOption
 
 	// Placement decides which hosts have which shards. Default [LeastShards]. It should
-	// be the same on all nodes, because the coordinator uses that of its own node.
+	// be the same on all nodes, because the coordinator uses its own node's Placement.
 	Placement Strategy
 	// Weight is the capacity of this node relative to the other hosts, 1 to 1 048 576, such as
 	// its number of processors. Default 1. A node with twice the weight of another gets twice as
@@ -119,26 +119,26 @@ type Config[M any] struct {
 	// Remember is a store that knows which entities run. Use it for entities that work
 	// without being sent messages. Remembered entities start by themselves when their
 	// node has crashed, their shard has moved, the whole cluster was restarted, or they
-	// have stopped without calling [Passivate]: at most 50,000 a second on each node, and
-	// fewer if they take long to start. A new entity starts only after the store has
+	// have stopped without calling [Passivate]. Each node starts at most 50,000 a second,
+	// fewer if they start slowly. A new entity starts only after the store has
 	// recorded it, and idle entities aren't stopped.
 	Remember EntityStore
 	// Leases is a store of leases, one for each node. A node hosts shards only while it has
 	// its lease, and the shards of a dead node start elsewhere when its lease has run out,
 	// instead of after RemovalMargin. The lease is checked before each message. So if all nodes
 	// use the same store, an entity begins no message after its successor has started, even if
-	// its process was paused for long or has formed a cluster of its own. The
-	// price is that sharding depends on the store: a node that can't reach it until its
-	// lease runs out stops its shards. Set Leases on all nodes or on none.
+	// the old process was paused for long or has formed its own cluster. The
+	// price is that sharding depends on the store: a node stops its shards if its
+	// lease expires while the store is unreachable. Set Leases on all nodes or on none.
 	Leases lease.Store
 	// LeasePerShard gives each shard a lease of its own, in place of one for each node. Use
 	// it if two clusters share the store, and each is to host the shards that the other
-	// doesn't. The price is that the store has ten reads and writes per TTL for each shard,
-	// that a shard moves only as fast as the store answers, and that after a crash, its next
-	// host waits for RemovalMargin and then for a whole TTL. Set it on all nodes or on none.
+	// doesn't. Each shard then costs the store ten reads and writes per TTL,
+	// and moves only as fast as the store answers. After a crash, a shard's next
+	// host waits for RemovalMargin and then for a whole TTL. Set LeasePerShard on all nodes or on none.
 	LeasePerShard bool
 	// RetryEvery is the time between repeats of unanswered messages of the protocol.
-	// Default 2 s. With a lower value, lost messages of the protocol cost less time.
+	// Default 2 s. A lower value recovers from lost messages sooner.
 	RetryEvery time.Duration
 
 	// Rebalance is the strategy if it isn't zero and Placement is nil. Here, an Absolute of 0

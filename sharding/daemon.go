@@ -16,7 +16,7 @@ import (
 )
 
 // DaemonConfig says which workers run all the time, and how many. Name, Count and New are
-// required; all nodes must have the same.
+// required; all nodes must agree on them.
 type DaemonConfig[M any] struct {
 	// Name is the name of the workers, like [Config].Name for entities.
 	Name string

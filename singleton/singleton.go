@@ -27,8 +27,8 @@ type Config[M any] struct {
 	// Name is the name of the singleton: 1 to 80 letters, digits, - and _.
 	Name string
 	// Role is the role of the nodes that may run the instance; "" means all nodes. The
-	// oldest of them runs it, and all of them must start the singleton. A node without
-	// the role only sends to it.
+	// oldest of them runs the instance, and all of them must start the singleton. A node without
+	// the role only sends.
 	Role string
 	// New makes the instance.
 	New func() actor.Receiver[M]
@@ -47,11 +47,11 @@ type Config[M any] struct {
 	// host leaves, 100,000 messages fit.
 	BufferMax int
 	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and
-	// the results of [actor.Go]; a stash has half as long. Default 8 s, or less if the node's
-	// shutdown allows less. After that the instance is stopped, and the remaining messages go
-	// to the next instance. If it
-	// still doesn't return from Receive, the node stays in the cluster until it does, or
-	// until the process ends. [Start] fails if StopTimeout doesn't fit into the timeout of
+	// the results of [actor.Go]; its stash gets half that time. Default 8 s, or less if the node's
+	// shutdown allows less. After the timeout the instance is stopped, and the remaining messages go
+	// to the next instance. If the old instance
+	// still doesn't return from Receive, the node stays in the cluster until Receive returns or
+	// the process ends. [Start] fails if StopTimeout doesn't fit into the timeout of
 	// [actor.PhaseClusterExiting].
 	StopTimeout time.Duration
 	// Backoff is the pause before an instance that has stopped by itself is replaced. It
@@ -68,9 +68,9 @@ type Config[M any] struct {
 	// Lease is a store of leases. With it, the instance starts only when its node has got
 	// the singleton's lease, and stops when the lease is lost. The lease is checked before
 	// each message. So if all nodes use the same store, an instance begins no message after its
-	// successor has started, even if its process was paused for longer than RemovalMargin. No
-	// lease stops a handler or an [actor.Go] that the pause has interrupted; only the epoch
-	// makes that harmless. The instance moves off a node that can't write to the store, and
+	// successor has started, even if the old process was paused longer than RemovalMargin. A
+	// handler or an [actor.Go] that the pause interrupted resumes despite the lease; only the epoch
+	// fences its writes. The instance moves off a node that can't write to the store, and
 	// doesn't run while no node can.
 	Lease lease.Store
 	// RetryEvery is the time between repeats of unanswered messages of the protocol.

@@ -48,9 +48,9 @@ func (m *mru) Resize(limit int) []string {
 	return shrink(m.order.Len, limit, m.evict)
 }
 
-// LFU stops the entity that has had the fewest messages; in case of a tie, the one that
-// has had none for the longest time. New entities start with the count of the last one
-// that was stopped, so entities that were popular once are stopped in the end. The zero
+// LFU stops the entity that has had the fewest messages; in case of a tie, the entity
+// idle longest. New entities start with the message count of the last
+// stopped entity, so formerly popular entities are eventually stopped. The zero
 // value is ready to use.
 type LFU struct {
 	// Ageless makes new entities start with a count of zero. It suits only loads that

@@ -53,12 +53,12 @@ func (l *lru) Resize(limit int) []string {
 }
 
 // SegmentedLRU is [LRU] in two parts. An entity begins in the first part, and its second
-// message moves it to the second, where entities that were used only once can't displace
+// message moves it to the protected part, where entities that were used only once can't displace
 // it. The zero value is ready to use.
 type SegmentedLRU struct {
-	// Protected is the share of the second part, above 0 and below 1. Default 0.8. A
-	// higher value keeps entities longer that were used often, a lower one keeps new ones
-	// longer.
+	// Protected is the share of the protected part, above 0 and below 1. Default 0.8. A
+	// higher value favours frequently used entities, and a lower value favours new
+	// entities.
 	Protected float64
 }
 

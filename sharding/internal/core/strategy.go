@@ -49,7 +49,7 @@ type Strategy interface {
 	Rebalance(owners []int, hosts []Host) []int
 }
 
-// LeastShards gives a shard to the host with the fewest for its weight, and moves shards until
+// LeastShards gives a shard to the host with the fewest shards for its weight, and moves shards until
 // the hosts' shares are in proportion to their weights.
 // While hosts have different versions of the application, as in a rolling update, only
 // shards without a host are placed, on hosts with the newest version, and no others move.
