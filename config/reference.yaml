@@ -737,7 +737,7 @@ sharding:
   role:
   # shards is the number of shards that the entities are divided into. Default 128. Ten times the
   # largest number of hosts is a good value: with fewer, hosts get unequal shares; with many more,
-  # the coordinator has more to do. It can't be changed while any node of the cluster is running;
+  # the coordinator has more to do. Shards can't change while any node of the cluster is running;
   # remembered entities survive a change between runs.
   shards: 128
   # proxyOnly makes this node send to entities without hosting any, whatever its roles.
@@ -758,17 +758,17 @@ sharding:
   #  # fails if more entities than may run get messages in turn.
   #  lru:
   #  # segmentedLRU is LRU in two parts. An entity begins in the first part, and its second message
-  #  # moves it to the second, where entities that were used only once can't displace it.
+  #  # moves it to the protected part, where entities that were used only once can't displace it.
   #  segmentedLRU:
-  #    # protected is the share of the second part, above 0 and below 1. Default 0.8. A higher value
-  #    # keeps entities longer that were used often, a lower one keeps new ones longer.
+  #    # protected is the share of the protected part, above 0 and below 1. Default 0.8. A higher
+  #    # value favours frequently used entities, and a lower value favours new entities.
   #    protected: 0.8
   #  # mru stops the entity that had the most recent message before the new one. It suits loads that
   #  # cycle through more entities than may run, and hardly any others.
   #  mru:
-  #  # lfu stops the entity that has had the fewest messages; in case of a tie, the one that has had
-  #  # none for the longest time. New entities start with the count of the last one that was stopped,
-  #  # so entities that were popular once are stopped in the end.
+  #  # lfu stops the entity that has had the fewest messages; in case of a tie, the entity idle
+  #  # longest. New entities start with the message count of the last stopped entity, so formerly
+  #  # popular entities are eventually stopped.
   #  lfu:
   #    # ageless makes new entities start with a count of zero. It suits only loads that never
   #    # change.
@@ -782,32 +782,33 @@ sharding:
   #    # window is the initial share of the window, above 0 and up to 1. Default 0.01.
   #    window: 0.01
   # bufferMax is how many messages may wait on this node, in total, for the home of a shard or the
-  # start of an entity. Default 100 000. A single entity gets half of the room at most, and a single
-  # shard without a home three quarters. The excess becomes dead letters with the reason "buffer
-  # full". A backlog that follows its shard doesn't count. A higher value bridges longer gaps, but
-  # takes more memory.
+  # start of an entity. Default 100 000. A single entity gets at most half of the buffer, and a
+  # single shard without a home at most three quarters. The excess becomes dead letters with the
+  # reason "buffer full". Unhandled messages that move with their shard don't count. A higher value
+  # bridges longer outages, but takes more memory.
   bufferMax: 100000
   # handOffTimeout is how long the entities of a shard that moves may take to finish their
   # mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits that work
-  # when an entity is passivated. Default 8 s, or less if the node's shutdown allows less. After
-  # that they are stopped, and the remaining messages follow the shard, within bufferMax. If an
-  # entity still doesn't return from Receive, its shard stays where it is, and a node that is
-  # leaving stays in the cluster until the entity has returned or the process has ended. Start fails
-  # if a hand-off doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
+  # when an entity is passivated. Default 8 s, or less if the node's shutdown allows less. After the
+  # timeout the entities are stopped, and the remaining messages follow the shard. If an entity
+  # still doesn't return from Receive, its shard stays where it is, and a node that is leaving stays
+  # in the cluster until the entity has returned or the process has ended. Start fails if a hand-off
+  # doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
   handOffTimeout:
   # backoff is how long an entity stays stopped after a failure; its messages wait, including those
-  # that were in its mailbox and stash. It doubles with every failure. Default 200 ms to 10 s.
+  # that were in its mailbox and stash. The pause doubles with every failure. Default 200 ms to 10
+  # s.
   backoff:
     min:
     max:
   # placement decides which hosts have which shards. Default leastShards. It should be the same on
-  # all nodes, because the coordinator uses that of its own node.
+  # all nodes, because the coordinator uses its own node's placement.
   #placement:
   #  # One of the following.
-  #  # leastShards gives a shard to the host with the fewest for its weight, and moves shards until
-  #  # the hosts' shares are in proportion to their weights. While hosts have different versions of
-  #  # the application, as in a rolling update, only shards without a host are placed, on hosts with
-  #  # the newest version, and no others move.
+  #  # leastShards gives a shard to the host with the fewest shards for its weight, and moves shards
+  #  # until the hosts' shares are in proportion to their weights. While hosts have different
+  #  # versions of the application, as in a rolling update, only shards without a host are placed, on
+  #  # hosts with the newest version, and no others move.
   #  leastShards:
   #    # absolute is the maximum number of shards that move at a time. 0 means that only relative
   #    # applies.
@@ -842,10 +843,10 @@ sharding:
   # leases is a store of leases, one for each node. A node hosts shards only while it has its lease,
   # and the shards of a dead node start elsewhere when its lease has run out, instead of after
   # removalMargin. The lease is checked before each message. So if all nodes use the same store, an
-  # entity begins no message after its successor has started, even if its process was paused for
-  # long or has formed a cluster of its own. The price is that sharding depends on the store: a node
-  # that can't reach it until its lease runs out stops its shards. Set leases on all nodes or on
-  # none.
+  # entity begins no message after its successor has started, even if the old process was paused for
+  # long or has formed its own cluster. The price is that sharding depends on the store: a node
+  # stops its shards if its lease expires while the store is unreachable. Set leases on all nodes or
+  # on none.
   #leases:
   #  # One of the following.
   #  # etcd: keys in etcd.
@@ -893,13 +894,13 @@ sharding:
   #  # files: a folder on the machine that all nodes share.
   #  files:
   # leasePerShard gives each shard a lease of its own, in place of one for each node. Use it if two
-  # clusters share the store, and each is to host the shards that the other doesn't. The price is
-  # that the store has ten reads and writes per TTL for each shard, that a shard moves only as fast
-  # as the store answers, and that after a crash, its next host waits for removalMargin and then for
-  # a whole TTL. Set it on all nodes or on none.
+  # clusters share the store, and each is to host the shards that the other doesn't. Each shard then
+  # costs the store ten reads and writes per TTL, and moves only as fast as the store answers. After
+  # a crash, a shard's next host waits for removalMargin and then for a whole TTL. Set leasePerShard
+  # on all nodes or on none.
   leasePerShard: false
-  # retryEvery is the time between repeats of unanswered messages of the protocol. Default 2 s. With
-  # a lower value, lost messages of the protocol cost less time.
+  # retryEvery is the time between repeats of unanswered messages of the protocol. Default 2 s. A
+  # lower value recovers from lost messages sooner.
   retryEvery: 2s
 
 # entityTypes has a section for each type of entities that differs from sharding, by the type's
