@@ -132,8 +132,8 @@ func (p *heartbeatState) heard(now time.Time, n membership.Node, seq uint64) tim
 	return p.fd.Heartbeat(n, now)
 }
 
-// reap returns which nodes this one now has to report as unreachable, and which as
-// reachable again.
+// reap consults each node's failure detector, and returns the nodes to report as unreachable and the nodes to
+// report as reachable again.
 func (p *heartbeatState) reap(now time.Time) membership.Observed {
 	mayReport := p.mayReport(now)
 	var out membership.Observed

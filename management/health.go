@@ -43,7 +43,7 @@ func (h probesHandler) alive(w http.ResponseWriter, r *http.Request) {
 	h.write(w, r, h.probes.Alive.Run(r.Context()))
 }
 
-// ready answers whether the node should get requests.
+// ready is the readiness endpoint, /ready: it answers whether the node should get requests.
 func (h probesHandler) ready(w http.ResponseWriter, r *http.Request) {
 	var result health.Result
 	var journal sync.WaitGroup

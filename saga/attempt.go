@@ -158,7 +158,7 @@ func (e *entity) outcome(now time.Time, a *attempt, r result) []event {
 	}
 	e.counts.failures.Add(1)
 	switch {
-	case !r.final && e.failures+1 < retry.attempts():
+	case !r.final && e.failures+1 < retry.attempts(): // retry the saga's step after a backoff delay
 		seed := fnv.New64a()
 		_, _ = seed.Write([]byte(e.id)) // never fails
 		pause := retry.backoff().Delay(e.failures, rand.New(rand.NewPCG(seed.Sum64(), uint64(e.version))))

@@ -56,7 +56,7 @@ type Config[M any] struct {
 	ProxyOnly bool
 
 	// PassivateAfter is how long an entity may be idle before it is stopped; the stop may
-	// come up to half as long later. Default 2 minutes; negative means never. A higher
+	// come up to 50 % later. Default 2 minutes; negative means never. A higher
 	// value keeps more entities in memory; with a lower one, entities are started more
 	// often.
 	PassivateAfter time.Duration
@@ -73,15 +73,15 @@ type Config[M any] struct {
 	// together, or to follow the partitions of another system. [Start] calls ShardOf on sample ids,
 	// to compare the results across nodes; ShardOf may reject those ids with -1 or a panic.
 	ShardOf func(id string) int
-	// BufferMax is how many messages may wait on this node, in total, for the home of a
-	// shard or the start of an entity. Default 100 000. A single entity gets at most half of the
-	// buffer, and a single shard without a home at most three quarters. The excess becomes dead
+	// BufferMax is how many messages may wait on this node, in total, for a shard's host
+	// to be known or an entity to start. Default 100 000. A single entity gets at most half of the
+	// buffer, and a single shard without a known host at most three quarters. The excess becomes dead
 	// letters with the reason "buffer full". Unhandled messages that move with their shard don't count.
 	// A higher value bridges longer outages, but takes more memory.
 	BufferMax int
-	// HandOffTimeout is how long the entities of a shard that moves may take to finish
-	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits
-	// that work when an entity is passivated. Default 8 s, or less if the node's shutdown allows
+	// HandOffTimeout is how long a moving shard's entities may take to finish
+	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; the timeout also
+	// limits those two calls when an entity is passivated. Default 8 s, or less if the node's shutdown allows
 	// less. After the timeout the entities are stopped, and the remaining messages follow the shard.
 	// If an entity still doesn't return from Receive, its shard stays where it is, and a
 	// node that is leaving stays in the cluster until the entity has returned or the
@@ -108,7 +108,7 @@ type Config[M any] struct {
 	// RebalanceEvery is how often the coordinator checks whether shards should move.
 	// After a new host has joined, it checks within RetryEvery. Default 10 s.
 	RebalanceEvery time.Duration
-	// RemovalMargin is how long after a host was declared dead its shards get new hosts.
+	// RemovalMargin is the delay between declaring a host dead and giving its shards new hosts.
 	// By then, a host that was wrongly declared dead has stopped its entities. Default 2.75 s, or
 	// more if the cluster's settings need more; [Start] fails if the value is too low for those
 	// settings, see [cluster.Cluster.RemovalMargin]. A higher value means a longer gap after

@@ -357,7 +357,7 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 	})
 }
 
-// guard checks the lease before each message of the instance. After a pause of the process, the
+// guard checks the singleton's lease before each message of the instance. After a pause of the process, the
 // instance's timers may be due before the manager has heard of the loss.
 func (m *manager) guard(hold *owner.Hold) actor.Intercept {
 	return func(ctx *actor.Context, msg any, next func(any)) {

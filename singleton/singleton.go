@@ -43,8 +43,8 @@ type Config[M any] struct {
 
 	// BufferMax is how many messages wait on this node while the location of the instance
 	// is unknown. Default 1000; negative means none. When the buffer is full, the message
-	// that has waited longest becomes a dead letter with the reason "buffer full". While a
-	// host leaves, 100,000 messages fit.
+	// that has waited longest becomes a dead letter with the reason "buffer full". While the
+	// instance's node is leaving, the limit is at least 100,000.
 	BufferMax int
 	// StopTimeout is how long the instance may take at a hand-over to handle its mailbox and
 	// the results of [actor.Go]; its stash gets half that time. Default 8 s, or less if the node's
@@ -57,8 +57,8 @@ type Config[M any] struct {
 	// Backoff is the pause before an instance that has stopped by itself is replaced. It
 	// doubles each time. Default 200 ms to 10 s.
 	Backoff actor.Backoff
-	// RemovalMargin is how long after a node was declared dead another node may start the
-	// instance. By then, a node that was wrongly declared dead has stopped its instance. Default
+	// RemovalMargin is the minimum delay between declaring a node dead and starting the instance
+	// on another node. By then, a node that was wrongly declared dead has stopped its instance. Default
 	// 2.75 s, or more if the cluster's settings need more; [Start] fails if the value is too
 	// low for those settings, see [cluster.Cluster.RemovalMargin]. A higher value means a longer
 	// gap after a crash; with a lower value, a paused process may run its instance for a
