@@ -52,8 +52,8 @@ type Config struct {
 	// LogJSON makes the default logger write JSON, for programs that collect logs. Default
 	// false. It has no effect on a Logger.
 	LogJSON bool
-	// LogLevels are the levels with which the log begins: for the actor with a path, such as
-	// "/user/shop", and those below it, or for everything, with "/". Default: the level of the
+	// LogLevels are the initial log levels by path: "/user/shop" covers that actor and
+	// its descendants, and "/" covers everything. Default: the level of the
 	// Logger. [System.SetLogLevel] changes them later.
 	LogLevels map[string]zerolog.Level
 	// Registry holds the types that may leave the process. Default: a new one.

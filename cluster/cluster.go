@@ -27,8 +27,8 @@ type Config struct {
 	// Name is the name of the cluster. Nodes with different names never join each
 	// other. Default: the name of the actor system.
 	Name string
-	// Listen is the address to accept connections on, and Advertise the address at which
-	// other nodes reach this one; see [remote.Config]. They override the fields of
+	// Listen sets the address that this node binds, and Advertise sets the address that
+	// other nodes dial; see [remote.Config]. They override the fields of
 	// Remote.
 	Listen, Advertise string
 	// Seeds are the addresses through which a node joins, written as the nodes advertise
@@ -61,7 +61,7 @@ type Config struct {
 	// Downing decides which nodes survive when some can't reach each other. It must be
 	// the same on all nodes. Default: [downing.KeepMajority] with its defaults.
 	Downing downing.Strategy
-	// Lease is needed for [downing.LeaseMajority], and keeps a second cluster unready.
+	// Lease is the lease that [downing.LeaseMajority] needs; it also keeps a duplicate cluster from becoming ready.
 	Lease Lease
 	// LogGossip logs every message of the membership protocol that this node sends or receives, at
 	// the level info. Default false. It writes several lines a second.

@@ -84,7 +84,7 @@ func checkSizes(paths ...string) error {
 
 // nodeFiles is how the TLS of remoting is written. The files are in PEM.
 type nodeFiles struct {
-	// Certificate is the file with the certificate of this node, and Key the one with its key.
+	// Certificate and Key name the files with this node's certificate and private key.
 	Certificate, Key string
 	// Authorities is the file with the certificates of the authorities to trust.
 	Authorities string
@@ -121,7 +121,7 @@ func (d *decoder) watchKeys(c *remote.Config) {
 
 // tlsFiles is how other TLS is written. The files are in PEM.
 type tlsFiles struct {
-	// Certificate is the file with the certificate to show, and Key the one with its key. Both
+	// Certificate and Key name the files with the certificate to present and its private key. Both
 	// are read for each connection, so they can be replaced at any time.
 	Certificate, Key string
 	// Authorities is the file with the certificates of the authorities to trust. Default: those

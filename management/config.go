@@ -69,11 +69,11 @@ type Config struct {
 	// ReportsIn is a folder in which the node writes a file about itself if it is downed, or ends
 	// in another way than by leaving. It needs Token. Default: none is written.
 	ReportsIn string
-	// ReportOn is a signal on which the node writes such a file at once, such as SIGUSR1.
+	// ReportOn is a signal, such as SIGUSR1, that makes the node write to ReportsIn.
 	// SIGQUIT is refused, because it makes Go print all stacks and end the process, and so are
 	// those that stop a node. It needs ReportsIn. Default: none.
 	ReportOn os.Signal
-	// CheckTimeout limits all checks of a request together. Default 1 s.
+	// CheckTimeout limits the total time of a request's health checks. Default 1 s.
 	CheckTimeout time.Duration
 	// EventsMax is how many clients may listen to events at the same time. Default 100.
 	EventsMax int

@@ -25,7 +25,7 @@ type Config struct {
 	// Cluster is a name that both ends of a connection must have in common. It keeps
 	// clusters apart that share a network, but is no protection. Default empty.
 	Cluster string
-	// Secrets are shared by all nodes. Both ends of a connection prove to each other that
+	// Secrets are the secrets that all nodes share. Both ends of a connection prove to each other that
 	// they know one before they read anything else. A node proves itself with the first
 	// and accepts the second as well; see [Remote.SetSecrets]. At most two. A secret
 	// keeps untrusted peers out but encrypts nothing. Default none: every node that reaches the
@@ -67,7 +67,7 @@ type Config struct {
 	// have their own limits, see codec.MaxSize. Default 64 MiB; negative: none are sent
 	// or accepted.
 	LargeMax int
-	// LargeBufferMax is how much may wait on the connection for large messages to one
+	// LargeBufferMax is how many bytes of large messages may wait for one
 	// node; 256 messages at most. Default LargeMax.
 	LargeBufferMax int
 	// LargeTo are paths of actors whose messages all travel on the connection for large
@@ -79,7 +79,7 @@ type Config struct {
 	// More connections let a
 	// node with many processors decode in parallel; they share BufferMax. From 1 to 16. Default 1.
 	Connections int
-	// CompressFrom is the size from which on bodies are compressed (s2), if that makes
+	// CompressFrom is the minimum size of bodies to compress (s2), if that makes
 	// them smaller and the other node accepts it. Lower saves network and costs processor
 	// time. Default 1 KiB; negative: never, and nothing compressed is accepted.
 	CompressFrom int
@@ -94,7 +94,7 @@ type Config struct {
 	// [actor.ErrBackpressure]. Larger hides slow nodes for longer, and costs up to twice
 	// as much memory for each of them. Default 4 MiB.
 	BufferMax int
-	// ControlBufferMax is the same for control messages. Default 8 MiB.
+	// ControlBufferMax is like BufferMax, for control messages. Default 8 MiB.
 	ControlBufferMax int
 
 	// MemoryMax is the memory budget of this process. While a garbage
@@ -124,7 +124,7 @@ type Config struct {
 	// Default 20 s.
 	DeliverBy time.Duration
 	// GiveUpAfter is how long a known incarnation may leave system messages (watch, terminated, stop)
-	// unacknowledged before it is declared gone. Default 10 min, or 24 h in a cluster with zones.
+	// unacknowledged before it is declared dead. Default 10 min, or 24 h in a cluster with zones.
 	GiveUpAfter time.Duration
 	// ReconnectMax is the longest pause between attempts to connect. The first pause is
 	// 50 ms, each further one twice as long, less a random part of up to half. Shorter
@@ -142,8 +142,8 @@ type Config struct {
 	// handshake. Default 5 min.
 	IdleAfter time.Duration
 	// ForgetAfter is how long a node may be idle before it is probed. If it doesn't
-	// answer it is declared gone. After twice that time its address is forgotten,
-	// together with the incarnations there that were declared gone: if one of them were
+	// answer it is declared dead. After twice that time its address is forgotten,
+	// together with the incarnations there that were declared dead: if one of them were
 	// still alive, it would be let in again. Connected nodes and members of a cluster are
 	// not probed. Shorter frees the memory of nodes that come and go sooner. Once 10 000
 	// addresses are known, nodes idle for twice IdleAfter are probed at once. Default 6

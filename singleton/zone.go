@@ -17,7 +17,7 @@ import (
 type ProxyConfig struct {
 	// Zone is the zone in which the singleton runs.
 	Zone string
-	// Name and Role are those with which the nodes of that zone have started the singleton.
+	// Name and Role must match the singleton's [Config] in that zone.
 	Name, Role string
 }
 

@@ -16,7 +16,7 @@ import (
 type Config struct {
 	// Discovery finds the contact points.
 	Discovery Discovery
-	// Listen is the address on which this node answers the questions of others, such as
+	// Listen is the address on which this node answers other nodes' bootstrap probes, such as
 	// ":8558". Default: none; package management then answers, or a server of the program
 	// that has the [Bootstrap] at [Path].
 	Listen string

@@ -42,7 +42,7 @@ type Config struct {
 	// Compatibility says what happens if this node doesn't fit the cluster. Default:
 	// [Enforce].
 	Compatibility Compatibility
-	// Minimum is how many members must be present before the first become Up.
+	// Minimum is how many members must be present before any becomes Up.
 	Minimum Minimum
 
 	// ListenFor is how long the first seed waits after its start before it forms a
@@ -59,8 +59,8 @@ type Config struct {
 	// cluster until all nodes have stopped and formed a new one. The value must be the same on
 	// all nodes.
 	YieldFor time.Duration
-	// SeedTimeout is how long the first seed keeps asking the others, once enough of them
-	// (see FormQuorum) have said that they are in no cluster, before it forms one. Default
+	// SeedTimeout is how long the first seed delays forming a cluster after enough seeds
+	// (see FormQuorum) have said that they are in no cluster. Default
 	// 2 s. It doesn't wait if every other seed has said so or refused the connection. A
 	// higher value delays a start with dead seeds; with a lower one, a slow seed may be
 	// overlooked.
@@ -72,8 +72,8 @@ type Config struct {
 	// while the machine of a seed is dead, but a second one can form if that machine is
 	// only cut off. With 1, the first seed goes ahead alone.
 	FormQuorum int
-	// CreatedAfter is the largest State.Created that a journal has seen. A cluster formed
-	// by this node gets a larger one, which makes its epochs newer than all earlier ones,
+	// CreatedAfter is the latest cluster formation time (State.Created) that a journal has seen. A cluster formed
+	// by this node gets a later one, which makes its epochs newer than all earlier ones,
 	// even if this node's clock is behind. Default 0: the clock alone decides.
 	CreatedAfter int64
 	// AskEvery is the time between two rounds of questions to the seeds. Default 500 ms. A

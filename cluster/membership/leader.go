@@ -20,10 +20,10 @@ type Change struct {
 // String returns the change as in "10.0.0.1:2551#a3f0: joining → up".
 func (c Change) String() string { return fmt.Sprintf("%v: %v → %v", c.Node, c.From, c.To) }
 
-// Minimum is how many members must be present before the first become Up. The zero Minimum
+// Minimum is how many members must be present before any becomes Up. The zero Minimum
 // requires none.
 type Minimum struct {
-	// Members is the total, whatever their role and status. It includes the node itself.
+	// Members is the number of members, whatever their role and status. It includes the node itself.
 	Members int
 	// Roles is the number required for each role.
 	Roles map[string]int

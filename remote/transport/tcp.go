@@ -18,7 +18,7 @@ type TCP struct {
 	// WriteTimeout is how long the other end may accept none of the written bytes before
 	// the connection is given up. Default 10 s.
 	WriteTimeout time.Duration
-	// Poll is how long a connection goes on looking for more after something has arrived,
+	// Poll is how long a connection keeps polling after data has arrived,
 	// before its thread sleeps. Messages that follow each other that closely arrive
 	// sooner, because no thread has to be woken. Default 0: up to 100 µs, while that
 	// mostly finds something and no other connection is receiving. A positive time is

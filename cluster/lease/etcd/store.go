@@ -21,7 +21,7 @@ type Config struct {
 	Endpoints []string
 	// Prefix is what the keys begin with. Default "troupe/lease/".
 	Prefix string
-	// User signs in, if etcd wants that. It needs the right to read and write the keys.
+	// User is the user name, if etcd requires one. It needs the right to read and write the keys.
 	// Default: none.
 	User string
 	// PasswordFile is a file with the password of User. It is read whenever User signs in.

@@ -51,8 +51,8 @@ type Strategy interface {
 
 // LeastShards gives a shard to the host with the fewest shards for its weight, and moves shards until
 // the hosts' shares are in proportion to their weights.
-// While hosts have different versions of the application, as in a rolling update, only
-// shards without a host are placed, on hosts with the newest version, and no others move.
+// While hosts have different versions of the application, as in a rolling update,
+// unassigned shards go to hosts with the newest version, and assigned shards don't move.
 // The zero value is ready to use.
 type LeastShards struct {
 	// Absolute is the maximum number of shards that move at a time. 0 means that only
