@@ -50,9 +50,9 @@ system:
   # logJSON makes the default logger write JSON, for programs that collect logs. Default false. It
   # has no effect on a logger.
   logJSON: false
-  # logLevels are the levels with which the log begins: for the actor with a path, such as
-  # "/user/shop", and those below it, or for everything, with "/". Default: the level of the logger.
-  # System.SetLogLevel changes them later.
+  # logLevels are the initial log levels by path: "/user/shop" covers that actor and its
+  # descendants, and "/" covers everything. Default: the level of the logger. System.SetLogLevel
+  # changes them later.
   logLevels:
   # seed determines the system's random choices. 0 means an unpredictable seed.
   seed:
@@ -65,8 +65,8 @@ cluster:
   # name is the name of the cluster. Nodes with different names never join each other. Default: the
   # name of the actor system.
   name:
-  # listen is the address to accept connections on, and advertise the address at which other nodes
-  # reach this one; see remote.Config. They override the fields of remote.
+  # listen sets the address that this node binds, and advertise sets the address that other nodes
+  # dial; see remote.Config. They override the fields of remote.
   listen:
   advertise:
   # seeds are the addresses through which a node joins, written as the nodes advertise them. List
@@ -136,8 +136,8 @@ cluster:
   #      # tls configures a connection over https, such as a certificate for this client. Default:
   #      # the authorities that the system trusts.
   #      tls:
-  #        # certificate is the file with the certificate to show, and key the one with its key. Both
-  #        # are read for each connection, so they can be replaced at any time.
+  #        # certificate and key name the files with the certificate to present and its private key.
+  #        # Both are read for each connection, so they can be replaced at any time.
   #        certificate:
   #        key:
   #        # authorities is the file with the certificates of the authorities to trust. Default:
@@ -164,8 +164,8 @@ cluster:
   #      # tls configures connections over https, such as a certificate for this client. Default: the
   #      # authorities that the system trusts.
   #      tls:
-  #        # certificate is the file with the certificate to show, and key the one with its key. Both
-  #        # are read for each connection, so they can be replaced at any time.
+  #        # certificate and key name the files with the certificate to present and its private key.
+  #        # Both are read for each connection, so they can be replaced at any time.
   #        certificate:
   #        key:
   #        # authorities is the file with the certificates of the authorities to trust. Default:
@@ -179,9 +179,9 @@ cluster:
   #        clientCertificates: false
   #    # firstOf: a list of discoveries; the first non-empty result is used.
   #    firstOf:
-  #  # listen is the address on which this node answers the questions of others, such as ":8558".
-  #  # Default: none; package management then answers, or a server of the program that has the
-  #  # Bootstrap at Path.
+  #  # listen is the address on which this node answers other nodes' bootstrap probes, such as
+  #  # ":8558". Default: none; package management then answers, or a server of the program that has
+  #  # the Bootstrap at Path.
   #  listen:
   #  # required is how many nodes must answer, this one included, before one of them forms a cluster.
   #  # Default 2. Choose more than half of the nodes that start together: with fewer, two groups that
@@ -221,8 +221,8 @@ cluster:
   #  # node that answers, and the authorities that the node that asks trusts. Set its ServerName if
   #  # certificates don't name the addresses of the contact points. Default: none.
   #  tls:
-  #    # certificate is the file with the certificate to show, and key the one with its key. Both are
-  #    # read for each connection, so they can be replaced at any time.
+  #    # certificate and key name the files with the certificate to present and its private key. Both
+  #    # are read for each connection, so they can be replaced at any time.
   #    certificate:
   #    key:
   #    # authorities is the file with the certificates of the authorities to trust. Default: those
@@ -257,7 +257,7 @@ cluster:
   #  # the lower address survives a partition, and also a crash of the other. If it crashes itself,
   #  # the other goes down as well.
   #  keepMajority:
-  #    # stableAfter and unstableFor: see Timing.
+  #    # stableAfter and unstableFor time the decision; see Timing.
   #    stableAfter:
   #    unstableFor:
   #    # role, if not empty, means that only members with this role count.
@@ -266,7 +266,7 @@ cluster:
   #  # number of nodes: with more than 2·Size−1 members, two sides could both have a quorum, so
   #  # all members go down at the first partition.
   #  staticQuorum:
-  #    # stableAfter and unstableFor: see Timing.
+  #    # stableAfter and unstableFor time the decision; see Timing.
   #    stableAfter:
   #    unstableFor:
   #    # size is the quorum, at least 1.
@@ -276,7 +276,7 @@ cluster:
   #  # keepOldest keeps the side of the oldest member, which hosts the singletons and coordinators,
   #  # so they don't have to move. Everything depends on that one node.
   #  keepOldest:
-  #    # stableAfter and unstableFor: see Timing.
+  #    # stableAfter and unstableFor time the decision; see Timing.
   #    stableAfter:
   #    unstableFor:
   #    # evenIfAlone keeps the oldest member even if it is cut off from all others and there are at
@@ -291,7 +291,7 @@ cluster:
   #  # on. The strategy needs a store that all nodes can reach, even during a partition: a side that
   #  # can't reach it goes down.
   #  leaseMajority:
-  #    # stableAfter and unstableFor: see Timing.
+  #    # stableAfter and unstableFor time the decision; see Timing.
   #    stableAfter:
   #    unstableFor:
   #    # role, if not empty, means that only members with this role count.
@@ -308,13 +308,14 @@ cluster:
   #  # all downs all members as soon as any of them is cut off. It is for small clusters that restart
   #  # quickly and must never split in two.
   #  all:
-  #    # stableAfter and unstableFor: see Timing.
+  #    # stableAfter and unstableFor time the decision; see Timing.
   #    stableAfter:
   #    unstableFor:
   #  # off never downs a member. An operator or an external tool has to do it, and until then an
   #  # unreachable member blocks every change of the membership.
   #  off:
-  # lease is needed for downing.LeaseMajority, and keeps a second cluster unready.
+  # lease is the lease that downing.LeaseMajority needs; it also keeps a duplicate cluster from
+  # becoming ready.
   lease:
     # store holds the lease. All nodes must use the same store, and reach it even when they can't
     # reach each other. With any strategy, the store also keeps a second cluster of this name
@@ -328,16 +329,16 @@ cluster:
     #    endpoints:
     #    # prefix is what the keys begin with. Default "troupe/lease/".
     #    prefix: troupe/lease/
-    #    # user signs in, if etcd wants that. It needs the right to read and write the keys. Default:
-    #    # none.
+    #    # user is the user name, if etcd requires one. It needs the right to read and write the
+    #    # keys. Default: none.
     #    user:
     #    # passwordFile is a file with the password of user. It is read whenever user signs in.
     #    passwordFile:
     #    # tls configures connections over https, such as a certificate for this client. Default: the
     #    # authorities that the system trusts.
     #    tls:
-    #      # certificate is the file with the certificate to show, and key the one with its key. Both
-    #      # are read for each connection, so they can be replaced at any time.
+    #      # certificate and key name the files with the certificate to present and its private key.
+    #      # Both are read for each connection, so they can be replaced at any time.
     #      certificate:
     #      key:
     #      # authorities is the file with the certificates of the authorities to trust. Default:
@@ -411,9 +412,10 @@ cluster:
     #    value:
     # compatibility says what happens if this node doesn't fit the cluster. Default: Enforce.
     compatibility: enforce
-    # minimum is how many members must be present before the first become Up.
+    # minimum is how many members must be present before any becomes Up.
     minimum:
-      # members is the total, whatever their role and status. It includes the node itself.
+      # members is the number of members, whatever their role and status. It includes the node
+      # itself.
       members:
       # roles is the number required for each role.
       roles:
@@ -429,10 +431,10 @@ cluster:
     # that the younger cluster has written refuse to write in the older cluster until all nodes have
     # stopped and formed a new one. The value must be the same on all nodes.
     yieldFor: 10s
-    # seedTimeout is how long the first seed keeps asking the others, once enough of them (see
-    # formQuorum) have said that they are in no cluster, before it forms one. Default 2 s. It
-    # doesn't wait if every other seed has said so or refused the connection. A higher value delays
-    # a start with dead seeds; with a lower one, a slow seed may be overlooked.
+    # seedTimeout is how long the first seed delays forming a cluster after enough seeds (see
+    # formQuorum) have said that they are in no cluster. Default 2 s. It doesn't wait if every other
+    # seed has said so or refused the connection. A higher value delays a start with dead seeds;
+    # with a lower one, a slow seed may be overlooked.
     seedTimeout: 2s
     # formQuorum is how many seeds, including the first, must say that they are in no cluster before
     # the first seed forms one without an answer from the rest. Default 0 means all of them: a
@@ -441,9 +443,9 @@ cluster:
     # dead, but a second one can form if that machine is only cut off. With 1, the first seed goes
     # ahead alone.
     formQuorum: 0
-    # createdAfter is the largest State.Created that a journal has seen. A cluster formed by this
-    # node gets a larger one, which makes its epochs newer than all earlier ones, even if this
-    # node's clock is behind. Default 0: the clock alone decides.
+    # createdAfter is the latest cluster formation time (State.Created) that a journal has seen. A
+    # cluster formed by this node gets a later one, which makes its epochs newer than all earlier
+    # ones, even if this node's clock is behind. Default 0: the clock alone decides.
     createdAfter: 0
     # askEvery is the time between two rounds of questions to the seeds. Default 500 ms. A higher
     # value delays joining; a lower one causes more traffic while the seeds don't answer.
@@ -482,10 +484,10 @@ cluster:
     # advertise is the "host:port" by which other nodes know and reach this one. It is required if
     # listen names all interfaces. Default: the address bound, with the host name if listen has one.
     advertise:
-    # secrets are shared by all nodes. Both ends of a connection prove to each other that they know
-    # one before they read anything else. A node proves itself with the first and accepts the second
-    # as well; see Remote.SetSecrets. At most two. A secret keeps untrusted peers out but encrypts
-    # nothing. Default none: every node that reaches the port is let in.
+    # secrets are the secrets that all nodes share. Both ends of a connection prove to each other
+    # that they know one before they read anything else. A node proves itself with the first and
+    # accepts the second as well; see Remote.SetSecrets. At most two. A secret keeps untrusted peers
+    # out but encrypts nothing. Default none: every node that reaches the port is let in.
     secrets:
     #  -
     #    # file is a file with the secret. White space at its ends doesn't count.
@@ -550,16 +552,16 @@ cluster:
     #  # writeTimeout is how long the other end may accept none of the written bytes before the
     #  # connection is given up. Default 10 s.
     #  writeTimeout: 10s
-    #  # poll is how long a connection goes on looking for more after something has arrived, before
-    #  # its thread sleeps. Messages that follow each other that closely arrive sooner, because no
-    #  # thread has to be woken. Default 0: up to 100 µs, while that mostly finds something and no
-    #  # other connection is receiving. A positive time is always spent: each connection with traffic
-    #  # keeps a processor busy for that long, which slows everything down on machines with few
-    #  # processors. Negative: don't poll. It takes effect on Linux, and without TLS.
+    #  # poll is how long a connection keeps polling after data has arrived, before its thread
+    #  # sleeps. Messages that follow each other that closely arrive sooner, because no thread has to
+    #  # be woken. Default 0: up to 100 µs, while that mostly finds something and no other
+    #  # connection is receiving. A positive time is always spent: each connection with traffic keeps
+    #  # a processor busy for that long, which slows everything down on machines with few processors.
+    #  # Negative: don't poll. It takes effect on Linux, and without TLS.
     #  poll: 0s
     #  # tls encrypts all connections and makes both ends prove who they are. Default nil: neither.
     #  tls:
-    #    # certificate is the file with the certificate of this node, and key the one with its key.
+    #    # certificate and key name the files with this node's certificate and private key.
     #    certificate:
     #    key:
     #    # authorities is the file with the certificates of the authorities to trust.
@@ -579,8 +581,8 @@ cluster:
     # grants all its peers together room for four such messages at a time. Types have their own
     # limits, see codec.MaxSize. Default 64 MiB; negative: none are sent or accepted.
     largeMax: 64MiB
-    # largeBufferMax is how much may wait on the connection for large messages to one node; 256
-    # messages at most. Default largeMax.
+    # largeBufferMax is how many bytes of large messages may wait for one node; 256 messages at
+    # most. Default largeMax.
     largeBufferMax:
     # largeTo are paths of actors whose messages all travel on the connection for large messages,
     # whatever their size, which saves round trips if sizes alternate. "/user/images/*" means all
@@ -591,8 +593,8 @@ cluster:
     # receiver. More connections let a node with many processors decode in parallel; they share
     # bufferMax. From 1 to 16. Default 1.
     connections: 1
-    # compressFrom is the size from which on bodies are compressed (s2), if that makes them smaller
-    # and the other node accepts it. Lower saves network and costs processor time. Default 1 KiB;
+    # compressFrom is the minimum size of bodies to compress (s2), if that makes them smaller and
+    # the other node accepts it. Lower saves network and costs processor time. Default 1 KiB;
     # negative: never, and nothing compressed is accepted.
     compressFrom: 1KiB
     # backpressureTimeout is how long Tell waits when the buffer for a node is full and the node
@@ -606,7 +608,7 @@ cluster:
     # hides slow nodes for longer, and costs up to twice as much memory for each of them. Default 4
     # MiB.
     bufferMax: 4MiB
-    # controlBufferMax is the same for control messages. Default 8 MiB.
+    # controlBufferMax is like bufferMax, for control messages. Default 8 MiB.
     controlBufferMax: 8MiB
     # memoryMax is the memory budget of this process. While a garbage collection would leave less
     # than a tenth of it free, user messages from other nodes become dead letters here, with the
@@ -698,8 +700,8 @@ management:
   hosts:
   # tls configures encryption. Default nil: none.
   #tls:
-  #  # certificate is the file with the certificate to show, and key the one with its key. Both are
-  #  # read for each connection, so they can be replaced at any time.
+  #  # certificate and key name the files with the certificate to present and its private key. Both
+  #  # are read for each connection, so they can be replaced at any time.
   #  certificate:
   #  key:
   #  # authorities is the file with the certificates of the authorities to trust. Default: those that
@@ -720,11 +722,11 @@ management:
   # reportsIn is a folder in which the node writes a file about itself if it is downed, or ends in
   # another way than by leaving. It needs token. Default: none is written.
   reportsIn:
-  # reportOn is a signal on which the node writes such a file at once, such as SIGUSR1. SIGQUIT is
+  # reportOn is a signal, such as SIGUSR1, that makes the node write to reportsIn. SIGQUIT is
   # refused, because it makes Go print all stacks and end the process, and so are those that stop a
   # node. It needs reportsIn. Default: none.
   #reportOn:
-  # checkTimeout limits all checks of a request together. Default 1 s.
+  # checkTimeout limits the total time of a request's health checks. Default 1 s.
   checkTimeout: 1s
   # eventsMax is how many clients may listen to events at the same time. Default 100.
   eventsMax: 100
@@ -743,8 +745,8 @@ sharding:
   # proxyOnly makes this node send to entities without hosting any, whatever its roles.
   proxyOnly: false
   # passivateAfter is how long an entity may be idle before it is stopped; the stop may come up to
-  # half as long later. Default 2 minutes; negative means never. A higher value keeps more entities
-  # in memory; with a lower one, entities are started more often.
+  # 50 % later. Default 2 minutes; negative means never. A higher value keeps more entities in
+  # memory; with a lower one, entities are started more often.
   passivateAfter: 2m
   # entitiesMax is how many entities may run on this node. Default 0: any number. At the limit, the
   # node stops an entity, chosen by passivation, before it starts another entity. The limit is
@@ -781,15 +783,15 @@ sharding:
   #  tinyLFU:
   #    # window is the initial share of the window, above 0 and up to 1. Default 0.01.
   #    window: 0.01
-  # bufferMax is how many messages may wait on this node, in total, for the home of a shard or the
-  # start of an entity. Default 100 000. A single entity gets at most half of the buffer, and a
-  # single shard without a home at most three quarters. The excess becomes dead letters with the
-  # reason "buffer full". Unhandled messages that move with their shard don't count. A higher value
-  # bridges longer outages, but takes more memory.
+  # bufferMax is how many messages may wait on this node, in total, for a shard's host to be known
+  # or an entity to start. Default 100 000. A single entity gets at most half of the buffer, and a
+  # single shard without a known host at most three quarters. The excess becomes dead letters with
+  # the reason "buffer full". Unhandled messages that move with their shard don't count. A higher
+  # value bridges longer outages, but takes more memory.
   bufferMax: 100000
-  # handOffTimeout is how long the entities of a shard that moves may take to finish their
-  # mailboxes, their stashes and the work of actor.Go and actor.AskThen; it also limits that work
-  # when an entity is passivated. Default 8 s, or less if the node's shutdown allows less. After the
+  # handOffTimeout is how long a moving shard's entities may take to finish their mailboxes, their
+  # stashes and the work of actor.Go and actor.AskThen; the timeout also limits those two calls when
+  # an entity is passivated. Default 8 s, or less if the node's shutdown allows less. After the
   # timeout the entities are stopped, and the remaining messages follow the shard. If an entity
   # still doesn't return from Receive, its shard stays where it is, and a node that is leaving stays
   # in the cluster until the entity has returned or the process has ended. Start fails if a hand-off
@@ -807,8 +809,8 @@ sharding:
   #  # One of the following.
   #  # leastShards gives a shard to the host with the fewest shards for its weight, and moves shards
   #  # until the hosts' shares are in proportion to their weights. While hosts have different
-  #  # versions of the application, as in a rolling update, only shards without a host are placed, on
-  #  # hosts with the newest version, and no others move.
+  #  # versions of the application, as in a rolling update, unassigned shards go to hosts with the
+  #  # newest version, and assigned shards don't move.
   #  leastShards:
   #    # absolute is the maximum number of shards that move at a time. 0 means that only relative
   #    # applies.
@@ -833,9 +835,9 @@ sharding:
   # rebalanceEvery is how often the coordinator checks whether shards should move. After a new host
   # has joined, it checks within retryEvery. Default 10 s.
   rebalanceEvery: 10s
-  # removalMargin is how long after a host was declared dead its shards get new hosts. By then, a
-  # host that was wrongly declared dead has stopped its entities. Default 2.75 s, or more if the
-  # cluster's settings need more; Start fails if the value is too low for those settings, see
+  # removalMargin is the delay between declaring a host dead and giving its shards new hosts. By
+  # then, a host that was wrongly declared dead has stopped its entities. Default 2.75 s, or more if
+  # the cluster's settings need more; Start fails if the value is too low for those settings, see
   # cluster.Cluster.RemovalMargin. A higher value means a longer gap after a crash; with a lower
   # value, a paused process may run an entity for a moment beside its successor, whose epoch is
   # newer. With leases, the margin applies only if leasePerShard is set.
@@ -856,16 +858,16 @@ sharding:
   #    endpoints:
   #    # prefix is what the keys begin with. Default "troupe/lease/".
   #    prefix: troupe/lease/
-  #    # user signs in, if etcd wants that. It needs the right to read and write the keys. Default:
-  #    # none.
+  #    # user is the user name, if etcd requires one. It needs the right to read and write the keys.
+  #    # Default: none.
   #    user:
   #    # passwordFile is a file with the password of user. It is read whenever user signs in.
   #    passwordFile:
   #    # tls configures connections over https, such as a certificate for this client. Default: the
   #    # authorities that the system trusts.
   #    tls:
-  #      # certificate is the file with the certificate to show, and key the one with its key. Both
-  #      # are read for each connection, so they can be replaced at any time.
+  #      # certificate and key name the files with the certificate to present and its private key.
+  #      # Both are read for each connection, so they can be replaced at any time.
   #      certificate:
   #      key:
   #      # authorities is the file with the certificates of the authorities to trust. Default: those

@@ -124,7 +124,7 @@ type Config struct {
 	// Default 20 s.
 	DeliverBy time.Duration
 	// GiveUpAfter is how long a known incarnation may leave system messages (watch, terminated, stop)
-	// unacknowledged before it is declared dead. Default 10 min, or 24 h in a cluster with zones.
+	// unacknowledged before it is declared gone. Default 10 min, or 24 h in a cluster with zones.
 	GiveUpAfter time.Duration
 	// ReconnectMax is the longest pause between attempts to connect. The first pause is
 	// 50 ms, each further one twice as long, less a random part of up to half. Shorter
@@ -142,8 +142,8 @@ type Config struct {
 	// handshake. Default 5 min.
 	IdleAfter time.Duration
 	// ForgetAfter is how long a node may be idle before it is probed. If it doesn't
-	// answer it is declared dead. After twice that time its address is forgotten,
-	// together with the incarnations there that were declared dead: if one of them were
+	// answer it is declared gone. After twice that time its address is forgotten,
+	// together with the incarnations there that were declared gone: if one of them were
 	// still alive, it would be let in again. Connected nodes and members of a cluster are
 	// not probed. Shorter frees the memory of nodes that come and go sooner. Once 10 000
 	// addresses are known, nodes idle for twice IdleAfter are probed at once. Default 6

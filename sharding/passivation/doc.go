@@ -3,7 +3,7 @@
 //
 // A [Strategy] makes a [Policy] for every shard. A policy is plain data: the policy is told which
 // entity gets a message, and returns the entity to stop. Which strategy is best depends on how
-// entities are used; docs/concepts/sharding.md compares the hit rates under several kinds of load.
+// entities are used; benchmarks/README.md compares the hit rates under several kinds of load.
 package passivation
 
 // Reading order: strategy, recent, frequent, tinylfu, sketch.

@@ -142,7 +142,7 @@ var loads = []struct {
 	}},
 }
 
-// TestHitRates prints the table of docs/concepts/sharding.md: the share of the messages that find
+// TestHitRates prints the table of benchmarks/README.md: the share of the messages that find
 // their entity running, if 500 of 10,000 may run.
 func TestHitRates(t *testing.T) {
 	rates := map[string][]float64{}
