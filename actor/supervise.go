@@ -80,7 +80,8 @@ type Supervise struct {
 // has run for Max without a failure. The zero value means no delay; if Max is 0, the delay stays
 // at Min. A Max below Min or a negative number makes the spawn fail.
 type Backoff struct {
-	Min, Max time.Duration // the first and the longest delay
+	// Min and Max are the first and the longest delay.
+	Min, Max time.Duration
 }
 
 // Delay returns the wait before attempt number n, counted from 0: Min doubled n times,

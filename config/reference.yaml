@@ -801,6 +801,7 @@ sharding:
   # that were in its mailbox and stash. The pause doubles with every failure. Default 200 ms to 10
   # s.
   backoff:
+    # min and max are the first and the longest delay.
     min:
     max:
   # placement decides which hosts have which shards. Default leastShards. It should be the same on
