@@ -11,9 +11,10 @@
 //     cold.
 //   - A state is passed only if the actor has stopped without a failure, and has finished its work
 //     in time.
-//   - A transfer delays the successor by at most [Timeout]. A state may have [SizeMax] bytes when it
-//     is encoded, and the states of one shard [ShardSizeMax] together. The log says when a state is
-//     left behind.
+//   - The successor stops waiting for a transfer that has made no progress for about [Timeout]. An encoded
+//
+// state may have [SizeMax] bytes, and the states of one shard [ShardSizeMax] together. The log says when a
+// state is left behind.
 //
 // # Duties
 //
