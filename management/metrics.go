@@ -73,7 +73,7 @@ func (m *metrics) ofHealth(e examination) {
 			since = append(since, Sample{float64(e.findings[at].Since.Unix()), []string{"rule", rule.Name}})
 		}
 	}
-	m.gauge("health_status", "The worst finding of the doctor: 0 for none, 1 for a warning, 2 for a critical one.",
+	m.gauge("health_status", "Severity of the doctor's worst finding: 0 none, 1 warning, 2 critical.",
 		sampleValue(slices.Index([]string{statusOK, statusWarning, statusCritical}, e.status())))
 	m.gauge("health_condition", "Whether the doctor has a finding for a rule.", conditions...)
 	m.gauge("health_condition_since_seconds", "Start of a current finding, in Unix time.", since...)
@@ -99,14 +99,14 @@ func (m *metrics) ofAsks(all []askstats.Snapshot) {
 		}
 		latency.add(s.Name, times, s.Sum)
 	}
-	m.counter("shard_asks_failed_total", "Asks of this node to entities that timed out, were not delivered, or were answered with a failure.",
+	m.counter("shard_asks_failed_total", "Asks from this node to entities that ended in a timeout, a dead letter or a failure reply.",
 		failed...)
-	m.histogram("shard_ask_seconds", "Time until asks of this node to entities end, measured for one ask in each millisecond at most.",
+	m.histogram("shard_ask_seconds", "Latency of asks from this node to entities; at most one ask per millisecond is sampled.",
 		latency)
 }
 
 func (m *metrics) ofActors(sys *actor.System) {
-	m.gauge("actors", "Actors on this node, with those of the runtime.", sampleValue(sys.Actors()))
+	m.gauge("actors", "Actors on this node, including the runtime's actors.", sampleValue(sys.Actors()))
 	m.ofTypes(sys.TypeStats())
 	m.ofDispatchers(sys.Dispatchers())
 	var dropped []Sample
@@ -117,7 +117,7 @@ func (m *metrics) ofActors(sys *actor.System) {
 	if topics, err := directory.Of(sys); err == nil {
 		m.counter("publications_without_subscribers_total", "Publications to topics that had no subscriber.", sampleValue(topics.Unheard()))
 	}
-	m.gauge("mailbox_bytes", "Bytes in all mailboxes that are accounted for.", sampleValue(sys.MailboxBytes()))
+	m.gauge("mailbox_bytes", "Bytes that count against the mailbox budget.", sampleValue(sys.MailboxBytes()))
 	m.counter("actor_failures_total", "Failures of actors.", sampleValue(sys.Failures()))
 	counts := sys.Counts()
 	m.counter("actor_restarts_total", "Restarts of actors.", sampleValue(counts.Restarts))
@@ -128,12 +128,12 @@ func (m *metrics) ofActors(sys *actor.System) {
 	for level := zerolog.TraceLevel; level <= zerolog.PanicLevel; level++ {
 		lines = append(lines, Sample{float64(counts.Logged[level]), []string{"level", level.String()}})
 	}
-	m.counter("log_events_total", "Lines of the log.", lines...)
+	m.counter("log_events_total", "Log lines.", lines...)
 	var slow []Sample
 	if turns, err := slowTurnLogOf(sys); err == nil {
 		slow = append(slow, sampleValue(turns.total.Load()))
 	}
-	m.counter("slow_turns_total", "Messages that took an actor too long.", slow...)
+	m.counter("slow_turns_total", "Messages whose handling exceeded Config.SlowTurn.", slow...)
 }
 
 // ofTypes adds how many actors and messages there are of each type, how long messages wait for
@@ -152,9 +152,9 @@ func (m *metrics) ofTypes(all []actor.TypeStats) {
 	m.counter("actor_stopped_total", "Actors that have stopped.", stopped...)
 	m.gauge("actor_mailbox_size", "Messages in the mailboxes of actors.", waiting...)
 	m.gauge("actor_mailbox_oldest_seconds",
-		"How long the oldest of these messages has been waiting, counted from the scrape that first found it.", oldest...)
-	m.histogram("actor_mailbox_seconds", "Time that messages wait in the mailbox, measured for about one in 128.", waits)
-	m.histogram("actor_processing_seconds", "Time that actors take for a message, measured for one turn in 128.", times)
+		"Age of the oldest queued message, counted from the scrape that first saw the message.", oldest...)
+	m.histogram("actor_mailbox_seconds", "Time that messages wait in the mailbox; about one message in 128 is sampled.", waits)
+	m.histogram("actor_processing_seconds", "Time to handle a message; one turn in 128 is sampled.", times)
 }
 
 // ofDispatchers adds how busy the goroutines are that run actors.
@@ -165,9 +165,9 @@ func (m *metrics) ofDispatchers(all []actor.DispatcherStats) {
 		goroutines, waiting = append(goroutines, Sample{float64(d.Goroutines), label}), append(waiting, Sample{float64(d.Waiting), label})
 		busy = append(busy, Sample{d.Busy.Seconds(), label})
 	}
-	m.gauge("dispatcher_goroutines", "Actors that can work at the same time.", goroutines...)
+	m.gauge("dispatcher_goroutines", "Maximum number of actors that run concurrently.", goroutines...)
 	m.gauge("dispatcher_queue_size", "Actors that have messages and wait for their turn.", waiting...)
-	m.counter("dispatcher_busy_seconds_total", "Time that the goroutines of a dispatcher were busy, all together.", busy...)
+	m.counter("dispatcher_busy_seconds_total", "Total busy time of a dispatcher's goroutines.", busy...)
 }
 
 func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
@@ -182,17 +182,17 @@ func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 	}
 	leader, ok := v.Leader()
 	m.gauge("cluster_members", "Members of the cluster, as this node sees it.", members...)
-	m.gauge("cluster_unreachable", "Members that somebody can't reach.", sampleValue(len(v.Unreachable())))
+	m.gauge("cluster_unreachable", "Members that at least one other member can't reach.", sampleValue(len(v.Unreachable())))
 	leads := sampleFlag(ok && leader.Node == v.Self)
 	m.gauge("cluster_is_leader", "Whether this node is the leader. Each zone has one.", leads)
 	leads.Labels = []string{"cluster_zone", cl.Config().Zone} // Prometheus itself often adds a label zone
-	m.gauge("cluster_is_zone_leader", "Whether this node is the leader, with the name of its zone.", leads)
+	m.gauge("cluster_is_zone_leader", "Whether this node is the leader, labelled with its zone.", leads)
 	m.gauge("cluster_ready", "Whether this node is ready, as at /ready.", sampleFlag(ready))
 	stats := cl.Stats()
-	m.counter("cluster_gossip_sent_total", "Messages about members, to other nodes.", sampleValue(stats.GossipSent))
-	m.counter("cluster_gossip_received_total", "Messages about members, from other nodes.", sampleValue(stats.GossipReceived))
-	m.counter("cluster_convergences_total", "Changes that all members have seen, as counted by the leader.", sampleValue(stats.Convergences))
-	m.counter("cluster_convergence_seconds_total", "Time until all members had seen these changes.", Sample{Value: stats.Converging.Seconds()})
+	m.counter("cluster_gossip_sent_total", "Membership messages sent.", sampleValue(stats.GossipSent))
+	m.counter("cluster_gossip_received_total", "Membership messages received.", sampleValue(stats.GossipReceived))
+	m.counter("cluster_convergences_total", "Converged membership changes, counted by the leader.", sampleValue(stats.Convergences))
+	m.counter("cluster_convergence_seconds_total", "Time until membership changes converged.", Sample{Value: stats.Converging.Seconds()})
 	var decisions, phi []Sample
 	for _, v := range slices.Sorted(maps.Keys(stats.Decisions)) {
 		decisions = append(decisions, Sample{float64(stats.Decisions[v]), []string{"decision", v.String()}})
@@ -200,8 +200,8 @@ func (m *metrics) ofCluster(cl *cluster.Cluster, ready bool) {
 	for _, s := range stats.Suspicions {
 		phi = append(phi, Sample{s.Phi, []string{"peer", s.Node.Addr}})
 	}
-	m.counter("cluster_downing_decisions_total", "Decisions of this node about members that were cut off.", decisions...)
-	m.gauge("remote_phi", "How much this node suspects another one to be dead. From 8 on, by default, it is unreachable.", phi...)
+	m.counter("cluster_downing_decisions_total", "Downing decisions made by this node.", decisions...)
+	m.gauge("remote_phi", "Suspicion level (phi) of a peer. By default, a peer is unreachable at 8 or more.", phi...)
 }
 
 // ofOwners adds what went wrong with singletons, shards and their entities.
@@ -229,24 +229,24 @@ func (m *metrics) ofSharding(sys *actor.System) {
 	m.gauge("shard_entities", "Entities that run on this node.", each(func(s sharding.Stats) Sample { return sampleValue(s.Entities) })...)
 	m.gauge("shard_messages_waiting", "Messages that wait for a shard or an entity to start.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.Waiting) })...)
-	m.counter("shard_messages_delivered_total", "Messages that entities on this node were sent.",
+	m.counter("shard_messages_delivered_total", "Messages delivered to entities on this node.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.Delivered) })...)
 	m.counter("shard_entities_started_total", "Starts of entities.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.Activated) })...)
-	m.counter("shard_entities_passivated_total", "Entities that were stopped because they were idle or asked for it.",
+	m.counter("shard_entities_passivated_total", "Entities that were passivated.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.Passivated) })...)
 	m.counter("shard_entities_failed_total", "Entities that failed.", each(func(s sharding.Stats) Sample { return sampleValue(s.Failed) })...)
 	m.counter("shards_started_total", "Shards that this node has begun to host.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStarted) })...)
 	m.counter("shards_stopped_total", "Shards that this node has given up, mostly because they moved.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStopped) })...)
-	m.counter("shard_homes_found_total", "Times that messages waited for the home of a shard.",
+	m.counter("shard_homes_found_total", "Lookups of a shard's host for which messages had to wait.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.Homes) })...)
-	m.counter("shard_home_seconds_total", "Time that they waited.",
+	m.counter("shard_home_seconds_total", "Time spent looking up the hosts of shards.",
 		each(func(s sharding.Stats) Sample { return Sample{Value: s.FindingHomes.Seconds()} })...)
 	m.counter("shard_hand_offs_total", "Shards that this node has stopped so that they could move.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.HandOffs) })...)
-	m.counter("shard_hand_off_seconds_total", "Time that their entities took to stop.",
+	m.counter("shard_hand_off_seconds_total", "Time spent stopping entities for hand-offs.",
 		each(func(s sharding.Stats) Sample { return Sample{Value: s.HandingOff.Seconds()} })...)
 	m.counter("shards_stuck_total", "Shards that could not be stopped to move.",
 		each(func(s sharding.Stats) Sample { return sampleValue(s.ShardsStuck) })...)
@@ -255,13 +255,13 @@ func (m *metrics) ofSharding(sys *actor.System) {
 func (m *metrics) ofPersistence(sys *actor.System) {
 	s := persistence.StatsOf(sys)
 	m.counter("persistence_writes_total", "Writes to the journal.", sampleValue(s.Writes))
-	m.counter("persistence_write_seconds_total", "Time that these writes took.", Sample{Value: s.Writing.Seconds()})
+	m.counter("persistence_write_seconds_total", "Time spent writing to the journal.", Sample{Value: s.Writing.Seconds()})
 	m.counter("persistence_events_total", "Events that were written.", sampleValue(s.Events))
-	m.counter("persistence_recoveries_total", "Actors that have read their state.", sampleValue(s.Recoveries))
-	m.counter("persistence_recovery_seconds_total", "Time that this took.", Sample{Value: s.Recovering.Seconds()})
-	m.counter("persistence_recovery_events_total", "Events that they have read.", sampleValue(s.Replayed))
-	m.gauge("persistence_recovery_waiting", "Actors that wait for a permit to read their state.", sampleValue(s.Waiting))
-	m.gauge("persistence_recovery_running", "Actors that are reading their state.", sampleValue(s.Reading))
+	m.counter("persistence_recoveries_total", "Completed recoveries of persistent actors.", sampleValue(s.Recoveries))
+	m.counter("persistence_recovery_seconds_total", "Time spent in recoveries.", Sample{Value: s.Recovering.Seconds()})
+	m.counter("persistence_recovery_events_total", "Events replayed in recoveries.", sampleValue(s.Replayed))
+	m.gauge("persistence_recovery_waiting", "Actors waiting for a recovery permit.", sampleValue(s.Waiting))
+	m.gauge("persistence_recovery_running", "Recoveries in progress.", sampleValue(s.Reading))
 	m.counter("persistence_snapshots_total", "Snapshots, by whether they were saved.",
 		Sample{float64(s.Snapshots), []string{"result", "saved"}}, Sample{float64(s.FailedSnapshots), []string{"result", "failed"}})
 	m.counter("persistence_failures_total", "Event-sourced actors that failed because of the journal or an event.", sampleValue(s.Failures))
@@ -278,10 +278,10 @@ func (m *metrics) ofProjections(sys *actor.System) {
 	}
 	m.counter("projection_events_total", "Events that a projection has handled.", events...)
 	m.counter("projection_skipped_total", "Events that a projection has skipped because they kept failing.", skipped...)
-	m.counter("projection_missed_total", "Times that a projection has found events deleted before it had read them.", missed...)
+	m.counter("projection_missed_total", "Times that a projection found that unread events had been deleted.", missed...)
 	m.gauge("projection_behind_seconds", "Age of the oldest event that a projection has not handled.", behind...)
 	m.gauge("projection_failing", "Whether a projection is stuck at an event.", failing...)
-	m.gauge("projection_offset", "Number of the journal's transaction with the last event that a projection has handled.", offset...)
+	m.gauge("projection_offset", "Journal transaction number of a projection's last handled event.", offset...)
 }
 
 func (m *metrics) ofSagas(sys *actor.System) {
@@ -321,7 +321,7 @@ func (m *metrics) ofFeeds(sys *actor.System) {
 	m.counter("feed_records_total", "Records that a feed has finished, by result.", records...)
 	m.counter("feed_retries_total", "Temporary failures of a feed's records.", retries...)
 	m.gauge("feed_broker_down", "Whether a feed can't use its broker.", down...)
-	m.gauge("feed_lag_records", "Distance from the oldest unconfirmed record of an assigned partition to its end.", lag...)
+	m.gauge("feed_lag_records", "Records from the oldest unconfirmed record to the end of an assigned partition.", lag...)
 	m.gauge("feed_buffered_records", "Records of an assigned partition that are in this node's memory.", buffered...)
 	m.gauge("feed_partition_stopped", "Whether an assigned partition waits for an operator.", stopped...)
 }
@@ -342,7 +342,7 @@ func (m *metrics) ofStreams(sys *actor.System) {
 	}
 	m.gauge("streams_open", "Producers and consumers of streams on this node.", open...)
 	m.counter("stream_elements_total", "Elements that producers have sent, and that consumers have read.", elements...)
-	m.counter("streams_ended_total", "Ends of streams, by outcome: completed, canceled, interrupted, expired or failed.", ended...)
+	m.counter("streams_ended_total", "Ended streams, by outcome: completed, canceled, interrupted, expired or failed.", ended...)
 	m.counter("stream_batches_resent_total", "Batches of elements that were sent again because they had not arrived.", resent...)
 }
 
@@ -358,9 +358,9 @@ func (m *metrics) ofData(sys *actor.System) {
 		gets = append(gets, Sample{float64(s.Found), append(of, "result", "found")},
 			Sample{float64(s.Missing), append(of, "result", "missing")}, Sample{float64(s.Failed), append(of, "result", "failed")})
 	}
-	m.gauge("ddata_replicas", "Nodes that have some distributed data.", replicas...)
+	m.gauge("ddata_replicas", "Nodes that hold a replica of the distributed data.", replicas...)
 	m.gauge("ddata_ready", "Whether this node has all of the data that existed when it joined.", ready...)
-	m.gauge("ddata_keys", "Keys of distributed data, with deleted ones that are still remembered.", keys...)
+	m.gauge("ddata_keys", "Keys of distributed data, including tombstones.", keys...)
 	m.counter("ddata_updates_total", "Changes of distributed data that were made on this node.", updates...)
 	m.counter("ddata_gets_total", "Reads of distributed data on this node.", gets...)
 	m.counter("ddata_delta_bytes_total", "Bytes of changes that were sent to other nodes.", sent...)
@@ -388,7 +388,7 @@ func (m *metrics) ofLoad(cl *cluster.Cluster) {
 	m.gauge("load_cpu_ratio", "Share of processor time in use, as a moving average.", cpu...)
 	m.gauge("load_memory_ratio", "Share of the memory limit in use, as a moving average.", memory...)
 	m.gauge("load_delay_seconds", "How long an actor with a message waits for its turn, as a moving average.", delay...)
-	m.gauge("load_room_ratio", "How much work this node can take, compared with an idle one.", room...)
+	m.gauge("load_room_ratio", "Spare capacity of this node, relative to an idle node.", room...)
 }
 
 func (m *metrics) ofRemote(s remote.Stats) {
@@ -397,25 +397,25 @@ func (m *metrics) ofRemote(s remote.Stats) {
 	m.counter("remote_messages_received_total", "Messages from other nodes.", sampleValue(s.Received))
 	m.counter("remote_bytes_sent_total", "Bytes to other nodes.", sampleValue(s.SentBytes))
 	m.counter("remote_bytes_received_total", "Bytes from other nodes.", sampleValue(s.ReceivedBytes))
-	m.counter("remote_encoding_seconds_total", "Time for encoding messages, measured for one in 256.",
+	m.counter("remote_encoding_seconds_total", "Time spent encoding sampled messages (one in 256).",
 		Sample{Value: s.Encoding.Total.Seconds()})
-	m.counter("remote_encoding_measured_total", "Messages for which that was measured.", sampleValue(s.Encoding.Samples))
-	m.counter("remote_decoding_seconds_total", "Time for decoding messages, measured for one in 256.",
+	m.counter("remote_encoding_measured_total", "Messages whose encoding time was sampled.", sampleValue(s.Encoding.Samples))
+	m.counter("remote_decoding_seconds_total", "Time spent decoding sampled messages (one in 256).",
 		Sample{Value: s.Decoding.Total.Seconds()})
-	m.counter("remote_decoding_measured_total", "Messages for which that was measured.", sampleValue(s.Decoding.Samples))
+	m.counter("remote_decoding_measured_total", "Messages whose decoding time was sampled.", sampleValue(s.Decoding.Samples))
 	m.gauge("remote_queue_size", "Messages that wait to be sent.", sampleValue(s.Queued))
 	m.gauge("remote_queue_bytes", "Bytes that wait to be sent.", sampleValue(s.QueuedBytes))
 	m.counter("remote_reconnects_total", "Connections that were opened again after a failure.", sampleValue(s.Reconnects))
 	m.counter("remote_in_doubt_total", "Messages on connections that broke: they may have arrived or not.", sampleValue(s.InDoubt))
-	m.counter("remote_quarantined_total", "Incarnations of nodes that this one has declared gone.", sampleValue(s.Quarantined))
-	m.counter("remote_denied_total", "Messages and requests that the class of a node doesn't permit.", sampleValue(s.Denied))
+	m.counter("remote_quarantined_total", "Peer incarnations that this node has quarantined.", sampleValue(s.Quarantined))
+	m.counter("remote_denied_total", "Messages and requests denied because of the peer's access class.", sampleValue(s.Denied))
 	m.counter("remote_refused_total", "Handshakes that were refused.", sampleValue(s.Refused))
 	m.gauge("remote_overloaded", "Whether new work from other nodes is refused because memory is short.", sampleFlag(s.Overloaded))
 	var expires []Sample
 	if !s.CertificateExpires.IsZero() {
 		expires = append(expires, sampleValue(s.CertificateExpires.Unix()))
 	}
-	m.gauge("remote_certificate_expires_seconds", "End of the certificate in use, in Unix time.", expires...)
+	m.gauge("remote_certificate_expires_seconds", "Expiry of the certificate in use, in Unix time.", expires...)
 }
 
 func (m *metrics) ofProcess(of actor.Memory) {
@@ -428,11 +428,11 @@ func (m *metrics) ofProcess(of actor.Memory) {
 	m.gauge("go_goroutines", "Goroutines of the process.", sampleValue(runtime.NumGoroutine()))
 	m.gauge("go_heap_bytes", "Bytes of the heap in use.", sampleValue(now.HeapAlloc))
 	m.gauge("go_heap_live_bytes", "Bytes of the heap that the last garbage collection could not free.", sampleValue(memory.LiveHeap()))
-	m.gauge("go_live_bytes", "Bytes that the process needs: what the last garbage collection could not free, stacks, "+
-		"and the memory of the runtime itself.", sampleValue(of.Live()))
+	m.gauge("go_live_bytes", "Live heap after the last garbage collection, plus stacks and the Go runtime's own memory.",
+		sampleValue(of.Live()))
 	m.gauge("go_limit_bytes", "Bytes that the process may use.", limit...)
 	m.counter("go_allocated_bytes_total", "Bytes that were allocated.", sampleValue(now.TotalAlloc))
 	m.counter("go_collections_total", "Garbage collections.", sampleValue(uint64(now.NumGC)))
-	m.counter("go_pause_seconds_total", "Time for which garbage collections stopped the process.",
+	m.counter("go_pause_seconds_total", "Total pause time of garbage collections.",
 		Sample{Value: float64(now.PauseTotalNs) / 1e9})
 }

@@ -26,9 +26,9 @@ func (m *metrics) ofHTTP(sys *actor.System) {
 		}
 	}
 	m.gauge("http_connections", "Open connections of an HTTP port: service or management.", connections...)
-	m.gauge("http_connections_limit", "Connections that may be open.", connectionsMax...)
-	m.gauge("http_open_requests", "HTTP requests in progress, without streams and probes.", requests...)
-	m.gauge("http_open_requests_limit", "HTTP requests that may be in progress.", requestsMax...)
+	m.gauge("http_connections_limit", "Limit on open HTTP connections.", connectionsMax...)
+	m.gauge("http_open_requests", "HTTP requests in progress, excluding streams and probes.", requests...)
+	m.gauge("http_open_requests_limit", "Limit on HTTP requests in progress.", requestsMax...)
 	m.gauge("http_open_streams", "Open HTTP streams and WebSockets.", streams...)
 	m.counter("http_evicted_connections_total", "Idle connections that were closed to make room for new connections.", evicted...)
 	m.counter("http_refused_requests_total", "HTTP requests that were refused at a limit: connections, requests, streams or memory.",
