@@ -99,6 +99,7 @@ func TestThePageShowsWhatIsPrinted(t *testing.T) {
 			}
 			synctest.Wait()
 		})
+		play(t, "testdata/cluster-status.md", s.managements, func(string) { synctest.Wait() }) // the page has downed a member
 	})
 }
 
