@@ -52,7 +52,7 @@ type Config struct {
 	// OtherZones are addresses of nodes in other zones, written as these nodes advertise
 	// them: at most 64. One that answers is enough to find all zones. Default: none.
 	OtherZones []string
-	// Roles say what this node is for: at most 32 roles of at most 64 bytes each.
+	// Roles are the roles of this node: at most 32 roles of at most 64 bytes each.
 	Roles []string
 	// AppVersion is the version of the application on this node, such as "1.4.2".
 	// During a rolling update, new shards go to the newest version. Default: none. See
@@ -72,10 +72,10 @@ type Config struct {
 
 	// Heartbeat configures the failure detector.
 	Heartbeat Heartbeat
-	// Membership has the finer settings of the membership protocol. This package sets
+	// Membership has the advanced settings of the membership protocol. This package sets
 	// Self, Cluster, Roles, AppVersion, Seeds and Rand.
 	Membership membership.Config
-	// Remote has the finer settings of remoting, such as its transport. This package
+	// Remote has the advanced settings of remoting, such as its transport. This package
 	// sets Cluster and IgnoreFailures.
 	Remote remote.Config
 }

@@ -29,7 +29,7 @@ type Heartbeat struct {
 	// its silence starts to count. Default 750 ms.
 	FirstAnswer time.Duration
 	// Fixed replaces the adaptive detector with a plain timeout: a node is unreachable
-	// after Every plus AcceptablePause without an answer. Threshold is then ignored.
+	// after a silence of one heartbeat interval plus AcceptablePause. Threshold is then ignored.
 	// Default false.
 	Fixed bool
 	// MonitoredBy is how many members monitor each member. Default 9. A higher value

@@ -71,9 +71,12 @@ func (r *reference) rows(out *strings.Builder, t reflect.Type, section, path str
 		}
 		about, _, _ = strings.Cut(about, ". ")
 		about = leadIn.ReplaceAllString(strings.TrimSuffix(about, "."), "")
+		if !strings.Contains(keys, ",") {
+			about = strings.TrimPrefix(strings.TrimPrefix(about, b.key+" "), b.key+": ")
+		}
 		first := seen[b.typ]
 		if first != "" {
-			about += "; it has the keys of `" + first + "`"
+			about += "; same keys as `" + first + "`"
 		}
 		value := r.value(b)
 		if value != "" {

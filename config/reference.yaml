@@ -56,8 +56,8 @@ system:
   logLevels:
   # seed determines the system's random choices. 0 means an unpredictable seed.
   seed:
-  # uid is the incarnation of the system. 0 means a random one. Set it only if runs have to be
-  # repeatable.
+  # uid is the number that identifies this run (incarnation) of the system. 0 means a random number.
+  # Set it only if runs have to be repeatable.
   uid:
 
 # cluster configures this node of the cluster, for cluster.Start.
@@ -107,7 +107,7 @@ cluster:
   #      service:
   #      # port is the port of the contact points. Default 8558.
   #      port: 8558
-  #      # namespace is where the pods are. Default: the namespace of this pod.
+  #      # namespace is the namespace of the pods. Default: the namespace of this pod.
   #      namespace:
   #      # api is the address of the Kubernetes API. Default: the one that Kubernetes sets in each
   #      # container, in KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.
@@ -153,12 +153,12 @@ cluster:
   #    # such as "10.0.0.4:8558". Nodes write theirs with Etcd.Register. The fields can't be changed
   #    # after the first use.
   #    etcd:
-  #      # prefix is what the keys begin with, such as "/shop/contact-points/". It is required.
+  #      # prefix is the prefix of the keys, such as "/shop/contact-points/". It is required.
   #      prefix:
   #      # endpoints are the addresses of etcd's members. If one doesn't answer, the next is asked.
   #      # Default "http://127.0.0.1:2379".
   #      endpoints:
-  #      # user signs in, with the password in passwordFile. Default: etcd without authentication.
+  #      # user and passwordFile give the credentials for etcd. Default: etcd without authentication.
   #      user:
   #      passwordFile:
   #      # tls configures connections over https, such as a certificate for this client. Default: the
@@ -204,22 +204,22 @@ cluster:
   #  # lookupTimeout limits a lookup. Default 3 s. Together with lookupEvery it must not exceed
   #  # stableMargin.
   #  lookupTimeout: 3s
-  #  # probeEvery is the time between two questions to a contact point, which is prolonged at random
-  #  # by up to a fifth. Default 1 s. A higher value delays joining.
+  #  # probeEvery is the time between two probes of a contact point, plus a random jitter of up to a
+  #  # fifth. Default 1 s. A higher value delays joining.
   #  probeEvery: 1s
   #  # probeTimeout is how long a contact point may take to answer. Default 1 s, at most probeEvery.
   #  # With a lower value, slow nodes count as silent.
   #  probeTimeout: 1s
-  #  # token is a secret that nodes send with their questions, as "Authorization: Bearer …". It
-  #  # must have at least 16 bytes. Default: none; everybody gets an answer.
+  #  # token is a secret that nodes send with their probes, as "Authorization: Bearer …". It must
+  #  # have at least 16 bytes. Default: none; everybody gets an answer.
   #  token:
   #    # file is a file with the secret. White space at its ends doesn't count.
   #    file:
   #    # variable is the name of an environment variable with the secret, instead of file.
   #    variable:
-  #  # tls encrypts questions and answers. All nodes need it, or none. It has the certificate of the
-  #  # node that answers, and the authorities that the node that asks trusts. Set its ServerName if
-  #  # certificates don't name the addresses of the contact points. Default: none.
+  #  # tls encrypts probes and their answers. All nodes need it, or none. It has the certificate of
+  #  # the node that answers, and the authorities that the node that asks trusts. Set its ServerName
+  #  # if certificates don't name the addresses of the contact points. Default: none.
   #  tls:
   #    # certificate and key name the files with the certificate to present and its private key. Both
   #    # are read for each connection, so they can be replaced at any time.
@@ -242,7 +242,7 @@ cluster:
   # otherZones are addresses of nodes in other zones, written as these nodes advertise them: at most
   # 64. One that answers is enough to find all zones. Default: none.
   otherZones:
-  # roles say what this node is for: at most 32 roles of at most 64 bytes each.
+  # roles are the roles of this node: at most 32 roles of at most 64 bytes each.
   roles:
   # appVersion is the version of the application on this node, such as "1.4.2". During a rolling
   # update, new shards go to the newest version. Default: none. See membership.CompareVersions.
@@ -257,16 +257,16 @@ cluster:
   #  # the lower address survives a partition, and also a crash of the other. If it crashes itself,
   #  # the other goes down as well.
   #  keepMajority:
-  #    # stableAfter and unstableFor time the decision; see Timing.
+  #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
   #    # role, if not empty, means that only members with this role count.
   #    role:
-  #  # staticQuorum keeps a side that has at least Size members. It is for clusters with a fixed
-  #  # number of nodes: with more than 2·Size−1 members, two sides could both have a quorum, so
-  #  # all members go down at the first partition.
+  #  # staticQuorum keeps a side that has a quorum: at least Size members. It is for clusters with a
+  #  # fixed number of nodes: with more than 2·Size−1 members, two sides could both have a quorum,
+  #  # so all members go down at the first partition.
   #  staticQuorum:
-  #    # stableAfter and unstableFor time the decision; see Timing.
+  #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
   #    # size is the quorum, at least 1.
@@ -276,7 +276,7 @@ cluster:
   #  # keepOldest keeps the side of the oldest member, which hosts the singletons and coordinators,
   #  # so they don't have to move. Everything depends on that one node.
   #  keepOldest:
-  #    # stableAfter and unstableFor time the decision; see Timing.
+  #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
   #    # evenIfAlone keeps the oldest member even if it is cut off from all others and there are at
@@ -291,7 +291,7 @@ cluster:
   #  # on. The strategy needs a store that all nodes can reach, even during a partition: a side that
   #  # can't reach it goes down.
   #  leaseMajority:
-  #    # stableAfter and unstableFor time the decision; see Timing.
+  #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
   #    # role, if not empty, means that only members with this role count.
@@ -308,7 +308,7 @@ cluster:
   #  # all downs all members as soon as any of them is cut off. It is for small clusters that restart
   #  # quickly and must never split in two.
   #  all:
-  #    # stableAfter and unstableFor time the decision; see Timing.
+  #    # stableAfter and unstableFor set the delay before a downing decision. See Timing.
   #    stableAfter:
   #    unstableFor:
   #  # off never downs a member. An operator or an external tool has to do it, and until then an
@@ -327,7 +327,7 @@ cluster:
     #    # endpoints are the addresses of etcd's members. Name all of them: a member that fails is
     #    # then replaced by the next. Default "http://127.0.0.1:2379".
     #    endpoints:
-    #    # prefix is what the keys begin with. Default "troupe/lease/".
+    #    # prefix is the prefix of the keys. Default "troupe/lease/".
     #    prefix: troupe/lease/
     #    # user is the user name, if etcd requires one. It needs the right to read and write the
     #    # keys. Default: none.
@@ -352,10 +352,10 @@ cluster:
     #      clientCertificates: false
     #  # kubernetes: leases of the Kubernetes API.
     #  kubernetes:
-    #    # namespace is where the leases are. Default: the namespace of this pod.
+    #    # namespace is the namespace of the leases. Default: the namespace of this pod.
     #    namespace:
-    #    # prefix is what the names of the objects begin with. Default "troupe-". It must begin with
-    #    # a lower-case letter or a digit, and may have dashes, too.
+    #    # prefix is the name prefix of the Lease objects. Default "troupe-". It must begin with a
+    #    # lower-case letter or a digit, and may have dashes, too.
     #    prefix: troupe-
     #    # api is the address of the Kubernetes API. Default: the one that Kubernetes sets in each
     #    # container, in KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.
@@ -396,21 +396,24 @@ cluster:
     # firstAnswer is how long a new node may take to answer its first heartbeat before its silence
     # starts to count. Default 750 ms.
     firstAnswer: 750ms
-    # fixed replaces the adaptive detector with a plain timeout: a node is unreachable after every
-    # plus acceptablePause without an answer. Threshold is then ignored. Default false.
+    # fixed replaces the adaptive detector with a plain timeout: a node is unreachable after a
+    # silence of one heartbeat interval plus acceptablePause. Threshold is then ignored. Default
+    # false.
     fixed: false
     # monitoredBy is how many members monitor each member. Default 9. A higher value costs more
     # traffic; with a lower one, fewer members notice a partition.
     monitoredBy: 9
-  # membership has the finer settings of the membership protocol.
+  # membership has the advanced settings of the membership protocol.
   membership:
-    # settings must be compatible with those of the cluster. By default, a key that both sides have
-    # must have the same value. At most 128 settings, each of at most 1024 bytes.
+    # settings are key-value pairs that are compared with the cluster's when this node joins. By
+    # default, a key that both sides have must have the same value. At most 128 settings, each of at
+    # most 1024 bytes.
     settings:
     #  -
     #    key:
     #    value:
-    # compatibility says what happens if this node doesn't fit the cluster. Default: Enforce.
+    # compatibility says what happens if this node's settings conflict with the cluster's. Default:
+    # Enforce.
     compatibility: enforce
     # minimum is how many members must be present before any becomes Up.
     minimum:
@@ -424,8 +427,8 @@ cluster:
     # those they find. Default 300 ms; negative: no wait. A higher value delays the first start of a
     # cluster. With a lower value, or on a slow network, a second cluster may form: see yieldFor.
     listenFor: 300ms
-    # yieldFor is the age up to which a cluster gives way at once when it meets an older one with
-    # the same name: all its nodes end with Superseded, and join the older cluster when they
+    # yieldFor is the age below which a cluster stops at once when it meets an older cluster with
+    # the same name. All its nodes end with Superseded, and join the older cluster when they
     # restart. Above that age it gives way after 30 s of contact, which a node that has only woken
     # from a pause doesn't last. Default 10 s; negative: it never gives way; see Always. Entities
     # that the younger cluster has written refuse to write in the older cluster until all nodes have
@@ -447,8 +450,8 @@ cluster:
     # cluster formed by this node gets a later one, which makes its epochs newer than all earlier
     # ones, even if this node's clock is behind. Default 0: the clock alone decides.
     createdAfter: 0
-    # askEvery is the time between two rounds of questions to the seeds. Default 500 ms. A higher
-    # value delays joining; a lower one causes more traffic while the seeds don't answer.
+    # askEvery is the time between two attempts to contact the seeds. Default 500 ms. A higher value
+    # delays joining; a lower one causes more traffic while the seeds don't answer.
     askEvery: 500ms
     # joinTimeout is how long a node waits for the member it chose to admit it, before it goes back
     # to the seeds. Until then it repeats its request every askEvery. Default 5 s.
@@ -461,8 +464,9 @@ cluster:
     # state. The time doubles when all have seen it, and is shorter when most haven't. Default 500
     # ms. A higher value delays the repair of lost messages; a lower one causes more idle traffic.
     gossipEvery: 500ms
-    # pushEvery is the minimum time between two rounds of gossip when there is news. Default 50 ms.
-    # A higher value slows the news down; with a lower one, bursts of changes cost more messages.
+    # pushEvery is the minimum time between two rounds of gossip after a change. Default 50 ms. A
+    # higher value spreads changes more slowly; with a lower value, bursts of changes cost more
+    # messages.
     pushEvery: 50ms
     # weaklyUpAfter is how long joining members wait for convergence before the leader makes them
     # WeaklyUp. Default 7 s; negative: they always wait for convergence.
@@ -475,7 +479,7 @@ cluster:
     # higher value delays the exit while the cluster has problems; with a lower one, the removal
     # more often depends on the failure detector.
     exitTimeout: 3s
-  # remote has the finer settings of remoting, such as its transport.
+  # remote has the advanced settings of remoting, such as its transport.
   remote:
     # listen is the "host:port" to accept connections at. An empty host means the loopback
     # interface; anything wider needs TLS, or secrets with plaintext. Port 0 means a free one.
@@ -501,10 +505,10 @@ cluster:
     # keysEvery is how often the files of keys are checked. Default 10 s. With a shorter time, a
     # revocation takes effect sooner.
     keysEvery: 10s
-    # rotateEvery is the time in which all connections that this node dialed are replaced, as by
-    # Remote.RotateConnections, and all certificates revalidated, so every peer has to prove itself
-    # again. It applies where there are certificates or secrets. Default 24 h; negative: only when
-    # keys change. Shorter limits how long a leaked key is of use.
+    # rotateEvery is how often this node replaces its outbound connections and revalidates all
+    # certificates. Every peer then has to authenticate again, as after Remote.RotateConnections. It
+    # applies where there are certificates or secrets. Default 24 h; negative: only when keys
+    # change. Shorter limits how long a leaked key is of use.
     rotateEvery: 24h
     # access says which nodes are members, clients or observers, and what each of them may do here.
     # Default: every node that is let in is a member.
@@ -545,7 +549,8 @@ cluster:
       select:
       # spawn lists the classes that may start the actors offered by Remote.Offer. Default none.
       spawn:
-    # transport carries the bytes. Default transport.TCP, which encrypts if its TLS is set.
+    # transport is the network transport between nodes. Default transport.TCP, which encrypts if its
+    # TLS is set.
     #transport:
     #  # dialTimeout bounds one attempt to connect. Default 5 s.
     #  dialTimeout: 5s
@@ -585,7 +590,7 @@ cluster:
     # most. Default largeMax.
     largeBufferMax:
     # largeTo are paths of actors whose messages all travel on the connection for large messages,
-    # whatever their size, which saves round trips if sizes alternate. "/user/images/*" means all
+    # whatever their size. That saves round trips if sizes alternate. "/user/images/*" means all
     # children, "/user/images/**" everything below. At most 64. Default none.
     largeTo:
     # connections is how many connections carry ordinary messages to one node. A receiver always
@@ -603,12 +608,13 @@ cluster:
     # doesn't wait for it again until it does. TryTell and Ask never wait. Default 500 ms; negative:
     # Tell doesn't wait either.
     backpressureTimeout: 500ms
-    # bufferMax is how much may wait for one node on the ordinary connections. When the buffer is
-    # full, Tell waits (see backpressureTimeout) and TryTell returns actor.ErrBackpressure. Larger
-    # hides slow nodes for longer, and costs up to twice as much memory for each of them. Default 4
-    # MiB.
+    # bufferMax is the size of the outbound buffer for ordinary messages to one node. When the
+    # buffer is full, Tell waits (see backpressureTimeout) and TryTell returns
+    # actor.ErrBackpressure. Larger hides slow nodes for longer, and costs up to twice as much
+    # memory for each of them. Default 4 MiB.
     bufferMax: 4MiB
-    # controlBufferMax is like bufferMax, for control messages. Default 8 MiB.
+    # controlBufferMax is the size of the outbound buffer for control messages to one node. Default
+    # 8 MiB.
     controlBufferMax: 8MiB
     # memoryMax is the memory budget of this process. While a garbage collection would leave less
     # than a tenth of it free, user messages from other nodes become dead letters here, with the
@@ -632,28 +638,27 @@ cluster:
     # deliverBy is how long messages wait for a connection before they become dead letters. Longer
     # survives longer outages, and delivers older messages after them. Default 20 s.
     deliverBy: 20s
-    # giveUpAfter is how long a known incarnation may leave system messages (watch, terminated,
-    # stop) unacknowledged before it is declared gone. Default 10 min, or 24 h in a cluster with
-    # zones.
+    # giveUpAfter is how long system messages (watch, terminated, stop) may stay unacknowledged
+    # before the peer is quarantined. Default 10 min, or 24 h in a cluster with zones.
     giveUpAfter: 10m
     # reconnectMax is the longest pause between attempts to connect. The first pause is 50 ms, each
     # further one twice as long, less a random part of up to half. Shorter finds a node that is back
     # sooner, and bothers one that isn't more often. Default 1 s.
     reconnectMax: 1s
-    # streamTimeout finds connections that a middlebox holds open without delivering anything, which
-    # the kernel doesn't notice. It is the time between pings on connections in use; a connection
-    # whose ping stays unanswered for as long is replaced. Shorter loses less, but must leave enough
-    # time for bufferMax bytes to get through the slowest line. Default 1 min.
+    # streamTimeout detects connections that stay open but deliver nothing, as behind a faulty
+    # proxy. The kernel doesn't notice such a fault. It is the time between pings on connections in
+    # use; a connection whose ping stays unanswered for as long is replaced. Shorter loses less, but
+    # must leave enough time for bufferMax bytes to get through the slowest line. Default 1 min.
     streamTimeout: 1m
     # idleAfter is how long a connection without traffic stays open. It is closed within twice that
     # time. Shorter frees sockets sooner, and the next message waits for a handshake. Default 5 min.
     idleAfter: 5m
-    # forgetAfter is how long a node may be idle before it is probed. If it doesn't answer it is
-    # declared gone. After twice that time its address is forgotten, together with the incarnations
-    # there that were declared gone: if one of them were still alive, it would be let in again.
-    # Connected nodes and members of a cluster are not probed. Shorter frees the memory of nodes
-    # that come and go sooner. Once 10 000 addresses are known, nodes idle for twice idleAfter are
-    # probed at once. Default 6 h.
+    # forgetAfter is how long a peer may be idle before this node checks that the peer still exists.
+    # If it doesn't answer it is declared gone. After twice that time its address is forgotten,
+    # together with the incarnations there that were declared gone: if one of them were still alive,
+    # it would be let in again. Connected nodes and members of a cluster are not probed. Shorter
+    # frees the memory of nodes that come and go sooner. Once 10 000 addresses are known, nodes idle
+    # for twice idleAfter are probed at once. Default 6 h.
     forgetAfter: 6h
     # heartbeat is the time between heartbeats to nodes with watched actors. Shorter finds deaths
     # sooner and costs traffic. Default 1 s.
@@ -662,8 +667,8 @@ cluster:
     # declared dead. Longer tolerates longer stalls, and finds deaths later by as much. Default 10
     # s.
     acceptablePause: 10s
-    # flushTimeout is how long Remote.Flush and the goodbye of Remote.Close wait while no node takes
-    # any messages. Then it bounds, at 1 s or more, the end of connections. Longer tolerates longer
+    # flushTimeout is how long Remote.Flush and Remote.Close wait while no peer accepts any
+    # messages. Then it bounds, at 1 s or more, the end of connections. Longer tolerates longer
     # pauses of other nodes, and delays the stop if one is dead. Default 1 s.
     flushTimeout: 1s
 
@@ -680,19 +685,21 @@ management:
   # root, can connect to it, and they send no token. It works only if token is set, and only with
   # Start, not with Handler. Default: none.
   socket:
-  # token is what a client sends as "Authorization: Bearer …", or as the password of basic
-  # authentication with any user name. It must have at least 16 bytes. Without one, only health,
-  # metrics and an empty dashboard are served, and other nodes get no answers either.
+  # token is the secret that authenticates clients. A client sends it as "Authorization: Bearer
+  # …", or as the password of basic authentication with any user name. It must have at least 16
+  # bytes. Without one, only health, metrics and an empty dashboard are served, and other nodes get
+  # no answers either.
   #token:
   #  # file is a file with the secret. White space at its ends doesn't count.
   #  file:
   #  # variable is the name of an environment variable with the secret, instead of file.
   #  variable:
-  # values lets clients with the token read the values of distributed data, which may be those of
-  # your users. Default false: only keys with types and sizes are shown. It needs token.
+  # values lets clients with the token read the values of distributed data, which may include user
+  # data. Default false: only keys with types and sizes are shown. It needs token.
   values: false
-  # writes allows changes: joining, leaving and downing, the level of the log, projections, feeds,
-  # sagas, which nodes host shards; stopping actors, and sending messages to them. Default false.
+  # writes enables the API routes that make changes. They cover membership, log levels, projections,
+  # feeds, sagas and shard placement, and can stop actors and send messages to actors. Default
+  # false.
   writes: false
   # hosts are the names by which clients reach the node, besides its addresses and "localhost".
   # Requests for other hosts are refused, because another site may have tricked a browser into
@@ -713,14 +720,14 @@ management:
   #  # clientCertificates makes this server refuse clients without a certificate of one of the
   #  # authorities.
   #  clientCertificates: false
-  # certificates are names, one of which must be in the certificate of a client that sends no token.
-  # TLS has to ask for certificates and verify them. Default: every client needs the token.
+  # certificates are the names in client certificates that give access without a token. TLS has to
+  # ask for certificates and verify them. Default: every client needs the token.
   certificates:
-  # accepted are rules of the doctor that this node may break, such as "one-seed"; see package
+  # accepted are the doctor's rules to silence on this node, such as "one-seed". See package
   # management/doctor. Default: none.
   accepted:
-  # reportsIn is a folder in which the node writes a file about itself if it is downed, or ends in
-  # another way than by leaving. It needs token. Default: none is written.
+  # reportsIn is a folder to which the node writes a diagnostics archive if it ends without leaving,
+  # as when it is downed. It needs token. Default: none is written.
   reportsIn:
   # reportOn is a signal, such as SIGUSR1, that makes the node write to reportsIn. SIGQUIT is
   # refused, because it makes Go print all stacks and end the process, and so are those that stop a
@@ -857,7 +864,7 @@ sharding:
   #    # endpoints are the addresses of etcd's members. Name all of them: a member that fails is then
   #    # replaced by the next. Default "http://127.0.0.1:2379".
   #    endpoints:
-  #    # prefix is what the keys begin with. Default "troupe/lease/".
+  #    # prefix is the prefix of the keys. Default "troupe/lease/".
   #    prefix: troupe/lease/
   #    # user is the user name, if etcd requires one. It needs the right to read and write the keys.
   #    # Default: none.
@@ -882,9 +889,9 @@ sharding:
   #      clientCertificates: false
   #  # kubernetes: leases of the Kubernetes API.
   #  kubernetes:
-  #    # namespace is where the leases are. Default: the namespace of this pod.
+  #    # namespace is the namespace of the leases. Default: the namespace of this pod.
   #    namespace:
-  #    # prefix is what the names of the objects begin with. Default "troupe-". It must begin with a
+  #    # prefix is the name prefix of the Lease objects. Default "troupe-". It must begin with a
   #    # lower-case letter or a digit, and may have dashes, too.
   #    prefix: troupe-
   #    # api is the address of the Kubernetes API. Default: the one that Kubernetes sets in each
@@ -902,8 +909,8 @@ sharding:
   # a crash, a shard's next host waits for removalMargin and then for a whole TTL. Set leasePerShard
   # on all nodes or on none.
   leasePerShard: false
-  # retryEvery is the time between repeats of unanswered messages of the protocol. Default 2 s. A
-  # lower value recovers from lost messages sooner.
+  # retryEvery is the retry interval for unanswered protocol messages. Default 2 s. A lower value
+  # recovers from lost messages sooner.
   retryEvery: 2s
 
 # entityTypes has a section for each type of entities that differs from sharding, by the type's

@@ -31,8 +31,8 @@ type Config struct {
 	// root, can connect to it, and they send no token. It works only if Token is set, and only with
 	// [Start], not with [Handler]. Default: none.
 	Socket string
-	// Token is what a client sends as "Authorization: Bearer …", or as the password of
-	// basic authentication with any user name. It must have at least 16 bytes. Without one,
+	// Token is the secret that authenticates clients. A client sends it as "Authorization: Bearer …", or as
+	// the password of basic authentication with any user name. It must have at least 16 bytes. Without one,
 	// only health, metrics and an empty dashboard are served, and other nodes get no answers
 	// either.
 	Token string
@@ -40,11 +40,11 @@ type Config struct {
 	// neither is shown. It needs Token. If it has a method Err() error, as the stores of this
 	// module have, the node isn't ready while that returns an error.
 	Journal persistence.EventReader
-	// Values lets clients with the token read the values of distributed data, which may be those of
-	// your users. Default false: only keys with types and sizes are shown. It needs Token.
+	// Values lets clients with the token read the values of distributed data, which may include
+	// user data. Default false: only keys with types and sizes are shown. It needs Token.
 	Values bool
-	// Writes allows changes: joining, leaving and downing, the level of the log, projections, feeds, sagas, which
-	// nodes host shards; stopping actors, and sending messages to them. Default false.
+	// Writes enables the API routes that make changes. They cover membership, log levels, projections, feeds, sagas and
+	// shard placement, and can stop actors and send messages to actors. Default false.
 	Writes bool
 	// Hosts are the names by which clients reach the node, besides its addresses and
 	// "localhost". Requests for other hosts are refused, because another site may have
@@ -52,7 +52,7 @@ type Config struct {
 	Hosts []string
 	// TLS configures encryption. Default nil: none.
 	TLS *tls.Config
-	// Certificates are names, one of which must be in the certificate of a client that sends no
+	// Certificates are the names in client certificates that give access without a
 	// token. TLS has to ask for certificates and verify them. Default: every client needs the token.
 	Certificates []string
 	// Ready and Alive are the program's own health checks, in addition to those of the
@@ -63,11 +63,11 @@ type Config struct {
 	// names get no prefix, and must not begin with troupe_. Each scrape calls the function, and waits
 	// for CheckTimeout at most. An invalid metric is logged and left out. Default: none.
 	Metrics func() []Metric
-	// Accepted are rules of the doctor that this node may break, such as "one-seed"; see package
+	// Accepted are the doctor's rules to silence on this node, such as "one-seed". See package
 	// management/doctor. Default: none.
 	Accepted []string
-	// ReportsIn is a folder in which the node writes a file about itself if it is downed, or ends
-	// in another way than by leaving. It needs Token. Default: none is written.
+	// ReportsIn is a folder to which the node writes a diagnostics archive if it ends without
+	// leaving, as when it is downed. It needs Token. Default: none is written.
 	ReportsIn string
 	// ReportOn is a signal, such as SIGUSR1, that makes the node write to ReportsIn.
 	// SIGQUIT is refused, because it makes Go print all stacks and end the process, and so are

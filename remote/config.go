@@ -44,16 +44,16 @@ type Config struct {
 	// KeysEvery is how often the files of Keys are checked. Default 10 s. With a shorter
 	// time, a revocation takes effect sooner.
 	KeysEvery time.Duration
-	// RotateEvery is the time in which all connections that this node dialed are
-	// replaced, as by [Remote.RotateConnections], and all certificates revalidated, so
-	// every peer has to prove itself again. It applies where there are certificates or
+	// RotateEvery is how often this node replaces its outbound
+	// connections and revalidates all certificates. Every peer then has to
+	// authenticate again, as after [Remote.RotateConnections]. It applies where there are certificates or
 	// secrets. Default 24 h; negative: only when Keys change. Shorter limits how long a
 	// leaked key is of use.
 	RotateEvery time.Duration
 	// Access says which nodes are members, clients or observers, and what each of them may do here.
 	// Default: every node that is let in is a member.
 	Access Access
-	// Transport carries the bytes. Default [transport.TCP], which encrypts if its TLS is set.
+	// Transport is the network transport between nodes. Default [transport.TCP], which encrypts if its TLS is set.
 	Transport transport.Transport
 
 	// FrameMax is the largest message that travels on the ordinary connections. Both
@@ -71,7 +71,7 @@ type Config struct {
 	// node; 256 messages at most. Default LargeMax.
 	LargeBufferMax int
 	// LargeTo are paths of actors whose messages all travel on the connection for large
-	// messages, whatever their size, which saves round trips if sizes alternate. "/user/images/*"
+	// messages, whatever their size. That saves round trips if sizes alternate. "/user/images/*"
 	// means all children, "/user/images/**" everything below. At most 64. Default none.
 	LargeTo []string
 	// Connections is how many connections carry ordinary messages to one node. A receiver
@@ -89,12 +89,12 @@ type Config struct {
 	// taken none for this long, Tell doesn't wait for it again until it does. TryTell and
 	// Ask never wait. Default 500 ms; negative: Tell doesn't wait either.
 	BackpressureTimeout time.Duration
-	// BufferMax is how much may wait for one node on the ordinary connections. When the
+	// BufferMax is the size of the outbound buffer for ordinary messages to one node. When the
 	// buffer is full, Tell waits (see BackpressureTimeout) and TryTell returns
 	// [actor.ErrBackpressure]. Larger hides slow nodes for longer, and costs up to twice
 	// as much memory for each of them. Default 4 MiB.
 	BufferMax int
-	// ControlBufferMax is like BufferMax, for control messages. Default 8 MiB.
+	// ControlBufferMax is the size of the outbound buffer for control messages to one node. Default 8 MiB.
 	ControlBufferMax int
 
 	// MemoryMax is the memory budget of this process. While a garbage
@@ -123,16 +123,16 @@ type Config struct {
 	// letters. Longer survives longer outages, and delivers older messages after them.
 	// Default 20 s.
 	DeliverBy time.Duration
-	// GiveUpAfter is how long a known incarnation may leave system messages (watch, terminated, stop)
-	// unacknowledged before it is declared gone. Default 10 min, or 24 h in a cluster with zones.
+	// GiveUpAfter is how long system messages (watch, terminated, stop) may stay
+	// unacknowledged before the peer is quarantined. Default 10 min, or 24 h in a cluster with zones.
 	GiveUpAfter time.Duration
 	// ReconnectMax is the longest pause between attempts to connect. The first pause is
 	// 50 ms, each further one twice as long, less a random part of up to half. Shorter
 	// finds a node that is back sooner, and bothers one that isn't more often. Default 1
 	// s.
 	ReconnectMax time.Duration
-	// StreamTimeout finds connections that a middlebox holds open without delivering
-	// anything, which the kernel doesn't notice. It is the time between pings on
+	// StreamTimeout detects connections that stay open but deliver nothing, as behind a faulty
+	// proxy. The kernel doesn't notice such a fault. It is the time between pings on
 	// connections in use; a connection whose ping stays unanswered for as long is
 	// replaced. Shorter loses less, but must leave enough time for BufferMax bytes to get
 	// through the slowest line. Default 1 min.
@@ -141,7 +141,7 @@ type Config struct {
 	// twice that time. Shorter frees sockets sooner, and the next message waits for a
 	// handshake. Default 5 min.
 	IdleAfter time.Duration
-	// ForgetAfter is how long a node may be idle before it is probed. If it doesn't
+	// ForgetAfter is how long a peer may be idle before this node checks that the peer still exists. If it doesn't
 	// answer it is declared gone. After twice that time its address is forgotten,
 	// together with the incarnations there that were declared gone: if one of them were
 	// still alive, it would be let in again. Connected nodes and members of a cluster are
@@ -160,8 +160,8 @@ type Config struct {
 	// before it is declared dead. Longer tolerates longer stalls, and finds deaths later
 	// by as much. Default 10 s.
 	AcceptablePause time.Duration
-	// FlushTimeout is how long [Remote.Flush] and the goodbye of [Remote.Close] wait while no
-	// node takes any messages. Then it bounds, at 1 s or more, the end of connections. Longer
+	// FlushTimeout is how long [Remote.Flush] and [Remote.Close] wait while no peer
+	// accepts any messages. Then it bounds, at 1 s or more, the end of connections. Longer
 	// tolerates longer pauses of other nodes, and delays the stop if one is dead. Default 1 s.
 	FlushTimeout time.Duration
 

@@ -137,7 +137,7 @@ type Config[M any] struct {
 	// and moves only as fast as the store answers. After a crash, a shard's next
 	// host waits for RemovalMargin and then for a whole TTL. Set LeasePerShard on all nodes or on none.
 	LeasePerShard bool
-	// RetryEvery is the time between repeats of unanswered messages of the protocol.
+	// RetryEvery is the retry interval for unanswered protocol messages.
 	// Default 2 s. A lower value recovers from lost messages sooner.
 	RetryEvery time.Duration
 

@@ -73,7 +73,7 @@ type Config[M any] struct {
 	// fences its writes. The instance moves off a node that can't write to the store, and
 	// doesn't run while no node can.
 	Lease lease.Store
-	// RetryEvery is the time between repeats of unanswered messages of the protocol.
+	// RetryEvery is the retry interval for unanswered protocol messages.
 	// Default 1 s.
 	RetryEvery time.Duration
 

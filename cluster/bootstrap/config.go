@@ -42,16 +42,16 @@ type Config struct {
 	// LookupTimeout limits a lookup. Default 3 s. Together with LookupEvery it must not
 	// exceed StableMargin.
 	LookupTimeout time.Duration
-	// ProbeEvery is the time between two questions to a contact point, which is prolonged
-	// at random by up to a fifth. Default 1 s. A higher value delays joining.
+	// ProbeEvery is the time between two probes of a contact point, plus a random
+	// jitter of up to a fifth. Default 1 s. A higher value delays joining.
 	ProbeEvery time.Duration
 	// ProbeTimeout is how long a contact point may take to answer. Default 1 s, at most
 	// ProbeEvery. With a lower value, slow nodes count as silent.
 	ProbeTimeout time.Duration
-	// Token is a secret that nodes send with their questions, as "Authorization: Bearer …".
+	// Token is a secret that nodes send with their probes, as "Authorization: Bearer …".
 	// It must have at least 16 bytes. Default: none; everybody gets an answer.
 	Token string
-	// TLS encrypts questions and answers. All nodes need it, or none. It has the certificate
+	// TLS encrypts probes and their answers. All nodes need it, or none. It has the certificate
 	// of the node that answers, and the authorities that the node that asks trusts. Set its
 	// ServerName if certificates don't name the addresses of the contact points. Default: none.
 	TLS *tls.Config

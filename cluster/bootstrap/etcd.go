@@ -18,12 +18,12 @@ import (
 // such as "10.0.0.4:8558". Nodes write theirs with [Etcd.Register]. The fields can't be changed
 // after the first use.
 type Etcd struct {
-	// Prefix is what the keys begin with, such as "/shop/contact-points/". It is required.
+	// Prefix is the prefix of the keys, such as "/shop/contact-points/". It is required.
 	Prefix string
 	// Endpoints are the addresses of etcd's members. If one doesn't answer, the next is
 	// asked. Default "http://127.0.0.1:2379".
 	Endpoints []string
-	// User signs in, with the password in PasswordFile. Default: etcd without authentication.
+	// User and PasswordFile give the credentials for etcd. Default: etcd without authentication.
 	User, PasswordFile string
 	// TLS configures connections over https, such as a certificate for this client. Default:
 	// the authorities that the system trusts.

@@ -26,7 +26,7 @@ type Kubernetes struct {
 	Service string
 	// Port is the port of the contact points. Default 8558.
 	Port uint16
-	// Namespace is where the pods are. Default: the namespace of this pod.
+	// Namespace is the namespace of the pods. Default: the namespace of this pod.
 	Namespace string
 	// API is the address of the Kubernetes API. Default: the one that Kubernetes sets in each
 	// container, in KUBERNETES_SERVICE_HOST and KUBERNETES_SERVICE_PORT.

@@ -14,7 +14,7 @@ import (
 // rest carries on. The strategy needs a store that all nodes can reach, even during a
 // partition: a side that can't reach it goes down.
 type LeaseMajority struct {
-	// StableAfter and UnstableFor time the decision; see [Timing].
+	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
 	// Role, if not empty, means that only members with this role count.
 	Role string

@@ -76,7 +76,7 @@ func (t Timing) unstableAfter(members int) time.Duration {
 // With two members, the one with the lower address survives a partition, and also a crash
 // of the other. If it crashes itself, the other goes down as well.
 type KeepMajority struct {
-	// StableAfter and UnstableFor time the decision; see [Timing].
+	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
 	// Role, if not empty, means that only members with this role count.
 	Role string
@@ -149,11 +149,11 @@ func (s KeepMajority) holdsWhenWorse(g *graph, set []bool) bool {
 	return majority(own, others, first)
 }
 
-// StaticQuorum keeps a side that has at least Size members. It is for clusters with a
+// StaticQuorum keeps a side that has a quorum: at least Size members. It is for clusters with a
 // fixed number of nodes: with more than 2·Size−1 members, two sides could both have a
 // quorum, so all members go down at the first partition.
 type StaticQuorum struct {
-	// StableAfter and UnstableFor time the decision; see [Timing].
+	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
 	// Size is the quorum, at least 1.
 	Size int
@@ -192,7 +192,7 @@ func (s StaticQuorum) Decide(v membership.View) Decision {
 // KeepOldest keeps the side of the oldest member, which hosts the singletons and
 // coordinators, so they don't have to move. Everything depends on that one node.
 type KeepOldest struct {
-	// StableAfter and UnstableFor time the decision; see [Timing].
+	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
 	// EvenIfAlone keeps the oldest member even if it is cut off from all others and there
 	// are at least two of them. By default it goes down in that case: otherwise a crash of
@@ -277,7 +277,7 @@ func (g *graph) oldest(keep func(int) bool) int {
 // All downs all members as soon as any of them is cut off. It is for small clusters that
 // restart quickly and must never split in two.
 type All struct {
-	// StableAfter and UnstableFor time the decision; see [Timing].
+	// StableAfter and UnstableFor set the delay before a downing decision. See [Timing].
 	StableAfter, UnstableFor time.Duration
 }
 

@@ -33,13 +33,13 @@ type Config struct {
 	// Only the node at the first address ever forms a cluster on its own, so every node
 	// must list the same one first. More seeds make joining and restarting safer.
 	Seeds []string
-	// Settings must be compatible with those of the cluster. By default, a key that both
+	// Settings are key-value pairs that are compared with the cluster's when this node joins. By default, a key that both
 	// sides have must have the same value. At most 128 settings, each of at most
 	// 1024 bytes.
 	Settings []Setting
 	// Checks replace that rule for individual keys.
 	Checks map[string]Check
-	// Compatibility says what happens if this node doesn't fit the cluster. Default:
+	// Compatibility says what happens if this node's settings conflict with the cluster's. Default:
 	// [Enforce].
 	Compatibility Compatibility
 	// Minimum is how many members must be present before any becomes Up.
@@ -51,8 +51,8 @@ type Config struct {
 	// value delays the first start of a cluster. With a lower value, or on a slow network,
 	// a second cluster may form: see YieldFor.
 	ListenFor time.Duration
-	// YieldFor is the age up to which a cluster gives way at once when it meets an older one
-	// with the same name: all its nodes end with [Superseded], and join the older cluster when
+	// YieldFor is the age below which a cluster stops at once when it meets an older
+	// cluster with the same name. All its nodes end with [Superseded], and join the older cluster when
 	// they restart. Above that age it gives way after 30 s of contact, which a node that has
 	// only woken from a pause doesn't last. Default 10 s; negative: it never gives way; see
 	// [Always]. Entities that the younger cluster has written refuse to write in the older
@@ -76,7 +76,7 @@ type Config struct {
 	// by this node gets a later one, which makes its epochs newer than all earlier ones,
 	// even if this node's clock is behind. Default 0: the clock alone decides.
 	CreatedAfter int64
-	// AskEvery is the time between two rounds of questions to the seeds. Default 500 ms. A
+	// AskEvery is the time between two attempts to contact the seeds. Default 500 ms. A
 	// higher value delays joining; a lower one causes more traffic while the seeds don't
 	// answer.
 	AskEvery time.Duration
@@ -95,8 +95,8 @@ type Config struct {
 	// Default 500 ms. A higher value delays the repair of lost messages; a lower one
 	// causes more idle traffic.
 	GossipEvery time.Duration
-	// PushEvery is the minimum time between two rounds of gossip when there is news.
-	// Default 50 ms. A higher value slows the news down; with a lower one, bursts of
+	// PushEvery is the minimum time between two rounds of gossip after a change.
+	// Default 50 ms. A higher value spreads changes more slowly; with a lower value, bursts of
 	// changes cost more messages.
 	PushEvery time.Duration
 	// WeaklyUpAfter is how long joining members wait for convergence before the leader

@@ -19,7 +19,7 @@ type Config struct {
 	// Endpoints are the addresses of etcd's members. Name all of them: a member that fails is
 	// then replaced by the next. Default "http://127.0.0.1:2379".
 	Endpoints []string
-	// Prefix is what the keys begin with. Default "troupe/lease/".
+	// Prefix is the prefix of the keys. Default "troupe/lease/".
 	Prefix string
 	// User is the user name, if etcd requires one. It needs the right to read and write the keys.
 	// Default: none.

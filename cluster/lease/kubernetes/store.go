@@ -14,9 +14,9 @@ import (
 
 // Config configures a [Store]. In a pod, the zero value suffices.
 type Config struct {
-	// Namespace is where the leases are. Default: the namespace of this pod.
+	// Namespace is the namespace of the leases. Default: the namespace of this pod.
 	Namespace string
-	// Prefix is what the names of the objects begin with. Default "troupe-". It must begin
+	// Prefix is the name prefix of the Lease objects. Default "troupe-". It must begin
 	// with a lower-case letter or a digit, and may have dashes, too.
 	Prefix string
 	// API is the address of the Kubernetes API. Default: the one that Kubernetes sets in each
