@@ -11,10 +11,9 @@
 //     cold.
 //   - A state is passed only if the actor has stopped without a failure, and has finished its work
 //     in time.
-//   - The successor stops waiting for a transfer that has made no progress for about [Timeout]. An encoded
-//
-// state may have [SizeMax] bytes, and the states of one shard [ShardSizeMax] together. The log says when a
-// state is left behind.
+//   - The successor stops waiting for a transfer that has made no progress for about [Timeout].
+//   - An encoded state may have [SizeMax] bytes, and the states of one shard [ShardSizeMax] together.
+//     The log says when a state is left behind.
 //
 // # Duties
 //
