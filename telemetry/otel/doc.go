@@ -3,8 +3,8 @@
 //
 // # Guarantees
 //
-//   - A trace is propagated along every path that a message can take: actors, timers, routers,
-//     other nodes, entities, singletons.
+//   - A trace is propagated through actors, timers, routers, other nodes, entities and singletons.
+//     Topics and reliable delivery don't carry a trace.
 //   - The service that begins a trace decides whether it is sampled. All nodes follow that
 //     decision, and so do the services that actors call.
 //   - A message without a trace costs nothing extra. A message whose trace isn't sampled costs one
