@@ -10,7 +10,7 @@ import (
 )
 
 // migrations has the scripts. In them, @ before the name of a table or function stands for the schema.
-// Never edit one; docs/operate/schema-migrations.md says how to add one.
+// Never edit one; CONTRIBUTING.md says how to add one.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/persistence/internal/migration"
 )
 
-// migrations has the scripts. Never edit one; docs/operate/schema-migrations.md says how to add one.
+// migrations has the scripts. Never edit one; CONTRIBUTING.md says how to add one.
 //
 //go:embed migrations/*.sql
 var migrations embed.FS
