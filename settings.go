@@ -75,10 +75,13 @@ type HTTPSettings struct {
 	// ConnectionsMax is how many connections may be open. At the limit, a new connection replaces the longest idle
 	// connection. Default: one for each 64 KiB of the memory limit, and at most half of the descriptor limit;
 	// negative means no limit. A higher value lets clients take the memory and descriptors that the cluster needs.
+	// An eighth of the connections stays free for health probes and refusals. With HTTP/1, streams and WebSockets
+	// get at most half of the connections.
 	ConnectionsMax int
 	// RequestsMax is how many requests may be in progress, of which one path gets at most half. Further requests get
 	// the status 503 at once. As many streams may be open in addition. Default: one for each 128 KiB of the memory
 	// limit, and no limit without a memory limit; negative means no limit. Lower it if requests need much memory.
+	// While less than 10 % of memory is free, the limit drops to a sixteenth. A WebSocket counts as a stream.
 	RequestsMax int
 }
 

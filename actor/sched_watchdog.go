@@ -12,6 +12,10 @@ import (
 // SlowTurn is published when an actor takes longer than Config.SlowTurn for one message,
 // because it computes or blocks. It is published once for that message, possibly while the
 // handler is still running. A long turn of many short messages is not slow.
+//
+// The stack comes from a goroutine profile. A system profiles at most once in ten seconds, and for
+// at most 5 % of its time. The handler's goroutine is found by its profiler label, so if a handler
+// replaces the labels, as pprof.Do does, the report shows up to four candidate stacks.
 type SlowTurn struct {
 	Actor PID
 	// For is how long the message had taken when it was noticed.

@@ -15,7 +15,8 @@ import (
 // A call that takes more than 10 s is cancelled, and repeated with twice the time. Besides the
 // shards of a type of entities, the store gets shard 0 of the name with ".shards" appended, which
 // lists the numbers of shards in use, and shards above the current number, which may have entities
-// from a time with more shards.
+// from a time with more shards. If the former number of shards isn't recorded, sharding reads the
+// first 128 shards, and continues until 32 consecutive shards are empty.
 type EntityStore interface {
 	// Open returns the remembered entities of a shard, in any order. From then on, writes
 	// about the shard with an older epoch fail with [ErrReplaced].

@@ -38,6 +38,14 @@
 //   - With [Etcd], each node has to call [Etcd.Register]. With [Consul], the nodes have to be
 //     registered externally.
 //
+// # Failed lookups
+//
+//   - Kubernetes and etcd: the statuses 429 and 5xx, and broken connections, are retried within
+//     [Config.LookupTimeout]. Retry-After is honoured up to 30 s.
+//   - DNS: an empty result is an error if the query for any search domain or address family failed.
+//   - Consul: a list filtered by ACLs is an error. An empty list is an error if the server has no leader,
+//     or if no token is set and ACLs deny by default.
+//
 // # Tour
 //
 // Set the Bootstrap of cluster.Config to a [Config]. A [Discovery] finds contact points: [Static],

@@ -33,6 +33,8 @@ type Config struct {
 	// Writers is the number of connections that write. Each writes and commits for its share of the
 	// persistence ids. With more, more commits overlap; with fewer, more writes share a commit.
 	// Default 0: one connection, and 4 while writes wait for commits that are slow, stalled or nearly full.
+	// The store switches to 4 if a write waits 250 ms, or if writes queue for 500 ms behind commits that are
+	// near BatchMax or take 2 ms or more.
 	Writers int
 	// Readers is the number of connections that read. Default 4. With more, more recoveries
 	// run in parallel; with fewer, they queue.
