@@ -73,7 +73,7 @@ func loadZone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// next returns the first occurrence after a time, or the zero time if there is none.
+// next returns the first occurrence after a time, or the zero time if there is none. It handles daylight saving time (DST).
 //
 // An expression that matches every hour follows the clock: it has no occurrences in a skipped hour, and
 // has them again in a repeated one. For any other expression, skipped times come once, at the change,
