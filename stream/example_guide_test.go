@@ -60,7 +60,7 @@ func (t *ticker) Receive(ctx *actor.Context, msg any) {
 	switch m := msg.(type) {
 	case WatchPrice:
 		watcher := stream.NewEmitter(ctx, m, stream.EmitterConfig{Buffer: 16, Overflow: stream.DropOldest})
-		_ = watcher.Emit(t.price) // the next price finds a stream that has ended
+		_ = watcher.Emit(t.price) // if the stream has ended, the next Emit reports it
 		t.watchers = append(t.watchers, watcher)
 	case SetPrice:
 		t.price = m.Cents
