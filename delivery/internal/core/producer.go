@@ -262,7 +262,7 @@ func (p *Producer[P]) Join(from P, m Join) {
 	p.assign(f)
 }
 
-// Pull handles the report of a consumer.
+// Pull handles the report of a consumer, and resends the unconfirmed messages that the consumer is missing.
 func (p *Producer[P]) Pull(from P, m Pull) {
 	s := p.find(from)
 	if s == nil || s.id != m.Stream || m.Confirmed > s.out() {
