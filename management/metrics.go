@@ -342,7 +342,8 @@ func (m *metrics) ofStreams(sys *actor.System) {
 	}
 	m.gauge("streams_open", "Producers and consumers of streams on this node.", open...)
 	m.counter("stream_elements_total", "Elements that producers have sent, and that consumers have read.", elements...)
-	m.counter("streams_ended_total", "Ended streams, by outcome: completed, canceled, interrupted, expired or failed.", ended...)
+	m.counter("streams_ended_total", "Ended producers and consumers, by outcome: completed, canceled, interrupted, expired or failed.",
+		ended...)
 	m.counter("stream_batches_resent_total", "Batches of elements that were sent again because they had not arrived.", resent...)
 }
 
