@@ -32,6 +32,7 @@ const (
 
 // DeleteTo implements [persistence.EventWriter]. The rows of a large deletion are removed in short
 // transactions of their own. If that is interrupted, the store finishes it in the background.
+// A recovery sees the deletion at once, but projections can read the rows until they are removed.
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	w := &write{id: id, deleteTo: seq, superseded: scan.IsSuperseded(ctx), decide: func(h persistence.Head) (persistence.Head, error) {
 		return h.Delete(id, epoch, seq)

@@ -24,6 +24,7 @@ const (
 
 // DeleteTo implements [persistence.EventWriter]. The rows of a large deletion are removed in short
 // transactions of their own. If that is interrupted, the store finishes it in the background.
+// A recovery sees the deletion at once, but projections can read the rows until they are removed.
 func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq uint64) error {
 	var unpurged bool
 	err := s.write(ctx, id, 0, func(tx *transaction) (err error) {
