@@ -11,7 +11,7 @@
 //     cold.
 //   - A state is passed only if the actor has stopped without a failure, and has finished its work
 //     in time.
-//   - The successor stops waiting for a transfer that has made no progress for about [Timeout].
+//   - A move waits [Timeout] for a transfer, and longer only while the predecessor's node is still sending data.
 //   - An encoded state may have [SizeMax] bytes, and the states of one shard [ShardSizeMax] together.
 //     The log says when a state is left behind.
 //
