@@ -204,8 +204,8 @@ func (c *Context) Stop(who Addressable) {
 // has already happened, Terminated comes at once. Watching an actor twice has no effect.
 // A restart of the watcher stops its children and ends its watches on them.
 //
-// An entity has no end to watch, so its Terminated comes at once. A watch on a singleton's
-// ref watches the local proxy, not the instance.
+// A virtual ref with no actor of its own, such as an entity's ref, has no end to watch, so Terminated
+// comes at once. A watch on a singleton's ref watches the local proxy, not the instance.
 func (c *Context) Watch(who Addressable) {
 	c.onTurn()
 	c.cell.watch(who.PID().p, nil)
