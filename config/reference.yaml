@@ -646,15 +646,16 @@ cluster:
     # sooner, and bothers one that isn't more often. Default 1 s.
     reconnectMax: 1s
     # streamTimeout detects connections that stay open but deliver nothing, as behind a faulty
-    # proxy. The kernel doesn't notice such a fault. It is the time between pings on connections in
-    # use; a connection whose ping stays unanswered for as long is replaced. Shorter loses less, but
-    # must leave enough time for bufferMax bytes to get through the slowest line. Default 1 min.
+    # proxy. The kernel doesn't notice such a fault. streamTimeout is the time between pings on
+    # connections in use; a connection whose ping stays unanswered for as long is replaced. Shorter
+    # loses less, but must leave enough time for bufferMax bytes to get through the slowest line.
+    # Default 1 min.
     streamTimeout: 1m
     # idleAfter is how long a connection without traffic stays open. It is closed within twice that
     # time. Shorter frees sockets sooner, and the next message waits for a handshake. Default 5 min.
     idleAfter: 5m
     # forgetAfter is how long a peer may be idle before this node checks that the peer still exists.
-    # If it doesn't answer it is declared gone. After twice that time its address is forgotten,
+    # A peer that doesn't answer is declared gone. After twice that time its address is forgotten,
     # together with the incarnations there that were declared gone: if one of them were still alive,
     # it would be let in again. Connected nodes and members of a cluster are not probed. Shorter
     # frees the memory of nodes that come and go sooner. Once 10 000 addresses are known, nodes idle

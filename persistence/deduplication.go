@@ -223,7 +223,7 @@ func (a *eventSourced[S, C, E]) identify(command C) (id CommandID) {
 	return id
 }
 
-// handleDuplicate sends a duplicate command its original reply, without a second effect.
+// handleDuplicate answers a duplicate command with the original reply, without a second effect.
 func (a *eventSourced[S, C, E]) handleDuplicate(ctx *actor.Context, command C, o outcome) {
 	if c, ok := any(command).(interface{ Confirm() }); ok {
 		c.Confirm()

@@ -132,7 +132,7 @@ type Config struct {
 	// s.
 	ReconnectMax time.Duration
 	// StreamTimeout detects connections that stay open but deliver nothing, as behind a faulty
-	// proxy. The kernel doesn't notice such a fault. It is the time between pings on
+	// proxy. The kernel doesn't notice such a fault. StreamTimeout is the time between pings on
 	// connections in use; a connection whose ping stays unanswered for as long is
 	// replaced. Shorter loses less, but must leave enough time for BufferMax bytes to get
 	// through the slowest line. Default 1 min.
@@ -141,8 +141,8 @@ type Config struct {
 	// twice that time. Shorter frees sockets sooner, and the next message waits for a
 	// handshake. Default 5 min.
 	IdleAfter time.Duration
-	// ForgetAfter is how long a peer may be idle before this node checks that the peer still exists. If it doesn't
-	// answer it is declared gone. After twice that time its address is forgotten,
+	// ForgetAfter is how long a peer may be idle before this node checks that the peer still exists. A peer that doesn't
+	// answer is declared gone. After twice that time its address is forgotten,
 	// together with the incarnations there that were declared gone: if one of them were
 	// still alive, it would be let in again. Connected nodes and members of a cluster are
 	// not probed. Shorter frees the memory of nodes that come and go sooner. Once 10 000
