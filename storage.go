@@ -41,26 +41,38 @@ type storage struct {
 	sys       atomic.Pointer[actor.System] // for its log
 }
 
-func openStorage(ctx context.Context, name string, s *Settings, drivers []persistence.Driver) (*storage, error) {
+// locateStore returns the driver and the location of a node's store. The driver is nil if the node has no store.
+func locateStore(name string, s *Settings, drivers []persistence.Driver) (persistence.Driver, persistence.Location, error) {
 	url := setting.Trim(s.Store.URL)
 	if url == None || url == "" && len(drivers) == 0 {
-		return &storage{}, nil
+		return nil, persistence.Location{}, nil
 	}
 	at := persistence.Location{
 		URL: cmp.Or(url, name+".db"), Schema: setting.Trim(s.Store.Schema), Owner: s.owner(name), TakeOverFrom: setting.Trim(s.Store.TakeOverFrom),
 	}
 	i := slices.IndexFunc(drivers, func(d persistence.Driver) bool { return d != nil && d.Accepts(at.URL) })
 	if i < 0 {
-		return nil, errNoDriver(at.URL, drivers)
+		return nil, at, errNoDriver(at.URL, drivers)
 	}
-	st := &storage{driver: fmt.Sprintf("%T", drivers[i]), url: at.URL, exclusive: at.Owner != "" && s.Cluster.Zone == ""}
+	return drivers[i], at, nil
+}
+
+func openStorage(ctx context.Context, name string, s *Settings, drivers []persistence.Driver) (*storage, error) {
+	driver, at, err := locateStore(name, s, drivers)
+	if err != nil {
+		return nil, err
+	}
+	if driver == nil {
+		return &storage{}, nil
+	}
+	st := &storage{driver: fmt.Sprintf("%T", driver), url: at.URL, exclusive: at.Owner != "" && s.Cluster.Zone == ""}
 	at.OnChange = st.logChange
-	var err error
-	if st.store, err = drivers[i].OpenStore(ctx, at); err != nil {
+	if st.store, err = driver.OpenStore(ctx, at); err != nil {
 		return nil, explainOwner(err)
 	}
+	at.Journal = st.store
 	if st.stamp, err = st.store.Stamp(ctx); err == nil {
-		err = st.openTables(drivers[i], at)
+		err = st.openTables(driver, at)
 	}
 	if err != nil {
 		return nil, errors.Join(err, st.store.Close())

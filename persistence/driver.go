@@ -53,4 +53,7 @@ type Location struct {
 	// OnChange is called with the error when writes begin to fail, and with nil when they work
 	// again. It may be nil, and must not block.
 	OnChange func(err error)
+	// Journal is the store that the driver has opened at this location. A driver whose other pools write to
+	// the journal's file uses it to let them take turns with the journal. Default: none.
+	Journal DurableStore
 }

@@ -22,8 +22,8 @@ import (
 // Set Journal. Without it and without Schema, only a journal in the schema "troupe" is found, and a
 // [Service] refuses a database in which the user may write to several journals.
 //
-// With SQLite, use another file than that of the journal, and let connections wait for locks
-// (the parameter _pragma=busy_timeout(5000) of the driver modernc.org/sqlite).
+// With SQLite, use the pool of sqlite.Driver.OpenRuntimeDB. A pool of your own needs another file than that of the
+// journal, and connections that wait for locks (the parameter _pragma=busy_timeout(5000) of the driver modernc.org/sqlite).
 type SQL struct {
 	// DB is the database. It must stay open as long as reminders are in use.
 	DB *sql.DB

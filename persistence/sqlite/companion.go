@@ -1,150 +1,227 @@
 package sqlite
 
 import (
-	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
-	"time"
+	"path/filepath"
+
+	modernc "modernc.org/sqlite"
 
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// companion is a file with tables beside a journal. The journal's user_version has a bit for each companion that
-// it has had, so that the loss of a companion is noticed. Backups keep that number, and earlier releases ignore it.
-type companion struct {
-	suffix  string
-	bit     int64
-	content string
-}
-
-func applicationFile() companion {
-	return companion{".tables.db", 1, "the application's tables, and perhaps reminders and the progress of projections"}
-}
-
-func runtimeFile() companion {
-	return companion{".runtime.db", 2, "reminders, the timers of sagas and the progress of projections"}
-}
-
-// OpenDB implements [persistence.Driver]. The file has the name of the journal with ".tables.db" appended. A new
-// file gets the journal's permissions. OpenDB fails if the journal has had such a file and the file is missing.
+// OpenDB implements [persistence.Driver]. The file has the name of the journal with ".tables.db" appended, and
+// names the journal in its table troupe_journal. A new file gets the journal's permissions. OpenDB fails if the file
+// has data of another journal, or if something was stored in the file and the file is missing.
 func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
-	return d.openCompanion(pathOf(at.URL), applicationFile())
-}
-
-// OpenRuntimeDB is [Driver.OpenDB] for the file that ends with ".runtime.db". A node uses that file for reminders
-// and the progress of projections, so that the application's transactions can't lock them. If only the file of OpenDB
-// exists, as after release 0.3, those tables are there, and OpenRuntimeDB opens that file. So call it before OpenDB.
-func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
-	journal := pathOf(at.URL)
-	// In this order, because another process may be creating the files: the runtime file first.
-	shared, err := checkPath(journal + applicationFile().suffix)
-	if err != nil || !shared {
-		if err == nil {
-			err = d.checkNotLost(journal, applicationFile()) // before a new runtime file hides the tables of the lost one
-		}
-		if err != nil {
-			return nil, fmt.Errorf("open %s: %w", journal+applicationFile().suffix, err)
-		}
-		return d.openCompanion(journal, runtimeFile())
-	}
-	separate, err := checkPath(journal + runtimeFile().suffix)
-	if err == nil && !separate && d.checkNotLost(journal, runtimeFile()) == nil {
-		return d.openCompanion(journal, applicationFile())
-	}
-	return d.openCompanion(journal, runtimeFile())
-}
-
-func (d Driver) openCompanion(journal string, c companion) (db *sql.DB, err error) {
-	path := journal + c.suffix
-	existed, err := checkPath(path)
-	if err == nil && !existed {
-		err = d.checkNotLost(journal, c)
-	}
-	if err == nil {
-		db, err = sql.Open("sqlite", dsn(path, d.waiting(), d.Config.Durability.pragma(), secureDelete)+"&_txlock=immediate")
-	}
+	j, exists, err := d.journalAt(at)
 	if err != nil {
-		return nil, fmt.Errorf("open %s: %w", path, err)
+		return nil, err
 	}
-	if err = retryWhileBusy(d.Config.busyTimeout(), nil, db.Ping); err == nil && !existed {
-		err = os.Chmod(path, modeOf(journal)) // before anything is written: SQLite creates the log files with the same mode
+	if !exists {
+		return j.openUnbound(applicationFile())
 	}
-	if err == nil { // without the write-ahead log, queries and the commits of projections block each other
-		err = retryWhileBusy(d.Config.busyTimeout(), nil, func() error {
-			_, err := db.Exec("PRAGMA journal_mode=WAL")
+	var s survey
+	err = j.settle(func(r *record) (err error) {
+		if s, err = j.surveyTables(*r); err != nil {
 			return err
-		})
+		}
+		r.observe(applicationFile(), s.tables)
+		s.record = *r
+		return j.create(applicationFile())
+	})
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		err = d.record(journal, c)
+	return j.openCompanion(applicationFile(), s.tables, s.record)
+}
+
+// OpenRuntimeDB returns the pool that a node uses for reminders and the progress of projections. In a new installation,
+// their tables are in the journal's file, where the application's transactions can't lock them; releases before 0.5 then
+// refuse the journal. An existing installation keeps the tables in the file of [Driver.OpenDB] (release 0.3), or in the
+// file that ends with ".runtime.db" (release 0.4), with the checks of OpenDB.
+//
+// Call OpenRuntimeDB before OpenDB, and set Location.Journal. Keep transactions short, because events may wait for them.
+func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
+	j, exists, err := d.journalAt(at)
+	if err != nil {
+		return nil, err
+	}
+	if !exists {
+		for _, c := range []companion{runtimeFile(), applicationFile()} {
+			if _, err := os.Stat(j.path + c.suffix); err == nil {
+				return j.openUnbound(c)
+			}
+		}
+		if err := j.migrate(); err != nil {
+			return nil, err
+		}
+	}
+	var s survey
+	err = j.settle(func(r *record) (err error) {
+		if s, err = j.surveyAll(*r); err != nil {
+			return err
+		}
+		err = j.arrange(&s)
+		*r = s.record
+		return err
+	})
+	switch {
+	case err != nil:
+		return nil, err
+	case s.layout == layoutJournal:
+		return j.openPool()
+	case s.layout == layoutRuntime:
+		return j.openCompanion(runtimeFile(), s.runtime, s.record)
+	}
+	return j.openCompanion(applicationFile(), s.tables, s.record)
+}
+
+// journalAt returns the journal of a location, and reports whether it exists.
+func (d Driver) journalAt(at persistence.Location) (j journalFile, exists bool, err error) {
+	path := pathOf(at.URL)
+	j = journalFile{cfg: d.Config, turn: newTurn()}
+	if exists, err = checkPath(path); err == nil {
+		j.path, err = filepath.Abs(path)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", path, err), db.Close())
+		return j, false, fmt.Errorf("open %s: %w", path, err)
+	}
+	if store, ok := at.Journal.(*Store); ok && store.path == j.path {
+		j.turn = store.writer.turn
+		return j, exists, nil
+	}
+	if exists {
+		err = checkLog(j.path, j.cfg)
+	}
+	if err != nil {
+		return j, false, fmt.Errorf("open %s: %w", path, err)
+	}
+	return j, exists, nil
+}
+
+// migrate creates the journal, or brings it to the current version.
+func (j journalFile) migrate() error {
+	store, err := Open(j.path, Config{Durability: j.cfg.Durability, BusyTimeout: j.cfg.BusyTimeout})
+	if err != nil {
+		return err
+	}
+	return store.Close()
+}
+
+// settle is updateRecord for a journal that this release may not have opened yet.
+func (j journalFile) settle(change func(r *record) error) error {
+	err := j.updateRecord(change)
+	if !errors.Is(err, errNoRecord) {
+		return err
+	}
+	if err := j.migrate(); err != nil {
+		return err
+	}
+	return j.updateRecord(change)
+}
+
+// arrange makes the files and the record fit the chosen layout. The caller has the journal's write lock.
+func (j journalFile) arrange(s *survey) error {
+	if s.layout == layoutRuntime {
+		s.observe(runtimeFile(), s.runtime)
+		return j.create(runtimeFile())
+	}
+	if s.runtime.exists { // it has no data, and release 0.4 would use it after a rollback
+		for _, log := range []string{"-wal", "-shm", "-journal", ""} {
+			if err := os.Remove(j.path + runtimeFile().suffix + log); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return fmt.Errorf("%w; the journal doesn't use this file, so move it away", err)
+			}
+		}
+	}
+	if s.layout == layoutJournal {
+		return nil
+	}
+	s.observe(applicationFile(), s.tables)
+	return j.create(applicationFile())
+}
+
+// create makes an empty companion with the journal's permissions, unless the file exists. SQLite gives the
+// log files the same permissions.
+func (j journalFile) create(c companion) error {
+	mode := fs.FileMode(0o600)
+	if info, err := os.Stat(j.path); err == nil {
+		mode = info.Mode().Perm()
+	}
+	if err := createFile(j.path+c.suffix, mode); !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	return nil
+}
+
+// createFile makes a new, empty file with a mode that the umask doesn't change.
+func createFile(path string, mode fs.FileMode) error {
+	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	if err != nil {
+		return err
+	}
+	if err := file.Close(); err != nil {
+		return err
+	}
+	return os.Chmod(path, mode)
+}
+
+// openUnbound opens a companion that has no journal, as in the tests of an application.
+func (j journalFile) openUnbound(c companion) (*sql.DB, error) {
+	if err := j.create(c); err != nil {
+		return nil, err
+	}
+	connector, err := j.connector(c)
+	if err != nil {
+		return nil, err
+	}
+	return j.connect(c, connector)
+}
+
+// openCompanion opens a companion that has passed the check, and makes it name the journal.
+func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, error) {
+	connector, err := j.connector(c)
+	if err != nil {
+		return nil, err
+	}
+	watcher := &firstWrite{Connector: connector, journal: j, file: c, id: r.id}
+	watcher.noted.Store(r.stored&c.bit != 0)
+	db, err := j.connect(c, watcher)
+	if err != nil {
+		return nil, err
+	}
+	if !f.labelled || !f.opened || f.foreign(r.id) {
+		err = label(db, c, r.id, f.foreign(r.id))
+	}
+	// A long transaction of a running node doesn't fail a rolling update. A later start writes the label.
+	if err != nil && (!isBusy(err) || f.foreign(r.id)) {
+		return nil, errors.Join(fmt.Errorf("open %s: %w", j.path+c.suffix, explain("", err)), db.Close())
+	}
+	watcher.labelled.Store(err == nil)
+	if f.stored {
+		watcher.note()
 	}
 	return db, nil
 }
 
-func (d Driver) waiting() string {
-	return fmt.Sprintf("busy_timeout(%d)", d.Config.busyTimeout()/time.Millisecond)
+func (j journalFile) connector(c companion) (driver.Connector, error) {
+	return modernc.NewConnector(dsn(j.path+c.suffix, j.cfg.waiting(), j.cfg.Durability.pragma(), secureDelete) + "&_txlock=immediate")
 }
 
-// modeOf returns the permissions of a journal, or private ones if there is no journal.
-func modeOf(journal string) fs.FileMode {
-	if info, err := os.Stat(journal); err == nil {
-		return info.Mode().Perm()
-	}
-	return 0o600
-}
-
-// checkNotLost returns an error if a companion is missing that the journal has had.
-func (d Driver) checkNotLost(journal string, c companion) error {
-	return d.onJournal(journal, func(_ *sql.DB, had int64) error {
-		if _, err := os.Stat(journal + c.suffix); had&c.bit == 0 || err == nil { // another process may just have created it
-			return nil
-		}
-		return fmt.Errorf("%w: the file is missing, although the journal has had it. It contains %s. "+
-			"Restore it together with the journal, or create an empty file to accept the loss", persistence.ErrCorrupt, c.content)
-	})
-}
-
-// record notes in the journal that it has a companion.
-func (d Driver) record(journal string, c companion) error {
-	return d.onJournal(journal, func(db *sql.DB, had int64) error {
-		if had&c.bit != 0 {
-			return nil
-		}
-		tx, err := db.BeginTx(context.Background(), nil)
-		if err != nil {
-			return lockedBy(journal, err)
-		}
-		defer func() { _ = tx.Rollback() }() // without effect after a commit
-		if err := tx.QueryRow(companionsSQL).Scan(&had); err != nil {
-			return err
-		}
-		if _, err := tx.Exec(fmt.Sprint(companionsSQL, " = ", had|c.bit)); err != nil {
-			return err
-		}
-		return tx.Commit()
-	})
-}
-
-const companionsSQL = "PRAGMA user_version"
-
-// onJournal calls f with the journal and the bits of its companions, unless there is no journal.
-func (d Driver) onJournal(journal string, f func(db *sql.DB, had int64) error) error {
-	if exists, err := checkPath(journal); err != nil || !exists {
+// connect returns a pool, and turns the write-ahead log on. Without the log, queries and the commits of
+// projections block each other.
+func (j journalFile) connect(c companion, connector driver.Connector) (*sql.DB, error) {
+	db := sql.OpenDB(connector)
+	err := retryWhileBusy(j.cfg.busyTimeout(), nil, func() error {
+		_, err := db.Exec("PRAGMA journal_mode=WAL")
 		return err
-	}
-	db, err := sql.Open("sqlite", dsn(journal, d.waiting(), d.Config.Durability.pragma())+"&_txlock=immediate")
+	})
 	if err != nil {
-		return err
+		return nil, errors.Join(fmt.Errorf("open %s: %w", j.path+c.suffix, err), db.Close())
 	}
-	var had int64
-	if err = db.QueryRow(companionsSQL).Scan(&had); err == nil {
-		err = f(db, had)
-	}
-	return errors.Join(err, db.Close())
+	return db, nil
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -16,10 +17,13 @@ import (
 
 // withCompanions opens a journal and its files as a node does, and calls f unless that fails.
 func withCompanions(t *testing.T, path string, f func(own, application *sql.DB)) error {
-	driver, at := sqlite.Driver{Config: sqlite.Config{Durability: sqlite.ProcessCrash}}, persistence.Location{URL: path}
+	driver, at := sqlite.Driver{Config: sqlite.Config{Durability: sqlite.ProcessCrash, BusyTimeout: time.Minute}}, persistence.Location{URL: path}
 	store, err := driver.OpenStore(t.Context(), at)
-	require.NoError(t, err)
+	if err != nil {
+		return err
+	}
 	defer store.Close()
+	at.Journal = store
 	own, err := driver.OpenRuntimeDB(at)
 	if err != nil {
 		return err
@@ -68,15 +72,17 @@ func TestTablesOfAnEarlierReleaseStayInTheirFile(t *testing.T) {
 }
 
 func TestAMissingCompanionIsRefusedUntilTheLossIsAccepted(t *testing.T) {
-	path, nothing := filepath.Join(t.TempDir(), "shop.db"), func(_, _ *sql.DB) {}
-	require.NoError(t, withCompanions(t, path, nothing))
+	path := install(t, threeFiles)
 	for _, file := range []string{path + ".tables.db", path + ".runtime.db"} {
+		require.NoError(t, withCompanions(t, path, fill(t)))
 		require.NoError(t, os.Remove(file))
 		for range 2 {
 			require.ErrorContains(t, withCompanions(t, path, nothing), file+": "+persistence.ErrCorrupt.Error())
 		}
 		require.NoError(t, os.WriteFile(file, nil, 0o600))
-		require.NoError(t, withCompanions(t, path, nothing))
+		for range 2 {
+			require.NoError(t, withCompanions(t, path, nothing))
+		}
 	}
 }
 

@@ -14,18 +14,23 @@
 // persistence.ErrInDoubt. [Store.Err] says whether writes work; a store that has failed keeps
 // retrying until writes work again.
 //
-// Deleted events and snapshots are overwritten in the file.
+// Deleted events and snapshots are overwritten, but SQLite can leave copies of rows that it has moved within
+// the file. Only VACUUM erases for certain, and the store never runs it.
 //
 // If the file, or its -wal or -shm file, is removed, moved or replaced, or the file shrinks, the
 // store fails, so that it never acknowledges writes that would be lost. A file with an
 // owner ([Config.Owner]) can't be opened by other owners, and changes hands only through
 // [Config.TakeOverFrom].
 //
+// The files that a [Driver] keeps beside a journal name that journal. The driver refuses a file with data of another
+// journal, and the loss of a file in which something was stored. It replaces a lost file in which nothing was
+// stored. An installation keeps its layout; see [Driver.OpenRuntimeDB].
+//
 // # Duties
 //
 // Keep the file on a local disk: network volumes don't provide the locks and shared memory that the
-// write-ahead log needs. Back up the file with the .backup command of the sqlite3 shell, or copy
-// the file together with its -wal file while no process has it open. Vacuum the file, or restore a
+// write-ahead log needs. Back up with [Driver.Backup], or copy all files together with their
+// -wal files while no process has them open. Vacuum the file, or restore a
 // backup, only while no process has the file open. Never truncate or overwrite the -wal file: the store
 // doesn't notice that, and the database becomes corrupt. Close the store after the actors that use it
 // have stopped. The file is created for the user who runs the program; to share the file among
@@ -41,9 +46,10 @@
 // The tables are head (one row for each persistence id), event and snapshot; the scripts in
 // migrations/ describe them. Schema changes are numbered scripts that [Open] applies. Earlier
 // releases keep working with the file until [Store.Finalize] is called. The table journal has the
-// file's random id and its owner.
+// file's random id and its owner, and the table layout what the journal knows about the files beside it.
 package sqlite
 
 // Read store.go, writer.go, transaction.go, delete.go, import.go, bulk.go, readers.go, read.go,
 // query.go, history.go, row.go, open.go, migrate.go,
-// files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, driver.go, companion.go, errors.go.
+// files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, errors.go. For the files of a
+// service: driver.go, record.go, contents.go, layout.go, companion.go, firstwrite.go, turn.go, backup.go.

@@ -61,6 +61,8 @@ func affectsStore(err error) bool {
 // probe writes random data to find out whether the cause of a failure is gone. It is random
 // because SQLite doesn't write data that hasn't changed.
 func (w *writer) probe() {
+	release := w.turn.take(context.Background(), w.cfg)
+	defer release()
 	err := w.beginChecked(nil)
 	if err == nil {
 		_, err = w.tx.conn.ExecContext(context.Background(), "UPDATE journal SET filler = randomblob(?)", probeBytes)

@@ -64,14 +64,26 @@ func (d Durability) pragma() string {
 	return "synchronous(FULL)"
 }
 
-// secureDelete makes SQLite overwrite deleted data, which would otherwise stay readable in the file and its backups.
+// waiting returns the pragma with which SQLite itself waits for locks.
+func (c Config) waiting() string {
+	return fmt.Sprintf("busy_timeout(%d)", c.busyTimeout().Milliseconds())
+}
+
+// secureDelete makes SQLite overwrite deleted rows, which would otherwise stay readable in the file and its backups.
+// It doesn't reach the copies that a row may have left when it moved between pages.
 const secureDelete = "secure_delete(ON)"
+
+// Pragmas of all connections that write to a journal.
+const (
+	autoCheckpoint = "wal_autocheckpoint(8000)"
+	logSizeLimit   = "journal_size_limit(67108864)"
+)
 
 // openWriter opens the only connection that writes. It waits for locks by polling (see
 // writer.lock), not with SQLite's busy handler, which sleeps longer and longer.
 func openWriter(path string, cfg Config) (*sql.DB, error) {
 	db, err := sql.Open("sqlite", dsn(path, "busy_timeout(0)", cfg.Durability.pragma(), secureDelete, "cache_size(-8000)",
-		"wal_autocheckpoint(8000)", "journal_size_limit(67108864)"))
+		autoCheckpoint, logSizeLimit))
 	if err != nil {
 		return nil, err
 	}

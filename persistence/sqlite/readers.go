@@ -3,7 +3,6 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"fmt"
 	"sync"
 )
 
@@ -19,8 +18,7 @@ type readers struct {
 }
 
 func openReaders(path string, cfg Config) (*readers, error) {
-	busy := fmt.Sprintf("busy_timeout(%d)", cfg.busyTimeout().Milliseconds())
-	db, err := sql.Open("sqlite", dsn(path, busy, "query_only(1)"))
+	db, err := sql.Open("sqlite", dsn(path, cfg.waiting(), "query_only(1)"))
 	if err != nil {
 		return nil, err
 	}

@@ -68,6 +68,9 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 	if path, err = filepath.Abs(path); err != nil {
 		return nil, err
 	}
+	if err := checkLog(path, cfg); err != nil {
+		return nil, err
+	}
 	if cfg.Repair && existed {
 		if err := checkExclusive(path); err != nil {
 			return nil, err

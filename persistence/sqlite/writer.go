@@ -26,6 +26,7 @@ type writer struct {
 	queue  *groupcommit.Queue[func(tx *transaction) error]
 	tx     *transaction // nil: no usable connection
 	health health
+	turn   turn
 
 	committed notify.List
 }
@@ -37,6 +38,7 @@ func startWriter(path string, cfg Config, db *sql.DB, id string, place fileSet) 
 		path: path, cfg: cfg, db: db, id: id, files: place,
 		queue:  groupcommit.New[func(tx *transaction) error](cfg.queueMax()),
 		health: health{onChange: cfg.OnChange},
+		turn:   newTurn(),
 	}
 	go w.run()
 	return w
@@ -94,6 +96,8 @@ func (w *writer) drain(batch []*request) {
 
 // process writes a batch in one transaction and answers every request in it.
 func (w *writer) process(batch []*request) {
+	release := w.turn.take(context.Background(), w.cfg)
+	defer release()
 	if err := w.lock(batch); err != nil {
 		err = explain(w.path, err)
 		w.health.failed(err)

@@ -1,0 +1,110 @@
+package sqlite
+
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// survey is a journal's record with what was observed in its companions, while nobody could write to the journal.
+type survey struct {
+	record
+	path            string // of the journal
+	tables, runtime contents
+}
+
+// surveyTables looks into the application's file, and returns an error if the journal must not be used with that file.
+func (j journalFile) surveyTables(r record) (s survey, err error) {
+	s = survey{record: r, path: j.path}
+	if s.tables, err = j.inspect(applicationFile(), r.id); err != nil {
+		return s, err
+	}
+	return s, s.check(applicationFile(), s.tables)
+}
+
+// surveyAll is surveyTables for all companions. The survey has the layout to use.
+func (j journalFile) surveyAll(r record) (s survey, err error) {
+	if s, err = j.surveyTables(r); err != nil {
+		return s, err
+	}
+	if s.runtime, err = j.inspect(runtimeFile(), r.id); err != nil {
+		return s, err
+	}
+	s.layout, err = s.chooseLayout()
+	return s, err
+}
+
+// chooseLayout keeps the layout that the files have, and gives a new installation layoutJournal. If the result
+// isn't layoutRuntime, a runtime file has no data.
+func (s survey) chooseLayout() (layout, error) {
+	switch {
+	case s.layout == layoutJournal && s.runtime.stored:
+		return "", s.refuse(runtimeFile(), "the file has data, but the journal %s keeps its reminders and offsets in its own file. "+
+			"Restore all files from one backup, or move this file away", s.path)
+	case s.layout == layoutJournal:
+		return layoutJournal, nil
+	case s.needs(runtimeFile()), s.layout == layoutRuntime && s.runtime.exists:
+		return layoutRuntime, s.check(runtimeFile(), s.runtime)
+	case s.layout == layoutRuntime && !s.tables.reminders && !s.tables.offsets:
+		// Without the runtime file, earlier releases use the application's file, so rows there must stay in use.
+		return layoutRuntime, nil
+	case s.runtime.exists && s.prepared():
+		return layoutRuntime, nil
+	case s.runtime.stored && s.runtime.foreign(s.id):
+		return "", s.errForeign(runtimeFile(), s.runtime)
+	case s.runtime.stored:
+		return "", s.refuse(runtimeFile(), "the journal has never had this file, which has data and would hide the reminders and offsets in %s. "+
+			"If the file is left over from before a restore, move it away. If it has this journal's reminders and offsets, "+
+			"drop the table %s from the other file, and run in this file: %s", s.path+applicationFile().suffix, remindersTable, labelSQL(s.id, ""))
+	case s.layout == layoutNew && !s.needs(applicationFile()) && (!s.tables.exists || s.tables.foreign(s.id)):
+		return layoutJournal, nil
+	}
+	return layoutTables, nil
+}
+
+// prepared reports whether an operator has made the runtime file, and has moved the reminders and offsets into it.
+func (s survey) prepared() bool {
+	hides := s.tables.reminders || s.tables.offsets && !s.runtime.stored
+	return !s.runtime.opened && !s.runtime.foreign(s.id) && !hides
+}
+
+// check returns an error if a companion has the data of another journal, or lacks data of this journal.
+func (s survey) check(c companion, f contents) error {
+	switch {
+	case f.blank: // the operator accepts the loss
+		return nil
+	case f.foreign(s.id) && f.stored:
+		return s.errForeign(c, f)
+	case !f.exists && s.needs(c):
+		return s.errLost(c, "the file is missing, although the journal has had it")
+	case f.foreign(s.id) && s.needs(c):
+		return s.errLost(c, "the file was made for the journal "+f.journal+", and the file of this journal is missing")
+	case !f.labelled && !f.stored && s.stored&c.bit != 0:
+		return s.errLost(c, "the file has no data and names no journal, so the file of this journal is missing")
+	}
+	return nil
+}
+
+func (s survey) errLost(c companion, cause string) error {
+	return s.refuse(c, "%s. It contains %s. Restore it together with the journal, or put an empty file in its place to accept the loss", cause, c.content)
+}
+
+func (s survey) errForeign(c companion, f contents) error {
+	return s.refuse(c, "the file has data of the journal %s, but %s is the journal %s. Restore all files from one backup, or move this file away. "+
+		"If the events have moved to this journal, run in this file: %s", f.journal, s.path, s.id, labelSQL(s.id, ""))
+}
+
+func (s survey) refuse(c companion, format string, args ...any) error {
+	return fmt.Errorf("open %s: %w: %s", s.path+c.suffix, persistence.ErrCorrupt, fmt.Sprintf(format, args...))
+}
+
+// observe brings the record up to date with a companion that has passed the check.
+func (r *record) observe(c companion, f contents) {
+	if f.blank {
+		r.stored &^= c.bit
+	}
+	r.expected &^= c.bit
+	if f.stored || r.stored&c.bit != 0 {
+		r.expected |= c.bit
+	}
+}

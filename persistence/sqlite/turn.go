@@ -1,0 +1,175 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"database/sql/driver"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	modernc "modernc.org/sqlite"
+)
+
+// turn is the queue for the journal's write lock within a process. SQLite has no queue, so a store that
+// commits without a pause would keep reminders and offsets out. Only SQLite's lock protects the data.
+type turn chan struct{}
+
+func newTurn() turn { return make(turn, 1) }
+
+// take waits for the turn. A caller that has waited for a fifth of the busy timeout continues without the
+// turn, because the holder is then probably waiting for another process.
+func (t turn) take(ctx context.Context, cfg Config) (release func()) {
+	release = func() { <-t }
+	select {
+	case t <- struct{}{}:
+		return release
+	default:
+	}
+	timer := time.NewTimer(cfg.busyTimeout() / 5)
+	defer timer.Stop()
+	select {
+	case t <- struct{}{}:
+		return release
+	case <-timer.C:
+	case <-ctx.Done():
+	}
+	return func() {}
+}
+
+// journalFile is a journal for those who write to it beside the store.
+type journalFile struct {
+	path string
+	cfg  Config
+	turn turn
+}
+
+// poolSize is the number of connections in a pool on the journal's file, and so the number of their commits
+// that a batch of events may have to wait for.
+const poolSize = 4
+
+// openPool returns connections to the journal's file that take turns with the store. They never create the file.
+func (j journalFile) openPool() (*sql.DB, error) {
+	name := dsn(j.path, j.cfg.waiting(), j.cfg.Durability.pragma(), secureDelete, autoCheckpoint, logSizeLimit)
+	connector, err := modernc.NewConnector(name + "&mode=rw&_txlock=immediate")
+	if err != nil {
+		return nil, err
+	}
+	db := sql.OpenDB(queuedConnector{connector, j})
+	db.SetMaxOpenConns(poolSize)
+	db.SetMaxIdleConns(poolSize)
+	return db, nil
+}
+
+type queuedConnector struct {
+	driver.Connector
+	journal journalFile
+}
+
+func (c queuedConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	full, ok := conn.(fullConn)
+	if !ok {
+		return nil, errors.Join(fmt.Errorf("the connection %T lacks methods; use the version of modernc.org/sqlite that this module requires", conn), conn.Close())
+	}
+	return &queuedConn{fullConn: full, journal: c.journal}, nil
+}
+
+// fullConn has the methods of a connection that database/sql uses.
+type fullConn interface {
+	driver.Conn
+	driver.ConnBeginTx
+	driver.ConnPrepareContext
+	driver.ExecerContext
+	driver.QueryerContext
+	driver.Pinger
+	driver.SessionResetter
+	driver.Validator
+}
+
+// queuedConn takes a turn for each transaction, and for each statement that changes rows outside a transaction.
+type queuedConn struct {
+	fullConn
+	journal journalFile
+	inTx    bool
+}
+
+func (c *queuedConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver.Tx, error) {
+	if opts.ReadOnly {
+		return c.fullConn.BeginTx(ctx, opts)
+	}
+	release := c.journal.turn.take(ctx, c.journal.cfg)
+	var tx driver.Tx
+	err := c.poll(ctx, func() (err error) {
+		tx, err = c.fullConn.BeginTx(ctx, opts)
+		return err
+	})
+	if err != nil {
+		if tx != nil {
+			err = errors.Join(err, tx.Rollback())
+		}
+		release()
+		return nil, err
+	}
+	c.inTx = true
+	return queuedTx{tx, c, release}, nil
+}
+
+func (c *queuedConn) ExecContext(ctx context.Context, query string, args []driver.NamedValue) (result driver.Result, err error) {
+	if c.inTx || !isSingleWrite(query) {
+		return c.fullConn.ExecContext(ctx, query, args)
+	}
+	release := c.journal.turn.take(ctx, c.journal.cfg)
+	defer release()
+	err = c.poll(ctx, func() (err error) {
+		result, err = c.fullConn.ExecContext(ctx, query, args)
+		return err
+	})
+	return result, err
+}
+
+// isSingleWrite reports whether a query is one statement that changes rows, and so can be repeated if the file was locked.
+func isSingleWrite(query string) bool {
+	verb, _, _ := strings.Cut(strings.TrimSpace(query), " ")
+	return (verb == "INSERT" || verb == "UPDATE" || verb == "DELETE") && !strings.Contains(query, ";")
+}
+
+// poll repeats write while the file is locked, as often as the stores of other processes do. SQLite's own
+// waiting tries too rarely to win against them.
+func (c *queuedConn) poll(ctx context.Context, write func() error) error {
+	cfg := c.journal.cfg
+	if _, err := c.fullConn.ExecContext(context.Background(), "PRAGMA busy_timeout(0)", nil); err != nil {
+		return err
+	}
+	err := retryWhileBusy(cfg.busyTimeout(), func() bool { return ctx.Err() == nil }, write)
+	_, restored := c.fullConn.ExecContext(context.Background(), "PRAGMA "+cfg.waiting(), nil)
+	if restored != nil {
+		return errors.Join(err, restored)
+	}
+	return err
+}
+
+type queuedTx struct {
+	driver.Tx
+	conn    *queuedConn
+	release func()
+}
+
+func (t queuedTx) Commit() error {
+	defer t.end()
+	return t.Tx.Commit()
+}
+
+func (t queuedTx) Rollback() error {
+	defer t.end()
+	return t.Tx.Rollback()
+}
+
+func (t queuedTx) end() {
+	t.conn.inTx = false
+	t.release()
+}
