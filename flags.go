@@ -61,6 +61,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	c := &s.Cluster
 	flags.String("config", "", "YAML `file` with settings; variables and flags win over it")
 	text("data", &s.Store.URL, "`path` of a file, for nodes on one machine, or the URL of a database (default "+cmp.Or(s.Store.URL, name+".db")+")")
+	flags.String("backup", "", "copy the SQLite files of -data into this new `directory` and exit; other nodes may run meanwhile")
 	text("take-over-from", &s.Store.TakeOverFrom, "take the data over from this `owner`, once none of its nodes runs any more")
 	text("http", &s.HTTP.Listen, "`address` for clients, or none (default "+s.HTTP.listen()+")")
 	text("listen", &c.Listen, "`address` for the other nodes (default "+cmp.Or(c.Listen, clusterListenDefault)+")")

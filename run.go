@@ -69,6 +69,8 @@ func Main(name string, o Options, setup func(n *Node) error) {
 // The name is that of the actor system and, by default, of the cluster. Run calls setup once, before
 // the node joins. So setup starts components, but can't ask them; see [Node.OnUp]. If the node is asked
 // to stop during setup, [Node.Context] ends. A panic in setup is an error with the stack.
+//
+// With the flag -backup, Run starts no node: it copies the store's files, and returns.
 func Run(ctx context.Context, name string, o Options, setup func(n *Node) error) error {
 	return run(ctx, name, o, setup, false)
 }
@@ -88,11 +90,15 @@ func ExitCode(err error) int {
 }
 
 func run(ctx context.Context, name string, o Options, setup func(*Node) error, signals bool) (err error) {
-	s, warnings, err := load(name, o, config.Loader.Load)
+	asked, err := load(name, o, config.Loader.Load)
 	if err != nil {
 		return err
 	}
-	p := &process{settings: s, warnings: warnings, setup: setup}
+	s := asked.settings
+	if asked.backupDir != "" {
+		return backUp(ctx, name, s, o.Drivers, asked.backupDir, signals)
+	}
+	p := &process{settings: s, warnings: asked.warnings, setup: setup}
 	if stopped, err := p.openStorage(ctx, name, o.Drivers, signals); stopped || err != nil {
 		return err
 	}

@@ -29,12 +29,19 @@ func Check(name string, o Options) (warnings []string, err error) {
 	if o.Loaded {
 		return nil, errors.New("with Options.Loaded there is no source to check: call config.Check where the program reads its settings")
 	}
-	_, warnings, err = load(name, o, config.Loader.Check)
-	return warnings, err
+	asked, err := load(name, o, config.Loader.Check)
+	return asked.warnings, err
 }
 
-// load returns the settings of a node, from all sources. read is a method of the loader.
-func load(name string, o Options, read func(config.Loader, string, any) error) (_ *Settings, warnings []string, err error) {
+// invocation is what the sources ask of a process.
+type invocation struct {
+	settings  *Settings
+	warnings  []string // about the settings
+	backupDir string   // of the flag -backup; empty: run a node
+}
+
+// load reads all sources. read is a method of the loader.
+func load(name string, o Options, read func(config.Loader, string, any) error) (_ invocation, err error) {
 	into := o.Settings
 	if into == nil {
 		into = new(Settings)
@@ -42,14 +49,18 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 	s := into.nodeSettings()
 	if o.Loaded {
 		err = s.complete(o)
-		return s.clone(), nil, err
+		return invocation{settings: s.clone()}, err
 	}
 	flags := newFlags(name, s, o.Flags)
 	// Flags win over the file, so they are applied after it, but one of them names the file.
 	given, err := flags.values(o.Args)
 	if err != nil {
-		return nil, nil, err
+		return invocation{}, err
 	}
+	if dir, ok := given["backup"]; ok && setting.Trim(dir) == "" {
+		return invocation{}, fmt.Errorf("-backup is empty: name a new directory; %w", errUsage)
+	}
+	var warnings []string
 	err = read(config.Loader{
 		Forms: o.Forms,
 		Warn:  func(warning string) { warnings = append(warnings, warning) },
@@ -68,7 +79,7 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 			return nil
 		},
 	}, given["config"], into)
-	return s.clone(), warnings, err
+	return invocation{s.clone(), warnings, setting.Trim(given["backup"])}, err
 }
 
 // emptyStoreSource returns the flag, variable or key that is meant to name the store, but is empty.
