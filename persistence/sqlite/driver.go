@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 
@@ -12,9 +13,9 @@ import (
 )
 
 // Driver is the [persistence.Driver] for SQLite. It accepts the path of a file, with or without
-// "sqlite:" or "sqlite://" before it. Other tables are in files beside the journal, see [Driver.OpenDB] and
-// [Driver.OpenRuntimeDB]. A path that looks like a connection string
-// or a placeholder needs the prefix, unless the file exists.
+// "sqlite:" or "sqlite://" before it. [Driver.OpenDB] and [Driver.OpenRuntimeDB] say where other tables are.
+// A path that looks like a connection string or a placeholder needs the prefix, unless the file exists, the
+// path names a directory that exists, or the name is a plain one such as "tenant=a.db".
 type Driver struct {
 	// Config configures the stores that the driver opens.
 	Config Config
@@ -29,12 +30,31 @@ func (Driver) Accepts(url string) bool {
 	if path == "" || keywords || found && len(scheme) != 1 { // one letter is a drive of Windows
 		return false
 	}
-	if path != url || !noFileName.MatchString(path) {
+	if path != url || !noFileName.MatchString(path) || evidentlyPath(path) {
 		return true
 	}
 	_, err := os.Stat(path)
 	return err == nil
 }
+
+// evidentlyPath reports whether an unusual name is in a directory that exists, or is a plain name with the extension
+// of a database.
+func evidentlyPath(path string) bool {
+	if connectionKeyword.MatchString(path) {
+		return false
+	}
+	dir, _ := filepath.Split(path)
+	if dir == "" {
+		return databaseName.MatchString(path)
+	}
+	info, err := os.Stat(dir)
+	return err == nil && info.IsDir()
+}
+
+var (
+	connectionKeyword = regexp.MustCompile(`(?i)(password|pwd|source|filename|database)\s*=|^(jdbc|postgres|postgresql|mysql):`)
+	databaseName      = regexp.MustCompile(`(?i)^[^ ;&${%]+\.(db|sqlite3?)$`)
+)
 
 // noFileName matches what is more likely a mistake than the name of a new file.
 var noFileName = regexp.MustCompile(`(?i)` +

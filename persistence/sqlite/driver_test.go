@@ -32,6 +32,13 @@ func TestDriverAcceptsOnlyFiles(t *testing.T) {
 	t.Chdir(t.TempDir())
 	require.NoError(t, os.WriteFile("service=shop", nil, 0o600))
 	require.True(t, sqlite.Driver{}.Accepts("service=shop"), "stored data keeps opening")
+	require.NoError(t, os.Mkdir("region=eu", 0o700))
+	for url, want := range map[string]bool{
+		"region=eu/shop": true, "region=eu/$tenant.db": true, "./a$b": true, "tenant=a.db": true, "shop:1@eu.sqlite": true,
+		"region=us/shop": false, "region=eu/shop password=secret": false, "Filename=shop.db": false, "$NAME.db": false, "jdbc:sqlite:shop.db": false,
+	} {
+		require.Equal(t, want, sqlite.Driver{}.Accepts(url), url)
+	}
 }
 
 func TestAnOpenQueryDoesNotBlockACommitInTheTables(t *testing.T) {
