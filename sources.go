@@ -6,10 +6,12 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/ops/setting"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -73,10 +75,15 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 				return err
 			}
 			chosen := setting.Trim(s.Store.URL) != "" && (s.Store.URL != programURL || isSet("store.url"))
-			if source := emptyStoreSource(given, isSet("store.url")); source != "" && !chosen && len(o.Drivers) > 0 {
-				return refuseNewFile(source, cmp.Or(setting.Trim(s.Store.URL), name+".db"))
+			source, fallback := emptyStoreSource(given, isSet("store.url")), cmp.Or(setting.Trim(s.Store.URL), name+".db")
+			if source == "" || chosen || len(o.Drivers) == 0 || !isNewFile(fallback) {
+				return nil
 			}
-			return nil
+			warning, err := judgeNewFile(source, fallback, o.Drivers)
+			if err == nil {
+				warnings = append(warnings, warning)
+			}
+			return err
 		},
 	}, given["config"], into)
 	return invocation{s.clone(), warnings, setting.Trim(given["backup"])}, err
@@ -96,16 +103,22 @@ func emptyStoreSource(flags map[string]string, keyIsSet bool) string {
 	return ""
 }
 
-// refuseNewFile returns an error if the default store is a file that doesn't exist. An empty value usually comes
-// from an unset variable, and a new file would lose its data with the container.
-func refuseNewFile(source, fallback string) error {
-	if fallback == None || strings.Contains(fallback, "://") || strings.Contains(fallback, "=") {
-		return nil
+// isNewFile reports whether a store is a file that doesn't exist.
+func isNewFile(url string) bool {
+	if url == None || strings.Contains(url, "://") || strings.Contains(url, "=") {
+		return false
 	}
-	if _, err := os.Stat(strings.TrimPrefix(fallback, "sqlite:")); err == nil {
-		return nil
+	_, err := os.Stat(strings.TrimPrefix(url, "sqlite:"))
+	return err != nil
+}
+
+// judgeNewFile decides whether an empty source may fall back to a new file. An empty value usually comes from an unset
+// variable. If the program supports another database, its data is probably there, and a new file would give wrong answers.
+func judgeNewFile(source, file string, drivers []persistence.Driver) (warning string, err error) {
+	if slices.ContainsFunc(drivers, func(d persistence.Driver) bool { return d == nil || !d.Accepts(file) }) {
+		return "", fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", source, file, errUsage)
 	}
-	return fmt.Errorf("%s is empty: name a database or a file, or leave it out to create %s; %w", source, fallback, errUsage)
+	return fmt.Sprintf("%s is empty, so the node creates %s: name a file on a disk that outlasts the process, or leave it out", source, file), nil
 }
 
 // readFlags applies the flags, and the variables that stand in for missing settings.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -48,10 +49,23 @@ func TestAFlagOfTheApplicationMeansNothingToTheNode(t *testing.T) {
 	}
 }
 
-func TestAnEmptyStoreNeverBecomesANewFile(t *testing.T) {
+func TestAnEmptyStoreIsAWarningIfTheProgramSupportsOnlyFiles(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("TROUPE_STORE_URL", "")
+	warnings, err := troupe.Check("bank", troupe.Options{Drivers: []persistence.Driver{anyStore{}}})
+	require.NoError(t, err)
+	require.Contains(t, strings.Join(warnings, "\n"), "TROUPE_STORE_URL is empty, so the node creates bank.db")
+}
+
+// serverOnly is a driver that opens no files.
+type serverOnly struct{ persistence.Driver }
+
+func (serverOnly) Accepts(url string) bool { return strings.Contains(url, "://") }
+
+func TestAnEmptyStoreNeverBecomesANewFileInsteadOfADatabase(t *testing.T) {
 	t.Chdir(t.TempDir())
 	check := func(args ...string) error {
-		_, err := troupe.Check("bank", troupe.Options{Args: args, Drivers: make([]persistence.Driver, 1)})
+		_, err := troupe.Check("bank", troupe.Options{Args: args, Drivers: []persistence.Driver{anyStore{}, serverOnly{}}})
 		return err
 	}
 	require.NoError(t, check())
