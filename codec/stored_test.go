@@ -94,10 +94,10 @@ func TestTheLegacyDialectIsTheEncodingOfRelease01(t *testing.T) {
 	}
 }
 
-// Equal bytes also prove that releases 0.2 and 0.3 read what is written today.
+// Equal bytes also prove that all releases since 0.2 read what is written today.
 func TestPayloadsSinceRelease02AreReadAndWrittenUnchanged(t *testing.T) {
 	sys := sampleSystem(t)
-	for _, s := range append(storedBy(t, sys, "4eae7729"), storedBy(t, sys, "f84e88ae")...) {
+	for _, s := range slices.Concat(storedBy(t, sys, "4eae7729"), storedBy(t, sys, "f84e88ae"), storedBy(t, sys, "d0304d9a")) {
 		t.Run(s.name, func(t *testing.T) {
 			for _, opts := range [][]codec.Option{nil, {codec.DialectCurrent}} {
 				reg := codec.NewRegistry()
