@@ -7,9 +7,9 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Most messages need no
-// such method: their strings, slices, maps and exported pointers are counted. It is for data behind an unexported
-// pointer, and for data that many messages share.
+// Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Without such a method, a message
+// counts with the lengths of the strings and slices in its own fields. Sending never reads a map, the elements of a slice, or
+// what a field points to. So the method is for messages that keep much data in those places.
 type Sizer interface{ MessageSize() int }
 
 // errOverBudget is the error for a message for which the system's account of bytes has no room.
@@ -25,8 +25,9 @@ func (e overBudget) Unwrap() []error { return []error{e.error, ErrOverloaded} }
 func (s *System) MailboxBytes() int64 { return s.account.Used() }
 
 // openAccount creates the account of bytes, and offers it to Troupe's other packages.
-func (s *System) openAccount(limit int64) {
-	s.account, s.limited = overload.NewAccount(limit), limit > 0
+func (s *System) openAccount(chosen int64) {
+	s.account = overload.NewAccountIn(s.memory, chosen)
+	s.limited = s.account.Limit() > 0
 	_, _ = Extension(s, func(*System) (*overload.Account, error) { return s.account, nil }) // it can't fail
 }
 

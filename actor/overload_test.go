@@ -327,3 +327,39 @@ func TestAPayloadStaysCountedWhenTheOtherOfTwoReceiversIsDone(t *testing.T) {
 		require.GreaterOrEqual(t, sys.MailboxBytes(), int64(4_000_000))
 	})
 }
+
+// roomyMemory has a limit of 64 MiB, of which 2 MiB are in use.
+type roomyMemory struct{}
+
+func (roomyMemory) Limit() int64 { return 64 << 20 }
+func (roomyMemory) Live() int64  { return 2 << 20 }
+func (roomyMemory) Collect()     {}
+
+func TestMessagesThatShareTheirDataAreAllHandled(t *testing.T) {
+	type ring struct {
+		Next *ring
+		Data []byte
+	}
+	table := make([]byte, 1<<20)
+	cycle := &ring{Data: table}
+	cycle.Next = cycle
+	for title, msg := range map[string]any{
+		"a slice":              upload{table},
+		"a pointer":            cycle,
+		"a cycle":              ring{Next: cycle},
+		"a map":                map[int][]byte{1: table},
+		"the slice of a slice": [][]byte{table},
+	} {
+		for _, opts := range [][]actor.SpawnOption{nil, {actor.Mailbox{}}} {
+			t.Run(title, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					pid, handled := stalled(t, configured(t, actor.Config{Memory: roomyMemory{}}), opts...)
+					for range 1000 {
+						require.NoError(t, pid.TryTell(msg))
+					}
+					require.Equal(t, 1000, len(handled()))
+				})
+			})
+		}
+	}
+}

@@ -111,7 +111,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
-	s.openAccount(cfg.mailboxBytes(s.memory.Limit()))
+	s.openAccount(cfg.MailboxBytes)
 	if s.exec == nil {
 		s.own = newWorkers(cfg.SlowTurn)
 		s.exec = s.own

@@ -36,8 +36,10 @@ type Config struct {
 	// so a single queue gets half. A further message for that queue becomes a dead letter with the
 	// reason [DropOverBudget]; the runtime's own messages are never refused. Sizes are estimated;
 	// see [Sizer]. The default is a quarter of the limit of Memory (GOMEMLIMIT) when the system
-	// starts; without such a limit, or with a negative value, there is none. A higher
-	// value lets slow actors fall further behind before messages are lost.
+	// starts, and the live heap then corrects the estimates: messages that may share their
+	// contents aren't refused while half of the memory is free. Without a limit of Memory, or with
+	// a negative value, there is no limit. A higher value lets slow actors fall further behind before
+	// messages are lost.
 	MailboxBytes int64
 	// MessageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns
 	// a message.
@@ -118,13 +120,4 @@ func (c Config) withDefaults() Config {
 		c.UID = unpredictable()
 	}
 	return c
-}
-
-// mailboxBytes returns the budget of all mailboxes when the memory limit is limit; 0
-// means none.
-func (c Config) mailboxBytes(limit int64) int64 {
-	if c.MailboxBytes == 0 {
-		return limit / 4
-	}
-	return max(c.MailboxBytes, 0)
 }

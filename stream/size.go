@@ -11,5 +11,5 @@ func sizerOf[T any](sizes *overload.Sizes) func(T) uint64 {
 	if typ := reflect.TypeFor[T](); sizes.IsFixed(typ) {
 		return func(T) uint64 { return uint64(typ.Size()) }
 	}
-	return func(element T) uint64 { return uint64(sizes.Of(element)) }
+	return func(element T) uint64 { return uint64(sizes.OfOwned(element)) }
 }

@@ -19,11 +19,24 @@ type Account struct {
 	Refusals
 	used    atomic.Int64
 	fanouts fanouts
+	heap    heap
 }
 
 // NewAccount returns an account with a limit in bytes; 0 means no limit.
 func NewAccount(limit int64) *Account {
 	return &Account{limit: limit, grain: max(min(limit>>10, 1<<10), min(limit>>16, 16<<10))}
+}
+
+// NewAccountIn returns an account whose estimates are checked against the heap. If chosen is positive, it is the limit, and if
+// it is negative there is no limit. If chosen is 0, the limit is a quarter of the memory's limit, and a free heap may lift it.
+func NewAccountIn(memory Memory, chosen int64) *Account {
+	memoryLimit, limit := memory.Limit(), max(chosen, 0)
+	if chosen == 0 {
+		limit = memoryLimit / 4
+	}
+	a := NewAccount(limit)
+	a.heap.memory, a.heap.limit, a.heap.lifts = memory, memoryLimit, chosen == 0
+	return a
 }
 
 // Unlimited is the argument of actor.Extension that returns the account of a system. S is *actor.System.
@@ -44,13 +57,22 @@ func (a *Account) SizeOf(msg any) int64 {
 	if a.limit == 0 {
 		return 0
 	}
-	return MessageOverhead + a.Sizes.contained(msg)
+	return MessageOverhead + a.Sizes.Of(msg)
+}
+
+// SizeOfOwned is [Account.SizeOf] by [Sizes.OfOwned]. If the message's MessageSize method panics, only the overhead counts.
+func (a *Account) SizeOfOwned(msg any) (size int64) {
+	defer func() { _ = recover() }()
+	size = MessageOverhead
+	return size + a.Sizes.OfOwned(msg)
 }
 
 // Queue is the part of an [Account] that one consumer holds. The zero value holds nothing. A Queue is safe for concurrent use.
 type Queue struct {
 	held   atomic.Int64
 	shared atomic.Int64 // the part of held that the account counts for other queues
+	// heapBefore is the least live heap since the queue's backlog began; 0: unknown.
+	heapBefore atomic.Int64
 }
 
 // Held returns how many bytes the queue holds.
@@ -58,12 +80,35 @@ func (q *Queue) Held() int64 { return q.held.Load() }
 
 // Take counts n bytes for a queue, and reports whether they fit. An almost empty account takes one message of any size.
 func (a *Account) Take(q *Queue, n int64) bool {
-	used, held := a.used.Load(), q.held.Load()
-	fits := held+n <= max(a.limit-used, a.grain) || held == 0 && used <= a.limit/16
+	fits := a.fits(q, n)
 	if fits {
 		a.Force(q, n)
 	}
 	return fits
+}
+
+func (a *Account) fits(q *Queue, n int64) bool {
+	used, held := a.used.Load(), q.held.Load()
+	return held+n <= max(a.limit-used, a.grain) || held == 0 && used <= a.limit/16 || a.heap.isFree(used+n)
+}
+
+// TakeFor is [Account.Take] for n bytes that include a message of the given size. The message is a sample of what the queue
+// holds, and tells the account whether to check its estimates against the heap. TakeFor calls no method of the message.
+func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
+	if a.heap.limit > 0 && q.held.Load()+n > a.grain {
+		sample := a.Sizes.sampleOf(msg)
+		if sample.mayBeMore && q.held.Load() > a.grain && a.heap.isFilledBy(q) {
+			return false
+		}
+		if sample.mayBeLess && a.heap.lifts && a.used.Load()+n > a.limit/16 {
+			a.heap.inDoubt.Store(true)
+		}
+	}
+	if !a.fits(q, n) {
+		return false
+	}
+	a.forceOnce(q, n, msg, size)
+	return true
 }
 
 // Force counts n bytes for a queue, even beyond the limit.
@@ -88,8 +133,17 @@ func (a *Account) Release(q *Queue, n int64) {
 			break
 		}
 	}
-	if a.used.Add(shared-n) <= a.limit/32 && a.fanouts.inUse.Load() {
+	if left == 0 && q.heapBefore.Load() != 0 {
+		q.heapBefore.Store(0)
+	}
+	if a.used.Add(shared-n) > a.limit/32 {
+		return
+	}
+	if a.fanouts.inUse.Load() {
 		a.fanouts.forget()
+	}
+	if a.heap.inDoubt.Load() {
+		a.heap.settle()
 	}
 }
 

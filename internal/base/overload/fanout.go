@@ -59,27 +59,26 @@ func (a *Account) share(f *fanout, d discount) {
 const (
 	// fanoutSizeMin is the size of a message below which sharing isn't worth finding.
 	fanoutSizeMin = 512
-	// blockSizeMin is the length below which a string or byte slice belongs to the message, like a recipient's name.
+	// blockSizeMin is the size below which a string or a slice belongs to the message, like a recipient's name.
 	blockSizeMin = 256
 )
 
-// TakeFor is [Account.Take] for n bytes that include a message of the given size. If another queue has just taken the same
-// payload, the payload counts towards the share of q, but takes no room from other queues. TakeFor calls no user code.
-func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
-	if size < fanoutSizeMin || a.used.Load() <= a.limit/16 {
-		return a.Take(q, n)
+// forceOnce is [Account.Force] for n bytes that include a message of the given size. If another queue has just taken the same
+// payload, the payload counts towards the share of q, but takes no room from other queues.
+func (a *Account) forceOnce(q *Queue, n int64, msg any, size int64) {
+	var p payload
+	if size >= fanoutSizeMin && a.used.Load() > a.limit/16 {
+		p = a.Sizes.payloadOf(msg)
 	}
-	p := a.Sizes.payloadOf(msg)
 	if p.id == 0 {
-		return a.Take(q, n)
+		a.Force(q, n)
+		return
 	}
 	f := &a.fanouts
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	known, held := f.find(p.id), q.Held()
-	if !a.Take(q, n) {
-		return false
-	}
+	a.Force(q, n)
 	switch {
 	case known == nil:
 		f.recent[f.next], f.next = fanout{payload: p.id, msg: msg, payer: q}, (f.next+1)%len(f.recent)
@@ -90,7 +89,6 @@ func (a *Account) TakeFor(q *Queue, n int64, msg any, size int64) bool {
 		shared := int64(float64(n) * float64(max(size-p.rest, 0)) / float64(size)) // the message is a sample of its batch
 		a.share(known, discount{q, shared})
 	}
-	return true
 }
 
 func (f *fanouts) find(payload uint64) *fanout {
@@ -119,12 +117,18 @@ type payload struct {
 
 func (s *Sizes) payloadOf(msg any) payload {
 	v := reflect.ValueOf(msg)
+	p := payload{rest: MessageOverhead}
 	if v.Kind() == reflect.Pointer && !v.IsNil() {
 		if plan := s.planOf(v.Type()); !plan.own && !plan.sizer {
-			v = v.Elem()
+			target := s.planOf(v.Type().Elem())
+			p.rest += target.size
+			for _, b := range target.blocks {
+				address, length := b.read(v.UnsafePointer())
+				p.addBlock(address, length, b.element)
+			}
+			return p
 		}
 	}
-	p := payload{rest: MessageOverhead}
 	if !v.IsValid() || !s.addPayload(&p, v, carriersMax) {
 		return payload{}
 	}
@@ -139,12 +143,10 @@ func (s *Sizes) addPayload(p *payload, v reflect.Value, depth int) bool {
 		return false
 	}
 	switch v.Kind() {
-	case reflect.String, reflect.Slice:
-		if n := v.Len(); n < blockSizeMin && (n == 0 || v.Kind() == reflect.String || v.Type().Elem().Kind() == reflect.Uint8) {
-			p.rest += int64(n)
-		} else {
-			p.add(v.Pointer(), n)
-		}
+	case reflect.String:
+		p.addBlock(v.Pointer(), v.Len(), 1)
+	case reflect.Slice:
+		p.addBlock(v.Pointer(), v.Len(), int64(v.Type().Elem().Size()))
 	case reflect.Map, reflect.Pointer:
 		if !v.IsNil() {
 			p.add(v.Pointer(), 0)
@@ -164,6 +166,15 @@ func (s *Sizes) addPayload(p *payload, v reflect.Value, depth int) bool {
 		return plan.fixed
 	}
 	return true
+}
+
+// addBlock adds a string, or a slice whose elements have the given size.
+func (p *payload) addBlock(address uintptr, length int, element int64) {
+	if size := int64(length) * element; size < blockSizeMin {
+		p.rest += size
+		return
+	}
+	p.add(address, length)
 }
 
 func (p *payload) add(address uintptr, length int) {

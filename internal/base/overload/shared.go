@@ -25,7 +25,7 @@ type candidate struct {
 const (
 	// sharedSizeMin is the size below which it doesn't matter whether a value is shared.
 	sharedSizeMin = 4 << 10
-	// sharedAfter is how often a value is measured until it counts as shared. One message is measured in each of its queues.
+	// sharedAfter is how often a value is measured until it counts as shared.
 	sharedAfter = 8
 )
 

@@ -24,73 +24,100 @@ type node struct {
 	hidden *node
 }
 
-func TestASizeIncludesWhatAValueHolds(t *testing.T) {
+func TestTheSizeOfAMessageIsShallowAndThatOfAnOwnedValueIsDeep(t *testing.T) {
 	type locked struct {
 		sync.Mutex
 		Data string
 	}
 	type lowerCase struct {
 		body  []byte
-		parts map[string][]byte
+		inner struct{ text string }
 	}
 	kB := strings.Repeat("x", 1000)
 	large := &node{Names: []string{kB, kB}, Any: make([]int32, 250)}
-	many := map[int]string{}
-	for i := range 20_000 {
-		many[i] = kB
-	}
+	nested := lowerCase{body: []byte(kB)}
+	nested.inner.text = kB
 	for title, c := range map[string]struct {
-		value any
-		want  int
+		value          any
+		message, owned int
 	}{
-		"a pointer":                 {large, 3000},
-		"an exported pointer only":  {node{Next: large, hidden: large}, 3000},
-		"a map":                     {map[string]string{"a": kB}, 1000},
-		"a large map":               {many, 20_000_000},
-		"a long slice":              {slices.Repeat([]node{{Any: kB}}, 10_000), 10_000_000},
-		"an array":                  {[3]string{kB, kB}, 2000},
-		"unexported fields":         {lowerCase{[]byte(kB), map[string][]byte{"": []byte(kB)}}, 2000},
-		"a method of a field":       {node{Any: &sized{7000}}, 7000},
-		"a method":                  {sized{7000}, 7000},
-		"a carrier of the runtime":  {actor.DeadLetter{Message: large}, 3000},
-		"state behind a lock":       {&locked{Data: kB}, 0},
-		"a method of a nil pointer": {(*sized)(nil), 0},
-		"nil":                       {nil, 0},
+		"a pointer":                 {&nested, 2000, 2000},
+		"what a pointer refers to":  {large, 0, 3000},
+		"a pointer in a field":      {node{Next: large, hidden: large}, 0, 3000},
+		"a value in an interface":   {node{Any: nested}, 2000, 2000},
+		"a map":                     {map[string]string{"a": kB}, 0, 0},
+		"a long slice":              {slices.Repeat([]node{{Any: kB}}, 10_000), 560_000, 10_000_000},
+		"an array":                  {[3]string{kB, kB}, 2000, 2000},
+		"unexported fields":         {nested, 2000, 2000},
+		"a method of a field":       {node{Any: &sized{7000}}, 7000, 7000},
+		"a method":                  {sized{7000}, 7000, 7000},
+		"a carrier of the runtime":  {actor.DeadLetter{Message: &nested}, 2000, 2000},
+		"state behind a lock":       {&locked{Data: kB}, 0, 0},
+		"a method of a nil pointer": {(*sized)(nil), 0, 0},
+		"nil":                       {nil, 0, 0},
 	} {
-		require.InDelta(t, c.want, new(overload.Sizes).Of(c.value), float64(300+c.want/10), title)
+		require.InDelta(t, c.message, new(overload.Sizes).Of(c.value), float64(300+c.message/10), title)
+		require.InDelta(t, c.owned, new(overload.Sizes).OfOwned(c.value), float64(300+c.owned/10), title)
 	}
 }
 
-func TestAValueThatManyMessagesPointToIsNotCountedForEach(t *testing.T) {
+func TestAValueThatManyOwnedValuesPointToIsNotCountedForEach(t *testing.T) {
 	var sizes overload.Sizes
 	catalog := &node{Any: make([]byte, 1<<20)}
 	var sum int64
 	for range 1000 {
-		sum += sizes.Of(node{Next: catalog})
+		sum += sizes.OfOwned(node{Next: catalog})
 	}
 	require.InDelta(t, 8<<20, sum, 1<<20)
 }
 
-// To iterate over a map while its owner writes to the map would end the process.
-func TestTheEntriesOfAMapBehindAPointerAreNotRead(t *testing.T) {
-	inUse := map[string]panics{"a": {}}
-	require.Positive(t, new(overload.Sizes).Of(&node{Any: inUse}))
-	require.Positive(t, new(overload.Sizes).Of(&struct{ Entries map[string]panics }{inUse}))
-	require.Panics(t, func() { new(overload.Sizes).Of(node{Any: inUse}) })
+// counted counts how often its size is asked for.
+type counted struct{ calls *int }
+
+func (c counted) MessageSize() int {
+	*c.calls++
+	return 0
 }
 
-type panics struct{}
+func TestMeasuringAMessageReadsNothingThatItRefersTo(t *testing.T) {
+	var calls int
+	c := counted{&calls}
+	inMap := map[string]counted{"a": c}
+	for _, msg := range []any{inMap, node{Any: inMap}, []counted{c}, node{Next: &node{Any: c}}, &node{Any: c}, &struct{ C counted }{c}} {
+		require.Positive(t, new(overload.Sizes).Of(msg))
+		require.Zero(t, calls, "%#v", msg)
+	}
+	new(overload.Sizes).OfOwned(node{Any: inMap})
+	require.Zero(t, calls, "to iterate over a map while its owner writes to the map would end the process")
+	new(overload.Sizes).Of(node{Any: c})
+	require.Equal(t, 1, calls, "a value within the message belongs to the sender")
+}
 
-func (panics) MessageSize() int { panic("the entry was read") }
+// The race detector fails this test if the account reads what the receiver writes.
+func TestTheReceiverMayWriteToWhatAMessageRefersTo(t *testing.T) {
+	counts, shared := map[int]string{}, &node{Names: make([]string, 100)}
+	messages := []any{shared, node{Next: shared}, node{Any: counts}, node{Names: shared.Names}}
+	names := shared.Names
+	var receiver sync.WaitGroup
+	receiver.Go(func() {
+		for i := range 1000 {
+			counts[i], names[i%100] = "a", "b"
+			shared.Names, shared.Any = names[:50+i%50], i
+		}
+	})
+	a := overload.NewAccountIn(&fakeMemory{limit: 1 << 20}, 0)
+	for i := range 1000 {
+		_, fits := a.Charge(nil, messages[i%len(messages)], false)
+		require.True(t, fits)
+	}
+	receiver.Wait()
+}
 
 func TestTheSizeOfACycleIsFinite(t *testing.T) {
 	cycle := &node{Names: []string{"name"}}
 	cycle.Next, cycle.Any = cycle, cycle
-	within := map[string]any{}
-	within["a"], within["b"] = within, within
-	for _, value := range []any{cycle, within} {
-		require.InDelta(t, 1<<20, new(overload.Sizes).Of(value), 1<<20-1)
-	}
+	require.Less(t, new(overload.Sizes).Of(cycle), int64(100))
+	require.InDelta(t, 1<<20, new(overload.Sizes).OfOwned(cycle), 1<<20-1)
 }
 
 func TestOwnMessagesAreRecognizedByTheirDeclaration(t *testing.T) {

@@ -135,7 +135,7 @@ func (c *channel) tell(w way, msg any, from actor.PID, patient bool) (retry *act
 	var size int64
 	if w.ref != c.direct && w.first != c.target.Node {
 		plain, _ := wire.Untrace(msg)
-		size = c.sizes.SizeOf(plain)
+		size = c.sizes.SizeOfOwned(plain)
 	}
 	if patient {
 		retry, err = actor.TellOrRetry(w.ref, msg, from, true)

@@ -1,0 +1,98 @@
+package overload
+
+import "reflect"
+
+const (
+	// visitsMax bounds the work for one value, which may contain a cycle.
+	visitsMax = 1 << 14
+	// samplesMax is how many elements of a longer slice stand for all elements.
+	samplesMax = 256
+)
+
+// OfOwned returns the bytes that a value holds, for a window of flow control: the elements of a stream, or messages to another
+// zone. Those are values that Troupe encodes for a receiver on another node, so their sender has to own them. A window is the
+// only bound on their memory, and a size that is too high only slows the sender down. So unlike [Sizes.Of], OfOwned follows exported
+// pointers and reads the elements of slices. It never iterates over a map. A panic of a MessageSize method reaches the caller.
+func (s *Sizes) OfOwned(value any) int64 {
+	if value == nil {
+		return 0
+	}
+	v := reflect.ValueOf(value)
+	p := s.planOf(v.Type())
+	for depth := carriersMax; p.own && !p.sizer && depth > 0; depth-- {
+		inner := carried(v, p)
+		if !inner.IsValid() {
+			break
+		}
+		v, p = inner, s.planOf(inner.Type())
+	}
+	if p.sizer || p.own {
+		return min(s.ofMessage(v, p, carriersMax), sizeMax)
+	}
+	switch {
+	case v.Kind() == reflect.String || v.Kind() == reflect.Slice:
+		return min(s.behind(v, visitsMax, false), sizeMax)
+	case v.Kind() == reflect.Pointer && !v.IsNil():
+		return min(s.behindPointer(v, visitsMax), sizeMax)
+	}
+	return min(p.size+s.behind(v, visitsMax, false), sizeMax)
+}
+
+// behind returns the bytes that v refers to. Without visits, only lengths count. hidden says that v is part of an unexported field.
+func (s *Sizes) behind(v reflect.Value, visits int, hidden bool) int64 {
+	switch v.Kind() {
+	case reflect.String:
+		return int64(v.Len())
+	case reflect.Struct:
+		return s.behindStruct(v, visits, hidden)
+	case reflect.Slice, reflect.Array:
+		return s.behindElements(v, visits, hidden)
+	case reflect.Map:
+		return int64(v.Len()) * int64(v.Type().Key().Size()+v.Type().Elem().Size())
+	case reflect.Interface:
+		if visits > 0 && !v.IsNil() {
+			return int64(v.Elem().Type().Size()) + s.behind(v.Elem(), visits-1, hidden)
+		}
+	case reflect.Pointer:
+		if visits > 0 && !hidden && !v.IsNil() && !s.shared.has(v.Pointer()) {
+			size := s.behindPointer(v, visits-1)
+			s.shared.note(v.Pointer(), size)
+			return size
+		}
+	}
+	return 0
+}
+
+func (s *Sizes) behindPointer(v reflect.Value, visits int) int64 {
+	if size, ok := declaredSize(v, s.planOf(v.Type())); ok {
+		return size
+	}
+	return int64(v.Type().Elem().Size()) + s.behind(v.Elem(), visits, false)
+}
+
+func (s *Sizes) behindStruct(v reflect.Value, visits int, hidden bool) (size int64) {
+	p := s.planOf(v.Type())
+	if declared, ok := declaredSize(v, p); ok {
+		return declared
+	}
+	visits /= max(p.deep, 1)
+	for _, f := range p.fields {
+		size += s.behind(v.Field(f.index), visits, hidden || f.hidden)
+	}
+	return size
+}
+
+func (s *Sizes) behindElements(v reflect.Value, visits int, hidden bool) (size int64) {
+	n, element := v.Len(), v.Type().Elem()
+	if v.Kind() == reflect.Slice {
+		size = int64(n) * int64(element.Size())
+	}
+	if n == 0 || visits == 0 || s.planOf(element).fixed {
+		return size
+	}
+	samples, sum := min(n, samplesMax, visits), int64(0)
+	for i := range samples {
+		sum += s.behind(v.Index(int(int64(i)*int64(n)/int64(samples))), (visits-1)/samples, hidden)
+	}
+	return size + int64(min(float64(sum)*float64(n)/float64(samples), sizeMax))
+}

@@ -1,0 +1,112 @@
+package overload
+
+import (
+	"reflect"
+	"sync"
+)
+
+// sizer is actor.Sizer.
+type sizer interface{ MessageSize() int }
+
+// plan says where the values of a type hold further memory.
+type plan struct {
+	id     uintptr // the address of the type
+	size   int64
+	fixed  bool // all values have that size
+	sizer  bool
+	own    bool // Troupe declares the type
+	opaque bool // a value may hold memory that [Sizes.Of] doesn't see
+	fields []field
+	deep   int     // fields other than strings and byte slices
+	blocks []block // the strings and slices within a value
+	shape  *Shape  // nil unless the type is simple
+}
+
+// field is a field of a struct that may hold further memory.
+type field struct {
+	index  int
+	hidden bool // unexported
+}
+
+// block is the place of a string or a slice within a value.
+type block struct {
+	offset  uintptr
+	element int64 // the size of one element
+}
+
+func (s *Sizes) planOf(t reflect.Type) *plan {
+	id := reflect.ValueOf(t).Pointer()
+	slot := &s.recent[uint8(id>>5^id>>13)]
+	if p := slot.Load(); p != nil && p.id == id {
+		return p
+	}
+	known, ok := s.plans.Load(t)
+	if !ok {
+		known, _ = s.plans.LoadOrStore(t, s.newPlan(t, id))
+	}
+	slot.Store(known.(*plan))
+	return known.(*plan)
+}
+
+func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
+	p := &plan{id: id, size: int64(t.Size()), sizer: t.Implements(reflect.TypeFor[sizer]()), own: originOf(t) != application}
+	switch t.Kind() {
+	case reflect.String:
+		p.blocks = []block{{element: 1}}
+	case reflect.Slice:
+		p.blocks = []block{{element: int64(t.Elem().Size())}}
+		p.opaque = t.Elem().Kind() > reflect.Complex128 // not a number
+	case reflect.Map, reflect.Pointer, reflect.Interface:
+		p.opaque = true
+	case reflect.Array:
+		p.fixed = s.planOf(t.Elem()).fixed
+		p.opaque = !p.fixed
+	case reflect.Struct:
+		s.addFields(p, t)
+		p.fixed = len(p.fields) == 0
+	default:
+		p.fixed = true
+	}
+	if p.sizer {
+		p.fixed, p.opaque, p.blocks = false, false, nil
+		return p
+	}
+	if p.fixed || t.Kind() == reflect.Struct && p.deep == 0 {
+		p.shape = &Shape{typ: t, size: MessageOverhead + p.size}
+		for _, f := range p.fields {
+			p.shape.lengths = append(p.shape.lengths, f.index)
+		}
+	}
+	return p
+}
+
+// addFields leaves out what is shared by design: unexported pointers, and the whole of a struct with a lock.
+func (s *Sizes) addFields(p *plan, t reflect.Type) {
+	for i := range t.NumField() {
+		f := t.Field(i)
+		if isLock(f.Type) {
+			p.fields, p.blocks, p.deep, p.opaque = nil, nil, 0, false
+			return
+		}
+		inner := s.planOf(f.Type)
+		hidden := !f.IsExported() && !(f.Anonymous && f.Type.Kind() == reflect.Struct)
+		if inner.fixed || hidden && f.Type.Kind() == reflect.Pointer {
+			continue
+		}
+		if f.Type.Kind() != reflect.String && f.Type != reflect.TypeFor[[]byte]() {
+			p.deep++
+		}
+		p.fields = append(p.fields, field{i, hidden})
+		p.opaque = p.opaque || inner.opaque
+		for _, b := range inner.blocks {
+			p.blocks = append(p.blocks, block{f.Offset + b.offset, b.element})
+		}
+	}
+}
+
+func isLock(t reflect.Type) bool {
+	if t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]() || t == reflect.TypeFor[sync.Map]()
+}
