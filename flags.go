@@ -25,9 +25,13 @@ type commandLine struct {
 	replaced map[string]bool // the built-in flags whose names the application has taken
 }
 
-// values returns the arguments of the built-in flags in args, without applying them.
-func (c commandLine) values(args []string) (map[string]string, error) {
+// values returns the arguments of the built-in flags in args, without applying them. The application's own -config counts
+// as the built-in flag if its file has nothing but valid settings: to ignore such a file would start the node on another store.
+func (c commandLine) values(args []string, isSettings func(file string) bool) (map[string]string, error) {
 	given, err := checkFlags(c.FlagSet, args)
+	if c.replaced["config"] && given["config"] != "" && isSettings(given["config"]) {
+		delete(c.replaced, "config")
+	}
 	maps.DeleteFunc(given, func(name, _ string) bool { return c.replaced[name] })
 	return given, err
 }

@@ -6,6 +6,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -55,7 +56,7 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 	}
 	flags := newFlags(name, s, o.Flags)
 	// Flags win over the file, so they are applied after it, but one of them names the file.
-	given, err := flags.values(o.Args)
+	given, err := flags.values(o.Args, func(file string) bool { return hasOnlySettings(file, into, o.Forms) })
 	if err != nil {
 		return invocation{}, err
 	}
@@ -87,6 +88,16 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 		},
 	}, given["config"], into)
 	return invocation{s.clone(), warnings, setting.Trim(given["backup"])}, err
+}
+
+// hasOnlySettings reports whether a file would load without an error into settings of the type of like.
+func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
+	t := reflect.TypeOf(like)
+	if t.Kind() != reflect.Pointer {
+		return false
+	}
+	trial := config.Loader{Forms: forms, Warn: func(string) {}}
+	return trial.Load(file, reflect.New(t.Elem()).Interface()) == nil
 }
 
 // emptyStoreSource returns the flag, variable or key that is meant to name the store, but is empty.

@@ -38,6 +38,18 @@ func TestTheSecretVariableOverridesNoExplicitPlaintext(t *testing.T) {
 	require.False(t, plaintext())
 }
 
+func TestTheFileOfTheApplicationsConfigFlagAppliesIfItHasOnlySettings(t *testing.T) {
+	for text, want := range map[string]string{
+		"store: {url: bank.db}":                          "bank.db",
+		"store: {url: cache.db}\npayments: {retries: 3}": "",
+	} {
+		var s troupe.Settings
+		own := func(flags *flag.FlagSet) { flags.String("config", "", "the application's file") }
+		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Flags: own, Args: []string{"-config", fileWith(t, text)}}), errSeen)
+		require.Equal(t, want, s.Store.URL)
+	}
+}
+
 func TestAFlagOfTheApplicationMeansNothingToTheNode(t *testing.T) {
 	own := func(flags *flag.FlagSet) {
 		flags.String("config", "missing.toml", "")
