@@ -2,6 +2,8 @@ package baseline
 
 import (
 	"bytes"
+	"cmp"
+	"flag"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -10,6 +12,8 @@ import (
 )
 
 const modulePath = "github.com/troupe-go/troupe"
+
+var earlier = flag.String("baseline.commit", "", "the commit of the release to update from; default: the newest release")
 
 // Tree is the folder of a source tree.
 type Tree string
@@ -20,7 +24,7 @@ func Working(t *testing.T) Tree {
 	return resolve(t, outputOf(t, ".", nil, "git", "rev-parse", "--show-toplevel"))
 }
 
-// Released copies the newest release to a temporary folder.
+// Released copies the newest release, or the release that -baseline.commit names, to a temporary folder.
 func Released(t *testing.T) Tree {
 	t.Helper()
 	root := string(Working(t))
@@ -28,9 +32,9 @@ func Released(t *testing.T) Tree {
 	if err != nil {
 		t.Fatal(err)
 	}
-	commit := strings.TrimSpace(string(line))
+	commit := cmp.Or(*earlier, strings.TrimSpace(string(line)))
 	if exec.Command("git", "-C", root, "cat-file", "-e", commit+"^{commit}").Run() != nil {
-		t.Fatal("this checkout lacks the release in api/baseline: run git fetch --unshallow")
+		t.Fatalf("this checkout lacks the release %s: run git fetch --unshallow", commit)
 	}
 	archive, tree := filepath.Join(t.TempDir(), "release.tar"), t.TempDir()
 	outputOf(t, root, nil, "git", "archive", "-o", archive, commit)
