@@ -14,6 +14,7 @@ import (
 	runtime "github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/ops/adminapi"
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 	"github.com/troupe-go/troupe/management"
 	"github.com/troupe-go/troupe/testkit"
 )
@@ -88,13 +89,7 @@ func (term terminal) sees(want ...string) string {
 }
 
 func TestTopInATerminal(t *testing.T) {
-	if _, err := exec.LookPath("tmux"); err != nil {
-		const missing = "no tmux: install Debian's package tmux"
-		if os.Getenv("CI") == "true" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
-	}
+	servertest.Program(t, "tmux", "tmux")
 	log := testkit.Logger(t)
 	sys, err := runtime.NewSystem("shop", runtime.Config{Logger: &log})
 	require.NoError(t, err)

@@ -70,8 +70,8 @@ func ForTest(t testing.TB) *Server {
 // [ErrNotInstalled], unless CI is true.
 func Require(t testing.TB, err error) {
 	t.Helper()
-	if errors.Is(err, ErrNotInstalled) && os.Getenv("CI") != "true" {
-		t.Skip(err)
+	if errors.Is(err, ErrNotInstalled) {
+		servertest.Missing(t, "Java 17 or Maven", servertest.Debian("default-jre-headless maven"))
 	}
 	if err != nil {
 		t.Fatal(err)

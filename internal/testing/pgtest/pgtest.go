@@ -8,6 +8,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
 // urlVariable has the URL of the server, for tests and for processes that they start.
@@ -47,11 +49,10 @@ func Database(t testing.TB) string {
 	t.Helper()
 	server := os.Getenv(urlVariable)
 	if server == "" {
-		_, missing := find("initdb")
-		if missing == nil || os.Getenv("CI") == "true" {
-			t.Fatalf("no server: call pgtest.Setup in TestMain, or install PostgreSQL: %v", missing)
+		if _, err := find("initdb"); err == nil {
+			t.Fatal("no server: call pgtest.Setup in TestMain")
 		}
-		t.Skip(missing)
+		servertest.Missing(t, "PostgreSQL (or a server's URL in "+urlVariable+")", servertest.Debian("postgresql"))
 	}
 	name := "test_" + strings.ToLower(rand.Text())
 	query(t, server, "CREATE DATABASE "+name)

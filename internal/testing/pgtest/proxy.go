@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net/url"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"syscall"
 	"testing"
@@ -29,13 +28,7 @@ type Pooler struct {
 // skipped; with CI=true it fails.
 func StartPooler(t testing.TB, database string) *Pooler {
 	t.Helper()
-	program, err := exec.LookPath("pgbouncer")
-	if err != nil {
-		if os.Getenv("CI") == "true" {
-			t.Fatal(err)
-		}
-		t.Skip("no PgBouncer: install it (Debian: apt-get install pgbouncer)")
-	}
+	program := servertest.Program(t, "pgbouncer", "pgbouncer")
 	as, err := ordinary()
 	if err != nil {
 		t.Fatal(err)

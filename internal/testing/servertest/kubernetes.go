@@ -151,7 +151,8 @@ func kubernetesProgram(t testing.TB, name string) string {
 	}
 	path, err := exec.LookPath(name)
 	if err != nil {
-		t.Skipf("no %s: install kubernetes-server, kubernetes-client and etcd from conda-forge, and name their folder in %s", name, KubernetesVar)
+		Missing(t, name, "micromamba create -p ~/kubernetes -c conda-forge kubernetes-server kubernetes-client etcd && export "+
+			KubernetesVar+"=~/kubernetes/bin")
 	}
 	return path
 }

@@ -14,17 +14,27 @@ import (
 	"time"
 )
 
-// Program returns the path of a program that belongs to a package of Debian. Without it the test
-// is skipped; with CI=true it fails.
+// Missing ends a test that lacks a program, and names the command that installs the program. The test is skipped; with CI=true it
+// fails. The command testreport collects these commands.
+func Missing(t testing.TB, program, install string) {
+	t.Helper()
+	text := fmt.Sprintf("%s is missing; to install it, run: %s", program, install)
+	if os.Getenv("CI") == "true" {
+		t.Fatal(text)
+	} else {
+		t.Skip(text)
+	}
+}
+
+// Debian returns the command that installs packages on Debian and Ubuntu.
+func Debian(packages string) string { return "sudo apt-get install " + packages }
+
+// Program returns the path of a program that belongs to a package of Debian. Without the program, it calls [Missing].
 func Program(t testing.TB, name, debian string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)
 	if err != nil {
-		missing := fmt.Sprintf("no %s: install Debian's package %s", name, debian)
-		if os.Getenv("CI") == "true" {
-			t.Fatal(missing)
-		}
-		t.Skip(missing)
+		Missing(t, name, Debian(debian))
 	}
 	return path
 }

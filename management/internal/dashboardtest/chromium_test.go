@@ -10,6 +10,8 @@ import (
 
 	"github.com/chromedp/chromedp"
 	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/testing/servertest"
 )
 
 // shared is the Chromium of all tests. Starting Chromium costs more than most tests do.
@@ -56,10 +58,6 @@ func chromiumPath(t *testing.T) string {
 			return path
 		}
 	}
-	const missing = "no Chromium: install Debian's package chromium"
-	if os.Getenv("CI") == "true" {
-		t.Fatal(missing)
-	}
-	t.Skip(missing)
+	servertest.Missing(t, "Chromium", servertest.Debian("chromium"))
 	return ""
 }
