@@ -1,22 +1,34 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test smoke race fresh fuzz lint storms campaign kills mutants stops refs overload drill flaws drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills mutants stops refs overload drill flaws drills kafka bench cluster docs
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-8s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 ci: ## everything that must hold before a change lands
 	.ci/run
 
 # Many tests wait for servers and timeouts, so more packages run at once than there are processors.
-# make lint runs vet.
-GOTEST = go test -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -vet=off -timeout 15m $(TESTFLAGS)
+# The compiler and the linker collect garbage less often, which saves processor time. make lint runs vet.
+GOTEST = go test -json -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -toolexec 'env GOGC=400 GOMEMLIMIT=2GiB' -vet=off -timeout 15m $(TESTFLAGS)
+# A pipeline hides the exit code of go test, so a failure is passed on as a line.
+OR_FAIL = || echo 'FAIL: go test'
+REPORT = go run ./internal/tools/testreport
 
-test: ## the tests of the libraries, the command and the examples (TESTFLAGS=-count=1)
-	packages="$$(go list -e work)" && $(GOTEST) $$(echo "$$packages" | grep -Ev '/(benchmarks|e2e|internal/tools/release)(/|$$)')
+# The packages of make test, and all others.
+LIBRARY = go list -e ./... ./persistence/sqlite/... | grep -Ev '/(cmd|internal/tools)/'
+END_TO_END = /(benchmarks|e2e|internal/tools/release)(/|$$)
+OTHERS = go list -e work | grep -vxF "$$($(LIBRARY))" | grep -Ev '$(END_TO_END)'
+SMOKE = $(GOTEST) $$(go list -e work | grep -E '$(END_TO_END)') $(OR_FAIL)
+
+test: ## the library, the SQLite journal, and the five-process service (TESTFLAGS=-count=1)
+	@{ $(GOTEST) $$($(LIBRARY)) $(OR_FAIL); $(GOTEST) ./e2e/artifactstate -run '^TestStopAndStartAll$$' $(OR_FAIL); } | $(REPORT)
+
+integration: ## all other tests: PostgreSQL, Kafka, etcd, the command, the examples, the rules for the source, and make smoke
+	@{ $(GOTEST) $$($(OTHERS)) $(OR_FAIL); $(SMOKE); } | $(REPORT)
 
 smoke: ## the short end-to-end tests, and the tests of the benchmarks and of the release tool
-	$(GOTEST) ./e2e/... ./benchmarks/... ./internal/tools/release/...
+	@{ $(SMOKE); } | $(REPORT)
 
 race: ## the tests of the library and the simulator under the race detector
 	.ci/run --only fullrace
@@ -33,7 +45,7 @@ lint: ## vet, gofmt, staticcheck, and the rules of internal/tools/lint
 api: ## record the Go API, configuration keys, commands, routes and metrics in api/; what a release has can't be removed
 	go test . ./internal/tools/api ./config ./management ./cmd/troupe ./examples/artifactstate -run API -update
 
-pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.4.0 prepares tags
+pins: ## update what changed modules require of the others; ALL=1 includes unchanged modules; VERSION=v0.5.0 prepares tags
 	GOWORK=off go -C internal/tools/release run . pin $(if $(ALL),-all) $(VERSION)
 
 dist: ## write HEAD into dist/: a file GOPROXY, and the troupe binaries with checksums

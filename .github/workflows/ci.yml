@@ -21,7 +21,7 @@ jobs:
           - { name: build, sections: "build" }
           - { name: lint, sections: "vet,troupevet,gofmt,staticcheck,workflows" }
           - { name: compatibility, sections: "api,msgpack,install,upgrade,runbooks" }
-          - { name: test, sections: "test,smoke,limits" }
+          - { name: test, sections: "test,integration,limits" }
           - { name: race, sections: "race" }
           - { name: simulation, sections: "simulation,kills" }
           - { name: drill, sections: "drill,multinode,overload" }

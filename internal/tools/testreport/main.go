@@ -1,0 +1,133 @@
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+func main() {
+	if !summarize(os.Stdin, os.Stdout) {
+		os.Exit(1)
+	}
+}
+
+// event is a line of go test -json. Test is empty for the events of a package.
+type event struct {
+	Action, Package, Test, Output string
+}
+
+// report collects the results of a run.
+type report struct {
+	out                     io.Writer
+	running                 map[string]map[string][]string // package → test → output so far
+	passed, failed, skipped int
+	broken                  bool           // something other than a test has failed
+	installs                map[string]int // command → tests that were skipped for want of what it installs
+}
+
+// summarize writes the report of a run, and reports whether the run has succeeded.
+func summarize(in io.Reader, out io.Writer) bool {
+	r := &report{out: out, running: map[string]map[string][]string{}, installs: map[string]int{}}
+	lines := bufio.NewReader(in)
+	for {
+		line, err := lines.ReadString('\n')
+		r.read(line)
+		if errors.Is(err, io.EOF) {
+			return r.finish()
+		}
+		if err != nil {
+			r.print("read the results: ", err, "\n")
+			return false
+		}
+	}
+}
+
+func (r *report) print(parts ...any) { _, _ = fmt.Fprint(r.out, parts...) }
+
+func (r *report) read(line string) {
+	var e event
+	if json.Unmarshal([]byte(line), &e) != nil {
+		r.broken = r.broken || strings.HasPrefix(line, "FAIL")
+		r.print(line)
+		return
+	}
+	switch e.Action {
+	case "build-output":
+		r.print(e.Output)
+	case "build-fail":
+		r.broken = true
+	case "output":
+		if r.running[e.Package] == nil {
+			r.running[e.Package] = map[string][]string{}
+		}
+		if !strings.HasPrefix(e.Output, "=== ") {
+			r.running[e.Package][e.Test] = append(r.running[e.Package][e.Test], e.Output)
+		}
+	case "pass", "fail", "skip":
+		if e.Test == "" {
+			r.endPackage(e)
+		} else {
+			r.endTest(e)
+		}
+	}
+}
+
+// install matches the text with which servertest.Missing skips a test.
+var install = regexp.MustCompile(`is missing; to install it, run: (.+)`)
+
+func (r *report) endTest(e event) {
+	output := strings.Join(r.running[e.Package][e.Test], "")
+	delete(r.running[e.Package], e.Test)
+	switch e.Action {
+	case "pass":
+		r.passed++
+	case "fail":
+		r.failed++
+		r.print(output)
+	case "skip":
+		r.skipped++
+		if m := install.FindStringSubmatch(output); m != nil {
+			r.installs[m[1]]++
+		}
+	}
+}
+
+func (r *report) endPackage(e event) {
+	tests := r.running[e.Package]
+	delete(r.running, e.Package)
+	own := tests[""]
+	switch {
+	case e.Action == "pass" && len(own) > 0:
+		r.print(own[len(own)-1]) // ok, the package and its time
+	case e.Action == "fail":
+		r.broken = true
+		delete(tests, "")
+		for _, test := range slices.Sorted(maps.Keys(tests)) { // a panic or a timeout has cut these tests off
+			r.print("--- UNFINISHED: ", test, "\n", strings.Join(tests[test], ""))
+		}
+		r.print(strings.Join(own, ""))
+	}
+}
+
+func (r *report) finish() bool {
+	r.print(fmt.Sprintf("\n%d tests passed, %d failed, %d were skipped.\n", r.passed, r.failed, r.skipped))
+	if len(r.installs) > 0 {
+		r.print("To install what skipped tests need, run:\n")
+	}
+	for _, command := range slices.Sorted(maps.Keys(r.installs)) {
+		r.print(fmt.Sprintf("    %s  # skipped tests: %d\n", command, r.installs[command]))
+	}
+	ok := !r.broken && r.failed == 0 && r.passed > 0 && len(r.running) == 0
+	if !ok {
+		r.print("FAIL\n")
+	}
+	return ok
+}

@@ -1,0 +1,80 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"go.uber.org/goleak"
+
+	"github.com/troupe-go/troupe/internal/testing/servertest"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// result returns the events of a test of package p, or of the package itself if test is empty.
+func result(test, action string, output ...string) string {
+	var lines strings.Builder
+	encoder := json.NewEncoder(&lines)
+	for _, text := range output {
+		_ = encoder.Encode(event{Action: "output", Package: "p", Test: test, Output: text + "\n"})
+	}
+	if action != "" {
+		_ = encoder.Encode(event{Action: action, Package: "p", Test: test})
+	}
+	return lines.String()
+}
+
+// ending records how a helper ends a test.
+type ending struct {
+	testing.TB
+	skipped, failed string
+}
+
+func (e *ending) Skip(args ...any)  { e.skipped = fmt.Sprint(args...) }
+func (e *ending) Fatal(args ...any) { e.failed = fmt.Sprint(args...) }
+
+func TestTheReportSaysWhatToInstall(t *testing.T) {
+	t.Setenv("CI", "")
+	e := &ending{TB: t}
+	servertest.Program(e, "no-such-program", "its-package")
+	input := result("TestA", "pass", "=== RUN   TestA", "noise") + result("TestB", "skip", e.skipped) + result("TestC", "skip", e.skipped) +
+		result("TestD", "skip", "needs -long") + result("", "pass", "PASS", "ok  p 1s")
+	var out strings.Builder
+	require.True(t, summarize(strings.NewReader(input), &out))
+	require.Equal(t, `ok  p 1s
+
+1 tests passed, 0 failed, 3 were skipped.
+To install what skipped tests need, run:
+    sudo apt-get install its-package  # skipped tests: 2
+`, out.String())
+}
+
+func TestAMissingProgramIsAFailureInCI(t *testing.T) {
+	t.Setenv("CI", "true")
+	e := &ending{TB: t}
+	servertest.Program(e, "no-such-program", "its-package")
+	require.Empty(t, e.skipped)
+	require.Contains(t, e.failed, "its-package")
+}
+
+func TestNoFailureIsHidden(t *testing.T) {
+	passes := result("TestA", "pass")
+	for title, c := range map[string]struct{ input, shown string }{
+		"a test":              {passes + result("TestB", "fail", "want 1") + result("", "fail"), "want 1"},
+		"a panic":             {passes + result("TestB", "", "panic: boom") + result("", "fail", "FAIL p"), "panic: boom"},
+		"a leak":              {passes + result("", "fail", "PASS", "found unexpected goroutines"), "goroutines"},
+		"a build":             {passes + `{"Action":"build-output","Output":"x.go:1: undefined\n"}` + "\n" + `{"Action":"build-fail"}`, "undefined"},
+		"the go command":      {passes + "FAIL: go test\n", "go test"},
+		"a run that is cut":   {passes + result("TestB", "", "=== RUN   TestB"), "1 tests passed"},
+		"a run without tests": {"", "0 tests passed"},
+	} {
+		t.Run(title, func(t *testing.T) {
+			var out strings.Builder
+			require.False(t, summarize(strings.NewReader(c.input), &out))
+			require.Contains(t, out.String(), c.shown)
+		})
+	}
+}
