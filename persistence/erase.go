@@ -42,7 +42,7 @@ func (a *eventSourced[S, C, E]) delete(ctx *actor.Context, id CommandID, e Effec
 			a.fail(ctx, "persist", err)
 			return
 		}
-		a.reminders, a.ignored, a.original = nil, nil, nil
+		a.reminders, a.ignored, a.unchecked, a.original = nil, nil, false, nil
 		a.window.setErased(commands)
 		if a.apply(w); a.cfg.Publish {
 			ctx.System().Publish(Stored[E]{ID: a.cfg.ID, Seq: a.seq})
@@ -103,5 +103,5 @@ func (a *eventSourced[S, C, E]) reset(r *recovered[S], deletion uint64) {
 		r.erase = deletion - 1
 	}
 	r.state, r.snapshot, r.window, r.reminders = a.firstState(), 0, newDedupWindow(a.cfg.RememberCommands), nil
-	r.ignored, r.original, r.deletion = nil, nil, deletion
+	r.ignored, r.unchecked, r.original, r.deletion = nil, false, nil, deletion
 }

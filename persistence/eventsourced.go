@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/local/contain"
@@ -42,8 +44,9 @@ type eventSourced[S, C, E any] struct {
 	kept    []uint64     // snapshots that are known to be stored, oldest first
 	room    int          // the size of the last event: the next one is probably as large
 
-	ignored  ignoredFields
-	original *Event // durableState only: the stored state, if it has fields that this release lacks
+	ignored   ignoredFields
+	unchecked bool   // ignored comes from a snapshot that release 0.4 may have saved
+	original  *Event // durableState only: the stored state, if it has fields that this release lacks
 
 	positions positions  // of the feeds that have sent records
 	unsaved   positions  // of records without events; not yet stored
@@ -143,8 +146,9 @@ func (a *eventSourced[S, C, E]) recovered(ctx *actor.Context, r recovered[S], er
 		return
 	}
 	a.state, a.seq, a.window, a.reminders, a.positions = r.state, r.seq, r.window, r.reminders, r.positions
-	a.ignored, a.original, a.erased = r.ignored, r.original, r.erase
+	a.ignored, a.unchecked, a.original, a.erased = r.ignored, r.unchecked, r.original, r.erase
 	a.warnOfIgnored(ctx)
+	logFields(ctx, a.cfg.ID, zerolog.InfoLevel, r.obsolete, obsoleteMessage)
 	if r.snapshot > 0 {
 		a.kept = []uint64{r.snapshot}
 	}
@@ -347,9 +351,10 @@ func (a *eventSourced[S, C, E]) encode(ctx *actor.Context, e Effect[S, E]) ([]Ev
 	tagger, _ := a.hooks.(Tagger[E])
 	now := ctx.Now()
 	rewriter, _ := a.hooks.(fields.Rewriter)
+	layouts := &countsOf(sys).layouts
 	stored, read := make([]Event, len(e.events)), make([]E, 0, len(e.events))
 	for i, event := range e.events {
-		name, payload, err := a.cfg.Adapters.appendTo(make([]byte, 0, a.room), sys.Scope(), event)
+		name, payload, err := a.cfg.Adapters.appendTo(make([]byte, 0, a.room+fields.MarkSize), sys.Scope(), event)
 		if err != nil {
 			return nil, nil, fmt.Errorf("encode event: %w", err)
 		}
@@ -357,10 +362,11 @@ func (a *eventSourced[S, C, E]) encode(ctx *actor.Context, e Effect[S, E]) ([]Ev
 			payload = rewriter.RewritePayload(payload)
 		}
 		if a.original != nil {
-			if payload, err = a.keepUnknown(sys, name, payload); err != nil {
+			if payload, err = a.keepUnknown(ctx, name, payload); err != nil {
 				return nil, nil, err
 			}
 		}
+		payload = layouts.Mark(sys.Registry(), name, payload, PayloadMax)
 		stored[i] = Event{Seq: a.seq + uint64(i) + 1, Name: name, Payload: payload, Time: now, Tags: e.tags}
 		before := len(read)
 		if read, err = a.readEvents(sys, read, stored[i]); err != nil {

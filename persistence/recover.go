@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
 	"github.com/troupe-go/troupe/persistence/internal/prefetch"
 )
@@ -28,8 +29,10 @@ type recovered[S any] struct {
 	erase    uint64       // what is stored up to this event should have been deleted
 	deletion uint64       // the number of the last deletion that was replayed
 
-	ignored  ignoredFields
-	original *Event // see eventSourced
+	ignored   ignoredFields
+	unchecked bool          // see eventSourced
+	original  *Event        // see eventSourced
+	obsolete  []fields.Path // the unknown fields that aren't preserved
 
 	reminders tokens
 	positions positions
@@ -178,7 +181,8 @@ func (a *eventSourced[S, C, E]) loadSnapshot(l *idleTimeout, sys *actor.System, 
 			for _, o := range read.outcomes {
 				r.note(o)
 			}
-			r.state, r.seq, r.snapshot, r.ignored = read.state, snap.Seq, snap.Seq, read.ignored
+			r.state, r.seq, r.snapshot = read.state, snap.Seq, snap.Seq
+			r.ignored, r.unchecked, r.obsolete = read.ignored, read.unchecked, read.obsolete
 			if n := len(read.outcomes); n == 0 || read.outcomes[n-1].id.Key != "" {
 				return a.adoptReminders(l, r)
 			}
@@ -193,9 +197,11 @@ func (a *eventSourced[S, C, E]) loadSnapshot(l *idleTimeout, sys *actor.System, 
 }
 
 type snapshotContent[S any] struct {
-	state    S
-	outcomes []outcome
-	ignored  ignoredFields
+	state     S
+	outcomes  []outcome
+	ignored   ignoredFields
+	unchecked bool          // see eventSourced
+	obsolete  []fields.Path // see recovered
 }
 
 // readSnapshot decodes a snapshot. It returns an error if the state lacks the effect of fields that this release knows.
@@ -215,7 +221,11 @@ func (a *eventSourced[S, C, E]) readSnapshot(sys *actor.System, snap Snapshot) (
 	if read.state, ok = value.(S); !ok {
 		return read, fmt.Errorf("snapshot of event %d is a %T, not a %v", snap.Seq, value, reflect.TypeFor[S]())
 	}
-	read.ignored = countsOf(sys).layouts.Unknown(sys.Registry(), read.ignored, snap.Name, snap.Payload)
+	if layouts := &countsOf(sys).layouts; a.preserves(sys, layouts, snap.Name, snap.Payload) {
+		read.ignored = layouts.Unknown(sys.Registry(), read.ignored, snap.Name, snap.Payload)
+	} else {
+		read.unchecked, read.obsolete = len(read.ignored) > 0, layouts.Unknown(sys.Registry(), nil, snap.Name, snap.Payload)
+	}
 	return read, nil
 }
 

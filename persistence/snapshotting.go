@@ -32,22 +32,62 @@ func (a *eventSourced[S, C, E]) saveSnapshot(ctx *actor.Context) {
 		a.snapshotEnded(ctx, a.seq, fmt.Errorf("encode snapshot: %w", err))
 		return
 	}
-	snap := Snapshot{PersistenceID: a.cfg.ID, Seq: a.seq, Epoch: a.cfg.Epoch, Name: name, Payload: payload, Time: ctx.Now()}
-	outcomes := a.window.all()
-	if len(a.ignored) > 0 {
-		outcomes = append([]outcome{a.ignored.record()}, outcomes...)
+	payload = countsOf(sys).layouts.Mark(sys.Registry(), name, payload, SnapshotMax)
+	snap := pendingSnapshot{
+		Snapshot: Snapshot{PersistenceID: a.cfg.ID, Seq: a.seq, Epoch: a.cfg.Epoch, Name: name, Payload: payload, Time: ctx.Now()},
+		outcomes: a.window.all(), remembers: a.window != nil,
 	}
 	if len(a.positions) > 0 {
-		outcomes = append(outcomes, a.positions.record())
+		snap.outcomes = append(snap.outcomes, a.positions.record())
 	}
 	if len(a.reminders) > 0 || a.cfg.Reminders != (Reminders{}) {
-		outcomes = append(outcomes, a.reminders.record())
-	}
-	if a.window != nil || outcomes != nil {
-		snap = wrap(snap, outcomes)
+		snap.outcomes = append(snap.outcomes, a.reminders.record())
 	}
 	a.saving = true
-	kept := a.kept
+	if !a.unchecked {
+		a.storeInBackground(ctx, snap.listing(a.ignored))
+		return
+	}
+	listed := a.ignored
+	actor.Go(ctx, func(c context.Context) (ignoredFields, error) {
+		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (ignoredFields, error) { return a.checkIgnored(l, sys, listed, snap.Seq) })
+	}, func(ignored ignoredFields, err error) {
+		if err == nil && snap.Seq <= a.erased {
+			err = errErased
+		}
+		if err != nil {
+			a.saving = false
+			a.snapshotEnded(ctx, snap.Seq, err)
+			return
+		}
+		a.ignored, a.unchecked = ignored, false
+		a.warnOfIgnored(ctx)
+		a.storeInBackground(ctx, snap.listing(ignored))
+	})
+}
+
+// pendingSnapshot is an encoded state, and what is stored with it.
+type pendingSnapshot struct {
+	Snapshot
+	outcomes  []outcome
+	remembers bool // the actor remembers commands
+}
+
+// listing returns the stored form of a snapshot whose state lacks the effect of the ignored fields.
+func (p pendingSnapshot) listing(ignored ignoredFields) Snapshot {
+	outcomes := p.outcomes
+	if len(ignored) > 0 {
+		outcomes = append([]outcome{ignored.record()}, outcomes...)
+	}
+	if !p.remembers && outcomes == nil {
+		return p.Snapshot
+	}
+	return wrap(p.Snapshot, outcomes)
+}
+
+// storeInBackground completes saveSnapshot.
+func (a *eventSourced[S, C, E]) storeInBackground(ctx *actor.Context, snap Snapshot) {
+	sys, kept := ctx.System(), a.kept
 	actor.Go(ctx, func(c context.Context) ([]uint64, error) {
 		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) ([]uint64, error) { return a.store(l, sys, snap, kept) })
 	}, func(kept []uint64, err error) {

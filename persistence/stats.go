@@ -44,7 +44,7 @@ func StatsOf(sys *actor.System) Stats {
 // share.
 type counts struct {
 	layouts fields.Index
-	ignored sync.Map // the fields.Path values that were logged
+	logged  sync.Map // of loggedField
 
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64

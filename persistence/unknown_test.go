@@ -3,6 +3,7 @@ package persistence_test
 import (
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -198,7 +199,93 @@ func TestACommandThatWouldLoseAnUnknownFieldIsUnavailableAndNotInvalid(t *testin
 		require.NotErrorIs(t, err, persistence.ErrInvalid)
 		require.True(t, errclass.Of(err).Blameless(), "a feed repeats the record")
 		require.ErrorContains(t, err, "Bills.Tip")
+		require.ErrorContains(t, err, `troupe:"key"`)
 		require.NoError(t, sys.Stop(t.Context()))
 		require.Equal(t, 101, lastBills[newBills](t, store))
 	})
 }
+
+// storeUnmarked stores a bill as releases 0.3 and 0.4 did.
+func storeUnmarked[B any](t *testing.T, store *persistence.Memory, bill B) {
+	t.Helper()
+	reg := codec.NewRegistry()
+	require.NoError(t, codec.Register[B](reg, "bill.Billed.v1"))
+	last, err := store.HighestSeq(t.Context(), id)
+	require.NoError(t, err)
+	event := persistence.Event{Seq: last + 1, Name: "bill.Billed.v1", Payload: encoded(t, reg, bill), Time: time.Now()}
+	require.NoError(t, store.Append(t.Context(), id, actor.Epoch{}, []persistence.Event{event}))
+}
+
+func TestAnUnmarkedStateKeepsItsFieldsAndRefusesNoCommand(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		storeUnmarked(t, store, newBills{[]withTip{{1, 100}}})
+		lastBills[oldBills](t, store, oldBills{[]oldBill{{1}, {5}}})
+		require.Equal(t, 101, lastBills[newBills](t, store))
+		lastBills[oldBills](t, store, oldBills{[]oldBill{{2}, {5}}})
+		require.Equal(t, 2, lastBills[newBills](t, store))
+	})
+}
+
+func TestAnUnmarkedEventOrSnapshotKeepsNoEvents(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		storeUnmarked(t, store, withTip{1, 100})
+		snap := persistence.Snapshot{PersistenceID: id, Seq: 1, Name: "bill.Sum.v1", Payload: []byte("\x82\xa5Cents\x01\xa3Fee\x07")}
+		require.NoError(t, store.SaveSnapshot(t.Context(), snap))
+		storeUnmarked(t, store, withTip{1, 100})
+		require.Equal(t, 7, bills(t, store, 5, oldBill{1}))
+		require.Len(t, names(t, store, id), 2)
+		older, err := store.LoadSnapshot(t.Context(), id, 4)
+		require.NoError(t, err)
+		require.Zero(t, older.Seq)
+	})
+}
+
+// saveSnapshotOf04 stores a snapshot of one cent as commit d0304d9a does if it lacks the field Tip.
+func saveSnapshotOf04(t *testing.T, store *persistence.Memory) {
+	t.Helper()
+	require.NoError(t, store.SaveSnapshot(t.Context(), persistence.Snapshot{
+		PersistenceID: id, Seq: 1, Name: "troupe.persistence.Remembering.v1",
+		Payload: []byte("\x01\x00\x01\x01\x12bill.Billed.v1\x00Tip\x00\x0bbill.Sum.v1\x81\xa5Cents\x01"),
+	}))
+}
+
+func TestASnapshotOf04KeepsEventsOnlyForMarkedFields(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		storeUnmarked(t, store, withTip{1, 100})
+		saveSnapshotOf04(t, store)
+		require.Equal(t, 6, bills(t, store, 5, oldBill{1}))
+		require.Len(t, names(t, store, id), 2)
+
+		store = persistence.NewMemory()
+		storeUnmarked(t, store, withTip{1, 100})
+		saveSnapshotOf04(t, store)
+		require.Equal(t, 101, bills(t, store, 0, withTip{}), "a release with the field skips the snapshot")
+
+		store = persistence.NewMemory()
+		bills(t, store, 1, withTip{1, 100})
+		require.NoError(t, store.DeleteSnapshots(t.Context(), id, 0, 1))
+		saveSnapshotOf04(t, store) // after a rollback
+		require.Equal(t, 6, bills(t, store, 5, oldBill{1}))
+		require.Equal(t, 106, bills(t, store, 0, withTip{}))
+	})
+}
+
+func TestAZeroedStateIsRefusedIfAnEditHasTheSameResult(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		lastBills[withTip](t, store, withTip{1, 100})
+		require.Equal(t, 1, lastBills[oldBill](t, store, oldBill{}))
+		require.Equal(t, 0, lastBills[pinnedBill](t, store, pinnedBill{}))
+		require.Equal(t, 100, lastBills[withTip](t, store))
+	})
+}
+
+type pinnedBill struct {
+	_     struct{} `troupe:"key"`
+	Cents int
+}
+
+func (a pinnedBill) total() int { return a.Cents }

@@ -57,7 +57,8 @@ func changed(t *testing.T, c cart[newLine], change func(*cart[oldLine]), opts ..
 	require.NoError(t, err)
 	state := value.(cart[oldLine])
 	change(&state)
-	merged, err := new(fields.Index).Keep(older, "cart", stored, encode(t, older, state))
+	var index fields.Index
+	merged, _, err := index.Keep(older, "cart", index.Mark(older.Registry, "cart", stored, 1<<20), encode(t, older, state), 1<<20)
 	if err != nil {
 		return c, err
 	}
@@ -78,8 +79,8 @@ func TestUnknownFieldsStayWithTheirStruct(t *testing.T) {
 		}, opts...)
 		require.NoError(t, err)
 		require.Equal(t, cart[newLine]{
-			Common{at}, []newLine{{"pad", 7, "lined"}, ink, {"new", 1, ""}}, map[string]newLine{"b": {"pad", 2, "lined"}, "c": {"pen", 1, ""}},
-			nil, newLine{Note: "lined"}, []float64{0.5}, nil,
+			Common{at}, []newLine{{"pad", 7, "lined"}, ink, {"new", 1, ""}}, map[string]newLine{"b": {"pad", 2, "lined"}, "c": pen},
+			nil, newLine{}, []float64{0.5}, nil,
 		}, got)
 
 		rename := func(c *cart[oldLine]) { c.Lines[0].SKU = "pencil" }

@@ -4,10 +4,13 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // jsonText is the syntax of codec.JSON.
@@ -93,4 +96,33 @@ func (jsonText) isZero(value []byte) bool {
 	return false
 }
 
+func (jsonText) isZeroArray(value []byte) bool {
+	return string(value) == `"00000000-0000-0000-0000-000000000000"`
+}
+
 func (jsonText) typed([]byte) (string, []byte, bool) { return "", nil, false }
+
+// mark appends a line break, with which no encoded payload ends.
+func (j jsonText) mark(value []byte) []byte {
+	if k, _ := j.open(value); k == opaque || j.isMarked(value) {
+		return value
+	}
+	return append(value, '\n')
+}
+
+func (jsonText) isMarked(value []byte) bool { return bytes.HasSuffix(value, []byte("\n")) }
+
+// markOld escapes the first character of the key.
+func (jsonText) markOld(key []byte) []byte {
+	first, size := utf8.DecodeRune(key[1:])
+	if first == '"' || first == '\\' {
+		return key
+	}
+	old := []byte{'"'}
+	for _, unit := range utf16.AppendRune(nil, first) {
+		old = fmt.Appendf(old, `\u%04x`, unit)
+	}
+	return append(old, key[1+size:]...)
+}
+
+func (jsonText) isOld(key []byte) bool { return bytes.HasPrefix(key, []byte(`"\u`)) }

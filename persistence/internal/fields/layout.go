@@ -24,14 +24,20 @@ const (
 
 // layout is what a Go type expects in its encoded values.
 type layout struct {
-	kind   kind
-	fields map[string]*field // under all their names
-	elem   *layout
-	plain  []string // the names of the opaque fields of a struct, in the order of their declaration
+	kind    kind
+	goType  reflect.Type
+	fields  map[string]*field // under all their names
+	members []*field          // the stored fields of a struct, each once
+	elem    *layout
+	plain   []string // the names of the opaque fields of a struct, in the order of their declaration
+	pinned  bool     // the struct declares that its place is its key
 }
 
 type field struct {
 	*layout
+	name     string
+	role     role
+	index    int  // in members
 	embedded bool // encoded under its own name only if its fields can't be inlined
 	nilable  bool // its absence means that the program has cleared it
 }
@@ -39,8 +45,9 @@ type field struct {
 // root is the layout of a registered type.
 type root struct {
 	*layout
-	name   string
-	syntax syntax
+	name    string
+	sizeMax int
+	syntax  syntax
 }
 
 // Index has the layouts of registered types. The zero Index is ready for use, and safe for concurrent use.
@@ -55,7 +62,7 @@ func (x *Index) root(reg *codec.Registry, name string) *root {
 	if known, ok := x.roots.Load(t); ok {
 		return known.(*root)
 	}
-	r := &root{layout: &layout{}, name: t.Name()}
+	r := &root{layout: &layout{}, name: t.Name(), sizeMax: t.SizeMax()}
 	switch t.EncodingID() {
 	case codec.IDMsgpack:
 		r.syntax = msgpack{}
@@ -87,7 +94,7 @@ func (b builder) layout(t reflect.Type) *layout {
 	if l := b.made[t]; l != nil {
 		return l
 	}
-	l := &layout{}
+	l := &layout{goType: t}
 	b.made[t] = l // before its parts: the type may contain itself
 	if b.syntax.decodesItself(reflect.PointerTo(t)) {
 		return l
@@ -114,6 +121,10 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 	add := func(name string, f *field) {
 		if old := l.fields[name]; old == nil || old.kind == removed && f.kind != removed {
 			l.fields[name] = f
+			if f.kind != removed && !slices.Contains(l.members, f) {
+				f.name, f.index = name, len(l.members)
+				l.members = append(l.members, f)
+			}
 			if f.kind == opaque {
 				l.plain = append(l.plain, name)
 			}
@@ -127,6 +138,9 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 				add(name, &field{layout: &layout{kind: removed}})
 			}
 		}
+		if sf.Name == "_" && declaresKey(sf) {
+			l.pinned = true
+		}
 		if tag[0] == "-" && (len(tag) == 1 || b.syntax.tag() == "msgpack") {
 			add(sf.Name, &field{layout: &layout{kind: removed}})
 			continue
@@ -134,7 +148,7 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 		if !sf.IsExported() && !sf.Anonymous {
 			continue
 		}
-		f := &field{layout: b.layout(sf.Type), embedded: sf.Anonymous, nilable: sf.Type.Kind() != reflect.Struct}
+		f := &field{layout: b.layout(sf.Type), role: roleOf(t, sf), embedded: sf.Anonymous, nilable: sf.Type.Kind() != reflect.Struct}
 		add(cmp.Or(tag[0], sf.Name), f)
 		for _, option := range tag[1:] {
 			if alias, ok := strings.CutPrefix(option, "alias:"); ok {

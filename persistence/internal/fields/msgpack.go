@@ -18,6 +18,13 @@ type msgpack struct{}
 // typedExtension is the codec's extension for a registered value in a field of type any.
 const typedExtension = 84
 
+// The codes of the widest heads, whose length has four bytes.
+const (
+	string32 = 0xdb
+	list32   = 0xdd
+	map32    = 0xdf
+)
+
 func (msgpack) tag() string { return "msgpack" }
 
 func (msgpack) decodesItself(pointer reflect.Type) bool {
@@ -67,13 +74,13 @@ func content(value []byte) []byte {
 	return value[min(size, len(value)):]
 }
 
-// onlyPlainFields reports whether a value is a small map of a struct's plain fields, in their order. That is the
+// onlyPlainFields reports whether a value is a map of a struct's plain fields, in their order. That is the
 // common case in a recovery, and needs no look-up. In doubt it returns false.
 func onlyPlainFields(l *layout, value []byte) bool {
-	if len(value) == 0 || value[0]&0xf0 != 0x80 {
+	if len(value) == 0 || value[0]&0xf0 != 0x80 && value[0] != map32 {
 		return false
 	}
-	rest := value[1:]
+	rest := content(value)
 	for _, name := range l.plain {
 		if n := 1 + len(name); len(name) < 32 && len(rest) > n && rest[0] == 0xa0|byte(len(name)) && string(rest[1:n]) == name {
 			_, rest = msgpack{}.next(rest[n:])
@@ -85,9 +92,9 @@ func onlyPlainFields(l *layout, value []byte) bool {
 func (msgpack) open(value []byte) (kind, []byte) {
 	switch {
 	case len(value) == 0:
-	case value[0]&0xf0 == 0x80 || value[0] == 0xde || value[0] == 0xdf:
+	case value[0]&0xf0 == 0x80 || value[0] == 0xde || value[0] == map32:
 		return mapping, content(value)
-	case value[0]&0xf0 == 0x90 || value[0] == 0xdc || value[0] == 0xdd:
+	case value[0]&0xf0 == 0x90 || value[0] == 0xdc || value[0] == list32:
 		return list, content(value)
 	}
 	return opaque, nil
@@ -138,6 +145,10 @@ func (msgpack) isZero(value []byte) bool {
 	return false
 }
 
+func (msgpack) isZeroArray(value []byte) bool {
+	return value[0] == 0xc4 && !slices.ContainsFunc(content(value), func(b byte) bool { return b != 0 })
+}
+
 func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {
 	if len(value) == 0 || value[0] < 0xc7 || value[0] > 0xc9 {
 		return "", nil, false
@@ -149,6 +160,32 @@ func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {
 	name, payload = r.String(), r.Bytes()
 	return name, payload, r.Done() == nil
 }
+
+// mark widens the head. Encoders choose the widest head only for 65,536 items or more.
+func (m msgpack) mark(value []byte) []byte {
+	k, _ := m.open(value)
+	if k == opaque || m.isMarked(value) {
+		return value
+	}
+	size, _, items := head(value)
+	wide := [1 + MarkSize]byte{list32}
+	if k == mapping {
+		wide[0], items = map32, items/2
+	}
+	binary.BigEndian.PutUint32(wide[1:], uint32(items))
+	return slices.Replace(value, 0, size, wide[:]...)
+}
+
+func (msgpack) isMarked(value []byte) bool {
+	return len(value) > 0 && (value[0] == map32 || value[0] == list32)
+}
+
+func (msgpack) markOld(key []byte) []byte {
+	name := content(key)
+	return append(binary.BigEndian.AppendUint32([]byte{string32}, uint32(len(name))), name...)
+}
+
+func (msgpack) isOld(key []byte) bool { return key[0] == string32 }
 
 // appendTyped reverses [msgpack.typed].
 func appendTyped(name string, payload []byte) []byte {

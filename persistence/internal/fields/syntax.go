@@ -19,8 +19,17 @@ type syntax interface {
 	isNil(value []byte) bool
 	// isZero reports whether a value without items is that of a Go zero value.
 	isZero(value []byte) bool
+	// isZeroArray is isZero for an array of bytes, such as a UUID.
+	isZeroArray(value []byte) bool
 	// typed returns the parts of a value that carries the name of its registered type.
 	typed(value []byte) (name string, payload []byte, ok bool)
+
+	// mark gives a mapping or a list the mark of [Index.Mark], and returns other values unchanged. It may reuse value.
+	mark(value []byte) []byte
+	isMarked(value []byte) bool
+	// markOld returns an equivalent key, which says that its field comes from a payload without the mark.
+	markOld(key []byte) []byte
+	isOld(key []byte) bool
 }
 
 // split returns the items of a value if the value is of kind k.

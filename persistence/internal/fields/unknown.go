@@ -39,7 +39,7 @@ func Add(paths []Path, p Path) []Path {
 // Unknown adds the fields of a payload that its type lacks to paths. A field that is nil doesn't count.
 func (x *Index) Unknown(reg *codec.Registry, paths []Path, name string, payload []byte) []Path {
 	if r := x.root(reg, name); r != nil && r.kind != opaque && !onlyPlainFields(r.layout, payload) {
-		s := search{x, reg, r, false}
+		s := search{x, reg, r}
 		if s.finds(r.layout, payload, "", nil) { // the common case builds no paths
 			s.finds(r.layout, payload, r.name, &paths)
 		}
@@ -49,10 +49,9 @@ func (x *Index) Unknown(reg *codec.Registry, paths []Path, name string, payload 
 
 // search looks for unknown fields in the payload of one registered type.
 type search struct {
-	index     *Index
-	reg       *codec.Registry
-	root      *root
-	skipBlank bool // fields with zero values don't count
+	index *Index
+	reg   *codec.Registry
+	root  *root
 }
 
 // finds reports whether a value, which is at the path at, has unknown fields. It adds them to paths, unless that is nil.
@@ -89,7 +88,7 @@ func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found 
 		switch {
 		case f != nil:
 			found = f.kind != opaque && s.finds(f.layout, item, inner, paths) || found
-		case !syn.isNil(item) && (!s.skipBlank || !blank(syn, item)):
+		case !syn.isNil(item):
 			if found = true; paths != nil {
 				*paths = Add(*paths, Path(inner))
 			}

@@ -1,0 +1,142 @@
+package fields
+
+import (
+	"bytes"
+	"slices"
+)
+
+// matchList pairs the elements of a stored list with those of its successor.
+func (m *matcher) matchList(olds, nexts []*node) {
+	m.matchRemaining(olds, nexts)
+	twins := m.matchUnchanged(unpaired(olds), unpaired(nexts))
+	m.matchEdited(olds, nexts, byIdentity)
+	m.matchEdited(olds, nexts, byIdentityAndFirst)
+	m.matchByPosition(olds, nexts)
+	for _, equal := range twins {
+		if len(unpaired(equal)) > 0 { // one of them is gone, and nothing shows which one
+			for _, old := range equal {
+				old.fate = unclear
+			}
+		}
+	}
+}
+
+// matchRemaining handles a list from which elements were only removed. It pairs the elements whose neighbours show which
+// of several equal elements they are.
+func (m *matcher) matchRemaining(olds, nexts []*node) {
+	if len(nexts) >= len(olds) {
+		return
+	}
+	earliest := embed(olds, nexts)
+	latest := embed(reversed(olds), reversed(nexts))
+	for i, old := range earliest {
+		if old == latest[len(latest)-1-i] {
+			m.pair(old, nexts[i])
+		}
+	}
+}
+
+// embed returns the first elements of olds that equal nexts, in their order; nil if there are none.
+func embed(olds, nexts []*node) (found []*node) {
+	for _, old := range olds {
+		if i := len(found); i < len(nexts) && old.shape == nexts[i].shape && bytes.Equal(old.value, nexts[i].value) {
+			found = append(found, old)
+		}
+	}
+	if len(found) < len(nexts) {
+		return nil
+	}
+	return found
+}
+
+func reversed(nodes []*node) []*node {
+	nodes = slices.Clone(nodes)
+	slices.Reverse(nodes)
+	return nodes
+}
+
+func byPosition(n *node) int { return n.at }
+
+// matchUnchanged pairs equal elements. It returns the groups of stored elements that differ only in unknown fields, and of
+// which only some are left.
+func (m *matcher) matchUnchanged(olds, nexts []*node) (twins [][]*node) {
+	oldValues, nextValues := group(olds, byValue), group(nexts, byValue)
+	for _, old := range olds {
+		value := byValue(old)
+		before, after := oldValues[value], nextValues[value]
+		delete(oldValues, value)
+		if len(before) == 0 || len(after) == 0 {
+			continue
+		}
+		if len(before) > len(after) && !interchangeable(before) {
+			twins = append(twins, before)
+		}
+		if len(before) != len(after) { // an element that became or ceased to be one of these has kept its position
+			positions := group(after, byPosition)
+			for _, one := range before {
+				for _, next := range positions[one.at] {
+					m.pair(one, next)
+				}
+			}
+			before, after = unpaired(before), unpaired(after)
+		}
+		for i := range min(len(before), len(after)) {
+			m.pair(before[i], after[i])
+		}
+	}
+	return twins
+}
+
+// matchEdited pairs changed structs that are the only changed ones with their trait.
+func (m *matcher) matchEdited(olds, nexts []*node, by func(*node) trait) {
+	left := unpaired(olds)
+	if len(left) == 0 {
+		return
+	}
+	allOlds, allNexts, firsts := group(olds, by), group(nexts, by), group(olds, (*node).firstValue)
+	changedOlds, changedNexts := group(left, by), group(unpaired(nexts), by)
+	for _, old := range left {
+		t := by(old)
+		if old.kind != structure || len(changedOlds[t]) != 1 || len(changedNexts[t]) != 1 {
+			continue
+		}
+		next := changedNexts[t][0]
+		unique := len(allOlds[t]) == 1 && len(allNexts[t]) == 1
+		var evident bool
+		switch {
+		case judge(old, next) != same:
+		case old.identity.role >= ownID && unique:
+			evident = true
+		case old.at == next.at:
+			evident = unique || old.firstValue() == next.firstValue() || len(firsts[old.firstValue()]) > 1 // a shared value is no id
+		default: // with another time, it may be a new entry of a log that has dropped an old entry
+			evident = unique && !compare(old, next).timeChanged
+		}
+		if evident {
+			m.pair(old, next)
+		}
+	}
+}
+
+// matchByPosition compares the elements that are left with those at their positions.
+func (m *matcher) matchByPosition(olds, nexts []*node) {
+	left := unpaired(nexts)
+	positions, identities := group(left, byPosition), group(left, byIdentity)
+	for _, old := range unpaired(olds) {
+		for _, next := range positions[old.at] {
+			if old.shape != next.shape {
+				continue
+			}
+			v := judgeNode(old, next)
+			hasNamesake := old.kind == structure && len(identities[byIdentity(old)]) > 0 // which matchEdited has rejected
+			switch {
+			case v == same && len(nexts) >= len(olds) && !hasNamesake:
+				m.pair(old, next)
+			case v == same && old.kind == structure:
+				m.undecided = append(m.undecided, place{old, next, unclear})
+			case v != same:
+				m.undecided = append(m.undecided, place{old, next, v})
+			}
+		}
+	}
+}

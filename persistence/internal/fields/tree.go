@@ -1,0 +1,203 @@
+package fields
+
+import (
+	"bytes"
+	"reflect"
+	"slices"
+
+	"github.com/troupe-go/troupe/codec"
+)
+
+// node is a struct, a list or a map in the stored state or in the next state.
+type node struct {
+	shape
+	layout   *layout
+	value    []byte // as this release encodes it; empty for a struct that is omitted
+	typeName string // of a registered value in a field of type any
+	path     string
+
+	parent   *node
+	children []*node
+	slot     string // the field or the key by which a struct or a map has the node
+	key      []byte // the encoded slot
+	at       int    // the position among the items of the parent's value; -1 if the node is omitted
+
+	// These describe a struct.
+	values   [][]byte // of its members; nil for a zero value
+	names    []string // what each member contributes to identity
+	first    *field   // the first field in value
+	identity identity
+
+	// These describe a node of the stored state.
+	stored  []byte
+	unknown []unknownField
+
+	// These are the results of the matching.
+	partner *node // the same owner in the other state
+	moved   bool  // the partner has another parent or slot
+	fate    verdict
+}
+
+// shape is equal for nodes that may be the same owner.
+type shape struct {
+	kind   kind
+	syntax syntax
+	goType reflect.Type // only of a struct
+}
+
+type unknownField struct {
+	key, value []byte
+	path       Path
+}
+
+// parser takes payloads apart.
+type parser struct {
+	index *Index
+	reg   *codec.Registry
+}
+
+// parse completes n, which has its syntax, layout, value and path, and in the stored state its stored bytes. It returns nil
+// if the value contains no struct.
+func (p parser) parse(n node) *node {
+	if name, payload, ok := n.syntax.typed(n.value); ok && n.layout.kind == dynamic {
+		r := p.index.root(p.reg, name)
+		if r == nil || r.kind == opaque {
+			return nil
+		}
+		_, n.stored, _ = n.syntax.typed(n.stored)
+		n.syntax, n.layout, n.value, n.typeName, n.path = r.syntax, r.layout, payload, name, r.name
+	}
+	found, _ := n.syntax.open(n.value)
+	switch expected := n.layout.kind; {
+	case expected == structure && (found == mapping || len(n.value) == 0):
+		n.kind, n.goType = structure, n.layout.goType
+		p.parseStruct(&n)
+	case found != opaque && (expected == found || expected == dynamic):
+		n.kind = found
+		p.parseCollection(&n)
+	default:
+		return nil
+	}
+	return &n
+}
+
+// addChild parses a part of n.
+func (p parser) addChild(n *node, child node) *node {
+	if child.layout.kind == opaque {
+		return nil
+	}
+	child.parent, child.syntax = n, n.syntax
+	added := p.parse(child)
+	if added != nil {
+		n.children = append(n.children, added)
+	}
+	return added
+}
+
+func (p parser) parseCollection(n *node) {
+	items, _ := split(n.syntax, n.kind, n.value)
+	stored, _ := split(n.syntax, n.kind, n.stored)
+	if n.kind == list {
+		for i, item := range items {
+			child := node{layout: n.layout.element(), value: item, path: n.path, at: i}
+			if i < len(stored) {
+				child.stored = stored[i]
+			}
+			p.addChild(n, child)
+		}
+		return
+	}
+	storedByKey := make(map[string][]byte, len(stored)/2)
+	for i := 0; i+1 < len(stored); i += 2 {
+		storedByKey[string(stored[i])] = stored[i+1]
+	}
+	for i := 0; i+1 < len(items); i += 2 {
+		slot := string(items[i])
+		p.addChild(n, node{layout: n.layout.element(), value: items[i+1], stored: storedByKey[slot], path: n.path, slot: slot, at: i + 1})
+	}
+}
+
+func (p parser) parseStruct(n *node) {
+	syn, members := n.syntax, n.layout.members
+	parts := make([]node, len(members))
+	for i, f := range members {
+		parts[i] = node{layout: f.layout, slot: f.name, path: n.path + separator + f.name, at: -1}
+	}
+	items, _ := split(syn, mapping, n.value)
+	for i := 0; i+1 < len(items); i += 2 {
+		if _, f := syn.field(n.layout, items[i]); f != nil && f.kind != removed {
+			parts[f.index].value, parts[f.index].at = items[i+1], i+1
+			if n.first == nil {
+				n.first = f
+			}
+		}
+	}
+	stored, _ := split(syn, mapping, n.stored)
+	for i := 0; i+1 < len(stored); i += 2 {
+		key, value := stored[i], stored[i+1]
+		switch name, f := syn.field(n.layout, key); {
+		case f == nil && !syn.isNil(value):
+			n.unknown = append(n.unknown, unknownField{key, value, Path(n.path + separator + string(name))})
+		case f != nil && f.kind != removed:
+			parts[f.index].key, parts[f.index].stored = key, value
+		}
+	}
+	n.values = make([][]byte, len(members))
+	children := make([]*node, len(members))
+	for i, f := range members {
+		if !isZero(syn, f.layout, parts[i].value) {
+			n.values[i] = parts[i].value
+		}
+		if parts[i].at >= 0 || !f.nilable && !f.embedded { // a struct is omitted if its known fields are zero
+			children[i] = p.addChild(n, parts[i])
+		}
+	}
+	n.identify(children)
+}
+
+// isZero reports whether a value is the zero value of its Go type. An empty list that isn't nil is not.
+func isZero(syn syntax, l *layout, value []byte) bool {
+	if len(value) == 0 || syn.isZero(value) {
+		return true
+	}
+	k, _ := syn.open(value)
+	switch {
+	case l.kind == structure && k == mapping:
+		items, _ := split(syn, k, value)
+		for i := 0; i+1 < len(items); i += 2 {
+			if _, f := syn.field(l, items[i]); f != nil && f.kind != removed && !isZero(syn, f.layout, items[i+1]) {
+				return false
+			}
+		}
+		return true
+	case l.goType.Kind() != reflect.Array:
+		return false
+	case k == list && l.elem != nil:
+		items, _ := split(syn, k, value)
+		return !slices.ContainsFunc(items, func(item []byte) bool { return !isZero(syn, l.elem, item) })
+	}
+	return syn.isZeroArray(value)
+}
+
+// isZero reports whether all known fields of a struct are zero.
+func (n *node) isZero() bool {
+	return !slices.ContainsFunc(n.values, func(value []byte) bool { return value != nil })
+}
+
+func (n *node) isInList() bool { return n.parent != nil && n.parent.kind == list }
+
+// isUnchanged reports whether n has an equal partner, which hasn't moved out of its list or slot.
+func (n *node) isUnchanged() bool {
+	return n.partner != nil && !n.moved && bytes.Equal(n.value, n.partner.value)
+}
+
+// appendStructs appends the structs in the tree of n, each before the structs in it.
+func appendStructs(all []*node, n *node) []*node {
+	if n.kind == structure {
+		all = append(all, n)
+	}
+	for _, child := range n.children {
+		all = appendStructs(all, child)
+	}
+	return all
+}
