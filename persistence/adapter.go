@@ -37,7 +37,8 @@ type Adapter struct {
 // FromJournal returns an adapter that replaces each event stored under name by the events
 // that f returns: none, one or many. Old is the type that is registered under this name. The
 // results aren't adapted again. The adapter also gets the events under the type's other names
-// (codec.Alias), unless those have their own adapter.
+// (codec.Alias), unless those have their own adapter. If name is an alias, the adapter applies to the other
+// names only where it replaces an event by events of other types.
 //
 // Recoveries call f years later, so its result must depend only on its argument.
 func FromJournal[Old, New any](name string, f func(Old) []New) Adapter {
@@ -259,12 +260,11 @@ func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, er
 		return []any{event}, nil
 	}
 	events, err := one.run(event)
+	if one.aliased && name != one.name && !one.retires(events, err) {
+		return []any{event}, nil
+	}
 	if err != nil {
 		return nil, err
-	}
-	keepsType := func(e any) bool { return reflect.TypeOf(e) == reflect.TypeOf(event) }
-	if one.aliased && name != one.name && (len(events) == 0 || slices.ContainsFunc(events, keepsType)) {
-		return []any{event}, nil // the type may still be in use, so the adapter corrects or drops only what was stored under the alias
 	}
 	for _, e := range events {
 		if e == nil {
@@ -275,6 +275,15 @@ func (a *Adapters) decode(s codec.Scope, name string, payload []byte) ([]any, er
 		}
 	}
 	return events, nil
+}
+
+// retires reports whether a result of run shows that the adapter replaces its type by other types. Otherwise the type may
+// still be in use, so an adapter for an alias corrects, drops or fails only on what was stored under the alias.
+func (a *Adapter) retires(events []any, err error) bool {
+	if err != nil {
+		return !a.from.AssignableTo(a.to)
+	}
+	return len(events) > 0 && !slices.ContainsFunc(events, func(e any) bool { return reflect.TypeOf(e) == a.from })
 }
 
 // run translates an event. A panic becomes an error.

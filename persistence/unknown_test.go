@@ -289,3 +289,19 @@ type pinnedBill struct {
 }
 
 func (a pinnedBill) total() int { return a.Cents }
+
+func TestAnAdapterForAnAliasCannotFailEventsOfTheCurrentName(t *testing.T) {
+	reg := codec.NewRegistry()
+	require.NoError(t, codec.Register[withTip](reg, "name", codec.Alias("alias")))
+	adapters, err := persistence.NewAdapters(reg, persistence.FromJournal("alias", func(e withTip) []amount {
+		return []amount{withTip{e.Cents, e.Cents / e.Tip}} // under the alias, Tip was a divisor
+	}))
+	require.NoError(t, err)
+	event := persistence.Event{Name: "name", Payload: encoded(t, reg, withTip{Cents: 5})}
+	got, err := adapters.Decode(codec.Scope{Registry: reg}, event)
+	require.NoError(t, err)
+	require.Equal(t, []any{withTip{Cents: 5}}, got)
+	event.Name = "alias"
+	_, err = adapters.Decode(codec.Scope{Registry: reg}, event)
+	require.ErrorContains(t, err, "divide by zero")
+}
