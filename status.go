@@ -23,7 +23,7 @@ type Statuses map[error]int
 //   - 200 for nil;
 //   - the code of the entry that the error wraps, or the lowest code if it wraps several. A parked saga
 //     matches no entry for its cause, because its steps aren't undone;
-//   - 400 for an invalid entity id, and 413 for a message that is too large;
+//   - 400 for an invalid entity id, and 413 for a message, or the state or signal of a saga, that is too large;
 //   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status rules the call out;
 //   - 503 if the same request may succeed later: after a timeout, overload, a failure of a node or of
 //     a database. The status is the same for a write whose outcome is unknown: only [NotDone] proves that a request had no effect;
@@ -80,9 +80,11 @@ const statusClientClosedRequest = 499
 // the request was refused because of overload, never reached its actor, or the store was unavailable. A timeout, a
 // lost connection or a write in doubt proves nothing.
 //
-// The proof covers one ask. Code that has had an effect, such as an earlier ask, must not pass on the error
-// with %w or forward the request, because its own caller would take the whole request for not done. A request that
-// a router sends to several routees proves nothing either.
+// Once a handler has had the request, NotDone is false, whichever error the handler answers with, and also if the
+// handler forwards the request to an actor that refuses it. A request that waits in a stash counts as not handled.
+//
+// The proof covers one ask: code outside of actors that makes several asks has to account for the earlier ones itself.
+// A request that is broadcast to several actors proves nothing.
 func NotDone(err error) bool { return clusterclass.Of(err) == errclass.NotDone }
 
 func (s Statuses) classify(err error) (status int, text string) {

@@ -109,8 +109,8 @@ type reply struct {
 	temp    atomic.Uint64 // its name, once another node knows it
 	onEnd   func(*worker) // continues an ask for which nobody waits; see decideBy
 
-	place      int32 // in the heap of the system's askLimits, from 1; guarded by its lock
-	ctxExpires bool  // the asker's context enforces the deadline
+	place int32 // in the heap of the system's askLimits, from 1; guarded by its lock
+	handling
 }
 
 // noReply is the outcome of an ask that has failed.
@@ -118,8 +118,11 @@ type noReply struct{ err error }
 
 // result returns the outcome once the gate is open.
 func (r *reply) result() (any, error) {
-	if failed, ok := r.outcome.(noReply); ok {
-		return nil, failed.err
+	switch failed := r.outcome.(type) {
+	case noReply:
+		return nil, r.truthful(failed.err)
+	case Failure:
+		return Failure{Err: r.truthful(failed.Err)}, nil
 	}
 	return r.outcome, nil
 }

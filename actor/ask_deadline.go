@@ -55,13 +55,13 @@ func (h *askHeap) Pop() any {
 }
 
 // add registers an ask. It returns false if the system has ended.
-func (l *askLimits) add(r *reply, timed bool) bool {
+func (l *askLimits) add(r *reply, timed, ctxExpires bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
 		return false
 	}
-	if r.ctxExpires {
+	if ctxExpires {
 		l.untimed.Push(r)
 		return true
 	}
@@ -84,9 +84,8 @@ func (l *askLimits) setTimer(due time.Time) {
 // ctxExpires says that the asker's context ends at the same deadline by the machine's clock, and has the cause.
 func (r *reply) expire(ctxExpires bool) askExpiry {
 	_, real := r.sys.clock.(realClock)
-	r.ctxExpires = ctxExpires
-	e := askExpiry{reply: r}
-	if !r.sys.askLimits.add(r, real) {
+	e := askExpiry{reply: r, ctxExpires: ctxExpires}
+	if !r.sys.askLimits.add(r, real, ctxExpires) {
 		r.decide(nil, errSystemEnded)
 	} else if !real {
 		e.timer = r.sys.clock.AfterFunc(r.timeLimit, r.timeout)
@@ -100,12 +99,14 @@ func (r *reply) timeout() { r.decide(nil, timedOut(r.timeLimit)) }
 type askExpiry struct {
 	reply *reply
 	timer Timer // of this ask alone; may be nil
+
+	ctxExpires bool // the asker's context enforces the deadline
 }
 
 func (e askExpiry) stop() {
 	l := &e.reply.sys.askLimits
 	l.mu.Lock()
-	if i := int(e.reply.place - 1); i >= 0 && e.reply.ctxExpires {
+	if i := int(e.reply.place - 1); i >= 0 && e.ctxExpires {
 		l.untimed.Swap(i, len(l.untimed)-1)
 		l.untimed.Pop()
 	} else if i >= 0 {

@@ -163,6 +163,7 @@ func (c *cell) one(env envelope) {
 	ctx := &c.ctx
 	a := askScopeOf(env.from)
 	if a != nil {
+		handlingOf(env.from).take(c.handlerID())
 		ctx, c.answered = c.contextOf(a, env.from), false
 	}
 	if c.x == nil {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
@@ -121,6 +122,9 @@ func (c *Context) Err() error {
 func (c *Context) Value(key any) any {
 	if key == (lifecycle.MarkerKey{}) {
 		return doneMarker{c.cell}
+	}
+	if key == (askoutcome.ReleaserKey{}) {
+		return releaser{c.cell}
 	}
 	if key == (lifecycle.IncarnationKey{}) {
 		return incarnation{c}

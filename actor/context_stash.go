@@ -21,6 +21,7 @@ func (c *Context) Stash() error {
 		return ErrStashed
 	}
 	cell.answered = true
+	releaser{cell}.Release() // the handling is postponed
 	full := len(x.stash) >= cell.spec.stashMax
 	overBudget := !full && !cell.chargeStash()
 	if cell.sys.observer != nil && (full || x.origin == nil) {

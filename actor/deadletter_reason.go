@@ -81,9 +81,12 @@ type DeadLetterError struct {
 	Answer bool
 }
 
+// deadLetterPrefix must not change: other nodes rely on it, see isBareDeadLetter.
+const deadLetterPrefix = "dead letter: "
+
 // Error gives the reason and the cause.
 func (e *DeadLetterError) Error() string {
-	text := "dead letter: "
+	text := deadLetterPrefix
 	if e.Answer {
 		text = "the answer is a dead letter: "
 	}

@@ -45,7 +45,8 @@ var (
 	// ErrBackpressure: the connection to the actor's node is full.
 	ErrBackpressure = errors.New("outbound buffer is full")
 	// ErrOverloaded: the actor has more work than it can do in time, or its node is short of
-	// memory. The message was not handled, so it is safe to send it again after a backoff.
+	// memory. The message was not handled. A handler may pass the error on as its own answer, so
+	// ask troupe.NotDone whether it is safe to repeat a request.
 	ErrOverloaded = errors.New("overloaded: the message was not handled")
 )
 
@@ -92,7 +93,8 @@ func (noAnswer) Is(target error) bool { return target == context.DeadlineExceede
 func (noAnswer) Timeout() bool { return true }
 
 // Failure is the answer to a request that failed: the ask returns Err. If Err is nil, the
-// ask still returns an error.
+// ask still returns an error. A handler that answers with a Failure has had the request, so
+// troupe.NotDone is false for the ask's error, whatever Err wraps.
 type Failure struct{ Err error }
 
 // errNoCause stands in for the missing error of a Failure.

@@ -248,6 +248,7 @@ type virtualTarget struct {
 }
 
 func (t *virtualTarget) deliver(env envelope) error {
+	t.noteHandler(env.from)
 	msg, trace := traceOf(env.msg)
 	if trace != "" {
 		if h, ok := t.handler.(traceHandler); ok {

@@ -29,6 +29,7 @@ type remoteAsk struct {
 	target           remoteTarget
 	claimed, limited atomic.Bool // one goroutine writes the deadline, and then publishes it
 	answered         atomic.Bool
+	handling
 	askScope
 }
 
@@ -60,7 +61,10 @@ func (t *remoteTarget) deliver(env envelope) error {
 
 // outgoing returns the message to send, after the tracer has seen its trace.
 func (t *remoteTarget) outgoing(env envelope) any {
-	if t.sys.tracer == nil || t.ask != nil {
+	if t.ask != nil {
+		return t.ask.truthfulAnswer(env.msg)
+	}
+	if t.sys.tracer == nil {
 		return env.msg
 	}
 	m, ok := env.msg.(*traced)

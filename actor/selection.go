@@ -220,6 +220,7 @@ type guardianActor struct{}
 
 func (guardianActor) Receive(ctx *Context) {
 	if m, ok := ctx.Message().(selected); ok {
+		releaser{ctx.cell}.Release()
 		_ = ctx.cell.sys.deliverSelected(m, ctx.Sender(), ctx.Trace())
 		return
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/outage"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -50,7 +52,12 @@ const (
 	factDropped  = 2 // a DeadLetterError with this reason; for an answer a second byte follows
 	factPanic    = 3 // a PanicError
 	factNamed    = 4 // the registered error with this name
+	factRefused  = 5 // the error looks like a refusal, and no handler has passed it on
+	factHandled  = 6 // a handler has had the request; the next fact says so to release 0.4, and is skipped
 )
+
+// inDoubtName is the name of the error with which release 0.4 stops taking a refusal for proof.
+const inDoubtName = "troupe.persistence.InDoubt"
 
 // AppendWire appends the code of the error's first sentinel, its text, and further facts
 // about it.
@@ -75,6 +82,7 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	}
 	b = wire.AppendUvarint(b, first)
 	b = wire.AppendString(b, text)
+	b = appendOutcome(b, f.Err, text)
 	for _, code := range codes {
 		b = appendFact(b, factSentinel, wire.AppendUvarint(nil, code))
 	}
@@ -89,7 +97,31 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 			b = appendFact(b, factNamed, []byte(name))
 		}
 	}
+	if outage.Database(f.Err) && !errors.Is(f.Err, outage.ErrDatabase) { // the errors of drivers don't travel
+		b = appendFact(b, factNamed, []byte(outage.DatabaseName))
+	}
 	return b, nil
+}
+
+// appendOutcome says whether an error that looks like a refusal is one.
+func appendOutcome(b []byte, err error, text string) []byte {
+	switch {
+	case !looksRefused(err):
+		return b
+	case errors.Is(err, askoutcome.ErrHandled):
+		b = appendFact(b, factHandled, nil)
+		return appendFact(b, factNamed, []byte(inDoubtName))
+	case isBareDeadLetter(err, text):
+		return b
+	}
+	return appendFact(b, factRefused, nil)
+}
+
+// isBareDeadLetter reports whether an error is the runtime's report of a dead letter. In all releases, an ask adds its
+// own words before the report, so the error hasn't been passed on from another ask.
+func isBareDeadLetter(err error, text string) bool {
+	_, dead := errors.AsType[*DeadLetterError](err)
+	return dead && strings.HasPrefix(text, deadLetterPrefix)
 }
 
 // wraps reports whether err is target or wraps it. Unlike errors.Is, it ignores Is
@@ -125,14 +157,25 @@ func (f *Failure) DecodeWire(s codec.Scope, b []byte) error {
 	code := r.Uvarint()
 	e.Text = r.String()
 	e.sentinel(code)
+	var refused, handled bool
 	for n := 0; n < factsMax && r.Len() > 0 && r.Err() == nil; n++ {
-		kind, value := r.Byte(), r.Bytes()
-		if r.Err() == nil {
+		switch kind, value := r.Byte(), r.Bytes(); {
+		case r.Err() != nil:
+		case kind == factRefused:
+			refused = true
+		case kind == factHandled:
+			handled = true
+			_, _ = r.Byte(), r.Bytes()
+		default:
 			e.fact(s.Registry, kind, value)
 		}
 	}
 	if err := r.Err(); err != nil {
 		return fmt.Errorf("failure: %w", err)
+	}
+	// Releases before 0.5 don't say whether a handler has passed the error on.
+	if handled || !refused && looksRefused(e) && !isBareDeadLetter(e, e.Text) {
+		e.causes = append(e.causes, askoutcome.ErrHandled)
 	}
 	f.Err = e
 	return nil

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
@@ -399,6 +400,7 @@ func (a *eventSourced[S, C, E]) refuse(ctx *actor.Context, cause error) {
 		record.Fail(err) // the program is at fault, not the record
 		return
 	}
+	askoutcome.Release(ctx)
 	a.finishWithoutEvents(ctx, Effects[S, E]{}.Refuse(err))
 }
 
@@ -430,6 +432,7 @@ func (a *eventSourced[S, C, E]) fail(ctx *actor.Context, step string, cause erro
 		if record := relay.OwnStep(ctx); record != nil {
 			record.Fail(err)
 		} else {
+			askoutcome.Release(ctx) // the store's error says whether the command had an effect
 			ctx.Reply(actor.Failure{Err: err})
 		}
 	}

@@ -136,6 +136,9 @@ func (d *delivery) deliver(m *proto.Message) error {
 	if m.Timeout > 0 {
 		d.port.SetAskTimes(from, d.arrival(), m.Timeout)
 	}
+	if m.IsForwarded() {
+		d.port.SetAskHandled(from)
+	}
 	if len(m.Trace) > 0 {
 		d.collectTraced(to, msg, from, actor.Trace(m.Trace))
 	} else {
@@ -338,6 +341,10 @@ func (d *delivery) reject(m *proto.Message, err error) error {
 	}
 	if why.cause == errForged {
 		e.From = proto.Sender{}
+	} else if m.IsForwarded() {
+		if from, err := d.sender(m); err == nil {
+			d.port.SetAskHandled(from)
+		}
 	}
 	r := d.node
 	e.TargetUID = cmp.Or(why.uid, r.self.UID)

@@ -12,18 +12,19 @@ import (
 
 // draft is a message that is about to be queued.
 type draft struct {
-	typ     *codec.Type
-	sender  uint64 // serial number; 0: none, or not an actor of this node
-	ask     uint64 // number of the ask that sends it; 0: none
-	from    actor.Location
-	answer  bool // from an actor to an ask, which takes it from anybody: it names no sender
-	kind    proto.LaneID
-	lane    *queue.Lane
-	form    *proto.Form
-	header  *queue.Header // nil: not cached
-	trace   actor.Trace
-	timeout time.Duration // how much longer the sender waits for an answer; 0: it is no ask
-	order   string        // the path whose earlier messages it follows
+	typ       *codec.Type
+	sender    uint64 // serial number; 0: none, or not an actor of this node
+	ask       uint64 // number of the ask that sends it; 0: none
+	from      actor.Location
+	answer    bool // from an actor to an ask, which takes it from anybody: it names no sender
+	kind      proto.LaneID
+	lane      *queue.Lane
+	form      *proto.Form
+	header    *queue.Header // nil: not cached
+	trace     actor.Trace
+	timeout   time.Duration // how much longer the sender waits for an answer; 0: it is no ask
+	forwarded bool          // an actor has handled the request of the ask
+	order     string        // the path whose earlier messages it follows
 }
 
 // receiver returns the unit within which msg keeps its order.

@@ -45,6 +45,7 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 	}
 	if deadline, asks := actor.AskDeadline(from); asks {
 		d.timeout = max(r.until(deadline), 1) // relative, because the clocks of nodes differ
+		d.forwarded = r.port.AskHandled(from)
 	}
 	if err := l.draft(&d, msg, from); err != nil {
 		return nil, l.peer.refuseToEncode(l.to, msg, from, err)
@@ -121,7 +122,9 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 // encode encodes the frame into the scratch buffer.
 func (l *link) encode(s *scratchBuffer, d *draft, msg any) error {
 	b := l.appendHeader(s.buf[:0], &l.peer.node.self, d)
-	if d.trace != "" || d.timeout != 0 {
+	if d.forwarded {
+		b = proto.AppendForwardedExtras(b, d.trace, d.timeout)
+	} else if d.trace != "" || d.timeout != 0 {
 		b = proto.AppendExtras(b, d.trace, d.timeout)
 	}
 	at := len(b)

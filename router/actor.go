@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 )
 
 // removalDelay is the time between the removal of a routee and its stop, because senders may
@@ -298,7 +299,11 @@ func handledBeforeStart(msg any) bool {
 
 func (a *routerActor) route(ctx *actor.Context, msg any) {
 	all := a.table.toAll != nil && a.table.toAll.matches(withoutKey(msg))
-	if _, broadcast := msg.(Broadcast); !all && !broadcast && a.table.dispatch == asking {
+	_, broadcast := msg.(Broadcast)
+	if !all && !broadcast { // the refusal of one routee proves nothing about the others
+		askoutcome.Release(ctx)
+	}
+	if !all && !broadcast && a.table.dispatch == asking {
 		a.openSession(ctx, msg, ctx.Sender())
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
@@ -111,6 +112,7 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 		drainRoutee(m.ref)
 	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout, actor.PoisonPill:
 	default:
+		askoutcome.Release(ctx)
 		ctx.System().Drop(a.ref.self, withoutKey(m), ctx.Sender(), actor.DropStopped)
 	}
 }

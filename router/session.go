@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/asker"
 )
 
 // Defaults of the logics that ask.
@@ -106,9 +108,17 @@ func (s *session) Receive(ctx *actor.Context) {
 		ctx.Stop(ctx.Self())
 	default:
 		s.open--
-		s.answer(ctx, ctx.Message())
+		s.answer(ctx, s.routeeAnswer(ctx.Message()))
 		s.finish(ctx)
 	}
+}
+
+// routeeAnswer returns the answer of a routee for the asker. The routee has had the request.
+func (s *session) routeeAnswer(msg any) any {
+	if f, failed := msg.(actor.Failure); failed && asker.Is(s.asker) {
+		return actor.Failure{Err: askoutcome.Handled(f.Err)}
+	}
+	return msg
 }
 
 // ask asks the next routee, or all of them. If one has stopped, the next is asked at once.

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -215,5 +216,6 @@ func (f forwarder) Receive(ctx *actor.Context) {
 		host.Passivate(ctx)
 		return
 	}
+	askoutcome.Release(ctx)
 	_ = f.workers.send(workerMessage{f.index, host.Message{Msg: actor.WithTrace(ctx.Message(), ctx.Trace()), From: ctx.Sender()}}) // if dropped, it is already counted
 }

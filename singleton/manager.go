@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
@@ -147,6 +148,7 @@ func (m *manager) Salvage(end lifecycle.End[actor.PID]) {
 // Receive handles the protocol, changes of the membership, and messages of users.
 func (m *manager) Receive(ctx *actor.Context) {
 	now, handled := ctx.Now(), 0
+	askoutcome.Release(ctx) // only the instance handles requests
 	switch msg := ctx.Message().(type) {
 	case cluster.Change:
 		m.members(ctx, msg.View)

@@ -8,6 +8,7 @@ import (
 	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
@@ -64,7 +65,7 @@ func Ask[M, T any](ctx context.Context, to actor.Ref[M], request Request[T], opt
 				return err
 			}
 			if err := consume(ctx, to.System(), producer, o, yield); err != nil {
-				return fmt.Errorf("stream from %v: %w", to, err)
+				return fmt.Errorf("stream from %v: %w", to, askoutcome.Handled(err))
 			}
 			return nil
 		})

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
@@ -46,6 +47,7 @@ func (r receptionist) Receive(ctx *actor.Context) {
 		if m.All {
 			d.Broadcast(directory.ParseText(m.Key), m.Message, ctx.Sender())
 		} else {
+			askoutcome.Release(ctx)
 			d.Send(directory.ParseText(m.Key), m.Message, ctx.Sender())
 		}
 	default:

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/troupe-go/troupe/codec"
 )
 
 // Store keeps one [Record] for each name. Implementations must be safe for concurrent use,
@@ -39,9 +41,9 @@ type Token uint64
 // The kinds of errors, for errors.Is.
 var (
 	// ErrChanged: the record to swap has been changed in the meantime.
-	ErrChanged = errors.New("the record has changed")
+	ErrChanged = codec.NewError("troupe.lease.Changed", "the record has changed")
 	// ErrHeld: another owner holds the lease, or may hold it.
-	ErrHeld = errors.New("lease is held by another")
+	ErrHeld = codec.NewError("troupe.lease.Held", "lease is held by another")
 	// ErrUnknown: the store didn't answer, so the holder isn't known. Assume that this
 	// owner doesn't hold the lease.
 	ErrUnknown = errors.New("it isn't known who holds the lease")

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"strings"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/base/outage"
 )
 
 // Table is a table that is made when it is first used. The zero Table is ready for use.
@@ -34,7 +36,7 @@ func (t *Table) Make(ctx context.Context, db *sql.DB, name string, statements ..
 			return nil
 		})
 		if err != nil && !exists() { // another node may have created it at the same time
-			if sqlState(err) == insufficientPrivilege {
+			if outage.SQLState(err) == insufficientPrivilege {
 				err = fmt.Errorf("%w; let the owner of the schema run: %s", err, strings.Join(strings.Fields(strings.Join(statements, "; ")), " "))
 			}
 			return fmt.Errorf("make the table %s: %w", name, err)

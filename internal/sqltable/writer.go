@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/outage"
 )
 
 // DefaultIdleTimeout is the default of [Options.IdleTimeout].
@@ -158,7 +160,7 @@ func (w *Writer) Exec(ctx context.Context, db *sql.DB, query string, args ...any
 		}
 	}
 	release(conn, false)
-	if state := sqlState(err); sent && state != serializationFailure && state != readOnlyTransaction && !errors.Is(err, driver.ErrBadConn) {
+	if state := outage.SQLState(err); sent && state != outage.SerializationFailure && state != outage.ReadOnlyTransaction && !errors.Is(err, driver.ErrBadConn) {
 		return 0, err
 	}
 	// The statement had no effect, for a reason that Transact avoids.

@@ -3,12 +3,12 @@ package errclass
 import (
 	"context"
 	"errors"
-	"net"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/sqltable"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/outage"
 )
 
 // Class says who is at fault for an error, and whether repeating the request can help.
@@ -34,6 +34,25 @@ func (c Class) Temporary() bool { return c == NotDone || c == InDoubt }
 // Blameless reports whether the failure says nothing about the request, which must therefore not be rejected.
 func (c Class) Blameless() bool { return c.Temporary() || c == Broken }
 
+// The marks with which an application decides the class of its error. If an error has both, it is temporary.
+var (
+	ErrTemporary = codec.NewError("troupe.feed.Temporary", "temporary failure")
+	ErrPermanent = codec.NewError("troupe.feed.Permanent", "permanent failure")
+)
+
+// Mark returns an error with the text of err that matches both err and mark, also on other nodes. Mark(nil, mark) is nil.
+func Mark(err, mark error) error {
+	if err == nil {
+		return nil
+	}
+	return &markedError{err, mark}
+}
+
+type markedError struct{ cause, mark error }
+
+func (e *markedError) Error() string   { return e.cause.Error() }
+func (e *markedError) Unwrap() []error { return []error{e.cause, e.mark} }
+
 // Rule gives a class to the errors that wrap one of its targets.
 type Rule struct {
 	Class   Class
@@ -51,11 +70,12 @@ func named(c Class, names ...string) Rule {
 
 // outcomes describe a whole operation, and so outrank the causes that they wrap.
 var outcomes = []Rule{
-	named(InDoubt, "feed.Temporary"), // the application's own verdict
+	{InDoubt, []error{ErrTemporary}}, // the application's own verdicts
+	{Permanent, []error{ErrPermanent}},
 	named(Permanent, "saga.Parked", "saga.Compensated"),
 	named(Broken, "persistence.Corrupt", "replicated.Diverged"),
 	named(InDoubt, "persistence.InDoubt", "stream.Interrupted", "ddata.NotEnough", "ddata.TooFewNodes", "ddata.NotStored"),
-	named(Invalid, "sharding.InvalidID", "saga.NotFound", "saga.Status"),
+	named(Invalid, "sharding.InvalidID", "saga.NotFound", "saga.Status", "saga.TooLarge"),
 }
 
 // causes are in the order of their precedence.
@@ -63,7 +83,7 @@ var causes = []Rule{
 	{InDoubt, []error{context.DeadlineExceeded, context.Canceled}},
 	named(InDoubt, "client.Disconnected"),
 	{NotDone, []error{actor.ErrOverloaded, actor.ErrMailboxFull, actor.ErrStashFull, actor.ErrBackpressure}},
-	named(NotDone, "persistence.Unavailable", "breaker.Open", "router.NoRoutee", "router.Busy", "client.BufferFull", "delivery.NoDemand"),
+	{NotDone, askoutcome.Refusals},
 	{InDoubt, []error{actor.ErrStopped, actor.ErrDeadLetter}},
 	named(InDoubt, "persistence.Fenced", "persistence.Conflict", "persistence.Closed", "sharding.Replaced",
 		"client.Closed", "delivery.Closed", "pubsub.Gap", "stream.Overflow"),
@@ -74,6 +94,15 @@ var lastResort = []Rule{named(Broken, "persistence.Recovery")}
 
 // Of returns the class of an error. The rules in more have the lowest precedence among temporary causes.
 func Of(err error, more ...Rule) Class {
+	c := ofCause(err, more)
+	if c == NotDone && errors.Is(err, askoutcome.ErrHandled) {
+		return InDoubt
+	}
+	return c
+}
+
+// ofCause returns the class that an error has unless a handler has passed the error on.
+func ofCause(err error, more []Rule) Class {
 	if c, ok := match(err, outcomes); ok {
 		return c
 	}
@@ -83,7 +112,7 @@ func Of(err error, more ...Rule) Class {
 	if c, ok := match(err, causes); ok {
 		return c
 	}
-	if _, lookup := errors.AsType[*net.DNSError](err); lookup || sqltable.Outage(err) {
+	if outage.Network(err) || outage.Database(err) {
 		return InDoubt
 	}
 	if c, ok := match(err, slices.Concat(more, lastResort)); ok {

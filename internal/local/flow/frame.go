@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -135,7 +136,7 @@ func appendError(s codec.Scope, b []byte, cause error) ([]byte, error) {
 	if cause == nil {
 		return wire.AppendBytes(b, nil), nil
 	}
-	failure, err := actor.Failure{Err: cause}.AppendWire(s, nil)
+	failure, err := actor.Failure{Err: askoutcome.Handled(cause)}.AppendWire(s, nil)
 	return wire.AppendBytes(b, failure), err
 }
 

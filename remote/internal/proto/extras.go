@@ -14,6 +14,7 @@ import (
 const (
 	extraTrace   = 1
 	extraTimeout = 2
+	extraHandled = 3       // an actor has handled the request of the ask, and forwards it; no bytes
 	extrasMax    = 1 << 10 // bytes in total
 )
 
@@ -37,6 +38,19 @@ func AppendExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
 	}
 	return wire.AppendBytes(b, extras)
 }
+
+// AppendForwardedExtras is AppendExtras for the request of an ask that an actor has handled. timeout is above 0.
+func AppendForwardedExtras(b []byte, t actor.Trace, timeout time.Duration) []byte {
+	b[HeaderSize+1] |= withExtras
+	extras := appendTimeout([]byte{extraHandled, 0}, timeout)
+	if t != "" {
+		extras = wire.AppendString(append(extras, extraTrace), string(t))
+	}
+	return wire.AppendBytes(b, extras)
+}
+
+// IsForwarded reports whether the extras of a message are from AppendForwardedExtras.
+func (m *Message) IsForwarded() bool { return len(m.Extras) > 0 && m.Extras[0] == extraHandled }
 
 func appendTimeout(b []byte, timeout time.Duration) []byte {
 	micros := (uint64(timeout) + 999) / 1000 // rounded up: the receiver must not give up before the asker

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -182,6 +183,7 @@ func (r *record) PreStart(ctx *actor.Context) error {
 // sees the messages of an entity that has called Become.
 func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 	if !h.leased() {
+		askoutcome.Release(ctx)
 		ctx.System().Drop(ctx.Self(), msg, ctx.Sender(), actor.DropStopped)
 		return
 	}

@@ -3,6 +3,7 @@ package clusterclass
 import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 )
 
@@ -11,7 +12,7 @@ var rules = []errclass.Rule{
 		cluster.ErrNotReady, cluster.ErrNotJoined, cluster.ErrLeft, cluster.ErrDowned, cluster.ErrEvicted, cluster.ErrSuperseded,
 		cluster.ErrFailed, lease.ErrUnknown, lease.ErrLost,
 	}},
-	{Class: errclass.NotDone, Targets: []error{lease.ErrHeld, lease.ErrChanged}},
+	{Class: errclass.NotDone, Targets: askoutcome.LeaseRefusals},
 }
 
 // Of returns the class of an error.

@@ -1,0 +1,120 @@
+package outage
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"io"
+	"net"
+	"net/url"
+	"reflect"
+	"strings"
+
+	"github.com/troupe-go/troupe/codec"
+)
+
+// DatabaseName is the name of [ErrDatabase] on the wire.
+const DatabaseName = "troupe.database.Outage"
+
+// ErrDatabase stands for an error of [Database] on another node.
+var ErrDatabase = codec.NewError(DatabaseName, "the database is unavailable")
+
+// Error codes of PostgreSQL.
+const (
+	ConnectionException  = "08" // a class of codes; poolers use it when they lose their server
+	SerializationFailure = "40001"
+	ReadOnlyTransaction  = "25006"
+
+	deadlockDetected       = "40P01"
+	idleTransactionTimeout = "25P03"
+	diskFull               = "53100"
+	tooManyConnections     = "53300"
+	lockNotAvailable       = "55P03"
+	adminShutdown          = "57P01"
+	crashShutdown          = "57P02"
+	cannotConnectNow       = "57P03"
+	idleSessionTimeout     = "57P05"
+)
+
+// Primary result codes of SQLite.
+const (
+	sqliteBusy     = 5
+	sqliteLocked   = 6
+	sqliteIOError  = 10
+	sqliteFull     = 13
+	sqliteProtocol = 15 // a race for the locks of the write-ahead log
+)
+
+// connectionError is the error of a connection to a node's own database. Module postgres makes such errors.
+type connectionError interface {
+	error
+	DatabaseUnavailable()
+}
+
+// Database reports whether err, which may come from any code, says that a database can't serve for now. It ignores a
+// bare io.EOF or io.ErrUnexpectedEOF, which also report input that is too short.
+func Database(err error) bool {
+	if _, own := errors.AsType[connectionError](err); own {
+		return true
+	}
+	switch sqliteCode(err) {
+	case sqliteBusy, sqliteLocked, sqliteIOError, sqliteFull, sqliteProtocol:
+		return true
+	}
+	state := SQLState(err)
+	switch state {
+	case tooManyConnections, cannotConnectNow, ReadOnlyTransaction, lockNotAvailable, idleTransactionTimeout, idleSessionTimeout:
+		return true
+	}
+	return Aborted(err) || strings.HasPrefix(state, ConnectionException) || errors.Is(err, driver.ErrBadConn) || errors.Is(err, ErrDatabase)
+}
+
+// Aborted reports whether PostgreSQL has ended a transaction for a reason that doesn't lie in its statements.
+func Aborted(err error) bool {
+	switch SQLState(err) {
+	case SerializationFailure, deadlockDetected, diskFull, adminShutdown, crashShutdown:
+		return true
+	}
+	return false
+}
+
+// SQLState returns PostgreSQL's code of err, or an empty string. The drivers pgx and pq provide it.
+func SQLState(err error) string {
+	var coded interface{ SQLState() string }
+	if errors.As(err, &coded) {
+		return coded.SQLState()
+	}
+	return ""
+}
+
+// sqliteCode returns the primary result code in an error of the driver modernc.org/sqlite, or 0.
+func sqliteCode(err error) int {
+	var coded interface{ Code() int }
+	if !errors.As(err, &coded) {
+		return 0
+	}
+	typ := reflect.TypeOf(coded) // other libraries have the same method
+	if typ.Kind() != reflect.Pointer || typ.Elem().PkgPath() != "modernc.org/sqlite" {
+		return 0
+	}
+	return coded.Code() & 0xff
+}
+
+// Network reports whether err says that an address can't be resolved or reached.
+func Network(err error) bool {
+	_, lookup := errors.AsType[*net.DNSError](err)
+	_, connection := errors.AsType[*net.OpError](err)
+	return lookup || connection
+}
+
+// NoResponse reports whether an HTTP request has failed because of its connection, or has been ended while it waited.
+func NoResponse(err error) bool {
+	request, ok := errors.AsType[*url.Error](err)
+	if !ok || request.Err == nil {
+		return false
+	}
+	cause := request.Err
+	// Most errors of crypto/tls have no type, but all have the prefix.
+	return request.Timeout() || strings.HasPrefix(cause.Error(), "tls: ") || errors.Is(cause, io.EOF) ||
+		errors.Is(cause, io.ErrUnexpectedEOF) || errors.Is(cause, context.Canceled)
+}
