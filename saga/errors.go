@@ -31,6 +31,9 @@ var (
 	ErrCancelled = codec.NewError("troupe.saga.Cancelled", "cancelled")
 )
 
+// errTooLarge marks a state or a signal that exceeds its limit, for which the caller is at fault.
+var errTooLarge = codec.NewError("troupe.saga.TooLarge", "too large")
+
 // Permanent marks an error as a refusal: the attempt had no effect, and a retry would fail too. From an
 // action it starts the compensations, and from a compensation it parks the saga. Permanent(nil) is nil.
 func Permanent(err error) error {

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
@@ -246,6 +247,7 @@ func TestStateThatGrowsTooLargeFailsItsStep(t *testing.T) {
 		grow.Do = func(_ context.Context, _ saga.Call, s *trip) error { *s = huge; return nil }
 		s := w.alone(grow)
 		require.ErrorIs(t, s.Begin(t.Context(), "1", huge), persistence.ErrInvalid)
+		require.Equal(t, errclass.Invalid, errclass.Of(s.Begin(t.Context(), "1", huge)), "the caller is at fault")
 		require.ErrorIs(t, s.Begin(t.Context(), "", trip{}), persistence.ErrInvalid)
 		_, err := s.Run(t.Context(), "1", trip{})
 		require.ErrorContains(t, err, "store large data elsewhere")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -46,6 +47,7 @@ func encode[T any](value T, most int) ([]byte, error) {
 	stored, err := guarded(func() ([]byte, error) { return codec.JSON{}.Append(codec.Scope{}, nil, &value) })
 	if err == nil && len(stored) > most {
 		err = fmt.Errorf("it has %d bytes as JSON; want at most %d, so store large data elsewhere", len(stored), most)
+		err = errclass.Mark(err, errTooLarge)
 	}
 	if err == nil {
 		_, err = decode[T](stored)
