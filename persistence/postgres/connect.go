@@ -51,6 +51,7 @@ func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
 	// Behind a proxy that pools transactions, any connection may get hints; see hints.
 	conn.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {}
 	conn.OnNotice = noteUnconfirmed
+	conn.BuildFrontend = newMarkingFrontend
 	if conn.RuntimeParams["application_name"] == "" {
 		conn.RuntimeParams["application_name"] = "troupe"
 	}

@@ -73,7 +73,7 @@ func (d Driver) openDB(at persistence.Location, most, kept int) (*sql.DB, error)
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(poolConnector{stdlib.GetPoolConnector(connections), connections, startTrimming(d.config(at), kept, connections)})
+	db := sql.OpenDB(poolConnector{markingConnector{stdlib.GetPoolConnector(connections)}, connections, startTrimming(d.config(at), kept, connections)})
 	db.SetMaxIdleConns(0) // idle connections go back to the pool, which checks them
 	return db, nil
 }

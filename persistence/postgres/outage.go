@@ -1,0 +1,63 @@
+package postgres
+
+import (
+	"context"
+	"database/sql/driver"
+	"errors"
+	"io"
+	"net"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// connectionError is the failure of a connection to the database. pgx reports a connection that was cut as a bare
+// io.ErrUnexpectedEOF, which also stands for input that is too short, so only the connection can tell the two apart.
+type connectionError struct{ error }
+
+func (e connectionError) Unwrap() error { return e.error }
+
+// DatabaseUnavailable makes feeds, projections, sagas and troupe.Statuses take the error for an outage.
+func (connectionError) DatabaseUnavailable() {}
+
+// markingConnector marks the failures to connect.
+type markingConnector struct{ driver.Connector }
+
+func (c markingConnector) Connect(ctx context.Context) (driver.Conn, error) {
+	conn, err := c.Connector.Connect(ctx)
+	if err != nil && ctx.Err() == nil {
+		return nil, connectionError{err}
+	}
+	return conn, err
+}
+
+// newMarkingFrontend marks the failures of an open connection. It sees the bytes after TLS has decrypted them.
+func newMarkingFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend {
+	stream := markingStream{r, w}
+	return pgproto3.NewFrontend(stream, stream)
+}
+
+type markingStream struct {
+	r io.Reader
+	w io.Writer
+}
+
+func (s markingStream) Read(b []byte) (int, error) {
+	n, err := s.r.Read(b)
+	return n, ofConnection(err)
+}
+
+func (s markingStream) Write(b []byte) (int, error) {
+	n, err := s.w.Write(b)
+	return n, ofConnection(err)
+}
+
+// ofConnection marks the error of a read or a write, unless it is a timeout, with which pgx ends a call whose context has ended.
+func ofConnection(err error) error {
+	if network, ok := errors.AsType[net.Error](err); err == nil || ok && network.Timeout() {
+		return err
+	}
+	if err == io.EOF { // as pgx reports it
+		err = io.ErrUnexpectedEOF
+	}
+	return connectionError{err}
+}

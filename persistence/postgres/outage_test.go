@@ -1,0 +1,48 @@
+package postgres_test
+
+import (
+	"io"
+	"net"
+	"net/url"
+	"testing"
+
+	"github.com/jackc/pgx/v5/stdlib"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/base/outage"
+	"github.com/troupe-go/troupe/internal/testing/pgtest"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/postgres"
+	"github.com/troupe-go/troupe/testkit/netfault"
+)
+
+func TestAConnectionThatIsCutOrRefusedIsAnOutageOfTheDatabase(t *testing.T) {
+	t.Parallel()
+	server, err := url.Parse(pgtest.Database(t))
+	require.NoError(t, err)
+	proxy, err := netfault.Start("127.0.0.1:0", server.Host)
+	require.NoError(t, err)
+	defer proxy.Close()
+	server.Host = proxy.Addr()
+	db, err := postgres.Driver{}.OpenDB(persistence.Location{URL: server.String()})
+	require.NoError(t, err)
+	defer func() { require.NoError(t, db.Close()) }()
+
+	_, err = db.Exec("SELECT 1 / 0")
+	require.ErrorContains(t, err, "division by zero")
+	require.False(t, outage.Database(err))
+
+	conn, err := db.Conn(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, conn.Raw(func(raw any) error { // the next read finds the end of the stream
+		return raw.(*stdlib.Conn).Conn().PgConn().Conn().(*net.TCPConn).CloseRead()
+	}))
+	_, err = conn.ExecContext(t.Context(), "SELECT pg_sleep(1)")
+	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	require.True(t, outage.Database(err), "%v", err)
+	require.NoError(t, conn.Close())
+
+	proxy.Close()
+	_, err = db.Exec("SELECT 1")
+	require.True(t, outage.Database(err), "%v", err)
+}
