@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
@@ -19,6 +20,10 @@ var (
 	// in an entity's actor.Failure, and the record is tried again. Timeouts, dead letters, open circuit
 	// breakers, network errors and errors of stores need no mark.
 	ErrTemporary = relay.ErrTemporary
+	// ErrPermanent marks a failure as the record's fault, even if it wraps a timeout or a network error, as that of a dead
+	// address does. The record is rejected. An error that also wraps [ErrTemporary] is temporary. The marks
+	// projection.Outage and projection.Permanent have the same effects as these two errors.
+	ErrPermanent = errclass.ErrPermanent
 )
 
 // Rejection is a record that can't be decoded, has no valid entity id, is too large to be sent, was
@@ -74,9 +79,10 @@ type Config[M any] struct {
 	Timeout time.Duration
 	// Backoff is the delay before the next attempt after a temporary failure. Default 100 ms to 10 s.
 	Backoff actor.Backoff
-	// PanicsMax is how often an entity may fail on one record, by a panic or otherwise, before the record is rejected.
-	// Default 10; negative means no limit, so the record holds up its partition until the entity is fixed. Failures
-	// of the entity's start or recovery, and failures with a temporary error, don't count.
+	// PanicsMax is how often an entity may fail on one record before the record is rejected. Default 10; negative means no
+	// limit, so the record holds up its partition until the entity is fixed. Failures of the entity's start or recovery, and
+	// failures with a temporary error, don't count. An error of the application in actor.Context.Fail may be an outage, so it
+	// counts only if PanicsMax is set, the error wraps [ErrPermanent], or another entity confirms a record meanwhile.
 	PanicsMax int
 	// CommitEvery is the time between commits. Default 1 s. With a higher value, more records are read
 	// again after a crash.
@@ -107,6 +113,7 @@ type settings struct {
 	deadLetter                         func(context.Context, []Rejection) error
 	bufferRecords, bufferBytes         int
 	parallelism, panicsMax             int
+	panicsMaxSet                       bool
 	timeout, commitEvery, drainTimeout time.Duration
 	backoff                            actor.Backoff
 	lagMax                             int64
@@ -118,7 +125,7 @@ func (c Config[M]) settings() settings {
 		bufferRecords: cmp.Or(c.BufferRecords, 1<<16), bufferBytes: cmp.Or(c.BufferBytes, 16<<20), parallelism: cmp.Or(c.Parallelism, 256),
 		timeout: cmp.Or(c.Timeout, 10*time.Second), commitEvery: cmp.Or(c.CommitEvery, time.Second), drainTimeout: cmp.Or(c.DrainTimeout, 2*time.Second),
 		backoff: cmp.Or(c.Backoff, actor.Backoff{Min: 100 * time.Millisecond, Max: 10 * time.Second}), lagMax: cmp.Or(c.LagMax, 100_000),
-		panicsMax: cmp.Or(c.PanicsMax, 10),
+		panicsMax: cmp.Or(c.PanicsMax, 10), panicsMaxSet: c.PanicsMax != 0,
 	}
 }
 

@@ -1,6 +1,7 @@
 package feed_test
 
 import (
+	"errors"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/feed"
 	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/persistence/projection"
 )
 
 func TestARecordThatKeepsCrashingItsEntityIsRejected(t *testing.T) {
@@ -84,4 +86,45 @@ func TestPanicsRejectNoRecordIfTheyHaveNoLimitOrAnotherCause(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAnEntitysOwnFailureCountsOnlyWithEvidenceByDefault(t *testing.T) {
+	run(t, 1, func(t *testing.T, w *world) {
+		w.config.DeadLetter = w.deadLetter
+		w.receive = func(ctx *actor.Context, id string, n Note) {
+			if id == "a" {
+				ctx.Fail(errors.New("the service answers 503"))
+			} else {
+				w.confirm(ctx, id, n)
+			}
+		}
+		w.append(0, "a", "1")
+		n, _ := w.remote()
+		w.Until("many retries", time.Hour, func() bool { return n.feed.Stats().Retries > 20 })
+		require.Empty(t, w.deadLetters())
+		var due time.Time
+		w.Until("a dead letter", time.Hour, func() bool {
+			if time.Now().After(due) {
+				w.append(0, "b", "1")
+				due = time.Now().Add(time.Second)
+			}
+			return len(w.deadLetters()) > 0
+		})
+		w.catchUp()
+		require.Len(t, w.deadLetters(), 1)
+	})
+}
+
+func TestTheMarksOfProjectionsDecideAboutARecord(t *testing.T) {
+	run(t, 1, func(t *testing.T, w *world) {
+		w.config.DeadLetter = w.deadLetter
+		failures := map[string]error{"dead": projection.Permanent(actor.ErrTimeout), "down": projection.Outage(errors.New("503"))}
+		w.receive = func(ctx *actor.Context, id string, _ Note) { ctx.Reply(actor.Failure{Err: failures[id]}) }
+		w.append(0, "dead", "1")
+		w.append(0, "down", "1")
+		n, _ := w.remote()
+		w.Until("many retries", time.Hour, func() bool { return n.feed.Stats().Retries > 20 })
+		require.Len(t, w.deadLetters(), 1)
+		require.Contains(t, w.deadLetters()[0], `refused by entity "dead"`)
+	})
 }

@@ -67,6 +67,7 @@ type partition struct {
 	unread, ambiguous bool
 	// deadLettersAtOnce is halved after a failure, because a slow store may never finish many within the timeout.
 	deadLettersAtOnce int
+	confirmations     uint64 // records that the entities have handled
 
 	decoding, storing attempts // of the next undecoded record, and of dead letters
 	oldest            int64    // the seq of the oldest record at the last check
@@ -283,9 +284,11 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 	w.confirm(l, r.Confirmed)
 	p.counters.confirmed.Add(uint64(r.Confirmed - r.Duplicates))
 	p.counters.duplicates.Add(uint64(r.Duplicates))
-	if !r.Refused && isCrash(r.Err) {
+	p.confirmations += uint64(r.Confirmed - r.Duplicates)
+	if !r.Refused && isCrash(r.Err) && p.blamesRecord(l, r.Err) {
 		l.panics++
 	}
+	l.confirmations = p.confirmations
 	switch unsendable := !r.Refused && isUnsendable(r.Err); {
 	case r.Err == nil || r.Confirmed == sent || errors.Is(r.Err, relay.ErrMoved):
 		w.proceed(l)
@@ -315,6 +318,15 @@ func (p *partition) answered(ctx *actor.Context, l *lane, r relay.Result) {
 func isCrash(err error) bool {
 	_, panicked := errors.AsType[*actor.PanicError](err)
 	return (panicked || errors.Is(err, relay.ErrPanicked) || errors.Is(err, persistence.ErrInvalid)) && !clusterclass.Of(err).Blameless()
+}
+
+// blamesRecord reports whether the crash of an entity counts towards Config.PanicsMax. With the default limit, an
+// entity's own error needs evidence that it is no outage: another entity has confirmed a record since the last failure.
+func (p *partition) blamesRecord(l *lane, crash error) bool {
+	if p.panicsMaxSet || !errors.Is(crash, relay.ErrNoPanic) || errors.Is(crash, ErrPermanent) {
+		return true
+	}
+	return l.failures > 0 && l.confirmations != p.confirmations
 }
 
 // isUnsendable reports whether a batch was dropped for its content. A type that isn't registered is the

@@ -64,6 +64,8 @@ type lane struct {
 	panics   int   // of the entity on the first record
 	cause    error // of the last failure
 	resent   bool  // a batch has ended early, so the entity may have handled more than it has confirmed
+
+	confirmations uint64 // those of the partition at the entity's last answer
 }
 
 type rejection struct {

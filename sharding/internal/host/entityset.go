@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,8 +10,10 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
@@ -339,6 +342,9 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 	cause := fmt.Errorf("the entity has failed (%w): %w", relay.ErrTemporary, end.Failure)
 	if end.Handled && !clusterclass.Of(end.Failure).Blameless() {
 		cause = fmt.Errorf("%w: %w", relay.ErrPanicked, end.Failure)
+		if _, panicked := errors.AsType[*actor.PanicError](end.Failure); !panicked && !errors.Is(end.Failure, callback.ErrGoexit) {
+			cause = errclass.Mark(cause, relay.ErrNoPanic)
+		}
 	}
 	for _, step := range r.rare.inlet.Steps() {
 		if !slices.ContainsFunc(r.buffered, func(m Message) bool { return m.From == step.PID() }) {
