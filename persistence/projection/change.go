@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -24,6 +25,7 @@ const changesMax = 1000
 func (p *projection) request(ctx *actor.Context, command Command) {
 	c := change{command: command, who: ctx.Sender()}
 	if len(p.changes) >= changesMax {
+		askoutcome.Release(ctx)
 		p.answer(ctx, c, fmt.Errorf("%w: %d other commands wait", persistence.ErrUnavailable, len(p.changes)))
 		return
 	}
@@ -137,6 +139,7 @@ func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
 		p.halt, p.failures.tries = halt{}, 0
 	case Rewind:
 		ctx.Log().Info().Str("projection", p.cfg.Name).Stringer("from", p.status.Offset).Stringer("to", to.Offset).Msg("projection rewound")
+		p.probing, p.failures.round = probing{}, round{}
 		if p.halt.kind != haltEvent {
 			p.halt = halt{}
 		}

@@ -19,6 +19,7 @@ type claimed struct {
 	table      progressTable // where SQLOffsets has found the progress
 	witnesses  []scan.Witness
 	atMostOnce bool
+	probeMode  probeMode
 	again      bool // see errUnclaimed
 }
 
@@ -34,6 +35,8 @@ type call struct {
 	issued func(context.Context, persistence.Offset) error
 	// unbound is set by a store that can't record the source.
 	unbound error
+	// probing says that the events are ahead of the progress, see probe.go.
+	probing bool
 	// consumed is set by AtMostOnce before it calls the handler.
 	consumed atomic.Bool
 }

@@ -43,12 +43,18 @@ type Config struct {
 	Retry actor.Backoff
 	// SkipAfter is how many times an event is tried before it is skipped and published as
 	// [Skipped]. Default 0: never skip; the projection stays at the event until handling it
-	// works. Temporary errors, such as those of the network or of an open circuit breaker, don't count as tries.
+	// works.
+	//
+	// Outages of a database or of Troupe's own components don't count as tries. An error of the network, a timeout or an open
+	// circuit breaker counts only if the target takes a later event of the same type and another persistence id meanwhile, so
+	// events of different ids may overtake each other. [InTransaction] rolls that trial back. With a [Target] of your own, such
+	// errors never count. [Outage] and [Permanent] overrule these rules.
 	SkipAfter int
 	// StopAfter is how many times an event is tried before the projection stops there, until it
 	// gets a [Resume] or starts again, on this node or another. [Stopped] names it. Choose so many
 	// that a short outage of the target doesn't stop it: with the default Retry, the tenth try
-	// comes after about a minute. Default 0: it never stops.
+	// comes after about a minute. Default 0: it never stops. Temporary errors, such as those of the network, don't count
+	// as tries unless they are marked with [Permanent].
 	StopAfter int
 	// OnSkip, if it is set, is called before an event is skipped, to store it for later. If it
 	// returns an error, the event isn't skipped but tried again. After a crash it may get the
@@ -59,7 +65,7 @@ type Config struct {
 	BatchBytes int
 	// StopTimeout is how long a projection whose actor stops waits for the batch in flight. Then the
 	// handler's context ends. Default 4 s. A higher value delays hand-offs, and must stay below
-	// actor.Config.StopTimeout.
+	// actor.Config.StopTimeout. With [AtMostOnce], a hand-over first waits for the batch for its own timeout.
 	StopTimeout time.Duration
 	// StartAt makes a new projection begin with the first selected event whose time is StartAt or later.
 	// It has no effect once progress is stored. Default zero: it begins with the first event.

@@ -25,6 +25,8 @@
 //   - An event that can't be handled is retried with backoff. Without AtMostOnce, no event is
 //     skipped unless [Config.SkipAfter] is set. With [Config.StopAfter] the projection stops at
 //     that event until an operator resumes it or skips the event.
+//   - A failure of the network skips an event only if another id's event succeeds between two such failures.
+//     Without SkipAfter, events are handled in the order of the journal.
 //
 // # Duties
 //
@@ -42,5 +44,5 @@
 // node. [NewShare] divides a projection among a number of workers that may change.
 package projection
 
-// Read projection.go, task.go, read.go, failure.go, change.go, wait.go, hold.go, notice.go, claim.go, source.go,
+// Read projection.go, task.go, read.go, failure.go, probe.go, change.go, wait.go, hold.go, notice.go, claim.go, source.go,
 // witness.go, config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/testkit"
@@ -124,4 +125,28 @@ func TestAtMostOnceTriesNothingAgain(t *testing.T) {
 	for _, wrong := range []projection.Config{skip, stop} {
 		require.ErrorContains(t, wrong.Validate(), "leave both out")
 	}
+}
+
+func TestAHandOverWaitsForAnEventThatComesOnlyOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newShop(t)
+		begun := make(chan struct{})
+		p := s.start(t, func(cfg *projection.Config) {
+			cfg.Target = projection.AtMostOnce(&s.offsets, func(ctx context.Context, events []projection.Event) error {
+				close(begun)
+				select {
+				case <-time.After(10 * time.Second):
+					return s.handle(ctx, events)
+				case <-ctx.Done():
+					return ctx.Err()
+				}
+			})
+		})
+		synctest.Wait()
+		s.sell(t, "pen/1", 1, 1)
+		<-begun
+		p.PID().Tell(lifecycle.Drain{Within: 8 * time.Second})
+		require.NoError(t, actor.AwaitTermination(actor.WithAskTimeout(t.Context(), time.Minute), p))
+		require.Equal(t, []string{"pen/1:1"}, s.got())
+	})
 }

@@ -3,6 +3,7 @@ package projection
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math/rand/v2"
 	"sync/atomic"
 	"time"
@@ -47,6 +48,7 @@ type projection struct {
 	unsure bool      // since is the time when that could no longer be read
 
 	failures  failures
+	probing   probing
 	halt      halt
 	notices   notices
 	changes   []change
@@ -156,6 +158,8 @@ func (p *projection) next(ctx *actor.Context) {
 	case len(p.changes) > 0:
 		p.applyChange(ctx)
 	case !p.mayHaveEvents || p.halt.kind != notHalted:
+	case !p.status.Paused && p.failures.round.isDue():
+		p.probe(ctx)
 	case !p.status.Paused:
 		p.mayHaveEvents = false
 		p.handle(ctx)
@@ -205,20 +209,24 @@ func (p *projection) handle(ctx *actor.Context) {
 	}
 	r, cfg, from := p.reader(ctx, most), p.cfg, p.status.Progress
 	due := len(p.waiting) > 0 || ctx.Now().Sub(p.savedAt) >= saveEvery
+	ahead := maps.Clone(p.probing.ahead)
 	p.run(ctx, func(c context.Context, t *task) error {
 		b, err := r.read(c)
-		b.store = b.stored > 0 || b.seeked || due && !r.seeking && from.Offset.Before(b.reached)
-		t.batch.Store(&b)
-		to := Progress{Offset: b.reached}
 		if t.call.schema != "" && len(b.events) > 0 {
 			t.call.witnesses = witnessed(t.call.witnesses, b.events)
 		}
+		if err == nil {
+			b.events = withoutHandled(b.events, ahead)
+		}
+		b.store = b.stored > 0 || b.seeked || due && !r.seeking && from.Offset.Before(b.reached)
+		t.batch.Store(&b)
+		to := Progress{Offset: b.reached}
 		switch {
 		case err != nil || !b.store:
 			return err
 		case !t.enter():
 			return context.Canceled
-		case len(b.events) == 0: // the filter or the adapters have dropped them all
+		case len(b.events) == 0: // the filter or the adapters have dropped them all, or they were handled ahead
 			return ofStore(cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to))
 		}
 		return cfg.Target.Apply(c, cfg.Name, cfg.Epoch, b.events, from, to)
@@ -246,6 +254,7 @@ func (p *projection) handle(ctx *actor.Context) {
 func (p *projection) handled(ctx *actor.Context, b batch) {
 	p.recovered(ctx)
 	p.failures.singles = max(0, p.failures.singles-b.stored)
+	p.probing.handled(b)
 	p.status.Handled += uint64(b.stored)
 	if b.store {
 		p.status.Offset, p.savedAt = b.reached, ctx.Now()
@@ -281,7 +290,10 @@ func (p *projection) passed(ctx *actor.Context, b batch) {
 func (p *projection) moveTo(progress Progress) {
 	if progress.Offset != p.status.Offset {
 		p.cursor = cursor{offset: progress.Offset, plain: p.cursor.plain}
-		p.failures.event, p.failures.tries = nil, 0
+		p.failures.forgetEvent()
+	}
+	if progress.Offset.Before(p.status.Offset) {
+		p.probing = probing{}
 	}
 	p.status.Progress, p.mayHaveEvents = progress, true
 }

@@ -52,6 +52,11 @@ type inTransaction struct {
 	handle func(ctx context.Context, tx *sql.Tx, events []Event) error
 }
 
+func (t inTransaction) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
+	callOf(ctx).probeMode = probeRollback
+	return t.SQLOffsets.Claim(ctx, name, epoch)
+}
+
 func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	table, err := t.tableOf(ctx, name)
 	if err != nil {
@@ -65,6 +70,9 @@ func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch
 			return err
 		}
 		err := t.handle(ctx, tx, events)
+		if err == nil && callOf(ctx).probing {
+			err = errRolledBack
+		}
 		interrupted, committing = err != nil && sqltable.Interrupted(ctx, tx, err), err == nil
 		return err
 	})

@@ -3,10 +3,12 @@ package projection
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -59,6 +61,11 @@ type atLeastOnce struct {
 	handle func(ctx context.Context, events []Event) error
 }
 
+func (t atLeastOnce) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
+	callOf(ctx).probeMode = probeKeeps
+	return t.Offsets.Claim(ctx, name, epoch)
+}
+
 func (t atLeastOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
 	if err := t.handle(ctx, events); err != nil {
 		return err
@@ -68,14 +75,22 @@ func (t atLeastOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, 
 
 // Outage marks a handler's error as an outage of its target, which says nothing about the events. The
 // projection reports the error and retries the batch with backoff, but doesn't count a try, so an outage
-// never leads to [Config.SkipAfter] or [Config.StopAfter]. Outage(nil) is nil.
+// never leads to [Config.SkipAfter] or [Config.StopAfter]. A feed retries such an error too. Outage(nil) is nil.
 func Outage(err error) error { return ofStore(err) }
+
+// Permanent marks a handler's error as the fault of its event, even if the error looks like an outage, as that of a dead
+// address does. The failure counts towards [Config.SkipAfter] and [Config.StopAfter], and a feed rejects the record. An error
+// that also has the mark [Outage] is an outage. Permanent(nil) is nil.
+func Permanent(err error) error { return errclass.Mark(err, errclass.ErrPermanent) }
 
 // storeError is a failure to store the progress, or an [Outage]. It says nothing about the events, so it
 // doesn't count as a try.
 type storeError struct{ error }
 
 func (e storeError) Unwrap() error { return e.error }
+
+// Is gives the error its class.
+func (storeError) Is(target error) bool { return errors.Is(errclass.ErrTemporary, target) }
 
 func ofStore(err error) error {
 	if err == nil {

@@ -65,10 +65,13 @@ func (p *projection) run(ctx *actor.Context, work func(context.Context, *task) e
 	t := &task{call: p.newCall(), then: then, err: callback.ErrGoexit}
 	t.timer = ctx.After(p.cfg.handleTimeout(), tooLong{t})
 	p.task = t
-	sys, self := ctx.System(), ctx.Self()
+	sys, self, holds := ctx.System(), ctx.Self(), holdsFor
+	if p.claimed.atMostOnce { // the successor doesn't repeat the batch, so the hand-over waits as long as it can
+		holds = p.cfg.handleTimeout()
+	}
 	actor.Go(ctx, func(c context.Context) (bool, error) {
 		sys.Executor().Go(func() { t.do(sqltable.WithIdleTimeout(context.WithoutCancel(c), p.cfg.handleTimeout()), work) })
-		return await.Within(context.Background(), sys, &t.done, holdsFor), nil
+		return await.Within(context.Background(), sys, &t.done, holds), nil
 	}, func(done bool, _ error) {
 		if done {
 			p.finish(ctx, t)
