@@ -22,7 +22,7 @@ type Config struct {
 	// User signs in, and needs the right to read and write the keys. Default: the common name of
 	// the client certificate in TLS, or no user.
 	User string
-	// PasswordFile is a file with the password of User. It is read again when etcd refuses the password.
+	// PasswordFile is a file with the password of User. It is read whenever User signs in.
 	PasswordFile string
 	// TLS configures connections over https, such as a certificate for this client. Default:
 	// the authorities that the system trusts.

@@ -3,8 +3,6 @@ package etcdv3
 import (
 	"context"
 	"fmt"
-	"os"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -25,39 +23,25 @@ type connection struct {
 // connector shares one connection among attempts. It replaces the connection without disturbing the
 // attempts that still use it.
 type connector struct {
-	cfg     Config
-	dialing chan struct{} // a lock whose wait can be cancelled
+	cfg Config
 
 	mu      sync.Mutex
 	current *connection // nil: the next attempt connects
 }
 
-func newConnector(cfg Config) *connector {
-	return &connector{cfg: cfg, dialing: make(chan struct{}, 1)}
-}
-
 // acquire returns the current connection, and whether it is new. The caller must release it.
-func (k *connector) acquire(ctx context.Context) (c *connection, fresh bool, err error) {
-	if c = k.share(); c != nil {
-		return c, false, nil
-	}
-	select {
-	case k.dialing <- struct{}{}:
-		defer func() { <-k.dialing }()
-	case <-ctx.Done():
-		return nil, false, ctx.Err()
-	}
-	if c = k.share(); c != nil {
-		return c, true, nil
-	}
-	client, err := k.dial(ctx)
-	if err != nil {
-		return nil, false, err
-	}
+func (k *connector) acquire() (c *connection, fresh bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.current = &connection{client: client, references: 2}
-	return k.current, true, nil
+	if k.current == nil {
+		client, err := k.dial()
+		if err != nil {
+			return nil, false, err
+		}
+		k.current, fresh = &connection{client: client, references: 1}, true
+	}
+	k.current.references++
+	return k.current, fresh, nil
 }
 
 // share returns the current connection with one more reference, or nil.
@@ -91,36 +75,20 @@ func (k *connector) close() {
 	}
 }
 
-// dial returns a new client. It waits for etcd only if it has to sign in.
-func (k *connector) dial(ctx context.Context) (*clientv3.Client, error) {
-	// The client outlives ctx, but its sign-in must not.
-	life, abort := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, abort)
-	defer stop()
+// dial returns a new client, without waiting for etcd. The client gets no user, because it would sign in for each connection,
+// and for each of the concurrent requests that meet an expired token.
+func (k *connector) dial() (*clientv3.Client, error) {
 	reconnect := backoff.DefaultConfig
 	reconnect.BaseDelay, reconnect.MaxDelay = 100*time.Millisecond, time.Second // the default of 2 min outlasts a lease
 	cfg := clientv3.Config{
-		Context: life, Endpoints: k.cfg.Endpoints, TLS: k.cfg.TLS, Username: k.cfg.User, Logger: zap.NewNop(),
+		Endpoints: k.cfg.Endpoints, TLS: k.cfg.TLS, Logger: zap.NewNop(),
+		MaxUnaryRetries: 1, // counts the first attempt; the client would repeat a refused token
 		DialOptions: []grpc.DialOption{
 			grpc.WithChainUnaryInterceptor(recordFailure), grpc.WithNoProxy(),
 			grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: k.cfg.Timeout}),
 		},
 	}
-	if k.cfg.User == "" {
-		return clientv3.New(cfg)
-	}
-	text, err := os.ReadFile(k.cfg.PasswordFile)
-	if err != nil {
-		return nil, err
-	}
-	if cfg.Password = strings.TrimSpace(string(text)); cfg.Password == "" {
-		return nil, fmt.Errorf("%s is empty", k.cfg.PasswordFile)
-	}
-	client, err := clientv3.New(cfg)
-	if err != nil {
-		return nil, fmt.Errorf("sign in as %s: %w", k.cfg.User, err)
-	}
-	return client, nil
+	return clientv3.New(cfg)
 }
 
 // lastFailure keeps what gRPC has said about the last failed request of an attempt. When the time is

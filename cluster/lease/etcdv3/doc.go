@@ -12,6 +12,8 @@
 //   - An operation is retried within [Config.Timeout] if a member is down, frozen, a learner or
 //     without a leader. A retried write recognizes its own first attempt.
 //   - The store recovers without a restart after etcd was rebuilt or the password has changed.
+//   - All operations and connections share one token, simple or JWT, until etcd refuses it. Timeouts
+//     replace only a simple token, and at a limited rate.
 //
 // # Duties
 //

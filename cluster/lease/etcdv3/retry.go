@@ -11,12 +11,17 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
 var retryBackoff = actor.Backoff{Min: 40 * time.Millisecond, Max: 400 * time.Millisecond}
+
+// renewalsMax is how many new tokens one operation gets. Each change of a user or role ends all JSON web tokens.
+const renewalsMax = 3
 
 // errNoAnswer is the failure of an attempt whose time is up.
 var errNoAnswer = errors.New("no answer in time")
@@ -24,13 +29,12 @@ var errNoAnswer = errors.New("no answer in time")
 // operation is a request that is idempotent or conditional, so that it can be retried.
 type operation func(context.Context, clientv3.KV) error
 
-// retry repeats op while it fails temporarily. The client retries only reads, and waits for a frozen
-// member until its context ends.
+// retry repeats op while it fails temporarily. The client would wait for a frozen member until its context ends.
 func (s *Store) retry(ctx context.Context, op operation) error {
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	deadline, _ := ctx.Deadline()
-	attemptTimeout, reauthenticated := time.Until(deadline)/4, false
+	attemptTimeout, renewals := time.Until(deadline)/4, 0
 	for n := 0; ; n++ {
 		err := s.attempt(ctx, attemptTimeout, op)
 		switch {
@@ -41,8 +45,9 @@ func (s *Store) retry(ctx context.Context, op operation) error {
 				"etcdctl alarm disarm, and start etcd with --auto-compaction-retention=1h")
 		case errors.Is(err, errNoAnswer):
 			attemptTimeout = s.cfg.Timeout // all members may be slow
-		case errors.Is(err, rpctypes.ErrAuthFailed) && !reauthenticated:
-			reauthenticated = true // the next attempt reads the password again
+		case etcdtoken.IsRefusal(err) && renewals < renewalsMax:
+			renewals++
+			continue
 		case !temporary(err):
 			return err
 		}
@@ -59,17 +64,43 @@ func (s *Store) attempt(ctx context.Context, attemptTimeout time.Duration, op op
 	var last lastFailure
 	ctx, cancel := context.WithTimeout(last.in(clientv3.WithRequireLeader(ctx)), attemptTimeout)
 	defer cancel()
-	c, fresh, err := s.connector.acquire(ctx)
-	if err == nil {
-		err = op(ctx, c.client)
-		// A new connection leaves out a frozen member, and has a new token: a rebuilt etcd doesn't
-		// refuse a token from the future of its log, but never answers.
-		s.connector.release(c, timedOut(err) && !fresh || errors.Is(err, rpctypes.ErrAuthFailed))
+	c, fresh, err := s.connector.acquire()
+	if err != nil {
+		return err
 	}
-	if timedOut(err) || err != nil && ctx.Err() != nil {
+	err = s.signedIn(ctx, c.client, op)
+	s.connector.release(c, isSilence(ctx, err) && !fresh) // a new connection leaves out a frozen member
+	if timedOut(err) || err != nil && ctx.Err() != nil && !errors.Is(err, rpctypes.ErrAuthFailed) {
 		return last.explain(errNoAnswer)
 	}
 	return err
+}
+
+// signedIn runs op with the user's token.
+func (s *Store) signedIn(ctx context.Context, client *clientv3.Client, op operation) error {
+	token, err := s.tokens.Token(ctx, func(ctx context.Context, password string) (string, error) {
+		answer, err := client.Authenticate(ctx, s.cfg.User, password)
+		if err != nil {
+			return "", err
+		}
+		return answer.Token, nil
+	})
+	if err != nil {
+		return err
+	}
+	if token.Text != "" {
+		ctx = metadata.AppendToOutgoingContext(ctx, rpctypes.TokenFieldNameGRPC, token.Text)
+	}
+	err = op(ctx, client)
+	if !s.tokens.Refused(token, err) && isSilence(ctx, err) {
+		s.tokens.Unanswered(token)
+	}
+	return err
+}
+
+// isSilence reports whether a request has timed out. A caller that gives up says nothing about etcd.
+func isSilence(ctx context.Context, err error) bool {
+	return timedOut(err) && !errors.Is(context.Cause(ctx), context.Canceled)
 }
 
 func timedOut(err error) bool {

@@ -12,6 +12,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/troupe-go/troupe/cluster/lease"
+	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
 // revisionsMax is how many revisions etcd may retain without a warning: about a tenth of those
@@ -22,6 +23,7 @@ const revisionsMax = 1_000_000
 type Store struct {
 	cfg          Config
 	connector    *connector
+	tokens       *etcdtoken.Keeper
 	revisionsMax int64
 }
 
@@ -31,7 +33,7 @@ func New(cfg Config) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("etcd leases: %w", err)
 	}
-	return &Store{cfg, newConnector(cfg), revisionsMax}, nil
+	return &Store{cfg, &connector{cfg: cfg}, etcdtoken.New(cfg.User, cfg.PasswordFile), revisionsMax}, nil
 }
 
 // ClientTLS returns [Config].TLS, so that the doctor can report a client certificate that expires.
@@ -93,9 +95,11 @@ func (s *Store) Swap(ctx context.Context, name string, old, next lease.Record) e
 	key, attempts := s.cfg.Prefix+name, 0
 	var answer *clientv3.TxnResponse
 	err = s.retry(ctx, func(ctx context.Context, kv clientv3.KV) (err error) {
-		attempts++
 		answer, err = kv.Txn(ctx).If(clientv3.Compare(clientv3.Version(key), "=", int64(old.Version))).
 			Then(clientv3.OpPut(key, string(text))).Else(clientv3.OpGet(key)).Commit()
+		if !etcdtoken.IsRefusal(err) {
+			attempts++
+		}
 		return err
 	})
 	switch {

@@ -8,15 +8,17 @@ import (
 	"net/http"
 	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
 // Etcd is a client of an etcd cluster, version 3.4 or later, through the JSON gateway of its
 // members. It is safe for concurrent use.
 type Etcd struct {
-	user, password string // password is the name of a file
-	members        []*Client
-	first          atomic.Uint32 // the member to ask first: the last one that has answered
-	token          atomic.Value  // string; expires after some minutes without requests
+	user    string
+	tokens  *etcdtoken.Keeper
+	members []*Client
+	first   atomic.Uint32 // the member to ask first: the last one that has answered
 }
 
 // NewEtcd returns a client of the members at some endpoints; default
@@ -29,7 +31,7 @@ func NewEtcd(endpoints []string, transport http.RoundTripper, user, passwordFile
 	if len(endpoints) == 0 {
 		endpoints = []string{"http://127.0.0.1:2379"}
 	}
-	e := &Etcd{user: user, password: passwordFile}
+	e := &Etcd{user: user, tokens: etcdtoken.New(user, passwordFile)}
 	for _, endpoint := range endpoints {
 		member, err := NewClient(endpoint, transport)
 		if err != nil {

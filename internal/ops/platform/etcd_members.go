@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/ops/etcdtoken"
 )
 
 // skipAfter is how long a member of etcd may take to answer while there are others to ask.
@@ -28,49 +30,37 @@ func (e *Etcd) do(ctx context.Context, call *etcdCall) error {
 // signedIn sends a request with the token. If etcd doesn't accept the token, signedIn signs in
 // and sends the request again.
 func (e *Etcd) signedIn(ctx context.Context, call *etcdCall) error {
-	token, _ := e.token.Load().(string)
-	// A token names a position in etcd's log. A restored or rebuilt etcd doesn't refuse a token from
-	// its future, but waits for that position. So a token that gets no answer is dropped, with time
-	// left for another attempt.
-	limited, cancel := ctx, func() {}
-	if token != "" && !call.patient {
-		limited, cancel = context.WithTimeoutCause(ctx, timeLeft(ctx)/2, errors.New("no answer in time"))
+	for renewals := 0; ; renewals++ {
+		token, err := e.tokens.Token(ctx, e.signIn)
+		if err != nil {
+			return err
+		}
+		limited, cancel := ctx, func() {}
+		if token.Text != "" && !call.patient { // leaves time for an attempt with another token
+			limited, cancel = context.WithTimeoutCause(ctx, timeLeft(ctx)/2, errors.New("no answer in time"))
+		}
+		err = e.anyMember(limited, call, token.Text)
+		cancel()
+		gaveUp := errors.Is(context.Cause(ctx), context.Canceled) // which says nothing about etcd
+		if errors.Is(err, errUnanswered) && call.uncertain && !gaveUp {
+			e.tokens.Unanswered(token)
+		}
+		if !e.tokens.Refused(token, err) || e.user == "" || renewals == renewalsMax {
+			return err
+		}
 	}
-	err := e.anyMember(limited, call, token)
-	cancel()
-	rejected := !errors.Is(err, errTemporary) && Refused(err, http.StatusBadRequest, http.StatusUnauthorized) || says(err, oldRevision)
-	if token != "" && (rejected || errors.Is(err, errUnanswered)) {
-		e.token.CompareAndSwap(token, "")
-	}
-	if e.user == "" || !rejected {
-		return err
-	}
-	if token, err = e.signIn(ctx); err != nil {
-		return err
-	}
-	e.token.Store(token)
-	return e.anyMember(ctx, call, token)
 }
 
-// oldRevision is how early releases of etcd 3.4 refuse, with status 500, a token that is older than
-// the last change of a user or role.
-const oldRevision = "revision in header is old"
+// renewalsMax is how many new tokens one request gets. Each change of a user or role ends all JSON web tokens.
+const renewalsMax = 3
 
-// signIn returns a new token, or "" if etcd wants none.
-func (e *Etcd) signIn(ctx context.Context) (string, error) {
-	password, err := Secret(e.password)
-	if err != nil {
-		return "", err
-	}
+func (e *Etcd) signIn(ctx context.Context, password string) (string, error) {
 	var answer struct {
 		Token string `json:"token"`
 	}
 	body := map[string]string{"name": e.user, "password": password}
-	err = e.anyMember(ctx, &etcdCall{path: "/v3/auth/authenticate", body: body, answer: &answer}, "")
-	if err != nil && !says(err, "authentication is not enabled") {
-		return "", fmt.Errorf("sign in as %s: %w", e.user, err)
-	}
-	return answer.Token, nil
+	err := e.anyMember(ctx, &etcdCall{path: "/v3/auth/authenticate", body: body, answer: &answer}, "")
+	return answer.Token, err
 }
 
 // anyMember sends a request to one member after another, until one answers for the cluster.
@@ -105,7 +95,7 @@ func (e *Etcd) anyMember(ctx context.Context, call *etcdCall, token string) erro
 // the others answers 503. A learner answers 503 in etcd 3.4, and 400 in later versions.
 func ofOneMember(err error) bool {
 	_, refused := errors.AsType[*Refusal](err)
-	return err != nil && !errors.Is(err, errNoSpace) && !says(err, oldRevision) &&
+	return err != nil && !errors.Is(err, errNoSpace) && !etcdtoken.IsRefusal(err) &&
 		(!refused || errors.Is(err, errTemporary) || says(err, forLearner) || Refused(err, http.StatusNotFound))
 }
 
