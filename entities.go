@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/persistence"
@@ -97,8 +98,10 @@ func startEntities[M any](n *Node, c sharding.Config[M], journal persistence.Jou
 	}
 	var ledger *erasures.Ledger
 	if journal != nil && !c.ProxyOnly && n.HasRole(c.Role) {
+		kind := erasures.Kind{Name: c.Name, Journal: journal, Snapshots: snapshots}
+		kind.Removed = func() []membership.Tombstone { return n.cluster.State().Tombstones() }
 		var err error
-		if ledger, err = erasures.Open(n.System(), erasures.Kind{Name: c.Name, Journal: journal, Snapshots: snapshots}); err != nil {
+		if ledger, err = erasures.Open(n.System(), kind); err != nil {
 			return nil, err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/errclass"
@@ -101,7 +102,8 @@ func (t *Type) start(entities sharding.Config[any]) (err error) {
 	if entities.Remember == nil {
 		entities.Remember = remember.New(t.journal)
 	}
-	ledger, err := erasures.Open(t.sys, erasures.Kind{Name: kind, Journal: t.journal})
+	removed := func() []membership.Tombstone { return t.cluster.State().Tombstones() }
+	ledger, err := erasures.Open(t.sys, erasures.Kind{Name: kind, Journal: t.journal, Removed: removed})
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/retention"
@@ -27,6 +28,8 @@ type Kind struct {
 	Name      string
 	Journal   persistence.Journal
 	Snapshots persistence.SnapshotStore // may be nil
+	// Removed returns the tombstones of the cluster's former members.
+	Removed func() []membership.Tombstone
 }
 
 // record says that the events and snapshots of a persistence id are to be deleted up to a sequence number.
@@ -64,6 +67,9 @@ type Ledger struct {
 	timer   actor.Timer       // of the next sweep
 
 	cursor, deletedTo uint64 // the last record that was swept, and the last that is known to be deleted; only sweeps use them
+
+	empty   bool                   // the last sweep has found no record
+	removed []membership.Tombstone // before the last sweep
 }
 
 // Open makes a system record the postponed erasures of a kind. Call it before the entities can start. It doesn't block.

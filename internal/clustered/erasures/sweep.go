@@ -3,6 +3,7 @@ package erasures
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,6 +41,12 @@ func (l *Ledger) schedule(after time.Duration) {
 
 // run sweeps one page, and schedules the next sweep.
 func (l *Ledger) run() {
+	removed := l.kind.Removed()
+	if l.empty && !l.gate.HasReaders() && slices.Equal(removed, l.removed) { // a later record is the task of its node, until that ends
+		l.schedule(sweepPause)
+		return
+	}
+	l.empty, l.removed = false, removed
 	err := l.sweep()
 	if err != nil { // the store's health reports an outage
 		l.sys.Log().Debug().Str("id", l.id).Err(err).Msg("postponed erasures not checked")
@@ -61,6 +68,7 @@ func (l *Ledger) sweep() error {
 	if err != nil {
 		return err
 	}
+	l.empty = len(page) == 0 && l.cursor == 0
 	owed, done := map[string]uint64{}, l.deletedTo
 	var ids []string
 	for _, e := range page {

@@ -3,6 +3,7 @@ package erasures
 import (
 	"context"
 	"errors"
+	"iter"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/local/retention"
 	"github.com/troupe-go/troupe/internal/testing/actortest"
 	"github.com/troupe-go/troupe/persistence"
@@ -24,7 +26,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // has learnt of its erasure.
 func backlog(t *testing.T, count int) (l *Ledger, recovered *atomic.Int64) {
 	sys, store, recovered := actortest.NewSystem(t), persistence.NewMemory(), new(atomic.Int64)
-	l, err := Open(sys, Kind{Name: "cart", Journal: store})
+	l, err := Open(sys, Kind{Name: "cart", Journal: store, Removed: func() []membership.Tombstone { return nil }})
 	require.NoError(t, err)
 	for n := range count {
 		id, events := "cart/"+strconv.Itoa(n), []persistence.Event{{Seq: 1, Name: "test.Added"}, {Seq: 2, Name: persistence.DeletedName}}
@@ -78,6 +80,37 @@ func TestASweepPausesBetweenPagesWhileAReaderIsBehind(t *testing.T) {
 		require.EqualValues(t, recordsMax, recovered.Load())
 		time.Sleep(pagePause)
 		require.EqualValues(t, recordsMax+1, recovered.Load())
+	})
+}
+
+// countedJournal counts replays.
+type countedJournal struct {
+	persistence.Journal
+	replays atomic.Int64
+}
+
+func (j *countedJournal) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
+	j.replays.Add(1)
+	return j.Journal.Replay(ctx, id, from, to)
+}
+
+func TestAnEmptyLedgerIsReadAgainOnlyAfterARemovalOrWithAReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var removals atomic.Int64
+		journal := &countedJournal{Journal: persistence.NewMemory()}
+		l, err := Open(actortest.NewSystem(t), Kind{Name: "cart", Journal: journal, Removed: func() []membership.Tombstone {
+			return make([]membership.Tombstone, removals.Load())
+		}})
+		require.NoError(t, err)
+		l.Start(nil)
+		time.Sleep(time.Hour)
+		require.EqualValues(t, 1, journal.replays.Load())
+		removals.Add(1)
+		time.Sleep(time.Hour)
+		require.EqualValues(t, 2, journal.replays.Load())
+		l.gate.Add(retention.Reader{})
+		time.Sleep(3 * sweepPause)
+		require.EqualValues(t, 5, journal.replays.Load())
 	})
 }
 

@@ -88,6 +88,13 @@ func (g *Gate) Add(r Reader) {
 	g.queues = append(slices.Clip(g.queues), &queue{Reader: r})
 }
 
+// HasReaders reports whether any deletion of this system may have to wait.
+func (g *Gate) HasReaders() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return len(g.queues) > 0
+}
+
 // queuesOf returns the queues of the readers of a persistence id.
 func (g *Gate) queuesOf(id string) (found []*queue) {
 	g.mu.Lock()
