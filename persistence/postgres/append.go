@@ -61,7 +61,7 @@ func (w *writer) append(batch []*request, deadline time.Time) (left []*request) 
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	conn, err := w.pool.Acquire(ctx)
+	conn, err := acquire(ctx, w.pool, w.cfg)
 	if err != nil {
 		return batch // the transaction finds out why
 	}

@@ -63,7 +63,7 @@ func commitBatch(ctx context.Context, pool *pgxpool.Pool, cfg Config, queue func
 		b.Queue("COMMIT")
 		return confirmed(conn.Conn().PgConn(), func() error { return conn.SendBatch(ctx, b).Close() })
 	}
-	err := pool.AcquireFunc(ctx, send)
+	err := whileFull(ctx, pool, cfg, func(ctx context.Context) error { return pool.AcquireFunc(ctx, send) })
 	if code(err) == readOnlyTransaction {
 		pool.Reset()
 		err = pool.AcquireFunc(ctx, send)

@@ -28,13 +28,20 @@ func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
 	c.MaxConns = int32(most)
 	c.MinConns, c.MinIdleConns = 0, 0
 	variables := driverVariables()
-	c.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error {
+	c.BeforeConnect = func(ctx context.Context, conn *pgx.ConnConfig) error {
+		if err := holdIfBlocking(ctx); err != nil {
+			return err
+		}
 		if !slices.Equal(variables, driverVariables()) { // the URL means something else now, perhaps without TLS
 			return nil
 		}
 		return rereadCredentials(url, conn)
 	}
-	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error { return inspect(ctx, conn, cfg) }
+	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		defer noteUse(ctx, conn)
+		return inspect(ctx, conn, cfg)
+	}
+	c.ShouldPing = shouldPing
 	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
 		noteUse(ctx, conn)
 		return !demoted(conn), nil

@@ -38,7 +38,7 @@
 // projection, and reminder.SQL stores reminders in the table reminder.
 package postgres
 
-// Read store.go, connect.go, outage.go, redact.go, commit.go, maintenance.go, scheduler.go, load.go, writer.go, parked.go, resolve.go,
+// Read store.go, connect.go, full.go, outage.go, redact.go, commit.go, maintenance.go, scheduler.go, load.go, writer.go, parked.go, resolve.go,
 // append.go, claims.go, takeover.go,
 // transaction.go, delete.go, import.go, row.go, binary.go, read.go, prefetch.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,

@@ -73,16 +73,26 @@ func (d Driver) openDB(at persistence.Location, most, kept int) (*sql.DB, error)
 	if err != nil {
 		return nil, err
 	}
-	db := sql.OpenDB(poolConnector{markingConnector{stdlib.GetPoolConnector(connections)}, connections, startTrimming(d.config(at), kept, connections)})
+	cfg, connector := d.config(at), markingConnector{stdlib.GetPoolConnector(connections)}
+	db := sql.OpenDB(poolConnector{connector, connections, cfg, startTrimming(cfg, kept, connections)})
 	db.SetMaxIdleConns(0) // idle connections go back to the pool, which checks them
 	return db, nil
 }
 
-// poolConnector makes sql.DB.Close close the pool.
+// poolConnector waits while the server is full, and makes sql.DB.Close close the pool.
 type poolConnector struct {
 	driver.Connector
 	pool         *pgxpool.Pool
+	cfg          Config
 	stopTrimming func()
+}
+
+func (c poolConnector) Connect(ctx context.Context) (conn driver.Conn, err error) {
+	err = whileFull(ctx, c.pool, c.cfg, func(ctx context.Context) (err error) {
+		conn, err = c.Connector.Connect(ctx)
+		return err
+	})
+	return conn, err
 }
 
 func (c poolConnector) Close() error {

@@ -206,7 +206,7 @@ func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) err
 	}
 	limited, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 	defer cancel()
-	err := f(limited)
+	err := whileFull(limited, s.readers, s.cfg, f)
 	for left := s.cfg.readers() + 1; left > 0 && (isTransient(err) || unanswered(err) && !explained(err) && !errors.Is(err, pgx.ErrNoRows)); left-- {
 		err = f(limited)
 	}

@@ -14,6 +14,8 @@ import (
 const (
 	surplusIdleMax = 15 * time.Second
 	trimEvery      = 5 * time.Second
+	// pingAfter is the time without use after which a connection is tested before it is handed out.
+	pingAfter = time.Second
 
 	lastUseKey = "troupe.lastUse"
 )
@@ -27,9 +29,14 @@ func noteUse(ctx context.Context, conn *pgx.Conn) {
 	}
 }
 
-func lastUse(conn *pgxpool.Conn) time.Time {
-	at, _ := conn.Conn().PgConn().CustomData()[lastUseKey].(time.Time)
+func lastUse(conn *pgx.Conn) time.Time {
+	at, _ := conn.PgConn().CustomData()[lastUseKey].(time.Time)
 	return at
+}
+
+// shouldPing ignores the driver's idle time, which begins anew whenever trim returns a connection.
+func shouldPing(_ context.Context, p pgxpool.ShouldPingParams) bool {
+	return time.Since(lastUse(p.Conn)) > pingAfter
 }
 
 // trim closes the idle connections that were last used before a time, except for the kept most recent ones.
@@ -39,10 +46,10 @@ func trim(ctx context.Context, pool *pgxpool.Pool, kept int, before time.Time) {
 	}
 	idle := pool.AcquireAllIdle(context.WithValue(ctx, trimming{}, true))
 	// The pool hands out the connection that was released last, so the others stay unused.
-	slices.SortFunc(idle, func(a, b *pgxpool.Conn) int { return lastUse(a).Compare(lastUse(b)) })
+	slices.SortFunc(idle, func(a, b *pgxpool.Conn) int { return lastUse(a.Conn()).Compare(lastUse(b.Conn())) })
 	var surplus []*pgx.Conn
 	for i, conn := range idle {
-		if i < len(idle)-kept && lastUse(conn).Before(before) {
+		if i < len(idle)-kept && lastUse(conn.Conn()).Before(before) {
 			surplus = append(surplus, conn.Hijack())
 		} else {
 			conn.Release()

@@ -112,7 +112,7 @@ func (w *writer) begin(ctx context.Context, batch []*request) (tx *transaction, 
 }
 
 func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, func(), error) {
-	conn, err := w.pool.Acquire(ctx)
+	conn, err := acquire(ctx, w.pool, w.cfg)
 	if err != nil {
 		return nil, nil, err
 	}
