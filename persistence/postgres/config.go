@@ -27,8 +27,9 @@ type Config struct {
 	// without connect_timeout, and how long a process that has vanished keeps its locks.
 	Timeout time.Duration
 	// CheckEvery is how often a store without writes tests its database, while somebody calls Store.Err, as
-	// a node's health checks do. Default 5 s. A higher value notices an outage later. Negative means never,
-	// which lets a serverless database sleep.
+	// a node's health checks do. Default 5 s. A higher value notices an outage later. Negative means never, and also ends the
+	// other queries of an idle store, which lets a serverless database sleep. Repair then can't see an idle node behind a pooler.
+	// Projections, reminders, sagas and leases query the database regardless.
 	CheckEvery time.Duration
 	// Writers is the number of connections that write. Each writes and commits for its share of the
 	// persistence ids. With more, more commits overlap; with fewer, more writes share a commit.
@@ -79,6 +80,7 @@ const (
 func (c Config) schema() string            { return cmp.Or(c.Schema, "troupe") }
 func (c Config) timeout() time.Duration    { return cmp.Or(c.Timeout, 10*time.Second) }
 func (c Config) checkEvery() time.Duration { return cmp.Or(c.CheckEvery, 5*time.Second) }
+func (c Config) letsSleep() bool           { return c.CheckEvery < 0 }
 func (c Config) writers() int              { return cmp.Or(c.Writers, 4) }
 func (c Config) readers() int              { return cmp.Or(c.Readers, 4) }
 func (c Config) queueMax() int             { return cmp.Or(c.QueueMax, 4096) }

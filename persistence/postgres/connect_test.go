@@ -50,7 +50,9 @@ func TestConnectionsThatBecameReadOnlyAreReplaced(t *testing.T) {
 func TestNobodyListensThroughAPooler(t *testing.T) {
 	t.Parallel()
 	s := openOn(t, pgtest.Proxy(t, pgtest.Database(t)))
-	require.False(t, s.hints.receive(), "it would block while it listens")
+	connected, pooled := s.hints.receive() // it would block while it listens
+	require.False(t, connected)
+	require.True(t, pooled)
 }
 
 // The server's idle timeout doesn't run once a part of a round trip has arrived.

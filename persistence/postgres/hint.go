@@ -96,25 +96,30 @@ func (h *hints) listen() {
 		return
 	}
 	for failures := 0; h.ctx.Err() == nil; failures++ {
-		if h.receive() {
+		connected, pooled := h.receive()
+		if pooled && h.cfg.letsSleep() {
+			return
+		}
+		if connected {
 			failures = 0
 		}
 		sleep(h.ctx, listenRetry.Delay(failures, nil))
 	}
 }
 
-// receive listens on a connection of its own until that breaks. It reports whether it had one.
-func (h *hints) receive() (connected bool) {
+// receive listens on a connection of its own until that breaks. It reports whether it has listened, and whether
+// a pooler has prevented that.
+func (h *hints) receive() (connected, pooled bool) {
 	conn, err := connectLike(h.ctx, h.pool, func(cfg *pgx.ConnConfig) { cfg.OnNotification = nil }) // keep them for WaitForNotification
 	if err != nil {
-		return false
+		return false, false
 	}
 	defer func() { _ = conn.Close(h.ctx) }()
 	if sessionOf(conn).pooled { // LISTEN would stay on one of the pooler's connections, and its other clients would get the hints
-		return false
+		return false, true
 	}
 	if _, err := conn.Exec(h.ctx, "LISTEN "+identifier(h.cfg.schema())); err != nil {
-		return false
+		return false, false
 	}
 	h.listening.Store(true)
 	defer h.listening.Store(false)
@@ -127,13 +132,16 @@ func (h *hints) receive() (connected bool) {
 			h.received.Tell()
 		case err == nil:
 		case h.ctx.Err() != nil || !pgconn.Timeout(err) || h.check(conn) != nil || demoted(conn):
-			return true
+			return true, false
 		}
 	}
 }
 
 // check returns an error if the server doesn't answer.
 func (h *hints) check(conn *pgx.Conn) error {
+	if h.cfg.letsSleep() { // TCP keepalives find a server that is gone
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(h.ctx, h.cfg.timeout())
 	defer cancel()
 	return conn.Ping(ctx)

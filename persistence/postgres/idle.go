@@ -8,7 +8,7 @@ import (
 // checkIdle tests the database of a store that doesn't write, so that Err reports an outage before a caller meets it.
 // The test runs only while somebody calls Err: an unwatched store lets a serverless database sleep.
 func (s *Store) checkIdle() {
-	if s.cfg.CheckEvery < 0 {
+	if s.cfg.letsSleep() {
 		return
 	}
 	used := s.writing.Stat().AcquireCount()

@@ -37,6 +37,9 @@ type maintenance struct {
 	readers, writing *pgxpool.Pool
 	heartbeat        pgtype.UUID // null without a pooler
 
+	working sync.Mutex // held during a statement, so that own is exact
+	own     int64      // how many connections the maintenance has acquired
+
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
@@ -50,21 +53,47 @@ func startMaintenance(ctx context.Context, cfg Config, readers, writing *pgxpool
 		_, _ = rand.Read(u.heartbeat.Bytes[:])
 		u.heartbeat.Valid = true
 		u.write(ctx, heartbeatSQL)
-		u.every(running, heartbeatEvery, func(ctx context.Context) { u.write(ctx, heartbeatSQL) })
-	}
-	used := u.uses()
-	u.every(running, max(cfg.timeout()/2, time.Second), func(ctx context.Context) {
-		if u.uses() != used { // an idle store lets a serverless database sleep
-			_, _ = readers.Exec(ctx, qualify(endStalledSQL, cfg.schema()), cfg.timeout())
-			used = u.uses()
+		beat := func(ctx context.Context) { u.write(ctx, heartbeatSQL) }
+		if cfg.letsSleep() {
+			beat = u.ifUsed(beat)
 		}
-	})
+		u.every(running, heartbeatEvery, beat)
+	}
+	u.every(running, max(cfg.timeout()/2, time.Second), u.ifUsed(func(ctx context.Context) {
+		u.run(func() error {
+			_, err := readers.Exec(ctx, qualify(endStalledSQL, cfg.schema()), cfg.timeout())
+			return err
+		})
+	}))
 	return u
 }
 
-// uses returns a number that grows whenever the store uses the database.
+// ifUsed returns a function that calls f if the store was used since the last call. So an idle store lets a serverless
+// database sleep.
+func (u *maintenance) ifUsed(f func(ctx context.Context)) func(ctx context.Context) {
+	used := u.uses()
+	return func(ctx context.Context) {
+		if now := u.uses(); now > used {
+			used = now
+			f(ctx)
+		}
+	}
+}
+
+// uses returns a number that grows whenever the store uses the database for other work than maintenance.
 func (u *maintenance) uses() int64 {
-	return u.readers.Stat().AcquireCount() + u.writing.Stat().AcquireCount()
+	u.working.Lock()
+	defer u.working.Unlock()
+	return u.readers.Stat().AcquireCount() + u.writing.Stat().AcquireCount() - u.own
+}
+
+// run calls a statement, which acquires one connection. A failure may count as a use, and so causes a retry.
+func (u *maintenance) run(statement func() error) {
+	u.working.Lock()
+	defer u.working.Unlock()
+	if statement() == nil {
+		u.own++
+	}
 }
 
 // every calls f periodically until ctx ends, each time with the limit Config.Timeout.
@@ -87,9 +116,11 @@ func (u *maintenance) every(ctx context.Context, period time.Duration, f func(ct
 
 // write runs a statement on the row of the heartbeat.
 func (u *maintenance) write(ctx context.Context, sql string) {
-	_ = commitBatch(ctx, u.readers, u.cfg, func(b *pgx.Batch) {
-		b.Queue(asynchronousSQL)
-		b.Queue(qualify(sql, u.cfg.schema()), u.heartbeat)
+	u.run(func() error {
+		return commitBatch(ctx, u.readers, u.cfg, func(b *pgx.Batch) {
+			b.Queue(asynchronousSQL)
+			b.Queue(qualify(sql, u.cfg.schema()), u.heartbeat)
+		})
 	})
 }
 
