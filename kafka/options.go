@@ -32,3 +32,12 @@ func batchLimit(brokers []string, users []kgo.Opt) kgo.Opt {
 
 // brokerBatchDefault is a size of batches that topics accept by default.
 const brokerBatchDefault = 1_000_012
+
+// recordSize is at least what a record takes in a batch.
+func recordSize(r *kgo.Record) int {
+	size := 32 + len(r.Key) + len(r.Value)
+	for _, h := range r.Headers {
+		size += 10 + len(h.Key) + len(h.Value)
+	}
+	return size
+}

@@ -98,11 +98,8 @@ func (p *producer) runLength(records []*kgo.Record) int {
 	writeMax, _ := p.client.OptValue(kgo.BrokerMaxWriteBytes).(int32)
 	total := 0
 	for i, r := range records {
-		size := 512 + len(r.Key) + len(r.Value) // 512 exceeds the framing of a batch and a request
-		for _, h := range r.Headers {
-			size += 10 + len(h.Key) + len(h.Value)
-		}
-		total += size - 480 // the framing of a record takes less than the rest
+		size := recordSize(r) + 480 // more than the framing of a batch and a request
+		total += recordSize(r)
 		if total > brokerBatchDefault || !p.loaded[r.Topic] || batchMax == nil || size > int(min(batchMax(r.Topic), writeMax))/2 {
 			return max(i, 1)
 		}

@@ -39,7 +39,7 @@ func (s *Source) DeadLetter(ctx context.Context, rejected []feed.Rejection) erro
 	for i, r := range rejected {
 		records[i] = s.deadLetter(r)
 	}
-	for i, err := range produce(ctx, client, records...) {
+	for i, err := range produceInRuns(ctx, client, records) {
 		if isTooLarge(err) { // perhaps only together with others
 			err = produce(ctx, client, s.deadLetter(rejected[i]))[0]
 		}
@@ -79,6 +79,19 @@ func (s *Source) originHeaders(r feed.Rejection) []kgo.RecordHeader {
 		textHeader(HeaderOriginGroup, s.cfg.Group),
 		textHeader("troupe-error", strings.ToValidUTF8(cause[:min(len(cause), deadLetterErrorMax)], "")),
 	}
+}
+
+// produceInRuns keeps batches to a size that brokers accept by default. A broker closes the connection when a request is too
+// large, and the client would repeat that request forever.
+func produceInRuns(ctx context.Context, client *kgo.Client, records []*kgo.Record) (errs []error) {
+	from, total := 0, 0
+	for i, r := range records {
+		if total += recordSize(r); total > brokerBatchDefault && i > from {
+			errs = append(errs, produce(ctx, client, records[from:i]...)...)
+			from, total = i, recordSize(r)
+		}
+	}
+	return append(errs, produce(ctx, client, records[from:]...)...)
 }
 
 // produce returns the outcome of each record. Unlike kgo's ProduceSync, it returns when ctx ends even if a request is

@@ -3,12 +3,14 @@ package kafka_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
 	"github.com/troupe-go/troupe/feed"
@@ -92,4 +94,24 @@ func TestTheTopicDecidesWhetherADeadLetterIsTooLarge(t *testing.T) {
 	in.send(&kgo.Record{Value: make([]byte, 2<<20)})
 	in.start().awaitCommit(0, 1)
 	require.Equal(t, 2<<20, len(b.Read(in.cfg.DeadLetterTopic)[0].Value))
+}
+
+func TestDeadLettersAreSentInBatchesOfTheUsualSize(t *testing.T) {
+	t.Parallel()
+	in := newInbox(t, kafkatest.Fake(t))
+	in.cfg.DeadLetterTopic = in.broker.Topic(1)
+	in.cfg.Client = append(in.cfg.Client, kgo.ProducerBatchCompression(kgo.NoCompression()))
+	for range 12 {
+		in.send(&kgo.Record{Value: make([]byte, 400_000)})
+	}
+	var oversized atomic.Bool
+	in.broker.Cluster.ControlKey(kmsg.Produce.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+		in.broker.Cluster.KeepControl()
+		if len(r.(*kmsg.ProduceRequest).Topics[0].Partitions[0].Records) > 1<<20 {
+			oversized.Store(true)
+		}
+		return nil, nil, false
+	})
+	in.start().awaitCommit(0, 12)
+	require.False(t, oversized.Load())
 }
