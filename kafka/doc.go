@@ -6,6 +6,9 @@
 // key, committed only after the entities have confirmed, and with exactly one effect on event-sourced
 // entities. A program that doesn't use package troupe passes a [Source] to feed.Start.
 //
+// A group's first commit fixes where each partition starts, whichever member reads the partition later. If a group
+// has no record of a partition's start, and the choice matters, the partition stops; see [SourceConfig].StartOffsets.
+//
 // # Publishing
 //
 // [Publish] starts a projection that writes the events of entities to a topic.
@@ -18,5 +21,6 @@
 //     refused is named, and is retried, becomes a dead letter or stops the projection, as configured.
 package kafka
 
-// Read source_config.go, source.go, source_session.go, source_start.go, source_deadletter.go, shards.go; publish.go, publish_config.go,
+// Read source_config.go, source.go, source_session.go, source_origin.go, source_log.go, source_commit.go, source_start.go,
+// source_undecided.go, source_deadletter.go, shards.go; publish.go, publish_config.go,
 // publish_record.go, publish_producer.go; names.go, options.go, certificate.go.

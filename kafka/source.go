@@ -5,14 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/feed"
@@ -22,8 +20,8 @@ import (
 // that is to read. The consumer group defaults to the service's name, a dot and the name, so that services with
 // feeds of one name don't divide the records among them.
 //
-// A new group starts at the oldest record, unless the Client options have kgo.ConsumeStartOffset. The starting
-// position is committed when a partition is assigned.
+// A new group starts at the oldest record, unless the Client options have kgo.ConsumeStartOffset. The group's first
+// commit fixes the starting positions of all partitions, and partitions that are added later are read from their first record.
 func Consume[M any](n *troupe.Node, name string, to *troupe.Entities[M], decode func(r *feed.Record) (M, error),
 	cfg SourceConfig, optional ...feed.Config[M]) (*feed.Feed, error) {
 	cfg.Group = cmp.Or(cfg.Group, n.System().Name()+"."+name)
@@ -48,16 +46,17 @@ type Source struct {
 	cfg     SourceConfig
 	running atomic.Bool
 	session atomic.Pointer[session] // nil outside Run
-	begun   *sync.Map               // the topics of which this member has had partitions
+	memory  *memory
 }
 
 // NewSource returns a source for one feed. It checks the config, and doesn't wait for the brokers.
 func NewSource(cfg SourceConfig) (*Source, error) {
 	cfg.Brokers, cfg.Topics, cfg.Client = slices.Clone(cfg.Brokers), slices.Clone(cfg.Topics), slices.Clone(cfg.Client)
+	cfg.StartOffsets = maps.Clone(cfg.StartOffsets)
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
 	}
-	return &Source{cfg: cfg, begun: new(sync.Map)}, nil
+	return &Source{cfg: cfg, memory: new(memory)}, nil
 }
 
 var errNotRunning = errors.New("the Kafka source isn't running")
@@ -72,7 +71,7 @@ func (s *Source) Run(ctx context.Context, sink feed.Sink) error {
 	defer s.session.Store(nil)
 	user := fmt.Sprintf("source of %s in group %s", strings.Join(s.cfg.Topics, ","), s.cfg.Group)
 	defer watchCertificate(sink.System(), user, s.cfg.Brokers, s.cfg.Client)()
-	return (&session{source: s, sink: sink}).run(ctx)
+	return (&session{source: s, sink: sink, undecided: newUndecided(sink)}).run(ctx)
 }
 
 // Commit implements [feed.Source].
@@ -81,45 +80,28 @@ func (s *Source) Commit(ctx context.Context, progress []feed.Progress) (failure 
 	if running == nil {
 		return errNotRunning
 	}
-	current, err := s.topicIDs(ctx, running.client)
+	// Older brokers store offsets by a topic's name. An offset of a deleted topic would then skip records of the successor.
+	current, err := readTopics(ctx, running.client, s.cfg.Topics)
 	if err != nil {
 		return fmt.Errorf("group %s: %w", s.cfg.Group, err)
 	}
-	offsets := map[string]map[int32]kgo.EpochOffset{}
+	offsets := positions{}
 	for _, p := range progress {
 		assigned, _ := running.ids.Load(p.Partition.Topic) // before Kafka 3.1, only the metadata has ids
 		read, _ := assigned.(string)
-		if id, read := current[p.Partition.Topic], cmp.Or(p.TopicID, read); id != "" && read != "" && id != read {
+		if id, read := current[p.Partition.Topic].id, cmp.Or(p.TopicID, read); id != "" && read != "" && id != read {
 			failure = fmt.Errorf("topic %s was deleted and created again", p.Partition.Topic)
 			if p.TopicID == "" { // the client can't notice it
 				running.abandon(failure)
 			}
 			continue
 		}
-		if offsets[p.Partition.Topic] == nil {
-			offsets[p.Partition.Topic] = map[int32]kgo.EpochOffset{}
-		}
-		offsets[p.Partition.Topic][p.Partition.Number] = kgo.EpochOffset{Epoch: p.Epoch, Offset: p.Offset + 1}
+		offsets.set(p.Partition.Topic, p.Partition.Number, kgo.EpochOffset{Epoch: p.Epoch, Offset: p.Offset + 1})
 	}
-	if failure = cmp.Or(commit(ctx, running.client, offsets), failure); failure != nil {
+	if failure = cmp.Or(running.commitProgress(ctx, offsets), failure); failure != nil {
 		return fmt.Errorf("group %s: %w", s.cfg.Group, failure)
 	}
 	return nil
-}
-
-// commit returns the first error of the request or of a partition.
-func commit(ctx context.Context, client *kgo.Client, offsets map[string]map[int32]kgo.EpochOffset) (failure error) {
-	client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
-		if failure = err; err != nil {
-			return
-		}
-		for _, topic := range response.Topics {
-			for _, p := range topic.Partitions {
-				failure = cmp.Or(failure, kerr.ErrorForCode(p.ErrorCode))
-			}
-		}
-	})
-	return failure
 }
 
 // client returns the client of the running session, or nil.
@@ -130,36 +112,15 @@ func (s *Source) client() *kgo.Client {
 	return nil
 }
 
-// topicIDs asks a broker for the ids of the topics. Older brokers store offsets by a topic's name, and the client
-// may not notice a deletion while its partitions are paused. An offset of the deleted topic would then skip records
-// of the successor.
-func (s *Source) topicIDs(ctx context.Context, client *kgo.Client) (map[string]string, error) {
-	request := kmsg.NewPtrMetadataRequest()
-	request.AllowAutoTopicCreation = false
-	for _, topic := range s.cfg.Topics {
-		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
-	}
-	response, err := request.RequestWith(ctx, client)
-	if err != nil {
-		return nil, err
-	}
-	ids := map[string]string{}
-	for _, t := range response.Topics {
-		if t.Topic != nil && t.TopicID != [16]byte{} {
-			ids[*t.Topic] = string(t.TopicID[:])
-		}
-	}
-	return ids, nil
-}
-
 // SetPaused implements [feed.Source].
 func (s *Source) SetPaused(p feed.Partition, paused bool) {
-	client, which := s.client(), map[string][]int32{p.Topic: {p.Number}}
+	running, which := s.session.Load(), map[string][]int32{p.Topic: {p.Number}}
 	switch {
-	case client == nil:
+	case running == nil:
 	case paused:
-		client.PauseFetchPartitions(which)
+		running.client.PauseFetchPartitions(which)
 	default:
-		client.ResumeFetchPartitions(which)
+		running.client.ResumeFetchPartitions(which)
+		running.undecided.noteResumed()
 	}
 }

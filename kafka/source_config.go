@@ -1,9 +1,12 @@
 package kafka
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -34,6 +37,11 @@ type SourceConfig struct {
 	//   - kgo.FetchMaxWait: 500 ms, the longest delay of a partition that is resumed.
 	//   - kgo.MetadataMaxAge: 30 s, within which added partitions are found.
 	Client []kgo.Opt
+	// StartOffsets has the first offsets to read in partitions that have stopped because the feed can't tell where they start,
+	// as in {"payments/3": 1200}. That happens only with a start other than the oldest record, in a group that an earlier release
+	// has begun or that has lost some offsets. An entry has no effect on any other partition, or if its offset isn't in the log.
+	// Default: none.
+	StartOffsets map[string]int64
 }
 
 func (c SourceConfig) userOptions() []kgo.Opt {
@@ -69,7 +77,21 @@ func (c SourceConfig) validate() error {
 			return err
 		}
 	}
-	return c.checkOptions()
+	return cmp.Or(c.checkStartOffsets(), c.checkOptions())
+}
+
+func (c SourceConfig) checkStartOffsets() error {
+	for _, key := range slices.Sorted(maps.Keys(c.StartOffsets)) {
+		topic, number, _ := strings.Cut(key, "/")
+		n, err := strconv.ParseUint(number, 10, 31)
+		switch {
+		case err != nil || strconv.FormatUint(n, 10) != number || !slices.Contains(c.Topics, topic):
+			return fmt.Errorf("StartOffsets has the key %q: name one of Topics and a partition, as in %s/0", key, c.Topics[0])
+		case c.StartOffsets[key] < 0:
+			return fmt.Errorf("StartOffsets[%q] is %d: give the offset of the first record to read", key, c.StartOffsets[key])
+		}
+	}
+	return nil
 }
 
 // checkOptions makes a client that has no topics, and so doesn't join the group.

@@ -38,6 +38,8 @@ type session struct {
 	ids    sync.Map // by topic: its id at its first assignment, from the metadata
 	unread sync.Map // by feed.Partition: feed.Fetch.Unread
 
+	undecided *undecided
+
 	mu         sync.Mutex
 	abandoned  bool // a topic is gone: nothing may be committed
 	groupFault error
@@ -69,6 +71,7 @@ func (s *session) run(ctx context.Context) error {
 	probing, endProbes := context.WithCancel(ctx)
 	var probes sync.WaitGroup
 	probes.Go(func() { s.keepProbing(probing, client) })
+	probes.Go(func() { s.undecided.keepStopped(probing) })
 	defer func() {
 		endProbes()
 		probes.Wait()
@@ -115,6 +118,7 @@ func (s *session) assigned(_ context.Context, client *kgo.Client, partitions map
 }
 
 func (s *session) revoked(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+	s.undecided.remove(partitionsOf(partitions))
 	s.mu.Lock()
 	abandoned := s.abandoned
 	s.mu.Unlock()
@@ -126,6 +130,7 @@ func (s *session) revoked(_ context.Context, _ *kgo.Client, partitions map[strin
 }
 
 func (s *session) lost(_ context.Context, _ *kgo.Client, partitions map[string][]int32) {
+	s.undecided.remove(partitionsOf(partitions))
 	s.sink.Lose(partitionsOf(partitions)...)
 }
 
@@ -235,6 +240,9 @@ func (s *session) probe(ctx context.Context, client *kgo.Client) error {
 	for _, topic := range s.source.cfg.Topics {
 		if len(ends[topic]) == 0 && err == nil {
 			err = fmt.Errorf("topic %s: %w", topic, kerr.UnknownTopicOrPartition)
+		}
+		if whole := ends[topic][-1]; errors.Is(whole.Err, kerr.UnknownTopicOrPartition) {
+			s.source.memory.noteMissing(topic)
 		}
 		for _, end := range ends[topic] {
 			if end.Err == nil {

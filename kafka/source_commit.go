@@ -1,0 +1,122 @@
+package kafka
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/troupe-go/troupe/feed"
+)
+
+// metadataMax is the default of the brokers' offset.metadata.max.bytes.
+const metadataMax = 4096
+
+// memory has the origin that a member knows. It outlasts sessions, so that a failed commit doesn't move a start.
+type memory struct {
+	mu     sync.Mutex
+	origin origin
+}
+
+func (m *memory) load() origin { return m.update(func(o origin) origin { return o }) }
+
+func (m *memory) update(change func(origin) origin) origin {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.origin = change(m.origin)
+	return m.origin
+}
+
+// noteMissing records that a topic doesn't exist yet, so that none of its records will count as history.
+func (m *memory) noteMissing(topic string) {
+	m.update(func(o origin) origin { return o.with(topic, o[topic]) })
+}
+
+// readCommits returns the group's commits in the source's topics.
+func (s *session) readCommits(ctx context.Context) (kadm.OffsetResponses, error) {
+	commits, err := kadm.NewClient(s.client).FetchOffsets(ctx, s.source.cfg.Group)
+	maps.DeleteFunc(commits, func(topic string, _ map[int32]kadm.OffsetResponse) bool {
+		return !slices.Contains(s.source.cfg.Topics, topic)
+	})
+	if err = cmp.Or(err, commits.Error()); err != nil {
+		return nil, fmt.Errorf("read the group's offsets: %w", err)
+	}
+	return commits, nil
+}
+
+// commitProgress commits positions after records.
+func (s *session) commitProgress(ctx context.Context, progress positions) error {
+	if len(s.source.memory.load().pending()) > 0 {
+		commits, err := s.readCommits(ctx)
+		if err != nil {
+			return err
+		}
+		s.source.memory.update(func(o origin) origin { return o.without(positionsOf(commits)) })
+	}
+	return s.commit(ctx, progress, func(feed.Partition) string { return progressMark })
+}
+
+// commit commits positions, each with its mark and the origin. If the origin is too large for that, commit also commits the
+// pending positions for their owners. Those were listed before the group's first commit, so they skip no later record.
+func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Partition) string) error {
+	known, all := s.source.memory.load().without(own), own
+	send := func(text string) error {
+		if len(startMark)+len(text) > metadataMax {
+			return kerr.OffsetMetadataTooLarge
+		}
+		return sendCommit(ctx, s.client, all, func(p feed.Partition) string {
+			if own.has(p.Topic, p.Number) {
+				return markOf(p) + text
+			}
+			return startMark + text
+		})
+	}
+	err := send(known.encode())
+	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
+		all = known.pending()
+		for topic, partitions := range own {
+			for n, at := range partitions {
+				all.set(topic, n, at)
+			}
+		}
+		err = send(known.without(all).encode())
+	}
+	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
+		err = send("")
+	}
+	if err == nil {
+		s.source.memory.update(func(o origin) origin { return o.without(all) })
+	}
+	return err
+}
+
+// sendCommit returns the first error of the request or of a partition.
+func sendCommit(ctx context.Context, client *kgo.Client, offsets positions, metadataOf func(feed.Partition) string) (failure error) {
+	ctx = kgo.PreCommitFnContext(ctx, func(request *kmsg.OffsetCommitRequest) error {
+		for _, topic := range request.Topics {
+			for i, p := range topic.Partitions {
+				topic.Partitions[i].Metadata = new(metadataOf(feed.Partition{Topic: topic.Topic, Number: p.Partition}))
+			}
+		}
+		return nil
+	})
+	client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
+		if failure = err; err != nil {
+			return
+		}
+		for _, topic := range response.Topics {
+			for _, p := range topic.Partitions {
+				failure = cmp.Or(failure, kerr.ErrorForCode(p.ErrorCode))
+			}
+		}
+	})
+	return failure
+}
