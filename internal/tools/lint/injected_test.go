@@ -45,8 +45,6 @@ var injected = []implementation{
 	{"actor/sched_watchdog.go", clock, "the watchdog for slow turns of the production executor"},
 	{"actor/sched_watchdog.go", machine, "a goroutine profile visits all goroutines of the process, so their number is its cost"},
 	{"actor/sched_monitor.go", clock, "the monitor that starts spare workers measures real time"},
-	{"cluster/lease/etcdv3/connection.go", choice, "a wait for a real connection ends with its context; no simulation uses gRPC"},
-	{"cluster/lease/etcdv3/connection.go", goroutine, "signing in ends with its context; no simulation uses gRPC"},
 	{"cluster/lease/etcdv3/retry.go", clock, "deadlines of gRPC are in the machine's time"},
 	{"cluster/lease/etcdv3/retry.go", choice, "a backoff ends with its time or its context"},
 	{"cluster/lease/etcdv3/retry.go", chance, "jitter between requests to a real etcd"},
