@@ -94,7 +94,7 @@ func rereadCredentials(url string, conn *pgx.ConnConfig) error {
 	was := conn.Config
 	conn.Config = *now
 	conn.RuntimeParams, conn.ConnectTimeout, conn.ValidateConnect = was.RuntimeParams, was.ConnectTimeout, was.ValidateConnect
-	conn.OnNotice, conn.OnNotification = was.OnNotice, was.OnNotification
+	conn.OnNotice, conn.OnNotification, conn.BuildFrontend = was.OnNotice, was.OnNotification, was.BuildFrontend
 	return nil
 }
 
