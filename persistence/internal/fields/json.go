@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -99,6 +100,8 @@ func (jsonText) isZero(value []byte) bool {
 func (jsonText) isZeroArray(value []byte) bool {
 	return string(value) == `"00000000-0000-0000-0000-000000000000"`
 }
+
+func (jsonText) equalsCount(value []byte, n int) bool { return string(value) == strconv.Itoa(n) }
 
 func (jsonText) typed([]byte) (string, []byte, bool) { return "", nil, false }
 

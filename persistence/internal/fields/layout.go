@@ -105,6 +105,7 @@ func (b builder) layout(t reflect.Type) *layout {
 	case reflect.Struct:
 		l.kind, l.fields = structure, map[string]*field{}
 		b.addFields(l, t, nil)
+		settleRoles(l.members)
 	case reflect.Map, reflect.Slice, reflect.Array:
 		if l.kind = list; t.Kind() == reflect.Map {
 			l.kind = mapping

@@ -8,7 +8,8 @@ import (
 // matchList pairs the elements of a stored list with those of its successor.
 func (m *matcher) matchList(olds, nexts []*node) {
 	m.matchRemaining(olds, nexts)
-	twins := m.matchUnchanged(unpaired(olds), unpaired(nexts))
+	m.matchExtended(olds, nexts)
+	twins, grown := m.matchUnchanged(unpaired(olds), unpaired(nexts))
 	m.matchEdited(olds, nexts, byIdentity)
 	m.matchEdited(olds, nexts, byIdentityAndFirst)
 	m.matchByPosition(olds, nexts)
@@ -17,6 +18,33 @@ func (m *matcher) matchList(olds, nexts []*node) {
 			for _, old := range equal {
 				old.fate = unclear
 			}
+		}
+	}
+	for _, equal := range grown {
+		doubtDuplicates(equal)
+	}
+}
+
+// matchExtended handles a list to which elements were only added. Of equal neighbours, the last one counts as the new one.
+func (m *matcher) matchExtended(olds, nexts []*node) {
+	if len(nexts) < len(olds) {
+		return
+	}
+	for i, next := range embed(nexts, olds) {
+		m.pair(olds[i], next)
+	}
+}
+
+// doubtDuplicates doubts the partners of equal elements of the next list if one of the elements is new. It is evident which one
+// only if the others have kept their positions, before the new one.
+func doubtDuplicates(equal []*node) {
+	added := unpaired(equal)
+	if len(added) == 0 {
+		return
+	}
+	for _, next := range equal {
+		if old := next.partner; old != nil && (old.at != next.at || next.at > added[0].at) {
+			old.fate = unclear
 		}
 	}
 }
@@ -36,14 +64,14 @@ func (m *matcher) matchRemaining(olds, nexts []*node) {
 	}
 }
 
-// embed returns the first elements of olds that equal nexts, in their order; nil if there are none.
-func embed(olds, nexts []*node) (found []*node) {
-	for _, old := range olds {
-		if i := len(found); i < len(nexts) && old.shape == nexts[i].shape && bytes.Equal(old.value, nexts[i].value) {
-			found = append(found, old)
+// embed returns the first elements of long that equal those of short, in their order; nil if there are none.
+func embed(long, short []*node) (found []*node) {
+	for _, n := range long {
+		if i := len(found); i < len(short) && n.shape == short[i].shape && bytes.Equal(n.value, short[i].value) {
+			found = append(found, n)
 		}
 	}
-	if len(found) < len(nexts) {
+	if len(found) < len(short) {
 		return nil
 	}
 	return found
@@ -58,8 +86,8 @@ func reversed(nodes []*node) []*node {
 func byPosition(n *node) int { return n.at }
 
 // matchUnchanged pairs equal elements. It returns the groups of stored elements that differ only in unknown fields, and of
-// which only some are left.
-func (m *matcher) matchUnchanged(olds, nexts []*node) (twins [][]*node) {
+// which only some are left; and the groups of equal elements of the next list that have grown.
+func (m *matcher) matchUnchanged(olds, nexts []*node) (twins, grown [][]*node) {
 	oldValues, nextValues := group(olds, byValue), group(nexts, byValue)
 	for _, old := range olds {
 		value := byValue(old)
@@ -70,6 +98,9 @@ func (m *matcher) matchUnchanged(olds, nexts []*node) (twins [][]*node) {
 		}
 		if len(before) > len(after) && !interchangeable(before) {
 			twins = append(twins, before)
+		}
+		if len(before) < len(after) {
+			grown = append(grown, after)
 		}
 		if len(before) != len(after) { // an element that became or ceased to be one of these has kept its position
 			positions := group(after, byPosition)
@@ -84,7 +115,7 @@ func (m *matcher) matchUnchanged(olds, nexts []*node) (twins [][]*node) {
 			m.pair(before[i], after[i])
 		}
 	}
-	return twins
+	return twins, grown
 }
 
 // matchEdited pairs changed structs that are the only changed ones with their trait.

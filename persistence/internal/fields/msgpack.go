@@ -149,6 +149,11 @@ func (msgpack) isZeroArray(value []byte) bool {
 	return value[0] == 0xc4 && !slices.ContainsFunc(content(value), func(b byte) bool { return b != 0 })
 }
 
+func (msgpack) equalsCount(value []byte, n int) bool {
+	var found int64
+	return library.Unmarshal(value, &found) == nil && found == int64(n)
+}
+
 func (msgpack) typed(value []byte) (name string, payload []byte, ok bool) {
 	if len(value) == 0 || value[0] < 0xc7 || value[0] > 0xc9 {
 		return "", nil, false

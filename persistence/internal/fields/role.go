@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // role says what a change of a known field shows about its struct.
@@ -13,6 +14,9 @@ type role uint8
 const (
 	attribute   role = iota // a quantity, a flag, a status or a collection: it changes in an edit
 	timestamp               // an attribute that also tells the entries of a log apart
+	remark                  // a text that is an attribute, unless nothing else describes its struct
+	number                  // an integer that isn't named like a quantity
+	serial                  // an integer that may identify its struct
 	nested                  // a struct or a field of type any
 	text                    // it may identify its struct
 	label                   // a text that names its struct
@@ -21,13 +25,22 @@ const (
 	declaredKey             // it has the tag
 )
 
+// These words end the names of fields.
+var (
+	statusWords   = strings.Fields("status state")
+	remarkWords   = strings.Fields("note comment description")
+	serialWords   = strings.Fields("no nr num number code serial ref")
+	quantityWords = strings.Fields("n count counter qty quantity amount total sum price cost fee balance stock size weight " +
+		"score level priority rank limit max min value version age rate percent volume available pending remaining left")
+)
+
 func declaresKey(sf reflect.StructField) bool {
 	return slices.Contains(strings.Split(sf.Tag.Get("troupe"), ","), "key")
 }
 
 // roleOf returns the role of a field of the struct owner.
 func roleOf(owner reflect.Type, sf reflect.StructField) role {
-	name, t := strings.ToLower(sf.Name), dereferenced(sf.Type)
+	name, word, t := strings.ToLower(sf.Name), lastWord(sf.Name), dereferenced(sf.Type)
 	subject, isID := strings.CutSuffix(strings.Replace(sf.Name, "Id", "ID", 1), "ID")
 	switch {
 	case declaresKey(sf):
@@ -42,12 +55,62 @@ func roleOf(owner reflect.Type, sf reflect.StructField) role {
 		return timestamp
 	case t.Kind() == reflect.Struct || t.Kind() == reflect.Interface:
 		return nested
-	case !isText(t) || slices.Contains([]string{"status", "state", "note", "comment", "description"}, name):
+	case slices.Contains(statusWords, word):
 		return attribute
+	case isInteger(t) && slices.Contains(serialWords, word):
+		return serial
+	case isInteger(t) && t != reflect.TypeFor[time.Duration]() && !isQuantity(word):
+		return number
+	case !isText(t):
+		return attribute
+	case slices.Contains(remarkWords, word):
+		return remark
 	case name == "name" || name == "title":
 		return label
 	}
 	return text
+}
+
+// lastWord returns the last word of a Go name, in lower case.
+func lastWord(name string) string {
+	start, afterLower := 0, false
+	for i, r := range name {
+		if afterLower && unicode.IsUpper(r) {
+			start = i
+		}
+		afterLower = unicode.IsLower(r)
+	}
+	return strings.ToLower(name[start:])
+}
+
+// isQuantity also accepts plurals, such as Cents, and participles, such as Reserved.
+func isQuantity(word string) bool {
+	isPlural := strings.HasSuffix(word, "s") && !strings.HasSuffix(word, "ss")
+	isParticiple := strings.HasSuffix(word, "ed") && len(word) > len("bed")
+	return isPlural || isParticiple || slices.Contains(quantityWords, word)
+}
+
+// settleRoles decides the roles that depend on the other members of a struct. A number may identify the struct if it is
+// the first member, or if the struct has no better candidate. Without such a number, remarks are the last candidates.
+func settleRoles(members []*field) {
+	members = slices.DeleteFunc(slices.Clone(members), func(f *field) bool { return f.embedded && f.kind == structure })
+	identified := slices.ContainsFunc(members, (*field).mayIdentify)
+	for i, f := range members {
+		if f.role == number && (i == 0 || !identified) && len(members) > 1 {
+			f.role, identified = serial, true
+		}
+	}
+	for _, f := range members {
+		if f.role == remark && !identified {
+			f.role = text
+		}
+	}
+}
+
+// mayIdentify reports whether a field may identify its struct, as a line's article or product does.
+func (f *field) mayIdentify() bool {
+	hasName := slices.ContainsFunc(f.members, func(inner *field) bool { return inner.role >= label })
+	return f.role == serial || f.role >= text || hasName
 }
 
 func isText(t reflect.Type) bool {
@@ -58,3 +121,8 @@ func isInteger(t reflect.Type) bool { return t.Kind() >= reflect.Int && t.Kind()
 
 // isNumberOrFlag reports whether ordinary edits take a value of the type back to zero.
 func isNumberOrFlag(t reflect.Type) bool { return t.Kind() <= reflect.Float64 }
+
+// isCollection reports whether a type is that of a list or a map.
+func isCollection(t reflect.Type) bool {
+	return !isText(t) && (t.Kind() == reflect.Slice || t.Kind() == reflect.Array || t.Kind() == reflect.Map)
+}

@@ -21,6 +21,8 @@ type syntax interface {
 	isZero(value []byte) bool
 	// isZeroArray is isZero for an array of bytes, such as a UUID.
 	isZeroArray(value []byte) bool
+	// equalsCount reports whether a value is the integer n, which isn't negative.
+	equalsCount(value []byte, n int) bool
 	// typed returns the parts of a value that carries the name of its registered type.
 	typed(value []byte) (name string, payload []byte, ok bool)
 
@@ -38,6 +40,7 @@ func split(s syntax, k kind, value []byte) (items [][]byte, ok bool) {
 	if found != k {
 		return nil, false
 	}
+	items = make([][]byte, 0, 8) // enough for most small structs
 	for item, rest := s.next(rest); len(item) > 0; item, rest = s.next(rest) {
 		items = append(items, item)
 	}

@@ -17,7 +17,7 @@ const (
 
 // identity is what a struct is looked up by: the values of its fields with the strongest role.
 type identity struct {
-	role   role // declaredKey, ownID, text, or attribute for the first field of a struct without the others
+	role   role // declaredKey, ownID, text, or attribute for the serial number or the first field of a struct without the others
 	values string
 }
 
@@ -46,6 +46,12 @@ func (n *node) identify(children []*node) {
 			return
 		}
 	}
+	for i, f := range n.layout.members {
+		if f.role == serial && n.values[i] != nil {
+			n.identity = identity{attribute, f.name + separator + string(n.values[i])}
+			return
+		}
+	}
 	n.identity = identity{attribute, n.firstValue()}
 }
 
@@ -67,7 +73,8 @@ type difference struct {
 	cleared, namesKept int
 	labelKept          bool
 
-	timeChanged bool
+	timeChanged, serialChanged, collectionChanged bool
+	overwritten                                   int // fields that had a value, and have another value that isn't zero
 }
 
 func compare(old, next *node) (d difference) {
@@ -76,6 +83,11 @@ func compare(old, next *node) (d difference) {
 		case !bytes.Equal(old.values[i], next.values[i]):
 			d.changed = append(d.changed, f)
 			d.timeChanged = d.timeChanged || f.role == timestamp
+			d.collectionChanged = d.collectionChanged || isCollection(f.goType)
+			if old.values[i] != nil && next.values[i] != nil {
+				d.overwritten++
+				d.serialChanged = d.serialChanged || f.role == serial && !(old.isNumberedBy(f) && next.isNumberedBy(f))
+			}
 		case old.values[i] != nil:
 			d.kept++
 		}
@@ -91,6 +103,12 @@ func compare(old, next *node) (d difference) {
 		}
 	}
 	return d
+}
+
+// isNumberedBy reports whether a field of a struct has the struct's position in a list, counted from 0 or from 1.
+func (n *node) isNumberedBy(f *field) bool {
+	value := n.values[f.index]
+	return n.isInList() && (n.syntax.equalsCount(value, n.at) || n.syntax.equalsCount(value, n.at+1))
 }
 
 // judge compares a stored struct with the struct that has its place in the next state.
@@ -109,12 +127,16 @@ func judge(old, next *node) verdict {
 		return same
 	case old.identity.role == ownID && old.identity == next.identity:
 		return same
+	case d.kept == 0 && d.namesKept == 0 && len(d.changed) > 1 && len(d.renamed)+d.cleared > 0:
+		return replaced
+	case d.serialChanged:
+		return unclear
+	case d.kept == 0 && d.namesKept == 0 && d.overwritten > 1 && !d.collectionChanged: // nothing is left that shows an edit
+		return unclear
 	case len(d.renamed) == 0 && (d.namesKept > 0 || d.cleared == 0 && (!old.isInList() || old.isZero() || old.identity == next.identity)):
 		return same
 	case len(d.renamed) == 1 && d.labelKept && d.renamed[0].role == text:
 		return same
-	case d.kept == 0 && d.namesKept == 0 && len(d.changed) > 1 && len(d.renamed)+d.cleared > 0:
-		return replaced
 	}
 	return unclear
 }
