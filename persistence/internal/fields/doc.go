@@ -10,4 +10,4 @@
 // The codec ignores both tags. docs/guides/schema-evolution.md has the rules by which an owner is recognized.
 package fields
 
-// Read layout.go, unknown.go, mark.go, keep.go, tree.go, role.go, verdict.go, match.go, list.go, syntax.go, msgpack.go, json.go.
+// Read layout.go, unknown.go, owners.go, mark.go, keep.go, tree.go, role.go, verdict.go, match.go, list.go, syntax.go, msgpack.go, json.go.

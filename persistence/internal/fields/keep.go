@@ -32,7 +32,7 @@ func (x *Index) Keep(s codec.Scope, name string, stored, next []byte, sizeMax in
 	if err != nil {
 		return nil, nil, err
 	}
-	p := parser{x, s.Registry}
+	p := parser{x, s.Registry, search{index: x, reg: s.Registry, root: r}.findOwners(stored)}
 	before := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: known, stored: stored, path: r.name})
 	after := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: next, path: r.name})
 	if before == nil || after == nil {

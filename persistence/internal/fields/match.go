@@ -54,6 +54,9 @@ func (m *matcher) pair(old, next *node) {
 	if old.kind == structure && old.parent != nil && !bytes.Equal(old.value, next.value) {
 		m.edited = append(m.edited, old)
 	}
+	if len(old.children) == 0 {
+		return
+	}
 	olds, nexts := unpaired(old.children), unpaired(next.children)
 	if old.kind == list {
 		m.matchList(olds, nexts)
@@ -196,7 +199,7 @@ func (m *matcher) doubtRemovals() {
 	if len(gone) == 0 || len(added) == 0 {
 		return
 	}
-	namesakes, newcomers := group(added, byIdentityAndFirst), group(added, func(n *node) *node { return n.parent })
+	namesakes, newcomers := group(distinct(added), byIdentityAndFirst), group(added, func(n *node) *node { return n.parent })
 	olds := groupByFields(m.olds, func(n *node) *node { return n.parent.partner })
 	nexts := groupByFields(m.nexts, func(n *node) *node { return n.parent })
 	for _, old := range gone {
@@ -218,6 +221,26 @@ func (m *matcher) doubtRemovals() {
 			}
 		}
 	}
+}
+
+// distinct returns one of all new structs that have the same identity and first field, and are parts of new structs of the same types.
+func distinct(added []*node) (some []*node) {
+	type likeness struct {
+		trait
+		path  string
+		depth int // within new nodes
+	}
+	seen := map[likeness]bool{}
+	for _, n := range added {
+		l := likeness{trait: byIdentityAndFirst(n), path: n.path}
+		for around := n.parent; around != nil && around.partner == nil; around = around.parent {
+			l.depth++
+		}
+		if !seen[l] {
+			seen[l], some = true, append(some, n)
+		}
+	}
+	return some
 }
 
 // fieldValue is the value of one field in structs of one shape.

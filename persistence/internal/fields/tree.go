@@ -52,8 +52,9 @@ type unknownField struct {
 
 // parser takes payloads apart.
 type parser struct {
-	index *Index
-	reg   *codec.Registry
+	index  *Index
+	reg    *codec.Registry
+	owners owners
 }
 
 // parse completes n, which has its syntax, layout, value and path, and in the stored state its stored bytes. It returns nil
@@ -81,9 +82,9 @@ func (p parser) parse(n node) *node {
 	return &n
 }
 
-// addChild parses a part of n.
+// addChild parses a part of n. It skips a list or a map that can contain no owner of unknown fields.
 func (p parser) addChild(n *node, child node) *node {
-	if child.layout.kind == opaque {
+	if k := child.layout.kind; k == opaque || k != structure && !p.owners.mayBeIn(child.layout) {
 		return nil
 	}
 	child.parent, child.syntax = n, n.syntax
@@ -119,10 +120,11 @@ func (p parser) parseCollection(n *node) {
 
 func (p parser) parseStruct(n *node) {
 	syn, members := n.syntax, n.layout.members
-	parts := make([]node, len(members))
-	for i, f := range members {
-		parts[i] = node{layout: f.layout, slot: f.name, path: n.path + separator + f.name, at: -1}
+	type part struct {
+		value, key, stored []byte
+		at                 int
 	}
+	parts := slices.Repeat([]part{{at: -1}}, len(members))
 	items, _ := split(syn, mapping, n.value)
 	for i := 0; i+1 < len(items); i += 2 {
 		if _, f := syn.field(n.layout, items[i]); f != nil && f.kind != removed {
@@ -145,11 +147,15 @@ func (p parser) parseStruct(n *node) {
 	n.values = make([][]byte, len(members))
 	children := make([]*node, len(members))
 	for i, f := range members {
-		if !isZero(syn, f.layout, parts[i].value) {
-			n.values[i] = parts[i].value
+		part := parts[i]
+		if !isZero(syn, f.layout, part.value) {
+			n.values[i] = part.value
 		}
-		if parts[i].at >= 0 || !f.nilable && !f.embedded { // a struct is omitted if its known fields are zero
-			children[i] = p.addChild(n, parts[i])
+		exists := part.at >= 0 || !f.nilable && !f.embedded // a struct is omitted if its known fields are zero
+		if exists && f.kind != opaque {
+			children[i] = p.addChild(n, node{
+				layout: f.layout, value: part.value, stored: part.stored, path: n.path + separator + f.name, slot: f.name, key: part.key, at: part.at,
+			})
 		}
 	}
 	n.identify(children)

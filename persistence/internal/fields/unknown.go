@@ -1,6 +1,7 @@
 package fields
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 
@@ -39,7 +40,7 @@ func Add(paths []Path, p Path) []Path {
 // Unknown adds the fields of a payload that its type lacks to paths. A field that is nil doesn't count.
 func (x *Index) Unknown(reg *codec.Registry, paths []Path, name string, payload []byte) []Path {
 	if r := x.root(reg, name); r != nil && r.kind != opaque && !onlyPlainFields(r.layout, payload) {
-		s := search{x, reg, r}
+		s := search{index: x, reg: reg, root: r}
 		if s.finds(r.layout, payload, "", nil) { // the common case builds no paths
 			s.finds(r.layout, payload, r.name, &paths)
 		}
@@ -52,6 +53,8 @@ type search struct {
 	index *Index
 	reg   *codec.Registry
 	root  *root
+
+	owners map[reflect.Type]bool // gets the types of the structs with unknown fields, unless it is nil
 }
 
 // finds reports whether a value, which is at the path at, has unknown fields. It adds them to paths, unless that is nil.
@@ -68,7 +71,7 @@ func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found 
 	if k == opaque || l.kind != dynamic && (k == list) != (l.kind == list) {
 		return false
 	}
-	for !found || paths != nil {
+	for !found || paths != nil || s.owners != nil {
 		var key, item []byte
 		if k == mapping {
 			key, rest = syn.next(rest)
@@ -89,7 +92,11 @@ func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found 
 		case f != nil:
 			found = f.kind != opaque && s.finds(f.layout, item, inner, paths) || found
 		case !syn.isNil(item):
-			if found = true; paths != nil {
+			found = true
+			if s.owners != nil {
+				s.owners[l.goType] = true
+			}
+			if paths != nil {
 				*paths = Add(*paths, Path(inner))
 			}
 		}

@@ -1,0 +1,38 @@
+package fields
+
+import (
+	"reflect"
+	"slices"
+)
+
+// owners has the types of the structs that have unknown fields in one payload.
+type owners struct {
+	types    map[reflect.Type]bool
+	contains map[*layout]bool // the results of mayBeIn
+}
+
+// findOwners searches a payload of the type r.
+func (s search) findOwners(payload []byte) owners {
+	s.owners = map[reflect.Type]bool{}
+	s.finds(s.root.layout, payload, "", nil)
+	return owners{s.owners, map[*layout]bool{}}
+}
+
+// mayBeIn reports whether a value with a layout can contain a struct of one of the types.
+func (o owners) mayBeIn(l *layout) bool {
+	found, known := o.contains[l]
+	if !known {
+		found = o.reachedFrom(l, map[*layout]bool{})
+		o.contains[l] = found
+	}
+	return found
+}
+
+func (o owners) reachedFrom(l *layout, seen map[*layout]bool) bool {
+	if l == nil || seen[l] {
+		return false
+	}
+	seen[l] = true
+	return l.kind == dynamic || o.types[l.goType] || o.reachedFrom(l.elem, seen) ||
+		slices.ContainsFunc(l.members, func(f *field) bool { return o.reachedFrom(f.layout, seen) })
+}
