@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"encoding/binary"
 	"reflect"
 	"slices"
 	"sync"
@@ -19,6 +20,9 @@ import (
 type flatPlan struct {
 	steps []flatStep
 	tail  []byte // follows the last value: the keys and lengths of structs without values
+
+	wideHead string // the length of the outermost map in 32 bits, as package persistence stores it
+	headSize int    // of the usual form of that length, with which the first prefix begins
 }
 
 // flatStep is one value of a flat struct.
@@ -36,6 +40,8 @@ func flatPlanOf(p *plan) *flatPlan {
 	if !f.addStruct(p.fields, nil, 1) {
 		return nil
 	}
+	n := len(p.fields.written)
+	f.wideHead, f.headSize = string(binary.BigEndian.AppendUint32([]byte{msgpcode.Map32}, uint32(n))), len(appendMapLen(nil, n))
 	return f
 }
 
@@ -165,13 +171,18 @@ func (d *flatDecoder) decode(body []byte) (msg any, ok bool) {
 
 // readFields reads the most common values itself: those that fit into their field by their first byte.
 func (d *flatDecoder) readFields(rest []byte) bool {
+	matched := 0 // bytes of the next prefix
+	if head := d.plan.wideHead; len(d.fields) > 0 && len(rest) > len(head) && rest[0] == msgpcode.Map32 && string(rest[:len(head)]) == head {
+		rest, matched = rest[len(head):], d.plan.headSize
+	}
 	for i := range d.fields {
 		step, field := &d.plan.steps[i], &d.fields[i]
-		n := len(step.prefix)
-		if len(rest) <= n || string(rest[:n]) != step.prefix {
+		prefix := step.prefix[matched:]
+		n := len(prefix)
+		if len(rest) <= n || string(rest[:n]) != prefix {
 			return false
 		}
-		rest = rest[n:]
+		rest, matched = rest[n:], 0
 		size := 1
 		switch c := rest[0]; {
 		case step.kind == reflect.String && msgpcode.IsFixedString(c):

@@ -203,6 +203,18 @@ func TestFlatDecodingIsAsStrictAsTheGeneralPlan(t *testing.T) {
 	}
 }
 
+func TestFlatDecodingAcceptsTheWideHeadOfStoredPayloads(t *testing.T) {
+	c := compareFlat[flatAll](t)
+	body := c.randomBody(t, 1)
+	wide := append([]byte{0xdf, 0, 0, 0, body[0] & 0x0f}, body[1:]...)
+	require.True(t, c.decodesAlike(t, wide))
+	for end := range wide {
+		require.False(t, c.decodesAlike(t, wide[:end]), "truncated")
+	}
+	wide[4]--
+	require.False(t, c.decodesAlike(t, wide), "another length")
+}
+
 func TestFlatStructReadsTheBodiesOfOtherReleases(t *testing.T) {
 	c := compareFlat[flatInner](t)
 	for title, sent := range map[string]any{
