@@ -8,8 +8,9 @@ import (
 )
 
 // Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Without such a method, a message
-// counts with the lengths of the strings and slices in its own fields. Sending never reads a map, the elements of a slice, or
-// what a field points to. So the method is for messages that keep much data in those places.
+// counts with the lengths of the strings and slices in its own fields. With the default limit, the lengths one step further count
+// too: in the elements of a slice, and in what an exported field points to. The method is for messages that keep much data elsewhere,
+// such as in a map.
 type Sizer interface{ MessageSize() int }
 
 // errOverBudget is the error for a message for which the system's account of bytes has no room.

@@ -37,7 +37,7 @@ type Config struct {
 	// reason [DropOverBudget]; the runtime's own messages are never refused. Sizes are estimated;
 	// see [Sizer]. The default is a quarter of the limit of Memory (GOMEMLIMIT) when the system
 	// starts, and the live heap then corrects the estimates: messages that may share their
-	// contents aren't refused while half of the memory is free. Without a limit of Memory, or with
+	// contents aren't refused while the heap has room. Without a limit of Memory, or with
 	// a negative value, there is no limit. A higher value lets slow actors fall further behind before
 	// messages are lost.
 	MailboxBytes int64

@@ -36,6 +36,7 @@ func NewAccountIn(memory Memory, chosen int64) *Account {
 	}
 	a := NewAccount(limit)
 	a.heap.memory, a.heap.limit, a.heap.lifts = memory, memoryLimit, chosen == 0
+	a.Sizes.hints = a.heap.lifts
 	return a
 }
 

@@ -4,4 +4,4 @@
 // standing queue are refused.
 package overload
 
-// Reading order: own.go, size.go, plan.go, account.go, heap.go, fanout.go, owned.go, shared.go, refusals.go, shedder.go.
+// Reading order: own.go, size.go, plan.go, hint.go, account.go, heap.go, fanout.go, owned.go, shared.go, refusals.go, shedder.go.

@@ -1,6 +1,7 @@
 package overload
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 )
@@ -15,7 +16,8 @@ type Memory interface {
 // heap corrects the estimates of an [Account] by the live heap, which is exact. It is safe for concurrent use.
 //
 // An estimate is too high if messages share their strings or slices. So while such messages wait, the account refuses nothing
-// as long as half of the memory is free. An estimate is too low if messages refer to their contents through pointers, maps
+// as long as half of the memory is free, or the heap hardly grows with the backlog.
+// An estimate is too low if messages refer to their contents through pointers, maps
 // or the elements of slices. So a queue of such messages stops growing when the heap has grown with the queue and is nearly full.
 type heap struct {
 	memory Memory
@@ -23,6 +25,8 @@ type heap struct {
 	lifts  bool  // a free heap lifts the account's limit; false if the program has chosen that limit
 
 	inDoubt atomic.Bool // the account may count shared memory several times
+
+	first atomic.Int64 // the live heap at the backlog's first collection; 0: no collection yet
 
 	mu      sync.Mutex
 	ceiling int64 // the account may count so many bytes before the heap is collected again; 0: no collection yet
@@ -42,6 +46,7 @@ func (h *heap) isFree(used int64) bool {
 	// The first call may only acknowledge a collection that the runtime ran before the backlog grew.
 	h.memory.Collect()
 	h.memory.Collect()
+	h.first.CompareAndSwap(0, max(h.memory.Live(), 1))
 	room := h.room()
 	if room == 0 {
 		return false
@@ -51,10 +56,12 @@ func (h *heap) isFree(used int64) bool {
 	return true
 }
 
-// room returns how many bytes the heap may gain until half of the memory is in use, or 0 if that is too little to be worth
-// another collection.
+// room returns how many bytes the heap may still gain, or 0 if that is too little to be worth another collection. The heap may
+// take half of the memory, or an eighth more than at the first collection, but never more than nine tenths.
 func (h *heap) room() int64 {
-	room := h.limit/2 - h.memory.Live()
+	live := h.memory.Live()
+	mark := max(h.limit/2, cmp.Or(h.first.Load(), live)+h.limit/8)
+	room := min(mark, h.limit-h.limit/10) - live
 	if room < h.limit/16 {
 		return 0
 	}
@@ -68,6 +75,7 @@ func (h *heap) settle() {
 	}
 	defer h.mu.Unlock()
 	h.inDoubt.Store(false)
+	h.first.Store(0)
 	h.ceiling = 0
 }
 

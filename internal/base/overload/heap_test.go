@@ -40,11 +40,11 @@ func fill(a *overload.Account, m *fakeMemory, msg any, grows int64) (charges []*
 	return charges
 }
 
-func TestMessagesThatShareASliceAreNotRefusedWhileMemoryIsFree(t *testing.T) {
+func TestMessagesThatShareASliceAreNotRefusedWhileTheHeapDoesNotGrow(t *testing.T) {
 	table := make([]byte, 20<<20)
-	for title, msg := range map[string]any{"a value": lookup{table}, "a pointer": &lookup{table}, "in an interface": node{Any: table}} {
+	for title, msg := range map[string]any{"a value": lookup{table}, "a pointer": &lookup{table}, "behind a field": node{Any: &lookup{table}}} {
 		t.Run(title, func(t *testing.T) {
-			m := &fakeMemory{limit: memoryLimit, held: 20 << 20}
+			m := &fakeMemory{limit: memoryLimit, held: 40 << 20}
 			a := overload.NewAccountIn(m, 0)
 			charges := fill(a, m, msg, 0)
 			require.Len(t, charges, 1000)
@@ -67,6 +67,14 @@ func TestMessagesThatFillTheHeapAreRefused(t *testing.T) {
 			c.Release()
 		}
 		m.held, m.live = 0, 0
+	}
+}
+
+func TestDataOneStepOutsideAMessageCountsOnlyWhereTheHeapCanOverruleIt(t *testing.T) {
+	m, body := &fakeMemory{limit: memoryLimit}, string(make([]byte, 10_000))
+	for _, msg := range []any{node{Any: &lookup{[]byte(body)}}, node{Names: []string{body}}} {
+		require.InDelta(t, 10_000, overload.NewAccountIn(m, 0).SizeOf(msg), 300)
+		require.Less(t, overload.NewAccountIn(m, memoryLimit/4).SizeOf(msg), int64(300))
 	}
 }
 

@@ -5,17 +5,18 @@ import (
 	"reflect"
 	"sync"
 	"sync/atomic"
-	"unsafe"
 )
 
 // Sizes estimates the memory that messages hold. The sender of a message owns only the message's own value: whatever that
 // value refers to may be shared, cyclic, or in use by the receiver. So an estimate adds the lengths of the strings and slices
-// in the value, and reads no element, no map, and nothing behind a pointer. A message that is itself a pointer counts with the
-// lengths in the value that it points to. The zero value is ready, and safe for concurrent use.
+// in the value, never touches a map, and walks no graph. Outside the value it reads only lengths, which is safe while
+// they change: those in the target of a message that is itself a pointer, and hints (hint.go). The zero value is ready, and safe
+// for concurrent use.
 type Sizes struct {
 	recent [256]atomic.Pointer[plan] // by the address of the type
 	plans  sync.Map                  // reflect.Type → *plan
-	shared sharedValues              // for [Sizes.OfOwned]
+	shared sharedValues
+	hints  bool
 }
 
 // sizeMax keeps sums of sizes from overflowing.
@@ -86,12 +87,7 @@ func (s *Sizes) ofMessage(v reflect.Value, p *plan, depth int) int64 {
 		return s.within(v, depth)
 	case v.Kind() == reflect.Pointer && !v.IsNil() && !p.own: // Troupe's pointers lead to shared state
 		target := s.planOf(v.Type().Elem())
-		size := target.size
-		for _, b := range target.blocks {
-			_, length := b.read(v.UnsafePointer())
-			size += int64(length) * b.element
-		}
-		return size
+		return target.size + target.lengthsAt(v.UnsafePointer())
 	}
 	return p.size + s.within(v, depth)
 }
@@ -102,9 +98,13 @@ func (s *Sizes) within(v reflect.Value, depth int) (size int64) {
 	case reflect.String:
 		return int64(v.Len())
 	case reflect.Slice:
-		return int64(v.Len()) * int64(v.Type().Elem().Size())
+		return int64(v.Len())*int64(v.Type().Elem().Size()) + s.elementsHint(v)
 	case reflect.Pointer:
-		size, _ = declaredSize(v, s.planOf(v.Type()))
+		p := s.planOf(v.Type())
+		if declared, ok := declaredSize(v, p); ok {
+			return declared
+		}
+		return s.targetHint(v, p)
 	case reflect.Interface: // the value in an interface never changes
 		if !v.IsNil() && depth > 0 {
 			return int64(v.Elem().Type().Size()) + s.within(v.Elem(), depth-1)
@@ -145,16 +145,6 @@ func declaredSize(v reflect.Value, p *plan) (int64, bool) {
 		return 0, false
 	}
 	return int64(max(v.Interface().(sizer).MessageSize(), 0)), true
-}
-
-// read returns the address and the length of the block in the value at base. The receiver of an earlier message with the same
-// pointer may be writing to that value. Each of the two results is one machine word, so it is a value that was written, and
-// the address is never followed. The program has no race of its own here, so the race detector must not report one.
-//
-//go:norace
-func (b block) read(base unsafe.Pointer) (address uintptr, length int) {
-	header := (*[2]uintptr)(unsafe.Add(base, b.offset)) // strings and slices begin with the same two words
-	return header[0], int(header[1])
 }
 
 // sample says how far the estimate of a message can be trusted.
