@@ -104,8 +104,11 @@ func (c *queuedConn) BeginTx(ctx context.Context, opts driver.TxOptions) (driver
 	}
 	release := c.journal.turn.take(ctx, c.journal.cfg)
 	var tx driver.Tx
-	err := c.poll(ctx, func() (err error) {
-		tx, err = c.fullConn.BeginTx(ctx, opts)
+	err := c.poll(ctx, func() error {
+		begun, err := c.fullConn.BeginTx(ctx, opts)
+		if err == nil { // with an error, the driver returns a nil pointer in an interface that isn't nil
+			tx = begun
+		}
 		return err
 	})
 	if err != nil {

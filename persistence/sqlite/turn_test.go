@@ -65,3 +65,26 @@ func TestTheRuntimePoolAndTheStoreShareOneQueue(t *testing.T) {
 	require.NoError(t, <-appended)
 	require.Zero(t, selected[int](t, own, "SELECT count(*) FROM t"))
 }
+
+func TestATransactionThatCannotBeginOnALockedJournalIsAnError(t *testing.T) {
+	driver := Driver{Config: Config{Durability: ProcessCrash, BusyTimeout: 20 * time.Millisecond}}
+	at := persistence.Location{URL: filepath.Join(t.TempDir(), "shop.db")}
+	store := openRelease(t, release(t), at.URL, Config{Durability: ProcessCrash})
+	at.Journal = store
+	own, err := driver.OpenRuntimeDB(at)
+	require.NoError(t, err)
+	defer own.Close()
+	holder, err := own.Begin()
+	require.NoError(t, err)
+
+	_, err = own.Begin()
+	require.True(t, isBusy(err), "%v", err)
+	_, err = driver.OpenDB(at)
+	require.ErrorIs(t, err, persistence.ErrUnavailable)
+
+	require.NoError(t, holder.Rollback())
+	require.Empty(t, store.writer.turn)
+	tx, err := own.Begin()
+	require.NoError(t, err)
+	require.NoError(t, tx.Commit())
+}
