@@ -30,7 +30,7 @@ type Options struct {
 	Settings Configurable
 	// Flags defines the application's flags. They may set fields of Settings, and win over the file.
 	// A flag replaces the built-in flag with the same name. The node reads the file of such a -config only
-	// if that file has nothing but valid settings. Default: only the built-in flags.
+	// if that file is a regular file with nothing but valid settings. Default: only the built-in flags.
 	Flags func(flags *flag.FlagSet)
 	// Configure changes or checks the settings after all sources were read. It is the place for
 	// what no file can contain, such as a logger or a tracer. Default: nothing is changed.

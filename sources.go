@@ -90,10 +90,12 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 	return invocation{s.clone(), warnings, setting.Trim(given["backup"])}, err
 }
 
-// hasOnlySettings reports whether a file would load without an error into settings of the type of like.
+// hasOnlySettings reports whether a file would load without an error into settings of the type of like. A pipe can be read
+// only once, so it is left to the application.
 func hasOnlySettings(file string, like Configurable, forms []config.Form) bool {
 	t := reflect.TypeOf(like)
-	if t.Kind() != reflect.Pointer {
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() || t.Kind() != reflect.Pointer {
 		return false
 	}
 	trial := config.Loader{Forms: forms, Warn: func(string) {}}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -48,6 +50,24 @@ func TestTheFileOfTheApplicationsConfigFlagAppliesIfItHasOnlySettings(t *testing
 		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Flags: own, Args: []string{"-config", fileWith(t, text)}}), errSeen)
 		require.Equal(t, want, s.Store.URL)
 	}
+}
+
+func TestThePipeOfTheApplicationsConfigFlagIsLeftToTheApplication(t *testing.T) {
+	if runtime.GOOS == "windows" {
+		t.Skip("Windows has no /dev/fd")
+	}
+	reader, writer, err := os.Pipe()
+	require.NoError(t, err)
+	defer reader.Close()
+	_, err = writer.WriteString("retries = 3")
+	require.NoError(t, err)
+	require.NoError(t, writer.Close())
+	path := fmt.Sprint("/dev/fd/", reader.Fd())
+	own := func(flags *flag.FlagSet) { flags.String("config", "", "the application's file") }
+	require.ErrorIs(t, load(t, troupe.Options{Flags: own, Args: []string{"-config", path}}), errSeen)
+	text, err := io.ReadAll(reader)
+	require.NoError(t, err)
+	require.Equal(t, "retries = 3", string(text))
 }
 
 func TestAFlagOfTheApplicationMeansNothingToTheNode(t *testing.T) {
