@@ -45,7 +45,8 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 // refuse the journal. An existing installation keeps the tables in the file of [Driver.OpenDB] (release 0.3), or in the
 // file that ends with ".runtime.db" (release 0.4), with the checks of OpenDB.
 //
-// Call OpenRuntimeDB before OpenDB, and set Location.Journal. Keep transactions short, because events may wait for them.
+// Call OpenRuntimeDB before OpenDB. Only a caller that sets Location.Journal begins an installation in the journal's file. Such a
+// caller must keep transactions short, because events wait for them. Other callers get the layout of release 0.4.
 func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
 	j, exists, err := d.journalAt(at)
 	if err != nil {
@@ -65,6 +66,9 @@ func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
 	err = j.settle(func(r *record) (err error) {
 		if s, err = j.surveyAll(*r); err != nil {
 			return err
+		}
+		if at.Journal == nil && s.layout == layoutJournal && r.layout != layoutJournal {
+			s.layout = layoutRuntime // the caller may have tables of its own in the pool, or append events during a transaction
 		}
 		err = j.arrange(&s)
 		*r = s.record

@@ -397,9 +397,11 @@ func TestAFirstStartThatWasInterruptedEndsInTheSameLayout(t *testing.T) {
 			require.NoError(t, open(t, path, driver.Config).Close())
 		}
 		if steps >= 3 {
-			own, err := driver.OpenRuntimeDB(persistence.Location{URL: path})
+			store := open(t, path, driver.Config)
+			own, err := driver.OpenRuntimeDB(persistence.Location{URL: path, Journal: store})
 			require.NoError(t, err)
 			require.NoError(t, own.Close())
+			require.NoError(t, store.Close())
 		}
 		if steps >= 4 {
 			require.NoError(t, os.WriteFile(path+tablesFile, nil, 0o600))
@@ -440,4 +442,21 @@ func TestALongTransactionOfAnEarlierReleaseDoesNotFailAStart(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, db.Close())
 	require.NoError(t, withCompanions(t, path, nothing))
+}
+
+func TestACallerThatNamesNoJournalKeepsItsTransactionsOutOfTheJournal(t *testing.T) {
+	driver, path := sqlite.Driver{Config: sqlite.Config{Durability: sqlite.ProcessCrash}}, install(t, newFiles)
+	store := open(t, path, driver.Config)
+	own, err := driver.OpenRuntimeDB(persistence.Location{URL: path})
+	require.NoError(t, err)
+	_, err = own.Exec("CREATE TABLE snapshot (n)") // the journal has a table of this name
+	require.NoError(t, err)
+	tx, err := own.Begin()
+	require.NoError(t, err)
+	require.NoError(t, store.Append(t.Context(), "a", actor.Epoch{}, []persistence.Event{{Seq: 1, Name: "n"}}))
+	require.NoError(t, tx.Commit())
+	require.NoError(t, own.Close())
+	require.NoError(t, store.Close())
+	require.NoError(t, withCompanions(t, path, fill(t)))
+	requireLayout(t, path, threeFiles)
 }
