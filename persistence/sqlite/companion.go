@@ -15,8 +15,9 @@ import (
 )
 
 // OpenDB implements [persistence.Driver]. The file has the name of the journal with ".tables.db" appended, and
-// names the journal in its table troupe_journal. A new file gets the journal's permissions. OpenDB fails if the file
-// has data of another journal, or if something was stored in the file and the file is missing.
+// names the journal in its table troupe_journal. That table follows the application's first table, so a new database is empty.
+// A new file gets the journal's permissions. OpenDB fails if the file has data of another journal, or if something was stored
+// in the file and the file is missing.
 func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	j, exists, err := d.journalAt(at)
 	if err != nil {
@@ -192,24 +193,32 @@ func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, 
 	if err != nil {
 		return nil, err
 	}
-	watcher := &firstWrite{Connector: connector, journal: j, file: c, id: r.id}
-	watcher.noted.Store(r.stored&c.bit != 0)
-	db, err := j.connect(c, watcher)
+	info, err := os.Stat(j.path + c.suffix)
 	if err != nil {
 		return nil, err
 	}
-	if !f.labelled || !f.opened || f.foreign(r.id) {
-		err = label(db, c, r.id, f.foreign(r.id))
+	db, err := j.connect(c, connector)
+	if err != nil {
+		return nil, err
 	}
-	// A long transaction of a running node doesn't fail a rolling update. A later start writes the label.
-	if err != nil && (!isBusy(err) || f.foreign(r.id)) {
-		return nil, errors.Join(fmt.Errorf("open %s: %w", j.path+c.suffix, explain("", err)), db.Close())
+	labelled := true
+	if !f.labelled || !f.opened || !f.hasSchema || f.foreign(r.id) {
+		labelled, err = label(db, c, r.id, f.foreign(r.id), true)
 	}
-	watcher.labelled.Store(err == nil)
-	if f.stored {
-		watcher.note()
+	if isBusy(err) && !f.foreign(r.id) { // a long transaction of a running node doesn't fail a rolling update; the label follows
+		err = nil
 	}
-	return db, nil
+	if err = errors.Join(explain("", err), db.Close()); err != nil {
+		return nil, fmt.Errorf("open %s: %w", j.path+c.suffix, err)
+	}
+	watcher := &firstWrite{Connector: connector, journal: j, file: c, id: r.id, info: info, closing: make(chan struct{})}
+	watcher.labelled.Store(labelled)
+	watcher.noted.Store(labelled && r.stored&c.bit != 0)
+	watcher.hasData.Store(f.stored || r.stored&c.bit != 0)
+	if f.stored && !watcher.noted.Load() {
+		_ = watcher.note(j) // the next commit tries again, and so does Close
+	}
+	return j.connect(c, watcher)
 }
 
 func (j journalFile) connector(c companion) (driver.Connector, error) {

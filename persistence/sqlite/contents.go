@@ -39,6 +39,8 @@ type contents struct {
 	labelled bool
 	// opened says that a node has used the file, as opposed to an operator who has prepared it.
 	opened bool
+	// hasSchema says that the file has a table or a view besides the label.
+	hasSchema bool
 	// stored says that the file has data, of which reminders and offsets are two kinds.
 	stored, reminders, offsets bool
 }
@@ -140,6 +142,9 @@ func readContents(db *sql.DB, c companion, id string) (contents, error) {
 	if err != nil {
 		return f, err
 	}
+	if f.hasSchema, err = hasSchema(db); err != nil {
+		return f, err
+	}
 	for _, table := range slices.DeleteFunc(slices.Clone(tables), isBookkeeping) {
 		rows := `SELECT 1 FROM "` + strings.ReplaceAll(table, `"`, `""`) + `"`
 		if table == offsetsTable {
@@ -169,6 +174,13 @@ func readContents(db *sql.DB, c companion, id string) (contents, error) {
 		f.journal = named[0]
 	}
 	return f, err
+}
+
+// hasSchema reports whether a file has a table or a view besides the label and SQLite's own tables.
+func hasSchema(q querier) (found bool, err error) {
+	const query = "SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name <> '" + labelTable + "' AND name NOT GLOB 'sqlite_*')"
+	err = q.QueryRowContext(context.Background(), query).Scan(&found)
+	return found, err
 }
 
 // namedJournals returns the journals that the rows of a file without a label belong to. A projection may
@@ -209,19 +221,28 @@ func labelSQL(id, suffix string) string {
 	return fmt.Sprintf("DROP TABLE IF EXISTS %[1]s; CREATE TABLE %[1]s AS SELECT '%s' AS id, '%s' AS file", labelTable, strings.ReplaceAll(id, "'", "''"), suffix)
 }
 
-// label makes a companion name the journal with this id. A file of another journal, which must have no data,
-// also loses that journal's claims.
-func label(db *sql.DB, c companion, id string, foreign bool) error {
+// label makes a companion name the journal with this id, and reports whether the file has a label afterwards. A file of another
+// journal, which must have no data, also loses that journal's claims. While the application's file is in use and has no
+// schema, it has no label either, because programs and migration tools create their tables only in an empty database.
+func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bool, err error) {
 	tx, err := db.Begin()
 	if err != nil {
-		return err
+		return false, err
 	}
 	defer func() { _ = tx.Rollback() }() // without effect after a commit
 	tables, err := texts(tx, "SELECT name FROM sqlite_schema")
 	if err != nil {
-		return err
+		return false, err
 	}
-	statements := labelSQL(id, c.suffix)
+	used, err := hasSchema(tx)
+	if err != nil {
+		return false, err
+	}
+	labelled = used || !inUse || c != applicationFile()
+	statements := "DROP TABLE IF EXISTS " + labelTable
+	if labelled {
+		statements = labelSQL(id, c.suffix)
+	}
 	if foreign && slices.Contains(tables, ownersTable) {
 		statements += "; DELETE FROM " + ownersTable + " WHERE journal NOT IN (SELECT id FROM " + labelTable + ")"
 	}
@@ -229,7 +250,10 @@ func label(db *sql.DB, c companion, id string, foreign bool) error {
 		statements += "; DELETE FROM " + offsetsTable + " WHERE NOT (" + hasProgress + ") AND coalesce(instr(source, (SELECT id FROM " + labelTable + ")), 0) = 0"
 	}
 	if _, err := tx.Exec(statements); err != nil {
-		return err
+		return false, err
 	}
-	return tx.Commit()
+	if err := tx.Commit(); err != nil {
+		return false, err
+	}
+	return labelled, nil
 }

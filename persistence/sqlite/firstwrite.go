@@ -2,7 +2,11 @@ package sqlite
 
 import (
 	"context"
+	"database/sql"
 	"database/sql/driver"
+	"errors"
+	"io/fs"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,23 +15,36 @@ import (
 	lib "modernc.org/sqlite/lib"
 )
 
-// noteRetry is how long commits leave the journal alone after it couldn't be told of a write.
-const noteRetry = 30 * time.Second
+const (
+	// noteWaitMax is how long the commit of the first row waits for the journal's write lock. The holder of that lock
+	// may be a backup, or the committing transaction itself.
+	noteWaitMax = 500 * time.Millisecond
+	// noteRetry is the pause after a failed attempt to write the label or the journal's record.
+	noteRetry = time.Second
+)
 
 // firstWrite is the connector of a companion. It notes in the journal that the companion has data, just before
-// the first row is committed, so that every later copy of the journal misses the file. Rows that no hook sees,
+// the first row is committed, so that every later copy of the journal misses the file. What a commit can't do at once
+// happens in the background: writing the label, and waiting for a locked journal. Changes that no hook sees,
 // such as those of other programs, are noted when the pool is opened or closed.
 type firstWrite struct {
 	driver.Connector
 	journal journalFile
 	file    companion
-	id      string // of the journal
+	id      string      // of the journal
+	info    fs.FileInfo // of the file that has passed the check
 
 	labelled atomic.Bool // the file names the journal
-	noted    atomic.Bool
+	hasData  atomic.Bool
+	noted    atomic.Bool // the journal knows that the file has both
 
-	mu     sync.Mutex
-	failed time.Time // the last attempt to note
+	closing chan struct{} // ends the worker's pause
+	worker  sync.WaitGroup
+
+	mu      sync.Mutex
+	due     bool // a commit has asked for catchUp
+	running bool // the worker runs
+	closed  bool // a transaction may outlive the pool
 }
 
 func (w *firstWrite) Connect(ctx context.Context) (driver.Conn, error) {
@@ -40,9 +57,7 @@ func (w *firstWrite) Connect(ctx context.Context) (driver.Conn, error) {
 	hooks.RegisterPreUpdateHook(func(change modernc.SQLitePreUpdateData) { stores = stores || storesData(change) })
 	hooks.RegisterRollbackHook(func() { stores = false })
 	hooks.RegisterCommitHook(func() int32 {
-		if stores {
-			w.note()
-		}
+		w.committing(stores)
 		return 0
 	})
 	return conn, nil
@@ -61,44 +76,100 @@ func storesData(change modernc.SQLitePreUpdateData) bool {
 	return err != nil || row[1] != zero || row[2] != zero || row[3] != zero
 }
 
-// note tells the journal that the companion has data. A failure doesn't fail the application's commit: the data
-// is safe, and a later commit, or closing or opening the file, tries again.
-func (w *firstWrite) note() {
-	if w.noted.Load() {
+// committing is called before each commit. A failure doesn't fail the application's commit, because the data is safe.
+func (w *firstWrite) committing(stores bool) {
+	if stores && !w.hasData.Swap(true) {
+		hurried := w.journal
+		hurried.cfg.BusyTimeout = min(hurried.cfg.busyTimeout(), noteWaitMax)
+		_ = w.note(hurried) // the worker tries again
+	}
+	if w.labelled.Load() && (w.noted.Load() || !w.hasData.Load()) {
 		return
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.noted.Load() || time.Since(w.failed) < noteRetry {
-		return
+	w.due = true
+	if !w.running && !w.closed {
+		w.running = true
+		w.worker.Go(w.work)
 	}
-	err := w.journal.updateRecord(func(r *record) error {
+}
+
+// work calls catchUp until no call is due, or the pool is closed.
+func (w *firstWrite) work() {
+	for w.takeDue() {
+		for w.catchUp(true) != nil {
+			select {
+			case <-w.closing:
+				return
+			case <-time.After(noteRetry):
+			}
+		}
+	}
+}
+
+// takeDue reports whether the worker continues.
+func (w *firstWrite) takeDue() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.running, w.due = w.due && !w.closed, false
+	return w.running
+}
+
+// catchUp writes the label and the journal's record, as far as they are missing. For inUse, see label.
+func (w *firstWrite) catchUp(inUse bool) error {
+	if now, err := os.Stat(w.journal.path + w.file.suffix); err != nil || !os.SameFile(now, w.info) {
+		return nil // the file was moved or replaced, so the next start checks it
+	}
+	if !w.labelled.Load() {
+		db := sql.OpenDB(w.Connector)
+		labelled, err := label(db, w.file, w.id, false, inUse)
+		if err = errors.Join(err, db.Close()); err != nil {
+			return err
+		}
+		w.labelled.Store(labelled)
+	}
+	if w.noted.Load() || !w.hasData.Load() || !w.labelled.Load() {
+		return nil
+	}
+	return w.note(w.journal)
+}
+
+// note tells the journal that the companion has data.
+func (w *firstWrite) note(journal journalFile) error {
+	labelled := w.labelled.Load()
+	err := journal.updateRecord(func(r *record) error {
 		if r.id != w.id { // the journal was replaced, which the store reports
 			return nil
 		}
 		r.expected |= w.file.bit
-		if w.labelled.Load() {
+		if labelled {
 			r.stored |= w.file.bit
 		}
 		return nil
 	})
-	if err != nil {
-		w.failed = time.Now()
+	if err == nil && labelled {
+		w.noted.Store(true)
 	}
-	w.noted.Store(err == nil)
+	return err
 }
 
-// Close is called when the pool is closed.
+// Close is called when the pool is closed. It also restores a label that the application has removed with its own tables.
+// It returns no error, because the next start repeats the work.
 func (w *firstWrite) Close() error {
-	if w.noted.Load() {
+	w.mu.Lock()
+	w.closed = true
+	w.mu.Unlock()
+	close(w.closing)
+	w.worker.Wait()
+	f, err := w.journal.inspect(w.file, w.id)
+	if err != nil || f.labelled && f.foreign(w.id) {
 		return nil
 	}
-	w.mu.Lock()
-	w.failed = time.Time{}
-	w.mu.Unlock()
-	f, err := w.journal.inspect(w.file, w.id)
-	if err == nil && f.stored && !f.foreign(w.id) { // opening the file reports an error
-		w.note()
+	w.labelled.Store(f.labelled)
+	if f.stored {
+		w.hasData.Store(true)
 	}
+	_ = w.catchUp(false)
 	return nil
 }

@@ -100,7 +100,7 @@ func (s survey) refuse(c companion, format string, args ...any) error {
 
 // observe brings the record up to date with a companion that has passed the check.
 func (r *record) observe(c companion, f contents) {
-	if f.blank {
+	if f.blank || f.labelled && !f.hasSchema { // the operator or the application has emptied the file
 		r.stored &^= c.bit
 	}
 	r.expected &^= c.bit
