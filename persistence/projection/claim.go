@@ -19,7 +19,6 @@ type claimed struct {
 	table      progressTable // where SQLOffsets has found the progress
 	witnesses  []scan.Witness
 	atMostOnce bool
-	probeMode  probeMode
 	again      bool // see errUnclaimed
 }
 
@@ -37,6 +36,10 @@ type call struct {
 	unbound error
 	// probing says that the events are ahead of the progress, see probe.go.
 	probing bool
+	// probeMode is set by the Apply of this package's targets. It stays probeNever if a program's own target doesn't call one.
+	probeMode probeMode
+	// http is what the handler has done with its context.
+	http httpUse
 	// consumed is set by AtMostOnce before it calls the handler.
 	consumed atomic.Bool
 }

@@ -37,6 +37,8 @@ type attempt struct {
 	consumed bool // AtMostOnce has stored the progress and begun to handle the batch
 	skipping bool // the failure was in skipping the event; err is why it is skipped
 	unclear  bool // no probe has shown whether the event or an outage is the cause
+
+	probeMode probeMode // of the target that has failed
 }
 
 // temporary reports whether an outage or a rollout can explain the failure.
@@ -195,11 +197,11 @@ func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 	}
 }
 
-// counts reports whether a failure of the failing event counts as a try. If that is unclear, it arranges for probes before
-// the last try.
+// counts reports whether a failure of the failing event counts as a try. If that is unclear when the event has had all its
+// tries, counts arranges for probes.
 func (p *projection) counts(ctx *actor.Context, a *attempt) bool {
 	f := &p.failures
-	if !p.probes() || !isUnclear(a.err) {
+	if p.cfg.SkipAfter == 0 || a.probeMode == probeNever || !isUnclear(a.err) {
 		return !isOutage(a.err)
 	}
 	if p.blames(ctx.Now(), *a) {
@@ -209,7 +211,7 @@ func (p *projection) counts(ctx *actor.Context, a *attempt) bool {
 	}
 	a.unclear = true
 	f.unclear++
-	if f.tries+f.unclear+1 >= p.cfg.SkipAfter {
+	if f.tries+f.unclear >= p.cfg.SkipAfter {
 		f.round.allowProbes(*a)
 	}
 	return false

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"net/http/httptrace"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -12,11 +14,13 @@ import (
 )
 
 // An error of the network may mean that the whole target is down, or that the address of one persistence id is dead. A
-// projection with SkipAfter finds out by probing: between two tries of the failing event, it gives the target later events of
-// other ids. The failures count only if such an event succeeds, and the failing event then fails again.
+// projection with SkipAfter finds out by probing: right after a failure of the event, it gives the target later events of
+// other ids. The failures count only if such an event succeeds, and the failing event then fails again. The failing event
+// comes first after each pause, so an outage that ends in a pause changes no order.
 //
 // A probe never moves the progress, so a restart loses nothing. Only an event of the failing event's type is evidence,
-// because a handler may ignore other types without calling its target.
+// because a handler may ignore other types without calling its target. A handler may also ignore some events of that type, so
+// once a handler has failed with an HTTP request, only a probe with an HTTP response is evidence.
 
 // probeMode is how a target takes an event ahead of the progress.
 type probeMode uint8
@@ -39,6 +43,20 @@ const (
 	probesMax       = 512
 	failedProbesMax = 8
 )
+
+// httpUse is what net/http has reported about the requests of one call of a handler.
+type httpUse struct{ requested, answered atomic.Bool }
+
+// apply gives events to the target. If the projection may probe, apply observes the handler's HTTP requests.
+func (c *call) apply(ctx context.Context, cfg Config, events []Event, from, to Progress) error {
+	if cfg.SkipAfter > 0 {
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+			GetConn:              func(string) { c.http.requested.Store(true) },
+			GotFirstResponseByte: func() { c.http.answered.Store(true) },
+		})
+	}
+	return cfg.Target.Apply(ctx, cfg.Name, cfg.Epoch, events, from, to)
+}
 
 // round is one pass over the events behind the failing event.
 type round struct {
@@ -63,10 +81,21 @@ type evidence struct {
 type probing struct {
 	evidence evidence
 	ahead    map[string]persistence.Offset // the last event of an id that was handled ahead of the progress
+	// needsResponse says that a call with an HTTP request has failed. It stays set, because an open circuit breaker makes no request.
+	needsResponse bool
 }
 
-// probes reports whether the projection can tell a dead address from an outage.
-func (p *projection) probes() bool { return p.cfg.SkipAfter > 0 && p.claimed.probeMode != probeNever }
+// failed records a call of the target that has failed.
+func (s *probing) failed(c *call) {
+	if c.http.requested.Load() && !s.needsResponse {
+		s.needsResponse, s.evidence = true, evidence{}
+	}
+}
+
+// mayProbe reports whether a probe is next. Probes don't wait for the pause after a failure.
+func (p *projection) mayProbe() bool {
+	return p.failures.round.isDue() && p.known && len(p.changes) == 0 && p.halt.kind == notHalted && !p.status.Paused
+}
 
 // blames reports whether an unclear failure is due to its event. The first failure after the evidence has to come soon,
 // because a later one may be another outage.
@@ -148,7 +177,7 @@ func (q prober) choose(ctx context.Context) (choice, error) {
 	}
 	next := events[at]
 	c := choice{reached: next.Offset, read: b.reached, more: true}
-	if q.mode == probeKeeps {
+	if q.remembers(next.PersistenceID) {
 		c.events = slices.DeleteFunc(events, func(e Event) bool { return e.Offset != next.Offset })
 	} else if c.events = q.waitingUpTo(ctx, next); c.events == nil {
 		c.closes = next.PersistenceID
@@ -161,8 +190,12 @@ func (q prober) accepts(e Event) bool {
 	if _, closed := q.closed[e.PersistenceID]; closed {
 		return false
 	}
-	return e.Name == q.typeName || q.mode == probeKeeps && hasRoom(q.ahead, e.PersistenceID)
+	return e.Name == q.typeName || q.remembers(e.PersistenceID)
 }
+
+// remembers reports whether the events of an id are handled ahead one by one. Otherwise each probe begins with the id's first
+// unhandled event.
+func (q prober) remembers(id string) bool { return q.mode == probeKeeps && hasRoom(q.ahead, id) }
 
 // waitingUpTo returns the unhandled events of an id up to last; nil if one read doesn't yield them all.
 func (q prober) waitingUpTo(ctx context.Context, last Event) []Event {
@@ -184,7 +217,7 @@ func (q prober) waitingUpTo(ctx context.Context, last Event) []Event {
 // probe gives the target the next events of the round.
 func (p *projection) probe(ctx *actor.Context) {
 	cfg, progress, r := p.cfg, p.status.Progress, &p.failures.round
-	q := prober{p.reader(ctx, probeReadMax), p.claimed.probeMode, progress.Offset, p.failures.event.last.Name, maps.Clone(r.closed), maps.Clone(p.probing.ahead)}
+	q := prober{p.reader(ctx, probeReadMax), p.failures.event.probeMode, progress.Offset, p.failures.event.last.Name, maps.Clone(r.closed), maps.Clone(p.probing.ahead)}
 	q.reader.from, q.reader.seeking = cursor{offset: r.after, plain: p.cursor.plain, checked: true}, false
 	r.probesLeft--
 	var c choice
@@ -196,11 +229,11 @@ func (p *projection) probe(ctx *actor.Context) {
 			return context.Canceled
 		}
 		t.call.probing = true
-		return cfg.Target.Apply(limited, cfg.Name, cfg.Epoch, c.events, progress, progress)
+		return t.call.apply(limited, cfg, c.events, progress, progress)
 	}, func(t *task, err error) {
 		switch {
 		case t.entered():
-			p.probed(ctx, c, err)
+			p.probed(ctx, c, t.call, err)
 		case err != nil || !c.more: // c may still belong to an abandoned task if there is an error
 			*r = round{}
 		default:
@@ -220,19 +253,20 @@ func (r *round) close(id string, suspect bool) {
 }
 
 // probed records the result of a probe.
-func (p *projection) probed(ctx *actor.Context, c choice, err error) {
+func (p *projection) probed(ctx *actor.Context, c choice, made *call, err error) {
 	r, last := &p.failures.round, c.events[len(c.events)-1]
 	id := last.PersistenceID
 	r.after = c.reached
 	if err != nil && !errors.Is(err, errRolledBack) {
+		p.probing.failed(made)
 		r.failuresLeft--
 		r.close(id, isUnclear(err))
 		return
 	}
-	if p.claimed.probeMode == probeKeeps {
+	if made.probeMode == probeKeeps {
 		p.probing.remember(id, last.Offset)
 	}
-	if last.Name != p.failures.event.last.Name {
+	if last.Name != p.failures.event.last.Name || p.probing.needsResponse && !made.http.answered.Load() {
 		return
 	}
 	suspects := map[string]bool{}
@@ -243,6 +277,7 @@ func (p *projection) probed(ctx *actor.Context, c choice, err error) {
 	}
 	p.probing.evidence = evidence{at: ctx.Now(), typeName: last.Name, upTo: c.read, suspects: suspects}
 	*r = round{}
+	ctx.CancelKey(pauseTimer) // the evidence is about this moment
 }
 
 // remember keeps the events of an id up to last from being handled twice, if there is room.

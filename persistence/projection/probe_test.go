@@ -1,15 +1,18 @@
 package projection_test
 
 import (
+	"bufio"
 	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -207,10 +210,11 @@ func (o ownTarget) Apply(ctx context.Context, name string, epoch actor.Epoch, ev
 
 func TestNoEventOvertakes(t *testing.T) {
 	for name, change := range map[string]func(*webhooks, *projection.Config){
-		"by default":                 func(_ *webhooks, cfg *projection.Config) { cfg.SkipAfter, cfg.OnSkip = 0, nil },
-		"with StopAfter":             func(_ *webhooks, cfg *projection.Config) { cfg.SkipAfter, cfg.StopAfter = 0, 3 },
-		"in a target of the program": func(w *webhooks, cfg *projection.Config) { cfg.Target = ownTarget{&w.offsets, w} },
-		"in a marked outage":         func(w *webhooks, _ *projection.Config) { w.cause = projection.Outage(errRefused) },
+		"by default":                      func(_ *webhooks, cfg *projection.Config) { cfg.SkipAfter, cfg.OnSkip = 0, nil },
+		"with StopAfter":                  func(_ *webhooks, cfg *projection.Config) { cfg.SkipAfter, cfg.StopAfter = 0, 3 },
+		"in a target of the program":      func(w *webhooks, cfg *projection.Config) { cfg.Target = ownTarget{&w.offsets, w} },
+		"in a target that replaces Apply": func(w *webhooks, cfg *projection.Config) { cfg.Target = ownTarget{cfg.Target, w} },
+		"in a marked outage":              func(w *webhooks, _ *projection.Config) { w.cause = projection.Outage(errRefused) },
 		"in an outage of the store": func(w *webhooks, _ *projection.Config) {
 			w.cause = errors.Join(persistence.ErrUnavailable, errRefused)
 		},
@@ -239,5 +243,113 @@ func TestAPermanentErrorCountsWithoutEvidence(t *testing.T) {
 		w.run(func(cfg *projection.Config) { cfg.Name, cfg.SkipAfter, cfg.StopAfter = "stops", 0, 3 })
 		w.expect(1)
 		require.ErrorContains(t, projection.Stopped(w.sys), "stopped after 3 tries")
+	})
+}
+
+func TestAnOutageThatEndsInAPauseKeepsTheJournalsOrder(t *testing.T) {
+	withWebhooks(t, func(t *testing.T, w *webhooks) {
+		w.down = true
+		for _, id := range []string{"pen/1", "ink/1", "pad/1"} {
+			w.sell(t, id, 1, 1)
+		}
+		w.run()
+		w.expect(0)
+		w.with(func() { w.down = false })
+		w.expect(0, "pen/1:1", "ink/1:1", "pad/1:1")
+	})
+}
+
+func TestAnIDKeepsItsOrderAfterManyIDsWereHandledAhead(t *testing.T) {
+	withWebhooks(t, func(t *testing.T, w *webhooks) {
+		name, payload, err := w.sys.Registry().Encode(w.sys.Scope(), nil, Viewed{})
+		require.NoError(t, err)
+		require.NoError(t, w.journal.Append(t.Context(), "ink/1", actor.Epoch{}, []persistence.Event{{Seq: 1, Name: name, Payload: payload}}))
+		w.sell(t, "ink/1", 2, 2)
+		var failingType string
+		for e, err := range w.journal.Events(t.Context(), persistence.Filter{}, persistence.Offset{}) {
+			require.NoError(t, err)
+			failingType = e.Name
+		}
+		events, err := projection.ProbeWithoutRoom(t.Context(), w.sys, w.journal, failingType)
+		require.NoError(t, err)
+		require.Len(t, events, 2)
+		require.Equal(t, Viewed{}, events[0].Value)
+	})
+}
+
+// changingOffsets refuses to save progress that hasn't changed, as a store does that counts the changed rows.
+type changingOffsets struct{ projection.Offsets }
+
+func (o changingOffsets) Save(ctx context.Context, name string, epoch actor.Epoch, from, to projection.Progress) error {
+	if from == to {
+		return persistence.ErrConflict
+	}
+	return o.Offsets.Save(ctx, name, epoch, from, to)
+}
+
+func TestAProbeSavesNoProgress(t *testing.T) {
+	withWebhooks(t, func(t *testing.T, w *webhooks) {
+		w.sell(t, "dead/1", 1, 1)
+		w.sell(t, "pen/1", 1, 1)
+		w.run(func(cfg *projection.Config) { cfg.Target = projection.AtLeastOnce(changingOffsets{&w.offsets}, w.call) })
+		w.expect(1, "pen/1:1")
+	})
+}
+
+func TestATargetThatWrapsAtLeastOnceIsProbed(t *testing.T) {
+	withWebhooks(t, func(t *testing.T, w *webhooks) {
+		w.sell(t, "dead/1", 1, 1)
+		w.sell(t, "pen/1", 1, 1)
+		w.run(func(cfg *projection.Config) { cfg.Target = struct{ projection.Target }{cfg.Target} })
+		w.expect(1, "pen/1:1")
+	})
+}
+
+// answerOnce answers an HTTP request, and closes the connection.
+func answerOnce(conn net.Conn) {
+	defer func() { _ = conn.Close() }()
+	if _, err := http.ReadRequest(bufio.NewReader(conn)); err == nil {
+		_, _ = io.WriteString(conn, "HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n")
+	}
+}
+
+func TestAnEventWithoutARequestIsNoEvidenceForAFailedRequest(t *testing.T) {
+	withWebhooks(t, func(t *testing.T, w *webhooks) {
+		var up atomic.Bool
+		client := http.Client{Transport: &http.Transport{DialContext: func(_ context.Context, _, address string) (net.Conn, error) {
+			if !up.Load() || strings.HasPrefix(address, "dead") {
+				return nil, &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+			}
+			conn, server := net.Pipe()
+			go answerOnce(server)
+			return conn, nil
+		}}}
+		notify := func(ctx context.Context, events []projection.Event) error {
+			for _, e := range events {
+				customer, _, _ := strings.Cut(e.PersistenceID, "/")
+				if customer == "unsubscribed" {
+					continue
+				}
+				request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+customer+".example", nil)
+				if err != nil {
+					return err
+				}
+				response, err := client.Do(request)
+				if err != nil {
+					return err
+				}
+				if err := errors.Join(response.Body.Close(), w.handle(ctx, []projection.Event{e})); err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+		for _, id := range []string{"dead/1", "unsubscribed/1", "pen/1", "unsubscribed/2"} {
+			w.sell(t, id, 1, 1)
+		}
+		w.run(func(cfg *projection.Config) { cfg.Target = projection.AtLeastOnce(&w.offsets, notify) })
+		w.expect(0)
+		up.Store(true)
+		w.expect(1, "pen/1:1")
 	})
 }

@@ -150,7 +150,10 @@ func (p *projection) next(ctx *actor.Context) {
 		p.halt = halt{}
 	}
 	switch {
-	case p.task != nil || ctx.HasTimer(pauseTimer):
+	case p.task != nil:
+	case p.mayProbe():
+		p.probe(ctx)
+	case ctx.HasTimer(pauseTimer):
 	case !p.known:
 		if !p.halt.unclaimed || len(p.changes) > 0 {
 			p.claim(ctx)
@@ -158,8 +161,6 @@ func (p *projection) next(ctx *actor.Context) {
 	case len(p.changes) > 0:
 		p.applyChange(ctx)
 	case !p.mayHaveEvents || p.halt.kind != notHalted:
-	case !p.status.Paused && p.failures.round.isDue():
-		p.probe(ctx)
 	case !p.status.Paused:
 		p.mayHaveEvents = false
 		p.handle(ctx)
@@ -229,7 +230,7 @@ func (p *projection) handle(ctx *actor.Context) {
 		case len(b.events) == 0: // the filter or the adapters have dropped them all, or they were handled ahead
 			return ofStore(cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to))
 		}
-		return cfg.Target.Apply(c, cfg.Name, cfg.Epoch, b.events, from, to)
+		return t.call.apply(c, cfg, b.events, from, to)
 	}, func(t *task, err error) {
 		var b batch
 		if read := t.batch.Load(); read != nil {
@@ -243,7 +244,8 @@ func (p *projection) handle(ctx *actor.Context) {
 				ctx.AfterKey(pauseTimer, gatherFor, checkJournal{})
 			}
 		case t.entered():
-			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load()})
+			p.probing.failed(t.call)
+			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load(), probeMode: t.call.probeMode})
 		default:
 			p.readFailed(ctx, b, err)
 		}

@@ -52,12 +52,8 @@ type inTransaction struct {
 	handle func(ctx context.Context, tx *sql.Tx, events []Event) error
 }
 
-func (t inTransaction) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
-	callOf(ctx).probeMode = probeRollback
-	return t.SQLOffsets.Claim(ctx, name, epoch)
-}
-
 func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
+	callOf(ctx).probeMode = probeRollback
 	table, err := t.tableOf(ctx, name)
 	if err != nil {
 		return ofStore(err)

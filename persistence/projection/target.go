@@ -61,13 +61,10 @@ type atLeastOnce struct {
 	handle func(ctx context.Context, events []Event) error
 }
 
-func (t atLeastOnce) Claim(ctx context.Context, name string, epoch actor.Epoch) (Progress, error) {
-	callOf(ctx).probeMode = probeKeeps
-	return t.Offsets.Claim(ctx, name, epoch)
-}
-
 func (t atLeastOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
-	if err := t.handle(ctx, events); err != nil {
+	c := callOf(ctx)
+	c.probeMode = probeKeeps
+	if err := t.handle(ctx, events); err != nil || c.probing {
 		return err
 	}
 	return ofStore(t.Save(ctx, name, epoch, from, to))
