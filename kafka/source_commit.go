@@ -17,8 +17,13 @@ import (
 	"github.com/troupe-go/troupe/feed"
 )
 
-// metadataMax is the default of the brokers' offset.metadata.max.bytes.
-const metadataMax = 4096
+const (
+	// metadataMax is the default of the brokers' offset.metadata.max.bytes.
+	metadataMax = 4096
+	// originBytesMax limits the copies of the origin in one request. A broker writes the request as one batch, which
+	// message.max.bytes limits to 1 MB by default.
+	originBytesMax = 256 << 10
+)
 
 // memory has the origin that a member knows. It outlasts sessions, so that a failed commit doesn't move a start.
 type memory struct {
@@ -64,23 +69,29 @@ func (s *session) commitProgress(ctx context.Context, progress positions) error 
 	return s.commit(ctx, progress, func(feed.Partition) string { return progressMark })
 }
 
-// commit commits positions, each with its mark and the origin. If the origin is too large for that, commit also commits the
-// pending positions for their owners. Those were listed before the group's first commit, so they skip no later record.
+// commit commits positions, each with its mark, and with the origin while the request has room. If the origin is too large,
+// commit also commits the pending positions for their owners. Those were listed before the group's first commit, so they skip
+// no later record.
 func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Partition) string) error {
 	known, all := s.source.memory.load().without(own), own
 	send := func(text string) error {
 		if len(startMark)+len(text) > metadataMax {
 			return kerr.OffsetMetadataTooLarge
 		}
+		carriers := all.first(originBytesMax / max(len(text), 1))
 		return sendCommit(ctx, s.client, all, func(p feed.Partition) string {
+			metadata := startMark
 			if own.has(p.Topic, p.Number) {
-				return markOf(p) + text
+				metadata = markOf(p)
 			}
-			return startMark + text
+			if carriers.has(p.Topic, p.Number) {
+				metadata += text
+			}
+			return metadata
 		})
 	}
 	err := send(known.encode())
-	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
+	if exceedsMetadataLimit(err) {
 		all = known.pending()
 		for topic, partitions := range own {
 			for n, at := range partitions {
@@ -89,13 +100,18 @@ func (s *session) commit(ctx context.Context, own positions, markOf func(feed.Pa
 		}
 		err = send(known.without(all).encode())
 	}
-	if errors.Is(err, kerr.OffsetMetadataTooLarge) {
+	if exceedsMetadataLimit(err) {
 		err = send("")
 	}
 	if err == nil {
 		s.source.memory.update(func(o origin) origin { return o.without(all) })
 	}
 	return err
+}
+
+// exceedsMetadataLimit reports whether the metadata of one partition, or of the whole request, has exceeded a limit.
+func exceedsMetadataLimit(err error) bool {
+	return errors.Is(err, kerr.OffsetMetadataTooLarge) || errors.Is(err, kerr.InvalidCommitOffsetSize)
 }
 
 // sendCommit returns the first error of the request or of a partition.

@@ -136,10 +136,16 @@ func TestAPartitionWhoseOwnerNeverCommittedStartsWhereTheGroupBegan(t *testing.T
 
 // refuseCommits makes the broker refuse the commits for which refusal returns an error.
 func refuseCommits(b *kafkatest.Broker, refusal func(metadata string) *kerr.Error) {
+	refuseCommitRequests(b, func(request *kmsg.OffsetCommitRequest) *kerr.Error {
+		return refusal(*request.Topics[0].Partitions[0].Metadata)
+	})
+}
+
+func refuseCommitRequests(b *kafkatest.Broker, refusal func(*kmsg.OffsetCommitRequest) *kerr.Error) {
 	b.Cluster.ControlKey(kmsg.OffsetCommit.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
 		b.Cluster.KeepControl()
 		request, response := r.(*kmsg.OffsetCommitRequest), r.ResponseKind().(*kmsg.OffsetCommitResponse)
-		err := refusal(*request.Topics[0].Partitions[0].Metadata)
+		err := refusal(request)
 		if err == nil {
 			return nil, nil, false
 		}
@@ -187,6 +193,32 @@ func TestStartsThatDoNotFitIntoTheMetadataAreCommittedForTheirOwners(t *testing.
 			in.start().awaitCommit(1, 3)
 			in.produce(0, "a", "1")
 			in.awaitCommit(0, 4)
+		})
+	}
+}
+
+// A broker writes all offsets of a request as one batch, which message.max.bytes limits.
+func TestACommitOfManyPartitionsFitsIntoOneBatch(t *testing.T) {
+	for name, limit := range map[string]int{"the default limit": 1_048_588, "a low limit": 100_000} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			in := withHistory(t, kafkatest.Fake(t), atEnd)
+			for range 20 {
+				topic := kafkatest.Name(strings.Repeat("long.", 32))
+				in.broker.CreateTopic(topic, 16, nil)
+				in.cfg.Topics = append(in.cfg.Topics, topic)
+			}
+			refuseCommitRequests(in.broker, func(request *kmsg.OffsetCommitRequest) *kerr.Error {
+				if len(request.AppendTo(nil)) > limit {
+					return kerr.InvalidCommitOffsetSize
+				}
+				return nil
+			})
+			in.start().awaitCommit(1, 3)
+			in.produce(0, "a", "1")
+			in.awaitCommit(0, 4)
+			require.Equal(t, "1", in.text("a"))
+			require.Contains(t, in.committed(0).Metadata, in.cfg.Topics[1], "a small commit has the origin")
 		})
 	}
 }

@@ -24,7 +24,7 @@ const (
 )
 
 // origin says, by topic, what existed when a group began to read the topic. Kafka has no conditional commit, so a member
-// commits only for its own partitions, and passes the origin to the other members in the metadata of each commit. An origin is
+// commits only for its own partitions, and passes the origin to the other members in the metadata of its commits. An origin is
 // never modified.
 type origin map[string]topicOrigin
 
@@ -200,6 +200,21 @@ func (p positions) set(topic string, n int32, at kgo.EpochOffset) {
 		p[topic] = map[int32]kgo.EpochOffset{}
 	}
 	p[topic][n] = at
+}
+
+// first returns at most count positions, in the order of topics and partitions.
+func (p positions) first(count int) positions {
+	some := positions{}
+	for _, topic := range slices.Sorted(maps.Keys(p)) {
+		for _, n := range slices.Sorted(maps.Keys(p[topic])) {
+			if count == 0 {
+				return some
+			}
+			some.set(topic, n, p[topic][n])
+			count--
+		}
+	}
+	return some
 }
 
 func (p positions) has(topic string, n int32) bool {
