@@ -90,7 +90,20 @@ func (a *Account) Take(q *Queue, n int64) bool {
 
 func (a *Account) fits(q *Queue, n int64) bool {
 	used, held := a.used.Load(), q.held.Load()
-	return held+n <= max(a.limit-used, a.grain) || held == 0 && used <= a.limit/16 || a.heap.isFree(used+n)
+	if held+n <= max(a.left(used), a.grain) || held == 0 && used <= a.limit/16 {
+		return true
+	}
+	if !a.heap.isFree(used + n) {
+		return false
+	}
+	a.heap.granted.Store(max(used+n-a.limit/2, 0))
+	return true
+}
+
+// left returns how many bytes the account has left while it counts used bytes. What the heap has granted beyond a queue's share
+// takes no room, so a flood that the heap stops leaves half of the limit to the other queues, like any other flood.
+func (a *Account) left(used int64) int64 {
+	return a.limit - used + min(a.heap.granted.Load(), max(used-a.limit/2, 0))
 }
 
 // TakeFor is [Account.Take] for n bytes that include a message of the given size. The message is a sample of what the queue

@@ -26,7 +26,8 @@ type heap struct {
 
 	inDoubt atomic.Bool // the account may count shared memory several times
 
-	first atomic.Int64 // the live heap at the backlog's first collection; 0: no collection yet
+	first   atomic.Int64 // the live heap at the backlog's first collection; 0: no collection yet
+	granted atomic.Int64 // the bytes that the account counts only because the heap had room
 
 	mu      sync.Mutex
 	ceiling int64 // the account may count so many bytes before the heap is collected again; 0: no collection yet
@@ -76,6 +77,7 @@ func (h *heap) settle() {
 	defer h.mu.Unlock()
 	h.inDoubt.Store(false)
 	h.first.Store(0)
+	h.granted.Store(0)
 	h.ceiling = 0
 }
 

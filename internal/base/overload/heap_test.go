@@ -61,7 +61,9 @@ func TestMessagesThatFillTheHeapAreRefused(t *testing.T) {
 		charges := fill(a, m, lookup{make([]byte, 100<<10)}, 100<<10)
 		require.InDelta(t, memoryLimit/2, m.held, memoryLimit/16)
 		before := m.collections
-		require.Len(t, fill(a, m, lookup{make([]byte, 100<<10)}, 0), 0)
+		neighbours := fill(a, m, lookup{make([]byte, 100<<10)}, 0)
+		require.InDelta(t, memoryLimit/16, len(neighbours)*100<<10, 200<<10, "another queue gets its usual share")
+		charges = append(charges, neighbours...)
 		require.Equal(t, before, m.collections, "a refusal needs no further collection")
 		for _, c := range charges {
 			c.Release()
