@@ -38,9 +38,10 @@ system:
   # the buffers of Troupe's components, in bytes. No queue may hold more than is left for the
   # others, so a single queue gets half. A further message for that queue becomes a dead letter with
   # the reason DropOverBudget; the runtime's own messages are never refused. Sizes are estimated;
-  # see Sizer. The default is a quarter of the limit of memory (GOMEMLIMIT) when the system starts;
-  # without such a limit, or with a negative value, there is none. A higher value lets slow actors
-  # fall further behind before messages are lost.
+  # see Sizer. The default is a quarter of the limit of memory (GOMEMLIMIT) when the system starts,
+  # and the live heap then corrects the estimates: messages that may share their contents aren't
+  # refused while the heap has room. Without a limit of memory, or with a negative value, there is
+  # no limit. A higher value lets slow actors fall further behind before messages are lost.
   mailboxBytes:
   # messageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns a message.
   messageAges: false
