@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"errors"
+	"io"
 	"net/http"
 	"regexp"
 	"strconv"
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/examples/shop/payments"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/saga"
 )
@@ -140,7 +142,11 @@ func (a api) table(r *http.Request) ([]Sales, error) {
 			return nil, err
 		}
 	}
-	return bestsellers(r.Context(), a.db, 1000)
+	sales, err := bestsellers(r.Context(), a.db, 1000)
+	if errors.Is(err, io.ErrUnexpectedEOF) { // the database has closed the connection; elsewhere this error can mean truncated input
+		err = errors.Join(persistence.ErrUnavailable, err)
+	}
+	return sales, err
 }
 
 var validID = regexp.MustCompile(`^[\w-]{1,64}$`).MatchString
