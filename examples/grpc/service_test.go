@@ -246,6 +246,15 @@ func TestAFailureOfTheEntityEndsItsStreamsAsUnavailable(t *testing.T) {
 	requireCode(t, codes.Unavailable)(next())
 }
 
+func TestARefusalOfTheCallItselfIsUnavailable(t *testing.T) {
+	for _, refusal := range []error{
+		&actor.DeadLetterError{Reason: actor.DropMailboxFull}, &actor.DeadLetterError{Reason: actor.DropOverloaded}, persistence.ErrUnavailable,
+	} {
+		code, _ := statusOf(refusal, false)
+		require.EqualValues(t, codes.Unavailable, code, refusal)
+	}
+}
+
 func TestOnlyCallsThatAreSafeToRepeatAreUnavailable(t *testing.T) {
 	failures := make(chan error, 1)
 	n := start(t, actor.Intercept(func(ctx *actor.Context, _ any, _ func(any)) { ctx.Reply(actor.Failure{Err: <-failures}) }))
@@ -253,9 +262,10 @@ func TestOnlyCallsThatAreSafeToRepeatAreUnavailable(t *testing.T) {
 		err      error
 		add, get codes.Code
 	}{
-		{&actor.DeadLetterError{Reason: actor.DropMailboxFull}, codes.Unavailable, codes.Unavailable},
-		{&actor.DeadLetterError{Reason: actor.DropOverloaded}, codes.Unavailable, codes.Unavailable},
-		{persistence.ErrUnavailable, codes.Unavailable, codes.Unavailable},
+		// The handler that passes a refusal on has had the request.
+		{&actor.DeadLetterError{Reason: actor.DropMailboxFull}, codes.Unknown, codes.Unavailable},
+		{&actor.DeadLetterError{Reason: actor.DropOverloaded}, codes.Unknown, codes.Unavailable},
+		{persistence.ErrUnavailable, codes.Unknown, codes.Unavailable},
 		{&actor.DeadLetterError{Reason: actor.DropBackpressure, Answer: true}, codes.Unknown, codes.Unavailable},
 		{&actor.DeadLetterError{Reason: actor.DropUnreachable}, codes.Unknown, codes.Unavailable},
 		{errors.Join(persistence.ErrInDoubt, persistence.ErrUnavailable), codes.Unknown, codes.Unavailable},
