@@ -1,7 +1,6 @@
 package postgres_test
 
 import (
-	"io"
 	"net"
 	"net/url"
 	"testing"
@@ -32,15 +31,20 @@ func TestAConnectionThatIsCutOrRefusedIsAnOutageOfTheDatabase(t *testing.T) {
 	require.ErrorContains(t, err, "division by zero")
 	require.False(t, outage.Database(err))
 
-	conn, err := db.Conn(t.Context())
-	require.NoError(t, err)
-	require.NoError(t, conn.Raw(func(raw any) error { // the next read finds the end of the stream
-		return raw.(*stdlib.Conn).Conn().PgConn().Conn().(*net.TCPConn).CloseRead()
-	}))
-	_, err = conn.ExecContext(t.Context(), "SELECT pg_sleep(1)")
-	require.ErrorIs(t, err, io.ErrUnexpectedEOF)
+	cutDuring := func(statement string, args ...any) error {
+		conn, err := db.Conn(t.Context())
+		require.NoError(t, err)
+		defer func() { _ = conn.Close() }()
+		require.NoError(t, conn.Raw(func(raw any) error { // the next read finds the end of the stream
+			return raw.(*stdlib.Conn).Conn().PgConn().Conn().(*net.TCPConn).CloseRead()
+		}))
+		_, err = conn.ExecContext(t.Context(), statement, args...)
+		return err
+	}
+	err = cutDuring("SELECT pg_sleep(60)") // without arguments, pgx uses another protocol and reports another error
 	require.True(t, outage.Database(err), "%v", err)
-	require.NoError(t, conn.Close())
+	err = cutDuring("SELECT pg_sleep($1)", 60)
+	require.True(t, outage.Database(err), "%v", err)
 
 	proxy.Close()
 	_, err = db.Exec("SELECT 1")

@@ -54,7 +54,7 @@ type connectionError interface {
 // Database reports whether err, which may come from any code, says that a database can't serve for now. It ignores a
 // bare io.EOF or io.ErrUnexpectedEOF, which also report input that is too short.
 func Database(err error) bool {
-	if _, own := errors.AsType[connectionError](err); own {
+	if _, own := errors.AsType[connectionError](err); own || isClosedConnection(err) {
 		return true
 	}
 	switch sqliteCode(err) {
@@ -67,6 +67,19 @@ func Database(err error) bool {
 		return true
 	}
 	return Aborted(err) || strings.HasPrefix(state, ConnectionException) || errors.Is(err, driver.ErrBadConn) || errors.Is(err, ErrDatabase)
+}
+
+// pgxError is an error that the driver pgx has made itself.
+type pgxError interface {
+	error
+	SafeToRetry() bool
+}
+
+// isClosedConnection reports whether err is pgconn.ErrConnClosed. With that error, pgx hides the cause when a connection breaks
+// during a statement without arguments, such as BEGIN. This module can't import pgx, so it compares the text.
+func isClosedConnection(err error) bool {
+	fromDriver, ok := errors.AsType[pgxError](err)
+	return ok && strings.HasSuffix(fromDriver.Error(), "conn closed")
 }
 
 // Aborted reports whether PostgreSQL has ended a transaction for a reason that doesn't lie in its statements.
