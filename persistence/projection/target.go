@@ -87,6 +87,8 @@ type storeError struct{ error }
 func (e storeError) Unwrap() error { return e.error }
 
 // Is gives the error its class.
+//
+//lint:ignore SA1032 the error matches whatever the mark matches
 func (storeError) Is(target error) bool { return errors.Is(errclass.ErrTemporary, target) }
 
 func ofStore(err error) error {
