@@ -1,6 +1,7 @@
 package actor_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -28,7 +29,7 @@ func TestWatchAVirtualRef(t *testing.T) {
 		sys := newSystem(t)
 		d := &distant{}
 		ref := sys.NewRef("/distant", d)
-		ended := 0
+		var ended atomic.Int64 // the watchers run concurrently
 		var watchers []actor.PID
 		for range 3 {
 			w, err := sys.Spawn("", func() actor.Actor {
@@ -42,7 +43,7 @@ func TestWatchAVirtualRef(t *testing.T) {
 						}
 					case actor.Terminated:
 						require.Equal(t, ref, m.Ref)
-						ended++
+						ended.Add(1)
 					}
 				})
 			})
@@ -63,14 +64,14 @@ func TestWatchAVirtualRef(t *testing.T) {
 		sys.RefEnded(actor.PID{})
 		sys.RefEnded(watchers[0])
 		synctest.Wait()
-		require.Equal(t, 2, ended)
+		require.EqualValues(t, 2, ended.Load())
 
 		tell(true, watchers[1])
 		tell(false, watchers[1])
 		require.Equal(t, []bool{true, true, false}, d.changes)
 		d.gone = true
 		tell(true, watchers[2])
-		require.Equal(t, 3, ended, "there is nothing to watch")
+		require.EqualValues(t, 3, ended.Load(), "there is nothing to watch")
 	})
 }
 
