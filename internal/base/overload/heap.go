@@ -16,7 +16,7 @@ type Memory interface {
 // heap corrects the estimates of an [Account] by the live heap, which is exact. It is safe for concurrent use.
 //
 // An estimate is too high if messages share their strings or slices. So while such messages wait, the account refuses nothing
-// as long as half of the memory is free, or the heap hardly grows with the backlog.
+// as long as two thirds of the memory are free, or the heap hardly grows with the backlog.
 // An estimate is too low if messages refer to their contents through pointers, maps
 // or the elements of slices. So a queue of such messages stops growing when the heap has grown with the queue and is nearly full.
 type heap struct {
@@ -58,10 +58,10 @@ func (h *heap) isFree(used int64) bool {
 }
 
 // room returns how many bytes the heap may still gain, or 0 if that is too little to be worth another collection. The heap may
-// take half of the memory, or an eighth more than at the first collection, but never more than nine tenths.
+// take a third of the memory, or an eighth more than at the first collection, but never more than nine tenths.
 func (h *heap) room() int64 {
 	live := h.memory.Live()
-	mark := max(h.limit/2, cmp.Or(h.first.Load(), live)+h.limit/8)
+	mark := max(h.limit/3, cmp.Or(h.first.Load(), live)+h.limit/8)
 	room := min(mark, h.limit-h.limit/10) - live
 	if room < h.limit/16 {
 		return 0

@@ -59,7 +59,7 @@ func TestMessagesThatFillTheHeapAreRefused(t *testing.T) {
 	a := overload.NewAccountIn(m, 0)
 	for range 2 { // the second backlog is measured anew
 		charges := fill(a, m, lookup{make([]byte, 100<<10)}, 100<<10)
-		require.InDelta(t, memoryLimit/2, m.held, memoryLimit/16)
+		require.InDelta(t, memoryLimit/3, m.held, memoryLimit/16)
 		before := m.collections
 		neighbours := fill(a, m, lookup{make([]byte, 100<<10)}, 0)
 		require.InDelta(t, memoryLimit/16, len(neighbours)*100<<10, 200<<10, "another queue gets its usual share")
