@@ -14,17 +14,10 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-type (
-	tick    struct{ N int }
-	counter struct{ Effects[int, tick] }
-	endless struct {
-		Journal
-		event Event
-	}
-)
-
-func (c counter) Decide(int, tick) Effect[int, tick] { return c.None() }
-func (counter) Evolve(n int, _ tick) int             { return n + 1 }
+type endless struct {
+	Journal
+	event Event
+}
 
 func (e endless) Replay(_ context.Context, _ string, from, to uint64) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
@@ -44,14 +37,13 @@ func TestARecoveryAllocatesForDecodingOnly(t *testing.T) {
 	other, err := NewAdapters(sys.Registry(), Drop("other"))
 	require.NoError(t, err)
 	for title, adapters := range map[string]*Adapters{"none": nil, "for other events": other} {
-		a := &eventSourced[int, tick, tick]{behaviour: counter{}}
-		a.cfg = Config[int]{ID: "c", Journal: endless{event: Event{Name: name, Payload: payload}}, Adapters: adapters}
+		store := startedStorage(sys, Config[int]{ID: "c", Journal: endless{event: Event{Name: name, Payload: payload}}, Adapters: adapters})
 		l := newIdleTimeout(t.Context(), sys.Clock(), time.Hour)
 		const events = 1000
 		got := testing.AllocsPerRun(10, func() {
-			var r recovered[int]
-			if err := a.replay(l, sys, a.cfg.Journal.Replay(l, a.cfg.ID, 1, events), events, &r); err != nil || r.state != events {
-				t.Fatal(r.state, err)
+			r := newRecovery(store, l, events)
+			if err := r.restore(); err != nil || *r.state.(*int) != events {
+				t.Fatal(*r.state.(*int), err)
 			}
 		})
 		l.end()

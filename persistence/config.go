@@ -83,15 +83,22 @@ type Config[S any] struct {
 	Permits *Permits
 }
 
-func (c Config[S]) snapshotsKept() int {
+// Validate returns an error for the first field that is missing or invalid. An actor with
+// an invalid config stops at its start.
+func (c Config[S]) Validate() error { return (*settings)(&c).validate() }
+
+// settings is a [Config] without its type parameter, which no field uses.
+type settings Config[struct{}]
+
+func (c *settings) snapshotsKept() int {
 	if c.SnapshotsKept > 0 {
 		return c.SnapshotsKept
 	}
 	return 2
 }
 
-func (c Config[S]) recoveryTimeout() time.Duration { return orElse(c.RecoveryTimeout, 30*time.Second) }
-func (c Config[S]) writeTimeout() time.Duration    { return orElse(c.WriteTimeout, 10*time.Second) }
+func (c *settings) recoveryTimeout() time.Duration { return orElse(c.RecoveryTimeout, 30*time.Second) }
+func (c *settings) writeTimeout() time.Duration    { return orElse(c.WriteTimeout, 10*time.Second) }
 
 func orElse(d, standard time.Duration) time.Duration {
 	if d > 0 {
@@ -102,11 +109,10 @@ func orElse(d, standard time.Duration) time.Duration {
 
 // partial reports whether the state in memory lacks stored events. It must never be saved as a
 // snapshot: the next recovery would lack them as well.
-func (c Config[S]) partial() bool { return c.SkipRecovery || c.RecoverTo > 0 }
+func (c *settings) partial() bool { return c.SkipRecovery || c.RecoverTo > 0 }
 
-// Validate returns an error for the first field that is missing or invalid. An actor with
-// an invalid config stops at its start.
-func (c Config[S]) Validate() error {
+//go:noinline
+func (c *settings) validate() error {
 	if err := CheckID(c.ID); err != nil {
 		return err
 	}
@@ -129,6 +135,18 @@ func (c Config[S]) Validate() error {
 		return fmt.Errorf("%w: DeleteEvents needs SnapshotEvery: without snapshots the events are the only copy", ErrInvalid)
 	case c.KeepEventsFor < 0 || c.KeepEventsFor > 0 && !c.DeleteEvents:
 		return fmt.Errorf("%w: KeepEventsFor is %v; it is a time above 0 that goes with DeleteEvents", ErrInvalid, c.KeepEventsFor)
+	}
+	return nil
+}
+
+// checkWhole returns an error for settings that don't apply to an actor whose state is
+// stored whole.
+func (c *settings) checkWhole() error {
+	if c.Snapshots != nil || c.SnapshotEvery > 0 || c.DeleteEvents {
+		return fmt.Errorf("%w: %q stores its state whole, so it takes no snapshots; leave Snapshots, SnapshotEvery and DeleteEvents out", ErrInvalid, c.ID)
+	}
+	if c.Reminders != (Reminders{}) {
+		return fmt.Errorf("%w: %q stores its state whole, so its effects can't set reminders; call reminder.Service.Set before the change, or use New", ErrInvalid, c.ID)
 	}
 	return nil
 }

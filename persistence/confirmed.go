@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"context"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -27,15 +26,16 @@ type confirmed struct {
 }
 
 // confirmedID returns the second persistence id. The digest keeps it within [IDMax].
-func (c Config[S]) confirmedID() string {
+func (c *settings) confirmedID() string {
 	sum := sha256.Sum256([]byte(c.ID))
 	return fmt.Sprintf("troupe.positions/%x", sum[:16])
 }
 
 // loadConfirmed reads the second persistence id. A damaged event has no positions, because it must not prevent a deletion.
-func (c Config[S]) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
+func (c *settings) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
 	id := c.confirmedID()
-	if last.seq, err = c.Journal.HighestSeq(l, id); err != nil || last.seq == 0 {
+	last.seq, err = c.Journal.HighestSeq(l, id)
+	if err != nil || last.seq == 0 {
 		return last, err
 	}
 	for e, err := range c.Journal.Replay(l, id, last.seq, SeqMax) { // another owner may have replaced the event meanwhile
@@ -53,7 +53,7 @@ func (c Config[S]) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
 }
 
 // saveConfirmed adds positions to the second persistence id, whose last event is known unless it is nil.
-func (c Config[S]) saveConfirmed(l *idleTimeout, known *confirmed, p positions) (last confirmed, err error) {
+func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) (last confirmed, err error) {
 	if known != nil {
 		last = *known
 	} else if last, err = c.loadConfirmed(l); err != nil {
@@ -68,54 +68,37 @@ func (c Config[S]) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 	return next, c.Journal.DeleteTo(scan.Superseded(l), id, actor.Epoch{}, last.seq)
 }
 
-// finishWithoutEvents carries out e, and then stores the position of the command's record, if the record is confirmed or
-// refused. In the other order, a deletion could hide a record that was interrupted.
-func (a *eventSourced[S, C, E]) finishWithoutEvents(ctx *actor.Context, e Effect[S, E]) {
-	step, p := relay.OwnStep(ctx), a.feedPosition(ctx)
-	if p == nil || a.cfg.RecoverTo > 0 {
-		a.finish(ctx, e)
+// noteRecord notes the position of a record without events, if the record is confirmed or refused.
+func (f *feedPositions) noteRecord(record *relay.Step, p positions) {
+	if record.IsConfirmed() {
+		f.known, f.unsaved = f.known.merge(p), f.unsaved.merge(p)
+	} else if record.IsRefused() {
+		f.unsaved = f.unsaved.latest(positions{{p[0].log + refusedSuffix, p[0].at}})
+	}
+}
+
+// save stores the positions that were noted, and then calls then, also if the store has failed. Messages wait meanwhile.
+func (f *feedPositions) save(ctx *actor.Context, then func()) {
+	if len(f.unsaved) == 0 {
+		then()
 		return
 	}
-	stop := e.stop
-	end := func() {
-		if stop {
-			ctx.Stop(ctx.Self())
-		}
-	}
-	e.stop = false // a stop would cancel the write
-	if a.finish(ctx, e); step.IsConfirmed() {
-		a.positions, a.unsaved = a.positions.merge(p), a.unsaved.merge(p)
-	} else if step.IsRefused() {
-		a.unsaved = a.unsaved.latest(positions{{p[0].log + refusedSuffix, p[0].at}})
-	}
-	if len(a.unsaved) == 0 || !stop && step.HasNext() { // the position of the next record covers this record
-		end()
-		return
-	}
-	sys, known, all := ctx.System(), a.confirmed, slices.Clone(a.unsaved)
-	actor.Await(ctx, func(c context.Context) (confirmed, error) {
-		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (confirmed, error) { return a.cfg.saveConfirmed(l, known, all) })
-	}, func(last confirmed, err error) {
+	cfg, known, unsaved := &f.store.cfg, f.confirmed, slices.Clone(f.unsaved)
+	work := timed(f.store, func(l *idleTimeout) (confirmed, error) { return cfg.saveConfirmed(l, known, unsaved) })
+	actor.Await(ctx, work, func(last confirmed, err error) {
 		if err == nil {
-			a.confirmed, a.unsaved = &last, nil
+			f.confirmed, f.unsaved = &last, nil
 		} else {
-			a.confirmed = nil
-			ctx.Log().Warn().Str("id", a.cfg.ID).Err(err).Msg("can't store the position of a record without events; the next such record retries")
+			f.confirmed = nil
+			ctx.Log().Warn().Str("id", cfg.ID).Err(err).Msg("can't store the position of a record without events; the next such record retries")
 		}
-		end()
+		then()
 	})
 }
 
-// withAllPositions calls then with the positions of the second persistence id, of the actor, and of the command's record.
-func (a *eventSourced[S, C, E]) withAllPositions(ctx *actor.Context, then func(positions)) {
-	sys := ctx.System()
-	actor.Await(ctx, func(c context.Context) (confirmed, error) {
-		return attempt(c, sys, a.cfg.writeTimeout(), a.cfg.loadConfirmed)
-	}, func(last confirmed, err error) {
-		if err != nil {
-			a.fail(ctx, "persist", fmt.Errorf("%w: nothing is deleted: %v", ErrUnavailable, err))
-			return
-		}
-		then(last.positions.latest(a.unsaved).latest(a.positions).latest(a.feedPosition(ctx)))
+// collect calls then with the positions of the second persistence id, those in memory, and current. Messages wait meanwhile.
+func (f *feedPositions) collect(ctx *actor.Context, current positions, then func(positions, error)) {
+	actor.Await(ctx, timed(f.store, f.store.cfg.loadConfirmed), func(last confirmed, err error) {
+		then(last.positions.latest(f.unsaved).latest(f.known).latest(current), err)
 	})
 }

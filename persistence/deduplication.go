@@ -1,10 +1,8 @@
 package persistence
 
 import (
-	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -36,15 +34,15 @@ type CommandID struct {
 	Number uint64
 }
 
-// check returns an error if a command that leads to this number of events can't be remembered.
+// check returns an error if the command can't be remembered in an append of this many events, including its own record.
 func (id CommandID) check(events int) error {
 	switch {
 	case len(id.Key) > IDMax:
 		return fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
 	case id.Key == positionsKey || strings.HasPrefix(id.Key, erasedKey):
 		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
-	case id.Key != "" && events == AppendMax:
-		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events, AppendMax-1)
+	case id.Key != "" && events == AppendMax+1:
+		return fmt.Errorf("%w: a command with %d events, at most %d are allowed if it is remembered", ErrInvalid, events-1, AppendMax-1)
 	}
 	return nil
 }
@@ -63,43 +61,6 @@ const (
 	// answersMax is how many bytes of answers are stored for one command.
 	answersMax = 4 << 10
 )
-
-// outcome is a command that led to events. One without a key has the tokens of reminders; see [tokens.record].
-type outcome struct {
-	id      CommandID
-	answers []answer // none if there were none, or they can't be stored
-}
-
-// answer is a reply in its stored form.
-type answer struct {
-	name    string
-	payload []byte
-}
-
-func (o outcome) append(b []byte) []byte {
-	b = wire.AppendString(b, o.id.Key)
-	b = wire.AppendUvarint(b, o.id.Number)
-	b = wire.AppendUvarint(b, uint64(len(o.answers)))
-	for _, a := range o.answers {
-		b = wire.AppendBytes(wire.AppendString(b, a.name), a.payload)
-	}
-	return b
-}
-
-func readOutcome(r *wire.Reader) outcome {
-	o := outcome{id: CommandID{Key: r.String(), Number: r.Uvarint()}}
-	for range r.Count(2) {
-		o.answers = append(o.answers, answer{r.String(), bytes.Clone(r.Bytes())})
-	}
-	return o
-}
-
-// decodeOutcome reads the payload of the event [HandledName].
-func decodeOutcome(payload []byte) (outcome, error) {
-	r := wire.NewReader(payload)
-	o := readOutcome(r)
-	return o, r.Err() // a newer version may add fields
-}
 
 // dedupWindow has the last commands that led to events, by key. It depends only on the journal: a
 // repetition doesn't make a command more recent. A nil window remembers nothing.
@@ -137,8 +98,12 @@ func digested(key string) string {
 	if strings.HasPrefix(key, erasedKey) {
 		return key
 	}
+	return erasedKey + digest(key)
+}
+
+func digest(key string) string {
 	sum := sha256.Sum256([]byte(key))
-	return erasedKey + string(sum[:16])
+	return string(sum[:16])
 }
 
 // erasedRecord returns what stays of the commands after a deletion: the digests of their keys, and their numbers.
@@ -167,7 +132,8 @@ func (w *dedupWindow) find(id CommandID) (o outcome, ok bool) {
 	if w == nil || id.Key == "" {
 		return outcome{}, false
 	}
-	if o, ok = w.commands.Peek(id.Key); !ok && w.erased {
+	o, ok = w.commands.Peek(id.Key)
+	if !ok && w.erased {
 		o, ok = w.commands.Peek(digested(id.Key))
 	}
 	if !ok || id.Number > o.id.Number {
@@ -187,46 +153,20 @@ func (w *dedupWindow) all() []outcome {
 	return w.commands.Values()
 }
 
-// wrap returns a snapshot that contains outcomes, too.
-func wrap(s Snapshot, outcomes []outcome) Snapshot {
-	b := wire.AppendUvarint(nil, uint64(len(outcomes)))
-	for _, o := range outcomes {
-		b = o.append(b)
+// identify returns the id of a command, if w remembers commands.
+func (w *dedupWindow) identify(command any) CommandID {
+	if c, ok := command.(Identified); ok && w != nil {
+		return c.CommandID()
 	}
-	b = wire.AppendString(b, s.Name)
-	s.Name, s.Payload = rememberingName, append(b, s.Payload...)
-	return s
+	return CommandID{}
 }
 
-// unwrap returns the snapshot that was given to wrap, and the commands in it, oldest first.
-func unwrap(s Snapshot) (Snapshot, []outcome, error) {
-	if s.Name != rememberingName {
-		return s, nil, nil
-	}
-	var commands []outcome
-	r := wire.NewReader(s.Payload)
-	for range r.Count(3) {
-		commands = append(commands, readOutcome(r))
-	}
-	s.Name = r.String()
-	s.Payload = r.Rest()
-	return s, commands, r.Err()
-}
+// confirmer is a command that its sender repeats until it is confirmed, such as a delivery.Delivery.
+type confirmer interface{ Confirm() }
 
-// identify returns the id of a command, if the actor remembers commands.
-func (a *eventSourced[S, C, E]) identify(command C) (id CommandID) {
-	if a.window != nil {
-		if c, ok := any(command).(Identified); ok {
-			id = c.CommandID()
-		}
-	}
-	return id
-}
-
-// handleDuplicate answers a duplicate command with the original reply, without a second effect.
-func (a *eventSourced[S, C, E]) handleDuplicate(ctx *actor.Context, command C, o outcome) {
-	if c, ok := any(command).(interface{ Confirm() }); ok {
-		c.Confirm()
+// answerAgain answers a duplicate of the command with the original replies.
+func (o outcome) answerAgain(ctx *actor.Context) {
+	if ctx.Sender().IsZero() {
 		return
 	}
 	for _, stored := range o.answers {
@@ -234,42 +174,11 @@ func (a *eventSourced[S, C, E]) handleDuplicate(ctx *actor.Context, command C, o
 		if err != nil {
 			msg = actor.Failure{Err: fmt.Errorf("%w: %w", ErrRepeated, err)}
 		}
-		if !ctx.Sender().IsZero() {
-			ctx.Reply(msg)
-		}
+		ctx.Reply(msg)
 	}
 	if len(o.answers) == 0 && asker.Is(ctx.Sender()) { // others may expect no answer
 		ctx.Reply(actor.Failure{Err: ErrRepeated})
 	}
-}
-
-// remember sets the outcome of w, whose last event gets the number seq. It makes the replies of the effect now,
-// so that they can be stored.
-func (a *eventSourced[S, C, E]) remember(ctx *actor.Context, id CommandID, w *commandWrite[S, E], seq uint64) error {
-	var replies []any
-	if err := guard("reply", func() { w.effect, replies = w.effect.answered(w.next, Position{a.cfg.ID, seq}) }); err != nil {
-		return err
-	}
-	answers, err := encodeAnswers(ctx.System().Scope(), replies)
-	if err != nil {
-		ctx.Log().Warn().Str("id", a.cfg.ID).Err(err).Msg("can't store the reply to a command; a duplicate of the command will get an error")
-	}
-	w.outcome = &outcome{id, answers}
-	return nil
-}
-
-// answered returns e with its replies made for a state, and these replies.
-func (e Effect[S, E]) answered(state S, at Position) (Effect[S, E], []any) {
-	var replies []any
-	e.then = slices.Clone(e.then)
-	for i, one := range e.then {
-		if one.reply != nil {
-			msg := one.reply(state, at)
-			e.then[i].reply = func(S, Position) any { return msg }
-			replies = append(replies, msg)
-		}
-	}
-	return e, replies
 }
 
 // encodeAnswers returns the stored form of replies: all of them, or none and an error.
@@ -280,7 +189,8 @@ func encodeAnswers(s codec.Scope, replies []any) (answers []answer, err error) {
 		if err != nil {
 			return nil, err
 		}
-		if size += len(name) + len(payload); size > answersMax {
+		size += len(name) + len(payload)
+		if size > answersMax {
 			return nil, fmt.Errorf("%T: more than %d bytes", msg, answersMax)
 		}
 		answers = append(answers, answer{name, payload})

@@ -13,7 +13,8 @@ type Beginner[S any] interface {
 //
 // Deprecated: Use the function [Reply], with which the compiler checks the type of the answer.
 func (e Effect[S, E]) Reply(msg any) Effect[S, E] {
-	return e.ReplyWith(func(S) any { return msg })
+	e.plan.add(fixedReply, msg, nil)
+	return e
 }
 
 // ReplyWith is Reply with the result of f for the new state. f must be pure.
@@ -21,7 +22,8 @@ func (e Effect[S, E]) Reply(msg any) Effect[S, E] {
 // Deprecated: Use the function [ReplyWith], with which the compiler checks the type of the
 // answer.
 func (e Effect[S, E]) ReplyWith(f func(state S) any) Effect[S, E] {
-	return e.and(after[S]{reply: func(state S, _ Position) any { return f(state) }})
+	e.plan.add(computedReply, func(state S, _ Position) any { return f(state) }, nil)
+	return e
 }
 
 // Reply answers the command and stores nothing.

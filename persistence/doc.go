@@ -21,7 +21,7 @@
 //     The former owner stops when it learns of the replacement.
 //   - With [Config].RememberCommands, commands are deduplicated: a duplicate of a recent command
 //     has no second effect, even after a crash or on another node. The duplicate's sender gets the
-//     stored reply; a durable state stores only its last reply.
+//     stored reply, or else [ErrRepeated]; a durable state stores only its last reply.
 //   - A record of a feed (package feed) has one effect, however often it is delivered: its position is
 //     stored with its events.
 //   - A reminder that an effect sets or cancels ([Effect.Remind]) changes if and only if the
@@ -56,6 +56,10 @@
 // [Config] says where its events are stored. Embed [Effects] in the behaviour to make the effects
 // that Decide returns. Package persistencetest tests a behaviour without an actor.
 //
+// Each command passes through the same stages. The actor admits the command unless it is a duplicate,
+// lets the behaviour decide, builds the events and the next state, appends the events, applies the
+// next state, and replies.
+//
 // [Memory] and the packages persistence/sqlite and persistence/postgres are stores: they implement
 // [Journal] and [SnapshotStore]. To write another store, build on [Head], which has the rules as
 // pure functions, on [CheckAppend] and on [Event.Checksum], and run the conformance kit of package
@@ -70,7 +74,13 @@
 // copies journals.
 package persistence
 
-// Reading order: behaviour.go, effect.go, deduplication.go, positions.go, confirmed.go, reminders.go, config.go, eventsourced.go, append.go, state.go, erase.go, recover.go,
-// tail.go, unknown.go, adapter.go, snapshotting.go, retention.go, timeout.go, permits.go; for stores event.go, head.go,
-// journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go, stats.go,
-// driver.go, errors.go, mistakes.go, trace.go.
+// Reading order:
+//
+//   - what programs use: behaviour.go, effect.go, reminders.go, config.go, errors.go;
+//   - from the program's types to code that is compiled once: eventsourced.go, plan.go;
+//   - the actor: pipeline.go, which has the stages and their invariants, build.go, append.go, entity.go, storage.go;
+//   - its parts: outcome.go, deduplication.go, positions.go, confirmed.go, reminder_set.go, snapshotting.go, archive.go, state.go;
+//   - recovery and deletion: recover.go, replay.go, tail.go, erase.go, retention.go, unknown.go, adapter.go, timeout.go, permits.go;
+//   - stores: event.go, head.go, journal.go, query.go, follow.go, breaker.go, memory.go, memory_query.go, memory_repair.go, owner.go,
+//     driver.go;
+//   - diagnostics: stats.go, mistakes.go, trace.go.

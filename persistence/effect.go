@@ -10,25 +10,9 @@ import (
 // effects. It is a value that the actor carries out. Make one with [Effects]; the zero Effect
 // does nothing.
 type Effect[S, E any] struct {
-	verdict verdict
-	events  []E
-	tags    []string
-	deletes bool // delete everything; there are no events in this case
-	then    []after[S]
-	stop    bool
-	unstash bool
-
-	reminders []reminderChange // at most one for each name
+	_    [0]func(S, E) // prevents a conversion between effects of different types
+	plan plan
 }
-
-// verdict says what happens to the command itself.
-type verdict uint8
-
-const (
-	handled verdict = iota
-	stashed
-	unhandled
-)
 
 // Position identifies the last event of a command, see [ReplyAt].
 type Position struct {
@@ -36,13 +20,6 @@ type Position struct {
 	ID string
 	// Seq is the number of the event; 0 if there is none yet.
 	Seq uint64
-}
-
-// after is one side effect that follows the storing of the events: a reply or a function.
-type after[S any] struct {
-	reply   func(state S, at Position) any
-	run     func(ctx *actor.Context, state S)
-	request any // that reply is meant for; nil if the program hasn't named it
 }
 
 // Effects makes effects. Embed it in a behaviour, so that Decide reads
@@ -55,7 +32,11 @@ type Effects[S, E any] struct{}
 // Persist stores events, all or none, and applies them to the state. Without events it is
 // None.
 func (Effects[S, E]) Persist(events ...E) Effect[S, E] {
-	return Effect[S, E]{events: slices.Clone(events)}
+	boxed := make([]any, len(events))
+	for i := range events {
+		boxed[i] = events[i]
+	}
+	return Effect[S, E]{plan: plan{events: boxed}}
 }
 
 // None stores nothing. Side effects chained to it happen at once.
@@ -63,9 +44,7 @@ func (Effects[S, E]) None() Effect[S, E] { return Effect[S, E]{} }
 
 // Refuse stores nothing and answers the command with an [actor.Failure]: an
 // ask returns err.
-func (Effects[S, E]) Refuse(err error) Effect[S, E] {
-	return Effect[S, E]{}.and(after[S]{reply: func(S, Position) any { return actor.Failure{Err: err} }})
-}
+func (Effects[S, E]) Refuse(err error) Effect[S, E] { return Effect[S, E]{plan: refusal(err)} }
 
 // Delete deletes everything that is stored for the actor: its events or states, its snapshots, and
 // the commands that it remembers. The actor goes on with its initial state, and the next event gets
@@ -74,17 +53,17 @@ func (Effects[S, E]) Refuse(err error) Effect[S, E] {
 //
 // If the store fails in between, the sender gets an [ErrInDoubt], and the next recovery deletes the
 // rest.
-func (Effects[S, E]) Delete() Effect[S, E] { return Effect[S, E]{deletes: true} }
+func (Effects[S, E]) Delete() Effect[S, E] { return Effect[S, E]{plan: plan{deletes: true}} }
 
 // Stop stores nothing and stops the actor.
-func (Effects[S, E]) Stop() Effect[S, E] { return Effect[S, E]{}.ThenStop() }
+func (Effects[S, E]) Stop() Effect[S, E] { return Effect[S, E]{plan: plan{stop: true}} }
 
 // Stash sets the command aside until an effect with [Effect.ThenUnstash]. If the actor's stash
 // is full, the command becomes a dead letter.
-func (Effects[S, E]) Stash() Effect[S, E] { return Effect[S, E]{verdict: stashed} }
+func (Effects[S, E]) Stash() Effect[S, E] { return Effect[S, E]{plan: plan{verdict: stashed}} }
 
 // Unhandled says that the behaviour doesn't handle the command.
-func (Effects[S, E]) Unhandled() Effect[S, E] { return Effect[S, E]{verdict: unhandled} }
+func (Effects[S, E]) Unhandled() Effect[S, E] { return Effect[S, E]{plan: plan{verdict: unhandled}} }
 
 // Tag adds tags to all events of the effect, besides those of a [Tagger]. They may depend on the
 // state and the command. Tags of a [Effects.Delete] tell readers who select events by a tag of
@@ -92,27 +71,17 @@ func (Effects[S, E]) Unhandled() Effect[S, E] { return Effect[S, E]{verdict: unh
 //
 //	return w.Persist(Deposited{10}).Tag(state.Region)
 func (e Effect[S, E]) Tag(tags ...string) Effect[S, E] {
-	e.tags = union(e.tags, tags)
+	e.plan.tag(tags)
 	return e
-}
-
-// union returns tags with those of more that it lacks. It changes neither.
-func union(tags, more []string) []string {
-	if len(tags) == 0 {
-		return more
-	}
-	for _, tag := range more {
-		if !slices.Contains(tags, tag) {
-			tags = append(slices.Clip(tags), tag)
-		}
-	}
-	return tags
 }
 
 // Then runs f on the actor's turn, after the events are stored; state includes them. It runs
 // at most once, and never in a recovery. Chained side effects happen in their order.
 func (e Effect[S, E]) Then(f func(ctx *actor.Context, state S)) Effect[S, E] {
-	return e.and(after[S]{run: f})
+	if f != nil {
+		e.plan.add(typedAction, f, nil)
+	}
+	return e
 }
 
 // Reply returns e with an answer to the command, which is sent after the events are stored.
@@ -120,29 +89,33 @@ func (e Effect[S, E]) Then(f func(ctx *actor.Context, state S)) Effect[S, E] {
 //
 //	return persistence.Reply(w.Persist(Deposited{10}), command, Done{})
 func Reply[S, E, R any](e Effect[S, E], request actor.Request[R], answer R) Effect[S, E] {
-	return e.and(after[S]{reply: func(S, Position) any { return answer }, request: request})
+	e.plan.add(fixedReply, answer, request)
+	return e
 }
 
 // ReplyWith is [Reply] with the result of f for the new state. f must be pure.
 func ReplyWith[S, E, R any](e Effect[S, E], request actor.Request[R], f func(state S) R) Effect[S, E] {
-	return e.and(after[S]{reply: func(state S, _ Position) any { return f(state) }, request: request})
+	e.plan.add(computedReply, func(state S, _ Position) any { return f(state) }, request)
+	return e
 }
 
 // ReplyAt is [ReplyWith] for answers that include the position of the events. With it, the
 // caller can wait until a projection shows them. f must be pure.
 func ReplyAt[S, E, R any](e Effect[S, E], request actor.Request[R], f func(state S, at Position) R) Effect[S, E] {
-	return e.and(after[S]{reply: func(state S, at Position) any { return f(state, at) }, request: request})
+	e.plan.add(computedReply, func(state S, at Position) any { return f(state, at) }, request)
+	return e
 }
 
 // ThenStop stops the actor after the rest of the effect.
-func (e Effect[S, E]) ThenStop() Effect[S, E] { e.stop = true; return e }
+func (e Effect[S, E]) ThenStop() Effect[S, E] {
+	e.plan.stop = true
+	return e
+}
 
 // ThenUnstash returns the stashed commands to the mailbox after the rest of the effect.
 // They go ahead of all waiting ones.
-func (e Effect[S, E]) ThenUnstash() Effect[S, E] { e.unstash = true; return e }
-
-func (e Effect[S, E]) and(a after[S]) Effect[S, E] {
-	e.then = append(slices.Clip(e.then), a)
+func (e Effect[S, E]) ThenUnstash() Effect[S, E] {
+	e.plan.unstash = true
 	return e
 }
 
@@ -150,51 +123,62 @@ func (e Effect[S, E]) and(a after[S]) Effect[S, E] {
 // inner state in the outer one, and event the outer event for an inner one. Both must be
 // pure.
 func MapEffect[S, E, S2, E2 any](e Effect[S, E], state func(S2) S, event func(E) E2) Effect[S2, E2] {
-	out := Effect[S2, E2]{verdict: e.verdict, tags: e.tags, deletes: e.deletes, stop: e.stop, unstash: e.unstash, reminders: e.reminders}
-	for _, inner := range e.events {
-		out.events = append(out.events, event(inner))
+	out := e.plan
+	out.events, out.then = make([]any, len(out.events)), slices.Clone(out.then)
+	for i, boxed := range e.plan.events {
+		inner, _ := boxed.(E) // a nil interface stays nil
+		out.events[i] = event(inner)
 	}
-	for _, inner := range e.then {
-		switch {
-		case inner.run != nil:
-			out.then = append(out.then, after[S2]{run: func(ctx *actor.Context, s S2) { inner.run(ctx, state(s)) }})
-		default:
-			reply := func(s S2, at Position) any { return inner.reply(state(s), at) }
-			out.then = append(out.then, after[S2]{reply: reply, request: inner.request})
+	for i, inner := range out.then {
+		switch inner.kind {
+		case typedAction:
+			run := inner.value.(func(*actor.Context, S))
+			out.then[i].value = func(ctx *actor.Context, s S2) { run(ctx, state(s)) }
+		case computedReply:
+			compute := inner.value.(func(S, Position) any)
+			out.then[i].value = func(s S2, at Position) any { return compute(state(s), at) }
 		}
 	}
-	return out
+	return Effect[S2, E2]{plan: out}
 }
 
 // Events returns the events to store.
-func (e Effect[S, E]) Events() []E { return slices.Clone(e.events) }
+func (e Effect[S, E]) Events() []E { return unboxed[E](e.plan.events) }
+
+// unboxed returns events with their static type; nil if there are none.
+//
+//go:noinline
+func unboxed[E any](events []any) []E {
+	if len(events) == 0 {
+		return nil
+	}
+	typed := make([]E, len(events))
+	for i, event := range events {
+		typed[i], _ = event.(E) // a nil interface stays nil
+	}
+	return typed
+}
 
 // Tags returns the tags that [Effect.Tag] has added.
-func (e Effect[S, E]) Tags() []string { return slices.Clone(e.tags) }
+func (e Effect[S, E]) Tags() []string { return e.plan.copyOfTags() }
 
 // Replies returns what the sender of the command is sent if the events lead to state.
 // Replies that need a [Position] get the zero one. Functions given to Then are not run.
 func (e Effect[S, E]) Replies(state S) []any {
-	var replies []any
-	for _, a := range e.then {
-		if a.reply != nil {
-			replies = append(replies, a.reply(state, Position{}))
-		}
-	}
-	return replies
+	return e.plan.replies(func(compute any) any { return compute.(func(S, Position) any)(state, Position{}) })
 }
 
 // Deletes reports whether everything is deleted, see [Effects.Delete].
-func (e Effect[S, E]) Deletes() bool { return e.deletes }
+func (e Effect[S, E]) Deletes() bool { return e.plan.deletes }
 
 // Stops reports whether the actor stops.
-func (e Effect[S, E]) Stops() bool { return e.stop }
+func (e Effect[S, E]) Stops() bool { return e.plan.stop }
 
 // Stashes reports whether the command is stashed.
-func (e Effect[S, E]) Stashes() bool { return e.verdict == stashed }
+func (e Effect[S, E]) Stashes() bool { return e.plan.verdict == stashed }
 
 // Unstashes reports whether the stashed commands return.
-func (e Effect[S, E]) Unstashes() bool { return e.unstash }
+func (e Effect[S, E]) Unstashes() bool { return e.plan.unstash }
 
 // IsUnhandled reports whether the behaviour didn't handle the command.
-func (e Effect[S, E]) IsUnhandled() bool { return e.verdict == unhandled }
+func (e Effect[S, E]) IsUnhandled() bool { return e.plan.verdict == unhandled }

@@ -13,28 +13,26 @@ func mistakesOf(sys *actor.System) *mistake.Reporter {
 	return reporter
 }
 
+// The functions that find a behaviour's optional methods; see [mistake.HookOf].
+func findInitialState(t reflect.Type) (reflect.Method, bool)  { return t.MethodByName("InitialState") }
+func findSignal(t reflect.Type) (reflect.Method, bool)        { return t.MethodByName("Signal") }
+func findTags(t reflect.Type) (reflect.Method, bool)          { return t.MethodByName("Tags") }
+func findSnapshotAfter(t reflect.Type) (reflect.Method, bool) { return t.MethodByName("SnapshotAfter") }
+
 // checkHooks warns of a behaviour's optional methods that are never called.
-func checkHooks[S, E any](sys *actor.System, behaviour any) {
-	type method = reflect.Method
-	mistakesOf(sys).CheckHooks(reflect.TypeOf(behaviour), func() []mistake.Hook {
-		return []mistake.Hook{
-			mistake.HookOf[Initializer[S]]("InitialState", func(t reflect.Type) (method, bool) { return t.MethodByName("InitialState") }),
-			mistake.HookOf[Signaler[S]]("Signal", func(t reflect.Type) (method, bool) { return t.MethodByName("Signal") }),
-			mistake.HookOf[Tagger[E]]("Tags", func(t reflect.Type) (method, bool) { return t.MethodByName("Tags") }),
-			mistake.HookOf[Snapshotter[S, E]]("SnapshotAfter", func(t reflect.Type) (method, bool) { return t.MethodByName("SnapshotAfter") }),
-		}
-	})
+func (s *storage) checkHooks() {
+	mistakesOf(s.sys).CheckHooks(reflect.TypeOf(s.hooks), s.behaviour.optionalMethods)
 }
 
 // checkReplies warns if the effect of the current command answers another request, or leaves an ask without an answer.
-func checkReplies[S, E any](ctx *actor.Context, e Effect[S, E]) {
+func checkReplies(ctx *actor.Context, p *plan) {
 	command := ctx.Message()
-	for _, after := range e.then {
-		if !mistake.IsCurrent(command, after.request) {
-			mistakesOf(ctx.System()).ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(after.request))
+	for _, s := range p.then {
+		if !mistake.IsCurrent(command, s.request) {
+			mistakesOf(ctx.System()).ReportKeptRequest("persistence.Reply", reflect.TypeOf(command), reflect.TypeOf(s.request))
 		}
 	}
-	if len(e.then) > 0 || e.verdict != handled || command == nil {
+	if len(p.then) > 0 || p.verdict != handled || command == nil {
 		return
 	}
 	if _, asked := actor.AskDeadline(ctx.Sender()); asked && !sendable.IsOwn(reflect.TypeOf(command)) {

@@ -14,6 +14,21 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
+type (
+	tick    struct{ N int }
+	counter struct{ Effects[int, tick] }
+)
+
+func (c counter) Decide(int, tick) Effect[int, tick] { return c.None() }
+func (counter) Evolve(n int, _ tick) int             { return n + 1 }
+
+// startedStorage returns the storage of a counter that is about to recover.
+func startedStorage(sys *actor.System, cfg Config[int]) *storage {
+	s := &New(counter{}, cfg).(*eventSourced[int, tick, tick]).entity.store
+	s.sys, s.counts = sys, countsOf(sys)
+	return s
+}
+
 func TestPermitsAreGrantedInOrder(t *testing.T) {
 	p := NewPermits(2)
 	var granted []int
@@ -35,15 +50,15 @@ func TestPermitsAreGrantedInOrder(t *testing.T) {
 
 // An actor that stops while it waits for a permit returns it.
 func TestAPermitIsReturned(t *testing.T) {
-	a := eventSourced[int, int, int]{cfg: Config[int]{Permits: NewPermits(1)}}
+	s := startedStorage(testkit.New(t), Config[int]{Permits: NewPermits(1)})
 	stopped, cancel := context.WithCancel(t.Context())
 	cancel()
 	var err error
 	over := make(chan struct{})
-	a.recovery(testkit.New(t))(stopped, func(_ recovered[int], e error) { err = e; close(over) })
+	s.beginRecovery(stopped, func(_ recovered, e error) { err = e; close(over) })
 	<-over
 	require.ErrorIs(t, err, context.Canceled)
-	require.Equal(t, 1, a.cfg.Permits.free)
+	require.Equal(t, 1, s.cfg.Permits.free)
 }
 
 // Unless they have permits of their own, the actors of a system share them by journal.
@@ -91,8 +106,8 @@ func TestOnlyActorsWithEventsWaitForTheDefaultPermits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sys, journal := testkit.New(t), stalledReplays{NewMemory(), make(chan struct{})}
 		start := func(id string) {
-			a := &eventSourced[int, int, int]{cfg: Config[int]{ID: id, Journal: journal}}
-			a.recovery(sys)(t.Context(), func(_ recovered[int], err error) { assert.NoError(t, err) })
+			s := startedStorage(sys, Config[int]{ID: id, Journal: journal})
+			s.beginRecovery(t.Context(), func(_ recovered, err error) { assert.NoError(t, err) })
 		}
 		for n := range PermitsDefault + 5 {
 			require.NoError(t, journal.Append(t.Context(), strconv.Itoa(n), actor.Epoch{}, []Event{{Seq: 1, Name: DeletedName}}))

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -68,21 +67,53 @@ func readPositions(o outcome) (p positions) {
 	return p
 }
 
-// feedPosition returns the position to store for the current command; none unless a feed has sent it, and
-// the behaviour allows other events in its journal.
-func (a *eventSourced[S, C, E]) feedPosition(ctx *actor.Context) positions {
-	step := relay.OwnStep(ctx)
-	if step == nil {
+// feedPositions is the part of an [entity] that recognises redelivered records by their positions.
+type feedPositions struct {
+	store     *storage
+	known     positions  // of the records that are dealt with
+	unsaved   positions  // of records and deliveries without events; not yet stored
+	confirmed *confirmed // nil until the actor has stored such a position
+}
+
+var errRefusedBefore = errors.New("the entity has refused the record before deleting its data; skip the record, or publish it again")
+
+// isDuplicate reports whether the entity has dealt with a record.
+func (f *feedPositions) isDuplicate(record *relay.Step) bool {
+	return f.known.includes(record.Origin()) || record.IsConfirmed()
+}
+
+// wasRefused reports whether the entity has refused a record before a deletion.
+func (f *feedPositions) wasRefused(record *relay.Step) bool {
+	log, at := record.Origin()
+	return f.known.includes(log+refusedSuffix, at)
+}
+
+// positionOf returns the position to store for a record, if any.
+func (f *feedPositions) positionOf(record *relay.Step) positions {
+	if !f.store.storesPositions() {
 		return nil
 	}
-	if _, none := a.hooks.(relay.Positionless); none {
-		return nil
-	}
-	log, at := step.Origin()
+	log, at := record.Origin()
 	return positions{{log, at}}
 }
 
-var (
-	errUnhandled     = errors.New("the entity doesn't handle the command")
-	errRefusedBefore = errors.New("the entity has refused the record before deleting its data; skip the record, or publish it again")
-)
+// with returns the positions as they will be once p is stored.
+func (f *feedPositions) with(p positions) positions { return slices.Clone(f.known).merge(p) }
+
+// apply lets a stored position take effect.
+func (f *feedPositions) apply(p positions) {
+	if p != nil {
+		f.known = f.known.merge(p)
+	}
+}
+
+// applyDeletion lets the result of collect take effect, which a deletion has stored.
+func (f *feedPositions) applyDeletion(all positions) { f.known = all }
+
+// appendRecord adds the positions to the records of a snapshot.
+func (f *feedPositions) appendRecord(records []outcome) []outcome {
+	if len(f.known) == 0 {
+		return records
+	}
+	return append(records, f.known.record())
+}

@@ -1,10 +1,13 @@
 package persistence
 
 import (
-	"context"
+	"errors"
 	"fmt"
 
+	"github.com/rs/zerolog"
+
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -24,7 +27,9 @@ type StateBehaviour[S, C any] interface {
 type StateEffects[S any] struct{ Effects[S, S] }
 
 // Persist stores next in place of the current state.
-func (StateEffects[S]) Persist(next S) Effect[S, S] { return Effect[S, S]{events: []S{next}} }
+func (StateEffects[S]) Persist(next S) Effect[S, S] {
+	return Effect[S, S]{plan: plan{events: []any{next}}}
+}
 
 // Deleted is the event that readers of a journal get when an actor has deleted its data, see
 // [Effects.Delete]. Those who select events by a tag get it only if the effect has that tag, see
@@ -40,10 +45,9 @@ const DeletedName = "troupe.persistence.Deleted.v1"
 // few states; readers of a [ReadJournal] see the changes, but may miss some in between. The
 // actor takes no snapshots.
 func NewState[S, C any](behaviour StateBehaviour[S, C], cfg Config[S]) actor.Receiver[C] {
-	if behaviour == nil {
-		return New[S, C, S](nil, cfg)
-	}
-	return &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}, hooks: behaviour, cfg: cfg, durableState: true}
+	a := &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}}
+	a.entity.init((*settings)(&cfg), a, behaviour, true)
+	return a
 }
 
 // stateful is a behaviour whose events are whole states.
@@ -55,37 +59,68 @@ func (stateful[S, C]) Evolve(_, next S) S { return next }
 // deletion.
 const staleMax = 16
 
-// checkWhole returns an error for settings that don't apply to an actor whose state is
-// stored whole.
-func (c Config[S]) checkWhole() error {
-	if c.Snapshots != nil || c.SnapshotEvery > 0 || c.DeleteEvents {
-		return fmt.Errorf("%w: %q stores its state whole, so it takes no snapshots; leave Snapshots, SnapshotEvery and DeleteEvents out", ErrInvalid, c.ID)
-	}
-	if c.Reminders != (Reminders{}) {
-		return fmt.Errorf("%w: %q stores its state whole, so its effects can't set reminders; call reminder.Service.Set before the change, or use New", ErrInvalid, c.ID)
-	}
-	return nil
+// wholeStates is the part of an [entity] that looks after a durable state. It does nothing for other entities.
+type wholeStates struct {
+	store    *storage
+	original *Event // the stored state, if it has fields that this release lacks
+	dropped  uint64 // the states up to this event are deleted
+	dropping bool   // earlier states are being deleted
 }
 
-// dropStale deletes the events up to a number, which precede the last append, when there are enough of them.
-func (a *eventSourced[S, C, E]) dropStale(ctx *actor.Context, to uint64) {
-	if !a.durableState || a.saving || a.seq < a.dropped+staleMax {
+// keepUnknown returns the payload of the next durable state, with the unknown fields of the stored state. A state
+// of another registered type starts without them.
+func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byte) ([]byte, error) {
+	if w.original == nil {
+		return payload, nil
+	}
+	sys := w.store.sys
+	if t, err := sys.Registry().Named(w.original.Name); err != nil || t.Name() != name {
+		return payload, nil
+	}
+	payload, dropped, err := w.store.counts.layouts.Keep(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
+	if errors.Is(err, fields.ErrAmbiguous) {
+		err = fmt.Errorf("%w; %s", err, keyHelp)
+	}
+	if err != nil { // a release with the fields accepts the command, so a feed must repeat the record instead of rejecting it
+		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
+	}
+	w.store.logFields(ctx, zerolog.WarnLevel, dropped, "a command has replaced a struct, or may have, so a stored field that this release lacks is dropped; "+
+		"if the struct was only edited, "+keyHelp)
+	return payload, nil
+}
+
+// apply notes the unknown fields that a stored append has kept, and deletes earlier states when there are enough of them.
+func (w *wholeStates) apply(ctx *actor.Context, stored []Event) {
+	if !w.store.durableState {
 		return
 	}
-	a.saving = true
-	sys, cfg := ctx.System(), a.cfg
-	actor.Go(ctx, func(c context.Context) (any, error) {
-		return attempt(c, sys, a.cfg.writeTimeout(), func(l *idleTimeout) (any, error) {
-			return nil, cfg.whenRead(l, to, false, func(l *idleTimeout) error {
-				return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
-			})
+	last := &stored[len(stored)-1]
+	if w.original != nil {
+		w.original = w.store.ifUnknownFields(last)
+	}
+	if !w.dropping && last.Seq >= w.dropped+staleMax {
+		w.drop(ctx, stored[0].Seq-1)
+	}
+}
+
+// applyDeletion forgets the states up to an event.
+func (w *wholeStates) applyDeletion(to uint64) { w.original, w.dropped = nil, to }
+
+// drop deletes the events up to a number in the background.
+func (w *wholeStates) drop(ctx *actor.Context, to uint64) {
+	w.dropping = true
+	cfg := w.store.cfg
+	work := timed(w.store, func(l *idleTimeout) (any, error) {
+		return nil, cfg.whenRead(l, to, false, func(l *idleTimeout) error {
+			return cfg.Journal.DeleteTo(scan.Superseded(l), cfg.ID, cfg.Epoch, to)
 		})
-	}, func(_ any, err error) {
-		a.saving = false
+	})
+	actor.Go(ctx, work, func(_ any, err error) {
+		w.dropping = false
 		if err != nil { // the next deletion covers these too
-			ctx.Log().Debug().Str("id", a.cfg.ID).Err(err).Msg("earlier states not deleted")
+			ctx.Log().Debug().Str("id", cfg.ID).Err(err).Msg("earlier states not deleted")
 			return
 		}
-		a.dropped = to
+		w.dropped = to
 	})
 }

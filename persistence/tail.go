@@ -3,9 +3,6 @@ package persistence
 import (
 	"errors"
 	"iter"
-	"slices"
-
-	"github.com/troupe-go/troupe/actor"
 )
 
 // Durable states and actors with SkipRecovery read only the tail of their events. So each of their appends repeats what a
@@ -15,74 +12,62 @@ import (
 // A durable state that remembers commands repeats them too, as a deletion stores them: the digests of the earlier commands, and
 // then the current command with its reply. Both precede the checkpoint.
 
-// readsTail reports whether a recovery reads only the last events.
-func (a *eventSourced[S, C, E]) readsTail() bool { return a.durableState || a.cfg.SkipRecovery }
-
-// addCheckpoint adds the earlier commands and the checkpoint to w, if there is anything to repeat.
-func (a *eventSourced[S, C, E]) addCheckpoint(ctx *actor.Context, w *commandWrite[S, E]) error {
-	if commands := a.window.erasedRecord(); len(commands.answers) > 0 {
-		w.stored = a.insertHandled(ctx, w.stored, len(w.stored)-1, commands)
-	}
-	w.outcomeAt = len(w.stored) - 1
-	if all, erasing := slices.Clone(a.positions).merge(w.position), a.erasingTo(ctx.System()); len(all) > 0 || erasing > 0 {
-		o := all.record()
-		o.id.Number = erasing
-		w.stored = a.insertHandled(ctx, w.stored, len(w.stored)-1, o)
-	}
-	if len(w.stored) == len(w.effect.events) {
-		return nil
-	}
-	return CheckAppend(a.cfg.ID, w.stored)
+// checkpoint returns the record with all positions, and the last event of a postponed erasure.
+func checkpoint(all positions, erasing uint64) outcome {
+	o := all.record()
+	o.id.Number = erasing
+	return o
 }
 
-// noteCheckpoint adds the content of a stored event if it is a checkpoint.
-func (r *recovered[S]) noteCheckpoint(stored Event) {
-	if stored.Name != HandledName {
-		return
-	}
-	if o, err := decodeOutcome(stored.Payload); err == nil && o.id.Key == positionsKey {
-		r.note(o)
-	}
-}
-
-// skipRecovery reads the checkpoint or the deletion at the end of the journal into r.
-func (a *eventSourced[S, C, E]) skipRecovery(l *idleTimeout, highest uint64, r *recovered[S]) error {
-	r.state, r.seq = a.firstState(), highest
-	if highest < 2 {
+// skip reads only the checkpoint or the deletion at the end of the journal.
+func (r *recovery) skip() error {
+	r.seq = r.highest
+	if r.highest < 2 {
 		return nil
 	}
-	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, highest-min(highest, deletionEventsMax)+1, highest) {
+	for e, err := range r.tail(deletionEventsMax) {
 		if errors.Is(err, ErrCorrupt) { // this actor doesn't need its events
 			break
 		}
 		if err != nil {
 			return err
 		}
-		if r.noteCheckpoint(e); e.Name == DeletedName {
+		switch e.Name {
+		case DeletedName:
 			r.erase = e.Seq - 1
+		case HandledName:
+			if o, err := decodeOutcome(e.Payload); err == nil && o.id.Key == positionsKey {
+				r.note(o)
+			}
 		}
 	}
 	return nil
 }
 
-// lastState reads what precedes a durable state or its deletion into r, and returns the events that r has to replay.
-func (a *eventSourced[S, C, E]) lastState(l *idleTimeout, highest uint64, r *recovered[S]) (iter.Seq2[Event, error], error) {
+// tail yields the last count events.
+func (r *recovery) tail(count uint64) iter.Seq2[Event, error] {
+	return r.store.cfg.Journal.Replay(r.limit, r.store.cfg.ID, r.highest-min(r.highest, count)+1, r.highest)
+}
+
+// lastState reads what precedes a durable state or its deletion, and returns the events to replay.
+func (r *recovery) lastState() (iter.Seq2[Event, error], error) {
 	count := uint64(2)
 	if r.window != nil {
 		count = deletionEventsMax // as many as a state with its commands and its checkpoint
 	}
-	tail, err := a.lastEvents(l, highest, count)
+	tail, err := r.lastEvents(count)
 	if err == nil && count == 2 && len(tail) == 2 && tail[0].Name == HandledName && tail[1].Name == HandledName {
-		tail, err = a.lastEvents(l, highest, deletionEventsMax) // commands were remembered until now
+		tail, err = r.lastEvents(deletionEventsMax) // commands were remembered until now
 	}
-	if r.seq = highest - 1; len(tail) > 0 {
+	r.seq = r.highest - 1
+	if len(tail) > 0 {
 		first := len(tail) - 1
 		for first > 0 && tail[first].Name == HandledName { // they follow a deletion, or Config.RecoverTo is one of them
 			first--
 		}
 		for _, e := range tail[:first] {
 			if e.Name == HandledName {
-				_ = r.remember(e) // the state doesn't depend on an event that can't be decoded
+				_ = r.readRecord(&e) // the state doesn't depend on an event that can't be decoded
 			}
 		}
 		r.seq, tail = tail[first].Seq-1, tail[first:]
@@ -93,17 +78,17 @@ func (a *eventSourced[S, C, E]) lastState(l *idleTimeout, highest uint64, r *rec
 	}, err
 }
 
-// lastEvents returns count events up to highest; fewer if an earlier one is deleted or damaged.
-func (a *eventSourced[S, C, E]) lastEvents(l *idleTimeout, highest, count uint64) (tail []Event, err error) {
+// lastEvents returns the last count events; fewer if an earlier one is deleted or damaged.
+func (r *recovery) lastEvents(count uint64) (tail []Event, err error) {
 	var e Event
-	for e, err = range a.cfg.Journal.Replay(l, a.cfg.ID, highest-min(highest, count)+1, highest) {
+	for e, err = range r.tail(count) {
 		if err != nil {
 			break
 		}
 		tail = append(tail, e)
 	}
 	if errors.Is(err, ErrCorrupt) && count > 1 { // after the loop, which may hold a connection
-		return a.lastEvents(l, highest, count-1)
+		return r.lastEvents(count - 1)
 	}
 	return tail, err
 }

@@ -46,9 +46,9 @@ func cutIgnored(outcomes []outcome) (f ignoredFields, others []outcome) {
 
 // stillIgnored returns the ignored fields of a snapshot, without those that were removed on purpose since. It
 // returns an error if this release knows one of the fields.
-func (a *eventSourced[S, C, E]) stillIgnored(sys *actor.System, listed ignoredFields) (still ignoredFields, err error) {
+func (a archive) stillIgnored(listed ignoredFields) (still ignoredFields, err error) {
 	for _, path := range listed {
-		switch status := countsOf(sys).layouts.Status(sys.Registry(), path); {
+		switch status := a.counts.layouts.Status(a.sys.Registry(), path); {
 		case a.cfg.Adapters.drops(path.Type()):
 		case status == fields.Known:
 			return nil, fmt.Errorf("it was saved by a release that lacks the field %v", path)
@@ -59,67 +59,36 @@ func (a *eventSourced[S, C, E]) stillIgnored(sys *actor.System, listed ignoredFi
 	return still, nil
 }
 
-// isReplica reports whether the actor also stores the events of other replicas.
-func (a *eventSourced[S, C, E]) isReplica() bool {
-	_, ok := a.hooks.(fields.Rewriter)
-	return ok
-}
-
 // preserves reports whether the unknown fields of an event or a snapshot may belong to a newer release. A replica deletes
 // no events, and must agree with the other replicas, so it preserves the fields of every payload.
-func (a *eventSourced[S, C, E]) preserves(sys *actor.System, layouts *fields.Index, name string, payload []byte) bool {
-	return layouts.IsMarked(sys.Registry(), name, payload) || a.isReplica()
+func (s *storage) preserves(name string, payload []byte) bool {
+	return s.counts.layouts.IsMarked(s.sys.Registry(), name, payload) || s.isReplica()
+}
+
+// addUnknown returns paths with the unknown fields of a payload.
+func (s *storage) addUnknown(paths []fields.Path, name string, payload []byte) []fields.Path {
+	return s.counts.layouts.Unknown(s.sys.Registry(), paths, name, payload)
+}
+
+// ifUnknownFields returns the name and the payload of a stored state if it has unknown fields, and otherwise nil.
+func (s *storage) ifUnknownFields(stored *Event) *Event {
+	if len(s.addUnknown(nil, stored.Name, stored.Payload)) == 0 {
+		return nil
+	}
+	return &Event{Name: stored.Name, Payload: stored.Payload}
 }
 
 // inspect notes the unknown fields of a stored event that was decoded.
-func (a *eventSourced[S, C, E]) inspect(sys *actor.System, layouts *fields.Index, r *recovered[S], stored Event) {
-	switch reg := sys.Registry(); {
-	case !a.durableState && a.cfg.Snapshots == nil || a.cfg.Adapters.drops(stored.Name):
-	case a.durableState:
-		if len(layouts.Unknown(reg, nil, stored.Name, stored.Payload)) > 0 {
-			r.original = &Event{Name: stored.Name, Payload: stored.Payload}
-		}
-	case a.preserves(sys, layouts, stored.Name, stored.Payload):
-		r.ignored = layouts.Unknown(reg, r.ignored, stored.Name, stored.Payload)
+func (r *recovery) inspect(stored *Event) {
+	switch s := r.store; {
+	case !s.durableState && s.cfg.Snapshots == nil || s.cfg.Adapters.drops(stored.Name):
+	case s.durableState:
+		r.original = s.ifUnknownFields(stored)
+	case s.preserves(stored.Name, stored.Payload):
+		r.ignored = s.addUnknown(r.ignored, stored.Name, stored.Payload)
 	default:
-		r.obsolete = layouts.Unknown(reg, r.obsolete, stored.Name, stored.Payload)
+		r.obsolete = s.addUnknown(r.obsolete, stored.Name, stored.Payload)
 	}
-}
-
-// inspectWritten notes the unknown fields of events that the actor has just stored: those that a durable state has
-// kept, and those in the events that a replica has got from a newer release.
-func (a *eventSourced[S, C, E]) inspectWritten(sys *actor.System, stored []Event) {
-	layouts := &countsOf(sys).layouts
-	if last := &stored[len(stored)-1]; a.original != nil {
-		a.original = nil
-		if len(layouts.Unknown(sys.Registry(), nil, last.Name, last.Payload)) > 0 {
-			a.original = last
-		}
-	}
-	if a.isReplica() && a.cfg.Snapshots != nil {
-		for _, e := range stored {
-			a.ignored = layouts.Unknown(sys.Registry(), a.ignored, e.Name, e.Payload)
-		}
-	}
-}
-
-// keepUnknown returns the payload of the next durable state, with the unknown fields of the stored state. A state
-// of another registered type starts without them.
-func (a *eventSourced[S, C, E]) keepUnknown(ctx *actor.Context, name string, payload []byte) ([]byte, error) {
-	sys := ctx.System()
-	if t, err := sys.Registry().Named(a.original.Name); err != nil || t.Name() != name {
-		return payload, nil
-	}
-	payload, dropped, err := countsOf(sys).layouts.Keep(sys.Scope(), name, a.original.Payload, payload, PayloadMax)
-	if errors.Is(err, fields.ErrAmbiguous) {
-		err = fmt.Errorf("%w; %s", err, keyHelp)
-	}
-	if err != nil { // a release with the fields accepts the command, so a feed must repeat the record instead of rejecting it
-		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
-	}
-	logFields(ctx, a.cfg.ID, zerolog.WarnLevel, dropped, "a command has replaced a struct, or may have, so a stored field that this release lacks is dropped; "+
-		"if the struct was only edited, "+keyHelp)
-	return payload, nil
 }
 
 const (
@@ -134,19 +103,11 @@ type loggedField struct {
 }
 
 // logFields logs a message once for each field in a system.
-func logFields(ctx *actor.Context, id string, level zerolog.Level, paths []fields.Path, message string) {
+func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fields.Path, message string) {
 	for _, path := range paths {
-		if _, logged := countsOf(ctx.System()).logged.LoadOrStore(loggedField{path, message}, true); !logged {
-			ctx.Log().WithLevel(level).Str("id", id).Stringer("field", path).Msg(message)
+		if _, logged := s.counts.logged.LoadOrStore(loggedField{path, message}, true); !logged {
+			ctx.Log().WithLevel(level).Str("id", s.cfg.ID).Stringer("field", path).Msg(message)
 		}
-	}
-}
-
-// warnOfIgnored logs that events are no longer deleted.
-func (a *eventSourced[S, C, E]) warnOfIgnored(ctx *actor.Context) {
-	if a.cfg.DeleteEvents && !a.unchecked {
-		logFields(ctx, a.cfg.ID, zerolog.WarnLevel, a.ignored,
-			"stored data has a field that this release lacks, so the events of such entities aren't deleted; "+unknownHelp)
 	}
 }
 
@@ -154,12 +115,11 @@ const obsoleteMessage = "data from before Troupe 0.5 has a field that this relea
 
 // checkIgnored returns those of the listed fields that occur in a marked snapshot or event up to seq. Release 0.4 also
 // listed the fields of other payloads, and then deleted neither the events nor the complete snapshots.
-func (a *eventSourced[S, C, E]) checkIgnored(l *idleTimeout, sys *actor.System, listed ignoredFields, seq uint64) (ignoredFields, error) {
+func (a archive) checkIgnored(l *idleTimeout, listed ignoredFields, seq uint64) (ignoredFields, error) {
 	absent := slices.Clone(listed)
 	found := func(paths []fields.Path) {
 		absent = slices.DeleteFunc(absent, func(p fields.Path) bool { return slices.Contains(paths, p) })
 	}
-	layouts := &countsOf(sys).layouts
 	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, 1, seq) {
 		if errors.Is(err, ErrCorrupt) { // the damaged event may have the fields
 			return listed, nil
@@ -168,8 +128,8 @@ func (a *eventSourced[S, C, E]) checkIgnored(l *idleTimeout, sys *actor.System, 
 			return nil, err
 		}
 		l.progress()
-		if layouts.IsMarked(sys.Registry(), e.Name, e.Payload) {
-			found(layouts.Unknown(sys.Registry(), nil, e.Name, e.Payload))
+		if a.counts.layouts.IsMarked(a.sys.Registry(), e.Name, e.Payload) {
+			found(a.addUnknown(nil, e.Name, e.Payload))
 		}
 		if len(absent) == 0 {
 			return listed, nil
@@ -184,7 +144,7 @@ func (a *eventSourced[S, C, E]) checkIgnored(l *idleTimeout, sys *actor.System, 
 		if err != nil || older.Seq == 0 {
 			break
 		}
-		if read, err := a.readSnapshot(sys, older); err == nil && !read.unchecked {
+		if read, err := a.read(older); err == nil && !read.unchecked {
 			found(read.ignored)
 		}
 		to = older.Seq - 1
@@ -194,7 +154,7 @@ func (a *eventSourced[S, C, E]) checkIgnored(l *idleTimeout, sys *actor.System, 
 
 // dropIncomplete deletes the surplus of the snapshots with ignored fields, of which newest is the last. Earlier
 // snapshots and all events stay, for a release that knows the fields.
-func (a *eventSourced[S, C, E]) dropIncomplete(l *idleTimeout, newest uint64) error {
+func (a archive) dropIncomplete(l *idleTimeout, newest uint64) error {
 	var seqs []uint64
 	for to := newest - 1; to > 0; {
 		older, err := a.cfg.Snapshots.LoadSnapshot(l, a.cfg.ID, to)

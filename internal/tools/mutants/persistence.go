@@ -19,14 +19,14 @@ var persistence = area{
 		new:    `if _, err := entry.head.Claim(s.PersistenceID, entry.head.Fence); err != nil {`,
 		breaks: "a replaced owner overwrites the new owner's snapshot",
 	}, {
-		name: "snapshot-ahead-of-the-journal", file: "persistence/recover.go",
-		old:    `if snap.Seq > highest {`,
-		new:    `if snap.Seq > highest && highest > 0 {`,
+		name: "snapshot-ahead-of-the-journal", file: "persistence/replay.go",
+		old:    `if snap.Seq > r.highest {`,
+		new:    `if snap.Seq > r.highest && r.highest > 0 {`,
 		breaks: "an actor recovers a state whose events are missing from the journal",
 	}, {
-		name: "replay-that-ends-early", file: "persistence/recover.go",
-		old:    `if r.seq != highest {`,
-		new:    `if r.seq > highest {`,
+		name: "replay-that-ends-early", file: "persistence/replay.go",
+		old:    `if r.seq != r.highest {`,
+		new:    `if r.seq > r.highest {`,
 		breaks: "an actor recovers without its last events",
 	}, {
 		name: "failed-commit-is-no-doubt", file: "persistence/sqlite/writer.go",
@@ -51,9 +51,14 @@ var persistence = area{
 		checks: []check{sqliteTests},
 		breaks: "a replay skips events that are missing in the middle",
 	}, {
-		name: "replay-forgets-commands", file: "persistence/recover.go",
-		old:    "\tr.window.add(o)\n}\n",
-		new:    "}\n",
+		name: "replay-forgets-commands", file: "persistence/replay.go",
+		old:    "\t\tr.window.add(o)\n",
+		new:    "",
 		breaks: "a command that comes again after a restart has a second effect",
+	}, {
+		name: "write-in-doubt-is-applied", file: "persistence/pipeline.go",
+		old:    "w *write, err error) {\n\tif err != nil {",
+		new:    "w *write, err error) {\n\tif err != nil && !errors.Is(err, ErrInDoubt) {",
+		breaks: "a command is answered although its events may not be stored",
 	}},
 }

@@ -1,0 +1,124 @@
+package persistence
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/troupe-go/troupe/persistence/internal/fields"
+)
+
+// archive reads, writes and prunes the stored snapshots of an entity, outside the actor's turns.
+type archive struct{ *storage }
+
+// snapshotContent is a decoded snapshot.
+type snapshotContent struct {
+	state     statePointer
+	outcomes  []outcome
+	ignored   ignoredFields
+	unchecked bool          // see snapshotter
+	obsolete  []fields.Path // see recovered
+}
+
+// read decodes a snapshot. It returns an error if the state lacks the effect of fields that this release knows.
+func (a archive) read(stored Snapshot) (snapshotContent, error) {
+	failed := func(err error) (snapshotContent, error) {
+		return snapshotContent{}, fmt.Errorf("snapshot of event %d: %w", stored.Seq, err)
+	}
+	snap, outcomes, err := unwrap(stored)
+	if err != nil {
+		return failed(err)
+	}
+	listed, outcomes := cutIgnored(outcomes)
+	ignored, err := a.stillIgnored(listed)
+	if err != nil {
+		return failed(err)
+	}
+	value, err := a.cfg.Adapters.decodeOne(a.sys.Scope(), snap.Name, snap.Payload)
+	if err != nil {
+		return failed(err)
+	}
+	state, ok := a.behaviour.asState(value)
+	if !ok {
+		return snapshotContent{}, fmt.Errorf("snapshot of event %d is a %T, not a %v", snap.Seq, value, a.behaviour.signature().state)
+	}
+	content := snapshotContent{state: state, outcomes: outcomes, ignored: ignored}
+	if a.preserves(snap.Name, snap.Payload) {
+		content.ignored = a.addUnknown(ignored, snap.Name, snap.Payload)
+	} else {
+		content.unchecked, content.obsolete = len(ignored) > 0, a.addUnknown(nil, snap.Name, snap.Payload)
+	}
+	return content, nil
+}
+
+// save stores a snapshot, if it can be read back, and deletes what it makes superfluous:
+// the snapshots before the kept ones and, if so configured, the events that even the oldest
+// kept one contains. kept has the snapshots known to be stored, oldest first; save returns
+// the new list.
+func (a archive) save(l *idleTimeout, snap Snapshot, kept []uint64) ([]uint64, error) {
+	read, err := a.read(snap)
+	if err != nil {
+		return kept, fmt.Errorf("it could not be read again, so it isn't stored: %w", err)
+	}
+	l.progress()
+	if err := a.cfg.Snapshots.SaveSnapshot(l, snap); err != nil {
+		return kept, err
+	}
+	l.progress()
+	if len(read.ignored) > 0 {
+		return nil, a.dropIncomplete(l, snap.Seq)
+	}
+	most := a.cfg.snapshotsKept()
+	if a.cfg.DeleteEvents {
+		most++ // the snapshot at which the remaining events begin stays too
+	}
+	kept, err = a.count(l, append(slices.Clone(kept), snap.Seq), most)
+	if err != nil || len(kept) < most {
+		return kept, err
+	}
+	kept = kept[len(kept)-most:]
+	if a.cfg.DeleteEvents {
+		to, err := a.oldEnough(l, kept[0])
+		if err == nil && to > 0 {
+			cfg := a.cfg
+			err = cfg.whenRead(l, to, false, func(l *idleTimeout) error { return cfg.Journal.DeleteTo(l, cfg.ID, cfg.Epoch, to) })
+		}
+		if err != nil {
+			return kept, err
+		}
+		l.progress()
+	}
+	return kept, a.cfg.Snapshots.DeleteSnapshots(l, a.cfg.ID, 0, kept[0]-1)
+}
+
+// oldEnough returns the last event up to seq that Config.KeepEventsFor allows to delete; 0 for
+// none.
+func (a archive) oldEnough(l *idleTimeout, seq uint64) (last uint64, err error) {
+	if a.cfg.KeepEventsFor == 0 {
+		return seq, nil
+	}
+	from := a.sys.Clock().Now().Add(-a.cfg.KeepEventsFor)
+	for e, err := range a.cfg.Journal.Replay(l, a.cfg.ID, 1, seq) {
+		if err != nil || e.Time.After(from) {
+			return last, err
+		}
+		last = e.Seq
+		l.progress()
+	}
+	return last, nil
+}
+
+// count adds older readable snapshots to kept, until there are enough to delete something.
+func (a archive) count(l *idleTimeout, kept []uint64, most int) ([]uint64, error) {
+	for to := kept[0] - 1; len(kept) < most && to > 0; {
+		older, err := a.cfg.Snapshots.LoadSnapshot(l, a.cfg.ID, to)
+		if err != nil || older.Seq == 0 {
+			return kept, err
+		}
+		l.progress()
+		if read, err := a.read(older); err == nil && len(read.ignored) == 0 {
+			kept = append([]uint64{older.Seq}, kept...)
+		}
+		to = older.Seq - 1
+	}
+	return kept, nil
+}

@@ -1,0 +1,153 @@
+package persistence
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// entity is the actor around a behaviour, event-sourced or with a durable state. Its states:
+//
+//	recovering → ready        state rebuilt; RecoveryCompleted
+//	recovering → failed       a failed start: stopped, or tried again with backoff
+//	ready      → persisting   a command led to events
+//	persisting → ready        stored: the state changes, replies go out
+//	persisting → failed       not stored or in doubt: a restart recovers by reading
+//	ready      → verifying    no events, and Config.VerifyOwner: does it own its id?
+//	verifying  → ready        it does: the effect is carried out
+//	verifying  → failed       the store can't tell
+//	any        → stopped      fenced: another actor owns the id
+//
+// While it recovers, persists or verifies, messages wait in the mailbox (actor.Await).
+//
+// This file has the entity's start and end; pipeline.go has the path of a command. Each part owns its fields, and
+// the entity changes a part only through that part's methods.
+type entity struct {
+	store storage
+
+	state  statePointer // nil until the recovery has ended
+	seq    uint64       // the number of the last event in state
+	erased uint64       // everything up to this event was deleted by an Effect
+	room   int          // the size of the last event: the next one is probably as large
+
+	commands  *dedupWindow
+	feeds     feedPositions
+	reminders reminderSet
+	snapshots snapshotter
+	states    wholeStates
+}
+
+// init prepares an entity that stays at its address. hooks is the user's behaviour.
+//
+//go:noinline
+func (e *entity) init(cfg *settings, behaviour typedBehaviour, hooks any, durableState bool) {
+	e.store = storage{cfg: *cfg, behaviour: behaviour, hooks: hooks, durableState: durableState}
+}
+
+// start checks the configuration, and begins the recovery.
+func (e *entity) start(ctx *actor.Context) error {
+	e.store.sys, e.store.counts = ctx.System(), countsOf(ctx.System())
+	if err := e.store.check(); err != nil {
+		ctx.Stop(ctx.Self()) // a retry can't fix a bug in the program
+		return err
+	}
+	e.store.checkHooks()
+	actor.AwaitCall(ctx, e.store.beginRecovery, func(r recovered, err error) { e.recovered(ctx, &r, err) })
+	return nil
+}
+
+// recovered gives each part what the recovery has read for that part.
+func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
+	store, cfg := &e.store, &e.store.cfg
+	if r.skipped > 0 || r.unread != nil {
+		ctx.Log().Warn().Str("id", cfg.ID).Int("snapshots", r.skipped).Uint64("used", r.snapshot).AnErr("unreadable", r.unread).
+			Msg("damaged or unreadable snapshots were passed over")
+	}
+	e.seq = r.seq
+	if err != nil {
+		e.fail(ctx, e.errorAt("recovery", fmt.Errorf("%w: %w", ErrRecovery, err)))
+		return
+	}
+	e.state, e.erased, e.commands = r.state, r.erase, r.window
+	e.feeds = feedPositions{store: store, known: r.positions}
+	e.reminders = reminderSet{store: store, current: r.reminders}
+	e.states = wholeStates{store: store, original: r.original}
+	e.snapshots = newSnapshotter(store, r.snapshot, r.ignored, r.unchecked)
+
+	e.snapshots.warnOfIgnored(ctx)
+	store.logFields(ctx, zerolog.InfoLevel, r.obsolete, obsoleteMessage)
+	e.signal(ctx, RecoveryCompleted{Seq: r.seq, Snapshot: r.snapshot})
+	if cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(cfg.SnapshotEvery) {
+		e.saveSnapshot(ctx) // the last due snapshot was never saved
+	}
+	if r.deletion > 1 && !store.readOnly() {
+		e.reminders.eraseInBackground(ctx, r.deletion)
+	}
+}
+
+// saveSnapshot saves the state, with what the other parts would lose together with the events before it.
+func (e *entity) saveSnapshot(ctx *actor.Context) {
+	if e.store.cfg.partial() || e.erasingTo() > 0 {
+		return
+	}
+	content := snapshotParts{outcomes: e.commands.all(), remembers: e.commands != nil}
+	content.outcomes = e.feeds.appendRecord(content.outcomes)
+	content.outcomes = e.reminders.appendRecord(content.outcomes)
+	seq := e.seq
+	e.snapshots.save(ctx, seq, e.state, content, func(err error) { e.snapshotEnded(ctx, seq, err) })
+}
+
+func (e *entity) snapshotEnded(ctx *actor.Context, seq uint64, err error) {
+	e.store.counts.snapshotEnded(err)
+	switch {
+	case err == nil:
+		e.signal(ctx, SnapshotSaved{Seq: seq})
+	case errors.Is(err, ErrFenced):
+		e.fail(ctx, e.errorAt("snapshot", err))
+	default:
+		ctx.Log().Warn().Str("id", e.store.cfg.ID).Uint64("event", seq).Err(err).Msg("snapshot failed")
+		e.signal(ctx, SnapshotFailed{Seq: seq, Err: err})
+	}
+}
+
+func (e *entity) errorAt(step string, cause error) *Error {
+	return &Error{ID: e.store.cfg.ID, Step: step, Seq: e.seq, Err: cause}
+}
+
+// fail ends this incarnation because of an error of the store.
+func (e *entity) fail(ctx *actor.Context, err *Error) {
+	e.store.counts.failures.Add(1)
+	ctx.System().Publish(Failed{ID: err.ID, Ref: ctx.Self(), Err: err})
+	switch {
+	case errors.Is(err, ErrFenced):
+		// Fences never go back: a new start would fail as well.
+		e.store.counts.fenced.Add(1)
+		ctx.Log().Error().Str("id", err.ID).Stringer("epoch", e.store.cfg.Epoch).Err(err).Msg("replaced as owner, stopping")
+		// The stop is sent before the failure, so the actor stops whatever the supervisor
+		// decides. The supervisor still learns of the failure, and can wait before it
+		// starts another actor.
+		ctx.Stop(ctx.Self())
+		ctx.Fail(err)
+	case err.Step == "recovery":
+		ctx.Fail(&actor.StartError{Path: ctx.Self().Path(), Err: err})
+	default:
+		ctx.Fail(err)
+	}
+}
+
+// signal passes sig to the behaviour, and reports whether the behaviour is a [Signaler].
+func (e *entity) signal(ctx *actor.Context, sig any) bool {
+	return e.store.behaviour.signal(ctx, e.state, sig)
+}
+
+// runtimeSignal handles a signal that doesn't come from this package.
+//
+//go:noinline
+func (e *entity) runtimeSignal(ctx *actor.Context, sig any) {
+	if !e.signal(ctx, sig) {
+		ctx.Unhandled()
+	}
+}

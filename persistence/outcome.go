@@ -1,0 +1,72 @@
+package persistence
+
+import (
+	"bytes"
+
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// outcome is the record in an event [HandledName] or in a snapshot: a command that led to events, with its replies. Other
+// records have the same form, so that every release can skip them: see [positions.record], [tokens.record],
+// [ignoredFields.record] and [dedupWindow.erasedRecord].
+type outcome struct {
+	id      CommandID
+	answers []answer // none if there were none, or they can't be stored
+}
+
+// answer is a reply in its stored form.
+type answer struct {
+	name    string
+	payload []byte
+}
+
+func (o outcome) append(b []byte) []byte {
+	b = wire.AppendString(b, o.id.Key)
+	b = wire.AppendUvarint(b, o.id.Number)
+	b = wire.AppendUvarint(b, uint64(len(o.answers)))
+	for _, a := range o.answers {
+		b = wire.AppendBytes(wire.AppendString(b, a.name), a.payload)
+	}
+	return b
+}
+
+func readOutcome(r *wire.Reader) outcome {
+	o := outcome{id: CommandID{Key: r.String(), Number: r.Uvarint()}}
+	for range r.Count(2) {
+		o.answers = append(o.answers, answer{r.String(), bytes.Clone(r.Bytes())})
+	}
+	return o
+}
+
+// decodeOutcome reads the payload of the event [HandledName].
+func decodeOutcome(payload []byte) (outcome, error) {
+	r := wire.NewReader(payload)
+	o := readOutcome(r)
+	return o, r.Err() // a newer version may add fields
+}
+
+// wrap returns a snapshot that contains outcomes, too.
+func wrap(s Snapshot, outcomes []outcome) Snapshot {
+	b := wire.AppendUvarint(nil, uint64(len(outcomes)))
+	for _, o := range outcomes {
+		b = o.append(b)
+	}
+	b = wire.AppendString(b, s.Name)
+	s.Name, s.Payload = rememberingName, append(b, s.Payload...)
+	return s
+}
+
+// unwrap returns the snapshot that was given to wrap, and the commands in it, oldest first.
+func unwrap(s Snapshot) (Snapshot, []outcome, error) {
+	if s.Name != rememberingName {
+		return s, nil, nil
+	}
+	var commands []outcome
+	r := wire.NewReader(s.Payload)
+	for range r.Count(3) {
+		commands = append(commands, readOutcome(r))
+	}
+	s.Name = r.String()
+	s.Payload = r.Rest()
+	return s, commands, r.Err()
+}

@@ -1,0 +1,370 @@
+package persistence
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/relay"
+)
+
+// A command passes through six stages, all on the actor's turns:
+//
+//	admit    Duplicates and outdated reminders end here, so that Decide never sees them.
+//	decide   The behaviour returns its effect. New reminders are added to their store.
+//	build    The events are encoded, read back and numbered, and Evolve computes the next state.
+//	append   The journal stores the batch. Messages wait in the mailbox meanwhile.
+//	apply    The entity and its parts take on what the batch has changed.
+//	reply    The side effects run in their order, and a feed's record is confirmed.
+//
+// A command that stores nothing skips build and apply. It appends an empty batch if its answer needs proof that the
+// entity still owns its id. A deletion erases the earlier data between apply and reply.
+//
+// Invariants:
+//
+//  1. One command is in the pipeline at a time, so Decide sees the stored state.
+//  2. Evolve has succeeded on the events, as a recovery will read them, before they are appended.
+//  3. All that a command changes is in one append: its events, its id and replies, its position in a feed, and the tokens
+//     of its reminders. So a command has either taken effect and is recognised when it comes again, or neither.
+//  4. What a recovery would rebuild changes only in apply, after the journal has confirmed the append.
+//  5. Success is reported only after apply.
+//  6. An error before Evolve refuses the command, and the entity goes on. Any later error ends the incarnation: Evolve may
+//     have changed the state in place, and only a recovery can resolve a write in doubt.
+
+// command is what the stages know about the message in the pipeline.
+type command struct {
+	// Set by admit.
+	id       CommandID   // zero unless the entity remembers the command
+	record   *relay.Step // nil unless a feed has sent the command to this entity
+	position positions   // of record; nil if the entity stores no positions
+	reminder string      // the name of the reminder that the command delivers, if once is set
+	once     bool        // the command delivers a reminder that doesn't repeat
+
+	// Set by decide.
+	plan   plan
+	tokens tokens // the change of the reminders
+}
+
+// stores reports whether the command changes anything.
+func (c *command) stores() bool { return len(c.plan.events) > 0 || len(c.tokens) > 0 || c.plan.deletes }
+
+// receive runs the pipeline for the current command.
+func (e *entity) receive(ctx *actor.Context) {
+	var c command
+	if e.admit(ctx, &c) {
+		e.decide(ctx, &c)
+	}
+}
+
+// admit identifies the command, and reports whether it goes on to Decide. If it doesn't, admit has dealt with it.
+func (e *entity) admit(ctx *actor.Context, c *command) bool {
+	var message any
+	if e.commands != nil || e.store.reminderStore() != nil {
+		message = e.store.behaviour.currentCommand()
+	}
+	c.id, c.record = e.commands.identify(message), relay.OwnStep(ctx)
+	original, repeated := e.commands.find(c.id)
+	if c.record != nil && !e.admitRecord(ctx, c, repeated) {
+		return false
+	}
+	if delivery, ok := message.(confirmer); ok && repeated {
+		delivery.Confirm()
+		return false
+	}
+	if repeated {
+		original.answerAgain(ctx)
+		return false
+	}
+	return e.admitReminder(ctx, c, message)
+}
+
+// admitRecord is admit for the record of a feed. repeated says that the command in the record took effect before.
+func (e *entity) admitRecord(ctx *actor.Context, c *command, repeated bool) bool {
+	if e.feeds.isDuplicate(c.record) {
+		c.record.Confirm(true)
+		return false
+	}
+	c.position = e.feeds.positionOf(c.record)
+	switch {
+	case repeated:
+		c.record.Confirm(false) // the record is new; from a duplicate, a feed may infer that its topic is new
+		e.replyWithoutEvents(ctx, c)
+		return false
+	case e.feeds.wasRefused(c.record):
+		ctx.Reply(actor.Failure{Err: errRefusedBefore})
+		return false
+	}
+	return true
+}
+
+// admitReminder is admit for a message that may be the delivery of a reminder.
+func (e *entity) admitReminder(ctx *actor.Context, c *command, message any) bool {
+	row, delivered := e.reminders.delivered(message)
+	if delivered && !e.reminders.isCurrent(row) {
+		// A former owner doesn't know the reminders of its successor, so it must not drop them.
+		c.plan.add(ownAction, func(ctx *actor.Context) { e.reminders.drop(ctx, row) }, nil)
+		e.verify(ctx, c)
+		return false
+	}
+	c.reminder, c.once = row.Name, delivered && row.Once
+	return true
+}
+
+// decide gets the effect of the command, and passes it on.
+func (e *entity) decide(ctx *actor.Context, c *command) {
+	c.plan = e.store.behaviour.decide(e.state)
+	if c.once {
+		c.plan.endReminder(c.reminder)
+	}
+	checkReplies(ctx, &c.plan)
+	switch {
+	case c.plan.verdict == stashed:
+		_ = ctx.Stash() // if the stash is full, the command becomes a dead letter
+	case c.plan.verdict == unhandled:
+		e.unhandled(ctx, c)
+	case len(c.plan.reminders) > 0:
+		e.prepareReminders(ctx, *c)
+	default:
+		e.carryOut(ctx, c)
+	}
+}
+
+var errUnhandled = errors.New("the entity doesn't handle the command")
+
+func (e *entity) unhandled(ctx *actor.Context, c *command) {
+	ctx.Unhandled()
+	if relay.StepOf(ctx.Sender()) != nil { // a feed needs an answer, also for a record that was forwarded
+		c.plan = refusal(fmt.Errorf("%w %T", errUnhandled, e.store.behaviour.currentCommand()))
+		e.carryOut(ctx, c)
+	}
+}
+
+// prepareReminders adds the command's reminders to their store before their tokens are appended.
+func (e *entity) prepareReminders(ctx *actor.Context, c command) {
+	e.reminders.prepare(ctx, &c.plan, e.seq+1, func(changes tokens, err error) {
+		if err != nil {
+			e.refuse(ctx, &c, err)
+			return
+		}
+		c.tokens = changes
+		e.carryOut(ctx, &c)
+	})
+}
+
+// carryOut chooses the remaining stages of a command that was decided.
+func (e *entity) carryOut(ctx *actor.Context, c *command) {
+	switch {
+	case c.stores() && e.store.readOnly():
+		e.refuse(ctx, c, fmt.Errorf("%w: this actor shows the state after event %d and stores nothing; "+
+			"send the command to one without Config.RecoverTo", ErrInvalid, e.seq))
+	case c.plan.deletes:
+		e.prepareDeletion(ctx, &write{command: *c})
+	case c.stores():
+		e.commit(ctx, &write{command: *c})
+	case (e.store.cfg.VerifyOwner || c.record != nil) && !e.store.readOnly(): // a replaced owner must not confirm a record
+		e.verify(ctx, c)
+	default:
+		e.replyWithoutEvents(ctx, c)
+	}
+}
+
+// prepareDeletion gathers the positions that a deletion must keep.
+func (e *entity) prepareDeletion(ctx *actor.Context, w *write) {
+	e.feeds.collect(ctx, w.position, func(all positions, err error) {
+		if err != nil {
+			e.abort(ctx, &w.command, "persist", fmt.Errorf("%w: nothing is deleted: %v", ErrUnavailable, err))
+			return
+		}
+		w.position = all
+		e.commit(ctx, w)
+	})
+}
+
+// commit runs the stages build and append.
+func (e *entity) commit(ctx *actor.Context, w *write) {
+	if err := e.build(ctx, w); err != nil {
+		e.refuse(ctx, &w.command, err)
+		return
+	}
+	if err := e.evolve(ctx, w); err != nil {
+		e.abort(ctx, &w.command, "persist", err)
+		return
+	}
+	e.store.append(ctx, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfSilent(err)) })
+}
+
+// committed runs the stages apply and reply, once the journal has answered.
+func (e *entity) committed(ctx *actor.Context, w *write, err error) {
+	if err != nil {
+		e.abort(ctx, &w.command, "persist", err)
+		return
+	}
+	e.store.counts.wrote(len(w.batch.events), ctx.Now().Sub(w.batch.time))
+	if w.plan.deletes {
+		e.applyDeletion(ctx, w)
+		e.erase(ctx, w)
+		return
+	}
+	e.apply(ctx, w)
+	e.reply(ctx, &w.command)
+}
+
+// apply lets stored events take effect, and starts the housekeeping that they make due.
+func (e *entity) apply(ctx *actor.Context, w *write) {
+	before := e.seq
+	e.state, e.seq = w.next, w.batch.last()
+	e.commands.add(w.outcome)
+	e.feeds.apply(w.position)
+	e.reminders.apply(ctx, w.tokens)
+	e.snapshots.apply(w.batch.events)
+	e.states.apply(ctx, w.batch.events)
+	if e.snapshots.due(before, e.seq, e.state, w.events) {
+		e.saveSnapshot(ctx)
+	}
+	if len(w.events) > 0 {
+		e.publish(ctx, w.events)
+	}
+}
+
+// applyDeletion lets a stored deletion take effect. Only what recognises redeliveries stays.
+func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
+	e.state, e.erased, e.seq = w.next, e.seq, w.batch.last()
+	e.commands.setErased(e.commands.erasedRecord())
+	e.commands.add(w.outcome)
+	e.feeds.applyDeletion(w.position)
+	e.reminders.applyDeletion()
+	e.snapshots.applyDeletion(e.erased)
+	e.states.applyDeletion(e.erased)
+	e.publish(ctx, nil)
+}
+
+func (e *entity) publish(ctx *actor.Context, events []any) {
+	if e.store.cfg.Publish {
+		ctx.System().Publish(e.store.behaviour.stored(e.store.cfg.ID, e.seq, events))
+	}
+}
+
+// erase deletes what precedes a deletion, and then replies.
+func (e *entity) erase(ctx *actor.Context, w *write) {
+	to := e.erased
+	if to == 0 {
+		e.reply(ctx, &w.command)
+		return
+	}
+	actor.Await(ctx, e.store.erasure(to), func(_ any, err error) {
+		if err != nil {
+			e.abort(ctx, &w.command, "persist", fmt.Errorf("%w: the next recovery deletes the rest: %w", ErrInDoubt, err))
+			return
+		}
+		e.reminders.erase(ctx, to+1, func() { e.reply(ctx, &w.command) })
+	})
+}
+
+// verify replies to a command without events, if the entity still owns its id.
+func (e *entity) verify(ctx *actor.Context, current *command) {
+	c := *current
+	e.store.append(ctx, nil, func(_ any, err error) {
+		err = inDoubtIfSilent(err)
+		switch {
+		case err == nil:
+			e.replyWithoutEvents(ctx, &c)
+		case errors.Is(err, ErrInDoubt): // not in doubt: there was nothing to store
+			e.abort(ctx, &c, "verify", fmt.Errorf("%w: %v", ErrUnavailable, err))
+		default:
+			e.abort(ctx, &c, "verify", err)
+		}
+	})
+}
+
+// reply carries out the rest of the effect.
+func (e *entity) reply(ctx *actor.Context, c *command) {
+	for _, s := range c.plan.then {
+		switch {
+		case s.kind == typedAction:
+			e.store.behaviour.run(ctx, s.value, e.state)
+		case s.kind == ownAction:
+			s.value.(func(*actor.Context))(ctx)
+		case ctx.Sender().IsZero():
+		case s.kind == computedReply:
+			ctx.Reply(e.store.behaviour.compute(s.value, e.state, Position{e.store.cfg.ID, e.seq}))
+		default:
+			ctx.Reply(s.value)
+		}
+	}
+	if c.record != nil {
+		c.record.Confirm(false) // a record needs no reply
+	}
+	if c.plan.unstash {
+		ctx.UnstashAll()
+	}
+	if c.plan.stop {
+		ctx.Stop(ctx.Self())
+	}
+}
+
+// replyWithoutEvents is reply for a command that has stored nothing. If the command may be redelivered, a later deletion
+// must know its position; see confirmed.go.
+func (e *entity) replyWithoutEvents(ctx *actor.Context, c *command) {
+	switch {
+	case e.store.readOnly():
+		e.reply(ctx, c)
+	case c.position != nil:
+		e.replyToRecord(ctx, c)
+	default:
+		e.reply(ctx, c)
+	}
+}
+
+// replyToRecord replies, and then stores the position of the record. In the other order, a deletion could hide a
+// record that was interrupted.
+func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
+	stop := c.plan.stop
+	c.plan.stop = false // a stop would cancel the write
+	e.reply(ctx, c)
+	e.feeds.noteRecord(c.record, c.position)
+	switch {
+	case stop:
+		e.feeds.save(ctx, func() { ctx.Stop(ctx.Self()) })
+	case !c.record.HasNext(): // otherwise the position of the next record covers this record
+		e.feeds.save(ctx, func() {})
+	}
+}
+
+// refuse answers a command whose events can't be stored. The journal was given nothing and
+// the state hasn't changed, so the entity goes on.
+func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
+	err := e.errorAt("persist", cause)
+	switch {
+	case ctx.Sender().IsZero():
+		ctx.Log().Warn().Str("id", err.ID).Err(err).Msg("command refused; nobody waits for its answer")
+	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):
+		c.record.Fail(err) // the program is at fault, not the record
+	default:
+		askoutcome.Release(ctx)
+		c.plan = refusal(err)
+		e.replyWithoutEvents(ctx, c)
+	}
+}
+
+// abort tells the sender that a step has failed, and ends this incarnation.
+func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error) {
+	err := e.errorAt(step, cause)
+	switch {
+	case c.record != nil:
+		c.record.Fail(err)
+	case !ctx.Sender().IsZero():
+		askoutcome.Release(ctx) // the store's error says whether the command had an effect
+		ctx.Reply(actor.Failure{Err: err})
+	}
+	e.fail(ctx, err)
+}
+
+// guard returns a panic of f as an error.
+func guard(what string, f func()) (err error) {
+	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("%s: %w", what, p) })
+	f()
+	return nil
+}

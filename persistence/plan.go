@@ -1,0 +1,139 @@
+package persistence
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// plan is the content of an [Effect], without its type parameters. A program compiles every method of Effect for each
+// of its behaviours, so those methods only call the methods of plan. The directives go:noinline keep the bodies here.
+//
+// Effects are values that may share slices, so no method changes an element.
+type plan struct {
+	events    []any
+	tags      []string
+	then      []sideEffect
+	reminders []reminderChange // at most one for each name
+	verdict   verdict
+	deletes   bool // delete everything; there are no events in this case
+	stop      bool
+	unstash   bool
+}
+
+// verdict says what happens to the command itself.
+type verdict uint8
+
+const (
+	handled verdict = iota
+	stashed
+	unhandled
+)
+
+// sideEffect is a reply or a function that follows the storing of the events.
+type sideEffect struct {
+	kind    sideEffectKind
+	value   any
+	request any // that a reply is meant for; nil if the program hasn't named it
+}
+
+// sideEffectKind says what the value of a [sideEffect] is. Only generic code can call a function of the state S.
+type sideEffectKind uint8
+
+const (
+	fixedReply    sideEffectKind = iota // the message
+	computedReply                       // a func(S, Position) any
+	typedAction                         // a func(*actor.Context, S)
+	ownAction                           // a func(*actor.Context) of this package
+)
+
+// refusal returns the plan that answers a command with an error.
+//
+//go:noinline
+func refusal(err error) (p plan) {
+	p.add(fixedReply, actor.Failure{Err: err}, nil)
+	return p
+}
+
+//go:noinline
+func (p *plan) add(kind sideEffectKind, value, request any) {
+	p.then = append(slices.Clip(p.then), sideEffect{kind, value, request})
+}
+
+//go:noinline
+func (p *plan) tag(tags []string) { p.tags = union(p.tags, tags) }
+
+//go:noinline
+func (p *plan) copyOfTags() []string { return slices.Clone(p.tags) }
+
+// union returns tags with those of more that it lacks. It changes neither.
+func union(tags, more []string) []string {
+	if len(tags) == 0 {
+		return more
+	}
+	for _, tag := range more {
+		if !slices.Contains(tags, tag) {
+			tags = append(slices.Clip(tags), tag)
+		}
+	}
+	return tags
+}
+
+// replies returns the replies in their order. compute calls the value of a [computedReply].
+//
+//go:noinline
+func (p *plan) replies(compute func(value any) any) (replies []any) {
+	for _, s := range p.then {
+		switch s.kind {
+		case fixedReply:
+			replies = append(replies, s.value)
+		case computedReply:
+			replies = append(replies, compute(s.value))
+		}
+	}
+	return replies
+}
+
+// fixReplies computes the replies now, so that the sender gets the same messages that are stored.
+func (p *plan) fixReplies(compute func(value any) any) []any {
+	p.then = slices.Clone(p.then)
+	for i, s := range p.then {
+		if s.kind == computedReply {
+			p.then[i].kind, p.then[i].value = fixedReply, compute(s.value)
+		}
+	}
+	return p.replies(compute)
+}
+
+// changeReminder puts c in place of an earlier change of the same reminder.
+//
+//go:noinline
+func (p *plan) changeReminder(c reminderChange) {
+	others := slices.DeleteFunc(slices.Clone(p.reminders), func(earlier reminderChange) bool { return earlier.Name == c.Name })
+	p.reminders = append(others, c)
+}
+
+//go:noinline
+func (p *plan) cancelReminder(name string) {
+	p.changeReminder(reminderChange{Reminder: Reminder{Name: name}, cancels: true})
+}
+
+// endReminder cancels a reminder that doesn't repeat, if its delivery leads to events and the plan doesn't change it.
+func (p *plan) endReminder(name string) {
+	changed := slices.ContainsFunc(p.reminders, func(c reminderChange) bool { return c.Name == name })
+	if len(p.events) > 0 && !changed {
+		p.cancelReminder(name)
+	}
+}
+
+//go:noinline
+func (p *plan) reminderChanges() (set []Reminder, cancelled []string) {
+	for _, c := range p.reminders {
+		if c.cancels {
+			cancelled = append(cancelled, c.Name)
+		} else {
+			set = append(set, c.Reminder)
+		}
+	}
+	return set, cancelled
+}

@@ -1,0 +1,117 @@
+package persistence
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
+	"github.com/troupe-go/troupe/persistence/internal/remind"
+)
+
+// storage is the part of an [entity] that never changes after its start: where and how the entity is stored. Work
+// outside the actor's turns may be abandoned and outlive the actor, so it gets only the storage and its own copies.
+type storage struct {
+	cfg          settings
+	behaviour    typedBehaviour
+	hooks        any  // the user's behaviour, for the optional interfaces that it may implement
+	durableState bool // each event is a whole state, see [NewState]
+	sys          *actor.System
+	counts       *counts
+}
+
+// check returns an error for a mistake that would make every start fail.
+func (s *storage) check() error {
+	if s.hooks == nil {
+		return fmt.Errorf("%w: no behaviour for %q", ErrInvalid, s.cfg.ID)
+	}
+	if err := s.cfg.validate(); err != nil {
+		return err
+	}
+	types := s.behaviour.signature()
+	if types.snapshotter && s.cfg.Snapshots == nil {
+		return fmt.Errorf("%w: %T asks for snapshots; set Config.Snapshots for %q", ErrInvalid, s.hooks, s.cfg.ID)
+	}
+	if s.durableState {
+		if err := s.cfg.checkWhole(); err != nil {
+			return err
+		}
+	}
+	if err := s.checkRegistered(types.event); err != nil {
+		return err
+	}
+	if types.snapshotter || s.cfg.SnapshotEvery > 0 {
+		return s.checkRegistered(types.state)
+	}
+	return nil
+}
+
+// checkRegistered returns an error for a type that isn't registered. The implementations of an interface are checked
+// when they first appear.
+func (s *storage) checkRegistered(t reflect.Type) error {
+	if t.Kind() == reflect.Interface {
+		return nil
+	}
+	if err := s.cfg.Adapters.storable(s.sys.Registry(), t); err != nil {
+		return fmt.Errorf("%q can't be stored: %w", s.cfg.ID, err)
+	}
+	return nil
+}
+
+// readOnly reports whether the actor shows the past.
+func (s *storage) readOnly() bool { return s.cfg.RecoverTo > 0 }
+
+// readsTail reports whether a recovery reads only the last events.
+func (s *storage) readsTail() bool { return s.durableState || s.cfg.SkipRecovery }
+
+// isReplica reports whether the actor also stores the events of other replicas.
+func (s *storage) isReplica() bool {
+	_, ok := s.hooks.(fields.Rewriter)
+	return ok
+}
+
+// storesPositions reports whether the behaviour allows other events than its own in its journal.
+func (s *storage) storesPositions() bool {
+	_, none := s.hooks.(relay.Positionless)
+	return !none
+}
+
+// reminderStore returns the store of the actor's reminders, or nil.
+func (s *storage) reminderStore() remind.Store { return remind.Unwrap(s.cfg.Reminders) }
+
+// timed returns work for actor.Go or actor.Await that is limited by the timeout for writes.
+func timed[R any](s *storage, work func(*idleTimeout) (R, error)) func(context.Context) (R, error) {
+	return func(ctx context.Context) (R, error) { return attempt(ctx, s.sys, s.cfg.writeTimeout(), work) }
+}
+
+// readEvents appends what a stored event means today to events.
+func (s *storage) readEvents(events []any, stored *Event) ([]any, error) {
+	adapters, scope := s.cfg.Adapters, s.sys.Scope()
+	if s.durableState || !adapters.reads(stored.Name) {
+		value, err := adapters.decodeOne(scope, stored.Name, stored.Payload)
+		if err != nil {
+			return events, fmt.Errorf("event %d: %w", stored.Seq, err)
+		}
+		return append(events, value), s.checkEvent(stored, value)
+	}
+	values, err := adapters.decode(scope, stored.Name, stored.Payload)
+	if err != nil {
+		return events, fmt.Errorf("event %d: %w", stored.Seq, err)
+	}
+	for _, value := range values {
+		if err := s.checkEvent(stored, value); err != nil {
+			return events, err
+		}
+	}
+	return append(events, values...), nil
+}
+
+// checkEvent returns an error unless Evolve takes a value that was decoded from a stored event.
+func (s *storage) checkEvent(stored *Event, value any) error {
+	if !s.behaviour.isEvent(value) {
+		return fmt.Errorf("event %d (%s) is a %T, which is no event of %T", stored.Seq, stored.Name, value, s.hooks)
+	}
+	return nil
+}
