@@ -4,7 +4,9 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -14,10 +16,44 @@ import (
 // A record of a feed that led to no events may lead to events when it is redelivered after a deletion. So the deletion must
 // store its position too. Until then, the position is kept under a second persistence id, where it neither lengthens the
 // actor's history nor shows as a change of a durable state. Each event of that id has all positions. Recoveries don't read it.
+//
+// The same holds for a reliable delivery without events. Its sender counts as a log, and its number as its position.
 
 // refusedSuffix follows the name of a log in the position of the last refused record. Only a deletion adds such a position to those
 // of the actor, which then refuses the record again. Confirming the record instead could lose its dead letter.
 const refusedSuffix = "!"
+
+const (
+	// deliveryPrefix and the digest of a delivery's key name the log of that delivery.
+	deliveryPrefix = "\x00delivery"
+	// deliveriesMax limits the logs of deliveries, which must not evict those of feeds.
+	deliveriesMax = positionsMax / 4
+)
+
+func deliveryPosition(id CommandID) logPosition {
+	return logPosition{deliveryPrefix + digest(id.Key), relay.Position{Epoch: int32(id.Number >> 63), Offset: int64(id.Number & math.MaxInt64)}}
+}
+
+func (p logPosition) isDelivery() bool { return strings.HasPrefix(p.log, deliveryPrefix) }
+
+// trimDeliveries removes the oldest positions of deliveries that exceed the limit for remembered commands. It reuses p.
+func (c *settings) trimDeliveries(p positions) positions {
+	surplus := -min(c.RememberCommands, deliveriesMax)
+	for _, one := range p {
+		if one.isDelivery() {
+			surplus++
+		}
+	}
+	kept := p[:0]
+	for _, one := range p {
+		if surplus > 0 && one.isDelivery() {
+			surplus--
+			continue
+		}
+		kept = append(kept, one)
+	}
+	return kept
+}
 
 // confirmed is the last event of the second persistence id. Its zero value is an id without events.
 type confirmed struct {
@@ -59,7 +95,7 @@ func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 	} else if last, err = c.loadConfirmed(l); err != nil {
 		return last, err
 	}
-	id, next := c.confirmedID(), confirmed{last.seq + 1, last.positions.latest(p)}
+	id, next := c.confirmedID(), confirmed{last.seq + 1, c.trimDeliveries(last.positions.latest(p))}
 	event := Event{Seq: next.seq, Name: HandledName, Time: l.progress(), Payload: next.positions.record().append(nil)}
 	if err := c.Journal.Append(l, id, actor.Epoch{}, []Event{event}); err != nil || next.seq%staleMax != 0 {
 		return next, err
@@ -75,6 +111,20 @@ func (f *feedPositions) noteRecord(record *relay.Step, p positions) {
 	} else if record.IsRefused() {
 		f.unsaved = f.unsaved.latest(positions{{p[0].log + refusedSuffix, p[0].at}})
 	}
+}
+
+// noteDelivery notes a delivery without events. Until a deletion, Decide gets that delivery whenever it comes again.
+func (f *feedPositions) noteDelivery(id CommandID) {
+	f.unsaved = f.store.cfg.trimDeliveries(f.unsaved.latest(positions{deliveryPosition(id)}))
+}
+
+// precedesDeletion reports whether the entity has had a delivery, without events, before it deleted its data.
+func (f *feedPositions) precedesDeletion(id CommandID) bool {
+	if !slices.ContainsFunc(f.known, logPosition.isDelivery) { // spares most entities the digest
+		return false
+	}
+	p := deliveryPosition(id)
+	return f.known.includes(p.log, p.at)
 }
 
 // save stores the positions that were noted, and then calls then, also if the store has failed. Messages wait meanwhile.
@@ -99,6 +149,9 @@ func (f *feedPositions) save(ctx *actor.Context, then func()) {
 // collect calls then with the positions of the second persistence id, those in memory, and current. Messages wait meanwhile.
 func (f *feedPositions) collect(ctx *actor.Context, current positions, then func(positions, error)) {
 	actor.Await(ctx, timed(f.store, f.store.cfg.loadConfirmed), func(last confirmed, err error) {
-		then(last.positions.latest(f.unsaved).latest(f.known).latest(current), err)
+		// The known deliveries precede an earlier deletion, so they come first, where trimming begins.
+		oldest := slices.DeleteFunc(slices.Clone(f.known), func(p logPosition) bool { return !p.isDelivery() })
+		all := oldest.latest(last.positions).latest(f.unsaved).latest(f.known).latest(current)
+		then(f.store.cfg.trimDeliveries(all), err)
 	})
 }

@@ -15,7 +15,8 @@ import (
 
 // Identified is a command that an actor recognises when it comes again, if
 // [Config].RememberCommands is set. If the command has a method Confirm(), as those of package
-// delivery do, a repetition is confirmed instead of answered.
+// delivery do, a repetition is confirmed instead of answered. If such a command leads to no events,
+// Decide gets its repetitions, but only until the actor deletes its data.
 type Identified interface {
 	// CommandID returns the same value each time the command is sent, and another one for any
 	// other command.

@@ -36,7 +36,8 @@
 //   - Unknown fields in data from before Troupe 0.5 fail no command and keep no event from being deleted.
 //   - A redelivered record or command doesn't bring back what [Effects.Delete] has erased.
 //     This holds for confirmed and refused records, unless the actor or its store fails just after
-//     the answer, and with [Config].RememberCommands for commands that led to events.
+//     the answer, and with [Config].RememberCommands for commands that led to events and for the
+//     messages of a durable producer (package delivery).
 //   - An erasure that was interrupted or postponed is completed by the actor's next recovery at the latest.
 //
 // # Duties

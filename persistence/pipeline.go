@@ -40,6 +40,7 @@ type command struct {
 	id       CommandID   // zero unless the entity remembers the command
 	record   *relay.Step // nil unless a feed has sent the command to this entity
 	position positions   // of record; nil if the entity stores no positions
+	delivery bool        // the command has an id, and its sender repeats it until it is confirmed
 	reminder string      // the name of the reminder that the command delivers, if once is set
 	once     bool        // the command delivers a reminder that doesn't repeat
 
@@ -70,9 +71,12 @@ func (e *entity) admit(ctx *actor.Context, c *command) bool {
 	if c.record != nil && !e.admitRecord(ctx, c, repeated) {
 		return false
 	}
-	if delivery, ok := message.(confirmer); ok && repeated {
-		delivery.Confirm()
-		return false
+	if delivery, ok := message.(confirmer); ok && c.id.Key != "" {
+		if repeated || e.feeds.precedesDeletion(c.id) {
+			delivery.Confirm()
+			return false
+		}
+		c.delivery = true
 	}
 	if repeated {
 		original.answerAgain(ctx)
@@ -137,7 +141,7 @@ var errUnhandled = errors.New("the entity doesn't handle the command")
 func (e *entity) unhandled(ctx *actor.Context, c *command) {
 	ctx.Unhandled()
 	if relay.StepOf(ctx.Sender()) != nil { // a feed needs an answer, also for a record that was forwarded
-		c.plan = refusal(fmt.Errorf("%w %T", errUnhandled, e.store.behaviour.currentCommand()))
+		c.plan, c.delivery = refusal(fmt.Errorf("%w %T", errUnhandled, e.store.behaviour.currentCommand())), false
 		e.carryOut(ctx, c)
 	}
 }
@@ -313,6 +317,8 @@ func (e *entity) replyWithoutEvents(ctx *actor.Context, c *command) {
 		e.reply(ctx, c)
 	case c.position != nil:
 		e.replyToRecord(ctx, c)
+	case c.delivery && e.store.storesPositions():
+		e.replyToDelivery(ctx, *c)
 	default:
 		e.reply(ctx, c)
 	}
@@ -333,6 +339,13 @@ func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
 	}
 }
 
+// replyToDelivery stores the position of the delivery, and then replies. The entity can't see when a delivery is
+// confirmed, so the delivery counts as handled once it is decided, like a delivery that leads to events.
+func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
+	e.feeds.noteDelivery(c.id)
+	e.feeds.save(ctx, func() { e.reply(ctx, &c) })
+}
+
 // refuse answers a command whose events can't be stored. The journal was given nothing and
 // the state hasn't changed, so the entity goes on.
 func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
@@ -344,7 +357,7 @@ func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 		c.record.Fail(err) // the program is at fault, not the record
 	default:
 		askoutcome.Release(ctx)
-		c.plan = refusal(err)
+		c.plan, c.delivery = refusal(err), false
 		e.replyWithoutEvents(ctx, c)
 	}
 }

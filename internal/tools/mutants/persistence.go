@@ -60,5 +60,10 @@ var persistence = area{
 		old:    "w *write, err error) {\n\tif err != nil {",
 		new:    "w *write, err error) {\n\tif err != nil && !errors.Is(err, ErrInDoubt) {",
 		breaks: "a command is answered although its events may not be stored",
+	}, {
+		name: "deletion-forgets-deliveries", file: "persistence/pipeline.go",
+		old:    `repeated || e.feeds.precedesDeletion(c.id) {`,
+		new:    `repeated {`,
+		breaks: "a redelivered message brings deleted data back",
 	}},
 }
