@@ -142,6 +142,8 @@ func TestStatuses(t *testing.T) {
 		{driver.ErrBadConn, 503},
 		{io.EOF, 500},
 		{saga.ErrNotFound, 404},
+		{persistence.ErrRepeated, 409},
+		{errors.Join(persistence.ErrRepeated, &actor.DeadLetterError{Reason: actor.DropTooLarge}), 409},
 		{actor.ErrKilled, 500},
 		{errors.New("other"), 500},
 	} {
@@ -155,5 +157,6 @@ func TestStatuses(t *testing.T) {
 		require.Equal(t, c.want, w.Code, "%v", err)
 		require.NotContains(t, w.Body.String(), "10.0.0.1")
 		require.Equal(t, c.want == 503, w.Header().Get("Retry-After") != "")
+		require.Equal(t, errors.Is(err, persistence.ErrRepeated), w.Header().Get("Troupe-Outcome") == "done", "%v", err)
 	}
 }

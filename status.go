@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/saga"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -25,6 +26,7 @@ type Statuses map[error]int
 //     matches no entry for its cause, because its steps aren't undone;
 //   - 400 for an invalid entity id, and 413 for a message, or the state or signal of a saga, that is too large;
 //   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status rules the call out;
+//   - 409 for a repeated command that took effect before, and whose reply isn't stored (persistence.ErrRepeated);
 //   - 503 if the same request may succeed later: after a timeout, overload, a failure of a node or of
 //     a database. The status is the same for a write whose outcome is unknown: only [NotDone] proves that a request had no effect;
 //   - 500 for all other errors.
@@ -38,7 +40,8 @@ func (s Statuses) Of(err error) int {
 // one, so that clients learn nothing about the cluster. Errors with the status 500 are logged.
 //
 // A response with the status 503 has two headers. Retry-After is 1 or 2 seconds at random. Troupe-Outcome is
-// "not-done" if [NotDone] holds, and otherwise "unknown". If the client has disconnected, the status is 499.
+// "not-done" if [NotDone] holds, and otherwise "unknown". The 409 for a repeated command has the Troupe-Outcome "done".
+// If the client has disconnected, the status is 499.
 func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err error) {
 	var body []byte
 	if err == nil {
@@ -70,8 +73,13 @@ func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err
 		w.Header().Set("Troupe-Outcome", outcome)
 		w.Header().Set("Retry-After", port.RetryAfter())
 	}
+	if text == textRepeated {
+		w.Header().Set("Troupe-Outcome", "done")
+	}
 	http.Error(w, text, status)
 }
+
+const textRepeated = "an earlier attempt of the request has had its effect; the result of that attempt isn't stored"
 
 // statusClientClosedRequest is the customary status in logs and metrics for a request whose client has gone.
 const statusClientClosedRequest = 499
@@ -113,6 +121,8 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusConflict, saga.ErrStatus.Error()
 	case errors.Is(err, saga.ErrNotFound):
 		return http.StatusNotFound, "not found"
+	case errors.Is(err, persistence.ErrRepeated):
+		return http.StatusConflict, textRepeated
 	case class == errclass.Invalid: // the other invalid requests have their cases above
 		return http.StatusRequestEntityTooLarge, "the request is too large"
 	case class == errclass.NotDone:

@@ -26,7 +26,8 @@ var (
 	ErrInvalid = codec.NewError("troupe.persistence.Invalid", "invalid argument")
 	// ErrClosed: the store was closed.
 	ErrClosed = codec.NewError("troupe.persistence.Closed", "store is closed")
-	// ErrRepeated: the command had its effect before. Its answer isn't stored.
+	// ErrRepeated: the command had its effect before. Its answer isn't stored. Don't send the command again
+	// under another key; query the entity if you need its state.
 	ErrRepeated = codec.NewError("troupe.persistence.Repeated", "the command was carried out before, and its answer isn't stored")
 	// ErrRecovery: an event-sourced actor could not rebuild its state.
 	ErrRecovery = codec.NewError("troupe.persistence.Recovery", "recovery failed")

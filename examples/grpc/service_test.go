@@ -272,6 +272,7 @@ func TestOnlyCallsThatAreSafeToRepeatAreUnavailable(t *testing.T) {
 		{actor.ErrStopped, codes.Unknown, codes.Unavailable},
 		{errors.Join(actor.ErrTimeout, persistence.ErrUnavailable), codes.DeadlineExceeded, codes.DeadlineExceeded},
 		{&actor.DeadLetterError{Reason: actor.DropTooLarge}, codes.ResourceExhausted, codes.ResourceExhausted},
+		{persistence.ErrRepeated, codes.AlreadyExists, codes.AlreadyExists},
 		{errors.New("a secret"), codes.Internal, codes.Internal},
 	} {
 		failures <- c.err

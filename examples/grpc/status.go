@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/stream"
 )
@@ -43,6 +44,8 @@ func statusOf(err error, idempotent bool) (connect.Code, string) {
 		return connect.CodeFailedPrecondition, ErrRange.Error()
 	case errors.Is(err, sharding.ErrInvalidID):
 		return connect.CodeInvalidArgument, "the name is empty, too long or otherwise invalid"
+	case errors.Is(err, persistence.ErrRepeated):
+		return connect.CodeAlreadyExists, "an earlier attempt of the call has had its effect"
 	case errors.Is(err, context.DeadlineExceeded):
 		return connect.CodeDeadlineExceeded, "no answer came in time; the call may have had its effect"
 	case errors.Is(err, context.Canceled):
