@@ -68,15 +68,15 @@ func (t *Type) retry(s Scope, body []byte, first error) (any, error) {
 	return nil, first
 }
 
-// chooseDialects selects the encoding of T, and the decoder for its legacy payloads.
-func chooseDialects[T any](reg *Registry, t *Type) error {
+// chooseDialects selects the encoding of a type, and the decoder for its legacy payloads.
+func chooseDialects(reg *Registry, t *Type) error {
 	old := *t
 	if t.dialect == DialectLegacy {
-		return chooseLegacy[T](reg, t)
+		return chooseLegacy(reg, t)
 	}
-	err := choose[T](reg, t)
+	err := choose(reg, t)
 	switch {
-	case err != nil && chooseLegacy[T](reg, &old) == nil:
+	case err != nil && chooseLegacy(reg, &old) == nil:
 		return fmt.Errorf("%w (if values of this type are already stored, keep the type as it is and register it with the option codec.DialectLegacy)", err)
 	case err != nil:
 		return err
@@ -87,7 +87,7 @@ func chooseDialects[T any](reg *Registry, t *Type) error {
 	case t.id == IDWire || old.by != nil:
 		return nil // the same in both dialects
 	}
-	_ = chooseLegacy[T](reg, &old) // if it fails, the type has changed since; its old fields are still read
+	_ = chooseLegacy(reg, &old) // if it fails, the type has changed since; its old fields are still read
 	switch {
 	case old.id == IDBinary && t.id != IDBinary:
 		t.legacy = reproducing(&old)
@@ -115,39 +115,38 @@ func reproducing(t *Type) func(Scope, []byte) (any, error) {
 
 // chooseLegacy is choose for the legacy dialect, which takes any methods that a type has,
 // promoted or not.
-func chooseLegacy[T any](reg *Registry, t *Type) error {
+func chooseLegacy(reg *Registry, t *Type) error {
 	if t.goType.Kind() == reflect.Interface {
-		return choose[T](reg, t)
+		return choose(reg, t)
 	}
-	var zero T
-	target := decodeTarget[T]()
-	_, appends := any(zero).(Appender)
-	_, pointerAppends := any(&zero).(Appender)
+	zero, target := reflect.Zero(t.goType).Interface(), t.decodeTarget()
+	_, appends := zero.(Appender)
+	_, pointerAppends := reflect.New(t.goType).Interface().(Appender)
 	_, decodes := target.(Decoder)
-	_, appendsBinary := any(zero).(encoding.BinaryAppender)
+	_, appendsBinary := zero.(encoding.BinaryAppender)
 	_, decodesBinary := target.(encoding.BinaryUnmarshaler)
 	_, protobuf := t.goType.MethodByName("ProtoReflect")
 	switch s := reg.detect(t.goType, inLegacyDialect); {
 	case t.by != nil:
-		return chooseLegacySerializer[T](reg, t, t.by)
+		return chooseLegacySerializer(reg, t, t.by)
 	case appends && decodes:
-		chooseWire[T](t)
+		chooseWire(t)
 	case appends || pointerAppends || decodes:
 		return errors.New("it needs AppendWire on the value and DecodeWire on the pointer")
 	case s != nil:
-		return chooseLegacySerializer[T](reg, t, s)
+		return chooseLegacySerializer(reg, t, s)
 	case protobuf:
-		return choose[T](reg, t)
+		return choose(reg, t)
 	case appendsBinary && decodesBinary:
-		chooseBinary[T](t)
+		chooseBinary(t)
 	default:
 		return chooseLegacyMsgpack(reg, t)
 	}
 	return nil
 }
 
-func chooseLegacySerializer[T any](reg *Registry, t *Type, s Serializer) error {
-	return chooseSerializer[T](reg, t, s, inLegacyDialect(s))
+func chooseLegacySerializer(reg *Registry, t *Type, s Serializer) error {
+	return chooseSerializer(reg, t, s, inLegacyDialect(s))
 }
 
 // legacyJSON is package encoding/json without the checks for lost data.

@@ -128,31 +128,24 @@ type flatDecoder struct {
 	plan   *flatPlan
 	fields []reflect.Value // of the reusable value, by step
 	reader packReader
-	take   func() any // returns the copy, and sets the reusable value to zero
+	value  any                 // points to the reusable value
+	take   func(value any) any // returns the copy, and sets the reusable value to zero
 }
 
-// newFlatDecoder returns a decoder for messages of type T, which is the flat struct or a pointer to it.
-func newFlatDecoder[T any](f *flatPlan) *flatDecoder {
-	target := decodeTarget[T]()
-	v := reflect.ValueOf(target).Elem()
-	d := &flatDecoder{plan: f}
+// newFlatDecoder returns a decoder for messages of type t, which is the flat struct or a pointer to it.
+func newFlatDecoder(t *Type, f *flatPlan) *flatDecoder {
+	d := &flatDecoder{plan: f, value: t.decodeTarget(), take: t.take}
+	v := reflect.ValueOf(d.value).Elem()
 	for i := range f.steps {
 		d.fields = append(d.fields, f.steps[i].in(v))
 	}
-	if value, ok := target.(*T); ok {
-		d.take = func() any {
-			var zero T
-			msg := any(*value)
-			*value = zero
-			return msg
+	if t.isPointer() {
+		d.take = func(any) any {
+			msg := reflect.New(v.Type())
+			msg.Elem().Set(v)
+			v.SetZero()
+			return msg.Interface()
 		}
-		return d
-	}
-	d.take = func() any {
-		msg := reflect.New(v.Type())
-		msg.Elem().Set(v)
-		v.SetZero()
-		return msg.Interface()
 	}
 	return d
 }
@@ -161,7 +154,7 @@ func newFlatDecoder[T any](f *flatPlan) *flatDecoder {
 // a value that doesn't fit into its field.
 func (d *flatDecoder) decode(body []byte) (msg any, ok bool) {
 	if d.readFields(body) {
-		return d.take(), true
+		return d.take(d.value), true
 	}
 	for _, field := range d.fields {
 		field.SetZero()
@@ -224,11 +217,11 @@ func (d *flatDecoder) readByPlan(p *plan, field *reflect.Value, b []byte) int {
 	return int(size)
 }
 
-// encodeFlatFirst puts the fast path in front of the encoder of t, whose Go type is T.
-func encodeFlatFirst[T any](t *Type, f *flatPlan) {
-	general, sizeMax := t.enc, t.sizeMax
+// encodeFlatFirst puts the fast path in front of the encoder of t.
+func encodeFlatFirst(t *Type, f *flatPlan) {
+	general, sizeMax, typ := t.enc, t.sizeMax, t.goType
 	t.enc = func(s Scope, b []byte, msg any) ([]byte, error) {
-		if _, ok := msg.(T); ok {
+		if reflect.TypeOf(msg) == typ {
 			if v := reflect.Indirect(reflect.ValueOf(msg)); v.IsValid() {
 				if out, ok := f.append(b, v, sizeMax); ok {
 					return out, nil
@@ -239,10 +232,10 @@ func encodeFlatFirst[T any](t *Type, f *flatPlan) {
 	}
 }
 
-// decodeFlatFirst puts the fast path in front of the decoder of t, whose Go type is T.
-func decodeFlatFirst[T any](t *Type, f *flatPlan) {
+// decodeFlatFirst puts the fast path in front of the decoder of t.
+func decodeFlatFirst(t *Type, f *flatPlan) {
 	general := t.dec
-	decoders := sync.Pool{New: func() any { return newFlatDecoder[T](f) }}
+	decoders := sync.Pool{New: func() any { return newFlatDecoder(t, f) }}
 	t.dec = func(s Scope, body []byte) (any, error) {
 		d, _ := decoders.Get().(*flatDecoder)
 		msg, ok := d.decode(body)
@@ -253,7 +246,7 @@ func decodeFlatFirst[T any](t *Type, f *flatPlan) {
 		return general(s, body)
 	}
 	t.place = func() func(Scope, []byte) (any, error) {
-		d := newFlatDecoder[T](f)
+		d := newFlatDecoder(t, f)
 		return func(s Scope, body []byte) (any, error) {
 			if msg, ok := d.decode(body); ok {
 				return msg, nil

@@ -150,7 +150,7 @@ func compareFlat[T any](t testing.TB) *flatComparison {
 	general, flat := flatPlanFor(t, with.goType)
 	without := *with
 	without.dec = reg.msgpack.decoder(with.goType, general)
-	return &flatComparison{with: with, without: &without, decoding: with.Decoding(), fast: newFlatDecoder[T](flat)}
+	return &flatComparison{with: with, without: &without, decoding: with.Decoding(), fast: newFlatDecoder(with, flat)}
 }
 
 // decodesAlike requires the same value or the same error from every decoder. It reports whether the fast

@@ -188,9 +188,9 @@ func promotedFrom(typ reflect.Type, name string) *reflect.StructField {
 		if !f.Anonymous || !offers(f.Type, name) {
 			continue
 		}
-		m, ok := typ.MethodByName(name)
+		m, ok := methodByName(typ, name)
 		if !ok {
-			m, ok = reflect.PointerTo(typ).MethodByName(name)
+			m, ok = methodByName(reflect.PointerTo(typ), name)
 		}
 		if ok && generated(m.Func.Pointer()) {
 			return &f
@@ -201,11 +201,47 @@ func promotedFrom(typ reflect.Type, name string) *reflect.StructField {
 }
 
 func offers(typ reflect.Type, name string) bool {
-	_, ok := typ.MethodByName(name)
+	_, ok := methodByName(typ, name)
 	if !ok && typ.Kind() != reflect.Interface {
-		_, ok = reflect.PointerTo(typ).MethodByName(name)
+		_, ok = methodByName(reflect.PointerTo(typ), name)
 	}
 	return ok
+}
+
+// methodByName finds a method of one of the formats. Each call of MethodByName has a constant name: with
+// a variable name, the linker would keep every exported method of the program.
+func methodByName(typ reflect.Type, name string) (reflect.Method, bool) {
+	switch name {
+	case "AppendWire":
+		return typ.MethodByName("AppendWire")
+	case "DecodeWire":
+		return typ.MethodByName("DecodeWire")
+	case "EncodeMsgpack":
+		return typ.MethodByName("EncodeMsgpack")
+	case "DecodeMsgpack":
+		return typ.MethodByName("DecodeMsgpack")
+	case "MarshalMsgpack":
+		return typ.MethodByName("MarshalMsgpack")
+	case "UnmarshalMsgpack":
+		return typ.MethodByName("UnmarshalMsgpack")
+	case "AppendBinary":
+		return typ.MethodByName("AppendBinary")
+	case "MarshalBinary":
+		return typ.MethodByName("MarshalBinary")
+	case "UnmarshalBinary":
+		return typ.MethodByName("UnmarshalBinary")
+	case "AppendText":
+		return typ.MethodByName("AppendText")
+	case "MarshalText":
+		return typ.MethodByName("MarshalText")
+	case "UnmarshalText":
+		return typ.MethodByName("UnmarshalText")
+	case "MarshalJSON":
+		return typ.MethodByName("MarshalJSON")
+	case "UnmarshalJSON":
+		return typ.MethodByName("UnmarshalJSON")
+	}
+	return reflect.Method{}, false
 }
 
 // generated reports whether the compiler has generated a function. Functions inlined into

@@ -178,7 +178,7 @@ func (r *packReader) failure(err error) error {
 }
 
 // chooseMsgpack sets up the encoding of a type by its fields.
-func chooseMsgpack[T any](reg *Registry, t *Type) error {
+func chooseMsgpack(reg *Registry, t *Type) error {
 	plan, foreign, err := planFor(reg, t.goType)
 	if err != nil {
 		return err
@@ -186,8 +186,8 @@ func chooseMsgpack[T any](reg *Registry, t *Type) error {
 	t.how, t.id = "msgpack", IDMsgpack
 	t.enc, t.dec = reg.msgpack.encoder(t, plan, foreign), reg.msgpack.decoder(t.goType, plan)
 	if flat := flatPlanOf(plan); flat != nil {
-		encodeFlatFirst[T](t, flat)
-		decodeFlatFirst[T](t, flat)
+		encodeFlatFirst(t, flat)
+		decodeFlatFirst(t, flat)
 	}
 	return nil
 }

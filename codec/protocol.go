@@ -3,6 +3,7 @@ package codec
 import (
 	"errors"
 	"fmt"
+	"reflect"
 )
 
 // Registration adds something to a registry. [Named] makes the registration of a type. The
@@ -12,7 +13,14 @@ type Registration func(*Registry) error
 // Named returns the registration of type T under a name, which must never change. The options
 // and the errors are those of [Register].
 func Named[T any](name string, opts ...Option) Registration {
-	return func(reg *Registry) error { return Register[T](reg, name, opts...) }
+	return registration(reflect.TypeFor[T](), take[T], name, opts)
+}
+
+// registration isn't inlined, because each call of Named would then get a copy of the closure.
+//
+//go:noinline
+func registration(typ reflect.Type, take func(slot any) any, name string, opts []Option) Registration {
+	return func(reg *Registry) error { return register(reg, typ, take, name, opts) }
 }
 
 // RegisterAll registers the messages of a protocol in one statement:

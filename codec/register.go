@@ -93,14 +93,27 @@ func (a Alias) apply(t *Type) error {
 //
 // Use Register for a single type in a program without package troupe. A service calls troupe.Node.Register.
 func Register[T any](reg *Registry, name string, opts ...Option) error {
-	typ := reflect.TypeFor[T]()
+	return register(reg, reflect.TypeFor[T](), take[T], name, opts)
+}
+
+// take returns a copy of the value behind slot, a *T, and sets that value to zero. It is the only code of this
+// package that is compiled for each registered type: package reflect would allocate for small values too.
+func take[T any](slot any) any {
+	value := slot.(*T)
+	msg := any(*value)
+	var zero T
+	*value = zero
+	return msg
+}
+
+func register(reg *Registry, typ reflect.Type, take func(slot any) any, name string, opts []Option) error {
 	if reg == nil {
 		return fmt.Errorf("register %v as %q: the registry is nil", typ, name)
 	}
 	if err := checkName(name); err != nil {
 		return fmt.Errorf("register %v: %w", typ, err)
 	}
-	t := &Type{name: name, goType: typ, sizeMax: sizeMaxDefault}
+	t := &Type{name: name, goType: typ, take: take, sizeMax: sizeMaxDefault}
 	for _, o := range opts {
 		if err := o.apply(t); err != nil {
 			return fmt.Errorf("register %v as %q: %w", typ, name, err)
@@ -114,7 +127,7 @@ func Register[T any](reg *Registry, name string, opts ...Option) error {
 		}
 		return reg.add(t) // a repetition, or a clash that add explains
 	}
-	if err := chooseDialects[T](reg, t); err != nil {
+	if err := chooseDialects(reg, t); err != nil {
 		return fmt.Errorf("register %v as %q: %w", typ, name, err)
 	}
 	return reg.add(t)
@@ -139,13 +152,13 @@ func checkName(name string) error {
 	return nil
 }
 
-func choose[T any](reg *Registry, t *Type) error {
+func choose(reg *Registry, t *Type) error {
 	typ := t.goType
 	if typ.Kind() == reflect.Interface {
 		return fmt.Errorf("interfaces can't be registered; register the concrete types that are sent")
 	}
 	if t.by != nil {
-		return chooseSerializer[T](reg, t, t.by, t.by)
+		return chooseSerializer(reg, t, t.by, t.by)
 	}
 	self := typ // the type with the methods
 	if typ.Kind() == reflect.Pointer {
@@ -158,114 +171,104 @@ func choose[T any](reg *Registry, t *Type) error {
 	case own != nil && own.pointer && self == typ:
 		return fmt.Errorf("AppendWire has a pointer receiver, but messages are values: give it a value receiver or register the pointer type")
 	case own != nil:
-		chooseWire[T](t)
+		chooseWire(t)
 		return nil
 	}
 	if s := reg.detect(typ, func(s Serializer) Serializer { return s }); s != nil {
-		return chooseSerializer[T](reg, t, s, s)
+		return chooseSerializer(reg, t, s, s)
 	}
 	if _, ok := typ.MethodByName("ProtoReflect"); ok {
 		return fmt.Errorf("it is a protocol buffers message: first call reg.Use(protobuf.Serializer{}), from module codec/protobuf")
 	}
 	if own, _ := pairOf(self, true, &binaryFormat); own != nil && own.enc == "AppendBinary" && (self != typ || !own.pointer) {
-		chooseBinary[T](t)
+		chooseBinary(t)
 		return nil
 	}
-	return chooseMsgpack[T](reg, t)
+	return chooseMsgpack(reg, t)
 }
 
-// decodeTarget returns the value on which decoding methods are called: a new S for T = *S,
-// and a new *T otherwise.
-func decodeTarget[T any]() any {
-	if typ := reflect.TypeFor[T](); typ.Kind() == reflect.Pointer {
-		return reflect.New(typ.Elem()).Interface()
+// decodeTarget returns the value on which decoding methods are called: a new S if the type is *S,
+// and a new value of the type otherwise. The result is a pointer.
+func (t *Type) decodeTarget() any {
+	if t.isPointer() {
+		return reflect.New(t.goType.Elem()).Interface()
 	}
-	return new(T)
+	return reflect.New(t.goType).Interface()
 }
 
 // decoded turns a decode target back into the message.
-func decoded[T any](target any) any {
-	if p, ok := target.(*T); ok {
-		return *p
+func (t *Type) decoded(target any) any {
+	if t.isPointer() {
+		return target
 	}
-	return target // T is a pointer type and the target is the message
+	return t.take(target)
 }
 
-// notA returns the error for a msg that is not a T.
-func notA[T any](msg any) error { return notOf(msg, reflect.TypeFor[T]()) }
+func (t *Type) isPointer() bool { return t.goType.Kind() == reflect.Pointer }
 
 func notOf(msg any, typ reflect.Type) error { return fmt.Errorf("got a %T, want a %v", msg, typ) }
 
-// valueOf returns msg if it is a T that can be encoded.
-func valueOf[T any](msg any) (any, error) {
-	if _, ok := msg.(T); !ok {
-		return nil, notA[T](msg)
+// checkValue returns an error unless msg is of the type and can be encoded.
+func (t *Type) checkValue(msg any) error {
+	if reflect.TypeOf(msg) != t.goType {
+		return notOf(msg, t.goType)
 	}
 	if v := reflect.ValueOf(msg); v.Kind() == reflect.Pointer && v.IsNil() {
-		return nil, fmt.Errorf("a nil %v can't be encoded", v.Type())
+		return fmt.Errorf("a nil %v can't be encoded", t.goType)
 	}
-	return msg, nil
+	return nil
 }
 
-func chooseWire[T any](t *Type) {
+func chooseWire(t *Type) {
 	t.how, t.id = "wire", IDWire
-	if t.goType.Kind() != reflect.Pointer {
-		t.enc = func(s Scope, b []byte, msg any) ([]byte, error) {
-			if _, ok := msg.(T); !ok { // so it can't be nil either
-				return b, notA[T](msg)
-			}
-			return msg.(Appender).AppendWire(s, b)
-		}
-		t.dec, t.place = decodeInto[T](), decodeAlone[T]
-		return
-	}
 	t.enc = func(s Scope, b []byte, msg any) ([]byte, error) {
-		v, err := valueOf[T](msg)
-		if err != nil {
+		if err := t.checkValue(msg); err != nil {
 			return b, err
 		}
-		return v.(Appender).AppendWire(s, b)
+		return msg.(Appender).AppendWire(s, b)
+	}
+	if !t.isPointer() {
+		t.dec, t.place = t.decodeInto(), t.decodeAlone
+		return
 	}
 	t.dec = func(s Scope, body []byte) (any, error) {
-		target := decodeTarget[T]()
+		target := t.decodeTarget()
 		if err := target.(Decoder).DecodeWire(s, body); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
-		return decoded[T](target), nil
+		return target, nil
 	}
 }
 
 // decodeSlot is a reusable place to decode values into. The message is a copy of it, which is the
 // only allocation.
-type decodeSlot[T any] struct {
-	value *T
+type decodeSlot struct {
+	value any
 	into  Decoder // the same pointer as value
-	dirty bool    // a method failed and may have left data in it
+	take  func(slot any) any
+	dirty bool // a method failed and may have left data in it
 }
 
-func newDecodeSlot[T any]() *decodeSlot[T] {
-	v := new(T)
-	return &decodeSlot[T]{value: v, into: any(v).(Decoder)}
+func (t *Type) newDecodeSlot() *decodeSlot {
+	value := t.decodeTarget()
+	return &decodeSlot{value: value, into: value.(Decoder), take: t.take}
 }
 
-// decode decodes a value. Afterwards the spot is zero again, unless it is dirty.
-func (p *decodeSlot[T]) decode(s Scope, body []byte) (any, error) {
+// decode decodes a value. Afterwards the slot is zero again, unless it is dirty.
+func (p *decodeSlot) decode(s Scope, body []byte) (any, error) {
 	p.dirty = true
 	if err := p.into.DecodeWire(s, body); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 	}
-	msg := any(*p.value)
-	var zero T
-	*p.value = zero
 	p.dirty = false
-	return msg, nil
+	return p.take(p.value), nil
 }
 
 // decodeInto returns a decoding function for concurrent use.
-func decodeInto[T any]() func(Scope, []byte) (any, error) {
-	decodeSlots := sync.Pool{New: func() any { return newDecodeSlot[T]() }}
+func (t *Type) decodeInto() func(Scope, []byte) (any, error) {
+	decodeSlots := sync.Pool{New: func() any { return t.newDecodeSlot() }}
 	return func(s Scope, body []byte) (any, error) {
-		p := decodeSlots.Get().(*decodeSlot[T])
+		p := decodeSlots.Get().(*decodeSlot)
 		msg, err := p.decode(s, body)
 		if err == nil {
 			decodeSlots.Put(p)
@@ -274,31 +277,30 @@ func decodeInto[T any]() func(Scope, []byte) (any, error) {
 	}
 }
 
-// decodeAlone is decodeInto for a single goroutine, which needs only one spot.
-func decodeAlone[T any]() func(Scope, []byte) (any, error) {
-	p := newDecodeSlot[T]()
+// decodeAlone is decodeInto for a single goroutine, which needs only one slot.
+func (t *Type) decodeAlone() func(Scope, []byte) (any, error) {
+	p := t.newDecodeSlot()
 	return func(s Scope, body []byte) (any, error) {
 		if p.dirty {
-			p = newDecodeSlot[T]()
+			p = t.newDecodeSlot()
 		}
 		return p.decode(s, body)
 	}
 }
 
-func chooseBinary[T any](t *Type) {
+func chooseBinary(t *Type) {
 	t.how, t.id = "binary", IDBinary
 	t.enc = func(_ Scope, b []byte, msg any) ([]byte, error) {
-		v, err := valueOf[T](msg)
-		if err != nil {
+		if err := t.checkValue(msg); err != nil {
 			return b, err
 		}
-		return v.(encoding.BinaryAppender).AppendBinary(b)
+		return msg.(encoding.BinaryAppender).AppendBinary(b)
 	}
 	t.dec = func(_ Scope, body []byte) (any, error) {
-		target := decodeTarget[T]()
+		target := t.decodeTarget()
 		if err := target.(encoding.BinaryUnmarshaler).UnmarshalBinary(body); err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
-		return decoded[T](target), nil
+		return t.decoded(target), nil
 	}
 }

@@ -62,6 +62,7 @@ func NewRegistry() *Registry { return &Registry{} }
 type Type struct {
 	name     string
 	goType   reflect.Type
+	take     func(slot any) any // see the function take; nil for the simple types
 	control  bool
 	priority bool
 	sizeMax  int

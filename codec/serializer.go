@@ -119,7 +119,7 @@ func (r *Registry) detect(typ reflect.Type, variant func(Serializer) Serializer)
 
 // chooseSerializer makes chosen the encoding of a type. s does the work: chosen itself, or its
 // variant for a dialect.
-func chooseSerializer[T any](reg *Registry, t *Type, chosen, s Serializer) error {
+func chooseSerializer(reg *Registry, t *Type, chosen, s Serializer) error {
 	reg.registerMu.Lock()
 	err := reg.know(chosen)
 	reg.registerMu.Unlock()
@@ -137,18 +137,17 @@ func chooseSerializer[T any](reg *Registry, t *Type, chosen, s Serializer) error
 		s = j.of(t.goType)
 	}
 	t.enc = func(scope Scope, b []byte, msg any) ([]byte, error) {
-		v, err := valueOf[T](msg)
-		if err != nil {
+		if err := t.checkValue(msg); err != nil {
 			return b, err
 		}
-		return s.Append(scope, b, v)
+		return s.Append(scope, b, msg)
 	}
 	t.dec = func(scope Scope, body []byte) (any, error) {
 		msg, err := s.Decode(scope, t.goType, body)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrMalformed, err)
 		}
-		if _, ok := msg.(T); !ok {
+		if reflect.TypeOf(msg) != t.goType {
 			return nil, fmt.Errorf("%w: the serializer %s returned a %T, want a %v", ErrMalformed, t.how, msg, t.goType)
 		}
 		return msg, nil
