@@ -25,19 +25,26 @@ const (
 // Remembered entities take no settings of passivation from c.Sharding. In the section of their type
 // such settings are an error when they start.
 func Entities[M any](own sharding.Config[M], c Config) sharding.Config[M] {
-	section, general := c.EntityTypes[own.Name], c.Sharding
-	for _, name := range c.zeroed[own.Name] {
-		reflect.ValueOf(&general).Elem().FieldByName(name).SetZero()
+	c.fillEntities(&own, own.Name, &own.Remember)
+	return own
+}
+
+// fillEntities is [Entities] for a pointer to a sharding.Config. remember points to its field Remember.
+func (c *Config) fillEntities(config any, name string, remember *sharding.EntityStore) {
+	section, general := c.EntityTypes[name], c.Sharding
+	for _, field := range c.zeroed[name] {
+		reflect.ValueOf(&general).Elem().FieldByName(field).SetZero()
 	}
 	if general.EntitiesMax == 0 && c.Sharding.EntitiesMax != 0 {
 		general.Passivation = nil // the section has lifted the limit that the strategy is for
 	}
-	remember := own.Remember
-	own.Remember = nil // so that Or drops nothing of the section
-	if own = Or(own, section); remember != nil {
-		own.Remember = remember
+	own, given := reflect.ValueOf(config).Elem(), *remember
+	*remember = nil // so that fill drops nothing of the section
+	fill(own, reflect.ValueOf(section))
+	if given != nil {
+		*remember = given
 	}
-	return Or(own, general)
+	fill(own, reflect.ValueOf(general))
 }
 
 // CheckEntityTypes returns an error for each section of c.EntityTypes whose type hasn't been started

@@ -148,14 +148,32 @@ type Config[M any] struct {
 	Rebalance LeastShards `setting:"-"`
 }
 
-func (c Config[M]) shards() int              { return cmp.Or(c.Shards, 128) }
-func (c Config[M]) bufferMax() int           { return cmp.Or(c.BufferMax, 100_000) }
-func (c Config[M]) rebalance() time.Duration { return cmp.Or(c.RebalanceEvery, 10*time.Second) }
-func (c Config[M]) retry() time.Duration     { return cmp.Or(c.RetryEvery, 2*time.Second) }
+// Validate reports which field is out of range, and what it should be.
+func (c Config[M]) Validate() error { return c.settings().validate(c.New != nil) }
+
+// settings returns all fields except New.
+func (c Config[M]) settings() *settings {
+	return &settings{
+		Name: c.Name, Role: c.Role, Shards: c.Shards, ProxyOnly: c.ProxyOnly,
+		PassivateAfter: c.PassivateAfter, EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, ShardOf: c.ShardOf,
+		BufferMax: c.BufferMax, HandOffTimeout: c.HandOffTimeout, Backoff: c.Backoff, Options: c.Options,
+		Placement: c.Placement, Weight: c.Weight, RebalanceEvery: c.RebalanceEvery, RemovalMargin: c.RemovalMargin,
+		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.RetryEvery, Rebalance: c.Rebalance,
+	}
+}
+
+// settings is a [Config] without its factory. Its methods are compiled once, and those of Config
+// for each type of messages.
+type settings Config[any]
+
+func (c settings) shards() int              { return cmp.Or(c.Shards, 128) }
+func (c settings) bufferMax() int           { return cmp.Or(c.BufferMax, 100_000) }
+func (c settings) rebalance() time.Duration { return cmp.Or(c.RebalanceEvery, 10*time.Second) }
+func (c settings) retry() time.Duration     { return cmp.Or(c.RetryEvery, 2*time.Second) }
 
 // passivate returns how long an entity may be idle before it is stopped; negative means
 // that it never is.
-func (c Config[M]) passivate() time.Duration {
+func (c settings) passivate() time.Duration {
 	if c.Remember != nil {
 		return -1
 	}
@@ -164,7 +182,7 @@ func (c Config[M]) passivate() time.Duration {
 
 // handOff returns how long the entities of a shard may take to stop, given the time that
 // the node's shutdown has for all hand-offs.
-func (c Config[M]) handOff(phase time.Duration) (time.Duration, error) {
+func (c settings) handOff(phase time.Duration) (time.Duration, error) {
 	timeout, over := owner.StopTimeout(c.HandOffTimeout, phase)
 	if over != nil {
 		return 0, fmt.Errorf("HandOffTimeout %v: when the node leaves, its shutdown waits %v for all hand-offs: lower it to %v, or raise the Timeout of phase %q in actor.Config to %v",
@@ -175,12 +193,12 @@ func (c Config[M]) handOff(phase time.Duration) (time.Duration, error) {
 
 // options combines the spawn options of entities. An entity that fails is stopped; its
 // shard then starts it again.
-func (c Config[M]) options() (actor.SpawnOption, error) {
+func (c settings) options() (actor.SpawnOption, error) {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 	return actor.Options(slices.Concat([]actor.SpawnOption{actor.ShedAsks(true)}, c.Options, []actor.SpawnOption{stop, actor.UniqueName{}})...)
 }
 
-func (c Config[M]) backoff() actor.Backoff {
+func (c settings) backoff() actor.Backoff {
 	b := c.Backoff
 	b.Min = cmp.Or(b.Min, 200*time.Millisecond)
 	b.Max = max(cmp.Or(b.Max, 10*time.Second), b.Min)
@@ -188,7 +206,7 @@ func (c Config[M]) backoff() actor.Backoff {
 }
 
 // inForce fills in the defaults of a config whose times have been checked against the cluster's.
-func (c Config[M]) inForce() Config[any] {
+func (c settings) inForce() Config[any] {
 	placement := c.Placement
 	if placement == nil {
 		placement = LeastShards{}
@@ -212,8 +230,8 @@ const (
 	shardsMax = 1 << 16
 )
 
-// Validate reports which field is out of range, and what it should be.
-func (c Config[M]) Validate() error {
+// validate is [Config.Validate].
+func (c settings) validate(hasFactory bool) error {
 	var errs []error
 	if c.Name == "" || len(c.Name) > nameMax || strings.ContainsFunc(c.Name, func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '-' && r != '_'
@@ -223,7 +241,7 @@ func (c Config[M]) Validate() error {
 	if c.Shards < 0 || c.Shards > shardsMax {
 		errs = append(errs, fmt.Errorf("Shards %d: want 1 to %d, or 0 for the default", c.Shards, shardsMax))
 	}
-	if c.New == nil && !c.ProxyOnly {
+	if !hasFactory && !c.ProxyOnly {
 		errs = append(errs, errors.New("New: want the factory of entities, or ProxyOnly"))
 	}
 	if c.Weight < 0 || c.Weight > core.WeightMax {

@@ -14,7 +14,7 @@ import (
 )
 
 // declaration returns what nodes compare. Its texts are a wire format.
-func (c Config[M]) declaration(margin time.Duration) cluster.Declaration {
+func (c settings) declaration(margin time.Duration) cluster.Declaration {
 	return cluster.Declaration{
 		Kind: "sharding", Name: c.Name, Role: c.Role, Everywhere: true, Proxy: c.ProxyOnly,
 		Must: []membership.Setting{{Key: "Shards", Value: strconv.Itoa(c.shards())}},

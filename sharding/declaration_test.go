@@ -13,7 +13,7 @@ import (
 // Nodes of release 0.2 compare these texts byte by byte.
 func TestTextsOfComparedSettingsAreFrozen(t *testing.T) {
 	for _, shards := range []int{0, 128} {
-		d := Config[string]{Name: "cart", Role: "shop", Shards: shards, HandOffTimeout: time.Minute}.declaration(1500 * time.Millisecond)
+		d := settings{Name: "cart", Role: "shop", Shards: shards, HandOffTimeout: time.Minute}.declaration(1500 * time.Millisecond)
 		require.Equal(t, cluster.Declaration{
 			Kind: "sharding", Name: "cart", Role: "shop", Everywhere: true,
 			Must: []membership.Setting{{Key: "Shards", Value: "128"}},

@@ -6,7 +6,7 @@ import "cmp"
 const rebalanceAbsolute = 10
 
 // withFallbacks moves the value of the deprecated field into its replacement, unless that is set.
-func (c Config[M]) withFallbacks() Config[M] {
+func (c settings) withFallbacks() settings {
 	if former := c.Rebalance; c.Placement == nil && former != (LeastShards{}) {
 		former.Absolute = cmp.Or(former.Absolute, rebalanceAbsolute)
 		c.Placement = former

@@ -18,7 +18,7 @@ type engine struct {
 	ended        actor.Latch // the region has stopped with its system
 }
 
-func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
+func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) actor.Actor, daemon bool) *engine {
 	n := newNode(cl, cfg.inForce())
 	c := n.config
 	options, _ := cfg.options() // they were checked
@@ -29,11 +29,6 @@ func newEngine[M any](cl *cluster.Cluster, cfg Config[M], daemon bool) *engine {
 	}
 	if c.Remember != nil {
 		s.Store, s.ShardCounts = namedStore{c.Remember, c.Name}, namedStore{c.Remember, c.Name + ".shards"}
-	}
-	factory := func(e *host.Entity) actor.Actor {
-		receiver := cfg.New((*Entity)(e))
-		e.Restore(receiver)
-		return actor.Typed(receiver)
 	}
 	e := &engine{node: n}
 	if daemon {

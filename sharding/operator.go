@@ -14,7 +14,11 @@ import (
 // host can take a shard, the shard stays and Drain keeps waiting. Drain also fails if Resume is
 // called first, or the node has ended.
 func (s *Sharding[M]) Drain(ctx context.Context) error {
-	e, d := s.engine, &drain{}
+	return s.engine.drain(ctx)
+}
+
+func (e *engine) drain(ctx context.Context) error {
+	d := &drain{}
 	var over actor.Latch
 	d.done.Notify(func() { over.Open() })
 	e.ended.Notify(func() { over.Open() })
@@ -27,7 +31,7 @@ func (s *Sharding[M]) Drain(ctx context.Context) error {
 		return fmt.Errorf("drain sharding %q: the node has ended: %w", e.name, actor.ErrStopped)
 	}
 	if err != nil {
-		return fmt.Errorf("drain sharding %q: %d shards are still here: %w", e.name, len(s.Shards()), err)
+		return fmt.Errorf("drain sharding %q: %d shards are still here: %w", e.name, len(e.hostedShards()), err)
 	}
 	return nil
 }
@@ -40,15 +44,19 @@ func (s *Sharding[M]) Resume() { s.engine.region.Tell(resume{}) }
 // until that node leaves, drains or is gone; then the placement strategy decides again. It does
 // so earlier, too, if the coordinator moves to another node. Move blocks like [actor.Ask].
 func (s *Sharding[M]) Move(ctx context.Context, shard int, to membership.Node) error {
-	fail := func(err error) error { return fmt.Errorf("move shard %d of %q: %w", shard, s.engine.name, err) }
-	if shard < 0 || shard >= s.engine.config.Shards {
-		return fail(fmt.Errorf("want 0 to %d", s.engine.config.Shards-1))
+	return s.engine.move(ctx, shard, to)
+}
+
+func (e *engine) move(ctx context.Context, shard int, to membership.Node) error {
+	fail := func(err error) error { return fmt.Errorf("move shard %d of %q: %w", shard, e.name, err) }
+	if shard < 0 || shard >= e.config.Shards {
+		return fail(fmt.Errorf("want 0 to %d", e.config.Shards-1))
 	}
-	node, registered := s.Coordinator()
+	node, registered := e.coordinatorNode()
 	if !registered {
 		return fail(fmt.Errorf("no coordinator has been found yet"))
 	}
-	if _, err := actor.AskAs[moveShard](ctx, s.engine.regionAt(node), any(moveShard{uint32(shard), to})); err != nil {
+	if _, err := actor.AskAs[moveShard](ctx, e.regionAt(node), any(moveShard{uint32(shard), to})); err != nil {
 		return fail(err)
 	}
 	return nil
@@ -73,9 +81,13 @@ type Remembered struct {
 // that are to start for the first time wait meanwhile. It fails if ctx ends, there is no
 // [Config].Remember, or the store fails; the result is then about the shards before.
 func (s *Sharding[M]) VerifyRemembered(ctx context.Context, rebuild bool) (Remembered, error) {
-	if s.engine.config.Remember == nil {
-		return Remembered{}, fmt.Errorf("verify the remembered entities of %q: set Config.Remember first", s.engine.name)
+	return s.engine.verifyRemembered(ctx, rebuild)
+}
+
+func (e *engine) verifyRemembered(ctx context.Context, rebuild bool) (Remembered, error) {
+	if e.config.Remember == nil {
+		return Remembered{}, fmt.Errorf("verify the remembered entities of %q: set Config.Remember first", e.name)
 	}
-	found, err := s.engine.host.VerifyRemembered(ctx, rebuild)
+	found, err := e.host.VerifyRemembered(ctx, rebuild)
 	return Remembered(found), err
 }

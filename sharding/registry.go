@@ -14,17 +14,16 @@ import (
 
 type registry struct{ *started.Registry[*engine] }
 
-func settingsOf[M any](cfg Config[M]) started.Settings {
-	cfg.New, cfg.ShardOf, cfg.Options = nil, nil, nil // functions can't be compared
+func settingsOf(cfg settings, messages reflect.Type) started.Settings {
+	cfg.ShardOf, cfg.Options = nil, nil // functions can't be compared
 	placement, leases, remember := cfg.Placement, cfg.Leases, cfg.Remember
 	cfg.Placement, cfg.Leases, cfg.Remember = nil, nil, nil
-	return started.Settings{Messages: reflect.TypeFor[M](), Config: fmt.Sprintf("%+v, Placement %T, Leases %T, Remember %T", cfg, placement, leases, remember)}
+	return started.Settings{Messages: messages, Config: fmt.Sprintf("%+v, Placement %T, Leases %T, Remember %T", cfg, placement, leases, remember)}
 }
 
 // checkMessages reports at the start what would otherwise fail only when a second node
 // joins.
-func checkMessages[M any](reg *codec.Registry) error {
-	t := reflect.TypeFor[M]()
+func checkMessages(reg *codec.Registry, t reflect.Type) error {
 	if t.Kind() == reflect.Interface {
 		return nil // the concrete message types are unknown
 	}

@@ -22,7 +22,11 @@ func (s *Sharding[M]) Ref(id string) actor.Ref[M] { return actor.Narrow[M](s.eng
 // ShardOf returns the shard of an entity: the result of [Config].ShardOf, or the hash of
 // the id modulo the number of shards. It is -1 if the id is invalid.
 func (s *Sharding[M]) ShardOf(id string) int {
-	shard, err := s.engine.host.ShardOf(id)
+	return s.engine.shardOf(id)
+}
+
+func (e *engine) shardOf(id string) int {
+	shard, err := e.host.ShardOf(id)
 	if err != nil {
 		return -1
 	}

@@ -3,6 +3,7 @@ package sharding
 import (
 	"context"
 	"fmt"
+	"reflect"
 	"strconv"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -33,28 +35,41 @@ func Start[M any](cl *cluster.Cluster, cfg Config[M]) (*Sharding[M], error) {
 // startEngine is [Start]. workerCount is the configured number of a daemon's workers, or 0 for
 // other entities.
 func startEngine[M any](cl *cluster.Cluster, workerCount int, cfg Config[M]) (*engine, error) {
+	var factory func(*host.Entity) actor.Actor
+	if newEntity := cfg.New; newEntity != nil {
+		factory = func(e *host.Entity) actor.Actor {
+			receiver := newEntity((*Entity)(e))
+			e.Restore(receiver)
+			return actor.Typed(receiver)
+		}
+	}
+	return startUntyped(cl, workerCount, cfg.settings(), reflect.TypeFor[M](), factory)
+}
+
+// startUntyped is the part of startEngine that doesn't depend on the type of the messages. factory is nil if the config has none.
+func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, messages reflect.Type, factory func(*host.Entity) actor.Actor) (*engine, error) {
+	cfg := given.withFallbacks()
 	fail := func(err error) (*engine, error) {
 		return nil, fmt.Errorf("start sharding %q: %w", cfg.Name, err)
 	}
-	cfg = cfg.withFallbacks()
-	if err := cfg.Validate(); err != nil {
+	if err := cfg.validate(factory != nil); err != nil {
 		return fail(err)
 	}
-	if err := checkMessages[M](cl.System().Registry()); err != nil {
+	if err := checkMessages(cl.System().Registry(), messages); err != nil {
 		return fail(err)
 	}
 	types, err := registryOf(cl.System())
 	if err != nil {
 		return fail(err)
 	}
-	e, err := types.Start(cfg.Name, settingsOf(cfg), func() (*engine, error) {
+	e, err := types.Start(cfg.Name, settingsOf(cfg, messages), func() (*engine, error) {
 		if cfg.RemovalMargin, err = cl.RemovalMargin(cfg.RemovalMargin); err != nil {
 			return nil, err
 		}
 		if cfg.HandOffTimeout, err = cfg.handOff(cl.System().PhaseTimeout(actor.PhaseClusterShardingRegion)); err != nil {
 			return nil, err
 		}
-		e, declaration := newEngine(cl, cfg, workerCount > 0), cfg.declaration(cfg.RemovalMargin)
+		e, declaration := newEngine(cl, cfg, factory, workerCount > 0), cfg.declaration(cfg.RemovalMargin)
 		if workerCount > 0 {
 			declaration.Should = append(declaration.Should, membership.Setting{Key: "Count", Value: strconv.Itoa(workerCount)})
 		} else {

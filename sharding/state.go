@@ -49,9 +49,13 @@ type State struct {
 
 // Shards returns the shards that this node hosts, sorted by number. It doesn't block.
 func (s *Sharding[M]) Shards() []ShardState {
+	return s.engine.hostedShards()
+}
+
+func (e *engine) hostedShards() []ShardState {
 	var shards []ShardState
-	for shard := range s.engine.config.Shards {
-		if route := s.engine.host.Route(uint32(shard)); route.Hosted {
+	for shard := range e.config.Shards {
+		if route := e.host.Route(uint32(shard)); route.Hosted {
 			shards = append(shards, ShardState{Shard: shard, Entities: route.Entities, Epoch: route.Epoch, Waits: route.WaitsForLease})
 		}
 	}
@@ -61,10 +65,14 @@ func (s *Sharding[M]) Shards() []ShardState {
 // EntityIDs returns the sorted ids of the entities of a shard; none if this node doesn't
 // host it. It doesn't block.
 func (s *Sharding[M]) EntityIDs(shard int) []string {
-	if shard < 0 || shard >= s.engine.config.Shards {
+	return s.engine.entityIDs(shard)
+}
+
+func (e *engine) entityIDs(shard int) []string {
+	if shard < 0 || shard >= e.config.Shards {
 		return nil
 	}
-	return s.engine.host.EntityIDs(uint32(shard))
+	return e.host.EntityIDs(uint32(shard))
 }
 
 // Place says where an entity is, as far as this node knows.
@@ -80,8 +88,11 @@ type Place struct {
 // Locate returns where an entity is. It uses only what this node knows, and doesn't
 // block.
 func (s *Sharding[M]) Locate(id string) Place {
-	e := s.engine
-	p := Place{Shard: s.ShardOf(id)}
+	return s.engine.locate(id)
+}
+
+func (e *engine) locate(id string) Place {
+	p := Place{Shard: e.shardOf(id)}
 	if p.Shard < 0 {
 		_, err := e.host.ShardOf(id)
 		p.Why = err.Error()
@@ -92,7 +103,7 @@ func (s *Sharding[M]) Locate(id string) Place {
 		return p
 	}
 	route := e.host.Route(uint32(p.Shard))
-	_, registered := s.Coordinator()
+	_, registered := e.coordinatorNode()
 	switch {
 	case route.Closed:
 		p.Why = "this node has ended, or leaves"
@@ -122,7 +133,11 @@ func (s *Sharding[M]) Waiting() int { return s.engine.host.Waiting() }
 // Coordinator returns the node that runs the coordinator, and whether the coordinator has
 // registered this node's region. Only then can the homes of unknown shards be found.
 func (s *Sharding[M]) Coordinator() (membership.Node, bool) {
-	at := s.engine.registration.load()
+	return s.engine.coordinatorNode()
+}
+
+func (e *engine) coordinatorNode() (membership.Node, bool) {
+	at := e.registration.load()
 	return at.node, at.registered
 }
 
@@ -130,8 +145,11 @@ func (s *Sharding[M]) Coordinator() (membership.Node, bool) {
 // answered, for each of them at most until ctx is done or the system's ask timeout is
 // over. It fails if there is no coordinator or the coordinator doesn't answer.
 func (s *Sharding[M]) State(ctx context.Context) (State, error) {
-	e := s.engine
-	node, registered := s.Coordinator()
+	return s.engine.clusterState(ctx)
+}
+
+func (e *engine) clusterState(ctx context.Context) (State, error) {
+	node, registered := e.coordinatorNode()
 	if !registered {
 		return State{}, fmt.Errorf("state of sharding %q: no coordinator has been found yet", e.name)
 	}

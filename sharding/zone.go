@@ -16,8 +16,11 @@ import (
 // They become dead letters if this node doesn't know the zone 10 s after
 // [Start], and after some seconds if the zone is cut off. The ref works on this node only.
 func (s *Sharding[M]) RefIn(zone, id string) actor.Ref[M] {
-	e := s.engine
-	return actor.Narrow[M](e.sys.NewRef("/sharding-in/"+zone+"/"+e.name+"/"+host.Escape(id), &crossZoneRef{e, zone, id}))
+	return actor.Narrow[M](s.engine.refIn(zone, id))
+}
+
+func (e *engine) refIn(zone, id string) actor.PID {
+	return e.sys.NewRef("/sharding-in/"+zone+"/"+e.name+"/"+host.Escape(id), &crossZoneRef{e, zone, id})
 }
 
 // crossZoneRef is the handler behind the ref to an entity of another zone.
