@@ -36,9 +36,29 @@ type Config[M any] struct {
 	Retry actor.Backoff
 }
 
-func (c Config[M]) workers() int     { return cmp.Or(c.Workers, 8) }
-func (c Config[M]) inFlightMax() int { return cmp.Or(c.InFlightMax, 100) }
-func (c Config[M]) retry() actor.Backoff {
+// Validate returns an error for the first field that is missing or out of range. It wraps
+// persistence.ErrInvalid.
+func (c Config[M]) Validate() error { return c.settings().validate() }
+
+// settings returns the config with a Message that has its default, if M allows the default.
+func (c Config[M]) settings() settings {
+	s := settings{Name: c.Name, Role: c.Role, Store: c.Store, Workers: c.Workers, InFlightMax: c.InFlightMax, Retry: c.Retry}
+	if message := c.Message; message != nil {
+		s.Message = func(d Delivery) any { return message(d) }
+	} else if _, plain := any(Delivery{}).(M); plain {
+		s.Message = plainMessage
+	}
+	return s
+}
+
+func plainMessage(d Delivery) any { return d }
+
+// settings is a [Config] without the type of its messages. Its methods are compiled once.
+type settings Config[any]
+
+func (c settings) workers() int     { return cmp.Or(c.Workers, 8) }
+func (c settings) inFlightMax() int { return cmp.Or(c.InFlightMax, 100) }
+func (c settings) retry() actor.Backoff {
 	c.Retry.Min = cmp.Or(c.Retry.Min, time.Second)
 	c.Retry.Max = max(cmp.Or(c.Retry.Max, 5*time.Minute), c.Retry.Min)
 	return c.Retry
@@ -47,17 +67,15 @@ func (c Config[M]) retry() actor.Backoff {
 // nameMax leaves room for what package sharding puts around the name.
 const nameMax = 40
 
-// Validate returns an error for the first field that is missing or out of range. It wraps
-// persistence.ErrInvalid.
-func (c Config[M]) Validate() error {
-	_, plain := any(Delivery{}).(M)
+// validate is [Config.Validate].
+func (c settings) validate() error {
 	what := ""
 	switch {
 	case c.Name == "" || len(c.Name) > nameMax:
 		what = fmt.Sprintf("Name has %d bytes; want 1 to %d", len(c.Name), nameMax)
 	case c.Store == nil:
 		what = "Store is missing"
-	case c.Message == nil && !plain:
+	case c.Message == nil:
 		what = "Message is missing: entities of this type don't take a Delivery, so say which message contains it"
 	case c.Workers < 0 || c.Workers > persistence.SliceCount:
 		what = fmt.Sprintf("Workers is %d; want 1 to %d, or 0 for the default", c.Workers, persistence.SliceCount)
@@ -69,11 +87,4 @@ func (c Config[M]) Validate() error {
 		return nil
 	}
 	return fmt.Errorf("%w: %s", persistence.ErrInvalid, what)
-}
-
-func (c Config[M]) message(d Delivery) M {
-	if c.Message == nil {
-		return any(d).(M)
-	}
-	return c.Message(d)
 }

@@ -16,13 +16,17 @@ import (
 // Only effects change those reminders: [Service.Set] and [Service.Cancel] don't affect them, even under the same name.
 // [Service.List] shows them, along with any that an effect has left behind when it failed.
 func (s *Service[M]) Of(entity string) persistence.Reminders {
-	return remind.Wrap(effectRows[M]{s, entity})
+	return s.untyped.of(entity)
+}
+
+func (s *service) of(entity string) persistence.Reminders {
+	return remind.Wrap(effectRows{s, entity})
 }
 
 // effectRows has the reminders that the effects of an entity have set. The name and the revision of each record
 // are its token, and its envelope has the name of the reminder.
-type effectRows[M any] struct {
-	service *Service[M]
+type effectRows struct {
+	service *service
 	entity  string
 }
 
@@ -45,7 +49,7 @@ type carrier interface{ delivery() Delivery }
 
 func (d Delivery) delivery() Delivery { return d }
 
-func (e effectRows[M]) Add(ctx context.Context, seq uint64, r remind.Reminder) (token string, err error) {
+func (e effectRows) Add(ctx context.Context, seq uint64, r remind.Reminder) (token string, err error) {
 	s := e.service
 	record, err := e.record(r)
 	if err == nil {
@@ -64,10 +68,10 @@ func (e effectRows[M]) Add(ctx context.Context, seq uint64, r remind.Reminder) (
 	return token, nil
 }
 
-func (e effectRows[M]) record(r remind.Reminder) (Record, error) {
+func (e effectRows) record(r remind.Reminder) (Record, error) {
 	s := e.service
 	probe := Delivery{ID: "probe", Name: r.Name, Value: r.Value}
-	if msg, ok := any(s.cfg.message(probe)).(carrier); !ok || msg.delivery().ID != probe.ID {
+	if msg, ok := s.cfg.Message(probe).(carrier); !ok || msg.delivery().ID != probe.ID {
 		return Record{}, fmt.Errorf("%w: the result of Config.Message must embed its Delivery, so that the entity can recognize it", persistence.ErrInvalid)
 	}
 	if r.After != 0 && !r.At.IsZero() {
@@ -79,7 +83,7 @@ func (e effectRows[M]) record(r remind.Reminder) (Record, error) {
 	return s.record(Reminder{Entity: e.entity, Name: r.Name, At: r.At, Every: r.Every, Value: r.Value, Cron: r.Cron, Zone: r.Zone}, r.Name)
 }
 
-func (e effectRows[M]) Remove(ctx context.Context, token string) error {
+func (e effectRows) Remove(ctx context.Context, token string) error {
 	s := e.service
 	return s.call(ctx, func(ctx context.Context) error {
 		_, err := s.cfg.Store.Cancel(ctx, s.cfg.Name, Key{Entity: e.entity, Name: token})
@@ -87,7 +91,7 @@ func (e effectRows[M]) Remove(ctx context.Context, token string) error {
 	})
 }
 
-func (e effectRows[M]) Rows(ctx context.Context) (rows []remind.Row, err error) {
+func (e effectRows) Rows(ctx context.Context) (rows []remind.Row, err error) {
 	records, err := e.service.records(ctx, e.entity)
 	for _, r := range records {
 		if row, ok := parseToken(nameOf(r), r.Revision); ok {
@@ -97,7 +101,7 @@ func (e effectRows[M]) Rows(ctx context.Context) (rows []remind.Row, err error) 
 	return rows, err
 }
 
-func (effectRows[M]) Delivered(command any) (remind.Row, bool) {
+func (effectRows) Delivered(command any) (remind.Row, bool) {
 	msg, ok := command.(carrier)
 	if !ok {
 		return remind.Row{}, false
@@ -106,4 +110,4 @@ func (effectRows[M]) Delivered(command any) (remind.Row, bool) {
 	return parseToken(d.Name, d.ID[:max(0, strings.LastIndexByte(d.ID, '.'))])
 }
 
-func (effectRows[M]) Confirmation() any { return Done{} }
+func (effectRows) Confirmation() any { return Done{} }

@@ -43,7 +43,9 @@ func (h *health) first() error {
 // Err returns why the workers on this node can't read reminders or store deliveries, or nil. The doctor reports it
 // as reminder-store-down. It reflects their last attempts, which are about ten seconds apart at most. Deliveries that an entity
 // doesn't confirm are published as [Failed] instead. Err doesn't block.
-func (s *Service[M]) Err() error {
+func (s *Service[M]) Err() error { return s.untyped.err() }
+
+func (s *service) err() error {
 	h := &s.health
 	h.mu.Lock()
 	defer h.mu.Unlock()

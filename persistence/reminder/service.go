@@ -22,10 +22,13 @@ import (
 
 // Service has the reminders of one type of entities, which take messages of type M. Make one
 // with [New]. All methods are safe for concurrent use.
-type Service[M any] struct {
-	cfg    Config[M]
+type Service[M any] struct{ untyped service }
+
+// service is a [Service] without the type of its messages.
+type service struct {
+	cfg    settings
 	sys    *actor.System
-	set    *counter
+	count  *counter
 	table  *table
 	health health
 	daemon atomic.Pointer[sharding.Daemon[signal]] // nil: not started
@@ -41,23 +44,35 @@ const storeTimeout = 10 * time.Second
 // deliveries, call [Service.Start] when their sharding has started. New fails if the config
 // is out of range.
 func New[M any](sys *actor.System, cfg Config[M]) (*Service[M], error) {
-	err := cfg.Validate()
+	s := &Service[M]{}
+	if err := s.untyped.init(sys, cfg.settings()); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *service) init(sys *actor.System, cfg settings) error {
+	err := cfg.validate()
 	if err == nil {
 		err = Register(sys.Registry())
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reminders %q: %w", cfg.Name, err)
+		return fmt.Errorf("reminders %q: %w", cfg.Name, err)
 	}
-	set, err := actor.Extension(sys, func(*actor.System) (*counter, error) { return &counter{}, nil })
-	s := &Service[M]{cfg: cfg, sys: sys, set: set, table: &table{kind: cfg.Name, store: cfg.Store}}
+	s.cfg, s.sys, s.table = cfg, sys, &table{kind: cfg.Name, store: cfg.Store}
 	s.health.report = func(err error) { condition.Of(sys).Set(condition.ReminderStoreDown, cfg.Name, err) }
-	return s, err
+	s.count, err = actor.Extension(sys, func(*actor.System) (*counter, error) { return &counter{}, nil })
+	return err
 }
 
 // Start makes this node take part in the deliveries. entity returns the ref to an entity;
 // it is the method Ref of the entities' sharding, which must have started. Start doesn't
 // block. It fails for the same reasons as sharding.StartDaemon.
 func (s *Service[M]) Start(cl *cluster.Cluster, entity func(id string) actor.Ref[M]) error {
+	return s.untyped.start(cl, func(id string) actor.PID { return entity(id).PID() })
+}
+
+func (s *service) start(cl *cluster.Cluster, entity func(id string) actor.PID) error {
 	send := func(ctx *actor.Context, id string, d Delivery, then func(error)) {
 		to, msg, err := s.address(entity, id, d)
 		if err != nil {
@@ -88,7 +103,7 @@ func (s *Service[M]) Start(cl *cluster.Cluster, entity func(id string) actor.Ref
 }
 
 // roleOfEntities returns the role of the sharding that has the name of the reminders, or "".
-func (s *Service[M]) roleOfEntities() string {
+func (s *service) roleOfEntities() string {
 	for _, region := range sharding.Regions(s.sys) {
 		if region.Name() == s.cfg.Name {
 			return region.Config().Role
@@ -98,9 +113,9 @@ func (s *Service[M]) roleOfEntities() string {
 }
 
 // address calls functions of the user. If they panic, the delivery fails, not the worker.
-func (s *Service[M]) address(entity func(string) actor.Ref[M], id string, d Delivery) (to actor.Ref[M], msg M, err error) {
+func (s *service) address(entity func(string) actor.PID, id string, d Delivery) (to actor.Ref[any], msg any, err error) {
 	defer contain.Panic(func(p *actor.PanicError) { err = fmt.Errorf("make the message for %s: panic: %v", id, p.Value) })
-	return entity(id), s.cfg.message(d), nil
+	return actor.Narrow[any](entity(id)), s.cfg.Message(d), nil
 }
 
 func slicesOf(worker, count int) Slices {
@@ -120,6 +135,10 @@ func workerOf(slice, count int) int { return ((slice+1)*count - 1) / persistence
 // Set blocks until the reminder is stored, ctx ends, or the store hasn't answered for 10 s.
 // Errors wrap persistence.ErrInvalid if the reminder is out of range.
 func (s *Service[M]) Set(ctx context.Context, r Reminder) error {
+	return s.untyped.set(ctx, r)
+}
+
+func (s *service) set(ctx context.Context, r Reminder) error {
 	record, err := s.record(r, "")
 	var next time.Time
 	if err == nil {
@@ -136,14 +155,14 @@ func (s *Service[M]) Set(ctx context.Context, r Reminder) error {
 }
 
 // notify tells the worker of an entity when it has to look at the store.
-func (s *Service[M]) notify(entity string, at time.Time) {
+func (s *service) notify(entity string, at time.Time) {
 	if d := s.daemon.Load(); d != nil && d.Count() > 0 { // otherwise the worker sees it at its next look
 		d.Ref(workerOf(persistence.SliceOf(entity), d.Count())).Tell(changed{at})
 	}
 }
 
 // record returns a reminder in the form in which it is stored. effect is for its [envelope].
-func (s *Service[M]) record(r Reminder, effect string) (Record, error) {
+func (s *service) record(r Reminder, effect string) (Record, error) {
 	if r.Cron != "" && r.At.IsZero() {
 		r.At = s.sys.Clock().Now().Add(time.Nanosecond) // not the match that a handler may be called for right now
 	}
@@ -156,7 +175,7 @@ func (s *Service[M]) record(r Reminder, effect string) (Record, error) {
 	}
 	at := r.At.UTC().Round(0) // without its monotonic reading
 	out := Record{Key: Key{Entity: r.Entity, Name: r.Name}, Every: r.Every, Occurrence: Occurrence{Due: at, At: at}}
-	out.Revision = strconv.FormatUint(s.sys.UID(), 36) + "." + strconv.FormatUint(s.set.Add(1), 36)
+	out.Revision = strconv.FormatUint(s.sys.UID(), 36) + "." + strconv.FormatUint(s.count.Add(1), 36)
 	if r.Value != nil {
 		out.Type, out.Payload, err = s.sys.Registry().Encode(s.sys.Scope(), nil, r.Value)
 	}
@@ -170,6 +189,10 @@ func (s *Service[M]) record(r Reminder, effect string) (Record, error) {
 // that doesn't exist does nothing. One that is being delivered may still arrive. Cancel blocks
 // like [Service.Set], and can be repeated.
 func (s *Service[M]) Cancel(ctx context.Context, entity, name string) error {
+	return s.untyped.cancel(ctx, entity, name)
+}
+
+func (s *service) cancel(ctx context.Context, entity, name string) error {
 	err := s.call(ctx, func(ctx context.Context) error { return s.table.cancel(ctx, Key{Entity: entity, Name: name}) })
 	if err != nil {
 		return fmt.Errorf("cancel reminder %q of %s %q: %w", name, s.cfg.Name, entity, err)
@@ -181,6 +204,10 @@ func (s *Service[M]) Cancel(ctx context.Context, entity, name string) error {
 // next. If a Value can't be decoded, it is nil and the error says why. List blocks like
 // [Service.Set].
 func (s *Service[M]) List(ctx context.Context, entity string) ([]Reminder, error) {
+	return s.untyped.list(ctx, entity)
+}
+
+func (s *service) list(ctx context.Context, entity string) ([]Reminder, error) {
 	records, err := s.records(ctx, entity)
 	if err != nil {
 		return nil, fmt.Errorf("list the reminders of %s %q: %w", s.cfg.Name, entity, err)
@@ -203,7 +230,7 @@ func (s *Service[M]) List(ctx context.Context, entity string) ([]Reminder, error
 	return all, errors.Join(errs...)
 }
 
-func (s *Service[M]) records(ctx context.Context, entity string) (records []Record, err error) {
+func (s *service) records(ctx context.Context, entity string) (records []Record, err error) {
 	err = s.call(ctx, func(ctx context.Context) (err error) {
 		records, err = s.cfg.Store.List(ctx, s.cfg.Name, entity)
 		return err
@@ -212,7 +239,7 @@ func (s *Service[M]) records(ctx context.Context, entity string) (records []Reco
 }
 
 // call runs a call of the store with its time limit.
-func (s *Service[M]) call(ctx context.Context, work func(ctx context.Context) error) error {
+func (s *service) call(ctx context.Context, work func(ctx context.Context) error) error {
 	ctx, end := limited(ctx, s.sys.Clock())
 	defer end()
 	err := work(ctx)
