@@ -3,6 +3,7 @@ package saga
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -52,20 +53,41 @@ const (
 
 // Validate returns an error for the first field that is missing or out of range. It wraps
 // persistence.ErrInvalid.
-func (c Config[S]) Validate() error {
+func (c Config[S]) Validate() error { return c.settings().validate() }
+
+// settings is a [Config] without the type of its state. Its methods are compiled once.
+type settings struct {
+	state             reflect.Type
+	Name              string
+	Steps             []step
+	Deadline, KeepFor time.Duration
+	Journal           persistence.Journal
+	Reminders         reminder.Store
+	Sharding          sharding.Config[any]
+}
+
+func (c Config[S]) settings() *settings {
+	steps := make([]step, len(c.Steps))
+	for i, s := range c.Steps {
+		steps[i] = s.untyped()
+	}
+	return &settings{reflect.TypeFor[S](), c.Name, steps, c.Deadline, c.KeepFor, c.Journal, c.Reminders, c.Sharding}
+}
+
+func (c *settings) validate() error {
 	if err := c.check(); err != nil {
 		return fmt.Errorf("%w: %w", persistence.ErrInvalid, err)
 	}
 	return nil
 }
 
-func (c Config[S]) check() error {
+func (c *settings) check() error {
 	switch {
 	case !validName(c.Name, nameMax):
 		return fmt.Errorf("the Name is %.100q; want 1 to %d letters, digits, - and _", c.Name, nameMax)
 	case len(c.Steps) == 0 || len(c.Steps) > stepsMax:
 		return fmt.Errorf("there are %d Steps; want 1 to %d", len(c.Steps), stepsMax)
-	case !slices.ContainsFunc(c.Steps, func(s Step[S]) bool { return !s.Inactive }):
+	case !slices.ContainsFunc(c.Steps, func(s step) bool { return !s.Inactive }):
 		return errors.New("all Steps are Inactive; want at least one for new sagas")
 	case c.Deadline < 0 || c.KeepFor < 0:
 		return fmt.Errorf("the Deadline is %v and KeepFor is %v; neither can be negative", c.Deadline, c.KeepFor)
@@ -76,11 +98,11 @@ func (c Config[S]) check() error {
 	case c.Sharding.Name != "" || c.Sharding.New != nil:
 		return errors.New("leave Sharding.Name and Sharding.New out; Start sets them")
 	}
-	if err := checkJSON[S](); err != nil {
+	if err := checkJSON(c.state); err != nil {
 		return fmt.Errorf("the state: %w", err)
 	}
 	for i, s := range c.Steps {
-		if slices.ContainsFunc(c.Steps[:i], func(earlier Step[S]) bool { return earlier.Name == s.Name }) {
+		if slices.ContainsFunc(c.Steps[:i], func(earlier step) bool { return earlier.Name == s.Name }) {
 			return fmt.Errorf("two steps are named %q; give each a name of its own", s.Name)
 		}
 		if err := s.check(); err != nil {
@@ -90,7 +112,7 @@ func (c Config[S]) check() error {
 	return nil
 }
 
-func (s Step[S]) check() error {
+func (s step) check() error {
 	backoff := s.Retry.Backoff
 	switch {
 	case !validName(s.Name, stepNameMax):

@@ -3,7 +3,7 @@ package saga
 import (
 	"context"
 	"fmt"
-	"slices"
+	"reflect"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/local/errclass"
@@ -37,9 +37,8 @@ type release struct {
 	prepare func(p progress, call Call) (task, error)
 }
 
-func releaseOf[S any](steps []Step[S]) release {
-	steps = slices.Clone(steps)
-	r, index := release{omittable: omittableFields[S]()}, map[string]int{}
+func releaseOf(typ reflect.Type, steps []step) release {
+	r, index := release{omittable: omittableFields(typ)}, map[string]int{}
 	for i, s := range steps {
 		index[s.Name] = i
 		if !s.Inactive {
@@ -65,7 +64,7 @@ func releaseOf[S any](steps []Step[S]) release {
 				return task{}, fmt.Errorf("the step %q comes before %q, but came after it when the saga began", later.Name, want.Name)
 			}
 		}
-		state, err := load[S](p.state, p.omittable)
+		state, err := load(typ, p.state, p.omittable)
 		if err != nil {
 			return task{}, err
 		}
@@ -75,7 +74,7 @@ func releaseOf[S any](steps []Step[S]) release {
 }
 
 // task returns what the step has to do in a saga.
-func (s Step[S]) task(p progress, call Call, state *loaded[S]) (t task, err error) {
+func (s step) task(p progress, call Call, state *loaded) (t task, err error) {
 	t = task{timeout: s.timeout(), retry: s.Retry}
 	do := s.Do
 	switch {
@@ -86,7 +85,7 @@ func (s Step[S]) task(p progress, call Call, state *loaded[S]) (t task, err erro
 		if err != nil {
 			return t, fmt.Errorf("the stored signal %q is of another type: %w", s.Name, err)
 		}
-		do = func(_ context.Context, _ Call, state *S) error { return Permanent(apply(state)) }
+		do = func(_ context.Context, _ Call, state any) error { return Permanent(apply(state)) }
 	case s.kind != kindAction:
 		t.run = func(_ context.Context, now time.Time) result {
 			until := s.until(now, state.value)
@@ -95,7 +94,7 @@ func (s Step[S]) task(p progress, call Call, state *loaded[S]) (t task, err erro
 		return t, nil
 	}
 	t.run = func(ctx context.Context, _ time.Time) (r result) {
-		if r.err = do(ctx, call, &state.value); r.err != nil {
+		if r.err = do(ctx, call, state.value); r.err != nil {
 			r.final = isPermanent(r.err)
 			r.harmless = r.final && clusterclass.Of(r.err) != errclass.InDoubt
 			return r

@@ -17,11 +17,15 @@ type Sagas[S any] struct{ *Type }
 // Begin starts a saga, and returns when its first state is stored. The id has 1 to 170 bytes. If a saga with
 // the id exists, Begin returns nil and doesn't change it. If that saga was deleted, the error is [ErrNotFound].
 func (s *Sagas[S]) Begin(ctx context.Context, id string, state S) error {
+	return s.begin(ctx, id, &state)
+}
+
+func (t *Type) begin(ctx context.Context, id string, state any) error {
 	first, err := encode(state, stateMax)
 	if err == nil {
-		_, err = s.ask(ctx, id, request{Op: opBegin, JSON: first})
+		_, err = t.ask(ctx, id, request{Op: opBegin, JSON: first})
 	}
-	return s.wrap("begin", id, err)
+	return t.wrap("begin", id, err)
 }
 
 // Wait blocks until a saga has a result or ctx ends, and returns the saga's last state. The error is nil if the
@@ -29,47 +33,63 @@ func (s *Sagas[S]) Begin(ctx context.Context, id string, state S) error {
 // moves, or waits for a compatible release. It also fails if the saga can't be reached for 30 s.
 // Wait keeps a sleeping saga in memory.
 func (s *Sagas[S]) Wait(ctx context.Context, id string) (S, error) {
-	state, err := s.await(ctx, id, request{Op: opWait})
-	return state, s.wrap("wait for", id, err)
+	var state S
+	err := s.wait(ctx, id, &state)
+	return state, err
+}
+
+func (t *Type) wait(ctx context.Context, id string, into any) error {
+	return t.wrap("wait for", id, t.await(ctx, id, request{Op: opWait}, into))
 }
 
 // Run is [Sagas.Begin] followed by [Sagas.Wait], with one request less.
 func (s *Sagas[S]) Run(ctx context.Context, id string, state S) (last S, err error) {
-	first, err := encode(state, stateMax)
-	if err == nil {
-		last, err = s.await(ctx, id, request{Op: opRun, JSON: first})
-	}
-	return last, s.wrap("run", id, err)
+	err = s.run(ctx, id, &state, &last)
+	return last, err
 }
 
-func (s *Sagas[S]) await(ctx context.Context, id string, r request) (state S, err error) {
-	a, err := s.ask(ctx, id, r)
+func (t *Type) run(ctx context.Context, id string, state, into any) error {
+	first, err := encode(state, stateMax)
+	if err == nil {
+		err = t.await(ctx, id, request{Op: opRun, JSON: first}, into)
+	}
+	return t.wrap("run", id, err)
+}
+
+// await sends a request, waits for the result of the saga, and decodes the last state.
+func (t *Type) await(ctx context.Context, id string, r request, into any) error {
+	a, err := t.ask(ctx, id, r)
 	for err == nil && a.Status == "" {
-		if err = s.pause(ctx, 50*time.Millisecond); err == nil {
-			a, err = s.ask(ctx, id, request{Op: opWait})
+		if err = t.pause(ctx, 50*time.Millisecond); err == nil {
+			a, err = t.ask(ctx, id, request{Op: opWait})
 			err = afterEarlierRequest(err)
 		}
 	}
 	if err != nil {
-		return state, err
+		return err
 	}
-	state, err = decode[S](a.JSON)
+	err = decode(a.JSON, into)
 	switch a.Status {
 	case Compensated:
-		err = errors.Join(fmt.Errorf("%w: %w", ErrCompensated, a.Failure.restore(s.sys.Registry())), err)
+		err = errors.Join(fmt.Errorf("%w: %w", ErrCompensated, a.Failure.restore(t.sys.Registry())), err)
 	case Parked:
-		err = errors.Join(fmt.Errorf("%w: %w", ErrParked, a.Failure.restore(s.sys.Registry())), err)
+		err = errors.Join(fmt.Errorf("%w: %w", ErrParked, a.Failure.restore(t.sys.Registry())), err)
 	}
-	return state, err
+	return err
 }
 
 // Get returns the stored state and the status of a saga. It reads the journal, and doesn't wake the saga.
 func (s *Sagas[S]) Get(ctx context.Context, id string) (state S, status Status, err error) {
-	p, err := s.read(ctx, id, nil)
+	status, err = s.get(ctx, id, &state)
+	return state, status, err
+}
+
+func (t *Type) get(ctx context.Context, id string, into any) (Status, error) {
+	p, err := t.read(ctx, id, nil)
 	if err == nil {
-		state, err = decode[S](p.state)
+		err = decode(p.state, into)
 	}
-	return state, p.status(), s.wrap("get", id, err)
+	return p.status(), t.wrap("get", id, err)
 }
 
 // Send sends a signal to a saga, and returns when the signal is stored. The value takes at most 64 KiB as JSON.
@@ -78,12 +98,16 @@ func (s *Sagas[S]) Get(ctx context.Context, id string) (state S, status Status, 
 //
 // The error is [ErrNotFound] if the saga hasn't begun, and [ErrStatus] if it will never wait for the signal.
 func Send[S, T any](ctx context.Context, to *Sagas[S], id string, signal Signal[T], value T) error {
+	return to.sendSignal(ctx, id, string(signal), &value)
+}
+
+func (t *Type) sendSignal(ctx context.Context, id, signal string, value any) error {
 	stored, err := encode(value, signalMax)
-	if err == nil && !slices.Contains(to.release.signals, string(signal)) {
+	if err == nil && !slices.Contains(t.release.signals, signal) {
 		err = fmt.Errorf("%w: no step waits for this signal; add one with Await", persistence.ErrInvalid)
 	}
 	if err == nil {
-		_, err = to.ask(ctx, id, request{Op: opSignal, Text: string(signal), JSON: stored})
+		_, err = t.ask(ctx, id, request{Op: opSignal, Text: signal, JSON: stored})
 	}
-	return to.wrap(fmt.Sprintf("send %q to", signal), id, err)
+	return t.wrap(fmt.Sprintf("send %q to", signal), id, err)
 }

@@ -22,53 +22,48 @@ func guarded[R any](f func() (R, error)) (r R, err error) {
 	return f()
 }
 
-// checkJSON returns an error if values of T would lose data in JSON.
-func checkJSON[T any]() error {
-	if err := (codec.JSON{}).Check(reflect.TypeFor[T]()); err != nil {
-		return fmt.Errorf("%v can't be stored as JSON: %w", reflect.TypeFor[T](), err)
+// checkJSON returns an error if values of a type would lose data in JSON.
+func checkJSON(typ reflect.Type) error {
+	if err := (codec.JSON{}).Check(typ); err != nil {
+		return fmt.Errorf("%v can't be stored as JSON: %w", typ, err)
 	}
 	return nil
 }
 
-func marshal[T any](value T) ([]byte, error) {
-	return guarded(func() ([]byte, error) { return json.Marshal(&value) })
+// decode decodes JSON into the value behind a pointer.
+func decode(stored []byte, into any) (err error) {
+	defer contain.PanicAs(&err)
+	return json.Unmarshal(stored, into)
 }
 
-func decode[T any](stored []byte) (T, error) {
-	return guarded(func() (value T, err error) {
-		err = json.Unmarshal(stored, &value)
-		return value, err
-	})
-}
-
-// encode returns a value as JSON of a limited size that can be read back. It refuses values that JSON would
-// alter, such as text that isn't UTF-8, or a large integer in a field of type any.
-func encode[T any](value T, most int) ([]byte, error) {
-	stored, err := guarded(func() ([]byte, error) { return codec.JSON{}.Append(codec.Scope{}, nil, &value) })
+// encode returns the value behind a pointer as JSON of a limited size that can be read back. It refuses values that
+// JSON would alter, such as text that isn't UTF-8, or a large integer in a field of type any.
+func encode(pointer any, most int) ([]byte, error) {
+	typ := reflect.TypeOf(pointer).Elem()
+	stored, err := guarded(func() ([]byte, error) { return codec.JSON{}.Append(codec.Scope{}, nil, pointer) })
 	if err == nil && len(stored) > most {
 		err = fmt.Errorf("it has %d bytes as JSON; want at most %d, so store large data elsewhere", len(stored), most)
 		err = errclass.Mark(err, errTooLarge)
 	}
 	if err == nil {
-		_, err = decode[T](stored)
+		err = decode(stored, reflect.New(typ).Interface())
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: a %v can't be stored: %w", persistence.ErrInvalid, reflect.TypeFor[T](), err)
+		return nil, fmt.Errorf("%w: a %v can't be stored: %w", persistence.ErrInvalid, typ, err)
 	}
 	return stored, nil
 }
 
 // loaded is the state of a saga, decoded for one attempt.
-type loaded[S any] struct {
-	value  S
+type loaded struct {
+	value  any // a pointer to the state
 	stored []byte
 	// foreign has the fields that only another release knows. They are stored again with the state.
 	foreign map[string]json.RawMessage
 }
 
-// omittableFields returns the names of the top-level fields that JSON leaves out of an S when they are zero.
-func omittableFields[S any]() (names []string) {
-	typ := reflect.TypeFor[S]()
+// omittableFields returns the names of the top-level fields that JSON leaves out of a state when they are zero.
+func omittableFields(typ reflect.Type) (names []string) {
 	for typ.Kind() == reflect.Pointer {
 		typ = typ.Elem()
 	}
@@ -86,13 +81,13 @@ func omittableFields[S any]() (names []string) {
 
 // load decodes a state. It fails if this release would lose a part of it. omittable are the [omittableFields] of
 // the release with which the saga began.
-func load[S any](stored []byte, omittable []string) (*loaded[S], error) {
-	value, err := decode[S](stored)
-	if err != nil {
-		return nil, fmt.Errorf("the stored state isn't a %v: %w", reflect.TypeFor[S](), err)
+func load(typ reflect.Type, stored []byte, omittable []string) (*loaded, error) {
+	value := reflect.New(typ).Interface()
+	if err := decode(stored, value); err != nil {
+		return nil, fmt.Errorf("the stored state isn't a %v: %w", typ, err)
 	}
-	l := &loaded[S]{value: value, stored: stored}
-	again, err := marshal(value)
+	l := &loaded{value: value, stored: stored}
+	again, err := guarded(func() ([]byte, error) { return json.Marshal(value) })
 	if err != nil || bytes.Equal(again, stored) {
 		return l, err
 	}
@@ -100,17 +95,17 @@ func load[S any](stored []byte, omittable []string) (*loaded[S], error) {
 	for _, name := range slices.Sorted(maps.Keys(before)) {
 		if _, known := after[name]; known {
 			if path, lost := lostIn(before[name], after[name]); lost {
-				return nil, fmt.Errorf("the stored state has the field %s%s, which %v lacks", name, path, reflect.TypeFor[S]())
+				return nil, fmt.Errorf("the stored state has the field %s%s, which %v lacks", name, path, typ)
 			}
 			continue
 		}
 		if isZero(before[name]) {
 			continue
 		}
-		for _, added := range append(slices.Sorted(maps.Keys(after)), omittableFields[S]()...) {
+		for _, added := range append(slices.Sorted(maps.Keys(after)), omittableFields(typ)...) {
 			if _, ok := before[added]; !ok && !slices.Contains(omittable, added) {
 				return nil, fmt.Errorf("the stored state has the field %s, and %v has %s instead; if the field was renamed, keep its old name in a json tag",
-					name, reflect.TypeFor[S](), added)
+					name, typ, added)
 			}
 		}
 		if l.foreign == nil {
@@ -122,7 +117,7 @@ func load[S any](stored []byte, omittable []string) (*loaded[S], error) {
 }
 
 // changed returns the JSON of the state, or nil if that is stored already.
-func (l *loaded[S]) changed() ([]byte, error) {
+func (l *loaded) changed() ([]byte, error) {
 	next, err := encode(l.value, stateMax)
 	if fields := l.foreign; err == nil && fields != nil {
 		maps.Copy(fields, objectOf(next))

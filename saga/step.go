@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -31,12 +32,40 @@ type Step[S any] struct {
 	// release before the one that adds a step, so that a rollback parks no saga, and before removing a step.
 	Inactive bool
 
+	waiting waiting
+}
+
+// step is a [Step] without the type of its state. Its functions get a pointer to the state.
+type step struct {
+	Name           string
+	Do, Compensate action
+	Timeout        time.Duration
+	Retry          Retry
+	Inactive       bool
+	waiting
+}
+
+type action func(ctx context.Context, call Call, state any) error
+
+// waiting is what a step waits for. It is zero for an action.
+type waiting struct {
 	kind stepKind
 	// until returns the end of a sleep, or the time limit of a wait for a signal.
-	until func(now time.Time, state S) time.Time
+	until func(now time.Time, state any) time.Time
 	// receive decodes a signal, and returns the function that applies it.
-	receive func(value []byte) (func(state *S) error, error)
+	receive func(value []byte) (func(state any) error, error)
 	invalid error
+}
+
+func (s Step[S]) untyped() step {
+	return step{s.Name, actionOf(s.Do), actionOf(s.Compensate), s.Timeout, s.Retry, s.Inactive, s.waiting}
+}
+
+func actionOf[S any](do func(context.Context, Call, *S) error) action {
+	if do == nil {
+		return nil
+	}
+	return func(ctx context.Context, call Call, state any) error { return do(ctx, call, state.(*S)) }
 }
 
 // Call describes one attempt of an action or a compensation.
@@ -77,25 +106,29 @@ func (r Retry) backoff() actor.Backoff {
 	return b
 }
 
-func (s Step[S]) timeout() time.Duration { return cmp.Or(s.Timeout, 30*time.Second) }
+func (s step) timeout() time.Duration { return cmp.Or(s.Timeout, 30*time.Second) }
 
 // Sleep returns a step that lets the time d pass.
 func Sleep[S any](name string, d time.Duration) Step[S] {
-	s := Step[S]{Name: name, kind: kindSleep, until: func(now time.Time, _ S) time.Time { return now.Add(d) }}
+	return Step[S]{Name: name, waiting: sleeping(d)}
+}
+
+func sleeping(d time.Duration) waiting {
+	w := waiting{kind: kindSleep, until: func(now time.Time, _ any) time.Time { return now.Add(d) }}
 	if d < 0 {
-		s.invalid = fmt.Errorf("it sleeps for %v; want 0 or more", d)
+		w.invalid = fmt.Errorf("it sleeps for %v; want 0 or more", d)
 	}
-	return s
+	return w
 }
 
 // SleepUntil returns a step that sleeps until a time that depends on the state. A time in the past, such
 // as the zero time, means no sleep.
 func SleepUntil[S any](name string, until func(state S) time.Time) Step[S] {
-	s := Step[S]{Name: name, kind: kindSleep, until: func(_ time.Time, state S) time.Time { return until(state) }}
+	w := waiting{kind: kindSleep, until: func(_ time.Time, state any) time.Time { return until(*state.(*S)) }}
 	if until == nil {
-		s.invalid = errors.New("the function of SleepUntil is nil")
+		w.invalid = errors.New("the function of SleepUntil is nil")
 	}
-	return s
+	return Step[S]{Name: name, waiting: w}
 }
 
 // Signal is the name of a message from outside that a saga waits for, with a value of type T. The value
@@ -110,24 +143,30 @@ type Signal[T any] string
 // The saga is compensated if apply returns an error, or with [ErrTimeout] if no signal comes within the
 // timeout. A timeout of 0 means no limit besides [Config].Deadline.
 func Await[S, T any](signal Signal[T], timeout time.Duration, apply func(state *S, value T) error) Step[S] {
-	s := Step[S]{Name: string(signal), kind: kindSignal, invalid: checkJSON[T]()}
+	return Step[S]{Name: string(signal), waiting: awaiting(reflect.TypeFor[T](), timeout, func(state, value any) error {
+		if apply == nil {
+			return nil
+		}
+		return apply(state.(*S), *value.(*T))
+	})}
+}
+
+// awaiting is [Await] for a signal of a type. apply gets pointers to the state and the value.
+func awaiting(typ reflect.Type, timeout time.Duration, apply func(state, value any) error) waiting {
+	w := waiting{kind: kindSignal, invalid: checkJSON(typ)}
 	if timeout < 0 {
-		s.invalid = fmt.Errorf("its timeout is %v; want more than 0, or 0 for no limit", timeout)
+		w.invalid = fmt.Errorf("its timeout is %v; want more than 0, or 0 for no limit", timeout)
 	}
-	s.until = func(now time.Time, _ S) time.Time {
+	w.until = func(now time.Time, _ any) time.Time {
 		if timeout == 0 {
 			return time.Time{}
 		}
 		return now.Add(timeout)
 	}
-	s.receive = func(stored []byte) (func(*S) error, error) {
-		value, err := decode[T](stored)
-		return func(state *S) error {
-			if apply == nil {
-				return nil
-			}
-			return apply(state, value)
-		}, err
+	w.receive = func(stored []byte) (func(state any) error, error) {
+		value := reflect.New(typ).Interface()
+		err := decode(stored, value)
+		return func(state any) error { return apply(state, value) }, err
 	}
-	return s
+	return w
 }

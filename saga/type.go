@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -66,24 +65,24 @@ const (
 // can begin and operate them in any case. Start doesn't block. It fails if the config is invalid, or if the
 // node has started the name before. The sagas move to other nodes when this one leaves.
 func Start[S any](cl *cluster.Cluster, cfg Config[S]) (*Sagas[S], error) {
-	t, err := start(cl, cfg)
+	t, err := start(cl, cfg.settings())
 	if err != nil {
 		return nil, fmt.Errorf("start sagas %q: %w", cfg.Name, err)
 	}
 	return &Sagas[S]{t}, nil
 }
 
-func start[S any](cl *cluster.Cluster, cfg Config[S]) (*Type, error) {
+func start(cl *cluster.Cluster, cfg *settings) (*Type, error) {
 	sys, kind := cl.System(), "saga-"+cfg.Name
 	types, err := started.On[*Type](sys)
-	if err = cmp.Or(err, cfg.Validate(), Register(sys.Registry())); err != nil {
+	if err = cmp.Or(err, cfg.validate(), Register(sys.Registry())); err != nil {
 		return nil, err
 	}
 	t := &Type{
-		name: cfg.Name, release: releaseOf(cfg.Steps), timeLimit: cfg.Deadline, keepFor: cfg.KeepFor, sys: sys, cluster: cl,
+		name: cfg.Name, release: releaseOf(cfg.state, cfg.Steps), timeLimit: cfg.Deadline, keepFor: cfg.KeepFor, sys: sys, cluster: cl,
 		journal: cfg.Journal, permits: persistence.NewPermits(recoveriesMax), index: index{kind, cfg.Reminders},
 	}
-	found, err := types.Start(cfg.Name, started.Settings{Messages: reflect.TypeFor[S]()}, func() (*Type, error) {
+	found, err := types.Start(cfg.Name, started.Settings{Messages: cfg.state}, func() (*Type, error) {
 		return t, t.start(cfg.Sharding)
 	})
 	if err == nil && found != t {
