@@ -94,6 +94,11 @@ func (c *Cluster) SetAppVersion(v string) error {
 	return nil
 }
 
+// AddSetting adds a setting to [membership.Config].Settings, or replaces the one with its key. It is for
+// nodes with [Config.JoinLater] that learn a setting only after they have started; nodes that have joined
+// each other aren't compared again. A setting beyond the limits of that field is logged and left out.
+func (c *Cluster) AddSetting(s membership.Setting) { c.daemon.Tell(membership.AddSetting{Setting: s}) }
+
 // Down declares the member at addr permanently dead. Use it for a node that is known to be
 // dead when no downing strategy says so; a node that is in fact alive stops itself when
 // it hears of it. Down returns [ErrNoMember] if no member has the address.

@@ -2,6 +2,7 @@ package membership
 
 import (
 	"math/rand/v2"
+	"strconv"
 	"testing"
 	"time"
 
@@ -126,4 +127,21 @@ func TestFieldsOfALaterReleaseAreSkipped(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, body, again, name)
 	}
+}
+
+func TestAnAddedSettingIsComparedWithinTheLimits(t *testing.T) {
+	member := startScripted(t, node("a"), addrOf("a"))
+	clash := func(s Setting) string {
+		return sentAfter[InitJoinAck](member, Received{InitJoin{From: node("b"), Cluster: "shop", Settings: []Setting{s}}})[0].Clash
+	}
+	member.Step(member.now, AddSetting{Setting{"a", "former"}})
+	member.Step(member.now, AddSetting{Setting{"a", "east"}})
+	require.Empty(t, clash(Setting{"a", "east"}))
+	require.Equal(t, "setting a is east in the cluster, west on the joining node", clash(Setting{"a", "west"}))
+
+	for i := range settingsMax {
+		member.Step(member.now, AddSetting{Setting{strconv.Itoa(i), "east"}})
+	}
+	require.NotEmpty(t, clash(Setting{"0", "west"}))
+	require.Empty(t, clash(Setting{strconv.Itoa(settingsMax - 1), "west"}), "other nodes would refuse a message with more settings")
 }

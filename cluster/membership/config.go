@@ -163,14 +163,7 @@ func (c Config) Validate() error {
 	if c.Compatibility > Ignore {
 		errs = append(errs, fmt.Errorf("Compatibility %d: want Enforce, Warn or Ignore", c.Compatibility))
 	}
-	if len(c.Settings) > settingsMax {
-		errs = append(errs, fmt.Errorf("Settings: %d of them, at most %d are allowed", len(c.Settings), settingsMax))
-	}
-	for _, s := range c.Settings {
-		if s.Key == "" || len(s.Key)+len(s.Value) > settingSizeMax {
-			errs = append(errs, fmt.Errorf("Settings: %q: want a key, and at most %d bytes", s.Key, settingSizeMax))
-		}
-	}
+	errs = append(errs, c.settingErrors()...)
 	if c.FormQuorum < 0 || c.FormQuorum > max(len(c.Seeds), 1) {
 		errs = append(errs, fmt.Errorf("FormQuorum %d: want 0 to %d, the number of seeds", c.FormQuorum, len(c.Seeds)))
 	}
@@ -207,4 +200,16 @@ func ValidSeeds(seeds []string) error {
 		}
 	}
 	return errors.Join(errs...)
+}
+
+func (c Config) settingErrors() (errs []error) {
+	if len(c.Settings) > settingsMax {
+		errs = append(errs, fmt.Errorf("Settings: %d of them, at most %d are allowed", len(c.Settings), settingsMax))
+	}
+	for _, s := range c.Settings {
+		if s.Key == "" || len(s.Key)+len(s.Value) > settingSizeMax {
+			errs = append(errs, fmt.Errorf("Settings: %q: want a key, and at most %d bytes", s.Key, settingSizeMax))
+		}
+	}
+	return errs
 }

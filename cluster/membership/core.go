@@ -105,6 +105,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.joinSeeds(in.Addrs)
 	case SetVersion:
 		c.setVersion(in.AppVersion)
+	case AddSetting:
+		c.addSetting(in.Setting)
 	case Received:
 		c.receive(in.Message)
 	case NoAnswer:

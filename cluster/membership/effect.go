@@ -20,6 +20,8 @@ type (
 	// SetVersion sets the version of the application. It is ignored once the node has
 	// started to join.
 	SetVersion struct{ AppVersion string }
+	// AddSetting adds a setting to those of the config, or replaces the one with its key.
+	AddSetting struct{ Setting Setting }
 	// Received is a message from another core.
 	Received struct{ Message Message }
 	// NoAnswer says that this node couldn't connect to the node at Addr. It only matters
@@ -71,6 +73,7 @@ func (Start) input()           {}
 func (JoinNode) input()        {}
 func (JoinSeeds) input()       {}
 func (SetVersion) input()      {}
+func (AddSetting) input()      {}
 func (Received) input()        {}
 func (NoAnswer) input()        {}
 func (Lost) input()            {}

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -124,6 +125,18 @@ func (c *Core) setVersion(v string) {
 		return
 	}
 	c.me.AppVersion = v
+}
+
+func (c *Core) addSetting(s Setting) {
+	next := c.cfg
+	next.Settings = slices.DeleteFunc(slices.Clone(next.Settings), func(old Setting) bool { return old.Key == s.Key })
+	next.Settings = append(next.Settings, s)
+	if err := errors.Join(next.settingErrors()...); err != nil {
+		c.warn("setting %.100q isn't compared with other nodes: %v", s.Key, err)
+		return
+	}
+	slices.SortFunc(next.Settings, compareSettings)
+	c.cfg.Settings = next.Settings
 }
 
 func (c *Core) joinThrough(target Node) {
