@@ -48,6 +48,7 @@ func (m *Memory) events(ctx context.Context, f Filter, after Offset, yield func(
 	if after.Commit > last {
 		return fmt.Errorf("after %v: %w, which ends at %d", after, ErrOffsetAhead, last)
 	}
+	s.Filter = f
 	reached := after
 	if s.Skip && after.Commit < last {
 		reached = Offset{Commit: last}
@@ -63,7 +64,8 @@ func (m *Memory) events(ctx context.Context, f Filter, after Offset, yield func(
 				s.Deleted = append(s.Deleted, d)
 			}
 		case f.Matches(e) && !e.Time.Before(s.Since):
-			s.Yielded, bytes = s.Yielded+1, bytes+len(e.Payload)
+			s.Yield(e.PersistenceID, e.Tags)
+			bytes += len(e.Payload)
 			if !yield(Envelope{copyEvent(e), reached}) {
 				return nil
 			}

@@ -27,6 +27,8 @@ type claimed struct {
 type call struct {
 	claimed
 	whole string // see projection
+	// node is set during the claim of a projection with twoJournals.
+	node nodeJournal
 	// accept says that an operator has decided: Claim doesn't check the source, and Save replaces it.
 	accept bool
 	// hold reserves the name in a store, and issued checks an offset. Both are nil outside of a claim.
@@ -60,7 +62,7 @@ func (p *projection) newCall() *call {
 
 // claim reads the progress and shuts out older instances.
 func (p *projection) claim(ctx *actor.Context) {
-	cfg, path := p.cfg, p.self.Path()
+	cfg, node, path := p.cfg, p.node, p.self.Path()
 	hold := func(store any) error {
 		return p.running.hold(&holder{nameKey{store, cfg.Name, cfg.Epoch}, path, &p.ended})
 	}
@@ -78,9 +80,18 @@ func (p *projection) claim(ctx *actor.Context) {
 				return err
 			}
 		}
-		progress, err = cfg.Target.Claim(c, cfg.Name, cfg.Epoch)
+		if node == nil {
+			progress, err = cfg.Target.Claim(c, cfg.Name, cfg.Epoch)
+		} else {
+			progress, err = t.call.claimBeside(c, cfg, node)
+		}
 		return err
 	}, func(t *task, err error) {
+		if errors.Is(err, errSameJournal) {
+			p.subscribe(ctx, node)
+			p.node, p.claimed = nil, claimed{}
+			return
+		}
 		if err != nil {
 			p.claimFailed(ctx, err)
 			return

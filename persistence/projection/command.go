@@ -94,6 +94,8 @@ type Status struct {
 type (
 	// checkJournal says that there may be new events, or that a pause after a failure is over.
 	checkJournal struct{}
+	// pollJournal says that it is time to look for events without a notification.
+	pollJournal struct{}
 	// tooLong says that a task has exceeded its time limit.
 	tooLong   struct{ task *task }
 	taskEnded struct{ task *task }
@@ -110,6 +112,7 @@ func (Skip) isCommand()         {}
 func (CatchUp) isCommand()      {}
 func (locateAgain) isCommand()  {}
 func (checkJournal) isCommand() {}
+func (pollJournal) isCommand()  {}
 func (tooLong) isCommand()      {}
 func (taskEnded) isCommand()    {}
 

@@ -27,6 +27,8 @@
 //     that event until an operator resumes it or skips the event.
 //   - A failure of the network skips an event only if another id's event succeeds between two such failures.
 //     Without SkipAfter, events are handled in the order of the journal.
+//   - The projections of a system that have caught up with one journal share their reads. A projection that
+//     lags or fails reads on its own, and holds up no other.
 //
 // # Duties
 //
@@ -44,5 +46,5 @@
 // node. [NewShare] divides a projection among a number of workers that may change.
 package projection
 
-// Read projection.go, task.go, read.go, failure.go, probe.go, change.go, wait.go, hold.go, notice.go, claim.go, source.go,
-// witness.go, config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.
+// Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, probe.go, change.go, wait.go, hold.go, notice.go,
+// claim.go, source.go, second.go, witness.go, config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.

@@ -86,6 +86,7 @@ func ahead(err error) halt {
 // readFailed handles a failure before the target was called. b has the event at fault, if that is known.
 func (p *projection) readFailed(ctx *actor.Context, b batch, err error) {
 	p.mayHaveEvents, p.cursor.window = true, 0
+	p.leaveTail()
 	switch {
 	case errors.Is(err, errUnclaimed):
 		p.known, p.cursor.plain = false, p.claimed.again // a journal that keeps changing its id gets no scans

@@ -5,7 +5,6 @@ import (
 	"context"
 	"maps"
 	"math/rand/v2"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -28,12 +27,12 @@ type projection struct {
 	whole string // the name that was given to New or NewShare
 	parts int    // Share.Parts, or 0
 
-	random      *rand.Rand
-	self        actor.PID
-	running     *instances
-	ended       actor.Latch // see holder
-	unsubscribe func()      // unsubscribes from the journal
-	signals     atomic.Bool // a checkJournal from the journal is in the mailbox
+	random  *rand.Rand
+	self    actor.PID
+	running *instances
+	ended   actor.Latch             // see holder
+	member  *member                 // its place in the tail of its journal
+	node    persistence.ReadJournal // see twoJournals; nil: there is only cfg.Journal
 
 	status        Status // only the progress and the counters: see report
 	known         bool   // status.Progress is up to date with the store
@@ -64,25 +63,33 @@ func (p *projection) PreStart(ctx *actor.Context) error {
 	p.random = ctx.System().Rand("projection " + p.cfg.Name)
 	p.mayHaveEvents, p.since, p.unsure = true, ctx.Now(), true
 	p.self, p.running = ctx.Self(), instancesOn(ctx.System())
-	if n, ok := p.cfg.Journal.(persistence.Notifier); ok {
-		self := ctx.Self()
-		p.unsubscribe = n.Notify(func() {
-			if !p.signals.Swap(true) {
-				self.Tell(checkJournal{})
-			}
-		})
+	journal := p.cfg.Journal
+	if two, ok := journal.(twoJournals); ok {
+		journal, p.node = two.EntityAndNodeJournal()
 	}
+	p.subscribe(ctx, journal)
 	p.poll(ctx, persistence.PollEvery)
 	p.next(ctx)
 	p.show(ctx)
 	return nil
 }
 
+// subscribe makes journal the source of the events.
+func (p *projection) subscribe(ctx *actor.Context, journal persistence.ReadJournal) {
+	p.unsubscribe()
+	p.cfg.Journal = journal
+	p.member = tailsOn(ctx.System()).join(journal, p.cfg.Filter, ctx.Self())
+}
+
+func (p *projection) unsubscribe() {
+	if p.member != nil {
+		p.member.leave()
+	}
+}
+
 // PostStop lets the batch in flight finish, answers those who wait, and unsubscribes from the journal.
 func (p *projection) PostStop(ctx *actor.Context) {
-	if p.unsubscribe != nil {
-		p.unsubscribe()
-	}
+	p.unsubscribe()
 	p.drain(ctx)
 	p.dismiss(ctx)
 	if p.running != nil {
@@ -93,7 +100,11 @@ func (p *projection) PostStop(ctx *actor.Context) {
 func (p *projection) Receive(ctx *actor.Context, command Command) {
 	switch m := command.(type) {
 	case checkJournal:
-		p.signals.Store(false)
+		p.member.woken.Store(false)
+		p.mayHaveEvents = true
+	case pollJournal:
+		p.member.woken.Store(false)
+		p.member.poll(ctx.Now(), p.polling)
 		p.mayHaveEvents = true
 	case tooLong:
 		p.timedOut(ctx, m.task)
@@ -141,7 +152,7 @@ const idlePollEvery = time.Second
 func (p *projection) poll(ctx *actor.Context, every time.Duration) {
 	if p.polling != every {
 		p.polling = every
-		ctx.EveryKey("poll", every, checkJournal{})
+		ctx.EveryKey("poll", every, pollJournal{})
 	}
 }
 
@@ -172,7 +183,7 @@ func (p *projection) next(ctx *actor.Context) {
 
 // peek looks for the first event that waits for the end of a pause.
 func (p *projection) peek(ctx *actor.Context) {
-	r := p.reader(ctx, 1)
+	r := p.sharingReader(ctx, 1)
 	p.run(ctx, func(c context.Context, t *task) error { return r.peek(c, t) }, func(t *task, err error) {
 		if err != nil {
 			p.readFailed(ctx, batch{}, err)
@@ -189,6 +200,7 @@ func (p *projection) peek(ctx *actor.Context) {
 func (p *projection) peeked(ctx *actor.Context, b batch) {
 	if b.stored > 0 {
 		p.since, p.unsure = b.first, false
+		p.leaveTail() // the events may be deleted during the pause
 		return
 	}
 	p.passed(ctx, b)
@@ -208,7 +220,7 @@ func (p *projection) handle(ctx *actor.Context) {
 	if p.failures.singles > 0 {
 		most = 1
 	}
-	r, cfg, from := p.reader(ctx, most), p.cfg, p.status.Progress
+	r, cfg, from := p.sharingReader(ctx, most), p.cfg, p.status.Progress
 	due := len(p.waiting) > 0 || ctx.Now().Sub(p.savedAt) >= saveEvery
 	ahead := maps.Clone(p.probing.ahead)
 	p.run(ctx, func(c context.Context, t *task) error {
@@ -267,8 +279,12 @@ func (p *projection) handled(ctx *actor.Context, b batch) {
 
 // passed moves the cursor to the end of a batch.
 func (p *projection) passed(ctx *actor.Context, b batch) {
-	p.cursor = cursor{b.reached, b.window, b.reached == p.cursor.offset && b.held.IsZero(), p.cursor.plain || b.plain, true}
-	p.mayHaveEvents = p.mayHaveEvents || b.more
+	p.cursor = cursor{
+		offset: b.reached, window: b.window, idle: b.reached == p.cursor.offset && b.held.IsZero(),
+		plain: p.cursor.plain || b.plain, checked: true, tail: b.tail,
+	}
+	p.member.follows.Store(b.tail.follows)
+	p.mayHaveEvents = p.mayHaveEvents || b.more || b.stale
 	switch {
 	case !b.more:
 		p.since, p.unsure = b.held, false
@@ -279,13 +295,19 @@ func (p *projection) passed(ctx *actor.Context, b batch) {
 	default:
 		p.unsure = true
 	}
-	if p.cursor.idle && b.notifies && p.unsubscribe != nil {
+	if p.cursor.idle && b.notifies && p.member.tail.notified() {
 		p.poll(ctx, idlePollEvery)
 	} else {
 		p.poll(ctx, persistence.PollEvery)
 	}
 	p.heldBack(ctx, b.held)
 	p.missed(ctx, b.deleted)
+}
+
+// leaveTail makes the projection read the journal itself, until it has caught up again.
+func (p *projection) leaveTail() {
+	p.cursor = p.cursor.alone()
+	p.member.follows.Store(false)
 }
 
 // moveTo adopts progress that the store has.

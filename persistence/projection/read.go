@@ -20,6 +20,15 @@ type cursor struct {
 	idle    bool // see scan.Request
 	plain   bool // the journal distorts scans, and gets none
 	checked bool // the journal has the witnesses
+	tail    tailPosition
+}
+
+// alone returns the cursor for a read of the projection's own. If the tail has served the projection, a failed read
+// may have gone unnoticed, so the witnesses are checked as after a claim.
+func (c cursor) alone() cursor {
+	c.checked = c.checked && c.tail.generation == 0
+	c.tail = tailPosition{}
+	return c
 }
 
 // beginning is before all events, like the zero offset, but doesn't mark a projection as new.
@@ -39,6 +48,8 @@ type batch struct {
 	window   int
 	plain    bool
 	notifies bool
+	tail     tailPosition
+	stale    bool // the journal may have got events since the tail read it
 
 	seeked bool // reached is where a new projection starts
 	store  bool // reached becomes the stored progress
@@ -65,10 +76,20 @@ type reader struct {
 	most      int
 	seeking   bool // a new projection looks for its start, see Config.StartAt
 	witnesses []scan.Witness
+	tail      *tail // nil: the reader doesn't share
 }
 
 func (p *projection) reader(ctx *actor.Context, most int) reader {
-	return reader{p.cfg, ctx.System(), p.cursor, p.claimed.source.Journal, most, p.seeking(), p.claimed.witnesses}
+	return reader{p.cfg, ctx.System(), p.cursor, p.claimed.source.Journal, most, p.seeking(), p.claimed.witnesses, nil}
+}
+
+// sharingReader returns a reader that takes its events from the journal's tail if it can.
+func (p *projection) sharingReader(ctx *actor.Context, most int) reader {
+	r := p.reader(ctx, most)
+	if r.from.tail.follows && r.from.checked && !r.from.plain && !r.seeking {
+		r.tail = p.member.tail
+	}
+	return r
 }
 
 func (p *projection) seeking() bool { return p.cfg.startsLate() && p.status.Offset.IsZero() }
@@ -82,6 +103,30 @@ var errUnclaimed = errors.New("the journal has identified itself only after the 
 // read reads and decodes the events after the cursor. It ends before an event that can't be read or
 // decoded. If that is the first one, read returns the error, and a batch of that event if it is known.
 func (r reader) read(ctx context.Context) (batch, error) {
+	if r.tail != nil {
+		if e, ok := r.tail.serve(ctx, r); ok {
+			return r.decodeExcerpt(ctx, e)
+		}
+	}
+	r.from = r.from.alone()
+	return r.readJournal(ctx)
+}
+
+func (r reader) decodeExcerpt(ctx context.Context, e excerpt) (batch, error) {
+	b := batch{reached: r.from.offset}
+	for _, event := range e.events {
+		event.Payload, event.Tags = slices.Clone(event.Payload), slices.Clone(event.Tags) // a handler may change them
+		if err := b.add(r, event); err != nil {
+			return b.before(ctx, event, err)
+		}
+		b.reached = event.Offset
+	}
+	b.reached, b.more, b.held, b.window = e.reached, e.more, e.held, e.window
+	b.notifies, b.tail, b.stale = e.notifies, e.position, e.stale
+	return b, nil
+}
+
+func (r reader) readJournal(ctx context.Context) (batch, error) {
 	s := r.scan()
 	if !r.from.plain {
 		ctx = scan.With(ctx, s)
@@ -117,6 +162,7 @@ func (r reader) read(ctx context.Context) (batch, error) {
 		return batch{}, errUnclaimed
 	case s.Complete:
 		b.reached, b.more, b.held, b.window = persistence.Offset(s.Reached), s.More, s.Held, s.NextWindow
+		b.tail.follows = !s.More && s.Filter == any(r.cfg.Filter)
 		if b.notifies = s.Notifies; !r.seeking {
 			b.deleted = s.Deleted
 		}

@@ -96,6 +96,8 @@ func (c *call) admit(ctx context.Context, store any, name string, r record, fami
 	was, bound := r.bound()
 	own.Journal = cmp.Or(own.Journal, was.Journal)
 	switch {
+	case bound && c.node.has(was) && was.Kind == own.Kind:
+		return "", nodeProgress{r}
 	case bound && was == own:
 		c.witnesses = r.witnesses()
 		return "", nil

@@ -105,26 +105,31 @@ func (o *SQLOffsets) usable(ctx context.Context, schema, table, privilege string
 	return name, err
 }
 
-// home returns the table for progress in the schema of the caller's journal; empty if the journal is in
+// home returns the table for progress in the schema of a journal; empty if the journal is in
 // another database.
-func (o *SQLOffsets) home(ctx context.Context, c *call) (string, error) {
-	journal, err := o.usable(ctx, c.schema, "journal", "SELECT")
+func (o *SQLOffsets) home(ctx context.Context, id, schema string) (string, error) {
+	journal, err := o.usable(ctx, schema, "journal", "SELECT")
 	if err != nil || journal == "" {
 		return "", err
 	}
 	var same bool
-	err = o.DB.QueryRowContext(ctx, "SELECT count(*) > 0 FROM "+journal+" WHERE id::text = $1", c.source.Journal).Scan(&same)
+	err = o.DB.QueryRowContext(ctx, "SELECT count(*) > 0 FROM "+journal+" WHERE id::text = $1", id).Scan(&same)
 	if err != nil || !same {
 		return "", err
 	}
-	return o.usable(ctx, c.schema, "projection", "INSERT")
+	return o.usable(ctx, schema, "projection", "INSERT")
 }
 
 // choose returns the table in PostgreSQL that has the caller's progress, or else its home. Earlier releases
 // didn't know the journal's schema. They used ownTable if it existed, and else the default schema; a row
 // stays there, where their processes find it.
 func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, error) {
-	home, err := o.home(ctx, c)
+	home, err := o.home(ctx, c.source.Journal, c.schema)
+	named := "" // the home that the progress got while the config named the journal of the entities
+	if err == nil && c.node.id != "" {
+		named = home
+		home, err = o.home(ctx, c.node.id, c.node.schema)
+	}
 	if err != nil {
 		return "", err
 	}
@@ -140,6 +145,7 @@ func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, 
 	if home == standard {
 		candidates = candidates[1:]
 	}
+	candidates = append(candidates, named)
 	first := "" // with a row that may be the caller's
 	for _, candidate := range slices.DeleteFunc(candidates, func(name string) bool { return name == "" }) {
 		t, err := o.describe(ctx, candidate, true)
@@ -153,7 +159,7 @@ func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, 
 		if s, bound := r.bound(); bound && s.Journal == c.source.Journal {
 			return candidate, nil
 		}
-		if !r.exists || first != "" {
+		if !r.exists || first != "" || candidate == named && named != standard {
 			continue
 		}
 		foreign := false
@@ -175,7 +181,7 @@ func (o *SQLOffsets) choose(ctx context.Context, c *call, name string) (string, 
 // foreign reports whether a record in the schema of another journal belongs to that journal.
 func (c *call) foreign(ctx context.Context, r record) (bool, error) {
 	if s, bound := r.bound(); bound {
-		return !s.sameJournal(c.source), nil
+		return !s.sameJournal(c.source) && !c.node.has(s), nil
 	}
 	err := c.issued(ctx, r.progress.Offset)
 	if errors.Is(err, persistence.ErrOffsetAhead) {

@@ -97,6 +97,7 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 		}
 		p.waiting = append(p.waiting, waiter{at, s})
 		if p.release(ctx); len(p.waiting) > 0 {
+			p.member.tail.expire() // no notification may have come for the awaited event
 			p.mayHaveEvents = true
 			p.next(ctx)
 		}

@@ -100,7 +100,7 @@ func (src Source) Events(ctx context.Context, f persistence.Filter, after persis
 			if s := scan.Take(ctx, scan.Offset(after), src.Journal, src.Schema); s == nil {
 				err = src.all(ctx, f, after, each)
 			} else if s.Events > 0 {
-				s.Notifies = src.Notifies
+				s.Notifies, s.Filter = src.Notifies, f
 				err = src.page(ctx, f, s, persistence.Offset{}, each)
 			}
 		}
@@ -167,7 +167,8 @@ func (src Source) page(ctx context.Context, f persistence.Filter, s *scan.Scan, 
 		}
 	}
 	for _, e := range p.events {
-		if s.Yielded++; !yield(e) {
+		s.Yield(e.PersistenceID, e.Tags)
+		if !yield(e) {
 			return errBreak
 		}
 		if err := ctx.Err(); err != nil {

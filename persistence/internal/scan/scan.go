@@ -2,6 +2,7 @@ package scan
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -85,6 +86,23 @@ type Scan struct {
 	Witnesses []Witness
 	// Diverted says that a journal in between has changed the offset, or has read more than once.
 	Diverted bool
+	// Filter is the persistence.Filter that the journal has received.
+	Filter any
+
+	lastID   string
+	lastTags []string
+}
+
+// Yield counts an event that the journal is about to yield, and notes what filters select it by.
+func (s *Scan) Yield(id string, tags []string) {
+	s.Yielded++
+	s.lastID, s.lastTags = id, tags
+}
+
+// IsLast reports whether the last event that the journal has yielded has this id and these tags. If not,
+// a journal in between has changed the event.
+func (s *Scan) IsLast(id string, tags []string) bool {
+	return id == s.lastID && slices.Equal(tags, s.lastTags)
 }
 
 type key struct{}
