@@ -52,4 +52,4 @@
 package troupe
 
 // Reading order: run.go, discovery.go, settings.go, sources.go, flags.go, storage.go, backup.go, node.go, messages.go; the components in
-// entities.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, status.go.
+// entities.go, journal.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, status.go.

@@ -4,7 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
+	"strings"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
@@ -30,6 +32,7 @@ type EntityConfig[S, C any] struct {
 	Sharding sharding.Config[C]
 	// Persistence configures how the entities are stored. Leave ID, Epoch and Reminders empty: the id
 	// is the type's name, "/" and the entity's id. Journal and Snapshots default to the node's store.
+	// The projections of the entities read their Journal, and a node with another one can't join.
 	Persistence persistence.Config[S]
 }
 
@@ -38,7 +41,27 @@ type entityType struct {
 	started    bool
 	persistent bool
 	adapters   *persistence.Adapters
-	reminders  any // nil, or a *reminder.Service of the type's messages
+	journal    persistence.Journal // nil: the node's store
+	reminders  *entityReminders    // nil: none
+}
+
+// entityReminders is a [reminder.Service] without its type parameter, so that a program without reminders doesn't compile one.
+type entityReminders struct {
+	entities reflect.Type // the *Entities that take the messages
+	of       func(id string) persistence.Reminders
+	start    func(entity func(id string) actor.PID) error
+}
+
+// check refuses entities with another type of messages.
+func (r *entityReminders) check(entities reflect.Type) error {
+	if r == nil || r.entities == entities {
+		return nil
+	}
+	service := func(entities reflect.Type) string {
+		_, argument, _ := strings.Cut(entities.String(), "[")
+		return "*reminder.Service[" + argument
+	}
+	return fmt.Errorf("their reminders are a %s, not a %s: make Reminders return the entities' type of messages", service(r.entities), service(entities))
 }
 
 func (n *Node) entityType(name string) *entityType {
@@ -65,59 +88,82 @@ func (n *Node) checkTypes() error {
 func Sharded[M any](n *Node, name string, newEntity func(e *Entity) actor.Receiver[M], cfg ...sharding.Config[M]) (*Entities[M], error) {
 	c, err := admit(n, cfg)
 	if err == nil {
-		c, err = completeSharding(n, name, c)
+		err = completeSharding(n, name, &c)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("entities %q: %w", name, err)
+		return nil, entitiesError(name, err)
 	}
 	c.New = newEntity
-	if n.backend.Store == nil {
-		return startEntities(n, c, nil, nil)
-	}
-	return startEntities(n, c, n.backend.Store, n.backend.Store) // the factory may make persistent actors
+	return startEntities(n, &c, n.backend.Store, n.backend.Store) // the factory may make persistent actors
 }
 
-func completeSharding[M any](n *Node, name string, c sharding.Config[M]) (sharding.Config[M], error) {
-	if c.New != nil {
-		return c, errors.New("the config has a factory: leave New empty")
+func entitiesError(name string, err error) error { return fmt.Errorf("entities %q: %w", name, err) }
+
+func completeSharding[M any](n *Node, name string, c *sharding.Config[M]) error {
+	if err := n.checkSharding(name, c.Name, c.New != nil); err != nil {
+		return err
+	}
+	c.Name = name
+	*c = config.Entities(*c, n.settings.Config)
+	return nil
+}
+
+func (n *Node) checkSharding(name, nameInConfig string, hasFactory bool) error {
+	if hasFactory {
+		return errors.New("the config has a factory: leave New empty")
 	}
 	if t := n.types[name]; t != nil && t.started {
-		return c, errors.New("they have started already: give each type a name of its own")
+		return errors.New("they have started already: give each type a name of its own")
 	}
-	err := checkName(name, c.Name)
-	c.Name = name
-	return config.Entities(c, n.settings.Config), err
+	return checkName(name, nameInConfig)
 }
 
+// hosts reports whether the node runs entities with these settings.
+func (n *Node) hosts(role string, proxyOnly bool) bool { return !proxyOnly && n.HasRole(role) }
+
 // startEntities starts entities, and completes their postponed erasures in the stores unless journal is nil.
-func startEntities[M any](n *Node, c sharding.Config[M], journal persistence.Journal, snapshots persistence.SnapshotStore) (*Entities[M], error) {
-	t := n.entityType(c.Name)
-	reminders, ok := t.reminders.(*reminder.Service[M])
-	if t.reminders != nil && !ok {
-		return nil, fmt.Errorf("entities %q: their reminders are a %T, not a %T: make Reminders return the entities' type of messages", c.Name, t.reminders, reminders)
-	}
-	var ledger *erasures.Ledger
-	if journal != nil && !c.ProxyOnly && n.HasRole(c.Role) {
-		kind := erasures.Kind{Name: c.Name, Journal: journal, Snapshots: snapshots}
-		kind.Removed = func() []membership.Tombstone { return n.cluster.State().Tombstones() }
-		var err error
-		if ledger, err = erasures.Open(n.System(), kind); err != nil {
-			return nil, err
-		}
-	}
-	entities, err := sharding.Start(n.cluster, c)
+func startEntities[M any](n *Node, c *sharding.Config[M], journal persistence.Journal, snapshots persistence.SnapshotStore) (*Entities[M], error) {
+	var entities *Entities[M]
+	kind := erasures.Kind{Name: c.Name, Journal: journal, Snapshots: snapshots}
+	err := n.startType(kind, n.hosts(c.Role, c.ProxyOnly), reflect.TypeOf(entities), func() (err error) {
+		entities, err = sharding.Start(n.cluster, *c)
+		return err
+	}, func(id string) actor.PID { return entities.Ref(id).PID() })
 	if err != nil {
 		return nil, err
 	}
-	if t.started = true; ledger != nil {
-		ledger.Start(func(id string) actor.PID { return entities.Ref(id).PID() })
+	return entities, nil
+}
+
+// startType is the part of startEntities that is compiled once. entity may be called after start has succeeded.
+func (n *Node) startType(kind erasures.Kind, hosts bool, entities reflect.Type, start func() error, entity func(id string) actor.PID) (err error) {
+	t := n.entityType(kind.Name)
+	if err := t.reminders.check(entities); err != nil {
+		return entitiesError(kind.Name, err)
 	}
-	if reminders != nil {
-		if err := reminders.Start(n.cluster, entities.Ref); err != nil {
-			return nil, err
+	var ledger *erasures.Ledger
+	if kind.Journal != nil && hosts {
+		kind.Removed = func() []membership.Tombstone { return n.cluster.State().Tombstones() }
+		if ledger, err = erasures.Open(n.System(), kind); err != nil {
+			return err
 		}
 	}
-	return entities, nil
+	if err := start(); err != nil {
+		return err
+	}
+	t.started = true
+	if ledger != nil {
+		ledger.Start(entity)
+	}
+	if hosts {
+		if err := n.reportJournal(kind.Name, t.journal); err != nil {
+			return entitiesError(kind.Name, err)
+		}
+	}
+	if t.reminders == nil {
+		return nil
+	}
+	return t.reminders.start(entity)
 }
 
 // EventSourced starts a type of entities that are stored as events; see [persistence.New] and
@@ -125,7 +171,7 @@ func startEntities[M any](n *Node, c sharding.Config[M], journal persistence.Jou
 // behaviour, which must be safe for concurrent use.
 func EventSourced[S, C, E any](n *Node, name string, behaviour persistence.Behaviour[S, C, E], cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if behaviour == nil {
-		return nil, fmt.Errorf("entities %q: the behaviour is nil", name)
+		return nil, entitiesError(name, errNoBehaviour)
 	}
 	return EventSourcedFunc(n, name, func(*Entity) persistence.Behaviour[S, C, E] { return behaviour }, cfg...)
 }
@@ -133,7 +179,7 @@ func EventSourced[S, C, E any](n *Node, name string, behaviour persistence.Behav
 // EventSourcedFunc is [EventSourced] with a behaviour for each entity, such as one that knows its id.
 func EventSourcedFunc[S, C, E any, B persistence.Behaviour[S, C, E]](n *Node, name string, newBehaviour func(e *Entity) B, cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if newBehaviour == nil {
-		return nil, fmt.Errorf("entities %q: the factory is nil", name)
+		return nil, entitiesError(name, errNoFactory)
 	}
 	return startPersistent(n, name, cfg, true, func(e *Entity, c persistence.Config[S]) actor.Receiver[C] {
 		return persistence.New[S, C, E](newBehaviour(e), c)
@@ -144,7 +190,7 @@ func EventSourcedFunc[S, C, E any, B persistence.Behaviour[S, C, E]](n *Node, na
 // Everything else is as for [EventSourced].
 func DurableState[S, C any](n *Node, name string, behaviour persistence.StateBehaviour[S, C], cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if behaviour == nil {
-		return nil, fmt.Errorf("entities %q: the behaviour is nil", name)
+		return nil, entitiesError(name, errNoBehaviour)
 	}
 	return DurableStateFunc(n, name, func(*Entity) persistence.StateBehaviour[S, C] { return behaviour }, cfg...)
 }
@@ -152,40 +198,101 @@ func DurableState[S, C any](n *Node, name string, behaviour persistence.StateBeh
 // DurableStateFunc is [DurableState] with a behaviour for each entity.
 func DurableStateFunc[S, C any, B persistence.StateBehaviour[S, C]](n *Node, name string, newBehaviour func(e *Entity) B, cfg ...EntityConfig[S, C]) (*Entities[C], error) {
 	if newBehaviour == nil {
-		return nil, fmt.Errorf("entities %q: the factory is nil", name)
+		return nil, entitiesError(name, errNoFactory)
 	}
 	return startPersistent(n, name, cfg, false, func(e *Entity, c persistence.Config[S]) actor.Receiver[C] {
 		return persistence.NewState[S, C](newBehaviour(e), c)
 	})
 }
 
+var (
+	errNoBehaviour = errors.New("the behaviour is nil")
+	errNoFactory   = errors.New("the factory is nil")
+)
+
 func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, C], eventSourced bool,
 	newEntity func(*Entity, persistence.Config[S]) actor.Receiver[C]) (*Entities[C], error) {
 	cfg, err := admit(n, optional)
 	if err == nil {
-		cfg.Sharding, err = completeSharding(n, name, cfg.Sharding)
+		err = completeSharding(n, name, &cfg.Sharding)
 	}
-	if err == nil && !cfg.Sharding.ProxyOnly && n.HasRole(cfg.Sharding.Role) {
-		cfg.Persistence, err = completePersistence(n, name, cfg.Persistence, eventSourced)
+	// No field depends on S, so the conversion lets all types share the code that completes the config.
+	stored := &storedType{name: name, eventSourced: eventSourced, config: persistence.Config[any](cfg.Persistence)}
+	if err == nil {
+		err = stored.complete(n, n.hosts(cfg.Sharding.Role, cfg.Sharding.ProxyOnly))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("entities %q: %w", name, err)
+		return nil, entitiesError(name, err)
 	}
-	t := n.entityType(name)
-	t.persistent, t.adapters = true, cfg.Persistence.Adapters
-	reminders, _ := t.reminders.(*reminder.Service[C])
 	cfg.Sharding.New = func(e *Entity) actor.Receiver[C] {
-		if err := persistence.CheckID(name + "/" + e.ID()); err != nil {
-			return unstorable[C]{fmt.Errorf("%w: %w", sharding.ErrInvalidID, err)}
+		c, err := stored.configOf(e)
+		if err != nil {
+			return unstorable[C]{err}
 		}
-		c := cfg.Persistence
-		if reminders != nil && eventSourced && !c.SkipRecovery {
-			c.Reminders = reminders.Of(e.ID())
-		}
-		c.ID, c.Epoch = name+"/"+e.ID(), e.Epoch()
-		return newEntity(e, c)
+		return newEntity(e, persistence.Config[S](c))
 	}
-	return startEntities(n, cfg.Sharding, cfg.Persistence.Journal, cfg.Persistence.Snapshots)
+	return startEntities(n, &cfg.Sharding, stored.config.Journal, stored.config.Snapshots)
+}
+
+// storedType says how the entities of one type are stored.
+type storedType struct {
+	name         string
+	eventSourced bool
+	config       persistence.Config[any]
+	reminders    *entityReminders // nil: effects set none
+}
+
+// complete records the type in the node, and fills in the config if the node hosts the entities.
+func (s *storedType) complete(n *Node, hosts bool) error {
+	own := s.config.Journal
+	if hosts {
+		if err := s.fillStores(n); err != nil {
+			return err
+		}
+	}
+	t := n.entityType(s.name)
+	t.persistent, t.adapters, t.journal = true, s.config.Adapters, own
+	if s.eventSourced && !s.config.SkipRecovery {
+		s.reminders = t.reminders
+	}
+	return nil
+}
+
+// fillStores fills in the stores, and reports now what would stop every entity at its start.
+func (s *storedType) fillStores(n *Node) error {
+	c := &s.config
+	switch {
+	case c.ID != "" || !c.Epoch.IsZero():
+		return errors.New("each entity gets its own ID and Epoch: leave both fields empty")
+	case c.Reminders != persistence.Reminders{}:
+		return errors.New("each entity gets its own Reminders: leave that field empty, and call troupe.Reminders first")
+	case c.Journal == nil && n.backend.Store == nil:
+		return errNoStore
+	case !s.eventSourced && (c.Snapshots != nil || c.SnapshotEvery > 0):
+		return errors.New("durable state takes no snapshots: leave Snapshots and SnapshotEvery empty")
+	case c.Journal == nil:
+		c.Journal = n.backend.Store
+		// Also without SnapshotEvery: an earlier release may have deleted the events before a snapshot.
+		if s.eventSourced && c.Snapshots == nil {
+			c.Snapshots = n.backend.Store
+		}
+	}
+	sample := *c
+	sample.ID = s.name + "/id"
+	return sample.Validate()
+}
+
+// configOf returns the config of one entity, or why no store accepts its id.
+func (s *storedType) configOf(e *Entity) (persistence.Config[any], error) {
+	c := s.config
+	c.ID, c.Epoch = s.name+"/"+e.ID(), e.Epoch()
+	if err := persistence.CheckID(c.ID); err != nil {
+		return c, fmt.Errorf("%w: %w", sharding.ErrInvalidID, err)
+	}
+	if s.reminders != nil {
+		c.Reminders = s.reminders.of(e.ID())
+	}
+	return c, nil
 }
 
 // unstorable stands in for an entity whose id no store accepts. The sender is at fault, so it refuses
@@ -193,36 +300,15 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 type unstorable[C any] struct{ cause error }
 
 // Receive refuses the message.
-func (u unstorable[C]) Receive(ctx *actor.Context, msg C) {
+func (u unstorable[C]) Receive(ctx *actor.Context, msg C) { refuseUnstorable(ctx, msg, u.cause) }
+
+func refuseUnstorable(ctx *actor.Context, msg any, cause error) {
 	if ctx.Sender().IsZero() {
 		ctx.System().Drop(ctx.Self(), msg, actor.PID{}, actor.DropNoRecipient)
 	} else {
-		ctx.Reply(actor.Failure{Err: u.cause})
+		ctx.Reply(actor.Failure{Err: cause})
 	}
 	sharding.Passivate(ctx)
-}
-
-// completePersistence fills in the stores, and reports now what would stop every entity at its start.
-func completePersistence[S any](n *Node, name string, c persistence.Config[S], eventSourced bool) (persistence.Config[S], error) {
-	switch {
-	case c.ID != "" || !c.Epoch.IsZero():
-		return c, errors.New("each entity gets its own ID and Epoch: leave both fields empty")
-	case c.Reminders != persistence.Reminders{}:
-		return c, errors.New("each entity gets its own Reminders: leave that field empty, and call troupe.Reminders first")
-	case c.Journal == nil && n.backend.Store == nil:
-		return c, errNoStore
-	case !eventSourced && (c.Snapshots != nil || c.SnapshotEvery > 0):
-		return c, errors.New("durable state takes no snapshots: leave Snapshots and SnapshotEvery empty")
-	case c.Journal == nil:
-		c.Journal = n.backend.Store
-		// Also without SnapshotEvery: an earlier release may have deleted the events before a snapshot.
-		if eventSourced && c.Snapshots == nil {
-			c.Snapshots = n.backend.Store
-		}
-	}
-	sample := c
-	sample.ID = name + "/id"
-	return c, sample.Validate()
 }
 
 // Reminders gives the named type of entities stored timers; see package persistence/reminder. The effects
@@ -257,6 +343,11 @@ func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M,
 	if err != nil {
 		return nil, err
 	}
-	n.entityType(name).reminders = service
+	n.entityType(name).reminders = &entityReminders{
+		entities: reflect.TypeFor[*Entities[M]](), of: service.Of,
+		start: func(entity func(id string) actor.PID) error {
+			return service.Start(n.cluster, func(id string) actor.Ref[M] { return actor.Narrow[M](entity(id)) })
+		},
+	}
 	return service, nil
 }

@@ -19,7 +19,8 @@ type ProjectionConfig struct {
 	// Role is the role of the nodes that may run the projection. Default: that of its entities.
 	Role string
 	// Projection configures how events are read and retried. Leave Name, Target and Epoch empty.
-	// Journal defaults to the node's store, and Filter.Kind and Adapters to those of the entities.
+	// Journal, Filter.Kind and Adapters default to those of the entities. Journal defaults to the node's store
+	// if there are no entities, or if their journal isn't a persistence.ReadJournal.
 	Projection projection.Config
 	// HoldDeletions keeps the events that the entities delete until the projection has handled them; see
 	// [projection.HoldDeletions]. Default false: a projection that is behind misses such events.
@@ -118,5 +119,8 @@ func (cfg *ProjectionConfig) follow(n *Node, of sharding.Region) error {
 		return fmt.Errorf("Filter.Kind is %q, but the entities are %q: leave that field empty", c.Filter.Kind, of.Name())
 	}
 	c.Filter.Kind, c.Adapters, cfg.Role = of.Name(), cmp.Or(c.Adapters, t.adapters), cmp.Or(cfg.Role, of.Config().Role)
+	if c.Journal == nil && n.HasRole(cfg.Role) {
+		c.Journal = n.journalToProject(c.Name, t.journal)
+	}
 	return nil
 }

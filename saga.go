@@ -3,7 +3,10 @@ package troupe
 import (
 	"fmt"
 
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
+	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/sharding/remember"
 )
 
@@ -14,37 +17,45 @@ import (
 func Saga[S any](n *Node, name string, steps []saga.Step[S], cfg ...saga.Config[S]) (*saga.Sagas[S], error) {
 	c, err := admit(n, cfg)
 	if err == nil {
-		c, err = completeSaga(n, name, steps, c)
+		err = checkName(name, c.Name)
+	}
+	if err == nil {
+		err = n.completeSaga(name, &c.Journal, &c.Reminders, &c.Sharding)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("sagas %q: %w", name, err)
 	}
+	c.Name = name
+	if len(steps) > 0 {
+		c.Steps = steps
+	}
 	return saga.Start(n.cluster, c)
 }
 
-func completeSaga[S any](n *Node, name string, steps []saga.Step[S], c saga.Config[S]) (saga.Config[S], error) {
-	if err := checkName(name, c.Name); err != nil {
-		return c, err
+// completeSaga fills in the fields of a saga.Config that don't depend on the type of the state.
+func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders *reminder.Store, given *sharding.Config[any]) error {
+	own := *journal
+	if own == nil && n.backend.Store != nil {
+		*journal = n.backend.Store
 	}
-	if c.Name = name; len(steps) > 0 {
-		c.Steps = steps
+	if *reminders == nil {
+		*reminders = n.backend.Reminders
 	}
-	if c.Journal == nil && n.backend.Store != nil {
-		c.Journal = n.backend.Store
-	}
-	if c.Reminders == nil {
-		c.Reminders = n.backend.Reminders
-	}
-	if c.Journal == nil || c.Reminders == nil {
-		return c, errStoreRequired
+	if *journal == nil || *reminders == nil {
+		return errStoreRequired
 	}
 	// Sagas are remembered entities, so they must take no settings of passivation from the file.
-	entities := c.Sharding
+	entities := *given
 	if entities.Remember == nil {
-		entities.Remember = remember.New(c.Journal)
+		entities.Remember = remember.New(*journal)
 	}
-	entities, err := completeSharding(n, "saga-"+name, entities)
-	entities.Name, entities.Remember = c.Sharding.Name, c.Sharding.Remember
-	c.Sharding = entities
-	return c, err
+	if err := completeSharding(n, "saga-"+name, &entities); err != nil {
+		return err
+	}
+	entities.Name, entities.Remember = given.Name, given.Remember
+	*given = entities
+	if !n.hosts(entities.Role, entities.ProxyOnly) {
+		return nil
+	}
+	return n.reportJournal("saga-"+name, own)
 }

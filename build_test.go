@@ -1,0 +1,110 @@
+package troupe_test
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+const sourceHead = `
+import (
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+)
+`
+
+// sourceOfType has a type of entities, whose number replaces #. Fields have the number too, because the compiler
+// shares generic code between types with the same underlying type.
+const sourceOfType = `
+type (
+	Command# interface{ actor.Protocol[Command#] }
+	Lend# struct { actor.MessageOf[Command#]; actor.Returns[int]; Title# string }
+	Return# struct { actor.MessageOf[Command#]; actor.Returns[int]; Late# bool }
+	Look# struct { actor.MessageOf[Command#]; actor.Returns[Shelf#] }
+	Event# interface{ event#() }
+	Lent# struct{ Title# string }
+	Returned# struct{ Late# bool }
+	Shelf# struct{ Loans# int }
+	Shelves# struct{ persistence.Effects[Shelf#, Event#] }
+)
+
+func (Lent#) event#() {}
+func (Returned#) event#() {}
+
+func (b Shelves#) Decide(s Shelf#, c Command#) persistence.Effect[Shelf#, Event#] {
+	loans := func(s Shelf#) int { return s.Loans# }
+	switch c := c.(type) {
+	case Lend#:
+		return persistence.ReplyWith(b.Persist(Lent#{c.Title#}), c, loans)
+	case Return#:
+		return persistence.ReplyWith(b.Persist(Returned#{c.Late#}), c, loans)
+	case Look#:
+		return persistence.Reply(b.None(), c, s)
+	}
+	return b.Unhandled()
+}
+
+func (Shelves#) Evolve(s Shelf#, _ Event#) Shelf# { return Shelf#{s.Loans# + 1} }
+
+func Setup#(n *troupe.Node) error {
+	n.Register(troupe.Named[Lend#]("a#"), troupe.Named[Return#]("b#"), troupe.Named[Look#]("c#"),
+		troupe.Named[Lent#]("d#"), troupe.Named[Returned#]("e#"), troupe.Named[Shelf#]("f#"))
+	shelves, err := troupe.EventSourced(n, "shelf#", Shelves#{})
+	actor.Call(n.Context(), shelves.Ref("a"), Lend#{})
+	actor.Call(n.Context(), shelves.Ref("a"), Return#{})
+	actor.Call(n.Context(), shelves.Ref("a"), Look#{})
+	return err
+}
+`
+
+func sourceOfTypes(count int) string {
+	source := sourceHead
+	for i := range count {
+		source += strings.ReplaceAll(sourceOfType, "#", strconv.Itoa(i))
+	}
+	return source
+}
+
+// compiled returns the program or the object file that one source file becomes.
+func compiled(t *testing.T, source string) []byte {
+	t.Helper()
+	dir := t.TempDir()
+	in, out := filepath.Join(dir, "service.go"), filepath.Join(dir, "service")
+	require.NoError(t, os.WriteFile(in, []byte(source), 0o600))
+	output, err := exec.Command("go", "build", "-o", out, in).CombinedOutput()
+	require.NoError(t, err, "%s", output)
+	result, err := os.ReadFile(out)
+	require.NoError(t, err)
+	return result
+}
+
+// The size of the object file stands for the time that each edit of a service costs, and doesn't vary between runs.
+func TestATypeOfEntitiesAddsLittleCodeToItsPackage(t *testing.T) {
+	const twentyMax = 75e6
+	one := len(compiled(t, "package service"+sourceOfTypes(1)))
+	each := (len(compiled(t, "package service"+sourceOfTypes(3))) - one) / 2
+	t.Logf("one type takes %d kB, and each further type %d kB", one/1000, each/1000)
+	require.Less(t, float64(one+19*each), twentyMax, "generic functions must be adapters over code that is compiled once")
+}
+
+func TestTheLinkerDropsTheUnusedMethodsOfAService(t *testing.T) {
+	program := compiled(t, "package main"+sourceOfTypes(1)+`
+func (Shelf0) Called() { println("<the called method>") }
+func (Shelf0) Unused() { println("<the unused method>") }
+
+func main() {
+	Shelf0{}.Called()
+	troupe.Main("library", troupe.Options{}, Setup0)
+}
+`)
+	require.True(t, bytes.Contains(program, []byte("<the called method>")))
+	require.False(t, bytes.Contains(program, []byte("<the unused method>")),
+		"some code finds methods by a variable name or index; go build -ldflags=-dumpdep marks that code with ReflectMethod")
+}
