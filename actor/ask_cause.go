@@ -5,15 +5,9 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
-
-// delayReporter is a [Handler] that may keep messages for a while.
-type delayReporter interface {
-	// DelayCause returns why messages wait now, or nil. It must not block and must be safe for
-	// concurrent use.
-	DelayCause() error
-}
 
 // explained adds to the error of a wait for p what this node knows about the cause of the delay. msg
 // is the request, or nil.
@@ -54,10 +48,12 @@ func (s *causeSearch) at(p *process) error {
 			return fmt.Errorf("the actor has failed and hasn't been restarted yet: %v", cause)
 		}
 		if proxies, _ := Extension(p.sys, lifecycle.NewProxies[*System]); proxies != nil {
-			return s.behind(proxies.Reporter(PID{p: &t.process}))
+			if proxy, ok := proxies.Reporter(PID{p: &t.process}).(contract.Explainer[PID]); ok {
+				return s.behind(proxy)
+			}
 		}
 	case *virtualTarget:
-		return s.behind(t.handler)
+		return s.behind(t.ref)
 	case *remoteTarget:
 		if l, ok := t.link.(connectionReporter); ok {
 			return l.ConnectionError()
@@ -66,40 +62,22 @@ func (s *causeSearch) at(p *process) error {
 	return nil
 }
 
-// behind is at for the handler of a ref, which may be nil.
-func (s *causeSearch) behind(handler any) error {
-	if h, ok := handler.(delayReporter); ok {
-		if cause := h.DelayCause(); cause != nil {
+// behind is at for a ref that passes messages on.
+func (s *causeSearch) behind(ref contract.Explainer[PID]) error {
+	e := ref.Explain(s.msg)
+	if e.Cause != nil {
+		return e.Cause
+	}
+	for _, next := range e.Hops[:min(len(e.Hops), s.refsLeft)] {
+		cause := s.at(next.p)
+		if cause != nil && len(e.Hops) > 1 {
+			return fmt.Errorf("the request may have gone to %v: %w", next, cause)
+		}
+		if cause != nil {
 			return cause
 		}
 	}
-	switch h := handler.(type) {
-	case hopReporter:
-		return s.at(h.NextHop().p)
-	case hopsReporter:
-		hops := h.PossibleHops(s.msg)
-		for _, next := range hops[:min(len(hops), s.refsLeft)] {
-			if cause := s.at(next.p); cause != nil && len(hops) > 1 {
-				return fmt.Errorf("the request may have gone to %v: %w", next, cause)
-			} else if cause != nil {
-				return cause
-			}
-		}
-	}
 	return nil
-}
-
-// hopsReporter is a [Handler] that chooses a ref for each message.
-type hopsReporter interface {
-	// PossibleHops returns the refs to which msg may have gone. msg may be nil. The caller doesn't
-	// change the slice.
-	PossibleHops(msg any) []PID
-}
-
-// hopReporter is a [Handler] that knows the ref to which it passes its messages.
-type hopReporter interface {
-	// NextHop returns that ref, or zero while the handler keeps the messages.
-	NextHop() PID
 }
 
 // connectionReporter is a [Link] that knows why its messages wait.

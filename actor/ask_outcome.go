@@ -2,12 +2,10 @@ package actor
 
 import (
 	"errors"
-	"reflect"
 	"slices"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
-	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
 // handling says whether the request of an ask may have had an effect; see package askoutcome. It takes four bytes, so
@@ -56,16 +54,6 @@ type releaser struct{ c *cell }
 func (r releaser) Release() {
 	if h := handlingOf(r.c.from); h != nil {
 		h.by.CompareAndSwap(r.c.handlerID(), noHandler)
-	}
-}
-
-// noteHandler records that a program's own [Handler] gets the request of an ask.
-func (t *virtualTarget) noteHandler(from *process) {
-	if t.path == "" { // an entity
-		return
-	}
-	if h := handlingOf(from); h != nil && !sendable.IsOwn(reflect.TypeOf(t.handler)) {
-		h.take(severalHandlers)
 	}
 }
 

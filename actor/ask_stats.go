@@ -6,18 +6,13 @@ import (
 	"github.com/troupe-go/troupe/internal/base/askstats"
 )
 
-// measuredHandler is the [Handler] of a virtual ref whose asks are measured.
-type measuredHandler interface{ AskStats() *askstats.Stats }
-
 // askStatsOf returns the figures for the asks to a ref, or nil if it has none.
 func askStatsOf(to *process) *askstats.Stats {
 	if to == nil {
 		return nil
 	}
 	if t, virtual := to.t.(*virtualTarget); virtual {
-		if h, ok := t.handler.(measuredHandler); ok {
-			return h.AskStats()
-		}
+		return t.ref.Traits().AskStats
 	}
 	return nil
 }

@@ -13,18 +13,22 @@ func (r Ref[M]) Offer(msg M, sender Addressable) error {
 	if r.p == nil {
 		return ErrNoRecipient
 	}
-	env := envelope{msg: msg, from: processOf(sender)}
+	return r.p.offer(envelope{msg: msg, from: processOf(sender)})
+}
+
+func (p *process) offer(env envelope) error {
 	if n, ok := env.msg.(overload.Notice); ok {
-		return notify(r.p.t, envelope{msg: n.Msg, from: env.from}, n.Key)
+		return notify(p.t, envelope{msg: n.Msg, from: env.from}, n.Key)
 	}
 	if a, ok := env.msg.(overload.Admitted); ok {
 		env.msg = a.Msg
-		if c, local := r.p.t.(*cell); local && !c.blocksSenders() && c.admissionOf(env) == allLimits {
+		if c, local := p.t.(*cell); local && !c.blocksSenders() && c.admissionOf(env) == allLimits {
 			return c.offer(env, (*cell).pushAdmitted)
 		}
-		return r.p.t.deliver(env)
+		return p.t.deliver(env)
 	}
-	return offerTo(r.p.t, env)
+	p.noteTell(env.msg, env.from)
+	return offerTo(p.t, env)
 }
 
 // offerTo follows paths, adapters and virtual refs to the mailbox behind them.
@@ -43,40 +47,6 @@ func offerTo(to target, env envelope) error {
 		return t.offer(env)
 	}
 	return to.deliver(env)
-}
-
-// offerHandler is a [Handler] of Troupe's own that passes messages to mailboxes which may block senders.
-type offerHandler interface {
-	// DeliverAtOnce is Deliver that doesn't wait for such a mailbox. trace may be empty.
-	DeliverAtOnce(msg any, from PID, trace Trace) error
-}
-
-// offer is deliver for a sender that serves other recipients too, such as a connection or a topic. A
-// program's handler that panics or ends its goroutine loses only this message.
-func (t *virtualTarget) offer(env envelope) error {
-	msg, trace := traceOf(env.msg)
-	if t.pickingHandler != nil {
-		if picked, what, ok := t.pickingHandler.Pick(msg); ok && picked.p != nil {
-			return offerTo(picked.p.t, envelope{msg: WithTrace(what, trace), from: env.from})
-		}
-	}
-	if h, ok := t.handler.(offerHandler); ok {
-		return h.DeliverAtOnce(msg, PID{p: env.from}, trace)
-	}
-	if t.sys.own == nil { // other executors decide on which goroutine code runs
-		return t.deliver(env)
-	}
-	return t.deliverIsolated(env)
-}
-
-func (t *virtualTarget) deliverIsolated(env envelope) (err error) {
-	failure := isolated(func() { err = t.deliver(env) })
-	if failure == nil {
-		return err
-	}
-	t.sys.logCallback("Handler.Deliver", failure)
-	t.sys.dropBecause(PID{p: &t.process}, env.msg, PID{p: env.from}, DropRefused, failure)
-	return failure
 }
 
 func (c *cell) blocksSenders() bool {

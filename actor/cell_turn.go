@@ -11,6 +11,9 @@ func (c *cell) Run() {
 	if c.sys.labels {
 		defer c.profiled()()
 	}
+	if c.sys.holdUps.active.Load() {
+		c.sys.holdUps.turnBegins(c)
+	}
 	defer c.endTurn()
 	if c.phase == starting {
 		c.start()
@@ -71,6 +74,9 @@ func (c *cell) receptive() bool { return c.active() && c.awaiting == 0 }
 func (c *cell) endTurn() {
 	if c.sys.observer != nil { // before the next turn can begin, on another goroutine
 		c.x.turnOn.Store(0)
+	}
+	if c.sys.holdUps.active.Load() {
+		c.sys.holdUps.turnEnds(c)
 	}
 	w, handled := c.worker, c.handled
 	c.handled = 0

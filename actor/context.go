@@ -89,6 +89,7 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		c.cell.sys.drop(pid, msg, PID{p: from}, DropNoRecipient)
 		return
 	}
+	pid.p.noteTell(msg, from)
 	if to, ok := pid.p.t.(*cell); ok {
 		if to == c.cell && to.phase == starting && to.begin(envelope{msg: c.carry(msg), from: from}) {
 			return
@@ -100,18 +101,29 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		_ = r.deliverFrom(envelope{msg: c.carry(msg), from: from}, c.cell.worker) // a drop has been counted
 		return
 	}
-	if v, ok := pid.p.t.(*virtualTarget); ok && v.pickingHandler != nil {
-		bare, own := traceOf(msg)
-		if to, what, ok := v.pickingHandler.Pick(bare); ok {
-			c.send(to, WithTrace(what, own), from)
-			return
-		}
-	}
-	if to, ok := pid.p.t.(*remoteTarget); ok {
-		_ = to.tell(envelope{msg: c.carry(msg), from: from}, c.cell.worker) // a drop has been counted
+	if v, ok := pid.p.t.(*virtualTarget); ok && v.picker != nil && c.sendToPicked(v, msg, from) {
 		return
 	}
-	pid.p.tell(envelope{msg: c.carry(msg), from: from}, c.cell.worker)
+	_ = pid.p.tell(envelope{msg: c.carry(msg), from: from}, false, c.cell.worker) // a drop has been counted
+}
+
+// sendToPicked sends a message straight to the receiver that a ref picks. It reports false if the ref has to handle the
+// message. Troupe's own refs handle a message for a full receiver, because they may choose another receiver.
+func (c *Context) sendToPicked(v *virtualTarget, msg any, from *process) bool {
+	bare, trace := traceOf(msg)
+	to, what, ok := v.picker.Pick(bare)
+	if !ok {
+		return false
+	}
+	what = WithTrace(what, trace)
+	if _, ofProgram := v.ref.(handlerAdapter); !ofProgram && to.p != nil {
+		if _, isActor := to.p.t.(*cell); !isActor {
+			retry, _ := TellOrRetry(to, c.carry(what), PID{p: from}, false) // a drop has been counted
+			return retry == nil
+		}
+	}
+	c.send(to, what, from)
+	return true
 }
 
 // Unhandled says that the actor doesn't handle the current message, which is then published

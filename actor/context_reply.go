@@ -67,7 +67,8 @@ func (r Responder[R]) Fail(err error) { r.send(Failure{Err: err}) }
 func (r Responder[R]) send(msg any) {
 	switch {
 	case r.to != nil:
-		r.to.tell(envelope{msg: WithTrace(msg, r.trace), from: r.from}, nil)
+		r.to.noteTell(msg, nil)
+		_ = r.to.tell(envelope{msg: WithTrace(msg, r.trace), from: r.from}, false, nil) // a drop has been counted
 	case r.from != nil:
 		r.from.sys.drop(PID{}, msg, PID{p: r.from}, DropNoRecipient)
 	}

@@ -57,7 +57,7 @@
 package actor
 
 // Reading order: errors, panics, path, location, validate, supervise (these need none of the
-// others); actor, ref, options, context, context_* (what users see); cell, cell_* (an
+// others); actor, ref, ref_*, options, context, context_* (what users see); cell, cell_* (an
 // actor's life and its turns), mailbox, mailbox_* (its queue), watch, watch_*, intercept, adapter (how
 // actors relate), ask, ask_*, wait, work, timer, timer_* (what an actor waits for), selection,
 // trace, tracer, system, system_*, events, deadletter, deadletter_*, log, log_*, inspect_*, sched_*,

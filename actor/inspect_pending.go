@@ -11,37 +11,38 @@ func (r Ref[M]) Pending() (waiting int, busy, ok bool) {
 	if r.p == nil {
 		return 0, false, false
 	}
-	target := withoutStandIn(r.p.t)
-	if t, byPath := target.(*pathTarget); byPath {
-		target = t.find()
-	}
-	c, isCell := target.(*cell)
-	if !isCell {
-		return 0, false, false
-	}
-	if c.status.isHalted() || c.mailbox.isClosed() {
+	c := mailboxBehind(r.p.t)
+	if c == nil {
 		return 0, false, false
 	}
 	return c.mailbox.length(), c.mailbox.busy(), true
 }
 
-// standInHandler is an actorHandler that passes every message to its actor, such as the front of a singleton's proxy.
-type standInHandler interface {
-	actorHandler
-	StandsIn()
+// mailboxBehind returns the actor of this node whose mailbox gets all messages to a target. It returns nil if there is no
+// such actor, or the actor handles no messages.
+func mailboxBehind(to target) *cell {
+	to = withoutStandIn(to)
+	if t, byPath := to.(*pathTarget); byPath {
+		to = t.find()
+	}
+	c, isCell := to.(*cell)
+	if !isCell || c.status.isHalted() || c.mailbox.isClosed() {
+		return nil
+	}
+	return c
 }
 
-// withoutStandIn returns the actor behind a standInHandler, and other targets unchanged.
+// withoutStandIn returns the actor behind a stand-in, such as the front of a singleton's proxy, and other targets unchanged.
 func withoutStandIn(t target) target {
 	if v, ok := t.(*virtualTarget); ok {
-		if h, ok := v.handler.(standInHandler); ok {
-			return h.Actor().p.t
+		if traits := v.ref.Traits(); traits.StandsIn {
+			return traits.Front.Actor().p.t
 		}
 	}
 	return t
 }
 
-// addStandIn records the ref of the standInHandler in front of a child of /system, until that actor stops.
+// addStandIn records the ref of the stand-in in front of a child of /system, until that actor stops.
 func (s *System) addStandIn(actor, front *process) {
 	s.standIns.Store(actor, front)
 	if c, ok := actor.t.(*cell); ok && c.mailbox.isClosed() {
@@ -49,8 +50,8 @@ func (s *System) addStandIn(actor, front *process) {
 	}
 }
 
-// withStandIn returns the ref of the standInHandler in front of an actor, and other refs unchanged. Both have one
-// location, and programs know only the handler's ref.
+// withStandIn returns the ref of the stand-in in front of an actor, and other refs unchanged. Both have one
+// location, and programs know only the stand-in.
 func withStandIn(pid PID) PID {
 	if pid.p == nil {
 		return pid

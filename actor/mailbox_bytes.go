@@ -103,10 +103,8 @@ const (
 func (c *cell) admissionOf(env envelope) admission {
 	_, msg := plain(PID{}, env.msg)
 	if env.from != nil {
-		if v, ok := env.from.t.(*virtualTarget); ok {
-			if _, paced := v.handler.(overload.Paced); paced {
-				return countLimit
-			}
+		if v, ok := env.from.t.(*virtualTarget); ok && v.ref.Traits().Paced {
+			return countLimit
 		}
 	}
 	switch {

@@ -41,16 +41,8 @@ type target interface {
 // entity, a singleton or a router; and it waits for a full
 // [Mailbox] with BlockSender. TryTell doesn't wait for a connection.
 func (r Ref[M]) Tell(msg M) {
-	if r.p == nil {
-		return
-	}
-	switch t := r.p.t.(type) {
-	case *cell:
-		_ = t.deliver(envelope{msg: msg}) // a drop has been counted
-	case *remoteTarget:
-		_ = t.tell(envelope{msg: msg}, nil) // as above
-	default:
-		r.p.tell(envelope{msg: msg}, nil)
+	if r.p != nil {
+		r.p.tellAnonymously(msg)
 	}
 }
 
@@ -61,7 +53,7 @@ func (r Ref[M]) TryTell(msg M) error {
 	if r.p == nil {
 		return ErrNoRecipient
 	}
-	return r.p.t.deliver(envelope{msg: msg})
+	return r.p.tryTell(msg)
 }
 
 // TellFrom is TryTell with a sender, which receives the answer.
@@ -201,142 +193,6 @@ func (t *pathTarget) deliver(env envelope) error { return t.find().deliver(env) 
 func (t *pathTarget) signal(s signal) { t.find().signal(s) }
 
 func (t *pathTarget) location() Location { return t.loc }
-
-// Handler receives the messages that are sent to a ref made by [System.NewRef].
-type Handler interface {
-	// Deliver handles or forwards one message. It runs on the sender's goroutine, so it
-	// must not block and must be safe for concurrent use. An error only informs the
-	// sender; a message that isn't forwarded must be passed to [System.Drop].
-	Deliver(msg any, from PID) error
-}
-
-// actorHandler is a [Handler] in front of one actor, such as a router actor. To watch or stop
-// the ref is to watch or stop that actor, and other nodes receive that actor's ref.
-type actorHandler interface {
-	Handler
-	// Actor returns the actor behind the handler. It must not block and must be safe for
-	// concurrent use.
-	Actor() PID
-}
-
-// pickingHandler is a [Handler] that usually just picks the actor that gets the message. A
-// message that an actor sends in its turn then goes straight to the picked actor, at no
-// extra cost.
-type pickingHandler interface {
-	Handler
-	// Pick returns the actor that gets the message, and the message that it gets. If ok
-	// is false, Deliver has to handle the message. Pick must not block and must be safe
-	// for concurrent use.
-	Pick(msg any) (to PID, what any, ok bool)
-}
-
-// pathHandler is a [Handler] that knows the path of its ref. The path is only made when it is
-// needed.
-type pathHandler interface {
-	Handler
-	Path() string
-}
-
-// virtualTarget is the target of a virtual ref.
-type virtualTarget struct {
-	process
-	path           string // empty: the handler is asked
-	handler        Handler
-	pickingHandler pickingHandler // the handler, if it implements picking
-	patientHandler patientHandler // the handler, if its senders can wait
-	watches        *watches       // nil: the handler isn't watchable
-}
-
-func (t *virtualTarget) deliver(env envelope) error {
-	t.noteHandler(env.from)
-	msg, trace := traceOf(env.msg)
-	if trace != "" {
-		if h, ok := t.handler.(traceHandler); ok {
-			return h.DeliverTraced(msg, PID{p: env.from}, trace)
-		}
-	}
-	return t.handler.Deliver(msg, PID{p: env.from})
-}
-
-func (t *virtualTarget) signal(s signal) {
-	if behind := t.behind(); behind != nil {
-		behind.t.signal(s)
-		return
-	}
-	if t.watches == nil || !t.watches.signal(s) {
-		answerDead(s)
-	}
-}
-
-// behind returns the actor behind a fronting handler, or nil.
-func (t *virtualTarget) behind() *process {
-	if f, ok := t.handler.(actorHandler); ok {
-		return f.Actor().p
-	}
-	return nil
-}
-
-func (t *virtualTarget) location() Location {
-	if behind := t.behind(); behind != nil {
-		return behind.t.location()
-	}
-	path := t.path
-	if n, ok := t.handler.(pathHandler); ok && path == "" {
-		path = n.Path()
-	}
-	return Location{System: t.sys.name, Path: path}
-}
-
-// NewRef makes a virtual ref: one that isn't an actor but leads to actors, such as an
-// entity or the proxy of a singleton. Every call makes a ref that is different from all
-// others, so keep it if you compare refs with ==. When the ref is sent to another node,
-// it is resolved there by its path; see [System.Resolve]. If h is nil, all messages to
-// the ref become dead letters.
-func (s *System) NewRef(path string, h Handler) PID {
-	if isNil(h) {
-		return PID{p: s.dead(Location{System: s.name, Path: path})}
-	}
-	v := &VirtualRef{}
-	v.Init(s, h)
-	v.target.path = path
-	return v.PID()
-}
-
-// VirtualRef is a virtual ref that is part of its handler. It is for those who make many:
-// one object takes less time and memory than two. The ref keeps the handler alive.
-//
-// VirtualRef is for Troupe's own packages. It keeps working, but programs don't need it.
-type VirtualRef struct{ target virtualTarget }
-
-// Init makes the ref lead to h, which must not be nil. Call it once, before the first use.
-// A method Path() string of h returns the path of the ref; otherwise see [System.NewRef].
-func (v *VirtualRef) Init(s *System, h Handler) {
-	t := &v.target
-	t.process, t.handler = process{sys: s, t: t}, h
-	t.pickingHandler, _ = h.(pickingHandler)
-	t.patientHandler, _ = h.(patientHandler)
-	if w, ok := h.(watchable); ok {
-		t.watches = &watches{handler: w}
-	}
-	if in, ok := h.(standInHandler); ok {
-		s.addStandIn(in.Actor().p, &t.process)
-	}
-}
-
-// PID returns the ref.
-func (v *VirtualRef) PID() PID { return PID{p: &v.target.process} }
-
-// HandlerOf returns the handler of a virtual ref, and nil for any other ref.
-//
-// HandlerOf is for Troupe's own packages. It keeps working, but programs don't need it.
-func HandlerOf(ref PID) Handler {
-	if ref.p != nil {
-		if t, ok := ref.p.t.(*virtualTarget); ok {
-			return t.handler
-		}
-	}
-	return nil
-}
 
 // Resolve registers a function that resolves virtual refs from other nodes whose path
 // begins with prefix. It fails if the prefix is taken.

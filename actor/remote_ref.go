@@ -92,24 +92,6 @@ func (t *remoteTarget) answer() {
 	}
 }
 
-// tell is deliver for a sender that would rather wait than lose the message. It waits as
-// long as the other node keeps accepting messages. w is the worker that runs the sender's
-// turn, or nil if the sender isn't in a turn.
-func (t *remoteTarget) tell(env envelope, w *worker) error {
-	t.answer()
-	msg := t.outgoing(env)
-	for {
-		retry, err := t.link.Send(msg, PID{p: env.from}, true)
-		if retry == nil {
-			return err
-		}
-		if w != nil && !retry.IsOpen() {
-			w.blocking()
-		}
-		t.sys.exec.Wait(retry)
-	}
-}
-
 func (t *remoteTarget) signal(s signal) {
 	var kind byte
 	key := nodeKey{t.loc.Addr, t.loc.UID}

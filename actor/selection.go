@@ -113,24 +113,50 @@ func (s Selection) String() string {
 // PID returns a virtual ref to the selection. Messages to it go to every match, with
 // their sender; without a match they become dead letters. The ref can't be watched and
 // has no meaning on another node; send [Selection.String] there.
-func (s Selection) PID() PID { return s.sys.NewRef(s.pattern, s) }
+func (s Selection) PID() PID {
+	t := &virtualTarget{path: s.pattern}
+	t.bind(s.sys, s, selectionRef(s))
+	return PID{p: &t.process}
+}
 
-// Tell sends msg to every match, without a sender.
+// Tell sends msg to every match, without a sender. Like [Ref.Tell], it waits for a full connection.
 func (s Selection) Tell(msg any) {
-	plain, t := traceOf(msg)
-	_ = s.DeliverTraced(plain, PID{}, t)
+	if retry, _ := selectionRef(s).Send(refEnvelope{Msg: msg, Patient: true}); retry != nil { // a drop has been counted
+		s.PID().Tell(msg)
+	}
 }
 
 // Deliver implements [Handler].
 func (s Selection) Deliver(msg any, from PID) error { return s.DeliverTraced(msg, from, "") }
 
-// DeliverTraced implements [traceHandler].
+// DeliverTraced is Deliver for a message with a trace.
 func (s Selection) DeliverTraced(msg any, from PID, t Trace) error {
-	if s.addr != "" {
-		return s.sys.RefAt(s.addr, "/user").TellFrom(WithTrace(selected{pattern: s.pattern, msg: msg}, t), from)
-	}
-	return s.sys.deliverSelected(selected{pattern: s.pattern, msg: msg}, from, t)
+	_, err := selectionRef(s).Send(refEnvelope{Msg: WithTrace(msg, t), From: from})
+	return err
 }
+
+// selectionRef is the ref to a selection.
+type selectionRef Selection
+
+func (s selectionRef) Send(e refEnvelope) (retry *Latch, err error) {
+	msg, trace := traceOf(e.Msg)
+	m := selected{pattern: s.pattern, msg: msg}
+	if s.addr == "" {
+		return s.sys.deliverSelected(m, e.From, trace, e.Patient)
+	}
+	env := envelope{msg: WithTrace(m, trace), from: e.From.p}
+	if e.Patient {
+		return deliverOrRetry(s.guardian().p.t, env, e.AtOnce)
+	}
+	return nil, s.guardian().p.t.deliver(env)
+}
+
+// guardian returns the actor that evaluates the selection on its node.
+func (s selectionRef) guardian() PID { return s.sys.RefAt(s.addr, "/user") }
+
+func (selectionRef) Traits() refTraits { return refTraits{Isolated: true} }
+
+func (s selectionRef) Explain(any) refExplanation { return refExplanation{Hops: []PID{s.guardian()}} }
 
 // Matches returns the actors of this system that match now: parents before children, and
 // siblings in the order in which they were spawned. It returns none for another node.
@@ -165,27 +191,30 @@ type selected struct {
 	msg     any
 }
 
-func (s *System) deliverSelected(m selected, from PID, t Trace) error {
+func (s *System) deliverSelected(m selected, from PID, t Trace, patient bool) (retry *Latch, err error) {
 	env := envelope{msg: WithTrace(m.msg, t), from: from.p}
 	cells := s.matching(m.pattern)
 	if len(cells) == 0 && !strings.ContainsAny(m.pattern, "*?") {
 		switch p := s.local(m.pattern, 0); p.t.(type) {
 		case *deadTarget, *cell: // a cell found here is just stopping
 		default: // a reply or a virtual ref
-			return p.t.deliver(env)
+			if patient {
+				return deliverOrRetry(p.t, env, false)
+			}
+			return nil, p.t.deliver(env)
 		}
 	}
 	for _, c := range cells {
 		_ = c.deliver(env)
 	}
 	if len(cells) > 0 {
-		return nil
+		return nil, nil
 	}
 	if i, ok := m.msg.(Identify); ok {
-		return from.TryTell(ActorIdentity{ID: i.ID})
+		return nil, from.TryTell(ActorIdentity{ID: i.ID})
 	}
 	s.drop(s.RefAt("", m.pattern), m.msg, from, DropStopped)
-	return ErrStopped
+	return nil, ErrStopped
 }
 
 func (s *System) matching(pattern string) []*cell {
@@ -221,7 +250,7 @@ type guardianActor struct{}
 func (guardianActor) Receive(ctx *Context) {
 	if m, ok := ctx.Message().(selected); ok {
 		releaser{ctx.cell}.Release()
-		_ = ctx.cell.sys.deliverSelected(m, ctx.Sender(), ctx.Trace())
+		_, _ = ctx.cell.sys.deliverSelected(m, ctx.Sender(), ctx.Trace(), false)
 		return
 	}
 	ctx.cell.sys.unhandled(ctx)

@@ -45,6 +45,7 @@ type System struct {
 	turnMax     int
 	account     *overload.Account
 	limited     bool // the account has a limit
+	holdUps     holdUps
 
 	root   *cell
 	user   *cell
@@ -78,7 +79,7 @@ type System struct {
 	notices     notices
 	sendable    *sendableCheck // nil: none
 	mistakes    mistakes
-	standIns    sync.Map // from an actor's process to that of the standInHandler in front of the actor
+	standIns    sync.Map // from an actor's process to that of the stand-in in front of the actor
 }
 
 // wiring is what [System.Attach] sets.
@@ -112,6 +113,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
 	s.openAccount(cfg.MailboxBytes)
+	s.offerRuntime()
 	if s.exec == nil {
 		s.own = newWorkers(cfg.SlowTurn)
 		s.exec = s.own

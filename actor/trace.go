@@ -93,11 +93,3 @@ func (c *cell) arrive(msg any) any {
 	}
 	return msg
 }
-
-// traceHandler is a [Handler] that passes traces on. For messages with a trace, its
-// virtual refs call DeliverTraced instead of Deliver. The handler must add the trace to
-// the messages that it sends on; see [WithTrace].
-type traceHandler interface {
-	Handler
-	DeliverTraced(msg any, from PID, t Trace) error
-}

@@ -3,17 +3,9 @@ package actor
 import (
 	"slices"
 	"sync"
-)
 
-// watchable is a [Handler] whose ref can be watched, although no actor of this system is
-// behind it. It reports the end of what the ref leads to with [System.RefEnded].
-type watchable interface {
-	Handler
-	// Watched is called with true when the ref gets its first watcher, and with false when
-	// the last one has gone. If it returns false for the first one, the watch ends at once.
-	// Calls for one ref don't overlap. Watched must not block, and must not call RefEnded.
-	Watched(yes bool) bool
-}
+	"github.com/troupe-go/troupe/internal/base/contract"
+)
 
 // IsWatchable reports whether a watch on the ref lasts until an actor stops. It is false for the
 // zero Ref, and for a virtual ref without an actor behind it, such as the ref of an entity: a
@@ -27,7 +19,7 @@ func (r Ref[M]) IsWatchable() bool {
 }
 
 type watches struct {
-	handler watchable
+	handler contract.Watchable
 
 	mu  sync.Mutex
 	all []watcher

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // Errors of a [Stream]. Test for them with errors.Is.
@@ -71,7 +72,7 @@ func (s *Stream[M]) open() (err error) {
 	if s.dir, _, err = directory.Open(s.sys, receptionist.Ref); s.dir == nil {
 		return cmp.Or(err, errors.New("the program has replaced the receptionist; subscribe an actor instead"))
 	}
-	s.ref = s.sys.NewRef("/system/topic-stream", streamInput[M]{s})
+	s.ref = ref.New(s.sys, "/system/topic-stream", streamInput[M]{s})
 	if err := s.dir.OpenStream(s.key, s.ref, streamInput[M]{s}); err != nil {
 		return err
 	}
@@ -175,8 +176,16 @@ func wake(readers []*actor.Latch) {
 // streamInput is a stream as the directory and the publishers see it.
 type streamInput[M any] struct{ s *Stream[M] }
 
-func (in streamInput[M]) Deliver(published any, from actor.PID) error {
-	s := in.s
+func (in streamInput[M]) Send(e ref.Envelope) (*actor.Latch, error) {
+	return nil, in.s.accept(e.Plain(), e.From)
+}
+
+func (streamInput[M]) Traits() ref.Traits { return ref.Traits{} }
+
+func (streamInput[M]) Explain(any) ref.Explanation { return ref.Explanation{} }
+
+// accept queues a publication for the reader.
+func (s *Stream[M]) accept(published any, from actor.PID) error {
 	msg, ok := published.(M)
 	if !ok && published != nil {
 		s.sys.Drop(s.ref, published, from, actor.DropRefused)
@@ -200,11 +209,6 @@ func (in streamInput[M]) Deliver(published any, from actor.PID) error {
 		s.sys.Drop(s.ref, published, from, actor.DropMailboxFull)
 	}
 	return overflow
-}
-
-// DeliverAtOnce tells package actor that Deliver runs no code of the program, and needs no isolation.
-func (in streamInput[M]) DeliverAtOnce(msg any, from actor.PID, _ actor.Trace) error {
-	return in.Deliver(msg, from)
 }
 
 func (in streamInput[M]) End(cause error) { in.s.end(cause, false) }

@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/secret"
 	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // host is what the streams of a system share. The first stream creates it.
@@ -227,11 +228,7 @@ func (e *endpoint) send(ctx *actor.Context, f flow.Frame, again bool) error {
 	case !again:
 		ctx.Tell(e.peer, f) // waits for a full connection, but reports no error
 	default:
-		retry, err := actor.TellOrRetry(e.peer, f, ctx.Self(), false)
-		for retry != nil {
-			_ = ctx.System().Wait(ctx, retry) // frames are no asks, so ctx has no deadline
-			retry, err = actor.TellOrRetry(e.peer, f, ctx.Self(), false)
-		}
+		err := ref.Tell(e.peer, ref.Envelope{Msg: f, From: ctx.Self()})
 		if errors.Is(err, codec.ErrTooLarge) {
 			return err
 		}

@@ -78,7 +78,7 @@ func isOwn(v reflect.Value, withPublic bool, carriers int) bool {
 func isAny(t reflect.Type) bool { return t.Kind() == reflect.Interface && t.NumMethod() == 0 }
 
 // Paced marks work that frees memory when it is done, and whose sender waits for that before it sends more. Such work is
-// never refused for lack of memory. A message or the handler of its sender implements Paced.
+// never refused for lack of memory. A message implements Paced; the ref of a sender has the trait Paced.
 type Paced interface{ PacesItself(PacedMark) }
 
 // PacedMark keeps programs from implementing [Paced].

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 const (
@@ -134,7 +134,7 @@ func (r *run) advance() *Step {
 	s := &r.spare[0]
 	r.step, r.spare = s, r.spare[1:]
 	s.run, s.index = r, r.next
-	s.Init(r.inlet.sys, s)
+	ref.Init(&s.VirtualRef, r.inlet.sys, s)
 	return s
 }
 
@@ -161,10 +161,7 @@ func (r *run) answer(err error, refused bool) {
 }
 
 // StepOf returns the step that a sender is, or nil.
-func StepOf(sender actor.PID) *Step {
-	s, _ := actor.HandlerOf(sender).(*Step)
-	return s
-}
+func StepOf(sender actor.PID) *Step { return ref.Of[*Step](sender) }
 
 // OwnStep returns the step of the message that an actor is handling, if the record is for the actor's entity.
 // It returns nil for a record that another entity has forwarded. Forwarded records have no order, so their
@@ -224,15 +221,21 @@ func (s *Step) Message() any {
 // Origin returns the record's log and position.
 func (s *Step) Origin() (log string, at Position) { return s.run.cursor.log, s.run.items[s.index].At }
 
-// Deliver takes the entity's answer.
-func (s *Step) Deliver(msg any, _ actor.PID) error {
-	if f, failed := msg.(actor.Failure); failed {
+// Send takes the entity's answer.
+func (s *Step) Send(e ref.Envelope) (*actor.Latch, error) {
+	if f, failed := e.Plain().(actor.Failure); failed {
 		s.refuse(cmp.Or(f.Err, errNoCause))
 	} else {
 		s.Confirm(false)
 	}
-	return nil
+	return nil, nil
 }
+
+// Traits implements ref.Ref. A step is paced, because an entity gets one record at a time.
+func (s *Step) Traits() ref.Traits { return ref.Traits{Front: s, Named: s, Paced: true} }
+
+// Explain implements ref.Ref. Nothing waits in a step.
+func (*Step) Explain(any) ref.Explanation { return ref.Explanation{} }
 
 var errNoCause = errors.New("the entity has answered with an actor.Failure without an error")
 
@@ -310,9 +313,6 @@ func (s *Step) Actor() actor.PID {
 	}
 	return s.promise.PID()
 }
-
-// PacesItself implements overload.Paced: an entity gets one record at a time.
-func (s *Step) PacesItself(overload.PacedMark) {}
 
 // Path is the path of a step that has had its answer.
 func (s *Step) Path() string { return "/feed/record" }

@@ -82,8 +82,10 @@ var layers = map[string]int{
 // layerOf returns the entry for a package's folder.
 func layerOf(dir string) (entry string, ok bool) {
 	// These packages lie between actor and the packages in its folder.
-	if within(dir, "internal/local/directory") || within(dir, "internal/local/await") || within(dir, "internal/local/contain") {
-		return "actor", true
+	for _, name := range []string{"await", "backpressure", "contain", "directory", "forward", "ref"} {
+		if within(dir, "internal/local/"+name) {
+			return "actor", true
+		}
 	}
 	for e := range layers {
 		if within(dir, e) && len(e) > len(entry) {

@@ -1,0 +1,113 @@
+package actor
+
+import "github.com/troupe-go/troupe/internal/base/contract"
+
+// TellOrRetry is [Ref.TellFrom] for a forwarder that keeps the message while the connection or buffer on its way is
+// full. In that case it returns a latch, which opens when the caller should try again. It returns no latch once the
+// way has stalled; the message is a dead letter then. With atOnce it never blocks, like [Ref.Offer].
+//
+// TellOrRetry is for Troupe's own packages. It keeps working, but programs don't need it.
+func TellOrRetry(to PID, msg any, from PID, atOnce bool) (retry *Latch, err error) {
+	if to.p == nil {
+		return nil, ErrNoRecipient
+	}
+	to.p.noteTell(msg, from.p)
+	return deliverOrRetry(to.p.t, envelope{msg: msg, from: from.p}, atOnce)
+}
+
+func deliverOrRetry(to target, env envelope, atOnce bool) (retry *Latch, err error) {
+	switch t := to.(type) {
+	case *remoteTarget:
+		t.answer()
+		return t.link.Send(t.outgoing(env), PID{p: env.from}, true)
+	case *pathTarget:
+		return deliverOrRetry(t.find(), env, atOnce)
+	case *virtualTarget:
+		return t.ref.Send(refEnvelope{Msg: env.msg, From: PID{p: env.from}, Patient: true, AtOnce: atOnce})
+	}
+	if atOnce {
+		return nil, offerTo(to, env)
+	}
+	return nil, to.deliver(env)
+}
+
+// tellAnonymously is [Ref.Tell].
+func (p *process) tellAnonymously(msg any) {
+	p.noteTell(msg, nil)
+	if c, ok := p.t.(*cell); ok {
+		_ = c.deliver(envelope{msg: msg}) // a drop has been counted
+		return
+	}
+	_ = p.tell(envelope{msg: msg}, false, nil) // as above
+}
+
+// tryTell is [Ref.TryTell].
+func (p *process) tryTell(msg any) error {
+	p.noteTell(msg, nil)
+	return p.t.deliver(envelope{msg: msg})
+}
+
+// tell is deliver for a sender that would rather wait than lose the message. It is the one place where a sender blocks
+// for a connection or a buffer. w is the worker that runs the sender's turn, or nil.
+func (p *process) tell(env envelope, atOnce bool, w *worker) error {
+	remote, isRemote := p.t.(*remoteTarget)
+	if isRemote { // the tracer sees the message once
+		remote.answer()
+		env.msg = remote.outgoing(env)
+	}
+	for {
+		var retry *Latch
+		var err error
+		if isRemote {
+			retry, err = remote.link.Send(env.msg, PID{p: env.from}, true)
+		} else {
+			retry, err = deliverOrRetry(p.t, env, atOnce)
+		}
+		if retry == nil {
+			return err
+		}
+		if lag, ok := err.(contract.Lag[PID]); ok && !lag.Block(runtimeOf{p.sys}) {
+			return nil
+		}
+		if w != nil && !retry.IsOpen() {
+			w.blocking()
+		}
+		p.sys.exec.Wait(retry)
+	}
+}
+
+// runtimeOf implements contract.Runtime and contract.Observer.
+type runtimeOf struct{ sys *System }
+
+func (s *System) offerRuntime() {
+	_, _ = Extension(s, func(*System) (contract.Runtime[PID], error) { return runtimeOf{s}, nil }) // creation can't fail
+}
+
+func (runtimeOf) Tell(to PID, e refEnvelope) error {
+	return to.p.tell(envelope{msg: e.Msg, from: e.From.p}, e.AtOnce, nil)
+}
+
+// readyBacklog is the length from which a mailbox takes no messages that other receivers have no room for.
+const readyBacklog = 64
+
+// readyLink is a [Link] that knows whether its node takes messages.
+type readyLink interface{ IsReady() bool }
+
+func (runtimeOf) IsReady(to PID) bool {
+	if to.p == nil {
+		return false
+	}
+	if remote, ok := to.p.t.(*remoteTarget); ok {
+		link, knows := remote.link.(readyLink)
+		return knows && link.IsReady()
+	}
+	c := mailboxBehind(to.p.t)
+	if c == nil {
+		return false
+	}
+	limit := readyBacklog
+	if bounded := c.mailbox.special; bounded != nil && bounded.Max > 0 {
+		limit = min(limit, bounded.Max)
+	}
+	return c.mailbox.length() < limit
+}
