@@ -91,7 +91,8 @@ type Config struct {
 	BackpressureTimeout time.Duration
 	// BufferMax is the size of the outbound buffer for ordinary messages to one node. When the
 	// buffer is full, Tell waits (see BackpressureTimeout) and TryTell returns
-	// [actor.ErrBackpressure]. Larger hides slow nodes for longer, and costs up to twice
+	// [actor.ErrBackpressure]. Asks and their answers may exceed a full buffer by a quarter.
+	// Larger hides slow nodes for longer, and costs up to twice
 	// as much memory for each of them. Default 4 MiB.
 	BufferMax int
 	// ControlBufferMax is the size of the outbound buffer for control messages to one node. Default 8 MiB.

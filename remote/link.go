@@ -19,11 +19,16 @@ type link struct {
 	destination
 	peer  *peer
 	large bool // all messages to it travel on the connection for large ones
+	toAsk bool
 }
 
 func newLink(p *peer, to actor.Location) *link {
-	ask := wire.IsAskPath(to.Path) && p.node.limits.Lanes == 1 // with several lanes, the path decides the lane
-	return &link{destination: destination{to: to, ask: ask, answers: &p.answers}, peer: p, large: matchesAny(p.node.cfg.LargeTo, to.Path)}
+	toAsk := wire.IsAskPath(to.Path)
+	ask := toAsk && p.node.limits.Lanes == 1 // with several lanes, the path decides the lane
+	return &link{
+		destination: destination{to: to, ask: ask, answers: &p.answers},
+		peer:        p, large: matchesAny(p.node.cfg.LargeTo, to.Path), toAsk: toAsk,
+	}
 }
 
 // Send encodes the message and puts it into the queue of its connection. If the encoding
@@ -50,6 +55,7 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 	if err := l.draft(&d, msg, from); err != nil {
 		return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 	}
+	mode := l.modeOf(&d, patient)
 	s := r.scratch()
 	defer r.release(s)
 	for {
@@ -57,19 +63,14 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 			return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 		}
 		if size := len(s.buf) - proto.HeaderSize; size > l.peer.frameMaxOf(known) || d.lane == nil {
-			return l.sendLarge(s, &d, msg, from, patient, known)
+			return l.sendLarge(s, &d, msg, from, mode, known)
 		}
 		if p.large.HasUnsettled() && d.kind != proto.LaneControl {
-			if followed, retry, err := l.follow(s, &d, msg, from, patient, known); followed {
+			if followed, retry, err := l.follow(s, &d, msg, from, mode, known); followed {
 				return retry, err
 			}
 		}
-		var result queue.Result
-		if d.kind != proto.LaneControl && d.typ.HighPriority() {
-			result = d.lane.PutUrgent(s.buf, d.form, patient)
-		} else {
-			result = d.lane.Put(s.buf, d.form, patient && d.kind != proto.LaneControl)
-		}
+		result := d.lane.Put(s.buf, d.form, mode)
 		if result.Kept {
 			s.buf = result.Buffer
 		}
@@ -81,6 +82,23 @@ func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, 
 		}
 		return l.sent(&result, &d, msg, from, known)
 	}
+}
+
+// modeOf returns how a message competes for room. No sender waits for the control lane.
+func (l *link) modeOf(d *draft, patient bool) (mode queue.Mode) {
+	if d.kind == proto.LaneControl {
+		return 0
+	}
+	if patient {
+		mode |= queue.Patient
+	}
+	if d.timeout != 0 || l.toAsk {
+		mode |= queue.Ask
+	}
+	if d.typ.HighPriority() {
+		mode |= queue.Urgent
+	}
+	return mode
 }
 
 // draft decides how a message is sent. It fills in d, which is too large to be returned
@@ -150,7 +168,7 @@ func (p *peer) append(s *scratchBuffer, t *codec.Type, b []byte, msg any) ([]byt
 }
 
 // sendLarge sends a message that is too large for a frame, or whose destination is in Config.LargeTo.
-func (l *link) sendLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, patient bool, known *incarnations) (retry *actor.Latch, err error) {
+func (l *link) sendLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, mode queue.Mode, known *incarnations) (retry *actor.Latch, err error) {
 	if err := l.peer.checkLarge(d.typ, l.to, len(s.buf)-proto.HeaderSize, known); err != nil {
 		return nil, l.peer.drop(l.to, msg, from, actor.DropTooLarge, err)
 	}
@@ -160,13 +178,13 @@ func (l *link) sendLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, pa
 		if err := l.encodeLarge(s, d, msg, from, known); err != nil {
 			return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 		}
-		if !wire.IsAskPath(l.to.Path) { // an ask takes only one message
+		if !l.toAsk { // an ask takes only one message
 			to, after = d.receiver(msg), l.peer.receipt(ordinary, true)
 		}
 	}
 	frame := s.buf
 	s.buf = nil // the queue keeps it
-	result := l.peer.large.PutAfter(frame, to, after, patient)
+	result := l.peer.large.PutAfter(frame, to, after, mode)
 	return l.sent(&result, d, msg, from, known)
 }
 
@@ -179,7 +197,7 @@ func (l *link) encodeLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, 
 
 // follow sends a small message behind a large one for the same receiver, and reports whether there was one. If
 // not, the scratch buffer still has a frame for the ordinary connection.
-func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, patient bool, known *incarnations) (bool, *actor.Latch, error) {
+func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, mode queue.Mode, known *incarnations) (bool, *actor.Latch, error) {
 	to := d.receiver(msg)
 	if !l.peer.large.Leads(to) {
 		return false, nil, nil
@@ -189,12 +207,23 @@ func (l *link) follow(s *scratchBuffer, d *draft, msg any, from actor.PID, patie
 	if err := l.encodeLarge(own, &large, msg, from, known); err != nil {
 		return true, nil, l.peer.refuseToEncode(l.to, msg, from, err)
 	}
-	result := l.peer.large.Follow(own.buf, to, patient)
+	result := l.peer.large.Follow(own.buf, to, mode)
 	if result.Status == queue.Unrelated {
 		return false, nil, nil
 	}
 	retry, err := l.sent(&result, &large, msg, from, known)
 	return true, retry, err
+}
+
+// IsReady reports whether the peer is connected and takes messages. A router passes the messages for which one routee
+// has no room only to such routees.
+func (l *link) IsReady() bool {
+	p := l.peer
+	known := p.known.Load()
+	if p.connectErr.Load() != nil || known.present.UID == 0 || l.to.UID != 0 && l.to.UID != known.present.UID {
+		return false
+	}
+	return !p.large.HasStalled() && !p.lanes[p.ordinaryLane(l.to.Path)].(*queue.Lane).HasStalled()
 }
 
 // Arrivals is behind actor.Arrivals.

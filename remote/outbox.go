@@ -121,7 +121,7 @@ func (b *outbox) sendInParts(peer proto.Identity, lane proto.LaneID, frames [][]
 	for _, f := range frames {
 		reason, cause := actor.DropTooLarge, error(tooLarge{size: len(f), most: peer.FrameMax, node: b.addr})
 		if lane.Stream() == proto.StreamOrdinary && proto.Kind(f[0]) == proto.KindMessage && len(f) <= peer.Can.LargeMax {
-			result := b.large.Put(withLength(f), false)
+			result := b.large.Put(withLength(f), 0)
 			demand = demand || result.Demand
 			if result.Status == queue.Queued {
 				b.countedSent.Add(1)

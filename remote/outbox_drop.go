@@ -31,7 +31,7 @@ func (b *outbox) sendOrdinary(a *assoc.Association, now time.Time, frame []byte)
 	}
 	id := b.ordinaryLane(string(e.Path))
 	lane := b.lanes[id].(*queue.Lane)
-	result := lane.Put(withLength(frame), lane.Form(), false)
+	result := lane.Put(withLength(frame), lane.Form(), 0)
 	if result.Status != queue.Queued {
 		return false
 	}

@@ -35,6 +35,9 @@ func (w *Waiters) Wait(mu *sync.Mutex, timeout After) *actor.Latch {
 	return w.gate
 }
 
+// HaveGivenUp reports whether a wait has ended in vain, and there has been no room since.
+func (w *Waiters) HaveGivenUp() bool { return w.stalled }
+
 // Release records that there is room. It returns the latch to pass to [Open] after the caller has released the
 // lock; nil if no sender waits.
 func (w *Waiters) Release() *actor.Latch {

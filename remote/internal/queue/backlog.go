@@ -19,6 +19,7 @@ const (
 type backlog struct {
 	chunks   [][]byte // oldest first; the last may grow
 	bytes    int
+	askBytes int      // among bytes, at most
 	messages uint64   // among the frames
 	high     int      // high-water mark of the bytes taken at once; it fades
 	spare    [][]byte // written chunks, for reuse: a burst finds the buffers of the last one
@@ -77,7 +78,7 @@ func (q *backlog) take(flight [][]byte) [][]byte {
 	}
 	clear(flight)
 	flight, q.chunks = q.chunks, flight[:0]
-	q.bytes, q.messages = 0, 0
+	q.bytes, q.askBytes, q.messages = 0, 0, 0
 	return flight
 }
 
@@ -124,5 +125,6 @@ func (q *backlog) replace(f func(kind proto.Kind, frame []byte) []byte) {
 		})
 		next.written(c)
 	}
+	next.askBytes = min(q.askBytes, next.bytes)
 	*q = next
 }

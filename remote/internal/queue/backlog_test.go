@@ -110,7 +110,7 @@ func TestFramesOutliveTheTablesTheyWereWrittenBy(t *testing.T) {
 			case 1, 2:
 				path := paths[rnd.IntN(3)]
 				b := proto.AppendMessage(nil, testSelf, l.form.Load(), actor.Location{Path: path}, actor.Location{}, 0, "m")
-				require.True(t, l.Put(proto.EndFrame(append(b, make([]byte, rnd.IntN(40_000))...), 0), l.form.Load(), false).Status == Queued)
+				require.True(t, l.Put(proto.EndFrame(append(b, make([]byte, rnd.IntN(40_000))...), 0), l.form.Load(), 0).Status == Queued)
 				sent = append(sent, path)
 			default:
 				proto.EachFrame(taken(l, o), func(kind proto.Kind, _ []byte) {
@@ -145,7 +145,7 @@ func TestALaneKeepsItsBuffersAsLongAsTheyAreOfUse(t *testing.T) {
 				frame = make([]byte, 0, size+100)
 			}
 			frame = proto.AppendMessage(frame[:0], testSelf, proto.BareForm, actor.Location{Path: "/a"}, actor.Location{}, 0, "m")
-			result := l.Put(proto.EndFrame(append(frame, make([]byte, size)...), 0), proto.BareForm, false)
+			result := l.Put(proto.EndFrame(append(frame, make([]byte, size)...), 0), proto.BareForm, 0)
 			require.True(t, result.Status == Queued)
 			require.True(t, result.Kept, "a frame as large as that isn't copied")
 			frame = result.Buffer

@@ -37,7 +37,7 @@ func TestWaitingMessagesFitTheNextIncarnation(t *testing.T) {
 				b := proto.AppendMessage(nil, testSelf, f, actor.Location{Path: "/a"}, actor.Location{}, 0, "m")
 				b, _ = f.Compress(append(b, body...), len(b), nil)
 				require.Less(t, len(b), proto.FrameMaxDefault, "it was small enough")
-				require.True(t, l.Put(proto.EndFrame(b, 0), f, false).Status == Queued)
+				require.True(t, l.Put(proto.EndFrame(b, 0), f, 0).Status == Queued)
 			}
 			noise := make([]byte, 20<<10) // that nothing compresses
 			rnd := rand.New(rand.NewPCG(1, 2))

@@ -9,8 +9,8 @@
 //
 //   - Frames leave in the order in which they were put.
 //   - Messages to one receiver arrive in order, even if some travel in a [Lane] and some in a [Large].
-//   - A queue holds at most the number of bytes it was made for, and up to four times as much while a
-//     connection breaks whose frames named actors by index, because they are written again by name.
+//   - A queue holds the number of bytes it was made for, plus the shares of [Ask] and [Urgent]. It holds up to four
+//     times as much while a connection breaks whose frames named actors by index, because they are written again by name.
 //   - A frame that doesn't fit the node at the other end of a new connection is handed back, and
 //     never ends that connection.
 //   - Every message put is taken by the transport, or handed back by Drop, End, Open or Close; an

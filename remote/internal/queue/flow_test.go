@@ -50,7 +50,7 @@ func TestTheAnswerToASingleMessageIsWrittenBySender(t *testing.T) {
 	l.Take(s)
 	conn.flushed = 0
 	put := func() InlineConn {
-		return l.Put([]byte{0, 0, 0, 1, byte(proto.KindMessage)}, l.Form(), false).Inline
+		return l.Put([]byte{0, 0, 0, 1, byte(proto.KindMessage)}, l.Form(), 0).Inline
 	}
 	require.Nil(t, put(), "nothing has come")
 	require.Equal(t, 1, conn.flushed)
@@ -74,8 +74,8 @@ func TestAControlMessageIsWrittenBySender(t *testing.T) {
 	l.Open(s, proto.Identity{}, proto.BareForm)
 	l.Take(s)
 	conn.flushed = 0
-	require.NotNil(t, l.Put([]byte{0, 0, 0, 1, byte(proto.KindMessage)}, l.Form(), false).Inline)
-	require.Nil(t, l.Put([]byte{0, 0, 0, 1, byte(proto.KindMessage)}, l.Form(), false).Inline, "the first sender takes both")
+	require.NotNil(t, l.Put([]byte{0, 0, 0, 1, byte(proto.KindMessage)}, l.Form(), 0).Inline)
+	require.Nil(t, l.Put([]byte{0, 0, 0, 1, byte(proto.KindMessage)}, l.Form(), 0).Inline, "the first sender takes both")
 	require.Zero(t, conn.flushed)
 }
 
@@ -87,7 +87,7 @@ func TestMessagesSentWhileReadingAreWrittenTogether(t *testing.T) {
 	l.Take(o)
 	send := func(size int) {
 		b := proto.AppendMessage(nil, testSelf, proto.BareForm, actor.Location{Path: "/user/a"}, actor.Location{}, 0, "m")
-		require.True(t, l.Put(proto.EndFrame(append(b, make([]byte, size)...), 0), proto.BareForm, false).Status == Queued)
+		require.True(t, l.Put(proto.EndFrame(append(b, make([]byte, size)...), 0), proto.BareForm, 0).Status == Queued)
 	}
 	flushes := func(want int, why string) {
 		t.Helper()
@@ -154,7 +154,7 @@ func TestNothingIsForgottenWhenReadingEndsMeanwhile(t *testing.T) {
 	both.Go(func() {
 		b := proto.EndFrame(proto.AppendMessage(nil, testSelf, proto.BareForm, actor.Location{Path: "/user/a"}, actor.Location{}, 0, "m"), 0)
 		for range n {
-			l.Put(b, proto.BareForm, false)
+			l.Put(b, proto.BareForm, 0)
 			<-wake // otherwise this never ends
 			for len(l.Take(o)) > 0 {
 			}

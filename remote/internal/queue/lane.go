@@ -60,17 +60,7 @@ func NewLane(id proto.LaneID, max int, flow *Flow, timeout backpressure.After) *
 func (l *Lane) Form() *proto.Form { return l.form.Load() }
 
 // Put appends a message that was encoded in form f. It may keep the buffer of the frame.
-func (l *Lane) Put(frame []byte, f *proto.Form, patient bool) Result {
-	return l.put(frame, f, patient, l.max)
-}
-
-// PutUrgent is Put for a message that may exceed the limit by a sixteenth, so that it needn't compete for room
-// with a flood of other messages.
-func (l *Lane) PutUrgent(frame []byte, f *proto.Form, patient bool) Result {
-	return l.put(frame, f, patient, l.max+l.max/16)
-}
-
-func (l *Lane) put(frame []byte, f *proto.Form, patient bool, limit int) Result {
+func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) Result {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -78,8 +68,8 @@ func (l *Lane) put(frame []byte, f *proto.Form, patient bool, limit int) Result 
 		return Result{Status: Stale}
 	case l.over:
 		return Result{Status: Ended}
-	case l.pending.bytes+len(frame) <= limit:
-	case patient: // back-pressure: the sender waits while the connection's buffer is full
+	case l.fits(len(frame), mode):
+	case mode&Patient != 0: // back-pressure: the sender waits while the connection's buffer is full
 		return Result{Retry: l.waiters.Wait(&l.mu, l.timeout)}
 	default:
 		return Result{Status: Full}
@@ -87,6 +77,9 @@ func (l *Lane) put(frame []byte, f *proto.Form, patient bool, limit int) Result 
 	done := Result{Status: Queued}
 	first := l.pending.bytes == 0
 	done.Buffer, done.Kept = l.pending.own(frame)
+	if mode&Ask != 0 {
+		l.pending.askBytes += len(frame)
+	}
 	l.messages++
 	l.puts++
 	if l.stream == nil {
@@ -95,6 +88,14 @@ func (l *Lane) put(frame []byte, f *proto.Form, patient bool, limit int) Result 
 		done.Inline = l.stream.inline
 	}
 	return done
+}
+
+func (l *Lane) fits(size int, mode Mode) bool {
+	limit := l.max
+	if mode&Urgent != 0 {
+		limit += l.max/16 + min(l.pending.askBytes, l.max/4)
+	}
+	return l.pending.bytes+size <= limit || mode.fitsShareOfAsks(size, l.pending.askBytes, l.max)
 }
 
 // Write implements Queue.
@@ -210,6 +211,13 @@ func (l *Lane) writeDeferred() {
 	if s != nil {
 		s.writeNow()
 	}
+}
+
+// HasStalled reports whether the lane is full, and senders no longer wait.
+func (l *Lane) HasStalled() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.waiters.HaveGivenUp()
 }
 
 // Position implements Queue.

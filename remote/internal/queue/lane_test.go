@@ -17,12 +17,12 @@ func TestLane(t *testing.T) {
 	frame := func(uid uint64, path string) []byte {
 		return proto.EndFrame(proto.AppendMessage(nil, testSelf, proto.BareForm, actor.Location{UID: uid, Path: path}, actor.Location{}, 0, "m"), 0)
 	}
-	require.Equal(t, Result{Status: Queued, Demand: true}, l.Put(frame(0, "/a"), proto.BareForm, false), "the first asks for a stream")
-	require.Equal(t, Result{Status: Queued}, l.Put(frame(7, "/b"), proto.BareForm, false), "the others don't")
+	require.Equal(t, Result{Status: Queued, Demand: true}, l.Put(frame(0, "/a"), proto.BareForm, 0), "the first asks for a stream")
+	require.Equal(t, Result{Status: Queued}, l.Put(frame(7, "/b"), proto.BareForm, 0), "the others don't")
 	require.True(t, l.Write(proto.AppendBare(nil, proto.KindGoodbye)))
-	l.Put(frame(8, "/c"), proto.BareForm, false)
-	require.Equal(t, Result{}, l.Put(make([]byte, 200), proto.BareForm, false), "the bound holds")
-	require.Equal(t, Result{Status: Stale}, l.Put(frame(0, "/a"), &proto.Form{}, false), "written for another stream")
+	l.Put(frame(8, "/c"), proto.BareForm, 0)
+	require.Equal(t, Result{}, l.Put(make([]byte, 200), proto.BareForm, 0), "the bound holds")
+	require.Equal(t, Result{Status: Stale}, l.Put(frame(0, "/a"), &proto.Form{}, 0), "written for another stream")
 	require.Equal(t, uint64(3), l.Position())
 	require.Len(t, l.Drop(7), 1)
 	messages, size := l.Load()
@@ -35,7 +35,7 @@ func TestLane(t *testing.T) {
 	})
 	require.Len(t, l.Drop(0), 2)
 	require.False(t, l.Idle(), "nothing came meanwhile")
-	require.True(t, l.Put(frame(0, "/d"), proto.BareForm, false).Demand)
+	require.True(t, l.Put(frame(0, "/d"), proto.BareForm, 0).Demand)
 	require.True(t, l.Idle(), "something came meanwhile")
 }
 
@@ -52,7 +52,7 @@ func TestTablesEndWithTheirStream(t *testing.T) {
 			to, from := actor.Location{Path: fmt.Sprintf("/user/%d", n)}, actor.Location{Addr: testSelf.Addr, UID: testSelf.UID, Path: "/user/x"}
 			f := l.form.Load()
 			body := fmt.Sprint(len(sent))
-			require.True(t, l.Put(proto.EndFrame(append(proto.AppendMessage(nil, testSelf, f, to, from, 0, "m"), body...), 0), f, false).Status == Queued)
+			require.True(t, l.Put(proto.EndFrame(append(proto.AppendMessage(nil, testSelf, f, to, from, 0, "m"), body...), 0), f, 0).Status == Queued)
 			sent = append(sent, fmt.Sprintf("%s %s %s", to.Path, from.Path, body))
 		}
 		for version := range uint64(1 + rnd.IntN(4)) {
@@ -103,7 +103,7 @@ func TestALaneStaysBoundedWithoutItsTable(t *testing.T) {
 	l.Adopt(o, tableOf(t, 1, [proto.TableKinds][]string{{targetKey(to)}}))
 	f := l.form.Load()
 	n := 0
-	for l.Put(proto.EndFrame(proto.AppendMessage(nil, testSelf, f, to, actor.Location{}, 0, "m"), 0), f, false).Status == Queued {
+	for l.Put(proto.EndFrame(proto.AppendMessage(nil, testSelf, f, to, actor.Location{}, 0, "m"), 0), f, 0).Status == Queued {
 		n++
 	}
 	_, dropped := l.Close()
@@ -126,8 +126,8 @@ func TestWaitingMessagesFitTheirReader(t *testing.T) {
 			at := len(b)
 			b, _ = f.Compress(append(b, text...), at, nil)
 			l, large := NewLane(proto.LaneOrdinary, 1<<20, nil, nil), NewLarge(1<<20, 0, nil)
-			require.True(t, l.Put(proto.EndFrame(b, 0), l.Form(), false).Status == Queued)
-			require.True(t, large.Put(append([]byte(nil), b...), false).Status == Queued)
+			require.True(t, l.Put(proto.EndFrame(b, 0), l.Form(), 0).Status == Queued)
+			require.True(t, large.Put(append([]byte(nil), b...), 0).Status == Queued)
 			o := streamOn(silentConn{})
 			peer := testPeer
 			peer.Can = can

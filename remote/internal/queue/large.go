@@ -35,6 +35,7 @@ type Large struct {
 	own      []byte // frames of the protocol itself, which go out after all messages
 	inParts  load   // of waiting
 	follow   load   // of waiting
+	asks     load   // of both
 	at       int    // bytes of the first message that have been taken
 	flight   []byte
 	demanded bool
@@ -62,6 +63,7 @@ type largeEntry struct {
 	frame    []byte
 	after    *actor.Latch // must be open before the message leaves; may be nil
 	follower bool
+	ask      bool
 }
 
 // load is an amount of messages.
@@ -75,6 +77,10 @@ func (l *Large) count(e largeEntry, sign int) {
 	}
 	of.messages += sign
 	of.bytes += sign * len(e.frame)
+	if e.ask {
+		l.asks.messages += sign
+		l.asks.bytes += sign * len(e.frame)
+	}
 }
 
 // NewLarge returns a queue for max bytes of large messages, and followMax bytes of their followers; timeout is nil
@@ -84,15 +90,16 @@ func NewLarge(max, followMax int, timeout backpressure.After) *Large {
 }
 
 // Put appends a message that needs no order with other queues, and keeps its buffer.
-func (l *Large) Put(frame []byte, patient bool) Result {
-	return l.PutAfter(frame, Receiver{}, nil, patient)
+func (l *Large) Put(frame []byte, mode Mode) Result {
+	return l.PutAfter(frame, Receiver{}, nil, mode)
 }
 
 // PutAfter appends a message that leaves once after is open, and keeps its buffer. after may be nil.
-func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, patient bool) Result {
+func (l *Large) PutAfter(frame []byte, to Receiver, after *actor.Latch, mode Mode) Result {
 	l.mu.Lock()
 	fits := l.inParts.messages < largeCountMax && l.inParts.bytes+len(frame) <= l.max
-	result := l.put(largeEntry{frame: frame, after: after}, to, fits, patient)
+	fits = fits || l.asks.messages < largeCountMax/4 && mode.fitsShareOfAsks(len(frame), l.asks.bytes, l.max)
+	result := l.put(largeEntry{frame: frame, after: after}, to, fits, mode)
 	l.mu.Unlock()
 	if result.Status == Queued && after != nil {
 		after.Notify(l.wake)
@@ -111,31 +118,33 @@ func (l *Large) Leads(to Receiver) bool {
 }
 
 // Follow appends a copy of a small message, if its receiver has a message here that isn't settled.
-func (l *Large) Follow(frame []byte, to Receiver, patient bool) Result {
+func (l *Large) Follow(frame []byte, to Receiver, mode Mode) Result {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.unsettled.last[to] == 0 {
 		return Result{Status: Unrelated}
 	}
-	if patient && l.lastBig <= l.receipts.settled && l.messages-l.lastBig >= followersMax {
+	if mode&Patient != 0 && l.lastBig <= l.receipts.settled && l.messages-l.lastBig >= followersMax {
 		if retry := l.returning.Wait(&l.mu, l.timeout); retry != nil {
 			return Result{Retry: retry}
 		}
 	}
 	fits := l.follow.bytes+l.follow.messages*followerOverhead+len(frame) <= l.followMax
-	return l.put(largeEntry{frame: bytes.Clone(frame), follower: true}, to, fits, patient)
+	fits = fits || mode.fitsShareOfAsks(len(frame), l.asks.bytes+l.asks.messages*followerOverhead, l.followMax)
+	return l.put(largeEntry{frame: bytes.Clone(frame), follower: true}, to, fits, mode)
 }
 
-func (l *Large) put(e largeEntry, to Receiver, fits, patient bool) Result {
+func (l *Large) put(e largeEntry, to Receiver, fits bool, mode Mode) Result {
 	switch {
 	case l.over:
 		return Result{Status: Ended}
 	case fits:
-	case patient:
+	case mode&Patient != 0:
 		return Result{Retry: l.waiters.Wait(&l.mu, l.timeout)}
 	default:
 		return Result{Status: Full}
 	}
+	e.ask = mode&Ask != 0
 	l.waiting = append(l.waiting, e)
 	l.count(e, 1)
 	if l.messages++; !e.follower {
@@ -255,7 +264,7 @@ func (l *Large) convert(can proto.Capabilities) (tooLarge [][]byte) {
 // filter removes the waiting messages for which keep returns false. keep may change a message.
 func (l *Large) filter(keep func(index int, e *largeEntry) bool) {
 	kept := l.waiting[:0]
-	l.inParts, l.follow = load{}, load{}
+	l.inParts, l.follow, l.asks = load{}, load{}, load{}
 	for i, e := range l.waiting {
 		if keep(i, &e) {
 			kept = append(kept, e)
@@ -373,6 +382,13 @@ func (l *Large) HasPending() bool {
 
 func (l *Large) pending() bool {
 	return len(l.waiting) > 0 || len(l.own) > 0 || len(l.receipts.waiting) > 0
+}
+
+// HasStalled reports whether the queue is full, and senders no longer wait.
+func (l *Large) HasStalled() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.waiters.HaveGivenUp()
 }
 
 // Position implements Queue.

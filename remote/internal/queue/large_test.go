@@ -27,7 +27,7 @@ func TestLargeMessagesOverAStream(t *testing.T) {
 		var sent, got [][]byte
 		for range 8 {
 			frame := largeMessage(1 + rnd.IntN(1<<(4+rnd.IntN(18))))
-			require.Equal(t, Result{Status: Queued}, l.Put(frame, false))
+			require.Equal(t, Result{Status: Queued}, l.Put(frame, 0))
 			sent = append(sent, frame[proto.HeaderSize:])
 		}
 		pos := taken(l, o)
@@ -61,7 +61,7 @@ func TestLargeMessagesOverAStream(t *testing.T) {
 func TestAMessageCutOffStartsOverOnTheNextStream(t *testing.T) {
 	l := NewLarge(64<<20, 0, nil)
 	frame := largeMessage(100 << 10)
-	require.Equal(t, Result{Status: Queued, Demand: true}, l.Put(frame, false), "the first asks for a stream")
+	require.Equal(t, Result{Status: Queued, Demand: true}, l.Put(frame, 0), "the first asks for a stream")
 	first, second := streamOn(silentConn{}), streamOn(silentConn{})
 	l.Open(first, proto.Identity{FrameMax: proto.FrameMaxDefault}, proto.BareForm)
 	taken(l, first)
@@ -91,12 +91,12 @@ func TestAMessageCutOffStartsOverOnTheNextStream(t *testing.T) {
 
 func TestLargeLaneIsBounded(t *testing.T) {
 	l := NewLarge(1000, 0, nil)
-	require.False(t, l.Put(make([]byte, 1001), false).Status == Queued, "bytes")
+	require.False(t, l.Put(make([]byte, 1001), 0).Status == Queued, "bytes")
 	l.max = 1 << 20
 	for range largeCountMax {
-		require.True(t, l.Put(largeMessage(1), false).Status == Queued)
+		require.True(t, l.Put(largeMessage(1), 0).Status == Queued)
 	}
-	require.False(t, l.Put(largeMessage(1), false).Status == Queued, "messages")
+	require.False(t, l.Put(largeMessage(1), 0).Status == Queued, "messages")
 	require.Len(t, l.Drop(0), largeCountMax)
 	require.Zero(t, l.inParts.bytes)
 	require.False(t, l.Idle())
@@ -110,8 +110,8 @@ func TestPartsOfRefusedMessagesAreNotKept(t *testing.T) {
 	o := streamOn(silentConn{})
 	l.Open(o, proto.Identity{FrameMax: proto.FrameMaxDefault}, proto.BareForm)
 	refused, accepted := largeMessage(size), largeMessage(size)
-	l.Put(refused, false)
-	l.Put(accepted, false)
+	l.Put(refused, 0)
+	l.Put(accepted, 0)
 	taken(l, o) // the position
 	var got [][]byte
 	for len(got) < 2 {

@@ -25,7 +25,7 @@ func TestMemoryOfALane(t *testing.T) {
 			for {
 				f := l.form.Load()
 				b := proto.AppendMessage(nil, testSelf, f, to, actor.Location{}, 0, "m")
-				if l.Put(proto.EndFrame(append(b, make([]byte, body)...), 0), f, false).Status != Queued {
+				if l.Put(proto.EndFrame(append(b, make([]byte, body)...), 0), f, 0).Status != Queued {
 					return
 				}
 			}

@@ -52,6 +52,24 @@ type Queue interface {
 	Load() (messages, bytes int)
 }
 
+// Mode says how a message competes for room in a queue.
+type Mode uint8
+
+const (
+	// Patient says that the sender waits for room.
+	Patient Mode = 1 << iota
+	// Ask says that the message is the request of an ask, or the answer. Such messages may exceed the limit of a queue
+	// until they amount to a quarter of the limit. So a sender that keeps the queue full of tells doesn't exclude them.
+	Ask
+	// Urgent says that the message may exceed the limit of a [Lane] by a sixteenth, besides the share of asks.
+	Urgent
+)
+
+// fitsShareOfAsks reports whether a message of size bytes may exceed a limit. waiting is the bytes of asks in the queue.
+func (m Mode) fitsShareOfAsks(size, waiting, limit int) bool {
+	return m&Ask != 0 && (waiting+size <= limit/4 || waiting == 0 && size <= limit)
+}
+
 // Status says what became of a message.
 type Status uint8
 
