@@ -7,4 +7,4 @@
 //     sender waits until the queue has room again, so a dead receiver delays its senders only once.
 package backpressure
 
-// Reading order: timer, waiters, departures, transit.
+// Reading order: timer, waiters, stall, departures, transit.

@@ -1,0 +1,40 @@
+package forward
+
+import "github.com/troupe-go/troupe/actor"
+
+// barrier opens when the entries up to a number have left the queue.
+type barrier struct {
+	last   uint64
+	passed *actor.Latch
+}
+
+// Barrier returns a latch that opens when all messages that wait now have left the queue. Later messages don't delay
+// the latch. Follow it with [AfterReceipt] to learn that the messages have reached another node.
+func (q *Queue[T]) Barrier() *actor.Latch {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if n := len(q.barriers); n > 0 && q.barriers[n-1].last == q.arrivals {
+		return q.barriers[n-1].passed
+	}
+	passed := &actor.Latch{}
+	if len(q.entries) == 0 {
+		passed.Open()
+	} else {
+		q.barriers = append(q.barriers, barrier{q.arrivals, passed})
+	}
+	return passed
+}
+
+// passBarriers collects the barriers that have no entry ahead of them any more.
+func (q *Queue[T]) passBarriers(after *effects[T]) {
+	for len(q.barriers) > 0 && (len(q.entries) == 0 || q.entries[0].number > q.barriers[0].last) {
+		after.latches = append(after.latches, q.barriers[0].passed)
+		q.barriers = q.barriers[1:]
+	}
+}
+
+// AfterReceipt calls f when the messages that this node has sent to the node of an actor have arrived there, or are
+// lost. f runs on a timer, so it may send.
+func AfterReceipt(sys *actor.System, to actor.PID, f func()) {
+	actor.Receipt(to).Notify(func() { sys.Clock().AfterFunc(0, f) })
+}

@@ -1,0 +1,231 @@
+package forward
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
+)
+
+// Prepend puts messages ahead of all waiting messages, except one that the target is getting. The node has accepted the
+// messages before, so no bound refuses them; with a Config.Room, the caller has reserved their room. Inherited messages
+// count towards Config.Max from now on.
+func (q *Queue[T]) Prepend(older ...T) { q.insert(older, false) }
+
+// Inherit is Prepend for a backlog that arrives message by message: m goes behind the earlier inherited messages. Inherited
+// messages don't count towards Config.Max, and aren't evicted.
+func (q *Queue[T]) Inherit(m T) { q.insert([]T{m}, true) }
+
+func (q *Queue[T]) insert(messages []T, inherited bool) {
+	older := make([]entry[T], len(messages))
+	for i, m := range messages {
+		older[i] = q.newEntry(m)
+		older[i].inherited = inherited
+	}
+	var after effects[T]
+	defer q.carryOut(&after)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	at := q.endOfInherited()
+	if !inherited {
+		q.ownInherited(at)
+		at = q.firstMovable()
+	}
+	q.entries = slices.Insert(q.entries, at, older...)
+	for i := range older {
+		q.account.Force(q.bytesOf(&older[i]), older[i].bytes)
+		q.count(&older[i], 1)
+	}
+	if q.closed {
+		q.discardAll(&after)
+	}
+}
+
+// ownInherited makes ordinary entries of the inherited entries, which lie before end.
+func (q *Queue[T]) ownInherited(end int) {
+	for i := range end {
+		q.count(&q.entries[i], -1)
+		q.entries[i].inherited = false
+		q.count(&q.entries[i], 1)
+	}
+}
+
+// firstMovable returns the index of the first entry that the target isn't getting.
+func (q *Queue[T]) firstMovable() int {
+	if q.flush.running {
+		return 1
+	}
+	return 0
+}
+
+// endOfInherited returns the index behind the inherited entries. At most one other entry precedes them: the entry that
+// the target was getting when they came.
+func (q *Queue[T]) endOfInherited() int {
+	if (q.inherited > 0 || q.flush.running) && !q.entries[0].inherited {
+		return q.inherited + 1
+	}
+	return q.inherited
+}
+
+// First returns the oldest message.
+func (q *Queue[T]) First() (m T, ok bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if len(q.entries) == 0 {
+		return m, false
+	}
+	return q.entries[0].m, true
+}
+
+// Messages returns a copy of the waiting messages, in order.
+func (q *Queue[T]) Messages() []T {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	var all []T
+	for _, e := range q.entries {
+		all = append(all, e.m)
+	}
+	return all
+}
+
+// Remove takes the messages that match out of the queue, except one that the target is getting. match runs under the
+// lock of the queue, for the messages in order; nil matches all. With a Config.Room, the caller takes over the room of
+// the removed messages.
+func (q *Queue[T]) Remove(match func(T) bool) (removed []T) {
+	var after effects[T]
+	defer q.carryOut(&after)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	kept := q.firstMovable()
+	for _, e := range q.entries[kept:] {
+		if match != nil && !match(e.m) {
+			q.entries[kept] = e
+			kept++
+			continue
+		}
+		removed = append(removed, e.m)
+		q.count(&e, -1)
+		q.account.Release(q.bytesOf(&e), e.bytes)
+	}
+	clear(q.entries[kept:])
+	q.entries = q.entries[:kept]
+	if len(removed) > 0 {
+		q.shrunk(&after)
+		q.wake(&after)
+	}
+	return removed
+}
+
+// Close drops the waiting messages and all later messages, with a reason.
+func (q *Queue[T]) Close(reason actor.DropReason) {
+	var after effects[T]
+	defer q.carryOut(&after)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed, q.reason = true, reason
+	q.hold(&after)
+	q.discardAll(&after)
+	q.wake(&after)
+}
+
+func (q *Queue[T]) discardAll(after *effects[T]) {
+	for first := q.firstMovable(); len(q.entries) > first; {
+		q.discard(first, q.reason, after)
+	}
+}
+
+// discard removes an entry, whose message becomes a dead letter.
+func (q *Queue[T]) discard(i int, reason actor.DropReason, after *effects[T]) {
+	after.drops = append(after.drops, drop[T]{q.entries[i].m, reason})
+	q.removeAt(i, after)
+}
+
+// removeAt removes an entry near the front, and frees its room.
+func (q *Queue[T]) removeAt(i int, after *effects[T]) {
+	e := &q.entries[i]
+	if q.cfg.Room != nil {
+		q.cfg.Room.Release(&e.m)
+	}
+	q.account.Release(q.bytesOf(e), e.bytes)
+	q.count(e, -1)
+	copy(q.entries[1:i+1], q.entries[:i])
+	q.entries[0] = entry[T]{}
+	q.entries = q.entries[1:]
+	q.shrunk(after)
+}
+
+// shrunk does what follows the removal of entries.
+func (q *Queue[T]) shrunk(after *effects[T]) {
+	q.passBarriers(after)
+	if len(q.entries) > 0 {
+		return
+	}
+	q.entries = nil
+	q.setPaced(false)
+	q.publish()
+	if q.cfg.Room != nil {
+		q.cfg.Room.Emptied()
+	}
+}
+
+// count adds an entry to the counts, or subtracts the entry if sign is -1.
+func (q *Queue[T]) count(e *entry[T], sign int) {
+	switch {
+	case e.inherited:
+		q.inherited += sign
+	case e.ask:
+		q.asks += sign
+	}
+	q.length.Add(int64(sign))
+	q.cfg.Gauges.Queued.Add(int64(sign))
+	q.publish()
+}
+
+func (q *Queue[T]) bytesOf(e *entry[T]) *overload.Queue {
+	if e.ask {
+		return &q.askBytes
+	}
+	return &q.tellBytes
+}
+
+// publish lets senders bypass a queue that forwards and is empty.
+func (q *Queue[T]) publish() {
+	direct := q.target
+	if len(q.entries) > 0 {
+		direct = nil
+	}
+	if q.direct.Load() != direct {
+		q.direct.Store(direct)
+	}
+}
+
+// wake lets the waiting senders try again.
+func (q *Queue[T]) wake(after *effects[T]) {
+	if gate := q.senders.Release(); gate != nil {
+		after.latches = append(after.latches, gate)
+	}
+}
+
+// effects is what an operation does after it has released the lock.
+type effects[T Message] struct {
+	drops   []drop[T]
+	latches []*actor.Latch
+	pause   uint64       // not 0: Resume is due
+	room    *actor.Latch // that the pause waits for, or nil
+}
+
+type drop[T Message] struct {
+	m      T
+	reason actor.DropReason
+}
+
+func (q *Queue[T]) carryOut(after *effects[T]) {
+	if after.pause != 0 {
+		q.resumeAfter(after.room, after.pause)
+	}
+	for _, d := range after.drops {
+		_ = q.cfg.Drop(d.m, d.reason) // the sender has gone
+	}
+	backpressure.Open(after.latches...)
+}
