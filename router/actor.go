@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // removalDelay is the time between the removal of a routee and its stop, because senders may
@@ -56,10 +58,14 @@ type routerActor struct {
 	open     bool               // senders use the table
 	round    int                // counts the times that the routees became known
 	stopping map[actor.PID]bool // the children that a draining router waits for
-	outlets  []*outlet
+	outlets  outlets
 	decider  decider
 	weight   func(actor.PID) float64 // of a Weighted router; nil until its source has published
 	cancels  []func()                // unsubscribe from the sources
+}
+
+func newRouterActor(r *routingRef, cfg config) *routerActor {
+	return &routerActor{ref: r, cfg: cfg, outlets: outlets{router: r}}
 }
 
 type routee struct {
@@ -73,6 +79,7 @@ type routee struct {
 // PreStart subscribes to the routees of a group, or spawns those of a pool.
 func (a *routerActor) PreStart(ctx *actor.Context) error {
 	a.ref.awaitSpawn()
+	a.ref.routers.byPath.Store(ctx.Self().Path(), a.ref)
 	if a.ref.draining { // a failure has interrupted the drain, and the routees are gone
 		stopSelf(ctx)
 		return nil
@@ -198,21 +205,19 @@ func (a *routerActor) awaitRoutees() {
 // PreRestart lets messages wait in the mailbox for the next incarnation.
 func (a *routerActor) PreRestart(*actor.Context, error) {
 	a.ref.respawn.lost = true
-	a.emptyOutlets(tellWaiting)
+	a.outlets.drain()
 	a.end()
 }
 
 // PostStop lets later messages become dead letters.
 func (a *routerActor) PostStop(*actor.Context) {
 	a.ref.stopped.Store(true)
-	a.emptyOutlets(func(_ actor.PID, msg any, from actor.PID) error {
-		a.ref.sys.Drop(a.ref.self, msg, from, actor.DropStopped)
-		return nil
-	})
+	a.outlets.close()
 	a.end()
 }
 
 func (a *routerActor) end() {
+	a.ref.routers.byPath.CompareAndDelete(a.ref.actor.Path(), a.ref)
 	a.ref.close()
 	for _, cancel := range a.cancels {
 		defer cancel() // even if another one panics
@@ -231,7 +236,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 		return
 	}
 	if followsOutlets(ctx.Message()) {
-		a.emptyOutlets(tellWaiting)
+		a.outlets.drain()
 	}
 	switch m := ctx.Message().(type) {
 	case opened:
@@ -284,8 +289,7 @@ func (a *routerActor) answerRoutees(ctx *actor.Context) {
 		ctx.Reply(answer)
 		return
 	}
-	clock := ctx.System().Clock()
-	actor.Receipt(asker).Notify(func() { clock.AfterFunc(0, func() { _ = asker.TellFrom(answer, self) }) }) // a drop is counted
+	forward.AfterReceipt(ctx.System(), asker, func() { _ = asker.TellFrom(answer, self) }) // a drop is counted
 }
 
 // handledBeforeStart reports whether a message is handled before the routees are known.
@@ -307,7 +311,7 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 		a.openSession(ctx, msg, ctx.Sender())
 		return
 	}
-	a.ref.routeOnTurn(a.table, envelope{msg, ctx.Sender(), ctx.Trace()}, a.forwarder(ctx))
+	a.ref.routeOnTurn(a.table, ref.Envelope{Msg: actor.WithTrace(msg, ctx.Trace()), From: ctx.Sender()}, a.courier())
 }
 
 func (a *routerActor) spawn(ctx *actor.Context) error {
@@ -509,6 +513,7 @@ func (a *routerActor) publish(ctx *actor.Context) {
 	}
 	if len(t.routees) > 0 {
 		t.picker = a.newPicker(ctx, t.candidates)
+		t.spillTo = spillTargets(t.picker, t.candidates)
 	}
 	a.noteRemoved(ctx, t)
 	a.table = t

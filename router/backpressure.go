@@ -1,45 +1,108 @@
 package router
 
 import (
-	"context"
+	"slices"
+	"sync"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-type teller func(to actor.PID, msg any, from actor.PID) error
-
-func tellFrom(to actor.PID, msg any, from actor.PID) error { return to.TellFrom(msg, from) }
-
-func offer(to actor.PID, msg any, from actor.PID) error { return to.Offer(msg, from) }
-
-// tellWaiting waits while the connection to the routee is full.
-func tellWaiting(to actor.PID, msg any, from actor.PID) error {
-	for {
-		retry, err := actor.TellOrRetry(to, msg, from, false)
-		if retry == nil {
-			return err
-		}
-		_ = to.System().Wait(context.Background(), retry) // the context never ends
-	}
+// courier takes messages to routees. Couriers differ in what they do when the way to a routee is full.
+type courier interface {
+	// pass sends a message, or returns a latch if the way is full.
+	pass(to actor.PID, e ref.Envelope) (retry *actor.Latch, err error)
+	// insist makes sure that a routee gets a message for which pass has returned a latch.
+	insist(to actor.PID, e ref.Envelope) error
 }
 
-// DeliverOrRetry is DeliverTraced for a sender that waits while a connection is full. A broadcast can't be repeated
-// for some of the routees, so it waits here, unless atOnce forbids that.
-func (r *routingRef) DeliverOrRetry(msg any, from actor.PID, trace actor.Trace, atOnce bool) (*actor.Latch, error) {
-	if to, what, ok := r.Pick(msg); ok {
-		return actor.TellOrRetry(to, actor.WithTrace(what, trace), from, atOnce)
+// bySender is the courier on a sender's goroutine. The sender gets the latch, if the message is for one routee.
+type bySender struct{}
+
+func (bySender) pass(to actor.PID, e ref.Envelope) (*actor.Latch, error) { return ref.Pass(to, e) }
+
+func (bySender) insist(to actor.PID, e ref.Envelope) error { return ref.Tell(to, e) }
+
+// byRouter is the courier of a router actor that waits itself.
+type byRouter struct{ bySender }
+
+// toOne sends a message to the picked routee. If that routee is full and the logic permits it, another routee gets the
+// message. The sender waits only if no routee has room.
+func (r *routingRef) toOne(t *table, picked actor.PID, e ref.Envelope, c courier) (retry *actor.Latch, err error) {
+	retry, err = c.pass(picked, e)
+	if retry != nil && len(t.spillTo) > 1 {
+		retry, err = r.spill(t.spillTo, picked, retry, e, c)
 	}
-	if atOnce {
-		return nil, r.DeliverAtOnce(msg, from, trace)
+	if _, senderRetries := c.(bySender); retry == nil || senderRetries {
+		return retry, err
 	}
-	if isForRouter(msg) {
-		return nil, r.DeliverTraced(msg, from, trace)
+	return nil, c.insist(picked, e)
+}
+
+func (r *routingRef) spill(routees []actor.PID, picked actor.PID, full *actor.Latch, e ref.Envelope, c courier) (*actor.Latch, error) {
+	choice := ref.Choice{
+		Count: len(routees), First: r.random.IntN(len(routees)),
+		IsReady: func(i int) bool { return routees[i] == picked || r.isReady(routees[i]) },
+		Send: func(i int) (*actor.Latch, error) {
+			if routees[i] == picked {
+				return full, actor.ErrBackpressure
+			}
+			return c.pass(routees[i], e)
+		},
 	}
-	if r.check != nil {
-		r.check(msg, from)
+	if _, senderWaits := c.(bySender); senderWaits {
+		return choice.SpillOrWait(r.sys.Clock(), full)
 	}
-	if t := r.table.Load(); t != nil {
-		return nil, r.route(t, envelope{msg, from, trace}, tellWaiting)
+	if sent, err := choice.Spill(); sent {
+		return nil, err
 	}
-	return nil, r.buffer(envelope{msg, from, trace}, tellWaiting)
+	return full, actor.ErrBackpressure
+}
+
+// spillTargets returns the candidates among which a logic is free to choose. Keys and custom logics permit no other routee.
+func spillTargets(picker Picker, candidates []actor.PID) []actor.PID {
+	switch p := picker.(type) {
+	case *roundRobin, randomPicker, smallest:
+		return candidates
+	case weightedPicker:
+		var weighted []actor.PID
+		start := 0.0
+		for i, end := range p.limits {
+			if end > start {
+				weighted = append(weighted, candidates[i])
+			}
+			start = end
+		}
+		return weighted
+	}
+	return nil
+}
+
+// isReady reports whether a routee keeps up. A mailbox has no back-pressure, so an import would otherwise move from the
+// full connections to the memory of this node. For a pool of this node, the mailboxes of its routees decide.
+func (r *routingRef) isReady(routee actor.PID) bool {
+	if !routee.IsLocal() {
+		return r.runtime.IsReady(routee)
+	}
+	found, isRouter := r.routers.byPath.Load(routee.Path())
+	if !isRouter {
+		return r.runtime.IsReady(routee)
+	}
+	inner := found.(*routingRef)
+	t := inner.table.Load()
+	if t == nil || !r.runtime.IsReady(inner.actor) {
+		return false
+	}
+	if inner.queue != nil {
+		return inner.queue.isEmpty()
+	}
+	return len(t.routees) > 0 && !slices.ContainsFunc(t.routees, func(routee actor.PID) bool { return !r.runtime.IsReady(routee) })
+}
+
+// routers is the extension that has the running routers of a system.
+type routers struct{ byPath sync.Map }
+
+func routersOf(sys *actor.System) *routers {
+	all, _ := actor.Extension(sys, func(*actor.System) (*routers, error) { return &routers{}, nil }) // creation can't fail
+	return all
 }

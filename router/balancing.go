@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // Balancing lets all routees of a pool share one queue. A message goes to the next free
@@ -38,9 +40,28 @@ func (Balancing) newPicker([]actor.PID, Picker, *rand.Rand) Picker { return nil 
 // because their mailbox was full or the runtime handled the message.
 const sweepEvery = 10 * time.Millisecond
 
+// envelope is a work item.
+type envelope struct {
+	msg   any
+	from  actor.PID
+	trace actor.Trace
+}
+
+func (e envelope) send(to actor.PID) error {
+	return to.TellFrom(actor.WithTrace(e.msg, e.trace), e.from)
+}
+
+// buffered is a work item in the queue.
+type buffered struct {
+	envelope
+	charge *overload.Charge
+}
+
+// queue has the work items of a balancing pool. Workers pull from the queue, so it has no target to forward to.
 type queue struct {
-	max   int
-	clock actor.Clock
+	account *overload.Account
+	max     int
+	clock   actor.Clock
 
 	mu       sync.Mutex
 	running  bool // false while the router has no workers, and after its end
@@ -62,27 +83,28 @@ type worker struct {
 	given, swept uint64
 }
 
-// put gives an item to a free worker, or queues it.
-func (q *queue) put(e envelope, ref *routingRef) error {
+// put gives an item to a free worker, or queues it. Its results are those of routingRef.Send.
+func (q *queue) put(e envelope, r *routingRef) (retry *actor.Latch, err error) {
+	refused := func() ref.Envelope { return ref.Envelope{Msg: actor.WithTrace(e.msg, e.trace), From: e.from} }
 	q.mu.Lock()
 	if !q.running {
 		q.mu.Unlock()
-		return ref.buffer(e, tellFrom)
+		return r.buffer(refused())
 	}
 	if n := len(q.free); n > 0 {
 		w := q.free[n-1]
 		q.free = q.free[:n-1]
 		q.assign(w, e)
 		q.mu.Unlock()
-		return e.send(w.pid)
+		return nil, e.send(w.pid)
 	}
 	if q.max > 0 && len(q.waiting) >= q.max {
 		q.mu.Unlock()
-		return ref.refuse(e, actor.DropMailboxFull)
+		return nil, r.refuse(refused(), actor.DropMailboxFull)
 	}
-	if !ref.enqueue(&q.waiting, e) {
+	if !q.enqueue(e) {
 		q.mu.Unlock()
-		return ref.refuse(e, actor.DropOverBudget)
+		return nil, r.refuse(refused(), actor.DropOverBudget)
 	}
 	sweeping := q.sweeping
 	q.sweeping = true
@@ -90,7 +112,26 @@ func (q *queue) put(e envelope, ref *routingRef) error {
 	if !sweeping {
 		q.clock.AfterFunc(sweepEvery, q.sweep)
 	}
-	return nil
+	return nil, nil
+}
+
+// enqueue appends an item, if the system has room for its bytes. The caller holds the lock.
+func (q *queue) enqueue(e envelope) (fits bool) {
+	var behind *overload.Charge
+	if n := len(q.waiting); n > 0 {
+		behind = q.waiting[n-1].charge
+	}
+	charge, fits := q.account.Charge(behind, e.msg, false)
+	if fits {
+		q.waiting = append(q.waiting, buffered{e, charge})
+	}
+	return fits
+}
+
+func (q *queue) isEmpty() bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return len(q.waiting) == 0
 }
 
 func (q *queue) assign(w *worker, e envelope) {

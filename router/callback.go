@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // The router actor calls functions of the program. If it failed with them, it would restart, and
@@ -36,15 +37,16 @@ func (a *routerActor) newPicker(ctx *actor.Context, routees []actor.PID) Picker 
 
 // routeOnTurn is route on the turn of the router actor. A message whose key function or picker
 // ends the goroutine becomes a dead letter, and the default supervision resumes the router.
-func (r *routingRef) routeOnTurn(t *table, e envelope, tell teller) {
+func (r *routingRef) routeOnTurn(t *table, e ref.Envelope, c courier) {
+	e.Patient, e.AtOnce = true, false
 	returned := false
 	defer func() {
 		if !returned {
 			r.routeFailed.Store(true)
-			r.sys.Drop(r.self, withoutKey(e.msg), e.from, actor.DropNoRoutee)
+			r.sys.Drop(r.self, withoutKey(e.Plain()), e.From, actor.DropNoRoutee)
 		}
 	}()
-	_ = r.route(t, e, tell) // if this fails, the message becomes a dead letter
+	_, _ = r.route(t, e, c) // if this fails, the message becomes a dead letter
 	returned = true
 }
 

@@ -8,8 +8,10 @@
 //     logics that ask ([ScatterGather], [TailChopping]) involve the router's actor.
 //   - Messages from one sender to one routee keep their order, even while the router starts
 //     or restarts.
-//   - Tell waits for a full connection to a routee, as if the message were sent there directly. Messages
-//     from other nodes wait in a queue for each routee, and don't delay those for other routees.
+//   - If the connection to the picked routee is full, [RoundRobin], [Random], [Weighted] and [SmallestMailbox] give
+//     the message of a Tell to another routee that keeps up. Tell waits only if there is no such routee. With keys,
+//     broadcasts and [Custom], Tell waits as if the message were sent to the routee directly.
+//   - Messages from other nodes wait in a queue for each routee, and don't delay those for other routees.
 //   - A message for which there is no routee becomes a dead letter with the reason
 //     NoRoutee, and [actor.Ref.TryTell] returns [ErrNoRoutee] or [ErrNoKey].
 //   - A routee that has stopped is removed. A pool without routees stops, unless it has [KeepEmpty]
@@ -45,5 +47,5 @@
 // goes to all routees, and [Keyed] carries a key to route by.
 package router
 
-// Reading order: logic, weighted, hash, router, pool, group, ref, backpressure, actor,
+// Reading order: logic, weighted, hash, router, pool, group, ref, buffer, backpressure, actor,
 // outlet, drain, callback, message, session, balancing, resizer, adaptiveresizer, random, service.

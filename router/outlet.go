@@ -5,72 +5,93 @@ import (
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// outlet has the messages that the router actor has routed to a routee whose connection is full. Meanwhile the
-// router actor serves the other routees.
+// outlets is the courier for the messages in the router actor's mailbox. The messages for a routee whose connection is
+// full wait in an outlet, and the router actor serves the other routees meanwhile.
+type outlets struct {
+	router *routingRef
+	all    []outlet
+}
+
 type outlet struct {
 	routee actor.PID
-	queue  []buffered
+	queue  *forward.Queue[ref.Envelope]
 }
 
 // outletMax is how many messages wait in an outlet before the router actor waits itself.
 const outletMax = 100_000
 
-// forwarder returns the teller for the messages in the router actor's mailbox.
-func (a *routerActor) forwarder(ctx *actor.Context) teller {
+// courier returns the courier for the messages in the router actor's mailbox.
+func (a *routerActor) courier() courier {
 	if !a.open { // senders that get the table later must not overtake these messages
-		return tellWaiting
+		return byRouter{}
 	}
-	return func(to actor.PID, msg any, from actor.PID) error {
-		i := slices.IndexFunc(a.outlets, func(o *outlet) bool { return o.routee == to })
-		if i < 0 {
-			retry, err := actor.TellOrRetry(to, msg, from, false)
-			if retry == nil {
-				return err
-			}
-			i, a.outlets = len(a.outlets), append(a.outlets, &outlet{routee: to})
-			a.flushAfter(ctx, retry, a.outlets[i])
-		}
-		o := a.outlets[i]
-		if len(o.queue) < outletMax && a.ref.enqueue(&o.queue, envelope{msg: msg, from: from}) {
-			return nil
-		}
-		o.empty(tellWaiting)
-		return tellWaiting(to, msg, from)
-	}
+	return &a.outlets
 }
 
-// flushAfter sends as much of an outlet as the connection takes, whenever it has room.
-func (a *routerActor) flushAfter(ctx *actor.Context, room *actor.Latch, o *outlet) {
-	sys := ctx.System()
-	actor.Go(ctx, func(ctx context.Context) (struct{}, error) { return struct{}{}, sys.Wait(ctx, room) }, func(struct{}, error) {
-		for ; len(o.queue) > 0; o.pop() {
-			if retry, _ := actor.TellOrRetry(o.routee, o.queue[0].msg, o.queue[0].from, false); retry != nil { // a drop is counted
-				a.flushAfter(ctx, retry, o)
-				return
-			}
-		}
-		a.outlets = slices.DeleteFunc(a.outlets, func(other *outlet) bool { return other == o })
+// find returns the queue of a routee, or nil if no message waits for the routee.
+func (o *outlets) find(routee actor.PID) *forward.Queue[ref.Envelope] {
+	o.all = slices.DeleteFunc(o.all, func(out outlet) bool { return out.queue.Len() == 0 })
+	if i := slices.IndexFunc(o.all, func(out outlet) bool { return out.routee == routee }); i >= 0 {
+		return o.all[i].queue
+	}
+	return nil
+}
+
+func (o *outlets) pass(to actor.PID, e ref.Envelope) (*actor.Latch, error) {
+	if o.find(to) != nil {
+		return &actor.Latch{}, actor.ErrBackpressure // the router actor doesn't wait for the latch
+	}
+	return ref.Pass(to, e)
+}
+
+func (o *outlets) insist(to actor.PID, e ref.Envelope) error {
+	queue := o.find(to)
+	isNew := queue == nil
+	if isNew {
+		queue = o.add(to)
+	}
+	if _, _, fits := queue.TryPush(e, false); !fits {
+		o.await(queue)
+		return ref.Tell(to, e)
+	}
+	if isNew {
+		queue.Open(func(e ref.Envelope, _ bool) (*actor.Latch, error) { return ref.Pass(to, e) })
+	} else if !queue.IsPaced() { // the queue has just become empty
+		queue.Flush()
+	}
+	return nil
+}
+
+func (o *outlets) add(routee actor.PID) (queue *forward.Queue[ref.Envelope]) {
+	sys := o.router.sys
+	queue = forward.New(forward.Config[ref.Envelope]{
+		System: sys, Max: outletMax, Drop: o.router.refuse,
+		Resume: func() { sys.Executor().Go(func() { queue.Flush() }) }, // an entity's mailbox may block
 	})
+	o.all = append(o.all, outlet{routee, queue})
+	return queue
 }
 
-// emptyOutlets passes the messages of all outlets to tell.
-func (a *routerActor) emptyOutlets(tell teller) {
-	for _, o := range a.outlets {
-		o.empty(tell)
+func (o *outlets) await(queue *forward.Queue[ref.Envelope]) {
+	_ = o.router.sys.Wait(context.Background(), queue.Barrier()) // the context never ends
+}
+
+// drain waits until all messages have left the outlets.
+func (o *outlets) drain() {
+	for _, out := range o.all {
+		o.await(out.queue)
 	}
 }
 
-func (o *outlet) empty(tell teller) {
-	for ; len(o.queue) > 0; o.pop() {
-		_ = tell(o.routee, o.queue[0].msg, o.queue[0].from) // a drop is counted
+// close makes dead letters of the messages in the outlets.
+func (o *outlets) close() {
+	for _, out := range o.all {
+		out.queue.Close(actor.DropStopped)
 	}
-}
-
-func (o *outlet) pop() {
-	o.queue[0].charge.Release()
-	o.queue[0], o.queue = buffered{}, o.queue[1:]
 }
 
 // followsOutlets reports whether a message to the router actor may end the use of a routee, or confirm that end. The

@@ -1,6 +1,7 @@
 package router
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -10,7 +11,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // routingRef is the senders' side of a router. It routes on their goroutines, using a table that
@@ -24,7 +27,8 @@ import (
 // the router stops, the messages in its mailbox become dead letters like those of any actor.
 // Buffering ends when the router actor opens the ref, or ends.
 type routingRef struct {
-	account    *overload.Account
+	runtime    ref.Runtime
+	routers    *routers
 	sys        *actor.System
 	self       actor.PID // the ref that users hold
 	actor      actor.PID
@@ -51,52 +55,17 @@ type routingRef struct {
 
 	mu        sync.Mutex // guards the fields below, and the order of messages to the router actor
 	buffering bool
-	buffered  []buffered
-}
-
-type envelope struct {
-	msg   any
-	from  actor.PID
-	trace actor.Trace
-}
-
-type buffered struct {
-	envelope
-	charge *overload.Charge
-}
-
-// enqueue appends a message to a queue, if the system has room for its bytes.
-func (r *routingRef) enqueue(queue *[]buffered, e envelope) (fits bool) {
-	b := buffered{envelope: e}
-	if n := len(*queue); n > 0 {
-		b.charge = (*queue)[n-1].charge
-	}
-	if b.charge, fits = r.account.Charge(b.charge, e.msg, false); fits {
-		*queue = append(*queue, b)
-	}
-	return fits
+	buffered  *forward.Queue[ref.Envelope]
 }
 
 // refuse drops a message for which a queue has no room.
-func (r *routingRef) refuse(e envelope, reason actor.DropReason) error {
-	r.sys.Drop(r.self, withoutKey(e.msg), e.from, reason)
+func (r *routingRef) refuse(e ref.Envelope, reason actor.DropReason) error {
+	r.sys.Drop(r.self, withoutKey(e.Plain()), e.From, reason)
 	if reason == actor.DropOverBudget {
 		return fmt.Errorf("%w: %w", actor.ErrMailboxFull, actor.ErrOverloaded)
 	}
 	return actor.ErrMailboxFull
 }
-
-func (e envelope) send(to actor.PID) error { return send(to, e.msg, e.from, e.trace) }
-
-func send(to actor.PID, msg any, from actor.PID, trace actor.Trace) error {
-	if trace != "" {
-		msg = actor.WithTrace(msg, trace)
-	}
-	return to.TellFrom(msg, from)
-}
-
-// bufferMax limits how many messages are buffered while a router starts to route.
-const bufferMax = 10_000
 
 // table is the data for routing. It is immutable.
 type table struct {
@@ -106,6 +75,7 @@ type table struct {
 	dispatch   dispatch
 	toAll      BroadcastIf // nil: none
 	nested     bool        // the routees are routers
+	spillTo    []actor.PID // the candidates that may get a message for which the picked routee has no room
 	// resizeEvery is the number of messages after which the router actor checks the size. 0 means
 	// never; a negative value means never, but messages are counted.
 	resizeEvery int
@@ -121,8 +91,16 @@ func (r *routingRef) awaitSpawn() {
 // other nodes.
 func (r *routingRef) Actor() actor.PID { return r.actor }
 
-// DelayCause returns why messages wait for the routees, for the error of an ask that times out.
-func (r *routingRef) DelayCause() error {
+// Traits implements ref.Ref.
+func (r *routingRef) Traits() ref.Traits { return ref.Traits{Front: r, Picker: r} }
+
+// Explain implements ref.Ref.
+func (r *routingRef) Explain(any) ref.Explanation {
+	return ref.Explanation{Cause: r.delayCause(), Hops: r.possibleHops()}
+}
+
+// delayCause returns why messages wait for the routees, or nil.
+func (r *routingRef) delayCause() error {
 	if r.table.Load() != nil || r.drainRequested.Load() {
 		return nil
 	}
@@ -140,9 +118,9 @@ func (r *routingRef) DelayCause() error {
 	return errors.New("the router is restarting")
 }
 
-// PossibleHops returns the routees, so that the error of an ask can name one that is in trouble. An
+// possibleHops returns the routees, so that the error of an ask can name one that is in trouble. An
 // unreachable routee is often removed before the ask ends, so those that were removed lately come first.
-func (r *routingRef) PossibleHops(any) []actor.PID {
+func (r *routingRef) possibleHops() []actor.PID {
 	var routees []actor.PID
 	if t := r.table.Load(); t != nil {
 		routees = t.routees
@@ -162,30 +140,6 @@ type removal struct {
 // removedMatterFor is how long an ask that times out may have gone to a routee that was removed.
 const removedMatterFor = 30 * time.Second
 
-// DeliverAtOnce is DeliverTraced that waits for no routee. A message for one routee has been picked before.
-func (r *routingRef) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) error {
-	if t := r.table.Load(); t != nil && !isForRouter(msg) {
-		if what, ok := t.broadcast(msg); ok {
-			if r.check != nil {
-				r.check(what, from)
-			}
-			if t.resizeEvery != 0 {
-				r.count(t)
-			}
-			return r.toAll(t, envelope{what, from, trace}, offer)
-		}
-	}
-	return r.DeliverTraced(msg, from, trace)
-}
-
-func isForRouter(msg any) bool {
-	switch msg.(type) {
-	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.PoisonPill, actor.Kill, actor.Identify:
-		return true
-	}
-	return false
-}
-
 // broadcast returns what every routee gets for msg; false if msg isn't for all of them.
 func (t *table) broadcast(msg any) (what any, ok bool) {
 	if m, ok := msg.(Broadcast); ok && t.nested {
@@ -199,26 +153,25 @@ func (t *table) broadcast(msg any) (what any, ok bool) {
 	return nil, false
 }
 
-// Deliver routes one message. Messages for the router itself go to the router actor.
-func (r *routingRef) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
-
-func (r *routingRef) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
+// Send routes one message. Messages for the router itself go to the router actor.
+func (r *routingRef) Send(e ref.Envelope) (retry *actor.Latch, err error) {
+	msg := e.Plain()
 	switch msg.(type) {
 	case GetRoutees, AddRoutee, RemoveRoutee, AdjustPoolSize, actor.Kill, actor.Identify:
-		return send(r.actor, msg, from, trace)
+		return nil, r.actor.TellFrom(e.Msg, e.From)
 	case actor.PoisonPill:
-		return r.requestDrain(from)
+		return nil, r.requestDrain(e.From)
 	}
 	if r.check != nil {
-		r.check(msg, from)
+		r.check(msg, e.From)
 	}
 	if t := r.table.Load(); t != nil {
-		return r.route(t, envelope{msg, from, trace}, tellFrom)
+		return r.route(t, e, bySender{})
 	}
-	return r.buffer(envelope{msg, from, trace}, tellFrom)
+	return r.buffer(e)
 }
 
-// Pick returns the routee to which Deliver would send the message, and false if Deliver
+// Pick returns the routee to which Send would pass the message first, and false if Send
 // would do anything else.
 func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
 	t := r.table.Load()
@@ -242,27 +195,33 @@ func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
 	return t.candidates[i], t.forRoutee(msg), true
 }
 
-// route sends a message to the routees that the table selects, by way of tell.
-func (r *routingRef) route(t *table, e envelope, tell teller) error {
-	msg, from, trace := e.msg, e.from, e.trace
+// route sends a message to the routees that the table selects. Its results are those of Send.
+func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.Latch, err error) {
+	msg, trace := wire.Untrace(e.Msg)
 	if t.resizeEvery != 0 {
 		r.count(t)
 	}
 	if what, ok := t.broadcast(msg); ok {
-		return r.toAll(t, envelope{what, from, trace}, tell)
+		e.Msg = actor.WithTrace(what, actor.Trace(trace))
+		return nil, r.toAll(t, e, c)
 	}
 	switch t.dispatch {
 	case asking:
-		return send(r.actor, msg, from, trace)
+		return nil, r.actor.TellFrom(e.Msg, e.From)
 	case queued:
-		return r.queue.put(envelope{withoutKey(msg), from, trace}, r)
+		return r.queue.put(envelope{withoutKey(msg), e.From, actor.Trace(trace)}, r)
 	}
-	if t.picker != nil {
-		if i := t.picker.Pick(msg); uint(i) < uint(len(t.candidates)) {
-			return tell(t.candidates[i], actor.WithTrace(t.forRoutee(msg), trace), from)
-		}
+	if t.picker == nil {
+		return nil, r.noRoutee(t, msg, e.From)
 	}
-	return r.noRoutee(t, msg, from)
+	i := t.picker.Pick(msg)
+	if uint(i) >= uint(len(t.candidates)) {
+		return nil, r.noRoutee(t, msg, e.From)
+	}
+	if _, keyed := msg.(Keyed); keyed && !t.nested {
+		e.Msg = actor.WithTrace(withoutKey(msg), actor.Trace(trace))
+	}
+	return r.toOne(t, t.candidates[i], e, c)
 }
 
 // forRoutee returns what a routee gets for a message.
@@ -281,28 +240,28 @@ func withoutKey(msg any) any {
 	return msg
 }
 
-// toAll sends a message to every routee by way of tell.
-func (r *routingRef) toAll(t *table, e envelope, tell teller) error {
-	msg, from, trace := e.msg, e.from, e.trace
-	_, last := msg.(actor.PoisonPill)
+// toAll sends a message to every routee. A broadcast can't be repeated for some of the routees, so a patient sender
+// waits here, unless it must not block.
+func (r *routingRef) toAll(t *table, e ref.Envelope, c courier) error {
+	_, last := e.Plain().(actor.PoisonPill)
 	if last && r.poolSource { // other nodes may refuse the pill, and the source would replace the routees
-		return r.requestDrain(from)
+		return r.requestDrain(e.From)
 	}
 	if len(t.routees) == 0 {
-		return r.noRoutee(t, msg, from)
+		return r.noRoutee(t, e.Plain(), e.From)
 	}
 	if last && r.queue != nil {
 		r.queue.poison()
 		return nil
 	}
-	if trace != "" {
-		msg = actor.WithTrace(msg, trace) // only once for all routees
-	}
+	e.Patient = e.Patient && !e.AtOnce
 	var first error
 	for _, to := range t.routees {
-		if err := tell(to, msg, from); err != nil && first == nil {
-			first = err
+		retry, err := c.pass(to, e)
+		if retry != nil {
+			err = c.insist(to, e)
 		}
+		first = cmp.Or(first, err)
 	}
 	return first
 }
@@ -322,96 +281,5 @@ func (r *routingRef) count(t *table) {
 	n := r.received.Add(1)
 	if t.resizeEvery > 0 && n%uint64(t.resizeEvery) == 0 && r.resizing.CompareAndSwap(false, true) {
 		r.actor.Tell(resizeDue{})
-	}
-}
-
-// buffer handles a message while there is no table.
-func (r *routingRef) buffer(e envelope, tell teller) error {
-	if _, event := e.msg.(actor.DeadLetter); event {
-		// Dropping a message below publishes a DeadLetter event. If this router subscribes
-		// to them, the event arrives here again and must not need the lock.
-		return e.send(r.actor)
-	}
-	r.mu.Lock()
-	if t := r.table.Load(); t != nil {
-		r.mu.Unlock()
-		return r.route(t, e, tell)
-	}
-	defer r.mu.Unlock()
-	switch {
-	case !r.buffering:
-		return e.send(r.actor)
-	case len(r.buffered) >= bufferMax:
-		return r.refuse(e, actor.DropBufferFull)
-	case !r.enqueue(&r.buffered, e):
-		return r.refuse(e, actor.DropOverBudget)
-	}
-	return nil
-}
-
-// startBuffering makes messages wait in the routing ref instead of the router actor's mailbox.
-func (r *routingRef) startBuffering() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.buffering = true
-}
-
-// open routes the buffered messages by t, and publishes t for all later ones. If it doesn't return,
-// the remaining messages stay buffered.
-func (r *routingRef) open(t *table) {
-	const passes = 8 // after that, senders must wait for the rest
-	for range passes {
-		if !r.routeBuffered(t) {
-			break
-		}
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.routeEach(t, &r.buffered)
-	r.buffered, r.buffering = nil, false
-	r.table.Store(t)
-}
-
-// routeBuffered routes the messages that are buffered now, and reports whether there were any.
-func (r *routingRef) routeBuffered(t *table) bool {
-	r.mu.Lock()
-	rest := r.buffered
-	r.buffered = nil
-	r.mu.Unlock()
-	if len(rest) == 0 {
-		return false
-	}
-	defer func() {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		r.buffered = append(rest, r.buffered...)
-	}()
-	r.routeEach(t, &rest)
-	return true
-}
-
-// routeEach removes each message from the list before it routes the message.
-func (r *routingRef) routeEach(t *table, list *[]buffered) {
-	for len(*list) > 0 {
-		e := (*list)[0]
-		*list = (*list)[1:]
-		e.charge.Release()
-		r.routeOnTurn(t, e.envelope, tellWaiting)
-	}
-}
-
-// close sends all messages through the router actor again, beginning with the buffered ones.
-func (r *routingRef) close() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.table.Store(nil)
-	waiting := r.buffered
-	r.buffered, r.buffering = nil, false
-	if r.queue != nil {
-		waiting = append(r.queue.stop(), waiting...)
-	}
-	for _, e := range waiting {
-		e.charge.Release()
-		_ = e.send(r.actor) // if this fails, the message becomes a dead letter
 	}
 }

@@ -257,7 +257,7 @@ func TestHeldMessagesAreBounded(t *testing.T) {
 	}
 	require.ErrorIs(t, f.self.TryTell("one more"), actor.ErrMailboxFull)
 	require.Equal(t, uint64(1), sys.Dropped(actor.DropBufferFull))
-	require.Len(t, f.buffered, bufferMax)
+	require.Equal(t, bufferMax, f.buffered.Len())
 }
 
 // When a router stops, each held message becomes one dead letter.

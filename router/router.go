@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // Errors of this package. Test for them with errors.Is.
@@ -142,7 +143,7 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 		return fail(err)
 	}
 	routing := &routingRef{sys: sys, source: cfg.source, check: sendableCheck(sys, name, cfg.source)}
-	routing.account, _ = actor.Extension(sys, overload.Unlimited)
+	routing.runtime, routing.routers, routing.buffered = ref.RuntimeOf(sys), routersOf(sys), routing.newBuffer()
 	_, routing.poolSource = cfg.source.(poolSource)
 	routerOptions := cfg.routerOptions
 	if _, isContext := parent.(*actor.Context); isContext || parent == sys || parent == sys.Internal() { // a group supervises its members itself
@@ -150,16 +151,17 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 	}
 	if b, ok := cfg.logic.(Balancing); ok {
 		routing.queue = &queue{max: b.QueueMax, clock: sys.Clock()}
+		routing.queue.account, _ = actor.Extension(sys, overload.Unlimited)
 	}
 	routing.mu.Lock() // makes the router actor's first turn wait until the fields are set
 	defer routing.mu.Unlock()
-	routing.actor, err = parent.Spawn(name, func() actor.Actor { return &routerActor{ref: routing, cfg: cfg} }, routerOptions...)
+	routing.actor, err = parent.Spawn(name, func() actor.Actor { return newRouterActor(routing, cfg) }, routerOptions...)
 	if err != nil {
 		return fail(err)
 	}
 	path := routing.actor.Path()
 	routing.random = newRandom(sys, path)
-	routing.self = sys.NewRef(path, routing)
+	routing.self = ref.New(sys, path, routing)
 	return routing, nil
 }
 

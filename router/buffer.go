@@ -1,0 +1,76 @@
+package router
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
+)
+
+// bufferMax limits how many messages are buffered while a router starts to route.
+const bufferMax = 10_000
+
+func (r *routingRef) newBuffer() *forward.Queue[ref.Envelope] {
+	gauges := &forward.Gauges{}
+	return forward.New(forward.Config[ref.Envelope]{
+		System: r.sys, Max: bufferMax, Drop: r.refuse, Gauges: gauges, Stall: gauges.Stall(r.sys),
+		Resume: func() {}, // open finishes the flush
+	})
+}
+
+// buffer handles a message while there is no table. Its results are those of Send.
+func (r *routingRef) buffer(e ref.Envelope) (retry *actor.Latch, err error) {
+	if _, event := e.Plain().(actor.DeadLetter); event {
+		// Dropping a message below publishes a DeadLetter event. If this router subscribes
+		// to them, the event arrives here again and must not need the lock.
+		return nil, r.actor.TellFrom(e.Msg, e.From)
+	}
+	r.mu.Lock()
+	if t := r.table.Load(); t != nil {
+		r.mu.Unlock()
+		return r.route(t, e, bySender{})
+	}
+	defer r.mu.Unlock()
+	if !r.buffering {
+		return nil, r.actor.TellFrom(e.Msg, e.From)
+	}
+	return r.buffered.Push(e, e.Patient)
+}
+
+// startBuffering makes messages wait in the routing ref instead of the router actor's mailbox.
+func (r *routingRef) startBuffering() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.buffering = true
+}
+
+// open routes the buffered messages by t, and publishes t for all later ones. If it doesn't return,
+// the remaining messages stay buffered.
+func (r *routingRef) open(t *table) {
+	defer r.buffered.Hold()
+	r.buffered.Open(func(e ref.Envelope, _ bool) (*actor.Latch, error) {
+		r.routeOnTurn(t, e, byRouter{})
+		return nil, nil
+	})
+	r.mu.Lock() // senders wait for the rest
+	defer r.mu.Unlock()
+	r.buffered.Flush()
+	r.buffering = false
+	r.table.Store(t)
+}
+
+// close sends all messages through the router actor again, beginning with the buffered ones.
+func (r *routingRef) close() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.table.Store(nil)
+	r.buffering = false
+	if r.queue != nil {
+		for _, e := range r.queue.stop() {
+			e.charge.Release()
+			_ = e.send(r.actor) // if this fails, the message becomes a dead letter
+		}
+	}
+	for _, e := range r.buffered.Remove(nil) {
+		_ = r.actor.TellFrom(e.Msg, e.From) // as above
+	}
+}
