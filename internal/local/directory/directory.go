@@ -53,7 +53,7 @@ func (e *entry) hasActors() bool { return e.local.size+len(e.remote)+len(e.durab
 func Of(sys *actor.System) (*Directory, error) {
 	return actor.Extension(sys, func(sys *actor.System) (*Directory, error) {
 		check, _ := actor.Extension(sys, sendable.Off)
-		return &Directory{
+		d := &Directory{
 			sys: sys, check: check, random: sys.Rand("receptionist"),
 			types:   matcher{sys.Registry(), map[goName]bool{}},
 			entries: map[Address][]*entry{}, groups: map[string]*set[Address]{}, byActor: map[actor.PID]*set[*entry]{},
@@ -63,7 +63,9 @@ func Of(sys *actor.System) (*Directory, error) {
 			},
 			unheard:     unheard{to: sys.NewRef("/system/receptionist", nil)},
 			replication: replication{members: Members{Zones: []string{""}}},
-		}, nil
+		}
+		d.startup.held = d.newHeld()
+		return d, nil
 	})
 }
 

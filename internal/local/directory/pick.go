@@ -1,10 +1,12 @@
 package directory
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // pool is a set of recipients from which one is picked.
@@ -15,7 +17,7 @@ type pool struct {
 	durable  *durableRefs
 }
 
-// sendToOne picks a recipient in constant time. Only if that one refuses, it tries all others.
+// sendToOne picks a recipient in constant time. Only if that recipient is full or refuses, it tries the others.
 func (m *delivery) sendToOne(key Key, r reach) bool {
 	d := m.d
 	d.mu.Lock()
@@ -28,7 +30,7 @@ func (m *delivery) sendToOne(key Key, r reach) bool {
 	if len(tiers) == 0 {
 		return false
 	}
-	sent := m.try(first)
+	sent := m.insist(first, key, r)
 	if !sent {
 		var all []target
 		d.mu.Lock()
@@ -36,10 +38,42 @@ func (m *delivery) sendToOne(key Key, r reach) bool {
 			all = append(all, shuffled(tier, d.random)...)
 		}
 		d.mu.Unlock()
-		sent = slices.ContainsFunc(all, func(t target) bool { return t != first && m.try(t) })
+		sent = slices.ContainsFunc(all, func(t target) bool { return t != first && m.insist(t, key, r) })
 	}
 	m.heard = m.heard || sent
 	return sent
+}
+
+// insist sends the message to a recipient, and reports whether the message was taken. While the way is full, another
+// recipient of the preferred tier may take the message. The sender waits only if none can.
+func (m *delivery) insist(t target, key Key, r reach) (taken bool) {
+	for {
+		retry, err := m.try(t)
+		if retry != nil {
+			retry, err = m.spill(retry, t, key, r)
+		}
+		if retry == nil {
+			return err == nil
+		}
+		_ = m.d.sys.Wait(context.Background(), retry) // the context never ends
+	}
+}
+
+func (m *delivery) spill(full *actor.Latch, chosen target, key Key, r reach) (retry *actor.Latch, err error) {
+	d := m.d
+	var others []target
+	d.mu.Lock()
+	if tiers := d.tiers(key, r); len(tiers) > 0 {
+		others = shuffled(tiers[0], d.random)
+	}
+	d.mu.Unlock()
+	others = slices.DeleteFunc(others, func(t target) bool { return t == chosen || t.ref.IsZero() })
+	runtime := ref.RuntimeOf(d.sys)
+	return ref.Choice{
+		Count:   len(others),
+		IsReady: func(i int) bool { return runtime.IsReady(others[i].ref) },
+		Send:    func(i int) (*actor.Latch, error) { return m.try(others[i]) },
+	}.SpillOrWait(d.sys.Clock(), full)
 }
 
 // tiers returns the recipients under a key by preference, without empty tiers: for a service this

@@ -41,7 +41,7 @@ func (d *Directory) Relayed(key string, msg any) {
 
 	m := delivery{d: d, key: k, msg: msg}
 	if k.Kind == Group {
-		m.heard = len(targets) > 0 && (m.try(targets[0]) || m.sendToOne(k, reach{local: true}))
+		m.heard = len(targets) > 0 && (m.offer(targets[0]) || m.sendToOne(k, reach{local: true}))
 		m.finish(actor.DropNoRecipient)
 		return
 	}

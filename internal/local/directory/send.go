@@ -1,7 +1,6 @@
 package directory
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // reach says which recipients a step of a delivery serves. A node that has just started serves its
@@ -34,6 +34,9 @@ type delivery struct {
 	// of the message.
 	patient, dropped bool
 }
+
+// Parts implements forward.Message.
+func (m delivery) Parts() (any, actor.PID) { return m.msg, m.sender }
 
 // Broadcast sends msg to all actors under the key, and to one of each group of a topic. If there is
 // none, msg becomes a dead letter, or counts as [Directory.Unheard].
@@ -162,32 +165,38 @@ func (d *Directory) deliver(t target, msg any, patient bool) {
 
 // offer sends a message without waiting for a mailbox. A patient sender waits for a full connection, also one
 // behind the ref of an entity or a singleton.
-func (d *Directory) offer(ref actor.PID, msg any, sender actor.PID, patient bool) error {
-	if !patient {
-		return ref.Offer(msg, sender)
+func (d *Directory) offer(to actor.PID, msg any, sender actor.PID, patient bool) error {
+	e := ref.Envelope{Msg: msg, From: sender, AtOnce: true}
+	if patient {
+		return ref.Tell(to, e)
 	}
-	for {
-		retry, err := actor.TellOrRetry(ref, msg, sender, true)
-		if retry == nil {
-			return err
-		}
-		_ = d.sys.Wait(context.Background(), retry) // the context never ends
-	}
+	_, err := ref.Pass(to, e)
+	return err
 }
 
-// try sends the message to one recipient, and reports whether the recipient has taken it.
-func (m *delivery) try(t target) (taken bool) {
+// errNotSent says that a recipient is unknown, or has panicked.
+var errNotSent = errors.New("the recipient didn't get the message")
+
+// try sends the message to one recipient. Its results are those of ref.Pass.
+func (m *delivery) try(t target) (retry *actor.Latch, err error) {
 	d, sender := m.d, m.sender
+	err = errNotSent
 	defer d.contain(t.ref, m.msg)
 	if t.relayKey != "" {
 		sender = actor.PID{}
 	}
-	ref, msg, ok := d.route(t, m.msg)
+	to, msg, ok := d.route(t, m.msg)
 	if !ok {
-		return false
+		return nil, err
 	}
-	err := d.offer(ref, msg, sender, m.patient)
-	m.dropped = m.dropped || errors.Is(err, actor.ErrBackpressure)
+	retry, err = ref.Pass(to, ref.Envelope{Msg: msg, From: sender, Patient: m.patient, AtOnce: true})
+	m.dropped = m.dropped || retry == nil && errors.Is(err, actor.ErrBackpressure)
+	return retry, err
+}
+
+// offer is try for a delivery that isn't patient. It reports whether the recipient has taken the message.
+func (m *delivery) offer(t target) (taken bool) {
+	_, err := m.try(t)
 	return err == nil
 }
 

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
 )
 
 // Bounds for what waits until the entries of other nodes have arrived.
@@ -19,19 +20,25 @@ const (
 
 // startup is the state of a replicated directory that doesn't know the entries of other nodes yet.
 type startup struct {
-	active    bool
-	ended     error // why the entries will never arrive
-	held      []heldMessage
-	releasing *actor.Latch      // not nil: held messages are being sent, and later ones wait for that
-	removals  set[durableEntry] // of entries that may still arrive
-	unlisted  set[*entry]       // whose listeners wait for their first listing
-	waiters   set[*actor.Latch]
+	active   bool
+	ended    error                    // why the entries will never arrive
+	held     *forward.Queue[delivery] // for the recipients on other nodes
+	timed    bool                     // a timer will release the held messages
+	removals set[durableEntry]        // of entries that may still arrive
+	unlisted set[*entry]              // whose listeners wait for their first listing
+	waiters  set[*actor.Latch]
 }
 
-// heldMessage waits for the entries of other nodes.
-type heldMessage struct {
-	delivery
-	charge *overload.Charge
+// newHeld returns the queue of the messages that wait for the entries of other nodes.
+func (d *Directory) newHeld() *forward.Queue[delivery] {
+	return forward.New(forward.Config[delivery]{
+		System: d.sys, Max: heldMax,
+		Drop: func(m delivery, reason actor.DropReason) error {
+			m.finish(reason)
+			return &actor.DeadLetterError{Reason: reason}
+		},
+		Resume: func() { d.receptionist.Load().Tell(releaseDue{}) }, // the target blocks, which a timer must not do
+	})
 }
 
 // releaseDue tells the receptionist to send the held messages.
@@ -71,16 +78,14 @@ func (d *Directory) Ended(cause error) {
 func (d *Directory) mustHold(key Key) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if releasing := d.startup.releasing; releasing != nil {
-		d.mu.Unlock()
-		_ = d.sys.Wait(context.Background(), releasing) // it can't fail
-		d.mu.Lock()
-	}
-	if !d.startup.active || d.startup.ended != nil {
+	if d.startup.ended != nil {
 		return false
 	}
-	if len(d.startup.held) > 0 {
+	if d.startup.held.Len() > 0 {
 		return true
+	}
+	if !d.startup.active {
+		return false
 	}
 	known := d.knownElsewhere(key)
 	if key.Kind == Topic {
@@ -104,61 +109,40 @@ func (d *Directory) knownElsewhere(key Key) bool {
 
 // hold keeps a message that the local actors have got for the other recipients.
 func (d *Directory) hold(m delivery) {
-	account, _ := actor.Extension(d.sys, overload.Unlimited)
-	charge, fits := account.Charge(d.lastCharge(), m.msg, false) // without the lock, because it may call the message's methods
-	d.mu.Lock()
-	s := &d.startup
-	active, releasing, waiting := s.active, s.releasing, len(s.held)
-	if active && fits && waiting < heldMax {
-		s.held = append(s.held, heldMessage{m, charge})
-	} else {
-		charge.Release()
-	}
-	d.mu.Unlock()
-	switch {
-	case !active:
-		if releasing != nil {
-			_ = d.sys.Wait(context.Background(), releasing) // it can't fail
+	for {
+		retry, _ := d.startup.held.Send(m, m.patient) // a drop has been counted
+		if retry == nil {
+			break
 		}
-		m.run(reach{others: true})
-		m.finish(actor.DropNoRecipient)
-	case !fits:
-		m.finish(actor.DropOverBudget)
-	case waiting == 0:
-		d.sys.Clock().AfterFunc(startupWait, d.releaseIfHeld)
-	case waiting >= heldMax:
-		m.finish(actor.DropBufferFull)
+		_ = d.sys.Wait(context.Background(), retry) // the context never ends
 	}
+	d.limitHolding()
 }
 
-// lastCharge returns the charge of the last held message, or nil.
-func (d *Directory) lastCharge() *overload.Charge {
+// limitHolding makes sure that the held messages are released after startupWait.
+func (d *Directory) limitHolding() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if n := len(d.startup.held); n > 0 {
-		return d.startup.held[n-1].charge
+	if s := &d.startup; s.active && !s.timed && s.held.Len() > 0 {
+		s.timed = true
+		d.sys.Clock().AfterFunc(startupWait, d.releaseIfHeld)
 	}
-	return nil
 }
 
 func (d *Directory) releaseIfHeld() {
 	d.mu.Lock()
-	held := len(d.startup.held) > 0
+	d.startup.timed = false
 	d.mu.Unlock()
-	if held {
+	if d.startup.held.Len() > 0 {
 		d.receptionist.Load().Tell(releaseDue{})
 	}
 }
 
 // release sends the held messages to the recipients that are known by now.
 func (d *Directory) release(synchronized bool) {
-	var released actor.Latch
+	var waiters []*actor.Latch
 	d.mu.Lock()
 	s := &d.startup
-	held, waiters := s.held, []*actor.Latch(nil)
-	if s.held = nil; len(held) > 0 {
-		s.releasing = &released
-	}
 	if synchronized && s.active {
 		s.active, waiters = false, s.waiters.all()
 		for _, r := range s.removals.all() {
@@ -169,31 +153,21 @@ func (d *Directory) release(synchronized bool) {
 		}
 		s.removals, s.unlisted = set[durableEntry]{}, set[*entry]{}
 	}
-	reason := actor.DropNoRecipient
-	if s.active {
+	stillStarting, reason := s.active, actor.DropNoRecipient
+	if stillStarting {
 		reason = actor.DropUnreachable
 	}
 	d.unlock()
-	for _, w := range waiters {
-		w.Open()
+	backpressure.Open(waiters...)
+	if stillStarting {
+		defer d.limitHolding()
+		defer s.held.Hold()
 	}
-	if len(held) == 0 {
-		return
-	}
-	// The timer ends the wait of a handler that publishes while it gets one of these messages.
-	timer := d.sys.Clock().AfterFunc(startupWait, func() { released.Open() })
-	defer func() {
-		timer.Stop()
-		d.mu.Lock()
-		s.releasing = nil
-		d.mu.Unlock()
-		released.Open()
-	}()
-	for _, m := range held {
-		m.charge.Release()
+	s.held.Open(func(m delivery, _ bool) (*actor.Latch, error) {
 		m.run(reach{others: true})
 		m.finish(reason)
-	}
+		return nil, nil
+	})
 }
 
 // awaitSynchronized waits for the entries of other nodes, until the deadline of ctx, or for
