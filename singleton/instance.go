@@ -18,6 +18,9 @@ type envelope struct {
 	admitted bool // it has waited in the proxy's buffer
 }
 
+// Parts implements forward.Message.
+func (e envelope) Parts() (any, actor.PID) { return e.msg, e.from }
+
 // incarnation is the user's actor, with what it passes on.
 type incarnation struct {
 	actor.Actor

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -88,7 +89,8 @@ type manager struct {
 	predecessor *succession // for the first instance on this node
 	forced      bool        // the instance was stopped before it had finished its work
 	succeeding  bool        // the instance has stopped, and the successor hasn't answered yet
-	unsent      []envelope  // unhandled messages that wait for the connection to the successor
+
+	unsent *forward.Queue[envelope] // unhandled messages that wait for the connection to the successor
 
 	confirmation   *actor.Promise // takes the successor's answer; nil: none is expected
 	successionRead *actor.Latch   // opens when the successor's node has the succession; nil: none is on its way
@@ -105,6 +107,7 @@ func newManager(s *setup) *manager {
 }
 
 func (m *manager) PreStart(ctx *actor.Context) error {
+	m.proxy.buffer, m.unsent = newBuffer(ctx.System(), ctx.Self()), m.newUnsent(ctx)
 	if !m.core.Idle() { // the instance stopped together with the previous manager
 		m.leasing = m.lease != nil
 		m.core.Stopped(ctx.Now())
@@ -120,7 +123,7 @@ func (m *manager) PreStart(ctx *actor.Context) error {
 
 // PostStop ends all waits.
 func (m *manager) PostStop(ctx *actor.Context) {
-	for _, e := range m.unsent {
+	for _, e := range m.unsent.Remove(nil) {
 		refuse(ctx, m.name, e, errNodeEnded)
 	}
 	m.proxy.close(ctx)
@@ -208,7 +211,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 			m.check("singleton "+m.name, msg, ctx.Sender())
 		}
 		m.proxy.deliver(ctx, envelope{msg: actor.WithTrace(msg, ctx.Trace()), from: ctx.Sender()})
-		if len(m.proxy.buffer) == 1 {
+		if m.proxy.buffer.Len() == 1 {
 			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 		}
 	}
@@ -238,7 +241,7 @@ func (m *manager) expireLeave(ctx *actor.Context) {
 // with the cause just before they would time out.
 func (m *manager) diagnose(ctx *actor.Context) {
 	m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
-	if m.obstacle == nil || m.proxy.life != nil || len(m.proxy.buffer) == 0 {
+	if m.obstacle == nil || m.proxy.life != nil || m.proxy.buffer.Len() == 0 {
 		return
 	}
 	limit := ctx.Now().Add(2 * tickEvery)
@@ -288,7 +291,7 @@ func (m *manager) carryOut(ctx *actor.Context) {
 
 // endFlush ends the wait for the next instance, unless the buffer is on its way there.
 func (m *manager) endFlush(ctx *actor.Context) {
-	if m.proxy.paced != nil {
+	if m.proxy.buffer.IsPaced() {
 		ctx.After(m.core.Retry, flushExpired{})
 		return
 	}
@@ -298,7 +301,7 @@ func (m *manager) endFlush(ctx *actor.Context) {
 // awaitsSuccessor reports whether this node has buffered messages that the next instance can get.
 func (m *manager) awaitsSuccessor() bool {
 	next, ok := m.core.Roster.Oldest()
-	return len(m.proxy.buffer) > 0 && ok && next.Node != m.core.Self && !next.Status.Closing()
+	return m.proxy.buffer.Len() > 0 && ok && next.Node != m.core.Self && !next.Status.Closing()
 }
 
 func (m *manager) carry(ctx *actor.Context, e core.Effect) {
@@ -411,7 +414,7 @@ func (m *manager) stop(ctx *actor.Context, now bool) {
 		m.forced = true
 		ctx.Stop(l.pid)
 	default:
-		m.proxy.takeWhile(l.offerEarly)
+		m.proxy.flushTo(l.offerEarly)
 		if l.disposable.Load() {
 			l.pid.Tell(actor.PoisonPill{})
 		} else {
@@ -450,11 +453,11 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 		m.core.Stopped(ctx.Now())
 		return
 	}
-	m.succeeding, m.unsent = true, append(m.unsent, l.unhandled...)
-	m.passOn(ctx, passOn{next, s})
+	m.succeeding = true
+	m.sendUnhandled(ctx, l.unhandled, passOn{next, s})
 }
 
-// passOn makes the manager continue to send the unhandled messages of its instance, and then the succession.
+// passOn makes the manager send the succession, because the unhandled messages of its instance have left.
 type passOn struct {
 	successor membership.Node
 	last      succession
@@ -487,18 +490,38 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 	}
 }
 
-// passOn sends as much as the connection takes.
+// newUnsent returns the queue for the messages that an instance leaves behind. Nothing bounds the queue: the messages
+// only move there from the instance's mailbox.
+func (m *manager) newUnsent(ctx *actor.Context) *forward.Queue[envelope] {
+	sys, self := ctx.System(), ctx.Self()
+	return forward.New(forward.Config[envelope]{
+		System: sys, Max: math.MaxInt, Admitted: true,
+		Drop: func(e envelope, reason actor.DropReason) error {
+			sys.Drop(self, e.msg, e.from, reason)
+			return &actor.DeadLetterError{Reason: reason}
+		},
+	})
+}
+
+// sendUnhandled sends messages to the successor as fast as the connection takes them, and then the succession.
+func (m *manager) sendUnhandled(ctx *actor.Context, messages []envelope, then passOn) {
+	self, to := ctx.Self(), managerAt(ctx.System(), then.successor, m.name)
+	for _, e := range messages {
+		_, _ = m.unsent.Push(e, false) // there is always room
+	}
+	m.unsent.Open(func(e envelope, _ bool) (*actor.Latch, error) {
+		return actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{carried{msg}} }), e.from, true)
+	})
+	if sent := m.unsent.Barrier(); sent.IsOpen() {
+		m.passOn(ctx, then)
+	} else {
+		sent.Notify(func() { resume(self, then) })
+	}
+}
+
+// passOn sends the succession, and waits for the answer.
 func (m *manager) passOn(ctx *actor.Context, p passOn) {
 	self, to := ctx.Self(), managerAt(ctx.System(), p.successor, m.name)
-	for ; len(m.unsent) > 0; m.unsent = m.unsent[1:] {
-		e := m.unsent[0]
-		retry, _ := actor.TellOrRetry(to, e.wrapped(func(msg any) any { return unhandled{carried{msg}} }), e.from, true) // a drop is counted
-		if retry != nil {
-			retry.Notify(func() { self.Tell(p) })
-			return
-		}
-	}
-	m.unsent = nil
 	sys := ctx.System()
 	answer := sys.Promise(backpressure.TransitMax, func(v any, err error) {
 		if f, failed := v.(actor.Failure); failed {
@@ -548,7 +571,7 @@ func (m *manager) noteTransit(ctx *actor.Context) {
 	if departing && unread {
 		ctx.AfterKey(successionDue{}, warm.Timeout, successionDue{})
 	}
-	if arriving || departing && (unread || len(m.unsent) > 0 || m.proxy.paced != nil) {
+	if arriving || departing && (unread || m.unsent.Len() > 0 || m.proxy.buffer.IsPaced()) {
 		m.front.moved.Add(1)
 		m.leaves.Moved(ctx.Now())
 		m.core.Progress(ctx.Now(), arriving)

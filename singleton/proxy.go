@@ -3,12 +3,11 @@ package singleton
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -30,38 +29,35 @@ type proxy struct {
 	core      *core.Core
 	bufferMax int
 
-	life    *life // nil unless the instance is on this node
-	buffer  []buffered
+	life    *life                    // nil unless the instance is on this node
+	buffer  *forward.Queue[envelope] // inherited messages come from the former host
 	lookups []*lookup
 	flushes []actor.PID // the senders of flush that have no answer yet
-	// inherited is how many messages at the head of the buffer come from the former host. They don't count towards bufferMax.
-	inherited int
 	// hostLeaves says that a host is leaving. Senders of other zones can't wait for the hand-over, so the buffer grows instead.
 	hostLeaves bool
-	// paced is not nil while the buffer waits for room on the connection to the instance's node.
-	paced *actor.Latch
 }
 
-// buffered is a message that waits in the proxy.
-type buffered struct {
-	envelope
-	charge *overload.Charge
+// newBuffer returns the buffer of a manager's proxy. It drops the oldest message first, because that message's sender
+// is the first to have given up.
+func newBuffer(sys *actor.System, manager actor.PID) *forward.Queue[envelope] {
+	return forward.New(forward.Config[envelope]{
+		System: sys, Evict: true,
+		Drop: func(e envelope, reason actor.DropReason) error {
+			sys.Drop(manager, e.msg, e.from, reason)
+			return &actor.DeadLetterError{Reason: reason}
+		},
+		Resume: func() { resume(manager, connectionFree{}) },
+	})
 }
 
-// charge counts the bytes of a message that joins the buffer, and reports whether they fit. accepted says that
-// the node has admitted the message before.
-func (p *proxy) charge(ctx *actor.Context, e envelope, accepted bool) (b buffered, fits bool) {
-	var behind *overload.Charge
-	if n := len(p.buffer); n > 0 {
-		behind = p.buffer[n-1].charge
+// resume tells a manager that its messages have moved, unless the manager has stopped meanwhile.
+func resume(manager actor.PID, msg any) {
+	if _, _, runs := manager.Pending(); runs {
+		manager.Tell(msg)
 	}
-	account, _ := actor.Extension(ctx.System(), overload.Unlimited)
-	b.envelope, b.admitted = e, true
-	b.charge, fits = account.Charge(behind, e.msg, accepted)
-	return b, fits
 }
 
-// connectionFree tells the manager that the latch of proxy.paced has opened.
+// connectionFree tells the manager that the connection to the instance's node has room.
 type connectionFree struct{}
 
 // startBufferMax is how many messages may wait for an instance on this node that is still in
@@ -69,62 +65,44 @@ type connectionFree struct{}
 const startBufferMax = 100_000
 
 func (p *proxy) deliver(ctx *actor.Context, e envelope) {
-	if len(p.buffer) > 0 || !p.send(ctx, e) {
-		p.enqueue(ctx, e)
+	if p.buffer.Len() > 0 {
+		p.enqueue(ctx, e, p.buffer.IsPaced())
+		return
+	}
+	retry, err := p.send(ctx, e)
+	if retry != nil || err == forward.ErrHold {
+		p.enqueue(ctx, e, retry != nil)
+	}
+	if retry != nil {
+		p.flush(ctx)
 	}
 }
 
-func (p *proxy) enqueue(ctx *actor.Context, e envelope) {
-	limit := p.bufferMax
-	if p.life != nil || p.paced != nil || p.hostLeaves && limit > 0 {
-		limit = max(limit, startBufferMax)
-	}
-	switch {
-	case p.core.Roster.SelfEnded():
+// enqueue buffers a message. paced says that the message waits only for room on a connection.
+func (p *proxy) enqueue(ctx *actor.Context, e envelope, paced bool) {
+	if p.core.Roster.SelfEnded() {
 		refuse(ctx, p.name, e, errNodeEnded)
 		return
-	case limit <= 0:
-		ctx.System().Drop(ctx.Self(), e.msg, e.from, actor.DropBufferFull)
-		return
-	case len(p.buffer)-p.inherited >= limit:
-		// Drop the oldest message: its sender is the first to have given up.
-		oldest := p.buffer[p.inherited]
-		oldest.charge.Release()
-		if p.inherited == 0 {
-			p.buffer[0], p.buffer = buffered{}, p.buffer[1:]
-		} else {
-			p.buffer = slices.Delete(p.buffer, p.inherited, p.inherited+1)
-		}
-		ctx.System().Drop(ctx.Self(), oldest.msg, oldest.from, actor.DropBufferFull)
 	}
-	b, fits := p.charge(ctx, e, false)
-	if !fits {
-		ctx.System().Drop(ctx.Self(), e.msg, e.from, actor.DropOverBudget)
-		return
+	limit := p.bufferMax
+	if p.life != nil || paced || p.hostLeaves && limit > 0 {
+		limit = max(limit, startBufferMax)
 	}
-	p.buffer = append(p.buffer, b)
-	p.core.Want(ctx.Now(), true)
+	p.buffer.SetMax(limit)
+	e.admitted = true
+	if _, err := p.buffer.Push(e, false); err == nil { // a drop is counted
+		p.core.Want(ctx.Now(), true)
+	}
 }
 
 // requeue buffers messages that an instance on this node hasn't handled. They are older than all messages in the buffer.
 func (p *proxy) requeue(ctx *actor.Context, unhandled ...envelope) {
-	p.inherited = 0
-	p.insert(ctx, 0, unhandled...)
-}
-
-// insert puts messages that were accepted before into the buffer.
-func (p *proxy) insert(ctx *actor.Context, at int, unhandled ...envelope) {
-	if len(unhandled) == 0 {
-		return
+	for i := range unhandled {
+		unhandled[i].admitted = true
 	}
-	older := make([]buffered, len(unhandled))
-	for i, e := range unhandled {
-		older[i], _ = p.charge(ctx, e, true)
-	}
-	p.buffer = slices.Insert(p.buffer, at, older...)
-	p.core.Want(ctx.Now(), true)
-	if p.core.Roster.SelfEnded() {
-		p.close(ctx)
+	p.buffer.Prepend(unhandled...)
+	if len(unhandled) > 0 {
+		p.wantInstance(ctx)
 	}
 }
 
@@ -135,22 +113,23 @@ func (p *proxy) inherit(ctx *actor.Context, e envelope) {
 		refuse(ctx, p.name, e, errHandedOver)
 		return
 	}
-	p.inherited++
-	p.insert(ctx, p.inherited-1, e)
+	e.admitted = true
+	p.buffer.Inherit(e)
+	p.wantInstance(ctx)
+}
+
+// wantInstance looks for the instance on behalf of the buffer, or empties the buffer of a node that has ended.
+func (p *proxy) wantInstance(ctx *actor.Context) {
+	p.core.Want(ctx.Now(), true)
+	if p.core.Roster.SelfEnded() {
+		p.close(ctx)
+	}
 }
 
 func (p *proxy) refuseAsks(ctx *actor.Context, err error, match func(asker actor.PID) bool) {
-	kept, inherited := p.buffer[:0], 0
-	for i, e := range p.buffer {
-		if asker.Is(e.from) && match(e.from) {
-			e.charge.Release()
-			asker.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, fmt.Errorf("singleton %q: %w", p.name, err))
-		} else if kept = append(kept, e); i < p.inherited {
-			inherited++
-		}
+	for _, e := range p.buffer.Remove(func(e envelope) bool { return asker.Is(e.from) && match(e.from) }) {
+		asker.Refuse(ctx.System(), ctx.Self(), e.msg, e.from, actor.DropStopped, fmt.Errorf("singleton %q: %w", p.name, err))
 	}
-	clear(p.buffer[len(kept):])
-	p.buffer, p.inherited = kept, inherited
 }
 
 // Causes of refused messages.
@@ -169,8 +148,9 @@ func refuse(ctx *actor.Context, name string, e envelope, cause error) {
 func (p *proxy) accept(ctx *actor.Context, e envelope) {
 	switch {
 	case p.life != nil && p.core.Accepting():
-		if p.takeWhile(p.life.offer); len(p.buffer) > 0 || !p.life.offer(e) {
-			p.enqueue(ctx, e)
+		p.flushTo(p.life.offer)
+		if p.buffer.Len() > 0 || !p.life.offer(e) {
+			p.enqueue(ctx, e, false)
 		}
 	case p.core.Oldest(): // the next instance is about to start
 		p.deliver(ctx, e)
@@ -185,21 +165,23 @@ func (p *proxy) located() bool {
 	return host != (membership.Node{}) && (host != p.core.Self || p.life != nil)
 }
 
-// send sends a message towards the instance, and reports whether that was possible.
-func (p *proxy) send(ctx *actor.Context, e envelope) bool {
+// send sends a message towards the instance. Its results are those of a forward.Target.
+func (p *proxy) send(ctx *actor.Context, e envelope) (retry *actor.Latch, err error) {
 	switch host, _ := p.core.Location(); host {
 	case membership.Node{}:
-		return false
+		return nil, forward.ErrHold
 	case p.core.Self:
-		return p.life.offer(e)
+		return nil, holdUnless(p.life.offer(e))
 	default:
-		retry, _ := actor.TellOrRetry(managerAt(ctx.System(), host, p.name), e.wrapped(carry), e.from, true) // a drop is counted
-		if self := ctx.Self(); retry != nil && retry != p.paced {
-			retry.Notify(func() { self.Tell(connectionFree{}) })
-		}
-		p.paced = retry
-		return retry == nil
+		return actor.TellOrRetry(managerAt(ctx.System(), host, p.name), e.wrapped(carry), e.from, true)
 	}
+}
+
+func holdUnless(taken bool) error {
+	if taken {
+		return nil
+	}
+	return forward.ErrHold
 }
 
 // wrapped returns the message inside one for another node's manager, with its trace around both.
@@ -212,34 +194,27 @@ func carry(msg any) any { return carried{msg} }
 
 // flush sends the buffered messages, as far as the instance takes them.
 func (p *proxy) flush(ctx *actor.Context) {
-	if p.paced = nil; !p.located() {
+	if !p.located() {
+		p.buffer.Hold()
 		return
 	}
 	p.answerLookups()
-	p.takeWhile(func(e envelope) bool { return p.send(ctx, e) })
-	p.core.Want(ctx.Now(), len(p.buffer) > 0)
+	p.buffer.Open(func(e envelope, _ bool) (*actor.Latch, error) { return p.send(ctx, e) })
+	p.core.Want(ctx.Now(), p.buffer.Len() > 0)
 }
 
-// takeWhile removes messages from the head of the buffer for as long as take returns true.
-func (p *proxy) takeWhile(take func(envelope) bool) {
-	n := 0
-	for n < len(p.buffer) && take(p.buffer[n].envelope) {
-		p.buffer[n].charge.Release()
-		n++
-	}
-	clear(p.buffer[:n])
-	if p.buffer, p.inherited = p.buffer[n:], max(0, p.inherited-n); len(p.buffer) == 0 {
-		p.buffer = nil
+// flushTo passes the buffered messages to the instance on this node, for as long as take returns true.
+func (p *proxy) flushTo(take func(envelope) bool) {
+	if p.buffer.Len() > 0 {
+		p.buffer.Open(func(e envelope, _ bool) (*actor.Latch, error) { return nil, holdUnless(take(e)) })
 	}
 }
 
 // close ends all waits, because this node has ended.
 func (p *proxy) close(ctx *actor.Context) {
-	for _, e := range p.buffer {
-		e.charge.Release()
-		refuse(ctx, p.name, e.envelope, errNodeEnded)
+	for _, e := range p.buffer.Remove(nil) {
+		refuse(ctx, p.name, e, errNodeEnded)
 	}
-	p.buffer, p.inherited = nil, 0
 	p.answerLookups()
 	p.answerFlushes(ctx.System())
 }
@@ -269,7 +244,7 @@ func (p *proxy) answerLookups() {
 
 // answerFlushes answers the proxies of other zones, once their earlier messages have reached the node of the instance.
 func (p *proxy) answerFlushes(sys *actor.System) {
-	if len(p.flushes) == 0 || len(p.buffer) > 0 {
+	if len(p.flushes) == 0 || p.buffer.Len() > 0 {
 		return
 	}
 	var next actor.PID
@@ -277,9 +252,7 @@ func (p *proxy) answerFlushes(sys *actor.System) {
 		next = managerAt(sys, host, p.name)
 	}
 	for _, asker := range p.flushes {
-		actor.Receipt(next).Notify(func() {
-			sys.Clock().AfterFunc(0, func() { _ = asker.TellFrom(true, actor.PID{}) }) // a drop is counted
-		})
+		forward.AfterReceipt(sys, next, func() { _ = asker.TellFrom(true, actor.PID{}) }) // a drop is counted
 	}
 	p.flushes = nil
 }

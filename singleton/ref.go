@@ -3,16 +3,13 @@ package singleton
 import (
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
-// fullWaitMax is how long Tell waits for a full buffer that doesn't move, as while no instance runs.
-const fullWaitMax = 3 * time.Second
-
-// front is the handler behind the ref to a singleton. It passes all messages to the manager, and makes Tell wait while
+// front is the ref to a singleton. It passes all messages to the manager, and makes Tell wait while
 // the proxy's buffer is full. It is safe for concurrent use.
 type front struct {
 	*diagnosis
@@ -32,32 +29,32 @@ type front struct {
 // Actor makes watches, and other nodes, use the manager.
 func (f *front) Actor() actor.PID { return f.manager }
 
-// StandsIn makes actor.System.Info and Pending describe the manager.
-func (*front) StandsIn() {}
+// Traits makes actor.System.Info and Pending describe the manager.
+func (f *front) Traits() ref.Traits { return ref.Traits{Front: f, StandsIn: true, Locator: f} }
 
-func (f *front) Deliver(msg any, from actor.PID) error { return f.manager.TellFrom(msg, from) }
-
-func (f *front) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return f.Deliver(actor.WithTrace(msg, t), from)
-}
-
-// DeliverAtOnce is DeliverTraced, which never waits.
-func (f *front) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
-	return f.DeliverTraced(msg, from, t)
-}
-
-// DeliverOrRetry is DeliverTraced for a sender that waits while the buffer is full.
-func (f *front) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (retry *actor.Latch, err error) {
-	f.mu.Lock()
-	if f.admitted+f.buffered < f.limit && !f.paced {
-		f.admitted++
-	} else if f.limit > 0 {
-		retry = f.senders.Wait(&f.mu, f.timeout)
+// Send passes a message to the manager. A patient sender waits while the buffer is full.
+func (f *front) Send(e ref.Envelope) (retry *actor.Latch, err error) {
+	if e.Patient {
+		retry = f.admit()
 	}
-	if f.mu.Unlock(); retry != nil {
+	if retry != nil {
 		return retry, actor.ErrBackpressure
 	}
-	return nil, f.DeliverTraced(msg, from, t)
+	return nil, f.manager.TellFrom(e.Msg, e.From)
+}
+
+// admit counts the message of a patient sender, or returns the latch for which the sender waits. The manager's mailbox
+// lies between the senders and the buffer, so the buffer can't make senders wait itself.
+func (f *front) admit() *actor.Latch {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case f.admitted+f.buffered < f.limit && !f.paced:
+		f.admitted++
+	case f.limit > 0:
+		return f.senders.Wait(&f.mu, f.timeout)
+	}
+	return nil
 }
 
 // LocalActor lets package actor find cycles of asks.
@@ -71,11 +68,16 @@ func (f *front) LocalActor(any) actor.PID {
 // the mailbox at most.
 func (f *front) update(p *proxy, handled int) {
 	var waiting *actor.Latch
+	buffered, paced := 0, false
+	if p.buffer.Len() > 0 {
+		buffered, paced = p.buffer.OwnLen(), p.buffer.IsPaced()
+	}
 	f.mu.Lock()
-	if f.paced = p.paced != nil; f.paced || len(p.buffer)-p.inherited < f.buffered {
+	f.paced = paced
+	if paced || buffered < f.buffered {
 		f.moved.Add(1)
 	}
-	f.admitted, f.buffered, f.instance = max(0, f.admitted-handled), len(p.buffer)-p.inherited, actor.PID{}
+	f.admitted, f.buffered, f.instance = max(0, f.admitted-handled), buffered, actor.PID{}
 	if p.life != nil {
 		f.instance = p.life.pid
 	}

@@ -16,6 +16,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
@@ -166,7 +168,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	}
 	s := c.setup(cl)
 	s.front.diagnosis, s.front.limit = &s.diagnosis, s.bufferMax
-	s.front.timeout = backpressure.Idle(sys.Clock(), fullWaitMax, s.front.moved.Load)
+	s.front.timeout = backpressure.Idle(sys.Clock(), forward.StallAfter, s.front.moved.Load)
 	s.leaveMax, s.core.PauseLimit = phase*95/100, backpressure.TransitMax
 	if c.Lease != nil {
 		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
@@ -200,7 +202,7 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	}
 	cl.Audit().Add("singleton "+c.Name, s.claims)
 	s.front.manager = pid
-	return entry{c.inForce(s), pid, sys.NewRef(pid.Path(), &s.front)}, nil
+	return entry{c.inForce(s), pid, ref.New(sys, pid.Path(), &s.front)}, nil
 }
 
 // inForce returns the settings with what setup has filled in. New and Options are left out.

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // diagnosis says why messages to a singleton wait on this node. The manager's turn updates it; asks
@@ -22,15 +23,15 @@ type waitCause struct {
 	cause error
 }
 
-// DelayCause returns why messages wait on this node, or nil.
-func (d *diagnosis) DelayCause() error { return cmp.Or(d.current.Load(), &waitCause{}).cause }
-
-// NextHop returns the ref to which the proxy passes its messages, or zero.
-func (d *diagnosis) NextHop() actor.PID { return cmp.Or(d.current.Load(), &waitCause{}).next }
+// Explain returns why messages wait on this node, or else the ref to which the proxy passes them.
+func (d *diagnosis) Explain(any) ref.Explanation {
+	w := cmp.Or(d.current.Load(), &waitCause{})
+	return ref.Explained(w.next, w.cause)
+}
 
 // update finds the cause. obstacle is what keeps the instance from starting on this node, or nil.
 func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
-	if !p.located() && len(p.buffer) == 0 {
+	if !p.located() && p.buffer.Len() == 0 {
 		d.current.Store(nil)
 		return
 	}
@@ -39,7 +40,7 @@ func (d *diagnosis) update(sys *actor.System, p *proxy, obstacle error) {
 	switch {
 	case p.located() && host != p.core.Self:
 		w.next = managerAt(sys, host, p.name)
-	case p.located() && len(p.buffer) == 0:
+	case p.located() && p.buffer.Len() == 0:
 		w.next = p.life.pid
 	case p.life != nil:
 		w.cause = errors.New("the instance is still starting, or is stopping")
@@ -80,7 +81,7 @@ type absence struct {
 func (a *absence) update(ctx *actor.Context, p *proxy, obstacle error) {
 	_, found := p.core.Roster.Oldest()
 	switch {
-	case p.located() || len(p.buffer)+len(p.lookups) == 0 || !found || !p.core.Roster.Self().Status.IsUp():
+	case p.located() || p.buffer.Len()+len(p.lookups) == 0 || !found || !p.core.Roster.Self().Status.IsUp():
 		a.end(ctx, p.name)
 	case a.since.IsZero():
 		a.since = ctx.Now()

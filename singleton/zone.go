@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // ProxyConfig says which singleton of another zone to reach. Name is required.
@@ -27,7 +28,8 @@ type ProxyConfig struct {
 // Messages go to the oldest node of the role in that zone, which passes them on. They become
 // dead letters while this node doesn't know the zone, and after some seconds if the zone is
 // cut off. If only the link to that node is broken, another node relays the messages, which stay
-// in order. When that node leaves, later messages wait until that node has passed on the earlier messages.
+// in order. When that node leaves or becomes unreachable, later messages wait until that node has passed on
+// the earlier messages, or is downed.
 // The ref works on this node only.
 func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
 	if cfg.Name == "" {
@@ -37,11 +39,11 @@ func Proxy[M any](cl *cluster.Cluster, cfg ProxyConfig) (actor.Ref[M], error) {
 		return actor.Ref[M]{}, fmt.Errorf("singleton proxy %q: %w", cfg.Name, err)
 	}
 	p := &zoneProxy{cluster: cl, cfg: cfg}
-	p.self = cl.System().NewRef("/singleton-proxy/"+cfg.Zone+"/"+cfg.Name, p)
+	p.self = ref.New(cl.System(), "/singleton-proxy/"+cfg.Zone+"/"+cfg.Name, p)
 	return actor.Narrow[M](p.self), nil
 }
 
-// zoneProxy is the handler behind the ref to a singleton of another zone.
+// zoneProxy is the ref to a singleton of another zone.
 type zoneProxy struct {
 	cluster *cluster.Cluster
 	cfg     ProxyConfig
@@ -57,16 +59,14 @@ type entrance struct {
 	sending atomic.Int64 // calls that have chosen this entrance, and haven't returned yet
 }
 
-func (p *zoneProxy) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return p.Deliver(actor.WithTrace(msg, t), from)
-}
+func (p *zoneProxy) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
-// NextHop lets an ask that has timed out report why the other zone's node isn't connected.
-func (p *zoneProxy) NextHop() actor.PID {
+// Explain lets an ask that has timed out report why the other zone's node isn't connected.
+func (p *zoneProxy) Explain(any) ref.Explanation {
 	if n, ok := p.oldest(); ok {
-		return managerAt(p.cluster.System(), n, p.cfg.Name)
+		return ref.Explained(managerAt(p.cluster.System(), n, p.cfg.Name), nil)
 	}
-	return actor.PID{}
+	return ref.Explanation{}
 }
 
 // oldest returns the node that takes the messages for the other zone.
@@ -93,21 +93,13 @@ func (p *zoneProxy) enter() *entrance {
 	return p.current
 }
 
-// DeliverOrRetry is DeliverTraced for a sender that waits while the connection is full.
-func (p *zoneProxy) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
-	if e := p.enter(); e != nil {
-		defer e.sending.Add(-1)
-		return actor.TellOrRetry(crossing.Ref(p.cluster.System(), e.Target), actor.WithTrace(msg, t), from, atOnce)
+func (p *zoneProxy) Send(e ref.Envelope) (retry *actor.Latch, err error) {
+	if entrance := p.enter(); entrance != nil {
+		defer entrance.sending.Add(-1)
+		e.AtOnce = false // a channel never blocks
+		return ref.Pass(crossing.Ref(p.cluster.System(), entrance.Target), e)
 	}
-	return nil, p.DeliverTraced(msg, from, t)
-}
-
-func (p *zoneProxy) Deliver(msg any, from actor.PID) error {
-	if e := p.enter(); e != nil {
-		defer e.sending.Add(-1)
-		return crossing.Ref(p.cluster.System(), e.Target).TellFrom(msg, from)
-	}
-	err := fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)
-	asker.Refuse(p.cluster.System(), p.self, msg, from, actor.DropUnreachable, err)
-	return err
+	err = fmt.Errorf("singleton %q: no node of zone %q with the role %q is known", p.cfg.Name, p.cfg.Zone, p.cfg.Role)
+	asker.Refuse(p.cluster.System(), p.self, e.Msg, e.From, actor.DropUnreachable, err)
+	return nil, err
 }
