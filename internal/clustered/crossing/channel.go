@@ -12,7 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 const (
@@ -20,11 +21,10 @@ const (
 	checkEvery = 200 * time.Millisecond
 	// retryAfter is the pause after all routes have failed.
 	retryAfter = time.Second
-	// patientMax is how many messages wait for a route before patient senders wait instead, for at most
-	// patientWaitMax. queueMax is the limit for all senders.
-	patientMax     = 1000
-	patientWaitMax = 3 * time.Second
-	queueMax       = 100_000
+	// patientMax is how many messages wait for a route before patient senders wait instead. queueMax is the limit for
+	// all senders.
+	patientMax = 1000
+	queueMax   = 100_000
 	// windowMax is how many bytes a channel sends through a relay before it waits for their arrival at the entrance.
 	windowMax = 1 << 20
 )
@@ -32,21 +32,18 @@ const (
 // origin is what the channels of a node share.
 type origin struct {
 	Config
-	account *overload.Account
-	sizes   *overload.Account // measures messages also on a node without a memory limit
-	epochs  atomic.Uint64
-	queued  atomic.Int64 // messages in all channels and backlogs
-	closed  atomic.Bool
-	moves   atomic.Uint64 // signs that the messages ahead of a queue move
-	pacing  atomic.Int64  // channels that wait for room on a connection
+	forward.Gauges                   // of all channels and backlogs
+	sizes          *overload.Account // measures messages also on a node without a memory limit
+	epochs         atomic.Uint64
+	closed         atomic.Bool
 }
 
 // progress returns a number that changes while queued messages get closer to their departure.
 func (o *origin) progress() uint64 {
-	if o.pacing.Load() > 0 {
-		return o.moves.Load() + backpressure.DeparturesOf(o.System).Load()
+	if o.Paced.Load() > 0 {
+		return o.Moved.Load() + backpressure.DeparturesOf(o.System).Load()
 	}
-	return o.moves.Load()
+	return o.Moved.Load()
 }
 
 // channel sends messages to one target. It holds no lock while it sends, because a drop may call the asker's code.
@@ -59,13 +56,12 @@ type channel struct {
 	sending  atomic.Int64
 	window   atomic.Int64 // bytes sent through a relay since the last probe
 	holds    atomic.Int64 // see Follow
+	queue    *forward.Queue[waiting]
 
-	mu      sync.Mutex
-	open    way // zero: there is none
-	legacy  bool
-	queue   []waiting
-	senders backpressure.Waiters
-	busy    bool // messages go to the queue, and advance is scheduled or running
+	mu     sync.Mutex
+	open   way // zero: there is none
+	legacy bool
+	busy   bool // messages go to the queue, and advance is scheduled or running
 
 	// Only advance uses the following.
 	trial    *trial
@@ -84,10 +80,8 @@ type way struct {
 
 // waiting is a message that waits for a route.
 type waiting struct {
-	msg    any
-	from   actor.PID
-	since  time.Time
-	charge *overload.Charge
+	ref.Envelope
+	since time.Time
 }
 
 // trial is a probe that was sent.
@@ -103,45 +97,46 @@ type trial struct {
 	departures backpressure.Progress
 }
 
-func (c *channel) Deliver(msg any, from actor.PID) error {
-	_, err := c.send(msg, from, false)
-	return err
+func newChannel(o *origin, t Target, testedAt time.Time) *channel {
+	c := &channel{origin: o, target: t, direct: refAt(o.System, t.Node, t.Path), testedAt: testedAt}
+	c.self = ref.New(o.System, "/zone-channel/"+nodeText(t.Node)+t.Path, c)
+	c.queue = forward.New(forward.Config[waiting]{
+		System: o.System, Max: queueMax, PatientMax: patientMax, Gauges: &o.Gauges, Resume: c.advance,
+		Stall: backpressure.NewStall(o.System.Clock(), forward.StallAfter, o.progress),
+		Drop:  func(w waiting, reason actor.DropReason) error { return o.drop(c.direct, w.Envelope, reason) },
+	})
+	return c
 }
 
-func (c *channel) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return c.Deliver(actor.WithTrace(msg, t), from)
+func (o *origin) drop(to actor.PID, e ref.Envelope, reason actor.DropReason) error {
+	o.System.Drop(to, e.Msg, e.From, reason)
+	return &actor.DeadLetterError{Reason: reason}
 }
 
-// DeliverOrRetry is DeliverTraced for a sender that waits while the connection or the queue is full.
-func (c *channel) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (*actor.Latch, error) {
-	return c.send(actor.WithTrace(msg, t), from, true)
-}
+func (*channel) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
-func (c *channel) send(msg any, from actor.PID, patient bool) (*actor.Latch, error) {
+func (c *channel) Explain(any) ref.Explanation { return ref.Explained(c.direct, nil) }
+
+func (c *channel) Send(e ref.Envelope) (*actor.Latch, error) {
 	c.mu.Lock()
 	if c.busy || c.holds.Load() > 0 || c.window.Load() >= windowMax || !c.suits(c.open.route) {
 		c.mu.Unlock()
-		return c.enqueue(msg, from, patient)
+		return c.enqueue(e)
 	}
 	open := c.open
 	c.sending.Add(1)
 	c.mu.Unlock()
 	defer c.sending.Add(-1)
-	return c.tell(open, msg, from, patient)
+	return c.tell(open, e)
 }
 
 // tell sends a message along a way, and counts the message in the window if the way has a relay.
-func (c *channel) tell(w way, msg any, from actor.PID, patient bool) (retry *actor.Latch, err error) {
+func (c *channel) tell(w way, e ref.Envelope) (retry *actor.Latch, err error) {
 	var size int64
 	if w.ref != c.direct && w.first != c.target.Node {
-		plain, _ := wire.Untrace(msg)
-		size = c.sizes.SizeOfOwned(plain)
+		size = c.sizes.SizeOfOwned(e.Plain())
 	}
-	if patient {
-		retry, err = actor.TellOrRetry(w.ref, msg, from, true)
-	} else {
-		err = w.ref.TellFrom(msg, from)
-	}
+	retry, err = ref.Pass(w.ref, e)
 	if size > 0 && err == nil {
 		c.window.Add(size)
 	}
@@ -165,46 +160,21 @@ func (c *channel) suits(r route) bool {
 	return c.legacy || slices.Contains(c.routes(room[:0]), r)
 }
 
-func (c *channel) enqueue(msg any, from actor.PID, patient bool) (*actor.Latch, error) {
-	retry, reason, fits := c.push(waiting{msg: msg, from: from, since: c.System.Clock().Now()}, patient)
-	switch {
-	case retry != nil:
-		return retry, actor.ErrBackpressure
-	case fits:
-		return nil, nil
+// enqueue adds a message to the queue, and makes sure that advance runs.
+func (c *channel) enqueue(e ref.Envelope) (retry *actor.Latch, err error) {
+	if c.closed.Load() {
+		return nil, c.drop(c.direct, e, actor.DropStopped)
 	}
-	c.System.Drop(c.direct, msg, from, reason)
-	return nil, &actor.DeadLetterError{Reason: reason}
-}
-
-// push adds a message to the queue, or returns when to try again, or why the message doesn't fit.
-func (c *channel) push(w waiting, patient bool) (retry *actor.Latch, _ actor.DropReason, fits bool) {
+	patient := e.Patient
+	e.Origin, e.Patient = nil, true
+	retry, err = c.queue.Push(waiting{e, c.System.Clock().Now()}, patient)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if patient && len(c.queue) >= patientMax {
-		if retry := c.senders.Wait(&c.mu, backpressure.Idle(c.System.Clock(), patientWaitMax, c.progress)); retry != nil {
-			return retry, 0, false
-		}
-	}
-	var behind *overload.Charge
-	switch n := len(c.queue); {
-	case c.closed.Load():
-		return nil, actor.DropStopped, false
-	case n >= queueMax:
-		return nil, actor.DropBufferFull, false
-	case n > 0:
-		behind = c.queue[n-1].charge
-	}
-	if w.charge, fits = c.account.Charge(behind, w.msg, false); !fits {
-		return nil, actor.DropOverBudget, false
-	}
-	c.queue = append(c.queue, w)
-	c.queued.Add(1)
-	if !c.busy {
+	if err == nil && !c.busy {
 		c.busy = true
 		c.after(0)
 	}
-	return nil, 0, true
+	return retry, err
 }
 
 func (c *channel) after(d time.Duration) { c.System.Clock().AfterFunc(d, c.advance) }
@@ -212,6 +182,7 @@ func (c *channel) after(d time.Duration) { c.System.Clock().AfterFunc(d, c.advan
 // advance takes the next step towards a suitable route and an empty queue. Each call arranges exactly one further
 // call, or ends the busy state.
 func (c *channel) advance() {
+	c.queue.Hold()
 	c.noteProgress()
 	c.expire()
 	if t := c.trial; t != nil {
@@ -226,12 +197,12 @@ func (c *channel) advance() {
 	}
 	c.mu.Lock()
 	open, suits := c.open, c.suits(c.open.route)
-	if len(c.queue) == 0 {
-		c.busy, c.queue = false, nil
+	next, waits := c.queue.First()
+	if !waits {
+		c.busy = false
 		c.mu.Unlock()
 		return
 	}
-	next := c.queue[0].msg
 	c.mu.Unlock()
 	switch {
 	case suits && c.holds.Load() > 0: // a route is opened first, so that a leaving entrance waits for this node
@@ -248,7 +219,7 @@ func (c *channel) advance() {
 		c.try(&trial{way: open, closing: true}, probe{})
 	default:
 		routes := c.routes(nil)
-		c.try(&trial{way: c.wayAlong(routes[c.failures%len(routes)])}, c.probeFor(next))
+		c.try(&trial{way: c.wayAlong(routes[c.failures%len(routes)])}, c.probeFor(next.Plain()))
 	}
 }
 
@@ -258,21 +229,22 @@ func (c *channel) noteProgress() {
 	now, t := c.System.Clock().Now(), c.trial
 	if c.flushing {
 		c.flushing, c.movedAt = false, now
-		c.pacing.Add(-1)
-		c.moves.Add(1)
+		c.Moved.Add(1)
 	}
-	if c.holds.Load() > 0 && !zoneNamed(c.State(), c.target.Zone).Unreachable { // a hold has a time limit of its own
-		if c.movedAt = now; c.heldProgress.Changed(backpressure.DeparturesOf(c.System).Load()) {
-			c.moves.Add(1)
+	zone := zoneNamed(c.State(), c.target.Zone)
+	if c.holds.Load() > 0 && !zone.Unreachable { // a hold has a time limit of its own
+		c.movedAt = now
+		// Senders don't wait for an unreachable entrance to be downed.
+		if c.heldProgress.Changed(backpressure.DeparturesOf(c.System).Load()) && len(zone.View().Unreachable()) == 0 {
+			c.Moved.Add(1)
 		}
 	}
 	if t == nil || t.ahead == nil || t.result.Load() != nil {
 		return
 	}
-	zone := zoneNamed(c.State(), c.target.Zone)
 	if t.departures.Changed(backpressure.DeparturesOf(c.System).Load()) && !t.ahead.IsOpen() && t.works(zone) && !zone.Unreachable {
 		c.movedAt = now
-		c.moves.Add(1)
+		c.Moved.Add(1)
 	}
 	if now.Sub(t.began) >= c.DeliverBy && now.Sub(c.movedAt) >= c.DeliverBy {
 		t.answer.Fail(actor.ErrTimeout)
@@ -296,7 +268,6 @@ func (c *channel) wayAlong(r route) way {
 }
 
 func (c *channel) probeFor(msg any) probe {
-	msg, _ = wire.Untrace(msg)
 	t, err := c.System.Registry().Of(msg)
 	if err != nil {
 		return probe{} // the message is dropped when it is sent
@@ -354,7 +325,7 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	}
 	if t.closing && result != nil && *result == nil { // the messages ahead of the queue have arrived
 		c.movedAt = c.System.Clock().Now()
-		c.moves.Add(1)
+		c.Moved.Add(1)
 	}
 	if t.closing || result == nil {
 		return false
@@ -374,57 +345,29 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 
 // flush sends the queued messages as far as the connection and the window take them.
 func (c *channel) flush(open way) {
-	c.mu.Lock()
-	queue := c.queue
-	c.mu.Unlock()
-	for i, w := range queue {
+	c.flushing = true // from here on, the queue may call advance
+	resumes := c.queue.Open(func(w waiting, _ bool) (*actor.Latch, error) {
 		if c.window.Load() >= windowMax {
-			queue = queue[:i]
-			break
+			return nil, forward.ErrHold
 		}
-		if retry, _ := c.tell(open, w.msg, w.from, true); retry != nil { // a drop is counted
-			c.remove(i)
-			c.flushing = true
-			c.pacing.Add(1)
-			retry.Notify(func() { c.after(0) })
-			return
-		}
+		return c.tell(open, w.Envelope)
+	})
+	if !resumes {
+		c.flushing = false
+		c.after(0)
 	}
-	c.remove(len(queue))
-	c.after(0)
 }
 
 // expire drops the messages that have waited too long, or all messages if the node has ended.
 func (c *channel) expire() {
 	oldest := c.System.Clock().Now().Add(-c.DeliverBy)
-	c.mu.Lock()
-	n := 0
-	for n < len(c.queue) && (c.closed.Load() || !c.queue[n].since.After(oldest) && !c.movedAt.After(oldest)) {
-		n++
+	expired := func(w waiting) bool { return c.closed.Load() || !w.since.After(oldest) && !c.movedAt.After(oldest) }
+	if first, waits := c.queue.First(); !waits || !expired(first) {
+		return
 	}
-	c.mu.Unlock()
-	for _, w := range c.remove(n) {
+	for _, w := range c.queue.Remove(expired) {
 		cause := fmt.Errorf("no route to %s in zone %q works", c.target.Node.Addr, c.target.Zone)
 		letter := &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: cause}
-		asker.Refuse(c.System, c.direct, w.msg, w.from, letter.Reason, letter)
+		asker.Refuse(c.System, c.direct, w.Msg, w.From, letter.Reason, letter)
 	}
-}
-
-// remove takes the first n messages from the queue.
-func (c *channel) remove(n int) []waiting {
-	if n == 0 {
-		return nil
-	}
-	c.mu.Lock()
-	removed := slices.Clone(c.queue[:n])
-	clear(c.queue[:n])
-	c.queue = c.queue[n:]
-	room := c.senders.Release()
-	c.mu.Unlock()
-	for _, w := range removed {
-		w.charge.Release()
-	}
-	c.queued.Add(-int64(n))
-	backpressure.Open(room)
-	return removed
 }

@@ -81,9 +81,7 @@ func (l *Links) sendingSources(e *ending) (sending []*source) {
 
 // hasArrived reports whether the entrance has read the whole backlog. Call it only after the last message was added.
 func (b *backlog) hasArrived(entrance membership.Node) bool {
-	b.mu.Lock()
-	empty := len(b.queue) == 0
-	b.mu.Unlock()
+	empty := b.queue.Len() == 0
 	b.ending.mu.Lock()
 	defer b.ending.mu.Unlock()
 	if empty && b.ending.receipt == nil {

@@ -1,7 +1,6 @@
 package crossing
 
 import (
-	"slices"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
@@ -13,7 +12,7 @@ import (
 // to former wait in that way, Follow returns false, and the caller keeps former: two entrances must not wait for each other.
 func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush any) (changed bool) {
 	l, err := linksOf(sys)
-	if err != nil || next.Zone == l.State().Zone() || !l.isReachable(former) {
+	if err != nil || next.Zone == l.State().Zone() || !l.mayDeliver(former) {
 		return true
 	}
 	if l.channelTo(former).holds.Load() > 0 {
@@ -25,7 +24,7 @@ func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush
 	return true
 }
 
-// Flushed returns a latch that opens when an entrance has answered the request flush, or is removed or unreachable, or after
+// Flushed returns a latch that opens when an entrance has answered the request flush, or is down or removed, or after
 // two minutes. The request is sent once sending is 0, which is the number of calls that still send to the entrance.
 // Flushed doesn't block, and sends nothing on the caller's goroutine.
 func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush any) *actor.Latch {
@@ -44,7 +43,7 @@ func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush an
 		}
 	}
 	check = func() {
-		if err != nil || l.closed.Load() || !l.isReachable(entrance) {
+		if err != nil || l.closed.Load() || !l.mayDeliver(entrance) {
 			answer.Fail(actor.ErrStopped)
 		} else if !over.IsOpen() {
 			sys.Clock().AfterFunc(checkEvery, check)
@@ -55,9 +54,10 @@ func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush an
 	return over
 }
 
-// isReachable reports whether the node of a target is a member that its own zone can reach.
-func (l *Links) isReachable(t Target) bool {
+// mayDeliver reports whether the node of a target can still pass on the messages that were sent to it. An unreachable
+// member can: it may come back.
+func (l *Links) mayDeliver(t Target) bool {
 	view, _ := l.State().InZone(t.Zone)
-	_, member := view.Member(t.Node)
-	return member && !slices.ContainsFunc(view.Unreachable(), func(m membership.Member) bool { return m.Node == t.Node })
+	m, member := view.Member(t.Node)
+	return member && m.Status != membership.Down
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // replyWaitMax is how long a reply is awaited if the ask has no deadline.
@@ -68,10 +69,13 @@ type gate struct {
 	to    actor.PID
 }
 
-// Deliver passes a message on, unless a message of a later epoch has arrived.
-func (g *gate) Deliver(msg any, from actor.PID) error { return g.DeliverTraced(msg, from, "") }
+func (*gate) Traits() ref.Traits { return ref.Traits{Isolated: true} }
 
-func (g *gate) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
+func (g *gate) Explain(any) ref.Explanation { return ref.Explained(g.to, nil) }
+
+// Send passes a message on, unless a message of a later epoch has arrived.
+func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
+	msg, from := e.Plain(), e.From
 	g.note(g.fence)
 	g.fence.mu.Lock()
 	defer g.fence.mu.Unlock()
@@ -80,18 +84,18 @@ func (g *gate) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
 		if via := nodeOf(from); g.epoch == g.fence.epoch {
 			g.fence.via.Store(&via)
 		}
-		return from.TellFrom(true, actor.PID{})
+		return nil, from.TellFrom(true, actor.PID{})
 	}
 	if g.epoch < g.fence.epoch {
 		asker.Refuse(g.sys, g.to, msg, from, actor.DropUnreachable, &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: errOvertaken})
-		return errOvertaken
+		return nil, errOvertaken
 	}
 	if g.retrace {
 		from = g.through(from)
 	}
-	retry, err := actor.TellOrRetry(g.to, actor.WithTrace(msg, t), from, true)
+	retry, err := actor.TellOrRetry(g.to, e.Msg, from, true)
 	if retry != nil { // the connection's goroutine can't wait
 		g.sys.Drop(g.to, msg, from, actor.DropBackpressure)
 	}
-	return err
+	return nil, err
 }

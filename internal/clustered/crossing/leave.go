@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
 )
 
 // activeFor is how long after its last message an origin is asked whether it knows of a departure.
@@ -78,7 +79,7 @@ func (l *Links) Drain(ctx context.Context, phase time.Duration, tellOrigins bool
 		return sum + l.replies.passed.Load()
 	}
 	return backpressure.AfterTransit(ctx, l.System, phase, progress, func(ctx context.Context) {
-		for len(unconfirmed()) > 0 || l.queued.Load()+l.replies.pending.Load() > 0 {
+		for len(unconfirmed()) > 0 || l.Queued.Load()+l.replies.pending.Load() > 0 {
 			if await.Sleep(ctx, l.System, checkEvery) != nil {
 				return
 			}
@@ -88,13 +89,13 @@ func (l *Links) Drain(ctx context.Context, phase time.Duration, tellOrigins bool
 
 // Flush waits for the queued messages for as long as they move over a slow link.
 func (l *Links) Flush() {
-	if l.queued.Load() == 0 || l.progress() == 0 {
+	if l.Queued.Load() == 0 || l.progress() == 0 {
 		return
 	}
 	clock := l.System.Clock()
 	var stalled actor.Latch
-	defer backpressure.Idle(clock, patientWaitMax, l.progress)(func() { stalled.Open() }).Stop()
-	for end := clock.Now().Add(backpressure.TransitMax); l.queued.Load() > 0 && !stalled.IsOpen() && clock.Now().Before(end); {
+	defer backpressure.Idle(clock, forward.StallAfter, l.progress)(func() { stalled.Open() }).Stop()
+	for end := clock.Now().Add(backpressure.TransitMax); l.Queued.Load() > 0 && !stalled.IsOpen() && clock.Now().Before(end); {
 		_ = await.Sleep(context.Background(), l.System, checkEvery) // fails only with its context
 	}
 }
@@ -162,8 +163,8 @@ func (d departures) Deliver(msg any, from actor.PID) error {
 	if member, known := zone.State.Member(m.Node); known && member.Status.IsUp() || d.queuesFor(m.Node) {
 		return from.TellFrom(false, actor.PID{})
 	}
-	actor.Receipt(refAt(d.System, nodeOf(from), originPath)).Notify(func() { // a reply could overtake the last messages
-		d.System.Clock().AfterFunc(0, func() { _ = from.TellFrom(true, actor.PID{}) }) // a drop is counted
+	forward.AfterReceipt(d.System, refAt(d.System, nodeOf(from), originPath), func() { // a reply could overtake the last messages
+		_ = from.TellFrom(true, actor.PID{}) // a drop is counted
 	})
 	return nil
 }

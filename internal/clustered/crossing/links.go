@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 const (
@@ -43,7 +44,6 @@ func Start(cfg Config) (*Links, error) {
 	return actor.Extension(cfg.System, func(sys *actor.System) (*Links, error) {
 		l := &Links{firstUse: map[string]time.Time{}, channels: map[flow]*channel{}, fences: map[flow]*fence{}}
 		l.Config, l.replies.sys, l.backlogs = cfg, sys, map[membership.Node]*backlog{}
-		l.account, _ = actor.Extension(sys, overload.Unlimited)
 		l.sizes = overload.NewAccount(windowMax)
 		departures := sys.NewRef(originPath, departures{l})
 		endings := sys.NewRef(backlogPath, endings{l})
@@ -83,8 +83,8 @@ func (l *Links) channelTo(t Target) *channel {
 	if _, used := l.firstUse[t.Zone]; !used {
 		l.firstUse[t.Zone] = l.System.Clock().Now()
 	}
-	c := &channel{origin: &l.origin, target: t, direct: refAt(l.System, t.Node, t.Path), testedAt: l.firstUse[t.Zone].Add(untestedFor)}
-	c.self, l.channels[key] = l.System.NewRef("/zone-channel/"+nodeText(t.Node)+t.Path, c), c
+	c := newChannel(&l.origin, t, l.firstUse[t.Zone].Add(untestedFor))
+	l.channels[key] = c
 	return c
 }
 
@@ -103,7 +103,7 @@ func (l *Links) gateAt(path string) (actor.PID, bool) {
 		return actor.PID{}, false
 	}
 	g := &gate{replies: &l.replies, gateName: name, fence: l.fenceOf(name), to: l.System.RefAt("", name.target)}
-	return l.System.NewRef(path, g), true
+	return ref.New(l.System, path, g), true
 }
 
 func (l *Links) fenceOf(name gateName) *fence {
@@ -129,7 +129,7 @@ func (l *Links) relayAt(path string) (actor.PID, bool) {
 	name, _ := parseGate(gate) // parseRelay has checked the path
 	b := l.backlogFor(entrance)
 	b.ending.add(name.origin, l.State())
-	return l.System.NewRef(path, &relay{&l.replies, b, l.fenceOf(name), refAt(l.System, entrance, gate)}), true
+	return ref.New(l.System, path, &relay{&l.replies, b, l.fenceOf(name), refAt(l.System, entrance, gate)}), true
 }
 
 func (l *Links) backlogFor(entrance membership.Node) *backlog {
@@ -140,7 +140,7 @@ func (l *Links) backlogFor(entrance membership.Node) *backlog {
 			_, member := l.State().Member(n)
 			return !member
 		})
-		l.backlogs[entrance] = &backlog{origin: &l.origin}
+		l.backlogs[entrance] = newBacklog(&l.origin)
 	}
 	return l.backlogs[entrance]
 }
