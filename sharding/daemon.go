@@ -11,7 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
-	"github.com/troupe-go/troupe/sharding/internal/host"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/singleton"
 )
 
@@ -137,7 +137,7 @@ func (d *Daemon[M]) ref(index int) actor.PID {
 		return known.(actor.PID)
 	}
 	w := d.workers
-	pid := w.sys.NewRef(workerPrefix(w.name)+strconv.Itoa(index), workerRef[M]{w, index})
+	pid := ref.New(w.sys, workerPrefix(w.name)+strconv.Itoa(index), &workerRef{w, index, isMessage[M]})
 	if index < 0 || index >= workersMax {
 		return pid
 	}
@@ -145,41 +145,9 @@ func (d *Daemon[M]) ref(index int) actor.PID {
 	return known.(actor.PID)
 }
 
-// workerRef is the handler behind the ref to a worker.
-type workerRef[M any] struct {
-	workers *workers
-	index   int
-}
-
-// DelayCause tells an ask that has timed out why its message waits for the scale.
-func (r workerRef[M]) DelayCause() error { return r.workers.whyWaiting() }
-
-// NextHop returns the ref of the current worker, or zero.
-func (r workerRef[M]) NextHop() actor.PID {
-	if g := r.workers.routable.Load(); g != nil {
-		return r.workers.host.Ref(g.id(r.index))
-	}
-	return actor.PID{}
-}
-
-func (r workerRef[M]) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return r.send(msg, host.Message{Msg: actor.WithTrace(msg, t), From: from})
-}
-
-func (r workerRef[M]) Deliver(msg any, from actor.PID) error {
-	return r.send(msg, host.Message{Msg: msg, From: from})
-}
-
-// DeliverAtOnce is DeliverTraced: the mailbox of a worker has no bound.
-func (r workerRef[M]) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
-	return r.DeliverTraced(msg, from, t)
-}
-
-func (r workerRef[M]) send(msg any, m host.Message) error {
-	if _, ok := msg.(M); !ok {
-		return r.workers.refuse(workerMessage{r.index, m}, actor.DropRefused, fmt.Errorf("%T is no message of the workers", msg))
-	}
-	return r.workers.send(workerMessage{r.index, m})
+func isMessage[M any](msg any) bool {
+	_, ok := msg.(M)
+	return ok
 }
 
 // Rescale changes the number of workers. All workers stop before the new ones start, so

@@ -38,7 +38,7 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 	e.host = host.New(n.sys, s, factory, regionRef{n, &e.registration})
 	e.zones = newZoneRouter(n, e.host)
 	if daemon {
-		e.workers.host = e.host
+		e.workers.attach(e.host)
 	}
 	return e
 }

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -33,14 +35,51 @@ type workers struct {
 	ref     atomic.Pointer[func(index int) actor.PID] // nil until StartDaemon has succeeded
 
 	routable atomic.Pointer[generation] // nil while messages wait
-	mu       sync.Mutex
-	waiting  []workerMessage
-	closed   bool
+	waiting  *forward.Queue[workerMessage]
 }
 
 type workerMessage struct {
 	index int
 	host.Message
+}
+
+// attach completes the workers, once their host exists.
+func (w *workers) attach(h *host.Host) {
+	w.host = h
+	w.waiting = forward.New(forward.Config[workerMessage]{
+		System: w.sys, Max: workersBufferMax, Drop: w.drop, Gauges: h.Gauges(),
+		// Senders wait for a rescale while the former workers finish their work.
+		Stall: backpressure.NewStall(w.sys.Clock(), forward.StallAfter, h.Progress),
+	})
+}
+
+// workerRef is the ref to the current worker with an index.
+type workerRef struct {
+	workers *workers
+	index   int
+	takes   func(msg any) bool
+}
+
+func (r *workerRef) Send(e ref.Envelope) (*actor.Latch, error) {
+	m := workerMessage{r.index, host.MessageFor("", e)}
+	if !r.takes(e.Plain()) {
+		return nil, r.workers.refuse(m, actor.DropRefused, fmt.Errorf("%T is no message of the workers", e.Plain()))
+	}
+	return r.workers.waiting.Send(m, e.Patient)
+}
+
+func (r *workerRef) Traits() ref.Traits { return ref.Traits{Locator: r} }
+
+// LocalActor returns the ref of the current worker, or zero.
+func (r *workerRef) LocalActor(any) actor.PID {
+	if g := r.workers.routable.Load(); g != nil && r.index >= 0 && r.index < g.Count {
+		return r.workers.host.Ref(g.id(r.index))
+	}
+	return actor.PID{}
+}
+
+func (r *workerRef) Explain(msg any) ref.Explanation {
+	return ref.Explained(r.LocalActor(msg), r.workers.whyWaiting())
 }
 
 // workerPrefix begins the path of a ref to a worker by its index, whatever its generation. It is part
@@ -76,6 +115,7 @@ func (w *workers) receive(ctx *actor.Context) {
 }
 
 func (w *workers) learn(ctx *actor.Context, s scale) {
+	w.waiting.Hold()
 	w.routable.Store(nil)
 	w.scale.Store(&s)
 	w.learned.Open()
@@ -90,44 +130,20 @@ func (w *workers) learn(ctx *actor.Context, s scale) {
 			}
 		}
 	}
-	for waiting := w.takeOrOpen(s.generation); len(waiting) > 0; waiting = w.takeOrOpen(s.generation) {
-		for _, m := range waiting {
-			_ = w.route(s.generation, m) // if dropped, it is already counted
-		}
-	}
+	w.routable.Store(&s.generation)
+	w.waiting.Open(func(m workerMessage, queued bool) (*actor.Latch, error) {
+		m.Patient = m.Patient || queued
+		return host.Retry(w.route(s.generation, m))
+	})
 }
 
-// takeOrOpen returns the waiting messages. If there are none, later messages go directly to g.
-func (w *workers) takeOrOpen(g generation) []workerMessage {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	waiting := w.waiting
-	if w.waiting = nil; len(waiting) == 0 {
-		w.routable.Store(&g)
+// drop refuses a message that can't wait for the scale.
+func (w *workers) drop(m workerMessage, reason actor.DropReason) error {
+	if reason == actor.DropStopped {
+		return w.refuse(m, reason, fmt.Errorf("this node has ended: %w", actor.ErrStopped))
 	}
-	return waiting
-}
-
-// send sends a message to the current worker with its index, or buffers it.
-func (w *workers) send(m workerMessage) error {
-	if g := w.routable.Load(); g != nil {
-		return w.route(*g, m)
-	}
-	w.mu.Lock()
-	g, closed, full := w.routable.Load(), w.closed, len(w.waiting) >= workersBufferMax
-	if g == nil && !closed && !full {
-		w.waiting = append(w.waiting, m)
-	}
-	w.mu.Unlock()
-	switch {
-	case g != nil:
-		return w.route(*g, m)
-	case closed:
-		return w.refuse(m, actor.DropStopped, fmt.Errorf("this node has ended: %w", actor.ErrStopped))
-	case full:
-		return w.refuse(m, actor.DropBufferFull, fmt.Errorf("%w: %d messages wait: %w", actor.ErrMailboxFull, workersBufferMax, w.whyWaiting()))
-	}
-	return nil
+	why := cmp.Or(w.whyWaiting(), actor.ErrBackpressure)
+	return w.refuse(m, reason, fmt.Errorf("%w: %d messages wait: %w", actor.ErrMailboxFull, w.waiting.Len(), why))
 }
 
 func (w *workers) route(g generation, m workerMessage) error {
@@ -155,16 +171,8 @@ func (w *workers) whyWaiting() error {
 	return nil
 }
 
-// close refuses the waiting messages and all later ones that would wait.
-func (w *workers) close() {
-	w.mu.Lock()
-	waiting := w.waiting
-	w.waiting, w.closed = nil, true
-	w.mu.Unlock()
-	for _, m := range waiting {
-		_ = w.refuse(m, actor.DropStopped, fmt.Errorf("this node has ended: %w", actor.ErrStopped))
-	}
-}
+// close refuses the waiting messages and all later ones.
+func (w *workers) close() { w.waiting.Close(actor.DropStopped) }
 
 // isOutdated reports whether an id names no worker that may run. A worker of a newer revision than
 // this node knows may: its id exists only since all former workers have stopped.
@@ -217,5 +225,6 @@ func (f forwarder) Receive(ctx *actor.Context) {
 		return
 	}
 	askoutcome.Release(ctx)
-	_ = f.workers.send(workerMessage{f.index, host.Message{Msg: actor.WithTrace(ctx.Message(), ctx.Trace()), From: ctx.Sender()}}) // if dropped, it is already counted
+	m := host.Message{Msg: actor.WithTrace(ctx.Message(), ctx.Trace()), From: ctx.Sender()}
+	_, _ = f.workers.waiting.Send(workerMessage{f.index, m}, false) // if dropped, it is already counted
 }

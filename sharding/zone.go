@@ -2,6 +2,7 @@ package sharding
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -11,8 +12,9 @@ import (
 //
 // Messages enter the zone at one of its nodes that have started sharding of this name, which finds
 // the entity. They stay in order when members join or leave, and when another member relays them around
-// a broken link. Order is lost only if that node becomes unreachable, or leaves and has no home for
-// the shard within 3 s. No message is lost when a member leaves gracefully.
+// a broken link. If that node becomes unreachable while tells may be on their way through it, later
+// messages wait up to a minute until it is back or downed; without such tells, another node takes over at once, and a late
+// request may be overtaken. No message is lost when a member leaves gracefully.
 // They become dead letters if this node doesn't know the zone 10 s after
 // [Start], and after some seconds if the zone is cut off. The ref works on this node only.
 func (s *Sharding[M]) RefIn(zone, id string) actor.Ref[M] {
@@ -20,48 +22,28 @@ func (s *Sharding[M]) RefIn(zone, id string) actor.Ref[M] {
 }
 
 func (e *engine) refIn(zone, id string) actor.PID {
-	return e.sys.NewRef("/sharding-in/"+zone+"/"+e.name+"/"+host.Escape(id), &crossZoneRef{e, zone, id})
+	return ref.New(e.sys, "/sharding-in/"+zone+"/"+e.name+"/"+host.Escape(id), &crossZoneRef{e, zone, id})
 }
 
-// crossZoneRef is the handler behind the ref to an entity of another zone.
+// crossZoneRef is the ref to an entity of another zone.
 type crossZoneRef struct {
 	*engine
 	zone, id string
 }
 
-func (z *crossZoneRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return z.Deliver(actor.WithTrace(msg, t), from)
-}
-
-func (z *crossZoneRef) Deliver(msg any, from actor.PID) error {
-	return z.forward(host.Message{ID: z.id, Msg: msg, From: from})
-}
-
-// DeliverAtOnce is DeliverTraced that doesn't wait for a full mailbox.
-func (z *crossZoneRef) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
-	return z.forward(host.Message{ID: z.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: true})
-}
-
-// DeliverOrRetry is DeliverTraced for a sender that waits while a connection or buffer is full.
-func (z *crossZoneRef) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
-	return host.Retry(z.forward(host.Message{ID: z.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: atOnce, Patient: true}))
-}
-
-func (z *crossZoneRef) forward(h host.Message) error {
+func (z *crossZoneRef) Send(e ref.Envelope) (*actor.Latch, error) {
+	m := host.MessageFor(z.id, e)
 	if err := host.CheckID(z.id); err != nil {
-		return z.host.Refuse(h, err)
+		return nil, z.host.Refuse(m, err)
 	}
-	return z.zones.send(z.zone, h)
+	return z.zones.send(z.zone, m)
 }
 
-// DelayCause tells an asker that has given up what its message waits for on this node.
-func (z *crossZoneRef) DelayCause() error {
-	_, cause := z.zones.explain(z.zone, z.id)
-	return cause
-}
+func (z *crossZoneRef) Traits() ref.Traits { return ref.Traits{Locator: z} }
 
-// NextHop tells such an asker where its message has gone.
-func (z *crossZoneRef) NextHop() actor.PID {
-	next, _ := z.zones.explain(z.zone, z.id)
-	return next
+// LocalActor returns no actor, because the entity runs in another zone.
+func (*crossZoneRef) LocalActor(any) actor.PID { return actor.PID{} }
+
+func (z *crossZoneRef) Explain(any) ref.Explanation {
+	return ref.Explained(z.zones.explain(z.zone, z.id))
 }

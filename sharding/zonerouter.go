@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
 
@@ -29,6 +30,8 @@ const (
 	zoneQueueMax = 1000
 	// zoneSlots is the number of groups of entities that share a gateway into a zone.
 	zoneSlots = 256
+	// toldFor is how long a tell counts as being on its way through a gateway. Connections give up earlier.
+	toldFor = time.Minute
 )
 
 // zoneRouter sends messages into other zones, each through a node there that has a region. It is safe
@@ -36,23 +39,32 @@ const (
 type zoneRouter struct {
 	*node
 	host      *host.Host
-	stall     backpressure.After // until senders give up a full buffer
-	waitUntil time.Time          // for zones that aren't known
+	waitUntil time.Time // for zones that aren't known
+	// The stalls end the waits of senders for the queues in buffered and in parked.
+	stall, parkedStall *backpressure.Stall
 
 	mu       sync.Mutex
 	probes   map[membership.Node]*regionProbe
 	gateways map[zoneSlot]membership.Node // in use
-	buffered map[string][]host.Message    // by zone
-	senders  backpressure.Waiters         // for room in buffered
-	room     *actor.Latch                 // the latest that flushAfter has waited for
+	toldAt   map[zoneSlot]time.Time       // of the latest tell
+	buffered map[string]*messageQueue     // by zone: the gateway of the first message is unknown, leaving or full
+	parked   map[zoneSlot]*messageQueue   // the slot's gateway is unreachable; these messages delay no other slot
 	retrying bool
 	closed   bool
 }
+
+type messageQueue = forward.Queue[host.Message]
 
 // zoneSlot is a group of entities of another zone.
 type zoneSlot struct {
 	zone string
 	key  uint64
+}
+
+func slotOf(zone, id string) zoneSlot { return zoneSlot{zone, xxhash.Sum64String(id)%zoneSlots + 1} }
+
+func (s zoneSlot) compare(other zoneSlot) int {
+	return cmp.Or(cmp.Compare(s.zone, other.zone), cmp.Compare(s.key, other.key))
 }
 
 // regionProbe is what is known about the region of a node in another zone.
@@ -67,29 +79,28 @@ type regionProbe struct {
 func newZoneRouter(n *node, h *host.Host) *zoneRouter {
 	return &zoneRouter{
 		node: n, host: h, waitUntil: n.sys.Clock().Now().Add(zoneWait),
-		stall:  backpressure.Idle(n.sys.Clock(), host.FullWaitMax, backpressure.DeparturesOf(n.sys).Load),
-		probes: map[membership.Node]*regionProbe{}, buffered: map[string][]host.Message{},
-		gateways: map[zoneSlot]membership.Node{},
+		stall:       backpressure.NewStall(n.sys.Clock(), forward.StallAfter, backpressure.DeparturesOf(n.sys).Load),
+		parkedStall: new(forward.Gauges).Stall(n.sys),
+		probes:      map[membership.Node]*regionProbe{}, gateways: map[zoneSlot]membership.Node{}, toldAt: map[zoneSlot]time.Time{},
+		buffered: map[string]*messageQueue{}, parked: map[zoneSlot]*messageQueue{},
 	}
 }
 
-// send sends a message to a zone, or buffers it until its way is known.
-func (z *zoneRouter) send(zone string, m host.Message) error {
+// send sends a message to a zone, or buffers it until its way is known. Its results are those of ref.Ref.Send.
+func (z *zoneRouter) send(zone string, m host.Message) (retry *actor.Latch, err error) {
+	slot := slotOf(zone, m.ID)
 	z.mu.Lock()
-	gateway, err := z.gateway(zone, m.ID)
-	queue := z.buffered[zone]
-	if err == nil && (gateway == membership.Node{} || len(queue) > 0) {
+	if z.buffered[zone] == nil && z.isParked(slot) {
 		defer z.mu.Unlock()
-		if m.Patient && len(queue) >= zoneQueueMax {
-			if retry := z.senders.Wait(&z.mu, z.stall); retry != nil {
-				return host.RetryAfter(retry)
-			}
-		}
-		if err = z.host.Reserve(&m, queue); err == nil {
-			z.buffered[zone] = append(queue, m)
-			z.retryLater()
-		}
-		return err
+		return z.park(slot, m)
+	}
+	var gateway membership.Node
+	if z.buffered[zone] == nil || z.closed {
+		gateway, err = z.enter(slot, m)
+	}
+	if err == nil && gateway == (membership.Node{}) {
+		defer z.mu.Unlock()
+		return z.buffer(zone, m)
 	}
 	if p := z.probes[gateway]; p != nil {
 		p.sending.Add(1)
@@ -99,11 +110,71 @@ func (z *zoneRouter) send(zone string, m host.Message) error {
 	return z.pass(zone, gateway, err, m)
 }
 
-func (z *zoneRouter) pass(zone string, gateway membership.Node, err error, m host.Message) error {
+func (z *zoneRouter) pass(zone string, gateway membership.Node, err error, m host.Message) (*actor.Latch, error) {
 	if err != nil {
-		return z.host.Refuse(m, err)
+		return nil, z.host.Refuse(m, err)
 	}
-	return z.host.Forward(z.refAt(zone, gateway, host.InboxRoot+z.name), m)
+	return host.Retry(z.host.Forward(z.refAt(zone, gateway, host.InboxRoot+z.name), m))
+}
+
+// enter is gateway for a message that is about to be sent. The caller holds the lock.
+func (z *zoneRouter) enter(slot zoneSlot, m host.Message) (membership.Node, error) {
+	gateway, err := z.gateway(slot)
+	if _, asks := actor.AskDeadline(m.From); !asks && gateway != (membership.Node{}) {
+		z.toldAt[slot] = z.sys.Clock().Now()
+	}
+	return gateway, err
+}
+
+// isParked reports whether new messages of a slot go into its own queue. The caller holds the lock.
+func (z *zoneRouter) isParked(slot zoneSlot) bool {
+	return z.parked[slot] != nil || z.awaitsGateway(slot)
+}
+
+// awaitsGateway reports whether the gateway of a slot is unreachable, and may still pass on earlier tells. Messages
+// through another node could overtake those tells. A slot that has carried only asks doesn't wait: each asker has had its
+// answer, or knows that its request is in doubt. The caller holds the lock.
+func (z *zoneRouter) awaitsGateway(slot zoneSlot) bool {
+	view, _ := z.cluster.State().InZone(slot.zone)
+	gateway := z.gateways[slot]
+	if z.closed || !isUnreachable(view, gateway) {
+		return false
+	}
+	m, _ := view.Member(gateway)
+	return m.Status != membership.Down && z.sys.Clock().Now().Sub(z.toldAt[slot]) < toldFor
+}
+
+func isUnreachable(view membership.View, n membership.Node) bool {
+	return slices.ContainsFunc(view.Unreachable(), func(m membership.Member) bool { return m.Node == n })
+}
+
+// buffer puts a message into the queue of its zone. The caller holds the lock.
+func (z *zoneRouter) buffer(zone string, m host.Message) (*actor.Latch, error) {
+	if z.buffered[zone] == nil {
+		z.buffered[zone] = z.newQueue(zoneQueueMax, z.stall)
+	}
+	z.retryLater()
+	return z.buffered[zone].Push(m, m.Patient)
+}
+
+// park puts a message into the queue of its slot. The caller holds the lock.
+func (z *zoneRouter) park(slot zoneSlot, m host.Message) (*actor.Latch, error) {
+	if z.parked[slot] == nil {
+		z.parked[slot] = z.newQueue(0, z.parkedStall)
+	}
+	z.retryLater()
+	return z.parked[slot].Push(m, m.Patient)
+}
+
+func (z *zoneRouter) newQueue(patientMax int, stall *backpressure.Stall) *messageQueue {
+	resume := func() {
+		z.mu.Lock()
+		defer z.mu.Unlock()
+		z.flush()
+	}
+	return forward.New(forward.Config[host.Message]{
+		System: z.sys, Room: z.host.NewRoom(), Drop: z.host.Drop, PatientMax: patientMax, Stall: stall, Resume: resume,
+	})
 }
 
 // refAt returns a ref to a path of a gateway, which avoids a broken link.
@@ -111,14 +182,14 @@ func (z *zoneRouter) refAt(zone string, gateway membership.Node, path string) ac
 	return crossing.Ref(z.sys, crossing.Target{Zone: zone, Node: gateway, Path: path, Role: z.config.Role})
 }
 
-// gateway returns the node through which messages for an entity enter a zone; zero if that isn't known
+// gateway returns the node through which the messages of a slot enter their zone; zero if that isn't known
 // yet. The caller holds the lock.
-func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
+func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
+	zone := slot.zone
 	if z.closed {
 		return none, fmt.Errorf("this node has ended: %w", actor.ErrStopped)
 	}
 	view, _ := z.cluster.State().InZone(zone)
-	slot := zoneSlot{zone, xxhash.Sum64String(id)%zoneSlots + 1}
 	key := slot.key
 	first, known := view.Entrance(z.config.Role, key)
 	switch {
@@ -130,8 +201,7 @@ func (z *zoneRouter) gateway(zone, id string) (none membership.Node, _ error) {
 	}
 	// A slot keeps its gateway, because messages through another node could overtake earlier messages.
 	former := z.gateways[slot]
-	lost := slices.ContainsFunc(view.Unreachable(), func(m membership.Member) bool { return m.Node == former })
-	if m, member := view.Member(former); member && !lost && !z.probe(zone, former).absent {
+	if m, member := view.Member(former); member && !isUnreachable(view, former) && !z.probe(zone, former).absent {
 		if m.Status.IsUp() {
 			return former, nil
 		}
@@ -200,48 +270,37 @@ func (z *zoneRouter) forgetRemoved() {
 
 // flush sends the buffered messages whose way is known now. The caller holds the lock.
 func (z *zoneRouter) flush() {
-	for _, zone := range slices.Sorted(maps.Keys(z.buffered)) {
-		queue, sent := z.buffered[zone], 0
-		for _, m := range queue {
-			gateway, err := z.gateway(zone, m.ID)
-			if err == nil && gateway == (membership.Node{}) {
-				break
-			}
-			m.Patient = true
-			if retry, _ := host.Retry(z.pass(zone, gateway, err, m)); retry != nil { // a drop is counted
-				z.flushAfter(retry)
-				break
-			}
-			sent++
-		}
-		if sent > 0 {
-			backpressure.Open(z.senders.Release())
-		}
-		z.host.Release(queue[:sent])
-		if z.buffered[zone] = queue[sent:]; sent == len(queue) {
-			delete(z.buffered, zone)
+	for _, slot := range slices.SortedFunc(maps.Keys(z.parked), zoneSlot.compare) {
+		if !z.awaitsGateway(slot) {
+			z.parked[slot].Open(func(m host.Message, _ bool) (*actor.Latch, error) { return z.forward(slot, m) })
 		}
 	}
+	maps.DeleteFunc(z.parked, func(_ zoneSlot, q *messageQueue) bool { return q.Len() == 0 })
+	for _, zone := range slices.Sorted(maps.Keys(z.buffered)) {
+		z.buffered[zone].Open(func(m host.Message, _ bool) (*actor.Latch, error) {
+			slot := slotOf(zone, m.ID)
+			if z.isParked(slot) {
+				return z.park(slot, m)
+			}
+			return z.forward(slot, m)
+		})
+	}
+	maps.DeleteFunc(z.buffered, func(_ string, q *messageQueue) bool { return q.Len() == 0 })
 }
 
-// flushAfter flushes when a full connection has room. The caller holds the lock.
-func (z *zoneRouter) flushAfter(room *actor.Latch) {
-	if z.room == room {
-		return
+// forward sends a message that has waited. Its results are those of a forward.Target. The caller holds the lock.
+func (z *zoneRouter) forward(slot zoneSlot, m host.Message) (*actor.Latch, error) {
+	gateway, err := z.enter(slot, m)
+	if err == nil && gateway == (membership.Node{}) {
+		return nil, forward.ErrHold
 	}
-	z.room = room
-	room.Notify(func() {
-		z.sys.Clock().AfterFunc(0, func() { // not on the goroutine that writes to the connection
-			z.mu.Lock()
-			defer z.mu.Unlock()
-			z.flush()
-		})
-	})
+	m.Patient = true
+	return z.pass(slot.zone, gateway, err, m)
 }
 
 // retryLater flushes as long as messages are buffered. The caller holds the lock.
 func (z *zoneRouter) retryLater() {
-	if z.retrying || len(z.buffered) == 0 {
+	if z.retrying || len(z.buffered)+len(z.parked) == 0 {
 		return
 	}
 	z.retrying = true
@@ -258,7 +317,11 @@ func (z *zoneRouter) retryLater() {
 func (z *zoneRouter) explain(zone, id string) (next actor.PID, cause error) {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	gateway, err := z.gateway(zone, id)
+	slot := slotOf(zone, id)
+	if z.awaitsGateway(slot) {
+		return next, fmt.Errorf("node %s of zone %q is unreachable, and may still pass on earlier messages", z.gateways[slot].Addr, zone)
+	}
+	gateway, err := z.gateway(slot)
 	if gateway == (membership.Node{}) {
 		return next, cmp.Or(err, fmt.Errorf("no node of zone %q that runs sharding %q is known yet", zone, z.name))
 	}
@@ -269,7 +332,7 @@ func (z *zoneRouter) explain(zone, id string) (next actor.PID, cause error) {
 func (z *zoneRouter) isIdle() bool {
 	z.mu.Lock()
 	defer z.mu.Unlock()
-	return len(z.buffered) == 0
+	return len(z.buffered)+len(z.parked) == 0
 }
 
 // close refuses the buffered messages and all later ones.

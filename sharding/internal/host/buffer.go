@@ -12,6 +12,8 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
 
@@ -30,9 +32,19 @@ type Message struct {
 	mark    uint8            // if not 0, what Envelope.Hops is instead of a count
 	overdue bool             // it belongs to the backlog of its shard
 	exempt  bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
+	bulk    bool             // it waits, and its sender has waited for room or would have
+	extra   bool             // it is an ask that waits beyond BufferMax
 	charge  *overload.Charge // while it is buffered
 	share   *share           // while it is in the buffer of a route
 }
+
+// MessageFor returns the message for an entity that its ref has got.
+func MessageFor(id string, e ref.Envelope) Message {
+	return Message{ID: id, Msg: e.Msg, From: e.From, Origin: e.Origin, AtOnce: e.AtOnce, Patient: e.Patient}
+}
+
+// Parts implements forward.Message.
+func (m Message) Parts() (any, actor.PID) { return m.Msg, m.From }
 
 func (m Message) isAsk() bool { return asker.Is(m.From) }
 
@@ -78,10 +90,13 @@ type buffer struct {
 	account *overload.Account
 	name    string
 	waiting atomic.Int64  // messages that count towards max
-	exempt  atomic.Int64  // other messages
+	exempt  atomic.Int64  // messages that wait in place of a mailbox
+	extra   atomic.Int64  // asks beyond max
+	bulk    atomic.Int64  // messages of patient senders, among all
 	moved   atomic.Uint64 // changes while a hand-off makes progress
 	max     int64
-	timeout backpressure.After // of senders that wait for room
+	stall   *backpressure.Stall // of senders that wait for room in any of the queues
+	gauges  forward.Gauges      // Paced also counts other transfers for which a leaving node waits
 }
 
 // reserve makes room for m at the end of a queue, or returns why there is none. No queue may be
@@ -98,22 +113,47 @@ func (b *buffer) reserve(m *Message, queue []Message, accepted bool) (_ actor.Dr
 
 // admit is reserve for a queue of a given length. behind is the charge whose bytes count together with those of m.
 func (b *buffer) admit(m *Message, length int64, behind *overload.Charge, accepted bool) (_ actor.DropReason, fits bool) {
+	m.extra, m.share = false, nil
 	count := b.countOf(m)
 	if n := count.Add(1); !m.exempt && (n > b.max || length > b.max-n) {
 		count.Add(-1)
-		return actor.DropBufferFull, false
+		if !b.admitExtra(m) {
+			return actor.DropBufferFull, false
+		}
+		count = &b.extra
 	}
-	m.share = nil
 	// A feed's record frees memory when it is done.
-	if m.charge, fits = b.account.Charge(behind, m.Msg, accepted || m.charge != nil || relay.StepOf(m.From) != nil); !fits {
+	m.charge, fits = b.account.Charge(behind, m.Msg, accepted || m.charge != nil || relay.StepOf(m.From) != nil)
+	if !fits {
 		count.Add(-1)
+		return actor.DropOverBudget, false
 	}
-	return actor.DropOverBudget, fits
+	m.bulk = m.Patient
+	if m.bulk {
+		b.bulk.Add(1)
+	}
+	return 0, true
+}
+
+// admitExtra counts an ask beyond the bounds, because patient senders keep the buffer full. Such asks may amount to a
+// quarter of BufferMax.
+func (b *buffer) admitExtra(m *Message) bool {
+	if b.bulk.Load() == 0 || !m.isAsk() {
+		return false
+	}
+	m.extra = b.extra.Add(1) <= b.max/4
+	if !m.extra {
+		b.extra.Add(-1)
+	}
+	return m.extra
 }
 
 // countOf returns the count that a waiting message belongs to.
 func (b *buffer) countOf(m *Message) *atomic.Int64 {
-	if m.exempt {
+	switch {
+	case m.extra:
+		return &b.extra
+	case m.exempt:
 		return &b.exempt
 	}
 	return &b.waiting
@@ -122,25 +162,30 @@ func (b *buffer) countOf(m *Message) *atomic.Int64 {
 // NoteProgress makes the senders that wait for room wait longer, because a hand-off has made progress.
 func (b *buffer) NoteProgress() { b.moved.Add(1) }
 
-// Reserve makes room for a message in a queue that the caller keeps, or drops the message.
-func (b *buffer) Reserve(m *Message, queue []Message) error {
-	if reason, fits := b.reserve(m, queue, false); !fits {
-		return b.drop(*m, reason)
-	}
-	return nil
-}
+// Progress returns a number that changes while a hand-off makes progress.
+func (b *buffer) Progress() uint64 { return b.moved.Load() }
 
-// Release frees the room of messages for which the caller has called Reserve.
-func (b *buffer) Release(messages []Message) { b.release(messages) }
+// Gauges returns the gauges of the routes. A leaving node waits for all queues that use them.
+func (b *buffer) Gauges() *forward.Gauges { return &b.gauges }
+
+// Drop makes a dead letter of a message for which a queue has no room.
+func (b *buffer) Drop(m Message, reason actor.DropReason) error { return b.drop(m, reason) }
 
 // release frees the room of messages that no longer wait.
 func (b *buffer) release(messages []Message) {
 	for i := range messages {
-		m := &messages[i]
-		b.countOf(m).Add(-1)
-		if m.charge.Release(); m.share != nil {
-			m.share.messages.Add(-1)
-		}
+		b.releaseOne(&messages[i])
+	}
+}
+
+func (b *buffer) releaseOne(m *Message) {
+	b.countOf(m).Add(-1)
+	m.charge.Release()
+	if m.bulk {
+		b.bulk.Add(-1)
+	}
+	if m.share != nil {
+		m.share.messages.Add(-1)
 	}
 }
 
@@ -187,7 +232,7 @@ func (b *buffer) Refuse(m Message, cause error) error {
 }
 
 // Waiting returns how many messages wait on this node.
-func (b *buffer) Waiting() int { return int(b.waiting.Load() + b.exempt.Load()) }
+func (b *buffer) Waiting() int { return int(b.waiting.Load() + b.exempt.Load() + b.extra.Load()) }
 
 // failStep ends the batch of a message that won't reach its entity, and reports whether the message
 // belongs to a batch. The feed sends the record again, so it is no dead letter.

@@ -18,7 +18,7 @@ func (t *Table) explain(shard uint32, id string) (next actor.PID, cause error) {
 	switch {
 	case s == nil && r.open:
 		return r.target, nil
-	case s == nil && len(r.buffered) == 0:
+	case s == nil && r.queue.Len() == 0:
 		return next, nil
 	case s == nil:
 		return next, cmp.Or(t.region.WhyNoHome(), fmt.Errorf("shard %d of %q has no home yet: it is moving, its host has died, or no node can host it", shard, t.name))
@@ -70,11 +70,11 @@ func (t *Table) refuseLateAsks(before time.Time) {
 	}
 	now, noHome := t.sys.Clock().Now(), t.region.WhyNoHome()
 	var answers []func()
-	take := func(queue *[]Message, cause error, retryAt time.Time) {
+	take := func(remove func(match func(Message) bool) []Message, cause error, retryAt time.Time) {
 		if cause == nil {
 			return
 		}
-		late := takeMatching(queue, func(m Message) bool {
+		late := remove(func(m Message) bool {
 			deadline, known := actor.AskDeadline(m.From)
 			return known && !m.From.IsLocal() && deadline.Before(before) && (retryAt.IsZero() || deadline.Before(retryAt))
 		})
@@ -86,14 +86,14 @@ func (t *Table) refuseLateAsks(before time.Time) {
 		r := &t.routes[i]
 		r.mu.Lock()
 		if s := r.local; s == nil {
-			take(&r.buffered, noHome, time.Time{})
+			take(r.queue.Remove, noHome, time.Time{})
 		} else if t.shardObstacle(s) != nil || now.Before(s.backoffEnd) {
 			for _, e := range s.sorted(func(e *record) bool { return len(e.buffered) > 0 }) {
 				var retryAt time.Time
 				if e.state == backingOff {
 					retryAt = e.rare.until
 				}
-				take(&e.buffered, t.obstacle(s, e), retryAt)
+				take(e.takeMatching, t.obstacle(s, e), retryAt)
 			}
 		}
 		r.mu.Unlock()

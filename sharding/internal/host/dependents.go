@@ -97,18 +97,19 @@ func (sh *shard) takeAsked(stopping *stoppingShards) {
 // entity's messages stay in the buffer if one of those isn't plain. The caller holds the lock.
 func (r *route) takeUpTo(match func(Message) bool) []Message {
 	last := map[string]int{} // by entity: how many messages of the route go up to its last match
-	for i, m := range r.buffered {
+	waiting := r.queue.Messages()
+	for i, m := range waiting {
 		if match(m) {
 			last[m.ID] = i + 1
 		}
 	}
-	for i, m := range r.buffered {
+	for i, m := range waiting {
 		if i < last[m.ID] && !m.isPlain() {
 			delete(last, m.ID)
 		}
 	}
 	position := 0
-	return takeMatching(&r.buffered, func(m Message) bool {
+	return r.queue.Remove(func(m Message) bool {
 		position++
 		return position <= last[m.ID]
 	})

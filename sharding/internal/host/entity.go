@@ -138,6 +138,11 @@ func (r *record) emptyBuffer() {
 	}
 }
 
+// takeMatching removes and returns the buffered messages that match.
+func (r *record) takeMatching(match func(Message) bool) []Message {
+	return takeMatching(&r.buffered, match)
+}
+
 func (r *record) rareFields() *rareFields {
 	if r.rare == nil {
 		r.rare = &rareFields{}

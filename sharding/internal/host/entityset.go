@@ -96,8 +96,8 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	m.exempt = s.inheriting // senders on other nodes can't wait for the backlog
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
 		if m.Patient && len(queue) > 0 && r.state != backingOff {
-			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.timeout); retry != nil {
-				return RetryAfter(retry)
+			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.stall.Timeout()); retry != nil {
+				return retryAfter(retry)
 			}
 		}
 		return s.buffer.drop(m, reason)
@@ -253,6 +253,7 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 		defer room.Admit(false)
 	}
 	s.buffer.release(r.buffered)
+	s.buffer.stall.Reset()
 	for _, m := range r.buffered {
 		if _, ok := m.Msg.(Wake); ok {
 			m.From.Tell(Woken{ID: r.id})

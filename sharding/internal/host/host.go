@@ -10,6 +10,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // Host hosts the shards of one type of entities on one node. It outlives their actors. Methods
@@ -24,7 +26,7 @@ type Host struct {
 	inbox    actor.PID
 	shards   map[actor.PID]*hosted // owned by the region's turn
 	// transfers may still have messages to send. The region's turn owns the slice.
-	transfers []*route
+	transfers []*forward.Queue[Message]
 	// answered has a latch for each shard whose backlog was fetched, which opens when the states have followed.
 	// The region's turn owns the map.
 	answered map[uint32]*actor.Latch
@@ -54,7 +56,7 @@ func New(sys *actor.System, s Settings, factory Factory, region Region) *Host {
 	t := newTable(sys, s, region)
 	return &Host{
 		Table: t, settings: s, factory: factory, refs: newRefs(t),
-		inbox: sys.NewRef(InboxRoot+s.Name, inbox{t}), shards: map[actor.PID]*hosted{},
+		inbox: ref.New(sys, InboxRoot+s.Name, inbox{t}), shards: map[actor.PID]*hosted{},
 	}
 }
 
@@ -203,8 +205,8 @@ func (h *Host) RegionStopped(ctx *actor.Context) {
 	clear(h.shards)
 	if ctx.System().Stopping() {
 		h.ExpireOffers(ctx.Now().Add(offerKept))
-		for _, r := range h.transfers {
-			h.close(r)
+		for _, queue := range h.transfers {
+			queue.Close(actor.DropStopped)
 		}
 		for shard := range uint32(len(h.routes)) {
 			h.Close(shard)

@@ -3,67 +3,86 @@ package host
 import (
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // inbox receives messages from other nodes, on the connection's goroutine.
 type inbox struct{ t *Table }
 
-// Deliver takes an envelope from another node.
-func (i inbox) Deliver(msg any, from actor.PID) error { return i.DeliverTraced(msg, from, "") }
+func (inbox) Traits() ref.Traits { return ref.Traits{} }
 
-func (i inbox) DeliverTraced(msg any, from actor.PID, trace actor.Trace) error {
+func (inbox) Explain(any) ref.Explanation { return ref.Explanation{} }
+
+// Send takes an envelope from another node. It never waits.
+func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
+	msg, trace := wire.Untrace(in.Msg)
 	if _, ok := msg.(Flush); ok {
-		i.t.flush(0, i.t.sys.Clock().Now().Add(FullWaitMax), from)
-		return nil
+		i.t.flush(in.From)
+		return nil, nil
 	}
 	e, ok := msg.(Envelope)
 	if !ok {
-		i.t.sys.Drop(i.t.region.Ref(), msg, from, actor.DropRefused)
-		return fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
+		i.t.sys.Drop(i.t.region.Ref(), msg, in.From, actor.DropRefused)
+		return nil, fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
 	}
-	m := Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, trace), From: from, AtOnce: true, hops: e.Hops}
+	m := Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, actor.Trace(trace)), From: in.From, AtOnce: true, hops: e.Hops}
 	if e.Hops == hopsBacklog {
 		m.hops = 1
-		return i.t.inherit(m)
+		return nil, i.t.inherit(m)
 	}
-	return i.t.Send(m)
+	return nil, i.t.Send(m)
 }
 
-// DeliverAtOnce is DeliverTraced, which never waits.
-func (i inbox) DeliverAtOnce(msg any, from actor.PID, trace actor.Trace) error {
-	return i.DeliverTraced(msg, from, trace)
-}
-
-// flushEvery is how often a Flush checks a route whose messages wait.
-const flushEvery = 50 * time.Millisecond
-
-// flush answers a Flush when the routes from a shard on have sent their buffered messages, and those have arrived.
-// Other senders may keep a buffer filled, so flush waits for buffers only until end.
-func (t *Table) flush(shard int, end time.Time, asker actor.PID) {
-	var targets []actor.PID
+// flush answers a Flush when the routes have sent the messages that they buffer now, and those messages have arrived.
+// A shard may stay without a home, so flush waits for the buffers only while messages move.
+func (t *Table) flush(asker actor.PID) {
+	barriers := make([]*actor.Latch, len(t.routes))
 	for i := range t.routes {
-		r := &t.routes[i]
-		r.mu.Lock()
-		waits, target := len(r.buffered) > 0, r.target
-		r.mu.Unlock()
-		if waits && i >= shard && t.sys.Clock().Now().Before(end) {
-			t.sys.Clock().AfterFunc(flushEvery, func() { t.flush(i, end, asker) })
-			return
-		}
-		if !slices.Contains(targets, target) {
-			targets = append(targets, target)
-		}
+		barriers[i] = t.routes[i].queue.Barrier()
 	}
 	t.sys.Executor().Go(func() {
-		for _, target := range targets {
+		t.awaitBarriers(barriers)
+		for _, target := range t.targets() {
 			t.sys.Executor().Wait(actor.Receipt(target))
 		}
 		_ = asker.TellFrom(true, actor.PID{}) // a drop is counted
 	})
+}
+
+// awaitBarriers waits until all barriers are open, or no message has moved for forward.StallAfter.
+func (t *Table) awaitBarriers(barriers []*actor.Latch) {
+	var stalled actor.Latch
+	progress := func() uint64 { return t.moved.Load() + t.gauges.Moved.Load() }
+	defer backpressure.Idle(t.sys.Clock(), forward.StallAfter, progress)(func() { stalled.Open() }).Stop()
+	for _, barrier := range barriers {
+		if barrier.IsOpen() {
+			continue
+		}
+		var either actor.Latch
+		barrier.Notify(func() { either.Open() })
+		stalled.Notify(func() { either.Open() })
+		t.sys.Executor().Wait(&either)
+	}
+}
+
+// targets returns the distinct targets of the routes.
+func (t *Table) targets() (all []actor.PID) {
+	for i := range t.routes {
+		r := &t.routes[i]
+		r.mu.Lock()
+		target := r.target
+		r.mu.Unlock()
+		if !slices.Contains(all, target) {
+			all = append(all, target)
+		}
+	}
+	return all
 }
 
 // InboxAt returns the inbox of another node.

@@ -1,7 +1,6 @@
 package host
 
 import (
-	"context"
 	"net/url"
 	"strings"
 	"sync"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askstats"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // refs has one ref for each entity, so that refs to the same entity are equal. It doesn't
@@ -47,7 +47,7 @@ func (w weakRef) gone() bool { return w.Value() == nil }
 // refsPartMin is the size up to which a part keeps refs that nobody uses.
 const refsPartMin = 64
 
-// entityRef is a ref to an entity and its handler.
+// entityRef is the ref to an entity.
 type entityRef struct {
 	actor.VirtualRef
 	refs  *refs
@@ -68,7 +68,7 @@ func (r *refs) get(id string) actor.PID {
 	}
 	e := &entityRef{refs: r, id: id}
 	e.shard, e.err = r.table.IsolatedShardOf(id)
-	e.Init(r.table.sys, e)
+	ref.Init(&e.VirtualRef, r.table.sys, e)
 	p.keep(e)
 	return e.PID()
 }
@@ -91,33 +91,14 @@ func (r *refs) resolve(path string) (actor.PID, bool) {
 	return r.get(id), true
 }
 
-// AskStats makes package actor measure the asks to the entity.
-func (e *entityRef) AskStats() *askstats.Stats { return e.refs.asks }
+func (e *entityRef) Traits() ref.Traits {
+	return ref.Traits{Named: e, Locator: e, AskStats: e.refs.asks}
+}
 
 func (e *entityRef) Path() string { return e.refs.prefix + Escape(e.id) }
 
-func (e *entityRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return e.Deliver(actor.WithTrace(msg, t), from)
-}
-
-func (e *entityRef) Deliver(msg any, from actor.PID) error {
-	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: msg, From: from}, &e.at)
-}
-
-// DeliverAtOnce is DeliverTraced that doesn't wait for a full mailbox.
-func (e *entityRef) DeliverAtOnce(msg any, from actor.PID, t actor.Trace) error {
-	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: true}, &e.at)
-}
-
-// DeliverOrRetry is DeliverTraced for a sender that waits while a connection or buffer is full.
-func (e *entityRef) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, atOnce bool) (*actor.Latch, error) {
-	m := Message{ID: e.id, Msg: actor.WithTrace(msg, t), From: from, AtOnce: atOnce, Patient: true}
-	return Retry(e.refs.table.deliverTo(e.shard, e.err, m, &e.at))
-}
-
-// DeliverAsk is DeliverTraced for a request that an entity of this node may be waiting for.
-func (e *entityRef) DeliverAsk(msg any, from actor.PID, t actor.Trace, origin context.Context) error {
-	return e.refs.table.deliverTo(e.shard, e.err, Message{ID: e.id, Msg: actor.WithTrace(msg, t), From: from, Origin: origin}, &e.at)
+func (e *entityRef) Send(m ref.Envelope) (*actor.Latch, error) {
+	return Retry(e.refs.table.deliverTo(e.shard, e.err, MessageFor(e.id, m), &e.at))
 }
 
 // LocalActor lets package actor find cycles of asks.
@@ -132,14 +113,6 @@ func (e *entityRef) LocalActor(any) (pid actor.PID) {
 	return pid
 }
 
-// DelayCause tells an asker that has given up what its message waits for on this node.
-func (e *entityRef) DelayCause() error {
-	_, cause := e.refs.table.explain(e.shard, e.id)
-	return cause
-}
-
-// NextHop tells such an asker where its message has gone.
-func (e *entityRef) NextHop() actor.PID {
-	next, _ := e.refs.table.explain(e.shard, e.id)
-	return next
+func (e *entityRef) Explain(any) ref.Explanation {
+	return ref.Explained(e.refs.table.explain(e.shard, e.id))
 }

@@ -24,7 +24,7 @@ func (t *Table) Route(shard uint32) RouteState {
 	r := &t.routes[shard]
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	state := RouteState{Closed: r.closed, Open: r.open, Target: r.target, Buffered: len(r.buffered)}
+	state := RouteState{Closed: r.closed, Open: r.open, Target: r.target, Buffered: r.queue.Len()}
 	if s := r.local; s != nil {
 		state.Hosted, state.Stopping, state.WaitsForLease = true, s.stopping, !s.mayRun()
 		state.Entities, state.Epoch = s.records.len(), s.epoch
@@ -37,7 +37,7 @@ func (t *Table) Wanted(shard uint32) bool {
 	r := &t.routes[shard]
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.buffered) > 0
+	return r.queue.Len() > 0
 }
 
 // EntityIDs returns the sorted ids of the entities of a hosted shard.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
@@ -18,10 +17,10 @@ func (t *Table) Hold(shard uint32) {
 	r.mu.Lock()
 	r.open, r.target, r.former = false, actor.PID{}, r.target
 	t.endDeferral(r)
-	if r.paced != nil {
+	if r.queue.IsPaced() {
 		r.since = t.sys.Clock().Now()
 	}
-	t.endPace(r)
+	r.queue.Hold()
 	r.mu.Unlock()
 	r.sending.Lock() // waits for the senders
 	defer r.sending.Unlock()
@@ -51,17 +50,17 @@ func (t *Table) open(r *route, target actor.PID) {
 	if here {
 		r.local.admitted = true
 	}
-	defer backpressure.Open(r.senders.Release())
-	waiting := r.buffered
-	if len(waiting) > 0 && r.paced == nil {
+	if r.queue.Len() > 0 && !r.queue.IsPaced() {
 		t.counters.homes.Add(1)
 		t.counters.findingHomes.Add(int64(t.sys.Clock().Now().Sub(r.since)))
 	}
-	if t.endPace(r); !here {
-		t.pace(r)
+	t.stall.Reset()
+	if !here {
+		r.queue.Open(t.towards(target))
 		return
 	}
-	r.buffered, r.shares = nil, nil
+	r.queue.Hold()
+	waiting := r.queue.Remove(nil) // their room is free before they go into the buffers of their entities
 	t.release(waiting)
 	for _, m := range waiting {
 		found := r.local.records.get(m.ID)
@@ -70,15 +69,12 @@ func (t *Table) open(r *route, target actor.PID) {
 }
 
 // Close drops all messages for a shard permanently.
-func (t *Table) Close(shard uint32) { t.close(&t.routes[shard]) }
-
-func (t *Table) close(r *route) {
+func (t *Table) Close(shard uint32) {
+	r := &t.routes[shard]
 	r.mu.Lock()
 	r.open, r.closed = false, true
-	t.endPace(r)
-	defer backpressure.Open(r.senders.Release())
-	waiting := r.buffered
-	r.buffered, r.shares = nil, nil
+	r.queue.Hold()
+	waiting := r.queue.Remove(nil)
 	r.mu.Unlock()
 	t.discard(waiting)
 }
@@ -94,12 +90,8 @@ func (t *Table) Exclude(why error) {
 	for i := range t.routes {
 		r := &t.routes[i]
 		r.mu.Lock()
-		waiting := r.buffered
-		r.buffered, r.shares = nil, nil
-		t.endPace(r)
-		senders := r.senders.Release()
+		waiting := r.queue.Remove(nil)
 		r.mu.Unlock()
-		backpressure.Open(senders)
 		t.refuseAll(waiting, why)
 	}
 }
@@ -187,10 +179,10 @@ func (t *Table) detach(s *entitySet) {
 	s.policy, s.records = nil, records{} // refs may cache a record, and with it the set
 	closed := r.closed
 	if !closed {
-		if len(r.buffered) == 0 {
+		if r.queue.Len() == 0 {
 			r.since = t.sys.Clock().Now()
 		}
-		r.buffered = append(waiting, r.buffered...)
+		r.queue.Prepend(waiting...)
 	}
 	r.mu.Unlock()
 	if closed {
@@ -251,7 +243,7 @@ const deferOpenMax = 2 * time.Second
 func (t *Table) deferOpen(r *route, target actor.PID) {
 	t.endDeferral(r)
 	r.deferred = &target
-	t.paced.Add(1) // a leaving node waits
+	t.gauges.Paced.Add(1) // a leaving node waits
 	t.sys.Clock().AfterFunc(deferOpenMax, func() {
 		r.mu.Lock()
 		defer r.mu.Unlock()
@@ -265,6 +257,6 @@ func (t *Table) deferOpen(r *route, target actor.PID) {
 func (t *Table) endDeferral(r *route) {
 	if r.deferred != nil {
 		r.deferred = nil
-		t.paced.Add(-1)
+		t.gauges.Paced.Add(-1)
 	}
 }

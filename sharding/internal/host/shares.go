@@ -4,30 +4,44 @@ import (
 	"maps"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/forward"
 )
 
-// shares limits the entities in the buffer of a route one by one, so that a flooded entity leaves room for its
-// neighbours. The lock of the route guards the map.
-type shares map[string]*share
+// shares is the forward.Room of a queue with messages for many entities. It limits the entities one by one, so that a
+// flooded entity leaves room for its neighbours. The lock of the queue guards the value.
+type shares struct {
+	buffer *buffer
+	byID   map[string]*share
+}
 
-// reserve is buffer.reserve for a queue of many entities. An entity's bytes count as its mailbox would. A single
-// entity gets half of BufferMax, and all entities of the queue together three quarters.
-func (s *shares) reserve(b *buffer, m *Message, queue []Message) (reason actor.DropReason, fits bool) {
-	if len(*s) > 2*len(queue) {
-		maps.DeleteFunc(*s, func(_ string, of *share) bool { return of.messages.Load() == 0 })
+// NewRoom returns the room for a queue whose messages count towards BufferMax.
+func (b *buffer) NewRoom() forward.Room[Message] { return &shares{buffer: b} }
+
+// Reserve counts an entity's bytes as its mailbox would. A single entity gets half of BufferMax, and all entities of the
+// queue together three quarters.
+func (s *shares) Reserve(m *Message, length int) (reason actor.DropReason, fits bool) {
+	if len(s.byID) > 2*length {
+		maps.DeleteFunc(s.byID, func(_ string, of *share) bool { return of.messages.Load() == 0 })
 	}
-	own := (*s)[m.ID]
+	own := s.byID[m.ID]
 	if own == nil {
 		own = &share{}
 	}
 	m.exempt = false
-	if reason, fits = b.admit(m, (int64(len(queue))+2*own.messages.Load()+2)/3, own.last, false); !fits {
+	reason, fits = s.buffer.admit(m, (int64(length)+2*own.messages.Load()+2)/3, own.last, false)
+	if !fits {
 		return reason, false
 	}
-	if *s == nil {
-		*s = shares{}
+	if s.byID == nil {
+		s.byID = map[string]*share{}
 	}
 	own.messages.Add(1)
-	(*s)[m.ID], own.last, m.share = own, m.charge, own
+	s.byID[m.ID], own.last, m.share = own, m.charge, own
+	m.Patient = false // its sender has gone
 	return reason, true
 }
+
+func (s *shares) Release(m *Message) { s.buffer.releaseOne(m) }
+
+// Emptied forgets the entities.
+func (s *shares) Emptied() { s.byID = nil }

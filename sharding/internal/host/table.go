@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/wire"
 )
@@ -36,7 +37,6 @@ type Table struct {
 	loopLogged atomic.Int64  // when the log has last reported a forwarding loop, in ns
 	asks       *askstats.Stats
 	check      sendable.Check // nil outside tests
-	paced      atomic.Int64   // routes whose buffered messages wait for a connection
 	// excluded is the reason why this node takes no part; nil if it does.
 	excluded atomic.Pointer[error]
 }
@@ -53,13 +53,9 @@ type route struct {
 	closed    bool         // messages are dropped
 	since     time.Time    // when the first buffered message arrived
 	target    actor.PID
-	local     *entitySet // nil unless this node hosts the shard
-	buffered  []Message
-	shares    shares // of the entities in buffered
-	delivered uint64 // messages that hosted shards have taken for their entities
-
-	paced   *actor.Latch         // not nil while the route is open and buffered waits for the connection
-	senders backpressure.Waiters // for room in buffered
+	local     *entitySet              // nil unless this node hosts the shard
+	queue     *forward.Queue[Message] // forwards while the route is open to another node
+	delivered uint64                  // messages that hosted shards have taken for their entities
 
 	former   actor.PID  // the target before the route was held
 	passed   int        // unanswered asks of dependents that went to former meanwhile
@@ -71,7 +67,10 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax)},
 		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region, asks: askstats.New(s.Name),
 	}
-	t.timeout = backpressure.Idle(sys.Clock(), FullWaitMax, t.moved.Load)
+	t.stall = backpressure.NewStall(sys.Clock(), forward.StallAfter, t.moved.Load)
+	for i := range t.routes {
+		t.routes[i].queue = t.newQueue(&t.routes[i].mu)
+	}
 	if s.EntitiesMax > 0 {
 		t.capacity = &capacity{max: s.EntitiesMax, counters: &t.counters, shards: map[*home]*shardPermits{}}
 	}
@@ -81,6 +80,27 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 	t.account, _ = actor.Extension(sys, overload.Unlimited)
 	t.check, _ = actor.Extension(sys, sendable.Off)
 	return t
+}
+
+// newQueue returns a queue that is used under a lock. Its target runs under the lock too, so that Hold waits for it.
+func (t *Table) newQueue(mu *sync.Mutex) (queue *forward.Queue[Message]) {
+	resume := func() {
+		mu.Lock()
+		defer mu.Unlock()
+		queue.Flush()
+	}
+	queue = forward.New(forward.Config[Message]{
+		System: t.sys, Room: t.NewRoom(), Drop: t.drop, Stall: t.stall, Gauges: &t.gauges, Resume: resume,
+	})
+	return queue
+}
+
+// towards returns the target that forwards buffered messages to the inbox of another node.
+func (t *Table) towards(inbox actor.PID) forward.Target[Message] {
+	return func(m Message, _ bool) (*actor.Latch, error) {
+		m.Patient = true
+		return Retry(t.Forward(inbox, m))
+	}
 }
 
 // AskStats returns the figures of the asks that this node sends to the entities.
@@ -176,24 +196,18 @@ func (t *Table) awaitHome(shard uint32, m Message) error {
 		r.mu.Unlock()
 		return t.Refuse(m, why)
 	}
-	if reason, fits := r.shares.reserve(&t.buffer, &m, r.buffered); !fits {
-		var retry *actor.Latch
-		if m.Patient && len(r.buffered) > 0 {
-			retry = r.senders.Wait(&r.mu, t.timeout)
-		}
-		if r.mu.Unlock(); retry != nil {
-			return RetryAfter(retry)
-		}
-		return t.drop(m, reason)
-	}
-	m.Patient = false
-	r.buffered = append(r.buffered, m)
-	first := len(r.buffered) == 1
-	if first {
+	first := r.queue.Len() == 0
+	retry, reason, fits := r.queue.TryPush(m, m.Patient)
+	if first && fits {
 		r.since = t.sys.Clock().Now()
 	}
 	r.mu.Unlock()
-	if first {
+	switch {
+	case retry != nil:
+		return retryAfter(retry)
+	case !fits:
+		return t.drop(m, reason)
+	case first:
 		t.region.WantHome(shard)
 	}
 	return nil
@@ -260,11 +274,7 @@ func (t *Table) Forward(inbox actor.PID, m Message) error {
 	if !m.Patient {
 		return inbox.TellFrom(envelope, m.From)
 	}
-	retry, err := actor.TellOrRetry(inbox, envelope, m.From, true)
-	if retry != nil {
-		return RetryAfter(retry)
-	}
-	return err
+	return joinRetry(actor.TellOrRetry(inbox, envelope, m.From, true))
 }
 
 // dropLooping drops a message that nodes keep forwarding to each other. Homes that are out of date
@@ -291,7 +301,7 @@ func (t *Table) Excluded() error {
 // releases it.
 func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 	r := &t.routes[shard]
-	if r.paced != nil {
+	if r.queue.Len() > 0 {
 		return t.forwardPaced(shard, m)
 	}
 	// The sender of a message from another node can't wait, so the message does.
@@ -322,69 +332,22 @@ func (t *Table) forwardUnlocked(r *route, m Message) error {
 // the buffer empties. The caller holds the lock, and forwardPaced releases it.
 func (t *Table) forwardPaced(shard uint32, m Message) error {
 	r := &t.routes[shard]
-	paced := r.paced
-	if m.Patient {
-		r.mu.Unlock()
-		return RetryAfter(paced)
-	}
-	if reason, fits := r.shares.reserve(&t.buffer, &m, r.buffered); !fits {
-		r.mu.Unlock()
-		return t.drop(m, reason)
-	}
-	r.buffered = append(r.buffered, m)
-	if paced == nil {
-		t.pace(r)
+	retry, reason, fits := r.queue.TryPush(m, m.Patient)
+	if fits && !r.queue.IsPaced() {
+		r.queue.Flush()
 	}
 	r.mu.Unlock()
+	switch {
+	case retry != nil:
+		return retryAfter(retry)
+	case !fits:
+		return t.drop(m, reason)
+	}
 	return nil
-}
-
-// pace sends the buffered messages of an open route to another node, as fast as the connection takes them. The
-// caller holds the lock.
-func (t *Table) pace(r *route) {
-	var retry *actor.Latch
-	sent := 0
-	for ; sent < len(r.buffered); sent++ {
-		m := r.buffered[sent]
-		m.Patient = true
-		if retry, _ = Retry(t.Forward(r.target, m)); retry != nil { // a drop is counted
-			break
-		}
-	}
-	t.release(r.buffered[:sent])
-	clear(r.buffered[:sent])
-	if r.buffered = r.buffered[sent:]; retry == nil {
-		r.buffered, r.shares = nil, nil
-		t.endPace(r)
-		return
-	}
-	if r.paced == nil {
-		r.paced = &actor.Latch{}
-		t.paced.Add(1)
-	}
-	paced := r.paced
-	retry.Notify(func() {
-		t.soon(func() {
-			r.mu.Lock()
-			defer r.mu.Unlock()
-			if r.paced == paced {
-				t.pace(r)
-			}
-		})
-	})
 }
 
 // soon calls f on another goroutine than the caller's, which may hold a lock or write to a connection.
 func (t *Table) soon(f func()) { t.sys.Clock().AfterFunc(0, f) }
 
-// endPace lets the senders of a route try again that wait for its connection. The caller holds the lock.
-func (t *Table) endPace(r *route) {
-	if paced := r.paced; paced != nil {
-		r.paced = nil
-		t.paced.Add(-1)
-		backpressure.Open(paced)
-	}
-}
-
 // IsPacing reports whether buffered messages wait for a connection.
-func (t *Table) IsPacing() bool { return t.paced.Load() > 0 }
+func (t *Table) IsPacing() bool { return t.gauges.Paced.Load() > 0 }

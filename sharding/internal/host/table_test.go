@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/testkit"
 )
 
@@ -135,10 +136,12 @@ func TestAClosedRouteDeclaresWhatItDrops(t *testing.T) {
 	require.Zero(t, tab.waiting.Load())
 }
 
+func inboxOf(t *Table) actor.PID { return ref.New(t.sys, "/test/inbox", inbox{t}) }
+
 func TestTheInboxTakesEnvelopesOnly(t *testing.T) {
 	tab, _, _, _ := newTestTable(t)
-	require.NoError(t, inbox{tab}.Deliver(Envelope{ID: "e", Hops: 1, Msg: 1}, actor.PID{}))
-	require.Error(t, inbox{tab}.Deliver("something else", actor.PID{}))
+	require.NoError(t, inboxOf(tab).TellFrom(Envelope{ID: "e", Hops: 1, Msg: 1}, actor.PID{}))
+	require.Error(t, inboxOf(tab).TellFrom("something else", actor.PID{}))
 	require.EqualValues(t, 1, tab.sys.Dropped(actor.DropRefused))
 	require.EqualValues(t, 1, tab.waiting.Load())
 }
@@ -161,7 +164,7 @@ func TestTracesReachEntities(t *testing.T) {
 	tab.attach(sh)
 	tab.Open(0, actor.PID{})
 	ref.Tell(actor.WithTrace(2, "at once"))
-	require.NoError(t, inbox{tab}.DeliverTraced(Envelope{ID: "e", Hops: 1, Msg: 3}, actor.PID{}, "from afar"))
+	require.NoError(t, inboxOf(tab).TryTell(actor.WithTrace(Envelope{ID: "e", Hops: 1, Msg: 3}, "from afar")))
 	ref.Tell(4)
 	require.Equal(t, []any{[]any{1, actor.Trace("waits")}, []any{2, actor.Trace("at once")}, []any{3, actor.Trace("from afar")}, 4}, entity.take())
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/forward"
 )
 
 // Backlogs and the asks of dependents travel to other nodes outside the routes of their shards.
@@ -14,7 +15,7 @@ func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 	self, next := ctx.Self(), ctx.Sender()
 	if !h.Offers(m.Shard, m.Epoch) { // the request may be a repeat, whose answer must not overtake the backlog or the states
 		if answered := h.answered[m.Shard]; answered == nil || answered.IsOpen() {
-			actor.Receipt(next).Notify(func() { h.soon(func() { _ = next.TellFrom(States{}, self) }) })
+			forward.AfterReceipt(h.sys, next, func() { _ = next.TellFrom(States{}, self) })
 		}
 		return
 	}
@@ -37,36 +38,26 @@ func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 	}
 	answered := &actor.Latch{}
 	h.answered[m.Shard] = answered
-	h.paced.Add(1) // a leaving node waits until it has answered
+	h.gauges.Paced.Add(1) // a leaving node waits until it has answered
+	answer := func() {
+		_ = next.TellFrom(found.states, self) // a drop is counted
+		answered.Open()
+		h.gauges.Paced.Add(-1)
+	}
 	h.transfer(inbox, found.backlog).Notify(func() {
-		h.soon(func() {
-			actor.Receipt(inbox).Notify(func() {
-				h.soon(func() {
-					_ = next.TellFrom(found.states, self) // a drop is counted
-					answered.Open()
-					h.paced.Add(-1)
-				})
-			})
-		})
+		h.soon(func() { forward.AfterReceipt(h.sys, inbox, answer) })
 	})
 }
 
 // transfer sends buffered messages that belong to no route, as fast as the connection takes them. It returns a latch
 // that opens when all are sent.
 func (h *Host) transfer(inbox actor.PID, messages []Message) (sent *actor.Latch) {
-	h.transfers = slices.DeleteFunc(h.transfers, func(r *route) bool {
-		r.mu.Lock()
-		defer r.mu.Unlock()
-		return r.paced == nil
-	})
-	sent = &actor.Latch{}
-	r := &route{target: inbox, buffered: messages, paced: sent}
-	h.transfers = append(h.transfers, r)
-	h.paced.Add(1)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	h.pace(r)
-	return sent
+	h.transfers = slices.DeleteFunc(h.transfers, func(q *forward.Queue[Message]) bool { return q.Len() == 0 })
+	queue := forward.New(forward.Config[Message]{System: h.sys, Room: h.NewRoom(), Drop: h.drop, Gauges: &h.gauges})
+	h.transfers = append(h.transfers, queue)
+	queue.Prepend(messages...)
+	queue.Open(h.towards(inbox))
+	return queue.Barrier()
 }
 
 // PassDependents sends the held asks of this node's dependents to the shards that hand off on other nodes, each
@@ -81,7 +72,7 @@ func (h *Host) PassDependents(handsOff func(shard uint32, home membership.Node) 
 		var taken []Message
 		r.mu.Lock()
 		former := r.former
-		if !r.open && !former.IsZero() && len(r.buffered) > 0 {
+		if !r.open && !former.IsZero() && r.queue.Len() > 0 {
 			if at := former.Location(); handsOff(shard, membership.Node{Addr: at.Addr, UID: at.UID}) {
 				taken = r.takeUpTo(stopping.asks)
 			}
