@@ -9,6 +9,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/pubsub"
 )
 
@@ -75,28 +77,28 @@ func (c *Client) Close(ctx context.Context) error {
 // client turns to another node.
 func Actor[M any](c *Client, path string) actor.Ref[M] {
 	r := &actorRef{remoteRef{out: c.out, target: core.Target{Kind: core.Actor, Name: path}}, c.connector}
-	r.pid = c.sys.NewRef("/client/"+r.target.String(), r)
+	r.pid = ref.New(c.sys, "/client/"+r.target.String(), r)
 	return actor.Narrow[M](r.pid)
 }
 
 // Singleton returns the ref to a singleton.
 func Singleton[M any](c *Client, name string) actor.Ref[M] {
-	return ref[M](c, core.Target{Kind: core.Singleton, Name: name})
+	return refTo[M](c, core.Target{Kind: core.Singleton, Name: name})
 }
 
 // Entity returns the ref to the entity id of a type, such as "account".
 func Entity[M any](c *Client, name, id string) actor.Ref[M] {
-	return ref[M](c, core.Target{Kind: core.Entity, Name: name, ID: id})
+	return refTo[M](c, core.Target{Kind: core.Entity, Name: name, ID: id})
 }
 
 // Service returns a ref whose messages go to the actors registered under a key, in turns.
 func Service[M any](c *Client, key receptionist.ServiceKey[M]) actor.Ref[M] {
-	return ref[M](c, core.Target{Kind: core.Service, Name: string(key)})
+	return refTo[M](c, core.Target{Kind: core.Service, Name: string(key)})
 }
 
 // Topic returns a ref whose messages are published to a topic. Asking it fails.
 func Topic[M any](c *Client, topic pubsub.Topic[M]) actor.Ref[M] {
-	return ref[M](c, core.Target{Kind: core.Publication, Name: string(topic)})
+	return refTo[M](c, core.Target{Kind: core.Publication, Name: string(topic)})
 }
 
 // Subscribe makes an actor of this process receive what is published to a topic, until it
@@ -116,9 +118,9 @@ func Unsubscribe[M any](c *Client, topic pubsub.Topic[M], who actor.Ref[M]) erro
 	return c.connector.TryTell(subscriber{who.PID()})
 }
 
-func ref[M any](c *Client, t core.Target) actor.Ref[M] {
+func refTo[M any](c *Client, t core.Target) actor.Ref[M] {
 	r := &remoteRef{out: c.out, target: t}
-	r.pid = c.sys.NewRef("/client/"+t.String(), r)
+	r.pid = ref.New(c.sys, "/client/"+t.String(), r)
 	return actor.Narrow[M](r.pid)
 }
 
@@ -129,25 +131,22 @@ type remoteRef struct {
 	pid    actor.PID
 }
 
-func (r *remoteRef) Deliver(msg any, from actor.PID) error { return r.DeliverTraced(msg, from, "") }
-
-func (r *remoteRef) DeliverTraced(msg any, from actor.PID, t actor.Trace) error {
-	return r.out.send(r, msg, from, t)
-}
-
-// DeliverOrRetry is DeliverTraced for a sender that waits while the gateway is behind.
-func (r *remoteRef) DeliverOrRetry(msg any, from actor.PID, t actor.Trace, _ bool) (*actor.Latch, error) {
-	if _, asked := actor.AskDeadline(from); !asked {
+// Send encodes a message on the sender's goroutine. A patient sender waits while the gateway is behind.
+func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
+	if _, asked := actor.AskDeadline(e.From); e.Patient && !asked {
 		if retry := r.out.awaitRoom(); retry != nil {
 			return retry, actor.ErrBackpressure
 		}
 	}
-	return nil, r.out.send(r, msg, from, t)
+	msg, trace := wire.Untrace(e.Msg)
+	return nil, r.out.send(r, msg, e.From, actor.Trace(trace))
 }
 
-// DelayCause returns why there is no connection, for the error of an ask that times out.
-func (r *remoteRef) DelayCause() error {
+func (*remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true} }
+
+// Explain returns why there is no connection.
+func (r *remoteRef) Explain(any) ref.Explanation {
 	r.out.mu.Lock()
 	defer r.out.mu.Unlock()
-	return r.out.offline
+	return ref.Explanation{Cause: r.out.offline}
 }

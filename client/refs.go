@@ -4,6 +4,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/base/intern"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // refs resolves the refs in messages from the cluster. Refs to the same actor are equal, as long
@@ -24,9 +25,9 @@ func (r *refs) RefOf(at actor.Location) actor.PID {
 		return r.sys.RefOf(own) // an actor of this process, whose ref comes back
 	}
 	return r.all.GetOrMake(at, func() *actorRef {
-		ref := &actorRef{remoteRef{out: r.out, target: core.RefTo(at)}, r.connector}
-		ref.pid = r.sys.NewRef(core.RefPath(at), ref)
-		return ref
+		to := &actorRef{remoteRef{out: r.out, target: core.RefTo(at)}, r.connector}
+		to.pid = ref.New(r.sys, core.RefPath(at), to)
+		return to
 	}).pid
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/client/internal/framing"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // actorRef is the receiver behind a ref that can be watched.
@@ -14,6 +15,8 @@ type actorRef struct {
 	remoteRef
 	connector actor.PID
 }
+
+func (r *actorRef) Traits() ref.Traits { return ref.Traits{Watchable: r, Isolated: true} }
 
 // watched tells the connector whether a ref has watchers.
 type watched struct {

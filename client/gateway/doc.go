@@ -18,6 +18,9 @@
 //     50,000 messages behind, or earlier if memory is short, until that backlog has not shrunk for a minute. To
 //     publishers and other nodes, the client is an actor with a mailbox of 100,000 messages. The end of a watched actor
 //     reaches the client after that actor's messages.
+//   - A lagging client doesn't hold up other receivers for more than about 3 s. If a sender that waits for the client also
+//     sends messages of that type to a receiver that keeps up, Tell stops waiting, and the client's excess becomes dead
+//     letters. A sender that feeds only this client keeps waiting, and loses nothing.
 //   - A stopping gateway redirects its clients to other gateways, answers its pending requests, and sends the messages
 //     that wait for their actors. Waiting publications precede the redirection; see [Gateway.Close].
 //
@@ -43,4 +46,4 @@
 // the client's actor, since nothing in the cluster can reach the client itself.
 package gateway
 
-// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, front, tunnel, watch, stream, goodbye.
+// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, front, lag, tunnel, watch, stream, goodbye.

@@ -116,7 +116,9 @@ func TestTellGivesUpWaitingWhileOtherSendersRefillTheMailbox(t *testing.T) {
 		refill(60_000)
 		var told atomic.Bool
 		go func() {
-			reader.Tell("patient")
+			for range 20 { // a few messages pass the bound, so that the gateway can observe their sender
+				reader.Tell("patient")
+			}
 			told.Store(true)
 		}()
 		synctest.Wait()

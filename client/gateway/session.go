@@ -21,6 +21,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/unregistered"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -396,7 +397,7 @@ func (s *session) tunnel(to string, idleMax int) (actor.PID, error) {
 		s.gateway.usesStreams()
 	} else {
 		t.front.tunnel = pid
-		l.ref = s.gateway.sys.NewRef(pid.Path(), t.front)
+		l.ref = ref.New(s.gateway.sys, pid.Path(), t.front)
 	}
 	return l.ref, nil
 }

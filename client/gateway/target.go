@@ -5,13 +5,14 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -48,6 +49,9 @@ type envelope struct {
 	// patient says that the session keeps the message while the way to the target is full; see wayFull.
 	patient bool
 }
+
+// Parts implements forward.Message.
+func (m envelope) Parts() (any, actor.PID) { return m.msg, m.from }
 
 // Actor lets clients send to the actor at a path of this node, such as "/user/api", and watch
 // it. A * stands for any name: "/user/session/*". If a message to a client contains a ref to an
@@ -108,7 +112,7 @@ func Entities[M any](s *sharding.Sharding[M]) Target {
 // Service lets clients send to the actors that are registered under a key. They take turns.
 func Service[M any](key receptionist.ServiceKey[M]) Target {
 	return Target{core.Target{Kind: core.Service, Name: string(key)}, func(sys *actor.System) (route, error) {
-		p := &providers[M]{sys: sys}
+		p := newProviders[M](sys)
 		helper, err := sys.Internal().Spawn("", func() actor.Actor { return &listener[M]{key, p} })
 		return route{send: p.send, find: p.find, helper: helper}, err
 	}}
@@ -168,8 +172,7 @@ type providers[M any] struct {
 	refs atomic.Pointer[[]actor.Ref[M]] // nil until the first listing
 	turn atomic.Uint64
 
-	mu      sync.Mutex
-	waiting []envelope // for the first listing
+	waiting *forward.Queue[envelope] // for the first listing
 }
 
 // waitingMax is how many messages may wait for the first listing of a service.
@@ -180,44 +183,54 @@ var (
 	errNotListedYet = errors.New("the actors that offer this service are not known yet")
 )
 
+func newProviders[M any](sys *actor.System) *providers[M] {
+	gauges := &forward.Gauges{}
+	return &providers[M]{sys: sys, waiting: forward.New(forward.Config[envelope]{
+		System: sys, Max: waitingMax, Gauges: gauges, Stall: gauges.Stall(sys),
+		Drop: func(envelope, actor.DropReason) error { return notSent{errNotListedYet} }, // the session counts the message
+	})}
+}
+
 func (p *providers[M]) send(m envelope) error {
-	if refs := p.refs.Load(); refs != nil {
-		return p.sendTo(*refs, m)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if refs := p.refs.Load(); refs != nil {
-		return p.sendTo(*refs, m)
-	}
-	if len(p.waiting) >= waitingMax {
-		return notSent{errNotListedYet}
-	}
 	if _, err := narrow[M](m.msg); err != nil {
 		return err
 	}
-	m.patient = false
-	p.waiting = append(p.waiting, m)
-	return nil
+	retry, err := p.waiting.Send(m, m.patient)
+	if retry != nil {
+		return wayFull{retry}
+	}
+	return err
 }
 
-func (p *providers[M]) sendTo(refs []actor.Ref[M], m envelope) error {
+// forward is the target of the waiting messages.
+func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err error) {
+	refs := *p.refs.Load()
 	if len(refs) == 0 {
-		return notSent{errNoProvider}
+		if queued {
+			asker.Refuse(p.sys, actor.PID{}, m.msg, m.from, actor.DropNoRecipient, notSent{errNoProvider})
+		}
+		return nil, notSent{errNoProvider}
 	}
-	return send(refs[p.turn.Add(1)%uint64(len(refs))], m)
+	e := ref.Envelope{Msg: actor.WithTrace(m.msg, m.trace), From: m.from, Patient: m.patient || queued}
+	first := int(p.turn.Add(1) % uint64(len(refs)))
+	retry, err = ref.Pass(refs[first].PID(), e)
+	if retry == nil {
+		return nil, err
+	}
+	runtime := ref.RuntimeOf(p.sys)
+	other := func(i int) actor.PID { return refs[(first+1+i)%len(refs)].PID() }
+	return ref.Choice{
+		Count:   len(refs) - 1,
+		IsReady: func(i int) bool { return runtime.IsReady(other(i)) },
+		Send:    func(i int) (*actor.Latch, error) { return ref.Pass(other(i), e) },
+	}.SpillOrWait(p.sys.Clock(), retry)
 }
 
-// set replaces the providers, after it has passed on the messages that waited for them.
+// set replaces the providers, and passes on the messages that waited for them.
 func (p *providers[M]) set(refs []actor.Ref[M]) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, m := range p.waiting {
-		if err, uncounted := errors.AsType[notSent](p.sendTo(refs, m)); uncounted {
-			asker.Refuse(p.sys, actor.PID{}, m.msg, m.from, actor.DropNoRecipient, err)
-		}
+	if first := p.refs.Swap(&refs) == nil; first {
+		p.waiting.Open(p.forward)
 	}
-	p.waiting = nil
-	p.refs.Store(&refs)
 }
 
 func (p *providers[M]) find(at actor.Location) (route, bool) {
