@@ -41,6 +41,8 @@ const parcels = pubsub.Topic[Parcel]("parcels")
 // refKind is a row of the table in delivery.md.
 type refKind struct {
 	name string
+	// through has the implementations of refs on the way of a message.
+	through []string
 	// start runs on every node, and returns the ref. Receivers run on the nodes with the role "host".
 	start func(n *troupe.Node, receiver func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error)
 
@@ -110,6 +112,46 @@ func entityOf(zone string) refStarter {
 	}
 }
 
+func entityByID(n *troupe.Node, receiver func() actor.Receiver[Parcel]) (none actor.Ref[Parcel], _ error) {
+	cfg := sharding.Config[Parcel]{Name: "receiver", Role: "host", Shards: 1, BufferMax: 100}
+	cfg.New = func(*sharding.Entity) actor.Receiver[Parcel] { return receiver() }
+	s, err := sharding.Start(n.Cluster(), cfg)
+	if err != nil {
+		return none, err
+	}
+	return s.ByID(func(Parcel) string { return "1" }), nil
+}
+
+func daemonWorker(n *troupe.Node, receiver func() actor.Receiver[Parcel]) (none actor.Ref[Parcel], _ error) {
+	cfg := sharding.DaemonConfig[Parcel]{Name: "receiver", Role: "host", Count: 1}
+	cfg.New = func(sharding.Worker) actor.Receiver[Parcel] { return receiver() }
+	d, err := sharding.StartDaemon(n.Cluster(), cfg)
+	if err != nil {
+		return none, err
+	}
+	return d.Ref(0), nil
+}
+
+func selectFirstReceiver(n *troupe.Node, _ actor.Ref[Parcel]) (none actor.Ref[Parcel], _ error) {
+	selection, err := n.System().Select("troupe://" + n.System().Name() + "@a:2551/user/rec*")
+	if err != nil {
+		return none, err
+	}
+	return actor.Narrow[Parcel](selection.PID()), nil
+}
+
+func zoneSingleton(n *troupe.Node, receiver func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
+	if !n.HasRole("host") {
+		return singleton.Proxy[Parcel](n.Cluster(), singleton.ProxyConfig{Zone: "hosts", Name: "receiver", Role: "host"})
+	}
+	return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "receiver", Role: "host", New: receiver})
+}
+
+// acrossZones returns the refs on the way to another zone. The tests in refs_zone_test.go break a link, which adds the relay.
+func acrossZones(first string) []string {
+	return []string{first, "crossing.channel", "crossing.relay", "crossing.gate"}
+}
+
 func refKinds() []refKind {
 	type newReceiver = func() actor.Receiver[Parcel]
 	return []refKind{
@@ -119,12 +161,16 @@ func refKinds() []refKind {
 		{name: "remote actor", start: onHosts(func(n *troupe.Node, _ actor.Ref[Parcel]) (actor.Ref[Parcel], error) {
 			return firstReceiver(n), nil
 		})},
-		{name: "entity", moves: true, watch: atOnce, start: entityOf("")},
-		{name: "entity of another zone", zoned: true, moves: true, watch: atOnce, start: entityOf("hosts")},
-		{name: "singleton", moves: true, watch: never, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
+		{name: "entity", through: []string{"host.entityRef", "host.inbox"}, moves: true, watch: atOnce, start: entityOf("")},
+		{name: "entity of another zone", through: acrossZones("sharding.crossZoneRef"), zoned: true, moves: true, watch: atOnce, start: entityOf("hosts")},
+		{name: "entity by id", through: []string{"sharding.extractor"}, moves: true, watch: atOnce, start: entityByID},
+		{name: "daemon's worker", through: []string{"sharding.workerRef"}, moves: true, watch: atOnce, start: daemonWorker},
+		{name: "selection", through: []string{"actor.selectionRef"}, watch: atOnce, start: onHosts(selectFirstReceiver)},
+		{name: "singleton of another zone", through: acrossZones("singleton.zoneProxy"), zoned: true, moves: true, watch: atOnce, start: zoneSingleton},
+		{name: "singleton", through: []string{"singleton.front"}, moves: true, watch: never, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
 			return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "receiver", Role: "host", BufferMax: 50, New: r})
 		}},
-		{name: "pool", local: true, spreads: true, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
+		{name: "pool", through: []string{"router.routingRef"}, local: true, spreads: true, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
 			return router.PoolTyped(n.System(), "pool", 2, r, router.RoundRobin{})
 		}},
 		{name: "group", start: onHosts(func(n *troupe.Node, _ actor.Ref[Parcel]) (actor.Ref[Parcel], error) {
@@ -146,7 +192,7 @@ func refKinds() []refKind {
 		{name: "workers", spreads: true, moves: true, start: func(n *troupe.Node, r newReceiver) (actor.Ref[Parcel], error) {
 			return troupe.Workers(n, "workers", "host", r)
 		}},
-		{name: "topic", silent: true, start: topicOf(parcels.Subscribe)},
+		{name: "topic", through: []string{"actor.handlerAdapter"}, silent: true, start: topicOf(parcels.Subscribe)},
 		{name: "topic group", silent: true, start: topicOf(func(sys *actor.System, own actor.Ref[Parcel]) error {
 			return parcels.SubscribeGroup(sys, "group", own)
 		})},
@@ -226,6 +272,7 @@ func (d *depot) node(name, role string) process {
 		r := &cfg.Remote
 		r.Connections, r.BufferMax, r.Access.Spawn = d.connections, d.connections*4*depotFrameMax, []remote.Class{remote.Member}
 		r.FrameMax, r.LargeMax = depotFrameMax, depotLargeMax
+		r.Access.Select = []remote.Class{remote.Member}
 		for _, f := range d.adjust {
 			f(r)
 		}

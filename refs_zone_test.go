@@ -1,17 +1,14 @@
 package troupe_test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/remote"
-	"github.com/troupe-go/troupe/singleton"
 	"github.com/troupe-go/troupe/testkit/simtest"
 )
 
@@ -19,9 +16,8 @@ import (
 
 // zonedDepot has the sender f in one zone, and the hosts a and b in another zone.
 func zonedDepot(w *simtest.World, rate int, adjust ...func(*remote.Config)) *depot {
-	kinds := refKinds()
 	w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: rate})
-	return newDepot(simulated{w}, kinds[slices.IndexFunc(kinds, func(k refKind) bool { return k.zoned })], 1, adjust...)
+	return newDepot(simulated{w}, namedKind("entity of another zone"), 1, adjust...)
 }
 
 func withMegabyteBuffer(r *remote.Config) { r.BufferMax = 1 << 20 }
@@ -34,12 +30,15 @@ func (d *depot) burst(count, size int) {
 
 // congest keeps the connection between two nodes full for a while.
 func congest(w *simtest.World, from, to *simtest.Node, d time.Duration) {
+	var path string
 	to.Do(func() {
-		require.NoError(w.T(), errOf(to.System().Spawn("sink", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })))
+		sink, err := to.System().Spawn("", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
+		require.NoError(w.T(), err)
+		path = sink.Path()
 	})
 	load, end := incompressible(12_000), w.Elapsed()+d
 	from.Go(func() {
-		for sink := from.System().RefAt(to.Addr(), "/user/sink"); w.Elapsed() < end; {
+		for sink := from.System().RefAt(to.Addr(), path); w.Elapsed() < end; {
 			sink.Tell(Parcel{Load: load})
 		}
 	})
@@ -87,12 +86,7 @@ func TestALeavingEntranceWaitsForLargeMessagesOnTheirWayThroughARelay(t *testing
 }
 
 func TestOrderThroughASingletonProxyHoldsWhileItsEntranceLeaves(t *testing.T) {
-	kind := refKind{zoned: true, start: func(n *troupe.Node, r func() actor.Receiver[Parcel]) (actor.Ref[Parcel], error) {
-		if !n.HasRole("host") {
-			return singleton.Proxy[Parcel](n.Cluster(), singleton.ProxyConfig{Zone: "hosts", Name: "receiver", Role: "host"})
-		}
-		return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "receiver", Role: "host", New: r})
-	}}
+	kind := namedKind("singleton of another zone")
 	for _, rate := range []int{50_000, slowLink} {
 		simtest.Run(t, 1, func(w *simtest.World) {
 			w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: rate})

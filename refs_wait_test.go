@@ -1,0 +1,239 @@
+package troupe_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/router"
+	"github.com/troupe-go/troupe/sharding"
+	"github.com/troupe-go/troupe/testkit/simtest"
+)
+
+// This file has the promises about who waits for whom.
+
+func namedKind(name string) refKind {
+	kinds := refKinds()
+	return kinds[slices.IndexFunc(kinds, func(k refKind) bool { return k.name == name })]
+}
+
+// audience is a node with a slow client, and with a local receiver that keeps up.
+type audience struct {
+	node          *simtest.Node
+	client, local actor.PID
+	atClient      int
+	atLocal       int
+}
+
+func newAudience(w *simtest.World, rate int) *audience {
+	a := &audience{}
+	w.SetSwarm(simtest.Swarm{MemoryLimit: 8 << 20})
+	a.node = addUp(w, serviceOf(w, rate, func(n *troupe.Node) (err error) {
+		a.local, err = n.System().Spawn("member", func() actor.Actor {
+			return actor.Func(func(ctx *actor.Context) {
+				if sender := ctx.Sender(); a.client.IsZero() {
+					a.client = sender
+				} else {
+					a.atLocal++
+				}
+			})
+		})
+		return err
+	}), "a")
+	outside, member := clientOf(w, a.node, "/user/member")
+	outside.Do(func() {
+		pid, err := outside.System().Spawn("reader", func() actor.Actor { return actor.Func(func(*actor.Context) { a.atClient++ }) })
+		require.NoError(w.T(), err)
+		require.NoError(w.T(), member.TellFrom(Parcel{}, pid))
+	})
+	w.Until("the client has joined", time.Second, simtest.That(func() bool { return !a.client.IsZero() }))
+	return a
+}
+
+// feed calls send count times at an interval: on a goroutine, or in as many turns of an actor.
+func (a *audience) feed(w *simtest.World, inTurns bool, count int, every time.Duration, send func()) {
+	sys, next := a.node.System(), send
+	if inTurns {
+		a.node.Do(func() {
+			pid, err := sys.Spawn("", func() actor.Actor { return actor.Func(func(*actor.Context) { send() }) })
+			require.NoError(w.T(), err)
+			next = func() { pid.Tell(Parcel{}) }
+		})
+	}
+	a.node.Go(func() {
+		for range count {
+			next()
+			_ = await.Sleep(context.Background(), sys, every) // the context never ends
+		}
+	})
+}
+
+func forEachSender(t *testing.T, test func(t *testing.T, w *simtest.World, inTurns bool)) {
+	for name, inTurns := range map[string]bool{"goroutine": false, "actor": true} {
+		t.Run(name, func(t *testing.T) { simtest.Run(t, 1, func(w *simtest.World) { test(t, w, inTurns) }) })
+	}
+}
+
+func TestALaggingClientDoesNotHoldUpOtherReceivers(t *testing.T) {
+	const count = 1500 // 15 MB in 30 s; the client reads 3 MB
+	load := Parcel{Load: incompressible(10_000)}
+	forEachSender(t, func(t *testing.T, w *simtest.World, inTurns bool) {
+		a := newAudience(w, 100_000)
+		a.feed(w, inTurns, count, 20*time.Millisecond, func() {
+			a.local.Tell(load)
+			a.client.Tell(load)
+		})
+		w.Until("the local receiver has all messages", 35*time.Second, simtest.That(func() bool { return a.atLocal == count }))
+		w.Until("the client's messages have arrived or are counted", time.Minute, simtest.That(func() bool {
+			return a.atClient+int(a.node.System().Dropped(actor.DropBackpressure)) == count
+		}))
+	})
+}
+
+func TestAnExportLosesNothingWhileOtherSendersFeedOtherReceivers(t *testing.T) {
+	const count = 700
+	load := Parcel{Load: incompressible(10_000)}
+	forEachSender(t, func(t *testing.T, w *simtest.World, inTurns bool) {
+		a := newAudience(w, 200_000)
+		a.feed(w, inTurns, 1500, 20*time.Millisecond, func() { a.local.Tell(Parcel{}) })
+		a.feed(w, inTurns, count, time.Millisecond, func() {
+			a.client.Tell(load)
+			a.local.Tell("progress")
+		})
+		w.Until("the client has all messages", time.Minute, simtest.That(func() bool { return a.atClient == count }))
+	})
+}
+
+func TestAFastClientSurvivesABurstToManyReceivers(t *testing.T) {
+	const count = 2000 // 20 MB
+	load := Parcel{Load: incompressible(10_000)}
+	simtest.Run(t, 1, func(w *simtest.World) {
+		a := newAudience(w, 12_500_000)
+		a.feed(w, false, count, 100*time.Microsecond, func() {
+			a.local.Tell(load)
+			a.client.Tell(load)
+		})
+		w.Until("the client has all messages", time.Minute, simtest.That(func() bool { return a.atClient == count }))
+	})
+}
+
+func TestASenderSkipsAFullReceiverWhereItMayChoose(t *testing.T) {
+	chooser := refKind{spreads: true, start: onHosts(func(n *troupe.Node, own actor.Ref[Parcel]) (_ actor.Ref[Parcel], err error) {
+		if !own.IsZero() {
+			err = parcels.SubscribeGroup(n.System(), "group", own)
+		}
+		return actor.Narrow[Parcel](n.System().NewRef("/parcels", publisher{n.System()})), err
+	})}
+	for name, kind := range map[string]refKind{"group": namedKind("cluster group"), "workers": namedKind("workers"), "topic group": chooser} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: slowLink})
+				d := newDepot(simulated{w}, kind, 1)
+				w.Run(5 * time.Second)
+				d.sender.Do(func() { d.burst(20, 0) }) // opens the connections
+				d.awaitAll("both hosts are connected")
+				for range 8 { // so the sender gets a small part of this link
+					congest(w, w.Nodes()[0], w.Nodes()[1], 10*time.Second)
+				}
+				began := w.Elapsed()
+				d.sender.Do(func() { d.burst(300, 3000) }) // 2 s of data for the free link
+				require.Less(t, w.Elapsed()-began, 3*time.Second)
+				d.awaitAll("all messages are handled")
+			})
+		})
+	}
+}
+
+func TestAnImportDoesNotSpillToADeadRoutee(t *testing.T) {
+	const count = 600
+	kind := refKind{spreads: true, start: onHosts(func(n *troupe.Node, _ actor.Ref[Parcel]) (actor.Ref[Parcel], error) {
+		routees := router.RefsOf(firstReceiver(n).PID(), n.System().RefAt("b:2551", "/user/receiver"))
+		return router.GroupTyped[Parcel](n.System(), "group", routees, router.RoundRobin{})
+	})}
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: slowLink})
+		d := newDepot(simulated{w}, kind, 1)
+		w.PowerOff(w.Nodes()[2])
+		d.sender.Do(func() { d.burst(count, 3000) })
+		d.await("the healthy routee gets its share", func() bool { return d.handled.Load() >= count*2/5 })
+	})
+}
+
+func TestAsksPassABulkOfTells(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: slowLink})
+		kind := namedKind("remote actor")
+		d := newDepot(simulated{w}, kind, 1)
+		congest(w, w.Nodes()[0], w.Nodes()[1], 5*time.Second)
+		congest(w, w.Nodes()[1], w.Nodes()[0], 5*time.Second)
+		for range 10 {
+			w.Run(100 * time.Millisecond)
+			d.sender.Do(func() { require.NoError(t, errOf(actor.Ask(context.Background(), d.to, d.next(12_000)))) })
+		}
+	})
+}
+
+func TestShardsWithoutAHomeDelayASenderOnceAndTakeAsks(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		var entities *sharding.Sharding[Parcel]
+		s := serviceOf(w, 0, func(n *troupe.Node) error {
+			cfg := sharding.Config[Parcel]{Name: "homeless", Role: "host", Shards: 8, BufferMax: 100}
+			cfg.New = func(*sharding.Entity) actor.Receiver[Parcel] {
+				return parcelFunc(func(ctx *actor.Context, m Parcel) {
+					if m.N > 0 {
+						ctx.Reply(true)
+					}
+				})
+			}
+			started, err := sharding.Start(n.Cluster(), cfg)
+			if !n.HasRole("host") {
+				entities = started
+			}
+			return err
+		})
+		front, began := addUp(w, s, "f", "front"), w.Elapsed()
+		front.Do(func() {
+			for i := range 500 {
+				entities.Ref(fmt.Sprint(i)).Tell(Parcel{})
+			}
+		})
+		require.LessOrEqual(t, w.Elapsed()-began, 7*time.Second)
+
+		var answer any
+		front.Do(func() {
+			ask := front.System().Promise(time.Minute, func(v any, _ error) { answer = v })
+			require.NoError(t, entities.Ref("late").TellFrom(Parcel{N: 1}, ask.PID()))
+		})
+		addUp(w, s, "a", "host")
+		w.Until("the ask is answered", time.Minute, simtest.That(func() bool { return answer == true }))
+	})
+}
+
+func TestOrderIntoAZoneHoldsWhileItsEntranceIsUnreachable(t *testing.T) {
+	for _, name := range []string{"entity of another zone", "singleton of another zone"} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond})
+				d := newDepot(simulated{w}, namedKind(name), 1)
+				d.node("c", "host")
+				steadily := func(seconds int) {
+					for range 10 * seconds {
+						d.sender.Do(func() { d.burst(1, 0) })
+						w.Run(100 * time.Millisecond)
+					}
+				}
+				steadily(5)
+				w.Pause(w.Nodes()[1], 8*time.Second)
+				steadily(15)
+				d.awaitAll("all messages are handled")
+			})
+		})
+	}
+}
