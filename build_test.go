@@ -87,7 +87,7 @@ func compiled(t *testing.T, source string) []byte {
 
 // The size of the object file stands for the time that each edit of a service costs, and doesn't vary between runs.
 func TestATypeOfEntitiesAddsLittleCodeToItsPackage(t *testing.T) {
-	const twentyMax = 75e6
+	const twentyMax = 40e6
 	one := len(compiled(t, "package service"+sourceOfTypes(1)))
 	each := (len(compiled(t, "package service"+sourceOfTypes(3))) - one) / 2
 	t.Logf("one type takes %d kB, and each further type %d kB", one/1000, each/1000)
