@@ -1,12 +1,14 @@
 package persistence
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/provisional"
 )
 
 // entity is the actor around a behaviour, event-sourced or with a durable state. Its states:
@@ -27,6 +29,7 @@ import (
 // the entity changes a part only through that part's methods.
 type entity struct {
 	store storage
+	claim provisional.Claim
 
 	state  statePointer // nil until the recovery has ended
 	seq    uint64       // the number of the last event in state
@@ -55,8 +58,18 @@ func (e *entity) start(ctx *actor.Context) error {
 		return err
 	}
 	e.store.checkHooks()
-	actor.AwaitCall(ctx, e.store.beginRecovery, func(r recovered, err error) { e.recovered(ctx, &r, err) })
+	begin := func(c context.Context, done func(recovered, error)) {
+		e.store.beginRecovery(provisional.With(c, &e.claim), done)
+	}
+	actor.AwaitCall(ctx, begin, func(r recovered, err error) { e.recovered(ctx, &r, err) })
 	return nil
+}
+
+// stop lets the store forget an id that has no events.
+func (e *entity) stop() {
+	if e.seq == 0 {
+		e.claim.Release()
+	}
 }
 
 // recovered gives each part what the recovery has read for that part.

@@ -85,6 +85,9 @@ type eventSourced[S, C, E any] struct {
 // PreStart begins the recovery.
 func (a *eventSourced[S, C, E]) PreStart(ctx *actor.Context) error { return a.entity.start(ctx) }
 
+// PostStop releases an unused claim.
+func (a *eventSourced[S, C, E]) PostStop(*actor.Context) { a.entity.stop() }
+
 // Receive passes a command through the pipeline.
 func (a *eventSourced[S, C, E]) Receive(ctx *actor.Context, command C) {
 	var none C

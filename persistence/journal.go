@@ -54,6 +54,9 @@ type EventWriter interface {
 	// Claiming the current fence again is fine; an older epoch is refused with [ErrFenced].
 	// The zero epoch means that the caller isn't fenced; it is refused as soon as any other
 	// epoch has claimed the id.
+	//
+	// Troupe's stores undo the claim of an actor that stops without having stored anything, if no other
+	// owner has claimed the id. The id is then unknown again.
 	Claim(ctx context.Context, id string, epoch actor.Epoch) (highest uint64, err error)
 	// Append stores events after the last one of id: all of them, durably, before it
 	// returns nil; or none. Errors wrap [ErrInvalid], [ErrFenced] (the epoch is older than

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence/internal/provisional"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -33,6 +34,8 @@ type memoryID struct {
 	places    []uint64   // of events in the log, counted from 1
 	snapshots []Snapshot // by ascending Seq
 	deleted   deletion
+	claims    uint64 // how often the id was claimed
+	logged    bool   // the log refers to the id
 }
 
 // NewMemory returns an empty store.
@@ -46,12 +49,35 @@ func (m *Memory) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint6
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	entry := m.entry(id)
+	defer m.removeIfEmpty(id, entry)
 	head, err := entry.head.Claim(id, epoch)
 	if err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
 	}
+	entry.claims++
+	if entry.head == (Head{}) {
+		claims := entry.claims
+		provisional.OnRelease(ctx, func() { m.release(id, entry, claims, epoch) })
+	}
 	entry.head = head
 	return head.Highest, nil
+}
+
+// release undoes the claim that created a head, unless something was stored or another claim has followed.
+func (m *Memory) release(id string, entry *memoryID, claims uint64, epoch actor.Epoch) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ids[id] == entry && entry.claims == claims && entry.head == (Head{Fence: epoch}) && len(entry.snapshots) == 0 {
+		entry.head = Head{}
+		m.removeIfEmpty(id, entry)
+	}
+}
+
+// removeIfEmpty removes an entry that has no information.
+func (m *Memory) removeIfEmpty(id string, entry *memoryID) {
+	if entry.head == (Head{}) && len(entry.snapshots) == 0 && !entry.logged {
+		delete(m.ids, id)
+	}
 }
 
 // Append implements [EventWriter].
@@ -76,6 +102,7 @@ func (m *Memory) append(id string, epoch actor.Epoch, events []Event) (tell []li
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	entry := m.entry(id)
+	defer m.removeIfEmpty(id, entry)
 	head, err := entry.head.Append(id, epoch, events)
 	if err != nil {
 		return nil, err
@@ -88,7 +115,7 @@ func (m *Memory) append(id string, epoch actor.Epoch, events []Event) (tell []li
 		entry.places = append(entry.places, uint64(len(m.log)))
 	}
 	if len(events) > 0 {
-		tell = slices.Clone(m.listeners)
+		entry.logged, tell = true, slices.Clone(m.listeners)
 	}
 	return tell, nil
 }
@@ -101,6 +128,7 @@ func (m *Memory) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	entry := m.entry(id)
+	defer m.removeIfEmpty(id, entry)
 	head, err := entry.head.Delete(id, epoch, seq)
 	if err != nil {
 		return fmt.Errorf("delete: %w", err)

@@ -19,6 +19,14 @@ const (
 	unpurgedSQL   = `CASE WHEN h.deleted_to > 0 THEN (SELECT true FROM @event e WHERE e.id = h.id AND e.seq = h.deleted_to) END`
 	unfinishedSQL = `SELECT coalesce(array_agg(id) FILTER (WHERE ` + unpurgedSQL + `), '{}'), CASE WHEN count(*) = $2 THEN max(id) ELSE '' END
 		FROM (SELECT id, deleted_to FROM @head WHERE id > $1 ORDER BY id LIMIT $2::bigint) h`
+	markersSQL = `SELECT coalesce(array_agg(id), '{}'), CASE WHEN count(*) = $2 THEN max(id) ELSE '' END
+		FROM (SELECT substr(m.id, length('` + purge.MarkerPrefix + `') + 1) AS id FROM @head m
+			WHERE m.id > '` + purge.MarkerPrefix + `' || $1 AND m.id < '` + purge.MarkersEnd + `' ORDER BY m.id LIMIT $2::bigint) marked`
+	// A marker has the end of its deletion, so that the last step of an earlier deletion doesn't remove the marker.
+	markSQL = `INSERT INTO @head (id, known_to, deleted_to, fence) VALUES ($1, 0, $2, $3)
+		ON CONFLICT (id) DO UPDATE SET deleted_to = excluded.deleted_to`
+	unmarkSQL = `DELETE FROM @head m WHERE id = $2 AND known_to = 0 AND deleted_to <= coalesce(
+		(SELECT CASE WHEN ` + unpurgedSQL + ` THEN -1 ELSE h.deleted_to END FROM @head h WHERE h.id = $1), m.deleted_to)`
 	// purgeSQL needs no lock on the head, because nobody writes to deleted events. octet_length doesn't read the payload.
 	purgeSQL = `WITH bounds AS MATERIALIZED (
 			SELECT (SELECT seq FROM @event WHERE id = $1 AND seq > $2 ORDER BY seq LIMIT 1) AS first, deleted_to FROM @head WHERE id = $1),
@@ -58,6 +66,7 @@ func (s *Store) purgeStep(ctx context.Context, id string, after uint64, most int
 	defer cancel()
 	err = commitBatch(limited, s.writing, s.cfg, func(b *pgx.Batch) {
 		b.Queue(s.sql(purgeSQL), id, bounded(after), most, purge.StepBytes).QueryRow(func(row pgx.Row) error { return row.Scan(&last, &more) })
+		b.Queue(s.sql(unmarkSQL), id, purge.MarkerPrefix+id)
 	})
 	if err != nil && ctx.Err() != nil {
 		return 0, false, ctx.Err()
@@ -65,14 +74,30 @@ func (s *Store) purgeStep(ctx context.Context, id string, after uint64, most int
 	return last, more, explain(mapDeadline(err))
 }
 
-func (s *Store) unfinished(ctx context.Context, after string, most int) (ids []string, next string, err error) {
-	if s.metadata.check(s.metadata.id, s.cfg) != nil { // the store may only read
-		return nil, "", nil
+// finder returns the search that a query carries out.
+func (s *Store) finder(query string) purge.Finder {
+	return func(ctx context.Context, after string, most int) (ids []string, next string, err error) {
+		if s.metadata.check(s.metadata.id, s.cfg) != nil { // the store may only read
+			return nil, "", nil
+		}
+		err = s.read(ctx, func(ctx context.Context) error {
+			return s.readers.QueryRow(ctx, s.sql(query), after, most).Scan(&ids, &next)
+		})
+		return ids, next, err
 	}
-	err = s.read(ctx, func(ctx context.Context) error {
-		return s.readers.QueryRow(ctx, s.sql(unfinishedSQL), after, most).Scan(&ids, &next)
-	})
-	return ids, next, err
+}
+
+// removeHead is a [purge.RemoveFunc].
+func (s *Store) removeHead(ctx context.Context, id string, unused func(persistence.Head) bool) error {
+	if err := s.health.err(); err != nil { // Close would wait for a server that is known to fail
+		return err
+	}
+	return s.write(ctx, 0, &write{id: id, decide: func(h persistence.Head) (persistence.Head, error) {
+		if unused(h) {
+			return persistence.Head{}, nil
+		}
+		return h, nil
+	}})
 }
 
 // DeleteSnapshots implements [persistence.SnapshotStore]. Many snapshots are deleted in several

@@ -40,3 +40,21 @@ func TestAnInterruptedDeletionIsFinished(t *testing.T) {
 	open(t, url, postgres.Config{})
 	awaitRows("a store that opens goes on", 0)
 }
+
+func TestAStoreThatOpensFindsAnInterruptedDeletionAmongManyHeads(t *testing.T) {
+	t.Parallel()
+	ctx, url := t.Context(), pgtest.Database(t)
+	s, db := open(t, url, postgres.Config{}), connectSQL(t, url)
+	require.NoError(t, s.Append(ctx, "x", owner, persistencetest.Events("x", owner, 1, 300)))
+	query(t, url, `INSERT INTO troupe.head SELECT 'a' || i, 0, 0, fence FROM troupe.head, generate_series(1, 2000) i;
+		CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE ''disk error''; END';
+		CREATE TRIGGER refuse BEFORE DELETE ON troupe.event FOR EACH ROW EXECUTE FUNCTION refuse()`)
+	require.ErrorIs(t, s.DeleteTo(ctx, "x", owner, 300), persistence.ErrInDoubt)
+	require.NoError(t, s.Close())
+	query(t, url, "DROP TRIGGER refuse ON troupe.event")
+
+	open(t, url, postgres.Config{})
+	until(t, "the events and the marker are removed", func() bool {
+		return scalar[int](t, db, "SELECT (SELECT count(*) FROM troupe.event) + (SELECT count(*) FROM troupe.head WHERE id LIKE 'troupe.%')") == 0
+	})
+}

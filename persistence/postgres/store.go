@@ -33,6 +33,7 @@ type Store struct {
 	maintenance  *maintenance
 	stopTrimming func()
 	purger       *purge.Purger
+	releaser     *purge.Releaser
 	closed       atomic.Bool
 
 	committed notify.List
@@ -119,7 +120,9 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	}
 	s.scheduler = startScheduler(cfg, s.newWriter(), s.writers)
 	s.checkIdle()
-	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
+	s.releaser = purge.NewReleaser(s, s.removeHead)
+	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.finder(markersSQL)})
+	s.purger.SearchUnmarked(s.finder(unfinishedSQL), s)
 	return s, nil
 }
 
@@ -166,6 +169,7 @@ func (s *Store) probe(ctx context.Context) error {
 // connections. Closing a closed store does nothing. Close blocks until the queued writes
 // are done.
 func (s *Store) Close() error {
+	s.releaser.Close()
 	if s.closed.Swap(true) {
 		return nil
 	}
@@ -205,12 +209,8 @@ func (s *Store) writerOf(id string) *writer {
 
 // Claim implements [persistence.EventWriter].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
-	var highest uint64
-	w := &write{id: id, decide: func(h persistence.Head) (persistence.Head, error) {
-		next, err := h.Claim(id, epoch)
-		highest = next.Highest
-		return next, err
-	}}
+	claim := s.releaser.Begin(id, epoch)
+	w := &write{id: id, decide: claim.Decide}
 	request := prefetch.From(ctx)
 	if request != nil {
 		w.prefetch = &prefetched{store: s, id: id, request: request}
@@ -224,7 +224,8 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	if w.unpurged { // the former owner was interrupted
 		s.purger.Resume(id)
 	}
-	return highest, nil
+	claim.Succeeded(ctx)
+	return claim.Highest, nil
 }
 
 // Append implements [persistence.EventWriter].

@@ -19,7 +19,7 @@ import (
 type write struct {
 	id string
 	// decide returns the next head of the id, by the rules of the journal; nil leaves the
-	// head unchanged, unless the write appends events. It may be called more than once; only its
+	// head unchanged, unless the write appends events. A change to the zero Head removes the row. It may be called more than once; only its
 	// last call counts.
 	decide func(h persistence.Head) (persistence.Head, error)
 
@@ -76,6 +76,8 @@ const (
 		SELECT *, $5::uuid FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bytea[])`
 	updateHeadsSQL = `UPDATE @head h SET known_to = new.known_to, deleted_to = new.deleted_to, fence = new.fence, writer = $5
 		FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::bytea[]) AS new(id, known_to, deleted_to, fence) WHERE h.id = new.id`
+	removeHeadsSQL = `DELETE FROM @head h USING unnest($1::text[]) AS old(id)
+		WHERE h.id = old.id AND NOT EXISTS (SELECT FROM @snapshot s WHERE s.id = old.id OFFSET 0)`
 	deleteEventsSQL = `DELETE FROM @event e USING unnest($1::text[], $2::bigint[]) AS old(id, seq) WHERE e.id = old.id AND e.seq <= old.seq`
 	saveSnapshotSQL = `INSERT INTO @snapshot (id, seq, epoch, name, payload, at, crc) VALUES ($1, $2, $3, $4, $5, $6, $7)
 		ON CONFLICT (id, seq) DO UPDATE SET epoch = excluded.epoch, name = excluded.name, payload = excluded.payload, at = excluded.at, crc = excluded.crc`
@@ -227,6 +229,9 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 			// Not deleteTo: it may lie beyond the events that follow in the same batch.
 			deletedIDs, deletedTo = append(deletedIDs, w.id), append(deletedTo, bounded(tx.heads[w.id].DeletedTo))
 		}
+		if w.deleteTo > 0 && w.unpurged {
+			b.Queue(tx.sql(markSQL), purge.MarkerPrefix+w.id, bounded(tx.heads[w.id].DeletedTo), encodeEpoch(actor.Epoch{}))
+		}
 		if s := w.save; s != nil {
 			b.Queue(tx.sql(saveSnapshotSQL), s.PersistenceID, bounded(s.Seq), encodeEpoch(s.Epoch), s.Name, notNull(s.Payload), encodeTime(s.Time), int64(s.Checksum()))
 		}
@@ -249,16 +254,26 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 
 func (tx *transaction) writeHeads(b *pgx.Batch) {
 	var inserted, updated headColumns
+	var removed []string
 	for _, id := range tx.ids {
 		h := tx.heads[id]
 		if !h.changed {
 			continue
 		}
-		if h.writer = tx.writer; h.stored {
+		switch {
+		case h.Head == persistence.Head{}:
+			h.writer = pgtype.UUID{} // an append without a head would store events that no replay finds
+			removed = append(removed, id)
+		case h.stored:
+			h.writer = tx.writer
 			updated.add(id, h.Head)
-		} else {
+		default:
+			h.writer = tx.writer
 			inserted.add(id, h.Head)
 		}
+	}
+	if len(removed) > 0 {
+		b.Queue(tx.sql(removeHeadsSQL), removed)
 	}
 	if len(inserted.ids) > 0 {
 		b.Queue(tx.sql(insertHeadsSQL), append(inserted.args(), tx.writer)...)

@@ -15,6 +15,10 @@ const (
 	hasEventSQL   = `SELECT EXISTS (SELECT 1 FROM event WHERE head = ? AND seq = ?)`
 	unfinishedSQL = `SELECT id, deleted_to > 0 AND EXISTS (SELECT 1 FROM event WHERE head = key AND seq = deleted_to)
 		FROM head WHERE id > ? ORDER BY id LIMIT ?`
+	markersSQL = `SELECT substr(id, length('` + purge.MarkerPrefix + `') + 1), true FROM head
+		WHERE id > '` + purge.MarkerPrefix + `' || ? AND id < '` + purge.MarkersEnd + `' ORDER BY id LIMIT ?`
+	markSQL          = `INSERT OR IGNORE INTO head (id, highest, deleted_to, fence) VALUES (?, 0, 0, zeroblob(24))`
+	removeHeadSQL    = `DELETE FROM head WHERE id = ? AND highest = 0 AND NOT EXISTS (SELECT 1 FROM snapshot WHERE head = key)`
 	dropSnapshotsSQL = `DELETE FROM snapshot WHERE rowid IN (SELECT rowid FROM snapshot
 		WHERE head = (SELECT key FROM head WHERE id = ?) AND seq BETWEEN ? AND ? ORDER BY seq LIMIT ?)`
 	// stepSQL returns the last event of a step, or 0. length doesn't read the payload.
@@ -37,7 +41,7 @@ func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq 
 			return next, err
 		}, func(key int64) error {
 			if unpurged {
-				return tx.flush() // a later write of this transaction may look for the rows
+				return tx.mark(id)
 			}
 			return tx.deleteVersions(key, bounded(seq), id, scan.IsSuperseded(ctx))
 		})
@@ -52,6 +56,29 @@ func (s *Store) DeleteTo(ctx context.Context, id string, epoch actor.Epoch, seq 
 		return fmt.Errorf("delete: %w", err)
 	}
 	return nil
+}
+
+// mark records that a deletion of id is unfinished.
+func (tx *transaction) mark(id string) error {
+	if _, err := tx.conn.ExecContext(context.Background(), markSQL, purge.MarkerPrefix+id); err != nil {
+		return err
+	}
+	return tx.flush() // a later write of this transaction may look for the rows
+}
+
+// removeHead is a [purge.RemoveFunc].
+func (s *Store) removeHead(ctx context.Context, id string, unused func(persistence.Head) bool) error {
+	return s.write(ctx, id, 0, func(tx *transaction) error {
+		row, known, err := tx.head(id)
+		if err != nil || !known || !unused(row.head) {
+			return err
+		}
+		if err := tx.flush(); err != nil { // a gathered row would insert the head again
+			return err
+		}
+		delete(tx.heads, id)
+		return tx.exec(tx.removeHead, id)
+	})
 }
 
 // unpurged reports whether a deletion of id is unfinished.
@@ -83,7 +110,10 @@ func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (u
 		if err := tx.recordStep(row.key, bounded(last), id); err != nil {
 			return err
 		}
-		return tx.deleteEvents(row.key, bounded(last))
+		if err := tx.deleteEvents(row.key, bounded(last)); err != nil || last > 0 && last < deletedTo {
+			return err
+		}
+		return tx.exec(tx.removeHead, purge.MarkerPrefix+id)
 	})
 	if err != nil {
 		return 0, false, err
@@ -91,11 +121,18 @@ func (s *Store) purgeStep(ctx context.Context, id string, _ uint64, most int) (u
 	return last, last > 0 && last < deletedTo, nil
 }
 
-func (s *Store) unfinished(ctx context.Context, after string, most int) (ids []string, next string, err error) {
+// finder returns the search that a query carries out. Each row of the query has an id, and whether its deletion is unfinished.
+func (s *Store) finder(query string) purge.Finder {
+	return func(ctx context.Context, after string, most int) ([]string, string, error) {
+		return s.unfinished(ctx, query, after, most)
+	}
+}
+
+func (s *Store) unfinished(ctx context.Context, query, after string, most int) (ids []string, next string, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, "", err
 	}
-	rows, err := s.readers.query(ctx, unfinishedSQL, after, most)
+	rows, err := s.readers.query(ctx, query, after, most)
 	if err != nil {
 		return nil, "", s.readError(ctx, err)
 	}

@@ -122,7 +122,10 @@ func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s metadat
 		if err := m.apply(ctx, conn, migration.Base, migration.Expand); err != nil {
 			return err
 		}
-		s, err = checkOwner(ctx, conn, cfg)
+		if s, err = checkOwner(ctx, conn, cfg); err != nil {
+			return err
+		}
+		_, err := conn.ExecContext(ctx, stampIndexSQL)
 		return err
 	})
 	return s, err

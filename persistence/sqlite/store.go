@@ -18,15 +18,16 @@ import (
 // Store is a [persistence.Journal] and a [persistence.SnapshotStore] in one SQLite file. It
 // is safe for concurrent use. The zero value is not usable; make one with [Open].
 type Store struct {
-	path    string
-	id      string
-	repairs bool // see Config.Repair
-	files   fileSet
-	readers *readers
-	anchor  *sql.Conn // a reader that stays open, so that SQLite keeps the log
-	writer  *writer
-	purger  *purge.Purger
-	closed  atomic.Bool
+	path     string
+	id       string
+	repairs  bool // see Config.Repair
+	files    fileSet
+	readers  *readers
+	anchor   *sql.Conn // a reader that stays open, so that SQLite keeps the log
+	writer   *writer
+	purger   *purge.Purger
+	releaser *purge.Releaser
+	closed   atomic.Bool
 
 	migrator migrator
 }
@@ -108,7 +109,9 @@ func open(path string, cfg Config, scripts fs.FS) (*Store, error) {
 		return nil, errors.Join(explain("", err), readers.close(), db.Close())
 	}
 	s.writer = startWriter(path, cfg, db, known.id, s.files)
-	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.unfinished})
+	s.releaser = purge.NewReleaser(s, s.removeHead)
+	s.purger = purge.Start(purge.Store{Step: s.purgeStep, Unfinished: s.finder(markersSQL)})
+	s.purger.SearchUnmarked(s.finder(unfinishedSQL), s)
 	return s, nil
 }
 
@@ -134,15 +137,21 @@ func anchor(ctx context.Context, readers *sql.DB, id string) (*sql.Conn, error) 
 // journal has the same one. Nodes that must share one journal can compare it.
 func (s *Store) ID() string { return s.id }
 
+// Epochs compare like their bytes, of which the first eight are the stamp. The index is no migration: the file's format is the
+// same without the index, and SQLite updates it for the writes of every release.
+const (
+	stampIndexSQL = `CREATE INDEX IF NOT EXISTS head_stamp ON head (substr(fence, 1, 8))`
+	stampSQL      = `SELECT (SELECT fence FROM head ORDER BY substr(fence, 1, 8) DESC LIMIT 1)`
+)
+
 // Stamp returns the largest [actor.Epoch.Cluster] that the journal has seen; 0 for none.
-// The stamp of a new cluster must exceed it. Stamp reads the head of every persistence id,
-// which takes about half a second for a million of them: call it only when a node starts.
+// The stamp of a new cluster must exceed it.
 func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 	if err := s.begin(ctx); err != nil {
 		return 0, err
 	}
-	var fence []byte // epochs compare like their bytes
-	if err := s.readers.queryRow(ctx, "SELECT max(fence) FROM head").Scan(&fence); err != nil {
+	var fence []byte
+	if err := s.readers.queryRow(ctx, stampSQL).Scan(&fence); err != nil {
 		return 0, s.readError(ctx, err)
 	}
 	if fence == nil {
@@ -155,6 +164,7 @@ func (s *Store) Stamp(ctx context.Context) (uint64, error) {
 // Close refuses new calls, commits and acknowledges the queued writes, and closes the file.
 // Closing a closed store does nothing. Close blocks until the queued writes are done.
 func (s *Store) Close() error {
+	s.releaser.Close()
 	if s.closed.Swap(true) {
 		return nil
 	}
@@ -183,17 +193,13 @@ func (s *Store) begin(ctx context.Context) error {
 
 // Claim implements [persistence.EventWriter].
 func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64, error) {
-	var highest uint64
+	claim := s.releaser.Begin(id, epoch)
 	var unpurged bool
 	err := s.write(ctx, id, 0, func(tx *transaction) (err error) {
 		if unpurged, err = tx.unpurged(id); err != nil {
 			return err
 		}
-		return tx.onHead(id, func(h persistence.Head) (persistence.Head, error) {
-			next, err := h.Claim(id, epoch)
-			highest = next.Highest
-			return next, err
-		}, nil)
+		return tx.onHead(id, claim.Decide, nil)
 	})
 	if err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
@@ -201,7 +207,8 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	if unpurged { // the former owner was interrupted
 		s.purger.Resume(id)
 	}
-	return highest, nil
+	claim.Succeeded(ctx)
+	return claim.Highest, nil
 }
 
 // Append implements [persistence.EventWriter].

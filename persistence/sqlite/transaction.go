@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"database/sql/driver"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/persistence"
@@ -21,6 +22,7 @@ type transaction struct {
 	insertHead       *sql.Stmt
 	deleteEventsStmt *sql.Stmt
 	hasEvent         *sql.Stmt
+	removeHead       *sql.Stmt
 	saveSnapshot     *sql.Stmt
 	deleteSnapshots  *sql.Stmt
 	selectSelf       *sql.Stmt
@@ -28,6 +30,7 @@ type transaction struct {
 
 	// Rows that flush writes.
 	events, changed bulk
+	fenced          bulk // apart from changed, because a statement that sets the fence updates an index
 	budget          purge.Budget
 
 	// heads are those that this connection has read or written. They are valid until another
@@ -52,6 +55,8 @@ const headsMax = 16_384
 // the file.
 const prepareLimit = time.Second
 
+const insertHeadsSQL = "INSERT OR FAIL INTO head (key, id, highest, deleted_to, fence)"
+
 func newTransaction(ctx context.Context, db *sql.DB) (*transaction, error) {
 	var conn *sql.Conn
 	err := retryWhileBusy(prepareLimit, nil, func() (err error) {
@@ -64,9 +69,10 @@ func newTransaction(ctx context.Context, db *sql.DB) (*transaction, error) {
 	tx := &transaction{
 		conn:   conn,
 		events: bulk{insert: "INSERT OR FAIL INTO event (head, seq, epoch, name, payload, at, tags, crc)", columns: eventWidth},
-		changed: bulk{insert: "INSERT OR FAIL INTO head (key, id, highest, deleted_to, fence)", columns: 5,
-			conflict: " ON CONFLICT (key) DO UPDATE SET highest = excluded.highest, deleted_to = excluded.deleted_to, fence = excluded.fence"},
-		heads: map[string]knownHead{},
+		changed: bulk{insert: insertHeadsSQL, columns: 5,
+			conflict: " ON CONFLICT (key) DO UPDATE SET highest = excluded.highest, deleted_to = excluded.deleted_to"},
+		fenced: bulk{insert: insertHeadsSQL, columns: 5, conflict: " ON CONFLICT (key) DO UPDATE SET fence = excluded.fence"},
+		heads:  map[string]knownHead{},
 	}
 	for _, s := range tx.statements() {
 		err := retryWhileBusy(prepareLimit, nil, func() (err error) {
@@ -94,12 +100,13 @@ func (tx *transaction) statements() []statement {
 		{&tx.insertHead, "INSERT INTO head (id, highest, deleted_to, fence) VALUES (?, ?, ?, ?)"},
 		{&tx.deleteEventsStmt, "DELETE FROM event WHERE head = ? AND seq <= ?"},
 		{&tx.hasEvent, hasEventSQL},
+		{&tx.removeHead, removeHeadSQL},
 		{&tx.saveSnapshot, "INSERT OR REPLACE INTO snapshot (head, seq, epoch, name, payload, at, crc) VALUES (?, ?, ?, ?, ?, ?, ?)"},
 		{&tx.deleteSnapshots, dropSnapshotsSQL},
 		{&tx.selectSelf, selectMetadata},
 		{&tx.selectVersion, "PRAGMA data_version"},
 	}
-	return append(append(all, tx.events.prepared()...), tx.changed.prepared()...)
+	return slices.Concat(all, tx.events.prepared(), tx.changed.prepared(), tx.fenced.prepared())
 }
 
 func (tx *transaction) begin() error {
@@ -125,7 +132,10 @@ func (tx *transaction) flush() error {
 	if err := tx.events.flush(); err != nil {
 		return err
 	}
-	return tx.changed.flush()
+	if err := tx.changed.flush(); err != nil {
+		return err
+	}
+	return tx.fenced.flush()
 }
 
 func (tx *transaction) commit() error {
@@ -138,6 +148,7 @@ func (tx *transaction) rollback() error {
 	tx.era.end(false)
 	tx.events.drop()
 	tx.changed.drop()
+	tx.fenced.drop()
 	clear(tx.heads)
 	_, err := tx.conn.ExecContext(context.Background(), "ROLLBACK")
 	return err
@@ -193,7 +204,13 @@ func (tx *transaction) onHead(
 			return err
 		}
 	case known && next != head:
-		tx.changed.add(key, id, highest, deletedTo, encodeEpoch(next.Fence))
+		fence := encodeEpoch(next.Fence)
+		if next.Highest != head.Highest || next.DeletedTo != head.DeletedTo {
+			tx.changed.add(key, id, highest, deletedTo, fence)
+		}
+		if next.Fence != head.Fence {
+			tx.fenced.add(key, id, highest, deletedTo, fence)
+		}
 	}
 	if key != 0 {
 		tx.heads[id] = knownHead{key, next}

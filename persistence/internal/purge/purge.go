@@ -49,9 +49,8 @@ type Store struct {
 	// Step removes the rows of the first deleted events of id after a number: most at most, and about
 	// [StepBytes]. It returns the last number that it has removed, and whether rows are left.
 	Step func(ctx context.Context, id string, after uint64, most int) (last uint64, more bool, err error)
-	// Unfinished inspects the heads after an id, most at most, and returns the ids with an unfinished deletion.
-	// next is the last id that it has inspected, or empty if no heads follow.
-	Unfinished func(ctx context.Context, after string, most int) (ids []string, next string, err error)
+	// Unfinished inspects the markers. A step that leaves no rows removes the marker of its id.
+	Unfinished Finder
 }
 
 // Purger finishes the deletions of one store. It is safe for concurrent use.
@@ -62,6 +61,7 @@ type Purger struct {
 	resumed  chan string
 	overflow chan struct{} // has a value if a search is due
 
+	ctx     context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
 }
@@ -72,7 +72,7 @@ func Start(store Store) *Purger {
 	p.size.Store(firstStep)
 	p.overflow <- struct{}{}
 	ctx, stop := context.WithCancel(context.Background())
-	p.stop = stop
+	p.ctx, p.stop = ctx, stop
 	p.running.Go(func() { p.sweep(ctx) })
 	p.running.Go(func() {
 		for {
@@ -150,25 +150,14 @@ func (p *Purger) step(ctx context.Context, id string, after uint64) (last uint64
 	return last, more, err
 }
 
-// sweep searches all heads whenever that is due, until ctx ends.
+// sweep searches the markers whenever that is due, until ctx ends.
 func (p *Purger) sweep(ctx context.Context) {
 	for {
 		select {
 		case <-p.overflow:
+			p.finishPages(ctx, p.store.Unfinished, "")
 		case <-ctx.Done():
 			return
-		}
-		for after, more := "", true; more; more = after != "" && pause(ctx, sweepPause) {
-			retry(ctx, func() error {
-				ids, next, err := p.store.Unfinished(ctx, after, sweepHeads)
-				for i := 0; err == nil && i < len(ids); i++ {
-					err = p.finish(ctx, ids[i])
-				}
-				if err == nil {
-					after = next
-				}
-				return err
-			})
 		}
 	}
 }

@@ -1,0 +1,28 @@
+package provisional
+
+import (
+	"context"
+	"sync/atomic"
+)
+
+// Claim is an actor's claim of its id. The zero value is ready for use. It is safe for concurrent use.
+type Claim struct{ remove atomic.Pointer[func()] }
+
+type key struct{}
+
+// With returns a context that carries c.
+func With(ctx context.Context, c *Claim) context.Context { return context.WithValue(ctx, key{}, c) }
+
+// OnRelease registers remove with the claim in ctx, if there is one. remove must not block.
+func OnRelease(ctx context.Context, remove func()) {
+	if c, ok := ctx.Value(key{}).(*Claim); ok {
+		c.remove.Store(&remove)
+	}
+}
+
+// Release calls the registered function, at most once. The caller must not write afterwards.
+func (c *Claim) Release() {
+	if remove := c.remove.Swap(nil); remove != nil {
+		(*remove)()
+	}
+}
