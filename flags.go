@@ -8,6 +8,7 @@ import (
 	"io"
 	"maps"
 	"os"
+	"strconv"
 	"strings"
 
 	"github.com/rs/zerolog"
@@ -65,6 +66,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	c := &s.Cluster
 	flags.String("config", "", "YAML `file` with settings; variables and flags win over it")
 	text("data", &s.Store.URL, "`path` of a file, for nodes on one machine, or the URL of a database (default "+cmp.Or(s.Store.URL, name+".db")+")")
+	flags.Func("data-connections", "most `connections` of this node to PostgreSQL, at least 4 (default: the driver's limits)", s.setConnectionsMax)
 	flags.String("backup", "", "copy the SQLite files of -data into this new `directory` and exit; other nodes may run meanwhile")
 	text("take-over-from", &s.Store.TakeOverFrom, "take the data over from this `owner`, once none of its nodes runs any more")
 	text("http", &s.HTTP.Listen, "`address` for clients, or none (default "+s.HTTP.listen()+")")
@@ -92,6 +94,18 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 		c.Remote.Plaintext, err = setting.ParseBool(v)
 		return err
 	})
+}
+
+func (s *Settings) setConnectionsMax(text string) error {
+	if setting.Trim(text) == "" { // as for the other flags, an unset variable changes nothing
+		return nil
+	}
+	most, err := strconv.Atoi(setting.Trim(text))
+	if err != nil {
+		return errors.New("want a number")
+	}
+	s.Store.ConnectionsMax = most
+	return nil
 }
 
 func (s *Settings) setLogLevel(name string) error {

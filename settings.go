@@ -42,7 +42,8 @@ const None = "none"
 // StoreSettings say which store a node opens.
 type StoreSettings struct {
 	// URL is the URL of a database or the path of a file; the first of [Options].Drivers that accepts
-	// it opens it. Default: the service's name with ".db", or no store if there is no driver. A node
+	// it opens it. Default: the database of a driver that has the program's own pool or configuration; else
+	// the service's name with ".db", or no store if there is no driver. A node
 	// with [None] has no store, and can only send to the persistent entities of other roles.
 	URL string
 	// Schema is the schema in PostgreSQL. Default "troupe". Clusters that share a database need a
@@ -56,6 +57,10 @@ type StoreSettings struct {
 	// TakeOverFrom is the owner from which this cluster takes the store over. Default: none. The
 	// remaining nodes of the former owner stop at their next write.
 	TakeOverFrom string
+	// ConnectionsMax is the most connections that this node opens to PostgreSQL, for the journal, reminders,
+	// projections and [Node.DB] together; at least 4. Default: the driver's limits, which permit 21. With a lower value
+	// more nodes fit on one server, and each node runs fewer queries in parallel.
+	ConnectionsMax int
 }
 
 // HTTPSettings configure the server of [Node.Serve].

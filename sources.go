@@ -76,7 +76,7 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 				return err
 			}
 			chosen := setting.Trim(s.Store.URL) != "" && (s.Store.URL != programURL || isSet("store.url"))
-			source, fallback := emptyStoreSource(given, isSet("store.url")), cmp.Or(setting.Trim(s.Store.URL), name+".db")
+			source, fallback := emptyStoreSource(given, isSet("store.url")), cmp.Or(setting.Trim(s.Store.URL), defaultStore(name, o.Drivers))
 			if source == "" || chosen || len(o.Drivers) == 0 || !isNewFile(fallback) {
 				return nil
 			}
@@ -172,6 +172,9 @@ func (s *Settings) complete(o Options) error {
 		if err := o.Configure(s); err != nil {
 			return err
 		}
+	}
+	if s.Store.ConnectionsMax < 0 {
+		return fmt.Errorf("Store: ConnectionsMax %d: want a positive number, or 0 for the default", s.Store.ConnectionsMax)
 	}
 	if err := s.HTTP.Validate(); err != nil {
 		return fmt.Errorf("HTTP: %w", err)

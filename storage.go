@@ -48,13 +48,24 @@ func locateStore(name string, s *Settings, drivers []persistence.Driver) (persis
 		return nil, persistence.Location{}, nil
 	}
 	at := persistence.Location{
-		URL: cmp.Or(url, name+".db"), Schema: setting.Trim(s.Store.Schema), Owner: s.owner(name), TakeOverFrom: setting.Trim(s.Store.TakeOverFrom),
+		URL: cmp.Or(url, defaultStore(name, drivers)), Schema: setting.Trim(s.Store.Schema), Owner: s.owner(name), TakeOverFrom: setting.Trim(s.Store.TakeOverFrom),
+		ConnectionsMax: s.Store.ConnectionsMax,
 	}
 	i := slices.IndexFunc(drivers, func(d persistence.Driver) bool { return d != nil && d.Accepts(at.URL) })
 	if i < 0 {
 		return nil, at, errNoDriver(at.URL, drivers)
 	}
 	return drivers[i], at, nil
+}
+
+// defaultStore returns the URL of a node whose settings have none.
+func defaultStore(name string, drivers []persistence.Driver) string {
+	for _, driver := range drivers {
+		if d, ok := driver.(interface{ DefaultURL() string }); ok && d.DefaultURL() != "" {
+			return d.DefaultURL()
+		}
+	}
+	return name + ".db"
 }
 
 func openStorage(ctx context.Context, name string, s *Settings, drivers []persistence.Driver) (*storage, error) {
@@ -219,7 +230,7 @@ func (st *storage) watch(n *Node) error {
 		actor.Subscribe[fencing.Refused](sys, pid))
 }
 
-// stampEvery limits how often refused writes make the node read the stamp, which scans a table.
+// stampEvery limits how often refused writes make the node read the stamp.
 const stampEvery = 10 * time.Second
 
 // storeWatcher tells two causes of a refused write apart. If the entity has moved, the cluster handles

@@ -26,7 +26,8 @@ type DurableStore interface {
 }
 
 // Driver opens the stores of one kind of database, so that a program can choose the database by
-// URL. The packages persistence/sqlite and persistence/postgres each have one.
+// URL. The packages persistence/sqlite and persistence/postgres each have one. If a driver also has the method
+// DefaultURL() string, and the result isn't empty, a node without a URL opens that one.
 type Driver interface {
 	// Accepts reports whether a URL or a path belongs to this kind of database.
 	Accepts(url string) bool
@@ -50,6 +51,9 @@ type Location struct {
 	Owner string
 	// TakeOverFrom is the owner from which Owner takes the journal over. Default: none.
 	TakeOverFrom string
+	// ConnectionsMax is the most connections that the store and the pools of this location open together, in databases
+	// that have a server. Default: the driver's.
+	ConnectionsMax int
 	// OnChange is called with the error when writes begin to fail, and with nil when they work
 	// again. It may be nil, and must not block.
 	OnChange func(err error)

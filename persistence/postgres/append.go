@@ -112,7 +112,9 @@ func (w *writer) call(ctx context.Context, conn *pgx.Conn, appends []*request) (
 	}
 	var result *pgconn.Result
 	err = confirmed(conn.PgConn(), func() error {
+		ctx, end := traceQuery(ctx, conn, sql)
 		result = w.execute(ctx, conn.PgConn(), sql, params, size)
+		end(result.CommandTag, result.Err)
 		return result.Err
 	})
 	if size > reuseMax {

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"time"
 	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // Config configures a [Store]. The zero value is fit for production.
@@ -69,6 +71,9 @@ type Config struct {
 	// work again, at most twice a second. It may be nil. It must be quick and must not use
 	// the store.
 	OnChange func(err error)
+
+	custom *pgxpool.Config // the program's own, which replaces the URL; nil: none
+	budget *shares         // nil: none
 }
 
 const (
@@ -81,8 +86,8 @@ func (c Config) schema() string            { return cmp.Or(c.Schema, "troupe") }
 func (c Config) timeout() time.Duration    { return cmp.Or(c.Timeout, 10*time.Second) }
 func (c Config) checkEvery() time.Duration { return cmp.Or(c.CheckEvery, 5*time.Second) }
 func (c Config) letsSleep() bool           { return c.CheckEvery < 0 }
-func (c Config) writers() int              { return cmp.Or(c.Writers, 4) }
-func (c Config) readers() int              { return cmp.Or(c.Readers, 4) }
+func (c Config) writers() int              { return c.shares().writers }
+func (c Config) readers() int              { return c.shares().readers }
 func (c Config) queueMax() int             { return cmp.Or(c.QueueMax, 4096) }
 func (c Config) batchMax() int             { return cmp.Or(c.BatchMax, 512) }
 

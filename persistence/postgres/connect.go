@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -18,6 +19,62 @@ import (
 
 // pool returns a connection pool. It doesn't connect yet.
 func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
+	c, err := poolConfig(url, cfg, most)
+	if err != nil {
+		return nil, err
+	}
+	return pgxpool.NewWithConfig(context.Background(), c)
+}
+
+// poolConfig adds the store's hooks to those of the program's own configuration, or of the URL.
+func poolConfig(url string, cfg Config, most int) (*pgxpool.Config, error) {
+	base := cfg.custom
+	if base == nil {
+		var err error
+		if base, err = parseURL(url); err != nil {
+			return nil, err
+		}
+	}
+	c := base.Copy()
+	c.MaxConns = int32(most)
+	c.MinConns, c.MinIdleConns = 0, 0
+	limitConnecting(c.ConnConfig, cfg) // before the pool fills in its own default
+	c.BeforeConnect = func(ctx context.Context, conn *pgx.ConnConfig) error {
+		if err := holdIfBlocking(ctx); err != nil {
+			return err
+		}
+		if base.BeforeConnect != nil {
+			if err := base.BeforeConnect(ctx, conn); err != nil {
+				return fmt.Errorf("prepare a connection: %w", err)
+			}
+		}
+		adapt(conn, cfg) // last, because the hook may replace the whole configuration
+		return nil
+	}
+	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
+		defer noteUse(ctx, conn)
+		if base.AfterConnect != nil {
+			if err := base.AfterConnect(ctx, conn); err != nil {
+				return err
+			}
+		}
+		return inspect(ctx, conn, cfg)
+	}
+	c.ShouldPing = func(ctx context.Context, p pgxpool.ShouldPingParams) bool {
+		return shouldPing(ctx, p) || base.ShouldPing != nil && base.ShouldPing(ctx, p)
+	}
+	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
+		noteUse(ctx, conn)
+		if demoted(conn) {
+			return false, nil
+		}
+		return prepareAsConfigured(ctx, base, conn)
+	}
+	return c, nil
+}
+
+// parseURL returns the configuration of a URL, which rereads the credentials for each connection.
+func parseURL(url string) (*pgxpool.Config, error) {
 	c, err := pgxpool.ParseConfig(url)
 	if err != nil {
 		return nil, malformed(err)
@@ -25,44 +82,52 @@ func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
 	if host := c.ConnConfig.Host; strings.ContainsAny(host, "@=") && !strings.HasPrefix(host, "/") { // a part of the password must not reach the DNS
 		return nil, fmt.Errorf("%w: connection string: the host has an @ or a =; %s", persistence.ErrInvalid, quotingAdvice)
 	}
-	c.MaxConns = int32(most)
-	c.MinConns, c.MinIdleConns = 0, 0
 	variables := driverVariables()
-	c.BeforeConnect = func(ctx context.Context, conn *pgx.ConnConfig) error {
-		if err := holdIfBlocking(ctx); err != nil {
-			return err
-		}
+	c.BeforeConnect = func(_ context.Context, conn *pgx.ConnConfig) error {
 		if !slices.Equal(variables, driverVariables()) { // the URL means something else now, perhaps without TLS
 			return nil
 		}
 		return rereadCredentials(url, conn)
 	}
-	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
-		defer noteUse(ctx, conn)
-		return inspect(ctx, conn, cfg)
-	}
-	c.ShouldPing = shouldPing
-	c.PrepareConn = func(ctx context.Context, conn *pgx.Conn) (bool, error) {
-		noteUse(ctx, conn)
-		return !demoted(conn), nil
-	}
-	conn := c.ConnConfig
+	return c, nil
+}
+
+// descriptionsDefault is the driver's default for DescriptionCacheCapacity.
+const descriptionsDefault = 512
+
+// adapt gives the configuration of one connection what the store relies on, and keeps the handlers that it has.
+func adapt(conn *pgx.ConnConfig, cfg Config) {
 	// Prepared statements on the server don't survive a proxy that pools transactions. This mode
 	// caches only their types, on the client, and returns rows in the binary format.
 	conn.DefaultQueryExecMode = pgx.QueryExecModeCacheDescribe
+	if conn.DescriptionCacheCapacity <= 0 {
+		conn.DescriptionCacheCapacity = descriptionsDefault
+	}
 	if conn.ValidateConnect == nil {
 		conn.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsReadWrite
 	}
-	// The limit applies to each host, and one that is silent must leave time for the others.
-	conn.ConnectTimeout = min(cmp.Or(conn.ConnectTimeout, cfg.timeout()/time.Duration(countHosts(conn))), cfg.timeout())
-	// Behind a proxy that pools transactions, any connection may get hints; see hints.
-	conn.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {}
-	conn.OnNotice = noteUnconfirmed
-	conn.BuildFrontend = newMarkingFrontend
-	if conn.RuntimeParams["application_name"] == "" {
-		conn.RuntimeParams["application_name"] = "troupe"
+	limitConnecting(conn, cfg)
+	if conn.OnNotification == nil { // behind a proxy that pools transactions, any connection may get hints; see hints
+		conn.OnNotification = func(*pgconn.PgConn, *pgconn.Notification) {}
 	}
-	return pgxpool.NewWithConfig(context.Background(), c)
+	onNotice := conn.OnNotice
+	conn.OnNotice = func(c *pgconn.PgConn, notice *pgconn.Notice) {
+		noteUnconfirmed(c, notice)
+		if onNotice != nil {
+			onNotice(c, notice)
+		}
+	}
+	conn.Tracer = withBatches(conn.Tracer)
+	conn.BuildFrontend = markingFrontend(conn.BuildFrontend)
+	params := map[string]string{}
+	maps.Copy(params, conn.RuntimeParams) // a hook may have put a shared map there
+	params["application_name"] = cmp.Or(params["application_name"], "troupe")
+	conn.RuntimeParams = params
+}
+
+// limitConnecting sets the timeout, which applies to each host. A host that is silent must leave time for the others.
+func limitConnecting(conn *pgx.ConnConfig, cfg Config) {
+	conn.ConnectTimeout = min(cmp.Or(conn.ConnectTimeout, cfg.timeout()/time.Duration(countHosts(conn))), cfg.timeout())
 }
 
 // countHosts returns how many servers a configuration names. A server may have two entries, with and without TLS.
@@ -93,18 +158,17 @@ func rereadCredentials(url string, conn *pgx.ConnConfig) error {
 	// The TLS settings can't be copied alone: the driver keeps the client certificates in unexported fields.
 	was := conn.Config
 	conn.Config = *now
-	conn.RuntimeParams, conn.ConnectTimeout, conn.ValidateConnect = was.RuntimeParams, was.ConnectTimeout, was.ValidateConnect
-	conn.OnNotice, conn.OnNotification, conn.BuildFrontend = was.OnNotice, was.OnNotification, was.BuildFrontend
+	conn.RuntimeParams, conn.ConnectTimeout = was.RuntimeParams, was.ConnectTimeout
 	return nil
 }
 
 // connectLike opens a connection outside of a pool, in the way of that pool. adjust changes its settings.
 func connectLike(ctx context.Context, pool *pgxpool.Pool, adjust func(*pgx.ConnConfig)) (*pgx.Conn, error) {
 	c := pool.Config()
-	adjust(c.ConnConfig)
 	if err := c.BeforeConnect(ctx, c.ConnConfig); err != nil {
 		return nil, err
 	}
+	adjust(c.ConnConfig)
 	conn, err := pgx.ConnectConfig(ctx, c.ConnConfig)
 	if err != nil {
 		return nil, err
@@ -116,10 +180,19 @@ func connectLike(ctx context.Context, pool *pgxpool.Pool, adjust func(*pgx.ConnC
 	return conn, nil
 }
 
+// closeLike closes a connection outside of a pool, in the way of that pool.
+func closeLike(ctx context.Context, pool *pgxpool.Pool, conn *pgx.Conn) {
+	if beforeClose := pool.Config().BeforeClose; beforeClose != nil {
+		beforeClose(conn)
+	}
+	_ = conn.Close(ctx)
+}
+
 // session is what is known about a connection.
 type session struct {
-	pooled   bool // a proxy is in between, and may run each transaction on another connection of the server
-	writable bool // when it was opened
+	pooled   bool            // a proxy is in between, and may run each transaction on another connection of the server
+	writable bool            // when it was opened
+	tracer   pgx.QueryTracer // nil: none
 }
 
 const sessionKey = "troupe.session"
@@ -138,7 +211,7 @@ const inspectSQL = `SELECT CASE WHEN pg_backend_pid() = $1::bigint
 func inspect(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	ctx, cancel := context.WithTimeout(ctx, cfg.timeout())
 	defer cancel()
-	s := session{writable: !reportsReadOnly(conn)}
+	s := session{writable: !reportsReadOnly(conn), tracer: conn.Config().Tracer}
 	if err := conn.QueryRow(ctx, inspectSQL, pgx.QueryExecModeExec, int64(conn.PgConn().PID()), cfg.schema()).Scan(&s.pooled); err != nil {
 		return err
 	}

@@ -28,7 +28,8 @@
 // # Tour
 //
 // [Open] returns a [Store], which is a persistence.Journal and a persistence.SnapshotStore;
-// [Store.Leases] is a store for package cluster/lease. A writer batches all waiting writes into
+// [Store.Leases] is a store for package cluster/lease. [OpenConfig] takes the program's own pgx configuration, and
+// [Driver] can limit the connections of a whole node. A writer batches all waiting writes into
 // one transaction (group commit): a hundred actors that append at the same time share one round
 // trip and one disk sync. Other writes take two round trips. The claim that begins a recovery also
 // prefetches the newest snapshot and a short history, for all waiting recoveries.
@@ -38,8 +39,8 @@
 // projection, and reminder.SQL stores reminders in the table reminder.
 package postgres
 
-// Read store.go, connect.go, full.go, outage.go, redact.go, commit.go, maintenance.go, scheduler.go, load.go, writer.go, parked.go, resolve.go,
+// Read store.go, connect.go, custom.go, budget.go, full.go, outage.go, redact.go, commit.go, maintenance.go, scheduler.go, load.go, writer.go, parked.go, resolve.go,
 // append.go, claims.go, takeover.go,
 // transaction.go, delete.go, import.go, row.go, binary.go, read.go, prefetch.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,
-// health.go, idle.go, trim.go, certificate.go, config.go, database.go, driver.go, errors.go.
+// health.go, idle.go, trim.go, certificate.go, config.go, database.go, driver.go, sqldb.go, errors.go.

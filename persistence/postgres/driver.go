@@ -4,25 +4,37 @@ import (
 	"cmp"
 	"context"
 	"database/sql"
-	"database/sql/driver"
 	"fmt"
+	"net"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgxpool"
-	"github.com/jackc/pgx/v5/stdlib"
 
 	"github.com/troupe-go/troupe/persistence"
 )
 
 // Driver is the [persistence.Driver] for PostgreSQL. It accepts URLs that begin with postgres:// or
 // postgresql://, and connection strings with the keyword host or dbname. Its *sql.DB connects as the
-// journal does: it follows a failover, rereads credentials, and works behind a pooler.
+// journal does: it follows a failover, rereads credentials, and works behind a pooler. Closing the *sql.DB waits
+// [Config.Timeout] for connections in use, and then disconnects them.
 type Driver struct {
 	// Config configures the stores that the driver opens.
 	Config Config
 	// Connections is the most connections of the *sql.DB. Default 8. With more, more queries run
 	// in parallel; with fewer, they queue.
 	Connections int
+	// ConnectionsMax is the most connections of a node: those of its store and of both *sql.DB together. It is at least 4.
+	// Each use gets a fixed share, which doesn't exceed Connections, Config.Writers or Config.Readers. Default 0: only those
+	// limits apply, which permit 21 connections.
+	ConnectionsMax int
+	// PoolConfig is the program's own pgx configuration, with its tracer and its hooks. It takes the place of a URL. All
+	// connections are opened from it, as by [OpenConfig]. Default nil: none.
+	PoolConfig *pgxpool.Config
+	// Pool is the program's own pool. It takes the place of a URL. The *sql.DB of [Driver.OpenDB] uses this pool, whose size
+	// isn't part of ConnectionsMax. All other connections are opened from the pool's configuration, so that the application's queries
+	// can't take them. The driver never closes the pool. Default nil: none.
+	Pool *pgxpool.Pool
 }
 
 // Accepts implements [persistence.Driver].
@@ -33,18 +45,82 @@ func (Driver) Accepts(url string) bool {
 	return strings.Contains(url, "host=") || strings.Contains(url, "dbname=")
 }
 
-func (d Driver) config(at persistence.Location) Config {
+// DefaultURL returns a URL without credentials that stands for PoolConfig or Pool, or "" if neither is set.
+// A node without a URL uses it.
+func (d Driver) DefaultURL() string {
+	c := d.custom()
+	switch {
+	case c == nil:
+		return ""
+	case c.ConnConfig == nil:
+		return "postgres://" // opening it reports the mistake
+	}
+	return "postgres://" + net.JoinHostPort(c.ConnConfig.Host, strconv.Itoa(int(c.ConnConfig.Port))) + "/" + c.ConnConfig.Database
+}
+
+// custom returns the program's own configuration, or nil.
+func (d Driver) custom() *pgxpool.Config {
+	if d.Pool != nil {
+		return d.Pool.Config()
+	}
+	return d.PoolConfig
+}
+
+// check returns an error if the driver can't open a location.
+func (d Driver) check(at persistence.Location) error {
+	if d.Connections < 0 || d.Connections > 1024 {
+		return fmt.Errorf("%w: Connections is %d; choose 1 to 1024, or 0 for the default", persistence.ErrInvalid, d.Connections)
+	}
+	custom := d.custom()
+	if custom == nil {
+		return nil
+	}
+	if d.Pool != nil && d.PoolConfig != nil {
+		return fmt.Errorf("%w: both Pool and PoolConfig are set; set one of them", persistence.ErrInvalid)
+	}
+	if err := checkCustom(custom); err != nil {
+		return err
+	}
+	if at.URL != "" && at.URL != d.DefaultURL() && at.URL != custom.ConnString() {
+		return fmt.Errorf("%w: the URL differs from that of the driver's Pool or PoolConfig; leave the URL empty, or parse the same URL for pgx",
+			persistence.ErrInvalid)
+	}
+	return nil
+}
+
+// config returns the configuration for a location.
+func (d Driver) config(at persistence.Location) (Config, error) {
+	budget := cmp.Or(at.ConnectionsMax, d.ConnectionsMax)
+	if err := cmp.Or(d.check(at), checkBudget(budget)); err != nil {
+		return Config{}, err
+	}
 	cfg := d.Config
 	cfg.Schema, cfg.Owner, cfg.TakeOverFrom = cmp.Or(at.Schema, cfg.Schema), cmp.Or(at.Owner, cfg.Owner), cmp.Or(at.TakeOverFrom, cfg.TakeOverFrom)
 	if at.OnChange != nil {
 		cfg.OnChange = at.OnChange
 	}
-	return cfg
+	if custom := d.custom(); custom != nil {
+		cfg.custom = custom.Copy()
+	}
+	limits := cfg.shares()
+	limits.application = cmp.Or(d.Connections, limits.application)
+	if d.Pool != nil {
+		limits.application = 0
+	}
+	if budget > 0 {
+		limits = limits.within(budget)
+	}
+	cfg.budget = &limits
+	return cfg, nil
 }
 
 // OpenStore implements [persistence.Driver].
 func (d Driver) OpenStore(ctx context.Context, at persistence.Location) (persistence.DurableStore, error) {
-	store, err := Open(ctx, at.URL, d.config(at))
+	cfg, err := d.config(at)
+	if err != nil {
+		return nil, fmt.Errorf("open journal: %w", err)
+	}
+	store, err := Open(ctx, at.URL, cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -53,50 +129,22 @@ func (d Driver) OpenStore(ctx context.Context, at persistence.Location) (persist
 
 // OpenDB implements [persistence.Driver].
 func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
-	if d.Connections < 0 || d.Connections > 1024 {
-		return nil, fmt.Errorf("%w: Connections is %d; choose 1 to 1024, or 0 for the default", persistence.ErrInvalid, d.Connections)
+	cfg, err := d.config(at)
+	switch {
+	case err != nil:
+		return nil, err
+	case d.Pool != nil:
+		return borrowDB(d.Pool, cfg), nil
 	}
-	return d.openDB(at, cmp.Or(d.Connections, 8), 0)
+	return openDB(at.URL, cfg, cfg.shares().application, 0)
 }
-
-const runtimeConnections = 4
 
 // OpenRuntimeDB returns a second pool for the database of [Driver.OpenDB]. A node uses it for reminders and the
 // progress of projections, so that the application's queries can't take their connections.
 func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
-	return d.openDB(at, runtimeConnections, 1)
-}
-
-// openDB returns a pool that keeps some of its connections while it is idle.
-func (d Driver) openDB(at persistence.Location, most, kept int) (*sql.DB, error) {
-	connections, err := pool(at.URL, d.config(at), most)
+	cfg, err := d.config(at)
 	if err != nil {
 		return nil, err
 	}
-	cfg, connector := d.config(at), markingConnector{stdlib.GetPoolConnector(connections)}
-	db := sql.OpenDB(poolConnector{connector, connections, cfg, startTrimming(cfg, kept, connections)})
-	db.SetMaxIdleConns(0) // idle connections go back to the pool, which checks them
-	return db, nil
-}
-
-// poolConnector waits while the server is full, and makes sql.DB.Close close the pool.
-type poolConnector struct {
-	driver.Connector
-	pool         *pgxpool.Pool
-	cfg          Config
-	stopTrimming func()
-}
-
-func (c poolConnector) Connect(ctx context.Context) (conn driver.Conn, err error) {
-	err = whileFull(ctx, c.pool, c.cfg, func(ctx context.Context) (err error) {
-		conn, err = c.Connector.Connect(ctx)
-		return err
-	})
-	return conn, err
-}
-
-func (c poolConnector) Close() error {
-	c.stopTrimming()
-	c.pool.Close()
-	return nil
+	return openDB(at.URL, cfg, cfg.shares().runtime, 1)
 }

@@ -35,7 +35,7 @@ var advice = map[string]string{
 	insufficientPrivilege: "grant the user the rights on the schema and its tables",
 	undefinedTable:        "the tables are gone; restore them from a backup, or start again to make new ones",
 	"53100":               "the server's disk is full; free some space, nothing has to be restarted",
-	tooManyConnections:    "the server has no connection left: raise max_connections, lower Readers and Writers, or put a pooler in between",
+	tooManyConnections:    "the server has no connection left: raise max_connections, lower ConnectionsMax (or Readers and Writers), or put a pooler in between",
 	"53":                  "the server is short of resources; look at its log",
 	lockNotAvailable:      "another process keeps a persistence id locked; look for one that is stuck in a transaction",
 	queryCanceled:         "the server took longer than Timeout or its own statement_timeout",

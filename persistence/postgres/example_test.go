@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/persistence"
@@ -35,4 +39,20 @@ func ExampleDatabase() {
 	if err != nil {
 		fmt.Println(err)
 	}
+}
+
+// A service fetches a short-lived password for each connection.
+func ExampleDriver() {
+	connection, err := pgxpool.ParseConfig(os.Getenv("DATABASE_URL"))
+	if err != nil {
+		fmt.Println(err)
+		return
+	}
+	connection.BeforeConnect = func(_ context.Context, c *pgx.ConnConfig) error {
+		token, err := os.ReadFile("/run/secrets/database-token")
+		c.Password = string(token)
+		return err
+	}
+	driver := postgres.Driver{PoolConfig: connection, ConnectionsMax: 8}
+	troupe.Main("shop", troupe.Options{Drivers: []persistence.Driver{driver}}, func(*troupe.Node) error { return nil })
 }

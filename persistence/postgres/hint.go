@@ -87,7 +87,11 @@ func (h *hints) announce() {
 }
 
 // startListening makes the store listen. Stores without readers need no connection for that.
-func (h *hints) startListening() { h.once.Do(func() { close(h.wanted) }) }
+func (h *hints) startListening() {
+	if h.cfg.shares().listener > 0 { // otherwise readers poll
+		h.once.Do(func() { close(h.wanted) })
+	}
+}
 
 func (h *hints) listen() {
 	select {
@@ -114,7 +118,7 @@ func (h *hints) receive() (connected, pooled bool) {
 	if err != nil {
 		return false, false
 	}
-	defer func() { _ = conn.Close(h.ctx) }()
+	defer closeLike(h.ctx, h.pool, conn)
 	if sessionOf(conn).pooled { // LISTEN would stay on one of the pooler's connections, and its other clients would get the hints
 		return false, true
 	}

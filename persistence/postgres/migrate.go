@@ -75,7 +75,7 @@ func (s *Store) onSchema(ctx context.Context, f func(context.Context, *pgx.Conn)
 		return err
 	}
 	defer own.Close()
-	return explainMigration(own.AcquireFunc(ctx, func(conn *pgxpool.Conn) error { return f(ctx, conn.Conn()) }))
+	return explainMigration(withConnection(ctx, own, s.cfg, func(conn *pgxpool.Conn) error { return f(ctx, conn.Conn()) }))
 }
 
 // permanentError is a mismatch between the schema and the program, which no retry resolves.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
@@ -30,10 +31,15 @@ func (c markingConnector) Connect(ctx context.Context) (driver.Conn, error) {
 	return conn, err
 }
 
-// newMarkingFrontend marks the failures of an open connection. It sees the bytes after TLS has decrypted them.
-func newMarkingFrontend(r io.Reader, w io.Writer) *pgproto3.Frontend {
-	stream := markingStream{r, w}
-	return pgproto3.NewFrontend(stream, stream)
+// markingFrontend makes a frontend mark the failures of an open connection. It sees the bytes after TLS has decrypted them.
+func markingFrontend(build pgconn.BuildFrontendFunc) pgconn.BuildFrontendFunc {
+	if build == nil {
+		build = pgproto3.NewFrontend
+	}
+	return func(r io.Reader, w io.Writer) *pgproto3.Frontend {
+		stream := markingStream{r, w}
+		return build(stream, stream)
+	}
 }
 
 type markingStream struct {

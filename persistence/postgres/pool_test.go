@@ -82,10 +82,10 @@ func TestPoolsThatCannotGrowShareTheirConnections(t *testing.T) {
 	}
 	callers.Wait()
 
-	late, err := d.OpenDB(at)
+	late, err := Driver{Config: Config{Timeout: time.Second}}.OpenDB(at)
 	require.NoError(t, err)
 	defer late.Close()
-	require.Equal(t, tooManyConnections, code(late.PingContext(ctx)), "a pool without connections has nothing to wait for")
+	require.Equal(t, tooManyConnections, code(late.PingContext(ctx)), "the wait ends with the refusal")
 }
 
 func TestMaintenanceDoesNotCountAsUseOfTheStore(t *testing.T) {

@@ -229,7 +229,7 @@ func (s *Store) OffsetOf(ctx context.Context, id string, seq uint64) (persistenc
 
 // Notify implements [persistence.Notifier]. It also reports commits of other processes,
 // unless a proxy that pools transactions is in between. For that the store keeps one more
-// connection open from the first call on.
+// connection open from the first call on, if [Driver].ConnectionsMax leaves room for it.
 func (s *Store) Notify(f func()) (stop func()) {
 	s.hints.startListening()
 	own, others := s.committed.Add(f), s.hints.received.Add(f)

@@ -85,9 +85,13 @@ func (s *Store) page(ctx context.Context, query, id string, from, to uint64, mos
 			return err
 		}
 		defer conn.Release()
-		rows := conn.Conn().PgConn().ExecParams(ctx, s.sql(query), params, pageTypes, inBinary, inBinary)
+		sql := s.sql(query)
+		ctx, end := traceQuery(ctx, conn.Conn(), sql)
+		rows := conn.Conn().PgConn().ExecParams(ctx, sql, params, pageTypes, inBinary, inBinary)
 		p, omitted, err = readPage(rows, &eventReader{types: conn.Conn().TypeMap()}, id, to, most)
-		if _, failed := rows.Close(); err == nil {
+		tag, failed := rows.Close()
+		end(tag, failed)
+		if err == nil {
 			err = failed
 		}
 		return err

@@ -114,7 +114,7 @@ func (s *Store) SetHead(ctx context.Context, id string, h persistence.Head) erro
 	default:
 		limited, cancel := context.WithTimeout(ctx, setHeadTimeout)
 		defer cancel()
-		err = s.writing.AcquireFunc(limited, func(conn *pgxpool.Conn) error {
+		err = withConnection(limited, s.writing, s.cfg, func(conn *pgxpool.Conn) error {
 			return commitFunc(limited, conn.Conn(), s.cfg, func(tx pgx.Tx) error { return s.setHead(limited, tx, id, h) })
 		})
 		if errors.Is(err, errUnconfirmed) {

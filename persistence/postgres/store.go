@@ -69,6 +69,19 @@ func Open(ctx context.Context, url string, cfg Config) (*Store, error) {
 	return s, nil
 }
 
+// OpenConfig is [Open] for a program that configures pgx itself, for example with a tracer, or with a BeforeConnect that fetches
+// credentials. connection must come from [pgxpool.ParseConfig]; for a pool of the program, pass [pgxpool.Pool.Config].
+//
+// The store opens its own connections from a copy of connection, with all hooks. It replaces only the sizes of the pool and
+// DefaultQueryExecMode, limits ConnectTimeout by [Config.Timeout], and doesn't reread password files or certificates.
+func OpenConfig(ctx context.Context, connection *pgxpool.Config, cfg Config) (*Store, error) {
+	if err := checkCustom(connection); err != nil {
+		return nil, fmt.Errorf("open journal: %w", err)
+	}
+	cfg.custom = connection.Copy()
+	return Open(ctx, connection.ConnString(), cfg)
+}
+
 func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("config: %w", err)
@@ -85,7 +98,7 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	}
 	pooled := false
 	if s.writing, err = pool(url, cfg, cfg.writers()); err == nil {
-		err = s.writing.AcquireFunc(ctx, func(conn *pgxpool.Conn) error {
+		err = withConnection(ctx, s.writing, cfg, func(conn *pgxpool.Conn) error {
 			pooled = sessionOf(conn.Conn()).pooled
 			if cfg.Repair {
 				if err := checkExclusive(ctx, conn.Conn(), cfg); err != nil {

@@ -56,7 +56,7 @@ func trim(ctx context.Context, pool *pgxpool.Pool, kept int, before time.Time) {
 		}
 	}
 	for _, conn := range surplus {
-		_ = conn.Close(ctx)
+		closeLike(ctx, pool, conn)
 	}
 }
 

@@ -1,0 +1,85 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/multitracer"
+	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// checkCustom returns an error for a configuration with which the driver would panic on a goroutine of its own.
+func checkCustom(c *pgxpool.Config) error {
+	switch {
+	case c == nil || c.ConnConfig == nil || !parsed(c) || !parsed(c.ConnConfig) || !parsed(&c.ConnConfig.Config):
+		return fmt.Errorf("%w: the pgx configuration doesn't come from pgxpool.ParseConfig; parse a URL, and change the result", persistence.ErrInvalid)
+	case c.HealthCheckPeriod <= 0:
+		return fmt.Errorf("%w: HealthCheckPeriod of the pgx configuration is %v; choose a positive time", persistence.ErrInvalid, c.HealthCheckPeriod)
+	}
+	return nil
+}
+
+// parsed reads the mark that the driver's parsers leave in a configuration, and that the driver doesn't export.
+func parsed(config any) bool {
+	mark := reflect.ValueOf(config).Elem().FieldByName("createdByParseConfig")
+	return mark.Kind() != reflect.Bool || mark.Bool()
+}
+
+// prepareAsConfigured calls the hook of c that precedes the use of a connection.
+func prepareAsConfigured(ctx context.Context, c *pgxpool.Config, conn *pgx.Conn) (bool, error) {
+	beforeAcquire := c.BeforeAcquire //lint:ignore SA1019 programs still set it, and the pool ignores it beside the store's PrepareConn
+	switch {
+	case ctx.Value(trimming{}) != nil: // no use
+		return true, nil
+	case c.PrepareConn != nil:
+		return c.PrepareConn(ctx, conn)
+	case beforeAcquire != nil:
+		return beforeAcquire(ctx, conn), nil
+	}
+	return true, nil
+}
+
+// traceQuery reports a statement to the connection's tracer. The driver doesn't trace statements that are sent with package pgconn.
+// The arguments are left out, because they are in the wire format.
+func traceQuery(ctx context.Context, conn *pgx.Conn, sql string) (traced context.Context, end func(commandTag, error)) {
+	tracer := sessionOf(conn).tracer
+	if tracer == nil {
+		return ctx, func(commandTag, error) {}
+	}
+	started := tracer.TraceQueryStart(ctx, conn, pgx.TraceQueryStartData{SQL: sql})
+	return started, func(tag commandTag, err error) {
+		tracer.TraceQueryEnd(started, conn, pgx.TraceQueryEndData{CommandTag: tag, Err: err})
+	}
+}
+
+// withBatches makes a tracer that knows no batches see each batch as one query. For the queries of a batch, the driver
+// would call TraceQueryEnd of such a tracer without TraceQueryStart.
+func withBatches(tracer pgx.QueryTracer) pgx.QueryTracer {
+	if _, knows := tracer.(pgx.BatchTracer); knows || tracer == nil {
+		return tracer
+	}
+	all := multitracer.New(tracer)
+	all.BatchTracers = []pgx.BatchTracer{batchAsQuery{tracer}}
+	return all
+}
+
+type batchAsQuery struct{ tracer pgx.QueryTracer }
+
+func (b batchAsQuery) TraceBatchStart(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchStartData) context.Context {
+	var texts []string
+	for _, query := range data.Batch.QueuedQueries {
+		texts = append(texts, query.SQL)
+	}
+	return b.tracer.TraceQueryStart(ctx, conn, pgx.TraceQueryStartData{SQL: strings.Join(texts, "; ")})
+}
+
+func (batchAsQuery) TraceBatchQuery(context.Context, *pgx.Conn, pgx.TraceBatchQueryData) {}
+
+func (b batchAsQuery) TraceBatchEnd(ctx context.Context, conn *pgx.Conn, data pgx.TraceBatchEndData) {
+	b.tracer.TraceQueryEnd(ctx, conn, pgx.TraceQueryEndData{Err: data.Err})
+}
