@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/local/contain"
+	"github.com/troupe-go/troupe/internal/local/dbusage"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/persistence/reminder"
@@ -69,6 +70,7 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	}); err != nil {
 		return nil, err
 	}
+	dbusage.Watch(n.life, sys, b.Store)
 	if err := receptionist.Start(cl); err != nil {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/local/dbusage"
 	"github.com/troupe-go/troupe/internal/local/directory"
 	"github.com/troupe-go/troupe/internal/local/retention"
 	"github.com/troupe-go/troupe/internal/ops/cgroup"
@@ -45,6 +46,7 @@ type facts struct {
 	unreachable      []membership.Member // members that can't be reached
 	remote           remote.Stats
 	certificates     []certificate.Expiry
+	database         dbusage.Usage
 	process          process
 	work             work
 	leaveTimeout     time.Duration // how long this node waits for the others when it leaves
@@ -99,7 +101,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 		now: sys.Clock().Now(), checks: health.Of(cl).Latest(), config: cl.Config(), remote: cl.Remote().Stats(),
 		leaveTimeout: sys.PhaseTimeout(actor.PhaseClusterLeave) + sys.PhaseTimeout(actor.PhaseClusterExiting),
 		self:         cl.Self(), status: view.SelfMember().Status, members: view.Members(), unreachable: view.Unreachable(),
-		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl),
+		process: processOf(os.ReadFile, sys.Memory()), certificates: certificatesOf(cl), database: dbusage.Latest(sys),
 		work: work{roles: map[string]string{}, projections: projection.Running(sys)},
 	}
 	if health.ShuttingDown(cl) {

@@ -8,11 +8,12 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/condition"
+	"github.com/troupe-go/troupe/internal/local/dbusage"
 	"github.com/troupe-go/troupe/singleton"
 )
 
 // probeIdle uses the components whose faults an idle node would not notice. The components report
-// the results to the system's [condition.Board]. probeIdle blocks until the lease store has answered
+// the results to the system's [condition.Board]. probeIdle blocks until the stores have answered
 // or timed out.
 func probeIdle(cl *cluster.Cluster) {
 	sys, cfg := cl.System(), cl.Config()
@@ -27,6 +28,7 @@ func probeIdle(cl *cluster.Cluster) {
 		timeout := lease.Settings{TTL: cfg.Lease.TTL}.OrDefaults().Timeout
 		_, _ = lease.WithTimeout(sys, cfg.Lease.Store, timeout).Get(context.Background(), owner.DowningLease(cfg.Lease.Name, cl.Scope()))
 	}
+	dbusage.Sample(sys)
 }
 
 // faultsOf describes the current faults of a kind.

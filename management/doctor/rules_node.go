@@ -10,6 +10,9 @@ import (
 	"github.com/troupe-go/troupe/management/internal/health"
 )
 
+// A database should have this many connections free. A further node needs at least connectionsFreeMin.
+const connectionsFreePercent, connectionsFreeMin = 15, 4
+
 // nodeRules judge the current state of the node and of its connections.
 var nodeRules = []rule{
 	{"journal-down", true, "look at the database and the way to it; the node recovers by itself", func(f *facts) string {
@@ -36,6 +39,14 @@ var nodeRules = []rule{
 		"and reminders and sleeping sagas are late meanwhile", func(f *facts) string {
 		return listed("the store of these reminders fails", f.work.reminderStores)
 	}},
+	{"database-connections", false, "lower store.connectionsMax on all nodes, raise the server's limit, or put a pooler in between",
+		func(f *facts) string {
+			usage := f.database
+			if usage.Open == 0 || usage.Limit-usage.Open >= max(usage.Limit*connectionsFreePercent/100, connectionsFreeMin) {
+				return ""
+			}
+			return fmt.Sprintf("the database has %d of at most %d connections open", usage.Open, usage.Limit)
+		}},
 	{"not-ready", true, "do what it says; docs/operate/troubleshoot.md has more", func(f *facts) string {
 		failed := f.checks
 		switch {
