@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills mutants stops refs overload drill flaws drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills mutants stops refs overload connections drill flaws drills kafka bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -79,6 +79,9 @@ refs: ## check the promises of every kind of ref over real connections (1 minute
 
 overload: ## offer three real processes more than they can do, and print what they answer (5 minutes; needs a machine to itself)
 	go test -count=1 -timeout 20m ./e2e/overload -v -overload full
+
+connections: ## twenty busy nodes on a PostgreSQL with 100 connections, and fifty through PgBouncer (2 minutes)
+	go test -count=1 -timeout 20m ./e2e/connections -v -connections 20s
 
 drill: ## the shop on real processes under kills, partitions, failovers and more, then check history, money and table (DRILL=20m SEED=1)
 	go test -timeout 0 ./e2e/shop -run '^TestDrill$$' -v -drill $(or $(DRILL),20m) -drill.seed $(or $(SEED),0)

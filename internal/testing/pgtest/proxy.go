@@ -17,16 +17,22 @@ func Proxy(t testing.TB, database string) string {
 	return StartPooler(t, database).URL()
 }
 
-// Pooler is PgBouncer. It shares two connections among all clients, and lends one for each transaction.
+// Pooler is PgBouncer. It shares a few connections among all clients, and lends one for each transaction.
 type Pooler struct {
 	config, url string
-	port        int
+	port, size  int
 	process     *os.Process
 }
 
-// StartPooler starts PgBouncer in front of a database, until the test ends. Without PgBouncer the test is
+// StartPooler starts PgBouncer with two connections in front of a database, until the test ends. Without PgBouncer the test is
 // skipped; with CI=true it fails.
 func StartPooler(t testing.TB, database string) *Pooler {
+	t.Helper()
+	return StartPoolerOfSize(t, database, 2)
+}
+
+// StartPoolerOfSize is [StartPooler] with some number of connections.
+func StartPoolerOfSize(t testing.TB, database string, size int) *Pooler {
 	t.Helper()
 	program := servertest.Program(t, "pgbouncer", "pgbouncer")
 	as, err := ordinary()
@@ -47,7 +53,7 @@ func StartPooler(t testing.TB, database string) *Pooler {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	u.Host = fmt.Sprintf("127.0.0.1:%d", port)
-	p := &Pooler{config: filepath.Join(dir, "proxy.ini"), url: u.String(), port: port}
+	p := &Pooler{config: filepath.Join(dir, "proxy.ini"), url: u.String(), port: port, size: size}
 	p.configure(t, database)
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -94,9 +100,10 @@ listen_port = %d
 unix_socket_dir =
 auth_type = any
 pool_mode = transaction
-default_pool_size = 2
+default_pool_size = %d
+max_client_conn = 500
 server_login_retry = 1
-`, u.Hostname(), u.Port(), u.User.Username(), p.port)
+`, u.Hostname(), u.Port(), u.User.Username(), p.port, p.size)
 	if err := os.WriteFile(p.config, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
