@@ -78,6 +78,7 @@ func (e *entity) PreStart(ctx *actor.Context) error { return e.store.(actor.PreS
 func (e *entity) PostStop(ctx *actor.Context) {
 	e.stopped.Store(true)
 	e.local.remove(e)
+	e.store.(actor.PostStopper).PostStop(ctx)
 	for _, w := range e.waiters {
 		ctx.Tell(w.asker, answer{})
 	}
