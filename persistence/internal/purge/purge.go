@@ -49,8 +49,9 @@ type Store struct {
 	// Step removes the rows of the first deleted events of id after a number: most at most, and about
 	// [StepBytes]. It returns the last number that it has removed, and whether rows are left.
 	Step func(ctx context.Context, id string, after uint64, most int) (last uint64, more bool, err error)
-	// Unfinished inspects the markers. A step that leaves no rows removes the marker of its id.
-	Unfinished Finder
+	// Unfinished is a [Finder] that inspects the markers; a step that leaves no rows removes the marker of its id.
+	// The stores of earlier releases inspect all heads instead.
+	Unfinished func(ctx context.Context, after string, most int) (ids []string, next string, err error)
 }
 
 // Purger finishes the deletions of one store. It is safe for concurrent use.
