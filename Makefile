@@ -80,7 +80,7 @@ refs: ## check the promises of every kind of ref over real connections (1 minute
 overload: ## offer three real processes more than they can do, and print what they answer (5 minutes; needs a machine to itself)
 	go test -count=1 -timeout 20m ./e2e/overload -v -overload full
 
-connections: ## twenty busy nodes on a PostgreSQL with 100 connections, and fifty through PgBouncer (2 minutes)
+connections: ## twenty busy nodes on a PostgreSQL with 100 connections, and fifty through PgBouncer (needs a machine to itself)
 	go test -count=1 -timeout 20m ./e2e/connections -v -connections 20s
 
 drill: ## the shop on real processes under kills, partitions, failovers and more, then check history, money and table (DRILL=20m SEED=1)
