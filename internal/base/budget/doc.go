@@ -1,0 +1,10 @@
+// Package budget divides the time that a stopping process has among the stages of its shutdown. Package actor drives the
+// stages, and package transit waits within them. A [Budget] reads no clock.
+//
+// # Guarantees
+//
+//   - No stage uses the time that is reserved for later stages.
+//   - Without a stated time, no timeout is shortened.
+//   - A caller's deadline shortens no timeout until work has been cut off, so the deadline doesn't fail a stop whose
+//     stages keep to their timeouts.
+package budget
