@@ -17,6 +17,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/secret"
@@ -112,6 +113,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
+	s.shutdown.budget, _ = Extension(s, budget.New[*System]) // creation can't fail
 	s.openAccount(cfg.MailboxBytes)
 	s.offerRuntime()
 	if s.exec == nil {
@@ -274,61 +276,6 @@ func (i internal) Spawn(name string, factory func() Actor, opts ...SpawnOption) 
 
 // StopActor stops an actor; see [Context.Stop].
 func (s *System) StopActor(who Addressable) { stop(who, &s.user.process) }
-
-// Stop stops the system in order: first the phases of its coordinated shutdown, then the
-// actors below /user, children before parents, then those below /system. It blocks until
-// all have stopped, ctx is done, or Config.StopTimeout has passed after the last phase.
-// In the last two cases the error names the actors that are still running. Stop also gives up
-// if [System.HoldStop] holds up the shutdown for too long. The failure of a strict phase is
-// returned as an error as well. Stopping twice is allowed. Don't call Stop inside Receive; use
-// [System.BeginStop] there.
-func (s *System) Stop(ctx context.Context) error {
-	s.BeginStop("stop")
-	var ended Latch
-	s.gone.Notify(func() { ended.Open() })
-	defer ending.AfterFuncOn(ctx, s.exec, func() { ended.Open() })()
-	s.shutdown.finished.Notify(func() {
-		limit := s.clock.AfterFunc(s.stopTimeout, func() { ended.Open() })
-		ended.Notify(func() { limit.Stop() })
-	})
-	s.shutdown.held.Notify(func() {
-		limit := s.clock.AfterFunc(holdMax, func() {
-			if _, is := s.shutdown.holding(); is {
-				ended.Open()
-			}
-		})
-		ended.Notify(func() { limit.Stop() })
-	})
-	s.exec.Wait(&ended)
-	if h, is := s.shutdown.holding(); is {
-		return fmt.Errorf("stop system %s: %s, and nothing but the end of the process stops that", s.name, h.why)
-	}
-	if !s.gone.IsOpen() {
-		return fmt.Errorf("stop system %s: %w; still there: %v", s.name, s.stopLate(ctx), s.alive(10))
-	}
-	if s.own != nil && !s.waitFor(ctx, s.stopTimeout, s.own.close()) {
-		return fmt.Errorf("stop system %s: %w; the actors have stopped, but work they started with actor.Go goes on without heeding its context", s.name, s.stopLate(ctx))
-	}
-	return s.shutdown.failed()
-}
-
-// waitFor waits for g until d has passed or ctx is done, and reports whether g is open.
-func (s *System) waitFor(ctx context.Context, d time.Duration, g *Latch) bool {
-	var woken Latch
-	g.Notify(func() { woken.Open() })
-	defer s.clock.AfterFunc(d, func() { woken.Open() }).Stop()
-	defer ending.AfterFuncOn(ctx, s.exec, func() { woken.Open() })()
-	s.exec.Wait(&woken)
-	return g.IsOpen()
-}
-
-// stopLate returns the reason why [System.Stop] no longer waits.
-func (s *System) stopLate(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return contextError(ctx, 0)
-	}
-	return timedOut(s.stopTimeout)
-}
 
 // Stopped returns a latch that opens when the last actor has stopped.
 func (s *System) Stopped() *Latch { return &s.gone }

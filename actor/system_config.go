@@ -20,6 +20,11 @@ type Config struct {
 	// StopTimeout is how long [System.Stop] waits for actors to stop. Default 10 s. It
 	// bounds the shutdown if a Receive or PostStop blocks.
 	StopTimeout time.Duration
+	// StopBudget is the time that the process has for a stop, such as its grace period. Phases and transfers
+	// of messages end early enough for the node to leave its cluster and close its stores within that time, and
+	// [System.Stop] reports the work that was cut off. Default 0: each phase has its full timeout, and a
+	// transfer extends its phase by about two minutes at most.
+	StopBudget time.Duration
 	// Shutdown changes phases of the coordinated shutdown or adds new ones.
 	Shutdown map[Phase]PhaseConfig
 	// TurnMax is how many messages an actor handles at most before other actors get to
@@ -99,7 +104,8 @@ func (c Config) Validate() error {
 	if _, err := phaseOrder(c.Shutdown); err != nil {
 		return err
 	}
-	return notNegative(length("Config.AskTimeout", c.AskTimeout), length("Config.StopTimeout", c.StopTimeout), setting{"Config.TurnMax", int64(c.TurnMax)})
+	return notNegative(length("Config.AskTimeout", c.AskTimeout), length("Config.StopTimeout", c.StopTimeout),
+		length("Config.StopBudget", c.StopBudget), setting{"Config.TurnMax", int64(c.TurnMax)})
 }
 
 func (c Config) withDefaults() Config {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
@@ -48,7 +49,7 @@ type PhaseConfig struct {
 	// Timeout is how long the tasks of the phase may take before the next phase begins.
 	// Default 5 s, or 10 s for the phases that move shards, that wait for the cluster,
 	// and the last one. A longer timeout gives tasks more time to finish, but also makes
-	// the stop take longer if they don't.
+	// the stop take longer if they don't. Config.StopBudget may shorten the timeout.
 	Timeout time.Duration
 	// Disabled skips the tasks of the phase.
 	Disabled bool
@@ -113,8 +114,9 @@ func phaseOrder(cfg map[Phase]PhaseConfig) ([]Phase, error) {
 }
 
 type shutdown struct {
-	order []Phase // order and cfg are set when the system starts
-	cfg   map[Phase]PhaseConfig
+	order  []Phase // order, cfg and budget are set when the system starts
+	cfg    map[Phase]PhaseConfig
+	budget *budget.Budget
 
 	mu       sync.Mutex // guards the fields below
 	tasks    map[Phase][]*stopTask
@@ -216,6 +218,7 @@ func (s *System) beginStop(reason string, order []Phase) bool {
 		return false
 	}
 	d.begun, d.reason = true, reason
+	d.budget.Begin(s.clock.Now(), s.config.StopBudget, d.reserveFor(order))
 	d.mu.Unlock()
 	s.Log().Info().Str("reason", reason).Msg("system is stopping")
 	s.exec.Go(func() {
@@ -227,6 +230,7 @@ func (s *System) beginStop(reason string, order []Phase) bool {
 				break
 			}
 		}
+		d.budget.Enter(s.clock.Now(), budget.Stage{Timeout: s.stopTimeout, Reserve: actorsReserve, Later: storesReserve})
 		d.finished.Open()
 		s.user.signal(signal{kind: signalStop})
 	})
@@ -238,8 +242,8 @@ func (s *System) beginStop(reason string, order []Phase) bool {
 // this one left, such as that of an actor that doesn't return from Receive. why names the
 // work. Call HoldStop in a task of the shutdown.
 //
-// [System.Stop] waits for half a minute, and then returns an error with why. The system still
-// runs, and only the end of the process ends the work.
+// [System.Stop] waits for half a minute, or until Config.StopBudget is used up, and then returns
+// an error with why. The system still runs, and only the end of the process ends the work.
 func (s *System) HoldStop(over *Latch, why string) {
 	d := &s.shutdown
 	d.mu.Lock()
@@ -256,6 +260,13 @@ func (d *shutdown) holding() (hold, bool) {
 		return hold{}, false
 	}
 	return d.holds[i], true
+}
+
+// holdCount returns how many holds there have been.
+func (d *shutdown) holdCount() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.holds)
 }
 
 // awaitHolds waits until nothing keeps the shutdown in its phase.
@@ -300,8 +311,9 @@ func (s *System) Stopping() bool {
 	return s.shutdown.begun
 }
 
-// runPhase runs the tasks of a phase and waits for them until the phase's timeout. It
-// returns an error only if the phase is strict.
+// runPhase runs the tasks of a phase and waits for them until the phase's timeout, or as much of
+// the timeout as the budget allows. It waits for self-limited tasks until they return. It returns
+// an error only if the phase is strict.
 func (s *System) runPhase(p Phase) error {
 	d := &s.shutdown
 	cfg := d.cfg[p]
@@ -312,6 +324,7 @@ func (s *System) runPhase(p Phase) error {
 		d.past = map[Phase]bool{}
 	}
 	d.past[p] = true
+	stage := d.stageOf(p)
 	d.mu.Unlock()
 	if len(tasks) == 0 {
 		return nil
@@ -320,35 +333,33 @@ func (s *System) runPhase(p Phase) error {
 		s.Log().Info().Str("phase", string(p)).Int("tasks", len(tasks)).Msg("shutdown phase is disabled")
 		return nil
 	}
-	r := &phaseRun{errs: make([]error, len(tasks))}
-	r.left.Store(int32(len(tasks)))
-	ctx := ending.WithDeadline(s.clock.Now().Add(cfg.timeout(p)))
+	now := s.clock.Now()
+	d.budget.Enter(now, stage)
+	timeout := d.budget.Allow(now, stage.Timeout)
+	r := d.newPhaseRun(tasks)
+	ctx := ending.WithDeadline(now.Add(timeout))
 	defer ctx.End(context.Canceled)
-	limit := s.clock.AfterFunc(cfg.timeout(p), func() {
-		ctx.End(fmt.Errorf("phase %s: %w", p, timedOut(cfg.timeout(p))))
+	limit := s.clock.AfterFunc(timeout, func() {
+		if timeout < stage.Timeout {
+			r.noteCutOff(d.budget)
+		}
+		ctx.End(fmt.Errorf("phase %s: %w", p, timedOut(timeout)))
 		r.over.Open()
 	})
 	defer limit.Stop()
-	for i, t := range tasks {
-		s.exec.Go(func() {
-			err := callback.ErrGoexit
-			defer func() { // also runs if the task calls runtime.Goexit
-				r.done(i, err)
-				if err != nil {
-					s.Log().Warn().Str("phase", string(p)).Str("task", t.name).Err(err).Msg("shutdown task failed")
-				}
-				if r.left.Add(-1) == 0 {
-					r.over.Open()
-				}
-			}()
-			_, err = contained(func() (struct{}, error) { return struct{}{}, t.run(ctx) })
-		})
+	for _, t := range r.tasks {
+		s.exec.Go(func() { s.runStopTask(ctx, r, t) })
 	}
 	s.exec.Wait(&r.over)
-	err := r.result()
-	if n := r.left.Load(); n > 0 {
-		s.Log().Warn().Str("phase", string(p)).Int32("tasks", n).Msg("shutdown phase took too long; going on")
-		err = errors.Join(err, fmt.Errorf("%d tasks: %w", n, timedOut(cfg.timeout(p))))
+	for _, t := range r.tasks {
+		if t.selfLimited {
+			s.exec.Wait(&t.returned)
+		}
+	}
+	unfinished, err := r.result()
+	if unfinished > 0 {
+		s.Log().Warn().Str("phase", string(p)).Int("tasks", unfinished).Msg("shutdown phase took too long; going on")
+		err = errors.Join(err, fmt.Errorf("%d tasks: %w", unfinished, timedOut(timeout)))
 	}
 	if err != nil && cfg.Strict {
 		return fmt.Errorf("shutdown phase %s: %w", p, err)
@@ -356,23 +367,63 @@ func (s *System) runPhase(p Phase) error {
 	return nil
 }
 
+func (s *System) runStopTask(ctx context.Context, r *phaseRun, t *taskRun) {
+	t.err = callback.ErrGoexit
+	defer func() { // also runs if the task calls runtime.Goexit
+		if t.err != nil {
+			s.Log().Warn().Str("phase", string(t.phase)).Str("task", t.name).Err(t.err).Msg("shutdown task failed")
+		}
+		t.returned.Open()
+		if r.left.Add(-1) == 0 {
+			r.over.Open()
+		}
+	}()
+	_, t.err = contained(func() (struct{}, error) { return struct{}{}, t.run(ctx) })
+}
+
 // phaseRun tracks the running tasks of one phase.
 type phaseRun struct {
-	left atomic.Int32
-	over Latch
-
-	mu   sync.Mutex
-	errs []error
+	tasks []*taskRun
+	left  atomic.Int32
+	over  Latch // all tasks have returned, or the time is up
 }
 
-func (r *phaseRun) done(i int, err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.errs[i] = err
+// taskRun is a task of a phase that has begun.
+type taskRun struct {
+	*stopTask
+	selfLimited bool
+	returned    Latch
+	err         error // valid once returned is open
 }
 
-func (r *phaseRun) result() error {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return errors.Join(r.errs...)
+func (d *shutdown) newPhaseRun(tasks []*stopTask) *phaseRun {
+	r := &phaseRun{}
+	for _, t := range tasks {
+		selfLimited := d.budget.IsSelfLimited(budget.Task{Stage: string(t.phase), Name: t.name})
+		r.tasks = append(r.tasks, &taskRun{stopTask: t, selfLimited: selfLimited})
+	}
+	r.left.Store(int32(len(tasks)))
+	return r
+}
+
+// noteCutOff records the tasks that the end of a shortened phase interrupts.
+func (r *phaseRun) noteCutOff(b *budget.Budget) {
+	for _, t := range r.tasks {
+		if !t.selfLimited && !t.returned.IsOpen() {
+			b.NoteCutOff(fmt.Sprintf("the task %q", t.name))
+		}
+	}
+}
+
+// result returns how many tasks still run, and the errors of the others.
+func (r *phaseRun) result() (unfinished int, err error) {
+	var errs []error
+	for _, t := range r.tasks {
+		if t.returned.IsOpen() {
+			errs = append(errs, t.err)
+		} else {
+			unfinished++
+		}
+	}
+	return unfinished, errors.Join(errs...)
 }

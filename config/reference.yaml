@@ -10,13 +10,18 @@ system:
   # stopTimeout is how long System.Stop waits for actors to stop. Default 10 s. It bounds the
   # shutdown if a Receive or PostStop blocks.
   stopTimeout: 10s
+  # stopBudget is the time that the process has for a stop, such as its grace period. Phases and
+  # transfers of messages end early enough for the node to leave its cluster and close its stores
+  # within that time, and System.Stop reports the work that was cut off. Default 0: each phase has
+  # its full timeout, and a transfer extends its phase by about two minutes at most.
+  stopBudget: 0s
   # shutdown changes phases of the coordinated shutdown or adds new ones.
   shutdown:
   #  NAME:
   #    # timeout is how long the tasks of the phase may take before the next phase begins. Default 5
   #    # s, or 10 s for the phases that move shards, that wait for the cluster, and the last one. A
   #    # longer timeout gives tasks more time to finish, but also makes the stop take longer if they
-  #    # don't.
+  #    # don't. Config.StopBudget may shorten the timeout.
   #    timeout:
   #    # disabled skips the tasks of the phase.
   #    disabled: false
@@ -671,7 +676,8 @@ cluster:
     acceptablePause: 10s
     # flushTimeout is how long Remote.Flush and Remote.Close wait while no peer accepts any
     # messages. Then it bounds, at 1 s or more, the end of connections. Longer tolerates longer
-    # pauses of other nodes, and delays the stop if one is dead. Default 1 s.
+    # pauses of other nodes, and delays the stop if one is dead. Default 1 s. With the default,
+    # Flush on a member of a cluster waits as long as the failure detector does.
     flushTimeout: 1s
 
 # management configures access over HTTP, for management.Start.
