@@ -46,3 +46,7 @@ func (h Heartbeat) withDefaults() Heartbeat {
 	h.MonitoredBy = cmp.Or(h.MonitoredBy, membership.MonitoredBy)
 	return h
 }
+
+// silence returns how long the detector takes to call a silent node unreachable: an interval and the acceptable pause,
+// another interval for the suspicion to reach the threshold, and the time until the next check.
+func (h Heartbeat) silence() time.Duration { return 2*h.Every + h.AcceptablePause + h.ReapEvery }

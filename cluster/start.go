@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
 	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -90,6 +91,7 @@ func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	if err != nil {
 		return err
 	}
+	transit.SetSilence(c.sys, cfg.Heartbeat.withDefaults().silence())
 	c.links, err = crossing.Start(crossing.Config{System: c.sys, Self: c.self, State: c.State, DeliverBy: c.remote.Config().DeliverBy})
 	if err != nil {
 		return err
