@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
@@ -23,33 +24,38 @@ func (r *Remote) Close() {
 
 // Flush waits until the other nodes have passed the messages sent so far to their receivers, or those
 // messages are lost. Flush returns an error if ctx ends first, or if no node takes anything for
-// Config.FlushTimeout. A cluster calls it before the node is removed.
+// Config.FlushTimeout. During a stop, the budget of the stop limits Flush too. A cluster calls it before
+// the node is removed.
 func (r *Remote) Flush(ctx context.Context) error {
 	peers := r.sortedPeers()
 	each := make([]*actor.Latch, len(peers))
 	for i, p := range peers {
 		each[i] = p.receipts()
 	}
-	var over actor.Latch
-	allOf(each).Notify(func() { over.Open() })
-	defer r.whenIdle(peers, func() { over.Open() }).Stop()
-	err := r.sys.Wait(ctx, &over)
+	transit.Await(ctx, r.sys, transit.Transfer{
+		What: "the messages on their way to other nodes", Done: allOf(each), Progress: progressOf(peers),
+		Stall: r.cfg.FlushTimeout, StallIsSetting: r.cfg.FlushTimeout != flushTimeoutDefault, Finite: true,
+	})
 	for i, p := range peers {
 		if !each[i].IsOpen() {
-			return fmt.Errorf("%s hasn't confirmed all messages of this node: %w", p.addr, cmp.Or(err, actor.ErrTimeout))
+			err := actor.ErrTimeout
+			if ctx.Err() != nil {
+				err = cmp.Or(r.sys.Wait(ctx, each[i]), err) // has the cause of ctx
+			}
+			return fmt.Errorf("%s hasn't confirmed all messages of this node: %w", p.addr, err)
 		}
 	}
 	return nil
 }
 
-// whenIdle calls f once none of the peers has taken user messages for Config.FlushTimeout.
-func (r *Remote) whenIdle(peers []*peer, f func()) actor.Timer {
-	return backpressure.Idle(r.clock, r.cfg.FlushTimeout, func() (n uint64) {
+// progressOf returns a counter that changes while any of the peers takes user messages.
+func progressOf(peers []*peer) func() uint64 {
+	return func() (n uint64) {
 		for _, p := range peers {
 			n += p.progress()
 		}
 		return n
-	})(f)
+	}
 }
 
 func (r *Remote) beginClose() {
@@ -60,7 +66,7 @@ func (r *Remote) beginClose() {
 	peers := r.sortedPeers()
 	r.leavingMu.Lock()
 	r.leaving = len(peers) + 1
-	r.flushTimer = r.whenIdle(peers, r.finish)
+	r.flushTimer = backpressure.Idle(r.clock, r.cfg.FlushTimeout, progressOf(peers))(r.finish)
 	r.leavingMu.Unlock()
 	for _, p := range peers {
 		p.post(func(a *assoc.Association, now time.Time) { a.Leave(now, p.shellState()) })

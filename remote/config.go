@@ -164,6 +164,7 @@ type Config struct {
 	// FlushTimeout is how long [Remote.Flush] and [Remote.Close] wait while no peer
 	// accepts any messages. Then it bounds, at 1 s or more, the end of connections. Longer
 	// tolerates longer pauses of other nodes, and delays the stop if one is dead. Default 1 s.
+	// With the default, Flush on a member of a cluster waits as long as the failure detector does.
 	FlushTimeout time.Duration
 
 	// OrdinaryLanes is the former name of Connections, and applies if that field isn't set.
@@ -205,9 +206,11 @@ func (c Config) withDefaults() Config {
 	c.ForgetAfter = cmp.Or(c.ForgetAfter, 6*time.Hour)
 	c.Heartbeat = cmp.Or(c.Heartbeat, time.Second)
 	c.AcceptablePause = cmp.Or(c.AcceptablePause, 10*time.Second)
-	c.FlushTimeout = cmp.Or(c.FlushTimeout, time.Second)
+	c.FlushTimeout = cmp.Or(c.FlushTimeout, flushTimeoutDefault)
 	return c
 }
+
+const flushTimeoutDefault = time.Second
 
 // orOff returns the default for 0, and 0 for a negative value, which switches something off.
 func orOff[T int | time.Duration](v, standard T) T { return max(cmp.Or(v, standard), 0) }

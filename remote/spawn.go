@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // Offer lets nodes of the classes in Access.Spawn start actors of a kind here. Other
@@ -26,7 +27,7 @@ func (r *Remote) Offer(kind string, construct Constructor, opts ...actor.SpawnOp
 		if err != nil {
 			return fmt.Errorf("offer %q: %w", kind, err)
 		}
-		_ = r.sys.OnStop(actor.PhaseClusterExiting, "finish the work of spawned actors", func(ctx context.Context) error {
+		_, _ = transit.AddStopTask(r.sys, actor.PhaseClusterExiting, "finish the work of spawned actors", func(ctx context.Context) error {
 			return drainOwned(ctx, r.sys, parent)
 		}) // fails only if the phase has begun
 		r.offers.kinds = map[string]offer{}

@@ -13,7 +13,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -208,12 +208,14 @@ func drainOwned(ctx context.Context, sys *actor.System, spawner actor.PID) error
 		}
 		return n
 	}
-	phase := sys.PhaseTimeout(actor.PhaseClusterExiting)
-	return backpressure.AfterTransit(ctx, sys, phase, arrivals,
-		func(ctx context.Context) {
-			awaitLastMessages(ctx, sys, spawner, int(phase/2/lastMessagesWait), arrivals)
-		},
-		func(ctx context.Context) error { return stopOwned(ctx, spawner) })
+	const what = "the messages of actors that other nodes have started"
+	pauses := int(transit.Patience(sys, actor.PhaseClusterExiting) / lastMessagesWait)
+	transit.AwaitCall(sys, transit.Transfer{What: what, Progress: arrivals}, func(ctx context.Context) {
+		awaitLastMessages(ctx, sys, spawner, pauses, arrivals)
+	})
+	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
+		return stopOwned(ctx, spawner)
+	})
 }
 
 // stopOwned stops the actors that have an owner behind their messages, and waits for their end.
