@@ -8,8 +8,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // Leave hands over what runs on this node, takes the node out of the cluster and stops
@@ -46,21 +46,15 @@ func (c *Cluster) addLeaveTasks() error {
 			if err := c.sys.Wait(ctx, &c.exiting); err != nil {
 				return err
 			}
-			return c.links.Drain(ctx, c.sys.PhaseTimeout(actor.PhaseClusterExiting), c.hasSuccessor())
+			c.links.Drain(c.hasSuccessor())
+			return nil
 		}},
 		{actor.PhaseClusterExitingDone, "be removed from the cluster", func(ctx context.Context) error {
 			for _, hold := range started.All[started.ExitHold](c.sys) {
 				_ = c.sys.Wait(ctx, hold.Over) // the node leaves in any case
 			}
-			var removed actor.Latch
-			defer removed.Open()
-			ctx, cancel := c.flush(ctx, &removed)
-			defer cancel()
-			c.daemon.Tell(membership.ExitDone{})
-			if !c.exiting.IsOpen() {
-				c.daemon.Tell(giveUp{"the others could not agree to let it go in time"})
-			}
-			return c.sys.Wait(ctx, &c.ended)
+			c.flush()
+			return transit.Within(c.sys, "the removal from the cluster", c.sys.PhaseTimeout(actor.PhaseClusterExitingDone), c.awaitRemoval)
 		}},
 		{actor.PhaseClusterShutdown, "stop the cluster's actors", func(ctx context.Context) error {
 			c.links.Close()
@@ -71,7 +65,11 @@ func (c *Cluster) addLeaveTasks() error {
 			return errors.Join(err, c.sys.Wait(ctx, &c.stopped))
 		}},
 	} {
-		if err := c.sys.OnStop(t.phase, t.name, func(ctx context.Context) error {
+		add := (*actor.System).AddStopTask
+		if t.phase == actor.PhaseClusterExiting || t.phase == actor.PhaseClusterExitingDone {
+			add = transit.AddStopTask // these tasks wait for messages in transit
+		}
+		if _, err := add(c.sys, t.phase, t.name, func(ctx context.Context) error {
 			if err := c.sys.Wait(ctx, &c.spawned); err != nil {
 				return err
 			}
@@ -87,24 +85,24 @@ func (c *Cluster) addLeaveTasks() error {
 }
 
 // flush waits until the others have read what this node has sent, because they close its connections when they
-// remove it. If that takes most of the phase, flush holds the shutdown until removed opens, and returns a new
-// context for the removal.
-func (c *Cluster) flush(ctx context.Context, removed *actor.Latch) (context.Context, func()) {
+// remove it.
+func (c *Cluster) flush() {
 	if !c.exiting.IsOpen() { // the others can't agree, and so won't remove the node soon
-		return ctx, func() {}
+		return
 	}
-	timeout := c.sys.PhaseTimeout(actor.PhaseClusterExitingDone)
-	hold := c.sys.Clock().AfterFunc(timeout*3/4, func() { c.sys.HoldStop(removed, "other nodes are still reading its messages") })
 	c.links.Flush()
 	if err := c.remote.Flush(context.Background()); err != nil {
 		c.sys.Log().Info().Err(err).Msg("the node leaves although messages may still be on their way")
 	}
-	if hold.Stop() {
-		return ctx, func() {}
+}
+
+// awaitRemoval asks the others to remove this node, and waits for the end of its membership.
+func (c *Cluster) awaitRemoval(ctx context.Context) error {
+	c.daemon.Tell(membership.ExitDone{})
+	if !c.exiting.IsOpen() {
+		c.daemon.Tell(giveUp{"the others could not agree to let it go in time"})
 	}
-	extended := ending.New()
-	limit := c.sys.Clock().AfterFunc(timeout, func() { extended.End(actor.ErrTimeout) })
-	return extended, func() { limit.Stop() }
+	return c.sys.Wait(ctx, &c.ended)
 }
 
 // zoneNoticeMax is how long other zones take to learn that a member leaves. Their observers ask this

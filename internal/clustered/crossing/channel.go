@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 const (
@@ -281,7 +282,7 @@ func (c *channel) try(t *trial, p probe) {
 		c.after(0)
 		return
 	}
-	answer := c.System.Promise(max(c.DeliverBy, backpressure.TransitMax), func(_ any, err error) {
+	answer := c.System.Promise(max(c.DeliverBy, transit.Max), func(_ any, err error) {
 		t.result.Store(&err)
 		backpressure.Open(t.wake.Load())
 	})

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // ending is what a relay knows about the last messages for one entrance. Each question of the leaving entrance advances it.
@@ -54,7 +55,7 @@ func (e endings) Deliver(msg any, from actor.PID) error {
 	sending := e.sendingSources(&b.ending)
 	for _, s := range sending {
 		if !s.asking.Swap(true) {
-			e.askAt(s.node, originPath, m, backpressure.TransitMax, func(finished any, _ error) {
+			e.askAt(s.node, originPath, m, transit.Max, func(finished any, _ error) {
 				s.finished.Store(finished != false)
 				s.asking.Store(false)
 			})

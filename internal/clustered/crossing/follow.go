@@ -5,7 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // Follow keeps the order of messages when their entrance changes: messages to next wait for [Flushed]. While the messages
@@ -30,7 +30,7 @@ func Follow(sys *actor.System, former, next Target, sending *atomic.Int64, flush
 func Flushed(sys *actor.System, entrance Target, sending *atomic.Int64, flush any) *actor.Latch {
 	l, err := linksOf(sys)
 	over := &actor.Latch{}
-	answer := sys.Promise(backpressure.TransitMax, func(any, error) { over.Open() })
+	answer := sys.Promise(transit.Max, func(any, error) { over.Open() })
 	var send, check func()
 	send = func() {
 		if over.IsOpen() {

@@ -9,9 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // activeFor is how long after its last message an origin is asked whether it knows of a departure.
@@ -50,10 +49,10 @@ func (l *Links) askAt(n membership.Node, path string, m departure, limit time.Du
 	_ = refAt(l.System, n, path).TellFrom(m, l.System.Promise(limit, then).PID()) // a drop fails the promise
 }
 
-// Drain is the body of a stop task whose time is phase. It waits until the node has sent its queued messages and the
+// Drain is a step of a task of [transit.AddStopTask] in [actor.PhaseClusterExiting]. It waits until the node has sent its queued messages and the
 // replies that it owes. If tellOrigins is set, it also waits until the nodes that send to this entrance or relay
 // confirm that they have sent their last message. Drain gives up when no data of those nodes arrives.
-func (l *Links) Drain(ctx context.Context, phase time.Duration, tellOrigins bool) error {
+func (l *Links) Drain(tellOrigins bool) {
 	var senders []membership.Node
 	if tellOrigins {
 		senders = append(l.activeOrigins(activeFor), l.relays()...)
@@ -62,7 +61,7 @@ func (l *Links) Drain(ctx context.Context, phase time.Duration, tellOrigins bool
 	defer over.Open()
 	confirmed := make([]actor.Latch, len(senders))
 	for i, n := range senders {
-		l.announce(n, phase/2, &over, &confirmed[i])
+		l.announce(n, transit.Patience(l.System, actor.PhaseClusterExiting), &over, &confirmed[i])
 	}
 	unconfirmed := func() (nodes []membership.Node) {
 		for i, n := range senders {
@@ -78,13 +77,10 @@ func (l *Links) Drain(ctx context.Context, phase time.Duration, tellOrigins bool
 		}
 		return sum + l.replies.passed.Load()
 	}
-	return backpressure.AfterTransit(ctx, l.System, phase, progress, func(ctx context.Context) {
-		for len(unconfirmed()) > 0 || l.Queued.Load()+l.replies.pending.Load() > 0 {
-			if await.Sleep(ctx, l.System, checkEvery) != nil {
-				return
-			}
-		}
-	}, func(context.Context) error { return nil })
+	drained := func() bool { return len(unconfirmed()) == 0 && l.Queued.Load()+l.replies.pending.Load() == 0 }
+	transit.Await(context.Background(), l.System, transit.Transfer{
+		What: "the messages of other zones", IsDone: drained, Progress: progress, CheckEvery: checkEvery,
+	})
 }
 
 // Flush waits for the queued messages for as long as they move over a slow link.
@@ -92,12 +88,10 @@ func (l *Links) Flush() {
 	if l.Queued.Load() == 0 || l.progress() == 0 {
 		return
 	}
-	clock := l.System.Clock()
-	var stalled actor.Latch
-	defer backpressure.Idle(clock, forward.StallAfter, l.progress)(func() { stalled.Open() }).Stop()
-	for end := clock.Now().Add(backpressure.TransitMax); l.Queued.Load() > 0 && !stalled.IsOpen() && clock.Now().Before(end); {
-		_ = await.Sleep(context.Background(), l.System, checkEvery) // fails only with its context
-	}
+	transit.Await(context.Background(), l.System, transit.Transfer{
+		What: "the messages for other zones", IsDone: func() bool { return l.Queued.Load() == 0 },
+		Progress: l.progress, Stall: forward.StallAfter, CheckEvery: checkEvery,
+	})
 }
 
 // activeOrigins returns the nodes that have sent to this entrance or relay within a time, except those of unreachable zones.
@@ -137,7 +131,7 @@ func (l *Links) announce(n membership.Node, quiet time.Duration, over, done *act
 	if _, isRelay := l.State().Member(n); isRelay {
 		path = backlogPath
 	}
-	l.askAt(n, path, departure{l.Self}, backpressure.TransitMax, func(finished any, err error) {
+	l.askAt(n, path, departure{l.Self}, transit.Limit(l.System), func(finished any, err error) {
 		if sends := finished == false || err != nil && slices.Contains(l.activeOrigins(quiet), n); sends && !over.IsOpen() {
 			l.System.Clock().AfterFunc(checkEvery, func() { l.announce(n, quiet, over, done) })
 			return
