@@ -14,7 +14,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/local/await"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -69,10 +69,8 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 		if err != nil {
 			return none, err
 		}
-		finish := func(ctx context.Context) error {
-			return finishWorkers(ctx, n.cluster, pool.PID(), "/user/"+routerName(name))
-		}
-		if err := n.System().OnStop(actor.PhaseClusterExiting, "finish the work of workers "+name, finish); err != nil {
+		finish := func(context.Context) error { return finishWorkers(n.cluster, pool.PID(), name) }
+		if _, err := transit.AddStopTask(n.System(), actor.PhaseClusterExiting, "finish the work of workers "+name, finish); err != nil {
 			return none, err
 		}
 	}
@@ -90,8 +88,9 @@ const routerCheckEvery = 100 * time.Millisecond
 
 // finishWorkers waits until the routers of the reachable members have sent their last messages to this node. Then it
 // stops the pool behind those messages.
-func finishWorkers(ctx context.Context, cl *cluster.Cluster, pool actor.PID, routerPath string) error {
+func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string) error {
 	sys, view := cl.System(), cl.State()
+	routerPath := "/user/" + routerName(name)
 	var routers []actor.PID
 	for _, m := range view.Members() {
 		unreachable := slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
@@ -106,16 +105,19 @@ func finishWorkers(ctx context.Context, cl *cluster.Cluster, pool actor.PID, rou
 		}
 		return 0
 	}
-	phase := sys.PhaseTimeout(actor.PhaseClusterExiting)
-	return backpressure.AfterTransit(ctx, sys, phase, arrivals, func(ctx context.Context) {
-		pauses := phase / 2 / routerCheckEvery // an answer that comes behind other data takes longer
+	what := "the messages of workers " + name
+	transit.AwaitCall(sys, transit.Transfer{What: what, Progress: arrivals}, func(ctx context.Context) {
+		pauses := transit.Patience(sys, actor.PhaseClusterExiting) / routerCheckEvery // an answer that comes behind other data takes longer
 		for _, at := range routers {
 			for ; pauses >= 0 && sendsHere(ctx, at); pauses-- {
 				_ = await.Sleep(ctx, sys, routerCheckEvery) // the next ask fails too
 			}
 			done.Add(1)
 		}
-	}, func(ctx context.Context) error { return stopWorkers(ctx, pool) })
+	})
+	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
+		return stopWorkers(ctx, pool)
+	})
 }
 
 // stopWorkers stops a pool behind its messages, and waits for its end.
