@@ -9,7 +9,8 @@ const (
 	// ShardSizeMax is the largest size of the encoded states of one shard: 8 MiB.
 	// The entities that stop last are left out.
 	ShardSizeMax = warm.ShardSizeMax
-	// Timeout is how long a move waits for a transfer, unless the predecessor's node is still sending data: 2 s.
+	// Timeout is how long a move waits for a transfer, unless the predecessor's node is still sending data: 2 s. A move
+	// waits longer if the cluster's failure detector tolerates a longer silence, as it does by default.
 	Timeout = warm.Timeout
 )
 

@@ -47,7 +47,6 @@ func (e *engine) newRegion() *region {
 	c := e.config
 	r := &region{
 		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, workers: e.workers, ended: &e.ended,
-		leaveMax: e.sys.PhaseTimeout(actor.PhaseClusterShardingRegion) * 9 / 10,
 	}
 	switch {
 	case c.Leases == nil:

@@ -1,14 +1,14 @@
 package sharding
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
-	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // addStopTasks makes this node hand over its shards when it leaves, and then give back its
@@ -20,19 +20,17 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 			c()
 		}
 	}
-	add := func(phase actor.Phase, name string, task func(context.Context) error) {
-		if err != nil {
-			return
+	add := func(cancelTask func() bool, failure error) {
+		if failure == nil {
+			cancels = append(cancels, cancelTask)
 		}
-		var c func() bool
-		if c, err = e.sys.AddStopTask(phase, name, task); err == nil {
-			cancels = append(cancels, c)
-		}
+		err = cmp.Or(err, failure)
 	}
-	add(actor.PhaseClusterShardingRegion, "hand over shards of "+e.name, e.leave)
-	add(actor.PhaseClusterShardingRegion, "send the messages of "+e.name+" to other zones", e.flushZones)
+	const phase = actor.PhaseClusterShardingRegion
+	add(transit.AddStopTask(e.sys, phase, "hand over shards of "+e.name, e.leave))
+	add(transit.AddStopTask(e.sys, phase, "send the messages of "+e.name+" to other zones", e.flushZones))
 	if l != nil { // the coordinator needs the lease until it has been handed over, too
-		add(actor.PhaseClusterExitingDone, "give back the lease of "+e.name, l.release)
+		add(e.sys.AddStopTask(actor.PhaseClusterExitingDone, "give back the lease of "+e.name, l.release))
 	}
 	if err != nil {
 		cancel()
@@ -41,30 +39,29 @@ func (e *engine) addStopTasks(l *leases) (cancel func(), err error) {
 }
 
 // flushZones waits until the messages for other zones have been sent, or refused.
-func (e *engine) flushZones(ctx context.Context) error {
-	departures, phase := backpressure.DeparturesOf(e.sys).Load, e.sys.PhaseTimeout(actor.PhaseClusterShardingRegion)
-	return backpressure.AfterTransit(ctx, e.sys, phase, departures, func(ctx context.Context) {
-		var sent backpressure.Progress
-		for idle := time.Duration(0); !e.zones.isIdle() && idle <= probeTimeout && await.Sleep(ctx, e.sys, tickEvery) == nil; {
-			if idle += tickEvery; sent.Changed(departures()) {
-				idle = 0
-			}
-		}
-	}, func(context.Context) error { return nil })
+func (e *engine) flushZones(context.Context) error {
+	transit.Await(context.Background(), e.sys, transit.Transfer{
+		What: "the messages of " + e.name + " for other zones", IsDone: e.zones.isIdle,
+		Progress: backpressure.DeparturesOf(e.sys).Load, Stall: probeTimeout + tickEvery,
+	})
+	return nil // the router reports what remains when it closes
 }
 
 // leave hands over the shards and waits until that is done. If some entities can't be
 // stopped, the node stays in the cluster until they have returned, because they would start
 // elsewhere otherwise.
-func (e *engine) leave(ctx context.Context) error {
-	return owner.HandOver(ctx, e.sys, e.region, func() string {
-		switch stuck := e.host.Stuck(); len(stuck) {
-		case 0:
-			return ""
-		case 1:
-			return fmt.Sprintf("entity %s/%s doesn't return from Receive", e.name, stuck[0])
-		default:
-			return fmt.Sprintf("entity %s/%s doesn't return from Receive, and %d more", e.name, stuck[0], len(stuck)-1)
-		}
-	})
+func (e *engine) leave(context.Context) error {
+	handOver := owner.HandOver{Phase: actor.PhaseClusterShardingRegion, What: "the shards of " + e.name, Owner: e.region, Stuck: e.describeStuck}
+	return handOver.Run(e.sys)
+}
+
+func (e *engine) describeStuck() string {
+	switch stuck := e.host.Stuck(); len(stuck) {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf("entity %s/%s doesn't return from Receive", e.name, stuck[0])
+	default:
+		return fmt.Sprintf("entity %s/%s doesn't return from Receive, and %d more", e.name, stuck[0], len(stuck)-1)
+	}
 }

@@ -18,10 +18,6 @@ import (
 // Messages to the region from its own node.
 type (
 	wantShard struct{ shard uint32 }
-	// leaveLate says that the time for the hand-over is up.
-	leaveLate struct{}
-	// leaveOver ends the wait for the shards that leaveLate has stopped.
-	leaveOver struct{}
 	// drain starts the move of all shards to other nodes. done opens when this node hosts none,
 	// or when err says why that won't happen.
 	drain struct {
@@ -47,7 +43,6 @@ type region struct {
 	leases       *leases      // of nodes; nil: none needed
 	shardLeases  *shardLeases // nil unless each shard needs a lease
 	ended        *actor.Latch
-	leaveMax     time.Duration
 
 	// owned by the turn
 	core    *core.Region
@@ -104,6 +99,9 @@ func (r *region) carryOut(ctx *actor.Context) {
 		for _, e := range effects {
 			r.apply(ctx, e)
 		}
+	}
+	if !r.host.RunsShards() {
+		r.leaves.NoteIdle()
 	}
 	if r.left && !r.awaitsFetch() && !r.host.IsPacing() {
 		r.leaves.Complete()

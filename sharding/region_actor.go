@@ -102,12 +102,10 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.drain(ctx)
 	case *owner.Leave:
 		r.leaves.Add(m)
-		ctx.AfterKey(leaveLate{}, r.leaveMax, leaveLate{})
 		r.core.Leave(now)
-	case leaveLate:
-		r.forceLeave(ctx)
-	case leaveOver:
-		r.leaves.Expire() // the waiting engine then finds what hasn't stopped
+	case owner.Force:
+		r.leaves.Force()
+		r.core.Force()
 	case scale, getScale, host.Halted:
 		r.toWorkers(ctx)
 	case getCounts:
@@ -118,16 +116,6 @@ func (r *region) Receive(ctx *actor.Context) {
 		ctx.Unhandled()
 	}
 	r.carryOut(ctx)
-}
-
-// forceLeave stops the remaining shards, unless messages of the hand-over have moved lately.
-func (r *region) forceLeave(ctx *actor.Context) {
-	if rest := r.leaves.Extend(ctx.Now(), r.leaveMax); rest > 0 {
-		ctx.AfterKey(leaveLate{}, rest, leaveLate{})
-		return
-	}
-	r.core.Force()
-	ctx.After(r.leaveMax/20, leaveOver{})
 }
 
 func (r *region) tick(ctx *actor.Context, now time.Time) {

@@ -19,7 +19,7 @@ func (r *region) noteHandOff(now time.Time, m core.BeginHandOff) {
 	case m.Owner != r.self:
 		r.heldAt = now
 	case m.Term == r.handOff.Term && m.ID <= r.handOff.ID:
-		r.leaves.Moved(now)
+		r.leaves.Moved()
 	default:
 		r.handOff = m
 	}
@@ -31,9 +31,9 @@ func (r *region) noteTransit(now time.Time) {
 		r.host.NoteProgress() // senders wait while the entities of another node finish their work
 	}
 	if r.departures.Changed(backpressure.DeparturesOf(r.sys).Load()) && r.host.IsPacing() {
-		r.leaves.Moved(now)
+		r.leaves.Moved()
 	}
-	if !r.core.AwaitsMarkers(now) || !r.leaves.MayExtend(now) {
+	if !r.core.AwaitsMarkers(now) || !r.leaves.Waiting() {
 		return
 	}
 	if r.arrivals == nil {

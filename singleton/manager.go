@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -36,8 +37,6 @@ type (
 	forceStop struct{}
 	// leaseLost says that another node may get the lease soon.
 	leaseLost struct{ why error }
-	// leaveExpired says that the time for the hand-over is up.
-	leaveExpired struct{}
 	// flushExpired says that a leaving node has waited long enough for the next instance.
 	flushExpired struct{}
 	// vacant says that vacantFor is over.
@@ -50,7 +49,7 @@ type setup struct {
 	core      *core.Core // a restarted manager must continue to count its instances
 	bufferMax int
 	stopMax   time.Duration
-	leaveMax  time.Duration // limit for a whole hand-over
+	silence   time.Duration // how long a hand-over waits at least for a node that doesn't answer
 	lease     *owner.Client // nil: no lease needed
 	// epoch is the epoch of the instance on this node; nil if there is none.
 	epoch     atomic.Pointer[actor.Epoch]
@@ -200,10 +199,9 @@ func (m *manager) Receive(ctx *actor.Context) {
 		m.proxy.lookUp(ctx, msg)
 	case *owner.Leave:
 		m.leaves.Add(msg)
-		ctx.After(m.leaveMax, leaveExpired{})
 		m.core.Leave(now)
-	case leaveExpired:
-		m.expireLeave(ctx)
+	case owner.Force:
+		m.forceLeave(ctx)
 	case flushExpired:
 		m.endFlush(ctx)
 	default:
@@ -228,13 +226,12 @@ func (m *manager) forceStop(ctx *actor.Context) {
 	}
 }
 
-// expireLeave ends the time for the hand-over, unless its messages have moved lately.
-func (m *manager) expireLeave(ctx *actor.Context) {
-	if rest := m.leaves.Extend(ctx.Now(), m.leaveMax); rest > 0 {
-		ctx.After(rest, leaveExpired{})
-		return
+// forceLeave stops the instance, or its wait for a lease, because the time for the hand-over is up.
+func (m *manager) forceLeave(ctx *actor.Context) {
+	m.leaves.Force()
+	if !m.core.Idle() && !m.succeeding {
+		m.stop(ctx, true)
 	}
-	m.leaves.Expire()
 }
 
 // diagnose updates why messages wait. Askers on other nodes can't look that up, so their asks fail
@@ -284,6 +281,9 @@ func (m *manager) carryOut(ctx *actor.Context) {
 	if m.leasing && m.core.Idle() && !m.core.Oldest() { // the oldest starts the next instance under the same lease
 		m.release(ctx)
 	}
+	if m.proxy.life == nil {
+		m.leaves.NoteIdle()
+	}
 	if m.handedOver && !m.awaitsSuccessor() {
 		m.leaves.Complete()
 	}
@@ -318,7 +318,7 @@ func (m *manager) carry(ctx *actor.Context, e core.Effect) {
 		m.checkFitness(ctx, e.For)
 	case core.LeaveDone:
 		m.handedOver = true
-		ctx.After(3*m.core.Retry, flushExpired{}) // the proxy looks for the next instance once per Retry
+		ctx.After(max(3*m.core.Retry, m.silence+m.core.Retry), flushExpired{}) // the proxy looks for the next instance once per Retry
 	case core.PhaseChanged:
 		ctx.Log().Debug().Str("singleton", m.name).Stringer("from", e.From).Stringer("to", e.To).Msg("singleton manager changes phase")
 	}
@@ -466,7 +466,7 @@ type passOn struct {
 // Messages about the answer to a succession.
 type (
 	successionEnded struct{ err error }
-	// successionDue says that the answer hasn't come, and nothing has moved for warm.Timeout.
+	// successionDue says that the answer hasn't come, and nothing has moved lately.
 	successionDue struct{}
 )
 
@@ -523,7 +523,7 @@ func (m *manager) sendUnhandled(ctx *actor.Context, messages []envelope, then pa
 func (m *manager) passOn(ctx *actor.Context, p passOn) {
 	self, to := ctx.Self(), managerAt(ctx.System(), p.successor, m.name)
 	sys := ctx.System()
-	answer := sys.Promise(backpressure.TransitMax, func(v any, err error) {
+	answer := sys.Promise(transit.Max, func(v any, err error) {
 		if f, failed := v.(actor.Failure); failed {
 			err = f.Err
 		}
@@ -533,7 +533,12 @@ func (m *manager) passOn(ctx *actor.Context, p passOn) {
 	})
 	ctx.TellFrom(to, p.last, answer)
 	m.confirmation, m.successionRead = &answer, actor.Receipt(to)
-	ctx.AfterKey(successionDue{}, warm.Timeout, successionDue{})
+	m.awaitConfirmation(ctx)
+}
+
+// awaitConfirmation starts the time for the successor's answer anew.
+func (m *manager) awaitConfirmation(ctx *actor.Context) {
+	ctx.AfterKey(successionDue{}, max(warm.Timeout, m.silence), successionDue{})
 }
 
 // succeeded lets the successor start, whether it has confirmed the succession or not.
@@ -561,6 +566,10 @@ func (m *manager) noteTransit(ctx *actor.Context) {
 	if !m.proxy.located() && ctx.Now().Sub(m.pausedAt) < m.stopMax {
 		m.front.moved.Add(1) // senders wait while the instance of another node finishes its work
 	}
+	pausing := m.core.Accepting() && len(m.core.Pausing()) > 0
+	if pausing {
+		m.leaves.Moved() // the core limits the wait for the proxies, and the instance has its full time afterwards
+	}
 	var arrivals uint64
 	for _, n := range m.core.Pausing() {
 		arrivals += actor.Arrivals(managerAt(ctx.System(), n, m.name))
@@ -569,11 +578,11 @@ func (m *manager) noteTransit(ctx *actor.Context) {
 	departing := m.departures.Changed(backpressure.DeparturesOf(ctx.System()).Load())
 	unread := m.successionRead != nil && !m.successionRead.IsOpen()
 	if departing && unread {
-		ctx.AfterKey(successionDue{}, warm.Timeout, successionDue{})
+		m.awaitConfirmation(ctx)
 	}
 	if arriving || departing && (unread || m.unsent.Len() > 0 || m.proxy.buffer.IsPaced()) {
 		m.front.moved.Add(1)
-		m.leaves.Moved(ctx.Now())
+		m.leaves.Moved()
 		m.core.Progress(ctx.Now(), arriving)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -169,7 +170,8 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	s := c.setup(cl)
 	s.front.diagnosis, s.front.limit = &s.diagnosis, s.bufferMax
 	s.front.timeout = backpressure.Idle(sys.Clock(), forward.StallAfter, s.front.moved.Load)
-	s.leaveMax, s.core.PauseLimit = phase*95/100, backpressure.TransitMax
+	s.silence = transit.Silence(sys, actor.PhaseClusterExiting)
+	s.core.PauseMax, s.core.PauseLimit = max(s.core.Retry, s.silence), transit.Limit(sys)
 	if c.Lease != nil {
 		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
 		if err != nil {
@@ -177,13 +179,9 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 		}
 	}
 	manager := sys.RefAt("", "/system/"+managerName(c.Name)) // by path, because the task needs it before the actor exists
-	cancel, err := sys.AddStopTask(actor.PhaseClusterExiting, "hand over singleton "+c.Name, func(ctx context.Context) error {
-		return owner.HandOver(ctx, sys, manager, func() string {
-			if s.epoch.Load() == nil {
-				return ""
-			}
-			return fmt.Sprintf("the instance of singleton %q doesn't return from Receive", c.Name)
-		})
+	handOver := owner.HandOver{Phase: actor.PhaseClusterExiting, What: "singleton " + c.Name, Owner: manager, Stuck: s.describeStuck}
+	cancel, err := transit.AddStopTask(sys, handOver.Phase, "hand over singleton "+c.Name, func(context.Context) error {
+		return handOver.Run(sys)
 	})
 	if err != nil {
 		return fail(err)
@@ -203,6 +201,13 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	cl.Audit().Add("singleton "+c.Name, s.claims)
 	s.front.manager = pid
 	return entry{c.inForce(s), pid, ref.New(sys, pid.Path(), &s.front)}, nil
+}
+
+func (s *setup) describeStuck() string {
+	if s.epoch.Load() == nil {
+		return ""
+	}
+	return fmt.Sprintf("the instance of singleton %q doesn't return from Receive", s.name)
 }
 
 // inForce returns the settings with what setup has filled in. New and Options are left out.
@@ -238,7 +243,7 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, c.Options...)
 	return &setup{
 		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
-		core:      core.New(core.Settings{Self: cl.Self(), Role: c.Role, Retry: retry, PauseMax: retry, Margin: c.RemovalMargin, Backoff: backoff}),
+		core:      core.New(core.Settings{Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin, Backoff: backoff}),
 		options:   options,
 		factory:   c.incarnate,
 		subscribe: func(self actor.PID) { cl.Subscribe(self) },

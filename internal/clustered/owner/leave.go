@@ -3,107 +3,108 @@ package owner
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // Leave is the message that asks an actor to hand over all that it owns, because its node leaves
 // the cluster. The actor keeps it in its [Leaves].
 type Leave struct {
-	answered actor.Latch // the hand-over is complete, or its time is up
+	moves    atomic.Uint64 // see [Leaves.Moved]
+	idle     actor.Latch   // none of the owned actors runs, and none will start
 	complete actor.Latch
-	extended actor.Latch // the hand-over outlasts its phase, or was answered
 }
 
-// HandOver is the body of a stop task: it sends a [Leave] to an actor and waits for the outcome.
-// If the hand-over isn't complete by then, stuck describes the work that is still running, or
-// returns "" if there is none. Such work holds up the system's shutdown until it has ended,
-// and so does a hand-over that [Leaves.Extend] has given more time.
-func HandOver(ctx context.Context, sys *actor.System, to actor.PID, stuck func() string) error {
+// Force is the message that follows a [Leave] whose hand-over has stalled or run out of time. The actor calls
+// [Leaves.Force], and stops the owned actors without their remaining work.
+type Force struct{}
+
+// HandOver describes how a leaving node gives up what one of its actors owns.
+type HandOver struct {
+	Phase actor.Phase
+	What  string // such as "the shards of cart"
+	Owner actor.PID
+	// Stuck describes the owned actors that don't return from Receive, or returns "" if there are none.
+	Stuck func() string
+}
+
+// Owned actors have a twentieth of the phase's timeout for stopping by force.
+const forceDivisor = 20
+
+// Run is the body of a task of [transit.AddStopTask]. It sends a [Leave] to the owner, and waits while the hand-over moves.
+// An owned actor that still runs after the [Force] holds up the shutdown until that actor has stopped.
+func (h HandOver) Run(sys *actor.System) error {
 	l := &Leave{}
-	if to.TryTell(l) != nil {
+	if h.Owner.TryTell(l) != nil {
 		return nil // an actor that has stopped owns nothing
 	}
-	if err := sys.Wait(ctx, &l.extended); err != nil || l.answered.IsOpen() {
-		return l.holdIfStuck(sys, stuck, err)
-	}
-	over := &actor.Latch{}
-	sys.HoldStop(over, "the messages of a hand-over are still on their way between nodes")
-	l.answered.Notify(func() {
-		sys.Executor().Go(func() {
-			defer over.Open()
-			_ = l.holdIfStuck(sys, stuck, nil) // the shutdown logs the hold
-		})
-	})
-	return nil
-}
-
-// holdIfStuck ends the wait for a hand-over, which has returned err.
-func (l *Leave) holdIfStuck(sys *actor.System, stuck func() string, err error) error {
-	if l.complete.IsOpen() {
+	timeout := sys.PhaseTimeout(h.Phase)
+	forceTime := timeout / forceDivisor
+	transfer := transit.Transfer{What: "the hand-over of " + h.What, Done: &l.complete, Progress: l.moves.Load, Stall: timeout - 2*forceTime}
+	if transit.Await(context.Background(), sys, transfer) == transit.Done {
 		return nil
 	}
-	if why := stuck(); why != "" {
-		sys.HoldStop(&l.complete, why)
-		return errors.Join(err, fmt.Errorf("%s: this node stays in the cluster until then", why))
+	h.Owner.Tell(Force{})
+	_ = transit.Within(sys, transfer.What, forceTime, func(ctx context.Context) error {
+		return sys.Wait(ctx, &l.complete)
+	}) // only a running actor keeps the node in the cluster
+	if l.idle.IsOpen() {
+		return nil
 	}
-	return err
+	why := cmp.Or(h.Stuck(), "an actor of "+h.What+" hasn't stopped")
+	over := &actor.Latch{}
+	sys.HoldStop(over, why)
+	l.idle.Notify(func() {
+		sys.Executor().Go(func() {
+			defer over.Open()
+			transit.Await(context.Background(), sys, transfer) // the actor's remaining messages follow it
+		})
+	})
+	return fmt.Errorf("%s: this node stays in the cluster until then", why)
 }
 
 // Leaves are the requests that an actor hasn't completed yet. The zero value has none.
 type Leaves struct {
-	pending      []*Leave
-	began, moved time.Time
+	pending []*Leave
+	forced  bool
 }
 
 // Add adds a request.
 func (s *Leaves) Add(l *Leave) { s.pending = append(s.pending, l) }
 
-// Moved records that the hand-over waits for messages that are moving between nodes.
-func (s *Leaves) Moved(now time.Time) {
-	if !s.MayExtend(now) {
+// Moved records that the hand-over has made progress, or waits for something that has a limit of its own.
+func (s *Leaves) Moved() {
+	for _, l := range s.pending {
+		l.moves.Add(1)
+	}
+}
+
+// Force records the message [Force].
+func (s *Leaves) Force() { s.forced = true }
+
+// Waiting reports whether a hand-over is pending that hasn't been forced.
+func (s *Leaves) Waiting() bool { return len(s.pending) > 0 && !s.forced }
+
+// NoteIdle reports that none of the owned actors runs. That counts only after [Leaves.Force], when none can start any more.
+func (s *Leaves) NoteIdle() {
+	if !s.forced {
 		return
 	}
-	if s.moved = now; s.began.IsZero() {
-		s.began = now
-	}
-}
-
-// MayExtend reports whether a request is pending whose messages haven't moved for [backpressure.TransitMax] yet.
-func (s *Leaves) MayExtend(now time.Time) bool {
-	return len(s.pending) > 0 && (s.began.IsZero() || now.Sub(s.began) < backpressure.TransitMax)
-}
-
-// Extend is called when the time for the hand-over is up. That time, limit, starts anew whenever messages have
-// moved. Extend returns how much of it is left; if any, the shutdown waits for Expire or Complete beyond its phase.
-func (s *Leaves) Extend(now time.Time, limit time.Duration) time.Duration {
-	if len(s.pending) == 0 || s.moved.IsZero() || now.Sub(s.moved) >= limit {
-		return 0
-	}
 	for _, l := range s.pending {
-		l.extended.Open()
-	}
-	return limit - now.Sub(s.moved)
-}
-
-// Expire reports that the time for the hand-over is up. The requests stay pending.
-func (s *Leaves) Expire() {
-	for _, l := range s.pending {
-		l.answered.Open()
-		l.extended.Open()
+		l.idle.Open()
 	}
 }
 
 // Complete reports that the actor owns nothing any more.
 func (s *Leaves) Complete() {
 	for _, l := range s.pending {
+		l.idle.Open()
 		l.complete.Open()
 	}
-	s.Expire()
 	s.pending = nil
 }
 

@@ -62,7 +62,7 @@ var sharding = area{
 	}, {
 		name: "leaves-with-a-busy-entity", file: "internal/clustered/owner/leave.go",
 		checks: []check{shardingTests, shardingSim},
-		old:    "\t\tsys.HoldStop(&l.complete, why)\n",
+		old:    "\tsys.HoldStop(over, why)\n",
 		new:    "",
 		breaks: "a node leaves while one of its entities is busy, and the entity starts elsewhere beside it",
 	}, {

@@ -146,6 +146,9 @@ func (h *Host) Tick(next time.Time) {
 // ExpireOffers drops the states and backlogs that haven't been fetched in time.
 func (h *Host) ExpireOffers(now time.Time) { h.discard(h.expireOffers(now)) }
 
+// RunsShards reports whether the actor of any shard hasn't terminated yet.
+func (h *Host) RunsShards() bool { return len(h.shards) > 0 }
+
 // StopShard stops a shard: at once, or after its entities have handled their messages.
 func (h *Host) StopShard(ctx *actor.Context, shard uint32, now bool) {
 	set := h.quiesce(shard)

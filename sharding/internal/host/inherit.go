@@ -4,8 +4,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/backpressure"
-	"github.com/troupe-go/troupe/internal/warm"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // Messages about the states of the former host.
@@ -28,9 +27,9 @@ func (sh *shard) fetchStates(ctx *actor.Context) {
 		sh.prepare(ctx)
 		return
 	}
-	ctx.After(warm.Timeout, fetchExpired{actor.Arrivals(sh.former.Region)})
+	ctx.After(fetchTimeout(ctx.System()), fetchExpired{actor.Arrivals(sh.former.Region)})
 	self, ended := ctx.Self(), &sh.ended
-	answer := ctx.System().Promise(backpressure.TransitMax, func(v any, err error) {
+	answer := ctx.System().Promise(transit.Max, func(v any, err error) {
 		states, _ := v.(States)
 		if f, failed := v.(actor.Failure); failed {
 			err = f.Err
@@ -59,7 +58,7 @@ func (sh *shard) endFetch() {
 // request is repeated: it fails if the host has ended, and otherwise its answer follows the first answer, or replaces a lost answer.
 func (sh *shard) fetchExpired(ctx *actor.Context, m fetchExpired) {
 	if arrivals := actor.Arrivals(sh.former.Region); !sh.former.Region.IsZero() && arrivals != m.arrivals {
-		ctx.After(warm.Timeout/2, fetchExpired{arrivals})
+		ctx.After(fetchTimeout(ctx.System()), fetchExpired{arrivals})
 		sh.requestStates(ctx)
 		return
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/warm"
 )
 
@@ -17,12 +18,18 @@ type offers struct{ byShard map[uint32]offer }
 // first grant, and fetches the states only when the coordinator has repeated the grant.
 const offerKept = 5 * warm.Timeout
 
+// fetchTimeout returns how long the former and the next host of a shard wait for each other while nothing arrives.
+func fetchTimeout(sys *actor.System) time.Duration {
+	return max(warm.Timeout, transit.Silence(sys, actor.PhaseClusterShardingRegion))
+}
+
 type offer struct {
 	epoch   actor.Epoch
 	states  States
 	backlog []Message
 	since   time.Time
-	overdue bool // a leaving node doesn't wait for the next host any longer
+	timeout time.Duration // see fetchTimeout
+	overdue bool          // a leaving node doesn't wait for the next host any longer
 }
 
 // add takes the states and the backlog of a shard that has stopped. It returns the backlog of the offer that it replaces.
@@ -39,7 +46,7 @@ func (o *offers) add(ctx *actor.Context, name string, shard uint32, epoch actor.
 		o.byShard = map[uint32]offer{}
 	}
 	lost = o.byShard[shard].backlog
-	o.byShard[shard] = offer{epoch: epoch, states: all, backlog: backlog, since: ctx.Now()}
+	o.byShard[shard] = offer{epoch: epoch, states: all, backlog: backlog, since: ctx.Now(), timeout: fetchTimeout(ctx.System())}
 	return lost
 }
 
@@ -49,7 +56,7 @@ func (o *offers) Offers(shard uint32, epoch actor.Epoch) bool {
 	return ok && found.epoch == epoch
 }
 
-// OffersAny reports whether any states have waited for their next host for less than warm.Timeout.
+// OffersAny reports whether any states have waited for their next host for less than fetchTimeout.
 func (o *offers) OffersAny() bool {
 	for _, found := range o.byShard { //det:ok any one decides
 		if !found.overdue {
@@ -70,10 +77,10 @@ func (o *offers) expireOffers(now time.Time) (lost []Message) {
 	for _, shard := range slices.Sorted(maps.Keys(o.byShard)) {
 		found := o.byShard[shard]
 		switch age := now.Sub(found.since); {
-		case age >= offerKept:
+		case age >= max(offerKept, 2*found.timeout):
 			lost = append(lost, found.backlog...)
 			delete(o.byShard, shard)
-		case age >= warm.Timeout:
+		case age >= found.timeout:
 			found.overdue = true
 			o.byShard[shard] = found
 		}

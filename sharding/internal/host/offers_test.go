@@ -12,7 +12,10 @@ import (
 
 func TestStatesOutlastARepeatedGrantWithoutDelayingALeave(t *testing.T) {
 	since, epoch := time.Unix(0, 0), actor.Epoch{Count: 1}
-	o := offers{byShard: map[uint32]offer{0: {epoch: epoch, since: since}}}
+	o := offers{byShard: map[uint32]offer{0: {epoch: epoch, since: since, timeout: warm.Timeout}}}
+	require.True(t, o.OffersAny())
+
+	o.expireOffers(since.Add(warm.Timeout - time.Millisecond))
 	require.True(t, o.OffersAny())
 
 	o.expireOffers(since.Add(warm.Timeout + time.Second))
