@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/ddata/internal/core"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 // planLeave adds the data's tasks to the coordinated shutdown. The first handover does most of the work
@@ -22,13 +23,13 @@ func (d *Data) planLeave() error {
 	title := "distributed data " + d.Name()
 	err := errors.Join(
 		d.sys.OnStop(actor.PhaseClusterLeave, "hand over "+title, func(ctx context.Context) error {
-			_ = d.handOver(ctx, d.sys.PhaseTimeout(actor.PhaseClusterLeave)/2) // the second one reports
+			_ = d.handOver(ctx, transit.Patience(d.sys, actor.PhaseClusterLeave)) // the second one reports
 			return nil
 		}),
 		d.sys.OnStop(actor.PhaseClusterExitingDone, "hand over the last changes of "+title, func(ctx context.Context) error {
 			defer handedOver.Open()
 			last.Store(d.seal())
-			return d.handOver(ctx, d.sys.PhaseTimeout(actor.PhaseClusterExitingDone)/2) // the node's removal needs the rest
+			return d.handOver(ctx, transit.Patience(d.sys, actor.PhaseClusterExitingDone))
 		}),
 		d.sys.OnStop(actor.PhaseBeforeSystemTerminate, "store "+title, func(ctx context.Context) error {
 			return d.finishStoring(ctx, last.Load())
