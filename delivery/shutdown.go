@@ -4,17 +4,18 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
 const (
-	// stallMax is how long a stopping system waits for producers that make no progress. A busy
+	// stallMax is how long a stopping system waits at least for producers that make no progress. A busy
 	// consumer reports its confirmations after two ticks at the latest.
 	stallMax = 2500 * time.Millisecond
 	// releaseAfter is how long producers may outlast the beginning of the last phase.
@@ -75,20 +76,18 @@ func (p *producers) finish(ctx context.Context) error {
 		lastIDs[i] = c.core.LastID()
 		c.mu.Unlock()
 	}
-	for before, stalled := 0, time.Duration(0); stalled < stallMax; stalled += progressEvery {
-		remaining := 0
+	remaining := func() (n uint64) {
 		for i, c := range all {
-			remaining += c.volatile(lastIDs[i])
+			n += uint64(c.volatile(lastIDs[i]))
 		}
-		if remaining == 0 {
-			break
-		}
-		if remaining != before {
-			before, stalled = remaining, 0
-		}
-		if err := await.Sleep(ctx, p.sys, progressEvery); err != nil {
-			return err
-		}
+		return n
+	}
+	outcome := transit.Await(ctx, p.sys, transit.Transfer{
+		What: "the messages of producers", IsDone: func() bool { return remaining() == 0 },
+		Progress: remaining, Stall: stallMax, CheckEvery: progressEvery,
+	})
+	if outcome == transit.OutOfTime {
+		return fmt.Errorf("%d messages aren't confirmed: %w", remaining(), actor.ErrTimeout)
 	}
 	return nil // the producers report what remains when they stop
 }
