@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/local/started"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/sharding"
 )
 
@@ -56,7 +57,7 @@ func start[M any](cl *cluster.Cluster, entities *sharding.Sharding[M], cfg Confi
 	account, _ := actor.Extension(sys, overload.Unlimited)
 	f := &Feed{m: newMember(&shared{settings: cfg.settings(), sys: sys, account: account}, newDestination(entities, cfg))}
 	first, err := feeds.Start(cfg.Name, started.Settings{}, func() (_ *Feed, err error) {
-		f.removeTask, err = sys.AddStopTask(actor.PhaseServiceRequestsDone, "feed "+cfg.Name, f.stopWithNode)
+		f.removeTask, err = transit.AddStopTask(sys, actor.PhaseServiceRequestsDone, "feed "+cfg.Name, f.stopWithNode)
 		return f, err
 	})
 	if err != nil {
@@ -134,17 +135,24 @@ func (f *Feed) Stop(ctx context.Context) error {
 
 // stopWithNode is the feed's task in the shutdown. If Config.DrainTimeout leaves the phase no time for the commit, the feed
 // extends the phase.
-func (f *Feed) stopWithNode(ctx context.Context) error {
+func (f *Feed) stopWithNode(context.Context) error {
 	m := f.m
-	if _, overrun := owner.StopTimeout(m.drainTimeout, m.sys.PhaseTimeout(actor.PhaseServiceRequestsDone)); overrun == nil {
-		return f.stop(ctx)
+	timeout := m.sys.PhaseTimeout(actor.PhaseServiceRequestsDone)
+	if _, overrun := owner.StopTimeout(m.drainTimeout, timeout); overrun != nil {
+		timeout = m.drainTimeout + m.timeout
 	}
-	var stopped actor.Latch
-	defer stopped.Open()
-	m.sys.HoldStop(&stopped, "feed "+m.name+" finishes its records within its DrainTimeout")
-	ctx, cancel := m.limit(context.Background(), m.drainTimeout+m.timeout)
-	defer cancel()
-	return f.stop(ctx)
+	return transit.Within(m.sys, "the records of feed "+m.name, timeout, func(ctx context.Context) error {
+		var stopped actor.Latch
+		var err error
+		m.sys.Executor().Go(func() { // a source that ignores its context must not block the shutdown
+			defer stopped.Open()
+			err = f.stop(ctx)
+		})
+		if late := m.sys.Wait(ctx, &stopped); late != nil {
+			return fmt.Errorf("stop feed %q: %w", m.name, late)
+		}
+		return err
+	})
 }
 
 func (f *Feed) stop(ctx context.Context) error {
