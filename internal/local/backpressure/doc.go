@@ -1,5 +1,5 @@
 // Package backpressure makes senders wait for room in a full queue, for as long as the queue moves.
-// Connections, shards, singletons and gateways share it. Leaving nodes wait in the same way for messages in transit.
+// Connections, shards, singletons and gateways share it.
 //
 // # Guarantees
 //
@@ -7,4 +7,4 @@
 //     sender waits until the queue has room again, so a dead receiver delays its senders only once.
 package backpressure
 
-// Reading order: timer, waiters, stall, departures, transit.
+// Reading order: timer, waiters, stall, departures.
