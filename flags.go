@@ -10,6 +10,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/rs/zerolog"
 
@@ -84,6 +85,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 		return nil
 	})
 	flags.Func("log", "lowest `level` that is logged: debug, info, warn or error (default info)", s.setLogLevel)
+	flags.Func("stop-budget", "`time` that the process has for a stop, such as 55s (default: no limit besides the timeouts of the phases)", s.setStopBudget)
 	flags.Func("secret", "`file` with a secret that all nodes share; beyond this machine it needs -tls or -plaintext", func(path string) error {
 		secret, err := remote.ReadSecret(path)
 		c.Remote.Secrets = []remote.Secret{secret}
@@ -117,6 +119,15 @@ func (s *Settings) setLogLevel(name string) error {
 	maps.Copy(levels, s.System.LogLevels)
 	levels["/"] = level
 	s.System.LogLevels = levels
+	return nil
+}
+
+func (s *Settings) setStopBudget(text string) error {
+	budget, err := time.ParseDuration(setting.Trim(text))
+	if err != nil || budget < 0 {
+		return errors.New("want a time such as 55s, or 0 for no limit")
+	}
+	s.System.StopBudget = budget
 	return nil
 }
 

@@ -223,11 +223,21 @@ func TestLoadedSettingsAreTakenAsTheyAre(t *testing.T) {
 	require.Equal(t, "code", s.Store.Schema)
 }
 
+func TestTheStopBudgetComesFromAVariableOrAFlag(t *testing.T) {
+	t.Setenv("TROUPE_SYSTEM_STOP_BUDGET", "55s")
+	for want, args := range map[time.Duration][]string{55 * time.Second: nil, time.Minute: {"-stop-budget", "1m"}} {
+		var s troupe.Settings
+		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: args}), errSeen)
+		require.Equal(t, want, s.System.StopBudget)
+	}
+}
+
 func TestAWrongCommandLineIsExplained(t *testing.T) {
 	for want, args := range map[string][]string{
 		"not defined: -seed":     {"-seed", "a:1"},
 		`unexpected argument "x`: {"x"},
 		"want debug, info":       {"-log", "loud"},
+		"want a time such as":    {"-stop-budget", "-1s"},
 		"want three":             {"-tls", "a.pem"},
 	} {
 		err := load(t, troupe.Options{Args: args})
