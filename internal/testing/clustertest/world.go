@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,6 +34,8 @@ type World struct {
 	// Twice says that the test makes singletons or shards run on two nodes. Otherwise the
 	// test fails if the audit finds that.
 	Twice bool
+	// CutOff says that the test exhausts the budget of a stop. Otherwise the test fails if a stop times out.
+	CutOff bool
 
 	t     *testing.T
 	nodes []*cluster.Cluster // also those that have stopped
@@ -114,7 +117,9 @@ func (w *World) Stop(n *cluster.Cluster) {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	if err := n.System().Stop(ctx); err != nil {
+	err := n.System().Stop(ctx)
+	expected := w.CutOff && errors.Is(err, actor.ErrTimeout)
+	if err != nil && !expected {
 		w.t.Errorf("%v: %v", n.Self(), err)
 	}
 }
