@@ -71,6 +71,7 @@ job "artifactstate" {
           "-plaintext",
           "-data=postgres://",
           "-drain=5s",
+          "-stop-budget=55s", # kill_timeout, less a margin of 5 s
         ]
       }
 

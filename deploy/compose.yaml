@@ -11,6 +11,7 @@ x-node: &node
     - -seeds=entity-1:2551,entity-2:2551,entity-3:2551
     - -secret=/run/secrets/cluster-secret
     - -plaintext
+    - -stop-budget=55s # stop_grace_period, less a margin of 5 s
     - -dashboard=:8558 # with the metrics
   secrets: [cluster-secret]
   environment:

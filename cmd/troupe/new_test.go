@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -51,6 +52,25 @@ func TestNew(t *testing.T) {
 	require.Contains(t, enter(nil, "troupe new shop"), "file exists; choose another name, or another place\nexit status 1\n")
 	require.Contains(t, enter(nil, "troupe new ../Shop"), "want a small letter")
 	require.Contains(t, enter(nil, "troupe new .."), "want a small letter")
+}
+
+func TestTheStopBudgetOfANewServiceFitsItsGracePeriod(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, service{Module: "shop", Name: "shop"}.write(dir))
+	seconds := func(file, pattern string) int {
+		text, err := os.ReadFile(filepath.Join(dir, file))
+		require.NoError(t, err)
+		match := regexp.MustCompile(pattern).FindSubmatch(text)
+		require.NotNil(t, match, "%s lacks %s", file, pattern)
+		n, err := strconv.Atoi(string(match[1]))
+		require.NoError(t, err)
+		return n
+	}
+	budget := seconds("Dockerfile", `(?m)^ENV TROUPE_SYSTEM_STOP_BUDGET=(\d+)s$`)
+	require.Equal(t, budget, seconds("README.md", `gives a node (\d+) s`))
+	for _, file := range []string{"Dockerfile", "README.md"} {
+		require.Equal(t, budget+5, seconds(file, `--stop-timeout (\d+)`), file)
+	}
 }
 
 // Without a requirement, go mod tidy would take the latest driver, which may not fit the skeleton.

@@ -45,6 +45,14 @@ func parseDeployed(t *testing.T, args []string) (o options, secret string) {
 	return o, secret
 }
 
+// checkStopBudget checks that a node may use the time between SIGTERM and SIGKILL, apart from a margin for its exit.
+func checkStopBudget(t *testing.T, o options, grace time.Duration) {
+	t.Helper()
+	const margin = 5 * time.Second
+	require.Equal(t, grace-margin, o.config().Settings.System.StopBudget)
+	require.Equal(t, grace-margin, o.config().StopsWithin())
+}
+
 func portOf(t *testing.T, addr string) int {
 	t.Helper()
 	_, text, err := net.SplitHostPort(addr)
@@ -138,7 +146,7 @@ func TestDeployedPod(t *testing.T) {
 	checkMemory(t, c.expand(t, aPod, c.variable("GOMEMLIMIT")), c.Resources.Limits["memory"])
 
 	require.Positive(t, c.Lifecycle.PreStop.Sleep.Seconds)
-	require.Greater(t, time.Duration(p.Grace-c.Lifecycle.PreStop.Sleep.Seconds)*time.Second, o.config().StopsWithin()+5*time.Second)
+	checkStopBudget(t, o, time.Duration(p.Grace-c.Lifecycle.PreStop.Sleep.Seconds)*time.Second)
 	require.Equal(t, "RollingUpdate", d.Spec.Strategy.Type)
 	require.Equal(t, 1, d.Spec.Strategy.RollingUpdate.MaxSurge)
 	require.Equal(t, 0, d.Spec.Strategy.RollingUpdate.MaxUnavailable)
@@ -301,7 +309,7 @@ func TestCompose(t *testing.T) {
 		measured = append(measured, fmt.Sprintf("%s:%d", name, portOf(t, o.dashboard)))
 		grace, err := time.ParseDuration(s.Grace)
 		require.NoError(t, err)
-		require.Greater(t, grace, o.config().StopsWithin()+5*time.Second)
+		checkStopBudget(t, o, grace)
 		checkMemory(t, s.Environment["GOMEMLIMIT"], s.MemLimit)
 	}
 	checkMonitoring(t, c, measured)
@@ -352,7 +360,7 @@ func TestSystemdUnit(t *testing.T) {
 	require.Equal(t, "/credentials/"+credential, secret)
 	grace, err := strconv.Atoi(unit["TimeoutStopSec"])
 	require.NoError(t, err)
-	require.Greater(t, time.Duration(grace)*time.Second, o.config().StopsWithin()+5*time.Second)
+	checkStopBudget(t, o, time.Duration(grace)*time.Second)
 	checkMemory(t, strings.TrimPrefix(unit["Environment"], "GOMEMLIMIT="), unit["MemoryMax"])
 
 	if analyze, err := exec.LookPath("systemd-analyze"); err == nil {

@@ -109,7 +109,7 @@ func TestNomadJob(t *testing.T) {
 	require.Equal(t, 1, job.Update.MaxParallel)
 	grace, err := time.ParseDuration(task.KillTimeout)
 	require.NoError(t, err)
-	require.Greater(t, grace, o.config().StopsWithin()+5*time.Second)
+	checkStopBudget(t, o, grace)
 	share := float64(bytesOf(t, task.Env.GoMemLimit)) / float64(task.Resources.Memory<<20)
 	require.True(t, 0.85 < share && share < 0.95, "GOMEMLIMIT is %.2f of the memory", share)
 }

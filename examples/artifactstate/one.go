@@ -78,6 +78,7 @@ func (o options) config() node.Config {
 		c.Bootstrap, c.Origin = o.settings.Cluster.Bootstrap, o.settings.Cluster.Name
 	}
 	c.Settings = o.settings.Config
+	c.Settings.System.StopBudget = cmp.Or(o.stopBudget, c.Settings.System.StopBudget)
 	if len(o.http) > 0 {
 		c.HTTP = o.http[0]
 	}

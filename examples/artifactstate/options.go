@@ -34,6 +34,7 @@ type options struct {
 	dashboard           string // where it is served; empty: nowhere
 	verifyReads         bool
 	askTimeout, drain   time.Duration
+	stopBudget          time.Duration
 	level               string // a key of levels
 	trust               trust
 	discovery           discovery
@@ -110,6 +111,7 @@ func parseOptions(args []string, stderr io.Writer) (options, error) {
 		"entity nodes ask the journal whether they still own an entity before they answer a question")
 	flags.DurationVar(&o.askTimeout, "ask-timeout", 3*time.Second, "how long an endpoint waits for an entity before it answers 503")
 	flags.DurationVar(&o.drain, "drain", time.Second, "how long a leaving endpoint keeps answering after it has reported that it isn't ready")
+	flags.DurationVar(&o.stopBudget, "stop-budget", 0, "time that a single node has for a stop; keep it below the grace period of its process")
 	flags.StringVar(&o.dashboard, "dashboard", "",
 		"address to serve the dashboard on, host:port, or none; a single node takes the token from $"+tokenVariable+"\n"+
 			"(default "+defaultBoard+" on the first endpoint of all five; for a single node none)")
@@ -154,6 +156,12 @@ func (o *options) validate() error {
 	}
 	if o.drain < 0 || o.drain > time.Minute {
 		return fmt.Errorf("-drain %v: choose 0 to 1m", o.drain)
+	}
+	if o.stopBudget < 0 {
+		return fmt.Errorf("-stop-budget %v: it must not be negative", o.stopBudget)
+	}
+	if o.stopBudget > 0 && o.role == "" {
+		return errors.New("-stop-budget is for a single node")
 	}
 	if o.role == roleEndpoint && (o.takeOverFrom != "" || o.verifyReads) {
 		return errors.New("-take-over-from and -verify-reads are for entity nodes, which have the data")

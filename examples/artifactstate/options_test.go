@@ -52,6 +52,8 @@ func TestWrongOptionsSayWhat(t *testing.T) {
 		"the dashboard needs a token":         {"-node", "endpoint", "-listen", "127.0.0.1:0", "-http", "127.0.0.1:0", "-dashboard", "127.0.0.1:0"},
 		`-log "loud": choose`:                 {"-log", "loud"},
 		"-ask-timeout 0s":                     {"-ask-timeout", "0s"},
+		"-stop-budget -1s: it must not":       {"-node", "entity", "-stop-budget", "-1s"},
+		"-stop-budget is for a single node":   {"-stop-budget", "50s"},
 		"-drain 1h0m0s: choose":               {"-drain", "1h"},
 		"are for entity nodes":                {"-node", "endpoint", "-verify-reads"},
 		"flag provided but not defined":       {"-frobnicate"},

@@ -59,6 +59,7 @@ spec:
             - -secret=/etc/artifactstate/cluster-secret
             - -plaintext
             - -data=postgres://
+            - -stop-budget=50s # terminationGracePeriodSeconds, less preStop and a margin of 5 s
           env:
             - name: REQUIRED # more than half of the replicas
               value: "2"

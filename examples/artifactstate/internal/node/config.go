@@ -127,7 +127,9 @@ func (c Config) management() management.Config {
 
 // StopsWithin returns how long the node takes at most to leave the cluster and end. Don't
 // kill its process earlier.
-func (c Config) StopsWithin() time.Duration { return c.Drain + c.AskTimeout + stopWithin }
+func (c Config) StopsWithin() time.Duration {
+	return cmp.Or(c.Settings.System.StopBudget, c.Drain+c.AskTimeout+stopWithin)
+}
 
 // Validate returns an error for all that is missing. The command line's parser checks the single values.
 func (c Config) Validate() error {

@@ -35,7 +35,7 @@ const (
 	// rebalanceEvery is short, so that a node soon gets its share of the shards and people
 	// can watch it.
 	rebalanceEvery = 2 * time.Second
-	// stopWithin limits all phases of the shutdown together, apart from the wait for HTTP.
+	// stopWithin limits all phases of the shutdown together, apart from the wait for HTTP, if no budget is set.
 	stopWithin = 30 * time.Second
 	// graceMargin is how long the last requests may take, in addition to the ask timeout.
 	graceMargin = 5 * time.Second
