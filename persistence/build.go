@@ -11,6 +11,7 @@ import (
 // write is a command that changes something, with the results of the stage build.
 type write struct {
 	command
+	surviving positions // all that a deletion keeps; the command stays as it is, because build may still refuse it
 
 	batch   batch
 	events  []any        // as Evolve gets them
@@ -108,8 +109,8 @@ const deletionEventsMax = 4
 func (e *entity) layOutDeletion(w *write) {
 	w.batch.add(Event{Name: DeletedName, Tags: w.plan.tags})
 	e.addCommands(w)
-	if len(w.position) > 0 {
-		w.batch.addRecord(w.position.record())
+	if len(w.surviving) > 0 {
+		w.batch.addRecord(w.surviving.record())
 	}
 }
 

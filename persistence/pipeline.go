@@ -182,7 +182,7 @@ func (e *entity) prepareDeletion(ctx *actor.Context, w *write) {
 			e.abort(ctx, &w.command, "persist", fmt.Errorf("%w: nothing is deleted: %v", ErrUnavailable, err))
 			return
 		}
-		w.position = all
+		w.surviving = all
 		e.commit(ctx, w)
 	})
 }
@@ -238,7 +238,7 @@ func (e *entity) applyDeletion(ctx *actor.Context, w *write) {
 	e.state, e.erased, e.seq = w.next, e.seq, w.batch.last()
 	e.commands.setErased(e.commands.erasedRecord())
 	e.commands.add(w.outcome)
-	e.feeds.applyDeletion(w.position)
+	e.feeds.applyDeletion(w.surviving)
 	e.reminders.applyDeletion()
 	e.snapshots.applyDeletion(e.erased)
 	e.states.applyDeletion(e.erased)

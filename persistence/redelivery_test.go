@@ -2,6 +2,7 @@ package persistence_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -97,4 +98,46 @@ func TestADeletionKnowsADeliveryWhosePositionWasNotStored(t *testing.T) {
 	require.NoError(t, err)
 	require.Zero(t, answer%1000)
 	require.Len(t, confirmations, 2)
+}
+
+// refusedDeletions returns deletions that no store accepts.
+func refusedDeletions() map[string]instruction {
+	return map[string]instruction{
+		"key": {Delete: true, ID: persistence.CommandID{Key: strings.Repeat("k", persistence.IDMax+1)}},
+		"tag": {Delete: true, Tag: strings.Repeat("t", persistence.NameMax+1)},
+	}
+}
+
+func TestAnEntityWithPositionsGoesOnAfterARefusedDeletion(t *testing.T) {
+	for _, kind := range []string{"events", "state"} {
+		for invalid, deletion := range refusedDeletions() {
+			t.Run(kind+" "+invalid, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					r := rehearse(t, features{kind: kind, remembers: true, feed: true})
+					r.publish("a record", "orders", 10, adding("", 0, 5))
+					_, err := actor.AskAs[int](t.Context(), r.ref.PID(), deletion)
+					require.ErrorIs(t, err, persistence.ErrInvalid)
+					settle()
+					require.Equal(t, 5, r.funds())
+					require.EqualValues(t, 1, persistence.StatsOf(r.sys).Recoveries, "the entity hasn't restarted")
+				})
+			})
+		}
+	}
+}
+
+func TestARecordWhoseDeletionWasRefusedHasNoEffectAfterADeletion(t *testing.T) {
+	for invalid, deletion := range refusedDeletions() {
+		t.Run(invalid, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := rehearse(t, features{kind: "events", remembers: true, feed: true})
+				r.publish("a record of another log", "orders", 10, adding("", 0, 5))
+				r.publish("the refused record", "refunds", 20, deletion)
+				r.ask("deletion", instruction{Delete: true})
+				r.restart()
+				r.publish("the refused record again", "refunds", 20, adding("", 0, 7))
+				require.Zero(t, r.funds())
+			})
+		})
+	}
 }
