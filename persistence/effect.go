@@ -32,7 +32,7 @@ type Effects[S, E any] struct{}
 // Persist stores events, all or none, and applies them to the state. Without events it is
 // None.
 func (Effects[S, E]) Persist(events ...E) Effect[S, E] {
-	boxed := make([]any, len(events))
+	boxed := eventSlots(len(events))
 	for i := range events {
 		boxed[i] = events[i]
 	}
@@ -124,7 +124,7 @@ func (e Effect[S, E]) ThenUnstash() Effect[S, E] {
 // pure.
 func MapEffect[S, E, S2, E2 any](e Effect[S, E], state func(S2) S, event func(E) E2) Effect[S2, E2] {
 	out := e.plan
-	out.events, out.then = make([]any, len(out.events)), slices.Clone(out.then)
+	out.events, out.then = eventSlots(len(out.events)), slices.Clone(out.then)
 	for i, boxed := range e.plan.events {
 		inner, _ := boxed.(E) // a nil interface stays nil
 		out.events[i] = event(inner)

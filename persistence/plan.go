@@ -47,6 +47,16 @@ const (
 	ownAction                           // a func(*actor.Context) of this package
 )
 
+// eventSlots returns room for the events of a plan; nil for none, so that all effects without events are equal.
+//
+//go:noinline
+func eventSlots(count int) []any {
+	if count == 0 {
+		return nil
+	}
+	return make([]any, count)
+}
+
 // refusal returns the plan that answers a command with an error.
 //
 //go:noinline
