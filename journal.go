@@ -9,10 +9,19 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
+// withoutBreakers returns the journal that was given to [persistence.WithBreaker], whose result hides all methods except
+// those of a Journal. A breaker changes neither the events nor where they are stored.
+func withoutBreakers(journal persistence.Journal) persistence.Journal {
+	if guarded, ok := journal.(interface{ JournalBehindBreaker() persistence.Journal }); ok {
+		return withoutBreakers(guarded.JournalBehindBreaker())
+	}
+	return journal
+}
+
 // reportJournal keeps nodes apart that give one type of entities different journals of its own. Only a durable
 // store has an identity to report, and a node that reports none fits every cluster.
 func (n *Node) reportJournal(kind string, own persistence.Journal) error {
-	store, durable := own.(persistence.DurableStore)
+	store, durable := withoutBreakers(own).(persistence.DurableStore)
 	if !durable {
 		return nil
 	}
@@ -31,6 +40,7 @@ func (n *Node) reportJournal(kind string, own persistence.Journal) error {
 // journalToProject returns the journal for a projection of entities with the given journal of their own, or nil
 // for the node's store.
 func (n *Node) journalToProject(name string, own persistence.Journal) persistence.ReadJournal {
+	own = withoutBreakers(own)
 	readable, ok := own.(persistence.ReadJournal)
 	switch v := reflect.ValueOf(own); {
 	case own == nil || v.Kind() == reflect.Pointer && v.IsNil(): // a node that doesn't host the entities needn't open it

@@ -13,6 +13,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/actor/breaker"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/projection"
@@ -25,6 +26,7 @@ type ledger struct {
 	own func(node persistence.Store) persistence.Journal // nil: the node's store
 	// readsNode makes the projection read the node's store, as every projection of release 0.4 did by default.
 	readsNode bool
+	guarded   bool // a circuit breaker is in front of own
 
 	accounts, others *troupe.Entities[Command]
 	totals           actor.Ref[projection.Command]
@@ -36,6 +38,9 @@ func (l *ledger) setup(n *troupe.Node) (err error) {
 	var reading troupe.ProjectionConfig
 	if l.own != nil {
 		entities.Persistence.Journal = l.own(n.Backend().Store)
+	}
+	if l.guarded {
+		entities.Persistence.Journal = behindBreaker(n, entities.Persistence.Journal)
 	}
 	if l.readsNode {
 		reading.Projection.Journal = n.Backend().Store
@@ -54,6 +59,10 @@ func (l *ledger) setup(n *troupe.Node) (err error) {
 		return nil
 	}, reading)
 	return err
+}
+
+func behindBreaker(n *troupe.Node, journal persistence.Journal) persistence.Journal {
+	return persistence.WithBreaker(journal, breaker.New(n.System(), breaker.Config{}))
 }
 
 // deposit stores events, and returns the status after the projection has had time to act.
@@ -145,6 +154,26 @@ func TestAProjectionContinuesIfTheJournalOfItsEntitiesWrapsTheNodesStore(t *test
 	}
 }
 
+func TestAProjectionReadsTheJournalBehindABreaker(t *testing.T) {
+	second := persistence.NewMemory()
+	for name, own := range map[string]func(persistence.Store) persistence.Journal{
+		"the node's store": func(s persistence.Store) persistence.Journal { return s },
+		"a second journal": func(persistence.Store) persistence.Journal { return second },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				l := &ledger{own: own, guarded: true, readsNode: true}
+				n := troupetest.Start(t, l.setup)
+				l.deposit(t, l.accounts, 2)
+				l.readsNode = false
+				n.Restart()
+				require.Empty(t, l.deposit(t, l.accounts, 1).Trouble)
+				require.EqualValues(t, 3, l.handled.Load())
+			})
+		})
+	}
+}
+
 // database is a durable store with a chosen id.
 type database struct {
 	persistence.Store
@@ -175,9 +204,13 @@ func TestANodeWithAnotherJournalForATypeCannotJoin(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	err := troupe.Run(ctx, "bank", joining, with(database{store, "west"}))
-	require.ErrorIs(t, err, cluster.ErrIncompatible)
-	require.ErrorContains(t, err, "troupe.journal.account is east in the cluster, west on the joining node")
+	west := database{store, "west"}
+	guarded := func(n *troupe.Node) error { return with(behindBreaker(n, west))(n) }
+	for _, setup := range []func(*troupe.Node) error{with(west), guarded} {
+		err := troupe.Run(ctx, "bank", joining, setup)
+		require.ErrorIs(t, err, cluster.ErrIncompatible)
+		require.ErrorContains(t, err, "troupe.journal.account is east in the cluster, west on the joining node")
+	}
 
 	for _, fitting := range []persistence.Journal{database{store, "east"}, store} {
 		_, stop, ended := launch(t, joining, with(fitting))

@@ -21,6 +21,9 @@ type guarded struct {
 	breaker *breaker.Breaker
 }
 
+// JournalBehindBreaker is for package troupe, which reads and identifies the journal of a type of entities.
+func (g guarded) JournalBehindBreaker() Journal { return g.Journal }
+
 // response is what a working store has answered: the result or a refusal.
 type response struct {
 	highest uint64
