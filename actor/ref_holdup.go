@@ -31,13 +31,13 @@ type holdUps struct {
 type observation struct {
 	lagging   target
 	kind      reflect.Type // of the messages
-	holdsUp   func()
+	holdsUp   func(other PID) bool
 	goroutine uint64 // on which the sender runs; 0 between its turns
 	sender    *cell  // nil until a turn has ended on the goroutine
 	checks    int
 }
 
-func (r runtimeOf) Observe(lagging PID, msg any, holdsUp func()) {
+func (r runtimeOf) Observe(lagging PID, msg any, holdsUp func(other PID) bool) {
 	h := &r.sys.holdUps
 	o := &observation{lagging: lagging.p.t, kind: reflect.TypeOf(untraced(msg)), holdsUp: holdsUp, goroutine: goroutineNumber()}
 	h.mu.Lock()
@@ -116,9 +116,10 @@ func (p *process) checkHoldUps(msg any, from *process) {
 	if len(found) == 0 || !starves(to, msg) {
 		return
 	}
-	h.end(found...)
 	for _, o := range found {
-		o.holdsUp()
+		if o.holdsUp(PID{p: p}) {
+			h.end(o)
+		}
 	}
 }
 

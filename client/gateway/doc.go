@@ -20,7 +20,7 @@
 //     reaches the client after that actor's messages.
 //   - A lagging client doesn't hold up other receivers for more than about 3 s. If a sender that waits for the client also
 //     sends messages of that type to a receiver that keeps up, Tell stops waiting, and the client's excess becomes dead
-//     letters. A sender that feeds only this client keeps waiting, and loses nothing.
+//     letters. A sender that feeds only this client's actors keeps waiting, and loses nothing.
 //   - A stopping gateway redirects its clients to other gateways, answers its pending requests, and sends the messages
 //     that wait for their actors. Waiting publications precede the redirection; see [Gateway.Close].
 //

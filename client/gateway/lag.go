@@ -61,7 +61,7 @@ func (l lagError) Block(observer ref.Observer) bool {
 	f.mu.Unlock()
 
 	if observes {
-		observer.Observe(f.tunnel, msg, func() { f.shed(state) })
+		observer.Observe(f.tunnel, msg, func(other actor.PID) bool { return f.holdsUp(other, state) })
 	}
 	switch {
 	case sheds:
@@ -90,10 +90,15 @@ func (f *front) observeLater(state *lag, now time.Time) {
 	f.session.gateway.sys.Clock().AfterFunc(holdUpMax, f.release)
 }
 
-// shed records that the client holds up another receiver, and lets the waiting senders go on.
-func (f *front) shed(state *lag) {
+// holdsUp records that the client holds up another receiver, and lets the waiting senders go on. It reports false for
+// another actor of the same client: a sender that feeds only one client loses nothing.
+func (f *front) holdsUp(other actor.PID, state *lag) bool {
+	if sibling := ref.Of[*front](other); sibling != nil && sibling.session == f.session {
+		return false
+	}
 	f.mu.Lock()
 	state.shedUntil = f.session.gateway.sys.Clock().Now().Add(shedFor)
 	f.mu.Unlock()
 	f.release()
+	return true
 }

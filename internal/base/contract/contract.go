@@ -120,8 +120,9 @@ type Lag[PID any] interface {
 // Observer finds out whom else a sender serves.
 type Observer[PID any] interface {
 	// Observe follows the calling actor or goroutine for a few seconds. It calls holdsUp if that sender tells a
-	// message of the type of msg to another receiver than lagging, and that receiver has nothing else to do.
-	Observe(lagging PID, msg any, holdsUp func())
+	// message of the type of msg to another receiver than lagging, and that receiver has nothing else to do. holdsUp
+	// reports whether that receiver counts, which ends the observation.
+	Observe(lagging PID, msg any, holdsUp func(other PID) bool)
 }
 
 // Runtime is the extension through which package actor serves Troupe's own refs.
