@@ -116,6 +116,9 @@ func (q *Queue[T]) settle(s *step[T], retry *actor.Latch, err error) (resumes bo
 		q.cfg.Gauges.Moved.Add(1)
 		q.cfg.Stall.Reset()
 		s.budget, s.moved = s.budget-1, true
+		if q.senders.HaveGivenUp() {
+			q.wake(&after)
+		}
 	case q.closed:
 		q.discard(0, q.reason, &after)
 	case q.target != s.target: // the result concerns a former target
@@ -140,6 +143,9 @@ func (q *Queue[T]) settle(s *step[T], retry *actor.Latch, err error) (resumes bo
 
 // pause arranges the call of Resume, for the time when room opens. room may be nil.
 func (q *Queue[T]) pause(room *actor.Latch, after *effects[T]) {
+	if !q.flush.paced { // senders may still wait by the rules of a holding queue, or have given up by those rules
+		q.wake(after)
+	}
 	q.setPaced(true)
 	q.waitsForRoom.Store(true)
 	q.flush.pauses++

@@ -146,6 +146,46 @@ func TestSendersWaitForAFullConnectionWithoutALimit(t *testing.T) {
 	require.Equal(t, []int{0, 1}, f.forwarded)
 }
 
+func TestTheTimeoutOfAHoldingQueueEndsWhenTheQueueWaitsForAConnection(t *testing.T) {
+	for name, held := range map[string]time.Duration{"a sender waits": time.Second, "a sender has given up": forward.StallAfter} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t)
+			q := f.renew(forward.Config[item]{Max: 2})
+			f.fill(2)
+			first, _ := q.Send(item{n: 2}, true)
+			require.False(t, first.IsOpen())
+			f.clock.Advance(held)
+			q.Open(f.target)
+			f.clock.Advance(time.Minute)
+			retry, _ := q.Send(item{n: 2}, true)
+			require.NotNil(t, retry)
+			require.Empty(t, f.dropped)
+		})
+	}
+}
+
+func TestSendersWaitAgainWhenABlockedTargetContinues(t *testing.T) {
+	f := newFixture(t)
+	q := f.renew(forward.Config[item]{Max: 2})
+	f.fill(2)
+	var again *actor.Latch
+	q.Open(func(it item, _ bool) (*actor.Latch, error) {
+		switch it.n {
+		case 0:
+			retry, _ := q.Push(item{n: 2}, true)
+			f.clock.Advance(time.Minute)
+			require.True(t, retry.IsOpen(), "the sender gives up")
+		case 1:
+			_, err := q.Push(item{n: 2}, true)
+			require.NoError(t, err)
+			again, _ = q.Push(item{n: 3}, true)
+		}
+		return nil, nil
+	})
+	require.NotNil(t, again)
+	require.Empty(t, f.dropped)
+}
+
 func TestTheBytesOfTellsLeaveRoomForAsks(t *testing.T) {
 	f := newFixture(t)
 	q := f.renew(forward.Config[item]{Max: 1 << 20})
