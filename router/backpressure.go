@@ -3,6 +3,7 @@ package router
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/ref"
@@ -23,8 +24,32 @@ func (bySender) pass(to actor.PID, e ref.Envelope) (*actor.Latch, error) { retur
 
 func (bySender) insist(to actor.PID, e ref.Envelope) error { return ref.Tell(to, e) }
 
-// byRouter is the courier of a router actor that waits itself.
-type byRouter struct{ bySender }
+// byRouter is the courier of a router actor that waits itself, because it hasn't opened its ref yet. It tells the senders
+// that wait for the ref's buffer that earlier messages move.
+type byRouter struct {
+	moved atomic.Uint64
+	waits atomic.Bool
+}
+
+func (c *byRouter) pass(to actor.PID, e ref.Envelope) (*actor.Latch, error) {
+	defer c.moved.Add(1)
+	return ref.Pass(to, e)
+}
+
+func (c *byRouter) insist(to actor.PID, e ref.Envelope) error {
+	c.waits.Store(true)
+	defer c.waits.Store(false)
+	return ref.Tell(to, e)
+}
+
+// progress changes while messages move. It also changes while the router actor waits for the way to a routee, which has a
+// timeout of its own.
+func (c *byRouter) progress() uint64 {
+	if c.waits.Load() {
+		return c.moved.Add(1)
+	}
+	return c.moved.Load()
+}
 
 // toOne sends a message to the picked routee. If that routee is full and the logic permits it, another routee gets the
 // message. The sender waits only if no routee has room.

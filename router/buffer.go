@@ -2,6 +2,7 @@ package router
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
@@ -10,9 +11,9 @@ import (
 const bufferMax = 10_000
 
 func (r *routingRef) newBuffer() *forward.Queue[ref.Envelope] {
-	gauges := &forward.Gauges{}
 	return forward.New(forward.Config[ref.Envelope]{
-		System: r.sys, Max: bufferMax, Drop: r.refuse, Gauges: gauges, Stall: gauges.Stall(r.sys),
+		System: r.sys, Max: bufferMax, Drop: r.refuse,
+		Stall:  backpressure.NewStall(r.sys.Clock(), forward.StallAfter, r.starter.progress),
 		Resume: func() {}, // open finishes the flush
 	})
 }
@@ -48,7 +49,7 @@ func (r *routingRef) startBuffering() {
 func (r *routingRef) open(t *table) {
 	defer r.buffered.Hold()
 	r.buffered.Open(func(e ref.Envelope, _ bool) (*actor.Latch, error) {
-		r.routeOnTurn(t, e, byRouter{})
+		r.routeOnTurn(t, e, &r.starter)
 		return nil, nil
 	})
 	r.mu.Lock() // senders wait for the rest

@@ -27,7 +27,7 @@ const outletMax = 100_000
 // courier returns the courier for the messages in the router actor's mailbox.
 func (a *routerActor) courier() courier {
 	if !a.open { // senders that get the table later must not overtake these messages
-		return byRouter{}
+		return &a.ref.starter
 	}
 	return &a.outlets
 }

@@ -47,6 +47,7 @@ type routingRef struct {
 	drainRequested atomic.Bool
 	stopped        atomic.Bool
 	routeFailed    atomic.Bool // the current failure of the router actor concerns one message only
+	starter        byRouter
 
 	// The state of the router actor that survives its restarts.
 	respawn    respawnBackoff
