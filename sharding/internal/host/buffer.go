@@ -32,7 +32,7 @@ type Message struct {
 	mark    uint8            // if not 0, what Envelope.Hops is instead of a count
 	overdue bool             // it belongs to the backlog of its shard
 	exempt  bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
-	bulk    bool             // it waits, and its sender has waited for room or would have
+	bulk    bool             // it has been buffered, and its sender has waited for room or would have
 	extra   bool             // it is an ask that waits beyond BufferMax
 	charge  *overload.Charge // while it is buffered
 	share   *share           // while it is in the buffer of a route
@@ -128,7 +128,7 @@ func (b *buffer) admit(m *Message, length int64, behind *overload.Charge, accept
 		count.Add(-1)
 		return actor.DropOverBudget, false
 	}
-	m.bulk = m.Patient
+	m.bulk = m.bulk || m.Patient // also in the next buffer, where the asks behind it need their share again
 	if m.bulk {
 		b.bulk.Add(1)
 	}
