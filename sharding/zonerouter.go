@@ -136,6 +136,10 @@ func (z *zoneRouter) isParked(slot zoneSlot) bool {
 // answer, or knows that its request is in doubt. The caller holds the lock.
 func (z *zoneRouter) awaitsGateway(slot zoneSlot) bool {
 	view, _ := z.cluster.State().InZone(slot.zone)
+	return z.awaitsGatewayIn(view, slot)
+}
+
+func (z *zoneRouter) awaitsGatewayIn(view membership.View, slot zoneSlot) bool {
 	gateway := z.gateways[slot]
 	if z.closed || !isUnreachable(view, gateway) {
 		return false
@@ -214,6 +218,9 @@ func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
 			return none, nil
 		}
 	}
+	if z.awaitsGatewayIn(view, slot) { // the caller may have seen an older view
+		return none, nil
+	}
 	for n := first; ; {
 		switch p := z.probe(zone, n); {
 		case !p.answered:
@@ -271,7 +278,9 @@ func (z *zoneRouter) forgetRemoved() {
 // flush sends the buffered messages whose way is known now. The caller holds the lock.
 func (z *zoneRouter) flush() {
 	for _, slot := range slices.SortedFunc(maps.Keys(z.parked), zoneSlot.compare) {
-		if !z.awaitsGateway(slot) {
+		if z.awaitsGateway(slot) {
+			z.parked[slot].Hold() // the gateway may have been back for a while
+		} else {
 			z.parked[slot].Open(func(m host.Message, _ bool) (*actor.Latch, error) { return z.forward(slot, m) })
 		}
 	}
