@@ -148,7 +148,9 @@ func refuse(ctx *actor.Context, name string, e envelope, cause error) {
 func (p *proxy) accept(ctx *actor.Context, e envelope) {
 	switch {
 	case p.life != nil && p.core.Accepting():
-		p.flushTo(p.life.offer)
+		if p.buffer.Len() > 0 { // the method value allocates
+			p.flushTo(p.life.offer)
+		}
 		if p.buffer.Len() > 0 || !p.life.offer(e) {
 			p.enqueue(ctx, e, false)
 		}
@@ -205,9 +207,7 @@ func (p *proxy) flush(ctx *actor.Context) {
 
 // flushTo passes the buffered messages to the instance on this node, for as long as take returns true.
 func (p *proxy) flushTo(take func(envelope) bool) {
-	if p.buffer.Len() > 0 {
-		p.buffer.Open(func(e envelope, _ bool) (*actor.Latch, error) { return nil, holdUnless(take(e)) })
-	}
+	p.buffer.Open(func(e envelope, _ bool) (*actor.Latch, error) { return nil, holdUnless(take(e)) })
 }
 
 // close ends all waits, because this node has ended.
