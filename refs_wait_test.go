@@ -26,8 +26,9 @@ func namedKind(name string) refKind {
 
 // audience is a node with a slow client, and with a local receiver that keeps up.
 type audience struct {
-	node          *simtest.Node
+	node, outside *simtest.Node
 	client, local actor.PID
+	fromOutside   actor.PID // the client's ref to local
 	atClient      int
 	atLocal       int
 }
@@ -47,14 +48,20 @@ func newAudience(w *simtest.World, rate int) *audience {
 		})
 		return err
 	}), "a")
-	outside, member := clientOf(w, a.node, "/user/member")
-	outside.Do(func() {
-		pid, err := outside.System().Spawn("reader", func() actor.Actor { return actor.Func(func(*actor.Context) { a.atClient++ }) })
+	a.outside, a.fromOutside = clientOf(w, a.node, "/user/member")
+	a.join(w)
+	return a
+}
+
+// join starts an actor of the client, and makes a.client the node's ref to that actor.
+func (a *audience) join(w *simtest.World) {
+	a.client = actor.PID{}
+	a.outside.Do(func() {
+		pid, err := a.outside.System().Spawn("", func() actor.Actor { return actor.Func(func(*actor.Context) { a.atClient++ }) })
 		require.NoError(w.T(), err)
-		require.NoError(w.T(), member.TellFrom(Parcel{}, pid))
+		require.NoError(w.T(), a.fromOutside.TellFrom(Parcel{}, pid))
 	})
 	w.Until("the client has joined", time.Second, simtest.That(func() bool { return !a.client.IsZero() }))
-	return a
 }
 
 // feed calls send count times at an interval: on a goroutine, or in as many turns of an actor.
@@ -111,6 +118,25 @@ func TestAnExportLosesNothingWhileOtherSendersFeedOtherReceivers(t *testing.T) {
 	})
 }
 
+func TestAnExportToTwoActorsOfOneClientLosesNothing(t *testing.T) {
+	const count = 700
+	load := Parcel{Load: incompressible(10_000)}
+	forEachSender(t, func(t *testing.T, w *simtest.World, inTurns bool) {
+		a := newAudience(w, 200_000)
+		first := a.client
+		a.join(w)
+		second, sent := a.client, 0
+		a.feed(w, inTurns, count, time.Millisecond, func() {
+			first.Tell(load)
+			sent++
+			if sent%10 == 0 {
+				second.Tell(Parcel{})
+			}
+		})
+		w.Until("the client has all messages", time.Minute, simtest.That(func() bool { return a.atClient == count+count/10 }))
+	})
+}
+
 func TestAFastClientSurvivesABurstToManyReceivers(t *testing.T) {
 	const count = 2000 // 20 MB
 	load := Parcel{Load: incompressible(10_000)}
@@ -163,6 +189,58 @@ func TestAnImportDoesNotSpillToADeadRoutee(t *testing.T) {
 		w.PowerOff(w.Nodes()[2])
 		d.sender.Do(func() { d.burst(count, 3000) })
 		d.await("the healthy routee gets its share", func() bool { return d.handled.Load() >= count*2/5 })
+	})
+}
+
+func TestAnImportWaitsForARouterThatStartsOnASlowLink(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: slowLink})
+		d := newDepot(simulated{w}, namedKind("remote actor"), 1)
+		d.sender.Do(func() {
+			sys := d.sender.System()
+			group, err := router.GroupTyped[Parcel](sys, "late", lateSource{d.to.PID(), sys}, router.RoundRobin{})
+			require.NoError(t, err)
+			d.to = group
+			d.burst(500, 10_000) // 10 s of data in the router's mailbox
+		})
+		w.Run(2 * time.Second)
+		d.sender.Do(func() { d.burst(10_100, 0) }) // more than the router's buffer takes
+		d.awaitAll("all messages are handled")
+	})
+}
+
+// lateSource publishes its routee after a second.
+type lateSource struct {
+	routee actor.PID
+	sys    *actor.System
+}
+
+func (s lateSource) Follow(publish func([]actor.PID)) (cancel func(), err error) {
+	timer := s.sys.Clock().AfterFunc(time.Second, func() { publish([]actor.PID{s.routee}) })
+	return func() { timer.Stop() }, nil
+}
+
+func TestAnAskBehindABulkOfTellsReachesAnEntityOfItsOwnNode(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		var answer any
+		addUp(w, serviceOf(w, 0, func(n *troupe.Node) error {
+			cfg := sharding.Config[Parcel]{Name: "near", Shards: 1, BufferMax: 100}
+			cfg.New = func(*sharding.Entity) actor.Receiver[Parcel] {
+				return parcelFunc(func(ctx *actor.Context, m Parcel) {
+					if m.N > 0 {
+						ctx.Reply(true)
+					}
+				})
+			}
+			entities, err := sharding.Start(n.Cluster(), cfg)
+			require.NoError(t, err)
+			for range cfg.BufferMax / 2 { // the limit for one entity
+				entities.Ref("1").Tell(Parcel{})
+			}
+			ask := n.System().Promise(time.Minute, func(v any, _ error) { answer = v })
+			return entities.Ref("1").TellFrom(Parcel{N: 1}, ask.PID())
+		}), "a")
+		w.Until("the ask is answered", time.Minute, simtest.That(func() bool { return answer == true }))
 	})
 }
 
