@@ -197,6 +197,9 @@ func (e *entity) commit(ctx *actor.Context, w *write) {
 		e.abort(ctx, &w.command, "persist", err)
 		return
 	}
+	if e.seq == 0 {
+		e.claim.Keep()
+	}
 	e.store.append(ctx, w.batch.events, func(_ any, err error) { e.committed(ctx, w, inDoubtIfSilent(err)) })
 }
 

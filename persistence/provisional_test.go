@@ -1,6 +1,7 @@
 package persistence_test
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 
@@ -45,5 +46,36 @@ func TestAnActorThatStoresNothingLeavesNoHead(t *testing.T) {
 		requireHeads(persistence.Head{Fence: owner})
 		require.NoError(t, sys.Stop(ctx))
 		requireHeads(persistence.Head{})
+	})
+}
+
+// delayed is a journal that leaves each append in doubt. The test delivers the append later, as a network might.
+type delayed struct {
+	persistence.Journal
+	inTransit chan func() error
+}
+
+func (j delayed) Append(ctx context.Context, id string, epoch actor.Epoch, events []persistence.Event) error {
+	j.inTransit <- func() error { return j.Journal.Append(context.WithoutCancel(ctx), id, epoch, events) }
+	return persistence.ErrInDoubt
+}
+
+func TestAnAppendInDoubtIsFencedAfterTheNextOwnerHasStopped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, memory, epoch := t.Context(), persistence.NewMemory(), actor.Epoch{Cluster: 1}
+		slow := delayed{memory, make(chan func() error, 1)}
+		former, next := system(t), system(t)
+		_, err := actor.Ask(ctx, spawn(t, former, wallet{}, persistence.Config[purse]{Epoch: epoch, Journal: slow}), deposit{Amount: 5})
+		require.ErrorIs(t, err, persistence.ErrInDoubt)
+		synctest.Wait()
+		require.NoError(t, former.Stop(ctx))
+
+		amount, err := actor.Ask(ctx, spawn(t, next, wallet{}, persistence.Config[purse]{Epoch: epoch.Next(), Journal: memory}), balance{})
+		require.NoError(t, err)
+		require.Zero(t, amount)
+		require.NoError(t, next.Stop(ctx))
+
+		deliver := <-slow.inTransit
+		require.ErrorIs(t, deliver(), persistence.ErrFenced, "the next owner has answered that the deposit had no effect")
 	})
 }

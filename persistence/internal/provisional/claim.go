@@ -20,6 +20,9 @@ func OnRelease(ctx context.Context, remove func()) {
 	}
 }
 
+// Keep makes the claim permanent. Call it before the first append, which may reach the store after the actor has stopped.
+func (c *Claim) Keep() { c.remove.Store(nil) }
+
 // Release calls the registered function, at most once. The caller must not write afterwards.
 func (c *Claim) Release() {
 	if remove := c.remove.Swap(nil); remove != nil {

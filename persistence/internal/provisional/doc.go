@@ -8,4 +8,5 @@
 //
 // Only the claim that created a head can remove it. Every running actor has claimed its id, so a head that already
 // existed may belong to an older owner that still runs, of any release. Such a head stays, and fences that owner.
+// A head also stays once its actor has begun an append, so that the next owner's claim fences an append that is delayed.
 package provisional
