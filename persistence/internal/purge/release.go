@@ -3,6 +3,7 @@ package purge
 import (
 	"context"
 	"errors"
+	"hash/crc32"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -42,16 +43,23 @@ type Releaser struct {
 	pending  map[string]*release // queued or under way, and not cancelled by a later claim
 	draining bool
 	closed   bool
+	// overlaps counts the claims that have found an unused head of their own epoch. They leave no trace in the head, but rely on
+	// its fence. Such claims are rare, so ids share counters, which bounds the map; a collision only keeps a head.
+	overlaps map[uint16]uint64
 }
 
 type release struct {
-	id    string
-	epoch actor.Epoch
+	id       string
+	epoch    actor.Epoch
+	overlaps uint64 // of id, when the claim began
 }
+
+// counterOf returns the key of id in Releaser.overlaps.
+func counterOf(id string) uint16 { return uint16(crc32.ChecksumIEEE([]byte(id))) }
 
 // NewReleaser returns a Releaser. Close it before the store refuses writes.
 func NewReleaser(heads Heads, remove RemoveFunc) *Releaser {
-	r := &Releaser{heads: heads, remove: remove, pending: map[string]*release{}}
+	r := &Releaser{heads: heads, remove: remove, pending: map[string]*release{}, overlaps: map[uint16]uint64{}}
 	r.ctx, r.stop = context.WithCancel(context.Background())
 	return r
 }
@@ -80,13 +88,14 @@ type Claim struct {
 
 // Begin begins a claim. It cancels the removal of the id's head, which would otherwise end the new claim's fence.
 func (r *Releaser) Begin(id string, epoch actor.Epoch) *Claim {
-	c := &Claim{release: release{id, epoch}, releaser: r}
+	counter := counterOf(id)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if cancelled := r.pending[id]; cancelled != nil {
+	c := &Claim{release: release{id, epoch, r.overlaps[counter]}, releaser: r}
+	if cancelled := r.pending[id]; cancelled != nil && cancelled.overlaps == c.overlaps {
 		c.vacant.Fence = cancelled.epoch
-		delete(r.pending, id)
 	}
+	delete(r.pending, id)
 	return c
 }
 
@@ -95,7 +104,17 @@ func (c *Claim) Decide(h persistence.Head) (persistence.Head, error) {
 	next, err := h.Claim(c.id, c.epoch)
 	repeated := c.created && h == next // the answer to a commit was lost
 	c.Highest, c.created = next.Highest, h == persistence.Head{} || h == c.vacant || repeated
+	if !c.created && h == (persistence.Head{Fence: c.epoch}) {
+		c.releaser.noteOverlap(c.id)
+	}
 	return next, err
+}
+
+// noteOverlap keeps the claim that created the head of id from removing it.
+func (r *Releaser) noteOverlap(id string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.overlaps[counterOf(id)]++
 }
 
 // Succeeded lets the caller of a committed claim release it, if the claim has created the head.
@@ -192,5 +211,6 @@ func (r *Releaser) removeAll(batch []*release) bool {
 func (r *Releaser) unused(released *release, h persistence.Head) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.pending[released.id] == released && h == persistence.Head{Fence: released.epoch}
+	claimedAgain := r.pending[released.id] != released || r.overlaps[counterOf(released.id)] != released.overlaps
+	return !claimedAgain && h == persistence.Head{Fence: released.epoch}
 }

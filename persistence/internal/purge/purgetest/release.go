@@ -32,7 +32,7 @@ func Releases(t *testing.T, s Store, reopen func() Store) {
 	}
 	want := map[string]persistence.Head{
 		"contested": {Fence: owner}, "superseded": {Fence: newer}, "written": {Highest: 1, Fence: owner}, "snapshot": {Fence: owner},
-		"restarted": {Fence: owner}, "restarted twice": {}, "moved": {},
+		"overlapped": {Fence: owner}, "restarted": {Fence: owner}, "restarted twice": {}, "moved": {},
 	}
 	claim("contested", older) // by an actor that still runs
 	claim("contested", owner).Release()
@@ -40,6 +40,11 @@ func Releases(t *testing.T, s Store, reopen func() Store) {
 	superseded := claim("superseded", owner)
 	claim("superseded", newer)
 	superseded.Release()
+
+	overlapped := claim("overlapped", owner)
+	claim("overlapped", owner) // by a successor that starts before its predecessor has stopped
+	overlapped.Release()
+	claim("overlapped", owner).Release()
 
 	written := claim("written", owner)
 	require.NoError(t, appendFirst(ctx, s, "written", owner))
