@@ -17,6 +17,10 @@ const (
 
 	// searchedID has the Unix time of the last search of all heads as the count of its fence.
 	searchedID = "troupe.searched"
+	// A journal that was never searched is searched after one to two times firstSearchAfter, because its processes may all
+	// be short-lived. That search is recorded as long ago, because a rolling update may still be under way.
+	firstSearchAfter = 2 * time.Minute
+	longAgo          = 1
 	// A store considers a search after one to two times searchAfter. By then a rolling update has ended, and the
 	// stores of a cluster rarely search together.
 	searchAfter = time.Hour
@@ -38,15 +42,25 @@ type Heads interface {
 func (p *Purger) SearchUnmarked(find Finder, heads Heads) {
 	p.running.Go(func() {
 		next := p.finishPage(p.ctx, find, "")
-		if next == "" || !pause(p.ctx, searchAfter+rand.N(searchAfter)) {
+		if next == "" {
 			return
 		}
-		last, err := heads.ReadHead(p.ctx, searchedID)
-		if err == nil && time.Since(time.Unix(int64(last.Fence.Count), 0)) < searchEvery {
-			return
+		// search inspects the other pages after a delay, if the Unix time of the last search is before due. It reports whether it has.
+		search := func(delay time.Duration, due int64) bool {
+			if !pause(p.ctx, delay+rand.N(delay)) {
+				return false
+			}
+			last, err := heads.ReadHead(p.ctx, searchedID)
+			return (err != nil || int64(last.Fence.Count) < due) && p.finishPages(p.ctx, find, next)
 		}
-		if p.finishPages(p.ctx, find, next) {
-			_, _ = heads.Claim(p.ctx, searchedID, actor.Epoch{Count: uint64(time.Now().Unix())}) // a failure costs another search
+		record := func(at int64) {
+			_, _ = heads.Claim(p.ctx, searchedID, actor.Epoch{Count: uint64(at)}) // a failure costs another search
+		}
+		if search(firstSearchAfter, longAgo) {
+			record(longAgo)
+		}
+		if search(searchAfter, time.Now().Add(-searchEvery).Unix()) {
+			record(time.Now().Unix())
 		}
 	})
 }

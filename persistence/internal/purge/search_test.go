@@ -30,10 +30,13 @@ func TestAllHeadsAreSearchedLateAndRarely(t *testing.T) {
 			}, records)
 		}
 		open()
-		time.Sleep(searchAfter - time.Second)
+		time.Sleep(firstSearchAfter - time.Second)
 		require.EqualValues(t, 1, pages.Load(), "at the start")
+		time.Sleep(2 * firstSearchAfter)
+		require.Zero(t, d.left(), "a short-lived process finishes the deletions from before the update")
+		d.add("z", 1)
 		time.Sleep(2 * searchAfter)
-		require.Zero(t, d.left())
+		require.Zero(t, d.left(), "a deletion that was interrupted during the update")
 
 		open()
 		time.Sleep(searchEvery)
