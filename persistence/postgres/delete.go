@@ -27,6 +27,7 @@ const (
 		ON CONFLICT (id) DO UPDATE SET deleted_to = excluded.deleted_to`
 	unmarkSQL = `DELETE FROM @head m WHERE id = $2 AND known_to = 0 AND deleted_to <= coalesce(
 		(SELECT CASE WHEN ` + unpurgedSQL + ` THEN -1 ELSE h.deleted_to END FROM @head h WHERE h.id = $1), m.deleted_to)`
+	mayRemoveHeadsSQL = `SELECT has_table_privilege('@head'::regclass, 'DELETE')`
 	// purgeSQL needs no lock on the head, because nobody writes to deleted events. octet_length doesn't read the payload.
 	purgeSQL = `WITH bounds AS MATERIALIZED (
 			SELECT (SELECT seq FROM @event WHERE id = $1 AND seq > $2 ORDER BY seq LIMIT 1) AS first, deleted_to FROM @head WHERE id = $1),
@@ -66,7 +67,9 @@ func (s *Store) purgeStep(ctx context.Context, id string, after uint64, most int
 	defer cancel()
 	err = commitBatch(limited, s.writing, s.cfg, func(b *pgx.Batch) {
 		b.Queue(s.sql(purgeSQL), id, bounded(after), most, purge.StepBytes).QueryRow(func(row pgx.Row) error { return row.Scan(&last, &more) })
-		b.Queue(s.sql(unmarkSQL), id, purge.MarkerPrefix+id)
+		if s.removesHeads {
+			b.Queue(s.sql(unmarkSQL), id, purge.MarkerPrefix+id)
+		}
 	})
 	if err != nil && ctx.Err() != nil {
 		return 0, false, ctx.Err()

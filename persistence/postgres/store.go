@@ -34,6 +34,7 @@ type Store struct {
 	stopTrimming func()
 	purger       *purge.Purger
 	releaser     *purge.Releaser
+	removesHeads bool // the user has the privilege; otherwise unused heads and markers stay
 	closed       atomic.Bool
 
 	committed notify.List
@@ -109,7 +110,10 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 				return err
 			}
 			s.metadata, err = openHistory(ctx, conn.Conn(), cfg)
-			return err
+			if err != nil {
+				return err
+			}
+			return conn.QueryRow(ctx, s.sql(mayRemoveHeadsSQL)).Scan(&s.removesHeads)
 		})
 	}
 	if err != nil {
@@ -237,7 +241,9 @@ func (s *Store) Claim(ctx context.Context, id string, epoch actor.Epoch) (uint64
 	if w.unpurged { // the former owner was interrupted
 		s.purger.Resume(id)
 	}
-	claim.Succeeded(ctx)
+	if s.removesHeads {
+		claim.Succeeded(ctx)
+	}
 	return claim.Highest, nil
 }
 
