@@ -122,11 +122,20 @@ func prepare(ctx context.Context, db *sql.DB, cfg Config, m migrator) (s metadat
 		if err := m.apply(ctx, conn, migration.Base, migration.Expand); err != nil {
 			return err
 		}
-		if s, err = checkOwner(ctx, conn, cfg); err != nil {
-			return err
-		}
-		_, err := conn.ExecContext(ctx, stampIndexSQL)
+		s, err = checkOwner(ctx, conn, cfg)
 		return err
 	})
+	if err == nil {
+		indexStamp(ctx, db, cfg)
+	}
 	return s, err
+}
+
+// indexStamp creates the index for [Store.Stamp] if it can. That reads all heads and needs space, but a file must also open with
+// a damaged head or on a full disk. Without the index Stamp is only slower, and the next Open tries again.
+func indexStamp(ctx context.Context, db *sql.DB, cfg Config) {
+	_ = retryWhileBusy(cfg.busyTimeout(), nil, func() error {
+		_, err := db.ExecContext(ctx, stampIndexSQL)
+		return err
+	})
 }
