@@ -15,7 +15,7 @@
 //   - Each message is forwarded, removed by the owner, dropped with a reason, or still waiting.
 //   - The queue is bounded in messages and in bytes. Tells can't take all room from asks.
 //   - A patient sender waits instead of losing its message, as long as messages move. A queue that has stalled delays
-//     senders once: nobody waits again until a message has been forwarded.
+//     senders once: nobody waits again until a message has been forwarded, or the queue has been empty.
 //   - While a connection is full, patient senders wait until the queue is empty, so the queue does empty.
 //   - The queue holds no lock while it calls the target or Config.Drop.
 package forward

@@ -34,6 +34,7 @@ type Queue[T Message] struct {
 	tellBytes, askBytes overload.Queue
 
 	senders  backpressure.Waiters
+	since    backpressure.Mark // of the message that found the queue empty
 	barriers []barrier
 	flush    flushState
 }
@@ -146,6 +147,9 @@ func (q *Queue[T]) canEvict() bool {
 // append adds an entry at the end, unless there is no room for its bytes.
 func (q *Queue[T]) append(e entry[T]) (reason actor.DropReason, fits bool) {
 	last := len(q.entries)
+	if last == 0 {
+		q.since = q.cfg.Stall.Mark()
+	}
 	e.number = q.arrivals + 1
 	q.entries = append(q.entries, e)
 	reason, fits = q.reserve(&q.entries[last], last)
@@ -163,7 +167,7 @@ func (q *Queue[T]) wait() *actor.Latch {
 	if q.target != nil {
 		return q.senders.Wait(&q.mu, backpressure.Idle(q.cfg.System.Clock(), flushStallAfter, q.flushProgress))
 	}
-	return q.senders.Wait(&q.mu, q.cfg.Stall.Timeout())
+	return q.senders.Wait(&q.mu, q.cfg.Stall.Timeout(q.since))
 }
 
 // newEntry measures a message. That may call code of the program, so the caller doesn't hold the lock.

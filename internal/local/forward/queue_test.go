@@ -119,8 +119,8 @@ func TestAStalledQueueDelaysSendersOnce(t *testing.T) {
 	f.clock.Advance(1)
 	require.True(t, retry.IsOpen())
 
-	require.Len(t, q.Remove(nil), 2, "messages expire, which is no progress")
-	f.fill(2)
+	require.Len(t, q.Remove(func(it item) bool { return it.n == 0 }), 1, "a message expires, which is no progress")
+	f.fill(1)
 	retry, err := q.Send(item{n: 2}, true)
 	require.Nil(t, retry)
 	require.ErrorIs(t, err, actor.ErrDeadLetter)
@@ -131,6 +131,26 @@ func TestAStalledQueueDelaysSendersOnce(t *testing.T) {
 	f.fill(2)
 	retry, _ = q.Send(item{n: 2}, true)
 	require.NotNil(t, retry, "messages have moved since")
+}
+
+func TestAStallCoversOnlyTheQueuesThatHadMessagesAlready(t *testing.T) {
+	f := newFixture(t)
+	stall := new(forward.Gauges).Stall(f.sys)
+	full := func() *forward.Queue[item] {
+		q := forward.New(forward.Config[item]{System: f.sys, Max: 1, Stall: stall})
+		_, err := q.Push(item{}, false)
+		require.NoError(t, err)
+		return q
+	}
+	waits := func(q *forward.Queue[item]) bool {
+		retry, _, _ := q.TryPush(item{}, true)
+		return retry != nil
+	}
+	first, second := full(), full()
+	require.True(t, waits(first))
+	f.clock.Advance(forward.StallAfter)
+	require.False(t, waits(second))
+	require.True(t, waits(full()), "its receiver may be healthy")
 }
 
 func TestSendersWaitForAFullConnectionWithoutALimit(t *testing.T) {

@@ -104,9 +104,10 @@ type record struct {
 	ended      bool // its PostStop has run
 	reprieved  bool // it gets messages although it was told to stop, and may have begun to
 
-	idleChecks uint8 // in a row that found it unused
-	rare       *rareFields
-	since      int64 // time of the last start, in ns
+	idleChecks  uint8             // in a row that found it unused
+	filledSince backpressure.Mark // of the first message in buffered
+	rare        *rareFields
+	since       int64 // time of the last start, in ns
 }
 
 // rareFields are the fields of a record that most entities never need.

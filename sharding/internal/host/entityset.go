@@ -96,7 +96,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	m.exempt = s.inheriting // senders on other nodes can't wait for the backlog
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
 		if m.Patient && len(queue) > 0 && r.state != backingOff {
-			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.stall.Timeout()); retry != nil {
+			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.stall.Timeout(r.filledSince)); retry != nil {
 				return retryAfter(retry)
 			}
 		}
@@ -111,6 +111,9 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	case r.state == backingOff && r.rare.backoffOver:
 		r.state, r.rare.backoffOver = starting, false
 		s.pid.Tell(r)
+	}
+	if len(queue) == 0 {
+		r.filledSince = s.buffer.stall.Mark()
 	}
 	m.Patient = false
 	r.buffered = append(r.buffered, m)
