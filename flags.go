@@ -123,6 +123,9 @@ func (s *Settings) setLogLevel(name string) error {
 }
 
 func (s *Settings) setStopBudget(text string) error {
+	if setting.Trim(text) == "" { // as for the other flags, an unset variable changes nothing
+		return nil
+	}
 	budget, err := time.ParseDuration(setting.Trim(text))
 	if err != nil || budget < 0 {
 		return errors.New("want a time such as 55s, or 0 for no limit")

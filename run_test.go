@@ -230,6 +230,9 @@ func TestTheStopBudgetComesFromAVariableOrAFlag(t *testing.T) {
 		require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: args}), errSeen)
 		require.Equal(t, want, s.System.StopBudget)
 	}
+	var s troupe.Settings
+	require.ErrorIs(t, load(t, troupe.Options{Settings: &s, Args: []string{"-stop-budget="}}), errSeen)
+	require.Equal(t, 55*time.Second, s.System.StopBudget, "an empty flag changes nothing")
 }
 
 func TestAWrongCommandLineIsExplained(t *testing.T) {
