@@ -230,7 +230,7 @@ func (s *System) beginStop(reason string, order []Phase) bool {
 				break
 			}
 		}
-		d.budget.Enter(s.clock.Now(), budget.Stage{Timeout: s.stopTimeout, Reserve: actorsReserve, Later: storesReserve})
+		d.budget.Enter(budget.Stage{Timeout: s.stopTimeout, Reserve: actorsReserve, Later: storesReserve})
 		d.finished.Open()
 		s.user.signal(signal{kind: signalStop})
 	})
@@ -334,7 +334,7 @@ func (s *System) runPhase(p Phase) error {
 		return nil
 	}
 	now := s.clock.Now()
-	d.budget.Enter(now, stage)
+	d.budget.Enter(stage)
 	timeout := d.budget.Allow(now, stage.Timeout)
 	r := d.newPhaseRun(tasks)
 	ctx := ending.WithDeadline(now.Add(timeout))

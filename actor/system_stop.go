@@ -20,15 +20,15 @@ import (
 // strict phase is returned as an error as well. Stopping twice is allowed. Don't call Stop inside
 // Receive; use [System.BeginStop] there.
 //
-// A phase outlasts its timeout while messages still move between this node and others. The deadline of
-// ctx and Config.StopBudget end such a transfer early enough for the node to leave its cluster; without
-// both, the transfer ends after about two minutes. Stop returns an [ErrTimeout] that names the work
-// that was cut off.
+// A phase outlasts its timeout while messages still move between this node and others. Config.StopBudget
+// ends such a transfer early enough for the node to leave its cluster. Without a StopBudget, the transfer
+// may take about two minutes, or until the deadline of ctx if that is later. Stop returns an [ErrTimeout]
+// that names the work that was cut off. The end of ctx only ends the call: the shutdown continues.
 func (s *System) Stop(ctx context.Context) error {
 	d := &s.shutdown
 	deadline, limited := ctx.Deadline()
 	if limited {
-		withdraw := d.budget.AddDeadline(s.clock.Now(), deadline)
+		withdraw := d.budget.AddDeadline(deadline)
 		defer withdraw()
 	}
 	s.BeginStop("stop")
@@ -37,7 +37,7 @@ func (s *System) Stop(ctx context.Context) error {
 	if len(cutOff) == 0 {
 		return err
 	}
-	return errors.Join(err, fmt.Errorf("stop system %s: %w: this work was cut off: %s; give the stop more time with Config.StopBudget or the deadline of Stop",
+	return errors.Join(err, fmt.Errorf("stop system %s: %w: this work was cut off: %s; give the stop more time with Config.StopBudget",
 		s.name, ErrTimeout, strings.Join(cutOff, ", ")))
 }
 
@@ -70,12 +70,13 @@ func (s *System) awaitStop(ctx context.Context) error {
 	return d.failed()
 }
 
-// endWhenHeldTooLong opens ended once the same holds have blocked the shutdown for holdMax.
+// endWhenHeldTooLong opens ended once the same holds have blocked the shutdown for holdMax. A hold may include a
+// transfer of messages, which has limits of its own.
 func (s *System) endWhenHeldTooLong(ended *Latch) {
 	before := s.shutdown.holdCount()
 	check := s.clock.AfterFunc(holdMax, func() {
 		_, held := s.shutdown.holding()
-		if held && s.shutdown.holdCount() == before {
+		if held && s.shutdown.holdCount() == before && !s.shutdown.budget.IsWaiting() {
 			ended.Open()
 			return
 		}

@@ -6,12 +6,8 @@ import (
 	"time"
 )
 
-// The reserves of all stages together get at most these fractions of a stated time. A caller's deadline gets the
-// smaller fraction, because programs also pass deadlines that are only meant to bound the call.
-const (
-	reservedOfSetting  = 0.5
-	reservedOfDeadline = 0.2
-)
+// The reserves of all stages together get at most this fraction of the total.
+const reservedFraction = 0.5
 
 // Stage is a step of a shutdown.
 type Stage struct {
@@ -32,17 +28,13 @@ type Budget struct {
 	selfLimited map[Task]bool
 
 	begun     bool
+	total     time.Duration // 0: not stated
+	end       time.Time     // of total
 	reserves  time.Duration // of all stages
-	limits    []*limit
+	deadlines []*time.Time  // of the callers that wait for the stop
 	stage     Stage
-	enteredAt time.Time
+	waits     int // see BeginWait
 	cutOff    []string
-}
-
-// limit is a stated time.
-type limit struct {
-	from, end time.Time
-	isSetting bool // otherwise a caller's deadline
 }
 
 // New makes the extension. S is *actor.System.
@@ -86,33 +78,27 @@ func (b *Budget) Begin(now time.Time, total, reserves time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.begun, b.reserves = true, reserves
-	if total > 0 {
-		b.limits = append(b.limits, &limit{from: now, end: now.Add(total), isSetting: true})
-	}
+	b.total, b.end = total, now.Add(total)
 }
 
-// AddDeadline adds the deadline of a caller that waits for the stop. The caller withdraws the deadline when it stops
-// waiting: a process that still runs then has more time.
-func (b *Budget) AddDeadline(now, deadline time.Time) (withdraw func()) {
-	if !deadline.After(now) {
-		return func() {}
-	}
-	added := &limit{from: now, end: deadline}
+// AddDeadline adds the deadline of a caller that waits for the stop, until the caller withdraws the deadline. A deadline
+// only prolongs waits: it bounds a call, and the process may go on running afterwards.
+func (b *Budget) AddDeadline(deadline time.Time) (withdraw func()) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.limits = append(b.limits, added)
+	b.deadlines = append(b.deadlines, &deadline)
 	return func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		b.limits = slices.DeleteFunc(b.limits, func(l *limit) bool { return l == added })
+		b.deadlines = slices.DeleteFunc(b.deadlines, func(d *time.Time) bool { return d == &deadline })
 	}
 }
 
 // Enter begins a stage.
-func (b *Budget) Enter(now time.Time, s Stage) {
+func (b *Budget) Enter(s Stage) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.stage, b.enteredAt = s, now
+	b.stage = s
 }
 
 // Stage returns the current stage, which is zero before the first stage.
@@ -127,52 +113,68 @@ func (b *Budget) Stage() Stage {
 func (b *Budget) Allow(now time.Time, timeout time.Duration) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, l := range b.limits {
-		if b.shortensTimeouts(l) {
-			left := l.end.Sub(now) - b.scaled(l, b.stage.Later)
-			timeout = min(timeout, max(left, b.minimum(l)))
-		}
+	if b.total == 0 {
+		return timeout
 	}
-	return timeout
+	left := b.end.Sub(now) - b.scaled(b.stage.Later)
+	return min(timeout, max(left, b.minimum()))
 }
 
 // IsExhausted reports whether a wait that began at since has to end. Half of the stage's reserve then remains for the
-// work that follows the wait. unstated limits the wait if no time is stated; 0 means no limit.
+// work that follows the wait. Without a total, the wait lasts for unstated or until the latest deadline, whichever is
+// longer; 0 means no limit.
 func (b *Budget) IsExhausted(now, since time.Time, unstated time.Duration) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	waited := now.Sub(since)
-	if len(b.limits) == 0 {
-		return b.begun && unstated > 0 && waited >= unstated
+	if b.total == 0 {
+		return b.begun && unstated > 0 && waited >= unstated && b.untilDeadline(now) == 0
 	}
-	overtime := now.Sub(b.enteredAt) >= b.stage.Timeout
-	return slices.ContainsFunc(b.limits, func(l *limit) bool {
-		onlyReserveLeft := l.end.Sub(now) <= b.scaled(l, b.stage.Later+b.stage.Reserve/2)
-		return onlyReserveLeft && waited >= b.minimum(l) && (overtime || b.shortensTimeouts(l))
-	})
+	onlyReserveLeft := b.end.Sub(now) <= b.scaled(b.stage.Later+b.stage.Reserve/2)
+	return onlyReserveLeft && waited >= b.minimum()
 }
 
-// Left returns the time until the earliest stated end, or 0 if no time is stated or left.
-func (b *Budget) Left(now time.Time) time.Duration {
+// UntilDeadline returns the time until the latest deadline, or 0 if no deadline lies ahead.
+func (b *Budget) UntilDeadline(now time.Time) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(b.limits) == 0 {
-		return 0
+	return b.untilDeadline(now)
+}
+
+func (b *Budget) untilDeadline(now time.Time) (longest time.Duration) {
+	for _, d := range b.deadlines {
+		longest = max(longest, d.Sub(now))
 	}
-	earliest := slices.MinFunc(b.limits, func(x, y *limit) int { return x.end.Compare(y.end) })
-	return max(earliest.end.Sub(now), 0)
+	return longest
 }
 
 // End returns when only a reserve remains of the total that was given to [Budget.Begin]. stated is false without a total.
 func (b *Budget) End(reserve time.Duration) (end time.Time, stated bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, l := range b.limits {
-		if l.isSetting {
-			return l.end.Add(-b.scaled(l, reserve)), true
-		}
+	if b.total == 0 {
+		return time.Time{}, false
 	}
-	return time.Time{}, false
+	return b.end.Add(-b.scaled(reserve)), true
+}
+
+// BeginWait records a wait that the budget limits, until end is called.
+func (b *Budget) BeginWait() (end func()) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.waits++
+	return func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.waits--
+	}
+}
+
+// IsWaiting reports whether a wait of [Budget.BeginWait] hasn't ended.
+func (b *Budget) IsWaiting() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.waits > 0
 }
 
 // NoteCutOff records work that had to end because the budget was exhausted.
@@ -191,18 +193,12 @@ func (b *Budget) CutOff() []string {
 	return slices.Sorted(slices.Values(b.cutOff))
 }
 
-func (b *Budget) shortensTimeouts(l *limit) bool { return l.isSetting || len(b.cutOff) > 0 }
-
 // minimum returns the time that each step of the current stage gets, however late the step begins.
-func (b *Budget) minimum(l *limit) time.Duration { return b.scaled(l, b.stage.Reserve/4) }
+func (b *Budget) minimum() time.Duration { return b.scaled(b.stage.Reserve / 4) }
 
-// scaled shrinks a reserve in proportion if the reserves of all stages would take too much of a stated time.
-func (b *Budget) scaled(l *limit, reserve time.Duration) time.Duration {
-	fraction := reservedOfDeadline
-	if l.isSetting {
-		fraction = reservedOfSetting
-	}
-	available := fraction * float64(l.end.Sub(l.from))
+// scaled shrinks a reserve in proportion if the reserves of all stages would take too much of the total.
+func (b *Budget) scaled(reserve time.Duration) time.Duration {
+	available := reservedFraction * float64(b.total)
 	if available >= float64(b.reserves) {
 		return reserve
 	}

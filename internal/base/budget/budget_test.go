@@ -15,7 +15,7 @@ func at(seconds float64) time.Time {
 func inStage(total time.Duration) *Budget {
 	b := &Budget{}
 	b.Begin(at(0), total, 10*time.Second)
-	b.Enter(at(0), Stage{Timeout: 10 * time.Second, Reserve: 4 * time.Second, Later: 6 * time.Second})
+	b.Enter(Stage{Timeout: 10 * time.Second, Reserve: 4 * time.Second, Later: 6 * time.Second})
 	return b
 }
 
@@ -48,23 +48,28 @@ func TestTheReservesTakeAtMostHalfOfASetting(t *testing.T) {
 	require.Equal(t, at(9), end)
 }
 
-func TestADeadlineShortensTimeoutsOnlyAfterACutOff(t *testing.T) {
+func TestADeadlineShortensNothing(t *testing.T) {
 	b := inStage(0)
-	b.AddDeadline(at(0), at(5))
-	require.Equal(t, 10*time.Second, b.Allow(at(0), 10*time.Second))
-	require.False(t, b.IsExhausted(at(4.9), at(0), 0))
-
+	b.AddDeadline(at(30))
 	b.NoteCutOff("a transfer")
-	require.Equal(t, 4400*time.Millisecond, b.Allow(at(0), 10*time.Second).Round(time.Millisecond))
-	require.True(t, b.IsExhausted(at(4.9), at(0), 0))
+	require.Equal(t, 10*time.Second, b.Allow(at(29), 10*time.Second))
+	require.False(t, b.IsExhausted(at(29.9), at(0), time.Minute))
+	require.False(t, b.IsExhausted(at(59), at(0), time.Minute))
 }
 
-func TestADeadlineCountsUntilItIsWithdrawn(t *testing.T) {
-	b := inStage(time.Hour)
-	withdraw := b.AddDeadline(at(0), at(60))
-	require.Equal(t, 50*time.Second, b.Left(at(10)))
-	require.False(t, b.IsExhausted(at(51.9), at(0), 0))
-	require.True(t, b.IsExhausted(at(52), at(0), 0))
+func TestADeadlineProlongsAWaitUntilItIsWithdrawn(t *testing.T) {
+	b := inStage(0)
+	b.AddDeadline(at(5))
+	withdraw := b.AddDeadline(at(600))
+	require.Equal(t, 590*time.Second, b.UntilDeadline(at(10)))
+	require.False(t, b.IsExhausted(at(599), at(0), time.Minute))
+	require.True(t, b.IsExhausted(at(600), at(0), time.Minute))
 	withdraw()
-	require.False(t, b.IsExhausted(at(52), at(0), 0))
+	require.True(t, b.IsExhausted(at(60), at(0), time.Minute))
+}
+
+func TestADeadlineDoesNotProlongASetting(t *testing.T) {
+	b := inStage(time.Minute)
+	b.AddDeadline(at(600))
+	require.True(t, b.IsExhausted(at(52), at(0), 0))
 }

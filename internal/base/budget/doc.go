@@ -5,6 +5,5 @@
 //
 //   - No stage uses the time that is reserved for later stages.
 //   - Without a stated time, no timeout is shortened.
-//   - A caller's deadline shortens no timeout until work has been cut off, so the deadline doesn't fail a stop whose
-//     stages keep to their timeouts.
+//   - A caller's deadline shortens no timeout and ends no wait.
 package budget

@@ -78,6 +78,8 @@ func Await(ctx context.Context, sys *actor.System, t Transfer) Outcome {
 		t.Done.Notify(func() { wake.Load().Open() })
 	}
 	b, stall := budgetOf(sys), t.stallLimit(sys)
+	endWait := b.BeginWait()
+	defer endWait()
 	checkEvery := cmp.Or(t.CheckEvery, 100*time.Millisecond)
 	began := sys.Clock().Now()
 	seen, movedAt := t.Progress(), began

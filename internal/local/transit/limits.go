@@ -17,7 +17,7 @@ func budgetOf(sys *actor.System) *budget.Budget {
 
 // Limit returns an upper bound for the duration of a transfer that begins now.
 func Limit(sys *actor.System) time.Duration {
-	return max(Max, sys.Config().StopBudget, budgetOf(sys).Left(sys.Clock().Now()))
+	return max(Max, sys.Config().StopBudget, budgetOf(sys).UntilDeadline(sys.Clock().Now()))
 }
 
 // SetSilence records how long the failure detector lets a node be silent.
