@@ -67,6 +67,7 @@ type backlogged struct {
 	sent            int
 	others          int // handled messages without a number
 	handled         []int
+	busyUntil       time.Time // no message is finished sooner
 }
 
 func newBacklogged(w *simtest.World, mover string, rate int, load []byte) *backlogged {
@@ -77,7 +78,7 @@ func newBacklogged(w *simtest.World, mover string, rate int, load []byte) *backl
 				b.others++
 				return
 			}
-			sleepIn(ctx, 200*time.Millisecond)
+			sleepIn(ctx, max(200*time.Millisecond, b.busyUntil.Sub(ctx.Now())))
 			b.handled = append(b.handled, m.N)
 		})
 		if !n.HasRole("host") {

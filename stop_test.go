@@ -68,14 +68,26 @@ func TestStopWaitsForABacklogThatMoves(t *testing.T) {
 	}
 }
 
-func TestADeadlineCutsOffABacklogAndTheNodeStillLeaves(t *testing.T) {
+func TestADeadlineEndsTheCallOfStopButNotTheTransfer(t *testing.T) {
 	for mover := range movers {
 		t.Run(mover, func(t *testing.T) {
 			simtest.Run(t, 1, func(w *simtest.World) {
 				b := withSlowBacklog(w, mover)
-				cl := b.a.Cluster()
-				require.NoError(t, stopWithin(w, b.a, 40*time.Second), "the system stops before the deadline")
-				require.ErrorIs(t, cl.Err(), cluster.ErrLeft)
+				require.ErrorIs(t, stopWithin(w, b.a, 30*time.Second), context.DeadlineExceeded)
+				b.awaitAll(w)
+			})
+		})
+	}
+}
+
+func TestStopWaitsForTheBacklogOfAnActorThatReturnsLate(t *testing.T) {
+	for mover := range movers {
+		t.Run(mover, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				b := withSlowBacklog(w, mover)
+				b.busyUntil = w.Now().Add(20 * time.Second)
+				require.NoError(t, stopWithin(w, b.a, 0))
+				b.awaitAll(w)
 			})
 		})
 	}
@@ -100,30 +112,35 @@ type pair struct {
 	a, b         *cluster.Cluster
 	fromA, fromB actor.Ref[Parcel]
 
+	mover string
+	work  func(Parcel)
+
 	mu      sync.Mutex
 	handled []int
 }
 
 // newPair starts the nodes. The receiver calls work before it records a message.
 func newPair(t *testing.T, w *clustertest.World, mover string, work func(Parcel)) *pair {
-	p := &pair{}
-	start := func(addr string) (*cluster.Cluster, actor.Ref[Parcel]) {
-		cl := w.Start(addr)[0]
-		require.NoError(t, codec.Register[Parcel](cl.System().Registry(), "test.Parcel.v1"))
-		ref, err := clusterMovers[mover](cl, func(_ *actor.Context, m Parcel) {
-			work(m)
-			p.mu.Lock()
-			defer p.mu.Unlock()
-			p.handled = append(p.handled, m.N)
-		})
-		require.NoError(t, err)
-		ref.Tell(Parcel{})
-		w.Until("the receiver has the first message of "+addr, time.Minute, func() bool { return len(p.take()) > 0 })
-		return cl, ref
-	}
-	p.a, p.fromA = start("a:1")
-	p.b, p.fromB = start("b:1")
+	p := &pair{mover: mover, work: work}
+	p.a, p.fromA = p.start(t, w, "a:1")
+	p.b, p.fromB = p.start(t, w, "b:1")
 	return p
+}
+
+// start adds a node that has sent the receiver a message.
+func (p *pair) start(t *testing.T, w *clustertest.World, addr string) (*cluster.Cluster, actor.Ref[Parcel]) {
+	cl := w.Start(addr)[0]
+	require.NoError(t, codec.Register[Parcel](cl.System().Registry(), "test.Parcel.v1"))
+	ref, err := clusterMovers[p.mover](cl, func(_ *actor.Context, m Parcel) {
+		p.work(m)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.handled = append(p.handled, m.N)
+	})
+	require.NoError(t, err)
+	ref.Tell(Parcel{})
+	w.Until("the receiver has the first message of "+addr, time.Minute, func() bool { return len(p.take()) > 0 })
+	return cl, ref
 }
 
 // take returns the numbers that were handled since the last call.
@@ -155,6 +172,31 @@ func TestAHandOverLosesNothingInAStallThatTheDetectorTolerates(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestSendersWaitWhileAHandOverWaitsForASilentNode(t *testing.T) {
+	const slow, fast = 100, 3000 // more than the time for a hand-over, and more than a buffer
+	for mover := range clusterMovers {
+		t.Run(mover, func(t *testing.T) {
+			clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
+				w.Configure = func(c *clustertest.Config) { c.Heartbeat.AcceptablePause = 10 * time.Second }
+				p := newPair(t, w, mover, func(m Parcel) { time.Sleep(time.Duration(m.N) * time.Millisecond) })
+				p.start(t, w, "c:1")
+				for range slow {
+					p.fromA.Tell(Parcel{N: 200})
+				}
+				w.Net.Stall("a:1", "c:1")
+				time.AfterFunc(9*time.Second, func() { w.Net.Heal("a:1", "c:1") })
+				p.a.System().BeginStop("the test")
+				time.Sleep(6 * time.Second)
+				for range fast {
+					p.fromB.Tell(Parcel{})
+				}
+				time.Sleep(time.Minute)
+				require.Equal(t, slow+fast, len(p.take()))
+			})
+		})
 	}
 }
 

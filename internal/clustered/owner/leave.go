@@ -45,14 +45,19 @@ func (h HandOver) Run(sys *actor.System) error {
 	timeout := sys.PhaseTimeout(h.Phase)
 	forceTime := timeout / forceDivisor
 	transfer := transit.Transfer{What: "the hand-over of " + h.What, Done: &l.complete, Progress: l.moves.Load, Stall: timeout - 2*forceTime}
-	if transit.Await(context.Background(), sys, transfer) == transit.Done {
+	outcome := transit.Await(context.Background(), sys, transfer)
+	if outcome == transit.Done {
 		return nil
 	}
+	movesBefore := l.moves.Load()
 	h.Owner.Tell(Force{})
 	_ = transit.Within(sys, transfer.What, forceTime, func(ctx context.Context) error {
 		return sys.Wait(ctx, &l.complete)
 	}) // only a running actor keeps the node in the cluster
 	if l.idle.IsOpen() {
+		if outcome == transit.Stalled && l.moves.Load() != movesBefore {
+			transit.Await(context.Background(), sys, transfer) // an actor has stopped only now, and its remaining messages follow it
+		}
 		return nil
 	}
 	why := cmp.Or(h.Stuck(), "an actor of "+h.What+" hasn't stopped")
