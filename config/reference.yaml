@@ -616,8 +616,9 @@ cluster:
     backpressureTimeout: 500ms
     # bufferMax is the size of the outbound buffer for ordinary messages to one node. When the
     # buffer is full, Tell waits (see backpressureTimeout) and TryTell returns
-    # actor.ErrBackpressure. Larger hides slow nodes for longer, and costs up to twice as much
-    # memory for each of them. Default 4 MiB.
+    # actor.ErrBackpressure. Asks and their answers may exceed a full buffer by a quarter. Larger
+    # hides slow nodes for longer, and costs up to twice as much memory for each of them. Default 4
+    # MiB.
     bufferMax: 4MiB
     # controlBufferMax is the size of the outbound buffer for control messages to one node. Default
     # 8 MiB.
