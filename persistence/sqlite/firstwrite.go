@@ -118,7 +118,7 @@ func (w *firstWrite) takeDue() bool {
 
 // catchUp writes the label and the journal's record, as far as they are missing. For inUse, see label.
 func (w *firstWrite) catchUp(inUse bool) error {
-	if now, err := os.Stat(w.journal.path + w.file.suffix); err != nil || !os.SameFile(now, w.info) {
+	if !w.isInPlace() {
 		return nil // the file was moved or replaced, so the next start checks it
 	}
 	if !w.labelled.Load() {
@@ -171,5 +171,23 @@ func (w *firstWrite) Close() error {
 		w.hasData.Store(true)
 	}
 	_ = w.catchUp(false)
+	w.mergeLog()
 	return nil
+}
+
+// mergeLog lets SQLite copy the write-ahead log into the file, as the last connection does when it closes. If the pool and
+// the worker close their connections at the same moment, neither is the last, and a copy of the file would lack its data.
+func (w *firstWrite) mergeLog() {
+	if !w.isInPlace() || !hasLog(w.journal.path+w.file.suffix) {
+		return
+	}
+	db := sql.OpenDB(w.Connector)
+	_, _ = hasSchema(db) // a connection opens the log at its first read
+	_ = db.Close()       // after a failure, the next start merges the log
+}
+
+// isInPlace reports whether the path still leads to the file that has passed the check.
+func (w *firstWrite) isInPlace() bool {
+	now, err := os.Stat(w.journal.path + w.file.suffix)
+	return err == nil && os.SameFile(now, w.info)
 }
