@@ -377,6 +377,9 @@ func TestTheLogOfAnotherJournalDoesNotOverwriteARestoredFile(t *testing.T) {
 	logs := filepath.Join(t.TempDir(), "logs")
 	require.NoError(t, withCompanions(t, killed, func(own, application *sql.DB) {
 		prepareOnly(t, killed)(own, application)
+		require.Eventually(t, func() bool { // the label is written in the background
+			return application.QueryRow("SELECT id FROM troupe_journal").Scan(new(string)) == nil
+		}, time.Minute, time.Millisecond)
 		copyFiles(t, killed, logs, "-wal", tablesFile+"-wal")
 	}))
 	for _, suffix := range newFiles.files() {
