@@ -122,7 +122,14 @@ func (j journalFile) inspect(c companion, id string) (f contents, err error) {
 	if info, err := os.Stat(path); err != nil || info.Size() == 0 {
 		return contents{exists: true, blank: true}, err
 	}
-	read := func(db *sql.DB) (contents, error) { return readContents(db, c, id) }
+	read := func(db *sql.DB) (contents, error) {
+		tx, err := db.Begin() // another node may write or remove the label meanwhile
+		if err != nil {
+			return contents{}, err
+		}
+		defer func() { _ = tx.Rollback() }() // nothing was written
+		return readContents(tx, c, id)
+	}
 	err = retryWhileBusy(j.cfg.busyTimeout(), nil, func() (err error) {
 		f, err = peek(withLog(path, j.cfg), read)
 		return err
@@ -136,13 +143,13 @@ func (j journalFile) inspect(c companion, id string) (f contents, err error) {
 	return f, nil
 }
 
-func readContents(db *sql.DB, c companion, id string) (contents, error) {
+func readContents(tx *sql.Tx, c companion, id string) (contents, error) {
 	f := contents{exists: true}
-	tables, err := texts(db, "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0") // a virtual table has no page
+	tables, err := texts(tx, "SELECT name FROM sqlite_schema WHERE type = 'table' AND rootpage > 0") // a virtual table has no page
 	if err != nil {
 		return f, err
 	}
-	if f.hasSchema, err = hasSchema(db); err != nil {
+	if f.hasSchema, err = hasSchema(tx); err != nil {
 		return f, err
 	}
 	for _, table := range slices.DeleteFunc(slices.Clone(tables), isBookkeeping) {
@@ -151,7 +158,7 @@ func readContents(db *sql.DB, c companion, id string) (contents, error) {
 			rows += " WHERE " + hasProgress
 		}
 		var found bool
-		if err := db.QueryRow("SELECT EXISTS (" + rows + ")").Scan(&found); err != nil {
+		if err := tx.QueryRow("SELECT EXISTS (" + rows + ")").Scan(&found); err != nil {
 			return f, err
 		}
 		f.stored = f.stored || found
@@ -159,17 +166,17 @@ func readContents(db *sql.DB, c companion, id string) (contents, error) {
 		f.offsets = f.offsets || found && table == offsetsTable
 	}
 	if slices.Contains(tables, labelTable) {
-		err := db.QueryRow("SELECT id, file = ? FROM "+labelTable, c.suffix).Scan(&f.journal, &f.opened)
+		err := tx.QueryRow("SELECT id, file = ? FROM "+labelTable, c.suffix).Scan(&f.journal, &f.opened)
 		if !errors.Is(err, sql.ErrNoRows) {
 			f.labelled = true
 			return f, err
 		}
 	}
 	// Every release turns the write-ahead log on, and the sqlite3 shell doesn't.
-	if err := db.QueryRow("SELECT journal_mode = 'wal' FROM pragma_journal_mode").Scan(&f.opened); err != nil {
+	if err := tx.QueryRow("SELECT journal_mode = 'wal' FROM pragma_journal_mode").Scan(&f.opened); err != nil {
 		return f, err
 	}
-	named, err := namedJournals(db, tables, f.stored)
+	named, err := namedJournals(tx, tables, f.stored)
 	if len(named) > 0 && !slices.Contains(named, id) {
 		f.journal = named[0]
 	}
@@ -185,17 +192,17 @@ func hasSchema(q querier) (found bool, err error) {
 
 // namedJournals returns the journals that the rows of a file without a label belong to. A projection may
 // read any journal, and checks its own progress, so projections alone never disown a file that has data.
-func namedJournals(db *sql.DB, tables []string, stored bool) (named []string, err error) {
+func namedJournals(tx *sql.Tx, tables []string, stored bool) (named []string, err error) {
 	if slices.Contains(tables, ownersTable) {
-		if named, err = texts(db, "SELECT journal FROM "+ownersTable); err != nil {
+		if named, err = texts(tx, "SELECT journal FROM "+ownersTable); err != nil {
 			return nil, err
 		}
 	}
-	columns, err := texts(db, "SELECT name FROM pragma_table_info('"+offsetsTable+"')")
+	columns, err := texts(tx, "SELECT name FROM pragma_table_info('"+offsetsTable+"')")
 	if err != nil || !slices.Contains(columns, "source") || stored && len(named) == 0 {
 		return named, err
 	}
-	sources, err := texts(db, "SELECT id FROM (SELECT iif(json_valid(source), source ->> 'journal', NULL) AS id FROM "+offsetsTable+") WHERE id <> ''")
+	sources, err := texts(tx, "SELECT id FROM (SELECT iif(json_valid(source), source ->> 'journal', NULL) AS id FROM "+offsetsTable+") WHERE id <> ''")
 	return append(named, sources...), err
 }
 
