@@ -58,6 +58,9 @@ func (s *System) awaitStop(ctx context.Context) error {
 		endAfter(max(end.Sub(s.clock.Now()), 0))
 	}
 	s.exec.Wait(&ended)
+	if s.own != nil { // even if the last actor stops after this call has given up
+		s.gone.Notify(func() { s.own.close() })
+	}
 	if h, is := d.holding(); is {
 		return fmt.Errorf("stop system %s: %s, and nothing but the end of the process stops that", s.name, h.why)
 	}

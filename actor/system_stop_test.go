@@ -102,3 +102,16 @@ func TestStopGivesUpOnALaterHoldToo(t *testing.T) {
 func TestANegativeStopBudgetIsRefused(t *testing.T) {
 	require.ErrorContains(t, Config{StopBudget: -time.Second}.Validate(), "Config.StopBudget")
 }
+
+// The bubble fails if a goroutine remains.
+func TestASystemThatStopsLateEndsItsGoroutines(t *testing.T) {
+	withBudget(t, 0, func(t *testing.T, s *System) {
+		slow, err := s.Spawn("slow", func() Actor { return Func(func(*Context) { time.Sleep(time.Minute) }) })
+		require.NoError(t, err)
+		slow.Tell("work")
+		synctest.Wait()
+		require.ErrorIs(t, s.Stop(context.Background()), ErrTimeout)
+		time.Sleep(2 * time.Minute)
+		require.True(t, s.Stopped().IsOpen())
+	})
+}
