@@ -286,6 +286,9 @@ func (c *cell) begun(err error) {
 	if c.x != nil {
 		c.x.endMessage()
 	}
+	if c.spec.consumer != nil {
+		c.spec.consumer.Started(err)
+	}
 	if err != nil {
 		c.actor = nil // it never started, so it gets no PostStop
 		c.failed(&StartError{Path: c.path(), Err: err})

@@ -52,14 +52,15 @@ var errShed = errors.New("the actor gets more requests than it can answer in tim
 // sheds refuses a message that has left the mailbox, if it is an ask that the overloaded actor shouldn't handle.
 func (c *cell) sheds(env envelope) bool {
 	var shedder *overload.Shedder
-	stashed := 0
+	outside := 0 // messages that wait outside the mailbox
 	if c.x != nil {
-		if stashed = len(c.x.stash); c.x.load != nil {
+		if outside = len(c.x.stash); c.x.load != nil {
 			shedder = c.x.load.shedder
 		}
 	}
+	outside += c.sharedBacklog()
 	scope := askScopeOf(env.from)
-	if shedder == nil && (scope == nil || stashed == 0 && !c.mailbox.any()) {
+	if shedder == nil && (scope == nil || outside == 0 && !c.mailbox.any()) {
 		return false
 	}
 	now := c.sys.clock.Now()
@@ -74,10 +75,10 @@ func (c *cell) sheds(env envelope) bool {
 		shedder = &overload.Shedder{}
 		c.ownLoad().shedder = shedder
 	}
-	behind := stashed > 0 || c.mailbox.any()
+	behind := outside > 0 || c.mailbox.any()
 	if scope == nil || c.admissionOf(env) != allLimits {
 		shedder.Other(now, behind)
-	} else if ask.Behind = c.mailbox.length() + stashed; shedder.Refuses(now, ask) {
+	} else if ask.Behind = c.mailbox.length() + outside; shedder.Refuses(now, ask) {
 		c.dropBecause(env, DropOverloaded, errShed)
 		c.replaceUnstashed()
 		return true

@@ -14,6 +14,9 @@ func (c *cell) Run() {
 	if c.sys.holdUps.active.Load() {
 		c.sys.holdUps.turnBegins(c)
 	}
+	if c.spec.consumer != nil {
+		c.spec.consumer.Busy()
+	}
 	defer c.endTurn()
 	if c.phase == starting {
 		c.start()
@@ -72,6 +75,9 @@ func (c *cell) receptive() bool { return c.active() && c.awaiting == 0 }
 
 // endTurn makes the cell idle, or schedules another turn.
 func (c *cell) endTurn() {
+	if c.spec.consumer != nil {
+		c.reportIdle()
+	}
 	if c.sys.observer != nil { // before the next turn can begin, on another goroutine
 		c.x.turnOn.Store(0)
 	}

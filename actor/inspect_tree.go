@@ -71,7 +71,7 @@ func (c *cell) visit(depth int, yield func(ActorInfo) bool) bool {
 func (c *cell) info(depth int) ActorInfo {
 	i := ActorInfo{
 		Ref: PID{p: &c.process}, Path: c.path(), Depth: depth,
-		Waiting: c.mailbox.length(), Busy: c.mailbox.busy(),
+		Waiting: c.mailbox.length() + c.sharedBacklog(), Busy: c.mailbox.busy(),
 		Processed: c.mailbox.handled(), Restarts: int(c.restarts.Load()),
 	}
 	i.Oldest, _ = c.oldest(c.sys.clock.Now())

@@ -36,7 +36,7 @@ func (b *backlogs) addTo(all []TypeStats, root *cell, now time.Time) {
 	marks := map[*cell][]mark{}
 	var visit func(c *cell)
 	visit = func(c *cell) {
-		if waiting := c.mailbox.backlog(); waiting > 0 {
+		if waiting := c.mailbox.backlog() + c.sharedBacklog(); waiting > 0 {
 			if n := int(c.status.typeNumber()); n < len(all) { // otherwise, the type is newer than all
 				all[n].Waiting += waiting
 				all[n].Oldest = max(all[n].Oldest, b.age(c, waiting, now, marks))
@@ -117,7 +117,7 @@ func (s *System) Backlogs(least int) iter.Seq[ActorInfo] {
 // visitBacklogs visits the descendants of c. Its children have the given depth.
 func (c *cell) visitBacklogs(depth, least int, yield func(ActorInfo) bool) bool {
 	for _, child := range c.children().all() {
-		if child.mailbox.backlog() >= least {
+		if child.mailbox.backlog()+child.sharedBacklog() >= least {
 			child.requestCount()
 			if !yield(child.info(depth)) {
 				return false

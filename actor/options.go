@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/contract"
 )
 
 // SpawnOption is an option for spawning an actor: [Bounded], [Mailbox], [StashMax], [ShedAsks],
@@ -28,6 +30,7 @@ type options struct {
 	mailbox    *Mailbox
 	stashMax   int
 	group      *group
+	consumer   contract.Consumer
 	intercept  []Intercept
 	lifetime   time.Duration
 	dedicated  *Dedicated

@@ -131,4 +131,21 @@ type Runtime[PID any] interface {
 	Tell(to PID, e Envelope[PID]) error
 	// IsReady reports whether a receiver is known to keep up: its connection works, or its mailbox is short.
 	IsReady(to PID) bool
+	// ConsumerOption returns the actor.SpawnOption that makes one actor report to c.
+	ConsumerOption(c Consumer) any
+}
+
+// Consumer follows an actor that takes its work from a queue outside its mailbox. The methods must not block, and
+// all but Backlog run on the actor's turns.
+type Consumer interface {
+	// Started reports the result of each start and restart.
+	Started(err error)
+	// Busy reports that a turn begins.
+	Busy()
+	// Idle reports that a turn ends, and that the actor would handle a message at once. open counts the actor's stashed
+	// messages, and its unfinished calls of actor.Go and actor.AskThen. Idle may send the actor its next message.
+	Idle(open int)
+	// Backlog returns the actor's share of the messages in the queue. Load shedding and metrics count that
+	// share as part of the mailbox.
+	Backlog() int
 }
