@@ -1,0 +1,43 @@
+package fitness
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// The interval between two readiness checks is a fiftieth of the time that the node has been Up, within these bounds.
+const checkMin, checkMax = 20 * time.Millisecond, time.Second
+
+// announcement is the extension of a system that has the result of [Latch].
+type announcement struct{ proven actor.Latch }
+
+// Latch returns a latch that opens when the node has been ready. It is [Proven] for actors, whose turns must not run the
+// readiness checks: a check may wait for the actor.
+func Latch(cl Node) *actor.Latch {
+	a, err := actor.Extension(cl.System(), func(sys *actor.System) (*announcement, error) {
+		a := &announcement{}
+		cl.Up().Notify(func() { a.checkAfter(cl, sys.Clock().Now(), 0) })
+		return a, nil
+	})
+	if err != nil { // the system has ended
+		return &actor.Latch{}
+	}
+	return &a.proven
+}
+
+func (a *announcement) checkAfter(cl Node, upAt time.Time, delay time.Duration) {
+	sys := cl.System()
+	sys.Clock().AfterFunc(delay, func() {
+		if sys.Stopping() {
+			return
+		}
+		sys.Executor().Go(func() {
+			if Proven(cl) {
+				a.proven.Open()
+				return
+			}
+			a.checkAfter(cl, upAt, min(max(sys.Clock().Now().Sub(upAt)/50, checkMin), checkMax))
+		})
+	})
+}
