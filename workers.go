@@ -13,8 +13,10 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/local/workpool"
 	"github.com/troupe-go/troupe/router"
 )
 
@@ -23,11 +25,13 @@ type WorkersConfig struct {
 	// PerNode is the number of workers on this node, and may differ between nodes. Default 4. With
 	// more, more messages are handled in parallel.
 	PerNode int
-	// Logic chooses the node for a message, and then the worker on that node. Default
-	// [router.RoundRobin].
+	// Logic chooses the node for a message, and then the worker on that node. By default, a job goes to a
+	// free worker on any node, and the key of a [router.Keyed] chooses the worker.
 	Logic router.Logic
 	// Options are the options of each node's pool of workers; see [router.PoolTyped]. By default, a worker
 	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s.
+	// With a resizer, a bounded mailbox or a priority mailbox, the default logic chooses nodes in turn, and on
+	// each node the shortest mailbox.
 	Options []router.Option
 	// Group configures the router to the nodes. Leave Cluster and Paths empty; the role is added to
 	// Roles.
@@ -36,9 +40,14 @@ type WorkersConfig struct {
 
 // Workers starts a pool of stateless actors if this node has the role, or if role is "". On every
 // node it returns a router to the workers of the whole cluster; see package cluster/clusterrouter.
-// The pool has the path /user/name. [router.ToAll] reaches every worker, and the key of a [router.Keyed]
-// chooses the node and the worker. When the node leaves, its workers finish the messages that were sent to
-// them, within the timeout of [actor.PhaseClusterExiting].
+// The pool has the path /user/name. [router.ToAll] reaches every worker, and the messages of one sender reach
+// each worker in order.
+//
+// Jobs go to nodes that have been ready and whose workers can start, as long as there are such nodes. A node
+// that has never been ready still uses its own workers. If no worker can start, asks fail with the cause.
+//
+// When the node leaves, its workers finish the messages that were sent to them, within the timeout of
+// [actor.PhaseClusterExiting].
 func Workers[M any](n *Node, name, role string, newWorker func() actor.Receiver[M], cfg ...WorkersConfig) (actor.Ref[M], error) {
 	ref, err := startWorkers(n, name, role, newWorker, cfg)
 	if err != nil {
@@ -58,13 +67,18 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 		return none, fmt.Errorf("PerNode %d: want a positive number, or 0 for the default", c.PerNode)
 	case c.Group.Cluster != nil || len(c.Group.Paths) > 0:
 		return none, errors.New("the router finds the workers by itself: leave Group.Cluster and Group.Paths empty")
-	case c.Logic == nil:
-		c.Logic = router.RoundRobin{}
 	}
+	if err := workpool.Register(n.System().Registry()); err != nil {
+		return none, err
+	}
+	_, balancing := c.Logic.(router.Balancing)
+	pools := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil}
+	nodes := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil || balancing}
 	if n.HasRole(role) {
 		backoff := actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}
 		restart := router.RouteeOptions{actor.Supervise{Backoff: backoff}, actor.ShedAsks(true)}
-		options := append([]router.Option{restart}, c.Options...)
+		pools.Proven = fitness.Latch(n.cluster)
+		options := append([]router.Option{workersOption{restart, pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
 		if err != nil {
 			return none, err
@@ -78,7 +92,13 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	if role != "" {
 		c.Group.Roles = append([]string{role}, c.Group.Roles...)
 	}
-	return clusterrouter.GroupTyped[M](n.System(), routerName(name), c.Group, c.Logic, router.Nested{})
+	return clusterrouter.GroupTyped[M](n.System(), routerName(name), c.Group, c.Logic, workersOption{router.Nested{}, nodes})
+}
+
+// workersOption adds the protocol of package workpool to an option of a router.
+type workersOption struct {
+	router.Option
+	workpool.Config
 }
 
 func routerName(workers string) string { return workers + "-router" }

@@ -56,6 +56,7 @@ type routerActor struct {
 	table    *table
 	known    bool               // the routees are known; in a group, after its source has published
 	open     bool               // senders use the table
+	probing  bool               // a group waits for the first reports of its pools
 	round    int                // counts the times that the routees became known
 	stopping map[actor.PID]bool // the children that a draining router waits for
 	outlets  outlets
@@ -70,8 +71,8 @@ func newRouterActor(r *routingRef, cfg config) *routerActor {
 
 type routee struct {
 	ref     actor.PID
-	slot    *workerSlot // in a balancing pool
-	child   bool        // spawned by the pool
+	worker  *worker // nil unless the pool has a shared queue or a reporter
+	child   bool    // spawned by the pool
 	watched bool
 	listed  bool // published by the source of a group
 }
@@ -92,8 +93,14 @@ func (a *routerActor) PreStart(ctx *actor.Context) error {
 			return err
 		}
 	}
+	if a.ref.hosts != nil {
+		ctx.Every(reviewEvery, reviewDue{})
+	}
 	if a.cfg.source != nil {
 		return a.follow(ctx)
+	}
+	if a.ref.reporter != nil {
+		a.ref.reporter.begin()
 	}
 	if delay := a.ref.respawn.remaining(ctx.Now()); a.cfg.resizer != nil && delay > 0 {
 		ctx.After(delay, refillDue{}) // messages wait until then
@@ -210,10 +217,14 @@ func (a *routerActor) PreRestart(*actor.Context, error) {
 }
 
 // PostStop lets later messages become dead letters.
-func (a *routerActor) PostStop(*actor.Context) {
+func (a *routerActor) PostStop(ctx *actor.Context) {
 	a.ref.stopped.Store(true)
+	if a.ref.reporter != nil {
+		a.ref.reporter.end(ctx)
+	}
 	a.outlets.close()
 	a.end()
+	a.ref.dispatcher.close()
 }
 
 func (a *routerActor) end() {
@@ -229,6 +240,9 @@ func (a *routerActor) end() {
 func (a *routerActor) Receive(ctx *actor.Context) {
 	if a.ref.draining {
 		a.receiveDraining(ctx)
+		return
+	}
+	if a.receiveWorkPool(ctx) {
 		return
 	}
 	if !a.known && !handledBeforeStart(ctx.Message()) {
@@ -265,6 +279,7 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 	case AdjustPoolSize:
 		a.adjust(ctx, m.Change)
 	case actor.Terminated:
+		a.ref.reporter.unsubscribe(m.Ref)
 		a.routeeStopped(ctx, m.Ref)
 	case resizeDue:
 		a.resize(ctx)
@@ -316,19 +331,32 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 
 func (a *routerActor) spawn(ctx *actor.Context) error {
 	a.names++
-	var slot *workerSlot
+	var w *worker
 	opts := a.cfg.routeeOptions
-	if a.ref.queue != nil {
-		slot = &workerSlot{queue: a.ref.queue}
-		opts = append([]actor.SpawnOption{actor.Intercept(slot.intercept)}, opts...)
+	if a.ref.queue != nil || a.ref.reporter != nil {
+		w = &worker{router: a.ref}
+		opts = append(slices.Clip(opts), a.ref.runtime.ConsumerOption(w).(actor.SpawnOption))
 	}
-	ref, err := ctx.Spawn("routee-"+strconv.Itoa(a.names), a.cfg.routee(slot), opts...)
+	a.ref.reporter.add(w)
+	ref, err := ctx.Spawn("routee-"+strconv.Itoa(a.names), a.cfg.routee, opts...)
 	if err != nil {
+		a.ref.reporter.remove(w)
 		return err
 	}
 	ctx.Watch(ref)
-	a.members = append(a.members, routee{ref: ref, slot: slot, child: true, watched: true})
+	a.members = append(a.members, routee{ref: ref, worker: w, child: true, watched: true})
+	if a.ref.queue != nil {
+		a.ref.queue.add(w, ref)
+	}
 	return nil
+}
+
+// dismiss gives a routee no more items from the shared queue, and leaves it out of reports.
+func (a *routerActor) dismiss(m routee) {
+	a.ref.reporter.remove(m.worker)
+	if m.worker != nil && a.ref.queue != nil {
+		a.ref.queue.retire(m.worker)
+	}
 }
 
 func (a *routerActor) add(ctx *actor.Context, ref actor.PID) {
@@ -336,7 +364,7 @@ func (a *routerActor) add(ctx *actor.Context, ref actor.PID) {
 	if a.cfg.resizer != nil {
 		_, most = a.cfg.resizer.bounds()
 	}
-	if ref.IsZero() || a.ref.queue != nil || len(a.members) >= most {
+	if ref.IsZero() || dispatchOf(a.cfg.logic) == queued || len(a.members) >= most {
 		ctx.Unhandled()
 		return
 	}
@@ -376,9 +404,7 @@ func (a *routerActor) retire(ctx *actor.Context, from, to int) {
 		if !m.child {
 			continue
 		}
-		if a.ref.queue != nil {
-			a.ref.queue.retire(m.slot)
-		}
+		a.dismiss(m)
 		ctx.After(removalDelay, retireDue{m.ref})
 	}
 	a.members = slices.Delete(a.members, from, to)
@@ -424,6 +450,7 @@ func (a *routerActor) routeeStopped(ctx *actor.Context, ref actor.PID) {
 		return
 	}
 	a.ref.respawn.lost = a.ref.respawn.lost || a.members[i].child
+	a.dismiss(a.members[i])
 	replaced := a.ref.poolSource && a.members[i].listed
 	a.members = slices.Delete(a.members, i, i+1)
 	if replaced && len(a.members) == 0 {
@@ -463,6 +490,9 @@ func (a *routerActor) refill(ctx *actor.Context) {
 
 // list applies the routees that the source of a group has published.
 func (a *routerActor) list(ctx *actor.Context, refs []actor.PID) {
+	if len(refs) == 0 { // pools that leave still finish the jobs that they get now
+		a.ref.dispatcher.release()
+	}
 	wanted := make(map[actor.PID]bool, len(refs))
 	for _, r := range refs {
 		if !r.IsZero() && len(wanted) < routeesMax {
@@ -495,49 +525,16 @@ func (a *routerActor) list(ctx *actor.Context, refs []actor.PID) {
 		a.awaitRoutees()
 	case a.known:
 		a.publish(ctx)
-	default:
-		ctx.UnstashAll()
-		a.begin(ctx)
+	case !a.awaitsReports(ctx):
+		a.beginGroup(ctx)
 	}
 }
 
-// publish creates a new table and gives it to the senders.
-func (a *routerActor) publish(ctx *actor.Context) {
-	t := &table{routees: a.refs(), dispatch: dispatchOf(a.cfg.logic), toAll: a.cfg.broadcastIf, nested: a.cfg.nested}
-	t.candidates = t.routees
-	if candidates := slices.DeleteFunc(a.refs(), isRemote); a.cfg.preferLocal && len(candidates) > 0 {
-		t.candidates = candidates
-	}
-	if a.cfg.resizer != nil {
-		t.resizeEvery, _ = a.cfg.resizer.due()
-	}
-	if len(t.routees) > 0 {
-		t.picker = a.newPicker(ctx, t.candidates)
-		t.spillTo = spillTargets(t.picker, t.candidates)
-	}
-	a.noteRemoved(ctx, t)
-	a.table = t
-	if a.open {
-		a.ref.table.Store(t)
-	}
+func (a *routerActor) beginGroup(ctx *actor.Context) {
+	a.probing = false
+	ctx.UnstashAll()
+	a.begin(ctx)
 }
-
-// noteRemoved records the routees on other nodes that the next table lacks.
-func (a *routerActor) noteRemoved(ctx *actor.Context, next *table) {
-	if a.table == nil || !slices.ContainsFunc(a.table.routees, isRemote) {
-		return
-	}
-	stays := make(map[actor.PID]bool, len(next.routees))
-	for _, r := range next.routees {
-		stays[r] = true
-	}
-	gone := slices.DeleteFunc(slices.Clone(a.table.routees), func(r actor.PID) bool { return stays[r] || r.IsLocal() })
-	if len(gone) > 0 {
-		a.ref.removed.Store(&removal{gone, ctx.Now()})
-	}
-}
-
-func isRemote(r actor.PID) bool { return !r.IsLocal() }
 
 func (a *routerActor) refs() []actor.PID {
 	refs := make([]actor.PID, len(a.members))

@@ -118,7 +118,7 @@ func (r *routingRef) isReady(routee actor.PID) bool {
 	if t == nil || !r.runtime.IsReady(inner.actor) {
 		return false
 	}
-	if inner.queue != nil {
+	if t.dispatch == queued {
 		return inner.queue.isEmpty()
 	}
 	return len(t.routees) > 0 && !slices.ContainsFunc(t.routees, func(routee actor.PID) bool { return !r.runtime.IsReady(routee) })

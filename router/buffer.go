@@ -66,10 +66,13 @@ func (r *routingRef) close() {
 	r.table.Store(nil)
 	r.buffering = false
 	if r.queue != nil {
-		for _, e := range r.queue.stop() {
-			e.charge.Release()
-			_ = e.send(r.actor) // if this fails, the message becomes a dead letter
+		for _, it := range r.queue.stop() {
+			it.charge.Release()
+			_ = r.actor.TellFrom(it.sent.Msg, it.sent.From) // if this fails, the message becomes a dead letter
 		}
+	}
+	for _, m := range r.dispatcher.takeAll() {
+		_ = r.actor.TellFrom(m.Msg, m.From) // as above
 	}
 	for _, e := range r.buffered.Remove(nil) {
 		_ = r.actor.TellFrom(e.Msg, e.From) // as above

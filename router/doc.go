@@ -47,5 +47,6 @@
 // goes to all routees, and [Keyed] carries a key to route by.
 package router
 
-// Reading order: logic, weighted, hash, router, pool, group, ref, buffer, backpressure, actor,
-// outlet, drain, callback, message, session, balancing, resizer, adaptiveresizer, random, service.
+// Reading order: logic, weighted, hash, router, pool, group, ref, buffer, backpressure, actor, publish,
+// outlet, drain, callback, message, session, balancing, queue, resizer, adaptiveresizer, random, service.
+// For troupe.Workers: reporter (a pool's side), hosts (a group's side), dispatcher.

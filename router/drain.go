@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/workpool"
 )
 
 // A PoisonPill drains a router: the messages that it accepted before are handled, and later ones
@@ -54,6 +55,7 @@ func (a *routerActor) drain(ctx *actor.Context) {
 	case a.open:
 		a.ref.draining = true
 		a.ref.table.Store(nil)
+		a.ref.dispatcher.release()
 		a.stopRoutees(ctx)
 	case !a.known && ctx.Stashed() == 0:
 		a.ref.draining = true
@@ -111,6 +113,7 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 	case retireDue:
 		drainRoutee(m.ref)
 	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout, actor.PoisonPill:
+	case workpool.Query, workpool.Report, reportDue, stallCheck, reportsOverdue, reviewDue:
 	default:
 		askoutcome.Release(ctx)
 		ctx.System().Drop(a.ref.self, withoutKey(m), ctx.Sender(), actor.DropStopped)

@@ -40,6 +40,7 @@ const (
 	toAll                  // the sender's goroutine sends to all routees
 	asking                 // a session asks them on behalf of the sender
 	queued                 // the next free routee takes it from a queue
+	pulled                 // a dispatcher passes it to a pool that has a free routee
 )
 
 func dispatchOf(l Logic) dispatch {
@@ -145,27 +146,26 @@ type smallest struct {
 
 // Pick returns the routee with the fewest messages, and the first of several equal ones.
 func (p smallest) Pick(any) int {
-	best, least := -1, math.MaxInt
-	for i := range p.n {
-		l := p.load(i)
-		if !l.Known {
-			continue
-		}
+	if best, known := leastLoaded(p.n, p.load); known {
+		return best
+	}
+	return p.random.IntN(p.n)
+}
+
+// leastLoaded returns the first of n routees that has the fewest messages, or 0 and false if no load is known.
+func leastLoaded(n int, load func(i int) Load) (best int, known bool) {
+	least := math.MaxInt
+	for i := 0; i < n && least > 0; i++ {
+		l := load(i)
 		score := l.Waiting
 		if l.Busy {
 			score++
 		}
-		if score == 0 {
-			return i
-		}
-		if score < least {
-			best, least = i, score
+		if l.Known && score < least {
+			best, least, known = i, score, true
 		}
 	}
-	if best < 0 {
-		return p.random.IntN(p.n)
-	}
-	return best
+	return best, known
 }
 
 // FanOut sends each message to all routees. An ask returns the first answer.

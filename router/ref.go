@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/workpool"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -33,7 +34,10 @@ type routingRef struct {
 	self       actor.PID // the ref that users hold
 	actor      actor.PID
 	random     *rand.Rand
-	queue      *queue                        // of a balancing pool
+	queue      *queue                        // of a pool whose routees share a queue
+	reporter   *reporter                     // of a pool of troupe.Workers
+	hosts      *hosts                        // of a group of those pools
+	dispatcher *dispatcher                   // of such a group, with the default logic
 	source     Source                        // of a group
 	poolSource bool                          // the source implements poolSource
 	check      func(msg any, from actor.PID) // nil outside tests
@@ -74,9 +78,11 @@ type table struct {
 	candidates []actor.PID // the ones to pick from
 	picker     Picker      // nil without routees, and for logics that pick none
 	dispatch   dispatch
-	toAll      BroadcastIf // nil: none
-	nested     bool        // the routees are routers
-	spillTo    []actor.PID // the candidates that may get a message for which the picked routee has no room
+	toAll      BroadcastIf       // nil: none
+	nested     bool              // the routees are routers
+	spillTo    []actor.PID       // the candidates that may get a message for which the picked routee has no room
+	inOrder    bool              // keys and broadcasts go through the shared queue
+	failure    *workpool.Failure // nil unless the routees are pools in which no worker can start
 	// resizeEvery is the number of messages after which the router actor checks the size. 0 means
 	// never; a negative value means never, but messages are counted.
 	resizeEvery int
@@ -102,7 +108,11 @@ func (r *routingRef) Explain(any) ref.Explanation {
 
 // delayCause returns why messages wait for the routees, or nil.
 func (r *routingRef) delayCause() error {
-	if r.table.Load() != nil || r.drainRequested.Load() {
+	t := r.table.Load()
+	if t != nil && t.failure != nil {
+		return t.failureCause()
+	}
+	if t != nil || r.drainRequested.Load() {
 		return nil
 	}
 	if s, ok := r.source.(interface{ DelayCause() error }); ok {
@@ -176,7 +186,7 @@ func (r *routingRef) Send(e ref.Envelope) (retry *actor.Latch, err error) {
 // would do anything else.
 func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
 	t := r.table.Load()
-	if t == nil || t.dispatch != toOne || t.picker == nil || r.check != nil {
+	if t == nil || t.dispatch != toOne || t.picker == nil || t.failure != nil || r.check != nil {
 		return to, nil, false
 	}
 	switch msg.(type) {
@@ -202,7 +212,18 @@ func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.La
 	if t.resizeEvery != 0 {
 		r.count(t)
 	}
+	if t.failure != nil {
+		if err := r.refuseHopeless(t, e); err != nil {
+			return nil, err
+		}
+	}
+	if t.dispatch == pulled {
+		return r.dispatcher.put(e, c)
+	}
 	if what, ok := t.broadcast(msg); ok {
+		if t.inOrder {
+			return r.queue.put(item{sent: e, msg: actor.WithTrace(what, actor.Trace(trace)), to: t.routees})
+		}
 		e.Msg = actor.WithTrace(what, actor.Trace(trace))
 		return nil, r.toAll(t, e, c)
 	}
@@ -210,7 +231,12 @@ func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.La
 	case asking:
 		return nil, r.actor.TellFrom(e.Msg, e.From)
 	case queued:
-		return r.queue.put(envelope{withoutKey(msg), e.From, actor.Trace(trace)}, r)
+		it := item{sent: e, msg: actor.WithTrace(withoutKey(msg), actor.Trace(trace))}
+		if t.inOrder && hasKey(msg) {
+			i := t.picker.Pick(msg)
+			it.to = t.candidates[i : i+1]
+		}
+		return r.queue.put(it)
 	}
 	if t.picker == nil {
 		return nil, r.noRoutee(t, msg, e.From)

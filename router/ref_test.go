@@ -66,7 +66,7 @@ func TestRoutingAllocatesNothing(t *testing.T) {
 // its sender, and costs no allocation.
 func TestRoutingWithinATurn(t *testing.T) {
 	sys := testkit.New(t)
-	pool, f := spawned(t, sys, config{n: 4, logic: RoundRobin{}, routee: func(*workerSlot) func() actor.Actor { return newEcho }}, Resize{Lower: 4, Upper: 4})
+	pool, f := spawned(t, sys, config{n: 4, logic: RoundRobin{}, routee: newEcho}, Resize{Lower: 4, Upper: 4})
 	hashed := testkit.Must(Group(sys, "hashed", Refs{pool}, ConsistentHash{}))
 	routees(t, hashed)
 	standIn, counters := countingRefs(sys, 3)
@@ -120,9 +120,7 @@ func TestRoutingWithinATurn(t *testing.T) {
 
 func TestResizingCostsNoAllocation(t *testing.T) {
 	sys := testkit.New(t)
-	pid, f := spawned(t, sys, config{n: 2, routee: func(*workerSlot) func() actor.Actor {
-		return func() actor.Actor { return actor.Func(func(*actor.Context) {}) }
-	}, logic: RoundRobin{}}, AdaptiveResizer{})
+	pid, f := spawned(t, sys, config{n: 2, routee: routeeOf(func(*actor.Context) {}), logic: RoundRobin{}}, AdaptiveResizer{})
 	f.resizing.Store(true)
 	table := *f.table.Load()
 	refs, _ := countingRefs(sys, 2)

@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/local/workpool"
 )
 
 // Errors of this package. Test for them with errors.Is.
@@ -81,9 +84,9 @@ func (b BroadcastIf) matches(msg any) (yes bool) {
 // config has the settings that are fixed when a router is spawned.
 type config struct {
 	logic         Logic
-	n             int                                    // of a pool
-	routee        func(p *workerSlot) func() actor.Actor // of a pool; p is nil unless it is balancing
-	source        Source                                 // of a group
+	n             int                // of a pool
+	routee        func() actor.Actor // of a pool
+	source        Source             // of a group
 	routeeOptions []actor.SpawnOption
 	routerOptions []actor.SpawnOption
 	resizers      []Resizer
@@ -92,6 +95,17 @@ type config struct {
 	preferLocal   bool
 	nested        bool
 	broadcastIf   BroadcastIf
+	workers       *workpool.Config // nil unless the router belongs to troupe.Workers
+}
+
+func (c *config) add(o Option) {
+	o.apply(c)
+	if w, ok := o.(workpool.Option); ok {
+		c.workers = new(w.WorkPool())
+		if c.workers.ToFreeWorker {
+			c.logic = freeWorker{}
+		}
+	}
 }
 
 // isNil reports whether v is nil, or a nil pointer or function.
@@ -134,7 +148,7 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 		if isNil(o) {
 			return fail(fmt.Errorf("option %d is nil", i+1))
 		}
-		o.apply(&cfg)
+		cfg.add(o)
 	}
 	if err := cfg.check(sys); err != nil {
 		return fail(err)
@@ -149,9 +163,9 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 	if _, isContext := parent.(*actor.Context); isContext || parent == sys || parent == sys.Internal() { // a group supervises its members itself
 		routerOptions = append([]actor.SpawnOption{actor.Supervise{Decide: routing.decide}}, routerOptions...)
 	}
-	if b, ok := cfg.logic.(Balancing); ok {
-		routing.queue = &queue{max: b.QueueMax, clock: sys.Clock()}
-		routing.queue.account, _ = actor.Extension(sys, overload.Unlimited)
+	routing.addParts(cfg)
+	if routing.dispatcher != nil {
+		routerOptions = append(slices.Clip(routerOptions), routing.runtime.ConsumerOption(routing.dispatcher).(actor.SpawnOption))
 	}
 	routing.mu.Lock() // makes the router actor's first turn wait until the fields are set
 	defer routing.mu.Unlock()
@@ -162,7 +176,35 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 	path := routing.actor.Path()
 	routing.random = newRandom(sys, path)
 	routing.self = ref.New(sys, path, routing)
+	if routing.reporter != nil {
+		cfg.workers.Proven.Notify(routing.reporter.wake)
+	}
+	if d := routing.dispatcher; d != nil {
+		if _, err := transit.AddStopTask(sys, actor.PhaseBeforeClusterShutdown, "pass on the jobs of router "+name, d.handOver); err != nil {
+			sys.StopActor(routing.actor)
+			return fail(err)
+		}
+	}
 	return routing, nil
+}
+
+// addParts adds what only some routers need.
+func (r *routingRef) addParts(cfg config) {
+	if cfg.sharesQueue() {
+		balancing, _ := cfg.logic.(Balancing)
+		r.queue = &queue{router: r, max: balancing.QueueMax}
+		r.queue.account, _ = actor.Extension(r.sys, overload.Unlimited) // creation can't fail
+	}
+	switch {
+	case cfg.workers == nil:
+	case cfg.source == nil:
+		r.reporter = &reporter{router: r, cfg: *cfg.workers}
+	default:
+		r.hosts = &hosts{}
+		if cfg.workers.ToFreeWorker {
+			r.dispatcher = newDispatcher(r)
+		}
+	}
 }
 
 // pidOf returns the ref that users get.

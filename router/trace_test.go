@@ -10,16 +10,8 @@ import (
 	"github.com/troupe-go/troupe/testkit"
 )
 
-// routeeOf returns the routee field of a config, also for a balancing pool.
-func routeeOf(handle func(*actor.Context)) func(*workerSlot) func() actor.Actor {
-	return func(p *workerSlot) func() actor.Actor {
-		return func() actor.Actor {
-			if p == nil {
-				return actor.Func(handle)
-			}
-			return &balancedActor{workerSlot: p, receive: handle}
-		}
-	}
+func routeeOf(handle func(*actor.Context)) func() actor.Actor {
+	return func() actor.Actor { return actor.Func(handle) }
 }
 
 // next returns the next message that a routee has received, with its trace.

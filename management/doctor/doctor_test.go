@@ -119,6 +119,7 @@ var violations = map[string]func(f *facts){
 	"data-store-down":      func(f *facts) { f.work.dataStores = []string{"stock (connection refused)"} },
 	"singleton-missing":    func(f *facts) { f.work.singletons = []string{"clerk (the instance hasn't been found)"} },
 	"router-empty":         func(f *facts) { f.work.routers = []string{"workers (no member has the role)"} },
+	"workers-failing":      func(f *facts) { f.work.workers = []string{"pricing (the key is wrong)"} },
 	"delivery-stalled":     func(f *facts) { f.work.producers = []string{"/user/payments (a sender has waited for demand)"} },
 	"feed-broker-down":     func(f *facts) { f.work.feedBrokers = []string{"payments (connection refused)"} },
 	"feed-stopped": func(f *facts) {

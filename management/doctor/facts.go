@@ -91,7 +91,7 @@ type work struct {
 	deletions                                           error    // why deletions of events wait
 	feedBrokers, feedsStopped, feedsBehind              []string // likewise
 	failingSagas                                        []string // likewise
-	routers, producers                                  []string // likewise
+	routers, workers, producers                         []string // likewise
 }
 
 // factsOf returns the facts that need no history.
@@ -129,6 +129,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.singletons = faultsOf(board, condition.SingletonMissing)
 	f.work.routers, f.work.producers = faultsOf(board, condition.RouterEmpty), faultsOf(board, condition.DeliveryStalled)
 	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, condition.FeedSourceDown), faultsOf(board, condition.FeedStopped)
+	f.work.workers = faultsOf(board, condition.WorkersFailing)
 	f.work.feedsBehind = faultsOf(board, condition.FeedLagging)
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()

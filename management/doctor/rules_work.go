@@ -94,6 +94,9 @@ var workRules = []rule{
 	{"router-empty", false, "start members with the router's roles, and start or offer its routees on them", func(f *facts) string {
 		return listed("cluster routers have no routees", f.work.routers)
 	}},
+	{"workers-failing", false, "fix the cause; until then, jobs go to other nodes", func(f *facts) string {
+		return listed("no worker of these pools can start", f.work.workers)
+	}},
 	{"delivery-stalled", false, "check that the consumer runs and confirms each delivery, and that the producer's store answers",
 		func(f *facts) string {
 			return listed("producers of reliable delivery make no progress", f.work.producers)

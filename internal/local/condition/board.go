@@ -26,6 +26,7 @@ const (
 	FeedStopped                   // by the name of the feed
 	FeedLagging                   // by the name of the feed
 	ComponentAbsent               // by the kind and name of the component
+	WorkersFailing                // by the name of the workers
 	kinds
 )
 

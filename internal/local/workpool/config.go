@@ -1,0 +1,19 @@
+package workpool
+
+import "github.com/troupe-go/troupe/actor"
+
+// Config makes a pool or a group of package router take part in the protocol. Embed Config in a router.Option.
+type Config struct {
+	// Name is the name of the workers.
+	Name string
+	// ToFreeWorker replaces the router's logic: a job goes to a free worker, and a key chooses the worker.
+	ToFreeWorker bool
+	// Proven opens when the node of a pool has been ready.
+	Proven *actor.Latch
+}
+
+// Option is a router.Option that embeds a [Config].
+type Option interface{ WorkPool() Config }
+
+// WorkPool implements [Option].
+func (c Config) WorkPool() Config { return c }

@@ -1,0 +1,15 @@
+// Package workpool has the protocol between the router of troupe.Workers and the pools on the nodes. Package router
+// executes the protocol.
+//
+// A router subscribes to each pool with a [Query], and the pool sends a [Report] of its fitness and its free workers.
+// Jobs travel without a wrapper. A query follows the jobs through the same connection and mailbox, so its answer
+// accounts for all of those jobs, and for the jobs of other routers.
+//
+// # Guarantees
+//
+//   - A pool that doesn't know the protocol counts as fit, and gets its round-robin share.
+//   - An idle cluster with fit pools sends no messages.
+//   - A lost message never loses a job. [Hosts.Overdue] repeats the queries on whose answers jobs may wait.
+package workpool
+
+// Reading order: config.go, wire.go, load.go (the pool's side), hosts.go (the router's side).

@@ -1,0 +1,280 @@
+package workpool
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+const (
+	// horizonTrips is the horizon in round trips. A refill takes two trips, and the rest allows for variance.
+	horizonTrips = 4
+	// repeatAfter is the least time between a query and its repetition.
+	repeatAfter = time.Second
+)
+
+// Hosts is what a router knows about the pools. Hosts is a value: it reads no clock, sends nothing, and isn't safe for
+// concurrent use.
+type Hosts struct {
+	// Router is the ref that gets the reports.
+	Router actor.PID
+
+	all        []*host
+	candidates []*host // for jobs without a key
+	allCounted bool    // every candidate reports its free workers
+	next       int     // the candidate whose turn it is
+	added      uint64
+}
+
+type host struct {
+	pool    actor.PID
+	contact contact
+	report  Report
+	sent    Cursor
+
+	asking  bool // the latest query has no answer yet
+	askedAt time.Time
+	trips   [2]time.Duration // the latest round-trip times
+	fitAt   time.Time        // when the fitness has changed
+}
+
+// contact says what is known about a pool's use of the protocol.
+type contact uint8
+
+const (
+	unknown contact = iota
+	reporting
+	legacy // the pool doesn't know the protocol
+)
+
+// Request is a query that the router has to send. The zero value is none.
+type Request struct {
+	To    actor.PID
+	Query Query
+	// First says that the pool may not know the protocol, so the query has to be an ask.
+	First bool
+}
+
+// Set replaces the pools, and returns the queries for the pools that haven't answered yet.
+func (hs *Hosts) Set(now time.Time, pools []actor.PID) (requests []Request) {
+	before := make(map[actor.PID]*host, len(hs.all))
+	for _, h := range hs.all {
+		before[h.pool] = h
+	}
+	hs.all = nil
+	for _, pool := range pools {
+		h := before[pool]
+		if h == nil {
+			hs.added++
+			h = &host{pool: pool, sent: Cursor{Host: hs.added}}
+		}
+		if h.contact == unknown && !h.asking {
+			requests = append(requests, hs.ask(now, h))
+		}
+		hs.all = append(hs.all, h)
+	}
+	hs.elect()
+	return requests
+}
+
+func (hs *Hosts) ask(now time.Time, h *host) Request {
+	h.sent.Query++
+	h.asking, h.askedAt = true, now
+	q := Query{Router: hs.Router, Cursor: h.sent, Horizon: horizonTrips * min(h.trips[0], h.trips[1])}
+	return Request{To: h.pool, Query: q, First: h.contact == unknown}
+}
+
+// askIfNeeded returns a query if the router has used up the free workers that it knows of.
+func (hs *Hosts) askIfNeeded(now time.Time, h *host) Request {
+	if h.asking || h.sent.Jobs == h.report.Jobs || h.grade() == HasFreeWorker {
+		return Request{}
+	}
+	return hs.ask(now, h)
+}
+
+func (h *host) grade() Grade { return h.report.Grade(h.sent.Jobs - h.report.Jobs) }
+
+func (hs *Hosts) find(number uint64) *host {
+	if i := slices.IndexFunc(hs.all, func(h *host) bool { return h.sent.Host == number }); i >= 0 {
+		return hs.all[i]
+	}
+	return nil
+}
+
+// Reported takes a report. changed says that the results of [Hosts.Preferred] and [Hosts.Failure] may have changed.
+func (hs *Hosts) Reported(now time.Time, r Report) (next Request, changed bool) {
+	h := hs.find(r.Host)
+	if h == nil || r.Query < h.report.Query || r.Jobs > h.sent.Jobs {
+		return Request{}, false
+	}
+	if h.asking && r.Query == h.sent.Query {
+		h.asking = false
+		h.measure(now.Sub(h.askedAt))
+	}
+	if r.State != h.report.State {
+		h.fitAt = now
+	}
+	changed = h.contact != reporting || r.Fitness != h.report.Fitness || r.Counted != h.report.Counted
+	h.contact, h.report = reporting, r
+	if changed {
+		hs.elect()
+	}
+	return hs.askIfNeeded(now, h), changed
+}
+
+func (h *host) measure(trip time.Duration) {
+	if h.contact == unknown {
+		h.trips[0] = trip
+	}
+	h.trips = [2]time.Duration{trip, h.trips[0]}
+}
+
+// Refused says that the pool of a query doesn't know the protocol.
+func (hs *Hosts) Refused(q Query) {
+	if h := hs.find(q.Host); h != nil {
+		h.contact, h.asking, h.report = legacy, false, Report{Fitness: Fitness{State: Running, Proven: true}}
+		hs.elect()
+	}
+}
+
+// Missed says that a first query has found no pool. The pool may start later.
+func (hs *Hosts) Missed(q Query) {
+	if h := hs.find(q.Host); h != nil && h.sent.Query == q.Query {
+		h.asking = false
+	}
+}
+
+// Overdue returns the queries for pools that get fewer jobs because of a report, or for lack of a report.
+func (hs *Hosts) Overdue(now time.Time) (requests []Request) {
+	for _, h := range hs.all {
+		atRest := !h.asking && h.rank(false) == rankFit && h.grade() == HasFreeWorker
+		if !atRest && now.Sub(h.askedAt) >= repeatAfter {
+			requests = append(requests, hs.ask(now, h))
+		}
+	}
+	return requests
+}
+
+// IsEmpty reports whether there is no pool.
+func (hs *Hosts) IsEmpty() bool { return len(hs.all) == 0 }
+
+// AllKnown reports whether every pool has answered.
+func (hs *Hosts) AllKnown() bool {
+	return !slices.ContainsFunc(hs.all, func(h *host) bool { return h.contact == unknown })
+}
+
+// rank is the order of preference among pools.
+type rank uint8
+
+const (
+	rankFit rank = iota
+	rankUnproven
+	rankStarting
+	rankFailing
+)
+
+// rank returns the rank of a pool. A key waits for the start of its worker, because the key would otherwise move twice.
+func (h *host) rank(byKey bool) rank {
+	switch r := h.report; {
+	case r.State == Failing:
+		return rankFailing
+	case h.contact == unknown, r.State == Starting && !byKey:
+		return rankStarting
+	case !r.Proven:
+		return rankUnproven
+	}
+	return rankFit
+}
+
+// preferred returns the pools of the best rank. A node that has never been ready also uses its own pool, because its
+// readiness check may need that pool. Keys are exempt from that rule, because all routers have to agree on them.
+func (hs *Hosts) preferred(byKey bool) (preferred []*host) {
+	best := rankFailing
+	for _, h := range hs.all {
+		best = min(best, h.rank(byKey))
+	}
+	for _, h := range hs.all {
+		if r := h.rank(byKey); r == best || r == rankUnproven && !byKey && h.pool.IsLocal() {
+			preferred = append(preferred, h)
+		}
+	}
+	return preferred
+}
+
+func (hs *Hosts) elect() {
+	hs.candidates = hs.preferred(false)
+	hs.allCounted = !slices.ContainsFunc(hs.candidates, func(h *host) bool { return !h.report.Counted })
+}
+
+// Preferred returns the pools that should get jobs, or keys.
+func (hs *Hosts) Preferred(byKey bool) (pools []actor.PID) {
+	for _, h := range hs.preferred(byKey) {
+		pools = append(pools, h.pool)
+	}
+	return pools
+}
+
+// Failure says why no pool has a worker.
+type Failure struct {
+	Cause string
+	Since time.Time
+}
+
+// Failure returns nil unless all pools are failing.
+func (hs *Hosts) Failure() (latest *Failure) {
+	for _, h := range hs.all {
+		if h.report.State != Failing {
+			return nil
+		}
+		if latest == nil || h.fitAt.After(latest.Since) {
+			latest = &Failure{Cause: h.report.Fault, Since: h.fitAt}
+		}
+	}
+	return latest
+}
+
+// Choose returns the pool for a job, and a query that has to follow the job. It returns the zero ref if there is no pool,
+// or if mayWait is set and the job should wait for a free worker.
+//
+// Jobs wait only if there is a choice among pools that all report their load. A pool that doesn't report would otherwise
+// get all the jobs that the other pools have no room for.
+func (hs *Hosts) Choose(now time.Time, mayWait bool) (pool actor.PID, next Request) {
+	n := len(hs.candidates)
+	switch n {
+	case 0:
+		return actor.PID{}, Request{}
+	case 1:
+		return hs.candidates[0].pool, Request{}
+	}
+	skipped, found := hs.firstWithRoom()
+	if !found && mayWait && hs.allCounted {
+		return actor.PID{}, Request{}
+	}
+	h := hs.candidates[(hs.next+skipped)%n]
+	if hs.allCounted {
+		hs.next += skipped
+	}
+	hs.next = (hs.next + 1) % n
+	if !h.report.Counted {
+		return h.pool, Request{}
+	}
+	h.sent.Jobs++
+	return h.pool, hs.askIfNeeded(now, h)
+}
+
+// firstWithRoom returns how many candidates precede the first candidate of the best grade. A pool that doesn't report is
+// chosen only in its turn.
+func (hs *Hosts) firstWithRoom() (skipped int, found bool) {
+	best := Full
+	for i := range hs.candidates {
+		h := hs.candidates[(hs.next+i)%len(hs.candidates)]
+		if grade := h.grade(); grade < best && (i == 0 || h.report.Counted) {
+			best, skipped = grade, i
+		}
+		if best == HasFreeWorker {
+			break
+		}
+	}
+	return skipped, best != Full
+}

@@ -1,0 +1,101 @@
+package workpool
+
+import (
+	"errors"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
+)
+
+// Query asks a pool for a [Report], and subscribes the router to later reports.
+type Query struct {
+	Router actor.PID
+	Cursor
+	// Horizon is the time for which the pool should have jobs in advance, so that no worker waits for the network.
+	Horizon time.Duration
+}
+
+// Cursor is the position of a query among the messages to a pool. Reports repeat the cursor of the latest query.
+type Cursor struct {
+	Host  uint64 // the router's number for the pool
+	Query uint64 // counts the queries
+	Jobs  uint64 // counts the jobs before the query
+}
+
+// Report describes a pool to one router.
+type Report struct {
+	Cursor
+	Fitness
+	// Counted says that the pool knows its free workers. Otherwise the next two fields are 0.
+	Counted bool
+	// Free is the number of workers without any work, less the waiting jobs.
+	Free int64
+	// Room is the number of jobs that the pool would start within the horizon.
+	Room int64
+}
+
+// Fitness says whether a pool should get jobs.
+type Fitness struct {
+	State State
+	// Proven says that the pool's node has been ready.
+	Proven bool
+	// Fault is the cause of the state Failing.
+	Fault string
+}
+
+// State is the state of a pool's workers.
+type State uint8
+
+// The states. Their values are a wire format.
+const (
+	Starting State = iota // no worker has started yet
+	Running               // the latest start of some worker has succeeded
+	Failing               // no worker can start
+)
+
+// Register registers the protocol. A query must not overtake jobs, so only reports use the control connection.
+func Register(reg *codec.Registry) error {
+	return errors.Join(
+		codec.Register[Query](reg, "troupe.workers.Query.v1", codec.PermissionMember, codec.HighPriority),
+		codec.Register[Report](reg, "troupe.workers.Report.v1", codec.PermissionMember, codec.Control),
+	)
+}
+
+func appendCursor(b []byte, c Cursor) []byte {
+	return wire.AppendUvarint(wire.AppendUvarint(wire.AppendUvarint(b, c.Host), c.Query), c.Jobs)
+}
+
+func readCursor(r *wire.Reader) Cursor {
+	return Cursor{Host: r.Uvarint(), Query: r.Uvarint(), Jobs: r.Uvarint()}
+}
+
+// AppendWire appends the wire form. New fields go to the end.
+func (m Query) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
+	return m.Router.AppendWire(s, wire.AppendDuration(appendCursor(b, m.Cursor), m.Horizon))
+}
+
+// DecodeWire reads the wire form.
+func (m *Query) DecodeWire(s codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Cursor, m.Horizon = readCursor(r), r.Duration()
+	r.Part(func(b []byte) ([]byte, error) { return m.Router.Decode(s, b) })
+	return r.Err()
+}
+
+// AppendWire appends the wire form. New fields go to the end.
+func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	b = append(appendCursor(b, m.Cursor), byte(m.State))
+	b = wire.AppendString(wire.AppendBool(b, m.Proven), m.Fault)
+	return wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room), nil
+}
+
+// DecodeWire reads the wire form.
+func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Cursor = readCursor(r)
+	m.Fitness = Fitness{State: State(r.Byte()), Proven: r.Bool(), Fault: r.String()}
+	m.Counted, m.Free, m.Room = r.Bool(), r.Varint(), r.Varint()
+	return r.Err()
+}

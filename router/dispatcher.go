@@ -1,0 +1,224 @@
+package router
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/transit"
+)
+
+const (
+	// heldMax and heldBytesMax bound the messages that wait for a free worker on the sender's node.
+	heldMax, heldBytesMax = 4096, 4 << 20
+	// overloadEnd is how long every job has to find room before an overload is over.
+	overloadEnd = 2 * time.Second
+)
+
+// dispatcher passes the messages of a group to pools that have a free worker. While no pool has room, messages wait here,
+// in order, so that no job is committed to a node whose workers may stay busy.
+//
+// The dispatcher refuses nothing for its load. If the backlog outgrows its bounds or the deadline of an ask, the pools are
+// overloaded: they then get the jobs in turn, and their own limits and load shedding apply.
+//
+// The methods that the router actor calls accept nil.
+type dispatcher struct {
+	router  *routingRef
+	account *overload.Account
+	queue   *forward.Queue[heldMessage]
+	gauges  forward.Gauges
+	bytes   atomic.Int64
+	table   atomic.Pointer[table]
+
+	// The lock of the router's hosts guards the rest.
+	overloadedUntil time.Time
+	ending          int // while it is positive, nothing waits: the node, the router or the last pool is about to stop
+}
+
+// heldMessage is a message in the dispatcher's queue.
+type heldMessage struct {
+	ref.Envelope
+	bytes int64
+	late  actor.Timer // fires shortly before the deadline of an ask; may be nil
+}
+
+func newDispatcher(r *routingRef) *dispatcher {
+	d := &dispatcher{router: r}
+	d.account, _ = actor.Extension(r.sys, overload.Unlimited) // creation can't fail
+	d.queue = forward.New(forward.Config[heldMessage]{
+		System: r.sys, Max: outletMax, Gauges: &d.gauges,
+		Drop:   func(m heldMessage, reason actor.DropReason) error { return r.refuse(m.Envelope, reason) },
+		Resume: func() { r.sys.Executor().Go(d.resume) }, // a broadcast may block
+	})
+	return d
+}
+
+// Backlog implements contract.Consumer, so that metrics show the waiting messages in the router actor's mailbox.
+func (d *dispatcher) Backlog() int { return d.queue.Len() }
+
+func (*dispatcher) Started(error) {}
+func (*dispatcher) Busy()         {}
+func (*dispatcher) Idle(int)      {}
+
+// put passes a message on, or keeps it. Its results are those of routingRef.Send.
+func (d *dispatcher) put(e ref.Envelope, c courier) (retry *actor.Latch, err error) {
+	retry, err = d.try(e)
+	if _, senderRetries := c.(bySender); retry == nil || senderRetries {
+		return retry, err
+	}
+	d.router.starter.waits.Store(true)
+	defer d.router.starter.waits.Store(false)
+	for retry != nil { // the router actor waits like any sender
+		_ = d.router.sys.Wait(context.Background(), retry) // the context never ends
+		retry, err = d.try(e)
+	}
+	return nil, err
+}
+
+func (d *dispatcher) try(e ref.Envelope) (retry *actor.Latch, err error) {
+	if d.queue.Len() == 0 {
+		if retry, err = d.pass(e); err != forward.ErrHold {
+			return retry, err
+		}
+	}
+	return d.hold(e)
+}
+
+func (d *dispatcher) hold(e ref.Envelope) (retry *actor.Latch, err error) {
+	m := heldMessage{Envelope: e, bytes: d.account.Sizes.Of(e.Plain())}
+	bytesMax := int64(heldBytesMax)
+	if limit := d.account.Limit(); limit > 0 {
+		bytesMax = min(bytesMax, limit/8)
+	}
+	if d.bytes.Add(m.bytes) > bytesMax || d.queue.Len() >= heldMax {
+		d.overloaded()
+	}
+	if deadline, isAsk := actor.AskDeadline(e.From); isAsk {
+		clock := d.router.sys.Clock()
+		left := deadline.Sub(clock.Now())
+		m.late = clock.AfterFunc(left-left/10, func() { d.router.sys.Executor().Go(d.overloaded) })
+	}
+	if retry, err = d.queue.Pass(m, e.Patient); err != nil {
+		d.forget(m)
+	}
+	return retry, err
+}
+
+func (d *dispatcher) forget(m heldMessage) {
+	d.bytes.Add(-m.bytes)
+	if m.late != nil {
+		m.late.Stop()
+	}
+}
+
+// passHeld is the target of the queue.
+func (d *dispatcher) passHeld(m heldMessage, _ bool) (retry *actor.Latch, err error) {
+	m.Patient, m.AtOnce = true, false
+	if retry, err = d.pass(m.Envelope); retry == nil && err != forward.ErrHold {
+		d.forget(m)
+	}
+	return retry, err
+}
+
+// pass sends a message to its pools, or returns forward.ErrHold if the message has to wait for a free worker.
+func (d *dispatcher) pass(e ref.Envelope) (retry *actor.Latch, err error) {
+	r, t := d.router, d.table.Load()
+	msg := e.Plain()
+	if _, broadcast := msg.(Broadcast); broadcast {
+		return nil, r.toAll(t, e, bySender{})
+	}
+	if hasKey(msg) && t.picker != nil {
+		return ref.Pass(t.candidates[t.picker.Pick(msg)], e)
+	}
+	now, h := r.sys.Clock().Now(), r.hosts
+	h.mu.Lock()
+	pool, query := h.Choose(now, true)
+	if pool.IsZero() && (d.ending > 0 || now.Before(d.overloadedUntil)) {
+		d.overloadedUntil = now.Add(overloadEnd)
+		pool, query = h.Choose(now, false)
+	}
+	none := h.IsEmpty()
+	h.mu.Unlock()
+	switch {
+	case none:
+		return nil, r.noRoutee(t, msg, e.From)
+	case pool.IsZero():
+		return nil, forward.ErrHold
+	}
+	defer sendQuery(query)
+	return r.toOne(t, pool, e, bySender{})
+}
+
+// resume passes on the messages for which there is room.
+func (d *dispatcher) resume() {
+	if d != nil && d.table.Load() != nil {
+		d.queue.Open(d.passHeld)
+	}
+}
+
+func (d *dispatcher) publish(t *table) {
+	if d != nil {
+		d.table.Store(t)
+		d.resume()
+	}
+}
+
+// overloaded makes messages stop waiting for free workers.
+func (d *dispatcher) overloaded() {
+	now, h := d.router.sys.Clock().Now(), d.router.hosts
+	h.mu.Lock()
+	d.overloadedUntil = now.Add(overloadEnd)
+	h.mu.Unlock()
+	if !d.queue.IsPaced() {
+		d.resume()
+	}
+}
+
+// release passes all waiting messages to the current pools, and blocks while their connections are full.
+func (d *dispatcher) release() {
+	if d != nil && d.queue.Len() > 0 {
+		d.setEnding(1)
+		defer d.setEnding(-1)
+		_ = d.router.sys.Wait(context.Background(), d.queue.Barrier()) // the context never ends
+	}
+}
+
+func (d *dispatcher) setEnding(change int) {
+	h := d.router.hosts
+	h.mu.Lock()
+	d.ending += change
+	h.mu.Unlock()
+	d.resume()
+}
+
+// handOver is the stop task that leaves no message on a node that stops.
+func (d *dispatcher) handOver(context.Context) error {
+	d.setEnding(1)
+	transit.Await(context.Background(), d.router.sys, transit.Transfer{
+		What: "the jobs of router " + d.router.actor.Path(), Done: d.queue.Barrier(), Progress: d.gauges.Moved.Load,
+	})
+	return nil
+}
+
+// takeAll removes the waiting messages.
+func (d *dispatcher) takeAll() []heldMessage {
+	if d == nil {
+		return nil
+	}
+	held := d.queue.Remove(nil)
+	for _, m := range held {
+		d.forget(m)
+	}
+	return held
+}
+
+// close makes dead letters of the messages that arrive after the end of the router.
+func (d *dispatcher) close() {
+	if d != nil {
+		d.queue.Close(actor.DropStopped)
+	}
+}

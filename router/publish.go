@@ -1,0 +1,64 @@
+package router
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// publish creates a new table and gives it to the senders.
+func (a *routerActor) publish(ctx *actor.Context) {
+	t := &table{routees: a.refs(), dispatch: a.dispatch(), toAll: a.cfg.broadcastIf, nested: a.cfg.nested}
+	t.candidates = t.routees
+	if candidates := slices.DeleteFunc(a.refs(), isRemote); a.cfg.preferLocal && len(candidates) > 0 {
+		t.candidates = candidates
+	}
+	if a.ref.hosts != nil {
+		a.preferFit(ctx, t)
+	}
+	t.inOrder = t.dispatch == queued && dispatchOf(a.cfg.logic) != queued
+	if a.cfg.resizer != nil {
+		t.resizeEvery, _ = a.cfg.resizer.due()
+	}
+	if len(t.routees) > 0 {
+		t.picker = a.newPicker(ctx, t.candidates)
+	}
+	if t.dispatch != pulled {
+		t.spillTo = spillTargets(t.picker, t.candidates)
+	}
+	a.noteRemoved(ctx, t)
+	a.table = t
+	if a.open {
+		a.ref.table.Store(t)
+	}
+	a.ref.dispatcher.publish(t)
+}
+
+// dispatch returns how messages get to the current routees.
+func (a *routerActor) dispatch() dispatch {
+	pullsWork := len(a.members) > 0 && !slices.ContainsFunc(a.members, func(m routee) bool { return !m.child })
+	switch {
+	case a.ref.dispatcher != nil:
+		return pulled
+	case a.ref.queue != nil && pullsWork:
+		return queued
+	}
+	return dispatchOf(a.cfg.logic)
+}
+
+// noteRemoved records the routees on other nodes that the next table lacks.
+func (a *routerActor) noteRemoved(ctx *actor.Context, next *table) {
+	if a.table == nil || !slices.ContainsFunc(a.table.routees, isRemote) {
+		return
+	}
+	stays := make(map[actor.PID]bool, len(next.routees))
+	for _, r := range next.routees {
+		stays[r] = true
+	}
+	gone := slices.DeleteFunc(slices.Clone(a.table.routees), func(r actor.PID) bool { return stays[r] || r.IsLocal() })
+	if len(gone) > 0 {
+		a.ref.removed.Store(&removal{gone, ctx.Now()})
+	}
+}
+
+func isRemote(r actor.PID) bool { return !r.IsLocal() }
