@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/spread"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/sharding"
 	"github.com/troupe-go/troupe/singleton"
@@ -29,7 +30,8 @@ type ProjectionConfig struct {
 
 // Projection passes the events of a type of entities to handle, in order and at least once; see
 // package persistence/projection. If of is nil, the Filter in the config selects the events. The
-// projection is a singleton. Its progress is stored under its name, which must never change.
+// projection runs on one node at a time, and the projections of a cluster are spread evenly over the nodes
+// that have been ready. Its progress is stored under its name, which must never change.
 func Projection(n *Node, name string, of sharding.Region, handle func(ctx context.Context, events []projection.Event) error,
 	cfg ...ProjectionConfig) (actor.Ref[projection.Command], error) {
 	return startProjection(n, name, of, cfg, func() (projection.Target, error) {
@@ -69,8 +71,10 @@ func startProjection(n *Node, name string, of sharding.Region, optional []Projec
 	if err != nil {
 		return actor.Ref[projection.Command]{}, fmt.Errorf("projection %q: %w", name, err)
 	}
+	singletonName := "projection-" + name
+	spread.Of(n.System()).Add(singletonName)
 	ref, err := singleton.Start(n.cluster, singleton.Config[projection.Command]{
-		Name: "projection-" + name, Role: cfg.Role,
+		Name: singletonName, Role: cfg.Role,
 		NewWithEpoch: func(epoch actor.Epoch) actor.Receiver[projection.Command] {
 			c := cfg.Projection
 			c.Epoch = epoch

@@ -9,7 +9,8 @@
 //     all its predecessors, so a store that checks epochs refuses the old instance's writes.
 //   - The instance runs on the oldest node of the role that is Up, and doesn't move while
 //     that node is Up. The exception is a node that can't write to the store of [Config].Lease:
-//     after five seconds, that node yields to a node that can.
+//     after five seconds, that node yields to a node that can. The projections of package troupe
+//     keep all other guarantees, but are spread over the nodes of their role.
 //   - When its node leaves, the instance handles its mailbox, its stash and the results of
 //     [actor.Go], and stops before the next instance starts. The instance can pass on its state;
 //     see package handoff.
@@ -41,5 +42,5 @@
 package singleton
 
 // Reading order: wire.go, instance.go, proxy.go, wait.go (why messages wait),
-// fitness.go (when a host yields), ref.go (makes senders wait), manager.go, singleton.go,
+// fitness.go (when a host yields), balancer.go (spreads projections), ref.go (makes senders wait), manager.go, singleton.go,
 // instances.go (where they run), zone.go (to other zones).

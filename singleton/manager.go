@@ -56,6 +56,7 @@ type setup struct {
 	diagnosis diagnosis
 	front     front
 	absence   absence
+	balancer  *balancer // nil: the instance stays on the oldest host
 	factory   func(epoch actor.Epoch) incarnation
 	options   []actor.SpawnOption
 	subscribe func(self actor.PID)
@@ -160,6 +161,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case tick:
 		m.noteTransit(ctx)
 		m.core.Tick(now)
+		m.balancer.tick(ctx)
 		if m.review(now, m.core) {
 			ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
 		}
@@ -171,7 +173,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case core.Pause:
 		m.pausedAt = now
 		m.core.Message(now, msg)
-	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded:
+	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Survey, core.Offer:
 		m.core.Message(now, msg)
 	case carried:
 		m.proxy.accept(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
@@ -213,6 +215,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 		}
 	}
+	m.balancer.receive(ctx)
 	m.carryOut(ctx)
 	m.front.update(&m.proxy, handled)
 }

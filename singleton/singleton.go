@@ -14,10 +14,12 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	readiness "github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/local/spread"
 	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/warm"
@@ -172,6 +174,9 @@ func (c Config[M]) start(cl *cluster.Cluster) (entry, error) {
 	s.front.timeout = backpressure.Idle(sys.Clock(), forward.StallAfter, s.front.moved.Load)
 	s.silence = transit.Silence(sys, actor.PhaseClusterExiting)
 	s.core.PauseMax, s.core.PauseLimit = max(s.core.Retry, s.silence), transit.Limit(sys)
+	if tally := spread.Of(sys); tally.Has(c.Name) {
+		s.balancer = &balancer{name: c.Name, core: s.core, tally: tally, proven: readiness.Latch(cl)}
+	}
 	if c.Lease != nil {
 		s.lease, err = owner.NewClient(sys, c.Lease, lease.Settings{Name: cl.Scope() + "-singleton-" + c.Name, Owner: cl.Self().String()})
 		if err != nil {

@@ -49,6 +49,8 @@ func Register(reg *codec.Registry) error {
 		codec.Register[core.Unfit](reg, "troupe.singleton.Unfit.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.Fitness](reg, "troupe.singleton.Fitness.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.Yielded](reg, "troupe.singleton.Yielded.v1", codec.PermissionMember, codec.Control),
+		codec.Register[core.Survey](reg, "troupe.singleton.Survey.v1", codec.PermissionMember, codec.Control),
+		codec.Register[core.Offer](reg, "troupe.singleton.Offer.v1", codec.PermissionMember, codec.Control),
 		codec.Register[carried](reg, "troupe.singleton.Carried.v1", codec.PermissionMember),
 		codec.Register[flush](reg, "troupe.singleton.Flush.v1", codec.PermissionMember),
 		codec.Register[unhandled](reg, "troupe.singleton.Unhandled.v1", codec.PermissionMember),

@@ -1,6 +1,7 @@
 package singleton
 
 import (
+	"encoding/hex"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -8,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/local/spread"
 	"github.com/troupe-go/troupe/internal/testing/wiretest"
 	"github.com/troupe-go/troupe/singleton/internal/core"
 )
@@ -32,7 +34,9 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Succession.v1", succession{3, []byte{7}}, "030107"},
 	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},
 	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true}, "03613a31000000000000000201"},
-	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}}, "03613a3100000000000000020304"},
+	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}, For: wireNode}, "03613a310000000000000002030403613a310000000000000002"},
+	{"troupe.singleton.Survey.v1", core.Survey{From: wireNode, Load: spread.Load{Instances: 5, Proven: true}}, "03613a310000000000000002050100"},
+	{"troupe.singleton.Offer.v1", core.Offer{From: wireNode, Load: spread.Load{Instances: 5}, Agreed: true}, "03613a310000000000000002050001"},
 }
 
 func wireScope(t testing.TB) codec.Scope {
@@ -42,6 +46,15 @@ func wireScope(t testing.TB) codec.Scope {
 }
 
 func TestWireFormIsPinned(t *testing.T) { wiretest.Pinned(t, wireScope(t), golden) }
+
+func TestYieldedIsReadWithoutItsDestination(t *testing.T) {
+	scope := wireScope(t)
+	ofRelease04, err := hex.DecodeString("03613a3100000000000000020304")
+	require.NoError(t, err)
+	msg, err := scope.Registry.Decode(scope, "troupe.singleton.Yielded.v1", ofRelease04)
+	require.NoError(t, err)
+	require.Equal(t, core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}}, msg)
+}
 
 func FuzzDecode(f *testing.F) { wiretest.Fuzz(f, wireScope(f), golden) }
 

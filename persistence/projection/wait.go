@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/spread"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
@@ -61,13 +62,25 @@ func (s *search) refuse(ctx *actor.Context, err error) {
 
 var errEnded = fmt.Errorf("%w: this instance of the projection has stopped; ask its successor", persistence.ErrUnavailable)
 
+// dismiss refuses a wait, unless the projection only moves to a node with less load. Then the next instance answers.
+func (s *search) dismiss(ctx *actor.Context) {
+	switch manager := ctx.Parent(); {
+	case !spread.Of(ctx.System()).IsMoving(manager):
+		s.refuse(ctx, errEnded)
+	case s.event == nil:
+		ctx.TellFrom(manager, CatchUp{}, s.who)
+	default:
+		ctx.TellFrom(manager, WaitFor{At: *s.event}, s.who)
+	}
+}
+
 // dismiss answers all callers of a projection whose actor stops.
 func (p *projection) dismiss(ctx *actor.Context) {
 	for _, w := range p.waiting {
-		w.refuse(ctx, errEnded)
+		w.dismiss(ctx)
 	}
 	for _, s := range p.searching {
-		s.refuse(ctx, errEnded)
+		s.dismiss(ctx)
 	}
 	for _, c := range append(p.changes, p.skipping) {
 		if !c.who.IsZero() {

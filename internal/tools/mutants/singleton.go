@@ -34,6 +34,11 @@ var singleton = area{
 		new:    `Accepting() bool { return c.running == isRunning }`,
 		breaks: "messages that proxies sent before they paused are dropped",
 	}, {
+		name: "yields-while-it-runs", file: "singleton/internal/core/rank.go",
+		old:    `if c.yieldTo == (Rank{}) || c.running != notRunning {`,
+		new:    `if c.yieldTo == (Rank{}) {`,
+		breaks: "the destination of a move starts its instance before the former instance has stopped",
+	}, {
 		name: "runs-without-its-lease", file: "singleton/manager.go",
 		old:    "m.run(ctx, epoch, m.guard(hold))",
 		new:    "m.run(ctx, epoch)",

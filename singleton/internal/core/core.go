@@ -341,6 +341,9 @@ func (c *Core) startIfDue(now time.Time) {
 	if c.phase != phaseOldest || c.running != notRunning || now.Before(c.restartAt) {
 		return
 	}
+	if c.passOn(now) {
+		return
+	}
 	c.starts++
 	c.epoch = c.nextEpoch()
 	c.running, c.startedAt = isRunning, now

@@ -4,4 +4,4 @@
 package core
 
 // Reading order: phase.go (the table of phases), wire.go (the messages between managers), core.go,
-// rank.go (how a host that can't run the instance yields).
+// rank.go (how a host that can't run the instance yields), move.go (how an instance moves to a chosen host).

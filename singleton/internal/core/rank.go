@@ -19,7 +19,7 @@ import (
 // an instance. So a rank that another host knows is a lower bound, and lost or late announcements
 // only delay a start. Epochs follow ranks, so they also grow when a host that has yielded is first again.
 //
-// A host only yields to hosts that have answered [Unfit]. Hosts of release 0.3 don't answer, so
+// A host only yields to hosts that have answered [Unfit] or [Survey]. Hosts of release 0.3 don't answer, so
 // their position relative to all other hosts stays that of their age.
 type Rank struct {
 	// Behind is the up-number behind which the host stands.
@@ -38,17 +38,23 @@ const (
 	roundShift = 32
 	// announceAfter is the time between repeats of a rank, in units of Settings.Retry.
 	announceAfter = 4
+	// broadcasts is how often a new rank goes to all hosts that may be ahead. Later repeats go to the first host, and to
+	// one other host in turn, so that an idle node's messages don't grow with the cluster.
+	broadcasts = 3
 )
 
 // succession is what a core knows about ranks. The zero value is the order of age.
 type succession struct {
 	ranks      map[membership.Node]Rank // of the hosts that have yielded
 	announceAt time.Time
+	announced  int // how often this node has announced its current rank
 
 	answers   map[membership.Node]bool // to Unfit; nil unless this node is asking
 	inquireAt time.Time
-	volunteer Rank // of the host that could take over at the previous inquiry; zero: none
-	yieldTo   Rank // this node stops its instance, and then moves behind this rank; zero: it doesn't
+	volunteer Rank            // of the host that could take over at the previous inquiry; zero: none
+	yieldTo   Rank            // this node stops its instance, and then moves behind this rank; zero: it doesn't
+	yieldFor  membership.Node // the destination of the move for which this node yields, or has yielded last; may be zero
+	passing   move
 }
 
 func (c *Core) rankOf(m membership.Member) Rank {
@@ -86,7 +92,7 @@ func (c *Core) Unfit(now time.Time) {
 	c.inquireAt = now.Add(c.Retry)
 	before := c.volunteer
 	if c.volunteer = c.firstFit(); c.volunteer != (Rank{}) && before != (Rank{}) {
-		c.yieldTo = c.volunteer
+		c.yieldTo, c.yieldFor = c.volunteer, membership.Node{}
 		c.Fit()
 		c.advance(now)
 		return
@@ -127,7 +133,8 @@ func (c *Core) yieldIfStopped(now time.Time) {
 		own.Round = max(own.Round, r.Round)
 	}
 	own.Round++
-	c.ranks[c.Self], c.yieldTo, c.announceAt = own, Rank{}, now
+	c.ranks[c.Self], c.yieldTo = own, Rank{}
+	c.announceAt, c.announced = now, 0
 	c.announce(now)
 }
 
@@ -138,17 +145,24 @@ func (c *Core) announce(now time.Time) {
 		return
 	}
 	c.announceAt = now.Add(announceAfter * c.Retry)
-	for _, m := range c.Roster.Hosts() {
-		if m.UpNumber <= own.Behind && m.Status.IsUp() {
-			c.send(m.Node, Yielded{From: c.Self, Rank: own})
+	ahead := slices.DeleteFunc(slices.Clone(c.order()), func(m membership.Member) bool {
+		return m.Node == c.Self || m.UpNumber > own.Behind || !m.Status.IsUp()
+	})
+	for i, m := range ahead {
+		if c.announced < broadcasts || i == 0 || i == 1+c.announced%(len(ahead)-1) {
+			c.send(m.Node, Yielded{From: c.Self, Rank: own, For: c.yieldFor})
 		}
 	}
+	c.announced++
 }
 
 // learnRank takes the rank of a host that has yielded.
 func (c *Core) learnRank(now time.Time, m Yielded) {
 	if host, ok := c.Roster.Host(m.From); ok && m.From != c.Self && m.Rank.compare(c.rankOf(host)) > 0 {
 		c.ranks[m.From] = m.Rank
+		if m.Rank.Round >= c.passing.behind.Round { // else the announcement belongs to an earlier move
+			c.passing = move{to: m.For, behind: m.Rank, until: now.Add(moveWithin * c.Retry)}
+		}
 		c.advance(now)
 	}
 }
@@ -163,7 +177,7 @@ func (c *Core) redirect(m Where) {
 	order := c.order()
 	first := slices.IndexFunc(order, func(h membership.Member) bool { return h.Status.IsUp() && !c.cleared[h.Node] })
 	if first >= 0 && c.rankOf(order[first]).compare(own) < 0 && order[first].Node != m.From {
-		c.send(order[first].Node, Yielded{From: c.Self, Rank: own})
+		c.send(order[first].Node, Yielded{From: c.Self, Rank: own, For: c.yieldFor})
 		c.send(order[first].Node, m)
 	}
 }

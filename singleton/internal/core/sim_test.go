@@ -329,6 +329,84 @@ func TestUnfitHostsYieldSafely(t *testing.T) {
 	require.Greater(t, yields, 100)
 }
 
+// move moves the instance to a random host that a survey would reach.
+func (s *sim) move() (to *simNode) {
+	runners, _ := s.runners()
+	if len(runners) == 0 || runners[0].legacy {
+		return nil
+	}
+	var reached []*simNode
+	for _, host := range runners[0].core.Destinations() {
+		n := s.nodes[slices.IndexFunc(s.nodes, func(n *simNode) bool { return n.node == host })]
+		if n.legacy {
+			break
+		}
+		reached = append(reached, n)
+	}
+	if len(reached) == 0 {
+		return nil
+	}
+	to = reached[s.Random.IntN(len(reached))]
+	require.True(s.t, runners[0].core.MoveTo(s.Now, to.node))
+	s.carryOut(runners[0])
+	return to
+}
+
+// The same histories with moves, and on odd seeds with hosts that don't know ranks.
+func TestMovesKeepOneInstance(t *testing.T) {
+	moves := 0
+	for seed := range uint64(150) {
+		s := newSim(t, seed)
+		for range 2 + s.Random.IntN(5) {
+			s.join().legacy = seed%2 == 1 && s.Random.IntN(4) == 0
+		}
+		for range 5 + s.Random.IntN(10) {
+			if s.move() != nil {
+				moves++
+			}
+			s.Run(s.Jitter(3 * time.Second))
+			if s.Random.IntN(3) == 0 {
+				s.disturb()
+			}
+		}
+		s.join()
+		s.Run(2 * time.Minute)
+		runners, able := s.runners()
+		require.Len(t, runners, 1, "seed %d: %v", seed, s.log)
+		for _, n := range able {
+			n.core.Want(s.Now, true)
+		}
+		s.Run(time.Minute)
+		for _, n := range able {
+			host, _ := n.core.Location()
+			require.Equal(t, runners[0].node, host, "seed %d: the proxy of %v", seed, n.node)
+		}
+	}
+	require.Greater(t, moves, 200)
+}
+
+func TestAMoveStartsNoInstanceOnItsWay(t *testing.T) {
+	for seed := range uint64(20) {
+		s := newSim(t, seed)
+		s.Loss, s.Stale = 0, 0
+		for range 6 {
+			s.join()
+		}
+		s.Run(10 * time.Second)
+		const moves = 10
+		for range moves {
+			to := s.move()
+			s.Run(4 * time.Second)
+			require.True(t, to.running, "seed %d: %v", seed, s.log)
+		}
+		var starts uint64
+		for _, n := range s.nodes {
+			starts += n.core.starts
+		}
+		require.EqualValues(t, 1+moves, starts, "seed %d", seed)
+	}
+}
+
 func (s *sim) disturb() {
 	runners, able := s.runners()
 	pick := func() *simNode {

@@ -4,6 +4,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/local/spread"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -49,6 +50,24 @@ type (
 	Yielded struct {
 		From membership.Node
 		Rank Rank
+		// For is the host to which the instance moves, or zero. Release 0.4 ignores it.
+		For membership.Node
+	}
+)
+
+// Messages with which the first host of a spread singleton finds a host with less load. Release 0.4 drops them as unknown.
+type (
+	// Survey asks a host for its load. With Claim, it asks the host to take the instance.
+	Survey struct {
+		From  membership.Node
+		Load  spread.Load
+		Claim bool
+	}
+	// Offer answers Survey. Agreed says that the sender expects the instance.
+	Offer struct {
+		From   membership.Node
+		Load   spread.Load
+		Agreed bool
 	}
 )
 
@@ -171,12 +190,49 @@ func (m *Fitness) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire appends the wire form.
 func (m Yielded) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendUvarint(wire.AppendUvarint(appendNode(b, m.From), m.Rank.Behind), m.Rank.Round), nil
+	b = wire.AppendUvarint(wire.AppendUvarint(appendNode(b, m.From), m.Rank.Behind), m.Rank.Round)
+	return appendNode(b, m.For), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Yielded) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.Rank = readNode(r), Rank{Behind: r.Uvarint(), Round: r.Uvarint()}
+	if r.Len() > 0 { // release 0.4 sends no more
+		m.For = readNode(r)
+	}
 	return r.Err()
+}
+
+func appendLoad(b []byte, n membership.Node, l spread.Load, flag bool) ([]byte, error) {
+	b = wire.AppendUvarint(appendNode(b, n), l.Instances)
+	return wire.AppendBool(wire.AppendBool(b, l.Proven), flag), nil
+}
+
+func decodeLoad(b []byte) (n membership.Node, l spread.Load, flag bool, err error) {
+	r := wire.NewReader(b)
+	n, l, flag = readNode(r), spread.Load{Instances: r.Uvarint(), Proven: r.Bool()}, r.Bool()
+	return n, l, flag, r.Err()
+}
+
+// AppendWire appends the wire form.
+func (m Survey) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendLoad(b, m.From, m.Load, m.Claim)
+}
+
+// DecodeWire reads the wire form.
+func (m *Survey) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, m.Load, m.Claim, err = decodeLoad(b)
+	return err
+}
+
+// AppendWire appends the wire form.
+func (m Offer) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendLoad(b, m.From, m.Load, m.Agreed)
+}
+
+// DecodeWire reads the wire form.
+func (m *Offer) DecodeWire(_ codec.Scope, b []byte) (err error) {
+	m.From, m.Load, m.Agreed, err = decodeLoad(b)
+	return err
 }

@@ -1,0 +1,155 @@
+package singleton
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/spread"
+	"github.com/troupe-go/troupe/singleton/internal/core"
+)
+
+// The pause before a survey begins at surveyMin after a change of the members, and doubles while surveys move nothing.
+const surveyMin, surveyMax = 3 * time.Second, 30 * time.Second
+
+// balancer moves the instance of a spread singleton to a host with less load; see package spread. The first host surveys
+// the other hosts, claims a place on the best host, and moves the instance if that host agrees. The balancer runs on the
+// turn of the manager. A nil balancer does nothing.
+type balancer struct {
+	name   string
+	core   *core.Core
+	tally  *spread.Tally
+	proven *actor.Latch
+
+	first    bool      // the tally counts the instance
+	moving   bool      // the instance stops in order to move
+	dueAt    time.Time // of the next survey, or of the end of the current step
+	attempts int
+
+	offers  map[membership.Node]spread.Load // nil unless this node surveys the hosts
+	claimed membership.Node                 // zero unless this node waits for the answer to a claim
+}
+
+// receive takes a message of the manager, before the core's effects are carried out.
+func (b *balancer) receive(ctx *actor.Context) {
+	if b == nil {
+		return
+	}
+	switch m := ctx.Message().(type) {
+	case cluster.Change:
+		b.attempts = 0
+		b.pause(ctx.Now())
+	case core.Survey:
+		b.answer(ctx, m)
+	case core.Offer:
+		b.offered(ctx, m)
+	}
+	if first := b.core.Oldest(); first != b.first {
+		b.first, b.attempts = first, 0
+		b.tally.SetRunning(b.name, first)
+		b.pause(ctx.Now())
+	}
+	if b.moving && (b.core.Idle() || b.first) {
+		b.moving = false
+		b.tally.SetMoving(ctx.Self(), false)
+	}
+}
+
+func (b *balancer) load(now time.Time) spread.Load {
+	return spread.Load{Instances: b.tally.Instances(now), Proven: b.proven.IsOpen()}
+}
+
+// pause ends the current survey, and plans the next.
+func (b *balancer) pause(now time.Time) {
+	b.offers, b.claimed = nil, membership.Node{}
+	b.tally.EndTurn(b.name)
+	b.dueAt = now.Add(actor.Backoff{Min: surveyMin, Max: surveyMax}.Delay(b.attempts, nil))
+}
+
+func (b *balancer) tick(ctx *actor.Context) {
+	switch now := ctx.Now(); {
+	case b == nil || !b.first || now.Before(b.dueAt):
+	case b.claimed != membership.Node{}:
+		b.pause(now)
+	case b.offers != nil:
+		b.claim(ctx)
+	default:
+		b.survey(ctx)
+	}
+}
+
+func (b *balancer) survey(ctx *actor.Context) {
+	now, hosts := ctx.Now(), b.core.Destinations()
+	own, ideal := b.load(now), spread.Load{Proven: true}
+	if len(hosts) == 0 || !ideal.Relieves(own) {
+		b.pause(now)
+		return
+	}
+	if !b.tally.TakeTurn(now, b.name, 3*b.core.Retry) {
+		return
+	}
+	b.offers, b.dueAt = map[membership.Node]spread.Load{}, now.Add(b.core.Retry)
+	for _, host := range hosts {
+		b.send(ctx, host, core.Survey{From: b.core.Self, Load: own})
+	}
+}
+
+func (b *balancer) answer(ctx *actor.Context, m core.Survey) {
+	if !b.core.Standby() {
+		return
+	}
+	own := b.load(ctx.Now())
+	agreed := m.Claim && b.tally.Expect(ctx.Now(), b.name, own.Proven, m.Load)
+	b.send(ctx, m.From, core.Offer{From: b.core.Self, Load: own, Agreed: agreed})
+}
+
+func (b *balancer) offered(ctx *actor.Context, m core.Offer) {
+	switch {
+	case m.From == b.claimed:
+		b.pause(ctx.Now())
+		if m.Agreed && b.core.MoveTo(ctx.Now(), m.From) {
+			b.moving = true
+			b.tally.SetMoving(ctx.Self(), true)
+			ctx.Log().Info().Str("singleton", b.name).Str("to", m.From.Addr).Msg("singleton moves to a host with less load")
+		}
+	case b.offers != nil:
+		b.offers[m.From] = m.Load
+		if !slices.ContainsFunc(b.core.Destinations(), b.isSilent) {
+			b.claim(ctx)
+		}
+	}
+}
+
+func (b *balancer) isSilent(host membership.Node) bool {
+	_, answered := b.offers[host]
+	return !answered
+}
+
+// claim asks the host with the least load to take the instance. The instance can't pass a silent host, which may be of an
+// older release, or may not have started the singleton.
+func (b *balancer) claim(ctx *actor.Context) {
+	now := ctx.Now()
+	own := b.load(now)
+	var best membership.Node
+	for _, host := range b.core.Destinations() {
+		if b.isSilent(host) {
+			break
+		}
+		if offer := b.offers[host]; offer.Relieves(own) && (best == membership.Node{} || offer.IsBetter(b.offers[best])) {
+			best = host
+		}
+	}
+	if best == (membership.Node{}) {
+		b.attempts++
+		b.pause(now)
+		return
+	}
+	b.offers, b.claimed, b.dueAt = nil, best, now.Add(b.core.Retry)
+	b.send(ctx, best, core.Survey{From: b.core.Self, Load: own, Claim: true})
+}
+
+func (b *balancer) send(ctx *actor.Context, to membership.Node, msg any) {
+	ctx.Tell(managerAt(ctx.System(), to, b.name), msg)
+}
