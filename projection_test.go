@@ -89,7 +89,7 @@ func TestProjectionsAreSpreadOverTheNodesThatHaveBeenReady(t *testing.T) {
 		nodes[0].Do(func() {
 			for _, ref := range s.refs[nodes[0].Addr()] {
 				_, err := actor.Ask(context.Background(), ref, projection.GetStatus{})
-				require.NoError(t, err)
+				require.NoError(w.T(), err)
 			}
 		})
 	})
@@ -101,7 +101,7 @@ func TestAWaitForEventsFollowsAProjectionThatMoves(t *testing.T) {
 		s.fault = errors.New("the index is down")
 		a := s.service.Add("a")
 		s.awaitShares([]*simtest.Node{a}, 2)
-		require.Equal(t, http.StatusOK, s.service.Request(a, "POST", "/accounts/ada", "by=5").Status)
+		require.Equal(w.T(), http.StatusOK, s.service.Request(a, "POST", "/accounts/ada", "by=5").Status)
 		caughtUp := 0
 		for _, ref := range s.refs[a.Addr()] {
 			a.Do(func() {
@@ -111,7 +111,7 @@ func TestAWaitForEventsFollowsAProjectionThatMoves(t *testing.T) {
 					}
 					caughtUp++
 				})
-				require.NoError(t, ref.TellFrom(projection.CatchUp{}, answer))
+				require.NoError(w.T(), ref.TellFrom(projection.CatchUp{}, answer))
 			})
 		}
 		s.awaitShares([]*simtest.Node{a, s.service.Add("b")}, 1, 1)

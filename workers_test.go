@@ -88,7 +88,12 @@ func newWorkshop(w *simtest.World, config troupe.WorkersConfig) *workshop {
 		if err := n.Register(troupe.Named[Chore]("test.Chore.v1")); err != nil {
 			return err
 		}
-		s.refs[addr], err = troupe.Workers(n, "chores", "host", func() actor.Receiver[Chore] { return &choreWorker{workshop: s} }, s.config)
+		newWorker := func() actor.Receiver[Chore] { return &choreWorker{workshop: s} }
+		if addr == "old:2551" { // like release 0.4, this node can't decode queries
+			_, err = router.PoolTyped(n.System(), "chores", 2, newWorker, router.RoundRobin{})
+			return err
+		}
+		s.refs[addr], err = troupe.Workers(n, "chores", "host", newWorker, s.config)
 		return err
 	})
 	return s
@@ -173,9 +178,9 @@ func TestARouterAvoidsWorkersThatAnotherRouterHasOccupied(t *testing.T) {
 				front, hosts := s.open("a", "b")
 				s.tell(hosts[0], 1, 3, 10*time.Second)
 				w.Run(200 * time.Millisecond)
-				require.Len(t, s.answering(front), 1)
+				require.Len(w.T(), s.answering(front), 1)
 				w.Run(11 * time.Second)
-				require.Len(t, s.answering(front), 2)
+				require.Len(w.T(), s.answering(front), 2)
 			})
 		})
 	}
@@ -198,10 +203,10 @@ func TestBroadcastsAndKeysKeepTheirPlaceAmongWaitingJobs(t *testing.T) {
 				s.tell(front, 31, 50, 30*time.Millisecond)
 				s.awaitFinished(49+2*len(hosts), 5*time.Second)
 				for _, chores := range s.done {
-					require.IsIncreasing(t, chores)
-					require.Contains(t, chores, 21)
+					require.IsIncreasing(w.T(), chores)
+					require.Contains(w.T(), chores, 21)
 					if slices.Contains(chores, 22) {
-						require.Subset(t, chores, []int{23, 24, 25, 26, 27, 28, 29, 30})
+						require.Subset(w.T(), chores, []int{23, 24, 25, 26, 27, 28, 29, 30})
 					}
 				}
 			})
@@ -229,7 +234,7 @@ func TestTheBoundOfAWorkersMailboxStillApplies(t *testing.T) {
 		w.Run(100 * time.Millisecond)
 		s.tell(front, 2, 10, 0)
 		s.awaitFinished(4, 2*time.Second)
-		require.EqualValues(t, 6, hosts[0].System().Dropped(actor.DropMailboxFull))
+		require.EqualValues(w.T(), 6, hosts[0].System().Dropped(actor.DropMailboxFull))
 	})
 }
 
@@ -251,7 +256,7 @@ func TestWaitingJobsShowAsABacklog(t *testing.T) {
 						}
 					})
 				}
-				require.Equal(t, 15-2*len(hosts), waiting)
+				require.Equal(w.T(), 15-2*len(hosts), waiting)
 				s.awaitFinished(15, 10*time.Second)
 			})
 		})
@@ -312,8 +317,24 @@ func TestOverloadedWorkersOnSeveralNodesRefuseLateAsks(t *testing.T) {
 			w.Run(time.Second / 30)
 		}
 		w.Run(10 * time.Second)
-		require.Greater(t, answered, 200)
-		require.Greater(t, refused, 250)
+		require.Greater(w.T(), answered, 200)
+		require.Greater(w.T(), refused, 250)
+	})
+}
+
+func TestANodeThatDoesNotReportGetsItsShare(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 2})
+		front, hosts := s.open("a", "old")
+		queries := hosts[1].System().Dropped(actor.DropDecode)
+		require.NotZero(w.T(), queries)
+		w.Run(10 * time.Second)
+		require.Equal(w.T(), queries, hosts[1].System().Dropped(actor.DropDecode), "routers don't ask again")
+		s.tell(front, 1, 40, 50*time.Millisecond)
+		s.awaitFinished(40, 2*time.Second)
+		for _, chores := range s.done {
+			require.InDelta(w.T(), 10, len(chores), 1)
+		}
 	})
 }
 
@@ -325,19 +346,19 @@ func TestJobsPreferNodesThatHaveBeenReady(t *testing.T) {
 				a, b, fault := "a:2551", "b:2551", errors.New("a wrong key")
 				s.unready[a], s.unready[b] = fault, fault
 				front, hosts := s.open("a", "b")
-				require.Equal(t, []string{a, b}, s.answering(front), "a cold start has workers")
+				require.Equal(w.T(), []string{a, b}, s.answering(front), "a cold start has workers")
 
 				delete(s.unready, a)
 				w.Run(2 * time.Second)
-				require.Equal(t, []string{a}, s.answering(front))
-				require.Equal(t, []string{a, b}, s.answering(hosts[1]), "the readiness check of b reaches the workers of b")
+				require.Equal(w.T(), []string{a}, s.answering(front))
+				require.Equal(w.T(), []string{a, b}, s.answering(hosts[1]), "the readiness check of b reaches the workers of b")
 				before := s.finished()
 				front.Do(func() { router.ToAll(s.refs[front.Addr()], Chore{}) })
 				s.awaitFinished(before+2, time.Second)
 
 				s.unready = map[string]error{a: fault}
 				w.Run(2 * time.Second)
-				require.Equal(t, []string{a, b}, s.answering(front))
+				require.Equal(w.T(), []string{a, b}, s.answering(front))
 			})
 		})
 	}
@@ -352,20 +373,20 @@ func TestWorkersThatCannotStartAreAvoidedAndNameTheCause(t *testing.T) {
 				s.cannotStart["a:2551"], s.cannotStart["b:2551"] = fault, fault
 				front, hosts := s.open("a", "b")
 				_, err := s.ask(front)
-				require.ErrorContains(t, err, fault.Error())
+				require.ErrorContains(w.T(), err, fault.Error())
 				w.Run(5 * time.Second)
 				began := w.Elapsed()
 				_, err = s.ask(front)
-				require.ErrorIs(t, err, router.ErrNoRoutee)
-				require.ErrorContains(t, err, fault.Error())
-				require.Less(t, w.Elapsed()-began, time.Second)
+				require.ErrorIs(w.T(), err, router.ErrNoRoutee)
+				require.ErrorContains(w.T(), err, fault.Error())
+				require.Less(w.T(), w.Elapsed()-began, time.Second)
 
 				delete(s.cannotStart, "a:2551")
 				w.Run(15 * time.Second)
-				require.Equal(t, []string{"a:2551"}, s.answering(front))
-				require.Equal(t, []string{"a:2551"}, s.answering(hosts[1]))
-				require.False(t, s.hasFinding(hosts[0], "workers-failing"))
-				require.True(t, s.hasFinding(hosts[1], "workers-failing"))
+				require.Equal(w.T(), []string{"a:2551"}, s.answering(front))
+				require.Equal(w.T(), []string{"a:2551"}, s.answering(hosts[1]))
+				require.False(w.T(), s.hasFinding(hosts[0], "workers-failing"))
+				require.True(w.T(), s.hasFinding(hosts[1], "workers-failing"))
 
 				clear(s.cannotStart)
 				w.Run(15 * time.Second)
