@@ -234,6 +234,8 @@ func (c *cell) handle(s signal) {
 		c.resume()
 	case signalInspect:
 		s.then.msg.(*inspection).run(c)
+	case signalVisit:
+		s.then.fn()
 	case signalContinue:
 		c.runContinuation(s.then)
 	case signalSuspend:

@@ -13,6 +13,7 @@ type draining struct {
 	ignoreStash bool
 	rounds      int // times in a row that the Drain has gone behind other messages
 	timers      []Timer
+	workBegan   time.Time       // of the latest accepted work
 	repeat      lifecycle.Drain // what the actor sends to itself; it is cancelled with the first Drain
 }
 
@@ -116,8 +117,12 @@ func (c *cell) continueDrain() {
 func (c *cell) acceptWork(k *continuation) {
 	k.background = c.background || c.phase != running || c.x != nil && c.x.drain != nil && c.x.origin != nil ||
 		c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
-	if !k.background {
-		c.accepted++
+	if k.background {
+		return
+	}
+	c.accepted++
+	if c.x != nil && c.x.drain != nil {
+		c.x.drain.workBegan = c.sys.clock.Now()
 	}
 }
 

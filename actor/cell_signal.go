@@ -15,6 +15,7 @@ const (
 	signalResume                       // continue after a failure
 	signalContinue                     // run the continuation in then
 	signalInspect                      // answer the inspection in then
+	signalVisit                        // run the visit of a host in then
 	signalSuspend                      // an ancestor has failed
 	signalRelease                      // the failed ancestor was resumed
 	signalCount                        // note how many messages the turn has handled, which any signal does

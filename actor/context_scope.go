@@ -123,6 +123,9 @@ func (c *Context) Value(key any) any {
 	if key == (lifecycle.MarkerKey{}) {
 		return doneMarker{c.cell}
 	}
+	if key == (lifecycle.TurnKey{}) {
+		return hostedTurn{c.cell}
+	}
 	if key == (askoutcome.ReleaserKey{}) {
 		return releaser{c.cell}
 	}

@@ -116,6 +116,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	s.shutdown.budget, _ = Extension(s, budget.New[*System]) // creation can't fail
 	s.openAccount(cfg.MailboxBytes)
 	s.offerRuntime()
+	s.offerVisitor()
 	if s.exec == nil {
 		s.own = newWorkers(cfg.SlowTurn)
 		s.exec = s.own

@@ -139,6 +139,9 @@ func (c *cell) runContinuation(k *continuation) {
 	if k.await {
 		c.awaiting--
 	}
+	if k.await && k.background {
+		c.noteRecovery()
+	}
 	c.msg, c.from, c.detached = c.arrive(k.msg), k.from, k.detached
 	if c.x != nil {
 		c.x.endMessage()
