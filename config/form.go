@@ -131,7 +131,7 @@ var forms = catalog{
 		made("files", "a folder on the machine that all nodes share", lease.NewFiles),
 	},
 	reflect.TypeFor[sharding.Strategy](): {
-		itself[sharding.LeastShards](), itself[sharding.ConsistentHashing](),
+		itself[sharding.LeastShards](), itself[sharding.ConsistentHashing](), itself[sharding.LeastLoad](),
 	},
 	reflect.TypeFor[passivation.Strategy](): {
 		itself[passivation.LRU](), itself[passivation.SegmentedLRU](), itself[passivation.MRU](),

@@ -805,14 +805,25 @@ sharding:
   # the reason "buffer full". Unhandled messages that move with their shard don't count. A higher
   # value bridges longer outages, but takes more memory.
   bufferMax: 100000
-  # handOffTimeout is how long a moving shard's entities may take to finish their mailboxes, their
-  # stashes and the work of actor.Go and actor.AskThen; the timeout also limits those two calls when
-  # an entity is passivated. Default 8 s, or less if the node's shutdown allows less. After the
-  # timeout the entities are stopped, and the remaining messages follow the shard. If an entity
-  # still doesn't return from Receive, its shard stays where it is, and a node that is leaving stays
-  # in the cluster until the entity has returned or the process has ended. Start fails if a hand-off
-  # doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
+  # handOffTimeout is how long the entities of a host that leaves or drains may take to finish their
+  # mailboxes, their stashes and the work of actor.Go and actor.AskThen; the timeout also limits
+  # those two calls when an entity is passivated. Default 8 s, or less if the node's shutdown allows
+  # less. After the timeout an entity is stopped, and its remaining messages follow it. Work that
+  # begins during the hand-off gets the same time. If an entity still doesn't return from Receive,
+  # it starts nowhere else, and a node that is leaving stays in the cluster until the entity has
+  # returned or the process has ended. Start fails if a hand-off doesn't fit into the timeout of
+  # actor.PhaseClusterShardingRegion.
   handOffTimeout:
+  # lingerTimeout is how long an entity may finish running work on its former host, when its shard
+  # has moved for balance or by Sharding.Move. The entity keeps answering meanwhile. Default 5
+  # minutes, and at least handOffTimeout. A higher value interrupts less work, but an entity that
+  # always has work stays longer on a busy host.
+  lingerTimeout: 5m
+  # wholeShards makes a shard move only when all its entities have stopped, so that they never run
+  # on two nodes. Use it if entities share state or a fence by shard. Idle entities then wait for
+  # their busy neighbours, and a rebalance leaves a shard where it is if the shard hasn't stopped
+  # within 30 % of handOffTimeout. leasePerShard implies wholeShards.
+  wholeShards: false
   # backoff is how long an entity stays stopped after a failure; its messages wait, including those
   # that were in its mailbox and stash. The pause doubles with every failure. Default 200 ms to 10
   # s.
@@ -825,9 +836,9 @@ sharding:
   #placement:
   #  # One of the following.
   #  # leastShards gives a shard to the host with the fewest shards for its weight, and moves shards
-  #  # until the hosts' shares are in proportion to their weights. While hosts have different
-  #  # versions of the application, as in a rolling update, unassigned shards go to hosts with the
-  #  # newest version, and assigned shards don't move.
+  #  # until the hosts' shares are in proportion to their weights. Among hosts with equal shares it
+  #  # prefers the host with the fewest shards of other types, so the sums are even too. While some
+  #  # hosts are outdated, unassigned shards go to the other hosts, and assigned shards don't move.
   #  leastShards:
   #    # absolute is the maximum number of shards that move at a time. 0 means that only relative
   #    # applies.
@@ -844,6 +855,19 @@ sharding:
   #  consistentHashing:
   #    # limit is the maximum number of shards that move at a time. Default 10.
   #    limit: 10
+  #  # leastLoad moves shards by their measured load, until no host has much more load for its weight
+  #  # than the others. It is for types whose entities differ widely, so that equal numbers of shards
+  #  # aren't equal work. While there is hardly any load, or a host doesn't measure its load, the
+  #  # numbers of shards decide as with LeastShards. Set it on all hosts.
+  #  leastLoad:
+  #    # memory makes the load of a shard the number of its running entities, which stands for their
+  #    # memory. By default the load is the time that the entities spend in Receive, which costs two
+  #    # readings of the clock for each message.
+  #    memory: false
+  #    # churn is the fraction of all shards that may move for their load in a minute, above 0 and up
+  #    # to 1. Default 0.25. With a higher value, the hosts follow a change of the load sooner, but
+  #    # more entities have to recover.
+  #    churn: 0.25
   # weight is the capacity of this node relative to the other hosts, 1 to 1 048 576, such as its
   # number of processors. Default 1. A node with twice the weight of another gets twice as many
   # shards from LeastShards and ConsistentHashing. Unlike most settings, it may differ between

@@ -28,6 +28,7 @@ var inPrograms = []struct {
 	{"sharding.Config", reflect.TypeFor[sharding.Config[any]]()},
 	{"sharding.LeastShards", reflect.TypeFor[sharding.LeastShards]()},
 	{"sharding.ConsistentHashing", reflect.TypeFor[sharding.ConsistentHashing]()},
+	{"sharding.LeastLoad", reflect.TypeFor[sharding.LeastLoad]()},
 	{"sharding.External", reflect.TypeFor[sharding.External]()},
 	{"passivation.SegmentedLRU", reflect.TypeFor[passivation.SegmentedLRU]()},
 	{"passivation.LFU", reflect.TypeFor[passivation.LFU]()},

@@ -30,6 +30,8 @@ type (
 	// ConsistentHashing puts shards with the same number on the same node, across all
 	// types of entities.
 	ConsistentHashing = core.ConsistentHashing
+	// LeastLoad moves shards by their measured load.
+	LeastLoad = core.LeastLoad
 	// External puts shards where your own function says.
 	External = core.External
 )
@@ -79,15 +81,23 @@ type Config[M any] struct {
 	// letters with the reason "buffer full". Unhandled messages that move with their shard don't count.
 	// A higher value bridges longer outages, but takes more memory.
 	BufferMax int
-	// HandOffTimeout is how long a moving shard's entities may take to finish
+	// HandOffTimeout is how long the entities of a host that leaves or drains may take to finish
 	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; the timeout also
 	// limits those two calls when an entity is passivated. Default 8 s, or less if the node's shutdown allows
-	// less. After the timeout the entities are stopped, and the remaining messages follow the shard.
-	// If an entity still doesn't return from Receive, its shard stays where it is, and a
-	// node that is leaving stays in the cluster until the entity has returned or the
+	// less. After the timeout an entity is stopped, and its remaining messages follow it. Work that begins
+	// during the hand-off gets the same time. If an entity still doesn't return from Receive, it starts nowhere
+	// else, and a node that is leaving stays in the cluster until the entity has returned or the
 	// process has ended. [Start] fails if a hand-off doesn't fit into the timeout of
 	// [actor.PhaseClusterShardingRegion].
 	HandOffTimeout time.Duration
+	// LingerTimeout is how long an entity may finish running work on its former host, when its shard has moved for
+	// balance or by [Sharding.Move]. The entity keeps answering meanwhile. Default 5 minutes, and at least HandOffTimeout.
+	// A higher value interrupts less work, but an entity that always has work stays longer on a busy host.
+	LingerTimeout time.Duration
+	// WholeShards makes a shard move only when all its entities have stopped, so that they never run on two nodes. Use it
+	// if entities share state or a fence by shard. Idle entities then wait for their busy neighbours, and a rebalance
+	// leaves a shard where it is if the shard hasn't stopped within 30 % of HandOffTimeout. LeasePerShard implies WholeShards.
+	WholeShards bool
 	// Backoff is how long an entity stays stopped after a failure; its messages wait,
 	// including those that were in its mailbox and stash. The pause
 	// doubles with every failure. Default 200 ms to 10 s.
@@ -157,6 +167,7 @@ func (c Config[M]) settings() *settings {
 		Name: c.Name, Role: c.Role, Shards: c.Shards, ProxyOnly: c.ProxyOnly,
 		PassivateAfter: c.PassivateAfter, EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, ShardOf: c.ShardOf,
 		BufferMax: c.BufferMax, HandOffTimeout: c.HandOffTimeout, Backoff: c.Backoff, Options: c.Options,
+		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards,
 		Placement: c.Placement, Weight: c.Weight, RebalanceEvery: c.RebalanceEvery, RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.RetryEvery, Rebalance: c.Rebalance,
 	}
@@ -219,6 +230,7 @@ func (c settings) inForce() Config[any] {
 		Name: c.Name, Role: c.Role, Shards: c.shards(), ProxyOnly: c.ProxyOnly,
 		PassivateAfter: c.passivate(), EntitiesMax: c.EntitiesMax, Passivation: replacement,
 		BufferMax: c.bufferMax(), HandOffTimeout: c.HandOffTimeout, Backoff: c.backoff(),
+		LingerTimeout: max(cmp.Or(c.LingerTimeout, 5*time.Minute), c.HandOffTimeout), WholeShards: c.WholeShards || c.LeasePerShard,
 		Placement: placement, Weight: cmp.Or(c.Weight, 1), RebalanceEvery: c.rebalance(), RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.retry(),
 	}
@@ -259,6 +271,9 @@ func (c settings) validate(hasFactory bool) error {
 	if c.Passivation != nil && c.EntitiesMax == 0 {
 		errs = append(errs, errors.New("Passivation: the policy applies only at EntitiesMax, which is 0; set EntitiesMax"))
 	}
+	if byLoad, _ := c.Placement.(LeastLoad); !(byLoad.Churn >= 0 && byLoad.Churn <= 1) {
+		errs = append(errs, fmt.Errorf("Placement.Churn %v: want a fraction up to 1, or 0 for the default", byLoad.Churn))
+	}
 	if _, err := c.options(); err != nil {
 		errs = append(errs, fmt.Errorf("Options: %w", err))
 	}
@@ -270,7 +285,7 @@ func (c settings) validate(hasFactory bool) error {
 		value time.Duration
 	}{
 		{"HandOffTimeout", c.HandOffTimeout}, {"RebalanceEvery", c.RebalanceEvery}, {"RemovalMargin", c.RemovalMargin},
-		{"RetryEvery", c.RetryEvery}, {"Backoff.Min", c.Backoff.Min}, {"Backoff.Max", c.Backoff.Max},
+		{"LingerTimeout", c.LingerTimeout}, {"RetryEvery", c.RetryEvery}, {"Backoff.Min", c.Backoff.Min}, {"Backoff.Max", c.Backoff.Max},
 	} {
 		if d.value < 0 {
 			errs = append(errs, fmt.Errorf("%s %v: want a positive time, or 0 for the default", d.name, d.value))

@@ -20,7 +20,9 @@ type coordinator struct {
 	owner.Disposable
 	*node
 	*coordination
-	leases  *leases // nil: none needed
+	leases  *leases  // nil: none needed
+	workers *workers // nil unless the entities are the workers of a daemon
+	tally   *tallyEntry
 	term    actor.Epoch
 	state   *core.Coordinator
 	session uint64 // of the node's lease: it acts in no other; 0: it hasn't read the leases yet
@@ -36,10 +38,11 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 	if v == nil { // the singleton knows the membership before the region does
 		v = &view{roster: roster.New(c.config.Role, c.self)}
 	}
+	c.tally = newTallyEntry(c.sys, c.workers != nil)
 	c.state = core.NewCoordinator(ctx.Now(), core.CoordinatorSettings{
 		Self: c.self, Term: c.term, Shards: uint32(c.config.Shards), Margin: c.config.RemovalMargin, Leased: c.leases != nil, Retry: c.config.RetryEvery,
 		RebalanceEvery: c.config.RebalanceEvery, Settle: 2 * c.config.RetryEvery, HoldMax: c.config.HandOffTimeout, HandOffsMin: handOffsMin,
-		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(),
+		PlaceAll: c.config.Remember != nil, Strategy: c.strategy(), Gentle: c.movesGently(), Others: c.tally,
 		Count: max(c.lastGrant.Load(), c.term.Count-1), // a node that has yielded shares the term's Node with earlier coordinators
 	}, v.roster, c.retirees())
 	c.state.Members(ctx.Now(), v.roster, v.unreachable)
@@ -50,6 +53,9 @@ func (c *coordinator) PreStart(ctx *actor.Context) error {
 
 // PostStop ends the term.
 func (c *coordinator) PostStop(ctx *actor.Context) {
+	if c.tally != nil {
+		c.tally.set(nil)
+	}
 	if self := c.coordinator.Load(); self != nil && *self == ctx.Self() {
 		c.coordinator.Store(nil)
 	}
@@ -63,6 +69,7 @@ func (c *coordinator) Receive(ctx *actor.Context, msg any) {
 		return
 	}
 	now := ctx.Now()
+	c.countWorkers()
 	switch m := msg.(type) {
 	case leaseOwners:
 		c.session = cmp.Or(c.session, m.session)
@@ -79,11 +86,21 @@ func (c *coordinator) Receive(ctx *actor.Context, msg any) {
 	case core.Register, core.GetHomes, core.Started, core.Stopped, core.Kept, core.Held:
 		c.state.Receive(now, m)
 	case getAllocation:
-		ctx.Reply(allocation{Active: c.state.Active(), Coordinator: c.self, Loads: c.state.Allocation()})
+		ctx.Reply(allocation{Active: c.state.Active(), Coordinator: c.self, Loads: c.state.Allocation(), Accounts: c.state.Accounts(now)})
 	case moveShard:
 		c.moveShard(ctx, m)
 	}
 	c.carryOut(ctx)
+}
+
+// countWorkers makes only the shards count that have a worker of the daemon.
+func (c *coordinator) countWorkers() {
+	if c.workers == nil {
+		return
+	}
+	if s := c.workers.scale.Load(); s != nil {
+		c.state.UseOnly(uint32(cmp.Or(s.Count, s.Target)))
+	}
 }
 
 // mayAct reports whether this node still has the lease that it had when this coordinator first
@@ -94,6 +111,7 @@ func (c *coordinator) mayAct() bool {
 
 func (c *coordinator) carryOut(ctx *actor.Context) {
 	c.lastGrant.Store(c.state.LastCount()) // before any node hears of a grant
+	c.tally.set(c.state.Hosts())
 	for _, e := range c.state.Take() {
 		switch e := e.(type) {
 		case core.Send:

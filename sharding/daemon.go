@@ -67,7 +67,7 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	}
 	cfg.KeepAliveEvery = cmp.Or(cfg.KeepAliveEvery, 10*time.Second)
 	e, err := startEngine(cl, cfg.Count, Config[M]{
-		Name: cfg.Name, Role: cfg.Role, Shards: workersMax, PassivateAfter: -1, Placement: roundRobin{},
+		Name: cfg.Name, Role: cfg.Role, Shards: workersMax, PassivateAfter: -1, Placement: LeastShards{Relative: 0.5},
 		ShardOf: func(id string) int {
 			_, index, err := parseWorker(id)
 			if err != nil {
@@ -93,27 +93,6 @@ func StartDaemon[M any](cl *cluster.Cluster, cfg DaemonConfig[M]) (*Daemon[M], e
 	ref := d.ref
 	e.workers.ref.Store(&ref)
 	return d, nil
-}
-
-// roundRobin assigns shards to the hosts in turn, by number. Whatever the number of workers,
-// the shares of any two hosts differ by at most one. When a host comes or goes, many
-// workers move.
-type roundRobin struct{}
-
-func (roundRobin) Allocate(shard int, hosts []Host) int { return shard % max(1, len(hosts)) }
-
-func (s roundRobin) Rebalance(owners []int, hosts []Host) (moves []int) {
-	for _, h := range hosts {
-		if h.Outdated {
-			return nil // what moves now would move again when that node is replaced
-		}
-	}
-	for shard, i := range owners {
-		if i >= 0 && i != s.Allocate(shard, hosts) {
-			moves = append(moves, shard)
-		}
-	}
-	return moves
 }
 
 // Count returns the number of workers as far as this node knows; 0 until it knows. During a change

@@ -14,9 +14,12 @@
 //     lost when shards are handed off or rebalanced, entities are passivated, nodes leave
 //     gracefully or the coordinator moves. When a node crashes, the messages in flight to that node
 //     are lost.
-//   - Before a hand-off or passivation, an entity finishes its mailbox, its stash and the work of
-//     actor.Go, within [Config].HandOffTimeout. If the entity fails or runs out of time, the remaining
-//     messages wait for its next start, also on another node, ahead of later messages.
+//   - Before it moves or is passivated, an entity finishes its mailbox, its stash and the work of
+//     actor.Go, within [Config].HandOffTimeout. In a rebalance, running work has [Config].LingerTimeout. If the entity
+//     fails or runs out of time, the remaining messages wait for its next start, also on another node, ahead of later messages.
+//   - Busy shards move. An idle entity waits 0.2 s for a busy neighbour, and an entity that waits for long work keeps
+//     answering on its former host. [Config].WholeShards describes the exceptions, which also apply while a host
+//     runs a release before 0.5.
 //   - While a shard hands off, it still serves the asks of the entities that hand off, on any node.
 //   - Tell waits for a full connection, and for a full buffer while another node hands off or until nothing has moved for 3 s.
 //   - Every message that can't be delivered becomes a dead letter with a reason. Buffers
@@ -25,12 +28,14 @@
 //     removal margin has passed; other shards aren't affected. Messages to known homes need no
 //     coordinator.
 //   - A node that is declared dead stops its entities immediately.
-//   - A new host gets its share of the shards within seconds. Rebalancing always terminates; the
-//     shares of any two hosts then differ by at most one shard, unless [Config].Placement says
-//     otherwise.
+//   - A new host gets its share of the shards as fast as their entities recover: within seconds, unless recoveries
+//     queue up. Rebalancing always terminates; the shares of any two hosts then differ by at most one shard, unless
+//     [Config].Placement says otherwise. The sums over all types with one role are about even too.
+//   - During a rolling update or a rollback, no host keeps much more than 1.5 times its share.
+//   - A host that has never been ready gets no shards while another host has been ready, unless its readiness
+//     checks look at its shards.
 //   - An entity that fails, is flooded with messages, or never returns from Receive doesn't affect
-//     other entities: its messages leave room in the buffers, and its shard stays where it is. A rebalance
-//     gives up a shard whose entities haven't finished within 30 % of HandOffTimeout, and tries again later.
+//     other entities: its messages leave room in the buffers, and its shard moves without it.
 //
 // # Duties
 //
@@ -73,14 +78,16 @@
 // region hosts a shard. The assignments aren't stored: a new coordinator asks the regions. A
 // hand-off has these steps: all regions hold back messages for the shard, and send a marker after
 // the messages that they have already sent; when all markers have arrived, the owner lets the
-// entities handle the messages in their mailboxes and stop; the shard gets its new home under a new
-// epoch; and the regions send the held-back messages to the new home.
+// idle entities stop; the shard gets its new home under a new
+// epoch; and the regions send the held-back messages to the new home. Busy entities linger on the former host, to which
+// the new home forwards their messages. Each follows when its work has ended.
 //
 // [Region] is exported for Troupe's own package management. It keeps working like every other
 // exported name, but gets no further methods.
 package sharding
 
 // Reading order: entity, remember, config, events; node, scale, workers, wire, coordination, registration,
-// lease, shardlease; placement, coordinator; zonerouter, region, region_lease, region_transit, region_actor; engine, health, leave,
+// lease, shardlease; placement, tally, coordinator; zonerouter, region, region_lease, region_transit, region_remnant,
+// region_report, region_actor; engine, health, leave,
 // registry, sharding, declaration, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
 // protocol as values, and internal/host routes messages and runs the entities.

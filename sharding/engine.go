@@ -1,6 +1,8 @@
 package sharding
 
 import (
+	"sync/atomic"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/sharding/internal/core"
@@ -14,8 +16,9 @@ type engine struct {
 	host         *host.Host
 	zones        *zoneRouter
 	registration registration
-	workers      *workers    // nil unless the entities are the workers of a daemon
-	ended        actor.Latch // the region has stopped with its system
+	workers      *workers      // nil unless the entities are the workers of a daemon
+	inspections  atomic.Uint64 // calls that show which shards this node hosts
+	ended        actor.Latch   // the region has stopped with its system
 }
 
 func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) actor.Actor, daemon bool) *engine {
@@ -26,6 +29,10 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		Name: c.Name, Shards: c.Shards, ShardOf: cfg.ShardOf, BufferMax: c.BufferMax,
 		Options: []actor.SpawnOption{options}, Backoff: c.Backoff, PassivateAfter: c.PassivateAfter,
 		EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, HandOffTimeout: c.HandOffTimeout, RetryEvery: c.RetryEvery,
+		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards,
+	}
+	if byLoad, measures := n.placement().(LeastLoad); measures {
+		s.MeasuresBusyTime = !byLoad.Memory
 	}
 	if c.Remember != nil {
 		s.Store, s.ShardCounts = namedStore{c.Remember, c.Name}, namedStore{c.Remember, c.Name + ".shards"}
@@ -47,6 +54,7 @@ func (e *engine) newRegion() *region {
 	c := e.config
 	r := &region{
 		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, workers: e.workers, ended: &e.ended,
+		inspections: &e.inspections,
 	}
 	switch {
 	case c.Leases == nil:
@@ -55,9 +63,11 @@ func (e *engine) newRegion() *region {
 	default:
 		r.leases = newLeases(e.node, c.Leases)
 	}
+	_, measures := e.placement().(LeastLoad)
 	r.core = core.NewRegion(core.RegionSettings{
 		Self: e.self, Shards: uint32(c.Shards), Proxy: c.ProxyOnly, Weight: uint32(c.Weight),
 		Retry: c.RetryEvery, Refresh: 4 * c.RetryEvery, Leased: r.leases != nil,
+		Margin: c.RemovalMargin, Unproven: !c.ProxyOnly, Measures: measures,
 	})
 	return r
 }

@@ -11,13 +11,21 @@ type Entity host.Entity
 // ID returns the id by which the entity is addressed.
 func (e *Entity) ID() string { return (*host.Entity)(e).ID() }
 
-// Shard returns the number of the entity's shard.
-func (e *Entity) Shard() int { return (*host.Entity)(e).Shard() }
+// Shard returns the number of the entity's shard. Entities that know their shard and their epoch may fence by shard,
+// so their shards move as with [Config].WholeShards. Persistent entities know their epoch. [Sharding.ShardOf] returns the
+// same number without that effect.
+func (e *Entity) Shard() int {
+	(*host.Entity)(e).NoteShardRead()
+	return (*host.Entity)(e).Shard()
+}
 
 // Epoch returns the epoch of the grant under which this node hosts the shard. It is the
 // entity's fencing token: attach it to everything that the entity writes to shared
 // storage, and make the storage refuse writes with an older epoch than it has seen.
-func (e *Entity) Epoch() actor.Epoch { return (*host.Entity)(e).Epoch() }
+func (e *Entity) Epoch() actor.Epoch {
+	(*host.Entity)(e).NoteEpochRead()
+	return (*host.Entity)(e).Epoch()
+}
 
 // Passivate asks for the calling entity to be stopped once it has handled the messages in its
 // mailbox and finished the work that they have caused. Later messages aren't lost: they start the

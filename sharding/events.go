@@ -15,7 +15,8 @@ type (
 		Shard    int
 		Epoch    actor.Epoch
 	}
-	// ShardStopped says that this node no longer hosts a shard.
+	// ShardStopped says that this node no longer hosts a shard. Unless [Config].WholeShards applies, busy entities of
+	// the shard may still finish their work here.
 	ShardStopped struct {
 		Sharding string
 		Shard    int
@@ -25,8 +26,8 @@ type (
 		After time.Duration
 	}
 	// ShardStuck says that a shard should stop, but some of its entities don't return
-	// from Receive. The shard stays here, unless this node leaves or another node hosts
-	// the shard under a newer epoch.
+	// from Receive. Those entities stay here until they return. With [Config].WholeShards, so does their shard,
+	// unless another node hosts the shard under a newer epoch.
 	ShardStuck struct {
 		Sharding string
 		Shard    int

@@ -48,8 +48,8 @@ func byShard(sh *sharding.Sharding[command], shards int) (first, second []string
 	return first, second
 }
 
-// An entity never returns from Receive, so its shard can't move. The other entities of the shard
-// keep answering, and other shards move in its place.
+// An entity never returns from Receive, so its shard moves without it. The other entities of the shard
+// keep answering.
 func TestAnEntityThatNeverReturnsHarmsNoOther(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		gate := make(chan struct{})
@@ -82,9 +82,8 @@ func TestAnEntityThatNeverReturnsHarmsNoOther(t *testing.T) {
 			a.mustRead(second[shard])
 			require.Less(t, time.Since(begun), 100*time.Millisecond, "shard %d", shard)
 		}
-		require.Len(t, b.sh.Shards(), 4, "all that can move")
+		require.Len(t, b.sh.Shards(), 6)
 		open()
-		w.Until("the rest moves as well", 2*time.Minute, func() bool { return len(b.sh.Shards()) == 6 })
 		for shard := range 12 {
 			b.mustRead(first[shard])
 		}

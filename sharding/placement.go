@@ -1,18 +1,43 @@
 package sharding
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
+// placement returns the configured strategy, and a pointer to one of Troupe's own strategies as a value.
+func (n *node) placement() Strategy {
+	switch s := n.config.Placement.(type) {
+	case *LeastShards:
+		return *cmp.Or(s, &LeastShards{})
+	case *LeastLoad:
+		return *cmp.Or(s, &LeastLoad{})
+	}
+	return n.config.Placement
+}
+
 // strategy returns the placement strategy, guarded unless it is Troupe's own.
 func (n *node) strategy() Strategy {
-	switch s := n.config.Placement.(type) {
-	case LeastShards, ConsistentHashing:
+	switch s := n.placement().(type) {
+	case LeastShards, LeastLoad, ConsistentHashing:
 		return s
 	}
 	return guardedStrategy{n}
+}
+
+// movesGently reports whether the program leaves the size of a rebalance's batches to Troupe.
+func (n *node) movesGently() bool {
+	switch s := n.placement().(type) {
+	case LeastShards:
+		return s == LeastShards{}
+	case ConsistentHashing:
+		return s == ConsistentHashing{}
+	case LeastLoad:
+		return true
+	}
+	return false
 }
 
 // guardedStrategy is the user's strategy. If a call panics or ends its goroutine, the default strategy

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -27,7 +28,7 @@ type (
 	resume struct{}
 	// shardStuck says that a shard should stop, but some entities don't return from
 	// Receive.
-	shardStuck struct{ shard uint32 }
+	shardStuck struct{ grant core.Grant }
 	// shardBusy says that a shard should stop, but some entities still have work.
 	shardBusy struct{ grant core.Grant }
 )
@@ -43,6 +44,7 @@ type region struct {
 	leases       *leases      // of nodes; nil: none needed
 	shardLeases  *shardLeases // nil unless each shard needs a lease
 	ended        *actor.Latch
+	inspections  *atomic.Uint64 // those of the engine
 
 	// owned by the turn
 	core    *core.Region
@@ -51,6 +53,9 @@ type region struct {
 	left    bool           // the core has nothing left to hand over
 	granted core.HostShard // the latest
 	drains  []*drain
+
+	inspected  int // readiness checks in a row during which somebody has looked at the shards
+	measuredAt time.Time
 
 	handOff    core.BeginHandOff                          // the latest of this node's own shards
 	heldAt     time.Time                                  // when a hand-off of another node has last begun, or was repeated
@@ -82,7 +87,7 @@ func (r regionRef) LeaseStoreFailed() { r.region.Tell(probeStore{}) }
 
 func (r regionRef) ShardStuck(shard uint32, epoch actor.Epoch, entities []string) {
 	r.sys.Publish(ShardStuck{Sharding: r.name, Shard: int(shard), Epoch: epoch, Entities: entities})
-	r.region.Tell(shardStuck{shard: shard})
+	r.region.Tell(shardStuck{core.Grant{Shard: shard, Epoch: epoch}})
 }
 
 func (r regionRef) ShardBusy(shard uint32, epoch actor.Epoch, blocked []string) {
@@ -137,9 +142,8 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 		}
 		r.send(ctx, e.To, e.Msg)
 	case core.Hold:
-		if r.host.Hold(e.Shard); r.host.Wanted(e.Shard) { // messages were waiting for the connection
-			r.core.Want(ctx.Now(), e.Shard)
-		}
+		r.host.Hold(e.Shard)
+		r.wantIfWaiting(ctx, e.Shard) // messages may have been waiting for the connection
 	case core.Open:
 		target := actor.PID{}
 		if e.Node != r.self {
@@ -149,9 +153,16 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 	case core.Close:
 		r.host.Close(e.Shard)
 	case core.StartShard:
-		r.startShard(ctx, e.Grant)
+		r.startShard(ctx, e)
 	case core.StopShard:
-		r.host.StopShard(ctx, e.Shard, e.Now)
+		if !e.Now {
+			r.leaves.Moved() // the entities get their time from now on, however many shards were before them
+		}
+		r.host.StopShard(ctx, e.Shard, e.Now, e.ByEntity)
+	case core.HurryRemnant:
+		r.hurryRemnant(ctx, e)
+	case core.ReleaseRemnant:
+		r.host.ReleaseRemnant(ctx, e.Remnant.Shard, e.Remnant.Epoch)
 	case core.ResumeShard:
 		r.host.ResumeShard(ctx, e.Shard)
 	case core.ShardCountMismatch:
@@ -192,6 +203,11 @@ func (r *region) introduce(ctx *actor.Context, to membership.Node, m core.Regist
 // stopped tells the core that this node no longer hosts a shard.
 func (r *region) stopped(ctx *actor.Context, shard uint32) {
 	r.core.ShardStopped(ctx.Now(), shard)
+	r.wantIfWaiting(ctx, shard)
+}
+
+// wantIfWaiting looks for the home of a shard if messages wait for it.
+func (r *region) wantIfWaiting(ctx *actor.Context, shard uint32) {
 	if r.host.Wanted(shard) {
 		r.core.Want(ctx.Now(), shard)
 	}
@@ -212,8 +228,12 @@ func (r *region) shardCountMismatch(theirs uint32) error {
 	return fmt.Errorf("this node takes no part in sharding %q: it has %d Shards where the others have %d", r.name, r.config.Shards, theirs)
 }
 
-func (r *region) startShard(ctx *actor.Context, granted core.Grant) {
+func (r *region) startShard(ctx *actor.Context, e core.StartShard) {
+	granted := e.Grant
 	g := host.Grant{Shard: granted.Shard, Epoch: granted.Epoch}
+	for _, remnant := range e.Remnants {
+		g.Remnants = append(g.Remnants, host.Former{Region: r.regionAt(remnant.Node), Epoch: remnant.Epoch})
+	}
 	if former := r.granted.Former; r.granted.Grant == granted && former != (core.Home{}) {
 		g.Former = host.Former{Region: r.regionAt(former.Node), Epoch: former.Epoch}
 	}
@@ -241,4 +261,16 @@ func (r *region) attachLease(g *host.Grant) error {
 	own, err := r.shardLeases.of(g.Shard)
 	g.Lease, g.Leased = own, own.Held
 	return err
+}
+
+func (r *region) hurryRemnant(ctx *actor.Context, e core.HurryRemnant) {
+	switch g := e.Grant; e.Urgency {
+	case core.Soon:
+		r.leaves.Moved() // the entities get their time from now on
+		r.host.HurryRemnant(ctx, g.Shard, g.Epoch)
+	case core.Forced:
+		r.host.ForceRemnant(ctx, g.Shard, g.Epoch)
+	case core.Void:
+		r.host.StopRemnant(ctx, g.Shard, g.Epoch)
+	}
 }

@@ -29,6 +29,9 @@ func (r *region) PreStart(ctx *actor.Context) error {
 	for _, h := range r.core.Hosted() {
 		r.releaseShard(ctx, h.Shard)
 	}
+	for _, g := range r.core.Remnants() {
+		r.core.RemnantStopped(ctx.Now(), g)
+	}
 	r.cluster.Subscribe(ctx.Self())
 	ctx.Every(tickEvery, tick{})
 	r.carryOut(ctx)
@@ -64,9 +67,7 @@ func (r *region) Receive(ctx *actor.Context) {
 			r.probeStore(ctx)
 		}
 	case wantShard:
-		if r.host.Wanted(m.shard) {
-			r.core.Want(now, m.shard)
-		}
+		r.wantIfWaiting(ctx, m.shard)
 	case core.Register:
 		r.passRegistration(ctx, m)
 	case core.GetHomes, core.Started, core.Stopped, core.Kept, core.Held:
@@ -74,7 +75,7 @@ func (r *region) Receive(ctx *actor.Context) {
 	case core.Retired:
 		r.retire(m.From)
 		r.toCoordinator(ctx)
-	case core.Query, core.Registered, core.Refused, core.Homes, core.HandOff, core.LastSent, core.Released:
+	case core.Query, core.Registered, core.Refused, core.Homes, core.HandOff, core.LastSent, core.RemnantsOver, core.Released:
 		r.core.Receive(now, m)
 	case core.BeginHandOff:
 		r.noteHandOff(now, m)
@@ -82,17 +83,6 @@ func (r *region) Receive(ctx *actor.Context) {
 	case core.HostShard:
 		r.granted = m
 		r.core.Receive(now, m)
-	case host.GetStates:
-		r.host.AnswerFetch(ctx, m)
-	case actor.Terminated:
-		if g, took, ok := r.host.ShardTerminated(ctx, m.Ref); ok {
-			r.sys.Publish(ShardStopped{Sharding: r.name, Shard: int(g.Shard), Epoch: g.Epoch, After: took})
-			r.releaseShard(ctx, g.Shard)
-		}
-	case shardStuck:
-		r.core.ShardStuck(m.shard)
-	case shardBusy:
-		r.core.ShardBusy(m.grant)
 	case *drain:
 		r.drains, r.drained = append(r.drains, m), true
 		r.drain(ctx)
@@ -113,12 +103,13 @@ func (r *region) Receive(ctx *actor.Context) {
 	case getAllocation, moveShard:
 		r.askCoordinator(ctx)
 	default:
-		ctx.Unhandled()
+		r.receiveAboutShards(ctx)
 	}
 	r.carryOut(ctx)
 }
 
 func (r *region) tick(ctx *actor.Context, now time.Time) {
+	r.observe(now)
 	r.core.Tick(now)
 	r.noteTransit(now)
 	r.host.ExpireOffers(now)

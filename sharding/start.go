@@ -106,7 +106,7 @@ func (e *engine) start(declaration cluster.Declaration) error {
 		_, err = singleton.Start(e.cluster, singleton.Config[any]{
 			Name: actorName(e.name), Role: e.config.Role, RemovalMargin: r.coordinatorMargin(), RetryEvery: min(e.config.RetryEvery, time.Second),
 			NewWithEpoch: func(term actor.Epoch) actor.Receiver[any] {
-				return &coordinator{node: e.node, coordination: r.coordination, leases: r.leases, term: term}
+				return &coordinator{node: e.node, coordination: r.coordination, leases: r.leases, workers: e.workers, term: term}
 			},
 		})
 	}

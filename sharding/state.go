@@ -34,6 +34,9 @@ type RegionState struct {
 	Entities int
 	// PerShard has the number of entities in each of Shards. It is nil if Entities is -1.
 	PerShard []int
+	// Why says in words, for each of Shards, why the shard has come to this node, and what keeps it there. It is nil if the
+	// coordinator is of a release before 0.5.
+	Why []string
 }
 
 // State describes a type of entities in the whole cluster.
@@ -53,6 +56,7 @@ func (s *Sharding[M]) Shards() []ShardState {
 }
 
 func (e *engine) hostedShards() []ShardState {
+	e.inspections.Add(1)
 	var shards []ShardState
 	for shard := range e.config.Shards {
 		if route := e.host.Route(uint32(shard)); route.Hosted {
@@ -69,6 +73,7 @@ func (s *Sharding[M]) EntityIDs(shard int) []string {
 }
 
 func (e *engine) entityIDs(shard int) []string {
+	e.inspections.Add(1)
 	if shard < 0 || shard >= e.config.Shards {
 		return nil
 	}
@@ -92,6 +97,7 @@ func (s *Sharding[M]) Locate(id string) Place {
 }
 
 func (e *engine) locate(id string) Place {
+	e.inspections.Add(1)
 	p := Place{Shard: e.shardOf(id)}
 	if p.Shard < 0 {
 		_, err := e.host.ShardOf(id)
@@ -162,10 +168,17 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 	for _, m := range e.cluster.State().Unreachable() {
 		unreachable[m.Node] = true // asking it would only take time
 	}
+	why := map[uint32]string{}
+	for _, account := range a.Accounts {
+		why[account.Shard] = account.String()
+	}
 	for _, l := range a.Loads {
 		r := RegionState{Node: l.Node, Entities: -1}
 		for _, n := range l.Shards {
 			r.Shards = append(r.Shards, int(n))
+			if len(why) > 0 {
+				r.Why = append(r.Why, why[n])
+			}
 		}
 		if !unreachable[l.Node] {
 			if c, err := actor.AskAs[counts](ctx, e.regionAt(l.Node), any(getCounts{})); err == nil {
@@ -218,4 +231,9 @@ type Stats struct {
 }
 
 // Stats returns the current figures. It doesn't block.
-func (s *Sharding[M]) Stats() Stats { return Stats(s.engine.host.Stats()) }
+func (s *Sharding[M]) Stats() Stats { return s.engine.stats() }
+
+func (e *engine) stats() Stats {
+	e.inspections.Add(1)
+	return Stats(e.host.Stats())
+}

@@ -22,6 +22,7 @@ type (
 		Coordinator membership.Node
 		Active      bool
 		Loads       []core.Load
+		Accounts    []core.Account // release 0.4 neither sends nor reads them
 	}
 	getCounts struct{}
 	// counts answers getCounts: the number of entities in each shard.
@@ -59,6 +60,8 @@ func Register(reg *codec.Registry) error {
 		codec.Register[rescale](reg, "troupe.sharding.Rescale.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[host.Woken](reg, "troupe.sharding.Woken.v1", codec.PermissionMember, codec.HighPriority),
 		codec.Register[host.GetStates](reg, "troupe.sharding.GetStates.v1", codec.PermissionMember, codec.Control),
+		codec.Register[host.Collect](reg, "troupe.sharding.Collect.v1", codec.PermissionMember, codec.MaxSize(lingeringMax)),
+		codec.Register[host.Lingering](reg, "troupe.sharding.Lingering.v1", codec.PermissionMember, codec.MaxSize(lingeringMax)),
 		codec.Register[host.States](reg, "troupe.sharding.States.v1", codec.PermissionMember, codec.MaxSize(2*warm.ShardSizeMax)),
 	} {
 		if err != nil {
@@ -68,19 +71,29 @@ func Register(reg *codec.Registry) error {
 	return nil
 }
 
-const envelopeMax = 64 << 20
+const (
+	envelopeMax  = 64 << 20
+	lingeringMax = 2*warm.ShardSizeMax + 4<<20 // the states and the ids of a remnant
+)
 
 func (getAllocation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
 
 func (*getAllocation) DecodeWire(codec.Scope, []byte) error { return nil }
 
-// AppendWire appends the coordinator's node, whether it is active, and the
-// regions with their shards.
+// AppendWire appends the coordinator's node, whether it is active, the
+// regions with their shards, and a 1 with the accounts if there are any.
 func (a allocation) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(appendNode(b, a.Coordinator), a.Active)
 	b = wire.AppendUvarint(b, uint64(len(a.Loads)))
 	for _, l := range a.Loads {
 		b = appendNumbers(appendNode(b, l.Node), l.Shards)
+	}
+	if len(a.Accounts) == 0 {
+		return b, nil
+	}
+	b = wire.AppendUvarint(append(b, 1), uint64(len(a.Accounts)))
+	for _, s := range a.Accounts {
+		b = appendNumbers(b, []uint32{s.Shard, uint32(s.Reason), uint32(s.Obstacle), s.Remnants, s.Load})
 	}
 	return b, nil
 }
@@ -94,8 +107,19 @@ func (a *allocation) DecodeWire(_ codec.Scope, b []byte) error {
 			a.Loads[i] = core.Load{Node: readNode(r), Shards: readNumbers(r)}
 		}
 	}
+	if r.Len() == 0 || r.Uvarint() != 1 {
+		return r.Err()
+	}
+	for n := r.Count(1 + accountNumbers); n > 0 && r.Err() == nil; n-- {
+		var v [accountNumbers]uint32
+		copy(v[:], readNumbers(r))
+		a.Accounts = append(a.Accounts, core.Account{Shard: v[0], Reason: core.Reason(v[1]), Obstacle: core.Obstacle(v[2]), Remnants: v[3], Load: v[4]})
+	}
 	return r.Err()
 }
+
+// accountNumbers is how many numbers of an account this release knows.
+const accountNumbers = 5
 
 func (getCounts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b, nil }
 

@@ -37,6 +37,15 @@ var golden = []wiretest.Message{
 	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, TakesBacklog: true},
 		"ac02" + "00000000000000030405" + "01"},
 	{"troupe.sharding.States.v1", host.States{Token: 3, ByID: map[string][]byte{"f": {8}, "e": {7}}}, "03" + "02" + "01650107" + "01660108"},
+	{"troupe.sharding.Allocation.v1", allocation{
+		Coordinator: membership.Node{Addr: "a:1", UID: 2}, Accounts: []core.Account{{Shard: 300, Reason: core.HostLeft, Obstacle: core.Pinned, Remnants: 1, Load: 7}},
+	}, "03613a310000000000000002" + "00" + "00" + "01" + "01" + "05ac0203030107"},
+	{"troupe.sharding.Collect.v1", host.Collect{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, By: actor.Epoch{Cluster: 3, Node: 4, Count: 6}, Take: []string{"e"}},
+		"ac02" + "00000000000000030405" + "00000000000000030406" + "010165"},
+	{"troupe.sharding.Lingering.v1", host.Lingering{
+		Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, Working: []string{"a"}, Answering: []string{"b"}, Ended: []string{"c"}, Done: []string{"d"},
+		States: host.States{ByID: map[string][]byte{"e": {7}}},
+	}, "ac02" + "00000000000000030405" + "010161" + "010162" + "010163" + "010164" + "00" + "01" + "01650107"},
 	{"troupe.sharding.Scale.v1", scale{generation: generation{2, 3}}, "0203"},
 	{"troupe.sharding.Scale.v1", scale{generation{3, 0}, 4, 5, generation{2, 3}}, "0300" + "01" + "0405" + "0203"},
 }

@@ -34,6 +34,10 @@ type CoordinatorSettings struct {
 	// same time. If an eighth of its shards is more, that many move.
 	HandOffsMin int
 	Strategy    Strategy // nil: LeastShards
+	// Gentle makes the batches of a rebalance small while the entities that move have to recover.
+	Gentle bool
+	// Others may be nil.
+	Others Others
 	// PlaceAll gives every shard a host, even if no region asks for it.
 	PlaceAll bool
 	// Count is the last count that this node has used in a grant.
@@ -67,6 +71,18 @@ type Coordinator struct {
 	hosts      []Host  // hosts that may be given shards
 	hostPeers  []*peer // their peers, in the same order
 	hostsStale bool
+	used       uint32 // see UseOnly; 0: all
+	coldStart  bool   // no shard had a host when this coordinator became active, a moment ago
+	// hasOlderHosts says that some host doesn't know remnants.
+	hasOlderHosts bool
+
+	versions     map[Node]string // of the hosts that are Up
+	incoming     string          // the version of the youngest candidate
+	rolloutUntil time.Time
+
+	plan     []move  // of LeastLoad
+	budget   float64 // of its moves
+	budgetAt time.Time
 
 	handOffs    []*handOff // sorted by ID
 	handOffID   uint64
@@ -106,6 +122,7 @@ func NewCoordinator(now time.Time, s CoordinatorSettings, members *roster.Roster
 	for _, n := range retired {
 		c.retiredNodes[n] = true
 	}
+	c.noteVersions(now)
 	return c
 }
 
@@ -140,6 +157,8 @@ func (c *Coordinator) ended() bool { return c.retired || c.roster.SelfEnded() }
 // change the roster.
 func (c *Coordinator) Members(now time.Time, members *roster.Roster, unreachable []Node) {
 	c.roster, c.hostsStale = members, true
+	c.plan = nil
+	c.noteVersions(now)
 	clear(c.unreachable)
 	for _, n := range unreachable {
 		c.unreachable[n] = true
@@ -176,6 +195,9 @@ const retiredMax = 1024
 // Retire records a node's promise to host nothing any more.
 func (c *Coordinator) Retire(now time.Time, n Node) {
 	c.retiredNodes[n] = true
+	if p := c.peers[n]; p != nil {
+		c.setRemnants(p, nil)
+	}
 	c.Tick(now)
 }
 
@@ -209,6 +231,7 @@ func (c *Coordinator) Tick(now time.Time) {
 		c.recover(now)
 	}
 	if c.active {
+		c.checkFitness(now)
 		c.reallocate(now)
 		c.advance(now)
 		if c.proxiesKnown(now) {
@@ -254,6 +277,7 @@ func (c *Coordinator) recover(now time.Time) {
 	missing := c.missing(now)
 	if len(missing) == 0 && c.knowsFormerHosts(now) {
 		c.active, c.activeAt, c.queryAt = true, now, now
+		c.coldStart, c.hostsStale = c.owned == 0, true
 		c.rebalanceAt = now.Add(min(c.RebalanceEvery, c.Retry))
 		c.note(false, c.Self, -1, "shard coordinator %v is active: %d shards at %d regions", c.Term, c.owned, len(c.peers))
 		c.adopt(now)
@@ -327,6 +351,7 @@ func (c *Coordinator) adopt(now time.Time) {
 	homes := c.allHomes()
 	for _, p := range c.order {
 		c.tellAll(p, homes)
+		c.placeOrphans(now, p)
 	}
 	for id := range c.shards {
 		if c.PlaceAll && c.shards[id].owner == nil {
@@ -410,9 +435,13 @@ func (c *Coordinator) handle(now time.Time, p *peer, msg any) {
 			return
 		}
 		if s := &c.shards[m.Grant.Shard]; s.owner == p && s.epoch == m.Grant.Epoch {
+			p.warming = p.warming || p.byEntity && !s.started // until its next registration
 			c.confirm(m.Grant.Shard)
 		}
 	case Stopped:
+		if m.Lingers {
+			c.addRemnant(p, m.Grant)
+		}
 		c.offered(p, m)
 		c.stopped(now, p, m.Grant)
 	case Kept:

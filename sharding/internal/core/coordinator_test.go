@@ -133,16 +133,14 @@ func TestARegionThatLeavesIsGrantedNothing(t *testing.T) {
 }
 
 func TestAShardMovesForBalanceOnlyWhenEveryoneHoldsBack(t *testing.T) {
-	all := three()
 	s, a, b, c := settled(t)
 	effects := s.after(10 * time.Second) // b has two shards, the others none
 	require.ElementsMatch(t, []Node{a, b, c}, sentTo[BeginHandOff](effects))
 	order := sends[BeginHandOff](effects)[0]
-	s.see(all, c)
 	for _, n := range []Node{a, b} {
 		require.Empty(t, sends[HandOff](s.gets(Held{Head: s.from(b), HandOff: order.ID, Region: n})))
 	}
-	require.Empty(t, sends[HandOff](s.after(time.Second)), "c can't be reached, and may still send to the owner")
+	require.Empty(t, sends[HandOff](s.after(time.Second)), "c may still send to the owner")
 	require.Len(t, sends[HandOff](s.gets(Held{Head: s.from(b), HandOff: order.ID, Region: c})), 1)
 }
 
@@ -290,7 +288,7 @@ func TestAMisfitComesBackWhenItFits(t *testing.T) {
 	effects := s.gets(Refused{Head: s.at(3), Shards: 64})
 	require.Contains(t, effects, ShardCountMismatch{Shards: 64})
 	require.NotContains(t, s.gets(Refused{Head: s.at(3), Shards: 64}), ShardCountMismatch{Shards: 64}, "it is said once")
-	require.Contains(t, s.gets(Registered{s.at(4)}), ShardCountMismatch{})
+	require.Contains(t, s.gets(Registered{Head: s.at(4)}), ShardCountMismatch{})
 	s.gets(Refused{Head: s.at(5), Shards: 64})
 	s.Leave(s.now)
 	require.True(t, has[LeaveDone](s.Take()), "it has nothing to hand over")
@@ -300,7 +298,7 @@ func TestARegionResumesAShardThatDoesNotStop(t *testing.T) {
 	s := newStaleRegion(t)
 	s.hosts(1)
 	s.gets(HandOff{Head: s.at(2), Grant: grant(1)})
-	s.ShardStuck(1)
+	s.ShardStuck(grant(1))
 	effects := s.Take()
 	require.Contains(t, effects, ResumeShard{Shard: 1})
 	require.Equal(t, grant(1), sends[Kept](effects)[0].Grant)
@@ -309,7 +307,7 @@ func TestARegionResumesAShardThatDoesNotStop(t *testing.T) {
 	require.False(t, has[StopShard](effects))
 	require.Equal(t, grant(1), sends[Kept](effects)[0].Grant)
 	s.gets(HandOff{Head: s.at(2), Grant: grant(1), Must: true})
-	s.ShardStuck(1)
+	s.ShardStuck(grant(1))
 	require.Empty(t, s.Take(), "another node has a newer grant, or this node leaves")
 }
 

@@ -13,8 +13,10 @@
 //     every region sends the old owner a marker after its last message, and the owner
 //     gives up the shards when it has all markers. Hand-offs are numbered, so the markers
 //     of an abandoned one don't count for the next.
-//   - Every stage of a hand-off has a time limit and a way out: if a region doesn't hold
-//     back messages in time, or an entity doesn't stop, the shard stays where it is.
+//   - Every stage of a hand-off has a time limit and a way out. If a region doesn't hold
+//     back messages in time or is unreachable, a move that nothing forces is called off.
+//   - A region may give up a shard while some of its entities still run, as a remnant. Each later
+//     host of the shard knows of that remnant before it starts an entity, until the remnant is over.
 //   - Everything is repeated until it is answered, so every message may be lost,
 //     duplicated or delayed.
 //   - What a message costs the coordinator doesn't depend on the number of shards.
@@ -28,5 +30,5 @@
 // differs from that of the regions with shards takes no part.
 package core
 
-// Reading order: message, region, hosting; strategy; coordinator, peer, shard, handoff, operator; lease;
-// wire.
+// Reading order: message, region, hosting, lingering, warmup; strategy, planner; coordinator, peer, hosts, shard,
+// handoff, remnant, rebalance, load, operator, reason; lease; wire.

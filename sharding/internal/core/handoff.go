@@ -14,6 +14,7 @@ type handOff struct {
 	id       uint64
 	owner    *peer
 	shards   []uint32
+	reason   Reason
 	left     int  // number of shards that have not stopped yet
 	must     bool // the owner leaves: carry on even if some regions don't hold back messages
 	stopping bool // all regions hold back messages, or are no longer waited for
@@ -32,10 +33,10 @@ const slowAfter = time.Second
 const stillArriving = 0
 
 // begin starts to hand over shards of an owner.
-func (c *Coordinator) begin(now time.Time, owner *peer, shards []uint32, must bool) {
+func (c *Coordinator) begin(now time.Time, owner *peer, shards []uint32, why Reason) {
 	c.flush() // send pending homes first, or they would undo the hold
 	c.handOffID++
-	h := &handOff{id: c.handOffID, owner: owner, shards: shards, left: len(shards), must: must, begun: now, holding: map[*peer]bool{}}
+	h := &handOff{id: c.handOffID, owner: owner, shards: shards, left: len(shards), reason: why, must: why == HostLeft, begun: now, holding: map[*peer]bool{}}
 	for _, id := range shards {
 		c.shards[id].handOff = h
 	}
@@ -91,7 +92,8 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 	shards := c.current(h)
 	if h.stopping {
 		for _, id := range shards {
-			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.head(), Grant: Grant{Shard: id, Epoch: c.shards[id].epoch}, Must: h.must}})
+			g := Grant{Shard: id, Epoch: c.shards[id].epoch}
+			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.head(), Grant: g, Must: h.must, ByEntity: c.movesByEntity()}})
 		}
 		return
 	}
@@ -208,7 +210,7 @@ func (c *Coordinator) advance(now time.Time) {
 			continue // the owner is gone, and reallocate will end the hand-off
 		}
 		if !h.must && c.leaves(h.owner) {
-			h.must = true
+			h.must, h.reason = true, HostLeft
 			h.resendAt = now
 		}
 		if !h.stopping {
@@ -225,7 +227,7 @@ func (c *Coordinator) advance(now time.Time) {
 				h.stopping = true
 				c.push(now, h)
 				continue
-			case late:
+			case late || !h.must && c.missesRegion(h):
 				// Some region doesn't answer. The shards stay for now; a later check of
 				// the balance tries again.
 				for _, id := range c.current(h) {
@@ -241,6 +243,30 @@ func (c *Coordinator) advance(now time.Time) {
 	}
 }
 
+// missesRegion reports whether a hand-off waits for the confirmation of a region that is unreachable.
+func (c *Coordinator) missesRegion(h *handOff) bool {
+	for n := range c.unreachable { //det:ok any one decides
+		if p := c.peers[n]; p == h.owner || h.holding[p] {
+			return true
+		}
+	}
+	return false
+}
+
+// whyEvacuate returns why a region has to give up all its shards now.
+func (c *Coordinator) whyEvacuate(now time.Time, p *peer) (_ Reason, due bool) {
+	switch {
+	case !p.registered:
+		return Found, false
+	case c.leaves(p):
+		return HostLeft, true
+	case p.draining:
+		return HostDrained, len(c.candidates()) > 0 && c.reachesAll()
+	}
+	c.candidates()
+	return HostUnfit, c.isUnfit(now, p) && c.reachesAll()
+}
+
 // evacuateSoon continues an evacuation without waiting for the next tick.
 func (c *Coordinator) evacuateSoon(now time.Time, p *peer) {
 	if c.mayMove {
@@ -248,13 +274,14 @@ func (c *Coordinator) evacuateSoon(now time.Time, p *peer) {
 	}
 }
 
-// evacuate hands over the shards of a region that leaves or drains, some at a time. Slow
+// evacuate hands over the shards of a region that leaves, drains or is unfit, some at a time. Slow
 // hand-offs don't hold up the others. A leaving region without shards is released.
 func (c *Coordinator) evacuate(now time.Time, p *peer) {
-	must := c.leaves(p)
-	if !p.registered || !must && (!p.draining || len(c.candidates()) == 0) {
+	why, due := c.whyEvacuate(now, p)
+	if !due {
 		return
 	}
+	must := why == HostLeft
 	limit := max(c.HandOffsMin, len(p.shards)/8)
 	if p.moving <= limit/2 {
 		var ready []uint32
@@ -267,7 +294,7 @@ func (c *Coordinator) evacuate(now time.Time, p *peer) {
 			}
 		}
 		if len(ready) > 0 {
-			c.begin(now, p, ready, must)
+			c.begin(now, p, ready, why)
 		}
 	}
 	if !p.leaving || len(p.shards) > 0 || c.retiredNodes[p.node] || now.Before(p.releaseAt) ||
@@ -276,83 +303,4 @@ func (c *Coordinator) evacuate(now time.Time, p *peer) {
 	}
 	p.releaseAt = now.Add(c.Retry)
 	c.do(Send{To: p.node, Msg: Released{c.head()}}) // the region leaves once it holds no more messages
-}
-
-// rebalance moves the shards that the strategy chooses, some at a time. A round ends when
-// the strategy chooses no more. No shard moves twice in a round.
-func (c *Coordinator) rebalance(now time.Time) {
-	if !c.inRound && now.Before(c.rebalanceAt) {
-		return
-	}
-	for _, h := range c.handOffs {
-		if !h.slow {
-			return
-		}
-	}
-	if !c.inRound {
-		clear(c.round)
-		c.rebalanceAt = now.Add(c.RebalanceEvery)
-	}
-	c.inRound = false
-	if !c.stable() {
-		c.probeUnregistered(now)
-		return
-	}
-	hosts := c.candidates()
-	owned, moves := c.movable(now), map[int][]uint32{}
-	for _, id := range c.Strategy.Rebalance(slices.Clone(owned), hosts) {
-		if id < 0 || id >= len(owned) || owned[id] < 0 {
-			continue
-		}
-		host := owned[id]
-		owned[id], c.round[uint32(id)] = -1, true
-		moves[host] = append(moves[host], uint32(id))
-	}
-	owners := slices.Clone(c.hostPeers)
-	for i, p := range owners {
-		if len(moves[i]) > 0 {
-			c.inRound = true
-			c.begin(now, p, moves[i], false)
-		}
-	}
-}
-
-// stable reports whether shards may be moved for balance: all hosts are reachable and
-// registered, and the cluster isn't about to end.
-func (c *Coordinator) stable() bool {
-	for _, m := range c.roster.Hosts() {
-		p := c.peers[m.Node]
-		if !m.Status.IsUp() || m.Status.Closing() || c.unreachable[m.Node] || (p == nil || !p.registered) && c.absent[m.Node] == "" {
-			return false
-		}
-	}
-	return true
-}
-
-// movable returns the host of every shard that may move, and -1 for all others.
-func (c *Coordinator) movable(now time.Time) []int {
-	owners := make([]int, len(c.shards))
-	for id := range c.shards {
-		s := &c.shards[id]
-		owners[id] = -1
-		if !s.stays() || c.round[uint32(id)] {
-			continue
-		}
-		if now.Before(c.stuck[uint32(id)].until) {
-			continue
-		}
-		if i := c.choice(now, uint32(id), c.hosts); i >= 0 && i == s.owner.host {
-			continue
-		}
-		owners[id] = s.owner.host
-	}
-	return owners
-}
-
-// probeUnregistered finds out whether the hosts that haven't registered for two checks of the balance
-// have a region at all. A member without one, such as a lighthouse, must not hold up rebalancing.
-func (c *Coordinator) probeUnregistered(now time.Time) {
-	before := c.unregistered
-	c.unregistered = c.missing(now)
-	c.query(slices.DeleteFunc(before, func(n Node) bool { return !slices.Contains(c.unregistered, n) }))
 }

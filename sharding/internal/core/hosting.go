@@ -1,6 +1,7 @@
 package core
 
 import (
+	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -10,13 +11,18 @@ import (
 type hosting struct {
 	epoch    actor.Epoch
 	stopping bool
-	must     bool   // must be given up even if its entities don't stop
-	kept     bool   // could not be stopped, and the coordinator hasn't confirmed that it knows
-	next     *Grant // grant to host the shard under once it has stopped
+	must     bool       // must be given up even if its entities don't stop
+	kept     bool       // could not be stopped, and the coordinator hasn't confirmed that it knows
+	next     *HostShard // grant to host the shard under once it has stopped
+	urgency  Urgency    // of its stop
+	awaits   []Home     // remnants
+	load     measured
 }
 
-func (r *Region) stop(shard uint32, now bool) {
-	h := r.hosted[shard]
+// stop stops a shard as a whole.
+func (r *Region) stop(shard uint32, urgency Urgency) {
+	h, now := r.hosted[shard], urgency >= Forced
+	h.urgency = max(h.urgency, urgency)
 	if !h.stopping || now {
 		h.stopping = true
 		r.do(StopShard{Shard: shard, Now: now})
@@ -38,7 +44,7 @@ func (r *Region) ShardStopped(now time.Time, shard uint32) {
 	}
 	r.giveUp(Grant{Shard: shard, Epoch: h.epoch}, false)
 	if h.next != nil {
-		r.host(*h.next)
+		r.host(now, *h.next)
 	}
 	r.leaveIfEmpty()
 }
@@ -54,10 +60,15 @@ func (r *Region) giveUp(g Grant, unused bool) {
 	if r.revoked[g.Shard].Older(g.Epoch) {
 		r.revoked[g.Shard] = g.Epoch
 	}
-	r.answer(Stopped{Head: r.head(), Grant: g, Unused: unused})
+	lingers := r.hasRemnant(g)
+	if lingers && !r.byEntity {
+		return // the coordinator would take the shard for stopped; it learns of the remnant from the registrations
+	}
+	r.answer(Stopped{Head: r.head(), Grant: g, Unused: unused, Lingers: lingers})
 }
 
-func (r *Region) granted(g Grant) {
+func (r *Region) granted(now time.Time, m HostShard) {
+	g := m.Grant
 	h := r.hosted[g.Shard]
 	switch {
 	case h != nil && h.epoch == g.Epoch:
@@ -65,16 +76,17 @@ func (r *Region) granted(g Grant) {
 	case h != nil && g.Epoch.Older(h.epoch):
 		r.refuse(g)
 	case h == nil || r.leaving || r.draining || r.proxy():
-		r.host(g)
+		r.host(now, m)
 	default:
 		// The entities know their epoch, so they must be restarted.
-		h.next, h.must = &g, true
+		h.next, h.must = &m, true
 		r.hold(g.Shard, held)
-		r.stop(g.Shard, false)
+		r.stop(g.Shard, Soon)
 	}
 }
 
-func (r *Region) host(g Grant) {
+func (r *Region) host(now time.Time, m HostShard) {
+	g := m.Grant
 	if r.roster.Self().UpNumber == 0 || !r.registered {
 		// Don't answer: the coordinator repeats the grant. There are two reasons. The
 		// coordinator already knows that this node is Up, but other nodes may not; if the
@@ -87,8 +99,10 @@ func (r *Region) host(g Grant) {
 		r.refuse(g)
 		return
 	}
-	r.hosted[g.Shard] = &hosting{epoch: g.Epoch}
-	r.do(StartShard{Grant: g})
+	awaits := r.remnantsOf(m)
+	r.hosted[g.Shard] = &hosting{epoch: g.Epoch, awaits: awaits}
+	r.warmUp.begin(now)
+	r.do(StartShard{Grant: g, Remnants: slices.Clone(awaits)})
 	r.answer(Started{Head: r.head(), Grant: g})
 	r.open(g.Shard, r.Self)
 }
@@ -107,7 +121,8 @@ func (r *Region) beginHandOff(m BeginHandOff) {
 	r.do(Send{To: m.Owner, Msg: LastSent{Head: Head{From: r.Self, Term: r.term}, HandOff: m.ID}})
 }
 
-func (r *Region) handOff(g Grant, must bool) {
+func (r *Region) handOff(m HandOff) {
+	g, must := m.Grant, m.Must
 	h := r.hosted[g.Shard]
 	if h == nil || h.epoch != g.Epoch {
 		r.refuse(g)
@@ -119,28 +134,34 @@ func (r *Region) handOff(g Grant, must bool) {
 		r.answer(Kept{Head: r.head(), Grant: g})
 		return
 	}
+	if len(h.awaits) > 0 && !r.byEntity {
+		return // this coordinator wouldn't name the remnants to the next host, and repeats its order
+	}
 	h.must, h.kept = h.must || must, false
 	r.hold(g.Shard, held)
-	r.stop(g.Shard, false)
+	if !h.stopping {
+		h.stopping = true
+		r.do(StopShard{Shard: g.Shard, ByEntity: m.ByEntity})
+	}
 }
 
 // ShardStuck says that some entities of a shard don't stop. The region continues to host
 // the shard if it may.
-func (r *Region) ShardStuck(shard uint32) {
-	h := r.hosted[shard]
-	if h == nil || !h.stopping || h.must || r.leaving || r.ended {
+func (r *Region) ShardStuck(g Grant) {
+	h := r.hosted[g.Shard]
+	if h == nil || h.epoch != g.Epoch || !h.stopping || h.must || r.leaving || r.ended {
 		return
 	}
-	h.stopping, h.kept = false, true
-	r.do(ResumeShard{Shard: shard})
-	r.answer(Kept{Head: r.head(), Grant: Grant{Shard: shard, Epoch: h.epoch}})
+	h.stopping, h.kept, h.urgency = false, true, Patient
+	r.do(ResumeShard{Shard: g.Shard})
+	r.answer(Kept{Head: r.head(), Grant: g})
 }
 
 // ShardBusy says that some entities of a shard that should stop still have work. The region continues to host the
 // shard, unless it has to give up all its shards.
 func (r *Region) ShardBusy(g Grant) {
-	if h := r.hosted[g.Shard]; h != nil && h.epoch == g.Epoch && !r.draining {
-		r.ShardStuck(g.Shard)
+	if !r.draining {
+		r.ShardStuck(g)
 	}
 }
 

@@ -97,8 +97,9 @@ func (r *Region) Lease(now time.Time, session uint64) {
 		for _, s := range slices.Sorted(maps.Keys(r.hosted)) {
 			r.hosted[s].next, r.hosted[s].must = nil, true // all grants of the session are void
 			r.hold(s, unknown)
-			r.stop(s, true)
+			r.stop(s, Void)
 		}
+		r.hurryAll(Void)
 	}
 	if !r.ended {
 		r.registerAt = now

@@ -247,7 +247,7 @@ func TestAGrantCountsForOneSession(t *testing.T) {
 	r.Members(now, members)
 	seq := uint64(0)
 	head := func() Head { seq++; return Head{From: self.Node, Term: term(2), Seq: seq} }
-	r.Receive(now, Registered{head()})
+	r.Receive(now, Registered{Head: head()})
 	hosts := func(n uint64, session uint64) bool {
 		r.Take()
 		r.Receive(now, HostShard{Head: head(), Grant: grant(n), Session: session})

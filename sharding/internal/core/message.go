@@ -64,6 +64,20 @@ type (
 		Session uint64
 		// Weight is the region's relative capacity; 0 stands for 1.
 		Weight uint32
+
+		// ByEntity says that the region knows remnants. Release 0.4 neither sends nor reads this field and the following.
+		ByEntity bool
+		// Unproven says that the region's node has never been ready.
+		Unproven bool
+		// Warming says that the entities of the region's newest shards wait for their recoveries, and Recovers that such
+		// recoveries take time.
+		Warming, Recovers bool
+		// Remnants are the region's own remnants. Release 0.4 reads them as shards that are stopping.
+		Remnants []Grant
+		// Awaits are the remnants for which the region's shards wait.
+		Awaits []Home
+		// Loads has the load of each of Hosted plus 1, or 0 if that is unknown. It is nil if the region measures nothing.
+		Loads []uint32
 	}
 	// GetHomes asks where shards are, because messages wait for them.
 	GetHomes struct {
@@ -83,6 +97,8 @@ type (
 		Warm bool
 		// Unused says that the region has never hosted the shard under the grant. Release 0.3 neither sends nor reads the field.
 		Unused bool
+		// Lingers says that the region has a remnant of the grant. Only coordinators that know remnants get it.
+		Lingers bool
 	}
 	// Held comes from the owner of the shards of a hand-off. It says that everything has
 	// arrived that Region had sent to these shards before it began to hold messages back.
@@ -105,7 +121,11 @@ type (
 	// Query asks the region to register.
 	Query struct{ Head }
 	// Registered answers a Register.
-	Registered struct{ Head }
+	Registered struct {
+		Head
+		// ByEntity says that the coordinator knows remnants. Release 0.4 neither sends nor reads the field.
+		ByEntity bool
+	}
 	// Refused answers the Register of a region whose number of shards differs from that
 	// of the others.
 	Refused struct {
@@ -125,6 +145,8 @@ type (
 		Session uint64
 		// Former is the grant directly before this one, if its region has states of the entities.
 		Former Home
+		// Remnants are those of the shard. Only regions that know remnants get any.
+		Remnants []Home
 	}
 	// BeginHandOff asks a region to hold back messages for some shards of one owner. ID
 	// identifies the hand-off; it grows within a term.
@@ -141,6 +163,13 @@ type (
 		// Must says that the owner may not keep the shard, even if its entities don't
 		// stop.
 		Must bool
+		// ByEntity says that the owner may give up the shard before all its entities have stopped.
+		ByEntity bool
+	}
+	// RemnantsOver says that no entity of these remnants runs any more.
+	RemnantsOver struct {
+		Head
+		Remnants []Home
 	}
 	// Released tells a leaving region that it no longer owns anything.
 	Released struct{ Head }
@@ -182,14 +211,25 @@ type (
 	// Close drops the held messages for the shard and all later ones: this node has
 	// ended, or it leaves and no other node can take the shard.
 	Close struct{ Shard uint32 }
-	// StartShard starts to host the shard, at once.
-	StartShard struct{ Grant Grant }
-	// StopShard stops the entities of the shard. The actor answers by calling
-	// ShardStopped. Now means without handling the messages in their mailboxes.
-	StopShard struct {
-		Shard uint32
-		Now   bool
+	// StartShard starts to host the shard, at once. The entities of the remnants don't start.
+	StartShard struct {
+		Grant    Grant
+		Remnants []Home
 	}
+	// StopShard stops the entities of the shard. The actor answers by calling
+	// ShardStopped. Now means without handling the messages in their mailboxes. With
+	// ByEntity, the actor may answer by calling ShardLingers.
+	StopShard struct {
+		Shard         uint32
+		Now, ByEntity bool
+	}
+	// HurryRemnant shortens the time of a remnant on this node. At the remnant's end, the actor calls RemnantStopped.
+	HurryRemnant struct {
+		Grant   Grant
+		Urgency Urgency
+	}
+	// ReleaseRemnant lets the hosted shard start the entities of a remnant that is over.
+	ReleaseRemnant struct{ Remnant Home }
 	// ResumeShard continues to host a shard some of whose entities didn't stop.
 	ResumeShard struct{ Shard uint32 }
 	// ShardCountMismatch says that the region takes no part, because the others have another number
@@ -214,6 +254,8 @@ func (Open) isEffect()               {}
 func (Close) isEffect()              {}
 func (StartShard) isEffect()         {}
 func (StopShard) isEffect()          {}
+func (HurryRemnant) isEffect()       {}
+func (ReleaseRemnant) isEffect()     {}
 func (ResumeShard) isEffect()        {}
 func (ShardCountMismatch) isEffect() {}
 func (LeaveDone) isEffect()          {}

@@ -42,9 +42,10 @@ func (c *Coordinator) Move(now time.Time, id uint32, to Node) error {
 	c.chosen[id] = chosen{to, now.Add(chosenFor)}
 	switch {
 	case s.owner == nil:
+		s.reason = ByOperator
 		c.place(now, id)
 	case s.owner.node != to:
-		c.begin(now, s.owner, []uint32{id}, false)
+		c.begin(now, s.owner, []uint32{id}, ByOperator)
 	}
 	c.flush()
 	return nil

@@ -19,6 +19,17 @@ type peer struct {
 	session    uint64
 	weight     uint32
 	deadAt     time.Time
+	byEntity   bool
+	unproven   bool
+	warming    bool
+	recovers   bool
+	unmeasured bool
+	version    string
+
+	passedOver bool      // it is unproven, and at least half of the hosts are proven
+	fitAt      time.Time // when it was last not passed over
+	remnants   []Grant
+	load       float64 // of its shards
 
 	host      int // its index in Coordinator.hosts, or -1
 	shards    []uint32
@@ -37,10 +48,10 @@ func (c *Coordinator) find(n Node) (int, bool) {
 	return slices.BinarySearchFunc(c.order, n, func(p *peer, n Node) int { return p.node.Compare(n) })
 }
 
-func (c *Coordinator) peerOf(n Node) *peer {
+func (c *Coordinator) peerOf(now time.Time, n Node) *peer {
 	p := c.peers[n]
 	if p == nil {
-		p = &peer{node: n, host: -1}
+		p = &peer{node: n, host: -1, fitAt: now}
 		c.peers[n] = p
 		i, _ := c.find(n)
 		c.order = slices.Insert(c.order, i, p)
@@ -50,7 +61,7 @@ func (c *Coordinator) peerOf(n Node) *peer {
 
 // forgetIfEmpty forgets a region that is dead and no longer owns anything.
 func (c *Coordinator) forgetIfEmpty(p *peer) {
-	if !p.registered && len(p.shards) == 0 && c.peers[p.node] == p {
+	if !p.registered && len(p.shards) == 0 && len(p.remnants) == 0 && c.peers[p.node] == p {
 		delete(c.peers, p.node)
 		if i, ok := c.find(p.node); ok {
 			c.order = slices.Delete(c.order, i, i+1)
@@ -65,13 +76,12 @@ func (c *Coordinator) register(now time.Time, m Register) {
 		return
 	}
 	delete(c.absent, m.From)
-	p := c.peerOf(m.From)
+	p := c.peerOf(now, m.From)
 	fresh := !p.registered
-	changed := fresh || p.proxy != m.Proxy || p.leaving != m.Leaving || p.draining != m.Draining || p.session != m.Session || p.weight != m.Weight
+	changed := p.update(m)
 	c.hostsStale = c.hostsStale || changed
-	p.registered, p.seq, p.proxy, p.leaving, p.draining, p.session = true, m.Seq, m.Proxy, m.Leaving, m.Draining, m.Session
-	p.weight = m.Weight
-	c.do(Send{To: m.From, Msg: Registered{c.head()}})
+	c.do(Send{To: m.From, Msg: Registered{Head: c.head(), ByEntity: true}})
+	c.setRemnants(p, m.Remnants) // before the shards that have left them get new hosts
 	claimed := make(map[uint32]actor.Epoch, len(m.Hosted))
 	for _, h := range m.Hosted {
 		if h.Shard < c.Shards {
@@ -88,9 +98,12 @@ func (c *Coordinator) register(now time.Time, m Register) {
 		}
 	}
 	c.staleClaims = slices.DeleteFunc(c.staleClaims, func(l staleClaim) bool { return l.node == m.From && claimed[l.grant.Shard] != l.grant.Epoch })
+	c.takeLoads(p, m)
 	if !c.active {
 		return
 	}
+	c.declareOver(p, m.Awaits)
+	c.placeOrphans(now, p)
 	if fresh {
 		c.tellAll(p, c.allHomes())
 	}
@@ -99,6 +112,16 @@ func (c *Coordinator) register(now time.Time, m Register) {
 	}
 	c.resume(now, p)
 	c.evacuateSoon(now, p)
+}
+
+// update takes what a region says about itself, and reports whether that matters for the placement.
+func (p *peer) update(m Register) (changed bool) {
+	changed = !p.registered || p.proxy != m.Proxy || p.leaving != m.Leaving || p.draining != m.Draining ||
+		p.session != m.Session || p.weight != m.Weight || p.unproven != m.Unproven
+	p.registered, p.seq, p.session, p.weight = true, m.Seq, m.Session, m.Weight
+	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
+	p.byEntity, p.unproven, p.warming, p.recovers = m.ByEntity, m.Unproven, m.Warming, m.Recovers
+	return changed
 }
 
 // acceptsShardCount reports whether a region with a different number of shards takes part. The regions
@@ -125,7 +148,7 @@ func (c *Coordinator) acceptsShardCount(m Register) bool {
 // vacant reports whether an active coordinator has no region that hosts shards or could.
 func (c *Coordinator) vacant() bool {
 	return c.active && c.owned == 0 && len(c.staleClaims) == 0 &&
-		!slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && !p.proxy })
+		!slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && !p.proxy || len(p.remnants) > 0 })
 }
 
 // renumber starts over with another number of shards, and refuses the regions that don't
@@ -133,10 +156,11 @@ func (c *Coordinator) vacant() bool {
 func (c *Coordinator) renumber(shards uint32) {
 	c.Shards, c.shards, c.hostsStale = shards, make([]shard, shards), true
 	c.unplaced, c.unannounced, c.grants, c.handOffs, c.toNotify = nil, nil, nil, nil, nil
+	c.plan = nil
 	clear(c.stuck)
 	clear(c.round)
 	for _, p := range slices.Clone(c.order) {
-		p.registered = false
+		p.registered, p.remnants = false, nil
 		c.forgetIfEmpty(p)
 		c.setAbsent(p.node, "it has another number of Shards than those that host some; give all nodes the same")
 		c.do(Send{To: p.node, Msg: Refused{Head: c.head(), Shards: c.Shards}})
@@ -207,7 +231,10 @@ func (c *Coordinator) stopped(now time.Time, p *peer, g Grant) {
 	if s.owner != p || s.epoch != g.Epoch {
 		return
 	}
-	again := s.handOff != nil || s.started || len(s.asking) > 0 || s.warm != Home{} || c.PlaceAll
+	again := s.handOff != nil || s.started || len(s.asking) > 0 || s.warm != Home{} || len(s.remnants) > 0 || c.PlaceAll
+	if s.handOff != nil {
+		s.reason = s.handOff.reason
+	}
 	c.free(g.Shard)
 	if c.active {
 		if again {
@@ -248,7 +275,9 @@ func (c *Coordinator) reallocate(now time.Time) {
 		shards := slices.Clone(p.shards)
 		for _, id := range shards {
 			c.free(id)
+			c.shards[id].reason = HostDied
 		}
+		c.setRemnants(p, nil)
 		c.forgetIfEmpty(p)
 		for _, id := range shards {
 			c.place(now, id)

@@ -25,6 +25,12 @@ type RegionSettings struct {
 	Refresh time.Duration
 	// Leased says that the region hosts shards only while it has a lease.
 	Leased bool
+	// Margin is that of the coordinator.
+	Margin time.Duration
+	// Unproven says that the node has never been ready; see [Region.Prove].
+	Unproven bool
+	// Measures says that the actor calls [Region.Measure].
+	Measures bool
 }
 
 // mode says what a region does with its own node's messages for a shard.
@@ -55,6 +61,7 @@ type Region struct {
 	termSeq     uint64      // sequence number of the last message in that term
 	coordinator Node        // zero: unknown
 	registered  bool
+	byEntity    bool // the coordinator of this term has said that it knows remnants
 
 	places []place
 	wanted int             // number of places with waiting messages
@@ -64,7 +71,9 @@ type Region struct {
 	// revoked has the newest grant of each shard that this region has given up or refused.
 	// If such a grant arrives again, the region must not host the shard: there could be a
 	// second instance.
-	revoked map[uint32]actor.Epoch
+	revoked  map[uint32]actor.Epoch
+	remnants map[Grant]Urgency
+	warmUp   warmUp
 
 	session uint64 // number of the current lease; 0: none
 
@@ -89,6 +98,7 @@ func NewRegion(s RegionSettings) *Region {
 	return &Region{
 		RegionSettings: s, roster: roster.New("", s.Self),
 		places: make([]place, s.Shards), hosted: map[uint32]*hosting{}, index: map[Node]uint32{}, revoked: map[uint32]actor.Epoch{},
+		remnants: map[Grant]Urgency{},
 	}
 }
 
@@ -203,6 +213,9 @@ func (r *Region) Members(now time.Time, members *roster.Roster) {
 	if r.registered && r.saidProxy != r.proxy() {
 		r.registerAt = now // it registered before it knew its own roles
 	}
+	if r.awaitsTheDead() {
+		r.registerAt = now
+	}
 	r.Tick(now)
 }
 
@@ -217,9 +230,10 @@ func (r *Region) end() {
 	r.ended = true
 	r.close()
 	for _, s := range slices.Sorted(maps.Keys(r.hosted)) {
-		r.hosted[s].stopping, r.hosted[s].next = true, nil
-		r.do(StopShard{Shard: s, Now: true})
+		r.hosted[s].next = nil
+		r.stop(s, Void)
 	}
+	r.hurryAll(Void)
 	r.do(LeaveDone{})
 }
 
@@ -263,6 +277,7 @@ func (r *Region) Tick(now time.Time) {
 		r.withdraw()
 		r.leaveIfEmpty()
 	}
+	r.outliveRemnants(now)
 	if r.left && r.wanted > 0 {
 		r.seekSuccessor()
 	}
@@ -291,7 +306,7 @@ func (r *Region) register(now time.Time) {
 		again := actor.Backoff{Min: min(registerMin, r.Retry), Max: r.Retry}
 		r.registerAt = now.Add(again.Delay(r.unanswered, nil))
 		r.unanswered++
-	case r.leaving && !r.left:
+	case r.leaving && !r.left, r.awaitsTheDead():
 		r.registerAt = now.Add(r.Retry)
 	default:
 		r.registerAt = now.Add(r.Refresh)
@@ -324,7 +339,12 @@ func (r *Region) seekSuccessor() {
 
 func (r *Region) registration() Register {
 	r.saidProxy = r.proxy()
-	return Register{Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: r.Hosted(), Session: r.session, Weight: r.Weight}
+	hosted := r.Hosted()
+	return Register{
+		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: hosted, Session: r.session,
+		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly,
+		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted),
+	}
 }
 
 // proxy reports whether the region never hosts anything.
@@ -340,12 +360,16 @@ func (r *Region) Leave(now time.Time) {
 		return
 	}
 	r.leaving = true
+	r.hurryAll(Soon)
 	r.registerAt = now
 	r.Tick(now)
 }
 
 // Drain starts or ends giving up all shards. The region can still send to entities.
 func (r *Region) Drain(now time.Time, on bool) {
+	if on {
+		r.hurryAll(Soon)
+	}
 	if r.draining != on {
 		r.draining, r.registerAt = on, now
 		r.Tick(now)
@@ -353,13 +377,16 @@ func (r *Region) Drain(now time.Time, on bool) {
 }
 
 // Drained reports whether the region is draining and hosts nothing any more.
-func (r *Region) Drained() bool { return r.draining && len(r.hosted) == 0 }
+func (r *Region) Drained() bool { return r.draining && r.isEmpty() }
+
+func (r *Region) isEmpty() bool { return len(r.hosted) == 0 && len(r.remnants) == 0 }
 
 // Force stops all shards that are still hosted, because the time for the hand-over is up.
 func (r *Region) Force() {
 	for _, s := range slices.Sorted(maps.Keys(r.hosted)) {
-		r.stop(s, true)
+		r.stop(s, Forced)
 	}
+	r.hurryAll(Forced)
 }
 
 // withdraw stops the shards without a coordinator if no other host could take them, or if
@@ -377,14 +404,14 @@ func (r *Region) withdraw() {
 		r.close()
 	}
 	for _, s := range slices.Sorted(maps.Keys(r.hosted)) {
-		r.stop(s, false)
+		r.stop(s, Soon)
 	}
 }
 
 // leaveIfEmpty ends the leave if no shard is hosted and no message is held. Held messages
 // don't count if no other node can take them.
 func (r *Region) leaveIfEmpty() {
-	if r.left || !r.withdrawn && !r.released && !r.mismatch || len(r.hosted) > 0 {
+	if r.left || !r.withdrawn && !r.released && !r.mismatch || !r.isEmpty() {
 		return
 	}
 	if !r.withdrawn && !r.mismatch && r.wanted > 0 {
@@ -434,7 +461,7 @@ func (r *Region) admit(h Head) bool {
 	case r.ended || c < 0:
 		return false
 	case c > 0:
-		r.term, r.termSeq, r.registered = h.Term, 0, false
+		r.term, r.termSeq, r.registered, r.byEntity = h.Term, 0, false, false
 		r.registerAt, r.unanswered = time.Time{}, 0
 	}
 	if h.Seq <= r.termSeq {
@@ -456,14 +483,8 @@ func (r *Region) Receive(now time.Time, msg any) {
 			r.do(Send{To: m.From, Msg: r.registration()})
 		}
 	case Registered:
-		if r.admit(m.Head) && !r.registered {
-			r.registered, r.unanswered, r.warnAt = true, 0, time.Time{}
-			if r.mismatch {
-				r.mismatch = false
-				r.do(ShardCountMismatch{})
-			}
-			r.registerAt, r.askAt = now.Add(r.Refresh), now
-			r.Tick(now)
+		if r.admit(m.Head) {
+			r.acknowledged(now, m)
 		}
 	case Homes:
 		if r.admit(m.Head) {
@@ -474,7 +495,7 @@ func (r *Region) Receive(now time.Time, msg any) {
 		}
 	case HostShard:
 		if r.admit(m.Head) && r.valid(m.Grant.Shard) && (!r.Leased || r.session != 0 && r.session == m.Session) {
-			r.granted(m.Grant)
+			r.granted(now, m)
 		}
 	case BeginHandOff:
 		if r.admit(m.Head) {
@@ -482,7 +503,13 @@ func (r *Region) Receive(now time.Time, msg any) {
 		}
 	case HandOff:
 		if r.admit(m.Head) && r.valid(m.Grant.Shard) {
-			r.handOff(m.Grant, m.Must)
+			r.handOff(m)
+		}
+	case RemnantsOver:
+		if r.admit(m.Head) {
+			for _, over := range m.Remnants {
+				r.remnantOver(over)
+			}
 		}
 	case LastSent:
 		if m.Term == r.term && !r.ended {
@@ -498,6 +525,21 @@ func (r *Region) Receive(now time.Time, msg any) {
 			r.leaveIfEmpty()
 		}
 	}
+}
+
+// acknowledged takes the coordinator's answer to a registration.
+func (r *Region) acknowledged(now time.Time, m Registered) {
+	r.byEntity = m.ByEntity
+	if r.registered {
+		return
+	}
+	r.registered, r.unanswered, r.warnAt = true, 0, time.Time{}
+	if r.mismatch {
+		r.mismatch = false
+		r.do(ShardCountMismatch{})
+	}
+	r.registerAt, r.askAt = now.Add(r.Refresh), now
+	r.Tick(now)
 }
 
 // valid reports whether the shard exists. Nodes with other numbers of shards are refused
@@ -525,7 +567,7 @@ func (r *Region) learn(home Home) {
 		if h.epoch.Older(home.Epoch) {
 			h.next, h.must = nil, true
 			r.hold(home.Shard, unknown)
-			r.stop(home.Shard, false)
+			r.stop(home.Shard, Soon)
 		}
 	case serving(r.roster.Status(home.Node)):
 		r.open(home.Shard, home.Node)

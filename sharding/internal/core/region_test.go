@@ -39,7 +39,7 @@ func TestARegionLearnsItsRoles(t *testing.T) {
 	r.Receive(now, Query{head})
 	require.Equal(t, []bool{true}, said(r.Take()))
 	head.Seq++
-	r.Receive(now, Registered{head})
+	r.Receive(now, Registered{Head: head})
 	_, registered := r.Coordinator()
 	require.True(t, registered)
 	r.Take()

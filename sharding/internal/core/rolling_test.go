@@ -30,7 +30,7 @@ func of(t *testing.T, now time.Time, members ...membership.Member) *Coordinator 
 				hosted = append(hosted, Hosted{Grant: Grant{Shard: s + 1, Epoch: actor.Epoch{Cluster: 1, Node: 1, Count: uint64(s + 1)}}})
 			}
 		}
-		c.Receive(now, Register{Head: Head{From: m.Node, Term: c.Term, Seq: 1}, Shards: 9, Hosted: hosted})
+		c.Receive(now, Register{Head: Head{From: m.Node, Term: c.Term, Seq: 1}, Shards: 9, Hosted: hosted, ByEntity: true})
 	}
 	require.True(t, c.Active())
 	return c
@@ -38,22 +38,6 @@ func of(t *testing.T, now time.Time, members ...membership.Member) *Coordinator 
 
 func member(name, version string, s membership.Status) membership.Member {
 	return membership.Member{Node: Node{Addr: name + ":1", UID: uint64(name[0])}, AppVersion: version, Status: s}
-}
-
-func TestRollingUpdate(t *testing.T) {
-	now := time.Unix(1000, 0)
-	c := of(t, now, member("a", "1.0", membership.Up), member("b", "1.0", membership.Up), member("c", "1.1", membership.Up))
-	c.rebalance(now.Add(time.Minute))
-	require.Empty(t, c.handOffs, "versions are mixed")
-	for shard := uint32(6); shard < 9; shard++ {
-		c.place(now, shard)
-		require.Equal(t, "c:1", c.shards[shard].owner.node.Addr, "the newest version gets new shards, even if it has more than others")
-	}
-	same := of(t, now, member("a", "1.1", membership.Up), member("b", "1.1", membership.Up), member("c", "1.1.0", membership.Up))
-	same.rebalance(now.Add(time.Minute))
-	require.NotEmpty(t, same.handOffs)
-	same.place(now, 8)
-	require.Equal(t, "b:1", same.shards[8].owner.node.Addr)
 }
 
 func TestNothingMovesBeforeAShutdownOfAll(t *testing.T) { // HT1

@@ -64,6 +64,7 @@ func (f *fleet) add(m membership.Member, shards uint32) *Region {
 func (f *fleet) run(d time.Duration) {
 	for end := f.now.Add(d); f.now.Before(end); f.now = f.now.Add(250 * time.Millisecond) {
 		for _, r := range f.order {
+			r.Observe(f.now, Starts{})
 			r.Tick(f.now)
 			f.carryOut(r)
 		}

@@ -1,11 +1,11 @@
 package core
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster/membership"
 )
 
 // shard is a shard as the coordinator sees it.
@@ -22,6 +22,11 @@ type shard struct {
 	warm, former Home
 	waits        bool // listed in Coordinator.unplaced
 	unannounced  bool // listed in Coordinator.unannounced
+
+	remnants []Home
+	reason   Reason  // for its latest move
+	load     float64 // as last measured, on any host
+	planned  Node    // the host that a plan has chosen for its next grant
 }
 
 // stays reports whether regions may send messages to the owner.
@@ -44,8 +49,9 @@ func (c *Coordinator) give(id uint32, p *peer, epoch actor.Epoch) {
 	s.started, s.stopping = false, false
 	s.warm, s.former = Home{}, Home{}
 	p.shards = append(p.shards, id)
+	p.load += s.load
 	c.owned++
-	if p.host >= 0 && !c.hostsStale {
+	if p.host >= 0 && !c.hostsStale && c.counts(id) {
 		c.hosts[p.host].Shards++
 	}
 }
@@ -64,61 +70,50 @@ func (c *Coordinator) free(id uint32) {
 	c.shards[last].index = s.index
 	p.shards = p.shards[:len(p.shards)-1]
 	s.owner, s.started, s.stopping = nil, false, false
+	p.load -= s.load
 	c.owned--
-	if p.host >= 0 && !c.hostsStale {
+	if p.host >= 0 && !c.hostsStale && c.counts(id) {
 		c.hosts[p.host].Shards--
 	}
 }
 
-// candidates returns the hosts that may be given shards. Unreachable hosts are only
-// included if no host is reachable.
-func (c *Coordinator) candidates() []Host {
-	if !c.hostsStale {
-		return c.hosts
+// allocate returns the index of the candidate for a shard without an owner. The shard waits if there is no such candidate.
+func (c *Coordinator) allocate(now time.Time, id uint32) int {
+	s, hosts := &c.shards[id], c.candidates()
+	if len(hosts) == 0 {
+		return -1
 	}
-	c.hostsStale = false
-	c.hosts, c.hostPeers = c.hosts[:0], c.hostPeers[:0]
-	version := map[Node]string{}
-	reachable := false
-	for _, m := range c.roster.Hosts() {
-		if p := c.peers[m.Node]; p != nil && p.registered && c.acceptsShards(p) && m.Status.IsUp() {
-			version[m.Node] = m.AppVersion
-			reachable = reachable || !c.unreachable[m.Node]
-		}
+	if s.reason != ForBalance && s.reason != ForAllTypes {
+		hosts = c.forAllocation(now)
 	}
-	newest := ""
-	for _, p := range c.order {
-		p.host = -1
-		v, ok := version[p.node]
-		if !ok || reachable && c.unreachable[p.node] {
-			continue
-		}
-		p.host = len(c.hosts)
-		c.hosts, c.hostPeers = append(c.hosts, Host{Node: p.node, Shards: len(p.shards), Weight: max(1, int(p.weight))}), append(c.hostPeers, p)
-		if membership.CompareVersions(v, newest) > 0 {
-			newest = v
-		}
+	i := c.choice(now, id, hosts)
+	if i < 0 {
+		i = c.askStrategy(id, hosts)
 	}
-	for i := range c.hosts {
-		c.hosts[i].Outdated = membership.CompareVersions(version[c.hosts[i].Node], newest) < 0
+	if i >= 0 && i < len(hosts) && len(s.remnants) > 0 && !c.hostPeers[i].byEntity {
+		return c.awareHost()
 	}
-	return c.hosts
+	return i
 }
 
-// acceptsShards reports whether a region wants shards, and may have some.
-func (c *Coordinator) acceptsShards(p *peer) bool {
-	return !p.proxy && !p.leaving && !p.draining && (!c.Leased || p.session != 0)
+// askStrategy gives Troupe's own strategies what [Strategy] has no place for.
+func (c *Coordinator) askStrategy(id uint32, hosts []Host) int {
+	switch s := c.Strategy.(type) {
+	case LeastShards:
+		return leastLoaded(hosts, c.othersOn(hosts))
+	case LeastLoad:
+		if c.shards[id].load > 0 && c.knowsLoads(s) {
+			return c.allocateByLoad(id, hosts)
+		}
+	}
+	return c.Strategy.Allocate(int(id), hosts)
 }
 
 // place grants a shard without an owner to a host, or puts it on the waiting list.
 func (c *Coordinator) place(now time.Time, id uint32) {
 	s := &c.shards[id]
-	hosts := c.candidates()
-	i := c.choice(now, id, hosts)
-	if i < 0 && len(hosts) > 0 {
-		i = c.Strategy.Allocate(int(id), hosts)
-	}
-	if i < 0 || i >= len(hosts) {
+	i := c.allocate(now, id)
+	if i < 0 || i >= len(c.hosts) {
 		if !s.waits {
 			s.waits = true
 			c.unplaced = append(c.unplaced, id)
@@ -128,12 +123,13 @@ func (c *Coordinator) place(now time.Time, id uint32) {
 	c.Count++
 	p, former := c.hostPeers[i], s.warm
 	c.give(id, p, actor.Epoch{Cluster: c.Term.Cluster, Node: c.Term.Node, Count: c.Count})
-	s.former = former
+	s.former, s.planned, s.reason = former, Node{}, cmp.Or(s.reason, FirstUse)
 	c.grant(now, p, Grant{Shard: id, Epoch: s.epoch})
 }
 
 func (c *Coordinator) grant(now time.Time, p *peer, g Grant) {
-	c.do(Send{To: p.node, Msg: HostShard{Head: c.head(), Grant: g, Session: p.session, Former: c.shards[g.Shard].former}})
+	s := &c.shards[g.Shard]
+	c.do(Send{To: p.node, Msg: HostShard{Head: c.head(), Grant: g, Session: p.session, Former: s.former, Remnants: slices.Clone(s.remnants)}})
 	c.grants = append(c.grants, pending{g, now.Add(c.Retry)})
 }
 

@@ -43,6 +43,7 @@ type simSlot struct {
 	epoch     actor.Epoch
 	stop      int // the last order to stop
 	session   uint64
+	awaits    []Home
 }
 
 type simNode struct {
@@ -62,6 +63,9 @@ type simNode struct {
 	starts uint64
 	count  uint64
 
+	remnants map[Grant]*simRemnant
+	older    bool // it runs release 0.4
+
 	tenant // with leases
 }
 
@@ -79,6 +83,7 @@ type sim struct {
 
 	sent, handled map[string]int // per sender and shard: the last number
 	lost          int
+	lingered      int
 	done          int
 	total         int
 	newest        [simShards]actor.Epoch
@@ -167,13 +172,13 @@ func (s *sim) remove(node Node) {
 
 func (s *sim) join(proxy bool) *simNode {
 	s.ups++
-	n := &simNode{node: Node{Addr: fmt.Sprintf("n%d:1", s.ups), UID: s.ups}, up: s.ups, proxy: proxy, alive: true}
+	n := &simNode{node: Node{Addr: fmt.Sprintf("n%d:1", s.ups), UID: s.ups}, up: s.ups, proxy: proxy, alive: true, remnants: map[Grant]*simRemnant{}}
 	role := []string{"host"}
 	if proxy {
 		role = []string{"web"}
 	}
 	n.roster = roster.New("host", n.node)
-	n.region = NewRegion(RegionSettings{Self: n.node, Shards: simShards, Proxy: proxy, Retry: simRetry, Refresh: 8 * time.Second, Leased: s.leased})
+	n.region = NewRegion(RegionSettings{Self: n.node, Shards: simShards, Proxy: proxy, Retry: simRetry, Refresh: 8 * time.Second, Leased: s.leased, Margin: simMargin})
 	s.nodes = append(s.nodes, n)
 	up := s.ups
 	s.note("%v joins, proxy %v", n.node.Addr, proxy)
@@ -181,6 +186,7 @@ func (s *sim) join(proxy bool) *simNode {
 		return append(ms, membership.Member{Node: n.node, Status: membership.Up, UpNumber: up, Roles: role})
 	})
 	s.every(n, 250*time.Millisecond, func() {
+		n.region.Observe(s.Now, Starts{})
 		n.region.Tick(s.Now)
 		for _, c := range s.coordinators(n) {
 			c.Tick(s.Now)
@@ -381,6 +387,13 @@ func (s *sim) effect(n *simNode, e Effect) {
 		n.slots[e.Shard].closed, n.slots[e.Shard].open, n.slots[e.Shard].held = true, false, nil
 	case StartShard:
 		s.started(n, e.Grant)
+		n.slots[e.Grant.Shard].awaits = e.Remnants
+		s.checkBusyEntity(n, e.Grant.Shard)
+		s.After(time.Second, func() { s.awake(n, func() { s.collect(n, e.Grant) }) })
+	case HurryRemnant:
+		s.hurried(n, e)
+	case ReleaseRemnant:
+		s.released(n, e.Remnant)
 	case StopShard:
 		slot := &n.slots[e.Shard]
 		slot.accepting, slot.resumed = false, false
@@ -394,7 +407,7 @@ func (s *sim) effect(n *simNode, e Effect) {
 			d = 3 * time.Second
 			s.After(time.Second, func() {
 				if n.alive && slot.hosted && slot.stop == stop && !slot.accepting && !slot.resumed {
-					n.region.ShardStuck(e.Shard)
+					n.region.ShardStuck(Grant{Shard: e.Shard, Epoch: slot.epoch})
 					s.carryOut(n)
 				}
 			})
@@ -403,7 +416,11 @@ func (s *sim) effect(n *simNode, e Effect) {
 			s.awake(n, func() {
 				if n.alive && slot.hosted && slot.stop == stop && !slot.accepting && !slot.resumed {
 					slot.hosted = false
-					n.region.ShardStopped(s.Now, e.Shard)
+					if e.ByEntity && len(slot.awaits) == 0 && s.Random.IntN(2) == 0 {
+						s.linger(n, e.Shard)
+					} else {
+						n.region.ShardStopped(s.Now, e.Shard)
+					}
 					s.carryOut(n)
 				}
 			})
@@ -433,6 +450,9 @@ func (s *sim) started(n *simNode, g Grant) {
 // send delivers a protocol message. Control messages may get lost, come late or twice. Markers
 // travel in order with the messages of users.
 func (s *sim) send(n *simNode, to Node, msg any) {
+	if n.older {
+		msg = downgrade(msg)
+	}
 	deliver := func() {
 		for _, o := range s.nodes {
 			if o.node == to {
@@ -455,6 +475,9 @@ func (s *sim) send(n *simNode, to Node, msg any) {
 }
 
 func (s *sim) receive(o *simNode, msg any) {
+	if o.older {
+		msg = downgrade(msg)
+	}
 	switch m := msg.(type) {
 	case Register, GetHomes, Started, Stopped, Kept, Held:
 		if o.coord != nil {

@@ -63,7 +63,7 @@ func newStaleRegion(t *testing.T) *staleRegion {
 	s := &staleRegion{t: t, now: time.Unix(1000, 0), a: all[0].Node, c: all[2].Node, all: all}
 	s.Region = NewRegion(RegionSettings{Self: all[1].Node, Shards: 3, Retry: time.Second, Refresh: time.Minute})
 	s.member(membership.Up, membership.Up)
-	s.Receive(s.now, Registered{s.at(2)})
+	s.Receive(s.now, Registered{Head: s.at(2)})
 	s.Take()
 	return s
 }
@@ -253,7 +253,7 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 		s.gets(Query{s.at(3)})
 		_, in := s.Coordinator()
 		require.False(t, in, "a new coordinator doesn't know it yet")
-		s.gets(Registered{s.at(2)})
+		s.gets(Registered{Head: s.at(2)})
 		_, in = s.Coordinator()
 		require.False(t, in)
 		require.Equal(t, term(3), s.Term())
@@ -296,7 +296,7 @@ func TestALateMessageOfACoordinatorChangesNothing(t *testing.T) {
 			reg := NewRegion(RegionSettings{Self: all[1].Node, Shards: 3, Retry: time.Second, Refresh: time.Minute})
 			reg.Members(now, r)
 			if c.registered {
-				reg.Receive(now, Registered{Head{From: all[0].Node, Term: term(1), Seq: 1}})
+				reg.Receive(now, Registered{Head: Head{From: all[0].Node, Term: term(1), Seq: 1}})
 			}
 			reg.Receive(now, HostShard{Head: Head{From: all[0].Node, Term: term(1), Seq: 2}, Grant: grant(1)})
 			require.Equal(t, c.hosts, has[StartShard](reg.Take()), "%+v", c)
@@ -470,7 +470,7 @@ func TestALateMessageOfARegionChangesNothing(t *testing.T) {
 	t.Run("that somebody holds for an older hand-off, or of one that isn't the owner", func(t *testing.T) {
 		s := newStaleCoordinator(t)
 		hold := func() uint64 {
-			s.begin(s.now, s.peers[s.b], []uint32{1}, false)
+			s.begin(s.now, s.peers[s.b], []uint32{1}, ForBalance)
 			return sends[BeginHandOff](s.Take())[0].ID
 		}
 		first := hold()

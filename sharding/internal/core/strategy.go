@@ -15,7 +15,9 @@ import (
 type Host struct {
 	Node   membership.Node
 	Shards int
-	// Outdated says that another host has a newer version of the application.
+	// Outdated says that a rolling update or a rollback is about to replace the host: it has another version of the
+	// application than the youngest host. No host is outdated once the versions have stood still for two minutes, or
+	// if the preference would give a host much more than its share.
 	Outdated bool
 	// Weight is its capacity relative to the other hosts, at least 1. The strategies of this
 	// package take 0 for 1.
@@ -51,8 +53,8 @@ type Strategy interface {
 
 // LeastShards gives a shard to the host with the fewest shards for its weight, and moves shards until
 // the hosts' shares are in proportion to their weights.
-// While hosts have different versions of the application, as in a rolling update,
-// unassigned shards go to hosts with the newest version, and assigned shards don't move.
+// Among hosts with equal shares it prefers the host with the fewest shards of other types, so the sums are even too.
+// While some hosts are outdated, unassigned shards go to the other hosts, and assigned shards don't move.
 // The zero value is ready to use.
 type LeastShards struct {
 	// Absolute is the maximum number of shards that move at a time. 0 means that only
@@ -78,20 +80,52 @@ func (s LeastShards) limit(total int) int {
 }
 
 // Allocate returns the host with the fewest shards for its weight, the first in case of a tie.
-func (s LeastShards) Allocate(_ int, hosts []Host) int {
+func (LeastShards) Allocate(_ int, hosts []Host) int { return leastLoaded(hosts, nil) }
+
+func isOutdated(h Host) bool { return h.Outdated }
+
+// leastLoaded returns the host that should get the next shard, or -1. others has the shards of other types on each
+// host, which break ties. It may be nil.
+func leastLoaded(hosts []Host, others []int) int {
 	best := -1
-	for i := range hosts {
-		if !hosts[i].Outdated && (best < 0 || compareLoad(hosts[i], hosts[best]) < 0) {
+	for i, h := range hosts {
+		if !h.Outdated && (best < 0 || cmp.Or(compareLoad(h, hosts[best]), compareOthers(others, i, best)) < 0) {
 			best = i
 		}
 	}
 	return best
 }
 
+// mostLoaded returns the host that should give up the next shard.
+func mostLoaded(hosts []Host, others []int) (most int) {
+	for i, h := range hosts {
+		if cmp.Or(compareLoad(h.withoutOne(), hosts[most].withoutOne()), compareOthers(others, i, most)) > 0 {
+			most = i
+		}
+	}
+	return most
+}
+
+func (h Host) withoutOne() Host {
+	h.Shards--
+	return h
+}
+
+func compareOthers(others []int, i, j int) int {
+	if others == nil {
+		return 0
+	}
+	return cmp.Compare(others[i], others[j])
+}
+
 // Rebalance returns the shards to move now. When it returns none, the shares of any two
 // hosts of equal weight differ by at most one shard. Every call brings them closer together, so
 // rebalancing comes to an end.
 func (s LeastShards) Rebalance(owners []int, hosts []Host) []int {
+	return s.rebalance(owners, hosts, nil)
+}
+
+func (s LeastShards) rebalance(owners []int, hosts []Host, others []int) []int {
 	total := 0
 	for _, h := range hosts {
 		if h.Outdated {
@@ -102,7 +136,7 @@ func (s LeastShards) Rebalance(owners []int, hosts []Host) []int {
 	if total == 0 {
 		return nil
 	}
-	above, limit := s.surplus(hosts), s.limit(total)
+	above, limit := surplus(hosts, others), s.limit(total)
 	var moves []int
 	for shard, i := range owners {
 		if len(moves) >= limit {
@@ -118,18 +152,12 @@ func (s LeastShards) Rebalance(owners []int, hosts []Host) []int {
 
 // surplus returns how many shards each host must give up until no move would make the shares
 // more proportional. Each move lowers the sum of shards²/weight, so the loop ends.
-func (s LeastShards) surplus(hosts []Host) []int {
+func surplus(hosts []Host, others []int) []int {
 	above := make([]int, len(hosts))
 	hosts = slices.Clone(hosts)
-	without := func(i int) Host { h := hosts[i]; h.Shards--; return h }
 	for {
-		from, to := 0, s.Allocate(0, hosts)
-		for i := range hosts {
-			if compareLoad(without(i), without(from)) > 0 {
-				from = i
-			}
-		}
-		if compareLoad(hosts[to], without(from)) >= 0 {
+		from, to := mostLoaded(hosts, others), leastLoaded(hosts, others)
+		if compareLoad(hosts[to], hosts[from].withoutOne()) >= 0 {
 			return above
 		}
 		hosts[from].Shards--

@@ -99,7 +99,8 @@ func (s *stage) execute(c transcript.Command) string {
 	case "stopped":
 		s.region(c.Args[0]).ShardStopped(s.now, s.shard(c.Args[1]))
 	case "stuck":
-		s.region(c.Args[0]).ShardStuck(s.shard(c.Args[1]))
+		r, shard := s.region(c.Args[0]), s.shard(c.Args[1])
+		r.ShardStuck(Grant{Shard: shard, Epoch: r.hosted[shard].epoch})
 	case "cut", "heal":
 		s.cut[s.region(c.Args[0]).Self] = c.Name == "cut"
 	case "restart":

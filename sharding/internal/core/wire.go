@@ -26,6 +26,7 @@ func RegisterTypes(reg *codec.Registry) error {
 		codec.Register[HostShard](reg, "troupe.sharding.Host.v1", codec.PermissionMember, codec.Control),
 		codec.Register[BeginHandOff](reg, "troupe.sharding.BeginHandOff.v1", codec.PermissionMember, codec.Control),
 		codec.Register[HandOff](reg, "troupe.sharding.HandOff.v1", codec.PermissionMember, codec.Control),
+		codec.Register[RemnantsOver](reg, "troupe.sharding.RemnantsOver.v1", codec.PermissionMember, codec.Control),
 		codec.Register[Released](reg, "troupe.sharding.Released.v1", codec.PermissionMember, codec.Control),
 		codec.Register[Retired](reg, "troupe.sharding.Retired.v1", codec.PermissionMember, codec.Control),
 		codec.Register[LastSent](reg, "troupe.sharding.LastSent.v1", codec.PermissionMember, codec.HighPriority),
@@ -82,19 +83,29 @@ func (h *Head) read(r *wire.Reader) {
 // The wire form of a message is its head, followed by its fields in order. New fields go
 // to the end; nodes that don't know them skip them.
 
-// AppendWire appends the head, the number of shards, two flags, the hosted shards, the third
-// flag, the session, and the weight if it is above 1.
+// AppendWire appends the head, the number of shards, two flags, the remnants as stopping shards, the hosted shards, the
+// third flag, the session, and the weight. If ByEntity is set, a 1 and the remaining fields follow.
 func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendBool(wire.AppendBool(appendShard(m.Head.append(b), m.Shards), m.Proxy), m.Leaving)
-	b = wire.AppendUvarint(b, uint64(len(m.Hosted)))
+	b = wire.AppendUvarint(b, uint64(len(m.Remnants)+len(m.Hosted)))
+	for _, g := range m.Remnants {
+		b = wire.AppendBool(appendGrant(b, g), true)
+	}
 	for _, h := range m.Hosted {
 		b = wire.AppendBool(appendGrant(b, h.Grant), h.Stopping)
 	}
 	b = wire.AppendUvarint(wire.AppendBool(b, m.Draining), m.Session)
-	if m.Weight > 1 {
+	if m.Weight > 1 || m.ByEntity {
 		b = wire.AppendUvarint(b, uint64(m.Weight))
 	}
-	return b, nil
+	if !m.ByEntity {
+		return b, nil
+	}
+	for _, flag := range []bool{true, m.Unproven, m.Warming, m.Recovers} {
+		b = wire.AppendBool(b, flag)
+	}
+	b = wire.AppendUvarint(b, uint64(len(m.Remnants)))
+	return appendShards(appendHomes(b, m.Awaits), m.Loads), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -102,18 +113,40 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
 	m.Shards, m.Proxy, m.Leaving = readShard(r), r.Bool(), r.Bool()
-	if n := r.Count(hostedBytesMin); n > 0 {
-		m.Hosted = make([]Hosted, n)
-		for i := range m.Hosted {
-			m.Hosted[i] = Hosted{Grant: readGrant(r), Stopping: r.Bool()}
-		}
+	claims := make([]Hosted, r.Count(hostedBytesMin))
+	for i := range claims {
+		claims[i] = Hosted{Grant: readGrant(r), Stopping: r.Bool()}
 	}
 	m.Draining = r.Bool()
 	m.Session = readOptional(r)
 	if weight := readOptional(r); weight > 1 {
 		m.Weight = uint32(min(weight, WeightMax))
 	}
+	var remnants uint64
+	m.ByEntity = readOptional(r) == 1
+	if m.ByEntity {
+		m.Unproven, m.Warming, m.Recovers = r.Bool(), r.Bool(), r.Bool()
+		remnants, m.Awaits, m.Loads = r.Uvarint(), readHomes(r), readShards(r)
+	}
+	if remnants > uint64(len(claims)) {
+		r.Fail("%d remnants among %d shards", remnants, len(claims))
+		return r.Err()
+	}
+	for _, h := range claims[:remnants] {
+		m.Remnants = append(m.Remnants, h.Grant)
+	}
+	if hosted := claims[remnants:]; len(hosted) > 0 {
+		m.Hosted = hosted
+	}
 	return r.Err()
+}
+
+// appendFlag appends a 1 if a flag at the end of a message is set.
+func appendFlag(b []byte, set bool) []byte {
+	if !set {
+		return b
+	}
+	return append(b, 1)
 }
 
 // readOptional reads a number at the end of a message, or 0: older versions don't send it.
@@ -157,25 +190,49 @@ func readShards(r *wire.Reader) []uint32 {
 	return shards
 }
 
-// AppendWire appends the head and the homes.
-func (m Homes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	b = wire.AppendUvarint(m.Head.append(b), uint64(len(m.Homes)))
-	for _, h := range m.Homes {
+func appendHomes(b []byte, homes []Home) []byte {
+	b = wire.AppendUvarint(b, uint64(len(homes)))
+	for _, h := range homes {
 		b = h.Epoch.Append(appendNode(appendShard(b, h.Shard), h.Node))
 	}
-	return b, nil
+	return b
+}
+
+func readHomes(r *wire.Reader) []Home {
+	n := r.Count(homeBytesMin)
+	if n == 0 {
+		return nil
+	}
+	homes := make([]Home, n)
+	for i := range homes {
+		homes[i] = Home{Shard: readShard(r), Node: readNode(r), Epoch: readEpoch(r)}
+	}
+	return homes
+}
+
+// AppendWire appends the head and the homes.
+func (m Homes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendHomes(m.Head.append(b), m.Homes), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
 func (m *Homes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
-	if n := r.Count(homeBytesMin); n > 0 {
-		m.Homes = make([]Home, n)
-		for i := range m.Homes {
-			m.Homes[i] = Home{Shard: readShard(r), Node: readNode(r), Epoch: readEpoch(r)}
-		}
-	}
+	m.Homes = readHomes(r)
+	return r.Err()
+}
+
+// AppendWire appends the head and the remnants.
+func (m RemnantsOver) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendHomes(m.Head.append(b), m.Remnants), nil
+}
+
+// DecodeWire reads what AppendWire wrote.
+func (m *RemnantsOver) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Head.read(r)
+	m.Remnants = readHomes(r)
 	return r.Err()
 }
 
@@ -187,14 +244,18 @@ func (m Started) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Started) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head, the grant, and a 1 if Warm is set or a 2 if Unused is set.
+// AppendWire appends the head, the grant, a 1 if Warm is set or a 2 if Unused is set, and a 1 if Lingers is set.
 func (m Stopped) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	if b = appendGrant(m.Head.append(b), m.Grant); m.Warm {
-		b = wire.AppendUvarint(b, 1)
-	} else if m.Unused {
-		b = wire.AppendUvarint(b, 2)
+	b = appendGrant(m.Head.append(b), m.Grant)
+	switch {
+	case m.Warm:
+		b = append(b, 1)
+	case m.Unused:
+		b = append(b, 2)
+	case m.Lingers:
+		b = append(b, 0)
 	}
-	return b, nil
+	return appendFlag(b, m.Lingers), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -204,6 +265,7 @@ func (m *Stopped) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Grant = readGrant(r)
 	outcome := readOptional(r)
 	m.Warm, m.Unused = outcome == 1, outcome == 2
+	m.Lingers = readOptional(r) == 1
 	return r.Err()
 }
 
@@ -215,11 +277,17 @@ func (m Kept) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote.
 func (m *Kept) DecodeWire(_ codec.Scope, b []byte) error { return decodeGrant(b, &m.Head, &m.Grant) }
 
-// AppendWire appends the head, the grant, the session, and a 1 with the former grant if there is one.
+// AppendWire appends the head, the grant, the session, a 1 with the former grant or else a 0, and a 1 with
+// the remnants. Absent fields at the end are left out.
 func (m HostShard) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(appendGrant(m.Head.append(b), m.Grant), m.Session)
 	if m.Former != (Home{}) {
 		b = m.Former.Epoch.Append(appendNode(wire.AppendUvarint(b, 1), m.Former.Node))
+	} else if len(m.Remnants) > 0 {
+		b = append(b, 0)
+	}
+	if len(m.Remnants) > 0 {
+		b = appendHomes(append(b, 1), m.Remnants)
 	}
 	return b, nil
 }
@@ -232,12 +300,15 @@ func (m *HostShard) DecodeWire(_ codec.Scope, b []byte) error {
 	if readOptional(r) == 1 {
 		m.Former = Home{Shard: m.Grant.Shard, Node: readNode(r), Epoch: readEpoch(r)}
 	}
+	if readOptional(r) == 1 {
+		m.Remnants = readHomes(r)
+	}
 	return r.Err()
 }
 
-// AppendWire appends the head, the grant, and whether the owner must give up the shard.
+// AppendWire appends the head, the grant, whether the owner must give up the shard, and a 1 if ByEntity is set.
 func (m HandOff) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendBool(appendGrant(m.Head.append(b), m.Grant), m.Must), nil
+	return appendFlag(wire.AppendBool(appendGrant(m.Head.append(b), m.Grant), m.Must), m.ByEntity), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -245,6 +316,7 @@ func (m *HandOff) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Head.read(r)
 	m.Grant, m.Must = readGrant(r), r.Bool()
+	m.ByEntity = readOptional(r) == 1
 	return r.Err()
 }
 
@@ -314,11 +386,18 @@ func (m Query) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.He
 // DecodeWire reads what AppendWire wrote.
 func (m *Query) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Head) }
 
-// AppendWire appends the head.
-func (m Registered) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Head.append(b), nil }
+// AppendWire appends the head, and a 1 if ByEntity is set.
+func (m Registered) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendFlag(m.Head.append(b), m.ByEntity), nil
+}
 
 // DecodeWire reads what AppendWire wrote.
-func (m *Registered) DecodeWire(_ codec.Scope, b []byte) error { return decodeHead(b, &m.Head) }
+func (m *Registered) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.Head.read(r)
+	m.ByEntity = readOptional(r) == 1
+	return r.Err()
+}
 
 // AppendWire appends the head.
 func (m Released) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return m.Head.append(b), nil }

@@ -17,6 +17,14 @@ func wireHead() Head {
 
 func wireGrant() Grant { return Grant{Shard: 300, Epoch: actor.Epoch{Cluster: 7, Node: 8, Count: 9}} }
 
+func wireHomes() []Home { return []Home{homeOf(Node{Addr: "b:2", UID: 1}, wireGrant())} }
+
+const (
+	headBytes  = "03613a3100000000000000020000000000000003040506"
+	grantBytes = "ac0200000000000000070809"
+	homesBytes = "01ac0203623a32000000000000000100000000000000070809"
+)
+
 // golden has the bytes of every message. Nodes of other versions read them, so a changed
 // message needs a new name.
 var golden = []struct {
@@ -27,20 +35,29 @@ var golden = []struct {
 	{"troupe.sharding.Register.v1", Register{Head: wireHead(), Shards: 128, Proxy: true, Hosted: []Hosted{{wireGrant(), true}}, Draining: true, Session: 3}, "03613a31000000000000000200000000000000030405068001010001ac0200000000000000070809010103"},
 	{"troupe.sharding.GetHomes.v1", GetHomes{wireHead(), []uint32{1, 300}}, "03613a310000000000000002000000000000000304050602" + "01ac02"},
 	{"troupe.sharding.Started.v1", Started{wireHead(), wireGrant()}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
-	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), false, false}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
-	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), true, false}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809" + "01"},
-	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), false, true}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809" + "02"},
+	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), false, false, false}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
+	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), true, false, false}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809" + "01"},
+	{"troupe.sharding.Stopped.v1", Stopped{wireHead(), wireGrant(), false, true, false}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809" + "02"},
 	{"troupe.sharding.Held.v1", Held{wireHead(), 300, Node{Addr: "b:2", UID: 1}}, "03613a3100000000000000020000000000000003040506ac0203623a320000000000000001"},
 	{"troupe.sharding.Kept.v1", Kept{wireHead(), wireGrant()}, "03613a3100000000000000020000000000000003040506ac0200000000000000070809"},
 	{"troupe.sharding.Refused.v1", Refused{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Query.v1", Query{wireHead()}, "03613a3100000000000000020000000000000003040506"},
-	{"troupe.sharding.Registered.v1", Registered{wireHead()}, "03613a3100000000000000020000000000000003040506"},
+	{"troupe.sharding.Registered.v1", Registered{Head: wireHead()}, "03613a3100000000000000020000000000000003040506"},
 	{"troupe.sharding.Released.v1", Released{wireHead()}, "03613a3100000000000000020000000000000003040506"},
 	{"troupe.sharding.Homes.v1", Homes{wireHead(), []Home{{300, Node{Addr: "b:2", UID: 1}, actor.Epoch{Cluster: 7, Node: 8, Count: 9}}}}, "03613a310000000000000002000000000000000304050601ac0203623a32000000000000000100000000000000070809"},
-	{"troupe.sharding.Host.v1", HostShard{wireHead(), wireGrant(), 3, Home{}}, "03613a3100000000000000020000000000000003040506ac020000000000000007080903"},
-	{"troupe.sharding.Host.v1", HostShard{wireHead(), wireGrant(), 3, Home{300, Node{Addr: "b:2", UID: 1}, actor.Epoch{Cluster: 7, Node: 8, Count: 2}}}, "03613a3100000000000000020000000000000003040506ac020000000000000007080903" + "01" + "03623a320000000000000001" + "00000000000000070802"},
+	{"troupe.sharding.Host.v1", HostShard{wireHead(), wireGrant(), 3, Home{}, nil}, "03613a3100000000000000020000000000000003040506ac020000000000000007080903"},
+	{"troupe.sharding.Host.v1", HostShard{wireHead(), wireGrant(), 3, Home{300, Node{Addr: "b:2", UID: 1}, actor.Epoch{Cluster: 7, Node: 8, Count: 2}}, nil}, "03613a3100000000000000020000000000000003040506ac020000000000000007080903" + "01" + "03623a320000000000000001" + "00000000000000070802"},
 	{"troupe.sharding.BeginHandOff.v1", BeginHandOff{wireHead(), 300, Node{Addr: "b:2", UID: 1}, []uint32{1, 300}}, "03613a3100000000000000020000000000000003040506ac0203623a32000000000000000102" + "01ac02"},
-	{"troupe.sharding.HandOff.v1", HandOff{wireHead(), wireGrant(), true}, "03613a3100000000000000020000000000000003040506ac020000000000000007080901"},
+	{"troupe.sharding.HandOff.v1", HandOff{wireHead(), wireGrant(), true, false}, "03613a3100000000000000020000000000000003040506ac020000000000000007080901"},
+	{"troupe.sharding.HandOff.v1", HandOff{Head: wireHead(), Grant: wireGrant(), ByEntity: true}, headBytes + grantBytes + "00" + "01"},
+	{"troupe.sharding.Registered.v1", Registered{Head: wireHead(), ByEntity: true}, headBytes + "01"},
+	{"troupe.sharding.Stopped.v1", Stopped{Head: wireHead(), Grant: wireGrant(), Lingers: true}, headBytes + grantBytes + "00" + "01"},
+	{"troupe.sharding.Host.v1", HostShard{Head: wireHead(), Grant: wireGrant(), Remnants: wireHomes()}, headBytes + grantBytes + "00" + "00" + "01" + homesBytes},
+	{"troupe.sharding.RemnantsOver.v1", RemnantsOver{wireHead(), wireHomes()}, headBytes + homesBytes},
+	{"troupe.sharding.Register.v1", Register{
+		Head: wireHead(), Shards: 128, Hosted: []Hosted{{Grant: wireGrant()}}, ByEntity: true, Unproven: true, Recovers: true,
+		Remnants: []Grant{wireGrant()}, Awaits: wireHomes(), Loads: []uint32{300},
+	}, headBytes + "8001" + "0000" + "02" + grantBytes + "01" + grantBytes + "00" + "000000" + "01010001" + "01" + homesBytes + "01ac02"},
 	{"troupe.sharding.LastSent.v1", LastSent{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Retired.v1", Retired{Node{Addr: "a:1", UID: 2}}, "03613a310000000000000002"},
 }

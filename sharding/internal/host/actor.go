@@ -22,10 +22,18 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 	sh.ended.Store(true)
 	sh.endFetch()
 	sh.endServingDependents(ctx)
-	sh.table.detach(sh.entitySet)
+	if sh.handOff == lingering {
+		sh.table.endRemnant(sh.entitySet)
+	} else {
+		sh.table.detach(sh.entitySet)
+	}
 }
 
 func (sh *shard) Receive(ctx *actor.Context) {
+	if sh.handOff == lingering {
+		sh.receiveLingering(ctx)
+		return
+	}
 	switch m := ctx.Message().(type) {
 	case *record:
 		sh.start(ctx, m)
@@ -66,8 +74,16 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		}
 	case checkIdle:
 		sh.passivateIdle(ctx.System())
+	default:
+		sh.receiveMove(ctx)
+	}
+}
+
+// receiveMove handles the messages about the shard's hand-off, and about its former hosts.
+func (sh *shard) receiveMove(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
 	case stopShard:
-		sh.drain(ctx)
+		sh.drain(ctx, m.byEntity)
 	case resumeShard:
 		sh.resume(ctx)
 	case allStopped:
@@ -80,6 +96,19 @@ func (sh *shard) Receive(ctx *actor.Context) {
 		sh.serveDependents(ctx)
 	case checkStuck:
 		sh.reportStuck(ctx)
+	case checkSplit:
+		sh.checkSplit(ctx, m.running)
+	case askHolders:
+		sh.askHolders(ctx)
+	case Lingering:
+		sh.heard(ctx, m)
+	case holderOver:
+		sh.heard(ctx, Lingering{Epoch: m.epoch})
+	case forwarded:
+		sh.forwarded(ctx, m.from)
+	case flushed:
+		sh.unflushed--
+		sh.stopIfDrained(ctx)
 	default:
 		ctx.Unhandled()
 	}

@@ -3,6 +3,10 @@ package host
 import (
 	"maps"
 	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // The backlog of a shard is what its entities haven't handled when a hand-off stops them. The backlog is older than
@@ -20,14 +24,29 @@ func (s *entitySet) takeBacklog() (all []Message) {
 	return all
 }
 
-// mergeInherited puts the former host's backlog in front of the messages that wait for entities, and returns the
-// entities that it has added. The caller holds the lock.
-func (s *entitySet) mergeInherited() (added []*record) {
+// endInheriting merges all of the backlog. The caller holds the lock.
+func (s *entitySet) endInheriting() (added []*record) {
+	s.inheriting = false
+	return s.mergeInherited(func(string) bool { return true })
+}
+
+// travels reports whether a message that has waited in a mailbox can go to another node.
+func (b *buffer) travels(left lifecycle.Message[actor.PID]) bool {
+	msg, _ := wire.Untrace(left.Msg)
+	_, err := b.sys.Registry().Of(msg)
+	return err == nil && Message{Msg: msg, From: left.From}.canFollow()
+}
+
+// mergeInherited puts the former host's backlog in front of the messages that wait for the entities that match,
+// and returns the entities that it has added. The caller holds the lock.
+func (s *entitySet) mergeInherited(match func(id string) bool) (added []*record) {
 	byID := map[string][]Message{}
-	for _, m := range s.inherited {
+	for _, m := range takeMatching(&s.inherited, func(m Message) bool { return match(m.ID) }) {
 		byID[m.ID] = append(byID[m.ID], m)
 	}
-	s.inheriting, s.inherited = false, nil
+	if len(s.inherited) == 0 {
+		s.inherited = nil
+	}
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		r := s.records.get(id)
 		if r == nil {
@@ -38,4 +57,40 @@ func (s *entitySet) mergeInherited() (added []*record) {
 		r.buffered = append(byID[id], r.buffered...)
 	}
 	return added
+}
+
+// retire forgets a holder. The messages that haven't been sent to it stay here.
+func (s *entitySet) retire(h *holder) {
+	s.holders = slices.DeleteFunc(slices.Clone(s.holders), func(other *holder) bool { return other == h })
+	h.queue.Hold()
+	for _, m := range h.queue.Remove(nil) {
+		m.mark, m.overdue = 0, true
+		s.inherited = append(s.inherited, m)
+	}
+}
+
+// takeHeld removes the entities that holders have, and returns their messages.
+func (s *entitySet) takeHeld() (waiting []Message) {
+	for _, r := range s.sorted(func(r *record) bool { return s.isHeld(r.id) }) {
+		waiting = append(waiting, r.buffered...)
+		r.emptyBuffer()
+		s.remove(r.id)
+	}
+	return waiting
+}
+
+// leaveHolders prepares the end of a shard that has holders. All its messages join the backlog, because the next host
+// may have to forward them ahead of later messages.
+func (s *entitySet) leaveHolders() {
+	if len(s.holders) == 0 {
+		return
+	}
+	for _, h := range s.holders {
+		s.retire(h)
+	}
+	for r := range s.records.all() {
+		for i := range r.buffered {
+			r.buffered[i].overdue = true
+		}
+	}
 }

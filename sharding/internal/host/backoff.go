@@ -22,6 +22,7 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 	var halts []actor.PID
 	sh.with(id, func(r *record) {
 		r.pid, r.Actor = actor.PID{}, nil
+		sh.starts.end(r, false)
 		asks = r.noteFailure(failure)
 		switch {
 		case failure != nil:

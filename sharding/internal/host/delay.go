@@ -25,6 +25,9 @@ func (t *Table) explain(shard uint32, id string) (next actor.PID, cause error) {
 	case s.stopping || !r.open:
 		return next, fmt.Errorf("shard %d of %q is being handed off", shard, t.name)
 	}
+	if h, _ := s.holderOf(id); h != nil {
+		return next, fmt.Errorf("the entity finishes its work on %s, the former host of its shard", cmp.Or(h.Region.Location().Addr, "this node"))
+	}
 	e := s.records.get(id)
 	if e == nil {
 		return next, nil
@@ -58,6 +61,9 @@ func (t *Table) obstacle(s *entitySet, r *record) error {
 func (t *Table) shardObstacle(s *entitySet) error {
 	if s.leaseErr != nil {
 		return fmt.Errorf("shard %d of %q waits for its lease: %v", s.number, t.name, s.leaseErr)
+	}
+	if s.awaitsIDs() {
+		return fmt.Errorf("shard %d of %q waits for a former host to say which entities still run there", s.number, t.name)
 	}
 	return t.store.errOf(s.number)
 }

@@ -83,7 +83,7 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 
 // takeAsked moves the asks of dependents from the route to their entities. The caller holds the lock.
 func (sh *shard) takeAsked(stopping *stoppingShards) {
-	for _, m := range sh.table.routes[sh.number].takeUpTo(stopping.waitsFor) {
+	for _, m := range sh.table.routes[sh.number].takeUpTo(func(m Message) bool { return stopping.waitsFor(m) && !sh.mayBeHeld(m.ID) }) {
 		r := sh.records.get(m.ID)
 		if r == nil {
 			r = sh.newRecord(m.ID)

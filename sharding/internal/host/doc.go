@@ -16,9 +16,11 @@
 // along it.
 //
 // The shard's actor is not on that path. It starts entities, backs off after failures, passivates,
-// stores remembered entities and hands off.
+// stores remembered entities and hands off. If some entities are still busy then, the actor stays as their
+// remnant, while the next host runs all other entities; linger.go and holder.go describe the two sides.
 package host
 
-// Reading order: id, wire, settings, states, offers, index, retry, buffer, shares, store; the senders' path: entity, capacity, policy,
-// entityset, backlog, batch, table, delay, ref; route, inbox, report; the shard's actor: remembered, shard, dependents, handoff,
-// backoff, idle, relocate, restore, verify, inherit, lease, actor; host, transfer.
+// Reading order: id, wire, settings, states, collect_wire, offers, index, retry, buffer, shares, store; the senders' path: remnant, entity,
+// starts, holder, capacity, policy, entityset, backlog, batch, table, remnant_route, delay, ref; route, inbox, report; the shard's actor:
+// remembered, shard, dependents, holder_ask, handoff, backoff, idle, relocate, restore, verify, inherit, lease, holder_news, linger, actor;
+// host, transfer, collect.

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -43,11 +44,30 @@ type home struct {
 	factory  Factory
 	observer observer
 	states   *states
+	reads    *reads
+}
+
+// reads records what the program has read of its entities. A program that knows their shards and epochs may fence
+// by shard, and would then refuse the writes of entities that linger.
+type reads struct{ shard, epoch atomic.Bool }
+
+// NoteShardRead records that the program has read the entity's shard.
+func (e *Entity) NoteShardRead() { setOnce(&e.home.reads.shard) }
+
+// NoteEpochRead records that the program has read the entity's epoch.
+func (e *Entity) NoteEpochRead() { setOnce(&e.home.reads.epoch) }
+
+// setOnce writes a flag only the first time, because all entities share it.
+func setOnce(flag *atomic.Bool) {
+	if !flag.Load() {
+		flag.Store(true)
+	}
 }
 
 // observer learns of the life of entities, on their turns.
 type observer interface {
 	started(ctx *actor.Context, r *record)
+	recovered(r *record)
 	stopped(r *record)
 	salvage(r *record, end lifecycle.End[actor.PID])
 }
@@ -104,6 +124,7 @@ type record struct {
 	ended      bool // its PostStop has run
 	reprieved  bool // it gets messages although it was told to stop, and may have begun to
 
+	recovering  bool              // it counts among the pending starts
 	idleChecks  uint8             // in a row that found it unused
 	filledSince backpressure.Mark // of the first message in buffered
 	rare        *rareFields
@@ -116,6 +137,8 @@ type rareFields struct {
 	room  lifecycle.Room // of the latest incarnation, if its mailbox blocks senders
 
 	senders backpressure.Waiters // for room in buffered
+
+	lingerer *lingerer // nil unless it belongs to a remnant
 
 	inlet *relay.Inlet // nil until a feed sends a batch
 
@@ -149,6 +172,14 @@ func (r *record) rareFields() *rareFields {
 		r.rare = &rareFields{}
 	}
 	return r.rare
+}
+
+func (r *record) lingerer() *lingerer {
+	rare := r.rareFields()
+	if rare.lingerer == nil {
+		rare.lingerer = &lingerer{}
+	}
+	return rare.lingerer
 }
 
 // isHalted reports whether somebody waits for the entity to stop permanently.
@@ -211,3 +242,6 @@ func (r *record) PostStop(ctx *actor.Context) {
 	}
 	r.Actor = nil // a ref may cache the record for long
 }
+
+// Recovered implements lifecycle.Recoverer.
+func (r *record) Recovered(lifecycle.RecovererMark) { r.home.observer.recovered(r) }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -27,8 +28,10 @@ type entitySet struct {
 	home
 	buffer   *buffer
 	counters *counters
-	capacity *capacity // nil: any number of entities may run
-	drain    any       // the lifecycle.Drain that passivates an entity
+	starts   *starts
+	busyTime atomic.Int64 // in ns; see measureBusyTime
+	capacity *capacity    // nil: any number of entities may run
+	drain    any          // the lifecycle.Drain that passivates an entity
 
 	newInlet func(id string) *relay.Inlet
 
@@ -46,6 +49,8 @@ type entitySet struct {
 	inheriting bool      // the shard waits for the former host
 	inherited  []Message // the backlog that the former host has sent so far
 	backlog    []Message // for the next host, once the shard has stopped
+	holders
+	remnant *remnant // nil unless the set has left its route
 }
 
 // Messages from an entity set to the shard's actor. A *record asks for its entity to be started.
@@ -63,6 +68,9 @@ func (s *entitySet) newRecord(id string) *record {
 // one there.
 func (s *entitySet) deliver(m Message, at **record) error {
 	r := *at
+	if s.remnant != nil {
+		return s.deliverLingering(m, r)
+	}
 	if s.policy != nil {
 		s.makeRoom(m.ID, r)
 	}
@@ -70,7 +78,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 		m.From.Tell(Woken{ID: m.ID})
 		return nil
 	}
-	if _, ok := m.Msg.(Halt); ok {
+	if _, ok := m.Msg.(Halt); ok && !s.mayBeHeld(m.ID) {
 		s.halt(m)
 		return nil
 	}
@@ -93,7 +101,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	if r != nil {
 		queue = r.buffered
 	}
-	m.exempt = s.inheriting // senders on other nodes can't wait for the backlog
+	m.exempt = s.inheriting || s.mayBeHeld(m.ID) // senders on other nodes can't wait for the backlog
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
 		if m.Patient && len(queue) > 0 && r.state != backingOff {
 			if retry := r.rareFields().senders.Wait(s.mu, s.buffer.stall.Timeout(r.filledSince)); retry != nil {
@@ -181,12 +189,21 @@ func (s *entitySet) stop(id string) {
 func (s *entitySet) remove(id string) {
 	if r := s.records.get(id); r != nil {
 		r.removed = true
+		s.starts.end(r, false)
 	}
 	s.records.remove(id)
 	s.states.release(id) // an entity that couldn't start hasn't released it
 	if s.policy != nil {
 		s.policy.remove(id)
 	}
+}
+
+// dropPolicy ends the evictions of a set that starts no more entities.
+func (s *entitySet) dropPolicy() {
+	if s.policy != nil {
+		s.policy.runner.Release()
+	}
+	s.policy = nil
 }
 
 // takeBuffered removes and returns the messages that wait for entities, in order for each
@@ -246,6 +263,9 @@ func (s *entitySet) with(id string, f func(r *record)) {
 func (s *entitySet) started(ctx *actor.Context, r *record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if !isRecovering(ctx) {
+		s.starts.end(r, true)
+	}
 	if r.state != starting {
 		return // it has been told to stop already
 	}
@@ -257,14 +277,21 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	}
 	s.buffer.release(r.buffered)
 	s.buffer.stall.Reset()
+	var halts []Message // that came while the entity may have run on a former host
 	for _, m := range r.buffered {
-		if _, ok := m.Msg.(Wake); ok {
+		switch m.Msg.(type) {
+		case Wake:
 			m.From.Tell(Woken{ID: r.id})
-			continue
+		case Halt:
+			halts = append(halts, m)
+		default:
+			ctx.TellFrom(r.pid, m.Msg, m.From)
 		}
-		ctx.TellFrom(r.pid, m.Msg, m.From)
 	}
 	r.emptyBuffer()
+	for _, m := range halts {
+		s.halt(m)
+	}
 	if r.evict || s.capacity != nil && s.capacity.contended() {
 		r.evict = false
 		s.stop(r.id)
@@ -286,6 +313,7 @@ func (s *entitySet) stopped(r *record) {
 func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	s.starts.end(r, false)
 	r.done = end.Done && end.Failure == nil
 	var kept []Message
 	for i, left := range end.Messages {
@@ -330,7 +358,7 @@ func (s *entitySet) keeps(r *record, end lifecycle.End[actor.PID], m Message, st
 		// Its askers get the cause.
 		return end.Handled || !m.isAsk()
 	case r.reprieved:
-		return stashed || !s.forced // it has got messages after it was told to stop
+		return stashed || !s.forced && s.remnant == nil // it has got messages after it was told to stop
 	case r.state != passivating:
 		return false // it has stopped itself, and might do so in every incarnation
 	}
@@ -355,4 +383,35 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 			step.Fail(cause)
 		}
 	}
+}
+
+// deliverLingering takes a message for an entity of a remnant. The message counts as it would in the entity's mailbox.
+func (s *entitySet) deliverLingering(m Message, r *record) error {
+	l, runs := r.lingerer(), !r.pid.IsZero() && !r.ended
+	switch m.Msg.(type) {
+	case Wake:
+		if runs {
+			m.From.Tell(Woken{ID: m.ID})
+			return nil
+		}
+	case Halt:
+		s.remnant.halted = true
+	}
+	if runs && l.served && len(r.buffered) == 0 && m.isPlain() {
+		l.unseen, l.due = true, s.remnant.clock.Now().Add(s.remnant.workTime)
+		return r.pid.Offer(m.Msg, m.From)
+	}
+	m.exempt = true
+	if reason, fits := s.buffer.reserve(&m, r.buffered, false); !fits {
+		return s.buffer.drop(m, reason)
+	}
+	r.buffered = append(r.buffered, m)
+	return nil
+}
+
+// recovered takes the lock, and ends the start of an entity.
+func (s *entitySet) recovered(r *record) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.starts.end(r, true)
 }

@@ -14,17 +14,22 @@ import (
 
 // Messages about the hand-off of a shard.
 type (
-	stopShard   struct{}
+	stopShard   struct{ byEntity bool }
 	resumeShard struct{}
 	forceStop   struct{}
 	checkStuck  struct{}
 	busyTimer   struct{} // the key of checkBusy
+	// checkSplit makes the shard look whether it should become a remnant. running is the number of entities at the last look.
+	checkSplit struct{ running int }
 	// checkBusy has the entities that were in a turn when the hand-off began.
 	checkBusy struct{ turns turns }
 )
 
 // turns has the number of messages that each of some entities has handled, by id.
 type turns map[string]uint64
+
+// splitAfter is how long a shard waits for all its entities. Most shards stop whole in that time.
+const splitAfter = 200 * time.Millisecond
 
 // stuckAfter is how long entities that were stopped by force may take before they count
 // as stuck.
@@ -33,8 +38,9 @@ const stuckAfter = time.Second
 // drain stops all entities after they have finished the work that they have accepted. New
 // messages don't reach them: the route buffers those. There may be a million entities, so the
 // shard doesn't wait for a Terminated of each: they count themselves, see salvage.
-func (sh *shard) drain(ctx *actor.Context) {
-	sh.handOff = draining
+func (sh *shard) drain(ctx *actor.Context, byEntity bool) {
+	sh.handOff, sh.drainedAt, sh.maySplit = draining, ctx.Now(), byEntity
+	sh.flushHolders()
 	sh.states.saving.Store(true)
 	ctx.AfterKey(forceStop{}, sh.settings.HandOffTimeout, forceStop{})
 	ctx.AfterKey(busyTimer{}, sh.settings.busyTimeout(), checkBusy{sh.currentTurns(ctx)})
@@ -63,12 +69,15 @@ func (sh *shard) drain(ctx *actor.Context) {
 			ctx.Tell(a, stop)
 		}
 	}
+	if byEntity {
+		ctx.AfterKey(checkSplit{}, splitAfter, checkSplit{len(actors)})
+	}
 	sh.stopIfDrained(ctx)
 }
 
 // stopIfDrained takes a hand-off as far as it can go now, and stops the shard at its end.
 func (sh *shard) stopIfDrained(ctx *actor.Context) {
-	if sh.handOff == serving || sh.running > 0 {
+	if sh.handOff == serving || sh.handOff == lingering || sh.running > 0 || sh.handOff != forced && !sh.isSettledWithHolders() {
 		return
 	}
 	sh.mu.Lock()
@@ -176,7 +185,8 @@ func (sh *shard) resume(ctx *actor.Context) {
 
 // reportBusy tells the region that entities still have work, so that it can call off a hand-off that nothing forces.
 func (sh *shard) reportBusy(ctx *actor.Context, before turns) {
-	if (sh.handOff == draining || sh.handOff == finishing) && len(ctx.Children()) > 0 {
+	if (sh.handOff == draining || sh.handOff == finishing || sh.handOff == lingering) && len(ctx.Children()) > 0 {
+		sh.maySplit = false // the region may resume the shard
 		now := sh.currentTurns(ctx)
 		blocked := slices.DeleteFunc(slices.Sorted(maps.Keys(now)), func(id string) bool {
 			handled, was := before[id]
@@ -236,6 +246,9 @@ func (sh *shard) stopUnflushed(ctx *actor.Context) {
 
 func (sh *shard) reportStuck(ctx *actor.Context) {
 	busy := sh.busy()
+	if len(busy) == 0 && sh.handOff == lingering {
+		return
+	}
 	if len(busy) == 0 {
 		sh.stopUnflushed(ctx)
 		return

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -30,13 +31,17 @@ type Host struct {
 	// answered has a latch for each shard whose backlog was fetched, which opens when the states have followed.
 	// The region's turn owns the map.
 	answered map[uint32]*actor.Latch
+	// loggedFences says that the log has explained why shards move whole.
+	loggedFences bool
 }
 
 // hosted is what the region's turn knows about a shard.
 type hosted struct {
 	Grant
 	set       *entitySet
-	stoppedAt time.Time // when it was told to stop
+	ended     *atomic.Bool // its actor has stopped
+	lingers   bool         // the region knows that it is a remnant
+	stoppedAt time.Time    // when it was told to stop
 }
 
 // Grant is the right to host a shard.
@@ -49,6 +54,8 @@ type Grant struct {
 	Lease *owner.Client
 	// Former may have states of the entities.
 	Former Former
+	// Remnants have entities of the shard that still run.
+	Remnants []Former
 }
 
 // New returns a host without shards.
@@ -79,7 +86,7 @@ func (h *Host) StartShard(ctx *actor.Context, g Grant) error {
 		return err
 	}
 	sh.pid = pid
-	h.shards[pid] = &hosted{Grant: g, set: sh.entitySet}
+	h.shards[pid] = &hosted{Grant: g, set: sh.entitySet, ended: &sh.ended}
 	ctx.Watch(pid)
 	h.attach(sh.entitySet)
 	h.counters.shardsStarted.Add(1)
@@ -107,6 +114,9 @@ func (h *Host) newShard(g Grant) *shard {
 	s := &h.settings
 	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory, states: &states{sys: h.sys}})
 	set.inheriting = !g.Former.Region.IsZero()
+	for _, at := range g.Remnants {
+		set.holders = append(set.holders, h.newHolder(g.Shard, at, h.inboxOf(at.Region)))
+	}
 	set.drain = lifecycle.Drain{Within: s.HandOffTimeout, StashWithin: s.stashTimeout()}
 	if h.capacity != nil {
 		set.policy = &policy{
@@ -122,8 +132,15 @@ func (h *Host) newShard(g Grant) *shard {
 		set.policy.init(s.Passivation)
 	}
 	sh := &shard{entitySet: set, table: h.Table, settings: s, options: s.Options, lease: g.Lease, former: g.Former}
+	var interceptors []actor.SpawnOption
 	if g.Leased != nil {
-		options, _ := actor.Options(append([]actor.SpawnOption{actor.Intercept(set.checkLease)}, s.Options...)...) // they were checked
+		interceptors = append(interceptors, actor.Intercept(set.checkLease))
+	}
+	if s.MeasuresBusyTime {
+		interceptors = append(interceptors, actor.Intercept(set.measureBusyTime))
+	}
+	if len(interceptors) > 0 {
+		options, _ := actor.Options(append(interceptors, s.Options...)...) // they were checked
 		sh.options = []actor.SpawnOption{options}
 	}
 	if s.Store != nil {
@@ -149,8 +166,9 @@ func (h *Host) ExpireOffers(now time.Time) { h.discard(h.expireOffers(now)) }
 // RunsShards reports whether the actor of any shard hasn't terminated yet.
 func (h *Host) RunsShards() bool { return len(h.shards) > 0 }
 
-// StopShard stops a shard: at once, or after its entities have handled their messages.
-func (h *Host) StopShard(ctx *actor.Context, shard uint32, now bool) {
+// StopShard stops a shard: at once, or after its entities have handled their messages. With byEntity, the shard may
+// become a remnant.
+func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity bool) {
 	set := h.quiesce(shard)
 	if set == nil {
 		return // it has stopped already, and the region will hear of it
@@ -162,7 +180,7 @@ func (h *Host) StopShard(ctx *actor.Context, shard uint32, now bool) {
 		set.states.saving.Store(false)
 		ctx.Stop(set.pid)
 	} else {
-		ctx.Tell(set.pid, stopShard{})
+		ctx.Tell(set.pid, stopShard{byEntity: byEntity && h.movesByEntity(ctx)})
 	}
 }
 
@@ -176,31 +194,113 @@ func (h *Host) ResumeShard(ctx *actor.Context, shard uint32) {
 	}
 }
 
-// ShardTerminated records that the actor of a shard has stopped. took is how long that took, or 0
-// if it wasn't told to. ok is false if pid is no shard.
-func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (g Grant, took time.Duration, ok bool) {
+// movesByEntity reports whether the program permits remnants.
+func (h *Host) movesByEntity(ctx *actor.Context) bool {
+	mayFence := h.reads.shard.Load() && h.reads.epoch.Load()
+	if mayFence && !h.settings.WholeShards && !h.loggedFences {
+		h.loggedFences = true
+		ctx.Log().Info().Str("sharding", h.name).
+			Msg("shards move whole, because their entities know Entity.Shard and an epoch, and may fence by shard; if they don't, call Sharding.ShardOf instead")
+	}
+	return !mayFence && !h.settings.WholeShards
+}
+
+// Stopped describes a grant that has ended.
+type Stopped struct {
+	Grant
+	// Took is how long the shard took to stop, or 0 if it wasn't told to.
+	Took time.Duration
+	// Remnant says that the grant had ended earlier, and now its remnant has.
+	Remnant bool
+}
+
+// ShardTerminated records that the actor of a shard has stopped. ok is false if pid is no shard.
+func (h *Host) ShardTerminated(ctx *actor.Context, pid actor.PID) (_ Stopped, ok bool) {
 	at := h.shards[pid]
 	if at == nil {
-		return g, 0, false
+		return Stopped{}, false
 	}
 	delete(h.shards, pid)
+	if at.lingers {
+		return Stopped{Grant: at.Grant, Remnant: true}, true
+	}
+	return h.giveUp(ctx, at), true
+}
+
+// ShardLingers records that a shard has become a remnant. ok is false if pid is no shard.
+func (h *Host) ShardLingers(ctx *actor.Context, pid actor.PID) (_ Stopped, ok bool) {
+	at := h.shards[pid]
+	if at == nil {
+		return Stopped{}, false
+	}
+	at.lingers = true
+	return h.giveUp(ctx, at), true
+}
+
+// giveUp offers the states and the backlog of a shard to its next host.
+func (h *Host) giveUp(ctx *actor.Context, at *hosted) Stopped {
 	h.discard(h.offers.add(ctx, h.settings.Name, at.Shard, at.Epoch, at.set.states, at.set.backlog))
 	at.set.backlog = nil     // refs may cache the set
 	h.store.forget(at.Shard) // only now has the context of its calls ended
+	stopped := Stopped{Grant: at.Grant}
 	if !at.stoppedAt.IsZero() {
-		took = ctx.Now().Sub(at.stoppedAt)
+		stopped.Took = ctx.Now().Sub(at.stoppedAt)
 		h.counters.handOffs.Add(1)
-		h.counters.handingOff.Add(int64(took))
+		h.counters.handingOff.Add(int64(stopped.Took))
 	}
 	h.counters.shardsStopped.Add(1)
 	h.counters.hosted.Add(-1)
-	return at.Grant, took, true
+	return stopped
+}
+
+// HurryRemnant gives the entities of a remnant only the time of a hand-off.
+func (h *Host) HurryRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	h.tell(ctx, h.remnantOf(shard, epoch), hurry{})
+}
+
+// ForceRemnant stops the entities of a remnant now. Their messages still follow them.
+func (h *Host) ForceRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	h.tell(ctx, h.remnantOf(shard, epoch), forceStop{})
+}
+
+// StopRemnant stops a remnant at once, and drops its messages.
+func (h *Host) StopRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	if set := h.remnantOf(shard, epoch); set != nil {
+		set.states.saving.Store(false)
+		ctx.Stop(set.pid)
+	}
+}
+
+// ReleaseRemnant lets a hosted shard start the entities of a remnant that is over.
+func (h *Host) ReleaseRemnant(ctx *actor.Context, shard uint32, epoch actor.Epoch) {
+	h.tell(ctx, h.hostedSet(shard), holderOver{epoch})
+}
+
+// PassLingering passes the news of a remnant to the hosted shard.
+func (h *Host) PassLingering(ctx *actor.Context, m Lingering) {
+	if int(m.Shard) < len(h.routes) {
+		h.tell(ctx, h.hostedSet(m.Shard), m)
+	}
+}
+
+func (h *Host) hostedSet(shard uint32) (set *entitySet) {
+	h.withHosted(shard, func(s *entitySet) { set = s })
+	return set
+}
+
+// tell sends a message to the actor of a set, unless that actor has stopped. set may be nil.
+func (h *Host) tell(ctx *actor.Context, set *entitySet, msg any) {
+	if set == nil {
+		return
+	}
+	if at := h.shards[set.pid]; at != nil && !at.ended.Load() {
+		ctx.Tell(set.pid, msg)
+	}
 }
 
 // RegionStopped records that the region's actor has stopped, and with it all shards.
 func (h *Host) RegionStopped(ctx *actor.Context) {
-	h.counters.shardsStopped.Add(uint64(len(h.shards)))
-	h.counters.hosted.Store(0)
+	h.counters.shardsStopped.Add(uint64(h.counters.hosted.Swap(0)))
 	for _, at := range slices.SortedFunc(maps.Values(h.shards), func(a, b *hosted) int { return cmp.Compare(a.Shard, b.Shard) }) {
 		h.store.forget(at.Shard)
 		h.discard(at.set.backlog)
@@ -215,4 +315,13 @@ func (h *Host) RegionStopped(ctx *actor.Context) {
 			h.Close(shard)
 		}
 	}
+}
+
+// inboxOf returns the inbox on the node of an actor.
+func (h *Host) inboxOf(pid actor.PID) actor.PID {
+	if pid.IsLocal() {
+		return h.inbox
+	}
+	at := pid.Location()
+	return h.sys.RefOf(actor.Location{System: at.System, Addr: at.Addr, UID: at.UID, Path: InboxRoot + h.name})
 }

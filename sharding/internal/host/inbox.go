@@ -32,9 +32,13 @@ func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
 		return nil, fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
 	}
 	m := Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, actor.Trace(trace)), From: in.From, AtOnce: true, hops: e.Hops}
-	if e.Hops == hopsBacklog {
+	switch e.Hops {
+	case hopsBacklog:
 		m.hops = 1
 		return nil, i.t.inherit(m)
+	case hopsLingering:
+		m.hops = 1
+		return nil, i.t.deliverToRemnant(m)
 	}
 	return nil, i.t.Send(m)
 }
@@ -90,12 +94,12 @@ func (t *Table) InboxAt(n membership.Node) actor.PID {
 	return t.sys.RefOf(actor.Location{System: t.sys.Name(), Addr: n.Addr, UID: n.UID, Path: InboxRoot + t.name})
 }
 
-// inherit takes a message of the former host's backlog. Once entities run, that message would come out of order.
+// inherit takes a message of a former host's backlog. Once its entity may run, that message would come out of order.
 func (t *Table) inherit(m Message) error {
 	reason, fits := actor.DropStopped, false
 	if shard, err := t.ShardOf(m.ID); err == nil {
 		t.withHosted(shard, func(s *entitySet) {
-			if !s.inheriting {
+			if _, state := s.holderOf(m.ID); !s.inheriting && state != idTaken {
 				return
 			}
 			m.overdue = true // in case the shard moves on before the entity starts

@@ -87,7 +87,7 @@ func (sh *shard) fetched(ctx *actor.Context, former States, err error) {
 func (sh *shard) startInherited() {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	added := sh.mergeInherited()
+	added := sh.endInheriting()
 	sh.deferred = append(sh.deferred, added...)
 	if sh.policy != nil {
 		for _, r := range added {

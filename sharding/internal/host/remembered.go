@@ -24,6 +24,7 @@ type remembered struct {
 	stored  map[string]bool // as running; nil until the store has been read
 	pending map[string]bool // changes to write: whether the entity runs
 	writing bool
+	closed  bool // another host owns the shard
 }
 
 // Messages that repeat a call to the store.
@@ -93,9 +94,16 @@ func (m *remembered) forget(ctx *actor.Context, ids ...string) {
 // flushed reports whether the store has all changes. m may be nil.
 func (m *remembered) flushed() bool { return m == nil || !m.writing && len(m.pending) == 0 }
 
+// close ends all writes. m may be nil.
+func (m *remembered) close() {
+	if m != nil {
+		m.closed = true
+	}
+}
+
 // write writes all changes since the last write, in one batch.
 func (m *remembered) write(ctx *actor.Context) {
-	if m.writing {
+	if m.writing || m.closed {
 		return
 	}
 	if len(m.pending) == 0 {

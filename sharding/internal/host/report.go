@@ -52,10 +52,23 @@ func (t *Table) EntityIDs(shard uint32) (ids []string) {
 // Call it when all entities should have stopped: those that are left can't be stopped.
 func (t *Table) Stuck() (ids []string) {
 	for i := range t.routes {
-		t.withHosted(uint32(i), func(s *entitySet) { ids = append(ids, s.ids(inTurn)...) })
+		r := &t.routes[i]
+		r.mu.Lock()
+		for _, s := range r.sets() {
+			ids = append(ids, s.ids(inTurn)...)
+		}
+		r.mu.Unlock()
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// sets returns the hosted shard and the remnants. The caller holds the lock.
+func (r *route) sets() []*entitySet {
+	if r.local == nil {
+		return r.remnants
+	}
+	return append(slices.Clone(r.remnants), r.local)
 }
 
 // Stats has the fields of sharding.Stats, which documents them.
@@ -85,7 +98,9 @@ func (t *Table) Stats() Stats {
 		stats.Delivered += r.delivered
 		if r.local != nil {
 			stats.Shards++
-			stats.Entities += r.local.records.len()
+		}
+		for _, s := range r.sets() {
+			stats.Entities += s.records.len()
 		}
 		r.mu.Unlock()
 	}
@@ -94,3 +109,35 @@ func (t *Table) Stats() Stats {
 
 // StoreErr returns an error if the store of remembered entities has been failing for long.
 func (t *Table) StoreErr() error { return t.store.lastingErr() }
+
+// TakeStarts returns the starts since the last call.
+func (t *Table) TakeStarts() Starts {
+	s := &t.starts
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	observed := s.Starts
+	s.Starts = Starts{Pending: s.Pending}
+	return observed
+}
+
+// measureBusyTime is the interceptor of entities whose shards are placed by their load.
+func (s *entitySet) measureBusyTime(ctx *actor.Context, msg any, next func(any)) {
+	began := ctx.Now()
+	next(msg)
+	s.busyTime.Add(int64(ctx.Now().Sub(began)))
+}
+
+// Usage is what a hosted shard takes of its node.
+type Usage struct {
+	Entities int
+	// Busy is the time that the entities have spent in Receive since the last call of TakeUsage.
+	Busy time.Duration
+}
+
+// TakeUsage returns the usage of a shard, or zero if this node doesn't host the shard.
+func (t *Table) TakeUsage(shard uint32) (u Usage) {
+	t.withHosted(shard, func(s *entitySet) {
+		u = Usage{Entities: s.records.len(), Busy: time.Duration(s.busyTime.Swap(0))}
+	})
+	return u
+}

@@ -21,8 +21,14 @@ const (
 	restoreWait = time.Second
 )
 
-// prepare reads the remembered entities, if there are any, and then lets entities start.
+// prepare finds out which entities still run on former hosts, reads the remembered entities, if there are any, and
+// then lets entities start.
 func (sh *shard) prepare(ctx *actor.Context) {
+	sh.asksForIDs = sh.awaitsIDs()
+	if sh.asksForIDs {
+		sh.askHolders(ctx)
+		return
+	}
 	if sh.remembered == nil {
 		sh.becomeReady(ctx)
 		return
@@ -81,7 +87,7 @@ func (sh *shard) restoreBatch(ctx *actor.Context) {
 		}
 		r := sh.newRecord(id)
 		sh.mu.Lock()
-		fresh := sh.records.get(id) == nil && !sh.stopping
+		fresh := sh.records.get(id) == nil && !sh.stopping && !sh.isHeld(id)
 		if fresh {
 			sh.records.add(id, r)
 		}

@@ -98,7 +98,8 @@ func (t *Table) Exclude(why error) {
 
 // newEntitySet returns an empty set for a shard. It gets no messages before attach.
 func (t *Table) newEntitySet(h home) *entitySet {
-	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, capacity: t.capacity, mu: &t.routes[h.number].mu}
+	h.reads = &t.reads
+	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, starts: &t.starts, capacity: t.capacity, mu: &t.routes[h.number].mu}
 	s.observer = s
 	s.newInlet = func(id string) *relay.Inlet { return t.newInlet(h.number, s.pid, id) }
 	return s
@@ -117,7 +118,11 @@ func (t *Table) newInlet(shard uint32, shardActor actor.PID, id string) *relay.I
 			return inRegion && len(names) > 1 && names[1] == Escape(id)
 		},
 		Send: func(msg any, from actor.PID) error {
-			return t.deliverTo(shard, nil, Message{ID: id, Msg: msg, From: from, AtOnce: true}, &at)
+			m := Message{ID: id, Msg: msg, From: from, AtOnce: true}
+			if lingers, err := t.offerToRemnant(shard, m); lingers {
+				return err
+			}
+			return t.deliverTo(shard, nil, m, &at)
 		},
 	})
 }
@@ -165,7 +170,8 @@ func (t *Table) detach(s *entitySet) {
 	}
 	r.local = nil
 	r.open = r.open && !r.target.IsZero()
-	s.mergeInherited()
+	s.leaveHolders()
+	s.endInheriting()
 	if !r.closed {
 		s.backlog = s.takeBacklog()
 	}
@@ -173,10 +179,8 @@ func (t *Table) detach(s *entitySet) {
 	if t.capacity != nil {
 		t.capacity.releaseAll(&s.home)
 	}
-	if s.policy != nil {
-		s.policy.runner.Release()
-	}
-	s.policy, s.records = nil, records{} // refs may cache a record, and with it the set
+	s.dropPolicy()
+	s.records = records{} // refs may cache a record, and with it the set
 	closed := r.closed
 	if !closed {
 		if r.queue.Len() == 0 {

@@ -18,14 +18,17 @@ type Settings struct {
 	ShardOf   func(id string) int // nil: a hash of the id
 	BufferMax int
 
-	Options        []actor.SpawnOption
-	Backoff        actor.Backoff
-	PassivateAfter time.Duration // not positive: never
-	EntitiesMax    int
-	Passivation    passivation.Strategy // nil: any number of entities may run
-	HandOffTimeout time.Duration
-	RetryEvery     time.Duration
-	Store          Store // nil: entities aren't remembered
+	Options          []actor.SpawnOption
+	Backoff          actor.Backoff
+	PassivateAfter   time.Duration // not positive: never
+	EntitiesMax      int
+	Passivation      passivation.Strategy // nil: any number of entities may run
+	HandOffTimeout   time.Duration
+	LingerTimeout    time.Duration
+	WholeShards      bool // also with LeasePerShard
+	MeasuresBusyTime bool
+	RetryEvery       time.Duration
+	Store            Store // nil: entities aren't remembered
 	// ShardCounts has, as the entities of its shard 0, the numbers of shards for which Store may have entities.
 	// It is nil if Store is that of a daemon, which needs no time limits either.
 	ShardCounts Store
@@ -52,11 +55,21 @@ type Region interface {
 	// ShardBusy says that a shard should stop, but its entities still have work.
 	// blocked are those that haven't returned from Receive since the hand-off began.
 	ShardBusy(shard uint32, epoch actor.Epoch, blocked []string)
+	// ShardLingers says that the actor of a shard has become a remnant. The region answers with [Host.ShardLingers].
+	ShardLingers(shard actor.PID)
+	// RemnantChanged asks the region to call [Host.RemnantChanged].
+	RemnantChanged(remnant actor.PID)
+	// RemnantCollected says that a hosted shard no longer waits for a remnant.
+	RemnantCollected(shard uint32, remnant Former)
+	// IsDead reports whether the node of a former host has been declared dead.
+	IsDead(Former) bool
+	// HandOffExtended says that some entities get another HandOffTimeout at most.
+	HandOffExtended()
 	// LeaseStoreFailed says that the store of leases may not answer this node.
 	LeaseStoreFailed()
 }
 
-// Former is the former host of a shard, if it has states of the entities for the next grant.
+// Former is a former host of a shard that has states of the entities for the next grant, or a remnant.
 type Former struct {
 	Region actor.PID
 	Epoch  actor.Epoch

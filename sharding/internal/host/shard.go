@@ -29,7 +29,12 @@ type shard struct {
 	lastRestored *record
 	toRelocate   []string // remembered entities that now belong to other shards
 
+	asksForIDs bool // it waits for the first answers of its holders
+	unflushed  int  // holders that may not have got all its messages yet
+
 	handOff   handOffStage
+	drainedAt time.Time      // when the hand-off began
+	maySplit  bool           // the hand-off may leave a remnant
 	cancelled *atomic.Bool   // takes back the Drains of the current hand-off
 	ended     atomic.Bool    // its actor has stopped
 	former    Former         // zero once its states have been fetched
@@ -49,6 +54,7 @@ const (
 	finishing              // entities have been started once more for the messages that were buffered for them
 	flushing               // the store gets the last changes
 	forced                 // HandOffTimeout is over
+	lingering              // it is a remnant
 )
 
 // log begins a log entry about the shard.
@@ -81,7 +87,7 @@ func (sh *shard) start(ctx *actor.Context, r *record) {
 		return
 	}
 	sh.mu.Lock()
-	due := r.state == starting && r.pid.IsZero() && !r.removed && !sh.stopping
+	due := r.state == starting && r.pid.IsZero() && !r.removed && !sh.stopping && !sh.isHeld(r.id)
 	if !due && r.pid.IsZero() {
 		sh.releasePermit(r)
 	}
@@ -128,6 +134,7 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	now := ctx.Now().UnixNano()
 	sh.mu.Lock()
 	r.idleChecks, r.since, r.done, r.ended, r.reprieved = 0, now, false, false, false
+	sh.starts.begin(r)
 	if r.rare != nil {
 		r.rare.stashed = false
 	}
@@ -181,7 +188,7 @@ func (sh *shard) startOnce(ctx *actor.Context, pending []*record) {
 	sh.mu.Lock()
 	pending = slices.DeleteFunc(pending, func(r *record) bool {
 		hopeless := r.rare != nil && (r.rare.unstarted || r.rare.stashed || r.isHalted())
-		return hopeless || !r.pid.IsZero() || sh.remembered != nil && !sh.remembered.stored[r.id]
+		return hopeless || sh.isHeld(r.id) || !r.pid.IsZero() || sh.remembered != nil && !sh.remembered.stored[r.id]
 	})
 	for _, r := range pending {
 		r.state, r.evict = starting, true

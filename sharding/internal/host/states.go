@@ -121,12 +121,12 @@ func (s *states) leased(token lease.Token) {
 	s.token = token
 }
 
-// inherit takes the states of the former host, before any entity has started.
+// inherit takes states from a former host, before their entities have started.
 func (s *states) inherit(former States) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.token != 0 && s.token != former.Token+1 {
-		return // another cluster has hosted the shard in between
+	if len(former.ByID) == 0 || s.token != 0 && s.token != former.Token+1 {
+		return // in the second case, another cluster has hosted the shard in between
 	}
 	s.used.Store(true)
 	for id, encoded := range former.ByID { //det:ok it fills a map
@@ -143,6 +143,21 @@ func (s *states) take() (all States, skipped int, cause error) {
 	return all, skipped, cause
 }
 
+// takeOf removes and returns the encoded states of some entities.
+func (s *states) takeOf(ids []string) States {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	some := States{ByID: map[string][]byte{}}
+	for _, id := range ids {
+		if encoded, ok := s.encoded[id]; ok {
+			some.ByID[id] = encoded
+			s.size -= len(id) + len(encoded)
+			delete(s.encoded, id)
+		}
+	}
+	return some
+}
+
 // AppendWire appends the shard, the epoch, and a 1 if TakesBacklog is set.
 func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	if b = m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))); m.TakesBacklog {
@@ -154,10 +169,7 @@ func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reverses AppendWire.
 func (m *GetStates) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	shard := r.Uvarint()
-	if m.Shard = uint32(shard); uint64(m.Shard) != shard {
-		r.Fail("shard %d", shard)
-	}
+	m.Shard = readShard(r)
 	r.Part(m.Epoch.Decode)
 	m.TakesBacklog = r.Len() > 0 && r.Uvarint() == 1
 	return r.Err()

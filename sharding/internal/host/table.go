@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -31,6 +32,9 @@ type Table struct {
 	shardOf    func(id string) int // the user's function; nil means a hash
 	region     Region
 	counters   counters
+	starts     starts
+	reads      reads
+	visitor    lifecycle.Visitor[actor.PID]
 	capacity   *capacity     // nil: any number of entities may run
 	store      *checkedStore // nil: the user has given no store
 	evictFrom  atomic.Uint32 // the shard at which the search for an entity to evict goes on
@@ -53,6 +57,7 @@ type route struct {
 	closed    bool         // messages are dropped
 	since     time.Time    // when the first buffered message arrived
 	target    actor.PID
+	remnants  []*entitySet            // of former grants
 	local     *entitySet              // nil unless this node hosts the shard
 	queue     *forward.Queue[Message] // forwards while the route is open to another node
 	delivered uint64                  // messages that hosted shards have taken for their entities
@@ -78,6 +83,8 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 		t.store = &checkedStore{sys: sys, name: s.Name, store: s.Store, failing: map[uint32]storeFailure{}}
 	}
 	t.account, _ = actor.Extension(sys, overload.Unlimited)
+	t.starts.clock = sys.Clock()
+	t.visitor, _ = actor.Extension(sys, func(*actor.System) (lifecycle.Visitor[actor.PID], error) { return nil, errors.ErrUnsupported }) // every system has one
 	t.check, _ = actor.Extension(sys, sendable.Off)
 	return t
 }
@@ -241,12 +248,20 @@ func (r *route) isLocalFor(hops uint8) bool {
 }
 
 // deliver passes a message to the hosted shard. The caller holds the lock.
-func (r *route) deliver(m Message, at **record) (err error) {
+func (r *route) deliver(m Message, at **record) error {
+	if h, state := r.local.holderOf(m.ID); state == idForwarded {
+		return h.forward(m)
+	}
+	return r.deliverIn(r.local, m, at)
+}
+
+// deliverIn passes a message to the hosted shard or a remnant. The caller holds the lock.
+func (r *route) deliverIn(s *entitySet, m Message, at **record) (err error) {
 	if batch, ok := m.Msg.(relay.Batch); ok {
 		m.Patient = false
-		err = r.local.deliverBatch(m, batch, at)
+		err = s.deliverBatch(m, batch, at)
 	} else {
-		err = r.local.deliver(m, at)
+		err = s.deliver(m, at)
 	}
 	if err == nil {
 		r.delivered++

@@ -25,27 +25,30 @@ func (h *Host) AnswerFetch(ctx *actor.Context, m GetStates) {
 		ctx.Reply(found.states)
 		return
 	}
-	at := next.Location()
-	inbox := h.inbox
-	if !next.IsLocal() {
-		inbox = h.sys.RefOf(actor.Location{System: at.System, Addr: at.Addr, UID: at.UID, Path: InboxRoot + h.name})
-	}
-	for i := range found.backlog {
-		found.backlog[i].mark = hopsBacklog
-	}
 	if h.answered == nil {
 		h.answered = map[uint32]*actor.Latch{}
 	}
 	answered := &actor.Latch{}
 	h.answered[m.Shard] = answered
-	h.gauges.Paced.Add(1) // a leaving node waits until it has answered
-	answer := func() {
+	h.sendBacklog(next, found.backlog, func() {
 		_ = next.TellFrom(found.states, self) // a drop is counted
 		answered.Open()
+	})
+}
+
+// sendBacklog sends messages to the shard's host, on whose node an actor runs, and calls answer when they have arrived.
+func (h *Host) sendBacklog(at actor.PID, backlog []Message, answer func()) {
+	inbox := h.inboxOf(at)
+	for i := range backlog {
+		backlog[i].mark = hopsBacklog
+	}
+	h.gauges.Paced.Add(1) // a leaving node waits until it has answered
+	finish := func() {
+		answer()
 		h.gauges.Paced.Add(-1)
 	}
-	h.transfer(inbox, found.backlog).Notify(func() {
-		h.soon(func() { forward.AfterReceipt(h.sys, inbox, answer) })
+	h.transfer(inbox, backlog).Notify(func() {
+		h.soon(func() { forward.AfterReceipt(h.sys, inbox, finish) })
 	})
 }
 

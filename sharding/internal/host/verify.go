@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -49,6 +50,11 @@ const (
 )
 
 var errStoreBusy = errors.New("the store hasn't been read yet, or a write to it doesn't end: see the log, and try again")
+
+// refuse answers for a shard that has moved.
+func (v verify) refuse(ctx *actor.Context) {
+	cmp.Or(v.asker, ctx.Sender()).Tell(actor.Failure{Err: fmt.Errorf("the shard has just moved; try again: %w", actor.ErrStopped)})
+}
 
 // verify compares the store with what the shard has written. Nothing else is written meanwhile.
 func (sh *shard) verify(ctx *actor.Context, v verify) {

@@ -36,6 +36,8 @@ const (
 	// hopsDependent marks an ask for which an entity waits that hands off. Messages only make so many hops if they loop.
 	// Release 0.3 takes the mark for a count, and has hops left to forward the ask.
 	hopsDependent = hopsMax - 3
+	// hopsLingering marks a message for an entity of a remnant. Only the nodes of remnants get it.
+	hopsLingering = 254
 	// hopsBacklog marks a message of a shard's backlog. Only hosts that have set GetStates.TakesBacklog get it.
 	hopsBacklog = 255
 )
@@ -98,3 +100,11 @@ func (h Halted) AppendWire(s codec.Scope, b []byte) ([]byte, error) { return Wok
 
 // DecodeWire reverses AppendWire.
 func (h *Halted) DecodeWire(s codec.Scope, b []byte) error { return (*Woken)(h).DecodeWire(s, b) }
+
+func readShard(r *wire.Reader) uint32 {
+	shard := r.Uvarint()
+	if uint64(uint32(shard)) != shard {
+		r.Fail("shard %d", shard)
+	}
+	return uint32(shard)
+}

@@ -1,0 +1,164 @@
+package core
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// gentleBatches is the number of batches in which all shards would move while their recoveries take time.
+const gentleBatches = 40
+
+// rebalance moves shards that nothing forces to move, in batches. A round ends when no further shard is chosen. No
+// shard moves twice in a round.
+func (c *Coordinator) rebalance(now time.Time) {
+	if !c.inRound && now.Before(c.rebalanceAt) || c.isAbsorbing() {
+		return
+	}
+	first := !c.inRound
+	if first {
+		clear(c.round)
+		c.rebalanceAt = now.Add(c.RebalanceEvery)
+	}
+	c.inRound = false
+	if !c.stable() {
+		c.probeUnregistered(now)
+		return
+	}
+	owners := c.movable(now)
+	chosen, why := c.chooseMoves(now, owners)
+	if c.Gentle && (first || slices.ContainsFunc(c.hostPeers, func(p *peer) bool { return p.recovers })) {
+		chosen = chosen[:min(len(chosen), max(1, c.owned/gentleBatches))]
+	}
+	moves := map[int][]uint32{}
+	for _, id := range chosen {
+		if id < 0 || id >= len(owners) || owners[id] < 0 {
+			continue
+		}
+		moves[owners[id]] = append(moves[owners[id]], uint32(id))
+		owners[id], c.round[uint32(id)] = -1, true
+	}
+	for i, p := range slices.Clone(c.hostPeers) {
+		if len(moves[i]) > 0 {
+			c.inRound = true
+			c.begin(now, p, moves[i], why)
+		}
+	}
+}
+
+// chooseMoves returns the shards of the next batch.
+func (c *Coordinator) chooseMoves(now time.Time, owners []int) ([]int, Reason) {
+	if calledOff := c.calledOff(now, owners); len(calledOff) > 0 {
+		return calledOff, ByOperator
+	}
+	hosts := c.forRebalance(now)
+	switch s := c.Strategy.(type) {
+	case LeastShards:
+		if moves := s.rebalance(owners, hosts, c.othersOn(hosts)); len(moves) > 0 {
+			return moves, ForBalance
+		}
+		return c.evenOut(now, owners, hosts), ForAllTypes
+	case LeastLoad:
+		if c.knowsLoads(s) {
+			return c.movesByLoad(now, s, owners, hosts), ForLoad
+		}
+	}
+	return c.Strategy.Rebalance(slices.Clone(owners), hosts), ForBalance
+}
+
+// calledOff returns the shards that aren't on the host that an operator has chosen.
+func (c *Coordinator) calledOff(now time.Time, owners []int) (ids []int) {
+	for _, id := range slices.Sorted(maps.Keys(c.chosen)) {
+		if id < c.Shards && owners[id] >= 0 && c.choice(now, id, c.hosts) >= 0 {
+			ids = append(ids, int(id))
+		}
+	}
+	return ids
+}
+
+// evenOut returns an odd shard of a host that has clearly more shards of all types than another host. Its move leaves
+// the shares of this type as even as they are.
+func (c *Coordinator) evenOut(now time.Time, owners []int, hosts []Host) []int {
+	others := c.othersOn(hosts)
+	if len(others) == 0 || !equalWeights(hosts) || slices.ContainsFunc(hosts, isOutdated) {
+		return nil
+	}
+	from, to := mostLoaded(hosts, others), leastLoaded(hosts, others)
+	fuller, emptier := hosts[from].Shards+others[from], hosts[to].Shards+others[to]
+	id := slices.Index(owners, from)
+	if hosts[from].Shards != hosts[to].Shards+1 || fuller-emptier < max(2, fuller/8) || id < 0 {
+		return nil
+	}
+	if !c.Others.TakeTurn(now) {
+		c.rebalanceAt = now
+		return nil
+	}
+	return []int{id}
+}
+
+// isAbsorbing reports whether the last batch is still on its way, or its entities still wait for their recoveries.
+func (c *Coordinator) isAbsorbing() bool {
+	isOpen := func(g pending) bool {
+		s := &c.shards[g.grant.Shard]
+		return s.owner != nil && s.owner.registered && !s.started
+	}
+	return slices.ContainsFunc(c.handOffs, func(h *handOff) bool { return !h.slow }) ||
+		c.inRound && slices.ContainsFunc(c.grants, isOpen) ||
+		slices.ContainsFunc(c.order, func(p *peer) bool { return p.registered && p.warming })
+}
+
+// stable reports whether shards may be moved for balance: all regions are reachable, all hosts are registered, and
+// the cluster isn't about to end.
+func (c *Coordinator) stable() bool {
+	for _, m := range c.roster.Hosts() {
+		p := c.peers[m.Node]
+		if !m.Status.IsUp() || m.Status.Closing() || c.unreachable[m.Node] || (p == nil || !p.registered) && c.absent[m.Node] == "" {
+			return false
+		}
+	}
+	return c.reachesAll()
+}
+
+// reachesAll reports whether every region could confirm that it holds back its messages.
+func (c *Coordinator) reachesAll() bool {
+	for n := range c.unreachable { //det:ok any one decides
+		if p := c.peers[n]; p != nil && p.registered {
+			return false
+		}
+	}
+	return true
+}
+
+// movable returns the host of every shard that may move, and -1 for all others.
+func (c *Coordinator) movable(now time.Time) []int {
+	owners := make([]int, len(c.shards))
+	for id := range c.Shards {
+		owners[id] = -1
+		if s := &c.shards[id]; s.stays() && c.counts(id) && !c.round[id] && c.obstacle(now, id) == NoObstacle {
+			owners[id] = s.owner.host
+		}
+	}
+	return owners
+}
+
+// obstacle returns what keeps a shard on its host, whatever the balance.
+func (c *Coordinator) obstacle(now time.Time, id uint32) Obstacle {
+	s := &c.shards[id]
+	switch {
+	case now.Before(c.stuck[id].until):
+		return Stuck
+	case len(s.remnants) >= remnantsMax || len(s.remnants) > 0 && !c.movesByEntity():
+		return Lingering
+	case s.owner.host >= 0 && c.choice(now, id, c.hosts) == s.owner.host:
+		return Pinned
+	}
+	return NoObstacle
+}
+
+// probeUnregistered finds out whether the hosts that haven't registered for two checks of the balance
+// have a region at all. A member without one, such as a lighthouse, must not hold up rebalancing.
+func (c *Coordinator) probeUnregistered(now time.Time) {
+	before := c.unregistered
+	c.unregistered = c.missing(now)
+	c.query(slices.DeleteFunc(before, func(n Node) bool { return !slices.Contains(c.unregistered, n) }))
+}

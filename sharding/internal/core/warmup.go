@@ -1,0 +1,77 @@
+package core
+
+import "time"
+
+// Starts is what a node has observed of its entities' starts since the last observation. A start includes the
+// entity's recovery.
+type Starts struct {
+	// Pending is the number of starts that haven't ended.
+	Pending int
+	// Ended is the number of starts that have ended. Quickest and Total are about their durations.
+	Ended           int
+	Quickest, Total time.Duration
+}
+
+const (
+	// A region watches the starts for at least warmUpMin after it has got a shard, or for warmUpCostly if the starts
+	// take time. After warmUpMax it no longer holds up other moves.
+	warmUpMin    = 200 * time.Millisecond
+	warmUpCostly = time.Second
+	warmUpMax    = 30 * time.Second
+	// queueMin is how long starts have to wait in a queue before the queue counts.
+	queueMin = 100 * time.Millisecond
+)
+
+// warmUp decides whether a region has absorbed the shards that it has got lately. It has not while recoveries
+// queue up. That is so if even the quickest recent start has taken much longer than the quickest start ever, which
+// tells a queue from starts that are merely slow.
+type warmUp struct {
+	warming bool
+	costly  bool // the starts of the latest warm-up have taken time
+	since   time.Time
+	busy    time.Duration // of the starts that have ended since then
+
+	measured bool
+	quickest time.Duration
+	movedAt  time.Time // when a start has last ended, or none was pending
+}
+
+func (w *warmUp) begin(now time.Time) { w.warming, w.since, w.busy = true, now, 0 }
+
+// step takes an observation, and reports whether the warm-up has just ended.
+func (w *warmUp) step(now time.Time, s Starts) (ended bool) {
+	queued := w.isQueued(now, s)
+	if !w.warming {
+		return false
+	}
+	w.busy += s.Total
+	age := now.Sub(w.since)
+	w.costly = queued || w.busy > age/20
+	w.warming = age < warmUpMin || w.costly && age < warmUpCostly || queued && age < warmUpMax
+	return !w.warming
+}
+
+func (w *warmUp) isQueued(now time.Time, s Starts) bool {
+	if s.Ended > 0 && (!w.measured || s.Quickest < w.quickest) {
+		w.measured, w.quickest = true, s.Quickest
+	}
+	if s.Ended > 0 || s.Pending == 0 {
+		w.movedAt = now
+	}
+	wait := max(s.Quickest, now.Sub(w.movedAt))
+	return s.Pending > 0 && wait > 2*w.quickest+queueMin
+}
+
+// Observe takes the starts of this node's entities. The actor calls it at each tick.
+func (r *Region) Observe(now time.Time, s Starts) {
+	if r.warmUp.step(now, s) && r.registered && r.byEntity {
+		r.registerAt = now
+	}
+}
+
+// Prove says that this node has been ready.
+func (r *Region) Prove(now time.Time) {
+	if r.Unproven {
+		r.Unproven, r.registerAt = false, now
+	}
+}

@@ -1,0 +1,76 @@
+package host
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/forward"
+)
+
+// What a shard sends to its holders.
+
+// Messages about holders.
+type (
+	// askHolders repeats the requests.
+	askHolders struct{}
+	// forwarded says that a holder has got all messages for the ids that are taken.
+	forwarded struct{ from *holder }
+	// flushed says that a holder has got all messages of a shard that hands off.
+	flushed struct{}
+	// holderOver says that the remnant of an epoch no longer exists.
+	holderOver struct{ epoch actor.Epoch }
+)
+
+const askHoldersEvery = time.Second
+
+// afterForwarding tells the shard a message when the holder has got what has been forwarded so far.
+func (sh *shard) afterForwarding(h *holder, then any) {
+	tell := func() {
+		if !sh.ended.Load() {
+			sh.pid.Tell(then)
+		}
+	}
+	h.queue.Barrier().Notify(func() {
+		sh.table.soon(func() { forward.AfterReceipt(sh.table.sys, h.inbox, tell) })
+	})
+}
+
+// askHolders sends the requests to all holders, and repeats them while there are any.
+func (sh *shard) askHolders(ctx *actor.Context) {
+	for _, h := range sh.holders {
+		if sh.table.region.IsDead(h.Former) {
+			h.queue.Hold() // its messages wait until the coordinator declares it over
+			continue
+		}
+		sh.mu.Lock()
+		h.queue.Open(h.target) // this node may not have known a young member
+		sh.mu.Unlock()
+		sh.askHolder(ctx, h)
+	}
+	if len(sh.holders) > 0 {
+		ctx.AfterKey(askHolders{}, askHoldersEvery, askHolders{})
+	}
+}
+
+func (sh *shard) askHolder(ctx *actor.Context, h *holder) {
+	m := Collect{Shard: sh.number, Epoch: h.Epoch, By: sh.epoch}
+	if h.fenced {
+		m.Take = h.taken
+	}
+	ctx.TellFrom(h.Region, m, sh.table.region.Ref())
+}
+
+// flushHolders makes a hand-off wait until the holders have got this node's messages. The next host forwards later
+// messages on another connection.
+func (sh *shard) flushHolders() {
+	for _, h := range sh.holders {
+		sh.unflushed++
+		sh.afterForwarding(h, flushed{})
+	}
+}
+
+// isSettledWithHolders reports whether no message is on its way between this shard and a holder.
+func (sh *shard) isSettledWithHolders() bool {
+	return sh.unflushed == 0 && !slices.ContainsFunc(sh.holders, func(h *holder) bool { return len(h.taken) > 0 })
+}

@@ -1,0 +1,83 @@
+package host
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// Messages reach a remnant beside the route of its shard, under the same lock.
+
+// passToRemnant delivers a message if a remnant on this node has its entity. The caller holds the lock.
+func (r *route) passToRemnant(m Message) (found bool, _ error) {
+	for _, s := range r.remnants {
+		if at := s.records.get(m.ID); at != nil {
+			m.Patient, m.mark = false, 0
+			return true, r.deliverIn(s, m, &at)
+		}
+	}
+	return false, nil
+}
+
+// deliverToRemnant takes a message that the shard's host has forwarded. Without the remnant, that host is about to
+// start the entity, and the message would come out of order.
+func (t *Table) deliverToRemnant(m Message) error {
+	shard, err := t.ShardOf(m.ID)
+	if err != nil {
+		return t.drop(m, actor.DropRefused)
+	}
+	if found, err := t.offerToRemnant(shard, m); found {
+		return err
+	}
+	return t.drop(m, actor.DropStopped)
+}
+
+func (t *Table) offerToRemnant(shard uint32, m Message) (found bool, _ error) {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.passToRemnant(m)
+}
+
+// endRemnant takes a remnant that has stopped off its route, and drops the messages that nobody has collected.
+func (t *Table) endRemnant(s *entitySet) {
+	r := &t.routes[s.number]
+	r.mu.Lock()
+	r.remnants = slices.DeleteFunc(r.remnants, func(other *entitySet) bool { return other == s })
+	waiting := s.takeBuffered()
+	s.records = records{}
+	if t.capacity != nil {
+		t.capacity.releaseAll(&s.home)
+	}
+	r.mu.Unlock()
+	t.discard(waiting)
+}
+
+// remnantOf returns the remnant of a grant, or nil.
+func (t *Table) remnantOf(shard uint32, epoch actor.Epoch) *entitySet {
+	r := &t.routes[shard]
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.remnants {
+		if s.epoch == epoch {
+			return s
+		}
+	}
+	return nil
+}
+
+// newHolder returns the way to a remnant, whose node has the inbox.
+func (t *Table) newHolder(shard uint32, at Former, inbox actor.PID) *holder {
+	r := &t.routes[shard]
+	from := &holder{Former: at, inbox: inbox, queue: t.newQueue(&r.mu)}
+	from.target = t.towards(from.inbox)
+	if at.Region.IsLocal() {
+		from.target = func(m Message, _ bool) (*actor.Latch, error) { // the inbox would take the lock again
+			if found, err := r.passToRemnant(m); found {
+				return nil, err
+			}
+			return nil, t.drop(m, actor.DropStopped)
+		}
+	}
+	return from
+}

@@ -1,0 +1,61 @@
+package host
+
+import (
+	"sync"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+)
+
+// Starts has the fields of core.Starts, which documents them.
+type Starts struct {
+	Pending         int
+	Ended           int
+	Quickest, Total time.Duration
+}
+
+// starts observes the starts of a node's entities. Its lock is taken after that of a route.
+type starts struct {
+	clock actor.Clock
+
+	mu sync.Mutex
+	Starts
+}
+
+// begin counts the start of an entity. The caller holds the route's lock.
+func (s *starts) begin(r *record) {
+	if r.recovering {
+		return
+	}
+	r.recovering = true
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.Pending++
+}
+
+// end counts the end of an entity's start, if that start is pending. The caller holds the route's lock.
+func (s *starts) end(r *record, succeeded bool) {
+	if !r.recovering {
+		return
+	}
+	r.recovering = false
+	took := time.Duration(s.clock.Now().UnixNano() - r.since)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.Pending--
+	if !succeeded {
+		return
+	}
+	if s.Ended == 0 || took < s.Quickest {
+		s.Quickest = took
+	}
+	s.Ended++
+	s.Total += took
+}
+
+// isRecovering reports whether the PreStart of an entity has made it wait.
+func isRecovering(ctx *actor.Context) bool {
+	turn, ok := ctx.Value(lifecycle.TurnKey{}).(lifecycle.Turn[actor.PID])
+	return ok && turn.Activity().Awaits
+}

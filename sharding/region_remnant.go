@@ -1,0 +1,87 @@
+package sharding
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/sharding/internal/core"
+	"github.com/troupe-go/troupe/sharding/internal/host"
+)
+
+// Messages to the region from its own shards and remnants.
+type (
+	shardLingers     struct{ shard actor.PID }
+	remnantChanged   struct{ remnant actor.PID }
+	remnantCollected struct{ remnant core.Home }
+	handOffExtended  struct{}
+)
+
+func (r regionRef) ShardLingers(shard actor.PID) { r.region.Tell(shardLingers{shard}) }
+
+func (r regionRef) RemnantChanged(remnant actor.PID) { r.region.Tell(remnantChanged{remnant}) }
+
+func (r regionRef) HandOffExtended() { r.region.Tell(handOffExtended{}) }
+
+func (r regionRef) RemnantCollected(shard uint32, remnant host.Former) {
+	r.region.Tell(remnantCollected{core.Home{Shard: shard, Node: r.nodeOf(remnant), Epoch: remnant.Epoch}})
+}
+
+func (r regionRef) IsDead(former host.Former) bool {
+	at := r.nodeOf(former)
+	m, isMember := r.cluster.State().At(at.Addr)
+	return !isMember || m.Node != at || m.Status == membership.Down
+}
+
+func (r regionRef) nodeOf(former host.Former) membership.Node {
+	if former.Region.IsLocal() {
+		return r.self
+	}
+	at := former.Region.Location()
+	return membership.Node{Addr: at.Addr, UID: at.UID}
+}
+
+// receiveAboutShards handles what concerns the end of this node's shards, and the remnants of shards.
+func (r *region) receiveAboutShards(ctx *actor.Context) {
+	switch m := ctx.Message().(type) {
+	case actor.Terminated:
+		if stopped, ok := r.host.ShardTerminated(ctx, m.Ref); ok {
+			r.shardTerminated(ctx, stopped)
+		}
+	case shardStuck:
+		r.core.ShardStuck(m.grant)
+	case shardBusy:
+		r.core.ShardBusy(m.grant)
+	case shardLingers:
+		if stopped, ok := r.host.ShardLingers(ctx, m.shard); ok {
+			r.publishStopped(stopped)
+			r.core.ShardLingers(ctx.Now(), core.Grant{Shard: stopped.Shard, Epoch: stopped.Epoch})
+			r.wantIfWaiting(ctx, stopped.Shard)
+		}
+	case remnantChanged:
+		r.host.RemnantChanged(ctx, m.remnant)
+	case remnantCollected:
+		r.core.RemnantCollected(m.remnant)
+	case handOffExtended:
+		r.leaves.Moved()
+	case host.GetStates:
+		r.host.AnswerFetch(ctx, m)
+	case host.Collect:
+		r.host.AnswerCollect(ctx, m)
+	case host.Lingering:
+		r.host.PassLingering(ctx, m)
+	default:
+		ctx.Unhandled()
+	}
+}
+
+func (r *region) shardTerminated(ctx *actor.Context, stopped host.Stopped) {
+	if stopped.Remnant {
+		r.core.RemnantStopped(ctx.Now(), core.Grant{Shard: stopped.Shard, Epoch: stopped.Epoch})
+		return
+	}
+	r.publishStopped(stopped)
+	r.releaseShard(ctx, stopped.Shard)
+}
+
+func (r *region) publishStopped(s host.Stopped) {
+	r.sys.Publish(ShardStopped{Sharding: r.name, Shard: int(s.Shard), Epoch: s.Epoch, After: s.Took})
+}

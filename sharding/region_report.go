@@ -1,0 +1,57 @@
+package sharding
+
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/internal/clustered/fitness"
+	"github.com/troupe-go/troupe/sharding/internal/core"
+)
+
+// A region tells the coordinator whether its node is fit for shards, how their recoveries proceed, and what load they have.
+
+const (
+	measureEvery = 2 * time.Second
+	// inspectedChecks is how many readiness checks in a row have to look at this node's shards before the checks count
+	// as depending on the shards. Another goroutine may look at the same moment, but not again and again.
+	inspectedChecks = 3
+)
+
+// observe passes the state of this node to the core. It is called at each tick.
+func (r *region) observe(now time.Time) {
+	r.checkFitness(now)
+	r.core.Observe(now, core.Starts(r.host.TakeStarts()))
+	if r.core.Measures && now.Sub(r.measuredAt) >= measureEvery {
+		r.measure(now)
+	}
+}
+
+// checkFitness proves a node that has been ready. It also proves a node whose readiness depends on its shards, which
+// would else never get either.
+func (r *region) checkFitness(now time.Time) {
+	if !r.core.Unproven {
+		return
+	}
+	before := r.inspections.Load()
+	proven := fitness.Proven(r.cluster)
+	r.inspected++
+	if r.inspections.Load() == before {
+		r.inspected = 0
+	}
+	if proven || r.inspected >= inspectedChecks {
+		r.core.Prove(now)
+	}
+}
+
+func (r *region) measure(now time.Time) {
+	interval := min(now.Sub(r.measuredAt), 10*measureEvery)
+	r.measuredAt = now
+	byLoad, _ := r.placement().(LeastLoad)
+	for _, h := range r.core.Hosted() {
+		usage := r.host.TakeUsage(h.Shard)
+		if byLoad.Memory {
+			r.core.Measure(h.Shard, float64(usage.Entities))
+		} else {
+			r.core.Measure(h.Shard, float64(usage.Busy.Microseconds())/interval.Seconds())
+		}
+	}
+}
