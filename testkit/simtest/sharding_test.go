@@ -38,6 +38,7 @@ type service struct {
 	began    func(n *simtest.Node, id string, epoch actor.Epoch) // called when an instance of a tally starts
 	wrong    *mistakes                                           // nil: users make none
 	rented   *rented                                             // nil: shards need no leases
+	workMax  time.Duration                                       // of the work that tallies start in the background; 0: they start none
 	stopped  bool
 }
 
@@ -143,6 +144,8 @@ func (s *service) hosted(n *simtest.Node, live *simtest.Instances, id string, ep
 	switch {
 	case s.wrong != nil:
 		return &mistaken{hosted: h, node: n, wrong: s.wrong}
+	case s.workMax > 0 && live == s.entities:
+		return &working{hosted: h, node: n, service: s}
 	case s.rented != nil && live == s.entities:
 		return &leasedTally{hosted: h, acts: func() { live.Acts(n, id, epoch) }}
 	}

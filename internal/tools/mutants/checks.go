@@ -35,6 +35,7 @@ var (
 	leaseSim     = scenarios(5, "TestTheLeaseDecides|TestAMinorityGoesOnWithTheLease|TestTheLeaseInChaos|TestALeaseDoesNotLookAtTheWall")
 	singletonSim = scenarios(5, "TestNumbersOfASingletonOnlyIncrease|TestEverythingIsBackSoonAfterACrash|TestNothingRunsTwiceUnderCleanPartitions")
 	shardingSim  = scenarios(10, "TestShardedPersistentEntitiesSurviveChaos|TestARollingRestartUnderLoad|TestUsersMistakesBreakNoPromise|TestLeasedEntitiesGiveWayToTheirSuccessors")
+	lingerSim    = scenarios(20, "TestBusyShards")
 	journalSim   = scenarios(20, "TestEventsSurviveCrashesAndDoubt|TestAReplacedOwnerStops")
 )
 

@@ -70,5 +70,59 @@ var sharding = area{
 		old:    ` && c.leasesAt.After(p.deadAt) && `,
 		new:    ` && `,
 		breaks: "a shard is granted again while a node that was declared dead still has the lease that it got after the last reading",
+	}, {
+		name: "grant-omits-remnants", file: "sharding/internal/core/shard.go",
+		old:    "Remnants: slices.Clone(s.remnants)",
+		new:    "Remnants: nil",
+		breaks: "the next host starts an entity that still works on the former host",
+	}, {
+		name: "stop-omits-its-remnant", file: "sharding/internal/core/hosting.go",
+		old:    "Lingers: lingers}",
+		new:    "Lingers: false}",
+		breaks: "the coordinator takes a shard with a remnant for stopped",
+	}, {
+		name: "registration-omits-remnants", file: "sharding/internal/core/region.go",
+		old:    "Remnants: r.Remnants(), ",
+		new:    "",
+		breaks: "a coordinator declares a remnant over, or never hears of it",
+	}, {
+		name: "remnant-of-the-dead-needs-no-margin", file: "sharding/internal/core/coordinator.go",
+		old:    "\t\t\tp.registered, p.deadAt = false, now\n",
+		new:    "\t\t\tp.registered, p.deadAt = false, now\n\t\t\tc.setRemnants(p, nil)\n",
+		breaks: "an entity starts while a node that was declared dead may still run it",
+	}, {
+		name: "older-host-gets-a-remnant", file: "sharding/internal/core/shard.go",
+		old:    "len(s.remnants) > 0 && !c.hostPeers[i].byEntity",
+		new:    "false",
+		breaks: "a host of release 0.4 starts an entity that still works on the former host",
+	}, {
+		name: "older-coordinator-hears-of-a-stop", file: "sharding/internal/core/hosting.go",
+		old:    "if lingers && !r.byEntity {",
+		new:    "if false {",
+		breaks: "a coordinator of release 0.4 takes a shard with a remnant for stopped",
+	}, {
+		name: "held-entity-starts", file: "sharding/internal/host/shard.go",
+		checks: []check{shardingTests, lingerSim},
+		old:    "!sh.stopping && !sh.isHeld(r.id)",
+		new:    "!sh.stopping",
+		breaks: "the next host starts an entity that the remnant has named",
+	}, {
+		name: "takes-before-its-messages-arrive", file: "sharding/internal/host/holder_news.go",
+		checks: []check{shardingTests, lingerSim},
+		old:    "\t\tsh.afterForwarding(h, forwarded{h})",
+		new:    "\t\tsh.pid.Tell(forwarded{h})\n\t\th.queue.Hold()",
+		breaks: "forwarded messages are lost or overtaken when their entity is collected",
+	}, {
+		name: "returned-messages-come-last", file: "sharding/internal/host/backlog.go",
+		checks: []check{shardingTests, lingerSim},
+		old:    "append(byID[id], r.buffered...)",
+		new:    "append(r.buffered, byID[id]...)",
+		breaks: "newer messages overtake the backlog of an entity",
+	}, {
+		name: "later-work-is-cut-off", file: "sharding/internal/host/linger.go",
+		checks: []check{shardingTests, lingerSim},
+		old:    "case m.expired && !now.Before(l.due):",
+		new:    "case m.expired:",
+		breaks: "work that begins during a leave does not get its time",
 	}},
 }
