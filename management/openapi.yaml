@@ -810,6 +810,7 @@ components:
               shards: {type: array, items: {type: integer}}
               entities: {type: [integer, "null"], description: "null: the node didn't answer"}
               perShard: {type: [array, "null"], items: {type: integer}}
+              why: {type: array, items: {type: string}, description: "for each shard, why it has come to the node and what keeps it there"}
     Remembered:
       description: "Missing entities run without being in the store; surplus ones are in the store, and don't run"
       type: object

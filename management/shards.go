@@ -79,7 +79,7 @@ func (h shardsHandler) allocation(w http.ResponseWriter, r *http.Request) {
 	}
 	body := adminapi.Allocation{Type: region.Name(), Coordinator: state.Coordinator.Addr, Active: state.Active, Nodes: []adminapi.ShardHost{}}
 	for _, at := range state.Regions {
-		host := adminapi.ShardHost{Node: at.Node.Addr, Shards: append([]int{}, at.Shards...), PerShard: at.PerShard}
+		host := adminapi.ShardHost{Node: at.Node.Addr, Shards: append([]int{}, at.Shards...), PerShard: at.PerShard, Why: at.Why}
 		if at.Entities >= 0 {
 			host.Entities = &at.Entities
 		}

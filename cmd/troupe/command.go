@@ -39,6 +39,7 @@ func clusterCommands() []command {
 		{"cluster history", "", "the latest events, as the node has seen them", "limit", clusterHistory},
 		{"shard list", "", "types of entities, with those that the node hosts", "", shardList},
 		{"shard show", "TYPE", "which nodes host the shards of a type", "", shardShow},
+		{"shard why", "TYPE", "why the shards of a type have moved to their nodes, or stay there", "", shardWhy},
 		{"shard locate", "TYPE ID", "where an entity is", "", shardLocate},
 		{"shard ask", "TYPE ID MESSAGE [JSON]", "send a message to an entity, and show its answer; MESSAGE is the name under which your program has registered its type", "", shardAsk},
 		{"shard stop", "TYPE ID", "stop an entity after the message that it is handling; the next message starts it again", "yes", shardStop},

@@ -233,6 +233,7 @@ func TestAnotherMember(t *testing.T) {
 func TestWideTables(t *testing.T) {
 	inShop(t, func(t *testing.T, s *shop) {
 		require.Regexp(t, `^NODE +SHARDS +ENTITIES +WHICH\n10.0.0.1:2551 +\d+ +\d+ +coordinator +\d[\d, -]*\n`, enter(s.managements, "troupe shard show cart -o wide"))
+		require.Regexp(t, `^NODE +SHARDS +WHY\n10.0.0.1:2551 +\d[\d, -]* +(placed|moved) `, enter(s.managements, "troupe shard why cart"))
 		require.Regexp(t, `^TYPE .* COORDINATOR +ACTIVATED +PASSIVATED .*\ncart `, enter(s.managements, "troupe shard list -o wide"))
 		require.Regexp(t, `^NODE .* FAILED +SENT BYTES .*\n10.0.0.2:2551 `, enter(s.managements, "troupe associations -o wide"))
 	})

@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -40,6 +41,26 @@ func shardShow(c *call, args []string) error {
 			}
 			t.add(h.Node, len(h.Shards), entities, note)
 			t.more(ranges(h.Shards))
+		}
+	})
+}
+
+// shardWhy lists the shards of each node by why they are there.
+func shardWhy(c *call, args []string) error {
+	return show(c, "/api/v1/shards/"+url.PathEscape(args[0]), func(s adminapi.Allocation, t *table) {
+		t.add("NODE", "SHARDS", "WHY")
+		for _, h := range s.Nodes {
+			groups := map[string][]int{}
+			for i, shard := range h.Shards {
+				why := "unknown to a coordinator of a release before 0.5"
+				if i < len(h.Why) {
+					why = h.Why[i]
+				}
+				groups[why] = append(groups[why], shard)
+			}
+			for _, why := range slices.Sorted(maps.Keys(groups)) {
+				t.add(h.Node, ranges(groups[why]), why)
+			}
 		}
 	})
 }

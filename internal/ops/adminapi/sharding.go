@@ -63,10 +63,11 @@ type Allocation struct {
 
 // ShardHost is a node with its shards.
 type ShardHost struct {
-	Node     string `json:"node"`
-	Shards   []int  `json:"shards"`
-	Entities *int   `json:"entities"` // null: the node didn't answer
-	PerShard []int  `json:"perShard"` // entities in each of Shards; null likewise
+	Node     string   `json:"node"`
+	Shards   []int    `json:"shards"`
+	Entities *int     `json:"entities"`      // null: the node didn't answer
+	PerShard []int    `json:"perShard"`      // entities in each of Shards; null likewise
+	Why      []string `json:"why,omitempty"` // each of Shards is on the node
 }
 
 // Entity says where an entity is.

@@ -31,7 +31,7 @@ export async function load({ query, signal }) {
 function remember(map) {
 	const now = new Map();
 	for (const host of map.nodes) {
-		host.shards.forEach((shard, i) => now.set(shard, { node: host.node, entities: host.perShard?.[i] ?? memory.homes.get(shard)?.entities ?? 0 }));
+		host.shards.forEach((shard, i) => now.set(shard, { node: host.node, why: host.why?.[i], entities: host.perShard?.[i] ?? memory.homes.get(shard)?.entities ?? 0 }));
 	}
 	for (const shard of memory.homes.keys()) if (!now.has(shard)) now.set(shard, { node: "", entities: 0 }); // its host has gone
 	for (const [shard, home] of now) {
@@ -151,6 +151,7 @@ function picture(map, cluster, found) {
 }
 
 const listedMax = 100;
+const reasonsMax = 300;
 
 // some lists the first of sorted numbers, and says how many there are besides.
 const some = (numbers) => ranges(numbers.slice(0, listedMax)) + (numbers.length > listedMax ? ` and ${count(numbers.length - listedMax)} more` : "");
@@ -163,6 +164,23 @@ function hosts(map, cluster) {
 		{ head: "Entities", class: "n", cell: (n) => count(n.entities) },
 		{ head: "Which shards", class: "long", cell: (n) => some(n.shards) || "–" },
 	], map.nodes.map((n) => ({ ...n, key: n.node })));
+}
+
+// reasons lists the shards by why they are where they are.
+function reasons(cluster) {
+	const groups = new Map();
+	for (const [shard, { node, why }] of memory.homes) {
+		if (!why) continue;
+		const key = `${node} ${why}`;
+		if (!groups.has(key)) groups.set(key, { key, node, why, shards: [] });
+		groups.get(key).shards.push(shard);
+	}
+	if (groups.size === 0) return false;
+	return h("section", {}, h("h2", {}, "Why shards are where they are"), table("Reasons", [
+		{ head: "Node", class: "first", cell: (g) => h("code", {}, cluster.short(g.node)) },
+		{ head: "Which shards", class: "long", cell: (g) => some(g.shards) },
+		{ head: "Why", class: "long", cell: (g) => g.why },
+	], [...groups.values()].slice(0, reasonsMax)));
 }
 
 function moves(cluster) {
@@ -194,5 +212,6 @@ export function view({ types, type, map, found }, context) {
 		h("div", { class: "split" }, h("div", { class: "picture" }, picture(map, cluster, found)),
 			h("div", { class: "side" }, finder(context, found), h("section", {}, h("h2", {}, "Moves"), moves(cluster)))),
 		h("section", {}, h("h2", {}, "Hosts"), hosts(map, cluster)),
+		reasons(cluster),
 	];
 }
