@@ -69,10 +69,14 @@ const portName = "service"
 func (n *Node) newPort() *httpserver.Port {
 	h, memory := n.settings.HTTP, n.System().Memory()
 	chosen := httpserver.Limits{Connections: h.ConnectionsMax, Requests: h.RequestsMax}
-	return httpserver.NewPort(httpserver.PortConfig{
+	cfg := httpserver.PortConfig{
 		Name: portName, Limits: httpserver.ResourcesOf(memory.Limit()).Service(chosen), Memory: memory, Random: n.System().Rand("http"),
 		Refuse: func(w http.ResponseWriter, r *http.Request) { Statuses{}.Respond(w, r, nil, errPortFull) },
-	})
+	}
+	if h.RequestsMax <= 0 { // a chosen limit may protect something other than memory
+		cfg.Now = n.System().Clock().Now
+	}
+	return httpserver.NewPort(cfg)
 }
 
 var errPortFull = fmt.Errorf("the HTTP port is at a limit: %w", actor.ErrOverloaded)

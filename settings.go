@@ -87,6 +87,7 @@ type HTTPSettings struct {
 	// the status 503 at once. As many streams may be open in addition. Default: one for each 128 KiB of the memory
 	// limit, and no limit without a memory limit; negative means no limit. Lower it if requests need much memory.
 	// While less than 10 % of memory is free, the limit drops to a sixteenth. A WebSocket counts as a stream.
+	// The default limit doesn't count requests that have been open for a second, such as long polls.
 	RequestsMax int
 }
 

@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"container/list"
 	"context"
 	"hash/maphash"
 	"math/rand/v2"
@@ -46,6 +47,8 @@ type PortConfig struct {
 	// Memory, unless it is nil, lowers the limit for requests to a sixteenth while less than a tenth is free.
 	// That covers requests that are much larger than the limits assume.
 	Memory Memory
+	// Now, unless it is nil, is the clock by which requests that have been open for a second give up their places.
+	Now func() time.Time
 	// Random varies Retry-After.
 	Random *rand.Rand
 	// Refuse answers a request that isn't admitted.
@@ -58,17 +61,20 @@ type Port struct {
 	cfg  PortConfig
 	seed maphash.Seed
 
-	mu       sync.Mutex // guards the fields below, cfg.Random, and the fields of each ticket
-	gate     *Gate      // nil: no server uses the port
-	requests int
-	byPath   map[uint64]int // open requests, by the hash of their path
-	streams  int
-	refused  [refusals]uint64
+	mu            sync.Mutex     // guards the fields below, cfg.Random, and the fields of each ticket
+	gate          *Gate          // nil: no server uses the port
+	requests      int            // that have a place
+	byPath        map[uint64]int // those requests, by the hash of their path
+	recent        list.List      // of their tickets, the oldest first; empty without cfg.Now
+	waiting       int            // requests that have given up their places
+	waitingByKind map[uint64]int
+	streams       int
+	refused       [refusals]uint64
 }
 
 // NewPort returns a port without requests.
 func NewPort(cfg PortConfig) *Port {
-	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}}
+	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}, waitingByKind: map[uint64]int{}}
 }
 
 // Guard is [NewGate] with the limit of the port, whose figures then include the connections.
@@ -82,10 +88,14 @@ func (p *Port) Guard(server *http.Server) *Gate {
 
 // ticket is the place of an admitted request.
 type ticket struct {
-	port     *Port
-	path     uint64
-	isStream bool
-	returned bool
+	port           *Port
+	path, kind     uint64
+	began          time.Time
+	recent         *list.Element
+	ownsConnection bool
+	isWaiting      bool
+	isStream       bool
+	returned       bool
 }
 
 type ticketKey struct{}
@@ -104,7 +114,7 @@ func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 		next.ServeHTTP(w, r)
 		return
 	}
-	t := &ticket{port: p, path: maphash.String(p.seed, r.URL.Path)}
+	t := &ticket{port: p, path: maphash.String(p.seed, r.URL.Path), kind: p.kindOf(r), ownsConnection: r.ProtoMajor == 1}
 	why := TooManyConnections
 	if !evicted && !full {
 		why = p.admit(t)
@@ -132,24 +142,35 @@ func isProbe(r *http.Request) bool {
 func (p *Port) admit(t *ticket) Refusal {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if p.cfg.Now != nil {
+		t.began = p.cfg.Now()
+		p.noteWaiting(t.began)
+	}
 	most, same := p.cfg.Limits.Requests, p.byPath[t.path]
 	switch {
 	case same >= most-p.requests:
 		return TooManyRequests
-	case same >= max(most/16, leastDerived)-p.requests && p.isShortOfMemory():
+	case same >= max(most/16, leastDerived)-p.requests-p.waiting && p.hasLessFreeThanOneIn(10):
 		return ShortOfMemory
+	}
+	if why := p.refusalByWaiting(t); why != admitted {
+		return why
 	}
 	p.requests++
 	p.byPath[t.path]++
+	if p.cfg.Now != nil {
+		t.recent = p.recent.PushBack(t)
+	}
 	return admitted
 }
 
-func (p *Port) isShortOfMemory() bool {
+// hasLessFreeThanOneIn reports whether less than one of so many parts of the memory is free.
+func (p *Port) hasLessFreeThanOneIn(parts int64) bool {
 	if p.cfg.Memory == nil {
 		return false
 	}
 	limit := p.cfg.Memory.Limit()
-	return limit > 0 && p.cfg.Memory.Live() > limit-limit/10
+	return limit > 0 && p.cfg.Memory.Live() > limit-limit/parts
 }
 
 func (p *Port) release(t *ticket) {
@@ -163,9 +184,21 @@ func (p *Port) release(t *ticket) {
 }
 
 func (p *Port) freeRequest(t *ticket) {
+	if t.isWaiting {
+		p.waiting--
+		countDown(p.waitingByKind, t.kind)
+		return
+	}
 	p.requests--
-	if p.byPath[t.path]--; p.byPath[t.path] == 0 {
-		delete(p.byPath, t.path)
+	countDown(p.byPath, t.path)
+	if t.recent != nil {
+		p.recent.Remove(t.recent)
+	}
+}
+
+func countDown(counts map[uint64]int, key uint64) {
+	if counts[key]--; counts[key] == 0 {
+		delete(counts, key)
 	}
 }
 
@@ -173,16 +206,16 @@ func (p *Port) freeRequest(t *ticket) {
 // requests. If there is no room, it answers the request and returns false.
 func AdmitStream(w http.ResponseWriter, r *http.Request) bool {
 	t, ok := r.Context().Value(ticketKey{}).(*ticket)
-	if !ok || t.port.convert(t, r.ProtoMajor == 1) {
+	if !ok || t.port.convert(t) {
 		return true
 	}
 	t.port.refuse(w, r, TooManyStreams)
 	return false
 }
 
-func (p *Port) convert(t *ticket, ownsConnection bool) bool {
+func (p *Port) convert(t *ticket) bool {
 	most := p.cfg.Limits.Requests
-	if ownsConnection {
+	if t.ownsConnection {
 		most = min(most, (p.cfg.Limits.Connections+1)/2)
 	}
 	p.mu.Lock()
@@ -242,7 +275,7 @@ type Stats struct {
 func (p *Port) Stats() Stats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s := Stats{Name: p.cfg.Name, Limits: p.cfg.Limits, Requests: p.requests, Streams: p.streams, Refused: p.refused}
+	s := Stats{Name: p.cfg.Name, Limits: p.cfg.Limits, Requests: p.requests + p.waiting, Streams: p.streams, Refused: p.refused}
 	if g := p.gate; g != nil {
 		g.mu.Lock()
 		defer g.mu.Unlock()

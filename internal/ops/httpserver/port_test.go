@@ -182,3 +182,54 @@ func TestAServerClosesWhileAConnectionWaitsForRoom(t *testing.T) {
 	require.Eventually(t, s.gate.crowded.Load, time.Minute, time.Millisecond)
 	s.Close()
 }
+
+// polled returns a port on which long polls have arrived for twenty seconds, and how many of the polls are open. It needs a bubble.
+func polled(t *testing.T, limits Limits, m Memory, path func(i int) string) (p *Port, open int) {
+	p = newPort(limits)
+	p.cfg.Now, p.cfg.Memory = time.Now, m
+	for i := range 200 {
+		open += offer(t, p, 1, path(i), false)
+		time.Sleep(100 * time.Millisecond)
+	}
+	return p, open
+}
+
+func TestRequestsThatWaitLeaveRoomForShortRequests(t *testing.T) {
+	paths := map[string]func(int) string{
+		"one path":  func(int) string { return "/poll" },
+		"own paths": func(i int) string { return fmt.Sprint("/poll/", i) },
+	}
+	for title, c := range map[string]struct {
+		connections int
+		live        int64
+		polls       int
+	}{
+		"all is free":         {Unlimited, 60, 200},
+		"memory is low":       {Unlimited, 70, 29},
+		"connections are low": {160, 60, 123},
+	} {
+		for name, path := range paths {
+			var p *Port
+			t.Run(title+", "+name, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					var open int
+					p, open = polled(t, Limits{Connections: c.connections, Requests: 40}, &memory{limit: 100, live: c.live}, path)
+					require.InDelta(t, c.polls, open, 3)
+					require.Equal(t, open, p.Stats().Requests)
+					require.Equal(t, 10, offer(t, p, 10, "/orders", false))
+					require.Equal(t, 5, offer(t, p, 5, "/events", true), "streams keep their places")
+				})
+				require.Zero(t, p.Stats().Requests)
+				require.Empty(t, p.waitingByKind)
+				require.Zero(t, p.recent.Len())
+			})
+		}
+	}
+}
+
+func TestWaitingRequestsCountDuringAShortageOfMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, open := polled(t, Limits{Connections: Unlimited, Requests: 1024}, &memory{limit: 100, live: 91}, func(i int) string { return fmt.Sprint("/", i) })
+		require.Equal(t, 64, open)
+	})
+}
