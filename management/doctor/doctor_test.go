@@ -173,6 +173,14 @@ func TestAnEpisodeEndsWhenItsCounterStandsStill(t *testing.T) {
 	}
 }
 
+func TestAContainerWithoutGOMEMLIMITLearnsTheValueToSet(t *testing.T) {
+	f := healthy(three...)
+	f.process.memoryLimit, f.process.groupMemory = 0, 1000<<20
+	findings := examine(f)
+	require.Len(t, findings, 1)
+	require.Contains(t, findings[0].Problem, "GOMEMLIMIT=900MiB")
+}
+
 func TestTheShippedMemoryLimitsLeaveHeadroom(t *testing.T) {
 	mebibytes := func(text []byte, pattern string) int64 {
 		match := regexp.MustCompile(pattern).FindSubmatch(text)
