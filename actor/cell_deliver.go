@@ -6,7 +6,11 @@ func (c *cell) deliver(env envelope) error {
 		c.schedule()
 		return nil
 	}
-	if size := c.sizeOf(env.msg); !c.mailbox.pushFast(env, size, c.sys.account) {
+	size := c.shape.Load().FixedSizeOf(env.msg)
+	if size == 0 {
+		size = c.sizeOf(env.msg)
+	}
+	if !c.mailbox.pushFast(env, size, c.sys.account) {
 		if err := c.accept(env, size, nil); err != nil {
 			return err
 		}
@@ -51,7 +55,14 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 func (c *cell) deliverFrom(env envelope, w *worker) {
 	if c.mailbox.wakeUp(env) {
 		c.scheduleBy(w)
-	} else if size := c.sizeOf(env.msg); c.mailbox.pushFast(env, size, c.sys.account) || c.accept(env, size, w) == nil {
+		w.sent()
+		return
+	}
+	size := c.shape.Load().FixedSizeOf(env.msg)
+	if size == 0 {
+		size = c.sizeOf(env.msg)
+	}
+	if c.mailbox.pushFast(env, size, c.sys.account) || c.accept(env, size, w) == nil {
 		c.wake(held, w)
 	}
 	w.sent()

@@ -36,7 +36,7 @@ const (
 	DropConnectionLost
 	// DropRefused: the receiving node does not accept the message from its sender.
 	DropRefused
-	// DropOverBudget: the receiver holds its share of Config.MailboxBytes.
+	// DropOverBudget: the receiver holds its share of the memory; see Config.MailboxBytes.
 	DropOverBudget
 	// DropNoRoutee: the router has no routee that could take the message.
 	DropNoRoutee

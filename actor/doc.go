@@ -17,8 +17,8 @@
 //   - A watcher gets exactly one [Terminated] for each actor incarnation that it watches, after all
 //     messages that the actor had sent to the watcher.
 //   - No limit of a mailbox or of the system drops the runtime's own messages, such as timers, results of
-//     [Go] and the messages of Troupe's protocols. Under Config.MailboxBytes, a flood of one actor
-//     leaves room for the others.
+//     [Go] and the messages of Troupe's protocols. Under a memory limit or Config.MailboxBytes, a flood of one actor
+//     leaves room for the others. By default, no message is refused for its size while a third of the memory is free.
 //   - A [Responder] answers only the sender of its request.
 //   - Receive may block. Blocking delays only the actor itself.
 //   - The package gets goroutines, time and random numbers only from the [Executor], the

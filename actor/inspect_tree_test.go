@@ -209,7 +209,7 @@ func TestMailboxBytes(t *testing.T) {
 	require.Zero(t, sys.MailboxBytes())
 }
 
-// If Config doesn't set MailboxBytes, it is a quarter of the process's memory limit.
+// If Config doesn't set MailboxBytes, the process's memory limit applies, and only the heap can reach that limit.
 func TestMailboxBytesByTheLimitOfTheProcess(t *testing.T) {
 	const limit = 1 << 30
 	was := debug.SetMemoryLimit(-1)
@@ -217,7 +217,7 @@ func TestMailboxBytesByTheLimitOfTheProcess(t *testing.T) {
 	for title, c := range map[string]struct{ limit, set, most int64 }{
 		"no limit, nothing said":    {math.MaxInt64, 0, 0},
 		"no limit, a bound":         {math.MaxInt64, 1000, 1000},
-		"a limit, nothing said":     {limit, 0, limit / 4},
+		"a limit, nothing said":     {limit, 0, limit},
 		"a limit, a bound":          {limit, 1000, 1000},
 		"a limit, and switched off": {limit, -1, 0},
 	} {
@@ -240,6 +240,12 @@ func TestMailboxBytesByTheLimitOfTheProcess(t *testing.T) {
 				require.NoError(t, pid.TryTell(bulky{1 << 40}))
 				require.NoError(t, pid.TryTell(bulky{1 << 40}))
 				require.Zero(t, sys.MailboxBytes(), "nothing is counted")
+				return
+			}
+			if c.set == 0 {
+				require.NoError(t, pid.TryTell(bulky{limit}))
+				require.NoError(t, pid.TryTell(bulky{limit}), "the heap has room")
+				require.InDelta(t, 2*limit, sys.MailboxBytes(), 1<<20)
 				return
 			}
 			require.NoError(t, pid.TryTell(bulky{int(c.most)/4 - overhead}))

@@ -151,7 +151,7 @@ func (m *mailbox) pushFast(env envelope, size int64, a *overload.Account) bool {
 	}
 	b.mu.Lock()
 	n := len(b.in)
-	room := n < cap(b.in) && (size == 0 || b.spend(size, a.Grain()) || b.charge(a, env.msg, size, false))
+	room := n < cap(b.in) && (size == 0 || b.spend(size, a.Slack()) || b.charge(a, env.msg, size, false))
 	if room {
 		b.in = b.in[:n+1]
 		b.in[n] = env

@@ -8,13 +8,12 @@ import (
 )
 
 // Sizer is implemented by messages that know their size in bytes. See Config.MailboxBytes. Without such a method, a message
-// counts with the lengths of the strings and slices in its own fields. With the default limit, the lengths one step further count
-// too: in the elements of a slice, and in what an exported field points to. The method is for messages that keep much data elsewhere,
-// such as in a map.
+// counts with the lengths of the strings and slices in its own fields. The method is for messages that keep much data elsewhere,
+// such as in a map or behind a pointer.
 type Sizer interface{ MessageSize() int }
 
 // errOverBudget is the error for a message for which the system's account of bytes has no room.
-var errOverBudget error = overBudget{fmt.Errorf("%w: the receiver holds its share of Config.MailboxBytes", ErrMailboxFull)}
+var errOverBudget error = overBudget{fmt.Errorf("%w: the receiver holds its share of Config.MailboxBytes, or of the memory", ErrMailboxFull)}
 
 // overBudget is a full mailbox that also matches [ErrOverloaded].
 type overBudget struct{ error }
@@ -27,7 +26,7 @@ func (s *System) MailboxBytes() int64 { return s.account.Used() }
 
 // openAccount creates the account of bytes, and offers it to Troupe's other packages.
 func (s *System) openAccount(chosen int64) {
-	s.account = overload.NewAccountIn(s.memory, chosen)
+	s.account = overload.NewAccountIn(s.memory, s.clock.Now, chosen)
 	s.limited = s.account.Limit() > 0
 	_, _ = Extension(s, func(*System) (*overload.Account, error) { return s.account, nil }) // it can't fail
 }
@@ -160,9 +159,9 @@ func (b *buffer) chargesIn(a *overload.Account) *charges {
 }
 
 // spend counts bytes that arrive, if that needs no visit to the account. The caller holds the lock.
-func (b *buffer) spend(size, grain int64) bool {
+func (b *buffer) spend(size, slack int64) bool {
 	uncharged := int64(b.uncharged) + size
-	if uncharged > grain {
+	if uncharged > slack {
 		return false
 	}
 	b.uncharged = int32(uncharged)
@@ -172,7 +171,7 @@ func (b *buffer) spend(size, grain int64) bool {
 // charge counts bytes that arrive, and reports whether they fit. With force they always fit. msg is nil if the bytes belong to
 // several messages. The caller holds the lock.
 func (b *buffer) charge(a *overload.Account, msg any, size int64, force bool) bool {
-	if b.spend(size, a.Grain()) {
+	if b.spend(size, a.Slack()) {
 		return true
 	}
 	ch := b.chargesIn(a)

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/internal/base/memory"
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // Memory is the injected dependency that tells a system how much memory it has. The
@@ -16,10 +17,12 @@ type Memory interface {
 	// Live returns the bytes in use that a garbage collection would not free, according
 	// to the last collection. It neither blocks nor allocates.
 	Live() int64
-	// Collect makes sure that Live reflects recent garbage. It may take a second; call it
-	// when waiting for memory to be freed.
+	// Collect makes sure that Live reflects recent garbage. It may take a second. The system calls
+	// it when backlogs have grown, and when it waits for memory to be freed.
 	Collect()
 }
+
+var _ overload.ProcessMemory = (*processMemory)(nil)
 
 type processMemory struct {
 	mu        sync.Mutex
@@ -34,13 +37,26 @@ func (m *processMemory) Live() int64 {
 	return needed
 }
 
+func (m *processMemory) InUse() int64 {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.ownMeter().InUse()
+}
+
+func (m *processMemory) AfterCollections(f func() bool) { memory.AfterCollections(f) }
+
 func (m *processMemory) read() (needed int64, collections uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return m.ownMeter().Needed()
+}
+
+// ownMeter returns the meter, and creates it if necessary. The caller holds the lock.
+func (m *processMemory) ownMeter() *memory.Meter {
 	if m.meter == nil {
 		m.meter = memory.NewMeter()
 	}
-	return m.meter.Needed()
+	return m.meter
 }
 
 // Collect runs a garbage collection only if the runtime has run none since the last call.

@@ -363,3 +363,32 @@ func TestMessagesThatShareTheirDataAreAllHandled(t *testing.T) {
 		}
 	}
 }
+
+// heldMemory has a limit of 64 MiB, and learns in a collection what the test says that it holds.
+type heldMemory struct{ held, live atomic.Int64 }
+
+func (m *heldMemory) Limit() int64 { return 64 << 20 }
+func (m *heldMemory) Live() int64  { return m.live.Load() }
+func (m *heldMemory) Collect()     { m.live.Store(m.held.Load()) }
+
+func TestAFloodOfMapsIsStoppedByTheHeap(t *testing.T) {
+	for _, opts := range [][]actor.SpawnOption{nil, {actor.Mailbox{}}} {
+		synctest.Test(t, func(t *testing.T) {
+			m := &heldMemory{}
+			sys := configured(t, actor.Config{Memory: m})
+			hot, _ := stalled(t, sys, opts...)
+			quiet, handled := stalled(t, sys, opts...)
+			for range 5000 {
+				if hot.TryTell(map[int]string{}) == nil {
+					m.held.Add(20_000)
+				}
+			}
+			require.InDelta(t, 48<<20, m.held.Load(), 6<<20)
+			require.NoError(t, hot.TryTell(relay.Result{}), "a message of the runtime")
+			for range 100 {
+				require.NoError(t, quiet.TryTell(map[int]string{}))
+			}
+			require.Len(t, handled(), 100)
+		})
+	}
+}

@@ -39,12 +39,11 @@ type Config struct {
 	// MailboxBytes is the limit for the total size of the messages that wait in mailboxes, stashes and the
 	// buffers of Troupe's components, in bytes. No queue may hold more than is left for the others,
 	// so a single queue gets half. A further message for that queue becomes a dead letter with the
-	// reason [DropOverBudget]; the runtime's own messages are never refused. Sizes are estimated;
-	// see [Sizer]. The default is a quarter of the limit of Memory (GOMEMLIMIT) when the system
-	// starts, and the live heap then corrects the estimates: messages that may share their
-	// contents aren't refused while the heap has room. Without a limit of Memory, or with
-	// a negative value, there is no limit. A higher value lets slow actors fall further behind before
-	// messages are lost.
+	// reason [DropOverBudget]; the runtime's own messages are never refused. Sizes are shallow;
+	// see [Sizer]. By default the live heap decides instead: nothing is refused while a third of the
+	// limit of Memory (GOMEMLIMIT) is free, and beyond that the queues that have filled the heap
+	// are refused first. Without a limit of Memory, or with a negative value, there is no limit. A
+	// higher value lets slow actors fall further behind before messages are lost.
 	MailboxBytes int64
 	// MessageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns
 	// a message.

@@ -42,11 +42,11 @@ system:
   # mailboxBytes is the limit for the total size of the messages that wait in mailboxes, stashes and
   # the buffers of Troupe's components, in bytes. No queue may hold more than is left for the
   # others, so a single queue gets half. A further message for that queue becomes a dead letter with
-  # the reason DropOverBudget; the runtime's own messages are never refused. Sizes are estimated;
-  # see Sizer. The default is a quarter of the limit of memory (GOMEMLIMIT) when the system starts,
-  # and the live heap then corrects the estimates: messages that may share their contents aren't
-  # refused while the heap has room. Without a limit of memory, or with a negative value, there is
-  # no limit. A higher value lets slow actors fall further behind before messages are lost.
+  # the reason DropOverBudget; the runtime's own messages are never refused. Sizes are shallow; see
+  # Sizer. By default the live heap decides instead: nothing is refused while a third of the limit
+  # of memory (GOMEMLIMIT) is free, and beyond that the queues that have filled the heap are refused
+  # first. Without a limit of memory, or with a negative value, there is no limit. A higher value
+  # lets slow actors fall further behind before messages are lost.
   mailboxBytes:
   # messageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns a message.
   messageAges: false
@@ -762,7 +762,8 @@ sharding:
   proxyOnly: false
   # passivateAfter is how long an entity may be idle before it is stopped; the stop may come up to
   # 50 % later. Default 2 minutes; negative means never. A higher value keeps more entities in
-  # memory; with a lower one, entities are started more often.
+  # memory; with a lower one, entities are started more often. Unless the value is negative, idle
+  # persistent entities also stop when three quarters of the memory are in use.
   passivateAfter: 2m
   # entitiesMax is how many entities may run on this node. Default 0: any number. At the limit, the
   # node stops an entity, chosen by passivation, before it starts another entity. The limit is

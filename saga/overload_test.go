@@ -16,7 +16,7 @@ import (
 
 func TestRequestsThatWaitForASagaStayWithinTheLimitOfItsNode(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
-		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, MemoryLimit: 4 << 20})
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, MemoryLimit: 1 << 20})
 		sagas := map[*troupe.Node]*trips{}
 		s := troupetest.Simulate(w, func(n *troupe.Node) (err error) {
 			sagas[n], err = troupe.Saga(n, "trip", []step{saga.Sleep[trip]("wait", time.Second)})

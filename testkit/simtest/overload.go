@@ -54,6 +54,8 @@ func (m memory) Live() int64 {
 	switch {
 	case m.p.shortages > 0:
 		return m.p.memoryLimit
+	case m.p.floods > 0:
+		return m.p.memoryLimit - m.p.memoryLimit/8
 	case m.p.sys == nil:
 		return 0
 	}
@@ -65,7 +67,7 @@ type ballast int
 
 func (b ballast) MessageSize() int { return int(b) }
 
-// Burst floods an unrelated actor of a node for the time d, so that the limit for all mailboxes is reached. In the second half of
+// Burst floods an unrelated actor of a node for the time d, so that the mailboxes have no room left. In the second half of
 // that time, the whole memory is short too, and the node refuses the application's messages from other nodes. Burst doesn't
 // wait. It does nothing to a process that has started without the MemoryLimit of the [Swarm].
 func (w *World) Burst(n *Node, d time.Duration) {
@@ -112,7 +114,9 @@ func (a floodedActor) PreStart(ctx *actor.Context) error {
 	if room := a.limit - ctx.System().MailboxBytes() - overhead; room > 0 {
 		_ = ctx.Self().TryTell(ballast(room)) // a refusal means that the mailboxes are full already
 	}
+	a.p.floods++
 	a.p.Wait(a.over)
+	a.p.floods--
 	ctx.Self().Tell(actor.PoisonPill{})
 	return nil
 }

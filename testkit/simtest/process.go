@@ -29,6 +29,7 @@ type process struct {
 	skew    time.Duration
 
 	memoryLimit int64
+	floods      int // bursts that fill the mailboxes now
 	shortages   int // bursts that make the memory short now
 
 	booted  bool // the node's program has returned

@@ -2,6 +2,7 @@ package memory
 
 import (
 	"math"
+	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
 )
@@ -44,14 +45,33 @@ func NewMeter() *Meter {
 // process lets it grow up to the limit before it collects.
 func (m *Meter) Needed() (bytes int64, collections uint64) {
 	metrics.Read(m.samples)
-	at := func(i int) int64 {
-		if v := m.samples[i].Value; v.Kind() == metrics.KindUint64 {
-			return int64(min(v.Uint64(), math.MaxInt64))
-		}
-		return 0 // a newer runtime may have removed the metric
+	return m.outsideHeap() + m.at(5), uint64(m.at(6))
+}
+
+// InUse returns the bytes of [Meter.Needed] and all that was allocated since the last collection, or hasn't been freed yet.
+func (m *Meter) InUse() int64 {
+	metrics.Read(m.samples)
+	return m.outsideHeap() + m.at(4)
+}
+
+// outsideHeap returns the bytes of the stacks, and of the runtime's own memory.
+func (m *Meter) outsideHeap() int64 { return max(m.at(0)-m.at(1)-m.at(2)-m.at(3)-m.at(4), 0) }
+
+func (m *Meter) at(i int) int64 {
+	if v := m.samples[i].Value; v.Kind() == metrics.KindUint64 {
+		return int64(min(v.Uint64(), math.MaxInt64))
 	}
-	rest := at(0) - at(1) - at(2) - at(3) - at(4) // stacks, and the runtime's own memory
-	return max(rest, 0) + at(5), uint64(at(6))
+	return 0 // a newer runtime may have removed the metric
+}
+
+// AfterCollections calls f on a goroutine of the runtime soon after each garbage collection, until f returns false. If collections
+// follow each other closely, one call may stand for two. f must not block.
+func AfterCollections(f func() (again bool)) {
+	runtime.AddCleanup(new(*byte), func(f func() bool) { // an object without pointers might share its memory with a live object
+		if f() {
+			AfterCollections(f)
+		}
+	}, f)
 }
 
 // LiveHeap returns the bytes of the heap that the last garbage collection could not free.

@@ -4,6 +4,7 @@ import (
 	"math"
 	"runtime"
 	"runtime/debug"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -50,4 +51,22 @@ func TestNeededAllocatesNothing(t *testing.T) {
 	m := memory.NewMeter()
 	m.Needed()
 	require.Zero(t, testing.AllocsPerRun(100, func() { m.Needed() }))
+}
+
+func TestInUseIncludesWhatWasAllocatedSinceTheLastCollection(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1))
+	block := make([]byte, 64<<20)
+	require.GreaterOrEqual(t, memory.NewMeter().InUse(), int64(len(block)))
+	runtime.KeepAlive(block)
+}
+
+func TestAfterCollectionsCallsAgainUntilItIsToldToEnd(t *testing.T) {
+	var calls atomic.Int64
+	memory.AfterCollections(func() bool { return calls.Add(1) < 3 })
+	for calls.Load() < 3 { // a collection that begins before the call has ended leads to no call
+		runtime.GC()
+	}
+	runtime.GC()
+	runtime.GC()
+	require.EqualValues(t, 3, calls.Load())
 }

@@ -15,7 +15,7 @@ func TestEachFloodLeavesRoomForTheOtherQueues(t *testing.T) {
 	a := overload.NewAccount(limit)
 	queues := make([]overload.Queue, 4)
 	for i := range queues {
-		for a.Take(&queues[i], size) {
+		for a.TakeFor(&queues[i], size, nil, 0) {
 		}
 		require.InDelta(t, limit>>(i+1), queues[i].Held(), 2*size)
 	}
@@ -23,7 +23,7 @@ func TestEachFloodLeavesRoomForTheOtherQueues(t *testing.T) {
 		a.Release(&queues[i], queues[i].Held())
 	}
 	require.Zero(t, a.Used())
-	require.True(t, a.Take(&queues[0], 2*limit), "one message alone always fits")
+	require.True(t, a.TakeFor(&queues[0], 2*limit, nil, 0), "one message alone always fits")
 }
 
 func TestTheChargesOfABufferShareAQueue(t *testing.T) {

@@ -1,7 +1,8 @@
 // Package overload has the mechanisms with which a node stays useful when it gets more work than it
 // can do. A system has one [Account] of the bytes that wait, in which each mailbox, stash and buffer is a
-// [Queue]. [IsOwn] recognizes the messages that no limit may refuse, and a [Shedder] decides which asks of a
+// [Queue], and whose [Heap] says when memory is short.
+// [IsOwn] recognizes the messages that no limit may refuse, and a [Shedder] decides which asks of a
 // standing queue are refused.
 package overload
 
-// Reading order: own.go, size.go, plan.go, hint.go, account.go, heap.go, fanout.go, owned.go, shared.go, refusals.go, shedder.go.
+// Reading order: own.go, size.go, plan.go, account.go, heap.go, process.go, fanout.go, owned.go, shared.go, refusals.go, shedder.go.

@@ -2,19 +2,26 @@ package overload_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// fakeMemory learns what is held only in a collection.
+const memoryLimit = 64 << 20
+
+func percent(n int64) int64 { return memoryLimit / 100 * n }
+
+// fakeMemory learns what is held only in a collection. It is also the clock of its account.
 type fakeMemory struct {
-	limit, held, live int64
-	collections       int
+	held, live  int64
+	collections int
+	now         time.Time
 }
 
-func (m *fakeMemory) Limit() int64 { return m.limit }
+func (m *fakeMemory) Limit() int64 { return memoryLimit }
 func (m *fakeMemory) Live() int64  { return m.live }
 
 func (m *fakeMemory) Collect() {
@@ -22,14 +29,36 @@ func (m *fakeMemory) Collect() {
 	m.collections++
 }
 
-type lookup struct{ Table []byte }
+func accountIn(m *fakeMemory, chosen int64) *overload.Account {
+	return overload.NewAccountIn(m, func() time.Time { return m.now }, chosen)
+}
 
-const memoryLimit = 64 << 20
+// fakeProcess is a memory with a collector of its own, and with garbage.
+type fakeProcess struct {
+	fakeMemory
+	garbage   int64
+	collected func() bool
+}
 
-// fill queues a message until the account refuses it, at most 1,000 times. Each copy adds grows bytes to the heap.
-func fill(a *overload.Account, m *fakeMemory, msg any, grows int64) (charges []*overload.Charge) {
+func (p *fakeProcess) InUse() int64                   { return p.held + p.garbage }
+func (p *fakeProcess) AfterCollections(f func() bool) { p.collected = f }
+
+type (
+	lookup  struct{ Table []byte }
+	keyed   struct{ Values map[string][]byte }
+	private struct{ to *lookup }
+	closure struct{ Run func() }
+	replied struct {
+		Table []byte
+		To    actor.PID
+		At    time.Time
+	}
+)
+
+// fill queues a message until the account refuses it, at most so many times. Each copy adds grows bytes to the heap.
+func fill(a *overload.Account, m *fakeMemory, msg any, grows int64, most int) (charges []*overload.Charge) {
 	var last *overload.Charge
-	for len(charges) < 1000 {
+	for len(charges) < most {
 		c, fits := a.Charge(last, msg, false)
 		if !fits {
 			break
@@ -40,73 +69,130 @@ func fill(a *overload.Account, m *fakeMemory, msg any, grows int64) (charges []*
 	return charges
 }
 
-func TestMessagesThatShareASliceAreNotRefusedWhileTheHeapDoesNotGrow(t *testing.T) {
+func TestMessagesThatShareTheirDataAreNotRefused(t *testing.T) {
 	table := make([]byte, 20<<20)
-	for title, msg := range map[string]any{"a value": lookup{table}, "a pointer": &lookup{table}, "behind a field": node{Any: &lookup{table}}} {
-		t.Run(title, func(t *testing.T) {
-			m := &fakeMemory{limit: memoryLimit, held: 40 << 20}
-			a := overload.NewAccountIn(m, 0)
-			charges := fill(a, m, msg, 0)
-			require.Len(t, charges, 1000)
-			require.LessOrEqual(t, m.collections, 24, "the collections grow with the logarithm of the backlog")
-			require.Len(t, fill(a, m, sized{1000}, 0), 1000, "other queues have room too")
-		})
-	}
-}
-
-func TestMessagesThatFillTheHeapAreRefused(t *testing.T) {
-	m := &fakeMemory{limit: memoryLimit}
-	a := overload.NewAccountIn(m, 0)
-	for range 2 { // the second backlog is measured anew
-		charges := fill(a, m, lookup{make([]byte, 100<<10)}, 100<<10)
-		require.InDelta(t, memoryLimit/3, m.held, memoryLimit/16)
-		before := m.collections
-		neighbours := fill(a, m, lookup{make([]byte, 100<<10)}, 0)
-		require.InDelta(t, memoryLimit/16, len(neighbours)*100<<10, 200<<10, "another queue gets its usual share")
-		charges = append(charges, neighbours...)
-		require.Equal(t, before, m.collections, "a refusal needs no further collection")
-		for _, c := range charges {
-			c.Release()
+	for title, msg := range map[string]any{"a value": lookup{table}, "a pointer": &lookup{table}, "a map": keyed{}, "a declared size": sized{1 << 20}} {
+		for _, inUse := range []int64{0, 60, 80} {
+			m := &fakeMemory{held: percent(inUse)}
+			require.Len(t, fill(accountIn(m, 0), m, msg, 0, 5000), 5000, "%s at %d %%", title, inUse)
+			require.Less(t, m.collections, 64, "the collections grow with the logarithm of the backlog")
 		}
-		m.held, m.live = 0, 0
 	}
 }
 
-func TestDataOneStepOutsideAMessageCountsOnlyWhereTheHeapCanOverruleIt(t *testing.T) {
-	m, body := &fakeMemory{limit: memoryLimit}, string(make([]byte, 10_000))
-	for _, msg := range []any{node{Any: &lookup{[]byte(body)}}, node{Names: []string{body}}} {
-		require.InDelta(t, 10_000, overload.NewAccountIn(m, 0).SizeOf(msg), 300)
-		require.Less(t, overload.NewAccountIn(m, memoryLimit/4).SizeOf(msg), int64(300))
-	}
-}
-
-func TestAFreeHeapLiftsNeitherAChosenLimitNorADeclaredSize(t *testing.T) {
-	m := &fakeMemory{limit: memoryLimit}
-	require.Len(t, fill(overload.NewAccountIn(m, memoryLimit/4), m, lookup{make([]byte, 1<<20)}, 0), 8)
-	require.Len(t, fill(overload.NewAccountIn(m, 0), m, sized{1 << 20}, 0), 8)
-	require.Zero(t, m.collections)
-}
-
-func TestAQueueOfUnseenContentsStopsGrowingWhenItHasFilledTheHeap(t *testing.T) {
-	for title, c := range map[string]struct {
-		msg         any
-		before, now int64 // percent of the memory in use
-		fits        bool
-	}{
-		"the heap is nearly full":        {node{Next: &node{}}, 10, 85, false},
-		"the heap has room":              {node{Next: &node{}}, 10, 75, true},
-		"the heap was full before":       {node{Next: &node{}}, 90, 95, true},
-		"the messages hold nothing more": {lookup{}, 10, 85, true},
+func TestAFloodStopsAtTwoThirdsWhateverItsMessagesLookLike(t *testing.T) {
+	const size = 20 << 10
+	for title, msg := range map[string]any{
+		"a slice": lookup{make([]byte, size)}, "a map": keyed{}, "a deep pointer": node{Next: &node{}}, "an unexported pointer": private{&lookup{}},
+		"a closure": closure{}, "a declared size": sized{size},
 	} {
 		t.Run(title, func(t *testing.T) {
-			m := &fakeMemory{limit: memoryLimit, live: memoryLimit * c.before / 100}
-			a := overload.NewAccountIn(m, 0)
-			charges := fill(a, m, c.msg, 0)
-			m.live = memoryLimit * c.now / 100
-			_, fits := a.Charge(charges[0], c.msg, false)
-			require.Equal(t, c.fits, fits)
-			_, fits = a.Charge(nil, c.msg, false)
-			require.True(t, fits, "a queue without a backlog")
+			m := &fakeMemory{}
+			a := accountIn(m, 0)
+			for range 2 { // the second backlog is measured anew
+				charges := fill(a, m, msg, size, 10_000)
+				require.GreaterOrEqual(t, m.held, percent(67))
+				require.Less(t, m.held, percent(78))
+				neighbour := fill(a, m, lookup{make([]byte, size)}, size, 100)
+				require.Len(t, neighbour, 100)
+				before := m.collections
+				for range 100 {
+					_, fits := a.Charge(charges[0], msg, false)
+					require.False(t, fits)
+				}
+				require.LessOrEqual(t, m.collections-before, 1, "refusals share a collection")
+				for _, c := range append(charges, neighbour...) {
+					c.Release()
+				}
+				m.held, m.now = 0, m.now.Add(time.Minute)
+			}
 		})
 	}
+}
+
+func TestARefusalIsNotBasedOnGarbage(t *testing.T) {
+	m := &fakeMemory{}
+	a, msg := accountIn(m, 0), lookup{make([]byte, 100<<10)}
+	charges := fill(a, m, msg, 100<<10, 1000)
+	m.held, m.now = percent(30), m.now.Add(time.Second)
+	_, fits := a.Charge(charges[0], msg, false)
+	require.True(t, fits)
+}
+
+func TestAQueueIsNotBlamedForStatesThatGrowDuringItsBacklog(t *testing.T) {
+	m := &fakeMemory{}
+	require.Len(t, fill(accountIn(m, 0), m, replied{}, percent(82)/2000, 2000), 2000)
+}
+
+func TestAFullHeapLeavesTheQueuesASmallShare(t *testing.T) {
+	m := &fakeMemory{held: percent(88)}
+	a := accountIn(m, 0)
+	require.InDelta(t, memoryLimit/32, len(fill(a, m, sized{10_000}, 0, 1000))*10_000, 30_000)
+	require.Len(t, fill(a, m, "a few small messages", 0, 5), 5)
+}
+
+func TestAChosenLimitIgnoresAFreeHeapButStopsUnseenContents(t *testing.T) {
+	m := &fakeMemory{}
+	require.Len(t, fill(accountIn(m, memoryLimit/4), m, lookup{make([]byte, 1<<20)}, 0, 1000), 8)
+	require.Len(t, fill(accountIn(m, 2*memoryLimit), m, sized{1 << 20}, 1<<20, 60), 60)
+	m.held = 0
+	fill(accountIn(m, memoryLimit/4), m, keyed{}, 20<<10, 10_000)
+	require.Less(t, m.held, percent(78))
+}
+
+func TestAHeapThatGrowsBeyondNineTenthsIsExhausted(t *testing.T) {
+	m := &fakeMemory{}
+	a := accountIn(m, 0)
+	for ; !a.IsExhausted(); m.held += 100 << 10 {
+		a.NoteStart()
+		require.Less(t, m.held, percent(98))
+	}
+	require.Greater(t, m.held, percent(90))
+	require.Negative(t, a.Slack())
+	require.Len(t, fill(a, m, "small", 0, 5), 1, "no backlog grows")
+	m.held, m.now = percent(80), m.now.Add(time.Second)
+	require.False(t, a.IsExhausted())
+}
+
+func TestAProcessIsCollectedOnlyIfABacklogMayHaveFilledItsHeap(t *testing.T) {
+	p := &fakeProcess{fakeMemory: fakeMemory{held: percent(50), live: percent(50)}, garbage: percent(45)}
+	a := overload.NewAccountIn(p, func() time.Time { return p.now }, 0)
+	require.Len(t, fill(a, &p.fakeMemory, keyed{}, 100, 20_000), 20_000)
+	require.Zero(t, p.collections, "garbage is no trouble")
+	fill(a, &p.fakeMemory, lookup{make([]byte, 100<<10)}, 100<<10, 1000)
+	require.Positive(t, p.collections)
+	require.Less(t, p.held, percent(82))
+}
+
+func TestSendersLookAtTheHeapOfAProcessWhileItRises(t *testing.T) {
+	p := &fakeProcess{}
+	a := overload.NewAccountIn(p, func() time.Time { return p.now }, 0)
+	p.held, p.live = percent(40), percent(40)
+	require.True(t, p.collected())
+	for ; !a.IsExhausted(); p.held += 100 << 10 { // the messages go to so many queues that the account counts none
+		a.SizeOf(keyed{})
+		require.Less(t, p.held, percent(98))
+	}
+	require.Negative(t, a.Slack())
+
+	p.held, p.live, p.garbage, p.collections = percent(40), percent(40), percent(50), 0
+	for range 3 {
+		p.collected()
+	}
+	a.SizeOf(keyed{})
+	require.Zero(t, p.collections, "the rise is over")
+	require.Positive(t, a.Slack())
+}
+
+func TestFlowControlFollowsTheHeap(t *testing.T) {
+	m := &fakeMemory{}
+	a := accountIn(m, 0)
+	fill(a, m, sized{1 << 20}, 1<<20, 30)
+	var stream overload.Queue
+	require.EqualValues(t, memoryLimit/16, a.Allowance(&stream), "beside a backlog that has room")
+	for a.Allowance(&stream) > stream.Held() {
+		a.Force(&stream, 100)
+		m.held += 10_000
+	}
+	require.Less(t, m.held, percent(90), "elements that hold more than their sizes say")
 }

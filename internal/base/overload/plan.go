@@ -3,6 +3,8 @@ package overload
 import (
 	"reflect"
 	"sync"
+	"time"
+	"unsafe"
 )
 
 // sizer is actor.Sizer.
@@ -60,10 +62,13 @@ func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
 		p.opaque = true
 	case reflect.Array:
 		p.fixed = s.planOf(t.Elem()).fixed
-		p.opaque = !p.fixed
+		p.opaque = !p.fixed || s.planOf(t.Elem()).opaque
+	case reflect.Func, reflect.Chan:
+		p.fixed, p.opaque = true, true
 	case reflect.Struct:
 		s.addFields(p, t)
 		p.fixed = len(p.fields) == 0
+		p.opaque = p.opaque && !p.own && t != reflect.TypeFor[time.Time]() // refs and time zones are shared
 	default:
 		p.fixed = true
 	}
@@ -71,8 +76,8 @@ func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
 		p.fixed, p.opaque, p.blocks = false, false, nil
 		return p
 	}
-	if p.fixed || t.Kind() == reflect.Struct && p.deep == 0 {
-		p.shape = &Shape{typ: t, size: MessageOverhead + p.size}
+	if !p.opaque && (p.fixed || t.Kind() == reflect.Struct && p.deep == 0) {
+		p.shape = &Shape{typ: id, size: MessageOverhead + p.size}
 		for _, f := range p.fields {
 			p.shape.lengths = append(p.shape.lengths, f.index)
 		}
@@ -80,15 +85,16 @@ func (s *Sizes) newPlan(t reflect.Type, id uintptr) *plan {
 	return p
 }
 
-// addFields leaves out what is shared by design: unexported pointers, and the whole of a struct with a lock.
+// addFields leaves out of the size what is usually shared: unexported pointers, and the whole of a struct with a lock.
 func (s *Sizes) addFields(p *plan, t reflect.Type) {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if isLock(f.Type) {
-			p.fields, p.blocks, p.deep, p.opaque = nil, nil, 0, false
+			p.fields, p.blocks, p.deep, p.opaque = nil, nil, 0, true
 			return
 		}
 		inner := s.planOf(f.Type)
+		p.opaque = p.opaque || inner.opaque
 		hidden := !f.IsExported() && !(f.Anonymous && f.Type.Kind() == reflect.Struct)
 		if inner.fixed || hidden && f.Type.Kind() == reflect.Pointer {
 			continue
@@ -97,7 +103,6 @@ func (s *Sizes) addFields(p *plan, t reflect.Type) {
 			p.deep++
 		}
 		p.fields = append(p.fields, field{i, hidden})
-		p.opaque = p.opaque || inner.opaque
 		for _, b := range inner.blocks {
 			p.blocks = append(p.blocks, block{f.Offset + b.offset, b.element})
 		}
@@ -110,3 +115,25 @@ func isLock(t reflect.Type) bool {
 	}
 	return t == reflect.TypeFor[sync.Mutex]() || t == reflect.TypeFor[sync.RWMutex]() || t == reflect.TypeFor[sync.Map]()
 }
+
+// lengthsAt returns the bytes of the strings and slices in the value at base.
+func (p *plan) lengthsAt(base unsafe.Pointer) (size int64) {
+	for _, b := range p.blocks {
+		_, length := b.read(base)
+		size += int64(length) * b.element
+	}
+	return size
+}
+
+// read returns the address and the length of the block in the value at base. The receiver of an earlier message may be writing
+// to that value. Each of the two results is one machine word, so it is a value that was written, and the address is never
+// followed. The program has no race of its own here, so the race detector must not report one.
+//
+//go:norace
+func (b block) read(base unsafe.Pointer) (address uintptr, length int) {
+	header := (*[2]uintptr)(unsafe.Add(base, b.offset)) // strings and slices begin with the same two words
+	return header[0], int(header[1])
+}
+
+// typeWordOf returns the address of a value's type, which is the id of the type's plan. Comparing two reflect.Types takes a call.
+func typeWordOf(value any) uintptr { return *(*uintptr)(unsafe.Pointer(&value)) }

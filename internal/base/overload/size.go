@@ -9,14 +9,12 @@ import (
 
 // Sizes estimates the memory that messages hold. The sender of a message owns only the message's own value: whatever that
 // value refers to may be shared, cyclic, or in use by the receiver. So an estimate adds the lengths of the strings and slices
-// in the value, never touches a map, and walks no graph. Outside the value it reads only lengths, which is safe while
-// they change: those in the target of a message that is itself a pointer, and hints (hint.go). The zero value is ready, and safe
-// for concurrent use.
+// in the value, never touches a map, and walks no graph. Outside the value it reads only the lengths in the target of a message
+// that is itself a pointer, which is safe while they change. The zero value is ready, and safe for concurrent use.
 type Sizes struct {
 	recent [256]atomic.Pointer[plan] // by the address of the type
 	plans  sync.Map                  // reflect.Type → *plan
 	shared sharedValues
-	hints  bool
 }
 
 // sizeMax keeps sums of sizes from overflowing.
@@ -25,13 +23,13 @@ const sizeMax = math.MaxInt64 >> 24
 // Shape gives the size of the messages of a simple type, faster than [Account.SizeOf]. A type is simple if it holds
 // no memory but strings and byte slices in its own fields.
 type Shape struct {
-	typ     reflect.Type
+	typ     uintptr // see typeWordOf
 	size    int64
 	lengths []int // the indexes of those fields
 }
 
 // Has reports whether a message has the shape's type. s may be nil.
-func (s *Shape) Has(msg any) bool { return s != nil && s.typ == reflect.TypeOf(msg) }
+func (s *Shape) Has(msg any) bool { return s != nil && s.typ == typeWordOf(msg) }
 
 // SizeOf returns what a waiting message of the shape's type costs.
 func (s *Shape) SizeOf(msg any) int64 {
@@ -39,6 +37,15 @@ func (s *Shape) SizeOf(msg any) int64 {
 		return s.size
 	}
 	return s.withLengths(msg)
+}
+
+// FixedSizeOf is [Shape.SizeOf] for any message and a shape that may be nil, cheap enough for each Tell. It returns 0 unless the message
+// has the shape's type, and all messages of that type have one size.
+func (s *Shape) FixedSizeOf(msg any) int64 {
+	if s.Has(msg) && s.lengths == nil {
+		return s.size
+	}
+	return 0
 }
 
 func (s *Shape) withLengths(msg any) int64 {
@@ -98,13 +105,9 @@ func (s *Sizes) within(v reflect.Value, depth int) (size int64) {
 	case reflect.String:
 		return int64(v.Len())
 	case reflect.Slice:
-		return int64(v.Len())*int64(v.Type().Elem().Size()) + s.elementsHint(v)
+		return int64(v.Len()) * int64(v.Type().Elem().Size())
 	case reflect.Pointer:
-		p := s.planOf(v.Type())
-		if declared, ok := declaredSize(v, p); ok {
-			return declared
-		}
-		return s.targetHint(v, p)
+		size, _ = declaredSize(v, s.planOf(v.Type()))
 	case reflect.Interface: // the value in an interface never changes
 		if !v.IsNil() && depth > 0 {
 			return int64(v.Elem().Type().Size()) + s.within(v.Elem(), depth-1)
@@ -147,30 +150,20 @@ func declaredSize(v reflect.Value, p *plan) (int64, bool) {
 	return int64(max(v.Interface().(sizer).MessageSize(), 0)), true
 }
 
-// sample says how far the estimate of a message can be trusted.
-type sample struct {
-	mayBeLess bool // the estimate includes strings or slices that other messages may share
-	mayBeMore bool // the message refers to memory that the estimate doesn't see
-}
-
-// sampleOf judges the estimate of a message by its type. A MessageSize method is trusted, as is a plain string or byte slice.
-func (s *Sizes) sampleOf(msg any) sample {
-	switch msg.(type) {
-	case nil, string, []byte:
-		return sample{}
-	}
+// isOpaque reports whether a message's type lets it refer to memory that its size doesn't include. A MessageSize method is trusted.
+func (s *Sizes) isOpaque(msg any) bool {
 	v := reflect.ValueOf(msg)
 	p := s.planOf(v.Type())
 	for depth := carriersMax; p.own && !p.sizer; depth-- {
 		if v = carried(v, p); !v.IsValid() || depth == 0 {
-			return sample{}
+			return false
 		}
 		p = s.planOf(v.Type())
 	}
 	if v.Kind() == reflect.Pointer && !p.sizer {
 		p = s.planOf(v.Type().Elem())
 	}
-	return sample{mayBeLess: !p.fixed && !p.sizer, mayBeMore: p.opaque}
+	return p.opaque
 }
 
 // carried returns the message that a value of one of Troupe's types carries, or the zero Value.

@@ -105,7 +105,7 @@ func TestTheReceiverMayWriteToWhatAMessageRefersTo(t *testing.T) {
 			shared.Names, shared.Any = names[:50+i%50], i
 		}
 	})
-	a := overload.NewAccountIn(&fakeMemory{limit: 1 << 20}, 0)
+	a := accountIn(&fakeMemory{}, 0)
 	for i := range 1000 {
 		_, fits := a.Charge(nil, messages[i%len(messages)], false)
 		require.True(t, fits)
@@ -136,4 +136,16 @@ func TestOwnMessagesAreRecognizedByTheirDeclaration(t *testing.T) {
 		require.Equal(t, c.private, overload.IsOwn(c.msg, false), title)
 		require.Equal(t, c.public, overload.IsOwn(c.msg, true), title)
 	}
+}
+
+func TestAShapeKnowsOnlyItsOwnType(t *testing.T) {
+	type pair struct{ A, B int64 }
+	type other pair
+	var sizes overload.Sizes
+	shape := sizes.ShapeOf(pair{})
+	require.EqualValues(t, overload.MessageOverhead+16, shape.FixedSizeOf(pair{1, 2}))
+	for _, msg := range []any{other{}, &pair{}, nil} {
+		require.Zero(t, shape.FixedSizeOf(msg))
+	}
+	require.Zero(t, sizes.ShapeOf(lookup{}).FixedSizeOf(lookup{}), "its size depends on its contents")
 }

@@ -98,6 +98,6 @@ var injected = []implementation{
 	{"testkit/simtest/watchdog.go", choice, "a seed ends, or is inspected"},
 	{"testkit/simtest/watchdog.go", machine, "ends a seed that takes too much memory; nothing inside the world sees it"},
 	{"testkit/simtest/wall.go", allocation, "package time can't make an instant with a changed wall clock"},
-	{"internal/base/overload/hint.go", allocation, "package reflect reads a length in a way that the race detector reports"},
+	{"internal/base/overload/plan.go", allocation, "package reflect reads a length in a way that the race detector reports"},
 	{"testkit/simtest/strand.go", goroutine, "a strand is a coroutine: exactly one of them runs"},
 }
