@@ -60,7 +60,8 @@ type Config[M any] struct {
 	// PassivateAfter is how long an entity may be idle before it is stopped; the stop may
 	// come up to 50 % later. Default 2 minutes; negative means never. A higher
 	// value keeps more entities in memory; with a lower one, entities are started more
-	// often.
+	// often. Unless the value is negative, idle persistent entities also stop when three quarters of the
+	// memory are in use.
 	PassivateAfter time.Duration
 	// EntitiesMax is how many entities may run on this node. Default 0: any number. At the
 	// limit, the node stops an entity, chosen by Passivation, before it starts another entity. The

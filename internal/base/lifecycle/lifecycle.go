@@ -1,6 +1,7 @@
 package lifecycle
 
 import (
+	"reflect"
 	"sync/atomic"
 	"time"
 )
@@ -77,3 +78,16 @@ type Marker interface {
 
 // OriginKey is the key under which the context of an ask has the actor.PID of the actor that waits for the answer.
 type OriginKey struct{}
+
+// Recoverable says whether an actor loses nothing when it stops, because its next incarnation recovers its state. A receiver declares that
+// by beginning with a field of this type, at any depth. A method would be compiled again for each instance of a generic receiver.
+type Recoverable bool
+
+// IsRecoverable reports whether a receiver is a pointer to a struct that begins with a true [Recoverable].
+func IsRecoverable(receiver any) bool {
+	v := reflect.Indirect(reflect.ValueOf(receiver))
+	for v.Kind() == reflect.Struct && v.NumField() > 0 {
+		v = v.Field(0)
+	}
+	return v.Kind() == reflect.Bool && v.Type() == reflect.TypeFor[Recoverable]() && v.Bool()
+}

@@ -108,3 +108,13 @@ func (c *capacity) stalled() bool {
 	c.stalls++
 	return c.stalls > 1
 }
+
+// relief is the state of the passivation that makes room in a crowded heap.
+type relief struct {
+	enabled bool // the type's idle entities may be passivated
+
+	mu      sync.Mutex // taken before the lock of a route
+	level   float64    // of the heap at the last round; 0: the heap isn't crowded
+	pending bool       // no collection has shown the result of the last round
+	vain    bool       // the last round has found no entity
+}

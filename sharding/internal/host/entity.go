@@ -16,6 +16,9 @@ import (
 type Entity struct {
 	id   string
 	home *home
+
+	recoverable bool   // the entity's receiver recovers its state; set before the entity is active
+	lastUsed    uint32 // the era of its last message; guarded by the route's lock
 }
 
 // ID returns the entity's id.
@@ -29,7 +32,10 @@ func (e *Entity) Epoch() actor.Epoch { return e.home.epoch }
 
 // Restore gives the entity's receiver the state of its predecessor, if it is a handoff.Stateful. The
 // factory calls it for every entity.
-func (e *Entity) Restore(receiver any) { e.home.states.restore(e.id, warm.StateOf(receiver)) }
+func (e *Entity) Restore(receiver any) {
+	e.recoverable = lifecycle.IsRecoverable(receiver)
+	e.home.states.restore(e.id, warm.StateOf(receiver))
+}
 
 // Factory makes the actor of an entity.
 type Factory func(e *Entity) actor.Actor

@@ -83,9 +83,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 		return nil
 	}
 	if r != nil && r.state == active {
-		if !r.used { // another write would slow the entity's turn, which reads the same cache line
-			r.used = true
-		}
+		s.noteUse(r)
 		if r.blocksSenders() {
 			return r.pid.Offer(m.Msg, m.From) // a sender waits before it takes the lock
 		}
@@ -100,6 +98,8 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	var queue []Message
 	if r != nil {
 		queue = r.buffered
+	} else if !s.hasMemoryFor(m) {
+		return s.buffer.drop(m, actor.DropOverBudget)
 	}
 	m.exempt = s.inheriting || s.mayBeHeld(m.ID) // senders on other nodes can't wait for the backlog
 	if reason, fits := s.buffer.reserve(&m, queue, false); !fits {
@@ -126,6 +126,19 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	m.Patient = false
 	r.buffered = append(r.buffered, m)
 	return nil
+}
+
+// noteUse records a message for a running entity.
+func (s *entitySet) noteUse(r *record) {
+	// A write for each message would slow the entity's turn, which reads the same cache line.
+	if era := s.counters.era.Load(); !r.used || r.lastUsed != era {
+		r.used, r.lastUsed = true, era
+	}
+}
+
+// hasMemoryFor reports whether a message may start a new entity. The backlog of a shard that has moved always may.
+func (s *entitySet) hasMemoryFor(m Message) bool {
+	return m.overdue || !s.buffer.account.IsExhausted() || relay.StepOf(m.From) != nil || overload.IsOwn(m.Msg, true)
 }
 
 // halt stops an entity permanently and then answers.
@@ -269,7 +282,10 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	if r.state != starting {
 		return // it has been told to stop already
 	}
-	r.pid, r.state = ctx.Self(), active
+	r.pid, r.state, r.lastUsed = ctx.Self(), active, s.counters.era.Load()
+	if r.recoverable && !s.counters.recoverable.Load() {
+		s.counters.recoverable.Store(true)
+	}
 	if room, ok := ctx.Value(lifecycle.RoomKey{}).(lifecycle.Room); ok {
 		r.rareFields().room = room
 		room.Admit(true)

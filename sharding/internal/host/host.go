@@ -155,6 +155,8 @@ func (h *Host) newShard(g Grant) *shard {
 // Tick does what is due. next is the latest time at which the region calls it again.
 func (h *Host) Tick(next time.Time) {
 	h.refuseLateAsks(next)
+	h.counters.era.Add(1)
+	h.relieve(true)
 	if h.capacity != nil && h.capacity.stalled() {
 		h.evictAny()
 	}

@@ -86,6 +86,9 @@ var ErrReplaced = codec.NewError("troupe.sharding.Replaced", "another node hosts
 
 type counters struct {
 	hosted atomic.Int64 // shards, now
+	// era advances with each start of an entity and each tick. It orders the uses of entities without a clock.
+	era         atomic.Uint32
+	recoverable atomic.Bool // an entity that recovers its state has started
 
 	activated, passivated, failed             atomic.Uint64
 	shardsStarted, shardsStopped, shardsStuck atomic.Uint64

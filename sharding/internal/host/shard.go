@@ -140,6 +140,7 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	}
 	sh.mu.Unlock()
 	sh.counters.activated.Add(1)
+	sh.table.noteStart()
 	pid, err := ctx.Spawn(Escape(r.id), r.newActor, sh.options...)
 	if err != nil {
 		ctx.Log().Error().Str("entity", r.id).Err(err).Msg("entity can't be started")

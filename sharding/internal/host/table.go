@@ -35,6 +35,7 @@ type Table struct {
 	starts     starts
 	reads      reads
 	visitor    lifecycle.Visitor[actor.PID]
+	relief     relief
 	capacity   *capacity     // nil: any number of entities may run
 	store      *checkedStore // nil: the user has given no store
 	evictFrom  atomic.Uint32 // the shard at which the search for an entity to evict goes on
@@ -82,6 +83,7 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 	if s.ShardCounts != nil {
 		t.store = &checkedStore{sys: sys, name: s.Name, store: s.Store, failing: map[uint32]storeFailure{}}
 	}
+	t.relief.enabled = s.PassivateAfter > 0 && s.Store == nil
 	t.account, _ = actor.Extension(sys, overload.Unlimited)
 	t.starts.clock = sys.Clock()
 	t.visitor, _ = actor.Extension(sys, func(*actor.System) (lifecycle.Visitor[actor.PID], error) { return nil, errors.ErrUnsupported }) // every system has one

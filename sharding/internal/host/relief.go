@@ -1,0 +1,83 @@
+package host
+
+import (
+	"math"
+	"slices"
+
+	"github.com/troupe-go/troupe/internal/local/flow"
+)
+
+// While the heap is crowded, idle entities are passivated, the least recently used first, but only entities that recover their state. A round
+// follows only if the heap has changed since the last round, so a heap that something else fills causes no churn.
+
+const (
+	// reliefChange is the change of the heap, as a part of its limit, that justifies another round.
+	reliefChange = 1.0 / 64
+	// reliefSamples is how many entities suffice to tell which entities are the least recently used.
+	reliefSamples = 4096
+)
+
+// noteStart records the start of an entity, and makes room if the heap is crowded. The caller holds no lock.
+func (t *Table) noteStart() {
+	t.counters.era.Add(1)
+	t.account.NoteStart()
+	t.relieve(false)
+}
+
+// relieve runs a round if one is due. A periodic call also repeats a vain round. The caller holds no lock.
+func (t *Table) relieve(periodic bool) {
+	r, heap := &t.relief, &t.account.Heap
+	if !r.enabled || !t.counters.recoverable.Load() || !r.mu.TryLock() {
+		return
+	}
+	defer r.mu.Unlock()
+	crowding := heap.Crowding()
+	if crowding.Share > 0 && (r.level == 0 || periodic && r.pending) {
+		r.pending = !heap.Verify()
+		crowding = heap.Crowding()
+	}
+	switch {
+	case crowding.Share == 0:
+		r.level = 0
+	case math.Abs(crowding.Level-r.level) >= reliefChange, periodic && r.vain:
+		r.pending = t.passivateOldest(crowding.Share)
+		r.level, r.vain = crowding.Level, !r.pending
+	}
+}
+
+// passivateOldest passivates a share of the idle entities that recover their state, and reports whether there were any.
+func (t *Table) passivateOldest(share float64) bool {
+	streaming, _ := flow.OwnersOf(t.sys) // nil only if the system has ended
+	era := t.counters.era.Add(1)
+	ageOf := func(r *record) int32 { return int32(era - r.lastUsed) } // negative for a use during this round
+	mayStop := func(r *record) bool {
+		if r.state != active || !r.recoverable || ageOf(r) <= 0 {
+			return false
+		}
+		waiting, busy, _ := r.pid.Pending()
+		return waiting == 0 && !busy && !streaming.Has(r.pid)
+	}
+	var ages []int32
+	for shard := 0; shard < len(t.routes) && len(ages) < reliefSamples; shard++ {
+		t.withHosted(uint32(shard), func(s *entitySet) {
+			for r := range s.records.all() {
+				if !s.stopping && mayStop(r) {
+					ages = append(ages, ageOf(r))
+				}
+			}
+		})
+	}
+	if len(ages) == 0 {
+		return false
+	}
+	slices.Sort(ages)
+	least := ages[int((1-share)*float64(len(ages)-1))]
+	for shard := range uint32(len(t.routes)) {
+		t.withHosted(shard, func(s *entitySet) {
+			for _, id := range s.ids(func(r *record) bool { return !s.stopping && ageOf(r) >= least && mayStop(r) }) {
+				s.stop(id)
+			}
+		})
+	}
+	return true
+}
