@@ -1,6 +1,7 @@
 package ddata
 
 import (
+	"cmp"
 	"iter"
 
 	"github.com/troupe-go/troupe/codec"
@@ -58,6 +59,19 @@ func (s ORSet[E]) Len() int { return as[crdt.Keyed](s.v).Len() }
 
 // All yields the elements, in an order that is the same on all nodes.
 func (s ORSet[E]) All() iter.Seq[E] { return elements[E](s.v, as[crdt.Keyed](s.v).All()) }
+
+// Since yields the differences from an earlier value of the same key: each added element with true, and each
+// removed element with false. Its time follows the changes between the two values, not their size, so a
+// subscriber can follow a large set. Since the zero ORSet, every element was added.
+func (s ORSet[E]) Since(earlier ORSet[E]) iter.Seq2[E, bool] {
+	return func(yield func(E, bool) bool) {
+		for text, added := range as[crdt.Keyed](s.v).KeysSince(as[crdt.Keyed](earlier.v)) {
+			if e, ok := decode[E](view{env: cmp.Or(s.v.env, earlier.v.env)}, text); ok && !yield(e, added) {
+				return
+			}
+		}
+	}
+}
 
 func elements[E any](v view, texts iter.Seq[string]) iter.Seq[E] {
 	return func(yield func(E) bool) {

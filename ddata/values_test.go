@@ -124,3 +124,12 @@ func TestORMap(t *testing.T) {
 	require.Equal(t, "9 6", fmt.Sprint(visits.Get(0).Value(), visits.Get(1).Value()))
 	require.False(t, visits.Remove(1).Has(1))
 }
+
+func TestASetYieldsItsChangesSinceAnEarlierValue(t *testing.T) {
+	var empty ddata.ORSet[string]
+	earlier := empty.Add("kept", "removed", "added again")
+	later := earlier.Remove("removed", "added again").Add("added", "added again")
+	require.Equal(t, map[string]bool{"added": true, "removed": false}, maps.Collect(later.Since(earlier)))
+	require.Equal(t, map[string]bool{"kept": true, "removed": true, "added again": true}, maps.Collect(earlier.Since(empty)))
+	require.Empty(t, maps.Collect(later.Since(later)))
+}

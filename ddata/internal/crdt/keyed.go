@@ -114,6 +114,19 @@ func (k Keyed) From(first string) iter.Seq[string] {
 	}
 }
 
+// KeysSince yields, in sorted order, the keys that only k has with true, and the keys that only earlier has
+// with false. It skips the entries that the maps share.
+func (k Keyed) KeysSince(earlier Keyed) iter.Seq2[string, bool] {
+	return func(yield func(string, bool) bool) {
+		for d := range treap.Diff(earlier.entries, k.entries) {
+			key, within := strings.CutPrefix(d.Key, k.prefix)
+			if within && d.InOld != d.InNew && !yield(key, d.InNew) {
+				return
+			}
+		}
+	}
+}
+
 // Kind implements [Value].
 func (Keyed) Kind() Kind { return KindKeyed }
 
