@@ -6,7 +6,8 @@
 // # Guarantees
 //
 //   - Other nodes learn of a registration within milliseconds, or within seconds if a
-//     message was lost. A registration costs each node constant time.
+//     message was lost. The cost of a registration or deregistration on each node is constant for an
+//     actor, and grows only logarithmically with the number of entries for an entity.
 //   - Actors that have stopped, or whose node was removed, disappear from all listings. Listings
 //     show actors on unreachable nodes separately.
 //   - An actor's own node applies its registrations and deregistrations sequentially, wherever the

@@ -3,6 +3,7 @@ package receptionist
 import (
 	"fmt"
 	"hash/crc32"
+	"iter"
 	"maps"
 	"slices"
 
@@ -35,46 +36,43 @@ func (r *replicator) writeBuckets(ctx *actor.Context, changes []directory.Change
 			byBucket[name] = map[string]bool{}
 		}
 		byBucket[name][element] = c.Add
-		r.setKnown(name, element, c.Add)
 	}
 	for _, name := range slices.Sorted(maps.Keys(byBucket)) {
 		r.logUnshared(ctx, name, update(r.data, name, func(s elements) elements { return apply(s, byBucket[name]) }))
-		r.changed[name] = true
+		r.readBucket(ctx, name, byBucket[name])
 	}
 }
 
-func (r *replicator) setKnown(bucket, element string, present bool) {
-	switch known := r.buckets[bucket]; {
-	case present && known == nil:
-		r.buckets[bucket] = map[string]bool{element: true}
-	case present:
-		known[element] = true
-	default:
-		if delete(known, element); len(known) == 0 {
-			delete(r.buckets, bucket)
-		}
-	}
-}
-
-func (r *replicator) readBucket(ctx *actor.Context, name string) {
+// readBucket applies the changes of a bucket to the directory. written has the changes that this node has just made.
+func (r *replicator) readBucket(ctx *actor.Context, name string, written map[string]bool) {
 	value, err := read[elements](r.data, name)
 	if err != nil {
 		return
 	}
-	removed := maps.Clone(r.buckets[name])
-	for element := range value.All() {
-		if !removed[element] {
-			r.applyDurable(ctx, name, element, true)
-		}
-		delete(removed, element)
+	for element, present := range bucketChanges(r.buckets[name], value, written) {
+		r.applyDurable(ctx, element, present)
 	}
-	for _, element := range slices.Sorted(maps.Keys(removed)) {
-		r.applyDurable(ctx, name, element, false)
+	r.buckets[name] = value
+}
+
+// bucketChanges yields the elements in which the directory differs from a bucket's value, each with its presence in
+// the value. The directory has the previous value and the written changes, which another node may have undone.
+func bucketChanges(before, now elements, written map[string]bool) iter.Seq2[string, bool] {
+	return func(yield func(string, bool) bool) {
+		for element, added := range now.Since(before) {
+			if _, own := written[element]; !own && !yield(element, added) {
+				return
+			}
+		}
+		for _, element := range slices.Sorted(maps.Keys(written)) {
+			if present := now.Has(element); present != written[element] && !yield(element, present) {
+				return
+			}
+		}
 	}
 }
 
-func (r *replicator) applyDurable(ctx *actor.Context, bucket, element string, present bool) {
-	r.setKnown(bucket, element, present)
+func (r *replicator) applyDurable(ctx *actor.Context, element string, present bool) {
 	var ref directory.Durable
 	encoded, _ := directory.Unquote(element, &ref.Zone, &ref.Path)
 	if key, ok := directory.Decode(encoded); ok && ref.Path != "" {

@@ -50,10 +50,10 @@ type replicator struct {
 
 	members   members
 	own       ownChunks
-	peers     map[uint64]*peer           // the other nodes that have chunks, by UID
-	buckets   map[string]map[string]bool // the durable elements that the directory has, by bucket
-	proxies   []string                   // the families for which this node has announced a proxy
-	probes    map[uint64]*probe          // of the members without chunks, by UID
+	peers     map[uint64]*peer    // the other nodes that have chunks, by UID
+	buckets   map[string]elements // the value of each bucket when it was last read
+	proxies   []string            // the families for which this node has announced a proxy
+	probes    map[uint64]*probe   // of the members without chunks, by UID
 	legacy    legacy
 	announced map[string]*announcement // by element
 	absent    map[uint64]time.Time     // since when a node that has left data is no member
@@ -68,7 +68,7 @@ func newReplicator(cl *cluster.Cluster, data *ddata.Data, dir *directory.Directo
 	r := &replicator{
 		cluster: cl, sys: cl.System(), data: data, dir: dir, relay: relay,
 		self: directory.Node{Addr: cl.Self().Addr, UID: cl.Self().UID}, zone: cl.State().Zone(),
-		peers: map[uint64]*peer{}, buckets: map[string]map[string]bool{}, probes: map[uint64]*probe{},
+		peers: map[uint64]*peer{}, buckets: map[string]elements{}, probes: map[uint64]*probe{},
 		legacy: newLegacy(), absent: map[uint64]time.Time{}, changed: map[string]bool{},
 		announced: map[string]*announcement{},
 	}
@@ -175,13 +175,13 @@ func (r *replicator) sync(ctx *actor.Context) {
 	names := slices.Sorted(maps.Keys(r.changed))
 	r.changed = map[string]bool{}
 	slices.Reverse(names) // the chunks first: they tell which legacy entries are mirrors
-	durableChanged := false
+	durableChanged := len(durable) > 0
 	for _, name := range names {
 		switch {
 		case strings.HasPrefix(name, chunkPrefix):
 			r.readChunk(ctx, name)
 		case strings.HasPrefix(name, bucketPrefix):
-			r.readBucket(ctx, name)
+			r.readBucket(ctx, name, nil)
 			durableChanged = true
 		case strings.HasPrefix(name, legacyPrefix):
 			r.readLegacy(ctx, name)
