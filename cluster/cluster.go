@@ -110,7 +110,8 @@ type Cluster struct {
 	checks          []readyCheck             // registered by components of this node
 	faults          atomic.Pointer[[]string] // differences from other nodes that keep this one from doing its part
 	pending         atomic.Pointer[string]   // why this node isn't in a cluster yet
-	bootstrapStatus func() string            // the same from Config.Bootstrap, or nil
+	obstacle        atomic.Pointer[string]   // the same, if the reason is a member that this node can't reach
+	bootstrapStatus func() string            // the reason from Config.Bootstrap, or nil
 	up              actor.Latch
 	ended           actor.Latch
 	settled         actor.Latch // up or ended

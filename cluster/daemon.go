@@ -1,12 +1,14 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -21,6 +23,7 @@ type daemon struct {
 	c                 *Cluster
 	core              *membership.Core
 	downer            *downer
+	admitter          admitter
 	cfg               Config
 	heartbeats        actor.PID
 	tickAt            time.Time
@@ -55,6 +58,7 @@ const joinDeferLogEvery = 10 * time.Second
 
 func newDaemon(c *Cluster, core *membership.Core, cfg Config) (*daemon, error) {
 	d := &daemon{c: c, core: core, cfg: cfg, comparer: comparer{c, newComparison(c.self)}}
+	d.admitter = admitter{c: c, core: core, applicant: &admission.Applicant{}, decide: d.decided}
 	zones := cfg.zoneTable(c.self)
 	zones.Rand = c.sys.Rand("cluster/zones")
 	d.zones = membership.NewZoneTable(zones)
@@ -112,11 +116,10 @@ func (d *daemon) Receive(ctx *actor.Context) {
 		d.stepZones(ctx, d.zones.Told(ctx.Now(), m))
 		d.arm(ctx)
 	case membership.Message:
-		d.logReceived(ctx, m)
-		d.c.counters.received.Add(1)
-		if join, ok := m.(membership.Join); !ok || d.mayReplace(ctx, join) {
-			d.step(ctx, membership.Received{Message: m})
-		}
+		d.received(ctx, m)
+	case admission.Application:
+		d.noteReceived(ctx, m.Join)
+		d.admitter.screen(ctx, m)
 	case membership.Input:
 		d.step(ctx, m)
 	case Command:
@@ -164,15 +167,39 @@ func (d *daemon) Receive(ctx *actor.Context) {
 	case unsubscribe:
 		d.subscribers = slices.DeleteFunc(d.subscribers, func(p actor.PID) bool { return p == m.who })
 	default:
-		ctx.Unhandled()
+		if !d.admitter.receive(ctx, m) {
+			ctx.Unhandled()
+		}
 	}
 }
 
-// notConnected passes a failed connection to the core, and to the check of the links to other zones.
+// received passes a message of another node to the core. A plain request to join has to pass the admission first.
+func (d *daemon) received(ctx *actor.Context, m membership.Message) {
+	d.noteReceived(ctx, m)
+	if join, ok := m.(membership.Join); ok {
+		d.admitter.stepSponsor(ctx, admission.PlainJoin{Join: join})
+		return
+	}
+	d.step(ctx, membership.Received{Message: m})
+}
+
+// decided passes a request to join to the core, with the outcome of the admission.
+func (d *daemon) decided(ctx *actor.Context, e admission.Decision) {
+	switch {
+	case !d.mayReplace(ctx, e.Join):
+	case e.Passed:
+		d.step(ctx, membership.Received{Message: e.Join})
+	default:
+		d.step(ctx, membership.Deferred{Join: e.Join})
+	}
+}
+
+// notConnected passes a failed connection to the core, the admission, and the check of the links to other zones.
 func (d *daemon) notConnected(ctx *actor.Context, m remote.NotConnected) {
 	if !d.over && slices.ContainsFunc(d.others, func(z membership.Zone) bool { _, ok := z.State.At(m.Addr); return ok }) {
 		d.heartbeats.Tell(zoneUnconnected{m.Addr})
 	}
+	d.admitter.apply(ctx, admission.NotConnected{Addr: m.Addr, Why: m.Text})
 	d.step(ctx, membership.NoAnswer{
 		Addr: m.Addr, UID: m.UID, Why: m.Text, Refused: m.Cause == remote.CauseRefused, Self: m.Cause == remote.CauseSelf, Gone: m.Cause == remote.CauseGone,
 		OtherProtocol: m.Cause == remote.CauseVersion,
@@ -217,6 +244,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 		d.pending = pending
 		d.c.pending.Store(&pending)
 	}
+	d.admitter.publish(ctx.Now())
 	for _, e := range effects {
 		d.carryOut(ctx, e)
 	}
@@ -253,10 +281,15 @@ func (d *daemon) carryOut(ctx *actor.Context, e membership.Effect) {
 		if d.cfg.LogGossip {
 			ctx.Log().Info().Type("type", e.Message).Str("to", e.To.Addr).Msg("membership message sent")
 		}
+		if join, ok := e.Message.(membership.Join); ok {
+			d.admitter.apply(ctx, admission.Request{To: e.To, Join: join})
+			return
+		}
 		d.c.refTo(e.To, daemonPath).Tell(e.Message)
 	case membership.Changed:
 		d.changed(ctx, e)
 	case membership.Joined:
+		d.admitter.endApplication()
 		ctx.Log().Debug().Msg("joined") // the event of this member follows
 	case membership.ExitStarted:
 		d.c.exiting.Open()
@@ -331,6 +364,10 @@ func (d *daemon) replaced(n membership.Node) {
 // whatever must run only once in the cluster before anything else happens.
 func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail string) {
 	d.over = true
+	if reason == membership.NotJoined {
+		detail = cmp.Or(*d.c.obstacle.Load(), detail)
+	}
+	d.admitter.endApplication()
 	event := membership.Ended{Reason: reason, Detail: detail}
 	d.c.last.Store(&event) // from here on, the heartbeat actor neither sends nor answers
 	d.heartbeats.Tell(actor.PoisonPill{})
@@ -444,8 +481,9 @@ func (d *daemon) tell(c Change) {
 	}
 }
 
-// logReceived logs a message of another node, if Config.LogGossip is set.
-func (d *daemon) logReceived(ctx *actor.Context, m membership.Message) {
+// noteReceived counts a message of another node, and logs it if Config.LogGossip is set.
+func (d *daemon) noteReceived(ctx *actor.Context, m membership.Message) {
+	d.c.counters.received.Add(1)
 	if !d.cfg.LogGossip {
 		return
 	}

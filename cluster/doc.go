@@ -6,6 +6,9 @@
 //
 //   - An actor system joins at most one cluster, once in its life. The system joins through its
 //     seeds, and only the first seed ever forms a cluster.
+//   - A node becomes a member only after it has exchanged heartbeats with every reachable member, so a
+//     node that reaches only some members affects none. A member of release 0.4 admits nodes
+//     without this check.
 //   - Every member eventually knows all members with their roles, status and age. A
 //     node's knowledge never goes back to an older state. See package membership.
 //   - A node that crashes or is cut off is marked unreachable after about four seconds.
@@ -53,5 +56,6 @@ package cluster
 // defaults), margin.go (how long a losing side may take), ready.go, events.go, command.go, admin.go,
 // wire.go, leave.go, heartbeat_state.go, zonelinks.go and heartbeat_actor.go (failure detection),
 // presence.go (a second cluster isn't ready), comparison.go and
-// comparer.go (settings that nodes must share), downing.go, daemon.go (drives the membership core),
+// comparer.go (settings that nodes must share), downing.go, admission.go,
+// daemon.go (drives the membership core),
 // start.go, runner.go.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
 )
 
@@ -44,12 +45,12 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case heartbeat:
 		h.logReceived(ctx, "heartbeat received", m.From, m.Seq)
-		if h.state.answers(m.From) {
-			h.c.refTo(m.From, heartbeatPath).Tell(heartbeatAck{h.c.self, m.Seq})
-		}
+		h.answer(m)
 	case heartbeatAck:
 		h.logReceived(ctx, "heartbeat answered", m.From, m.Seq)
-		if !h.links.heard(m.From) && m.Seq <= h.seq { // else it answers a heartbeat of this actor's predecessor
+		if m.Seq == probeSeq {
+			h.daemon.Tell(admission.PlainAck{From: m.From})
+		} else if !h.links.heard(m.From) && m.Seq <= h.seq { // else it answers a heartbeat of this actor's predecessor
 			h.heard(ctx, m.From, m.Seq)
 			h.c.contacts.answered(m.From, m.Seq)
 		}
@@ -71,6 +72,16 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 		h.c.counters.suspicions.Store(&suspicions)
 	default:
 		ctx.Unhandled()
+	}
+}
+
+func (h *heartbeatActor) answer(m heartbeat) {
+	switch {
+	case !h.state.answers(m.From):
+	case m.Seq == probeSeq:
+		h.c.refTo(m.From, daemonPath).Tell(admission.ProbeAck{From: h.c.self})
+	default:
+		h.c.refTo(m.From, heartbeatPath).Tell(heartbeatAck{h.c.self, m.Seq})
 	}
 }
 

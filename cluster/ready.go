@@ -14,7 +14,7 @@ var ErrNotReady = errors.New("node is not ready")
 
 // Ready returns nil if this node is Up and can do its work. Use it for a readiness probe.
 // Otherwise it returns an [ErrNotReady] that says why, and what to do: what each seed
-// answered, if the node hasn't joined; which components were started with other settings
+// answered, or which members don't answer, if the node hasn't joined; which components were started with other settings
 // than on most nodes ([Cluster.Declare]); or why the node has ended. An empty role, or a
 // component that some members lack, doesn't affect readiness. Ready doesn't block.
 func (c *Cluster) Ready() error {
@@ -48,7 +48,10 @@ func (c *Cluster) ReadyWhen(name string, check func() error) {
 
 // notUp says why a node that hasn't ended isn't Up.
 func (c *Cluster) notUp() error {
+	obstacle := *c.obstacle.Load()
 	switch status := c.State().SelfMember().Status; {
+	case status == membership.Removed && obstacle != "":
+		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, obstacle)
 	case status == membership.Removed && c.bootstrapStatus != nil:
 		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, c.bootstrapStatus())
 	case status == membership.Removed && *c.pending.Load() == "":

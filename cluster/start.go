@@ -62,6 +62,7 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	none := c.emptyView()
 	c.view.Store(&none)
 	c.pending.Store(new(string))
+	c.obstacle.Store(new(string))
 	mcfg := cfg.membership(name, c.self)
 	mcfg.Rand = random
 	core, err := membership.New(mcfg)

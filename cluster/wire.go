@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"errors"
+	"math"
 
 	"github.com/troupe-go/troupe/cluster/audit"
+	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
@@ -15,6 +17,9 @@ type heartbeat struct {
 	From membership.Node
 	Seq  uint64
 }
+
+// probeSeq marks the heartbeat with which a joining node probes a member; see package admission.
+const probeSeq = math.MaxUint64
 
 type heartbeatAck struct {
 	From membership.Node
@@ -29,6 +34,7 @@ func register(reg *codec.Registry, zones bool) error {
 	return errors.Join(
 		inZones,
 		membership.Register(reg),
+		admission.Register(reg),
 		audit.Register(reg),
 		registerCommands(reg),
 		codec.Register[profile](reg, "troupe.cluster.Profile.v1", codec.PermissionMember, codec.HighPriority),

@@ -119,6 +119,10 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.met(in.Node)
 	case Discovered:
 		c.discovered(in.Node)
+	case Deferred:
+		c.deferred(in.Join)
+	case Referred:
+		c.referred(in.To)
 	case Observed:
 		c.observed(in)
 	case Quarantined:

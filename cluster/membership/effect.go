@@ -46,6 +46,13 @@ type (
 	// Discovered says that service discovery has found Node, which is in a cluster of this name.
 	// If that is another cluster, the two clusters learn of each other.
 	Discovered struct{ Node Node }
+	// Deferred is the request of a node that may not be admitted yet. The request still proves that
+	// an older incarnation at the node's address has ended.
+	Deferred struct{ Join Join }
+	// Referred makes a node that waits for its admission repeat its request at once, to the member To. Only
+	// the first referral of an attempt changes the member, so members with different views can't pass
+	// the node back and forth.
+	Referred struct{ To Node }
 	// Observed is a report by this node's failure detector. Nodes that aren't members are
 	// ignored.
 	Observed struct{ Unreachable, Reachable []Node }
@@ -79,6 +86,8 @@ func (NoAnswer) input()        {}
 func (Lost) input()            {}
 func (Met) input()             {}
 func (Discovered) input()      {}
+func (Deferred) input()        {}
+func (Referred) input()        {}
 func (Observed) input()        {}
 func (Quarantined) input()     {}
 func (QuarantinedBy) input()   {}

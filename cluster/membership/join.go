@@ -46,6 +46,16 @@ func (c *Core) receiveJoin(m Join) {
 	}
 }
 
+// deferred ends the older incarnation at the address of a node that isn't admitted yet.
+func (c *Core) deferred(m Join) {
+	if !c.hosts() || m.Cluster != c.cfg.Cluster || m.From.Addr == c.me.Addr || c.state.Buried(m.From) {
+		return
+	}
+	if old, ok := c.state.At(m.From.Addr); ok && !c.state.has(m.From) && c.mayReplace() {
+		c.outlive(old)
+	}
+}
+
 // mayAdmit reports whether this node may admit others. One that is Exiting may not: it
 // promises no up-numbers any more. If it was the last that could, each of the admitted
 // nodes could take itself for the only one and give itself the same number.
@@ -74,6 +84,11 @@ func (c *Core) replace(old Member, m Join) {
 	if len(c.pending) < pendingMax {
 		c.pending = append(c.pending, pendingJoin{m, c.now.Add(pendingFor)})
 	}
+	c.outlive(old)
+}
+
+// outlive records that the process of a member has ended.
+func (c *Core) outlive(old Member) {
 	if next := c.state.outlived(c.me.Node, old); !next.equalValue(c.state) {
 		c.change(next)
 	}

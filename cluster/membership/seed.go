@@ -20,6 +20,8 @@ type seeding struct {
 	idle   []idleSeed
 	enough time.Time // since when enough seeds have said that they are in no cluster
 	target Node
+	// referred says that target was named by the member that this node had chosen.
+	referred bool
 
 	answers  []answer  // of the other seeds, in their order
 	inviters []inviter // newest last
@@ -141,8 +143,18 @@ func (c *Core) addSetting(s Setting) {
 
 func (c *Core) joinThrough(target Node) {
 	c.seeding.phase = joinWaiting
-	c.seeding.target = target
+	c.seeding.target, c.seeding.referred = target, false
 	c.seeding.since, c.seeding.ask = c.now, c.now
+}
+
+func (c *Core) referred(to Node) {
+	if c.seeding.phase != joinWaiting {
+		return
+	}
+	if !c.seeding.referred && to != c.seeding.target {
+		c.seeding.target, c.seeding.referred = to, true
+	}
+	c.seeding.ask = c.now
 }
 
 // seed takes the steps that are due on the way into a cluster.

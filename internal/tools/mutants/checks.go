@@ -10,6 +10,7 @@ import (
 var (
 	membershipTests  = check{"./cluster/membership", 4 * time.Minute}
 	clusterTests     = check{"./cluster", 3 * time.Minute}
+	admissionTests   = check{"./cluster/internal/admission", time.Minute}
 	phiTests         = check{"./internal/base/phi", time.Minute}
 	downingTests     = check{"./cluster/downing", 2 * time.Minute}
 	leaseTests       = check{"./cluster/lease", 2 * time.Minute}
@@ -28,7 +29,7 @@ var (
 	// The scenarios of the simulator that know a protocol, in few worlds: a mistake that needs
 	// hundreds of them deserves a test in its own package.
 	chaos        = scenarios(30, "TestClustersSurviveChaos")
-	joiningSim   = scenarios(5, "TestSeedsRejoinTheirCluster|TestTwoClustersThatMeet|TestTwoFirstSeeds|TestNodesLeaveTogether|TestWhoLeftWasNotDead|TestManyJoinAtOnce|TestAClusterIsShutDownAsAWhole")
+	joiningSim   = scenarios(5, "TestSeedsRejoinTheirCluster|TestHalfConnectedNodesWaitOutside|TestTwoClustersThatMeet|TestTwoFirstSeeds|TestNodesLeaveTogether|TestWhoLeftWasNotDead|TestManyJoinAtOnce|TestAClusterIsShutDownAsAWhole")
 	crashSim     = scenarios(5, "TestACrashIsKnownAndDecidedInTime|TestAKilledNodeComesBackAsAnother|TestShortPausesHarmNobody|TestASleeperDoesNotGoOnFromThePast|TestAFlappingLink|TestAFirewallForgetsConnections")
 	sleeperSim   = scenarios(60, "TestASleeperDoesNotGoOnFromThePast")
 	cutSim       = scenarios(5, "TestWhoSurvivesACut|TestHalvesAndThirds|TestABridge|TestTheLeaseDecides|TestNothingRunsTwiceUnderCleanPartitions")

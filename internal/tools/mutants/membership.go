@@ -33,5 +33,23 @@ var membership = area{
 		old:    `> 3*c.cfg.AskEvery {`,
 		new:    `> 3*c.cfg.SeedTimeout {`,
 		breaks: "a cluster is formed although the seeds' answers are old",
+	}, {
+		name: "joining-members-need-not-be-reached", file: "cluster/internal/admission/gate.go",
+		old:    `if m.Status < membership.Exiting &&`,
+		new:    `if m.Status.IsUp() &&`,
+		breaks: "two nodes that can't reach each other are both admitted",
+		checks: []check{admissionTests, joiningSim},
+	}, {
+		name: "old-answers-admit", file: "cluster/internal/admission/applicant.go",
+		old:    `return !a.now.Before(a.peers[n].answered.Add(validFor))`,
+		new:    `return a.peers[n].answered.IsZero()`,
+		breaks: "a node is admitted although it has lost a member while it waited for another",
+		checks: []check{admissionTests},
+	}, {
+		name: "deferred-node-leaves-its-predecessor", file: "cluster/membership/join.go",
+		old:    `ok && !c.state.has(m.From) && c.mayReplace() {`,
+		new:    `ok && c.state.has(m.From) && c.mayReplace() {`,
+		breaks: "a crashed member stays until it is downed, although a new process has its address",
+		checks: []check{clusterTests},
 	}},
 }

@@ -1,0 +1,69 @@
+package admission
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+const (
+	// applicantsMax limits the applicants that a gate remembers.
+	applicantsMax = 256
+	// applicantFor is how long a gate remembers an applicant that doesn't apply again.
+	applicantFor = 2 * time.Second
+)
+
+// Gate is a member's side of the protocol. The zero Gate is ready for use.
+type Gate struct{ waiting []waiting }
+
+type waiting struct {
+	node  membership.Node
+	until time.Time
+}
+
+// Step decides about an application. If the applicant has passed, the membership protocol gets the request.
+// Otherwise the applicant gets the roster.
+func (g *Gate) Step(now time.Time, v membership.View, m Application) (roster Roster, passed bool) {
+	from := m.Join.From
+	g.waiting = slices.DeleteFunc(g.waiting, func(w waiting) bool { return w.node.Addr == from.Addr || now.After(w.until) })
+	if isKnown(v, from) {
+		return Roster{}, true
+	}
+	roster = Roster{From: v.Self, Members: required(v, from)}
+	reached := map[uint64]bool{}
+	for _, uid := range m.Reached {
+		reached[uid] = true
+	}
+	if !slices.ContainsFunc(roster.Members, func(n membership.Node) bool { return !reached[n.UID] }) {
+		return Roster{}, true
+	}
+	for _, w := range g.waiting {
+		roster.Applicants = append(roster.Applicants, w.node)
+	}
+	if len(g.waiting) < applicantsMax {
+		g.waiting = append(g.waiting, waiting{from, now.Add(applicantFor)})
+	}
+	return roster, false
+}
+
+// isKnown reports whether an applicant has missed the outcome of an earlier request.
+func isKnown(v membership.View, applicant membership.Node) bool {
+	_, member := v.Member(applicant)
+	return member || v.Buried(applicant)
+}
+
+// required returns the members that an applicant must reach, oldest first. An unreachable member isn't
+// among them, because its silence says nothing about the applicant.
+func required(v membership.View, applicant membership.Node) (nodes []membership.Node) {
+	unreachable := map[membership.Node]bool{}
+	for _, m := range v.Unreachable() {
+		unreachable[m.Node] = true
+	}
+	for _, m := range slices.SortedFunc(slices.Values(v.Members()), membership.CompareAge) {
+		if m.Status < membership.Exiting && m.Addr != applicant.Addr && !unreachable[m.Node] {
+			nodes = append(nodes, m.Node)
+		}
+	}
+	return nodes
+}
