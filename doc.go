@@ -51,5 +51,5 @@
 // the simulator. [Check] tells whether a node would accept its settings.
 package troupe
 
-// Reading order: run.go, discovery.go, settings.go, sources.go, flags.go, storage.go, backup.go, node.go, messages.go; the components in
+// Reading order: run.go, discovery.go, settings.go, sources.go, flags.go, storage.go, stamp.go, backup.go, node.go, messages.go; the components in
 // entities.go, journal.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, status.go.

@@ -107,7 +107,7 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 	p.storage.configure(s, cmp.Or(o.JournalKey, journalSetting))
 	p.warnings = append(p.warnings, s.reserveShutdown()...)
 
-	runner := cluster.Runner{Name: name, System: s.System, Cluster: s.Cluster, Signals: signals, Open: p.open, Up: p.storage.checkStamp}
+	runner := cluster.Runner{Name: name, System: s.System, Cluster: s.Cluster, Signals: signals, Open: p.open, Up: p.up}
 	if s.Cluster.Bootstrap == nil {
 		runner.Cluster.JoinLater = true
 	} else {
@@ -125,6 +125,9 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 		return err
 	}
 	p.node.closeHTTP()
+	if errors.Is(err, cluster.ErrSuperseded) && errors.Is(p.node.Err(), persistence.ErrFenced) {
+		return p.node.Err() // the cause of the cluster's end
+	}
 	return errors.Join(err, p.node.Err())
 }
 
@@ -177,6 +180,14 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 		p.node = n
 	}
 	return err
+}
+
+// up stops a node that has joined a cluster whose writes its journal would refuse.
+func (p *process) up(context.Context, *cluster.Cluster) error {
+	if p.node != nil {
+		p.storage.checkStamp(p.node, p.storage.stamp)
+	}
+	return nil
 }
 
 // start opens the ports and then joins, so that a node whose port is taken never becomes a member.

@@ -13,12 +13,9 @@ import (
 	"slices"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/fencing"
 	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/internal/ops/setting"
 	"github.com/troupe-go/troupe/persistence"
@@ -198,86 +195,6 @@ func (st *storage) backend(sys *actor.System) Backend {
 	sys.Log().Info().Str("driver", st.driver).Str("store", describeStore(st.url)).Str("id", st.store.ID()).Msg("the store is open")
 	db := cmp.Or(st.runtimeDB, st.db)
 	return Backend{Store: st.store, DB: st.db, Offsets: &projection.SQLOffsets{DB: db}, Reminders: &reminder.SQL{DB: db, Journal: st.store}}
-}
-
-// checkStamp refuses a cluster whose writes the journal would refuse.
-func (st *storage) checkStamp(_ context.Context, cl *cluster.Cluster) error {
-	return st.compare(st.stamp, cl)
-}
-
-func (st *storage) compare(stamp uint64, cl *cluster.Cluster) error {
-	created := uint64(cl.State().Created)
-	if !st.exclusive || created == 0 || stamp <= created {
-		return nil
-	}
-	return fmt.Errorf("%w: the journal has seen a cluster that is %v newer than this one: stop the other cluster, if there is one; "+
-		"then stop all nodes and start them again, with a first seed that has the store", persistence.ErrFenced, time.Duration(stamp-created))
-}
-
-// watch ties the node's readiness to the store, and stops the node when another cluster has taken the
-// store over.
-func (st *storage) watch(n *Node) error {
-	if st.store == nil {
-		return nil
-	}
-	n.cluster.ReadyWhen("store", st.store.Err)
-	sys := n.System()
-	pid, err := sys.Internal().Spawn("store-watcher", func() actor.Actor { return &storeWatcher{storage: st, node: n} })
-	if err != nil {
-		return err
-	}
-	return errors.Join(actor.Subscribe[persistence.Failed](sys, pid), actor.Subscribe[condition.Refusal](sys, pid),
-		actor.Subscribe[fencing.Refused](sys, pid))
-}
-
-// stampEvery limits how often refused writes make the node read the stamp.
-const stampEvery = 10 * time.Second
-
-// storeWatcher tells two causes of a refused write apart. If the entity has moved, the cluster handles
-// that. If another cluster has written, no entity of this cluster can recover until it restarts.
-type storeWatcher struct {
-	*storage
-	node    *Node
-	pausing bool // the stamp is being read, or was read less than stampEvery ago
-	pending bool // a write was refused since that read began
-}
-
-// stampDue ends the pause after a read of the stamp.
-type stampDue struct{}
-
-func (w *storeWatcher) Receive(ctx *actor.Context) {
-	switch m := ctx.Message().(type) {
-	case persistence.Failed:
-		if errors.Is(m.Err, persistence.ErrFenced) {
-			w.refused(m.Err, actor.Epoch{})
-		}
-	case condition.Refusal:
-		w.refused(m.Err, m.Newest)
-	case fencing.Refused:
-		w.refused(m, actor.Epoch{}) // a guard may compare the epochs of another service
-	case stampDue:
-		w.pausing = false
-	}
-	if !w.pending || w.pausing {
-		return
-	}
-	w.pending, w.pausing = false, true
-	actor.Go(ctx, w.store.Stamp, func(stamp uint64, err error) {
-		ctx.After(stampEvery, stampDue{})
-		if w.pending = w.pending || err != nil; err == nil {
-			w.node.fail(w.compare(stamp, w.node.cluster))
-		}
-	})
-}
-
-// refused stops the node if the refusal proves that the node was replaced, and otherwise asks for the stamp.
-func (w *storeWatcher) refused(err error, newest actor.Epoch) {
-	if persistence.IsOwned(err) {
-		w.node.fail(explainOwner(err))
-		return
-	}
-	w.node.fail(w.compare(newest.Cluster, w.node.cluster))
-	w.pending = w.exclusive
 }
 
 func (st *storage) close() error {

@@ -23,7 +23,9 @@
 //   - Heartbeats have their own actor and use the control connection, so neither a busy node nor a
 //     node with heavy gossip looks dead. A node that wakes up after a pause doesn't report others
 //     as unreachable.
-//   - Of two clusters with one name that can reach each other, the younger one stops.
+//   - Of two clusters with one name that can reach each other, one stops: a cluster that the journal
+//     has fenced, else a much smaller one, else the younger one. No cluster gives way to one that would
+//     refuse its nodes.
 //   - A zone ([Config.Zone]) that is cut off from the other zones keeps running. No node is
 //     declared dead because of another zone.
 //

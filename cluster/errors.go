@@ -23,9 +23,9 @@ var (
 	// ErrNotJoined: the node found no cluster within [membership.Config.GiveUpAfter]; the
 	// error says what each seed answered.
 	ErrNotJoined = errors.New("found no cluster")
-	// ErrSuperseded: the node's cluster met an older one of the same name and gave way;
-	// see [membership.Config.YieldFor]. Restart the process: it joins the older cluster.
-	ErrSuperseded = errors.New("gave way to an older cluster of the same name")
+	// ErrSuperseded: the node's cluster gave way to another one of the same name, or was fenced by its
+	// journal; see [membership.Config.YieldFor]. Restart the process: it joins the other cluster.
+	ErrSuperseded = errors.New("gave way to another cluster of the same name")
 	// ErrFailed: the actor that runs the membership of this node failed.
 	ErrFailed = errors.New("membership failed")
 )

@@ -37,7 +37,7 @@ type Runner struct {
 	// process at once.
 	Signals bool
 	// RestartAfter is how long to wait before the next incarnation when one was declared
-	// dead or removed, has failed, or gave way to an older cluster, unless it was stopping
+	// dead or removed, has failed, or gave way to another cluster, unless it was stopping
 	// already. It doubles, up to a minute, while incarnations end before they are Up. The
 	// default, 0, means no restart: [Runner.Run] returns the reason. A lower value brings
 	// the node back sooner, but everything the old incarnation did must have ended by then.

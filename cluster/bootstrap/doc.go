@@ -17,7 +17,7 @@
 //     each other must be able to reach each other. When nodes have been replaced, lookups must have
 //     shown each node to another within the stable margin. Two clusters can still form if a process
 //     is frozen just as it forms a cluster.
-//   - If two clusters have formed anyway, the younger one stops within a minute once lookups show both and
+//   - If two clusters have formed anyway, one of them stops within a minute once lookups show both and
 //     their nodes can reach each other: each leader probes all contact points every ten seconds.
 //   - With the default settings, all nodes are in one cluster 30 seconds after the last node was
 //     started and listed, if all contact points answer.

@@ -113,10 +113,10 @@ func TestFieldsOfALaterReleaseAreSkipped(t *testing.T) {
 			full.Age = time.Hour
 			m = full
 		case Invite:
-			full.Age = time.Hour
+			full.Size = 3
 			m = full
 		case MetOtherCluster:
-			full.ByAge = true
+			full.Why = "why"
 			m = full
 		}
 		name, body, err := reg.Encode(codec.Scope{}, nil, m)

@@ -30,10 +30,12 @@ type Core struct {
 	watch         []watched      // the other seeds, in their order
 	invited       []invitedNode  // nodes that were told about this cluster
 	otherClusters []otherCluster // clusters with the same name, most recently reported last
-	confirmed     []Node         // members that have finished exiting, sorted
-	pending       []pendingJoin  // nodes that wait for the removal of an older incarnation
-	silent        silence        // the joining member that keeps others waiting
-	stuck         time.Time      // since when this leader has waited for convergence; zero: not waiting
+	journal       journal
+	poll          *poll         // nil unless this cluster may be about to end
+	confirmed     []Node        // members that have finished exiting, sorted
+	pending       []pendingJoin // nodes that wait for the removal of an older incarnation
+	silent        silence       // the joining member that keeps others waiting
+	stuck         time.Time     // since when this leader has waited for convergence; zero: not waiting
 	exit          exitPhase
 	exitUntil     time.Time
 
@@ -123,6 +125,8 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 		c.deferred(in.Join)
 	case Referred:
 		c.referred(in.To)
+	case JournalRead:
+		c.journalRead(in.Stamp)
 	case Observed:
 		c.observed(in)
 	case Quarantined:
@@ -161,6 +165,9 @@ func (c *Core) Next() time.Time {
 		next = earliest(earliest(next, c.round), c.nextLook())
 		if c.pushesLeft > 0 {
 			next = earliest(next, c.pushed.Add(c.cfg.PushEvery))
+		}
+		if c.poll != nil {
+			next = earliest(next, c.poll.since.Add(pollFor))
 		}
 		if c.exit == exitDone {
 			next = earliest(next, c.exitUntil)
@@ -202,6 +209,7 @@ func (c *Core) end(reason Reason, detail string) {
 // settle runs after every input and does what the current state and time require.
 func (c *Core) settle() {
 	c.seed()
+	c.concludePoll()
 	if !c.joined() || c.ended {
 		return
 	}

@@ -42,7 +42,9 @@
 // The first seed listens briefly before it forms a cluster, and members look for seeds they have
 // lost. A second cluster can still form if the members of the first cluster can't reach the seeds.
 // The two clusters never merge: they have different creation stamps and refuse each other's gossip.
-// Each cluster reports the other when they meet, and the younger cluster shuts itself down.
+// Each cluster reports the other when they meet, and one of them shuts itself down: a cluster that the
+// journal has fenced, else a much smaller cluster, else the younger cluster. No cluster gives way to a
+// cluster that would refuse its nodes.
 package membership
 
 // Reading order: node.go, status.go, member.go and version.go define the terms, and
@@ -50,8 +52,8 @@ package membership
 // value and its merge. view.go answers questions (leader, convergence, oldest member),
 // leader.go makes the leader's decisions, and numbers.go decides which up-numbers are safe
 // to give. config.go, core.go, effect.go and message.go are the interface of the core,
-// which steps through seed.go, seedanswer.go, join.go, invite.go, age.go, othercluster.go and
-// gossip.go. zone.go, zonetable.go and zonewire.go are what a node knows of the other zones
+// which steps through seed.go, seedanswer.go, join.go, invite.go, age.go, othercluster.go,
+// yield.go and gossip.go. zone.go, zonetable.go and zonewire.go are what a node knows of the other zones
 // of its cluster, each of which has cores of its own. trail.go, delta.go and statewire.go
 // keep messages small. ring.go picks who monitors a node, target.go picks gossip partners,
 // and diff.go turns changes into events.

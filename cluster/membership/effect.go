@@ -53,6 +53,10 @@ type (
 	// the first referral of an attempt changes the member, so members with different views can't pass
 	// the node back and forth.
 	Referred struct{ To Node }
+	// JournalRead reports the creation stamp of the newest cluster that this node's journal has seen. A stamp
+	// later than that of this cluster ends all members, unless their settings conflict with this node's. A
+	// node that reports a stamp should repeat the report every second after an [OtherCluster] event.
+	JournalRead struct{ Stamp int64 }
 	// Observed is a report by this node's failure detector. Nodes that aren't members are
 	// ignored.
 	Observed struct{ Unreachable, Reachable []Node }
@@ -88,6 +92,7 @@ func (Met) input()             {}
 func (Discovered) input()      {}
 func (Deferred) input()        {}
 func (Referred) input()        {}
+func (JournalRead) input()     {}
 func (Observed) input()        {}
 func (Quarantined) input()     {}
 func (QuarantinedBy) input()   {}
@@ -161,7 +166,7 @@ const (
 	NotJoined
 	// Failed: the owner of the core failed. A [Core] never gives this reason itself.
 	Failed
-	// Superseded: the cluster has met an older one of the same name; see Detail.
+	// Superseded: the cluster has given way to another one of the same name; see Detail.
 	Superseded
 )
 
@@ -181,7 +186,7 @@ func (r Reason) String() string {
 	case Failed:
 		return "failed"
 	case Superseded:
-		return "gave way to an older cluster"
+		return "gave way to another cluster"
 	}
 	return fmt.Sprintf("reason %d", uint8(r))
 }

@@ -60,7 +60,7 @@ func (c *Core) isForUs(from, to Node, created int64) bool {
 		return false
 	}
 	if created != c.state.Created {
-		c.contact(from, created, 0)
+		c.contact(from, created)
 		return false
 	}
 	return true

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -16,13 +17,22 @@ type Invite struct {
 	Created  int64
 	// Age is the time since the cluster was formed; 0 if the sender doesn't know it.
 	Age time.Duration
+	// Size is the number of members that work and are reachable. Release 0.4 sends neither Size nor Stamp.
+	Size int
+	// Stamp is the creation stamp of the newest cluster that the sender's journal has seen; 0 without a journal.
+	Stamp int64
 }
 
 func (Invite) message() {}
 
 // AppendWire appends the wire form.
 func (m Invite) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendAge(wire.AppendString(appendHeader(b, m.From, m.To, m.Created), m.Cluster), m.Age), nil
+	b = wire.AppendString(appendHeader(b, m.From, m.To, m.Created), m.Cluster)
+	if m.Size <= 0 {
+		return appendAge(b, m.Age), nil
+	}
+	b = wire.AppendUvarint(wire.AppendUvarint(b, uint64(max(m.Age, 0))), uint64(m.Size))
+	return wire.AppendUint64(b, uint64(m.Stamp)), nil
 }
 
 // DecodeWire reads the wire form.
@@ -30,6 +40,10 @@ func (m *Invite) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.To, m.Created = readHeader(r)
 	m.Cluster, m.Age = readName(r), readAge(r)
+	m.Size, m.Stamp = 0, 0
+	if r.Err() == nil && r.Len() > 0 {
+		m.Size, m.Stamp = int(min(r.Uvarint(), math.MaxInt32/2)), int64(r.Uint64())
+	}
 	return r.Err()
 }
 
@@ -163,14 +177,17 @@ func (c *Core) invite(n Node) {
 	default:
 		c.invited[i] = invitedNode{n, c.now}
 	}
-	c.send(n, Invite{c.me.Node, n, c.cfg.Cluster, c.state.Created, c.age()})
+	c.send(n, Invite{c.me.Node, n, c.cfg.Cluster, c.state.Created, c.age(), c.size(), c.journal.stamp})
 }
 
 func (c *Core) receiveInvite(m Invite) {
 	switch {
 	case m.To != c.me.Node || m.Cluster != c.cfg.Cluster:
 	case c.joined():
-		c.contact(m.From, m.Created, m.Age)
+		c.contact(m.From, m.Created)
+		if m.Created != c.state.Created && !c.state.has(m.From) {
+			c.judge(m)
+		}
 	case c.seeding.phase == joinAsking:
 		c.invitedBy(m.From)
 	}

@@ -136,6 +136,10 @@ func (c *Core) leave(addr string) {
 		}
 		return
 	}
+	if addr == c.me.Addr && c.poll != nil { // the members don't listen to a node that has left
+		c.poll.leave = true
+		return
+	}
 	m, ok := c.state.At(addr)
 	if ok && m.Status.CanBecome(Leaving) {
 		c.change(c.state.apply(c.me.Node, []Change{{m.Node, m.Status, Leaving, 0}}, 0))

@@ -242,7 +242,7 @@ func TestOnlyAClusterThatIsYoungItselfGivesWayAtOnce(t *testing.T) {
 		core.now = noon
 		other := noon.Add(-c.other).UnixNano()
 		core.learnOtherCluster(node("z"), other)
-		require.Equal(t, c.gives, core.gives(other, 0), "%+v", c)
+		require.Equal(t, c.gives, core.gives(Invite{Created: other}), "%+v", c)
 	}
 }
 

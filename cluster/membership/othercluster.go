@@ -18,10 +18,12 @@ type MetOtherCluster struct {
 	// Node belongs to the other cluster, and Theirs is the creation stamp of that cluster.
 	Node   Node
 	Theirs int64
-	// Yield says that the receiver's cluster is the younger one and must shut down.
+	// Yield says that the receiver's cluster must shut down.
 	Yield bool
-	// ByAge says that the other cluster is the older one by its age, although its stamp is later.
+	// ByAge says that the receiver's cluster yields although the stamp of the other cluster is later.
 	ByAge bool
+	// Why explains Yield in words. Release 0.4 sends no explanation.
+	Why string
 }
 
 func (MetOtherCluster) message() {}
@@ -30,8 +32,11 @@ func (MetOtherCluster) message() {}
 func (m MetOtherCluster) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = m.Node.Append(appendHeader(b, m.From, m.To, m.Created))
 	b = wire.AppendBool(wire.AppendUint64(b, uint64(m.Theirs)), m.Yield)
-	if m.ByAge { // release 0.3 ignores the field
-		b = wire.AppendBool(b, true)
+	if m.ByAge || m.Why != "" { // release 0.3 ignores the field
+		b = wire.AppendBool(b, m.ByAge)
+	}
+	if m.Why != "" {
+		b = wire.AppendString(b, m.Why)
 	}
 	return b, nil
 }
@@ -42,47 +47,49 @@ func (m *MetOtherCluster) DecodeWire(_ codec.Scope, b []byte) error {
 	m.From, m.To, m.Created = readHeader(r)
 	m.Node, m.Theirs, m.Yield = readNode(r), int64(r.Uint64()), r.Bool()
 	m.ByAge = r.Err() == nil && r.Len() > 0 && r.Bool()
+	m.Why = ""
+	if r.Err() == nil && r.Len() > 0 {
+		m.Why = r.String()
+	}
 	return r.Err()
 }
 
 const (
 	otherClusterEvery = time.Minute // the minimum time between two reports about the same cluster
 	otherClustersMax  = 8
-	// rivalFor is how long an older cluster must stay in contact before an established cluster gives way. A
-	// node that has woken from a pause speaks for a cluster that may have ended; downing stops it sooner.
-	rivalFor = 30 * time.Second
+	// contactsMax limits the members of another cluster that are asked whether they would admit this node.
+	contactsMax = 8
 	// rivalGapMax is the silence after which contact with a cluster counts as new.
 	rivalGapMax = 2 * otherClusterEvery
 	// splitAfter is how long a removed node may take to notice its removal.
 	splitAfter = time.Minute
 )
 
-// Always is the value of YieldFor for a cluster that gives way at once, whatever its age.
-const Always = time.Duration(1<<63 - 1)
-
 // otherCluster is a known cluster with the same name as this one.
 type otherCluster struct {
-	created int64
-	told    time.Time
-	since   time.Time // of the first contact
-	latest  time.Time // contact
+	created      int64
+	told         time.Time
+	latest       time.Time // contact
+	losing       time.Time // since when every verdict has gone against this cluster; zero: the last one hasn't
+	refusedUntil time.Time // until then the other cluster is assumed to refuse this cluster's nodes
+	contacts     []Node    // that have sent invitations, most recent last
+}
+
+func (o *otherCluster) heardFrom(n Node) {
+	o.contacts = append(slices.DeleteFunc(o.contacts, func(old Node) bool { return old.Addr == n.Addr }), n)
+	o.contacts = o.contacts[max(len(o.contacts)-contactsMax, 0):]
 }
 
 // contact handles a node that belongs to another cluster with the same name. The two
 // clusters never merge, and each has its own singletons and entities, so every member must
 // hear of it.
-func (c *Core) contact(other Node, created int64, age time.Duration) {
+func (c *Core) contact(other Node, created int64) {
 	if created == c.state.Created {
 		return
 	}
 	news := c.learnOtherCluster(other, created)
 	if !c.state.has(other) { // a node admitted both here and there doesn't speak for the other cluster
-		c.invite(other) // this tells the other cluster too
-		if c.gives(created, age) {
-			c.tellOtherCluster(c.others(), other, created, true)
-			c.yield(other, created)
-			return
-		}
+		c.invite(other) // the other cluster answers with an invitation, which has the facts for a verdict
 	}
 	if news {
 		c.spreadOtherCluster(other, created)
@@ -101,10 +108,10 @@ func (c *Core) split(other Node) {
 // spreadOtherCluster tells all members about another cluster, through the leader.
 func (c *Core) spreadOtherCluster(other Node, created int64) {
 	if leader, ok := c.View().Leader(); ok && leader.Node != c.me.Node {
-		c.tellOtherCluster([]Node{leader.Node}, other, created, false) // the leader tells the others
+		c.tellOtherCluster([]Node{leader.Node}, other, created) // the leader tells the others
 		return
 	}
-	c.tellOtherCluster(c.others(), other, created, false)
+	c.tellOtherCluster(c.others(), other, created)
 }
 
 // receiveMetOtherCluster handles a member's report about another cluster.
@@ -112,22 +119,24 @@ func (c *Core) receiveMetOtherCluster(m MetOtherCluster) {
 	if !c.isForUs(m.From, m.To, m.Created) || !c.state.has(m.From) {
 		return
 	}
-	news := c.learnOtherCluster(m.Node, m.Theirs)
-	if leader, ok := c.View().Leader(); news && ok && leader.Node == c.me.Node && !m.Yield {
-		c.tellOtherCluster(slices.DeleteFunc(c.others(), func(n Node) bool { return n == m.From }), m.Node, m.Theirs, false)
+	if m.Node != m.From { // else the sender's journal has seen the other cluster, which may have ended
+		news := c.learnOtherCluster(m.Node, m.Theirs)
+		if leader, ok := c.View().Leader(); news && ok && leader.Node == c.me.Node && !m.Yield {
+			c.tellOtherCluster(slices.DeleteFunc(c.others(), func(n Node) bool { return n == m.From }), m.Node, m.Theirs)
+		}
 	}
 	if m.Yield && (m.Theirs < c.state.Created || m.ByAge) {
-		c.yield(m.Node, m.Theirs)
+		c.end(Superseded, cmp.Or(m.Why, c.explain(younger, Invite{From: m.Node, Created: m.Theirs})))
 	}
 }
 
 // learnOtherCluster reports another cluster to the owner, at most once every
 // otherClusterEvery. It returns whether it did.
 func (c *Core) learnOtherCluster(other Node, created int64) bool {
-	known := otherCluster{created: created, since: c.now}
+	known := otherCluster{created: created}
 	if i := c.otherClusterAt(created); i >= 0 {
 		if c.now.Sub(c.otherClusters[i].latest) > rivalGapMax {
-			c.otherClusters[i].since = c.now
+			c.otherClusters[i].losing = time.Time{}
 		}
 		c.otherClusters[i].latest = c.now
 		if known = c.otherClusters[i]; c.now.Before(known.told.Add(otherClusterEvery)) {
@@ -149,20 +158,6 @@ func (c *Core) otherClusterAt(created int64) int {
 	return slices.IndexFunc(c.otherClusters, func(o otherCluster) bool { return o.created == created })
 }
 
-// gives reports whether this cluster must give way to the known cluster with a creation stamp and an age.
-func (c *Core) gives(created int64, age time.Duration) bool {
-	if c.cfg.YieldFor < 0 || !c.isYounger(created, age) {
-		return false
-	}
-	own := cmp.Or(c.age(), time.Duration(c.now.UnixNano()-c.state.Created))
-	return own < c.cfg.YieldFor || c.now.Sub(c.otherClusters[c.otherClusterAt(created)].since) >= rivalFor
-}
-
-func (c *Core) yield(other Node, created int64) {
-	c.end(Superseded, fmt.Sprintf("%v belongs to a cluster named %q that was formed %s, this one was formed %s: after a restart, this node joins the older one",
-		other, c.cfg.Cluster, stampText(created), stampText(c.state.Created)))
-}
-
 func (c *Core) others() []Node {
 	var all []Node
 	for _, m := range c.state.members {
@@ -173,9 +168,9 @@ func (c *Core) others() []Node {
 	return all
 }
 
-func (c *Core) tellOtherCluster(to []Node, other Node, created int64, yield bool) {
+func (c *Core) tellOtherCluster(to []Node, other Node, created int64) {
 	for _, n := range to {
-		c.send(n, MetOtherCluster{c.me.Node, n, c.state.Created, other, created, yield, yield && created > c.state.Created})
+		c.send(n, MetOtherCluster{From: c.me.Node, To: n, Created: c.state.Created, Node: other, Theirs: created})
 	}
 }
 
@@ -210,7 +205,7 @@ func (e OtherCluster) String() string {
 		age = "older"
 	}
 	return fmt.Sprintf("there are two clusters named %q: %v belongs to one that was formed %s, this node to the %s one, which was formed %s; "+
-		"they never merge, and what may exist only once exists in both: the younger one stops itself; "+
+		"they never merge, and what may exist only once exists in both: one of them stops itself; "+
 		"if this message repeats, stop all nodes of one of them, and start them when the other one can be reached",
 		e.Name, e.Node, stampText(e.Created), age, stampText(e.Own))
 }

@@ -209,7 +209,7 @@ func TestBriefContactsWithAnOlderClusterEndNothing(t *testing.T) {
 	a := w.nodes[addrOf("a")]
 	for range 3 {
 		w.run(3 * time.Minute)
-		w.step(a, Received{Invite{node("sleeper"), a.node, "test", 1, 24 * time.Hour}})
+		w.step(a, Received{Invite{node("sleeper"), a.node, "test", 1, 24 * time.Hour, 0, 0}})
 	}
 	require.Len(t, a.otherClusters(), 3)
 	require.Nil(t, a.ended)
@@ -217,7 +217,10 @@ func TestBriefContactsWithAnOlderClusterEndNothing(t *testing.T) {
 
 func TestAgesSurviveTheWire(t *testing.T) {
 	reg, a, b := registry(t), node("a"), node("b")
-	for _, m := range []Message{Invite{a, b, "shop", 7, time.Hour}, Welcome{a, b, State{}, time.Hour}, MetOtherCluster{a, b, 7, b, 8, true, true}} {
+	for _, m := range []Message{
+		Invite{a, b, "shop", 7, time.Hour, 0, 0}, Invite{a, b, "shop", 7, 0, 3, 9}, Welcome{a, b, State{}, time.Hour},
+		MetOtherCluster{a, b, 7, b, 8, true, true, ""}, MetOtherCluster{a, b, 7, b, 6, true, false, "why"},
+	} {
 		typ, err := reg.Of(m)
 		require.NoError(t, err)
 		body, err := typ.Append(codec.Scope{}, nil, m)

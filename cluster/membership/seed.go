@@ -309,7 +309,11 @@ func (c *Core) receiveInitJoin(m InitJoin) {
 }
 
 func (c *Core) receiveAck(m InitJoinAck) {
-	if c.joined() || c.seeding.phase != joinAsking {
+	if c.joined() {
+		c.polled(m)
+		return
+	}
+	if c.seeding.phase != joinAsking {
 		return
 	}
 	if m.Cluster != c.cfg.Cluster {

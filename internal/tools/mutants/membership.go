@@ -34,6 +34,21 @@ var membership = area{
 		new:    `> 3*c.cfg.SeedTimeout {`,
 		breaks: "a cluster is formed although the seeds' answers are old",
 	}, {
+		name: "much-larger-cluster-yields-by-age", file: "cluster/membership/yield.go",
+		old:    `case m.Size > 0 && isMuchSmaller(m.Size, c.size()):`,
+		new:    `case m.Size < 0:`,
+		breaks: "a small old cluster and a large young one both end",
+	}, {
+		name: "cluster-yields-to-a-fenced-one", file: "cluster/membership/yield.go",
+		old:    `case c.journal.stamp > m.Created:`,
+		new:    `case c.journal.stamp < 0:`,
+		breaks: "a cluster gives way to one whose writes the journal refuses",
+	}, {
+		name: "only-own-settings-are-compared", file: "cluster/membership/yield.go",
+		old:    `p.own = append(p.own, m.Settings)`,
+		new:    `_ = m.Settings`,
+		breaks: "a member with a foreign journal ends a working cluster",
+	}, {
 		name: "joining-members-need-not-be-reached", file: "cluster/internal/admission/gate.go",
 		old:    `if m.Status < membership.Exiting &&`,
 		new:    `if m.Status.IsUp() &&`,
