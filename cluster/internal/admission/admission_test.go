@@ -57,6 +57,13 @@ func TestWhichMembersAnApplicantMustReach(t *testing.T) {
 	}
 }
 
+func TestALeavingMemberIsNotTheFirstGate(t *testing.T) {
+	v := membership.ViewOf(membership.Assemble(7, []membership.Member{
+		{Node: a, Status: membership.Joining}, {Node: b, Status: membership.Leaving, UpNumber: 1}, {Node: c, Status: membership.Up, UpNumber: 2},
+	}), a)
+	require.Equal(t, []membership.Node{c, b, a}, required(v, x))
+}
+
 func TestARosterNamesTheRecentApplicants(t *testing.T) {
 	var g Gate
 	applicants := func(after time.Duration, n membership.Node) []membership.Node {

@@ -53,17 +53,28 @@ func isKnown(v membership.View, applicant membership.Node) bool {
 	return member || v.Buried(applicant)
 }
 
-// required returns the members that an applicant must reach, oldest first. An unreachable member isn't
-// among them, because its silence says nothing about the applicant.
+// required returns the members that an applicant must reach, in the order of [compareGates]. An unreachable
+// member isn't among them, because its silence says nothing about the applicant.
 func required(v membership.View, applicant membership.Node) (nodes []membership.Node) {
 	unreachable := map[membership.Node]bool{}
 	for _, m := range v.Unreachable() {
 		unreachable[m.Node] = true
 	}
-	for _, m := range slices.SortedFunc(slices.Values(v.Members()), membership.CompareAge) {
+	for _, m := range slices.SortedFunc(slices.Values(v.Members()), compareGates) {
 		if m.Status < membership.Exiting && m.Addr != applicant.Addr && !unreachable[m.Node] {
 			nodes = append(nodes, m.Node)
 		}
 	}
 	return nodes
+}
+
+// compareGates orders members by age, but puts a leaving member behind those that are Up, because it soon admits nobody.
+func compareGates(a, b membership.Member) int {
+	switch {
+	case a.Status.IsUp() == b.Status.IsUp():
+		return membership.CompareAge(a, b)
+	case a.Status.IsUp():
+		return -1
+	}
+	return 1
 }

@@ -18,7 +18,7 @@ type (
 	// Roster answers an application that lacks a member.
 	Roster struct {
 		From membership.Node
-		// Members are the nodes that the applicant must reach, oldest first.
+		// Members are the nodes that the applicant must reach. The first of them that has a gate admits.
 		Members []membership.Node
 		// Applicants may be members by the time of the next application. Probing them in advance
 		// saves a round for each of them when many nodes start together.
