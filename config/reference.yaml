@@ -434,11 +434,11 @@ cluster:
     # cluster. With a lower value, or on a slow network, a second cluster may form: see yieldFor.
     listenFor: 300ms
     # yieldFor is the age below which a cluster stops at once when it meets an older cluster with
-    # the same name. All its nodes end with Superseded, and join the older cluster when they
-    # restart. Above that age it gives way after 30 s of contact, which a node that has only woken
-    # from a pause doesn't last. Default 10 s; negative: it never gives way; see Always. Entities
-    # that the younger cluster has written refuse to write in the older cluster until all nodes have
-    # stopped and formed a new one. The value must be the same on all nodes.
+    # the same name, unless that cluster is fenced or much smaller. All its nodes end with
+    # Superseded, and join the other cluster when they restart. Above that age, a cluster gives way
+    # after 30 s of contact, which a node that has only woken from a pause doesn't last. A cluster
+    # that the journal has fenced ends at once. Default 10 s; negative: a cluster never gives way,
+    # and never ends as a whole; see Always. The value must be the same on all nodes.
     yieldFor: 10s
     # seedTimeout is how long the first seed delays forming a cluster after enough seeds (see
     # formQuorum) have said that they are in no cluster. Default 2 s. It doesn't wait if every other
