@@ -253,6 +253,7 @@ func (r *reply) deliver(env envelope) error { return r.deliverFrom(env, nil) }
 
 // deliverFrom is deliver in a turn that w runs. w may be nil.
 func (r *reply) deliverFrom(env envelope, w *worker) error {
+	r.noteAnswer(r.sys, env.msg)
 	if r.sys.observer != nil {
 		var err error
 		if env, err = r.sys.observe(&r.process, env); err != nil {

@@ -3,13 +3,17 @@ package actor
 import (
 	"errors"
 
+	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-// ShedAsks is the spawn option that keeps an overloaded actor useful. While messages wait behind an ask that can't be
-// answered in time, the ask is refused with [ErrOverloaded] instead of handled. For as long as that overload lasts, asks
-// that have waited for a tenth of their timeout are refused too, so that the others succeed. Tells are never refused, and
-// the order is kept. A burst that fits its deadlines is answered in full, and a single late ask is still handled.
+// ShedAsks is the spawn option that keeps an overloaded actor useful. A refused ask fails with [ErrOverloaded], and hasn't
+// been handled. Tells are never refused, and the order is kept.
+//
+// An ask that has expired is refused if messages wait behind it. Other asks are refused only after a queue has grown for
+// longer than a burst or a pause explains. If that queue is the mailbox, asks are refused that have waited for a tenth of
+// their timeout. If it is elsewhere, as in a journal or in a pool of connections, the node limits the open asks of all
+// entities of the type, or of all actors of the Go type. Requests that are observed not to need the bottleneck pass.
 //
 // The default is false, but true for entities, singletons and the workers of package troupe. Pass ShedAsks(false) if
 // every request has to be handled, even after its asker has given up.
@@ -19,7 +23,8 @@ func (s ShedAsks) applySpawn(o *options) { o.shedAsks = bool(s) }
 
 // load is what an actor needs only when it is busy.
 type load struct {
-	shedder *overload.Shedder // nil unless asks have waited for long
+	shedder *gates.Shedder // nil unless asks have waited for long
+	held    *askScope      // the ask at the head of the mailbox that has waited for the end of a stall
 	stash   overload.Queue
 
 	unstashed int  // messages at the front of the mailbox that come from the stash
@@ -49,9 +54,26 @@ func (l *load) begin() {
 
 var errShed = errors.New("the actor gets more requests than it can answer in time, and hasn't handled this request")
 
-// sheds refuses a message that has left the mailbox, if it is an ask that the overloaded actor shouldn't handle.
+// sheds reports whether a message that has left the mailbox is an ask that the overloaded actor shouldn't handle now. The ask
+// has then been refused, or is back in the mailbox.
 func (c *cell) sheds(env envelope) bool {
-	var shedder *overload.Shedder
+	scope, verdict := askScopeOf(env.from), gates.Admit
+	if c.waitedTooLong(env, scope) {
+		verdict = gates.Refuse
+	} else if scope != nil {
+		verdict = c.verdictOn(env, scope)
+	}
+	if verdict == gates.Refuse {
+		c.ownLoad().held = nil
+		c.dropBecause(env, DropOverloaded, errShed)
+		c.replaceUnstashed()
+	}
+	return verdict != gates.Admit
+}
+
+// waitedTooLong reports whether the mailbox's shedder refuses a message. scope is nil unless the message is an ask.
+func (c *cell) waitedTooLong(env envelope, scope *askScope) (refuses bool) {
+	var shedder *gates.Shedder
 	outside := 0 // messages that wait outside the mailbox
 	if c.x != nil {
 		if outside = len(c.x.stash); c.x.load != nil {
@@ -59,34 +81,36 @@ func (c *cell) sheds(env envelope) bool {
 		}
 	}
 	outside += c.sharedBacklog()
-	scope := askScopeOf(env.from)
 	if shedder == nil && (scope == nil || outside == 0 && !c.mailbox.any()) {
 		return false
 	}
 	now := c.sys.clock.Now()
-	var ask overload.Ask
+	var head gates.Head
 	if scope != nil {
-		ask = overload.Ask{Timeout: scope.timeLimit, Left: scope.deadline.Sub(now)}
+		head = gates.Head{Timeout: scope.timeLimit, Left: scope.deadline.Sub(now)}
 	}
 	if shedder == nil {
-		if ask.IsPrompt() {
+		if head.IsPrompt() {
 			return false
 		}
-		shedder = &overload.Shedder{}
+		shedder = &gates.Shedder{}
 		c.ownLoad().shedder = shedder
 	}
 	behind := outside > 0 || c.mailbox.any()
 	if scope == nil || c.admissionOf(env) != allLimits {
 		shedder.Other(now, behind)
-	} else if ask.Behind = c.mailbox.length() + outside; shedder.Refuses(now, ask) {
-		c.dropBecause(env, DropOverloaded, errShed)
-		c.replaceUnstashed()
-		return true
+	} else {
+		g := c.gate()
+		head.Behind, head.Crowded = c.mailbox.length()+outside, g.IsCrowded(now)
+		refuses = shedder.Refuses(now, head)
+		if shedder.IsOverloaded(now) {
+			g.NoteMailbox(now, c.id, head.Timeout, refuses)
+		}
 	}
 	if !behind && shedder.IsOver(now) {
 		c.x.load.shedder = nil
 	}
-	return false
+	return refuses
 }
 
 // replaceUnstashed takes another message from the stash if the refused message came from Unstash. Otherwise an actor

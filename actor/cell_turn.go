@@ -1,6 +1,9 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/lifecycle"
+import (
+	gates "github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+)
 
 // Run is one turn: signals first, then messages, then signals again. Only the executor
 // calls it.
@@ -184,6 +187,9 @@ func (c *cell) one(env envelope) {
 		c.behave(ctx)
 	}
 	c.detached = false
+	if a != nil && a.slot.IsObserved() && c.awaiting == 0 {
+		c.noteWait(gates.InActor)
+	}
 	if a != nil && !c.answered && !c.failing() {
 		c.noteUnanswered(a, env)
 	}

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
@@ -40,6 +41,7 @@ type askScope struct {
 	scope
 	timeLimit time.Duration // from the ask's start, or its arrival on this node, until the deadline
 	ctx       Context
+	slot      gates.Slot
 }
 
 // askScopeOf returns the scope of the ask behind p, or nil if p is no ask with a known deadline.
@@ -128,6 +130,9 @@ func (c *Context) Value(key any) any {
 	}
 	if key == (askoutcome.ReleaserKey{}) {
 		return releaser{c.cell}
+	}
+	if key == (gates.SlotKey{}) {
+		return c.cell.observedSlot()
 	}
 	if key == (lifecycle.IncarnationKey{}) {
 		return incarnation{c}

@@ -107,6 +107,7 @@ func tellAsker(asker PID, msg any, err *DeadLetterError) {
 	}
 	switch t := asker.p.t.(type) {
 	case *reply:
+		t.noteAnswer(t.sys, Failure{})
 		t.decide(nil, err)
 	case *endWatch:
 		t.fail(err)

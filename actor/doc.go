@@ -9,6 +9,8 @@
 //   - Messages from one sender to one receiver keep their order and are delivered at most once. No
 //     message is lost silently: a message is handled, still queued, or counted as a dead letter
 //     with a reason.
+//   - With [ShedAsks], an ask that hasn't expired is refused only under a lasting overload, and only
+//     before its handler has had the request.
 //   - A panic, an error given to [Context.Fail] and even runtime.Goexit in a handler go to
 //     the actor's supervisor and nowhere else.
 //   - PreStart runs before the first message. PostStop runs after the last message and after the

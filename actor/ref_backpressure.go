@@ -18,7 +18,7 @@ func TellOrRetry(to PID, msg any, from PID, atOnce bool) (retry *Latch, err erro
 func deliverOrRetry(to target, env envelope, atOnce bool) (retry *Latch, err error) {
 	switch t := to.(type) {
 	case *remoteTarget:
-		t.answer()
+		t.answer(env.msg)
 		return t.link.Send(t.outgoing(env), PID{p: env.from}, true)
 	case *pathTarget:
 		return deliverOrRetry(t.find(), env, atOnce)
@@ -52,7 +52,7 @@ func (p *process) tryTell(msg any) error {
 func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 	remote, isRemote := p.t.(*remoteTarget)
 	if isRemote { // the tracer sees the message once
-		remote.answer()
+		remote.answer(env.msg)
 		env.msg = remote.outgoing(env)
 	}
 	for {

@@ -54,7 +54,7 @@ func newRemoteTarget(s *System, loc Location, link Link) *remoteTarget {
 }
 
 func (t *remoteTarget) deliver(env envelope) error {
-	t.answer()
+	t.answer(env.msg)
 	_, err := t.link.Send(t.outgoing(env), PID{p: env.from}, false)
 	return err
 }
@@ -85,8 +85,9 @@ func (t *remoteTarget) outgoing(env envelope) any {
 }
 
 // answer records that an ask is about to get its answer.
-func (t *remoteTarget) answer() {
+func (t *remoteTarget) answer(msg any) {
 	if t.ask != nil {
+		t.ask.noteAnswer(t.sys, msg)
 		t.ask.answered.Store(true)
 		t.sys.remoteRefs.answered(&t.loc)
 	}

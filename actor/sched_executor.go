@@ -34,8 +34,14 @@ type Latch struct {
 	open   bool
 	won    atomic.Bool // for owners at which goroutines race to store a result before they open it
 	done   chan struct{}
-	waiter chan struct{} // for one waiter that doesn't use done
-	notify []func()
+	waiter chan struct{}  // for one waiter that doesn't use done
+	notify *notifications // behind a pointer, so that an ask stays in its size class
+}
+
+// notifications are the functions that a latch calls. Most latches have at most one, which needs no further allocation.
+type notifications struct {
+	calls []func()
+	room  [1]func()
 }
 
 // Open opens the latch permanently. It reports whether this call opened it; further calls
@@ -53,11 +59,11 @@ func (g *Latch) Open() bool {
 	if g.waiter != nil {
 		g.waiter <- struct{}{} // never blocks: the channel has room for one
 	}
-	calls := g.notify
+	notify := g.notify
 	g.notify = nil
 	g.mu.Unlock()
-	if len(calls) > 0 {
-		callAll(calls)
+	if notify != nil {
+		callAll(notify.calls)
 	}
 	return true
 }
@@ -142,7 +148,11 @@ func (g *Latch) Done() <-chan struct{} {
 func (g *Latch) Notify(f func()) {
 	g.mu.Lock()
 	if !g.open {
-		g.notify = append(g.notify, f)
+		if g.notify == nil {
+			g.notify = &notifications{}
+			g.notify.calls = g.notify.room[:0]
+		}
+		g.notify.calls = append(g.notify.calls, f)
 		g.mu.Unlock()
 		return
 	}

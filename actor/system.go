@@ -47,6 +47,7 @@ type System struct {
 	account     *overload.Account
 	limited     bool // the account has a limit
 	holdUps     holdUps
+	gates       *systemGates
 
 	root   *cell
 	user   *cell
@@ -113,6 +114,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
+	s.provideGates()
 	s.shutdown.budget, _ = Extension(s, budget.New[*System]) // creation can't fail
 	s.openAccount(cfg.MailboxBytes)
 	s.offerRuntime()

@@ -43,6 +43,13 @@ func (t *actorTypes) number(of reflect.Type) uint32 {
 	return n
 }
 
+// name returns the name of the type with a number from 1 on.
+func (t *actorTypes) name(number uint32) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.names[number-1]
+}
+
 // typeOf returns the type with a number, or nil. It is slow.
 func (t *actorTypes) typeOf(number uint32) reflect.Type {
 	for of, n := range t.numbers.Range {

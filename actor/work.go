@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
@@ -96,6 +97,8 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	c.acceptWork(k)
 	if await {
 		c.awaiting++
+	} else {
+		c.noteWait(gates.InWork)
 	}
 	c.sys.act(Activity{Kind: ActivityWork, Actor: ctx.Self()})
 	return workCtx, k

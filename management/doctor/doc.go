@@ -25,6 +25,6 @@
 // node refuses them at startup.
 package doctor
 
-// Read finding.go, facts.go, monitor.go, probes.go, blocked.go, stuck.go, backlogs.go, failures.go,
+// Read finding.go, facts.go, monitor.go, probes.go, blocked.go, stuck.go, backlogs.go, bottlenecks.go, failures.go,
 // certificates.go, causes.go, rules_node.go,
 // rules_work.go, rules_downing.go, rules_members.go, rules_network.go, rules_process.go.

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/bootstrap"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/management/internal/health"
 	"github.com/troupe-go/troupe/persistence/projection"
 	"github.com/troupe-go/troupe/remote"
@@ -152,8 +153,12 @@ var violations = map[string]func(f *facts){
 	},
 	"receptionist-missing": func(f *facts) { f.work.unreplicated = "topic news string" },
 	"mailboxes-unlimited":  func(f *facts) { f.work.unbounded = true },
-	"work-refused":         func(f *facts) { f.work.refusals.Asks, f.work.refusals.Target = 3, "/user/hot" },
-	"mailboxes-full":       func(f *facts) { f.work.mailboxDrops = 12 },
+	"nodes-too-few":        func(f *facts) { f.work.bottlenecks = []admission.Report{{Name: "order", Demand: 2, Scales: true}} },
+	"bottleneck": func(f *facts) {
+		f.work.bottlenecks = []admission.Report{{Name: "order", Demand: 2, Place: admission.InJournal}}
+	},
+	"work-refused":   func(f *facts) { f.work.refusals.Asks, f.work.refusals.Target = 3, "/user/hot" },
+	"mailboxes-full": func(f *facts) { f.work.mailboxDrops = 12 },
 }
 
 func withProjection(s projection.Status) func(*facts) {

@@ -17,6 +17,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/local/condition"
@@ -82,7 +83,8 @@ type work struct {
 	crashesByStore   bool // a store's failure explains all of crashing
 	leasesInDatabase bool // the lease stores that fail are stores of package persistence
 
-	refusals overload.Episode // zero: nothing is refused
+	refusals    overload.Episode // zero: nothing is refused
+	bottlenecks []admission.Report
 
 	parkedSagas, overdueSteps map[string]int // by the type of the sagas
 
@@ -114,6 +116,8 @@ func factsOf(cl *cluster.Cluster) *facts {
 	}
 	account, _ := actor.Extension(sys, overload.Unlimited)
 	f.work.refusals, _ = account.Current(f.now)
+	gates, _ := actor.Extension(sys, admission.None)
+	f.work.bottlenecks = gates.Reports(f.now)
 	most := sys.Config().MailboxBytes
 	f.work.unbounded = most < 0 || most == 0 && sys.Memory().Limit() == 0
 	for _, l := range lease.Running(sys) {

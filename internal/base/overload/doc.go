@@ -1,8 +1,7 @@
 // Package overload has the mechanisms with which a node stays useful when it gets more work than it
 // can do. A system has one [Account] of the bytes that wait, in which each mailbox, stash and buffer is a
 // [Queue], and whose [Heap] says when memory is short.
-// [IsOwn] recognizes the messages that no limit may refuse, and a [Shedder] decides which asks of a
-// standing queue are refused.
+// [IsOwn] recognizes the messages that no limit may refuse. Package admission refuses asks for lack of time.
 package overload
 
-// Reading order: own.go, size.go, plan.go, account.go, heap.go, process.go, fanout.go, owned.go, shared.go, refusals.go, shedder.go.
+// Reading order: own.go, size.go, plan.go, account.go, heap.go, process.go, fanout.go, owned.go, shared.go, refusals.go.

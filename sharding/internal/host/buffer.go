@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/asker"
@@ -89,6 +90,8 @@ type buffer struct {
 	sys     *actor.System
 	account *overload.Account
 	name    string
+	gates   *admission.Node
+	gate    *admission.Gate
 	waiting atomic.Int64  // messages that count towards max
 	exempt  atomic.Int64  // messages that wait in place of a mailbox
 	extra   atomic.Int64  // asks beyond max

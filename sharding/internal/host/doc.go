@@ -21,6 +21,6 @@
 package host
 
 // Reading order: id, wire, settings, states, collect_wire, offers, index, retry, buffer, shares, store; the senders' path: remnant, entity,
-// starts, holder, capacity, policy, entityset, backlog, batch, table, relief, remnant_route, delay, ref; route, inbox, report; the shard's actor:
+// admission, starts, holder, capacity, policy, entityset, backlog, batch, table, relief, remnant_route, delay, ref; route, inbox, report; the shard's actor:
 // remembered, shard, dependents, holder_ask, handoff, backoff, idle, relocate, restore, verify, inherit, lease, holder_news, linger, actor;
 // host, transfer, collect.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
@@ -50,6 +51,7 @@ type home struct {
 	factory  Factory
 	observer observer
 	states   *states
+	gate     *admission.Gate
 	reads    *reads
 }
 

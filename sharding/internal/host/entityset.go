@@ -71,6 +71,9 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	if s.remnant != nil {
 		return s.deliverLingering(m, r)
 	}
+	if r == nil && !s.buffer.admitsStart(m) {
+		return nil // as after a refusal by the entity, only the asker learns of it
+	}
 	if s.policy != nil {
 		s.makeRoom(m.ID, r)
 	}

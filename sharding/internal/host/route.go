@@ -98,7 +98,7 @@ func (t *Table) Exclude(why error) {
 
 // newEntitySet returns an empty set for a shard. It gets no messages before attach.
 func (t *Table) newEntitySet(h home) *entitySet {
-	h.reads = &t.reads
+	h.reads, h.gate = &t.reads, t.gate
 	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, starts: &t.starts, capacity: t.capacity, mu: &t.routes[h.number].mu}
 	s.observer = s
 	s.newInlet = func(id string) *relay.Inlet { return t.newInlet(h.number, s.pid, id) }

@@ -87,6 +87,7 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 	t.account, _ = actor.Extension(sys, overload.Unlimited)
 	t.starts.clock = sys.Clock()
 	t.visitor, _ = actor.Extension(sys, func(*actor.System) (lifecycle.Visitor[actor.PID], error) { return nil, errors.ErrUnsupported }) // every system has one
+	t.openGate()
 	t.check, _ = actor.Extension(sys, sendable.Off)
 	return t
 }

@@ -1,0 +1,137 @@
+package actor
+
+import (
+	"sync/atomic"
+	"time"
+
+	gates "github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/overload"
+)
+
+// systemGates has the gates that limit the open asks of actors with [ShedAsks].
+type systemGates struct {
+	gates.Node
+	byType [typesMax + 1]atomic.Pointer[gates.Gate]
+}
+
+func (s *System) provideGates() {
+	s.gates = &systemGates{}
+	s.gates.AdmitsStart = s.admitsStart
+	_, _ = Extension(s, func(*System) (*gates.Node, error) { return &s.gates.Node, nil }) // it can't fail
+}
+
+// gate returns the gate of the actor's group. The actor has to be running.
+func (c *cell) gate() *gates.Gate {
+	for a := c.actor; ; {
+		inside := hooks(a)
+		if member, ok := inside.(gates.Member); ok {
+			return member.AdmissionGate()
+		}
+		w, wraps := inside.(wrapper) // as a test kit does
+		if !wraps || isNil(w) {
+			break
+		}
+		a = w.Wrapped()
+	}
+	number := c.status.typeNumber()
+	g := c.sys.gates.byType[number].Load()
+	if g == nil {
+		g = c.sys.gates.Gate(c.sys.clock.Now(), c.sys.types.name(number), false)
+		c.sys.gates.byType[number].Store(g)
+	}
+	return g
+}
+
+// arrival returns when the ask has begun, or has arrived on this node.
+func (a *askScope) arrival() time.Time { return a.deadline.Add(-a.timeLimit) }
+
+func (a *askScope) forGate(msg any) gates.Ask {
+	_, request := plain(PID{}, msg)
+	return gates.Ask{Slot: &a.slot, Request: request, Deadline: a.deadline, Timeout: a.timeLimit}
+}
+
+// verdictOn returns the gate's verdict on an ask that has left the mailbox. With the verdict Hold, the ask is back in the mailbox.
+func (c *cell) verdictOn(env envelope, a *askScope) gates.Verdict {
+	wasHeld := c.x != nil && c.x.load != nil && c.x.load.held == a
+	if wasHeld {
+		c.x.load.held = nil
+		if !c.sys.clock.Now().Before(a.deadline) {
+			return gates.Refuse
+		}
+	}
+	if a.slot.IsObserved() { // it has started the actor, or comes from the stash or another actor
+		a.slot.Move(gates.InRecovery, gates.InHandler)
+		return gates.Admit
+	}
+	g := c.gate()
+	if !g.Observes(a.arrival()) || c.admissionOf(env) != allLimits {
+		return gates.Admit
+	}
+	now, ask := c.sys.clock.Now(), a.forGate(env.msg)
+	ask.Actor = c.id
+	ask.MayWait = !wasHeld && now.Before(a.deadline) && c.mailbox.special == nil && (c.x == nil || len(c.x.stash) == 0)
+	verdict := g.Decide(now, ask)
+	if verdict == gates.Hold {
+		g.Await(now, ask, c.hold(env, a, a.deadline.Sub(now)))
+	}
+	return verdict
+}
+
+// hold puts an ask back at the head of the mailbox. The actor handles no message until release is called, or the time is over.
+func (c *cell) hold(env envelope, a *askScope, most time.Duration) (release func()) {
+	c.unstash([]envelope{env})
+	c.ownLoad().held = a
+	c.awaiting++
+	k := &continuation{incarnation: c.incarnation, await: true, background: true, fn: func() {}}
+	var over atomic.Bool
+	resume := func() {
+		if !over.Swap(true) {
+			c.signal(signal{kind: signalContinue, then: k})
+		}
+	}
+	timer := c.sys.clock.AfterFunc(most, resume)
+	return func() {
+		timer.Stop()
+		resume()
+	}
+}
+
+// admitsStart implements AdmitsStart of admission.Node.
+func (s *System) admitsStart(g *gates.Gate, msg, from any, to func() any) bool {
+	asker, _ := from.(PID)
+	a := askScopeOf(asker.p)
+	if a == nil || !g.InUse() || !g.Observes(a.arrival()) {
+		return true
+	}
+	ask := a.forGate(msg)
+	ask.Starts = true
+	if overload.IsOwn(ask.Request, false) || g.Decide(s.clock.Now(), ask) == gates.Admit {
+		return true
+	}
+	receiver, _ := to().(PID)
+	s.dropBecause(receiver, msg, asker, DropOverloaded, errShed)
+	return false
+}
+
+// noteAnswer tells the gate that observes the ask of its answer, which may be late.
+func (a *askScope) noteAnswer(s *System, msg any) {
+	if a.slot.IsObserved() {
+		_, failed := untraced(msg).(Failure)
+		a.slot.Answer(s.clock.Now(), failed)
+	}
+}
+
+// noteWait records where the current ask waits after its handler, if a gate observes the ask.
+func (c *cell) noteWait(p gates.Place) {
+	if slot := c.observedSlot(); slot != nil {
+		slot.Move(gates.InHandler, p)
+	}
+}
+
+// observedSlot returns the slot of the current ask, or nil if no gate observes one.
+func (c *cell) observedSlot() *gates.Slot {
+	if a := askScopeOf(c.from); a != nil && a.slot.IsObserved() {
+		return &a.slot
+	}
+	return nil
+}

@@ -1,0 +1,186 @@
+package admission
+
+import (
+	"reflect"
+	"time"
+)
+
+// class is the asks of a gate that have the same type of request and about the same timeout. Asks that start an entity
+// have classes of their own. A class turns the starts and answers of its asks into samples for its limiter. The gate's lock
+// guards it.
+type class struct {
+	gate    *Gate
+	request reflect.Type
+	starts  bool
+	limiter
+
+	open     tickets
+	places   [places]int // of the open asks
+	sample   sample
+	stepped  time.Time // the start of the sample
+	used     time.Time // when an ask last came
+	progress time.Time // of the last answer
+	served   time.Time // when its queue has last done useful work, or drained
+	passed   time.Time // the latest start of a slow ask that has been answered
+	bypass   *bypass   // nil unless a queue stands
+	hold     hold
+	tally    tally
+}
+
+func (c *class) takes(request reflect.Type, a *Ask) bool {
+	return c.request == request && c.starts == a.Starts && a.Timeout >= c.timeout-c.timeout/3 && a.Timeout-c.timeout <= c.timeout/2
+}
+
+// quickLimit is the longest latency of a quick ask, and the shortest length of a step.
+func (c *class) quickLimit() time.Duration { return c.timeout / 20 }
+
+// admit decides on an ask, and observes it if it is admitted.
+func (c *class) admit(now time.Time, a *Ask) Verdict {
+	c.used = now
+	if now.Sub(c.hold.ended) >= c.timeout/2 { // each released ask releases its successor
+		c.releaseNext(now)
+	}
+	c.advance(now)
+	var f features
+	bypasses := false
+	if c.bypass != nil {
+		f = featuresOf(a.Actor, a.Request)
+		bypasses = c.bypass.predicts(now, &f)
+	}
+	if !bypasses && c.isLimited() && (float64(c.open.n) >= c.limit || a.Deadline.Sub(now) < min(c.latency, c.timeout/2)) {
+		c.sample.refused++
+		c.tally.refuse(now, a.Actor, c.place())
+		return Refuse
+	}
+	outline := shapeOf(a.Request)
+	if a.MayWait && c.holds(now, outline) {
+		return Hold
+	}
+	if !bypasses {
+		c.tally.admit(now)
+	}
+	if t := c.gate.newTicket(); t != nil {
+		t.slot, t.class, t.began, t.expires, t.features, t.shape = a.Slot, c, now, a.Deadline, f, outline
+		t.withinLimit = float64(c.open.n) < c.limit
+		t.delayed = a.Timeout-a.Deadline.Sub(now) >= c.timeout/6
+		if a.Starts {
+			t.place = InRecovery
+		}
+		c.open.push(t)
+		c.places[t.place]++
+		a.Slot.ticket.Store(t)
+	}
+	return Admit
+}
+
+func (c *class) answer(now time.Time, t *ticket, failed bool) {
+	c.markSlow(now)
+	s, latency := &c.sample, now.Sub(t.began)
+	switch {
+	case failed && t.slow && t.expires.Sub(now) < c.quickLimit(): // the work was cancelled at the deadline
+		s.skipped++
+		c.hold.distrust()
+	case t.slow:
+		s.answers.add(latency)
+		if t.withinLimit {
+			s.admitted.add(latency)
+		}
+		if now.After(t.expires) {
+			s.late++
+		}
+		if t.began.After(c.passed) {
+			c.passed = t.began
+		}
+		if latency > c.timeout/4 {
+			c.hold.distrust()
+		}
+		c.resume(now, t)
+	default:
+		s.quick++
+		if c.bypass != nil && !failed {
+			c.bypass.learnQuick(now, &t.features)
+		}
+		c.hold.learn(t.shape)
+		c.resume(now, t)
+	}
+	c.close(t)
+	c.advance(now)
+}
+
+func (c *class) close(t *ticket) {
+	c.open.remove(t)
+	c.places[t.place]--
+	c.gate.freeTicket(t)
+}
+
+// markSlow counts the asks that have been open for too long to be quick.
+func (c *class) markSlow(now time.Time) {
+	for t := c.open.young; t != nil && now.Sub(t.began) >= c.quickLimit(); t = t.newer {
+		t.slow, c.open.young = true, t.newer
+		c.sample.begun++
+		if t.delayed {
+			c.sample.delayed++
+		}
+		if c.bypass != nil {
+			c.bypass.learnSlow(now.Add(c.timeout), &t.features)
+		}
+		c.gate.watch(now.Add(c.timeout))
+	}
+}
+
+// forgetSkipped closes the expired asks that seem to wait in no queue. An expired ask in a queue still takes its turn, and
+// so stays open.
+func (c *class) forgetSkipped(now time.Time) {
+	silent := now.Sub(c.progress) > 2*c.timeout && !c.sample.shared
+	for t := c.open.oldest; t != nil && now.After(t.expires); t = c.open.oldest {
+		overtaken := c.passed.Sub(t.began) > c.timeout/2 && !t.place.isStore()
+		abandoned := silent && (t.place == InActor || c.isLimited()) // other work may only have stalled
+		if !overtaken && !abandoned && now.Sub(t.began) < 20*c.timeout {
+			return
+		}
+		c.sample.skipped++
+		c.hold.distrust()
+		c.close(t)
+	}
+}
+
+// advance gives the limiter a sample, if a step is over. A step with few answers lasts longer.
+func (c *class) advance(now time.Time) {
+	c.markSlow(now)
+	s := &c.sample
+	s.length, s.oldest = now.Sub(c.stepped), c.open.age(now)
+	sparse := !c.isLimited() && s.answers.n < answersMin && s.oldest >= c.quickLimit()
+	if s.length <= c.quickLimit() || sparse && s.length < c.timeout {
+		return
+	}
+	s.shared = c.gate.servesQueue(now, c)
+	c.forgetSkipped(now)
+	s.open, s.oldest, s.newest = c.open.n, c.open.age(now), c.passed
+	s.inStore = c.place().isStore()
+	if c.hasQueue() && (s.answers.n > s.late || s.answers.n > s.admitted.n || !c.isLimited() && s.answers.n > 0) {
+		c.served = now
+	}
+	c.step(now, *s)
+	c.sample, c.stepped = sample{}, now
+	switch {
+	case !c.hasQueue():
+		c.bypass = nil
+	case c.bypass == nil:
+		c.bypass = &bypass{}
+	}
+	if c.isLimited() {
+		c.gate.watch(now.Add(c.timeout))
+	}
+}
+
+func (c *class) hasQueue() bool { return c.isLimited() || c.detector.steps > 0 }
+
+// place returns where most open asks wait.
+func (c *class) place() (most Place) {
+	for p, n := range c.places {
+		if n > c.places[most] {
+			most = Place(p)
+		}
+	}
+	return most
+}

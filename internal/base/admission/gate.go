@@ -1,0 +1,199 @@
+package admission
+
+import (
+	"reflect"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// Ask is an ask whose request is about to be handled.
+type Ask struct {
+	Slot     *Slot
+	Request  any
+	Actor    uint64 // tells the actors of a gate apart; 0: unknown
+	Deadline time.Time
+	Timeout  time.Duration // from its arrival on this node until its deadline
+	Starts   bool          // the request would start its actor
+	MayWait  bool          // the verdict may be Hold
+}
+
+// Verdict is the decision on an ask.
+type Verdict uint8
+
+// The verdicts of a gate.
+const (
+	Admit Verdict = iota
+	Refuse
+	Hold // the ask has to wait; see [Gate.Await]
+)
+
+// Gate admits the asks of a group of actors that do the same work. It is safe for concurrent use.
+type Gate struct {
+	name     string
+	entities bool // the actors are the entities of a type
+	epoch    time.Time
+	inUse    atomic.Bool
+	// next is the time since epoch from which an ask that arrives is observed. It is far in the past while asks are slow.
+	next atomic.Int64
+
+	crowded atomic.Int64 // the time since epoch until which the gate is crowded
+
+	mu       sync.Mutex
+	watched  time.Time // until then, all asks are observed
+	classes  []*class
+	open     int
+	spare    []*ticket
+	released []held // are called when the lock is released
+	mailbox  tally
+	shedding [crowdMin]shedding // the actors that have last refused asks, the latest first
+}
+
+// shedding is an actor whose mailbox is overloaded.
+type shedding struct {
+	actor uint64
+	until time.Time
+}
+
+const (
+	sampleEvery = time.Millisecond
+	always      = -1 << 63
+	classesMax  = 64
+	openMax     = 1 << 18 // observed asks of a gate
+	crowdMin    = 3       // overloaded actors that make a gate crowded
+	spareMax    = 1024
+)
+
+// Observes reports whether an ask that has arrived at some time needs [Gate.Decide]. Other asks are admitted.
+func (g *Gate) Observes(arrived time.Time) bool { return int64(arrived.Sub(g.epoch)) >= g.next.Load() }
+
+// InUse reports whether an actor has asked the gate for a decision. That doesn't happen if the actors shed no asks.
+func (g *Gate) InUse() bool { return g.inUse.Load() }
+
+// Decide returns the verdict on an ask. The answer to an admitted ask has to be reported to its slot.
+func (g *Gate) Decide(now time.Time, a Ask) Verdict {
+	g.mu.Lock()
+	defer g.unlock()
+	g.inUse.Store(true)
+	if now.After(g.watched) {
+		g.next.Store(int64(now.Sub(g.epoch) + sampleEvery))
+	}
+	c := g.classOf(now, &a)
+	if c == nil || a.Slot.IsObserved() {
+		return Admit
+	}
+	return c.admit(now, &a)
+}
+
+// Await calls release when an ask with the verdict Hold should be decided again, unless the ask expires before. release must
+// not block.
+func (g *Gate) Await(now time.Time, a Ask, release func()) {
+	g.mu.Lock()
+	defer g.unlock()
+	c := g.classOf(now, &a)
+	if c == nil {
+		g.released = append(g.released, held{release: release})
+		return
+	}
+	c.await(now, held{a.Deadline, release})
+}
+
+// NoteMailbox records the verdict of an overloaded [Shedder] on an ask with some timeout.
+func (g *Gate) NoteMailbox(now time.Time, actor uint64, timeout time.Duration, refused bool) {
+	g.mu.Lock()
+	defer g.unlock()
+	if !refused {
+		g.mailbox.admit(now)
+		return
+	}
+	g.mailbox.refuse(now, actor, InMailbox)
+	at := slices.IndexFunc(g.shedding[:], func(s shedding) bool { return s.actor == actor })
+	if at < 0 {
+		at = crowdMin - 1
+	}
+	copy(g.shedding[1:], g.shedding[:at])
+	g.shedding[0] = shedding{actor, now.Add(timeout / 2)}
+	if third := g.shedding[crowdMin-1].until; third.After(now) {
+		g.crowded.Store(int64(third.Sub(g.epoch)))
+	}
+}
+
+// IsCrowded reports whether the mailboxes of several actors are overloaded.
+func (g *Gate) IsCrowded(now time.Time) bool { return int64(now.Sub(g.epoch)) < g.crowded.Load() }
+
+func (g *Gate) unlock() {
+	released := g.released
+	g.released = nil
+	g.mu.Unlock()
+	for _, h := range released {
+		h.release()
+	}
+}
+
+// watch makes the gate observe all asks until some time.
+func (g *Gate) watch(until time.Time) {
+	if until.After(g.watched) {
+		g.watched = until
+		g.next.Store(always)
+	}
+}
+
+// servesQueue reports whether a class other than c has a queue that is being served.
+func (g *Gate) servesQueue(now time.Time, c *class) bool {
+	return slices.ContainsFunc(g.classes, func(other *class) bool { return other != c && now.Sub(other.served) < other.timeout })
+}
+
+// classOf returns the class of an ask, or nil if too many classes are in use.
+func (g *Gate) classOf(now time.Time, a *Ask) *class {
+	request := reflect.TypeOf(a.Request)
+	for _, c := range g.classes {
+		if c.takes(request, a) {
+			return c
+		}
+	}
+	if len(g.classes) == classesMax {
+		g.forgetUnused(now)
+	}
+	// The multiples of a longer timeout would overflow.
+	if len(g.classes) == classesMax || a.Timeout < sampleEvery || a.Timeout > 24*time.Hour {
+		return nil
+	}
+	c := &class{gate: g, request: request, starts: a.Starts, limiter: limiter{timeout: a.Timeout}, stepped: now, progress: now, used: now}
+	g.classes = append(g.classes, c)
+	return c
+}
+
+func (g *Gate) forgetUnused(now time.Time) {
+	g.classes = slices.DeleteFunc(g.classes, func(c *class) bool {
+		unused := now.Sub(c.used) > 2*c.timeout
+		for unused && c.open.oldest != nil {
+			c.close(c.open.oldest)
+		}
+		return unused
+	})
+}
+
+// newTicket returns nil if too many asks are open.
+func (g *Gate) newTicket() *ticket {
+	if g.open == openMax {
+		return nil
+	}
+	g.open++
+	last := len(g.spare) - 1
+	if last < 0 {
+		return &ticket{gate: g}
+	}
+	t := g.spare[last]
+	g.spare = g.spare[:last]
+	return t
+}
+
+func (g *Gate) freeTicket(t *ticket) {
+	t.slot.ticket.CompareAndSwap(t, nil)
+	t.slot, t.class, t.older, t.newer, t.place, t.slow = nil, nil, nil, nil, InHandler, false
+	g.open--
+	if len(g.spare) < spareMax {
+		g.spare = append(g.spare, t)
+	}
+}

@@ -1,0 +1,59 @@
+package admission
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+)
+
+// Node has the gates of an actor system, which provides it as an extension. It is safe for concurrent use.
+type Node struct {
+	// AdmitsStart reports whether a message may start an actor of a gate. Otherwise the message is an ask, and has been
+	// refused. from is the sender's actor.PID, and to returns the receiver's.
+	AdmitsStart func(g *Gate, msg, from any, to func() any) bool
+
+	mu    sync.Mutex
+	gates []*Gate
+}
+
+// None is the argument of actor.Extension that returns the Node of a system. S is *actor.System.
+func None[S any](S) (*Node, error) { return &Node{}, nil }
+
+// Gate returns the gate of the entity type with a name or, unless entities is set, of the actors of the Go type with that name.
+func (n *Node) Gate(now time.Time, name string, entities bool) *Gate {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	at := slices.IndexFunc(n.gates, func(g *Gate) bool { return g.name == name && g.entities == entities })
+	if at >= 0 {
+		return n.gates[at]
+	}
+	g := &Gate{name: name, entities: entities, epoch: now}
+	g.next.Store(always)
+	n.gates = append(n.gates, g)
+	return g
+}
+
+// Reports describes the groups that have refused asks within the last 5 to 10 s because of a lasting overload.
+func (n *Node) Reports(now time.Time) (all []Report) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, g := range n.gates {
+		all = append(all, g.reports(now)...)
+	}
+	return all
+}
+
+// Member is an actor that names its gate. Other actors share a gate with the actors of their Go type.
+type Member interface{ AdmissionGate() *Gate }
+
+// SlotKey is the key under which an actor.Context has the [Slot] of its current ask as a value. The value is nil unless a gate
+// observes that ask.
+type SlotKey struct{}
+
+// WaitsIn records where the current ask of an actor is going to wait. ctx is the actor.Context of the turn.
+func WaitsIn(ctx context.Context, p Place) {
+	if s, ok := ctx.Value(SlotKey{}).(*Slot); ok && s != nil {
+		s.Move(InHandler, p)
+	}
+}

@@ -1,0 +1,152 @@
+package admission
+
+import "time"
+
+// Head is an ask that has reached the head of its mailbox.
+type Head struct {
+	Timeout time.Duration // from its arrival on this node until its deadline
+	Left    time.Duration // until its deadline
+	Behind  int           // messages that wait behind the ask
+	Crowded bool          // several actors of the same group are overloaded; see [Gate.IsCrowded]
+}
+
+// IsPrompt reports whether an ask has waited so little that no [Shedder] refuses it.
+func (h Head) IsPrompt() bool { return h.waited() < h.Timeout/20 }
+
+func (h Head) waited() time.Duration { return h.Timeout - h.Left }
+
+// Shedder decides which asks of one mailbox are refused. It is a pure value, and its zero value is ready.
+//
+// Behind a backlog, expired asks are refused. All other asks are handled until the mailbox is overloaded. To find that
+// out, the Shedder divides the asks into cohorts by their arrival, of a tenth of the timeout each. After a burst or a
+// pause, each cohort waits less than the cohort before. Under overload each cohort waits longer, or has expired asks.
+// For as long as the overload lasts, the Shedder keeps the queue short, as CoDel does.
+type Shedder struct {
+	cohort  cohort
+	longest time.Duration // wait at the end of a cohort, since the waits last fell
+	strikes int           // cohorts since then that fared worse than the cohorts before
+
+	since        time.Time     // when the current message left the queue; zero: the queue has been empty since
+	inAsk        bool          // that message is an ask
+	asks, others time.Duration // recently spent on each kind
+
+	refused time.Time     // the last refusal of the last overload
+	timeout time.Duration // of the asks that the overload affects
+}
+
+// cohort is asks that have arrived at about the same time.
+type cohort struct {
+	arrived, reached time.Time // when its first ask entered and left the mailbox; zero: there is no cohort
+	handled          int       // messages of any kind
+	expired          bool
+}
+
+const (
+	standingMin = 2 // messages behind an ask that make a standing queue
+	strikesMin  = 3 // cohorts that prove an overload
+)
+
+// Other records a message that is handled whatever the load. behind says that further messages wait.
+func (s *Shedder) Other(now time.Time, behind bool) {
+	s.begin(now, false, behind)
+	s.cohort.handled++
+}
+
+// Refuses reports whether an ask is refused instead of handled.
+func (s *Shedder) Refuses(now time.Time, h Head) bool {
+	s.begin(now, true, h.Behind > 0)
+	for s.asks+s.others > max(h.Timeout/4, 1) {
+		s.asks, s.others = s.asks/2, s.others/2
+	}
+	overloaded := s.affects(now, h, s.timeout/2)
+	if s.proves(now, h) && !overloaded {
+		overloaded, s.timeout, s.refused = true, h.Timeout, now
+	}
+	refuses := h.Left <= 0 && (overloaded || h.Behind >= standingMin) ||
+		overloaded && s.asksMatter() && h.Behind > 0 && h.waited() > h.Timeout/10
+	switch {
+	case !refuses:
+		s.cohort.handled++
+	case overloaded:
+		s.refused = now
+	default:
+		s.cohort.expired = true
+	}
+	return refuses
+}
+
+// affects reports whether an overload has refused an ask like h within some time.
+func (s *Shedder) affects(now time.Time, h Head, within time.Duration) bool {
+	return !s.refused.IsZero() && now.Sub(s.refused) < within && h.Timeout <= s.timeout+s.timeout/2
+}
+
+// proves adds an ask to the cohorts, and reports whether they prove an overload.
+func (s *Shedder) proves(now time.Time, h Head) bool {
+	if h.IsPrompt() || h.Behind == 0 {
+		s.cohort, s.strikes = cohort{}, 0
+		return false
+	}
+	if h.Crowded && h.waited() >= h.Timeout/3 { // each of many mailboxes alone has too few asks for an early proof
+		return true
+	}
+	deep := h.waited() >= h.Timeout/2 && h.Behind >= standingMin
+	if deep && s.affects(now, h, 2*s.timeout) { // the overload had only let up
+		return true
+	}
+	ended, arrived := s.cohort, now.Add(-h.waited())
+	if ended.arrived.IsZero() {
+		s.cohort, s.longest = cohort{arrived: arrived, reached: now}, h.waited()
+		return false
+	}
+	span := arrived.Sub(ended.arrived)
+	if span < h.Timeout/10 {
+		return false
+	}
+	s.cohort = cohort{arrived: arrived, reached: now}
+	if !s.strike(ended, h, span) || s.strikes < strikesMin || !deep {
+		return false
+	}
+	backlog := now.Sub(ended.reached).Seconds() / float64(ended.handled) * float64(h.Behind)
+	return ended.expired || s.strikes > strikesMin && backlog >= h.Timeout.Seconds()
+}
+
+// strike reports whether a cohort, whose asks arrived within span, has fared worse than the cohorts before. next is the
+// ask after the cohort.
+func (s *Shedder) strike(ended cohort, next Head, span time.Duration) bool {
+	wait := min(next.waited(), next.Timeout)
+	worse := ended.handled > 0 && (ended.expired || wait > s.longest+span/4)
+	switch {
+	case worse:
+		s.strikes++
+	case wait < s.longest-next.Timeout/8:
+		s.strikes, s.longest = 0, wait
+	case wait < s.longest-span/8:
+		s.strikes = max(s.strikes-1, 0)
+	}
+	s.longest = max(s.longest, wait)
+	return worse
+}
+
+// asksMatter reports whether asks take so much of the time that refusing them shortens the queue.
+func (s *Shedder) asksMatter() bool { return s.asks >= s.others/10 }
+
+// begin records that a message has left the queue, and so that the previous message is done.
+func (s *Shedder) begin(now time.Time, isAsk, behind bool) {
+	switch {
+	case s.since.IsZero():
+	case s.inAsk:
+		s.asks += now.Sub(s.since)
+	default:
+		s.others += now.Sub(s.since)
+	}
+	s.since, s.inAsk = now, isAsk
+	if !behind {
+		s.since = time.Time{}
+	}
+}
+
+// IsOverloaded reports whether the Shedder refuses more than expired asks.
+func (s *Shedder) IsOverloaded(now time.Time) bool { return s.affects(now, Head{}, s.timeout/2) }
+
+// IsOver reports whether the Shedder can be forgotten once its queue is empty.
+func (s *Shedder) IsOver(now time.Time) bool { return !s.affects(now, Head{}, 2*s.timeout) }

@@ -1,0 +1,25 @@
+package host
+
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/admission"
+)
+
+// openGate finds the gate that limits the open asks of all entities of the type on this node.
+func (b *buffer) openGate() {
+	b.gates, _ = actor.Extension(b.sys, admission.None) // creation can't fail
+	b.gate = b.gates.Gate(b.sys.Clock().Now(), b.name, true)
+}
+
+// AdmissionGate implements admission.Member.
+func (r *record) AdmissionGate() *admission.Gate { return r.home.gate }
+
+// admitsStart reports whether a message may start its entity. Otherwise the message is an ask that has been refused, because
+// starts are overloaded. A refusal by the entity itself would come after its recovery.
+func (b *buffer) admitsStart(m Message) bool {
+	if m.From.IsZero() || !m.isPlain() {
+		return true
+	}
+	id := m.ID
+	return b.gates.AdmitsStart(b.gate, m.Msg, m.From, func() any { return b.recipient(id) })
+}
