@@ -242,3 +242,17 @@ func TestAQuickAskIsDecidedWithoutAnAllocation(t *testing.T) {
 	}))
 	assert.False(t, gate.Observes(now.Add(ms/2)), "the next ask needs no lock")
 }
+
+func TestPatientAsksDoNotDisplaceTheOthers(t *testing.T) {
+	for seed := range *seeds {
+		m := newModel(rand.New(rand.NewPCG(seed, 7)), shape{hosts: 2, entities: 8})
+		m.offer(0, 100*sec, 320, func() *request { // over five times the capacity, so that the overload never lets up
+			if m.rng.Float64() < 0.015 {
+				return &request{command: command{Write: true}, entity: m.rng.IntN(m.entities), takes: 5500 * ms, timeout: 20 * sec}
+			}
+			return &request{entity: m.rng.IntN(m.entities), takes: 50 * ms, timeout: 5 * sec}
+		})
+		m.run()
+		assert.Greater(t, m.outcome(30*sec, 95*sec, false).share(), 0.12, "a fair share is 0.19")
+	}
+}

@@ -30,8 +30,9 @@ type Shedder struct {
 	inAsk        bool          // that message is an ask
 	asks, others time.Duration // recently spent on each kind
 
+	began   time.Time     // of the last overload
 	refused time.Time     // the last refusal of the last overload
-	timeout time.Duration // of the asks that the overload affects
+	timeout time.Duration // the shortest of the asks that have proved the overload
 }
 
 // cohort is asks that have arrived at about the same time.
@@ -60,10 +61,11 @@ func (s *Shedder) Refuses(now time.Time, h Head) bool {
 	}
 	overloaded := s.affects(now, h, s.timeout/2)
 	if s.proves(now, h) && !overloaded {
-		overloaded, s.timeout, s.refused = true, h.Timeout, now
+		overloaded = true
+		s.enter(now, h.Timeout)
 	}
 	refuses := h.Left <= 0 && (overloaded || h.Behind >= standingMin) ||
-		overloaded && s.asksMatter() && h.Behind > 0 && h.waited() > h.Timeout/10
+		overloaded && s.asksMatter() && h.Behind > 0 && h.waited() > min(h.Timeout, s.timeout)/10
 	switch {
 	case !refuses:
 		s.cohort.handled++
@@ -75,9 +77,22 @@ func (s *Shedder) Refuses(now time.Time, h Head) bool {
 	return refuses
 }
 
-// affects reports whether an overload has refused an ask like h within some time.
+// enter begins an overload that an ask with some timeout has proved, or continues a recent overload.
+func (s *Shedder) enter(now time.Time, timeout time.Duration) {
+	switch {
+	case s.IsOver(now):
+		s.began, s.timeout = now, timeout
+	case timeout > s.timeout+s.timeout/2: // patient asks are overloaded too, and so are affected at once
+		s.began = now.Add(-timeout)
+	}
+	s.refused, s.timeout = now, min(s.timeout, timeout)
+}
+
+// affects reports whether an overload has refused an ask within some time, and concerns asks like h. Asks with a longer
+// timeout may belong to a burst that fits, so they are spared for that timeout. After it, they would displace all other asks.
 func (s *Shedder) affects(now time.Time, h Head, within time.Duration) bool {
-	return !s.refused.IsZero() && now.Sub(s.refused) < within && h.Timeout <= s.timeout+s.timeout/2
+	concerns := h.Timeout <= s.timeout+s.timeout/2 || s.refused.Sub(s.began) >= h.Timeout
+	return !s.refused.IsZero() && now.Sub(s.refused) < within && concerns
 }
 
 // proves adds an ask to the cohorts, and reports whether they prove an overload.
@@ -132,6 +147,9 @@ func (s *Shedder) asksMatter() bool { return s.asks >= s.others/10 }
 
 // begin records that a message has left the queue, and so that the previous message is done.
 func (s *Shedder) begin(now time.Time, isAsk, behind bool) {
+	if took := now.Sub(s.since); !s.since.IsZero() && took > s.timeout/4 && s.IsOverloaded(s.since) {
+		s.refused = s.refused.Add(took) // nothing could be refused during one long message
+	}
 	switch {
 	case s.since.IsZero():
 	case s.inAsk:
