@@ -1,10 +1,9 @@
 package sharding
 
 import (
-	"sync/atomic"
-
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
+	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -17,7 +16,7 @@ type engine struct {
 	zones        *zoneRouter
 	registration registration
 	workers      *workers      // nil unless the entities are the workers of a daemon
-	inspections  atomic.Uint64 // calls that show which shards this node hosts
+	need         *fitness.Need // of the readiness checks for this node's shards
 	ended        actor.Latch   // the region has stopped with its system
 }
 
@@ -37,7 +36,7 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 	if c.Remember != nil {
 		s.Store, s.ShardCounts = namedStore{c.Remember, c.Name}, namedStore{c.Remember, c.Name + ".shards"}
 	}
-	e := &engine{node: n}
+	e := &engine{node: n, need: fitness.NewNeed(n.sys)}
 	if daemon {
 		e.workers = &workers{node: n}
 		s.Store, factory = e.workers, e.workers.guard(factory)
@@ -54,7 +53,7 @@ func (e *engine) newRegion() *region {
 	c := e.config
 	r := &region{
 		node: e.node, coordination: &coordination{}, host: e.host, registration: &e.registration, workers: e.workers, ended: &e.ended,
-		inspections: &e.inspections,
+		need: e.need,
 	}
 	switch {
 	case c.Leases == nil:

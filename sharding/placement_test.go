@@ -87,6 +87,21 @@ func TestAHostWhoseReadinessNeedsShardsGetsThem(t *testing.T) {
 	})
 }
 
+func TestAReadinessCheckMayAskAnEntity(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var nodes []*node
+		for _, addr := range []string{"a:1", "b:1"} {
+			n := w.start(addr, nil)
+			n.ReadyWhen("entities", func() error {
+				_, err := n.read(addr)
+				return err
+			})
+			nodes = append(nodes, n)
+		}
+		w.Until("both host a shard", 8*time.Second, func() bool { return len(nodes[0].sh.Shards()) == 1 && len(nodes[1].sh.Shards()) == 1 })
+	})
+}
+
 func TestHotShardsSeparateByLoad(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		a, b := w.pair(script(func(s *scripted) {

@@ -4,11 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -44,7 +44,7 @@ type region struct {
 	leases       *leases      // of nodes; nil: none needed
 	shardLeases  *shardLeases // nil unless each shard needs a lease
 	ended        *actor.Latch
-	inspections  *atomic.Uint64 // those of the engine
+	need         *fitness.Need
 
 	// owned by the turn
 	core    *core.Region
@@ -54,7 +54,6 @@ type region struct {
 	granted core.HostShard // the latest
 	drains  []*drain
 
-	inspected  int // readiness checks in a row during which somebody has looked at the shards
 	measuredAt time.Time
 
 	handOff    core.BeginHandOff                          // the latest of this node's own shards
@@ -105,7 +104,7 @@ func (r *region) carryOut(ctx *actor.Context) {
 			r.apply(ctx, e)
 		}
 	}
-	if !r.host.RunsShards() {
+	if !r.host.RunsEntities() {
 		r.leaves.NoteIdle()
 	}
 	if r.left && !r.awaitsFetch() && !r.host.IsPacing() {

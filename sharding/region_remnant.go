@@ -65,6 +65,9 @@ func (r *region) receiveAboutShards(ctx *actor.Context) {
 	case host.GetStates:
 		r.host.AnswerFetch(ctx, m)
 	case host.Collect:
+		if len(m.Take) > 0 {
+			r.leaves.Moved()
+		}
 		r.host.AnswerCollect(ctx, m)
 	case host.Lingering:
 		r.host.PassLingering(ctx, m)

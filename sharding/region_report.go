@@ -9,12 +9,7 @@ import (
 
 // A region tells the coordinator whether its node is fit for shards, how their recoveries proceed, and what load they have.
 
-const (
-	measureEvery = 2 * time.Second
-	// inspectedChecks is how many readiness checks in a row have to look at this node's shards before the checks count
-	// as depending on the shards. Another goroutine may look at the same moment, but not again and again.
-	inspectedChecks = 3
-)
+const measureEvery = 2 * time.Second
 
 // observe passes the state of this node to the core. It is called at each tick.
 func (r *region) observe(now time.Time) {
@@ -28,16 +23,7 @@ func (r *region) observe(now time.Time) {
 // checkFitness proves a node that has been ready. It also proves a node whose readiness depends on its shards, which
 // would else never get either.
 func (r *region) checkFitness(now time.Time) {
-	if !r.core.Unproven {
-		return
-	}
-	before := r.inspections.Load()
-	proven := fitness.Proven(r.cluster)
-	r.inspected++
-	if r.inspections.Load() == before {
-		r.inspected = 0
-	}
-	if proven || r.inspected >= inspectedChecks {
+	if r.core.Unproven && (fitness.Latch(r.cluster).IsOpen() || r.need.IsNeeded()) {
 		r.core.Prove(now)
 	}
 }

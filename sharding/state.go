@@ -56,7 +56,7 @@ func (s *Sharding[M]) Shards() []ShardState {
 }
 
 func (e *engine) hostedShards() []ShardState {
-	e.inspections.Add(1)
+	e.need.NoteLook()
 	var shards []ShardState
 	for shard := range e.config.Shards {
 		if route := e.host.Route(uint32(shard)); route.Hosted {
@@ -73,7 +73,7 @@ func (s *Sharding[M]) EntityIDs(shard int) []string {
 }
 
 func (e *engine) entityIDs(shard int) []string {
-	e.inspections.Add(1)
+	e.need.NoteLook()
 	if shard < 0 || shard >= e.config.Shards {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (s *Sharding[M]) Locate(id string) Place {
 }
 
 func (e *engine) locate(id string) Place {
-	e.inspections.Add(1)
+	e.need.NoteLook()
 	p := Place{Shard: e.shardOf(id)}
 	if p.Shard < 0 {
 		_, err := e.host.ShardOf(id)
@@ -155,6 +155,7 @@ func (s *Sharding[M]) State(ctx context.Context) (State, error) {
 }
 
 func (e *engine) clusterState(ctx context.Context) (State, error) {
+	e.need.NoteLook()
 	node, registered := e.coordinatorNode()
 	if !registered {
 		return State{}, fmt.Errorf("state of sharding %q: no coordinator has been found yet", e.name)
@@ -234,6 +235,6 @@ type Stats struct {
 func (s *Sharding[M]) Stats() Stats { return s.engine.stats() }
 
 func (e *engine) stats() Stats {
-	e.inspections.Add(1)
+	e.need.NoteLook()
 	return Stats(e.host.Stats())
 }

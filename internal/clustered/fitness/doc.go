@@ -5,4 +5,4 @@
 // their database, and moving work at that moment would only add to the fault.
 package fitness
 
-// Reading order: fitness.go, latch.go.
+// Reading order: fitness.go, latch.go, need.go.

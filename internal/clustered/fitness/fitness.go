@@ -14,20 +14,25 @@ type Node interface {
 	Ready() error
 }
 
-// record is the extension of a system that remembers the first success of its readiness checks.
-type record struct{ proven atomic.Bool }
+// record is the extension of a system that counts the runs of its readiness checks.
+type record struct {
+	checks atomic.Uint64 // odd while the checks run
+}
 
-// Proven reports whether the node is ready, or was ready at an earlier call. Until the first success, every
-// call runs the program's readiness checks, so the caller must hold no lock that a check could need.
-func Proven(cl Node) bool {
-	r, err := actor.Extension(cl.System(), func(*actor.System) (*record, error) { return &record{}, nil })
-	if err != nil {
-		return false
+func recordOf(sys *actor.System) *record {
+	r, err := actor.Extension(sys, func(*actor.System) (*record, error) { return &record{}, nil })
+	if err != nil { // the system has ended
+		return &record{}
 	}
-	if !r.proven.Load() && isReady(cl) {
-		r.proven.Store(true)
-	}
-	return r.proven.Load()
+	return r
+}
+
+// check runs the program's readiness checks, and reports whether the node is ready. Only one call runs at a time.
+func check(cl Node) bool {
+	r := recordOf(cl.System())
+	r.checks.Add(1)
+	defer r.checks.Add(1)
+	return isReady(cl)
 }
 
 // isReady runs the readiness checks. A check that panics has failed.

@@ -12,8 +12,8 @@ const checkMin, checkMax = 20 * time.Millisecond, time.Second
 // announcement is the extension of a system that has the result of [Latch].
 type announcement struct{ proven actor.Latch }
 
-// Latch returns a latch that opens when the node has been ready. It is [Proven] for actors, whose turns must not run the
-// readiness checks: a check may wait for the actor.
+// Latch returns a latch that opens when the node has been ready. The readiness checks run in the background, because
+// a check may wait for an actor.
 func Latch(cl Node) *actor.Latch {
 	a, err := actor.Extension(cl.System(), func(sys *actor.System) (*announcement, error) {
 		a := &announcement{}
@@ -33,7 +33,7 @@ func (a *announcement) checkAfter(cl Node, upAt time.Time, delay time.Duration) 
 			return
 		}
 		sys.Executor().Go(func() {
-			if Proven(cl) {
+			if check(cl) {
 				a.proven.Open()
 				return
 			}

@@ -266,6 +266,18 @@ func inTurn(r *record) bool {
 	return busy
 }
 
+// hasRunning takes the lock, and reports whether any entity has an actor.
+func (s *entitySet) hasRunning() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for r := range s.records.all() {
+		if !r.pid.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
 // with takes the lock, and calls f with the entity's record if there is one.
 func (s *entitySet) with(id string, f func(r *record)) {
 	s.mu.Lock()

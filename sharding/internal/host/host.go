@@ -165,8 +165,15 @@ func (h *Host) Tick(next time.Time) {
 // ExpireOffers drops the states and backlogs that haven't been fetched in time.
 func (h *Host) ExpireOffers(now time.Time) { h.discard(h.expireOffers(now)) }
 
-// RunsShards reports whether the actor of any shard hasn't terminated yet.
-func (h *Host) RunsShards() bool { return len(h.shards) > 0 }
+// RunsEntities reports whether a shard's actor hasn't terminated yet, or an entity of a remnant still runs.
+func (h *Host) RunsEntities() bool {
+	for _, at := range h.shards { //det:ok any one decides
+		if !at.lingers || at.set.hasRunning() {
+			return true
+		}
+	}
+	return false
+}
 
 // StopShard stops a shard: at once, or after its entities have handled their messages. With byEntity, the shard may
 // become a remnant.
