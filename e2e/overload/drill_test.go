@@ -34,6 +34,7 @@ type form struct {
 	multiples            []float64 // of the capacity
 
 	goodput, cpuGoodput float64       // the least share of the capacity that is answered
+	manyGoodput         float64       // the same for manyEntities; 0 leaves that row out
 	bystanders          float64       // the least share of the other entities' requests that is answered
 	recovery            time.Duration // after a load or a stall; twice as long if clients retry
 }
@@ -45,7 +46,7 @@ var forms = map[string]form{
 	},
 	"full": {
 		timeout: 5 * time.Second, load: 20 * time.Second, stall: 20 * time.Second, entities: 60, multiples: []float64{0.5, 1, 1.5, 2, 3, 5},
-		goodput: 0.9, cpuGoodput: 0.6, bystanders: 0.999, recovery: 5 * time.Second,
+		goodput: 0.9, cpuGoodput: 0.6, manyGoodput: 0.9, bystanders: 0.999, recovery: 5 * time.Second,
 	},
 }
 
@@ -55,10 +56,16 @@ const (
 	entityCapacity = float64(time.Second) / float64(eventTime+ackTime)
 )
 
-// Ids of the entities that get too much. The other entities have lower ids.
+// Ids of the entities that get too much. The usual entities have lower ids.
 const (
 	hotID     = 1000
 	floodedID = 1001
+)
+
+// One row spreads its load so widely that no mailbox has a backlog, and the queue is in the journal.
+const (
+	manyEntities = 10_000
+	firstOfMany  = 2000
 )
 
 // row is one kind of overload.
@@ -68,6 +75,7 @@ type row struct {
 	capacity float64 // for the load, in commands a second
 	least    float64 // share of the capacity, or of a smaller load, that must be answered
 	beside   bool    // other entities get a tenth of the capacity meanwhile
+	longer   bool    // the load lasts three times as long, and the recovery may take twice as long
 	stalls   bool    // the disks stall for the form's time
 }
 
@@ -78,6 +86,10 @@ func (d *drill) usual(share float64) load {
 func (d *drill) rows() (rows []row) {
 	for _, multiple := range d.multiples {
 		rows = append(rows, row{name: fmt.Sprint(multiple, " times the capacity"), load: d.usual(multiple), capacity: capacity, least: d.goodput})
+	}
+	if d.manyGoodput > 0 {
+		many := load{route: "/add/", first: firstOfMany, n: manyEntities, perSecond: 3 * capacity}
+		rows = append(rows, row{name: "3 times the capacity, 10,000 entities", load: many, capacity: capacity, least: d.manyGoodput, longer: true})
 	}
 	retrying := d.usual(0.8)
 	retrying.retries = true
@@ -124,6 +136,9 @@ func (d *drill) recover(since time.Time, patience time.Duration) time.Duration {
 func (d *drill) run(r row) {
 	stop, began := d.watch(), time.Now()
 	duration, patience := d.load, d.recovery
+	if r.longer {
+		duration, patience = 3*duration, 2*patience
+	}
 	if r.stalls {
 		patience *= 2
 		duration = d.stall + d.timeout/2
