@@ -1,6 +1,6 @@
 # Every target is one command that you can type yourself. `make` lists them.
 .DEFAULT_GOAL := help
-.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills mutants stops refs overload scaling connections drill flaws drills kafka bench cluster docs
+.PHONY: soak api pins dist compare help ci test integration smoke race fresh fuzz lint storms campaign kills mutants stops refs overload scaling matrix connections drill flaws drills kafka bench cluster docs
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## /{printf "make %-11s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -77,11 +77,14 @@ stops: ## stop a hundred HTTP servers under load, update a cluster ten times, an
 refs: ## check the promises of every kind of ref over real connections (1 minute)
 	go test -count=1 . -run '^TestEveryRefKeepsThePromisesOverTCP$$' -v -refs.tcp
 
-overload: ## offer three real processes more than they can do, and print what they answer (5 minutes; needs a machine to itself)
+overload: ## offer three real processes more than they can do, and print what they answer (6 minutes; needs a machine to itself)
 	go test -count=1 -timeout 20m ./e2e/overload -v -overload full
 
 scaling: ## grow, update, roll back and shrink a busy service on PostgreSQL, and draw the chart of the manual (3 minutes; needs a machine to itself)
 	go test -count=1 -timeout 20m ./e2e/scaling -v -scaling full -scaling.chart "$(CURDIR)/docs/operate/img/scaling.svg"
+
+matrix: ## score ordinary workloads under ordinary events in the simulator, and print the table of the sizing page (SEED=1)
+	go test -count=1 -timeout 30m ./e2e/matrix -run '^TestMatrix$$' -v -matrix full -matrix.seed $(or $(SEED),1)
 
 connections: ## twenty busy nodes on a PostgreSQL with 100 connections, and fifty through PgBouncer (needs a machine to itself)
 	go test -count=1 -timeout 20m ./e2e/connections -v -connections 20s

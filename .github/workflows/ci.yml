@@ -23,7 +23,7 @@ jobs:
           - { name: compatibility, sections: "api,msgpack,install,upgrade,runbooks" }
           - { name: test, sections: "test,integration,limits" }
           - { name: race, sections: "race" }
-          - { name: simulation, sections: "simulation,kills" }
+          - { name: simulation, sections: "simulation,matrix,kills" }
           - { name: drill, sections: "drill,multinode,overload" }
           - { name: kafka, sections: "kafka" }
           - { name: platforms, sections: "platforms" }
