@@ -54,8 +54,8 @@ func pause(c *cell) {
 	})
 }
 
-// overload demands the capacity once four timeouts have passed, and normal service two timeouts after the end. Tells are never refused
-// for their age, so their backlog outlasts the overload.
+// overload demands the capacity once four timeouts or a minute have passed, and normal service two timeouts after the end. Tells are
+// never refused for their age, so their backlog outlasts the overload.
 func overload(c *cell) {
 	c.load = excessLoad
 	c.world.Run(min(4*c.timeout, time.Minute))

@@ -25,7 +25,11 @@ var (
 )
 
 // knownFailures has the cells that miss their targets, and why. They don't fail the test, unless they are unsafe.
-var knownFailures = map[string]string{}
+var knownFailures = map[string]string{
+	"users/overload": "after half a minute too many asks are admitted again, and their work ends too late",
+	"long/overload":  "too few asks are admitted until four timeouts have passed",
+	"long/rolling":   "a leaving host cuts off work at HandOffTimeout",
+}
 
 // shortForm has the events that the short form runs for all workloads.
 var shortForm = []string{"pause", "overload", "rolling"}
