@@ -91,9 +91,10 @@ func (c *Coordinator) push(now time.Time, h *handOff) {
 	h.resendAt = now.Add(c.Retry)
 	shards := c.current(h)
 	if h.stopping {
+		byEntity := c.movesByEntity() && len(c.candidates()) > 0 // only a next host collects a remnant
 		for _, id := range shards {
 			g := Grant{Shard: id, Epoch: c.shards[id].epoch}
-			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.head(), Grant: g, Must: h.must, ByEntity: c.movesByEntity()}})
+			c.do(Send{To: h.owner.node, Msg: HandOff{Head: c.head(), Grant: g, Must: h.must, ByEntity: byEntity}})
 		}
 		return
 	}
