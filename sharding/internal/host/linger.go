@@ -55,7 +55,7 @@ func (sh *shard) checkSplit(ctx *actor.Context, before int) {
 	}
 	sh.handOff = lingering
 	sh.remembered.close()
-	sh.endServingDependents(ctx)
+	ctx.CancelKey(checkDependents{}) // other shards still serve the asks of its entities
 	ctx.CancelKey(forceStop{})
 	ctx.Every(checkRemnantEvery, checkRemnant{})
 	sh.table.region.ShardLingers(ctx.Self())
