@@ -122,6 +122,10 @@ func (s *entitySet) reprieve(r *record) bool {
 		return false
 	}
 	r.reprieved = true
+	if r.blocksSenders() { // the senders can no longer wait
+		r.rare.room.Admit(true)
+		defer r.rare.room.Admit(false)
+	}
 	s.buffer.release(r.buffered)
 	for _, m := range r.buffered {
 		_ = r.pid.Offer(m.Msg, m.From) // a drop is counted

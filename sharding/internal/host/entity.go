@@ -163,6 +163,9 @@ type rareFields struct {
 // blocksSenders reports whether the entity's mailbox has actor.BlockSender.
 func (r *record) blocksSenders() bool { return r.rare != nil && r.rare.room != nil }
 
+// isFull reports whether the entity's mailbox would make a sender wait.
+func (r *record) isFull() bool { return r.blocksSenders() && r.rare.room.IsFull() }
+
 // emptyBuffer forgets the buffered messages, and lets waiting senders try again.
 func (r *record) emptyBuffer() {
 	if r.buffered = nil; r.rare != nil {
