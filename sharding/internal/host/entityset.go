@@ -426,12 +426,15 @@ func (s *entitySet) deliverLingering(m Message, r *record) error {
 			return nil
 		}
 	case Halt:
-		s.remnant.halted = true
+		s.remnant.urged = true
 	}
-	if runs && l.served && len(r.buffered) == 0 && m.isPlain() {
-		l.unseen, l.due = true, s.remnant.clock.Now().Add(s.remnant.workTime)
+	now := s.remnant.clock.Now()
+	l.unseen = true
+	if runs && l.served && len(r.buffered) == 0 && m.isPlain() && !s.remnant.pauses(l, now, m) && !r.isFull() {
+		l.due = now.Add(s.remnant.workTime)
 		return r.pid.Offer(m.Msg, m.From)
 	}
+	s.remnant.limitPause(l, m, now)
 	m.exempt = true
 	if reason, fits := s.buffer.reserve(&m, r.buffered, false); !fits {
 		return s.buffer.drop(m, reason)

@@ -15,7 +15,7 @@ import (
 //
 // A lingering entity has been told to stop after its accepted work. At first its new messages wait, so that short work
 // ends. If the entity then only waits for work in the background, it is served: it gets its messages from the next host until that work
-// ends, or its time is up.
+// ends, or its time is up. Those messages may begin more work, so some of them wait; see pause.go.
 
 // Messages about remnants.
 type (
@@ -89,7 +89,8 @@ func (sh *shard) split(now time.Time) (done bool) {
 	sh.records, sh.holders = kept, nil
 	sh.dropPolicy()
 	sh.remnant = &remnant{
-		clock: sh.table.sys.Clock(), workTime: sh.settings.HandOffTimeout, began: sh.drainedAt, activeAt: now,
+		clock: sh.table.sys.Clock(), workTime: sh.settings.HandOffTimeout, tellsWait: sh.settings.busyTimeout(),
+		began: sh.drainedAt, activeAt: now,
 		serveFrom: sh.drainedAt.Add(holdPatiently), serveUntil: sh.drainedAt.Add(sh.settings.LingerTimeout),
 	}
 	route := &sh.table.routes[sh.number]
@@ -153,13 +154,13 @@ type review struct {
 	pids        map[*record]actor.PID
 	hasNews     bool // for the collector
 	extended    bool // the time is up, except for work that has begun later
-	halted      bool
+	urged       bool
 	uncollected bool
 }
 
 func (sh *shard) checkRemnant(ctx *actor.Context) {
 	v := sh.review(ctx.Now())
-	if v.halted {
+	if v.urged {
 		sh.hurry(ctx.Now())
 	}
 	for _, r := range v.unseen {
@@ -191,7 +192,7 @@ func (sh *shard) review(now time.Time) review {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
 	m := sh.remnant
-	v := review{pids: map[*record]actor.PID{}, halted: m.halted}
+	v := review{pids: map[*record]actor.PID{}, urged: m.urged}
 	expires := !m.expired && !now.Before(m.serveUntil)
 	m.expired = m.expired || expires
 	running := sh.sorted(func(r *record) bool { return !r.pid.IsZero() })
@@ -239,6 +240,7 @@ func (sh *shard) visit(r *record, turn lifecycle.Turn[actor.PID]) {
 		l.unseen = r.hasMail()
 		if r.handingOff && !m.expired && !now.Before(m.serveFrom) {
 			sh.serve(r, now)
+			m.pauseIfDue(r, doing.WorkBegan, now)
 		}
 	case doing.HasBacklog && !doing.Works:
 		l.served = false
@@ -258,10 +260,12 @@ func (r *record) hasMail() bool {
 func (s *entitySet) serve(r *record, now time.Time) {
 	l, waiting := r.lingerer(), len(r.buffered) > 0
 	was := l.served
-	l.served = s.reprieve(r)
+	paused := s.remnant.pauses(l, now, r.buffered...)
+	l.served = paused || s.reprieve(r)
 	s.remnant.hasNews = s.remnant.hasNews || l.served && !was
-	if l.served && waiting {
-		l.unseen, l.due = true, now.Add(s.remnant.workTime)
+	l.unseen = l.unseen || waiting
+	if l.served && waiting && !paused {
+		l.due = now.Add(s.remnant.workTime)
 	}
 }
 
