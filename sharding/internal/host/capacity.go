@@ -3,6 +3,7 @@ package host
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
 )
@@ -10,8 +11,9 @@ import (
 // capacity enforces EntitiesMax for the whole node: an entity needs a permit to start, and returns it
 // when it has stopped. It is safe for concurrent use. Its lock is taken after that of a route.
 type capacity struct {
-	max      int
-	counters *counters
+	max       int
+	counters  *counters
+	lingering atomic.Int64 // permits of remnants; changed under mu
 
 	mu      sync.Mutex
 	used    int
@@ -21,19 +23,23 @@ type capacity struct {
 }
 
 type shardPermits struct {
-	held int
-	pid  actor.PID // of the shard's actor
+	held    int
+	pid     actor.PID // of the shard's actor
+	lingers bool
 }
 
 // permitGranted tells a shard's actor that an entity has got the permit that it has waited for.
 type permitGranted struct{ r *record }
 
+// available returns the number of permits that the hosted shards share.
+func (c *capacity) available() int { return c.max - int(c.lingering.Load()) }
+
 // share returns how many entities may run in one shard.
-func (c *capacity) share() int { return max(1, c.max/int(max(1, c.counters.hosted.Load()))) }
+func (c *capacity) share() int { return max(1, c.available()/int(max(1, c.counters.hosted.Load()))) }
 
 // overcommitted reports whether the shares of the shards add up to more than the limit. Then the
 // policies of the shards don't free enough permits.
-func (c *capacity) overcommitted() bool { return c.counters.hosted.Load() > int64(c.max) }
+func (c *capacity) overcommitted() bool { return c.counters.hosted.Load() > int64(c.available()) }
 
 // acquire gets a permit for an entity of the shard with the actor pid. If none is free, it returns the
 // entity's position in the queue, from 1, and the shard gets a permitGranted later.
@@ -47,9 +53,27 @@ func (c *capacity) acquire(r *record, pid actor.PID) (position int) {
 		c.waiters = append(c.waiters, r)
 		return len(c.waiters)
 	}
-	c.used++
-	c.shards[r.home].held++
+	c.count(c.shards[r.home], 1)
 	return 0
+}
+
+// count changes the number of a shard's permits. The caller holds the lock.
+func (c *capacity) count(s *shardPermits, by int) {
+	s.held += by
+	c.used += by
+	if s.lingers {
+		c.lingering.Add(int64(by))
+	}
+}
+
+// linger takes the permits of a shard that has become a remnant out of the shares.
+func (c *capacity) linger(h *home) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if s := c.shards[h]; s != nil {
+		s.lingers = true
+		c.lingering.Add(int64(s.held))
+	}
 }
 
 // release returns the permit of an entity of a shard.
@@ -57,8 +81,7 @@ func (c *capacity) release(h *home) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if s := c.shards[h]; s != nil {
-		s.held--
-		c.used--
+		c.count(s, -1)
 		c.grant()
 	}
 }
@@ -69,7 +92,7 @@ func (c *capacity) releaseAll(h *home) {
 	defer c.mu.Unlock()
 	if s := c.shards[h]; s != nil {
 		delete(c.shards, h)
-		c.used -= s.held
+		c.count(s, -s.held)
 		c.waiters = slices.DeleteFunc(c.waiters, func(r *record) bool { return r.home == h })
 		c.grant()
 	}
@@ -80,8 +103,7 @@ func (c *capacity) grant() {
 		r := c.waiters[0]
 		c.waiters[0], c.waiters, c.stalls = nil, c.waiters[1:], 0
 		s := c.shards[r.home]
-		s.held++
-		c.used++
+		c.count(s, 1)
 		s.pid.Tell(permitGranted{r})
 	}
 }

@@ -159,6 +159,7 @@ func (h *Host) Tick(next time.Time) {
 	h.relieve(true)
 	if h.capacity != nil && h.capacity.stalled() {
 		h.evictAny()
+		h.reclaimPermits()
 	}
 }
 

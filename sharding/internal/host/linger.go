@@ -93,6 +93,9 @@ func (sh *shard) split(now time.Time) (done bool) {
 		began: sh.drainedAt, activeAt: now,
 		serveFrom: sh.drainedAt.Add(holdPatiently), serveUntil: sh.drainedAt.Add(sh.settings.LingerTimeout),
 	}
+	if sh.capacity != nil {
+		sh.capacity.linger(&sh.home)
+	}
 	route := &sh.table.routes[sh.number]
 	route.local, route.remnants = nil, append(route.remnants, sh.entitySet)
 	return true

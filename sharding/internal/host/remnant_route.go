@@ -53,6 +53,28 @@ func (t *Table) endRemnant(s *entitySet) {
 	t.discard(waiting)
 }
 
+// reclaimPermits hurries one remnant if lingering entities have all permits of EntitiesMax.
+func (t *Table) reclaimPermits() {
+	for i := range t.routes {
+		if t.capacity.available() > 0 || t.routes[i].urgeRemnant() {
+			return
+		}
+	}
+}
+
+// urgeRemnant takes the lock, and hurries the first remnant that has a permit. It reports whether there is such a remnant.
+func (r *route) urgeRemnant() (found bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, s := range r.remnants {
+		if len(s.ids(func(e *record) bool { return e.permit == permitHeld })) > 0 {
+			s.remnant.urged = true
+			return true
+		}
+	}
+	return false
+}
+
 // remnantOf returns the remnant of a grant, or nil.
 func (t *Table) remnantOf(shard uint32, epoch actor.Epoch) *entitySet {
 	r := &t.routes[shard]
