@@ -55,12 +55,19 @@ func (a *routerActor) receiveWorkPool(ctx *actor.Context) (handled bool) {
 	return true
 }
 
-// followHosts subscribes to the reports of new routees.
+// followHosts subscribes to the reports of new pools. A routee from [AddRoutee] may be any actor, so it gets no query.
 func (a *routerActor) followHosts(ctx *actor.Context) {
 	h := a.ref.hosts
 	h.mu.Lock()
 	h.Router = ctx.Self()
-	requests := h.Set(ctx.Now(), a.refs())
+	var requests []workpool.Request
+	for _, r := range h.Set(ctx.Now(), a.refs()) {
+		if a.members[a.index(r.To)].listed {
+			requests = append(requests, r)
+		} else {
+			h.Refused(r.Query)
+		}
+	}
 	h.mu.Unlock()
 	a.query(ctx, requests...)
 }
