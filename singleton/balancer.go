@@ -41,8 +41,12 @@ func (b *balancer) receive(ctx *actor.Context) {
 	case cluster.Change:
 		b.attempts = 0
 		b.pause(ctx.Now())
-	case core.Survey:
-		b.answer(ctx, m)
+	case core.Fitness:
+		if m.Survey && b.core.Standby() {
+			b.send(ctx, m.From, core.Offer{From: b.core.Self, Load: b.load(ctx.Now())})
+		}
+	case core.Claim:
+		b.answerClaim(ctx, m)
 	case core.Offer:
 		b.offered(ctx, m)
 	}
@@ -92,16 +96,16 @@ func (b *balancer) survey(ctx *actor.Context) {
 	}
 	b.offers, b.dueAt = map[membership.Node]spread.Load{}, now.Add(b.core.Retry)
 	for _, host := range hosts {
-		b.send(ctx, host, core.Survey{From: b.core.Self, Load: own})
+		b.send(ctx, host, core.Fitness{From: b.core.Self, Survey: true})
 	}
 }
 
-func (b *balancer) answer(ctx *actor.Context, m core.Survey) {
+func (b *balancer) answerClaim(ctx *actor.Context, m core.Claim) {
 	if !b.core.Standby() {
 		return
 	}
 	own := b.load(ctx.Now())
-	agreed := m.Claim && b.tally.Expect(ctx.Now(), b.name, own.Proven, m.Load)
+	agreed := b.tally.Expect(ctx.Now(), b.name, own.Proven, m.Load)
 	b.send(ctx, m.From, core.Offer{From: b.core.Self, Load: own, Agreed: agreed})
 }
 
@@ -147,7 +151,7 @@ func (b *balancer) claim(ctx *actor.Context) {
 		return
 	}
 	b.offers, b.claimed, b.dueAt = nil, best, now.Add(b.core.Retry)
-	b.send(ctx, best, core.Survey{From: b.core.Self, Load: own, Claim: true})
+	b.send(ctx, best, core.Claim{From: b.core.Self, Load: own})
 }
 
 func (b *balancer) send(ctx *actor.Context, to membership.Node, msg any) {

@@ -173,7 +173,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case core.Pause:
 		m.pausedAt = now
 		m.core.Message(now, msg)
-	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Survey, core.Offer:
+	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Claim, core.Offer:
 		m.core.Message(now, msg)
 	case carried:
 		m.proxy.accept(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})

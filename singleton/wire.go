@@ -49,7 +49,7 @@ func Register(reg *codec.Registry) error {
 		codec.Register[core.Unfit](reg, "troupe.singleton.Unfit.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.Fitness](reg, "troupe.singleton.Fitness.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.Yielded](reg, "troupe.singleton.Yielded.v1", codec.PermissionMember, codec.Control),
-		codec.Register[core.Survey](reg, "troupe.singleton.Survey.v1", codec.PermissionMember, codec.Control),
+		codec.Register[core.Claim](reg, "troupe.singleton.Claim.v1", codec.PermissionMember, codec.Control),
 		codec.Register[core.Offer](reg, "troupe.singleton.Offer.v1", codec.PermissionMember, codec.Control),
 		codec.Register[carried](reg, "troupe.singleton.Carried.v1", codec.PermissionMember),
 		codec.Register[flush](reg, "troupe.singleton.Flush.v1", codec.PermissionMember),

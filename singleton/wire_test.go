@@ -33,9 +33,9 @@ var golden = []wiretest.Message{
 	{"troupe.singleton.Unhandled.v1", unhandled{carried{"hi"}}, "06737472696e67026869"},
 	{"troupe.singleton.Succession.v1", succession{3, []byte{7}}, "030107"},
 	{"troupe.singleton.Unfit.v1", core.Unfit{From: wireNode}, "03613a310000000000000002"},
-	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true}, "03613a31000000000000000201"},
+	{"troupe.singleton.Fitness.v1", core.Fitness{From: wireNode, Fit: true, Survey: true}, "03613a3100000000000000020101"},
 	{"troupe.singleton.Yielded.v1", core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}, For: wireNode}, "03613a310000000000000002030403613a310000000000000002"},
-	{"troupe.singleton.Survey.v1", core.Survey{From: wireNode, Load: spread.Load{Instances: 5, Proven: true}}, "03613a310000000000000002050100"},
+	{"troupe.singleton.Claim.v1", core.Claim{From: wireNode, Load: spread.Load{Instances: 5, Proven: true}}, "03613a3100000000000000020501"},
 	{"troupe.singleton.Offer.v1", core.Offer{From: wireNode, Load: spread.Load{Instances: 5}, Agreed: true}, "03613a310000000000000002050001"},
 }
 
@@ -54,6 +54,15 @@ func TestYieldedIsReadWithoutItsDestination(t *testing.T) {
 	msg, err := scope.Registry.Decode(scope, "troupe.singleton.Yielded.v1", ofRelease04)
 	require.NoError(t, err)
 	require.Equal(t, core.Yielded{From: wireNode, Rank: core.Rank{Behind: 3, Round: 4}}, msg)
+}
+
+func TestAFitnessOfRelease04IsNoSurvey(t *testing.T) {
+	scope := wireScope(t)
+	ofRelease04, err := hex.DecodeString("03613a31000000000000000201")
+	require.NoError(t, err)
+	msg, err := scope.Registry.Decode(scope, "troupe.singleton.Fitness.v1", ofRelease04)
+	require.NoError(t, err)
+	require.Equal(t, core.Fitness{From: wireNode, Fit: true}, msg)
 }
 
 func FuzzDecode(f *testing.F) { wiretest.Fuzz(f, wireScope(f), golden) }

@@ -448,7 +448,7 @@ func (c *Core) Message(now time.Time, msg any) {
 			c.emit(CheckFitness{For: m.From})
 		}
 	case Fitness:
-		if _, host := c.Roster.Host(m.From); host && c.answers != nil {
+		if _, host := c.Roster.Host(m.From); host && c.answers != nil && !m.Survey {
 			c.answers[m.From] = m.Fit
 		}
 	case Yielded:

@@ -41,7 +41,7 @@ func (c *Core) Destinations() (hosts []membership.Node) {
 func (c *Core) Standby() bool { return c.phase == phaseYounger }
 
 // MoveTo moves the instance to one of the [Core.Destinations], and reports whether the move has begun. That host, and all
-// destinations before it, must have answered a [Survey]: other hosts may not know how to yield.
+// destinations before it, must have answered a survey: other hosts may not know how to yield.
 func (c *Core) MoveTo(now time.Time, to membership.Node) (begun bool) {
 	if !slices.Contains(c.Destinations(), to) {
 		return false

@@ -19,7 +19,7 @@ import (
 // an instance. So a rank that another host knows is a lower bound, and lost or late announcements
 // only delay a start. Epochs follow ranks, so they also grow when a host that has yielded is first again.
 //
-// A host only yields to hosts that have answered [Unfit] or [Survey]. Hosts of release 0.3 don't answer, so
+// A host only yields to hosts that have answered [Unfit] or a survey. Hosts of release 0.3 don't answer, so
 // their position relative to all other hosts stays that of their age.
 type Rank struct {
 	// Behind is the up-number behind which the host stands.

@@ -41,10 +41,13 @@ type (
 type (
 	// Unfit says that the first host can't run the instance, and asks whether the receiver can.
 	Unfit struct{ From membership.Node }
-	// Fitness answers Unfit.
+	// Fitness answers Unfit, or is a survey.
 	Fitness struct {
 		From membership.Node
 		Fit  bool
+		// Survey asks the receiver for an [Offer]. Release 0.4 ignores a Fitness that it hasn't asked for, whereas
+		// its doctor would report a message of an unknown type.
+		Survey bool
 	}
 	// Yielded promises that the sender will never run the instance with a lower rank.
 	Yielded struct {
@@ -55,15 +58,14 @@ type (
 	}
 )
 
-// Messages with which the first host of a spread singleton finds a host with less load. Release 0.4 drops them as unknown.
+// Messages with which the first host of a spread singleton finds a host with less load. No node of release 0.4 gets them.
 type (
-	// Survey asks a host for its load. With Claim, it asks the host to take the instance.
-	Survey struct {
-		From  membership.Node
-		Load  spread.Load
-		Claim bool
+	// Claim asks a host to take the instance.
+	Claim struct {
+		From membership.Node
+		Load spread.Load
 	}
-	// Offer answers Survey. Agreed says that the sender expects the instance.
+	// Offer answers a survey or a Claim. Agreed says that the sender expects the instance.
 	Offer struct {
 		From   membership.Node
 		Load   spread.Load
@@ -178,13 +180,14 @@ func (m *Unfit) DecodeWire(_ codec.Scope, b []byte) (err error) {
 
 // AppendWire appends the wire form.
 func (m Fitness) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return wire.AppendBool(appendNode(b, m.From), m.Fit), nil
+	return wire.AppendBool(wire.AppendBool(appendNode(b, m.From), m.Fit), m.Survey), nil
 }
 
 // DecodeWire reads the wire form.
 func (m *Fitness) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.From, m.Fit = readNode(r), r.Bool()
+	m.Survey = r.Len() > 0 && r.Bool() // release 0.4 sends no more
 	return r.Err()
 }
 
@@ -204,35 +207,34 @@ func (m *Yielded) DecodeWire(_ codec.Scope, b []byte) error {
 	return r.Err()
 }
 
-func appendLoad(b []byte, n membership.Node, l spread.Load, flag bool) ([]byte, error) {
-	b = wire.AppendUvarint(appendNode(b, n), l.Instances)
-	return wire.AppendBool(wire.AppendBool(b, l.Proven), flag), nil
+func appendLoad(b []byte, l spread.Load) []byte {
+	return wire.AppendBool(wire.AppendUvarint(b, l.Instances), l.Proven)
 }
 
-func decodeLoad(b []byte) (n membership.Node, l spread.Load, flag bool, err error) {
-	r := wire.NewReader(b)
-	n, l, flag = readNode(r), spread.Load{Instances: r.Uvarint(), Proven: r.Bool()}, r.Bool()
-	return n, l, flag, r.Err()
+func readLoad(r *wire.Reader) spread.Load {
+	return spread.Load{Instances: r.Uvarint(), Proven: r.Bool()}
 }
 
 // AppendWire appends the wire form.
-func (m Survey) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendLoad(b, m.From, m.Load, m.Claim)
+func (m Claim) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
+	return appendLoad(appendNode(b, m.From), m.Load), nil
 }
 
 // DecodeWire reads the wire form.
-func (m *Survey) DecodeWire(_ codec.Scope, b []byte) (err error) {
-	m.From, m.Load, m.Claim, err = decodeLoad(b)
-	return err
+func (m *Claim) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.From, m.Load = readNode(r), readLoad(r)
+	return r.Err()
 }
 
 // AppendWire appends the wire form.
 func (m Offer) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendLoad(b, m.From, m.Load, m.Agreed)
+	return wire.AppendBool(appendLoad(appendNode(b, m.From), m.Load), m.Agreed), nil
 }
 
 // DecodeWire reads the wire form.
-func (m *Offer) DecodeWire(_ codec.Scope, b []byte) (err error) {
-	m.From, m.Load, m.Agreed, err = decodeLoad(b)
-	return err
+func (m *Offer) DecodeWire(_ codec.Scope, b []byte) error {
+	r := wire.NewReader(b)
+	m.From, m.Load, m.Agreed = readNode(r), readLoad(r), r.Bool()
+	return r.Err()
 }
