@@ -23,7 +23,7 @@ func (st *storage) checkStamp(n *Node, stamp uint64) {
 	if !st.exclusive || created == 0 {
 		return
 	}
-	cl.AdminRef(cl.Self().Addr).PID().Tell(membership.JournalRead{Stamp: int64(min(stamp, math.MaxInt64))})
+	cl.AdminRef(cl.Self().Addr).PID().Tell(membership.JournalRead{Stamp: int64(min(stamp, math.MaxInt64)), Setting: st.journalKey})
 	if stamp > created {
 		n.fail(fmt.Errorf("%w: the journal has seen a cluster that is %v newer than this one: restart the node; "+
 			"if this error repeats, stop all nodes and start them again, with a first seed that has the store", persistence.ErrFenced, time.Duration(stamp-created)))
@@ -50,7 +50,7 @@ func (st *storage) watch(n *Node) error {
 }
 
 const (
-	// stampEvery limits how often refused writes make the node read the stamp.
+	// stampEvery limits how often refused writes and removed members make the node read the stamp.
 	stampEvery = 10 * time.Second
 	// rivalStampEvery is the time between two reads while there is another cluster, which may write at any moment.
 	rivalStampEvery = time.Second
@@ -86,6 +86,7 @@ func (w *storeWatcher) Receive(ctx *actor.Context) {
 		if slices.ContainsFunc(m.Events, isRival) {
 			w.pending, w.rivalUntil = true, ctx.Now().Add(rivalFor)
 		}
+		w.pending = w.pending || slices.ContainsFunc(m.Events, isRemoval)
 	case stampDue:
 		w.pausing = false
 		w.pending = w.pending || ctx.Now().Before(w.rivalUntil)
@@ -99,6 +100,12 @@ func (w *storeWatcher) Receive(ctx *actor.Context) {
 func isRival(e membership.Event) bool {
 	other, ok := e.(membership.OtherCluster)
 	return ok && other.Created != other.Own
+}
+
+// isRemoval reports whether an event tells of a member that has gone, perhaps because it found the cluster fenced.
+func isRemoval(e membership.Event) bool {
+	_, ok := e.(membership.MemberRemoved)
+	return ok
 }
 
 func (w *storeWatcher) read(ctx *actor.Context) {

@@ -32,6 +32,7 @@ type storage struct {
 	db          *sql.DB // for the application
 	runtimeDB   *sql.DB // for reminders and offsets; nil: they use db
 	driver, url string
+	journalKey  string // of the cluster setting that has the journal's id
 	stamp       uint64 // of the newest cluster that the journal had seen when it was opened
 	// exclusive says that only this cluster uses the journal, so that a newer stamp is a fault.
 	exclusive bool
@@ -181,6 +182,7 @@ func (st *storage) configure(s *Settings, journalKey string) {
 	if st.store == nil {
 		return
 	}
+	st.journalKey = journalKey
 	m := &s.Cluster.Membership
 	m.CreatedAfter = max(m.CreatedAfter, int64(min(st.stamp, math.MaxInt64)))
 	m.Settings = append(m.Settings, membership.Setting{Key: journalKey, Value: st.store.ID()})

@@ -126,7 +126,7 @@ func (c *Core) Step(now time.Time, in Input) []Effect {
 	case Referred:
 		c.referred(in.To)
 	case JournalRead:
-		c.journalRead(in.Stamp)
+		c.journalRead(in)
 	case Observed:
 		c.observed(in)
 	case Quarantined:

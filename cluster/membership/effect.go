@@ -55,8 +55,14 @@ type (
 	Referred struct{ To Node }
 	// JournalRead reports the creation stamp of the newest cluster that this node's journal has seen. A stamp
 	// later than that of this cluster ends all members, unless their settings conflict with this node's. A
-	// node that reports a stamp should repeat the report every second after an [OtherCluster] event.
-	JournalRead struct{ Stamp int64 }
+	// node that reports a stamp should repeat the report every second after an [OtherCluster] event, and
+	// once after a [MemberRemoved] event.
+	JournalRead struct {
+		Stamp int64
+		// Setting is the key of the setting that identifies the journal, or "". A node may have a copy of the
+		// cluster's journal, so its first report ends no cluster in which an older member has that setting.
+		Setting string
+	}
 	// Observed is a report by this node's failure detector. Nodes that aren't members are
 	// ignored.
 	Observed struct{ Unreachable, Reachable []Node }

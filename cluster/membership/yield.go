@@ -46,6 +46,9 @@ type poll struct {
 	own     [][]Setting   // of this node and the members that have answered
 	theirs  []InitJoinAck // of the other cluster
 	leave   bool          // this node has been asked to leave meanwhile
+
+	journalKey string // the setting of a journal that was ahead of the cluster at its first reading; may be ""
+	olderUser  Node   // an older member that has that setting; may be zero
 }
 
 // size returns the number of members that work and are reachable, and at least 1.
@@ -106,13 +109,16 @@ func (c *Core) judge(m Invite) {
 }
 
 // journalRead ends the cluster if the journal has fenced it.
-func (c *Core) journalRead(stamp int64) {
-	known := c.journal.stamp
-	c.journal = journal{max(stamp, known), c.now}
-	if !c.joined() || stamp <= max(c.state.Created, known) || c.cfg.YieldFor < 0 || len(c.others()) == 0 {
+func (c *Core) journalRead(in JournalRead) {
+	known := c.journal
+	c.journal = journal{max(in.Stamp, known.stamp), c.now}
+	if !c.joined() || in.Stamp <= max(c.state.Created, known.stamp) || c.cfg.YieldFor < 0 || len(c.others()) == 0 {
 		return
 	}
 	c.startPoll(Invite{}, nil)
+	if known.readAt.IsZero() {
+		c.poll.journalKey = in.Setting
+	}
 }
 
 func (c *Core) startPoll(rival Invite, contacts []Node) {
@@ -135,10 +141,14 @@ func (c *Core) polled(m InitJoinAck) {
 		return
 	}
 	p.awaited = slices.DeleteFunc(p.awaited, func(n Node) bool { return n == m.From })
-	if c.state.has(m.From) {
-		p.own = append(p.own, m.Settings)
-	} else {
+	member, isMember := c.state.Member(m.From)
+	if !isMember {
 		p.theirs = append(p.theirs, m)
+		return
+	}
+	p.own = append(p.own, m.Settings)
+	if valueOf(m.Settings, p.journalKey) != "" && member.Status.IsUp() && member.Older(c.View().SelfMember()) {
+		p.olderUser = m.From
 	}
 }
 
@@ -168,6 +178,10 @@ func (c *Core) concludePoll() {
 func (c *Core) endFenced(p *poll) {
 	if why := c.conflict(c.cfg.Settings, p.own); why != "" {
 		c.warn("this node's journal has seen a newer cluster, but the other members go on, because their settings differ: %s", why)
+		return
+	}
+	if !p.olderUser.IsZero() { // if the two have one journal, that member ends the cluster after its next reading
+		c.warn("this node's journal has seen a newer cluster, but may be a copy of the journal of %v, so the other members go on", p.olderUser)
 		return
 	}
 	c.yield(c.me.Node, c.journal.stamp, fmt.Sprintf("the journal of %v has seen a cluster that was formed %s, and refuses the writes of this one, which was formed %s: "+

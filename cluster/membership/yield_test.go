@@ -73,7 +73,7 @@ func TestWhichOfTwoClustersEnds(t *testing.T) {
 				r := formRivals(newWorld(t, 1), c.older, c.younger, nil)
 				r.run(age)
 				if c.wrote {
-					r.step(r.y[0], JournalRead{r.y[0].core.state.Created})
+					r.step(r.y[0], JournalRead{Stamp: r.y[0].core.state.Created})
 				}
 				r.meet(time.Minute)
 				requireEnded(t, r.o, c.oEnds)
@@ -111,10 +111,10 @@ func TestOfTwoClustersExactlyOneLoses(t *testing.T) {
 
 func TestAYoungClusterReadsItsJournalBeforeItGivesWay(t *testing.T) {
 	r := formRivals(newWorld(t, 1), 1, 1, nil)
-	r.step(r.y[0], JournalRead{r.o[0].core.state.Created})
+	r.step(r.y[0], JournalRead{Stamp: r.o[0].core.state.Created})
 	r.step(r.o[0], Discovered{r.y[0].node})
 	r.run(time.Second)
-	r.step(r.y[0], JournalRead{r.y[0].core.state.Created})
+	r.step(r.y[0], JournalRead{Stamp: r.y[0].core.state.Created})
 	r.meet(15 * time.Second)
 	requireEnded(t, r.y, "")
 	requireEnded(t, r.o, "refuses the writes")
@@ -131,7 +131,7 @@ func TestNoClusterGivesWayToOneThatWouldRefuseAMember(t *testing.T) {
 			requireEnded(t, r.y, "")
 			require.True(t, r.y[0].warned("would refuse its nodes: setting journal is east in the cluster, west on"))
 
-			r.step(r.y[0], JournalRead{r.y[0].core.state.Created})
+			r.step(r.y[0], JournalRead{Stamp: r.y[0].core.state.Created})
 			if journals["y0"] != "" {
 				r.meet(time.Minute)
 			}
@@ -146,7 +146,7 @@ func TestAFencedClusterEndsAsAWhole(t *testing.T) {
 		return r.world, r.o
 	}
 	fence := func(w *world, n *simNode) {
-		w.step(n, JournalRead{n.core.state.Created + 1})
+		w.step(n, JournalRead{Stamp: n.core.state.Created + 1, Setting: "journal"})
 		w.step(n, Leave{n.node.Addr})
 		w.run(pollFor + time.Second)
 	}
@@ -160,6 +160,22 @@ func TestAFencedClusterEndsAsAWhole(t *testing.T) {
 		w.deaf = nodes[2].node.Addr
 		fence(w, nodes[1])
 		requireEnded(t, nodes[:2], "the journal of o1:2551")
+	})
+	t.Run("by the oldest member that has the journal", func(t *testing.T) {
+		w, nodes := start(t, map[string]string{"o0": "east", "o2": "east"})
+		fence(w, nodes[0])
+		requireEnded(t, nodes, "the journal of o0:2551")
+	})
+	t.Run("by a younger member whose journal was in order before", func(t *testing.T) {
+		w, nodes := start(t, map[string]string{"o0": "east", "o2": "east"})
+		w.step(nodes[2], JournalRead{Setting: "journal"})
+		fence(w, nodes[2])
+		requireEnded(t, nodes, "the journal of o2:2551")
+	})
+	t.Run("but not for a newcomer that may have a copy of the journal", func(t *testing.T) {
+		w, nodes := start(t, map[string]string{"o0": "east", "o2": "east"})
+		fence(w, nodes[2])
+		requireEnded(t, nodes[:2], "")
 	})
 	t.Run("but not for a member with another journal", func(t *testing.T) {
 		w, nodes := start(t, map[string]string{"o1": "east", "o2": "west"})

@@ -3,6 +3,7 @@ package sqlite_test
 import (
 	"context"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -86,5 +87,34 @@ func TestANodeEndsTheFencedClusterThatItJoins(t *testing.T) {
 		require.Equal(t, cluster.ExitError, troupe.ExitCode(err))
 		require.Len(t, front, 1)
 		require.ErrorContains(t, <-front, "the journal of b:1")
+	})
+}
+
+func TestANodeWithACopyOfTheJournalEndsOnlyItself(t *testing.T) {
+	withRivals(t, func(t *testing.T, r *rivals) {
+		members := []chan error{r.start("a:1", r.url, true, "a:1"), r.start("f:1", troupe.None, false, "a:1")}
+		copied := t.TempDir()
+		require.NoError(t, os.CopyFS(copied, os.DirFS(filepath.Dir(r.url))))
+		copyURL := filepath.Join(copied, filepath.Base(r.url))
+		r.start("staging:1", copyURL, true, "staging:1")
+		newcomer := r.start("x:1", copyURL, false, "a:1")
+		time.Sleep(30 * time.Second)
+		require.Len(t, newcomer, 1)
+		require.ErrorIs(t, <-newcomer, persistence.ErrFenced)
+		for _, ended := range members {
+			require.Empty(t, ended)
+		}
+	})
+}
+
+func TestAnIdleClusterThatIsFencedEndsAfterANewcomerHasLeft(t *testing.T) {
+	withRivals(t, func(t *testing.T, r *rivals) {
+		nodes := []chan error{r.start("a:1", r.url, false, "a:1"), r.start("f:1", troupe.None, false, "a:1")}
+		r.start("y:1", r.url, true, "y:1")
+		nodes = append(nodes, r.start("x:1", r.url, false, "a:1"))
+		time.Sleep(30 * time.Second)
+		for _, ended := range nodes {
+			require.Len(t, ended, 1)
+		}
 	})
 }
