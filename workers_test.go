@@ -322,6 +322,28 @@ func TestOverloadedWorkersOnSeveralNodesRefuseLateAsks(t *testing.T) {
 	})
 }
 
+func TestOverloadedWorkersStayBusyBesideLongJobs(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, _ := s.open("a", "b", "c")
+		var worked time.Duration
+		for i := range 1200 { // for 40 s
+			chore, counts := Chore{Takes: 200 * time.Millisecond}, i >= 600
+			if i%40 == 0 {
+				chore.Takes = 2 * time.Second
+			}
+			front.Go(func() {
+				if _, err := actor.Ask(context.Background(), s.refs[front.Addr()], chore); err == nil && counts {
+					worked += chore.Takes
+				}
+			})
+			w.Run(time.Second / 30)
+		}
+		w.Run(10 * time.Second)
+		require.Greater(w.T(), worked, 3*18*time.Second, "nine tenths of the last 20 s of three workers")
+	})
+}
+
 func TestANodeThatDoesNotReportGetsItsShare(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 2})

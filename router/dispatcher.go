@@ -22,8 +22,8 @@ const (
 // dispatcher passes the messages of a group to pools that have a free worker. While no pool has room, messages wait here,
 // in order, so that no job is committed to a node whose workers may stay busy.
 //
-// The dispatcher refuses nothing for its load. If the backlog outgrows its bounds or the deadline of an ask, the pools are
-// overloaded: they then get the jobs in turn, and their own limits and load shedding apply.
+// If all workers shed asks, the dispatcher does so in their place. If the backlog outgrows its bounds, or else the deadline
+// of an ask, the pools get the jobs in turn, and their own limits and load shedding apply.
 //
 // The methods that the router actor calls accept nil.
 type dispatcher struct {
@@ -31,6 +31,7 @@ type dispatcher struct {
 	account *overload.Account
 	queue   *forward.Queue[heldMessage]
 	gauges  forward.Gauges
+	shedder shedder
 	bytes   atomic.Int64
 	table   atomic.Pointer[table]
 
@@ -42,12 +43,18 @@ type dispatcher struct {
 // heldMessage is a message in the dispatcher's queue.
 type heldMessage struct {
 	ref.Envelope
-	bytes int64
-	late  actor.Timer // fires shortly before the deadline of an ask; may be nil
+	bytes   int64
+	timeout time.Duration // of an ask, when it began to wait
+	late    actor.Timer   // fires shortly before the deadline of an ask; may be nil
 }
 
-func newDispatcher(r *routingRef) *dispatcher {
-	d := &dispatcher{router: r}
+func (m heldMessage) isForAnyWorker() bool {
+	_, broadcast := m.Plain().(Broadcast)
+	return !broadcast && !hasKey(m.Plain())
+}
+
+func newDispatcher(r *routingRef, name string) *dispatcher {
+	d := &dispatcher{router: r, shedder: shedder{router: r, name: name}}
 	d.account, _ = actor.Extension(r.sys, overload.Unlimited) // creation can't fail
 	d.queue = forward.New(forward.Config[heldMessage]{
 		System: r.sys, Max: outletMax, Gauges: &d.gauges,
@@ -94,13 +101,21 @@ func (d *dispatcher) hold(e ref.Envelope) (retry *actor.Latch, err error) {
 	if limit := d.account.Limit(); limit > 0 {
 		bytesMax = min(bytesMax, limit/8)
 	}
-	if d.bytes.Add(m.bytes) > bytesMax || d.queue.Len() >= heldMax {
+	full := d.bytes.Add(m.bytes) > bytesMax || d.queue.Len() >= heldMax
+	clock := d.router.sys.Clock()
+	deadline, isAsk := actor.AskDeadline(e.From)
+	if isAsk {
+		m.timeout = deadline.Sub(clock.Now())
+	}
+	if full && isAsk && d.shedder.turnsAway(clock.Now(), m) {
+		d.forget(m)
+		return nil, nil
+	}
+	if full {
 		d.overloaded()
 	}
-	if deadline, isAsk := actor.AskDeadline(e.From); isAsk {
-		clock := d.router.sys.Clock()
-		left := deadline.Sub(clock.Now())
-		m.late = clock.AfterFunc(left-left/10, func() { d.router.sys.Executor().Go(d.overloaded) })
+	if isAsk {
+		m.late = clock.AfterFunc(m.timeout-m.timeout/10, func() { d.router.sys.Executor().Go(d.late) })
 	}
 	if retry, err = d.queue.Pass(m, e.Patient); err != nil {
 		d.forget(m)
@@ -117,11 +132,39 @@ func (d *dispatcher) forget(m heldMessage) {
 
 // passHeld is the target of the queue.
 func (d *dispatcher) passHeld(m heldMessage, _ bool) (retry *actor.Latch, err error) {
+	if d.sheds(m) {
+		d.forget(m)
+		return nil, nil
+	}
 	m.Patient, m.AtOnce = true, false
 	if retry, err = d.pass(m.Envelope); retry == nil && err != forward.ErrHold {
 		d.forget(m)
 	}
 	return retry, err
+}
+
+// sheds reports whether the head of the queue has been refused in place of going to a free worker.
+func (d *dispatcher) sheds(m heldMessage) bool {
+	if !m.isForAnyWorker() {
+		return false
+	}
+	h := d.router.hosts
+	h.mu.Lock()
+	due := h.AllShed() && h.HasRoom()
+	h.mu.Unlock()
+	return due && d.shedder.refuses(d.router.sys.Clock().Now(), m, d.queue.Len()-1)
+}
+
+// late is called shortly before the deadline of a waiting ask. If the shedder applies, the ask waits in vain only if other
+// routers keep the pools full.
+func (d *dispatcher) late() {
+	h, moving := d.router.hosts, d.shedder.isMoving(d.router.sys.Clock().Now())
+	h.mu.Lock()
+	inVain := !h.AllShed() || !moving && h.AllHaveBacklogs()
+	h.mu.Unlock()
+	if inVain {
+		d.overloaded()
+	}
 }
 
 // pass sends a message to its pools, or returns forward.ErrHold if the message has to wait for a free worker.

@@ -31,6 +31,7 @@ type (
 type reporter struct {
 	router *routingRef
 	cfg    workpool.Config
+	sheds  bool
 
 	due     atomic.Bool // a reportDue is on its way
 	awaited atomic.Bool // some router hasn't been told of a free worker
@@ -101,7 +102,7 @@ func (r *reporter) wake() {
 func (r *reporter) fitness() workpool.Fitness {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f := workpool.Fitness{Proven: r.cfg.Proven.IsOpen()}
+	f := workpool.Fitness{Proven: r.cfg.Proven.IsOpen(), Sheds: r.sheds}
 	starting := r.fault == ""
 	for _, state := range r.states { //det:ok the result has no order
 		if state == workpool.Running {

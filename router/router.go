@@ -198,11 +198,11 @@ func (r *routingRef) addParts(cfg config) {
 	switch {
 	case cfg.workers == nil:
 	case cfg.source == nil:
-		r.reporter = &reporter{router: r, cfg: *cfg.workers}
+		r.reporter = &reporter{router: r, cfg: *cfg.workers, sheds: shedsAsks(cfg.routeeOptions)}
 	default:
 		r.hosts = &hosts{}
 		if cfg.workers.ToFreeWorker {
-			r.dispatcher = newDispatcher(r)
+			r.dispatcher = newDispatcher(r, cfg.workers.Name)
 		}
 	}
 }

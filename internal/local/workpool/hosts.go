@@ -263,6 +263,22 @@ func (hs *Hosts) Choose(now time.Time, mayWait bool) (pool actor.PID, next Reque
 	return h.pool, hs.askIfNeeded(now, h)
 }
 
+// HasRoom reports whether some pool would start a job soon.
+func (hs *Hosts) HasRoom() bool {
+	_, found := hs.firstWithRoom()
+	return found
+}
+
+// AllShed reports whether the workers of all pools that get jobs refuse asks under overload.
+func (hs *Hosts) AllShed() bool {
+	return !slices.ContainsFunc(hs.candidates, func(h *host) bool { return !h.report.Sheds })
+}
+
+// AllHaveBacklogs reports whether jobs wait in all pools that get jobs.
+func (hs *Hosts) AllHaveBacklogs() bool {
+	return !slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.report.Free >= 0 })
+}
+
 // firstWithRoom returns how many candidates precede the first candidate of the best grade. A pool that doesn't report is
 // chosen only in its turn.
 func (hs *Hosts) firstWithRoom() (skipped int, found bool) {

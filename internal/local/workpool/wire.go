@@ -43,6 +43,8 @@ type Fitness struct {
 	Proven bool
 	// Fault is the cause of the state Failing.
 	Fault string
+	// Sheds says that the workers refuse asks under overload.
+	Sheds bool
 }
 
 // State is the state of a pool's workers.
@@ -87,7 +89,7 @@ func (m *Query) DecodeWire(s codec.Scope, b []byte) error {
 // AppendWire appends the wire form. New fields go to the end.
 func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = append(appendCursor(b, m.Cursor), byte(m.State))
-	b = wire.AppendString(wire.AppendBool(b, m.Proven), m.Fault)
+	b = wire.AppendBool(wire.AppendString(wire.AppendBool(b, m.Proven), m.Fault), m.Sheds)
 	return wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room), nil
 }
 
@@ -95,7 +97,7 @@ func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	m.Cursor = readCursor(r)
-	m.Fitness = Fitness{State: State(r.Byte()), Proven: r.Bool(), Fault: r.String()}
+	m.Fitness = Fitness{State: State(r.Byte()), Proven: r.Bool(), Fault: r.String(), Sheds: r.Bool()}
 	m.Counted, m.Free, m.Room = r.Bool(), r.Varint(), r.Varint()
 	return r.Err()
 }
