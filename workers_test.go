@@ -322,6 +322,28 @@ func TestOverloadedWorkersOnSeveralNodesRefuseLateAsks(t *testing.T) {
 	})
 }
 
+func TestABurstPassesALongJobOfWorkersThatStash(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{})
+		s.stashes = true
+		front, _ := s.open("a")
+		front.Do(func() { s.refs[front.Addr()].Tell(Chore{Takes: 30 * time.Second}) })
+		w.Run(time.Second)
+		front.Do(func() {
+			for i := range 40 {
+				s.refs[front.Addr()].Tell(Chore{N: i, Takes: 100 * time.Millisecond})
+			}
+		})
+		w.Run(3 * time.Second)
+		finished := 0
+		for _, chores := range s.done {
+			finished += len(chores)
+		}
+		require.GreaterOrEqual(w.T(), finished, 38)
+		w.Run(30 * time.Second)
+	})
+}
+
 func TestOverloadedWorkersStayBusyBesideLongJobs(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})

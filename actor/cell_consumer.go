@@ -14,11 +14,11 @@ func (c *cell) reportIdle() {
 	if !c.receptive() || c.signalled() || c.mailbox.any() {
 		return
 	}
-	open := int(c.accepted)
+	stashed := 0
 	if c.x != nil {
-		open += len(c.x.stash)
+		stashed = len(c.x.stash)
 	}
-	c.spec.consumer.Idle(open)
+	c.spec.consumer.Idle(int(c.accepted), stashed)
 }
 
 // sharedBacklog returns the actor's share of the messages that wait in a queue outside its mailbox.

@@ -69,7 +69,7 @@ func (d *dispatcher) Backlog() int { return d.queue.Len() }
 
 func (*dispatcher) Started(error) {}
 func (*dispatcher) Busy()         {}
-func (*dispatcher) Idle(int)      {}
+func (*dispatcher) Idle(_, _ int) {}
 
 // put passes a message on, or keeps it. Its results are those of routingRef.Send.
 func (d *dispatcher) put(e ref.Envelope, c courier) (retry *actor.Latch, err error) {

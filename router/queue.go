@@ -37,6 +37,12 @@ type queue struct {
 	workers  []*worker
 	idle     []*worker // the longest idle first
 
+	// Workers that stash jobs during their calls get no job then, unless the pool has started nothing for standstillAfter.
+	stashes    bool
+	standstill bool
+	watching   bool // a timer looks for a standstill
+	given      uint64
+
 	// For reports.
 	started   uint64
 	startedAt time.Time     // of the latest item
@@ -53,6 +59,7 @@ type worker struct {
 	listed  bool // it is in queue.idle
 	resting bool // its latest turn has left it idle
 	open    int  // stashed messages and asynchronous calls
+	calls   int  // the asynchronous calls among them
 	outbox  []item
 	sending bool      // a goroutine empties the outbox
 	since   time.Time // when it got its current item, if the pool reports
@@ -72,10 +79,11 @@ func (w *worker) Busy() {
 }
 
 // Idle implements contract.Consumer.
-func (w *worker) Idle(open int) {
+func (w *worker) Idle(calls, stashed int) {
 	if q := w.router.queue; q != nil {
 		q.update(func() {
-			w.resting, w.open = true, open
+			w.resting, w.open, w.calls = true, calls+stashed, calls
+			q.observe(calls, stashed)
 			q.measure(w)
 			q.list(w)
 		})
@@ -218,6 +226,7 @@ func (q *queue) place(it item, due []*worker) (_ []*worker, placed bool) {
 
 func (q *queue) give(w *worker, it item, due []*worker) []*worker {
 	q.unlist(w)
+	q.given++
 	w.outbox = append(w.outbox, it)
 	return append(due, w)
 }
@@ -247,7 +256,50 @@ func (q *queue) pick() (best *worker) {
 	return best
 }
 
+// standstillAfter is how long a pool that stashes may start no job before its busy workers get jobs too. Those jobs may be
+// of a kind that the workers answer at once, or that their calls wait for.
+const standstillAfter = time.Second
+
+// observe learns from a worker's turn whether workers stash jobs during their calls.
+func (q *queue) observe(calls, stashed int) {
+	learns := !q.stashes && calls > 0 && stashed > 0 && len(q.workers) > 1
+	resumes := q.standstill && calls == 0
+	if !learns && !resumes {
+		return
+	}
+	q.stashes, q.standstill = true, false
+	for _, w := range q.workers {
+		if q.wouldStash(w) {
+			q.unlist(w)
+			q.watchForStandstill()
+		}
+	}
+}
+
+func (q *queue) wouldStash(w *worker) bool { return q.stashes && w.calls > 0 && !q.standstill }
+
+func (q *queue) watchForStandstill() {
+	if q.watching {
+		return
+	}
+	q.watching = true
+	given := q.given
+	q.router.sys.Clock().AfterFunc(standstillAfter, func() {
+		q.update(func() {
+			q.watching = false
+			q.standstill = q.given == given && len(q.idle) == 0
+			for _, w := range q.workers {
+				q.list(w)
+			}
+		})
+	})
+}
+
 func (q *queue) list(w *worker) {
+	if w.member && q.wouldStash(w) {
+		q.watchForStandstill()
+		return
+	}
 	if w.member && w.resting && !w.listed {
 		w.listed = true
 		q.idle = append(q.idle, w)

@@ -142,9 +142,9 @@ type Consumer interface {
 	Started(err error)
 	// Busy reports that a turn begins.
 	Busy()
-	// Idle reports that a turn ends, and that the actor would handle a message at once. open counts the actor's stashed
-	// messages, and its unfinished calls of actor.Go and actor.AskThen. Idle may send the actor its next message.
-	Idle(open int)
+	// Idle reports that a turn ends, and that the actor would handle a message at once. calls counts the actor's
+	// unfinished calls of actor.Go and actor.AskThen. Idle may send the actor its next message.
+	Idle(calls, stashed int)
 	// Backlog returns the actor's share of the messages in the queue. Load shedding and metrics count that
 	// share as part of the mailbox.
 	Backlog() int
