@@ -152,3 +152,31 @@ func TestEntitiesWhoseStateWouldBeLostAreKeptAndNewEntitiesRefused(t *testing.T)
 		})
 	}
 }
+
+// expiringVisits counts one more visit a minute after the first visit of an entity.
+type expiringVisits struct{ visits }
+
+func (v expiringVisits) Decide(n int, c visit) persistence.Effect[int, visited] {
+	return v.visits.Decide(n, c).Then(func(ctx *actor.Context, n int) {
+		if n == 1 && ctx.Self().Name() == "timed" {
+			ctx.After(time.Minute, visit{})
+		}
+	})
+}
+
+func TestAnEntityWithATimerIsKeptInACrowdedHeap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m := crowdedNode(t, func(n *troupe.Node) (*troupe.Entities[visit], error) {
+			return troupe.EventSourced(n, "page", expiringVisits{})
+		})
+		require.NoError(t, errOf(m.visit("timed")))
+		for i := range 150 {
+			require.NoError(t, errOf(m.visit(i)))
+		}
+		require.Positive(t, m.entities.Stats().Passivated)
+		time.Sleep(time.Minute)
+		n, err := m.visit("timed")
+		require.NoError(t, err)
+		require.Equal(t, 3, n)
+	})
+}

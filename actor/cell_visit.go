@@ -28,6 +28,7 @@ type hostedTurn struct{ c *cell }
 func (t hostedTurn) Activity() lifecycle.Activity {
 	c := t.c
 	a := lifecycle.Activity{Awaits: c.awaiting > 0, Works: c.accepted > 0 && c.awaiting == 0, HasBacklog: c.mailbox.any()}
+	a.HasTimers = c.x != nil && len(c.x.timers.live) > 0
 	if c.x != nil && c.x.drain != nil {
 		a.Lingers, a.WorkBegan = c.x.drain.waiting && c.active(), c.x.drain.workBegan
 	}

@@ -21,6 +21,8 @@ type Activity struct {
 	Works bool
 	// HasBacklog says that messages wait in the mailbox.
 	HasBacklog bool
+	// HasTimers says that the actor has timers, which a stop would cancel.
+	HasTimers bool
 	// Lingers says that a [Drain] waits for accepted work or for the stash.
 	Lingers bool
 	// WorkBegan is when the actor has last accepted work since a Drain reached the head of its mailbox, or zero.

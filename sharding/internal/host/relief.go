@@ -4,6 +4,8 @@ import (
 	"math"
 	"slices"
 
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
@@ -75,9 +77,27 @@ func (t *Table) passivateOldest(share float64) bool {
 	for shard := range uint32(len(t.routes)) {
 		t.withHosted(shard, func(s *entitySet) {
 			for _, id := range s.ids(func(r *record) bool { return !s.stopping && ageOf(r) >= least && mayStop(r) }) {
-				s.stop(id)
+				t.passivateUnlessTimed(s, s.records.get(id))
 			}
 		})
 	}
 	return true
+}
+
+// passivateUnlessTimed passivates an entity unless it has timers, which no recovery restores. Only the entity's turn can tell. The
+// caller holds the route's lock.
+func (t *Table) passivateUnlessTimed(s *entitySet, r *record) {
+	pid, lastUsed := r.pid, r.lastUsed
+	t.visitor.Visit(pid, func(turn lifecycle.Turn[actor.PID]) {
+		hasTimers := turn.Activity().HasTimers
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		switch {
+		case s.stopping || r.removed || r.state != active || r.pid != pid || r.lastUsed != lastUsed:
+		case hasTimers:
+			r.lastUsed = t.counters.era.Load() // the next round chooses other entities
+		default:
+			s.stop(r.id)
+		}
+	})
 }
