@@ -34,7 +34,10 @@ func (e *Entity) Epoch() actor.Epoch { return e.home.epoch }
 // Restore gives the entity's receiver the state of its predecessor, if it is a handoff.Stateful. The
 // factory calls it for every entity.
 func (e *Entity) Restore(receiver any) {
-	e.recoverable = lifecycle.IsRecoverable(receiver)
+	// A restart calls the factory of an active entity, while other goroutines read the field.
+	if recoverable := lifecycle.IsRecoverable(receiver); recoverable != e.recoverable {
+		e.recoverable = recoverable
+	}
 	e.home.states.restore(e.id, warm.StateOf(receiver))
 }
 
