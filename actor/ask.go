@@ -151,6 +151,7 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 		own.onTurn()
 		return own.cell.ask(to, msg, now, wait)
 	}
+	noteNestedAsk(ctx)
 	r := s.newReply(to, now, wait)
 	defer s.temps.remove(r)
 	if err := to.deliverAsk(envelope{msg: msg, from: &r.process}, ctx); err != nil {
@@ -184,6 +185,7 @@ func (c *cell) ask(to *process, msg any, now time.Time, wait time.Duration) (any
 			return nil, fmt.Errorf("%w: %s", ErrCallCycle, cycle)
 		}
 	}
+	c.observedSlot().NoteNestedAsk()
 	r := c.sys.newReply(to, now, wait)
 	defer c.sys.temps.remove(r)
 	if remote, ok := to.t.(*remoteTarget); ok {

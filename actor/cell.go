@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"sync/atomic"
 
+	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
@@ -102,12 +103,14 @@ type extras struct {
 	load      *load  // nil until asks have waited for long, or the stash is counted in bytes
 	round     uint32 // of the last restart that the actor's group has ordered
 	work      workContext
-	postponed []*continuation
+	postponed *postponed // nil until a result has come for a suspended actor
 	adapters  map[reflect.Type]*adapter
 	cause     error         // why the actor is suspended, or has ended
 	life      Timer         // stops the actor at the end of its Lifetime
 	lane      *lane         // set when the cell is created
 	turnOn    atomic.Uint64 // see cell.runner, if the system has an Observer; 0: no turn runs
+
+	awaitedFor atomic.Pointer[gates.Slot] // of the observed ask whose handler has called Await; the work reads it
 }
 
 func (c *cell) extras() *extras {
@@ -404,7 +407,7 @@ func (c *cell) endIncarnation() {
 	c.x.timers.cancelAll()
 	c.x.idle.cancel(c)
 	c.x.work.cancel()
-	for _, k := range c.x.postponed {
+	for k := c.x.postponed.take(); k != nil; k = c.x.postponed.take() {
 		k.abandon()
 	}
 	c.x.postponed = nil

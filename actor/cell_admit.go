@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"context"
 	"sync/atomic"
 	"time"
 
@@ -72,13 +73,13 @@ func (c *cell) verdictOn(env envelope, a *askScope) gates.Verdict {
 	ask.MayWait = !wasHeld && now.Before(a.deadline) && c.mailbox.special == nil && (c.x == nil || len(c.x.stash) == 0)
 	verdict := g.Decide(now, ask)
 	if verdict == gates.Hold {
-		g.Await(now, ask, c.hold(env, a, a.deadline.Sub(now)))
+		g.Await(now, ask, c.hold(env, a, g, ask))
 	}
 	return verdict
 }
 
-// hold puts an ask back at the head of the mailbox. The actor handles no message until release is called, or the time is over.
-func (c *cell) hold(env envelope, a *askScope, most time.Duration) (release func()) {
+// hold puts an ask back at the head of the mailbox. The actor handles no message until release is called, or the ask expires.
+func (c *cell) hold(env envelope, a *askScope, g *gates.Gate, ask gates.Ask) (release func()) {
 	c.unstash([]envelope{env})
 	c.ownLoad().held = a
 	c.awaiting++
@@ -89,10 +90,46 @@ func (c *cell) hold(env envelope, a *askScope, most time.Duration) (release func
 			c.signal(signal{kind: signalContinue, then: k})
 		}
 	}
-	timer := c.sys.clock.AfterFunc(most, resume)
-	return func() {
-		timer.Stop()
-		resume()
+	clock := c.sys.clock
+	var review func()
+	review = func() {
+		now := clock.Now()
+		if over.Load() || !now.Before(ask.Deadline) {
+			resume()
+			return
+		}
+		g.Review(now, ask)
+		clock.AfterFunc(ask.NextReview(now), review)
+	}
+	clock.AfterFunc(ask.NextReview(clock.Now()), review)
+	return resume
+}
+
+// blockedAskKey is the key under which a context has the slot of the ask whose actor is blocked until the context's work ends.
+// The value may be read outside the actor's turn.
+type blockedAskKey struct{}
+
+// noteNestedAsk is called for an ask with a context that isn't the Context of a turn, but may be derived from one, or belong to [Await].
+func noteNestedAsk(ctx context.Context) {
+	slot, _ := ctx.Value(blockedAskKey{}).(*gates.Slot)
+	slot.NoteNestedAsk()
+}
+
+// slotOfAsk returns the slot of the ask that a scope came with, or nil. s may be nil.
+func (s *scope) slotOfAsk() *gates.Slot {
+	if s == nil {
+		return nil
+	}
+	if a := askScopeOf(s.asker); a != nil {
+		return &a.slot
+	}
+	return nil
+}
+
+// noteAwaited records the observed ask for which the actor awaits work. slot may be nil.
+func (x *extras) noteAwaited(slot *gates.Slot) {
+	if x.awaitedFor.Load() != slot { // most asks aren't observed, and need no write
+		x.awaitedFor.Store(slot)
 	}
 }
 

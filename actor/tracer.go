@@ -137,7 +137,7 @@ type valued struct {
 }
 
 func (v valued) Value(key any) any {
-	if key == (lifecycle.OriginKey{}) {
+	if key == (lifecycle.OriginKey{}) || key == (blockedAskKey{}) {
 		return v.Context.Value(key)
 	}
 	return v.values.Value(key)

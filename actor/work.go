@@ -16,12 +16,22 @@ type workContext struct{ ctx *ending.Context }
 // get returns the context, with the values of the span if there is one.
 func (w *workContext) get(c *cell, s *activeSpan) context.Context {
 	if w.ctx == nil {
-		w.ctx = ending.WithValues(originOf{c})
+		w.ctx = ending.WithValues(workValues{originOf{c}})
 	}
 	if s != nil {
 		return valued{w.ctx, context.WithoutCancel(s.state.values)}
 	}
 	return w.ctx
+}
+
+// workValues has the values of the context of work. Its cell has extras.
+type workValues struct{ originOf }
+
+func (v workValues) Value(key any) any {
+	if key == (blockedAskKey{}) {
+		return v.c.x.awaitedFor.Load()
+	}
+	return v.originOf.Value(key)
 }
 
 func (w *workContext) cancel() {
@@ -97,6 +107,7 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	c.acceptWork(k)
 	if await {
 		c.awaiting++
+		c.x.noteAwaited(c.observedSlot())
 	} else {
 		c.noteWait(gates.InWork)
 	}
@@ -133,7 +144,7 @@ func (c *cell) runContinuation(k *continuation) {
 		return
 	}
 	if !c.active() {
-		c.extras().postponed = append(c.extras().postponed, k)
+		c.extras().postpone(k)
 		return
 	}
 	if c.background = k.background; !k.background {
@@ -141,6 +152,7 @@ func (c *cell) runContinuation(k *continuation) {
 	}
 	if k.await {
 		c.awaiting--
+		c.extras().noteAwaited(nil)
 	}
 	if k.await && k.background {
 		c.noteRecovery()
@@ -166,13 +178,32 @@ func (c *cell) runContinuation(k *continuation) {
 	})
 }
 
-func (c *cell) flushPostponed() {
-	if c.x == nil || !c.active() {
-		return
+// postponed are the continuations that wait until their actor is resumed, the oldest first.
+type postponed struct{ waiting []*continuation }
+
+func (x *extras) postpone(k *continuation) {
+	if x.postponed == nil {
+		x.postponed = &postponed{}
 	}
-	for len(c.x.postponed) > 0 && c.active() {
-		k := c.x.postponed[0]
-		c.x.postponed = c.x.postponed[1:]
+	x.postponed.waiting = append(x.postponed.waiting, k)
+}
+
+// take removes and returns the oldest continuation, or nil if there is none. p may be nil.
+func (p *postponed) take() *continuation {
+	if p == nil || len(p.waiting) == 0 {
+		return nil
+	}
+	k := p.waiting[0]
+	p.waiting = p.waiting[1:]
+	return k
+}
+
+func (c *cell) flushPostponed() {
+	for c.x != nil && c.active() {
+		k := c.x.postponed.take()
+		if k == nil {
+			return
+		}
 		c.runContinuation(k)
 	}
 }

@@ -9,6 +9,7 @@
 //   - An ask is refused only before its handler has had the request.
 //   - An ask that hasn't expired is refused only after a queue has grown for longer than a burst or a pause explains.
 //   - Asks that are never answered, or are answered in no particular order, are no evidence of a queue.
+//   - Asks aren't held while open asks of their class are known to wait for other actors.
 //   - Refusals end when the limit no longer binds.
 //   - A gate without slow asks observes one ask in a millisecond at most. The other asks cost one atomic read.
 //

@@ -19,6 +19,9 @@ type Ask struct {
 	MayWait  bool          // the verdict may be Hold
 }
 
+// NextReview returns how long a held ask waits until the next call of [Gate.Review], or until its deadline.
+func (a Ask) NextReview(now time.Time) time.Duration { return min(a.Timeout/20, a.Deadline.Sub(now)) }
+
 // Verdict is the decision on an ask.
 type Verdict uint8
 
@@ -87,7 +90,7 @@ func (g *Gate) Decide(now time.Time, a Ask) Verdict {
 }
 
 // Await calls release when an ask with the verdict Hold should be decided again, unless the ask expires before. release must
-// not block.
+// not block. Until then, the caller has to call [Gate.Review] at the times of [Ask.NextReview].
 func (g *Gate) Await(now time.Time, a Ask, release func()) {
 	g.mu.Lock()
 	defer g.unlock()
@@ -97,6 +100,15 @@ func (g *Gate) Await(now time.Time, a Ask, release func()) {
 		return
 	}
 	c.await(now, held{a.Deadline, release})
+}
+
+// Review releases the asks that are held together with an ask, if no answer is likely to release them.
+func (g *Gate) Review(now time.Time, a Ask) {
+	g.mu.Lock()
+	defer g.unlock()
+	if c := g.classOf(now, &a); c != nil {
+		c.review(now)
+	}
 }
 
 // NoteMailbox records the verdict of an overloaded [Shedder] on an ask with some timeout.

@@ -10,6 +10,9 @@ import "time"
 //
 // The held asks then leave as answers come, and new asks wait behind them. Asks that are released together would reach the
 // dependency in any order, and a shared dependency would serve one node after the other.
+//
+// The assumption may be wrong, so no held ask depends on further arrivals or answers: see [class.review]. And an open ask that
+// waits for another actor may wait for a held ask, or for a message behind one: see [Slot.NoteNestedAsk].
 type hold struct {
 	prompt   int       // quick answers since an answer was last missing or very slow, up to promptMin
 	quick    [4]uint64 // a bit for the sizes of each of their shapes
@@ -66,12 +69,38 @@ func (c *class) holds(now time.Time, s shape) bool {
 	if !c.isStalled(now) {
 		return c.isPacing(now) && len(h.leaving) < heldMax
 	}
-	if now.Sub(h.probed) >= min(c.silence(now)*2/3, c.timeout) {
+	if c.isProbeDue(now) {
 		h.probed = now
 		return false
 	}
 	h.waiting = unexpired(now, h.waiting)
 	return len(h.waiting) < heldMax
+}
+
+func (c *class) isProbeDue(now time.Time) bool {
+	return now.Sub(c.hold.probed) >= min(c.silence(now)*2/3, c.timeout)
+}
+
+// review releases the held asks that would otherwise wait in vain.
+func (c *class) review(now time.Time) {
+	h := &c.hold
+	h.waiting, h.leaving = unexpired(now, h.waiting), unexpired(now, h.leaving)
+	switch newest := len(h.waiting) - 1; {
+	case len(h.leaving) > 0 && now.Sub(h.answered) >= c.quickLimit():
+		// A dependency with a queue would keep answering. This dependency has become slower, and pacing would throttle it.
+		c.abandonHold()
+	case newest >= 0 && c.isProbeDue(now):
+		h.probed = now
+		c.gate.released, h.waiting = append(c.gate.released, h.waiting[newest]), h.waiting[:newest]
+	}
+}
+
+// abandonHold releases all held asks. The class holds no further ask until its answers have been quick again.
+func (c *class) abandonHold() {
+	h := &c.hold
+	h.distrust()
+	c.gate.released = append(append(c.gate.released, h.leaving...), h.waiting...)
+	h.leaving, h.waiting = nil, nil
 }
 
 // isPacing reports whether the asks of a past stall leave only as answers come.

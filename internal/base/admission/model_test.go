@@ -169,21 +169,30 @@ func (m *model) turn(e *entity) {
 			r.refused = left > 0
 		case admission.Hold:
 			e.mailbox, e.busy, r.wasHeld = append([]*request{r}, e.mailbox...), true, true
-			release := once(func() { e.busy = false; m.turn(e) })
-			m.at(m.now+max(left, 0), release)
-			gate.Await(m.clock(), ask, func() { m.at(m.now, release) })
+			m.hold(e, gate, ask)
 		}
 	}
 }
 
-func once(f func()) func() {
-	done := false
-	return func() {
-		if !done {
-			done = true
-			f()
+func (m *model) hold(e *entity, gate *admission.Gate, ask admission.Ask) {
+	over := false
+	release := func() {
+		if !over {
+			over, e.busy = true, false
+			m.turn(e)
 		}
 	}
+	var review func()
+	review = func() {
+		if over || !m.clock().Before(ask.Deadline) {
+			release()
+			return
+		}
+		gate.Review(m.clock(), ask)
+		m.at(m.now+ask.NextReview(m.clock()), review)
+	}
+	m.at(m.now+max(ask.NextReview(m.clock()), 0), review)
+	gate.Await(m.clock(), ask, func() { m.at(m.now, release) })
 }
 
 // never is the time of a request that gets no answer.

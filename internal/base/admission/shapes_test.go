@@ -256,3 +256,22 @@ func TestPatientAsksDoNotDisplaceTheOthers(t *testing.T) {
 		assert.Greater(t, m.outcome(30*sec, 95*sec, false).share(), 0.12, "a fair share is 0.19")
 	}
 }
+
+func TestADependencyThatBecomesSlowWithoutAQueueLosesNoAsk(t *testing.T) {
+	for _, takes := range []time.Duration{400 * ms, 700 * ms, 1200 * ms, 1600 * ms, 2 * sec} {
+		for _, perSecond := range []float64{30, 300} {
+			for seed := range *seeds {
+				m := newModel(rand.New(rand.NewPCG(seed, 8)), shape{hosts: 1, entities: 7000})
+				draw := func(takes time.Duration) func() *request {
+					return func() *request {
+						return &request{command: command{Write: true}, entity: len(m.requests), takes: takes, timeout: 5 * sec}
+					}
+				}
+				m.offer(0, 2*sec, perSecond, draw(10*ms))
+				m.offer(2*sec, 20*sec, perSecond, draw(takes))
+				m.run()
+				assert.Equal(t, len(m.requests), m.outcome(0, m.now, true).inTime, "%v a second that take %v", perSecond, takes)
+			}
+		}
+	}
+}

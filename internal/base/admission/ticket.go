@@ -73,6 +73,14 @@ func (s *Slot) Move(from, to Place) {
 	})
 }
 
+// NoteNestedAsk records that the actor of the ask is blocked until another actor answers. Holding asks like it could then
+// deadlock the actors, and is needless, because the other actor has a mailbox in which asks can expire. s may be nil.
+func (s *Slot) NoteNestedAsk() {
+	if s != nil {
+		s.with(func(t *ticket) { t.class.abandonHold() })
+	}
+}
+
 // Answer records the answer of the ask, also if it is late. failed says that the answer is an error.
 func (s *Slot) Answer(now time.Time, failed bool) {
 	s.with(func(t *ticket) { t.class.answer(now, t, failed) })
