@@ -36,7 +36,7 @@ var (
 	leaseSim     = scenarios(5, "TestTheLeaseDecides|TestAMinorityGoesOnWithTheLease|TestTheLeaseInChaos|TestALeaseDoesNotLookAtTheWall")
 	singletonSim = scenarios(5, "TestNumbersOfASingletonOnlyIncrease|TestEverythingIsBackSoonAfterACrash|TestNothingRunsTwiceUnderCleanPartitions")
 	shardingSim  = scenarios(10, "TestShardedPersistentEntitiesSurviveChaos|TestARollingRestartUnderLoad|TestUsersMistakesBreakNoPromise|TestLeasedEntitiesGiveWayToTheirSuccessors")
-	lingerSim    = scenarios(20, "TestBusyShards")
+	lingerSim    = scenarios(20, "TestBusyShardsMoveWithoutLoss|TestBusyShardsSurviveCrashesDuringMoves")
 	journalSim   = scenarios(20, "TestEventsSurviveCrashesAndDoubt|TestAReplacedOwnerStops")
 )
 

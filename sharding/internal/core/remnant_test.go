@@ -171,6 +171,21 @@ func TestARemnantIsOverOnlyWhenItsRegionSaysSo(t *testing.T) {
 	require.Equal(t, awaits, sends[RemnantsOver](c.Take())[0].Remnants)
 }
 
+func TestTheRemnantOfADeadHostIsOverOnlyAfterTheMargin(t *testing.T) {
+	now, all := time.Unix(1000, 0), three()
+	c := of(t, now, all...)
+	c.Margin = 3 * time.Second
+	c.Receive(now, Register{Head: Head{From: all[1].Node, Term: c.Term, Seq: 2}, Shards: 9, ByEntity: true, Remnants: []Grant{{Shard: 1}}})
+	c.Take()
+	members := c.roster.Clone()
+	members.Update(now, slices.Delete(all, 1, 2))
+	c.Members(now, members, nil)
+	c.Tick(now.Add(2 * time.Second))
+	require.Empty(t, sends[RemnantsOver](c.Take()))
+	c.Tick(now.Add(3 * time.Second))
+	require.Len(t, sends[RemnantsOver](c.Take()), 1)
+}
+
 func TestACoordinatorOfAnOlderReleaseTakesNoRemnantForStopped(t *testing.T) {
 	now, all := time.Unix(1000, 0), three()
 	members := of(t, now, all...).roster
