@@ -338,6 +338,7 @@ func TestShards(t *testing.T) {
 			Shards   []int
 			Entities *int
 			PerShard []int
+			Why      []string
 		}
 		all := get[struct {
 			Type, Coordinator string
@@ -350,6 +351,7 @@ func TestShards(t *testing.T) {
 		sum := 0
 		for _, host := range all.Nodes {
 			require.Len(t, host.PerShard, len(host.Shards))
+			require.Len(t, host.Why, len(host.Shards))
 			for _, n := range host.PerShard {
 				sum += n
 			}
