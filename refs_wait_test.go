@@ -184,11 +184,12 @@ func TestAnImportDoesNotSpillToADeadRoutee(t *testing.T) {
 		return router.GroupTyped[Parcel](n.System(), "group", routees, router.RoundRobin{})
 	})}
 	simtest.Run(t, 1, func(w *simtest.World) {
-		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: slowLink})
+		// The simulator completes a write as a whole. If a write lasts longer than BackpressureTimeout, the healthy link stalls too.
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: 4 * slowLink})
 		d := newDepot(simulated{w}, kind, 1)
 		w.PowerOff(w.Nodes()[2])
 		d.sender.Do(func() { d.burst(count, 3000) })
-		d.await("the healthy routee gets its share", func() bool { return d.handled.Load() >= count*2/5 })
+		d.await("the healthy routee gets its share", func() bool { return d.handled.Load() >= count/2 })
 	})
 }
 
