@@ -336,7 +336,8 @@ func Reminders[M any](n *Node, name string, message func(d reminder.Delivery) M,
 	if err != nil {
 		return nil, fmt.Errorf("reminders %q: %w", name, err)
 	}
-	if c.Name = name; message != nil {
+	c.Name = name
+	if message != nil {
 		c.Message = message
 	}
 	service, err := reminder.New(n.System(), c)

@@ -138,7 +138,8 @@ func TestEntitiesWhoseStateWouldBeLostAreKeptAndNewEntitiesRefused(t *testing.T)
 			synctest.Test(t, func(t *testing.T) {
 				m := crowdedNode(t, start)
 				for i := range 120 {
-					if _, err := m.visit(i); i < 90 {
+					_, err := m.visit(i)
+					if i < 90 {
 						require.NoError(t, err)
 					} else if i >= 100 {
 						require.ErrorIs(t, err, actor.ErrOverloaded)

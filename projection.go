@@ -95,7 +95,8 @@ func (cfg *ProjectionConfig) complete(n *Node, name string, of sharding.Region, 
 	if err := checkName(name, c.Name); err != nil {
 		return err
 	}
-	if c.Name = name; of != nil {
+	c.Name = name
+	if of != nil {
 		if err := cfg.follow(n, of); err != nil {
 			return err
 		}

@@ -34,7 +34,8 @@ func (d warehouse) PreStart(*actor.Context) error { time.Sleep(time.Until(d.open
 
 func (d warehouse) Receive(ctx *actor.Context, m Crate) {
 	time.Sleep(d.takes)
-	if d.handled.Add(1); !ctx.Sender().IsZero() {
+	d.handled.Add(1)
+	if !ctx.Sender().IsZero() {
 		actor.Reply(ctx, m, true)
 	}
 }

@@ -259,7 +259,8 @@ func TestAFloodedEntityLeavesRoomForItsNeighboursDuringAHandOff(t *testing.T) {
 				s := serviceOf(w, 0, func(n *troupe.Node) (err error) {
 					region, err = troupe.Sharded(n, "crowded", func(*troupe.Entity) actor.Receiver[Parcel] {
 						return parcelFunc(func(ctx *actor.Context, m Parcel) {
-							if quiet += m.N; m.Load == nil {
+							quiet += m.N
+							if m.Load == nil {
 								sleepIn(ctx, 2500*time.Millisecond)
 							}
 						})

@@ -83,7 +83,8 @@ func TestTheEndFollowsAllMessagesOnASlowLink(t *testing.T) {
 							for i := range count {
 								ctx.Reply(Parcel{Load: load[:len(load)>>(i%2)]})
 							}
-							if sys := ctx.System(); how == "its node leaves" {
+							sys := ctx.System()
+							if how == "its node leaves" {
 								sys.Executor().Go(func() { _ = sys.Stop(context.Background()) })
 							} else {
 								ctx.Stop(ctx.Self())
@@ -440,7 +441,8 @@ func TestWorkersGetBroadcastsAndKeysAndFailAlone(t *testing.T) {
 		started, heard := 0, map[int]map[string]bool{1: {}, 2: {}}
 		_, _, b := onSlowLink(w, func(n *troupe.Node) (err error) {
 			workers, err = troupe.Workers(n, "workers", "", func() actor.Receiver[Parcel] {
-				if started++; started == 9 {
+				started++
+				if started == 9 {
 					panic("the first restart fails")
 				}
 				return parcelFunc(func(ctx *actor.Context, m Parcel) {

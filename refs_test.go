@@ -340,7 +340,8 @@ func (d *depot) useClient() {
 		require.NoError(d.T(), codec.Register[Parcel](sys.Registry(), "test.Parcel.v1"))
 		c, err := client.Start(sys, client.Config{Contacts: []string{"f:2560"}, Transport: d.sender.Transport(), BufferMax: 256 << 10})
 		require.NoError(d.T(), err)
-		if d.to = client.Singleton[Parcel](c, "receiver"); d.silent {
+		d.to = client.Singleton[Parcel](c, "receiver")
+		if d.silent {
 			d.to = client.Topic(c, parcels)
 		}
 	})
@@ -425,7 +426,8 @@ func (d *depot) leaveUnderLoad() {
 	host := d.host.System()
 	d.host.Do(func() { host.BeginStop("the test") })
 	for after := 0; after < 3; d.Run(100 * time.Millisecond) {
-		if d.send(75, 1000); host.Stopped().IsOpen() {
+		d.send(75, 1000)
+		if host.Stopped().IsOpen() {
 			after++
 		}
 	}

@@ -39,7 +39,8 @@ func newAudience(w *simtest.World, rate int) *audience {
 	a.node = addUp(w, serviceOf(w, rate, func(n *troupe.Node) (err error) {
 		a.local, err = n.System().Spawn("member", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
-				if sender := ctx.Sender(); a.client.IsZero() {
+				sender := ctx.Sender()
+				if a.client.IsZero() {
 					a.client = sender
 				} else {
 					a.atLocal++

@@ -72,7 +72,8 @@ func (a *archive) start(name string) {
 	sys, err := actor.NewSystem("bank", actor.Config{Logger: zerolog.Nop()})
 	require.NoError(a.t, err)
 	cfg := cluster.Config{Listen: name + ":1", Advertise: name + ":1", JoinLater: true}
-	if cfg.Remote.Transport = memnet.New().Node(cfg.Listen); a.node != nil {
+	cfg.Remote.Transport = memnet.New().Node(cfg.Listen)
+	if a.node != nil {
 		cfg.Membership.CreatedAfter = a.node.Cluster().State().Created
 	}
 	cl, err := cluster.Open(sys, cfg)

@@ -176,7 +176,8 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 			n.closeHTTP()
 		}
 	}
-	if p.refusal = err; err == nil {
+	p.refusal = err
+	if err == nil {
 		p.node = n
 	}
 	return err
@@ -239,7 +240,8 @@ func (s *Settings) reserveShutdown() (warnings []string) {
 	}
 	phase := s.System.Shutdown[actor.PhaseServiceUnbind]
 	needed := s.HTTP.drain(false) + s.HTTP.grace() + unbindMargin
-	if phase.Timeout = cmp.Or(phase.Timeout, needed); phase.Timeout < needed {
+	phase.Timeout = cmp.Or(phase.Timeout, needed)
+	if phase.Timeout < needed {
 		warnings = append(warnings, fmt.Sprintf("system.shutdown.%s.timeout is %v, so a stop may cut requests off: "+
 			"raise it to %v, or lower http.drain and http.grace", actor.PhaseServiceUnbind, phase.Timeout, needed))
 	}

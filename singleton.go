@@ -19,7 +19,8 @@ func Singleton[M any](n *Node, name string, newActor func() actor.Receiver[M], c
 	if err != nil {
 		return actor.Ref[M]{}, fmt.Errorf("singleton %q: %w", name, err)
 	}
-	if c.Name = name; newActor != nil {
+	c.Name = name
+	if newActor != nil {
 		c.New = newActor
 	}
 	return singleton.Start(n.cluster, c)

@@ -242,10 +242,12 @@ func (r *reply) decideBy(w *worker, value any, err error) bool {
 			stats.Fail()
 		}
 	}
-	if r.outcome = value; err != nil {
+	r.outcome = value
+	if err != nil {
 		r.outcome = noReply{err}
 	}
-	if r.gate.Open(); r.onEnd != nil {
+	r.gate.Open()
+	if r.onEnd != nil {
 		r.onEnd(w)
 	}
 	return true

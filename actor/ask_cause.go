@@ -105,7 +105,8 @@ func (s *suspendedActors) add(c *cell, cause error) {
 func (s *suspendedActors) remove(c *cell) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if delete(s.causes, c); len(s.causes) == 0 {
+	delete(s.causes, c)
+	if len(s.causes) == 0 {
 		s.causes = nil
 	}
 }

@@ -48,7 +48,8 @@ func (h *askHeap) Pop() any {
 	last := len(*h) - 1
 	r := (*h)[last]
 	(*h)[last], r.place = nil, 0
-	if *h = (*h)[:last]; last == 0 && cap(*h) > askHeapKept {
+	*h = (*h)[:last]
+	if last == 0 && cap(*h) > askHeapKept {
 		*h = nil
 	}
 	return r
@@ -125,7 +126,8 @@ func (l *askLimits) expire() {
 	for now := (realClock{}).Now(); len(l.waiting) > 0 && !l.waiting[0].deadline.After(now); {
 		timeouts = append(timeouts, heap.Pop(&l.waiting).(*reply).timeout)
 	}
-	if l.due = (time.Time{}); len(l.waiting) > 0 {
+	l.due = (time.Time{})
+	if len(l.waiting) > 0 {
 		l.setTimer(l.waiting[0].deadline)
 	}
 	l.mu.Unlock()

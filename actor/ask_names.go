@@ -135,7 +135,8 @@ func (t *temps) release(id *atomic.Uint64) {
 		return // already released
 	}
 	*t.slot(n) = temp{}
-	if t.count--; t.count == 0 && len(t.slots) > tempsKept {
+	t.count--
+	if t.count == 0 && len(t.slots) > tempsKept {
 		t.slots = nil
 	}
 }

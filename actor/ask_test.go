@@ -22,7 +22,8 @@ func TestAskThenBlocksNobody(t *testing.T) {
 			actor.AskAsThen(ctx, square, any(i), func(n int, err error) {
 				require.NoError(t, err)
 				total += n
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					ctx.Reply(total)
 				}
 			})

@@ -75,7 +75,8 @@ func (a *asyncAsk[R]) ended(w *worker) {
 	askExpiry{reply: &a.reply}.stop()
 	a.sys.temps.remove(&a.reply)
 	value, err := a.result()
-	if a.value, a.err = answer[R](a.asked, a.request, value, err); a.answered != nil {
+	a.value, a.err = answer[R](a.asked, a.request, value, err)
+	if a.answered != nil {
 		a.answered(a.err)
 	}
 	a.asker.signalFrom(signal{kind: signalContinue, then: &a.k}, w)

@@ -28,7 +28,8 @@ func BenchmarkOneWay(b *testing.B) {
 	n := 0
 	sink, _ := sys.Spawn("", func() actor.Actor {
 		return actor.Func(func(*actor.Context) {
-			if n++; n == b.N {
+			n++
+			if n == b.N {
 				close(done)
 			}
 		})
@@ -55,7 +56,8 @@ func BenchmarkPingPong(b *testing.B) {
 	n := 0
 	ping, _ := sys.Spawn("", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) {
-			if n++; n > b.N {
+			n++
+			if n > b.N {
 				close(done)
 				return
 			}
@@ -89,7 +91,8 @@ func benchAsk(b *testing.B, contextOfAsk func() (context.Context, func())) {
 	for b.Loop() {
 		ctx, cancel := contextOfAsk()
 		_, err := actor.AskAs[int](ctx, pong, any(1))
-		if cancel(); err != nil {
+		cancel()
+		if err != nil {
 			b.Fatal(err)
 		}
 	}
@@ -110,7 +113,8 @@ func BenchmarkAskThen(b *testing.B) {
 		return actor.Func(func(ctx *actor.Context) {
 			var next func(int, error)
 			next = func(_ int, err error) {
-				if n++; n > b.N || err != nil {
+				n++
+				if n > b.N || err != nil {
 					done <- err
 					return
 				}

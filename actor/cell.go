@@ -201,7 +201,8 @@ func (c *cell) protect(f func() error, then func(error)) {
 		if !done {
 			err = recovered(recover())
 		}
-		if said := c.takeFailure(); err == nil {
+		said := c.takeFailure()
+		if err == nil {
 			err = said
 		}
 		then(err)

@@ -44,7 +44,8 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 		return 0, nil
 	}
 	c.timeArrival()
-	if taken, other = c.mailbox.appendSegment(segment, c.limits(c.sys.sizeOfAll(segment))); taken > 0 {
+	taken, other = c.mailbox.appendSegment(segment, c.limits(c.sys.sizeOfAll(segment)))
+	if taken > 0 {
 		c.wake(held, nil)
 	}
 	return taken, other

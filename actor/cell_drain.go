@@ -48,7 +48,8 @@ func (c *cell) drain(m lifecycle.Drain) {
 		d.repeat.Cancelled = nil
 	}
 	d.ignoreStash = d.ignoreStash || m.StashWithin == stashExpired
-	switch d.waiting = c.hasAcceptedWork(); {
+	d.waiting = c.hasAcceptedWork()
+	switch {
 	case d.waiting:
 		d.rounds = 0
 	case c.mailbox.any() && d.rounds < drainRoundsMax: // it may have the result of the work
@@ -171,7 +172,8 @@ func (c *cell) salvage(last Actor) []envelope {
 	}
 	s.Salvage(end)
 	for _, m := range end.Messages {
-		if env := (envelope{msg: m.Msg, from: m.From.p}); m.Taken {
+		env := (envelope{msg: m.Msg, from: m.From.p})
+		if m.Taken {
 			c.observeHandling(envelope{msg: lifecycle.Salvaged{}, from: env.from}, false)
 		} else {
 			rest = append(rest, env)

@@ -45,7 +45,8 @@ func (l *load) begin() {
 	if l == nil {
 		return
 	}
-	if l.admitted = l.unstashed > 0 || l.backlog > 0; l.unstashed > 0 {
+	l.admitted = l.unstashed > 0 || l.backlog > 0
+	if l.unstashed > 0 {
 		l.unstashed--
 	} else if l.backlog > 0 {
 		l.backlog--
@@ -76,7 +77,8 @@ func (c *cell) waitedTooLong(env envelope, scope *askScope) (refuses bool) {
 	var shedder *gates.Shedder
 	outside := 0 // messages that wait outside the mailbox
 	if c.x != nil {
-		if outside = len(c.x.stash); c.x.load != nil {
+		outside = len(c.x.stash)
+		if c.x.load != nil {
 			shedder = c.x.load.shedder
 		}
 	}
@@ -118,7 +120,8 @@ func (c *cell) waitedTooLong(env envelope, scope *askScope) (refuses bool) {
 func (c *cell) replaceUnstashed() {
 	l := c.x.load
 	unstashed := l.unstashed > 0
-	if l.begin(); !unstashed || !l.partly || len(c.x.stash) == 0 {
+	l.begin()
+	if !unstashed || !l.partly || len(c.x.stash) == 0 {
 		return
 	}
 	front := c.takeFront(l.unstashed)

@@ -47,7 +47,8 @@ func (c *cell) supervise(child *cell, s Supervise, err error, round uint32) {
 	}
 	directive, delay, h := decide(s, h, c.sys.clock.Now(), err, c.sys.random)
 	if g != nil {
-		if g.history, h = h, (history{}); directive == Stop {
+		g.history, h = h, (history{})
+		if directive == Stop {
 			g.history = history{} // later members start afresh
 		}
 	}
@@ -75,7 +76,8 @@ func (c *cell) supervise(child *cell, s Supervise, err error, round uint32) {
 			m.signal(signal{kind: signalStop})
 		}
 	case Restart:
-		switch restart := (signal{kind: signalRestart, err: err}); {
+		restart := (signal{kind: signalRestart, err: err})
+		switch {
 		case g != nil:
 			g.restartAfter(delay, err)
 		case delay > 0:

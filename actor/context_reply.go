@@ -90,7 +90,8 @@ func (c *Context) sender() (to *process, onTurn bool) {
 	if own == current || own == nil && askScopeOf(current) == nil {
 		return current, true
 	}
-	if onTurn = insideTurn(); own != nil || !onTurn {
+	onTurn = insideTurn()
+	if own != nil || !onTurn {
 		c.cell.reportKeptContext()
 	}
 	if onTurn {

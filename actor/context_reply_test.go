@@ -109,7 +109,8 @@ func TestAContextOnAnotherGoroutineNeverAnswersAnotherAsker(t *testing.T) {
 				late, release := make(chan func(), 3), make(chan struct{})
 				lobby := spawn(t, sys, "lobby", func(ctx *actor.Context) {
 					m := ctx.Message().(seat)
-					if late <- func() { reply(ctx, m) }; m.Player == "bert" {
+					late <- func() { reply(ctx, m) }
+					if m.Player == "bert" {
 						<-release
 						reply(ctx, m)
 					}
@@ -199,7 +200,8 @@ func TestAnActorsMistakeIsReportedOncePerType(t *testing.T) {
 					require.NoError(t, err)
 				}
 				time.Sleep(time.Minute)
-				if texts := log.mistakes(c.kind); c.want == "" {
+				texts := log.mistakes(c.kind)
+				if c.want == "" {
 					require.Empty(t, texts)
 				} else {
 					require.Len(t, texts, 1)

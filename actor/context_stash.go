@@ -256,7 +256,8 @@ func (c *cell) purgeStash(cancelled func(origin) bool) {
 		x.stashedAt = discarded
 	}
 	x.stash = slices.DeleteFunc(x.stash, obsolete)
-	if c.sys.counters.stashed.Add(int64(len(x.stash) - before)); len(x.stash) == 0 && x.load != nil { // ticks have no bytes
+	c.sys.counters.stashed.Add(int64(len(x.stash) - before))
+	if len(x.stash) == 0 && x.load != nil { // ticks have no bytes
 		c.sys.account.Release(&x.load.stash, x.load.stash.Held())
 	}
 }

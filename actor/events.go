@@ -159,7 +159,8 @@ func (e *eventStream) unsubscribe(typ reflect.Type, who *process) {
 		return
 	}
 	e.leave(t, who)
-	if e.wants[who] = slices.DeleteFunc(e.wants[who], func(o *topic) bool { return o == t }); len(e.wants[who]) == 0 {
+	e.wants[who] = slices.DeleteFunc(e.wants[who], func(o *topic) bool { return o == t })
+	if len(e.wants[who]) == 0 {
 		delete(e.wants, who)
 	}
 }

@@ -220,7 +220,8 @@ func ExampleContext_Schedule() {
 	_, _ = sys.Spawn("clock", func() actor.Actor {
 		return family{begin: func(ctx *actor.Context) error {
 			ctx.Become(func(ctx *actor.Context) {
-				if ticks++; ticks == 3 {
+				ticks++
+				if ticks == 3 {
 					ctx.System().BeginStop("three ticks are enough")
 				}
 			})

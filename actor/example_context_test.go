@@ -97,7 +97,8 @@ func ExampleContext_Every() {
 		return family{begin: func(ctx *actor.Context) error {
 			beats := 0
 			ctx.Become(func(ctx *actor.Context) {
-				if beats++; beats == 3 {
+				beats++
+				if beats == 3 {
 					fmt.Println("three beats")
 					ctx.System().BeginStop("the piece is over")
 				}

@@ -26,7 +26,8 @@ func (q *quitter) quit(where string) {
 }
 
 func (q *quitter) PreStart(*actor.Context) error {
-	if *q.lives++; *q.lives == 1 || q.where != "second PreStart" {
+	*q.lives++
+	if *q.lives == 1 || q.where != "second PreStart" {
 		q.quit("PreStart")
 	} else {
 		q.quit("second PreStart")

@@ -33,7 +33,8 @@ func TestAGroupHasOneBackoff(t *testing.T) {
 		var starts atomic.Int32
 		back := time.Now().Add(10 * time.Second)
 		groupOf(t, actor.Supervise{Backoff: actor.Backoff{Min: time.Second, Max: time.Minute}}, func() {
-			if starts.Add(1); time.Now().Before(back) {
+			starts.Add(1)
+			if time.Now().Before(back) {
 				panic("away")
 			}
 		})

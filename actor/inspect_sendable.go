@@ -80,7 +80,8 @@ func (Ref[M]) messageType() reflect.Type { return reflect.TypeFor[M]() }
 // replyFields checks the message types of the refs among a message's fields. A reply through such a
 // ref has no sender by which it could be recognised.
 func (c *sendableCheck) replyFields(component string, msg reflect.Value) {
-	if msg = reflect.Indirect(msg); msg.Kind() != reflect.Struct {
+	msg = reflect.Indirect(msg)
+	if msg.Kind() != reflect.Struct {
 		return
 	}
 	for field, value := range msg.Fields() {

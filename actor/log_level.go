@@ -69,7 +69,8 @@ func (s *System) SetLogLevel(path string, level zerolog.Level) error {
 	if next.set == nil {
 		next.set = map[string]zerolog.Level{}
 	}
-	if next.set[path] = level; level == zerolog.NoLevel {
+	next.set[path] = level
+	if level == zerolog.NoLevel {
 		delete(next.set, path)
 	}
 	if len(next.set) > logLevelsMax {

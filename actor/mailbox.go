@@ -362,7 +362,8 @@ func (m *mailbox) popSpecial(b *buffer) (envelope, bool) {
 	defer b.mu.Unlock()
 	env, ok := m.special.pop()
 	if ok {
-		if b.arrived--; b.arrived == 0 {
+		b.arrived--
+		if b.arrived == 0 {
 			m.state.And(^uint64(filled))
 		}
 	}

@@ -198,7 +198,8 @@ func (m *mailbox) takeCharges(b *buffer) {
 
 // planRelease decides after how many messages the consumer releases bytes.
 func (m *mailbox) planRelease(b *buffer, ch *charges) {
-	if m.owes, ch.messages = 0, int64(b.taken.Load()); ch.taken > 0 {
+	m.owes, ch.messages = 0, int64(b.taken.Load())
+	if ch.taken > 0 {
 		each := max(ch.taken/ch.messages, 1)
 		m.owes = uint8(bits.Len64(uint64(max(max(ch.batchOf(ch.taken), ch.account.Grain())/each, 1))))
 	}
@@ -234,7 +235,8 @@ func (m *mailbox) charged() int {
 
 // releaseAll returns the bytes of a mailbox that is closed. The caller holds the lock.
 func (m *mailbox) releaseAll(b *buffer) {
-	if m.owes = 0; b.long != nil && b.long.charges != nil {
+	m.owes = 0
+	if b.long != nil && b.long.charges != nil {
 		ch := b.long.charges
 		ch.account.Release(&ch.queue, ch.queue.Held())
 	}

@@ -147,7 +147,8 @@ func (m *featureModel) apply(o op, q *queued) {
 		if q.void || q.watched >= 0 && m.watching[q.watched] {
 			return
 		}
-		if m.stash = append(m.stash, q); q.watched >= 0 {
+		m.stash = append(m.stash, q)
+		if q.watched >= 0 {
 			m.watching[q.watched], m.reported[q.watched] = true, true
 		}
 	case opUnstashAll:
@@ -160,7 +161,8 @@ func (m *featureModel) apply(o op, q *queued) {
 		m.stash = nil
 	case opAfter, opEvery, opCancel:
 		m.remove(q, func(q *queued) bool { return q.key == o.arg })
-		if m.timers[o.arg] = nil; o.kind != opCancel {
+		m.timers[o.arg] = nil
+		if o.kind != opCancel {
 			m.timers[o.arg] = &modelTimer{text: fmt.Sprint("tick ", o.d), due: time.Now().Add(o.d)}
 		}
 		if o.kind == opEvery {
@@ -228,7 +230,8 @@ func (m *featureModel) run() {
 			}
 		}
 		q := m.mailbox[0]
-		if m.mailbox = m.mailbox[1:]; q.watched >= 0 {
+		m.mailbox = m.mailbox[1:]
+		if q.watched >= 0 {
 			m.watching[q.watched], m.reported[q.watched] = false, false
 		}
 		m.handle(q, true)
@@ -254,7 +257,8 @@ func (m *featureModel) advance(started <-chan struct{}) {
 	t := m.timers[next]
 	time.Sleep(time.Until(t.due))
 	q := &queued{text: t.text, key: next, watched: -1}
-	if t.due = (time.Time{}); t.every > 0 {
+	t.due = (time.Time{})
+	if t.every > 0 {
 		q.rearm = t
 	}
 	m.mailbox = append(m.mailbox, q)
@@ -387,7 +391,8 @@ func runModel(t *testing.T, seed uint64) {
 		default:
 			for w := range m.works { // the oldest
 				if _, running := m.work[w]; running {
-					if delete(m.work, w); !m.suspended {
+					delete(m.work, w)
+					if !m.suspended {
 						m.handle(&queued{text: fmt.Sprint("work ", w), key: -1, watched: -1}, false)
 					}
 					close(s.work[w])

@@ -79,7 +79,8 @@ func (b *batch) deliverMany() {
 	taken := 0
 	if c := b.cell(); c != nil {
 		var other []envelope
-		if taken, other = c.deliverSegment(b.many); other != nil {
+		taken, other = c.deliverSegment(b.many)
+		if other != nil {
 			b.many = other
 			return
 		}

@@ -98,7 +98,8 @@ func TestHeldAsksMatchAMap(t *testing.T) {
 				table.hold(target, evict)
 				twin[loc] = target
 			}
-			if other := all[rnd.IntN(len(all))]; rnd.IntN(2) == 0 {
+			other := all[rnd.IntN(len(all))]
+			if rnd.IntN(2) == 0 {
 				table.remove(&other)
 				delete(twin, other)
 			}

@@ -155,7 +155,8 @@ func TestFailedStartsAreRetried(t *testing.T) {
 		}, 5, true},
 		{"resumed and restarted in turns", func() actor.Supervise {
 			return actor.Supervise{Decide: func(error) actor.Directive {
-				if n++; n%2 == 0 {
+				n++
+				if n%2 == 0 {
 					return actor.Resume
 				}
 				return actor.Restart
@@ -169,7 +170,8 @@ func TestFailedStartsAreRetried(t *testing.T) {
 				r, made := newRecorder(), 0
 				fresh := newLives(r)
 				pid, err := sys.Spawn("x", func() actor.Actor {
-					if made++; made > 1 && made <= 1+c.failures {
+					made++
+					if made > 1 && made <= 1+c.failures {
 						panic("not yet")
 					}
 					return fresh()

@@ -53,7 +53,8 @@ func TestTypeStats(t *testing.T) {
 	require.GreaterOrEqual(t, got.Busy/time.Duration(got.Messages), time.Millisecond)
 	all := uint64(0)
 	for _, x := range got.Times {
-		if all += x.Messages; x.Within > 0 && x.Within < time.Millisecond {
+		all += x.Messages
+		if x.Within > 0 && x.Within < time.Millisecond {
 			require.Zero(t, x.Messages, x.Within)
 		}
 	}

@@ -63,14 +63,16 @@ func (m *monitor) loop() {
 		} else {
 			time.Sleep(monitorPeriod)
 		}
-		if looks++; looks >= monitorLooks {
+		looks++
+		if looks >= monitorLooks {
 			looks = 0
 			m.period.Add(1)
 		}
 		m.mark()
 		m.p.watchdog.look()
 		if !m.pending() {
-			if idle++; m.atRest() {
+			idle++
+			if m.atRest() {
 				looks, idle = looks+monitorIdle-idle, monitorIdle // the skipped looks count for the period
 			}
 			continue
@@ -126,7 +128,8 @@ func (m *monitor) needed(q *queue) bool {
 // the mark when they start a turn, which costs them next to nothing.
 func (m *monitor) mark() {
 	for _, q := range m.p.queues {
-		if q.still = q.looked.Swap(true); !q.still {
+		q.still = q.looked.Swap(true)
+		if !q.still {
 			q.looks++
 		}
 	}

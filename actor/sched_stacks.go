@@ -99,7 +99,8 @@ func formatStack(addresses []string) string {
 	var text strings.Builder
 	for frames, more := runtime.CallersFrames(pcs), len(pcs) > 0; more; {
 		var f runtime.Frame
-		if f, more = frames.Next(); f.Function != "runtime.goexit" {
+		f, more = frames.Next()
+		if f.Function != "runtime.goexit" {
 			fmt.Fprintf(&text, "\n%s(...)\n\t%s:%d", f.Function, f.File, f.Line)
 		}
 	}

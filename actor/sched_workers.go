@@ -270,7 +270,8 @@ func (w *worker) find() *cell {
 		if !mine {
 			w.p.watchdog.end(w)
 			w.queue = nil
-			if c = w.takeAssigned(); c != nil {
+			c = w.takeAssigned()
+			if c != nil {
 				return c
 			}
 			if !w.becomeSpare() {
@@ -279,7 +280,8 @@ func (w *worker) find() *cell {
 			continue
 		}
 		if c == nil {
-			if c = w.takeInbox(); c == nil {
+			c = w.takeInbox()
+			if c == nil {
 				c = w.steal()
 			}
 		}
@@ -310,7 +312,8 @@ func (w *worker) take() (c *cell, mine bool) {
 	if q == nil || q.owner.Load() != w {
 		return nil, false
 	}
-	if w.turns++; w.turns%64 == 0 {
+	w.turns++
+	if w.turns%64 == 0 {
 		if w.turns%meterEvery == 0 && w.p.meter.on.Load() {
 			w.measure = w.turns + jittered(w.turns)
 		}
@@ -499,7 +502,8 @@ func (w *worker) sent() {
 	if w == nil {
 		return
 	}
-	if w.sends++; w.sends%sendsBeforeSharing == 0 {
+	w.sends++
+	if w.sends%sendsBeforeSharing == 0 {
 		w.share()
 	}
 }

@@ -133,7 +133,8 @@ func TestBackoffDelaysTheRestart(t *testing.T) {
 		done := make(chan struct{})
 		_, err := sys.Spawn("x", func() actor.Actor {
 			starts = append(starts, time.Since(begun))
-			if fails++; fails == 4 {
+			fails++
+			if fails == 4 {
 				close(done)
 				return actor.Func(func(*actor.Context) {})
 			}
@@ -162,7 +163,8 @@ func TestNameIsFreeWhenTerminatedComes(t *testing.T) {
 			r.add(err)
 			return
 		}
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			r.add("done")
 			return
 		}
@@ -180,7 +182,8 @@ type parentSpawning struct {
 }
 
 func (p parentSpawning) PreStart(ctx *actor.Context) error {
-	if *p.starts++; *p.starts > 1 || !p.early {
+	*p.starts++
+	if *p.starts > 1 || !p.early {
 		p.spawn(ctx)
 	}
 	if *p.starts == 1 {

@@ -37,7 +37,8 @@ func Extension[T any](s *System, create func(*System) (T, error)) (T, error) {
 		e.err = fmt.Errorf("extension %v: %w", key, callback.ErrGoexit) // unless create returns
 		defer e.ready.Open()
 		v, err := contained(func() (T, error) { return create(s) })
-		if e.value, e.err = v, nil; err != nil {
+		e.value, e.err = v, nil
+		if err != nil {
 			e.err = fmt.Errorf("extension %v: %w", key, err)
 		}
 		return v, e.err

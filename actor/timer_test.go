@@ -38,7 +38,8 @@ func TestFixedRateMakesUpForPauses(t *testing.T) {
 					ctx.Schedule(actor.Schedule{Key: "k", First: time.Second, Every: 2 * time.Second, FixedRate: fixed}, "tick")
 					return
 				}
-				if r.add(time.Since(begun)); r.count() == 2 {
+				r.add(time.Since(begun))
+				if r.count() == 2 {
 					time.Sleep(5 * time.Second)
 				}
 				if r.count() == 6 {

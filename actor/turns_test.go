@@ -28,7 +28,8 @@ func TestOneTurnAtATime(t *testing.T) {
 				if !inside.CompareAndSwap(false, true) {
 					panic("two turns at once")
 				}
-				if sum++; sum == senders*each {
+				sum++
+				if sum == senders*each {
 					done <- sum
 				}
 				inside.Store(false)
@@ -63,7 +64,8 @@ func TestPingPongInBursts(t *testing.T) {
 		if open > 0 {
 			return
 		}
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			close(done)
 			return
 		}

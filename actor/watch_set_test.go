@@ -15,7 +15,8 @@ func TestAWatcherSetKeepsTheOrderOfAList(t *testing.T) {
 	for step := range 5000 {
 		w := watcher{who: &actors[random.IntN(len(actors))]}
 		if growing := step/500%2 == 0; growing == (random.IntN(20) > 0) {
-			if set.add(w); !slices.Contains(list, w) {
+			set.add(w)
+			if !slices.Contains(list, w) {
 				list = append(list, w)
 			}
 		} else {

@@ -38,7 +38,8 @@ func (w *watches) signal(s signal) bool {
 		}
 		w.all = append(w.all, who)
 	case s.kind == signalUnwatch && at >= 0:
-		if w.all = slices.Delete(w.all, at, at+1); len(w.all) == 0 {
+		w.all = slices.Delete(w.all, at, at+1)
+		if len(w.all) == 0 {
 			w.handler.Watched(false)
 		}
 	}

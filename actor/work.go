@@ -147,7 +147,8 @@ func (c *cell) runContinuation(k *continuation) {
 		c.extras().postpone(k)
 		return
 	}
-	if c.background = k.background; !k.background {
+	c.background = k.background
+	if !k.background {
 		c.accepted--
 	}
 	if k.await {

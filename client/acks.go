@@ -145,7 +145,8 @@ func (o *outbox) takeLosses() error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	lost := o.lost
-	if o.lost = (losses{}); lost.count == 0 {
+	o.lost = (losses{})
+	if lost.count == 0 {
 		return nil
 	}
 	return fmt.Errorf("%d messages became dead letters; the last one: %w", lost.count, lost.last)

@@ -165,10 +165,13 @@ func (c *connector) tick(ctx *actor.Context) {
 	}
 	if now := c.conn.Progress(); now != c.received {
 		c.received, c.silent = now, 0
-	} else if c.silent++; c.silent >= pingsPerTimeout {
-		c.conn.Close(errSilent)
-		c.lost(ctx, errSilent)
-		return
+	} else {
+		c.silent++
+		if c.silent >= pingsPerTimeout {
+			c.conn.Close(errSilent)
+			c.lost(ctx, errSilent)
+			return
+		}
 	}
 	if c.connected {
 		c.write(core.Frame{Kind: core.Ping, Number: c.received})

@@ -66,7 +66,8 @@ func isMember(verb, addr string, v membership.View) error {
 	}
 	var known []string
 	for _, m := range v.Members() {
-		if known = append(known, m.Addr); len(known) == 10 {
+		known = append(known, m.Addr)
+		if len(known) == 10 {
 			break
 		}
 	}

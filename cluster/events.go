@@ -114,7 +114,8 @@ func (c *Cluster) publish(v membership.View, events []membership.Event) {
 	c.view.Store(&v)
 	var woken []*actor.Latch
 	for _, f := range c.feeds {
-		if f.queue = append(f.queue, events...); len(f.queue) > feedMax {
+		f.queue = append(f.queue, events...)
+		if len(f.queue) > feedMax {
 			f.queue = append([]membership.Event{membership.Snapshot{View: v}}, endOf(events)...)
 		}
 		if f.wake != nil {

@@ -223,7 +223,8 @@ func (v *victim) requireMembers(limit time.Duration, count int) {
 	for _, n := range v.nodes {
 		up := false
 		for range n.Events(ctx) {
-			if up = whole(n.State()); up {
+			up = whole(n.State())
+			if up {
 				break
 			}
 		}

@@ -93,7 +93,8 @@ func (p *presence) Receive(ctx *actor.Context) {
 	}
 	p.busy = true
 	actor.Go(ctx, func(ctx context.Context) (lease.Record, error) { return p.store.Get(ctx, p.name) }, func(r lease.Record, err error) {
-		if p.busy = false; err != nil {
+		p.busy = false
+		if err != nil {
 			p.rival.CompareAndSwap(&errPresenceUnknown, nil)
 			return
 		}

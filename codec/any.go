@@ -294,7 +294,8 @@ func (r *packReader) anyTyped(reg *Registry) (any, error) {
 
 func (r *packReader) simpleMap(reg *Registry, typ reflect.Type, body []byte) (any, error) {
 	s := r.scope
-	if s.nesting++; s.depth() > MaxDepth {
+	s.nesting++
+	if s.depth() > MaxDepth {
 		return nil, fmt.Errorf("%w: %d levels", ErrTooDeep, MaxDepth)
 	}
 	p, _, err := planFor(reg, typ)

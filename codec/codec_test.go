@@ -113,7 +113,8 @@ type note struct {
 func (n note) AppendWire(_ Scope, b []byte) ([]byte, error) { return append(b, n.Text...), nil }
 
 func (n *note) DecodeWire(_ Scope, b []byte) error {
-	if n.Text, n.Left = string(b), n.Left+"x"; n.Text == "panic" {
+	n.Text, n.Left = string(b), n.Left+"x"
+	if n.Text == "panic" {
 		panic(n.Text)
 	}
 	if n.Text == "bad" {

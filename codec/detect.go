@@ -91,7 +91,8 @@ func (a *ambiguous) unpack(r *packReader, v reflect.Value) error {
 	current := trial{&a.current.reg.msgpack, a.current, r.scope.WithDialect(DialectCurrent)}
 	var again []byte
 	if err == nil {
-		if again = current.encode(r.scratch[:0], v); bytes.Equal(again, stored) {
+		again = current.encode(r.scratch[:0], v)
+		if bytes.Equal(again, stored) {
 			r.scratch = again
 			return nil
 		}

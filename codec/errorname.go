@@ -42,7 +42,8 @@ func RegisterError(reg *Registry, name string, err error) error {
 	if e, taken := next[name]; taken && e != err {
 		return fmt.Errorf("register error %q: %w: it is the name of %q", name, ErrClash, e.Error())
 	}
-	if next[name] = err; len(next) > errorsMax {
+	next[name] = err
+	if len(next) > errorsMax {
 		return fmt.Errorf("register error %q: the limit of %d errors is reached", name, errorsMax)
 	}
 	reg.errors.Store(&next)

@@ -89,7 +89,8 @@ func (f *flatPlan) append(b []byte, v reflect.Value, sizeMax int) (out []byte, o
 	for i := range f.steps {
 		step := &f.steps[i]
 		b = append(b, step.prefix...)
-		switch field := step.in(v); step.kind {
+		field := step.in(v)
+		switch step.kind {
 		case reflect.Bool:
 			b = appendBool(b, field.Bool())
 		case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
@@ -179,7 +180,8 @@ func (d *flatDecoder) readFields(rest []byte) bool {
 		size := 1
 		switch c := rest[0]; {
 		case step.kind == reflect.String && msgpcode.IsFixedString(c):
-			if size += int(c & msgpcode.FixedStrMask); size > len(rest) {
+			size += int(c & msgpcode.FixedStrMask)
+			if size > len(rest) {
 				return false
 			}
 			field.SetString(string(rest[1:size]))
@@ -194,7 +196,8 @@ func (d *flatDecoder) readFields(rest []byte) bool {
 			field.SetInt(int64(number))
 			size += width
 		default:
-			if size = d.readByPlan(step.plan, field, rest); size == 0 {
+			size = d.readByPlan(step.plan, field, rest)
+			if size == 0 {
 				return false
 			}
 		}
@@ -211,7 +214,8 @@ func (d *flatDecoder) readByPlan(p *plan, field *reflect.Value, b []byte) int {
 	}
 	d.reader.buf, d.reader.off = b[:size], 0
 	err := p.dec(&d.reader, *field)
-	if d.reader.buf = nil; err != nil {
+	d.reader.buf = nil
+	if err != nil {
 		return 0
 	}
 	return int(size)

@@ -284,7 +284,8 @@ func checkJSON(b []byte, written bool) error {
 			quoted = !quoted
 		case quoted:
 		case c == '{' || c == '[':
-			if depth++; depth > MaxDepth {
+			depth++
+			if depth > MaxDepth {
 				return fmt.Errorf("%w: more than %d levels", ErrTooDeep, MaxDepth)
 			}
 		case c == '}' || c == ']':

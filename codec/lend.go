@@ -64,7 +64,8 @@ func (r *packReader) Read(p []byte) (int, error) {
 }
 
 func (r *packReader) ReadByte() (byte, error) {
-	if r.reads++; r.reads%framesCheckEvery == 0 {
+	r.reads++
+	if r.reads%framesCheckEvery == 0 {
 		r.checkStack()
 	}
 	if r.off >= len(r.buf) {

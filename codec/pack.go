@@ -115,7 +115,8 @@ func (w *packWriter) enter(n int) error {
 	if n == 0 {
 		return nil
 	}
-	if w.depth++; w.depth > MaxDepth {
+	w.depth++
+	if w.depth > MaxDepth {
 		return fmt.Errorf("%w: more than %d levels, or a value that contains itself", ErrTooDeep, MaxDepth)
 	}
 	return w.fits(0)

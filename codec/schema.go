@@ -70,7 +70,8 @@ func (t *Type) Fields() []Field {
 	if d, ok := t.by.(Describer); ok {
 		return d.Fields(t.goType)
 	}
-	switch legacy := t.dialect == DialectLegacy; t.id {
+	legacy := t.dialect == DialectLegacy
+	switch t.id {
 	case IDMsgpack:
 		return describe(t.goType, "msgpack", msgpackPair, legacy)
 	case IDJSON:

@@ -45,7 +45,8 @@ func (shout) Decode(_ Scope, typ reflect.Type, body []byte) (any, error) {
 	case "OTHER":
 		return 7, nil
 	}
-	if m := (shouted{string(body)}); typ.Kind() != reflect.Pointer {
+	m := (shouted{string(body)})
+	if typ.Kind() != reflect.Pointer {
 		return m, nil
 	} else {
 		return &m, nil

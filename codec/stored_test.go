@@ -106,7 +106,8 @@ func TestPayloadsSinceRelease02AreReadAndWrittenUnchanged(t *testing.T) {
 				require.NoError(t, err)
 				require.Equal(t, s.typeName, name)
 				require.Equal(t, s.payload, payload)
-				if got, err := reg.Decode(scopeOf(sys, reg), name, payload); !s.lossy {
+				got, err := reg.Decode(scopeOf(sys, reg), name, payload)
+				if !s.lossy {
 					require.NoError(t, err)
 					require.Equal(t, s.value, got)
 				}

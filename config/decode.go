@@ -162,7 +162,8 @@ func (d *decoder) form(to reflect.Value, all []form, v *value, path string) {
 	written := f.begin(to)
 	failed := len(d.errs)
 	if s, ok := written.Interface().(*secret); ok && v.kind == text {
-		if s.given = v.text; v.ofVariable() {
+		s.given = v.text
+		if v.ofVariable() {
 			d.secrets.add(v.text, hiddenText)
 		} else {
 			d.fail(v, "%s has the secret itself: write {file: …} or {variable: …}, which say where it is", path)

@@ -37,7 +37,8 @@ func expand(s string, secrets *redactor) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if out.WriteString(before + value); out.Len() > setting.FileMax {
+		out.WriteString(before + value)
+		if out.Len() > setting.FileMax {
 			return "", errors.New("variables expand to more than 1 MiB")
 		}
 		s = rest[end+1:]
@@ -50,7 +51,8 @@ func closingBrace(s string) int {
 		if strings.HasPrefix(s[i:], "${") {
 			depth++
 		} else if s[i] == '}' {
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return i
 			}
 		}
@@ -73,7 +75,8 @@ func resolve(reference string, secrets *redactor) (string, error) {
 	if operator == "" || operator[0] == ':' {
 		set = value != ""
 	}
-	switch operator = strings.TrimPrefix(operator, ":"); {
+	operator = strings.TrimPrefix(operator, ":")
+	switch {
 	case operator == "+" && set, operator == "-" && !set:
 		return expand(argument, secrets)
 	case operator == "+":

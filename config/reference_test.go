@@ -92,7 +92,8 @@ func (r *reference) write(t reflect.Type, indent, off int) {
 
 // element writes an item of a list or a table, which is an example.
 func (r *reference) element(t reflect.Type, how style, indent, off int) {
-	if t = forms.elementOf(t); forms.styleOf(t) == object {
+	t = forms.elementOf(t)
+	if forms.styleOf(t) == object {
 		r.line(indent, off, map[style]string{array: "-", table: "NAME:"}[how])
 		r.write(t, indent+2, off)
 	}

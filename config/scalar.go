@@ -160,7 +160,8 @@ func parseBasic(to reflect.Value, s string) error {
 		return err
 	case to.CanFloat():
 		var f float64
-		if f, err = strconv.ParseFloat(decimalOf(s), bits); math.IsNaN(f) || math.IsInf(f, 0) {
+		f, err = strconv.ParseFloat(decimalOf(s), bits)
+		if math.IsNaN(f) || math.IsInf(f, 0) {
 			err = strconv.ErrSyntax
 		}
 		to.SetFloat(f)

@@ -58,7 +58,8 @@ func (s secret) read() (string, error) {
 
 func (s secret) text() (secretText, error) {
 	t, err := s.read()
-	if t = setting.Trim(t); strings.ContainsAny(t, "\x00\r\n") {
+	t = setting.Trim(t)
+	if strings.ContainsAny(t, "\x00\r\n") {
 		return "", errors.New("the secret must be one line in UTF-8, because it is sent in an HTTP header")
 	}
 	return secretText(t), err

@@ -111,7 +111,8 @@ func (s sources) comment(pkg string, n ast.Node) {
 			continue
 		}
 		name := pkg + "." + typ.Name.Name
-		if s.comments[name] = typ.Doc.Text(); typ.Doc == nil {
+		s.comments[name] = typ.Doc.Text()
+		if typ.Doc == nil {
 			s.comments[name] = d.Doc.Text()
 		}
 		if fields, ok := typ.Type.(*ast.StructType); ok {

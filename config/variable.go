@@ -90,7 +90,8 @@ func (d *decoder) override(root *value) {
 	})
 	for _, v := range variables {
 		name, content, _ := strings.Cut(v, "=")
-		if name = setting.Trim(name); !strings.HasPrefix(strings.ToUpper(name), prefix) || trimLine(content) == "" {
+		name = setting.Trim(name)
+		if !strings.HasPrefix(strings.ToUpper(name), prefix) || trimLine(content) == "" {
 			continue
 		}
 		at, found := d.forms.locate(d.all(), name[len(prefix):])
@@ -134,7 +135,8 @@ func (d *decoder) unknownVariable(name string, exact bool) {
 	if exact && !port && (typo || inSection(name)) {
 		report, what = d.fail, "unknown setting"
 	}
-	switch at := (&value{source: name}); {
+	at := (&value{source: name})
+	switch {
 	case port && slices.Contains(names, section+"_LISTEN"):
 		report(at, "%s: the port is part of %s_LISTEN, as in 127.0.0.1:9000", what, section)
 	case near != "" && (ours || typo || plain(name) == plain(near)):

@@ -120,7 +120,8 @@ var standardTags = []string{"!", "!!str", "!!int", "!!float", "!!bool", "!!null"
 func (d *document) convert(n *yaml.Node) *value {
 	v := d.at(n.Line)
 	if len(d.enclosing) > 0 {
-		if d.copied++; d.copied == copiesMax {
+		d.copied++
+		if d.copied == copiesMax {
 			d.fail(n.Line, "aliases expand to more than %d values", copiesMax)
 		}
 		if d.copied >= copiesMax {

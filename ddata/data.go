@@ -243,7 +243,8 @@ func (d *Data) await(ctx context.Context, op uint64, w *waiter) error {
 	}
 	if err := d.sys.Wait(ctx, &w.done); err != nil {
 		d.mu.Lock()
-		if delete(d.waiting, op); !w.done.IsOpen() {
+		delete(d.waiting, op)
+		if !w.done.IsOpen() {
 			w.err = fmt.Errorf("%w: %w", d.core.Explain(op), err)
 			d.core.Cancel(op)
 		}

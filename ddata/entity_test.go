@@ -94,7 +94,8 @@ func ExampleEntity() {
 	us, err := startCart(sys, "us", "eu", persistence.NewMemory())
 	for err == nil {
 		var cart Articles
-		if cart, err = actor.Ask(ctx, us, Change{In: "ink"}); cart.Len() == 2 {
+		cart, err = actor.Ask(ctx, us, Change{In: "ink"})
+		if cart.Len() == 2 {
 			fmt.Println(slices.Collect(cart.All()))
 			break
 		}

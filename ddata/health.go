@@ -35,7 +35,8 @@ func (w *copyWatch) checkCopy(ctx *actor.Context) {
 	switch {
 	case w.done || !w.d.cluster.Up().IsOpen():
 	case w.d.Ready():
-		if w.done = true; w.stuck.Swap(false) {
+		w.done = true
+		if w.stuck.Swap(false) {
 			ctx.Log().Info().Str("data", w.d.cfg.name()).Msg("this node has copied the data")
 		}
 	case w.since.IsZero():

@@ -80,7 +80,8 @@ func after(prefix string) string {
 func (m ORMap[K, V]) at(path string) V {
 	var zero V
 	v, all := m.v, as[crdt.Keyed](m.v)
-	if v.delta, v.many = nil, false; zero.kind() == crdt.KindKeyed {
+	v.delta, v.many = nil, false
+	if zero.kind() == crdt.KindKeyed {
 		v.value = all.Within(path)
 	} else {
 		v.value, _, _ = all.Get(path) // can't fail: all values are of the same kind

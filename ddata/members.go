@@ -71,7 +71,8 @@ func (t topology) members() (all core.Members) {
 		}
 		all.Zones = append(all.Zones, zone)
 	}
-	if all.ZonesUnknown = !t.cfg.OwnZone && t.view.Zones() == nil && t.expectsZones; len(all.Zones) > 0 {
+	all.ZonesUnknown = !t.cfg.OwnZone && t.view.Zones() == nil && t.expectsZones
+	if len(all.Zones) > 0 {
 		all.Gateways = t.gateways(t.view)
 	}
 	return all

@@ -94,7 +94,8 @@ func (r *replicator) Receive(ctx *actor.Context) {
 func (r *replicator) scheduleTick(ctx *actor.Context) {
 	d, wait := r.d, tickEvery
 	d.mu.Lock()
-	if d.ticksPaused = d.isIdle() && r.copyWatch.done && r.saving.IsZero(); d.ticksPaused {
+	d.ticksPaused = d.isIdle() && r.copyWatch.done && r.saving.IsZero()
+	if d.ticksPaused {
 		wait = max(wait, d.core.NextGossip().Sub(ctx.Now()))
 	}
 	d.mu.Unlock()
@@ -125,7 +126,8 @@ func (r *replicator) setMembers(c *core.Core, now time.Time) core.Output {
 // setReplicas tells the core what is new about the replicas in an unchanged view. The caller must hold Data.mu.
 func (r *replicator) setReplicas(c *core.Core, now time.Time) (nothing core.Output) {
 	var known core.Members
-	if r.d.replicas.Describe(&known); c.SetGreetings(now, known) {
+	r.d.replicas.Describe(&known)
+	if c.SetGreetings(now, known) {
 		return nothing
 	}
 	return r.setMembers(c, now)
@@ -149,7 +151,8 @@ func (r *replicator) probe(ctx *actor.Context, f func(c *core.Core, now time.Tim
 func (r *replicator) probed(ctx *actor.Context, n membership.Node, result core.Probe) {
 	absent := false
 	r.d.run(byReplicator, func(c *core.Core, now time.Time) (out core.Output) {
-		if r.d.replicas.Probed(now, n, result, &out); r.d.replicas.TakeChange() {
+		r.d.replicas.Probed(now, n, result, &out)
+		if r.d.replicas.TakeChange() {
 			absent = r.d.replicas.IsAbsent(n)
 			out.Add(r.setReplicas(c, now))
 		}

@@ -73,10 +73,12 @@ func (s *subscriptions) unsubscribe(ctx *actor.Context, who actor.PID, name stri
 	if !known {
 		return
 	}
-	if s.byName[name] = s.byName[name].Delete(position); s.byName[name].Len() == 0 {
+	s.byName[name] = s.byName[name].Delete(position)
+	if s.byName[name].Len() == 0 {
 		delete(s.byName, name)
 	}
-	if delete(s.byActor[who], name); len(s.byActor[who]) == 0 {
+	delete(s.byActor[who], name)
+	if len(s.byActor[who]) == 0 {
 		delete(s.byActor, who)
 		ctx.Unwatch(who)
 		s.publishDemand()

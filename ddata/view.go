@@ -120,7 +120,8 @@ func (v *view) load(stored crdt.Value, earlier *crdt.Index, canonical canonicali
 	case earlier == nil:
 		earlier = &crdt.Index{}
 	}
-	if v.index = earlier; !crdt.Same(earlier.Stored, stored) {
+	v.index = earlier
+	if !crdt.Same(earlier.Stored, stored) {
 		index := earlier.Of(stored, canonical)
 		v.index = &index
 	}

@@ -241,7 +241,8 @@ func (c *consumer) refused(problem string) {
 // deliver sends the parent a delivery. If its mailbox is full, the next tick tries again. The
 // caller must hold mu.
 func (c *consumer) deliver(delivery any) {
-	if c.waiting = nil; delivery != nil && c.parent.Offer(delivery, c.pid) != nil {
+	c.waiting = nil
+	if delivery != nil && c.parent.Offer(delivery, c.pid) != nil {
 		c.waiting = delivery
 	}
 }

@@ -252,7 +252,8 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 		var err error
 		current = i
 		b, err = i.Append(scope, b)
-		if current = nil; err != nil {
+		current = nil
+		if err != nil {
 			c.skip(ctx, to, i, err)
 			skipped := i.Skipped()
 			b, _ = skipped.Append(scope, b) // has nothing that could fail

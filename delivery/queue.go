@@ -153,7 +153,8 @@ func (q *queue) retry() any {
 	if q == nil || q.pending == nil {
 		return nil
 	}
-	if q.ticks++; q.ticks < answerTicks {
+	q.ticks++
+	if q.ticks < answerTicks {
 		return nil
 	}
 	q.ticks = 0

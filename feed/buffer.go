@@ -100,7 +100,8 @@ func (b *buffer) fill(f Fetch) (room *actor.Latch) {
 		b.first, b.fetched = f.Records[0].Offset, true
 	}
 	b.charge(bytes)
-	if b.records, b.bytes = b.records+len(f.Records), b.bytes+bytes; b.isFull() && !b.paused {
+	b.records, b.bytes = b.records+len(f.Records), b.bytes+bytes
+	if b.isFull() && !b.paused {
 		b.room = &actor.Latch{}
 	}
 	return b.room
@@ -119,7 +120,8 @@ func (b *buffer) charge(bytes int) {
 func (b *buffer) pauseIfFull() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if b.room = nil; b.isFull() {
+	b.room = nil
+	if b.isFull() {
 		b.setPaused(true)
 	}
 }
@@ -175,7 +177,8 @@ func (b *buffer) forget(first int64) {
 func (b *buffer) fail(cause error) (previous error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if previous, b.failure = b.failure, cause; cause != nil {
+	previous, b.failure = b.failure, cause
+	if cause != nil {
 		b.setPaused(true)
 	}
 	b.resumeIfRoom()

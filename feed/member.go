@@ -237,7 +237,8 @@ func (m *member) isolated(f func() error) error {
 func (m *member) keepCommitting() {
 	for failures := 0; m.sleep(m.life, m.commitEvery); {
 		err := m.commit(m.life)
-		if failures++; err == nil {
+		failures++
+		if err == nil {
 			failures = 0
 		}
 		if failures != 1 && m.life.Err() == nil {

@@ -74,7 +74,8 @@ func (p *partition) skip(ctx *actor.Context, offset int64) error {
 func (p *partition) stopAtAmbiguity(ctx *actor.Context, l *lane) {
 	w := p.window
 	w.confirm(l, 0)
-	if w.held = append(w.held, l); p.ambiguous {
+	w.held = append(w.held, l)
+	if p.ambiguous {
 		return
 	}
 	p.ambiguous = true

@@ -25,7 +25,8 @@ func TestEveryFailureOfAnEntityCountsTowardsRejection(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(t *testing.T, w *world) {
-				if w.config.DeadLetter, w.config.PanicsMax = w.deadLetter, 3; fail != nil {
+				w.config.DeadLetter, w.config.PanicsMax = w.deadLetter, 3
+				if fail != nil {
 					w.receive = func(ctx *actor.Context, id string, n Note) {
 						if n.Text == "evolve" {
 							fail(ctx)

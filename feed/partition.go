@@ -356,7 +356,8 @@ func (p *partition) storeDeadLetters(ctx *actor.Context) {
 		case w != p.window:
 			p.storing = attempts{}
 		case err != nil:
-			if p.deadLettersAtOnce = max(1, n/2); p.storing.failures == 0 {
+			p.deadLettersAtOnce = max(1, n/2)
+			if p.storing.failures == 0 {
 				p.logRecord(ctx.Log().Warn(), first).AnErr("store", err).Msg("a rejected record can't be stored as a dead letter; retrying")
 			}
 			p.retry(ctx, &p.storing, fmt.Errorf("dead letters can't be stored: %w", err), retryDeadLetters{})

@@ -163,7 +163,8 @@ func (w *window) items(seqs []int64) []relay.Item {
 	items := make([]relay.Item, len(seqs))
 	for i, seq := range seqs {
 		e := w.at(seq)
-		if items[i].Msg, items[i].At = e.msg, e.at; e.traced {
+		items[i].Msg, items[i].At = e.msg, e.at
+		if e.traced {
 			items[i].Trace = e.record.trace()
 		}
 	}
@@ -185,7 +186,8 @@ func (w *window) finish(l *lane, n int) {
 	for _, seq := range l.seqs[:n] {
 		w.at(seq).done = true
 	}
-	if l.seqs, l.singly = l.seqs[n:], max(0, l.singly-n); n > 0 {
+	l.seqs, l.singly = l.seqs[n:], max(0, l.singly-n)
+	if n > 0 {
 		l.failures, l.panics, l.cause = 0, 0, nil
 	}
 }
@@ -262,7 +264,8 @@ type trimmed struct {
 func (w *window) trim() (t trimmed) {
 	for ; w.len() > 0 && w.at(w.base).done; t.records++ {
 		e := w.at(w.base)
-		if t.bytes += int(e.size); t.records == 0 || e.at.After(t.last) {
+		t.bytes += int(e.size)
+		if t.records == 0 || e.at.After(t.last) {
 			t.last = e.at
 		}
 		w.pop()

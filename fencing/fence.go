@@ -37,7 +37,8 @@ func (f *fence) leave(epoch actor.Epoch) {
 		f.current--
 		return
 	}
-	if f.older--; f.older == 0 && f.ended != nil {
+	f.older--
+	if f.older == 0 && f.ended != nil {
 		close(f.ended)
 		f.ended = nil
 	}

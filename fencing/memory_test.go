@@ -109,7 +109,8 @@ func TestOwnersNeverOverlap(t *testing.T) {
 						<-turn
 						time.Sleep(d)
 						turn <- struct{}{}
-						if running[e]--; running[e] == 0 {
+						running[e]--
+						if running[e] == 0 {
 							delete(running, e)
 						}
 						<-turn

@@ -35,7 +35,8 @@ func Publish(n *troupe.Node, name string, of sharding.Region, cfg PublisherConfi
 	if len(optional) == 1 {
 		config = optional[0]
 	}
-	if config.HoldDeletions = config.HoldDeletions || !cfg.MayMissDeleted; cfg.DeadLetterTopic == "" {
+	config.HoldDeletions = config.HoldDeletions || !cfg.MayMissDeleted
+	if cfg.DeadLetterTopic == "" {
 		return troupe.Projection(n, name, of, p.Handle, config)
 	}
 	c, onSkip := &config.Projection, config.Projection.OnSkip
@@ -88,7 +89,8 @@ func (p *Publisher) Handle(ctx context.Context, events []projection.Event) error
 	records := make([]*kgo.Record, 0, len(events))
 	part := 0
 	for i, e := range events {
-		if part++; i == 0 || e.Offset != events[i-1].Offset || e.Seq != events[i-1].Seq || e.PersistenceID != events[i-1].PersistenceID {
+		part++
+		if i == 0 || e.Offset != events[i-1].Offset || e.Seq != events[i-1].Seq || e.PersistenceID != events[i-1].PersistenceID {
 			part = 0
 		}
 		encoded, err := p.cfg.Encode(e)
@@ -99,7 +101,8 @@ func (p *Publisher) Handle(ctx context.Context, events []projection.Event) error
 			continue
 		}
 		r := *encoded
-		if r.Topic = cmp.Or(r.Topic, p.cfg.Topic); r.Topic != p.cfg.Topic {
+		r.Topic = cmp.Or(r.Topic, p.cfg.Topic)
+		if r.Topic != p.cfg.Topic {
 			if err := checkTopic("the Topic from Encode", r.Topic); err != nil {
 				return err
 			}

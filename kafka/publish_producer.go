@@ -127,8 +127,11 @@ func (p *producer) flush(ctx context.Context, run []*kgo.Record) (rest []*kgo.Re
 			defer mu.Unlock()
 			if err != nil {
 				fail(err)
-			} else if acked[i], left = true, left-1; left == 0 {
-				close(done)
+			} else {
+				acked[i], left = true, left-1
+				if left == 0 {
+					close(done)
+				}
 			}
 		})
 	}

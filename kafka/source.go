@@ -30,7 +30,8 @@ func Consume[M any](n *troupe.Node, name string, to *troupe.Entities[M], decode 
 		return nil, fmt.Errorf("feed %q: %w", name, err)
 	}
 	if cfg.DeadLetterTopic != "" {
-		if optional = slices.Clone(optional); len(optional) == 0 {
+		optional = slices.Clone(optional)
+		if len(optional) == 0 {
 			optional = make([]feed.Config[M], 1)
 		}
 		if optional[0].DeadLetter != nil {
@@ -98,7 +99,8 @@ func (s *Source) Commit(ctx context.Context, progress []feed.Progress) (failure 
 		}
 		offsets.set(p.Partition.Topic, p.Partition.Number, kgo.EpochOffset{Epoch: p.Epoch, Offset: p.Offset + 1})
 	}
-	if failure = cmp.Or(running.commitProgress(ctx, offsets), failure); failure != nil {
+	failure = cmp.Or(running.commitProgress(ctx, offsets), failure)
+	if failure != nil {
 		return fmt.Errorf("group %s: %w", s.cfg.Group, failure)
 	}
 	return nil

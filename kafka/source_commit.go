@@ -125,7 +125,8 @@ func sendCommit(ctx context.Context, client *kgo.Client, offsets positions, meta
 		return nil
 	})
 	client.CommitOffsetsSync(ctx, offsets, func(_ *kgo.Client, _ *kmsg.OffsetCommitRequest, response *kmsg.OffsetCommitResponse, err error) {
-		if failure = err; err != nil {
+		failure = err
+		if err != nil {
 			return
 		}
 		for _, topic := range response.Topics {

@@ -86,7 +86,8 @@ func (s *Source) originHeaders(r feed.Rejection) []kgo.RecordHeader {
 func produceInRuns(ctx context.Context, client *kgo.Client, records []*kgo.Record) (errs []error) {
 	from, total := 0, 0
 	for i, r := range records {
-		if total += recordSize(r); total > brokerBatchDefault && i > from {
+		total += recordSize(r)
+		if total > brokerBatchDefault && i > from {
 			errs = append(errs, produce(ctx, client, records[from:i]...)...)
 			from, total = i, recordSize(r)
 		}

@@ -238,7 +238,8 @@ func (b *beginning) store(ctx context.Context, assigned assignment) error {
 			}
 		}
 	}
-	if err := b.commit(ctx, due, markOf); len(b.starts) > 0 {
+	err := b.commit(ctx, due, markOf)
+	if len(b.starts) > 0 {
 		return err
 	}
 	return nil // reading doesn't depend on repeated commits, and the next progress stores the origin too

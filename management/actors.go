@@ -54,7 +54,8 @@ func selectionOf(q url.Values) (*selection, error) {
 		return nil, err
 	}
 	by := q.Get("sort")
-	if s.rank = ranks[by]; by != "" && s.rank == nil {
+	s.rank = ranks[by]
+	if by != "" && s.rank == nil {
 		return nil, fmt.Errorf("sort is %q: choose waiting, oldest, processed or restarts", by)
 	}
 	if s.rank != nil && s.offset > 0 {

@@ -79,7 +79,8 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 		load := adminapi.Load{
 			Type: e.typ, Shard: e.shard, ID: validText(e.id), Path: a.Path, PerSecond: float64(handled) / seconds, Waiting: a.Waiting,
 		}
-		if entities = append(entities, load); len(entities) == pageMax {
+		entities = append(entities, load)
+		if len(entities) == pageMax {
 			entities = busiest(entities)
 		}
 		e.id = ""

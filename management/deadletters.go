@@ -70,7 +70,8 @@ func (l *deadLetterLog) take(now time.Time) bool {
 	if now.Sub(l.second) >= time.Second {
 		l.second, l.taken = now, 0
 	}
-	if l.taken++; l.taken > deadLettersPerSecond {
+	l.taken++
+	if l.taken > deadLettersPerSecond {
 		l.skipped++
 		return false
 	}

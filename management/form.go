@@ -55,7 +55,8 @@ func readForm(r *http.Request, takesMessage bool) error {
 		form[name] = append(form[name], values...)
 	}
 	for _, name := range slices.Sorted(maps.Keys(form)) {
-		if form[name] = slices.Compact(form[name]); len(form[name]) > 1 {
+		form[name] = slices.Compact(form[name])
+		if len(form[name]) > 1 {
 			return fmt.Errorf("the field %.40q has several different values: send one", name)
 		}
 	}

@@ -42,7 +42,8 @@ func (h journalHandler) verify(w http.ResponseWriter, r *http.Request) {
 			writeError(w, r, http.StatusBadGateway, err.Error())
 			return
 		}
-		if body.More = len(body.Problems) == limit; body.More {
+		body.More = len(body.Problems) == limit
+		if body.More {
 			break
 		}
 		body.Problems = append(body.Problems, adminapi.JournalProblem{

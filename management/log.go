@@ -112,13 +112,15 @@ func logQueryOf(r *http.Request) (q logQuery, err error) {
 	var errAfter, errLimit error
 	q.logger, q.text = strings.TrimSuffix(loggerOf(r), "/"), strings.ToLower(r.FormValue("text"))
 	if after := r.FormValue("after"); after != "" {
-		if q.after, errAfter = strconv.ParseUint(after, 10, 64); errAfter != nil {
+		q.after, errAfter = strconv.ParseUint(after, 10, 64)
+		if errAfter != nil {
 			errAfter = fmt.Errorf("after is %.20q: want next from an earlier answer", after)
 		}
 	}
 	q.limit, errLimit = intParam(r.Form, "limit", pageSize, 1, pageMax)
 	var known bool
-	if q.from, known = levelOf(cmp.Or(r.FormValue("level"), "INFO")); !known {
+	q.from, known = levelOf(cmp.Or(r.FormValue("level"), "INFO"))
+	if !known {
 		err = errors.New("unknown level: choose TRACE, DEBUG, INFO, WARN or ERROR")
 	}
 	return q, errors.Join(err, errAfter, errLimit)

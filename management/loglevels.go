@@ -70,7 +70,8 @@ func levelName(level zerolog.Level) string {
 }
 
 func levelOf(name string) (zerolog.Level, bool) {
-	switch name = strings.ToUpper(name); name {
+	name = strings.ToUpper(name)
+	switch name {
 	case "WARNING":
 		return zerolog.WarnLevel, true
 	case "ALL":

@@ -25,7 +25,8 @@ func TestThePageHasAllMetrics(t *testing.T) {
 	inCluster(t, func(t *testing.T, nodes []*node) {
 		for _, m := range management.Metrics(nodes[0].cl) {
 			name := "troupe_" + m.Name
-			if name = strings.TrimSuffix(name, "_bucket"); m.Histogram && name == "troupe_"+m.Name {
+			name = strings.TrimSuffix(name, "_bucket")
+			if m.Histogram && name == "troupe_"+m.Name {
 				continue // a part of the histogram before
 			}
 			var used []string

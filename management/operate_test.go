@@ -154,7 +154,8 @@ func TestKeysOfDistributedData(t *testing.T) {
 				require.Equal(t, "PNCounter", k.Type)
 				names = append(names, k.Key)
 			}
-			if after = page.Next; after == "" {
+			after = page.Next
+			if after == "" {
 				break
 			}
 		}

@@ -125,7 +125,8 @@ type limitedBuffer struct {
 }
 
 func (l *limitedBuffer) Write(b []byte) (int, error) {
-	if l.full = l.full || l.Len()+len(b) > l.max; l.full {
+	l.full = l.full || l.Len()+len(b) > l.max
+	if l.full {
 		return 0, errProfileTooLarge
 	}
 	return l.Buffer.Write(b)

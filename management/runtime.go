@@ -56,7 +56,8 @@ func readMetrics(names ...string) []float64 {
 		case gometrics.KindFloat64:
 			values[i] = s.Value.Float64()
 		case gometrics.KindUint64:
-			if values[i] = float64(s.Value.Uint64()); s.Value.Uint64() == math.MaxUint64 {
+			values[i] = float64(s.Value.Uint64())
+			if s.Value.Uint64() == math.MaxUint64 {
 				values[i] = -1
 			}
 		}

@@ -158,7 +158,8 @@ func (a *Adapters) extend(one *Adapter) {
 	if err != nil { // a dropped type needn't exist
 		return
 	}
-	switch one.aliased = t.Name() != one.name; {
+	one.aliased = t.Name() != one.name
+	switch {
 	case one.aliased && a.read[t.Name()] != nil:
 	case one.aliased && one.from == nil: // the type is still in use under its registered name
 	case a.byType[t] == nil:

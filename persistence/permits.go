@@ -91,7 +91,8 @@ func (d *defaultPermits) take(j Journal) (permits *sharedPermits, over func()) {
 	return shared, func() {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if shared.users--; shared.users == 0 {
+		shared.users--
+		if shared.users == 0 {
 			delete(d.byJournal, j)
 		}
 	}

@@ -46,11 +46,13 @@ func TestFollowGoesOnWithNewEvents(t *testing.T) {
 			var last uint64
 			var ended error
 			for e, err := range persistence.Follow(ctx, sys, hide(store), persistence.Filter{}, persistence.Offset{}) {
-				if ended = err; err != nil {
+				ended = err
+				if err != nil {
 					break
 				}
 				require.Equal(t, last+1, e.Seq)
-				if last = e.Seq; last == 3 {
+				last = e.Seq
+				if last == 3 {
 					cancel()
 				} else {
 					put(last + 1)

@@ -69,7 +69,8 @@ func (s *Stream[M]) open() (err error) {
 	if s.ctx.Err() != nil {
 		return context.Cause(s.ctx)
 	}
-	if s.dir, _, err = directory.Open(s.sys, receptionist.Ref); s.dir == nil {
+	s.dir, _, err = directory.Open(s.sys, receptionist.Ref)
+	if s.dir == nil {
 		return cmp.Or(err, errors.New("the program has replaced the receptionist; subscribe an actor instead"))
 	}
 	s.ref = ref.New(s.sys, "/system/topic-stream", streamInput[M]{s})

@@ -40,7 +40,8 @@ func streamNews(t *testing.T, ctx context.Context, sys *actor.System, buffer int
 
 func readAll(s *pubsub.Stream[string]) (messages []string, end error) {
 	for msg, err := range s.All() {
-		if end = err; err == nil {
+		end = err
+		if err == nil {
 			messages = append(messages, msg)
 		}
 	}

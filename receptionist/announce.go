@@ -71,7 +71,8 @@ func (r *replicator) advanceAll(ctx *actor.Context) {
 // advance asks the members that haven't been asked, and releases the waiters if all have confirmed.
 func (r *replicator) advance(ctx *actor.Context, a *announcement) {
 	maps.DeleteFunc(a.confirmed, func(uid uint64, _ bool) bool { return !r.members.all[uid].Reachable })
-	if a.waiters = slices.DeleteFunc(a.waiters, (*actor.Latch).IsOpen); len(a.waiters) == 0 || !r.synchronized {
+	a.waiters = slices.DeleteFunc(a.waiters, (*actor.Latch).IsOpen)
+	if len(a.waiters) == 0 || !r.synchronized {
 		return
 	}
 	complete := true
@@ -81,7 +82,8 @@ func (r *replicator) advance(ctx *actor.Context, a *announcement) {
 			continue
 		}
 		confirmed, asked := a.confirmed[uid]
-		if complete = complete && confirmed; !asked {
+		complete = complete && confirmed
+		if !asked {
 			a.confirmed[uid] = false
 			r.askToPin(ctx, a, member.Node)
 		}
@@ -119,7 +121,8 @@ func (r *replicator) replicatorAt(node directory.Node) actor.PID {
 }
 
 func (r *replicator) pinned(ctx *actor.Context, m pinResult) {
-	if m.of.confirmed[m.uid] = true; !m.confirmed {
+	m.of.confirmed[m.uid] = true
+	if !m.confirmed {
 		delete(m.of.confirmed, m.uid)
 	}
 	r.advance(ctx, m.of)

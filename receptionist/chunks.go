@@ -101,7 +101,8 @@ func (o *ownChunks) place(element string) *chunk {
 		o.next, o.spare, o.byName[c.name] = o.next+1, append(o.spare, c), c
 	}
 	c := o.spare[len(o.spare)-1]
-	if c.size++; c.size == chunkMax {
+	c.size++
+	if c.size == chunkMax {
 		o.spare = o.spare[:len(o.spare)-1]
 	}
 	o.note(c, element, true)
@@ -110,7 +111,8 @@ func (o *ownChunks) place(element string) *chunk {
 
 func (o *ownChunks) remove(element string) {
 	p := o.places[element]
-	if p.count--; p.count > 0 {
+	p.count--
+	if p.count > 0 {
 		return
 	}
 	delete(o.places, element)

@@ -40,7 +40,8 @@ func (r *replicator) cleanUp(ctx *actor.Context) {
 	for uid := range r.legacy.ownZone { //det:ok a set
 		note(uid)
 	}
-	if r.absent = absent; len(absent) == 0 || !r.isCleaner() {
+	r.absent = absent
+	if len(absent) == 0 || !r.isCleaner() {
 		return
 	}
 	for _, uid := range slices.Sorted(maps.Keys(absent)) {

@@ -27,7 +27,8 @@ type recorder struct {
 type heard chan string
 
 func (r recorder) Receive(ctx *actor.Context, msg string) {
-	if r.heard <- r.name + " " + msg; r.entity {
+	r.heard <- r.name + " " + msg
+	if r.entity {
 		sharding.Passivate(ctx)
 	}
 }

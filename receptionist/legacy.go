@@ -86,7 +86,8 @@ func (r *replicator) readLegacy(ctx *actor.Context, name string) {
 			set(ref, false)
 		}
 	}
-	if l.keys[name] = now; len(now.all) == 0 {
+	l.keys[name] = now
+	if len(now.all) == 0 {
 		delete(l.keys, name)
 	}
 	if zone != r.zone {
@@ -102,7 +103,8 @@ func (r *replicator) readLegacy(ctx *actor.Context, name string) {
 func (l *legacy) count(refs []actor.PID, by int) {
 	for _, ref := range refs {
 		uid := ref.Location().UID
-		if l.ownZone[uid] += by; l.ownZone[uid] == 0 {
+		l.ownZone[uid] += by
+		if l.ownZone[uid] == 0 {
 			delete(l.ownZone, uid)
 		}
 	}
@@ -156,7 +158,8 @@ func (r *replicator) mirrorSoon(ctx *actor.Context, key directory.Key) {
 }
 
 func (r *replicator) mirrorText(ctx *actor.Context, text string) {
-	if r.legacy.outdated[text] = true; !r.legacy.timerSet {
+	r.legacy.outdated[text] = true
+	if !r.legacy.timerSet {
 		r.legacy.timerSet = true
 		ctx.After(mirrorDelay, mirrorDue{})
 	}
@@ -175,7 +178,8 @@ func (r *replicator) mirror(ctx *actor.Context) {
 		name := legacyName(r.zone, text)
 		err := r.writeMirrors(name, wanted)
 		r.logUnshared(ctx, name, err)
-		if l.mirrored[text] = true; len(wanted) == 0 || err != nil {
+		l.mirrored[text] = true
+		if len(wanted) == 0 || err != nil {
 			delete(l.mirrored, text)
 		}
 	}

@@ -29,7 +29,8 @@ func membersOf(v membership.View, lacksReceptionist func(uid uint64) bool) membe
 				Reachable: reachable && n.Status != membership.Exiting && n.Status != membership.Down &&
 					!slices.ContainsFunc(unreachable, func(o membership.Member) bool { return o.Node == n.Node }),
 			}
-			if m.all[n.UID] = member; reachable {
+			m.all[n.UID] = member
+			if reachable {
 				m.forDirectory.Nodes[n.UID] = member
 			}
 		}

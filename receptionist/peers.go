@@ -51,8 +51,10 @@ func (r *replicator) readChunk(ctx *actor.Context, name string) {
 	for _, element := range before {
 		r.count(ctx, p, element, -1)
 	}
-	if p.chunks[name] = now; deleted {
-		if delete(p.chunks, name); len(p.chunks) == 0 {
+	p.chunks[name] = now
+	if deleted {
+		delete(p.chunks, name)
+		if len(p.chunks) == 0 {
 			r.expirePins(ctx, p, ctx.Now().Add(pinLasts))
 			delete(r.peers, node.UID)
 		}
@@ -62,7 +64,8 @@ func (r *replicator) readChunk(ctx *actor.Context, name string) {
 // count changes the count of an element by one, and applies its first addition and its last removal.
 func (r *replicator) count(ctx *actor.Context, p *peer, element string, change int) {
 	before := p.counts[element]
-	if p.counts[element] += change; p.counts[element] == 0 {
+	p.counts[element] += change
+	if p.counts[element] == 0 {
 		delete(p.counts, element)
 		r.applyElement(ctx, p, element, false)
 	} else if before == 0 {

@@ -113,7 +113,8 @@ func (r *replicator) Receive(ctx *actor.Context) {
 	case ddata.Changed[legacyRefs]:
 		r.readSoon(ctx, m.Key)
 	case syncDue:
-		if r.sync(ctx); m.done != nil {
+		r.sync(ctx)
+		if m.done != nil {
 			m.done.Open()
 		}
 	case cluster.Change:

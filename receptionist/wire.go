@@ -51,7 +51,8 @@ func (m relay) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 
 func (m *relay) DecodeWire(s codec.Scope, b []byte) (err error) {
 	r := wire.NewReader(b)
-	if m.Key = r.String(); r.Err() != nil {
+	m.Key = r.String()
+	if r.Err() != nil {
 		return r.Err()
 	}
 	var rest []byte
@@ -67,7 +68,8 @@ func (m registration) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 
 func (m *registration) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	if m.Register, m.Key = r.Bool(), r.String(); r.Err() != nil {
+	m.Register, m.Key = r.Bool(), r.String()
+	if r.Err() != nil {
 		return r.Err()
 	}
 	return m.Ref.DecodeWire(s, r.Rest())

@@ -23,7 +23,8 @@ func TestAMessageCostsTwoAllocationsWhereItArrives(t *testing.T) {
 	_, err := two.sys.Spawn("sink", func() actor.Actor {
 		got := 0
 		return actor.Func(func(*actor.Context) {
-			if got++; got%many == 0 {
+			got++
+			if got%many == 0 {
 				over <- struct{}{}
 			}
 		})

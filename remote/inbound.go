@@ -145,7 +145,8 @@ func (i *inbound) finishPiece(size int, err error) {
 	if i.got-i.said >= receivedEvery {
 		i.confirmReceived()
 	}
-	if i.unsaid += size; i.unsaid >= progressBytes {
+	i.unsaid += size
+	if i.unsaid >= progressBytes {
 		i.confirmProgress()
 	}
 	switch {
@@ -327,7 +328,8 @@ const skippedMax = 1000
 // highest version that both speak, so a peer that sends many of them isn't a real node.
 func (i *inbound) skip(kind proto.Kind) error {
 	i.node.stats.skipped.Add(1)
-	if i.skipped++; i.skipped > skippedMax {
+	i.skipped++
+	if i.skipped > skippedMax {
 		return fmt.Errorf("%w: more than %d of unknown kinds, the last of kind %d", proto.ErrMalformed, skippedMax, kind)
 	}
 	return nil

@@ -174,7 +174,8 @@ func (l *link) sendLarge(s *scratchBuffer, d *draft, msg any, from actor.PID, mo
 	}
 	var to queue.Receiver
 	var after *actor.Latch
-	if ordinary := d.kind; d.lane != nil { // it was encoded for an ordinary connection
+	ordinary := d.kind
+	if d.lane != nil { // it was encoded for an ordinary connection
 		if err := l.encodeLarge(s, d, msg, from, known); err != nil {
 			return nil, l.peer.refuseToEncode(l.to, msg, from, err)
 		}
@@ -247,7 +248,8 @@ func (l *link) sent(result *queue.Result, d *draft, msg any, from actor.PID, kno
 	if result.Inline != nil {
 		result.Inline.FlushInline()
 	}
-	if kind := d.kind; result.Demand {
+	kind := d.kind
+	if result.Demand {
 		p.post(func(a *assoc.Association, now time.Time) { a.Demand(now, kind) })
 	}
 	if l.to.UID != 0 && known.present.UID != 0 && l.to.UID != known.present.UID {

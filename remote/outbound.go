@@ -373,7 +373,8 @@ func (o *outbound) settle() {
 	o.settled = true
 	b := o.box
 	lost := ConnectionLost{Addr: b.addr, UID: o.to, Control: o.kind == proto.LaneControl}
-	if lost.Lost = missing; !certain {
+	lost.Lost = missing
+	if !certain {
 		lost.Lost = min(missing, o.rest.discard())
 	}
 	lost.InDoubt = missing - lost.Lost

@@ -95,7 +95,8 @@ func TestTablesSurviveBreaks(t *testing.T) {
 			e.ref.Tell(pong{k}) // the last break may still take some
 			select {
 			case m := <-e.in.ch:
-				if over = m == (pong{k}); !over {
+				over = m == (pong{k})
+				if !over {
 					n := m.(ping).N
 					require.Equal(t, k, n%pairs, "a message for another actor")
 					require.Greater(t, n, last)

@@ -266,7 +266,8 @@ func (p *peer) laneRefused(o *outbound, r proto.Refusal) {
 			return
 		}
 		if r.Code == proto.RefusedSecret {
-			if p.trimSecret = o.secret.trimmed != nil; p.trimSecret {
+			p.trimSecret = o.secret.trimmed != nil
+			if p.trimSecret {
 				p.dialAgain(a, now, o)
 				return
 			}

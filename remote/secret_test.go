@@ -121,7 +121,8 @@ func (w *wireEnd) read() []byte {
 	b := make([]byte, 4096)
 	for len(w.got) == 0 && !w.over {
 		n, err := w.c.Read(b)
-		if w.over = err != nil; w.over {
+		w.over = err != nil
+		if w.over {
 			require.NotContains(w.t, err.Error(), "timeout", "the other end closes the connection")
 		}
 		require.NoError(w.t, w.cut.Feed(b[:n], func(f []byte) error {

@@ -256,7 +256,8 @@ func awaitLastMessages(ctx context.Context, sys *actor.System, spawner actor.PID
 		var due actor.Latch
 		before, timer := arrivals(), sys.Clock().AfterFunc(lastMessagesWait, func() { due.Open() })
 		err = sys.Wait(ctx, &due)
-		if timer.Stop(); err != nil || !congested && arrivals() == before {
+		timer.Stop()
+		if err != nil || !congested && arrivals() == before {
 			return
 		}
 	}

@@ -29,7 +29,8 @@ func TestAStormAtAListener(t *testing.T) {
 	taken := make(chan transport.Conn, 1)
 	n := 0
 	l, err := (&transport.TCP{}).Listen("127.0.0.1:0", func(c transport.Conn) {
-		if n++; n > storm {
+		n++
+		if n > storm {
 			taken <- c
 			return
 		}

@@ -49,7 +49,8 @@ func (u *unwritten) discard() (messages uint64) {
 	end := 0
 	for _, chunk := range u.chunks {
 		proto.EachFrame(chunk, func(kind proto.Kind, frame []byte) {
-			if end += len(frame); kind == proto.KindMessage && end > u.at {
+			end += len(frame)
+			if kind == proto.KindMessage && end > u.at {
 				messages++
 			}
 		})

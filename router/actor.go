@@ -267,7 +267,8 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 		if m.by != a {
 			return
 		}
-		if a.weight = m.weight; a.known {
+		a.weight = m.weight
+		if a.known {
 			a.publish(ctx)
 		}
 	case GetRoutees:
@@ -436,7 +437,8 @@ func (a *routerActor) grow(ctx *actor.Context, change int) {
 			break
 		}
 	}
-	if size := len(a.members); change < 0 {
+	size := len(a.members)
+	if change < 0 {
 		a.retire(ctx, max(0, size+change), size)
 	}
 	if change != 0 {

@@ -109,7 +109,8 @@ func (h *hashed) keyOf(msg any) (key string) {
 		msg = k.Message
 	}
 	if h.key != nil {
-		if key = h.key(msg); key != "" {
+		key = h.key(msg)
+		if key != "" {
 			return key
 		}
 	}

@@ -178,7 +178,8 @@ func (q *queue) enqueue(it item) (fits bool) {
 	if n := len(q.waiting); n > 0 {
 		behind = q.waiting[n-1].charge
 	}
-	if it.charge, fits = q.account.Charge(behind, it.msg, false); fits {
+	it.charge, fits = q.account.Charge(behind, it.msg, false)
+	if fits {
 		q.waiting = append(q.waiting, it)
 	}
 	return fits
@@ -188,7 +189,8 @@ func (q *queue) enqueue(it item) (fits bool) {
 func (q *queue) advance(due []*worker) []*worker {
 	for len(q.waiting) > 0 {
 		var placed bool
-		if due, placed = q.place(q.waiting[0], due); !placed {
+		due, placed = q.place(q.waiting[0], due)
+		if !placed {
 			return due
 		}
 		q.waiting[0].charge.Release()
@@ -249,7 +251,8 @@ func (q *queue) pick() (best *worker) {
 		if waiting, _, runs := w.pid.Pending(); !runs || waiting > 0 { // its next turn hasn't begun yet
 			continue
 		}
-		if best = w; best.open == 0 {
+		best = w
+		if best.open == 0 {
 			break
 		}
 	}

@@ -153,7 +153,8 @@ func (o *inOrder) Receive(ctx *actor.Context) {
 		o.wrong = append(o.wrong, m)
 	}
 	o.last[m.sender] = m.number
-	if o.count++; o.count == o.most {
+	o.count++
+	if o.count == o.most {
 		close(o.done)
 	}
 }

@@ -147,7 +147,8 @@ func (r *reporter) show(ctx *actor.Context, fault string) {
 		return
 	}
 	var err error
-	if r.shown = fault; fault != "" {
+	r.shown = fault
+	if fault != "" {
 		err = errors.New(fault)
 	}
 	condition.Of(ctx.System()).Set(condition.WorkersFailing, r.cfg.Name, err)

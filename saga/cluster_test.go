@@ -52,7 +52,8 @@ func (w *world) list(s *saga.Type, status saga.Status, limit int) (ids []string)
 		for _, info := range page.Sagas {
 			ids = append(ids, info.ID)
 		}
-		if q.After = page.Next; q.After == "" {
+		q.After = page.Next
+		if q.After == "" {
 			return ids
 		}
 	}

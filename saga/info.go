@@ -123,7 +123,8 @@ func (t *Type) read(ctx context.Context, id string, visit func(event)) (p progre
 		if err != nil {
 			return progress{}, fmt.Errorf("%w: event %d: %w", persistence.ErrCorrupt, stored.Seq, err)
 		}
-		if p = p.evolve(e); visit != nil {
+		p = p.evolve(e)
+		if visit != nil {
 			visit(e)
 		}
 	}

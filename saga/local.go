@@ -43,7 +43,8 @@ func (l *local) set(e *entity, s Status) {
 func (l *local) remove(e *entity) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if delete(l.entities, e); len(l.entities) == 0 {
+	delete(l.entities, e)
+	if len(l.entities) == 0 {
 		l.entities = nil // a map keeps the memory of a burst
 	}
 }

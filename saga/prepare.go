@@ -94,7 +94,8 @@ func (s step) task(p progress, call Call, state *loaded) (t task, err error) {
 		return t, nil
 	}
 	t.run = func(ctx context.Context, _ time.Time) (r result) {
-		if r.err = do(ctx, call, state.value); r.err != nil {
+		r.err = do(ctx, call, state.value)
+		if r.err != nil {
 			r.final = isPermanent(r.err)
 			r.harmless = r.final && clusterclass.Of(r.err) != errclass.InDoubt
 			return r

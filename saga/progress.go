@@ -73,7 +73,8 @@ func (p progress) apply(e event) progress {
 	case eventAborted:
 		p.cause, p.parking = e.Failure, ""
 	case eventReversed:
-		if p.reversed = true; e.InDoubt {
+		p.reversed = true
+		if e.InDoubt {
 			return p.moveTo(p.at)
 		}
 		p = p.moveTo(p.at - 1)

@@ -190,7 +190,8 @@ func (e *entity) callStore(ctx *actor.Context, done restStored, call func(contex
 		}
 		c, end := e.limited(context.Background(), storeTimeout)
 		defer end()
-		if _, done.err = guarded(func() (any, error) { return nil, call(c) }); !e.stopped.Load() {
+		_, done.err = guarded(func() (any, error) { return nil, call(c) })
+		if !e.stopped.Load() {
 			_ = self.TellFrom(done, self) // if the entity has stopped since, its successor repeats the call
 		}
 	})

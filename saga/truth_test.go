@@ -86,7 +86,8 @@ func (j *metered) Append(ctx context.Context, id string, epoch actor.Epoch, even
 }
 
 func (j *metered) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
-	if highest, _ := j.HighestSeq(ctx, id); strings.HasPrefix(id, "saga-trip/") {
+	highest, _ := j.HighestSeq(ctx, id)
+	if strings.HasPrefix(id, "saga-trip/") {
 		j.read.Add(int64(highest))
 	}
 	return j.Journal.Replay(ctx, id, from, to)
@@ -192,7 +193,8 @@ func TestAFinishedSagaLeavesNoReminderForItsDeadline(t *testing.T) {
 					w.hang("1/flight")
 				}
 				require.NoError(t, saga.Send(t.Context(), s, "1", visa, "granted"))
-				if w.awaitCall("1", "flight"); moves {
+				w.awaitCall("1", "flight")
+				if moves {
 					w.fail("1/flight", nil)
 					w.Stop(nodes[0])
 					s = startAs(w, nodes[1], cfg)

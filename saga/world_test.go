@@ -117,7 +117,8 @@ func (w *world) action(name string) step {
 
 func awaitVisa(timeout time.Duration) step {
 	return saga.Await(visa, timeout, func(s *trip, value string) error {
-		if s.Log = append(s.Log, value); value == "refused" {
+		s.Log = append(s.Log, value)
+		if value == "refused" {
 			return errFull
 		}
 		return nil

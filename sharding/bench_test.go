@@ -78,7 +78,8 @@ func BenchmarkLeave(b *testing.B) {
 	for i, n := 0, 0; n < b.N; i++ {
 		if id := strconv.Itoa(i); here[sh.ShardOf(id)] {
 			sh.Ref(id).Tell(started.Done)
-			if n++; n%10_000 == 0 {
+			n++
+			if n%10_000 == 0 {
 				_, err := actor.Ask(context.Background(), sh.Ref(id), Balance{}) // it comes after the others of its shard
 				require.NoError(b, err)
 			}

@@ -263,7 +263,8 @@ func (r *region) attachLease(g *host.Grant) error {
 }
 
 func (r *region) hurryRemnant(ctx *actor.Context, e core.HurryRemnant) {
-	switch g := e.Grant; e.Urgency {
+	g := e.Grant
+	switch e.Urgency {
 	case core.Soon:
 		r.leaves.Moved() // the entities get their time from now on
 		r.host.HurryRemnant(ctx, g.Shard, g.Epoch)

@@ -122,7 +122,8 @@ func (r *region) probeStore(ctx *actor.Context) {
 	l.asking = true
 	actor.Go(ctx, l.probe, func(_ struct{}, err error) {
 		l.asking = false
-		if r.registration.leaseErr.Store(nil); err != nil {
+		r.registration.leaseErr.Store(nil)
+		if err != nil {
 			r.registration.leaseErr.Store(&err)
 		}
 		switch {

@@ -66,7 +66,8 @@ func (r *registration) probed(now time.Time, at membership.Node, absent bool) {
 	if next.registered {
 		return
 	}
-	if next.absentOn = ""; absent {
+	next.absentOn = ""
+	if absent {
 		next.absentOn, next.lostAt = at.Addr, now
 	}
 	r.latest.Store(&next)

@@ -77,7 +77,8 @@ func (s *scale) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	s.Revision, s.Count = r.Uvarint(), readCount(r)
 	if r.Len() > 0 && r.Byte() == 1 {
-		if s.Configured = readCount(r); s.Configured > 0 {
+		s.Configured = readCount(r)
+		if s.Configured > 0 {
 			s.Target, s.Former = readCount(r), generation{r.Uvarint(), readCount(r)}
 		}
 	}

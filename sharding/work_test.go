@@ -33,7 +33,8 @@ func (s scripted) PreStart(ctx *actor.Context) error {
 }
 
 func (s scripted) Receive(ctx *actor.Context, msg command) {
-	if next := func() { s.counter.Receive(ctx, msg) }; s.receive == nil {
+	next := func() { s.counter.Receive(ctx, msg) }
+	if s.receive == nil {
 		next()
 	} else {
 		s.receive(ctx, msg, next)
@@ -141,7 +142,8 @@ func TestAnOrderlyEndLosesNoAcceptedWork(t *testing.T) {
 							a.sh.Ref(id).Tell(goAway{})
 						}
 					}
-					if w.pass(100 * time.Millisecond); end == "hand-off" {
+					w.pass(100 * time.Millisecond)
+					if end == "hand-off" {
 						w.Stop(b.Cluster)
 					}
 					w.pass(5 * time.Second)

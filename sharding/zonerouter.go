@@ -230,7 +230,8 @@ func (z *zoneRouter) gateway(slot zoneSlot) (none membership.Node, _ error) {
 			return n, nil
 		}
 		key++
-		if n, _ = view.Entrance(z.config.Role, key); n == first {
+		n, _ = view.Entrance(z.config.Role, key)
+		if n == first {
 			return none, fmt.Errorf("no node of zone %q has started sharding %q", zone, z.name)
 		}
 	}

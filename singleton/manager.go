@@ -159,17 +159,10 @@ func (m *manager) Receive(ctx *actor.Context) {
 		ctx.Log().Warn().Str("singleton", m.name).Str("role", m.core.Role).
 			Msg("no member has the role of the singleton, so it runs nowhere and messages to it wait: start a node with the role, or correct the role")
 	case tick:
-		m.noteTransit(ctx)
-		m.core.Tick(now)
-		m.balancer.tick(ctx)
-		if m.review(now, m.core) {
-			ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
-		}
+		m.tick(ctx, now)
 		if queued, _, _ := ctx.Self().Pending(); queued == 0 {
 			handled = math.MaxInt // also those that weren't for the instance
 		}
-		m.diagnose(ctx)
-		m.absence.update(ctx, &m.proxy, m.obstacle)
 	case core.Pause:
 		m.pausedAt = now
 		m.core.Message(now, msg)
@@ -207,7 +200,8 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case flushExpired:
 		m.endFlush(ctx)
 	default:
-		if handled = 1; m.check != nil {
+		handled = 1
+		if m.check != nil {
 			m.check("singleton "+m.name, msg, ctx.Sender())
 		}
 		m.proxy.deliver(ctx, envelope{msg: actor.WithTrace(msg, ctx.Trace()), from: ctx.Sender()})
@@ -218,6 +212,18 @@ func (m *manager) Receive(ctx *actor.Context) {
 	m.balancer.receive(ctx)
 	m.carryOut(ctx)
 	m.front.update(&m.proxy, handled)
+}
+
+// tick advances the protocol's timeouts, and reviews what keeps the instance from running.
+func (m *manager) tick(ctx *actor.Context, now time.Time) {
+	m.noteTransit(ctx)
+	m.core.Tick(now)
+	m.balancer.tick(ctx)
+	if m.review(now, m.core) {
+		ctx.Log().Warn().Str("singleton", m.name).Msg("this node can't write its lease, and yields the singleton to a host that can")
+	}
+	m.diagnose(ctx)
+	m.absence.update(ctx, &m.proxy, m.obstacle)
 }
 
 // forceStop stops an instance that hasn't finished its work in time.
@@ -350,7 +356,8 @@ func (m *manager) start(ctx *actor.Context, epoch actor.Epoch) {
 		RetryEvery: m.core.Retry,
 		Lost:       func(why error) { self.Tell(leaseLost{why}) },
 		Failed: func(err error) {
-			if m.storeErr = err; errors.Is(err, lease.ErrHeld) {
+			m.storeErr = err
+			if errors.Is(err, lease.ErrHeld) {
 				m.storeErr = nil
 			}
 			m.obstacle = fmt.Errorf("the instance waits for its lease: %w", err)

@@ -221,7 +221,8 @@ func (p *proxy) close(ctx *actor.Context) {
 
 // lookUp answers l as soon as the instance is located.
 func (p *proxy) lookUp(ctx *actor.Context, l *lookup) {
-	if p.lookups = append(p.lookups, l); len(p.lookups) > lookupsMax {
+	p.lookups = append(p.lookups, l)
+	if len(p.lookups) > lookupsMax {
 		p.lookups[0].done.Open()
 		p.lookups = p.lookups[1:]
 	}

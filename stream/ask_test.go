@@ -285,7 +285,8 @@ func TestAStreamSurvivesBrokenConnections(t *testing.T) {
 		var got []int
 		for v, err := range stream.Ask(s.Context(), answering(s, upTo(300)), wantInts{}, narrow) {
 			require.NoError(s, err)
-			if got = append(got, v); v%20 == 0 {
+			got = append(got, v)
+			if v%20 == 0 {
 				s.net.Break("server:1", "caller:1")
 			}
 		}
@@ -378,7 +379,8 @@ func TestASlowConsumerGetsACompleteStreamWhoseNodeHasStopped(t *testing.T) {
 		count := 0
 		for _, err := range stream.Ask(s.Context(), answering(s, upTo(100)), wantInts{}) {
 			require.NoError(s, err)
-			if count++; count == 1 {
+			count++
+			if count == 1 {
 				time.Sleep(time.Second)
 				require.NoError(s, s.server.Stop(s.Context()))
 				time.Sleep(time.Minute)

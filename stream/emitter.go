@@ -112,7 +112,8 @@ func (e *Emitter[T]) Emit(element T) error {
 	e.mu.Lock()
 	defer e.unlockChanged()
 	capacity := e.cfg.Buffer
-	if e.size = size; !e.closed && e.room(capacity) == 0 {
+	e.size = size
+	if !e.closed && e.room(capacity) == 0 {
 		if e.out.hasWindow() {
 			e.makeRoom()
 		} else { // the first credit takes a round trip, for which the consumer isn't to blame
@@ -126,7 +127,8 @@ func (e *Emitter[T]) Emit(element T) error {
 	case e.cfg.Overflow == FailOnOverflow:
 		e.closed, e.cause = true, fmt.Errorf("%w: %d elements wait for its credit; read faster, or change Buffer or Overflow in the EmitterConfig", ErrOverflow, len(e.buffer))
 	default:
-		if e.dropped++; e.cfg.Overflow == DropOldest {
+		e.dropped++
+		if e.cfg.Overflow == DropOldest {
 			e.pop()
 			e.push(element)
 		}

@@ -85,7 +85,8 @@ func TestAnActorThatFollowsTheDemandNeverOverflows(t *testing.T) {
 		for v, err := range stream.Ask(s.Context(), ref, wantInts{}, narrow) {
 			require.NoError(s, err)
 			require.Equal(s, want, v)
-			if want++; want == 500 {
+			want++
+			if want == 500 {
 				break
 			}
 		}
@@ -145,7 +146,8 @@ func TestABurstDoesNotOverflowWhileTheConsumerHasCredit(t *testing.T) {
 			for v, err := range stream.Ask(s.Context(), ref, wantInts{}) {
 				require.NoError(s, err)
 				require.Equal(s, count, v)
-				if count++; count == 1 {
+				count++
+				if count == 1 {
 					ref.Tell("burst")
 				}
 			}
@@ -177,7 +179,8 @@ func TestOnlyWhatExceedsTheFirstWindowOverflows(t *testing.T) {
 			var got []int
 			for v, err := range stream.Ask(s.Context(), ref, wantInts{}, stream.Window{Elements: try.window}) {
 				require.NoError(s, err)
-				if got = append(got, v); v == 0 {
+				got = append(got, v)
+				if v == 0 {
 					time.Sleep(time.Millisecond) // virtual: the producer does all it can without more credit
 				}
 			}

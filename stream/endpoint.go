@@ -208,7 +208,8 @@ func (e *endpoint) step(ctx *actor.Context, in flow.Input) {
 // rest ends the ticks. The watch on the peer, and the keeper of the peer's node, detect failures meanwhile.
 func (e *endpoint) rest(ctx *actor.Context) {
 	ctx.CancelTimers()
-	if e.resting = true; e.unwatch == nil && !e.peer.IsLocal() {
+	e.resting = true
+	if e.unwatch == nil && !e.peer.IsLocal() {
 		e.unwatch = e.host.keepers.join(ctx.Self(), e.peer)
 	}
 }

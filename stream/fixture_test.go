@@ -200,7 +200,8 @@ func (c *counter) produce(ctx context.Context, send func(int) error) error {
 func drain[T any](t testing.TB, seq iter.Seq2[T, error]) (all []T, failure error) {
 	for v, err := range seq {
 		require.NoError(t, failure, "a pair follows an error")
-		if failure = err; err == nil {
+		failure = err
+		if err == nil {
 			all = append(all, v)
 		}
 	}
@@ -215,7 +216,8 @@ func interrupting(t testing.TB, seq iter.Seq2[int, error], interrupt func()) err
 			return err
 		}
 		require.Equal(t, next, v)
-		if next++; next == 1 {
+		next++
+		if next == 1 {
 			interrupt()
 			synctest.Wait()
 		}

@@ -99,7 +99,8 @@ func (in *inlet) bytesOf(batch flow.Frame) int64 {
 func (in *inlet) connect(bool) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
-	if in.hasPeer = true; in.leaves {
+	in.hasPeer = true
+	if in.leaves {
 		in.wakeEndpoint()
 	}
 }
@@ -132,7 +133,8 @@ func (in *inlet) step(input flow.Input) flow.Effects {
 	if n := len(out.Deliver); n > 0 {
 		in.complete = out.Deliver[n-1].Last
 	}
-	if in.over = out.Ended; in.over { // nobody may ever read the rest
+	in.over = out.Ended
+	if in.over { // nobody may ever read the rest
 		in.account.Release(&in.queue, in.queue.Held())
 	}
 	breaks := out.Ended && out.Err != nil && (!in.complete || in.sys.Stopping())
@@ -212,7 +214,8 @@ func readBatch[T any](ctx context.Context, in *inlet, batch *flow.Frame, decoder
 		} else if element, err = decodeNext[T](decoder); err != nil {
 			return false, err
 		}
-		if n++; !yield(element, nil) {
+		n++
+		if !yield(element, nil) {
 			return false, nil
 		}
 	}

@@ -46,7 +46,8 @@ func (ks *keepers) join(self, peer actor.PID) (leave func()) {
 	return func() {
 		ks.mu.Lock()
 		defer ks.mu.Unlock()
-		if k.members.Remove(place); k.members.Len() == 0 {
+		k.members.Remove(place)
+		if k.members.Len() == 0 {
 			k.timer.Stop()
 			delete(ks.byNode, node)
 		}

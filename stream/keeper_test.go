@@ -46,7 +46,8 @@ func TestBothEndsOfASilentStreamNoticeAPartition(t *testing.T) {
 			got, err := drain(s, stream.Ask(s.Context(), answering(s, pausing(pause, ended)), wantInts{}))
 			require.ErrorIs(s, err, stream.ErrInterrupted)
 			require.Equal(s, []int{0}, got)
-			if err := <-ended; pause == time.Hour {
+			err = <-ended
+			if pause == time.Hour {
 				require.ErrorIs(s, err, stream.ErrInterrupted)
 			}
 			require.InDelta(s, 93, time.Since(began).Seconds(), 3)

@@ -65,7 +65,8 @@ func operate[R any](name string, sys *actor.System, invalid error, start func(*s
 			s.close()
 			var result R
 			for ok := true; ok; {
-				if s.locked(func() { result, ok = op.take(true) }); ok && !yield(result, nil) {
+				s.locked(func() { result, ok = op.take(true) })
+				if ok && !yield(result, nil) {
 					return
 				}
 			}

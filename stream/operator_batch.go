@@ -70,7 +70,8 @@ type batcher[T any] struct {
 func (b *batcher[T]) accept(element T) error {
 	weight := 0
 	if b.cfg.Weight != nil {
-		if weight = b.cfg.Weight(element); weight < 0 {
+		weight = b.cfg.Weight(element)
+		if weight < 0 {
 			return b.named(fmt.Errorf("Weight returned %d; a weight must not be negative", weight))
 		}
 	}

@@ -146,7 +146,8 @@ func (p *callPool[T, R]) start(in Flow[T], accept func(T) error) {
 
 // release takes n elements out of the window.
 func (p *callPool[T, R]) release(n int) {
-	if p.held -= n; p.held == 0 {
+	p.held -= n
+	if p.held == 0 {
 		p.fail(p.inputErr)
 	}
 	p.reader.wake()

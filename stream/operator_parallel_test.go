@@ -56,7 +56,8 @@ func TestParallel(t *testing.T) {
 	} {
 		var started atomic.Int64
 		call := func(ctx context.Context, n int) (int, error) {
-			switch started.Add(1); n {
+			started.Add(1)
+			switch n {
 			case 0:
 				time.Sleep(time.Minute)
 				return n, ctx.Err()

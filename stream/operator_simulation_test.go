@@ -106,7 +106,8 @@ func (p *pipelines) run(sys *actor.System, random *rand.Rand, lanes *sharding.Sh
 			require.Equal(t, next[echo.Lane], echo.N, echo.Lane)
 			next[echo.Lane]++
 		}
-		if total += len(batch); errors.Is(err, context.Canceled) {
+		total += len(batch)
+		if errors.Is(err, context.Canceled) {
 			end = "cancellation"
 		} else if err != nil {
 			end = "failure"

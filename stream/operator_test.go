@@ -75,7 +75,8 @@ func countReads[T any](in stream.Flow[T], reads *atomic.Int64) stream.Flow[T] {
 	return func(ctx context.Context) iter.Seq2[T, error] {
 		return func(yield func(T, error) bool) {
 			for v, err := range in(ctx) {
-				if reads.Add(1); !yield(v, err) {
+				reads.Add(1)
+				if !yield(v, err) {
 					return
 				}
 			}
@@ -342,7 +343,8 @@ func TestOperatorsAcceptTheGreatestLimits(t *testing.T) {
 func afterPauses(seconds ...int) stream.Flow[int] {
 	return stream.FromSeq(func(yield func(int) bool) {
 		for _, s := range seconds {
-			if time.Sleep(time.Duration(s) * time.Second); !yield(s) {
+			time.Sleep(time.Duration(s) * time.Second)
+			if !yield(s) {
 				return
 			}
 		}
@@ -432,7 +434,8 @@ func TestMerge(t *testing.T) {
 	operatorTest(t, "a fast input starves no other", func(t *testing.T, sys *actor.System) {
 		others := 0
 		for n := range stream.Merge(sys, countTo(math.MaxInt), flowOf(-1, -1, -1))(t.Context()) {
-			if synctest.Wait(); n < 0 {
+			synctest.Wait()
+			if n < 0 {
 				others++
 			} else if n == 5 {
 				break

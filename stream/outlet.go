@@ -174,7 +174,8 @@ func (o *outlet[T]) connect(local bool) {
 		defer o.mu.Unlock()
 		account, _ := actor.Extension(o.sys, overload.Unlimited)
 		sizeOf := sizerOf[T](&account.Sizes)
-		if o.sizeOf = sizeOf; o.check != nil {
+		o.sizeOf = sizeOf
+		if o.check != nil {
 			o.sizeOf = func(element T) uint64 { o.check(element); return sizeOf(element) }
 		}
 	}

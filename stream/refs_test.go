@@ -61,7 +61,8 @@ func TestARefIsUsedOnce(t *testing.T) {
 		count := 0
 		for v, err := range source.All(s.Context(), narrow) {
 			require.NoError(s, err)
-			if count++; v == 0 {
+			count++
+			if v == 0 {
 				_, err = drain(s, travel(s, source, s.caller, s.server).All(s.Context()))
 				require.ErrorIs(s, err, stream.ErrUsed)
 			}

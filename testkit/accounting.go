@@ -98,7 +98,8 @@ func (l *MessageChecker) Check(t testing.TB, sys *actor.System) {
 	t.Helper()
 	var wrong []string
 	for range settleLooks {
-		if wrong = l.Violations(sys); len(wrong) == 0 {
+		wrong = l.Violations(sys)
+		if len(wrong) == 0 {
 			return
 		}
 		time.Sleep(settlePause) // a sender outside the system may not have finished

@@ -219,7 +219,8 @@ func (l *LifecycleChecker) act(a actor.Activity) {
 			l.violation("%v: a message comes to an actor that is %v: %s", a.Actor, v.stage, show(a.Message))
 		}
 		if m, ok := a.Message.(actor.Terminated); ok && a.Own {
-			if pair.watched = m.Ref; !l.watches[pair] {
+			pair.watched = m.Ref
+			if !l.watches[pair] {
 				l.violation("%v gets a Terminated for %v, which it doesn't watch or had one for", a.Actor, m.Ref)
 			}
 			delete(l.watches, pair)

@@ -208,7 +208,8 @@ func (b *core) result(cfg Config, now time.Time, round uint64, o outcome, random
 		b.failures = 0
 		return false
 	case b.state == Closed:
-		if b.failures++; b.failures < cfg.MaxFailures {
+		b.failures++
+		if b.failures < cfg.MaxFailures {
 			return false
 		}
 	}

@@ -212,7 +212,8 @@ func TestRetry(t *testing.T) {
 				sys := quietSystem(t)
 				calls, begun := 0, time.Now()
 				v, err := Retry(t.Context(), sys, c.attempts, func(context.Context) (int, error) {
-					if calls++; calls <= c.failures {
+					calls++
+					if calls <= c.failures {
 						if calls%2 == 0 {
 							panic(boom)
 						}

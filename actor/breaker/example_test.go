@@ -35,7 +35,8 @@ func ExampleRetry() {
 	answer, err := breaker.Retry(context.Background(), sys,
 		breaker.RetryPolicy{Max: 5, Backoff: actor.Backoff{Min: time.Millisecond, Max: time.Second}},
 		func(context.Context) (string, error) {
-			if calls++; calls < 3 {
+			calls++
+			if calls < 3 {
 				return "", errors.New("busy")
 			}
 			return "done", nil

@@ -186,7 +186,8 @@ func TestFSMTimers(t *testing.T) {
 				case "start":
 					m.AfterKey("t", 2*time.Second, "tick")
 				case "tick":
-					if m.Data++; m.Data < 3 {
+					m.Data++
+					if m.Data < 3 {
 						m.AfterKey("t", 2*time.Second, "tick") // set again in its own handler
 					}
 				}

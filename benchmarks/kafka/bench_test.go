@@ -26,7 +26,8 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); *one == "" {
+	flag.Parse()
+	if *one == "" {
 		m.Run()
 		return
 	}

@@ -73,7 +73,8 @@ func (s *sensor) Receive(ctx *actor.Context, msg any) {
 	case poll:
 		actor.Reply(ctx, m, tally{})
 	case reading:
-		if s.last++; m.Number != s.last {
+		s.last++
+		if m.Number != s.last {
 			s.node.update(func(t *tally) { t.Misordered++ })
 		} else if s.last == int64(s.node.w.perKey) {
 			s.node.update(func(t *tally) { t.Finished, t.Last = t.Finished+1, time.Now().UnixNano() })

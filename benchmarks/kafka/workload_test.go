@@ -106,7 +106,8 @@ func (w workload) consumeBare(broker string) (float64, error) {
 		for r := range fetches.RecordsAll() {
 			m, err := w.decode(r.Value)
 			number := last[string(r.Key)]
-			if *number++; err != nil || m.Number != *number {
+			*number++
+			if err != nil || m.Number != *number {
 				return 0, errors.Join(err, fmt.Errorf("key %s got record %d in place of %d", r.Key, m.Number, *number))
 			}
 			left--

@@ -38,7 +38,8 @@ func (p protoSystem) oneWay(senders, pairs, n int) time.Duration {
 		left := senders * n
 		sink := p.root.Spawn(proto.PropsFromFunc(func(ctx proto.Context) {
 			if _, ok := ctx.Message().(tick); ok {
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					done.Done()
 				}
 			}
@@ -62,7 +63,8 @@ func (p protoSystem) pingPong(n int) time.Duration {
 	pong := p.onTick(func(ctx proto.Context) { ctx.Respond(ctx.Message()) })
 	left := n
 	p.root.Send(p.onTick(func(ctx proto.Context) {
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			done.Done()
 			return
 		}

@@ -44,7 +44,8 @@ func (p troupe) oneWay(senders, pairs, n int) time.Duration {
 		left := senders * n
 		sink := p.spawnFunc(func(ctx *actor.Context) {
 			if _, ok := ctx.Message().(tick); ok {
-				if left--; left == 0 {
+				left--
+				if left == 0 {
 					done.Done()
 				}
 			}
@@ -70,7 +71,8 @@ func (p troupe) pingPong(n int) time.Duration {
 	pong := p.spawnFunc(echo)
 	left := n
 	p.spawnFunc(func(ctx *actor.Context) {
-		if left--; left < 0 {
+		left--
+		if left < 0 {
 			done.Done()
 			return
 		}

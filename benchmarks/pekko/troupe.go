@@ -171,7 +171,8 @@ func (n *node) operations(id, host string) func(int) error {
 	var started atomic.Int64
 	memo := strings.Repeat("x", 100)
 	return calls(callers, func(i int) (total, error) {
-		if i %= entities; id == "Pc" {
+		i %= entities
+		if id == "Pc" {
 			i = int(started.Add(1))
 		}
 		return actor.Ask(limited(), n.accounts.Ref("e"+strconv.Itoa(i)), deposit{Amount: 1, Text: memo})
@@ -206,7 +207,8 @@ func (n *node) tells(counter actor.PID, message func(i int) any) func(int) error
 	told := 0
 	return func(operations int) error {
 		got, err := actor.Ask(limited(), sender, count{N: operations})
-		if told += operations; err == nil && got.N != told {
+		told += operations
+		if err == nil && got.N != told {
 			err = fmt.Errorf("%d of %d messages have arrived", got.N, told)
 		}
 		return errors.Join(spawnErr, err)

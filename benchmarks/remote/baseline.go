@@ -100,7 +100,8 @@ func (f *baseline) rounds(n, atOnce int, _ bool) (time.Duration, error) {
 	readers.Go(func() {
 		buf := make([]byte, 1<<10)
 		for range n {
-			if _, failed = f.read(buf); failed != nil {
+			_, failed = f.read(buf)
+			if failed != nil {
 				_ = f.conn.Close() // makes writing fail too
 				close(room)
 				return

@@ -131,7 +131,8 @@ func (t *troupe) rounds(n, atOnce int, askers bool) (time.Duration, error) {
 				}
 				sent = atOnce
 			case answer:
-				if got++; got == n {
+				got++
+				if got == n {
 					ctx.Tell(owner, answer{int64(got)})
 				} else if sent < n {
 					sent++

@@ -19,7 +19,8 @@ const text = "0123456789abcdef"
 var serve = flag.String("serve", "", "internal: be the other process, of troupe or grpc-go")
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); *serve == "" {
+	flag.Parse()
+	if *serve == "" {
 		m.Run()
 		return
 	}
@@ -76,7 +77,8 @@ func BenchmarkSlowConsumer(b *testing.B) {
 		}
 		producer, err := c.inquire(inquiry{Memory: true})
 		for end, kib := range map[string]float64{"producer": producer.KiB, "consumer": liveKiB()} {
-			if peaks[end] = max(peaks[end], kib); got <= int64(b.N/10) {
+			peaks[end] = max(peaks[end], kib)
+			if got <= int64(b.N/10) {
 				peaks["early-"+end] = peaks[end]
 			}
 		}

@@ -72,7 +72,8 @@ func (p *peer) Receive(ctx *actor.Context) {
 		})
 	case inquiry:
 		s := state{Told: p.told}
-		if p.told = 0; m.Memory {
+		p.told = 0
+		if m.Memory {
 			s.KiB = liveKiB()
 		}
 		actor.Reply(ctx, m, s)
@@ -132,7 +133,8 @@ func (c client) consume(elements int, after func(int64) error) error {
 		if err == nil && n != (note{got, text}) {
 			err = fmt.Errorf("element %d is %v", got, n)
 		}
-		if got++; err == nil && after != nil {
+		got++
+		if err == nil && after != nil {
 			err = after(got)
 		}
 		if err != nil {

@@ -30,7 +30,8 @@ func (g *Gateway) counter() func(change int) {
 	bytes := 0
 	return func(change int) {
 		g.account.Force(&g.buffers, int64(change))
-		switch bytes += change; {
+		bytes += change
+		switch {
 		case change > 0 && bytes == change:
 			g.waiting.Add(1)
 		case change < 0 && bytes == 0:
@@ -103,7 +104,8 @@ func (q *backlog) isEmpty() bool {
 func (q *backlog) add(frame []byte) (first bool, room *actor.Latch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.frames, q.bytes = append(q.frames, bytes.Clone(frame)), q.bytes+backlogSize(frame); q.bytes > backlogMax {
+	q.frames, q.bytes = append(q.frames, bytes.Clone(frame)), q.bytes+backlogSize(frame)
+	if q.bytes > backlogMax {
 		q.room = &actor.Latch{}
 	}
 	return len(q.frames) == 1, q.room

@@ -80,13 +80,15 @@ func TestAStoppingGatewaySendsWaitingPublicationsBeforeItsGoodbye(t *testing.T) 
 				defer cancel()
 				closed := make(chan error, 1)
 				go func() { closed <- g.Close(ctx) }()
-				if time.Sleep(time.Second); !inTime {
+				time.Sleep(time.Second)
+				if !inTime {
 					time.Sleep(2 * time.Second)
 				}
 				<-s.hold
 				delivered := s.deliveredBefore(core.Goodbye)
 				s.send(core.Frame{Kind: core.Goodbye})
-				if err := <-closed; inTime {
+				err := <-closed
+				if inTime {
 					require.NoError(t, err)
 					require.Equal(t, count, delivered)
 				} else {

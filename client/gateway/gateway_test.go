@@ -132,7 +132,8 @@ func (r *raw) Data([]byte) {}
 
 func (r *raw) Outgoing() [][]byte {
 	b := r.bytes
-	if r.bytes = nil; b == nil {
+	r.bytes = nil
+	if b == nil {
 		return nil
 	}
 	return [][]byte{b}

@@ -263,7 +263,8 @@ func (s *session) finish(change func()) {
 
 // read finds the way to a target and decodes the message for it.
 func (s *session) read(f core.Frame) (to route, msg any, err error) {
-	if to = s.route(f.Target); to.send == nil {
+	to = s.route(f.Target)
+	if to.send == nil {
 		return to, nil, s.gateway.refusal(f.Target)
 	}
 	msg, rest, err := s.scope.Registry.Read(s.scope, f.Body)
@@ -327,7 +328,8 @@ func (r route) pass(m envelope) (err error) {
 
 // refuse reports a message, a subscription or a watch that the gateway refuses.
 func (s *session) refuse(t core.Target, err error) {
-	if s.refusals++; s.refusals > refusalsMax {
+	s.refusals++
+	if s.refusals > refusalsMax {
 		return
 	}
 	s.gateway.sys.Log().Warn().Str("client", s.addr).Stringer("target", t).Err(err).Msg("refused a message of a client")
@@ -392,7 +394,8 @@ func (s *session) tunnel(to string, idleMax int) (actor.PID, error) {
 		return pid, err
 	}
 	l := &replyTunnel{pid: pid, ref: pid, used: 1, idleMax: idleMax, stream: stream}
-	if s.tunnels[to] = l; stream {
+	s.tunnels[to] = l
+	if stream {
 		s.streams++
 		s.gateway.usesStreams()
 	} else {
@@ -423,7 +426,8 @@ func (s *session) expire(key string, seen uint64, busy bool) (used uint64, ended
 	if l == nil {
 		return 0, true
 	}
-	if l.idle++; busy || l.used != seen {
+	l.idle++
+	if busy || l.used != seen {
 		l.idle = 0
 	}
 	if l.idle >= l.idleMax {

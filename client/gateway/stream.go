@@ -87,8 +87,11 @@ func (s *session) tellFrame(f core.Frame, to route, frame flow.Frame) {
 	from, err := s.tunnel(string(f.Actor), senderIdleChecks)
 	if err != nil {
 		err = notSent{err}
-	} else if err = to.pass(envelope{id: f.Target.ID, msg: s.shareWindow(frame), from: from}); frame.Kind == flow.Closed {
-		from.Tell(closedByClient{to.actor})
+	} else {
+		err = to.pass(envelope{id: f.Target.ID, msg: s.shareWindow(frame), from: from})
+		if frame.Kind == flow.Closed {
+			from.Tell(closedByClient{to.actor})
+		}
 	}
 	if _, refused := errors.AsType[notSent](err); !refused || frame.Kind == flow.Closed {
 		return

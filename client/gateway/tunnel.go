@@ -54,7 +54,8 @@ func (t *tunnel) Receive(ctx *actor.Context) {
 	case expire:
 		queued, _, _ := ctx.Self().Pending()
 		used, ended := t.session.expire(t.key, t.used, t.busy || queued > 0)
-		if t.used, t.busy = used, false; ended {
+		t.used, t.busy = used, false
+		if ended {
 			ctx.Stop(ctx.Self())
 		}
 	case closedByClient:

@@ -78,7 +78,8 @@ func (r *registration) Receive(ctx *actor.Context) {
 	case writeKey:
 		r.write(ctx)
 	case deregister:
-		if r.end = m.done; !r.writing {
+		r.end = m.done
+		if !r.writing {
 			r.delete(ctx)
 		}
 	default:

@@ -218,7 +218,8 @@ func TestSamplesThatFail(t *testing.T) {
 		n := open(t, w, "a:1", func(c *clustertest.Config) { c.System.Logger = logs.Logger() })
 		calls := 0
 		m, err := Start(n.Cluster, Config{Sample: func() (float64, float64, error) {
-			if calls++; calls == 2 {
+			calls++
+			if calls == 2 {
 				panic("once")
 			}
 			return 0, 0.5, errors.New("no processors")

@@ -106,7 +106,8 @@ func (w *world) routees(r actor.PID, want string) {
 		for _, addr := range slices.Sorted(maps.Keys(count)) {
 			parts = append(parts, fmt.Sprintf("%s=%d", addr, count[addr]))
 		}
-		if got = strings.Join(parts, " "); got == want {
+		got = strings.Join(parts, " ")
+		if got == want {
 			return
 		}
 		time.Sleep(100 * time.Millisecond)

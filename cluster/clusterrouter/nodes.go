@@ -127,7 +127,8 @@ func (s *nodeSelector) warn(ctx *actor.Context, why string, dropping bool) {
 		effect = "wait"
 	}
 	ctx.Log().Warn().Str("router", s.name).Msgf("the router has no routees, and its messages %s: %s", effect, why)
-	if s.reportDue = s.joining(); !s.reportDue { // the doctor has a rule for a node that hasn't joined
+	s.reportDue = s.joining()
+	if !s.reportDue { // the doctor has a rule for a node that hasn't joined
 		s.report(ctx, errors.New(why))
 	}
 }

@@ -392,7 +392,8 @@ func TestResolver(t *testing.T) { // SB-3, F-06
 		for i := 0; len(d.Down) == 0; i++ {
 			require.Less(t, now, 9.0)
 			d = r.Step(at(now), []membership.View{one, two}[i%2])
-			if now += 2; !r.Next().IsZero() && r.Next().Before(at(now)) {
+			now += 2
+			if !r.Next().IsZero() && r.Next().Before(at(now)) {
 				now = r.Next().Sub(at(0)).Seconds()
 			}
 		}

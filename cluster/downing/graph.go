@@ -185,7 +185,8 @@ type search struct {
 }
 
 func (s *search) run(at int, in, barred []bool, weight int) {
-	if s.steps++; s.steps > searchMax {
+	s.steps++
+	if s.steps > searchMax {
 		return
 	}
 	for at < len(s.classes) && (barred[at] || s.free(at, barred)) {

@@ -127,7 +127,8 @@ func (s *script) carryOut(name string, d Decision) {
 		s.carryOut(name, s.nodes[name].resolver.Answer(s.now, s.view(name), s.acquire(name)))
 	default:
 		for _, other := range s.names { // gossip spreads the decision over the links that work
-			if n := s.nodes[other]; !slices.Contains(s.broken, [2]membership.Node{node(name), node(other)}) {
+			n := s.nodes[other]
+			if !slices.Contains(s.broken, [2]membership.Node{node(name), node(other)}) {
 				n.removed = append(n.removed, d.Down...)
 			}
 		}

@@ -55,7 +55,8 @@ func (l *Lease) inspect() {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.storeWarning = warning; warning == "" {
+	l.storeWarning = warning
+	if warning == "" {
 		l.inspectAt = now.Add(inspectEvery)
 	}
 }

@@ -37,7 +37,8 @@ func (l limited) Get(ctx context.Context, name string) (Record, error) {
 		found, err = l.store.Get(ctx, name)
 		return err
 	})
-	if l.report(ctx, name, err); err != nil {
+	l.report(ctx, name, err)
+	if err != nil {
 		return Record{}, err
 	}
 	return found, nil

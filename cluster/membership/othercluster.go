@@ -139,7 +139,8 @@ func (c *Core) learnOtherCluster(other Node, created int64) bool {
 			c.otherClusters[i].losing = time.Time{}
 		}
 		c.otherClusters[i].latest = c.now
-		if known = c.otherClusters[i]; c.now.Before(known.told.Add(otherClusterEvery)) {
+		known = c.otherClusters[i]
+		if c.now.Before(known.told.Add(otherClusterEvery)) {
 			return false
 		}
 		c.otherClusters = slices.Delete(c.otherClusters, i, i+1)

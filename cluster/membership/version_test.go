@@ -14,7 +14,8 @@ func TestVersionsAreOrdered(t *testing.T) {
 	for i, a := range ascending {
 		require.NoError(t, ValidVersion(a), a)
 		for j, b := range ascending {
-			switch c := CompareVersions(a, b); {
+			c := CompareVersions(a, b)
+			switch {
 			case i < j:
 				require.Negative(t, c, "%q before %q", a, b)
 			case i > j:

@@ -276,7 +276,8 @@ func TestZonesInAStorm(t *testing.T) {
 			case 3:
 				w.step(n, Leave{n.node.Addr})
 			}
-			if n = w.nodes[addrOf(name)]; w.rand.IntN(2) == 0 && (!n.alive || n.ended != nil) {
+			n = w.nodes[addrOf(name)]
+			if w.rand.IntN(2) == 0 && (!n.alive || n.ended != nil) {
 				w.start(name, threeZones[zone]...)
 			}
 		}

@@ -278,7 +278,8 @@ func (t *ZoneTable) Asked(now time.Time, q ZoneQuestion) []Effect {
 		}
 		r := ZoneReport{Zone: name, Silent: silent, Created: s.Created}
 		if !slices.Contains(q.Known, ZoneMark{name, s.Created, hash}) {
-			if room -= len(s.members); room < 0 {
+			room -= len(s.members)
+			if room < 0 {
 				return // in one of the next answers
 			}
 			r.State = s

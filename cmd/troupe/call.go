@@ -72,7 +72,8 @@ func (c *call) findToken() error {
 	if c.token == "" && file == "" {
 		c.token, file = c.getenv("TROUPE_TOKEN"), c.getenv("TROUPE_TOKEN_FILE")
 	}
-	if c.token = setting.Trim(c.token); c.token != "" || file == "" {
+	c.token = setting.Trim(c.token)
+	if c.token != "" || file == "" {
 		return nil
 	}
 	b, err := setting.ReadSecret(setting.Trim(file))

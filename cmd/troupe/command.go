@@ -258,7 +258,8 @@ func (c command) String() string { return strings.TrimSpace("troupe " + c.name +
 // arguments returns how many arguments the command needs, and how many it takes.
 func (c command) arguments() (least, most int) {
 	for name := range strings.FieldsSeq(c.args) {
-		if most++; name[0] != '[' {
+		most++
+		if name[0] != '[' {
 			least++
 		}
 	}

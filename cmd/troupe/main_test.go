@@ -182,7 +182,8 @@ func TestFollowing(t *testing.T) {
 			}
 		case "/api/v1/dead-letters":
 			all := []string{`{"time":"2026-01-02T03:04:06Z","reason":"actor stopped","message":"int","to":"/user/b"}`, `{"time":"2026-01-02T03:04:05Z","reason":"actor stopped","message":"int","to":"/user/a"}`}
-			if asked++; asked == 3 {
+			asked++
+			if asked == 3 {
 				http.Error(w, `{"detail":"enough"}`, http.StatusForbidden)
 				return
 			}

@@ -148,7 +148,8 @@ func metrics(c *call, args []string) error {
 		line = strings.TrimSpace(line)
 		if at := strings.LastIndexByte(line, ' '); at > 0 && line[0] != '#' {
 			name, value := line[:at], line[at+1:]
-			if all[name] = value; json.Valid([]byte(value)) { // NaN isn't a number in JSON
+			all[name] = value
+			if json.Valid([]byte(value)) { // NaN isn't a number in JSON
 				all[name] = json.Number(value)
 			}
 		}

@@ -46,7 +46,8 @@ func persistenceEvents(c *call, args []string) error {
 func persistenceVerify(c *call, args []string) error {
 	found := 0
 	err := show(c, "/api/v1/persistence-problems"+c.page("prefix", append(args, "")[0]), func(all adminapi.JournalProblems, t *table) {
-		if found = len(all.Problems); found == 0 {
+		found = len(all.Problems)
+		if found == 0 {
 			t.add("nothing is wrong")
 			return
 		}

@@ -29,15 +29,18 @@ const sampledActors = 1000
 // sample reads a sample. of is the address of a member, or empty for the node that is asked.
 func (c *call) sample(sort, of string) (s sample) {
 	s.of, s.sort = of, sort
-	if s.members, _, s.err = read[adminapi.Members](c, "/cluster/members"); s.err != nil {
+	s.members, _, s.err = read[adminapi.Members](c, "/cluster/members")
+	if s.err != nil {
 		return s
 	}
 	about := url.Values{"node": {cmp.Or(of, address(s.members.SelfNode))}}
 	s.of = about.Get("node")
-	if s.nodes, _, s.err = read[adminapi.Nodes[*adminapi.Figures]](c, "/api/v1/nodes"); s.err != nil {
+	s.nodes, _, s.err = read[adminapi.Nodes[*adminapi.Figures]](c, "/api/v1/nodes")
+	if s.err != nil {
 		return s
 	}
-	if s.types, _, s.err = read[adminapi.Regions](c, "/api/v1/shards?"+about.Encode()); s.err != nil {
+	s.types, _, s.err = read[adminapi.Regions](c, "/api/v1/shards?"+about.Encode())
+	if s.err != nil {
 		return s
 	}
 	about["sort"], about["limit"] = []string{sort}, []string{strconv.Itoa(sampledActors)}
@@ -229,14 +232,16 @@ func top(c *call, _ []string) error {
 	var p page
 	of := c.member
 	c.member = "" // the rest of the page is about all
-	if p.next(c.sample(c.sort, of)); p.now.err != nil {
+	p.next(c.sample(c.sort, of))
+	if p.now.err != nil {
 		return p.now.err
 	}
 	if s := openScreen(c.out); s != nil {
 		return live(c, s, &p)
 	}
 	time.Sleep(c.every) // rates need two samples
-	if p.next(c.sample(c.sort, of)); p.now.err != nil {
+	p.next(c.sample(c.sort, of))
+	if p.now.err != nil {
 		return p.now.err
 	}
 	_, err := fmt.Fprintln(c.out, strings.Join(p.text(sampledActors), "\n"))

@@ -50,7 +50,8 @@ func awaitOutput(t *testing.T, p *multinode.Process, within time.Duration, patte
 	t.Helper()
 	want := regexp.MustCompile(pattern)
 	drill.Until(t, within, pattern, func() error {
-		if found = want.FindAllStringSubmatch(p.Output(), -1); len(found) < times {
+		found = want.FindAllStringSubmatch(p.Output(), -1)
+		if len(found) < times {
 			return fmt.Errorf("it came %d of %d times", len(found), times)
 		}
 		return nil

@@ -55,7 +55,8 @@ func (t *tellers) work(ctx context.Context, number int) error {
 	}
 	var first error
 	for range number {
-		if err := <-errs; first == nil {
+		err := <-errs
+		if first == nil {
 			first = err
 		}
 	}

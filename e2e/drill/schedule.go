@@ -92,7 +92,8 @@ func (s Schedule) round() (round []Fault, _ error) {
 	s.Only = cmp.Or(s.Only, *faultsFlag)
 	var known []string
 	for _, f := range s.Faults {
-		if known = append(known, f.Name); s.Only == "" {
+		known = append(known, f.Name)
+		if s.Only == "" {
 			round = append(round, slices.Repeat([]Fault{f}, f.Times)...)
 		}
 	}
@@ -120,7 +121,8 @@ func (s Schedule) runEpisode(t *testing.T, f Fault, n int) {
 	if f.Hold != nil {
 		f.Hold(e)
 	}
-	if e.Repaired = time.Now(); repair != nil {
+	e.Repaired = time.Now()
+	if repair != nil {
 		repair()
 	}
 	if s.Recover != nil {

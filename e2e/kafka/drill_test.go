@@ -201,7 +201,8 @@ func (d *kafkaDrill) checkPublished() (copies int) {
 		defer cancel()
 		for _, r := range d.client.PollFetches(ctx).Records() {
 			id, account := header(r, kafka.HeaderEventID), string(r.Key)
-			if copies++; seen[id] {
+			copies++
+			if seen[id] {
 				continue
 			}
 			seen[id] = true

@@ -51,7 +51,8 @@ func runNode(addr string) error {
 		return err
 	}
 	cfg.Remote.Secrets, cfg.Remote.Plaintext = []remote.Secret{secret}, true
-	if cfg.Advertise = os.Getenv(advertiseEnv); test == inCampaign {
+	cfg.Advertise = os.Getenv(advertiseEnv)
+	if test == inCampaign {
 		cfg.Downing = downing.KeepMajority{StableAfter: stableAfter}
 	}
 	cl, err := cluster.Open(sys, cfg)

@@ -197,7 +197,8 @@ func refusalTime(results []result) time.Duration {
 			times = append(times, r.took)
 		}
 	}
-	if slices.Sort(times); len(times) == 0 {
+	slices.Sort(times)
+	if len(times) == 0 {
 		return 0
 	}
 	return times[len(times)/2]

@@ -129,7 +129,8 @@ func (e evidence) checkAnswers() (violations []string) {
 	}
 	for _, o := range e.completed() {
 		want := o.order
-		if want.Price, want.Total = drillPrice, want.Pieces*drillPrice; want.Pieces >= 10 {
+		want.Price, want.Total = drillPrice, want.Pieces*drillPrice
+		if want.Pieces >= 10 {
 			want.Total = want.Total * 9 / 10
 		}
 		if o.receipt.Order != want {

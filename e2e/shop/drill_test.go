@@ -122,7 +122,8 @@ func (d *shopDrill) awaitTakeOver(e *drill.Episode) {
 // recover waits until the cluster has recovered from a fault, and records how long that took.
 func (d *shopDrill) recover(e *drill.Episode) {
 	probe, since := d.probe, e.Began
-	if d.probe = nil; probe == nil {
+	d.probe = nil
+	if probe == nil {
 		probe, since = d.clients.probe(drillNodes), e.Repaired
 	}
 	recovered := func(holds func() bool) func() bool {

@@ -25,7 +25,8 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	if flag.Parse(); *fromBaseline {
+	flag.Parse()
+	if *fromBaseline {
 		os.Exit(pgtest.Tests{M: m}.Run())
 	}
 	os.Exit(m.Run())
@@ -108,7 +109,8 @@ func (d *deployment) awaitMembers(count int) {
 	for node := range count {
 		d.await(func() error {
 			got, err := post[[]string](d.client, node, "/members", Done{})
-			if slices.Sort(got); err == nil && !slices.Equal(got, want) {
+			slices.Sort(got)
+			if err == nil && !slices.Equal(got, want) {
 				err = fmt.Errorf("node %d sees the versions %v, not %v", node, got, want)
 			}
 			return err

@@ -71,7 +71,8 @@ func runOne(o options, stdout, stderr io.Writer) int {
 // config returns the configuration of a single node, without its keys and its logger.
 func (o options) config() node.Config {
 	c := node.Config{Role: o.role, Version: version, Listen: o.listen[0], Seeds: o.seeds, AskTimeout: o.askTimeout, Drain: o.drain}
-	if c.Bootstrap = o.discovery.settings(c.Listen); c.Bootstrap != nil {
+	c.Bootstrap = o.discovery.settings(c.Listen)
+	if c.Bootstrap != nil {
 		c.Origin = o.discovery.places[0]
 	}
 	if o.settings.Cluster.Bootstrap != nil {

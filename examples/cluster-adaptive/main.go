@@ -76,7 +76,8 @@ type computer struct {
 
 // Receive implements actor.Receiver.
 func (c *computer) Receive(ctx *actor.Context, m Factorial) {
-	if c.done++; c.done == c.fill {
+	c.done++
+	if c.done == c.fill {
 		c.other = make([]byte, memoryMax/5*4)
 	}
 	actor.Reply(ctx, m, Product{new(big.Int).MulRange(1, m.N).BitLen(), c.node})
@@ -106,7 +107,8 @@ func (a *asker) Receive(ctx *actor.Context) {
 	for range open {
 		actor.CallThen(ctx, a.computers, Factorial{N: 1000}, func(p Product, _ error) {
 			by[p.Node]++ // "" if nobody has answered
-			if open--; open > 0 {
+			open--
+			if open > 0 {
 				return
 			}
 			for _, n := range a.metrics.Loads() {

@@ -30,7 +30,8 @@ func runSchema(out io.Writer, args []string) error {
 		if err := flags.Parse(args); err != nil {
 			return fmt.Errorf("%w\n%s", err, schemaUsage)
 		}
-		if args = flags.Args(); len(args) > 0 {
+		args = flags.Args()
+		if len(args) > 0 {
 			words, args = append(words, args[0]), args[1:]
 		}
 	}
@@ -96,7 +97,8 @@ func finalize(ctx context.Context, out io.Writer, name, schema string, apply boo
 	}
 	defer func() { err = errors.Join(err, s.Close()) }()
 	pending, err := s.PendingContractions(ctx)
-	switch list := strings.Join(pending, ", "); {
+	list := strings.Join(pending, ", ")
+	switch {
 	case err != nil:
 	case len(pending) == 0:
 		fmt.Fprintln(out, "no contract migration is pending")

@@ -180,7 +180,8 @@ func (s *simulation) auditOrders(c *simtest.Client) (sold, bought map[string]Sum
 		if o.status != 0 && (o.status == http.StatusOK) != (r.Status == saga.Completed) {
 			s.w.Failf("%s is %s, but its client got the status %d", o.id, r.Status, o.status)
 		}
-		if receipts[o.id] = r; r.Status == saga.Completed {
+		receipts[o.id] = r
+		if r.Status == saga.Completed {
 			sold[r.Product] = Summary{sold[r.Product].Pieces + r.Pieces, sold[r.Product].Spent + r.Total}
 			bought[r.Customer] = Summary{bought[r.Customer].Pieces + r.Pieces, bought[r.Customer].Spent + r.Total}
 		}
@@ -217,7 +218,8 @@ func (s *simulation) result(c *simtest.Client, o *placed) (r Receipt) {
 			_, _ = s.service.Call(c, "PUT", "/orders/"+o.id, o.form)
 			continue
 		}
-		if r = decode[Receipt](s, response); r.Status == saga.Completed || r.Status == saga.Compensated {
+		r = decode[Receipt](s, response)
+		if r.Status == saga.Completed || r.Status == saga.Compensated {
 			return r
 		}
 		c.Sleep(5 * time.Second)

@@ -77,7 +77,8 @@ func (t *trial) join(source feed.Source) *recorder {
 		defer r.ended.Open()
 		err := source.Run(r.cancel, r)
 		r.update(func() {
-			if r.running = false; err != nil || r.cancel.Err() == nil {
+			r.running = false
+			if err != nil || r.cancel.Err() == nil {
 				r.violate("Run must return nil when its context ends, and not before; it has returned %v", err)
 			}
 		})
@@ -122,7 +123,8 @@ func (r *recorder) expect(partition int32, want ...string) (log partitionLog, er
 	var got []string
 	last := want[len(want)-1]
 	err = r.await(fmt.Sprintf("partition %d delivers %q", partition, last), func() bool {
-		if got = r.values(partition); r.has(partition, last) {
+		got = r.values(partition)
+		if r.has(partition, last) {
 			log = *r.logs[partition]
 		}
 		return log.fetches > 0
@@ -233,7 +235,8 @@ func (t *trial) rebalance() error {
 	}
 	second, moved := t.join(t.NewSource()), int32(0)
 	if err := t.await("each member has one partition", func() bool {
-		if moved = 0; second.assigned[1] {
+		moved = 0
+		if second.assigned[1] {
 			moved = 1
 		}
 		return len(first.assigned) == 1 && len(second.assigned) == 1 && !first.assigned[moved]

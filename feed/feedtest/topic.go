@@ -205,7 +205,8 @@ func (m *member) release(partitions []feed.Partition) {
 	m.topic.mu.Lock()
 	defer m.topic.mu.Unlock()
 	for _, p := range partitions {
-		if delete(m.next, p.Number); m.group.owners[p.Number] == m {
+		delete(m.next, p.Number)
+		if m.group.owners[p.Number] == m {
 			delete(m.group.owners, p.Number)
 		}
 	}

@@ -142,7 +142,8 @@ func uvarint(b []byte) (v uint64, n int) {
 	v = v&0x007f007f007f007f | v&0x7f007f007f007f00>>1 // join groups of 7 bits, of 14, and of 28
 	v = v&0x00003fff00003fff | v&0x3fff00003fff0000>>2
 	v = v&0x000000000fffffff | v&0x0fffffff00000000>>4
-	if v |= uint64(b[8]&0x7f) << 56; b[8] < 0x80 {
+	v |= uint64(b[8]&0x7f) << 56
+	if b[8] < 0x80 {
 		return v, 9
 	}
 	return v | uint64(b[9])<<63, 10

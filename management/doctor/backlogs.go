@@ -41,7 +41,8 @@ func fullestMailboxes(sys *actor.System) []actor.ActorInfo {
 		all = all[:min(len(all), backlogsMax)]
 	}
 	for a := range sys.Backlogs(backlogMin) {
-		if all = append(all, a); len(all) == 2*backlogsMax {
+		all = append(all, a)
+		if len(all) == 2*backlogsMax {
 			keepFullest()
 		}
 	}

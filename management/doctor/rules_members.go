@@ -61,7 +61,8 @@ var memberRules = []rule{
 			}
 		}
 		slices.Sort(all)
-		if all = slices.Compact(all); len(all) < 3 {
+		all = slices.Compact(all)
+		if len(all) < 3 {
 			return ""
 		}
 		return "three versions or more run at once: " + strings.Join(all, ", ")

@@ -35,7 +35,8 @@ func scanAll(t testing.TB, j persistence.ReadJournal, f persistence.Filter, q sc
 			t.Fatalf("a read after %v makes no progress", q.After)
 		}
 		sum.Reached, sum.Deleted = s.Reached, append(sum.Deleted, s.Deleted...)
-		if q.After, q.Window = s.Reached, s.NextWindow; !s.More {
+		q.After, q.Window = s.Reached, s.NextWindow
+		if !s.More {
 			return all, sum, true
 		}
 	}

@@ -133,7 +133,8 @@ func (w *writer) callAndList(ctx context.Context, conn *pgx.Conn, appends []*req
 	var events eventColumns
 	var ids []string
 	for _, r := range appends {
-		if events.add(r.Write.id, r.Write.epoch, r.Write.events); isFirst(r) {
+		events.add(r.Write.id, r.Write.epoch, r.Write.events)
+		if isFirst(r) {
 			ids = append(ids, r.Write.id)
 		}
 	}

@@ -31,7 +31,8 @@ func (c *claims) get(id string) (claim, bool) {
 
 func (c *claims) put(id string, head claim) {
 	delete(c.older, id)
-	if c.recent[id] = head; len(c.recent) >= max(c.most, claimsMax) {
+	c.recent[id] = head
+	if len(c.recent) >= max(c.most, claimsMax) {
 		c.recent, c.older = map[string]claim{}, c.recent
 	}
 }

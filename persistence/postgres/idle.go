@@ -14,7 +14,8 @@ func (s *Store) checkIdle() {
 	used := s.writing.Stat().AcquireCount()
 	s.maintenance.every(s.health.ctx, s.cfg.checkEvery(), func(ctx context.Context) {
 		if s.writing.Stat().AcquireCount() == used && s.health.unconfirmed.Swap(false) && !s.looksWritable(ctx) {
-			if err := s.probe(s.health.ctx); s.health.ctx.Err() == nil { // a broken connection alone proves nothing
+			err := s.probe(s.health.ctx)
+			if s.health.ctx.Err() == nil { // a broken connection alone proves nothing
 				s.health.failed(err)
 			}
 		}

@@ -48,7 +48,8 @@ func (s *Store) importEvents(ctx context.Context, events []persistence.Event) er
 	}
 	defer release()
 	for _, write := range writes {
-		if err = errLocked; !tx.heads[write.id].locked {
+		err = errLocked
+		if !tx.heads[write.id].locked {
 			err = tx.apply(write)
 		}
 		if err != nil {

@@ -22,7 +22,8 @@ type load struct {
 }
 
 func (l *load) add(writes int, took time.Duration, delaying bool) {
-	if l.commits, l.writes, l.busy = l.commits+1, l.writes+writes, l.busy+took; delaying {
+	l.commits, l.writes, l.busy = l.commits+1, l.writes+writes, l.busy+took
+	if delaying {
 		l.delaying++
 	}
 }

@@ -161,7 +161,8 @@ func (m migrator) mismatch(st schemaState) error {
 			continue
 		}
 		e.Want = s.Version
-		if missing = missing || !st.Applied(s); !missing {
+		missing = missing || !st.Applied(s)
+		if !missing {
 			e.Have = s.Version
 		}
 	}

@@ -52,7 +52,8 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 		if p == nil {
 			continue
 		}
-		if p.snapshot, p.tail = nil, (paging.Page{}); byID[w.id] != nil || len(byID) == prefetchIDsMax {
+		p.snapshot, p.tail = nil, (paging.Page{})
+		if byID[w.id] != nil || len(byID) == prefetchIDsMax {
 			continue
 		}
 		h := tx.heads[w.id]

@@ -30,7 +30,8 @@ func recoverFrom(ctx context.Context, s *Store, id string, lastOnly bool) (r rec
 	if lastOnly {
 		from = highest
 	}
-	if r.err = err; err != nil || from > highest {
+	r.err = err
+	if err != nil || from > highest {
 		return r
 	}
 	for e, err := range s.Replay(ctx, id, from, highest) {

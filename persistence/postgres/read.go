@@ -106,7 +106,8 @@ func readPage(rows *pgconn.ResultReader, events *eventReader, id string, to uint
 		if !p.Known {
 			p.Known, p.Highest, p.DeletedTo = true, uint64(number(row[0])), uint64(number(row[1]))
 		}
-		if row = row[2:]; row[0] == nil || row[3] == nil {
+		row = row[2:]
+		if row[0] == nil || row[3] == nil {
 			return p, row[0] != nil, nil
 		}
 		e, err := events.event(id, row)

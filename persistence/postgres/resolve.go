@@ -27,7 +27,8 @@ func (w *writer) resolve(live []*request, doubt bool, err error, deadline time.T
 	pause := func(n int) time.Duration { return actor.Backoff{Min: lockRetry, Max: time.Second}.Delay(n, nil) }
 	for n := 0; time.Now().Add(pause(n)).Before(deadline); n++ {
 		var sent bool
-		if live, sent, err = w.retry(ctx, live, doubt); len(live) == 0 {
+		live, sent, err = w.retry(ctx, live, doubt)
+		if len(live) == 0 {
 			return
 		}
 		switch {

@@ -61,7 +61,8 @@ func (s *scheduler) runShared() {
 			s.updatePending()
 			return
 		}
-		if s.updatePending(); len(w.parked) > 0 && retry == nil {
+		s.updatePending()
+		if len(w.parked) > 0 && retry == nil {
 			retry = time.After(lockRetry)
 		}
 	}

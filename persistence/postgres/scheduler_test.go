@@ -75,7 +75,8 @@ func TestWritesStayInOrderWhileTheWritersSplitAndMerge(t *testing.T) {
 		all.Go(func() {
 			_, err := s.Claim(ctx, fmt.Sprint(n), epoch)
 			for seq := uint64(1); seq <= events && err == nil; seq++ {
-				if err = s.Append(ctx, fmt.Sprint(n), epoch, []persistence.Event{{Seq: seq, Name: "e"}}); n == 0 && seq%3 == 0 {
+				err = s.Append(ctx, fmt.Sprint(n), epoch, []persistence.Event{{Seq: seq, Name: "e"}})
+				if n == 0 && seq%3 == 0 {
 					flip()
 				}
 			}

@@ -200,7 +200,8 @@ func (s *shop) rollBack(acknowledged []string) {
 
 func (s *shop) stop() {
 	if n := s.node; n != nil {
-		if s.node = nil; n.stopLoad != nil {
+		s.node = nil
+		if n.stopLoad != nil {
 			n.stopLoad()
 		}
 		n.stop()

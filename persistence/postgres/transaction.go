@@ -145,7 +145,8 @@ func (tx *transaction) scanHeads(rows pgx.Rows) error {
 	var locked, unpurged bool
 	_, err := pgx.ForEachRow(rows, []any{&id, &known, &deletedTo, &fence, &writer, &locked, &unpurged}, func() error {
 		h := tx.heads[id]
-		if h.locked, h.unpurged = locked, unpurged; known == nil {
+		h.locked, h.unpurged = locked, unpurged
+		if known == nil {
 			return nil
 		}
 		epoch, err := decodeEpoch(fence)
@@ -225,7 +226,8 @@ func (tx *transaction) queueWrites(b *pgx.Batch, writes []*write) {
 	var deletedTo []int64
 	for _, w := range writes {
 		events.add(w.id, w.epoch, w.events)
-		if w.unpurged = tx.heads[w.id].unpurged; w.deleteTo > 0 && !w.unpurged {
+		w.unpurged = tx.heads[w.id].unpurged
+		if w.deleteTo > 0 && !w.unpurged {
 			// Not deleteTo: it may lie beyond the events that follow in the same batch.
 			deletedIDs, deletedTo = append(deletedIDs, w.id), append(deletedTo, bounded(tx.heads[w.id].DeletedTo))
 		}

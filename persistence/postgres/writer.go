@@ -120,7 +120,8 @@ func (w *writer) beginOnce(ctx context.Context, ids []string) (*transaction, fun
 	if err == nil && !tx.metadata.started.Equal(w.metadata.started) {
 		// This is the first write, or the server has restarted, perhaps with another copy of the data, or
 		// another server has taken its place. Readers must not stay with the former one.
-		if tx.rollback(); !w.metadata.started.IsZero() {
+		tx.rollback()
+		if !w.metadata.started.IsZero() {
 			w.readers.Reset()
 		}
 		if err = beginEra(ctx, conn.Conn(), w.cfg); err == nil {
@@ -151,7 +152,8 @@ func (w *writer) applyAndCommit(ctx context.Context, tx *transaction, live []*re
 	refusals := make([]error, len(live))
 	var writes []*write
 	for i, r := range live {
-		if refusals[i] = tx.apply(r.Write); refusals[i] == nil {
+		refusals[i] = tx.apply(r.Write)
+		if refusals[i] == nil {
 			writes = append(writes, r.Write)
 		}
 	}

@@ -144,7 +144,8 @@ func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
 			p.halt = halt{}
 		}
 	}
-	if p.moveTo(to); p.failures.event == nil && to.Paused {
+	p.moveTo(to)
+	if p.failures.event == nil && to.Paused {
 		p.recovered(ctx)
 	}
 }

@@ -187,7 +187,8 @@ func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 		p.retry(ctx, fmt.Errorf("%v: %w", a.batch, a.err))
 		return
 	}
-	switch f.tries++; {
+	f.tries++
+	switch {
 	case p.cfg.SkipAfter > 0 && f.tries >= p.cfg.SkipAfter:
 		p.skip(ctx, a, func(error) {})
 	case p.cfg.StopAfter > 0 && f.tries >= p.cfg.StopAfter:
@@ -221,7 +222,8 @@ func (p *projection) counts(ctx *actor.Context, a *attempt) bool {
 // retry reports a failure, and pauses. An operator's change doesn't wait for the pause.
 func (p *projection) retry(ctx *actor.Context, err error) {
 	f := &p.failures
-	if f.count++; f.count == 1 || f.text != err.Error() {
+	f.count++
+	if f.count == 1 || f.text != err.Error() {
 		line := ctx.Log().Error().Str("projection", p.cfg.Name).Stringer("after", p.status.Offset).Err(err)
 		if e := f.event; e != nil {
 			line = line.Str("id", e.last.PersistenceID).Uint64("event", e.last.Seq)

@@ -179,8 +179,11 @@ func (q prober) choose(ctx context.Context) (choice, error) {
 	c := choice{reached: next.Offset, read: b.reached, more: true}
 	if q.remembers(next.PersistenceID) {
 		c.events = slices.DeleteFunc(events, func(e Event) bool { return e.Offset != next.Offset })
-	} else if c.events = q.waitingUpTo(ctx, next); c.events == nil {
-		c.closes = next.PersistenceID
+	} else {
+		c.events = q.waitingUpTo(ctx, next)
+		if c.events == nil {
+			c.closes = next.PersistenceID
+		}
 	}
 	return c, nil
 }

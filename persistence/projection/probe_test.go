@@ -51,7 +51,8 @@ func withWebhooks(t *testing.T, test func(t *testing.T, w *webhooks)) {
 		require.NoError(t, codec.Register[Viewed](w.sys.Registry(), "shop.Viewed.v1"))
 		w.fail = func(events []projection.Event) error {
 			for _, e := range events {
-				if w.calls++; w.onCall != nil {
+				w.calls++
+				if w.onCall != nil {
 					w.onCall(e.PersistenceID)
 				}
 				if w.down || strings.HasPrefix(e.PersistenceID, "dead") {

@@ -141,7 +141,8 @@ func (r reader) readJournal(ctx context.Context) (batch, error) {
 			u := s.Unreadable
 			return b.before(ctx, persistence.Envelope{Event: persistence.Event{PersistenceID: u.ID, Seq: u.Seq}, Offset: persistence.Offset(u.Offset)}, err)
 		}
-		if received++; !r.seeking || b.stored > 0 || !r.cfg.StartAtEnd && !e.Time.Before(r.cfg.StartAt) {
+		received++
+		if !r.seeking || b.stored > 0 || !r.cfg.StartAtEnd && !e.Time.Before(r.cfg.StartAt) {
 			if err := b.add(r, e); err != nil {
 				return b.before(ctx, e, err)
 			}
@@ -163,11 +164,13 @@ func (r reader) readJournal(ctx context.Context) (batch, error) {
 	case s.Complete:
 		b.reached, b.more, b.held, b.window = persistence.Offset(s.Reached), s.More, s.Held, s.NextWindow
 		b.tail.follows = !s.More && s.Filter == any(r.cfg.Filter)
-		if b.notifies = s.Notifies; !r.seeking {
+		b.notifies = s.Notifies
+		if !r.seeking {
 			b.deleted = s.Deleted
 		}
 	}
-	if b.seeked = r.seeking && !b.more && !r.sys.Clock().Now().Before(r.cfg.StartAt) && (r.cfg.StartAtEnd || b.held.IsZero()); b.seeked && b.reached.IsZero() {
+	b.seeked = r.seeking && !b.more && !r.sys.Clock().Now().Before(r.cfg.StartAt) && (r.cfg.StartAtEnd || b.held.IsZero())
+	if b.seeked && b.reached.IsZero() {
 		b.reached = beginning()
 	}
 	return b, nil

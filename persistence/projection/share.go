@@ -123,7 +123,8 @@ func (s *sharing) catchUp(ctx *actor.Context) {
 	}
 	for _, part := range parts {
 		actor.AskThen(ctx, s.parts[part], CatchUp{}, func(status Status, err error) {
-			switch left--; {
+			left--
+			switch {
 			case left < 0: // another part has failed
 			case err != nil:
 				left = 0

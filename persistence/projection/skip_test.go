@@ -33,7 +33,8 @@ func TestOnSkip(t *testing.T) {
 	p := s.start(t, func(cfg *projection.Config) {
 		cfg.SkipAfter = 2
 		cfg.OnSkip = func(_ context.Context, skipped projection.Skipped) error {
-			if calls++; calls == 1 {
+			calls++
+			if calls == 1 {
 				return errors.New("no room")
 			}
 			kept = append(kept, skipped.Event.Seq)
@@ -56,7 +57,8 @@ func TestAnOutageSkipsNothing(t *testing.T) {
 	s := newShop(t)
 	var sizes []int
 	s.fail = func(events []projection.Event) error {
-		if sizes = append(sizes, len(events)); len(sizes) < 5 {
+		sizes = append(sizes, len(events))
+		if len(sizes) < 5 {
 			return fmt.Errorf("send: %w", projection.Outage(errors.New("connection refused")))
 		}
 		return projection.Outage(nil)

@@ -212,7 +212,8 @@ func (t *tail) land(f *flight, p *page, cancelled bool) {
 		t.pausedUntil = f.began.Add(tailPause)
 		p = nil
 	}
-	switch last := t.last(); {
+	last := t.last()
+	switch {
 	case f.generation != t.generation:
 	case p == nil:
 		t.drop()

@@ -151,8 +151,11 @@ func (p *projection) drain(ctx *actor.Context) {
 	err := fmt.Errorf("not done within StopTimeout, %v, when the projection stopped", p.cfg.stopTimeout())
 	if await.Within(context.Background(), ctx.System(), &t.done, p.cfg.stopTimeout()) {
 		err = t.err
-	} else if t.cancel.Open(); await.Within(context.Background(), ctx.System(), &t.done, cancelledWait) && t.err == nil {
-		err = nil
+	} else {
+		t.cancel.Open()
+		if await.Within(context.Background(), ctx.System(), &t.done, cancelledWait) && t.err == nil {
+			err = nil
+		}
 	}
 	if b := t.batch.Load(); err != nil && b != nil {
 		p.reportUnfinished(ctx, attempt{batch: *b, err: err, consumed: t.call.consumed.Load()})

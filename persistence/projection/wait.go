@@ -99,7 +99,8 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 		}
 		return l.event(c, *s.event)
 	}, func(at persistence.Offset, err error) {
-		if s.tries++; errors.Is(err, errNotYet) && s.tries < searchesMax {
+		s.tries++
+		if errors.Is(err, errNotYet) && s.tries < searchesMax {
 			ctx.After(persistence.PollEvery, locateAgain{s})
 			return
 		}
@@ -109,7 +110,8 @@ func (p *projection) locate(ctx *actor.Context, s *search) {
 			return
 		}
 		p.waiting = append(p.waiting, waiter{at, s})
-		if p.release(ctx); len(p.waiting) > 0 {
+		p.release(ctx)
+		if len(p.waiting) > 0 {
 			p.member.tail.expire() // no notification may have come for the awaited event
 			p.mayHaveEvents = true
 			p.next(ctx)
@@ -196,7 +198,8 @@ func (l locator) wasStored(ctx context.Context, event persistence.Position) (err
 		highest, err = r.HighestSeq(ctx, event.ID)
 	} else {
 		for e, failed := range l.journal.Events(ctx, persistence.Filter{ID: event.ID}, persistence.Offset{}) {
-			if highest, err = e.Seq, failed; highest >= event.Seq {
+			highest, err = e.Seq, failed
+			if highest >= event.Seq {
 				break
 			}
 		}
@@ -215,7 +218,8 @@ func (l locator) lastSelected(ctx context.Context, id string, at persistence.Off
 		if err != nil || e.Offset == at && l.filter.Matches(e.Event) {
 			return at, err
 		}
-		if readable = !e.Offset.Before(at); readable {
+		readable = !e.Offset.Before(at)
+		if readable {
 			break
 		}
 	}

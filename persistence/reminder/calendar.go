@@ -39,7 +39,8 @@ func parseCalendar(expression, zone string) (c calendar, err error) {
 	fields := strings.Fields(expression)
 	if len(fields) > 0 && (strings.HasPrefix(fields[0], "TZ=") || strings.HasPrefix(fields[0], "CRON_TZ=")) {
 		_, named, _ := strings.Cut(fields[0], "=")
-		if named = strings.Trim(named, `"'`); zone != "" && zone != named {
+		named = strings.Trim(named, `"'`)
+		if zone != "" && zone != named {
 			return c, fmt.Errorf("Cron names the time zone %q, but Zone is %q; name it once", named, zone)
 		}
 		zone, fields = named, fields[1:]

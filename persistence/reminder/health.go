@@ -24,7 +24,8 @@ func (h *health) set(worker Slices, err error) {
 	if h.failed == nil {
 		h.failed = map[int]error{}
 	}
-	if h.failed[worker.From] = err; err == nil {
+	h.failed[worker.From] = err
+	if err == nil {
 		delete(h.failed, worker.From)
 	}
 	if h.report != nil {

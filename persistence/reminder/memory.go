@@ -52,13 +52,15 @@ func (s *schedule) set(r Record) {
 	if s.byName[r.Entity] == nil {
 		s.byName[r.Entity] = map[string]*Record{}
 	}
-	if s.byName[r.Entity][r.Name] = &r; len(s.byTime) == 0 {
+	s.byName[r.Entity][r.Name] = &r
+	if len(s.byTime) == 0 {
 		s.byTime = [][]*Record{{&r}}
 		return
 	}
 	block, at := s.find(&r)
 	b := slices.Insert(s.byTime[block], at, &r)
-	if s.byTime[block] = b; len(b) > blockMax {
+	s.byTime[block] = b
+	if len(b) > blockMax {
 		s.byTime = slices.Replace(s.byTime, block, block+1, slices.Clone(b[:blockMax/2]), slices.Clone(b[blockMax/2:]))
 	}
 }
@@ -69,10 +71,12 @@ func (s *schedule) remove(key Key) bool {
 		return false
 	}
 	block, at := s.find(r)
-	if s.byTime[block] = slices.Delete(s.byTime[block], at, at+1); len(s.byTime[block]) == 0 {
+	s.byTime[block] = slices.Delete(s.byTime[block], at, at+1)
+	if len(s.byTime[block]) == 0 {
 		s.byTime = slices.Delete(s.byTime, block, block+1)
 	}
-	if delete(s.byName[key.Entity], key.Name); len(s.byName[key.Entity]) == 0 {
+	delete(s.byName[key.Entity], key.Name)
+	if len(s.byName[key.Entity]) == 0 {
 		delete(s.byName, key.Entity)
 	}
 	return true

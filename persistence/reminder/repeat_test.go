@@ -16,7 +16,8 @@ import (
 // refusing makes the entities refuse all deliveries, or none.
 func (w *world) refusing(all bool) {
 	w.change(func() {
-		if w.refuse = nil; all {
+		w.refuse = nil
+		if all {
 			w.refuse = func(string) error { return errors.New("the journal is unavailable") }
 		}
 	})

@@ -69,7 +69,8 @@ func (s *SQL) locate(ctx context.Context, kind string) (table string, certain bo
 		return "", false, fmt.Errorf("%w: SQL.DB is missing", persistence.ErrInvalid)
 	}
 	postgres, err := s.writer.Postgres(ctx, s.DB)
-	if table, certain = ownTable, true; err == nil && postgres {
+	table, certain = ownTable, true
+	if err == nil && postgres {
 		table, certain, err = s.choose(ctx, kind)
 	}
 	if err != nil || table != ownTable {

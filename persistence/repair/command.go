@@ -68,7 +68,8 @@ func Run(ctx context.Context, t Tool, args []string) (err error) {
 		if err := flags.Parse(args); err != nil {
 			return fmt.Errorf("%w\n%s", err, Usage)
 		}
-		if args = flags.Args(); len(args) > 0 {
+		args = flags.Args()
+		if len(args) > 0 {
 			words, args = append(words, args[0]), args[1:]
 		}
 	}

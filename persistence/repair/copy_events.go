@@ -35,13 +35,15 @@ func (c *copier) copyInOrder(ctx context.Context) error {
 	}
 	b := batch{copier: c}
 	for e, err := range c.from.Events(ctx, persistence.Filter{Kind: persistence.KindOf(c.prefix)}, c.after) {
-		if c.unordered = errors.Is(err, persistence.ErrCorrupt) && c.prefix != ""; c.unordered {
+		c.unordered = errors.Is(err, persistence.ErrCorrupt) && c.prefix != ""
+		if c.unordered {
 			break
 		}
 		if err != nil {
 			return err
 		}
-		if c.after = e.Offset; !strings.HasPrefix(e.PersistenceID, c.prefix) {
+		c.after = e.Offset
+		if !strings.HasPrefix(e.PersistenceID, c.prefix) {
 			continue
 		}
 		if len(c.ranges) >= rangesMax {

@@ -116,7 +116,8 @@ func Example() {
 	}
 	us, err := start("us", "eu")
 	for best := (Best{}); err == nil && best.Bids < 1; {
-		if best, err = actor.Ask(ctx, us, Show{}); best.Bids == 1 {
+		best, err = actor.Ask(ctx, us, Show{})
+		if best.Bids == 1 {
 			fmt.Println(best.Bidder, best.Amount)
 		}
 	}

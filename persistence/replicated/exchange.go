@@ -192,7 +192,8 @@ func (r *replica[S, C, E]) publish(s codec.Scope, l Log, entries []Entry) {
 	bytes := 0
 	for i, e := range entries[:min(len(entries), entriesMax)] {
 		_, payload, err := s.Registry.Encode(s, nil, e)
-		if bytes += 2 * len(payload); err != nil || bytes > bytesMax {
+		bytes += 2 * len(payload)
+		if err != nil || bytes > bytesMax {
 			break
 		}
 		e.From, e.Position, e.Encoded = r.cfg.Replica, l.Length-uint64(len(entries)-i-1), fields.Typed(payload, "Event")

@@ -63,7 +63,8 @@ func (m *model) store(t *testing.T, entries ...Entry) {
 	for _, e := range entries {
 		require.True(t, Version(m.log.Seen).includes(Version{e.Origin: e.Version[e.Origin] - 1}), "no gap")
 		var at Origin
-		if m.log, at = m.log.add(e); at.After(m.last) {
+		m.log, at = m.log.add(e)
+		if at.After(m.last) {
 			m.last = at
 		}
 		m.entries = append(m.entries, e)

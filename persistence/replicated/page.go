@@ -58,7 +58,8 @@ func (r *replica[S, C, E]) page(ctx context.Context, sys *actor.System, m Messag
 		if !ok || pull.Seen.has(e) {
 			continue
 		}
-		if bytes += len(stored.Payload); len(m.Entries) == entriesMax || len(m.Entries) > 0 && bytes > bytesMax {
+		bytes += len(stored.Payload)
+		if len(m.Entries) == entriesMax || len(m.Entries) > 0 && bytes > bytesMax {
 			m.More, m.Position = true, stored.Seq-1
 			break
 		}

@@ -44,7 +44,8 @@ func (c *column[T]) Scan(value any) error {
 	if value == nil {
 		return nil
 	}
-	if c.value, c.valid = value.(T); !c.valid {
+	c.value, c.valid = value.(T)
+	if !c.valid {
 		return fmt.Errorf("%w: a column has a %T", persistence.ErrCorrupt, value)
 	}
 	return nil

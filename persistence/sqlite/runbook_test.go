@@ -74,7 +74,8 @@ func (a account) Decide(b balance, command any) persistence.Effect[balance, depo
 }
 
 func (account) Evolve(b balance, e deposited) balance {
-	if b.total += e.Amount; e.Reminder != "" {
+	b.total += e.Amount
+	if e.Reminder != "" {
 		b.reminder = e.Reminder
 	}
 	return b

@@ -181,7 +181,8 @@ func TestDamagedEventsAreNoticed(t *testing.T) {
 			var last uint64
 			var failure error
 			for e, err := range store.Replay(context.Background(), "x", 1, persistence.SeqMax) {
-				if failure = err; err == nil {
+				failure = err
+				if err == nil {
 					last = e.Seq
 				}
 			}

@@ -223,7 +223,8 @@ func (tx *transaction) onHead(
 
 // head returns the head of id, and whether there is one.
 func (tx *transaction) head(id string) (row knownHead, known bool, err error) {
-	if row, known = tx.heads[id]; known {
+	row, known = tx.heads[id]
+	if known {
 		return row, true, nil
 	}
 	var fence []byte

@@ -61,7 +61,8 @@ func (w *writer) run() {
 	probes.Stop()
 	for failing := false; ; {
 		if now := w.health.err() != nil; now != failing {
-			if failing = now; failing {
+			failing = now
+			if failing {
 				probes.Reset(probeEvery)
 			} else {
 				probes.Stop()
@@ -69,7 +70,8 @@ func (w *writer) run() {
 		}
 		select {
 		case <-w.queue.Ready():
-			if batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax); len(batch) > 0 {
+			batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax)
+			if len(batch) > 0 {
 				w.process(batch)
 			}
 		case <-probes.C:
@@ -86,7 +88,8 @@ func (w *writer) run() {
 // later stays in the queue, and its caller sees that the writer has ended.
 func (w *writer) drain(batch []*request) {
 	for {
-		if batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax); len(batch) == 0 {
+		batch = w.queue.Collect(batch, w.cfg.batchMax(), batchBytesMax)
+		if len(batch) == 0 {
 			return
 		}
 		w.process(batch)

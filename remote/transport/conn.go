@@ -92,7 +92,8 @@ func (c *tcpConn) FlushInline() {
 			return
 		}
 		if b := c.rest[0]; len(c.rest) == 1 && len(b) <= writeNowMax {
-			if b = b[c.nonblocking.write(b):]; len(b) == 0 {
+			b = b[c.nonblocking.write(b):]
+			if len(b) == 0 {
 				c.rest = nil
 			} else {
 				c.rest[0] = b
@@ -231,7 +232,8 @@ func (c *tcpConn) writeRest() error {
 func (c *tcpConn) writeSome() error {
 	if b := c.rest[0]; len(b) >= writeMax || len(c.rest) == 1 {
 		n, err := c.c.Write(b[:min(len(b), writeMax)])
-		if c.rest[0] = b[n:]; n == len(b) {
+		c.rest[0] = b[n:]
+		if n == len(b) {
 			c.rest = c.rest[1:]
 		}
 		return err

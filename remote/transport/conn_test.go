@@ -63,7 +63,8 @@ func (s *sink) Data(b []byte) {
 	<-s.hold
 	for s.rest = append(s.rest, b...); len(s.rest) >= 8; s.rest = s.rest[8:] {
 		s.wrong = s.wrong || binary.BigEndian.Uint64(s.rest) != s.next
-		if s.next++; s.next == s.until {
+		s.next++
+		if s.next == s.until {
 			close(s.over)
 		}
 	}

@@ -350,7 +350,8 @@ func (w *KeyWatch) Check() (loaded bool, err error) {
 	}
 	err = w.keys.Reload()
 	before := w.inUse
-	if w.inUse = w.keys.loaded.Load(); err == nil {
+	w.inUse = w.keys.loaded.Load()
+	if err == nil {
 		w.seen = now
 		return true, nil
 	}

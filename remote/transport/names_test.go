@@ -15,7 +15,8 @@ func TestValidatePattern(t *testing.T) {
 		"spiffe://shop*": "after a slash", "spiffe://*/node": "after a slash", "spiffe://shop/*/*": "after a slash",
 		"*.": "first label", "n*.shop.internal": "first label", "*.*.internal": "first label", "**": "first label", "shop.*": "first label",
 	} {
-		if err := ValidatePattern(pattern); want == "" {
+		err := ValidatePattern(pattern)
+		if want == "" {
 			require.NoError(t, err, pattern)
 		} else {
 			require.ErrorContains(t, err, want, pattern)

@@ -63,7 +63,8 @@ func (p *poller) poll(now func() time.Time, try func() int) int {
 		return 0
 	}
 	p.failures = 0
-	if p.successes++; p.successes%pollSuccesses == 0 {
+	p.successes++
+	if p.successes%pollSuccesses == 0 {
 		p.skip = 1
 	}
 	return n

@@ -22,7 +22,8 @@ func TestPollingLooksForMoreWhereThereMostlyIsMore(t *testing.T) {
 	never := func() int { tries++; return 0 }
 	after := func(n int) func() int {
 		return func() int {
-			if tries++; tries == n {
+			tries++
+			if tries == n {
 				return 7
 			}
 			return 0

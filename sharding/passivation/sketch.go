@@ -38,7 +38,8 @@ func (s *sketch) use(id string) {
 			*word += 1 << shift
 		}
 	})
-	if s.uses++; s.uses >= s.reset {
+	s.uses++
+	if s.uses >= s.reset {
 		s.uses /= 2
 		for i := range s.words {
 			s.words[i] = s.words[i] >> 1 & 0x7777777777777777

@@ -31,7 +31,8 @@ func (m *mirror) epochs(c sharedSet) (written, claimed actor.Epoch) {
 func (m *mirror) change(c sharedSet, epoch actor.Epoch, started, stopped []string) sharedSet {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.follow(c); m.set.Epoch != epoch || epoch.Older(m.set.Claimed) {
+	m.follow(c)
+	if m.set.Epoch != epoch || epoch.Older(m.set.Claimed) {
 		return c
 	}
 	if delta := m.set.change(m.running, started, stopped); len(delta.Entities) > 0 || delta.Version > m.set.Version {
@@ -44,7 +45,8 @@ func (m *mirror) change(c sharedSet, epoch actor.Epoch, started, stopped []strin
 func (m *mirror) follow(c sharedSet) {
 	for part := range c.Since(m.seen) {
 		header := entitySet{Claimed: part.Claimed, Epoch: part.Epoch, Version: part.Version}
-		if m.set = m.set.Merge(header); m.set.Epoch != part.Epoch || m.set.Version != part.Version {
+		m.set = m.set.Merge(header)
+		if m.set.Epoch != part.Epoch || m.set.Version != part.Version {
 			continue // the part was replaced
 		}
 		if m.set.Entities == nil {

@@ -179,7 +179,8 @@ func (s *Store) reread(ctx context.Context, id sharding.ShardID, sh *shard, epoc
 		return nil
 	}
 	err := s.write(ctx, id, sh, without(known, sh.ids), without(sh.ids, known))
-	if sh.lost = err != nil; sh.lost {
+	sh.lost = err != nil
+	if sh.lost {
 		sh.ids = known // for the next attempt
 	}
 	return err

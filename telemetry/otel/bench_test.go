@@ -38,7 +38,8 @@ func BenchmarkTell(b *testing.B) {
 			done, n := make(chan struct{}), 0
 			second, _ := sys.Spawn("second", func() actor.Actor {
 				return actor.Func(func(*actor.Context) {
-					if n++; n == b.N {
+					n++
+					if n == b.N {
 						close(done)
 					}
 				})

@@ -130,7 +130,8 @@ func (p *pipe) keepCarrying(from, to int, pieces [][]byte) {
 			continue
 		}
 		for p.flows() {
-			if pieces = out.h.Outgoing(); len(pieces) == 0 {
+			pieces = out.h.Outgoing()
+			if len(pieces) == 0 {
 				break
 			}
 			deliver()

@@ -20,7 +20,8 @@ func condense(dump string) string {
 	count := map[string]int{}
 	for block := range strings.SplitSeq(dump, "\n\n") {
 		if stack := condenseStack(strings.Split(block, "\n")); stack != "" {
-			if count[stack]++; count[stack] == 1 {
+			count[stack]++
+			if count[stack] == 1 {
 				stacks = append(stacks, stack)
 			}
 		}

@@ -97,7 +97,8 @@ func peer(addr string) {
 		switch words := strings.Fields(in.Text()); words[0] {
 		case "dial":
 			c, err := tls.Dial("tcp", words[2], &tls.Config{InsecureSkipVerify: true})
-			if fmt.Println("dialed", words[1], err); err == nil {
+			fmt.Println("dialed", words[1], err)
+			if err == nil {
 				dialed[words[1]] = c
 				go read(c)
 			}

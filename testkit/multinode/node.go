@@ -103,7 +103,8 @@ func (n *Node) send(r request) string {
 	answer, err := "", n.write(r)
 	if err == nil {
 		var listening bool
-		if answer, listening = <-n.answers; !listening {
+		answer, listening = <-n.answers
+		if !listening {
 			answer, err = n.in.ReadString('\n')
 		}
 	}
@@ -131,7 +132,8 @@ func (n *Node) listen() {
 			_ = n.write(request{Op: opStatus}) // the test's process may have ended
 		default:
 			last := n.ending.Load()
-			if n.answers <- text; last {
+			n.answers <- text
+			if last {
 				return
 			}
 		}
@@ -206,7 +208,8 @@ func (n *Node) System() *actor.System {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), n.id.Timeout/2)
 		defer cancel()
-		if err := system.Stop(ctx); ctx.Err() != nil {
+		err := system.Stop(ctx)
+		if ctx.Err() != nil {
 			n.t.Errorf("multinode: the actor system doesn't stop: %v", err)
 		}
 	})

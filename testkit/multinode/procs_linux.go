@@ -53,7 +53,8 @@ func socketInode(from, to int) string {
 			}
 			// sl local_address rem_address st tx_queue:rx_queue tr:when retrnsmt uid timeout inode
 			if f := strings.Fields(row); len(f) > 9 && strings.HasSuffix(f[1], local) && strings.HasSuffix(f[2], remote) {
-				if found = f[9]; found != "0" {
+				found = f[9]
+				if found != "0" {
 					return found
 				}
 			}

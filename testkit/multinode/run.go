@@ -248,7 +248,8 @@ func (c *conductor) release(roles []string) {
 		return
 	}
 	for _, role := range c.cfg.Roles {
-		if p := c.Process(role); c.barriers.absent[role] {
+		p := c.Process(role)
+		if c.barriers.absent[role] {
 			c.expected[p] = true
 			p.Kill()
 		}

@@ -23,7 +23,8 @@ type formerMajority struct{ downing.KeepMajority }
 // downsAsBefore gives the nodes for which former returns true the downing of release 0.3.
 func downsAsBefore(former func(*simtest.Node) bool) func(*simtest.Node, *cluster.Config) {
 	return func(n *simtest.Node, cfg *cluster.Config) {
-		if cfg.Membership.Compatibility = membership.Ignore; former(n) {
+		cfg.Membership.Compatibility = membership.Ignore
+		if former(n) {
 			cfg.Downing = formerMajority{}
 		}
 	}

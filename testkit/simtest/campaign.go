@@ -45,7 +45,8 @@ func (c *campaign) checked(answered bool, lastError error) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.histories++; answered {
+	c.histories++
+	if answered {
 		c.answered++
 	} else if lastError != nil {
 		c.lastError = lastError
@@ -59,7 +60,8 @@ func (c *campaign) searched(undecided bool) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.searches++; undecided {
+	c.searches++
+	if undecided {
 		c.undecided++
 	}
 }

@@ -118,7 +118,8 @@ func (c *chaos) begin(from time.Duration) {
 func (c *chaos) repeat(f family) {
 	next := time.Duration(float64(f.every) * c.r.ExpFloat64())
 	c.w.after(next, kindFault, f.name, 0, func() {
-		if c.inject(f); c.on {
+		c.inject(f)
+		if c.on {
 			c.repeat(f)
 		}
 	})

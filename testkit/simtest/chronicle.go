@@ -92,7 +92,8 @@ func (w *World) record(e entry) *entry {
 		c.entries = slices.DeleteFunc(c.entries, func(e *entry) bool { return e.topic == topicProtocol })
 		c.entries = slices.Delete(c.entries, 0, max(0, len(c.entries)-chronicleMax/2))
 	}
-	if e.at = w.Elapsed(); c.detailed {
+	e.at = w.Elapsed()
+	if c.detailed {
 		e.down, e.cut = w.impaired()
 	}
 	c.entries = append(c.entries, &e)

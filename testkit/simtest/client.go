@@ -74,7 +74,8 @@ func (c *Client) Sleep(d time.Duration) {
 func Call[Req, Resp any](c *Client, request Req, handle func(ctx context.Context, n *Node, request Req) (Resp, error)) (Resp, error) {
 	for n := 1; ; n++ {
 		answer, err := attempt(c, n, request, handle)
-		if c.w.availability.Requests++; err == nil {
+		c.w.availability.Requests++
+		if err == nil {
 			c.w.availability.Answered++
 		}
 		if err == nil || n >= c.Attempts || c.Retry != nil && !c.Retry(err) {
@@ -192,7 +193,8 @@ func (a *arrivals) schedule() {
 	for {
 		a.id.number++
 		gap := min(a.rng.ExpFloat64()/a.rate, a.until.Seconds()+1)
-		if a.at += max(time.Duration(gap*float64(time.Second)), 1); a.at >= a.until {
+		a.at += max(time.Duration(gap*float64(time.Second)), 1)
+		if a.at >= a.until {
 			return
 		}
 		if a.at >= a.from && (a.planned == nil || a.planned[a.id]) {

@@ -65,7 +65,8 @@ func (c Clustered) boot(n *Node) error {
 	cl.Ended().Notify(func() {
 		n.w.noteEnd(p)
 		p.Go(func() { // as a program does that waits for the end of its node
-			if err := sys.Stop(context.Background()); !sys.Stopped().IsOpen() {
+			err := sys.Stop(context.Background())
+			if !sys.Stopped().IsOpen() {
 				n.exit(p, fmt.Sprintf("its system doesn't stop: %v", err))
 			}
 		})

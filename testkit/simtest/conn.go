@@ -350,7 +350,8 @@ func (e *end) tell(err error) {
 // halfOpen makes sure that the other side finds out, by its keepalive at the latest, that
 // this one is gone.
 func (e *end) halfOpen() {
-	if n := e.c.n; !e.peer.gone {
+	n := e.c.n
+	if !e.peer.gone {
 		e.peer.fails(errTimedOut, n.between(keepaliveMi, keepaliveMa))
 	}
 }

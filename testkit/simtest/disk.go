@@ -243,7 +243,8 @@ func (d *disk) inDoubt(m *write, f fate) {
 func (m *write) apply(d *disk) {
 	if !m.done {
 		m.done = true
-		if m.err = m.action(); m.err != nil && m.entry != nil {
+		m.err = m.action()
+		if m.err != nil && m.entry != nil {
 			m.entry.lose("NOT stored: " + m.err.Error())
 		}
 		switch {

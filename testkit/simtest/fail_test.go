@@ -118,7 +118,8 @@ type failAfter struct {
 
 func (f *failAfter) Name() string { return "X-1" }
 func (f *failAfter) Check(*World) error {
-	if f.n--; f.n < 0 {
+	f.n--
+	if f.n < 0 {
 		return violation(f.about, "the cause")
 	}
 	return nil

@@ -107,7 +107,8 @@ type paymentLedger struct {
 func (l *paymentLedger) charge(c charge) (approved bool, err error) {
 	if c.Price <= 90 && !l.keys[c.Key] {
 		l.keys[c.Key] = true
-		if l.charges[c.Order]++; l.charges[c.Order] > 1 && l.err == nil {
+		l.charges[c.Order]++
+		if l.charges[c.Order] > 1 && l.err == nil {
 			l.err = &simtest.Violation{About: []string{c.Order}, Text: c.Order + " was charged twice"}
 		}
 	}

@@ -135,8 +135,11 @@ func (s rentedFrom) Get(ctx context.Context, name string) (lease.Record, error) 
 func (s rentedFrom) Swap(ctx context.Context, name string, old, next lease.Record) error {
 	if err := s.answers(); err != nil && s.r.IntN(3) > 0 {
 		return err
-	} else if done := s.Store.Swap(ctx, name, old, next); err == nil {
-		return done
+	} else {
+		done := s.Store.Swap(ctx, name, old, next)
+		if err == nil {
+			return done
+		}
 	}
 	return errAway
 }

@@ -114,7 +114,8 @@ func (p *packer[J]) PostStop(ctx *actor.Context) {
 
 func (p *packer[J]) Receive(ctx *actor.Context, j J) {
 	if p.busy {
-		if err := ctx.Stash(); p.m.w.Swarm().MemoryLimit == 0 { // otherwise the job may become a dead letter
+		err := ctx.Stash()
+		if p.m.w.Swarm().MemoryLimit == 0 { // otherwise the job may become a dead letter
 			require.NoError(p.m.w.T(), err)
 		}
 		p.m.stashed++

@@ -113,7 +113,8 @@ func jobIn(msg reflect.Value) uint64 {
 
 func (l *jobLog) drop(id uint64, reason actor.DropReason) {
 	j, swarm := &l.all[id-1], l.w.Swarm()
-	switch j.dropped = reason.String(); reason {
+	j.dropped = reason.String()
+	switch reason {
 	case actor.DropMailboxFull:
 		j.shed = swarm.MailboxMax > 0
 	case actor.DropOverBudget, actor.DropOverloaded, actor.DropStashFull, actor.DropBufferFull:

@@ -195,7 +195,8 @@ func (m *market) everywhere(call func(s *stall) error) simtest.Cond {
 	return func() string {
 		for _, n := range m.servers {
 			var err error
-			if n.Do(func() { err = call(m.stalls[n]) }); err != nil {
+			n.Do(func() { err = call(m.stalls[n]) })
+			if err != nil {
 				return fmt.Sprintf("on %v: %v", n, err)
 			}
 		}
@@ -403,7 +404,8 @@ func (m *market) rollOut() {
 	for i, k := range m.r.Perm(len(m.servers)) {
 		n := m.servers[k]
 		m.w.Note("%v gets release 2", n)
-		if m.release[n] = 2; i == crashes {
+		m.release[n] = 2
+		if i == crashes {
 			m.crash(n)
 		} else {
 			m.leave(n)

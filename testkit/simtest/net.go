@@ -96,7 +96,8 @@ func (n *network) mend(from, to *Node) {
 		return
 	}
 	n.w.disturb(l, 0)
-	if l.cuts--; l.cuts == 0 {
+	l.cuts--
+	if l.cuts == 0 {
 		n.flow(from, to)
 	}
 }

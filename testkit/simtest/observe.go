@@ -31,7 +31,8 @@ func (p *process) delivers(s actor.Sending) {
 	}
 	if pkg := typ.PkgPath(); !library(pkg) || strings.Contains(pkg, "/persistence/reminder") && typ.Name() == "Delivery" {
 		e := entry{topic: topicMessage, lane: p.node.name}
-		if e.id = entityAt(to); e.id != "" {
+		e.id = entityAt(to)
+		if e.id != "" {
 			to = e.id
 		}
 		e.text = to + " receives " + describe(s.Message)

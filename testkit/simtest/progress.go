@@ -60,7 +60,8 @@ func (p *progress) running(seed uint64, at time.Duration) {
 // ended counts a seed. A hang is printed at once, because its report comes only after the other seeds.
 func (p *progress) ended(o *outcome) {
 	p.update(func() {
-		if p.done++; o.hang != "" && p.done < p.total {
+		p.done++
+		if o.hang != "" && p.done < p.total {
 			first, _, _ := strings.Cut(o.hang, "\n")
 			fmt.Fprintf(p.out, "%s: seed %d %s\n", p.name, o.seed, first)
 		}

@@ -148,7 +148,8 @@ func (f *flood) Name() string { return "bounded queues" }
 // Check implements simtest.Checker: no buffer ever holds more than its bound. Messages
 // written with short indexes may take twice the room when written by name.
 func (f *flood) Check(w *simtest.World) error {
-	if f.looks++; f.looks%200 != 0 {
+	f.looks++
+	if f.looks%200 != 0 {
 		return nil
 	}
 	most := 2*f.cfg.BufferMax + f.cfg.ControlBufferMax + f.cfg.LargeBufferMax + 16<<10 // the last term is for frames of the protocol itself

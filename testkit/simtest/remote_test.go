@@ -63,7 +63,8 @@ func (a *watcher) Receive(ctx *actor.Context) {
 		ctx.Unhandled()
 		return
 	}
-	if *a.ended++; *a.ended > 1 {
+	*a.ended++
+	if *a.ended > 1 {
 		a.w.Failf("a second Terminated for %v", a.watch)
 	}
 }

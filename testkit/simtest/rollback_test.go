@@ -102,7 +102,8 @@ func startTaxi[F fare[F]](n *simtest.Node, cl *cluster.Cluster) (*taxi, error) {
 	}
 	links, others := map[string]actor.Ref[any]{}, []string{}
 	for _, other := range taxiNodes {
-		if addr := strings.Replace(n.Addr(), n.Name(), other, 1); other != n.Name() {
+		addr := strings.Replace(n.Addr(), n.Name(), other, 1)
+		if other != n.Name() {
 			links[other], others = actor.Narrow[any](sys.RefAt(addr, "/user/replica")), append(others, other)
 		}
 	}

@@ -72,7 +72,8 @@ func Run(t *testing.T, seeds int, script func(w *World)) {
 	s.campaign = &campaign{counts: map[string]int{}}
 	began := time.Now()
 	s.all(list, runtime.GOMAXPROCS(0))
-	if took := time.Since(began); !t.Failed() {
+	took := time.Since(began)
+	if !t.Failed() {
 		s.campaign.finish(t, seeds)
 		t.Logf("%d seeds in %.1f s: %.0f seeds a minute", len(list), took.Seconds(), float64(len(list))/took.Minutes())
 	}
@@ -181,8 +182,10 @@ func (s *scenario) all(seeds []uint64, lanes int) {
 		})
 	}
 	wg.Wait()
-	if before := len(ended); passed > 0 {
-		if ended = slices.DeleteFunc(ended, (*outcome).skipped); len(ended) < before {
+	before := len(ended)
+	if passed > 0 {
+		ended = slices.DeleteFunc(ended, (*outcome).skipped)
+		if len(ended) < before {
 			s.t.Logf("%d of %d seeds were skipped", before-len(ended), len(seeds))
 		}
 	}

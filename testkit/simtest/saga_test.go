@@ -45,7 +45,8 @@ func (a *agency) handle(c agencyCall) (bool, error) {
 	at := slices.Index(a.booked[c.ID], c.ActionKey)
 	switch {
 	case c.Cancels:
-		if a.cancelled[c.ActionKey] = true; at >= 0 {
+		a.cancelled[c.ActionKey] = true
+		if at >= 0 {
 			if at != len(a.booked[c.ID])-1 {
 				a.w.Failf("%s is cancelled before a later booking of %v", c.ActionKey, a.booked[c.ID])
 			}

@@ -406,7 +406,8 @@ func TestStoppingAtAnyInstant(t *testing.T) {
 			w.Run(time.Duration(r.IntN(1500)) * time.Millisecond)
 			before := n.Process()
 			for range 2 {
-				if sys := n.System(); n.Process() == before {
+				sys := n.System()
+				if n.Process() == before {
 					n.Go(func() { sys.BeginStop("it was asked to") })
 				}
 				w.Run(time.Duration(r.IntN(300)) * time.Millisecond)

@@ -88,7 +88,8 @@ func (s *search[Req, Resp]) run() (ok bool, longest []int) {
 
 // step is the model as porcupine needs it. It runs on a goroutine of porcupine, while the world waits.
 func (s *search[Req, Resp]) step(state, input, _ any) (ok bool, next any) {
-	if s.steps++; s.steps > s.h.stepsMax || s.panicked != nil {
+	s.steps++
+	if s.steps > s.h.stepsMax || s.panicked != nil {
 		return false, state
 	}
 	s.h.w.beat.Add(1)
@@ -101,7 +102,8 @@ func (s *search[Req, Resp]) step(state, input, _ any) (ok bool, next any) {
 		return false, state
 	}
 	defer func() {
-		if s.panicked = recover(); s.panicked != nil {
+		s.panicked = recover()
+		if s.panicked != nil {
 			s.stack = listFrames(callers(), framesMax)
 		}
 	}()

@@ -71,7 +71,8 @@ func (s *Service[Req, Resp]) Call(ctx context.Context, request Req) (Resp, error
 			return
 		}
 		if t.entry != nil {
-			if s.handled[text]++; s.handled[text] > 1 {
+			s.handled[text]++
+			if s.handled[text] > 1 {
 				t.entry.warn(fmt.Sprintf("handled %d times", s.handled[text]))
 			}
 		}
@@ -88,12 +89,14 @@ func (s *Service[Req, Resp]) Outage(d time.Duration) { s.w.serviceOutage(s.state
 func (w *World) serviceOutage(s *availability, d time.Duration) {
 	w.fault(s.name, "%s is unavailable %s", s.name, lasting(d))
 	s.outages++
-	if healed := w.net.healed; d > 0 {
+	healed := w.net.healed
+	if d > 0 {
 		w.after(d, kindFault, "end of outage", 0, func() {
 			if w.net.healed != healed {
 				return
 			}
-			if s.outages--; s.outages == 0 {
+			s.outages--
+			if s.outages == 0 {
 				w.repair(s.name, "%s is back", s.name)
 			}
 		})

@@ -40,7 +40,8 @@ func TestAServiceHasEveryOutcomeOfARealCall(t *testing.T) {
 		require.NoError(t, Measure(1, func(w *World) {
 			handled := 0
 			s := NewService(w, "doubler", func(n int) (int, error) {
-				if handled++; n%2 == 1 {
+				handled++
+				if n%2 == 1 {
 					return 0, errOdd
 				}
 				return 2 * n, nil
@@ -83,7 +84,8 @@ func TestAClientRetriesOnAnotherNode(t *testing.T) {
 		w.Node("without a program")
 		var tried []string
 		got, err := Call(c, 1, func(ctx context.Context, n *Node, request int) (int, error) {
-			if tried = append(tried, n.Name()); len(tried) == 1 {
+			tried = append(tried, n.Name())
+			if len(tried) == 1 {
 				n.Exit("a crash")
 				w.Client().Sleep(time.Hour)
 			}

@@ -96,7 +96,8 @@ func TestAFailureThatDoesNotRepeatIsStillReported(t *testing.T) {
 	runs := 0
 	text := failing(t, func(w *World) {
 		w.Crash(w.Node("a"))
-		if runs++; runs == 1 {
+		runs++
+		if runs == 1 {
 			w.Failf("only once")
 		}
 	})

@@ -71,7 +71,8 @@ func (s *studio) open(n *simtest.Node, cl *cluster.Cluster) error {
 func (s *studio) use(n *simtest.Node, ref actor.PID, random *rand.Rand) {
 	ctx, length := context.Background(), random.IntN(60)
 	var err error
-	switch elements := stream.Ask(ctx, ref, playTape{Length: length}, stream.Window{Elements: 1 + random.IntN(12)}); random.IntN(4) {
+	elements := stream.Ask(ctx, ref, playTape{Length: length}, stream.Window{Elements: 1 + random.IntN(12)})
+	switch random.IntN(4) {
 	case 0:
 		for range elements {
 			break
@@ -103,7 +104,8 @@ func (s *studio) listen(n *simtest.Node, elements iter.Seq2[int, error], length 
 			return err
 		}
 		require.Equal(s.w.T(), next, v)
-		if next++; next%7 == 0 {
+		next++
+		if next%7 == 0 {
 			sleep(n, 200*time.Millisecond)
 		}
 	}

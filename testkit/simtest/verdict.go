@@ -118,10 +118,12 @@ func withoutLabels(text string) string {
 	parts, label := map[string][]string{}, ""
 	for line := range strings.Lines(text) {
 		head, rest, _ := strings.Cut(strings.TrimPrefix(line, "\t"), "\t")
-		if head = strings.TrimSpace(head); head != "" {
+		head = strings.TrimSpace(head)
+		if head != "" {
 			label = head
 		}
-		if rest = strings.TrimRight(rest, " \t\n"); rest != "" {
+		rest = strings.TrimRight(rest, " \t\n")
+		if rest != "" {
 			parts[label] = append(parts[label], rest)
 		}
 	}
@@ -143,7 +145,8 @@ func (w *World) template(text string) string {
 		case strings.ContainsFunc(word, unicode.IsDigit), slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.name == word }):
 			continue
 		}
-		if words = append(words, word); len(words) == templateWords {
+		words = append(words, word)
+		if len(words) == templateWords {
 			break
 		}
 	}

@@ -64,7 +64,8 @@ func (d *watchdog) run(f func()) (hang string) {
 
 func (d *watchdog) inspect() (hang string) {
 	var m runtime.MemStats
-	if runtime.ReadMemStats(&m); m.HeapAlloc > heapMax { // nothing can stop the goroutine that allocates
+	runtime.ReadMemStats(&m)
+	if m.HeapAlloc > heapMax { // nothing can stop the goroutine that allocates
 		panic(fmt.Sprintf("seed %d runs, or one beside it, while %d MiB are in use: something grows without bound\nreplay: %s",
 			d.w.seed, m.HeapAlloc>>20, d.replay()))
 	}
@@ -83,7 +84,8 @@ func (d *watchdog) inspect() (hang string) {
 		return "" // it has just ended
 	}
 	if busy < 0 {
-		if d.blocks++; d.blocks >= d.limits.blocked {
+		d.blocks++
+		if d.blocks >= d.limits.blocked {
 			return deadlock(world)
 		}
 		return ""

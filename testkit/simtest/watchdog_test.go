@@ -39,7 +39,8 @@ func TestAHangNamesTheLockAndOtherSeedsStillReport(t *testing.T) {
 		if w.Seed() == 3 {
 			w.Failf("a later seed")
 		}
-		if n := w.Node("a"); w.Seed() == 1 {
+		n := w.Node("a")
+		if w.Seed() == 1 {
 			n.Go(func() { l.count(n) })
 			w.Run(time.Second)
 			n.Do(l.peek)
@@ -84,7 +85,8 @@ type lineCounter struct {
 }
 
 func (c *lineCounter) Write(line []byte) (int, error) {
-	if c.left--; c.left == 0 {
+	c.left--
+	if c.left == 0 {
 		c.then()
 	}
 	return c.Builder.Write(line)

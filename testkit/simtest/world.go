@@ -163,8 +163,11 @@ func (w *World) enter(e *event) {
 	if w.now != w.instant {
 		w.instant, w.instantRun = w.now, 0
 		w.reached.Store(w.now)
-	} else if w.instantRun++; w.instantRun > instantMax {
-		w.fail(fmt.Sprintf("%d events without any time passing; the last: %s", instantMax, w.lastText()))
+	} else {
+		w.instantRun++
+		if w.instantRun > instantMax {
+			w.fail(fmt.Sprintf("%d events without any time passing; the last: %s", instantMax, w.lastText()))
+		}
 	}
 	r := record{at: w.now, label: e.label, arg: e.arg, seq: e.seq, kind: e.kind}
 	if e.proc != nil {

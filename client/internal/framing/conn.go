@@ -236,7 +236,8 @@ func (c *Conn) Data(b []byte) {
 	defer func() {
 		for !returned { // the handler has ended the goroutine; the other frames must not suffer
 			var panicked any
-			if panicked, returned = callback.Isolate(c.resume); panicked != nil {
+			panicked, returned = callback.Isolate(c.resume)
+			if panicked != nil {
 				c.fail(fmt.Errorf("handling a frame: panic: %v", panicked))
 				return
 			}
@@ -279,7 +280,8 @@ func (c *Conn) handleFrames() {
 			break
 		}
 	}
-	if c.in = append(c.in[:0], c.unread...); len(c.in) == 0 && cap(c.in) > keepMax {
+	c.in = append(c.in[:0], c.unread...)
+	if len(c.in) == 0 && cap(c.in) > keepMax {
 		c.in = nil
 	}
 	c.unread = nil
@@ -299,7 +301,8 @@ func (c *Conn) next(b []byte) (frame, after []byte, err error) {
 	if n == 0 || n > frameMax {
 		return nil, nil, fmt.Errorf("a frame of %d bytes; from 1 to %d are allowed", n, frameMax)
 	}
-	if b = b[lengthSize:]; int64(len(b)) < n {
+	b = b[lengthSize:]
+	if int64(len(b)) < n {
 		return nil, b, nil
 	}
 	return b[:n:n], b[n:], nil
@@ -308,7 +311,8 @@ func (c *Conn) next(b []byte) (frame, after []byte, err error) {
 // Outgoing implements [transport.Handler].
 func (c *Conn) Outgoing() [][]byte {
 	c.mu.Lock()
-	if c.written = c.handed; c.written == len(c.writing) {
+	c.written = c.handed
+	if c.written == len(c.writing) {
 		if cap(c.writing) > keepMax {
 			c.writing = nil
 		}
@@ -340,7 +344,8 @@ func (c *Conn) Outgoing() [][]byte {
 func (c *Conn) Closed(err error) {
 	c.mu.Lock()
 	if c.cause == nil {
-		if c.cause = err; err == nil {
+		c.cause = err
+		if err == nil {
 			c.cause = errEnded
 		}
 	}

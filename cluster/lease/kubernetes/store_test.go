@@ -188,7 +188,8 @@ func TestARetriedWriteKnowsWhoHasWon(t *testing.T) {
 					if r.Method == http.MethodGet || failed {
 						return a.RoundTrip(r)
 					}
-					if failed = true; winner == "ann" {
+					failed = true
+					if winner == "ann" {
 						_, _ = a.RoundTrip(r)
 					} else {
 						require.NoError(t, rival.Swap(ctx, "x", old, theirs))

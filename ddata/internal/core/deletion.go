@@ -67,7 +67,8 @@ func (c *Core) dueTime(e *entry) time.Time { return time.Unix(0, e.Deleted).Add(
 func (c *Core) forgetDeletions(now time.Time) {
 	for timed := range c.deletions.All() {
 		e, _ := c.entries.Get(timed[8:])
-		if c.forgetAt = c.dueTime(e); now.Before(c.forgetAt) {
+		c.forgetAt = c.dueTime(e)
+		if now.Before(c.forgetAt) {
 			return
 		}
 		c.deletions = c.deletions.Delete(timed)

@@ -101,7 +101,8 @@ func TestDurableKeysOutliveTheCluster(t *testing.T) {
 		m.disks, m.loss = map[membership.Node]*disk{}, m.random.IntN(40)
 		shared := newDisk()
 		for i := range 3 {
-			if m.disks[node(i)] = newDisk(); seed%2 == 0 {
+			m.disks[node(i)] = newDisk()
+			if seed%2 == 0 {
 				m.disks[node(i)] = shared
 			}
 			m.add(node(i))

@@ -49,7 +49,8 @@ func (c *Core) countLimited(now time.Time, l *expiryState, v crdt.Value, out *Ou
 	if r, ok := v.(crdt.Register); ok {
 		l.oldest = min(l.oldest, r.Time)
 	}
-	if l.keys++; l.KeysMax > 0 && l.keys > l.KeysMax+l.KeysMax/8+1 { // otherwise it waits for expireAll
+	l.keys++
+	if l.KeysMax > 0 && l.keys > l.KeysMax+l.KeysMax/8+1 { // otherwise it waits for expireAll
 		c.expire(now, l, out)
 	}
 }

@@ -31,7 +31,8 @@ func (n *deltaBuffer) add(i Item, retired *crdt.RetiredSets) {
 // take returns all changes, sorted by key, and leaves none.
 func (n *deltaBuffer) take() []Item {
 	all := n.items
-	if n.items = nil; len(all) > 1000 {
+	n.items = nil
+	if len(all) > 1000 {
 		n.at = nil // a large map takes long to clear
 	}
 	clear(n.at)
@@ -82,7 +83,8 @@ func (c *Core) batches(items []Item, out *Output) iter.Seq[[]Item] {
 				}
 				from, size = at, 0
 			}
-			if size += len(b); len(b) > c.cfg.ItemBytes {
+			size += len(b)
+			if len(b) > c.cfg.ItemBytes {
 				c.refuseOversized(i.Key, len(b), out)
 				from, size = at+1, 0
 			}

@@ -143,7 +143,8 @@ func (c *Core) needsExchange(e *entry, from membership.Node, equal bool) bool {
 	}
 	changing := l.compared != e.version
 	l.compared = e.version
-	if l.mismatches++; !equal && changing && l.mismatches < mismatchesMax {
+	l.mismatches++
+	if !equal && changing && l.mismatches < mismatchesMax {
 		return false
 	}
 	l.mismatches = 0

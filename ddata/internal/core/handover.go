@@ -57,7 +57,8 @@ func (c *Core) successors() (nodes []membership.Node, others bool) {
 	joining := without(c.weak, func(n membership.Node) bool { return !contains(c.greeted, n) })
 	staying := without(slices.Concat(c.peers, joining), c.isLeaving)
 	others = len(staying) > 0 || slices.ContainsFunc(c.crossZone.nodes, func(n membership.Node) bool { return !c.isAbsent(n) && !c.isLeaving(n) })
-	if nodes = without(staying, c.isUnreachable); len(nodes) > 0 {
+	nodes = without(staying, c.isUnreachable)
+	if len(nodes) > 0 {
 		return nodes, others
 	}
 	for _, z := range c.crossZone.zones {
@@ -73,7 +74,8 @@ func (c *Core) continueHandOver(now time.Time, out *Output) {
 		return
 	}
 	if h.msg == nil {
-		if h.msg, h.backoff = c.nextOfHandOver(h), 0; h.msg == nil {
+		h.msg, h.backoff = c.nextOfHandOver(h), 0
+		if h.msg == nil {
 			c.endHandOver(h.lost, out)
 			return
 		}
@@ -121,7 +123,8 @@ func (c *Core) nextOfHandOver(h *handOver) Message {
 	digests := Digests{Parts: handOverParts, Keys: []Digest{{Key: h.receipt}}}
 	for key, e := range c.entries.From(h.after + "\x00") {
 		digests.Keys, h.after = append(digests.Keys, Digest{key, e.digestFor(incremental)}), key
-		if size += len(key) + 9; size >= pageBytes {
+		size += len(key) + 9
+		if size >= pageBytes {
 			break
 		}
 	}
@@ -180,7 +183,8 @@ func (c *Core) Seal(why error) (last bool) {
 // End says that the membership of this node has ended permanently. Operations that need other nodes fail with why.
 // So do all changes, unless the node was the last one and has left in order.
 func (c *Core) End(now time.Time, why error) (out Output) {
-	if c.ended = cmp.Or(c.ended, why); !c.sealed || c.closed != nil {
+	c.ended = cmp.Or(c.ended, why)
+	if !c.sealed || c.closed != nil {
 		c.closed = c.ended
 	}
 	if c.handOver != nil {

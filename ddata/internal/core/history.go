@@ -25,7 +25,8 @@ type history struct {
 // advance begins a round of gossip.
 func (h *history) advance(k crdt.Keyed) {
 	h.older, h.newer = h.newer, k
-	if h.rounds = max(h.rounds-1, 0); h.rounds == 0 {
+	h.rounds = max(h.rounds-1, 0)
+	if h.rounds == 0 {
 		h.last, h.changes = crdt.Keyed{}, nil
 	}
 }
@@ -63,7 +64,8 @@ func (c *Core) recent(e *entry, window int) crdt.Value {
 		return nil
 	}
 	h := &e.large.history
-	if h.rounds, h.last = recordedRounds, k; window == 0 {
+	h.rounds, h.last = recordedRounds, k
+	if window == 0 {
 		return nil
 	}
 	count := firstWindow << (2 * (min(window, comparisonsMax) - 1))

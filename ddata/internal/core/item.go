@@ -34,7 +34,8 @@ func (i Item) append(b []byte) []byte {
 		i.Type += deletedMark + strconv.FormatInt(i.Deleted, 10)
 	}
 	b = wire.AppendString(wire.AppendString(b, i.Key), i.Type)
-	if b = wire.AppendBool(b, i.Value != nil); i.Value != nil {
+	b = wire.AppendBool(b, i.Value != nil)
+	if i.Value != nil {
 		b = crdt.Append(b, i.Value)
 	}
 	return b
@@ -167,7 +168,8 @@ func (e *entry) merge(i Item, retired *crdt.RetiredSets) (changed bool, err erro
 	if err != nil {
 		return false, fmt.Errorf("key %q: %w", e.Key, err)
 	}
-	if changed = !crdt.Same(e.Value, merged); changed {
+	changed = !crdt.Same(e.Value, merged)
+	if changed {
 		e.Value = merged
 	}
 	return changed, nil

@@ -82,7 +82,8 @@ func (c *Core) mergeInto(now time.Time, e *entry, i Item, own bool, out *Output)
 			e = c.insert(i.Key)
 		}
 		e.Item = i
-		if c.changed(e, out); l != nil {
+		c.changed(e, out)
+		if l != nil {
 			c.countLimited(now, l, i.Value, out)
 		}
 	}

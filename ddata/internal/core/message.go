@@ -229,7 +229,8 @@ func readItems(r *wire.Reader) []Item {
 
 // AppendWire implements codec's encoding.
 func (m Changes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	if b = appendItems(b, m.Items); m.Hello != nil {
+	b = appendItems(b, m.Items)
+	if m.Hello != nil {
 		b = appendReplicas(wire.AppendBool(wire.AppendUint64(append(b, optional), m.Hello.Settings), m.Hello.Ask), m.Hello.Replicas)
 		if m.Hello.Reconciles {
 			b = append(b, optional)
@@ -241,7 +242,8 @@ func (m Changes) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire implements codec's decoding.
 func (m *Changes) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	if m.Items = readItems(r); hasOptional(r) {
+	m.Items = readItems(r)
+	if hasOptional(r) {
 		m.Hello = &Hello{r.Uint64(), r.Bool(), readReplicas(r), hasOptional(r)}
 	}
 	return r.Err()
@@ -319,8 +321,10 @@ func (m *Written) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire implements codec's encoding.
 func (m Read) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	if b = wire.AppendString(wire.AppendUvarint(b, m.Request), m.Key); m.Fingerprint != 0 {
-		if b = wire.AppendUint64(append(b, optional), m.Fingerprint); m.Window != 0 {
+	b = wire.AppendString(wire.AppendUvarint(b, m.Request), m.Key)
+	if m.Fingerprint != 0 {
+		b = wire.AppendUint64(append(b, optional), m.Fingerprint)
+		if m.Window != 0 {
 			b = append(b, optional, m.Window)
 		}
 	}
@@ -330,8 +334,10 @@ func (m Read) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire implements codec's decoding.
 func (m *Read) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	if m.Request, m.Key = r.Uvarint(), r.String(); hasOptional(r) {
-		if m.Fingerprint = r.Uint64(); hasOptional(r) {
+	m.Request, m.Key = r.Uvarint(), r.String()
+	if hasOptional(r) {
+		m.Fingerprint = r.Uint64()
+		if hasOptional(r) {
 			m.Window = r.Byte()
 		}
 	}
@@ -340,8 +346,10 @@ func (m *Read) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire implements codec's encoding.
 func (m Found) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	if b = wire.AppendBool(wire.AppendUvarint(b, m.Request), m.Known); m.Known {
-		if b = m.Item.append(b); m.Fingerprint != 0 {
+	b = wire.AppendBool(wire.AppendUvarint(b, m.Request), m.Known)
+	if m.Known {
+		b = m.Item.append(b)
+		if m.Fingerprint != 0 {
 			b = wire.AppendUint64(append(b, optional), m.Fingerprint)
 		}
 	} else if m.Comparison != 0 {
@@ -353,12 +361,15 @@ func (m Found) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire implements codec's decoding.
 func (m *Found) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	if m.Request, m.Known = r.Uvarint(), r.Bool(); m.Known {
-		if m.Item = readItem(r); hasOptional(r) {
+	m.Request, m.Known = r.Uvarint(), r.Bool()
+	if m.Known {
+		m.Item = readItem(r)
+		if hasOptional(r) {
 			m.Fingerprint = r.Uint64()
 		}
 	} else if hasOptional(r) {
-		if m.Comparison = Comparison(r.Byte()); m.Comparison > Different {
+		m.Comparison = Comparison(r.Byte())
+		if m.Comparison > Different {
 			r.Fail("comparison %d", m.Comparison)
 		}
 	}
@@ -447,7 +458,8 @@ func (m *Pull) DecodeWire(_ codec.Scope, b []byte) error {
 
 // AppendWire implements codec's encoding.
 func (m Page) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	if b = appendItems(wire.AppendBool(wire.AppendBool(b, m.More), m.New), m.Items); len(m.Omitted) > 0 {
+	b = appendItems(wire.AppendBool(wire.AppendBool(b, m.More), m.New), m.Items)
+	if len(m.Omitted) > 0 {
 		b = appendKeys(append(b, optional), m.Omitted)
 	}
 	return b, nil
@@ -456,7 +468,8 @@ func (m Page) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire implements codec's decoding.
 func (m *Page) DecodeWire(_ codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	if m.More, m.New, m.Items = r.Bool(), r.Bool(), readItems(r); hasOptional(r) {
+	m.More, m.New, m.Items = r.Bool(), r.Bool(), readItems(r)
+	if hasOptional(r) {
 		m.Omitted = readKeys(r)
 	}
 	return r.Err()

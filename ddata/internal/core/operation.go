@@ -68,7 +68,8 @@ func (c *Core) begin(now time.Time, o *operation, out *Output) uint64 {
 	c.last++
 	o.number = c.last
 	c.ops = append(c.ops, o)
-	if c.check(now, o, out); !o.ended && !o.level.Local() {
+	c.check(now, o, out)
+	if !o.ended && !o.level.Local() {
 		c.unsent = append(c.unsent, o)
 	}
 	return o.number
@@ -89,10 +90,12 @@ func (c *Core) request(waiting ...*operation) *request {
 // detach takes an operation out of its request, which ends with the last one.
 func (c *Core) detach(o *operation) {
 	r := o.request
-	if o.request = nil; r == nil {
+	o.request = nil
+	if r == nil {
 		return
 	}
-	if r.open--; r.open == 0 {
+	r.open--
+	if r.open == 0 {
 		c.requests = slices.DeleteFunc(c.requests, func(other *request) bool { return other == r })
 	}
 }
@@ -118,7 +121,8 @@ func (o *operation) answered() []membership.Node {
 // may come and go in the meantime. This node only counts when it is up, and for a read, when
 // it has the data of those that were there before it.
 func (c *Core) count(o *operation) (have, need, all int) {
-	if all = len(c.peers); c.up {
+	all = len(c.peers)
+	if c.up {
 		all++
 	}
 	if o.level.Local() || c.up && (o.writing || c.pulled) {
@@ -144,7 +148,8 @@ func (c *Core) hasStayingMajority(o *operation) bool {
 		if c.isLeaving(n) {
 			return
 		}
-		if all++; answered {
+		all++
+		if answered {
 			votes++
 		}
 	}
@@ -290,7 +295,8 @@ func (c *Core) write(now time.Time, from membership.Node, m Write, out *Output) 
 			}
 			continue
 		}
-		if complete = complete && !requestRetired(from, err, out); complete {
+		complete = complete && !requestRetired(from, err, out)
+		if complete {
 			answer.Refused = append(answer.Refused, Refusal{i.Key, err.Error()})
 		}
 	}

@@ -94,7 +94,8 @@ func (c *Core) trace(set uint64) uint64 {
 		if e.Value == nil {
 			continue
 		}
-		if b = crdt.Trace(b[:0], e.Value, set, &c.retired); len(b) > 0 {
+		b = crdt.Trace(b[:0], e.Value, set, &c.retired)
+		if len(b) > 0 {
 			_, _ = h.WriteString(key) // never fails
 			_, _ = h.Write(b)
 		}

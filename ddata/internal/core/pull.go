@@ -25,7 +25,8 @@ func (c *Core) pull(now time.Time, out *Output) {
 	// If the last node didn't answer, this probably picks another one.
 	c.source = others[c.cfg.Random.IntN(len(others))]
 	c.asked = now
-	if c.pulls++; c.pulls == 1 {
+	c.pulls++
+	if c.pulls == 1 {
 		c.firstAsked = now
 	}
 	out.send(c.source, Pull{c.after})
@@ -120,7 +121,8 @@ type zoneCopy struct {
 
 // foundZone notes that no node of this zone has earlier data. Other zones may.
 func (c *Core) foundZone(now time.Time) {
-	if c.pulled = true; c.crossZone.unknown || len(c.crossZone.zones) > 0 {
+	c.pulled = true
+	if c.crossZone.unknown || len(c.crossZone.zones) > 0 {
 		c.zoneCopy.until = now.Add(zoneWait)
 	}
 }

@@ -34,7 +34,8 @@ func (c *Core) beginReconciliation(to membership.Node, e *entry, out *Output) bo
 		if l.reconciled != e.version {
 			l.reconciled, l.fruitless = e.version, 0
 		}
-		if l.fruitless++; l.fruitless > fruitlessMax {
+		l.fruitless++
+		if l.fruitless > fruitlessMax {
 			l.fruitless = 0
 			return false
 		}

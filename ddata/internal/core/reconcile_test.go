@@ -85,7 +85,8 @@ func (l *lan) take(from int, out core.Output) {
 		require.NoError(l.t, err)
 		msg, err := l.scope.Registry.Decode(l.scope, name, b)
 		require.NoError(l.t, err)
-		if l.bytes += len(b); slices.ContainsFunc(itemsOf(s.Msg), func(i core.Item) bool { return isWhole(i.Value) }) {
+		l.bytes += len(b)
+		if slices.ContainsFunc(itemsOf(s.Msg), func(i core.Item) bool { return isWhole(i.Value) }) {
 			l.whole++
 		}
 		l.queue = append(l.queue, packet{from, int(s.To.UID - 1), msg.(core.Message)})
@@ -295,7 +296,8 @@ func TestLargeValuesConvergeAndReadsAreMonotonic(t *testing.T) {
 		loss := l.random.IntN(30)
 		l.jitter, l.lose = true, func(packet) bool { return l.random.IntN(100) < loss }
 		act := func() {
-			switch on, e := l.random.IntN(len(l.cores)), element(l.random.IntN(20)*20); l.random.IntN(3) {
+			on, e := l.random.IntN(len(l.cores)), element(l.random.IntN(20)*20)
+			switch l.random.IntN(3) {
 			case 0:
 				l.add(on, e)
 			case 1:

@@ -48,7 +48,8 @@ func (c *Core) mayRemove(now time.Time, key string) bool {
 
 func (d *storeState) postpone(key string) {
 	d.unsaved = d.unsaved.Delete(key)
-	if delete(d.failed, key); len(d.failed) == 0 {
+	delete(d.failed, key)
+	if len(d.failed) == 0 {
 		d.failure = nil
 	}
 	if d.records[key].revision != 0 {

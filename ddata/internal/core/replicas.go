@@ -92,7 +92,8 @@ func (r *Replicas) SetCandidates(now time.Time, all []Candidate) {
 		if m.Up && !c.Up {
 			c.upSince = now
 		}
-		if c.Candidate, members[i] = m, c; c.presence != present {
+		c.Candidate, members[i] = m, c
+		if c.presence != present {
 			r.unconfirmed++
 		}
 	}
@@ -113,7 +114,8 @@ func (r *Replicas) Describe(m *Members) {
 		case c.presence == absent:
 			m.Absent = append(m.Absent, c.Node)
 		case c.hello:
-			if m.Greeted = append(m.Greeted, c.Node); c.reconciles {
+			m.Greeted = append(m.Greeted, c.Node)
+			if c.reconciles {
 				m.Reconciling = append(m.Reconciling, c.Node)
 			}
 			m.SettingsDiffer = m.SettingsDiffer || c.settings != r.settings
@@ -169,7 +171,8 @@ func (r *Replicas) Due(now time.Time, out *Output) (probes []membership.Node) {
 			probes = append(probes, c.Node)
 		}
 	}
-	if r.late = false; anyAbsent && len(peers) > 0 && !now.Before(r.recheck) {
+	r.late = false
+	if anyAbsent && len(peers) > 0 && !now.Before(r.recheck) {
 		r.recheck, r.turn = now.Add(recheckEvery), r.turn+1
 		r.greet(now, peers[r.turn%len(peers)], true, out)
 	}
@@ -202,7 +205,8 @@ func (r *Replicas) Probed(now time.Time, n membership.Node, result Probe, out *O
 	if c == nil {
 		return
 	}
-	switch c.probing = false; {
+	c.probing = false
+	switch {
 	case result == Running:
 		r.confirm(now, c, out)
 	case result == NotRunning && c.presence == unconfirmed && c.Up && c.probed.Sub(c.upSince) >= startGrace:

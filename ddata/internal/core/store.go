@@ -291,7 +291,8 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 		return out
 	}
 	before := d.failure
-	if d.writing = nil; err != nil {
+	d.writing = nil
+	if err != nil {
 		d.failure, d.retry, d.limit = err, now.Add(retryAfter), max(len(written)/2, 1)
 		for _, w := range written {
 			if _, set := setOf(w.key); !set {
@@ -315,7 +316,8 @@ func (c *Core) Saved(now time.Time, others []Record, err error) (out Output) {
 			continue
 		}
 		delete(d.failed, w.key)
-		if d.records[w.key] = w.stored; w.revision == 0 {
+		d.records[w.key] = w.stored
+		if w.revision == 0 {
 			delete(d.records, w.key)
 			delete(d.orphans, w.key)
 		}

@@ -41,7 +41,8 @@ func (c *Core) refresh(now time.Time) {
 	}
 	var buffer []byte
 	for _, e := range p.stale {
-		if e.stale = false; e.slot == dropped {
+		e.stale = false
+		if e.slot == dropped {
 			continue
 		}
 		if e.hashed != e.version && !crdt.IsLarge(e.Value) {
@@ -52,7 +53,8 @@ func (c *Core) refresh(now time.Time) {
 			digest = 0
 		}
 		p.add(s.hash, digest-s.summand)
-		if s.summand = digest; e.large != nil {
+		s.summand = digest
+		if e.large != nil {
 			p.large[e.Key] = e
 		} else {
 			delete(p.large, e.Key)
@@ -70,7 +72,8 @@ func (c *Core) refresh(now time.Time) {
 
 // sumOf returns the sum of the digests in one part of the keys. It is never 0.
 func (c *Core) sumOf(now time.Time, part, parts uint32) (sum uint64) {
-	if c.refresh(now); len(c.partSums.sums) == int(parts) {
+	c.refresh(now)
+	if len(c.partSums.sums) == int(parts) {
 		return max(c.partSums.sums[part], 1)
 	}
 	for _, s := range c.slots {

@@ -32,7 +32,8 @@ func (t *turn) beginWrite(now time.Time) {
 
 // endWrite notes the result of a write. lost says that other nodes were faster with all its keys.
 func (t *turn) endWrite(now time.Time, lost bool) {
-	switch t.ended, t.writes = now, t.writes+1; {
+	t.ended, t.writes = now, t.writes+1
+	switch {
 	case lost:
 		t.writes = 0
 	case t.writes >= turnWrites && now.Sub(t.first) >= turnTime:

@@ -50,7 +50,8 @@ func (z *zones) update(m *mesh) {
 				z.known[[2]string{own, name}] = nodes
 				zone.Gateways = nodes
 			}
-			if zone.Nodes = z.known[[2]string{own, name}]; len(zone.Nodes) > 0 {
+			zone.Nodes = z.known[[2]string{own, name}]
+			if len(zone.Nodes) > 0 {
 				all.Zones = append(all.Zones, zone)
 			}
 		}
@@ -96,7 +97,8 @@ func TestZonesKeepEverything(t *testing.T) {
 		m.loss = m.random.IntN(30)
 		total, put, next := int64(0), 0, 6
 		for range 8 {
-			if m.isolate(); m.random.IntN(2) == 0 {
+			m.isolate()
+			if m.random.IntN(2) == 0 {
 				m.isolate(z.names[m.random.IntN(3)])
 			}
 			for range 10 {

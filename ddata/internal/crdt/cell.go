@@ -109,7 +109,8 @@ func (c cells) append(b []byte) []byte {
 	b = wire.AppendUvarint(b, uint64(len(c)))
 	for _, x := range c {
 		b = x.dot.append(b)
-		if b = wire.AppendBool(b, x.value != nil); x.value != nil {
+		b = wire.AppendBool(b, x.value != nil)
+		if x.value != nil {
 			b = Append(b, x.value)
 		}
 	}

@@ -52,11 +52,14 @@ func (c Context) With(dot Dot) Context {
 	}
 	if n, at, ok := c.upTo(dot.Replica); dot.N != n+1 {
 		c.rest = c.rest.with(dot)
-	} else if first := slices.Clone(c.first); ok {
-		first[at].N = dot.N
-		c.first = first
 	} else {
-		c.first = slices.Insert(first, at, dot)
+		first := slices.Clone(c.first)
+		if ok {
+			first[at].N = dot.N
+			c.first = first
+		} else {
+			c.first = slices.Insert(first, at, dot)
+		}
 	}
 	return c.compact()
 }

@@ -74,7 +74,8 @@ func (k Keyed) After(base Keyed, limit int) (delta Keyed, ok bool) {
 		if d.Old.same(d.New) {
 			continue
 		}
-		if limit--; limit < 0 {
+		limit--
+		if limit < 0 {
 			return delta, false
 		}
 		b.set(d.Key, d.New, d.Old)

@@ -22,7 +22,8 @@ func TestDeltasAndFingerprintsFollowTheChanges(t *testing.T) {
 			var next, deltas crdt.Value = base, nil
 			for range 1 + random.IntN(6) {
 				var delta crdt.Value
-				if next, delta = types[name].change(random, me, next); deltas != nil {
+				next, delta = types[name].change(random, me, next)
+				if deltas != nil {
 					delta, _ = deltas.Merge(delta, nil)
 				}
 				deltas = delta

@@ -29,7 +29,8 @@ func (x Index) Of(stored Value, canonical func(key string) string) Index {
 		name, aliased := x.canonical.Get(key)
 		switch {
 		case !was:
-			if name = canonical(key); name != key {
+			name = canonical(key)
+			if name != key {
 				others, _ := x.aliases.Get(name)
 				x.canonical, x.aliases = x.canonical.Set(key, name), x.aliases.Set(name, append(slices.Clone(others), key))
 			}
@@ -128,7 +129,8 @@ func (x Index) Translate(delta Value, replica Replica) Value {
 		keys, target := x.encodings(name), ""
 		if len(put) > 0 {
 			target = slices.MinFunc(keys, func(a, b string) int { return cmp.Compare(len(a), len(b)) })
-			if k, _ = k.Put(replica, target, put[0].value); put[0].value == nil {
+			k, _ = k.Put(replica, target, put[0].value)
+			if put[0].value == nil {
 				continue // an element of a set replaces no other
 			}
 		}

@@ -143,7 +143,8 @@ func TestLawsOfMerge(t *testing.T) {
 				for range 25 {
 					me := random.IntN(len(values))
 					var delta crdt.Value
-					if values[me], delta = typ.change(random, crdt.Replica(me+1), values[me]); random.IntN(4) == 0 {
+					values[me], delta = typ.change(random, crdt.Replica(me+1), values[me])
+					if random.IntN(4) == 0 {
 						values[me] = merge(t, values[me], values[random.IntN(len(values))])
 					}
 					pool = append(pool, values[me], delta)
@@ -204,7 +205,8 @@ func TestASetIsItsHistory(t *testing.T) {
 		var ops []op
 		for range 50 {
 			me, key := random.IntN(len(sets)), fmt.Sprint(random.IntN(4))
-			if from := random.IntN(len(sets)); random.IntN(3) == 0 {
+			from := random.IntN(len(sets))
+			if random.IntN(3) == 0 {
 				sets[me] = merge(t, sets[me], sets[from]).(crdt.Keyed)
 				maps.Copy(models[me].known, models[from].known)
 				continue

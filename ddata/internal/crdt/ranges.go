@@ -230,7 +230,8 @@ func (s Summary) Append(b []byte) []byte {
 	b = wire.AppendUvarint(s.Seen.append(b), uint64(len(s.ranges)))
 	end := ""
 	for _, r := range s.ranges {
-		if b = wire.AppendBool(b, r.from != end); r.from != end {
+		b = wire.AppendBool(b, r.from != end)
+		if r.from != end {
 			b = wire.AppendString(b, r.from)
 		}
 		b, end = r.dots.append(wire.AppendUint64(append(wire.AppendString(b, r.to), byte(r.kind)), r.sum)), r.to

@@ -14,7 +14,8 @@ import (
 // scramble makes some changes of a map of counters.
 func scramble(random *rand.Rand, k crdt.Keyed, me crdt.Replica, changes int) crdt.Keyed {
 	for range changes {
-		if key := fmt.Sprint(random.IntN(600)); random.IntN(3) == 0 {
+		key := fmt.Sprint(random.IntN(600))
+		if random.IntN(3) == 0 {
 			k, _ = k.Remove(key)
 		} else {
 			count, _ := crdt.Counter{}.Add(me, random.Int64N(9))

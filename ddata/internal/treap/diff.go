@@ -36,12 +36,14 @@ func (n *node[V]) split(key string) (before, after *node[V]) {
 	case n == nil:
 		return nil, nil
 	case key < n.key:
-		if before, after = n.left.split(key); before == nil {
+		before, after = n.left.split(key)
+		if before == nil {
 			return nil, n
 		}
 		return before, n.with(after, n.right)
 	}
-	if before, after = n.right.split(key); after == nil {
+	before, after = n.right.split(key)
+	if after == nil {
 		return n, nil
 	}
 	return n.with(n.left, before), after

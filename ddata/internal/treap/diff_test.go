@@ -20,7 +20,8 @@ func TestDiffFindsEveryChangeAndLittleElse(t *testing.T) {
 	for round := range 200 {
 		next, changes := old, 1+random.IntN(4)
 		for range changes {
-			if key := fmt.Sprint(random.IntN(4000)); random.IntN(2) == 0 {
+			key := fmt.Sprint(random.IntN(4000))
+			if random.IntN(2) == 0 {
 				next = next.Delete(key)
 			} else {
 				next = next.Set(key, round+1)
@@ -30,7 +31,8 @@ func TestDiffFindsEveryChangeAndLittleElse(t *testing.T) {
 		for d := range treap.Diff(old, next) {
 			was, known := old.Get(d.Key)
 			require.True(t, d.Key > last && was == d.Old && known == d.InOld, "%+v", d)
-			if delete(patched, d.Key); d.InNew {
+			delete(patched, d.Key)
+			if d.InNew {
 				patched[d.Key] = d.New
 			}
 			yielded, last = yielded+1, d.Key

@@ -75,7 +75,8 @@ func (c *Consumer) Growing() *Consumer {
 
 // reset begins a stream, or the search for one.
 func (c *Consumer) reset(s Stream) {
-	if c.stream = s; s == (Stream{}) {
+	c.stream = s
+	if s == (Stream{}) {
 		c.attempt++
 	}
 	c.ready, c.outOfOrder = nil, map[uint64]Item{}
@@ -173,7 +174,8 @@ func (c *Consumer) Confirm(s Stream, seq uint64) (out Result) {
 	if !c.busy || c.delivered.Stream != s || c.delivered.Seq != seq {
 		return out
 	}
-	if c.busy = false; s == c.stream {
+	c.busy = false
+	if s == c.stream {
 		c.advance(c.delivered.Ack, &out)
 	}
 	c.deliver(&out)
@@ -192,7 +194,8 @@ func (c *Consumer) Report() (out Result) {
 func (c *Consumer) deliver(out *Result) {
 	for !c.busy && len(c.ready) > 0 {
 		i := &c.ready[0][0]
-		if c.ready[0] = c.ready[0][1:]; len(c.ready[0]) == 0 {
+		c.ready[0] = c.ready[0][1:]
+		if len(c.ready[0]) == 0 {
 			c.ready = slices.Delete(c.ready, 0, 1)
 		}
 		if i.Skip {

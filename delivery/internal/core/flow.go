@@ -97,12 +97,14 @@ func (p *Producer[P]) Tick() {
 	p.flows = slices.DeleteFunc(p.flows, func(f *flow[P]) bool {
 		f.wait--
 		if f.used || f.open > 0 {
-			if f.used, f.idle = false, 0; f.wait <= 0 {
+			f.used, f.idle = false, 0
+			if f.wait <= 0 {
 				p.invite(f)
 			}
 			return false
 		}
-		if f.idle++; f.idle < idleMax {
+		f.idle++
+		if f.idle < idleMax {
 			return false
 		}
 		for _, s := range f.streams {

@@ -46,7 +46,8 @@ const opVerify = len(operations) - 1
 func draw(random *rand.Rand) int {
 	left := random.IntN(100)
 	for i, o := range operations {
-		if left -= o.weight; left < 0 {
+		left -= o.weight
+		if left < 0 {
 			return i
 		}
 	}

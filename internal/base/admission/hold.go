@@ -110,7 +110,8 @@ func (c *class) isPacing(now time.Time) bool {
 
 // await adds an ask with the verdict Hold.
 func (c *class) await(now time.Time, ask held) {
-	switch h := &c.hold; {
+	h := &c.hold
+	switch {
 	case c.isStalled(now):
 		h.waiting = append(h.waiting, ask)
 	case c.isPacing(now):

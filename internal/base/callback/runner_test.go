@@ -22,7 +22,8 @@ func TestEachStartsAGoroutineOnlyAfterAFailure(t *testing.T) {
 	goroutines, failures, calls := map[string]bool{}, map[int]any{}, 0
 	Each(100, func(i int) {
 		goroutines[goroutineID()] = true
-		switch calls++; i {
+		calls++
+		switch i {
 		case 10:
 			panic("boom")
 		case 20, 99:

@@ -124,7 +124,8 @@ func (e *Context) onEnd(f func()) (stop func() bool, ended bool) {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		_, there := e.calls[k]
-		if delete(e.calls, k); len(e.calls) == 0 {
+		delete(e.calls, k)
+		if len(e.calls) == 0 {
 			e.calls = nil // most actors wait for their next message now, perhaps for days
 		}
 		return there

@@ -187,7 +187,8 @@ func (a *Account) Release(q *Queue, n int64) {
 	}
 	left, shared := q.held.Add(-n), int64(0)
 	for all := q.shared.Load(); all != 0; all, shared = q.shared.Load(), 0 {
-		if shared = all; left > 0 {
+		shared = all
+		if left > 0 {
 			shared = int64(float64(all) * float64(n) / float64(left+n))
 		}
 		if q.shared.CompareAndSwap(all, all-shared) {

@@ -44,7 +44,8 @@ func (a *Account) grant(d discount) {
 }
 
 func (a *Account) share(f *fanout, d discount) {
-	if f.sharers++; f.sharers <= len(f.first) {
+	f.sharers++
+	if f.sharers <= len(f.first) {
 		f.first[f.sharers-1] = d
 		return
 	}

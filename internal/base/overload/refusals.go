@@ -34,7 +34,8 @@ func (r *Refusals) Note(now time.Time, target string, bytes bool) {
 	if now.Sub(r.last) >= episodeEnd {
 		r.episode, r.lead = Episode{}, 0
 	}
-	if r.last = now; bytes {
+	r.last = now
+	if bytes {
 		r.episode.Bytes++
 	} else {
 		r.episode.Asks++

@@ -47,7 +47,8 @@ func (s *sharedValues) note(address uintptr, size int64) {
 	defer s.mu.Unlock()
 	for i := range s.candidates {
 		if c := &s.candidates[i]; c.address == address && c.size == size {
-			if c.seen++; c.seen == sharedAfter {
+			c.seen++
+			if c.seen == sharedAfter {
 				s.known[s.nextKnown].Store(address)
 				*c, s.nextKnown = candidate{}, (s.nextKnown+1)%len(s.known)
 			}

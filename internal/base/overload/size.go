@@ -155,7 +155,8 @@ func (s *Sizes) isOpaque(msg any) bool {
 	v := reflect.ValueOf(msg)
 	p := s.planOf(v.Type())
 	for depth := carriersMax; p.own && !p.sizer; depth-- {
-		if v = carried(v, p); !v.IsValid() || depth == 0 {
+		v = carried(v, p)
+		if !v.IsValid() || depth == 0 {
 			return false
 		}
 		p = s.planOf(v.Type())

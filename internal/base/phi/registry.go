@@ -28,7 +28,8 @@ func NewRegistry[K comparable](s Settings) *Registry[K] {
 func (r *Registry[K]) Heartbeat(peer K, now time.Time) time.Duration {
 	d := r.detectors[peer]
 	if d == nil {
-		if d = New(r.settings); r.settings.Fixed {
+		d = New(r.settings)
+		if r.settings.Fixed {
 			d = NewDeadline(r.settings.firstEstimate(), r.settings.acceptablePause())
 		}
 		r.detectors[peer] = d

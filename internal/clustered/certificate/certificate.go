@@ -97,7 +97,8 @@ func (s *source) load() {
 	callback.Isolate(func() { at = expiryOfFunctions(s.config) })
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.loading = false; !at.IsZero() {
+	s.loading = false
+	if !at.IsZero() {
 		s.dynamic = at
 	}
 }

@@ -312,7 +312,8 @@ func (c *channel) await(t *trial) {
 		timer.Stop()
 		c.after(0)
 	})
-	if t.wake.Store(wake); t.result.Load() != nil {
+	t.wake.Store(wake)
+	if t.result.Load() != nil {
 		wake.Open()
 	}
 }

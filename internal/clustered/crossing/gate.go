@@ -81,7 +81,8 @@ func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
 	defer g.fence.mu.Unlock()
 	g.fence.epoch = max(g.fence.epoch, g.epoch)
 	if _, isProbe := msg.(probe); isProbe {
-		if via := nodeOf(from); g.epoch == g.fence.epoch {
+		via := nodeOf(from)
+		if g.epoch == g.fence.epoch {
 			g.fence.via.Store(&via)
 		}
 		return nil, from.TellFrom(true, actor.PID{})

@@ -27,7 +27,8 @@ func (l *Links) isIsolated() bool { return !l.contacted.Load() && len(l.State().
 func (l *Links) AwaitNotice(ctx context.Context, limit time.Duration) {
 	var over actor.Latch
 	defer l.System.Clock().AfterFunc(limit, func() { over.Open() }).Stop()
-	if members := l.State().Members(); l.isIsolated() {
+	members := l.State().Members()
+	if l.isIsolated() {
 		var confirmed atomic.Int64
 		for _, m := range members {
 			l.ask(m.Node, limit, func(isolated any, _ error) {

@@ -110,7 +110,8 @@ func (l *Ledger) Record(ctx context.Context, id string, to uint64) error {
 func (l *Ledger) write() {
 	for {
 		l.mu.Lock()
-		if l.writing = len(l.batches) > 0; !l.writing {
+		l.writing = len(l.batches) > 0
+		if !l.writing {
 			l.batches = nil
 			l.mu.Unlock()
 			return

@@ -90,7 +90,8 @@ func (l *Ledger) sweep() error {
 	l.owed = owed
 	l.mu.Unlock()
 	l.wake(ids)
-	if l.cursor = 0; more {
+	l.cursor = 0
+	if more {
 		l.cursor = page[len(page)-1].Seq
 	}
 	if done == l.deletedTo {
@@ -109,7 +110,8 @@ func (l *Ledger) sweep() error {
 func (l *Ledger) page() (page []persistence.Event, more bool, err error) {
 	err = l.call(func(ctx context.Context) error {
 		for e, err := range l.kind.Journal.Replay(ctx, l.id, l.cursor+1, persistence.SeqMax) {
-			if more = len(page) == recordsMax; more || err != nil {
+			more = len(page) == recordsMax
+			if more || err != nil {
 				return err
 			}
 			page = append(page, e)

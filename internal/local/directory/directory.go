@@ -167,7 +167,8 @@ func (d *Directory) prune(e *entry) {
 // addTo adds an element to the set under a key, and reports whether it has created the set.
 func addTo[K, T comparable](sets map[K]*set[T], key K, element T) (created bool) {
 	s := sets[key]
-	if created = s == nil; created {
+	created = s == nil
+	if created {
 		s = &set[T]{}
 		sets[key] = s
 	}

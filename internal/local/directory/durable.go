@@ -148,7 +148,8 @@ func (d *Directory) removeDurable(e *entry, r Durable) bool {
 		e.durable = slices.Delete(e.durable, at, at+1)
 	}
 	if r.Zone == d.replication.members.zone() {
-		if d.proxies.uses[r.Path]--; d.proxies.uses[r.Path] <= 0 {
+		d.proxies.uses[r.Path]--
+		if d.proxies.uses[r.Path] <= 0 {
 			delete(d.proxies.uses, r.Path)
 			removeFrom(d.proxies.families, r.Family(), r.Path)
 		}

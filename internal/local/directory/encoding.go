@@ -69,7 +69,8 @@ func (k Key) Text() string {
 func ParseText(text string) Key {
 	var k Key
 	kind, rest, _ := strings.Cut(text, " ")
-	if k.Kind = Kind(kind); k.Kind == Group {
+	k.Kind = Kind(kind)
+	if k.Kind == Group {
 		k.Group, rest, _ = cutQuoted(rest)
 		rest = strings.TrimPrefix(rest, "topic ")
 	}

@@ -67,7 +67,8 @@ func (d *Directory) removeListener(e *entry, who actor.PID) {
 	if !e.listeners.remove(who) {
 		return
 	}
-	if delete(e.listings, who); e.listeners.size == 0 {
+	delete(e.listings, who)
+	if e.listeners.size == 0 {
 		d.work.listened.remove(e)
 		d.work.outdated.remove(e)
 		d.startup.unlisted.remove(e)

@@ -118,7 +118,8 @@ func refsOf(zones []Zone) (refs []actor.PID) {
 
 func (d *Directory) found(s snapshot) (f Found) {
 	zones, unreachable := d.byZone(s)
-	if f.Unreachable = unreachable; s.members.Zoned {
+	f.Unreachable = unreachable
+	if s.members.Zoned {
 		f.Zones = zones
 	}
 	if len(zones) > 0 && zones[0].Name == s.members.zone() {

@@ -61,7 +61,8 @@ func (d *Directory) dispatch(m delivery) {
 		m.finish(actor.DropNoRecipient)
 		return
 	}
-	if m.run(reach{local: true}); !m.toOne || !m.heard {
+	m.run(reach{local: true})
+	if !m.toOne || !m.heard {
 		d.hold(m)
 	}
 }

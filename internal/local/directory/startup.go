@@ -176,7 +176,8 @@ func (d *Directory) awaitSynchronized(ctx context.Context) error {
 	var woken actor.Latch
 	s := &d.startup
 	d.mu.Lock()
-	if s.waiters.add(&woken); !s.active || s.ended != nil {
+	s.waiters.add(&woken)
+	if !s.active || s.ended != nil {
 		woken.Open()
 	}
 	d.mu.Unlock()

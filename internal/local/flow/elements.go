@@ -38,7 +38,8 @@ func (e *Encoder) Append(body []byte, element any) ([]byte, error) {
 		return body, err
 	}
 	e.last = typ
-	if header += 2 * uint64(len(out)-start); header < 0x80 {
+	header += 2 * uint64(len(out)-start)
+	if header < 0x80 {
 		out[len(body)] = byte(header)
 		return out, nil
 	}

@@ -89,7 +89,8 @@ func (f Frame) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(b, byte(f.Kind))
 	switch f.Kind {
 	case Credit:
-		if b = appendAll(b, f.Received, f.Consumed, f.Window.Elements, f.Window.Bytes, f.Probe, f.Sent); f.Patient {
+		b = appendAll(b, f.Received, f.Consumed, f.Window.Elements, f.Window.Bytes, f.Probe, f.Sent)
+		if f.Patient {
 			b = append(b, 1)
 		}
 	case Batch:
@@ -144,7 +145,8 @@ func appendError(s codec.Scope, b []byte, cause error) ([]byte, error) {
 func (f *Frame) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	var failure []byte
-	switch f.Kind = Kind(r.Byte()); f.Kind {
+	f.Kind = Kind(r.Byte())
+	switch f.Kind {
 	case Credit:
 		f.Received, f.Consumed = r.Uvarint(), r.Uvarint()
 		f.Window = Window{r.Uvarint(), r.Uvarint()}

@@ -51,7 +51,8 @@ func TestGoldenBytes(t *testing.T) {
 		var got flow.Frame
 		require.NoError(t, got.DecodeWire(scope, append(b, "a field of a later release"...)))
 		require.ErrorIs(t, got.Err, g.frame.Err)
-		if got.Err, got.Scope = g.frame.Err, (codec.Scope{}); len(got.Body) == 0 {
+		got.Err, got.Scope = g.frame.Err, (codec.Scope{})
+		if len(got.Body) == 0 {
 			got.Body = nil
 		}
 		require.Equal(t, g.frame, got)

@@ -27,7 +27,8 @@ func (o *Owners) Add(owner actor.PID) (remove func()) {
 func (o *Owners) change(owner actor.PID, by int) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.open[owner] += by; o.open[owner] == 0 {
+	o.open[owner] += by
+	if o.open[owner] == 0 {
 		delete(o.open, owner)
 	}
 }

@@ -50,7 +50,8 @@ func (r *Receiver) Step(in Input) (out Effects) {
 	case Consume:
 		oldest := r.delivered[0]
 		r.delivered, r.consumed = r.delivered[1:], r.consumed+1
-		if r.held = r.held.minus(oldest.memory); oldest.wantsCredit && !r.complete {
+		r.held = r.held.minus(oldest.memory)
+		if oldest.wantsCredit && !r.complete {
 			r.credit(&Frame{}, &out)
 		}
 	case Arrive:

@@ -41,13 +41,15 @@ func (s *Sender) Step(in Input) (out Effects) {
 		s.probe(&out)
 	case Produce:
 		in.Frame.Kind, in.Frame.Seq = Batch, s.produced()
-		if s.unasked = s.unasked.plus(in.Frame.amount()); !in.Frame.Last && s.unasked.Reaches(s.window.Quarter()) {
+		s.unasked = s.unasked.plus(in.Frame.amount())
+		if !in.Frame.Last && s.unasked.Reaches(s.window.Quarter()) {
 			in.Frame.WantsCredit, s.unasked = true, Window{}
 		}
 		s.kept = append(s.kept, in.Frame)
 		s.transmit(&out)
 	case Tick:
-		if s.idle++; s.idle >= idleTicks || s.ticks >= idleTicks || len(s.kept) > 0 || s.window == (Window{}) {
+		s.idle++
+		if s.idle >= idleTicks || s.ticks >= idleTicks || len(s.kept) > 0 || s.window == (Window{}) {
 			s.probe(&out)
 		}
 	case Arrive:
@@ -110,7 +112,8 @@ func (s *Sender) arrive(f *Frame, out *Effects) error {
 func (s *Sender) retransmit(sent uint64, out *Effects) error {
 	missing := s.kept[s.received-s.consumed : sent-s.consumed]
 	s.evaluated = s.probes
-	if s.stalls++; s.stalls >= stallsMax {
+	s.stalls++
+	if s.stalls >= stallsMax {
 		return fmt.Errorf("%w: a batch of %d bytes doesn't arrive, although the other end answers; look for dead letters on both nodes",
 			ErrInterrupted, missing[0].Size)
 	}

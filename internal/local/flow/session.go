@@ -114,11 +114,13 @@ func (s *session) step(in *Input, calm bool, out *Effects) bool {
 	case in.Kind != Tick:
 		return true
 	case s.phase == open && s.supervised && calm:
-		if s.ticks++; s.ticks >= restTicks {
+		s.ticks++
+		if s.ticks >= restTicks {
 			s.ticks, out.Rest = 0, true
 		}
 	case s.phase != waiting:
-		if s.ticks++; s.ticks < SilenceTicks {
+		s.ticks++
+		if s.ticks < SilenceTicks {
 			return true
 		}
 		s.close(errSilent, out)

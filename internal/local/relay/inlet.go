@@ -274,7 +274,8 @@ func (s *Step) Confirm(duplicate bool) {
 	if c, at := r.cursor, r.items[s.index].At; !c.begun || at.After(c.confirmed) {
 		c.confirmed, c.begun = at, true
 	}
-	if r.next++; duplicate {
+	r.next++
+	if duplicate {
 		r.duplicates++
 	}
 	var next *Step

@@ -200,7 +200,8 @@ func (g *Gate) enqueue(q *queue, k key, cause error) bool {
 	if len(q.order) == postponedMax {
 		return false
 	}
-	if q.order = append(q.order, k); len(q.order) == 1 {
+	q.order = append(q.order, k)
+	if len(q.order) == 1 {
 		g.sys.Executor().Go(func() { g.work(q) })
 	}
 	g.blame(q, cause)
@@ -245,7 +246,8 @@ func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, st
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	k := q.order[0]
-	switch q.order = q.order[1:]; {
+	q.order = q.order[1:]
+	switch {
 	case err == nil && g.postponed[k] == d:
 		delete(g.postponed, k)
 	case behind != q && g.enqueue(behind, k, err):
@@ -253,7 +255,8 @@ func (g *Gate) settle(q *queue, d *Deletion, behind *queue, err error) (left, st
 	default:
 		q.order = append(q.order, k)
 	}
-	if g.blame(q, err); len(q.order) == 0 {
+	g.blame(q, err)
+	if len(q.order) == 0 {
 		q.order = nil
 	}
 	if len(g.postponed) == 0 {

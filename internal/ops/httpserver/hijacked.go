@@ -58,7 +58,8 @@ func (h *hijacked) add(conn net.Conn) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if h.conns = append(h.conns, conn); len(h.conns) > h.pruneAt {
+	h.conns = append(h.conns, conn)
+	if len(h.conns) > h.pruneAt {
 		h.conns = slices.DeleteFunc(h.conns, isClosed)
 		h.pruneAt = 2 * len(h.conns)
 	}

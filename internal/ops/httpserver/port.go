@@ -176,7 +176,8 @@ func (p *Port) hasLessFreeThanOneIn(parts int64) bool {
 func (p *Port) release(t *ticket) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if t.returned = true; t.isStream {
+	t.returned = true
+	if t.isStream {
 		p.streams--
 	} else {
 		p.freeRequest(t)
@@ -197,7 +198,8 @@ func (p *Port) freeRequest(t *ticket) {
 }
 
 func countDown(counts map[uint64]int, key uint64) {
-	if counts[key]--; counts[key] == 0 {
+	counts[key]--
+	if counts[key] == 0 {
 		delete(counts, key)
 	}
 }

@@ -84,7 +84,8 @@ func (e *Etcd) anyMember(ctx context.Context, call *etcdCall, token string) erro
 			return err
 		}
 		e.first.CompareAndSwap(at, (at+1)%members)
-		if errs[at] = err; ctx.Err() != nil {
+		errs[at] = err
+		if ctx.Err() != nil {
 			break
 		}
 	}

@@ -58,7 +58,8 @@ func TestKubernetesRetriesTemporaryFailures(t *testing.T) {
 		t.Run(c.title, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				k := &platform.Kubernetes{Account: account, Namespace: "shop", Transport: served{http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-					if c.failures--; c.failures >= 0 {
+					c.failures--
+					if c.failures >= 0 {
 						w.Header().Set("Retry-After", c.retryAfter)
 						w.WriteHeader(c.status)
 					}

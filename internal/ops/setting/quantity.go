@@ -44,7 +44,8 @@ func ParseDuration(s string) (time.Duration, error) {
 			return 0, errors.New("M can mean minutes or months: write m for minutes, or d for days")
 		}
 		sum.Add(sum, scale(term[1], int64(durationUnit(term[2]))))
-		if s = s[len(term[0]):]; s == "" {
+		s = s[len(term[0]):]
+		if s == "" {
 			n, err := truncate(sum, negative)
 			return time.Duration(n), err
 		}

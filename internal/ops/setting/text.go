@@ -55,11 +55,13 @@ var listItem = regexp.MustCompile(`[ \t]*(?:"(?:[^"\\]|\\.)*"|'[^']*')[^,\n]*|[^
 // SplitList returns the items of a list in one text: separated by commas or line ends, with or
 // without brackets. Items keep their quotes. Empty items are left out.
 func SplitList(s string) (items []string) {
-	if s = Trim(s); Bracketed(s) {
+	s = Trim(s)
+	if Bracketed(s) {
 		s = s[1 : len(s)-1]
 	}
 	for _, item := range listItem.FindAllString(s, -1) {
-		if item = Trim(item); item != "" {
+		item = Trim(item)
+		if item != "" {
 			items = append(items, item)
 		}
 	}

@@ -126,7 +126,8 @@ func (s *Server) format() error {
 	if err != nil {
 		return err
 	}
-	if <-ended; !cmd.ProcessState.Success() {
+	<-ended
+	if !cmd.ProcessState.Success() {
 		return fmt.Errorf("format the broker's storage: %v\n%s", cmd.ProcessState, &out)
 	}
 	return nil

@@ -78,7 +78,8 @@ func parse(words []string) Command {
 func indent(output string) string {
 	var b strings.Builder
 	for line := range strings.Lines(output) {
-		if line = strings.TrimRight(line, " \t\n"); line != "" {
+		line = strings.TrimRight(line, " \t\n")
+		if line != "" {
 			b.WriteString("\t" + line + "\n")
 		}
 	}

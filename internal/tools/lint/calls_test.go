@@ -71,7 +71,8 @@ func checkCalls(all []*source, injected []implementation) []finding {
 		}
 		report := func(n ast.Node, kind, what, instead string) {
 			key := [2]string{s.path, kind}
-			if used[key] = true; !open[key] {
+			used[key] = true
+			if !open[key] {
 				out = append(out, s.found(n, "%s bypasses the injected %s; instead: %s", what, kind, instead))
 			}
 		}

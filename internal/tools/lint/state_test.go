@@ -22,7 +22,8 @@ func checkState(all []*source, stateful map[string]string) []finding {
 	used := map[string]bool{}
 	report := func(s *source, n ast.Node, name, why string) {
 		key := s.dir() + "." + name
-		if used[key] = true; stateful[key] == "" {
+		used[key] = true
+		if stateful[key] == "" {
 			out = append(out, s.found(n, "the package's variable %s %s: it belongs to a node, a transport or a store", name, why))
 		}
 	}

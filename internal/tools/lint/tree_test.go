@@ -33,6 +33,7 @@ func TestTree(t *testing.T) {
 		{"tests don't wait for luck", checkTests(all)},
 		{"libraries neither exit nor print", checkExits(all)},
 		{"sizes", checkSizes(all, long)},
+		{"headers only prepare their conditions", checkHeaders(all)},
 		{"packages say what they promise", checkPackages(all)},
 		{"exported names are explained", checkComments(all)},
 		{"former names are marked", checkDeprecated(all)},

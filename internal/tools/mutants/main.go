@@ -67,7 +67,8 @@ func run(ctx context.Context, args []string, out io.Writer) error {
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
-			if v := l.examine(ctx, m); ctx.Err() == nil {
+			v := l.examine(ctx, m)
+			if ctx.Err() == nil {
 				r.add(i, v)
 			}
 		})

@@ -182,7 +182,8 @@ func TestKeyboard(t *testing.T) {
 		return result(b, chromedp.Evaluate[string](`document.activeElement.getAttribute("aria-label") ?? document.activeElement.textContent`))
 	}
 	for range 30 {
-		if b.run(chromedp.KeyEvent("\t")); focused() == "Children of /user/checkout" {
+		b.run(chromedp.KeyEvent("\t"))
+		if focused() == "Children of /user/checkout" {
 			break
 		}
 	}

@@ -62,7 +62,8 @@ func newShop(t *testing.T, hosts ...string) *shop {
 	})
 	var first *sharding.Sharding[add]
 	for i, host := range hosts {
-		if carts := s.open(host); i == 0 {
+		carts := s.open(host)
+		if i == 0 {
 			first = carts
 		}
 	}

@@ -24,7 +24,8 @@ func (jsonText) decodesItself(pointer reflect.Type) bool {
 }
 
 func (jsonText) open(value []byte) (kind, []byte) {
-	switch value = bytes.TrimSpace(value); {
+	value = bytes.TrimSpace(value)
+	switch {
 	case len(value) < 2:
 	case value[0] == '{':
 		return mapping, value[1 : len(value)-1]

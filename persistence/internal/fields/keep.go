@@ -155,7 +155,8 @@ func write(n *node) (value []byte, changed bool) {
 	if !changed {
 		return n.value, false
 	}
-	if value = n.syntax.join(form, items); n.typeName != "" {
+	value = n.syntax.join(form, items)
+	if n.typeName != "" {
 		value = appendTyped(n.typeName, value)
 	}
 	return value, true

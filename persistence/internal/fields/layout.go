@@ -107,10 +107,12 @@ func (b builder) layout(t reflect.Type) *layout {
 		b.addFields(l, t, nil)
 		settleRoles(l.members)
 	case reflect.Map, reflect.Slice, reflect.Array:
-		if l.kind = list; t.Kind() == reflect.Map {
+		l.kind = list
+		if t.Kind() == reflect.Map {
 			l.kind = mapping
 		}
-		if l.elem = b.layout(t.Elem()); l.elem.kind == opaque {
+		l.elem = b.layout(t.Elem())
+		if l.elem.kind == opaque {
 			l.kind = opaque
 		}
 	}
@@ -135,7 +137,8 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 	for sf := range t.Fields() {
 		tag := strings.Split(sf.Tag.Get(b.syntax.tag()), ",")
 		for name := range strings.SplitSeq(sf.Tag.Get("removed"), ",") {
-			if name = strings.TrimSpace(name); name != "" {
+			name = strings.TrimSpace(name)
+			if name != "" {
 				add(name, &field{layout: &layout{kind: removed}})
 			}
 		}

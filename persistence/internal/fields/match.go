@@ -103,7 +103,8 @@ func (m *matcher) followMoves() {
 	oldKeys, nextKeys := group(olds, byIdentity), group(nexts, byIdentity)
 	for _, next := range nexts {
 		// A zeroed field equals every other zeroed field.
-		if value := byValue(next); next.partner == nil && (!next.isZero() || next.isInList()) {
+		value := byValue(next)
+		if next.partner == nil && (!next.isZero() || next.isInList()) {
 			m.move(oldValues[value], nextValues[value])
 			delete(oldValues, value)
 		}
@@ -115,7 +116,8 @@ func (m *matcher) followMoves() {
 
 // move pairs stored structs with the structs that look like them in other places.
 func (m *matcher) move(olds, nexts []*node) {
-	if olds = unpaired(olds); len(olds) == 0 {
+	olds = unpaired(olds)
+	if len(olds) == 0 {
 		return
 	}
 	nexts = slices.DeleteFunc(unpaired(nexts), func(next *node) bool { return inReplacement(olds[0], next) && inReplacement(olds[len(olds)-1], next) })
@@ -164,7 +166,8 @@ func (m *matcher) settleUndecided() {
 		if p.old.partner != nil || p.next.partner != nil {
 			continue
 		}
-		if p.old.fate = max(p.old.fate, p.verdict); p.verdict == unclear {
+		p.old.fate = max(p.old.fate, p.verdict)
+		if p.verdict == unclear {
 			m.pair(p.old, p.next) // to learn which of its parts are still there
 		}
 	}

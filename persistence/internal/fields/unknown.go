@@ -76,7 +76,8 @@ func (s search) finds(l *layout, value []byte, at string, paths *[]Path) (found 
 		if k == mapping {
 			key, rest = syn.next(rest)
 		}
-		if item, rest = syn.next(rest); len(item) == 0 {
+		item, rest = syn.next(rest)
+		if len(item) == 0 {
 			break
 		}
 		if l.kind != structure {

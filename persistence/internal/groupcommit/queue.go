@@ -213,7 +213,8 @@ func (q *Queue[W]) Collect(batch []*Request[W], most, bytesMax int) []*Request[W
 // bytes, or a single one that is larger.
 func Fit[W any](requests []*Request[W], most, bytesMax int) (n int) {
 	for size := 0; n < min(len(requests), most); n++ {
-		if size += requests[n].Size; size > bytesMax && n > 0 {
+		size += requests[n].Size
+		if size > bytesMax && n > 0 {
 			break
 		}
 	}

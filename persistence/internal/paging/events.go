@@ -118,7 +118,8 @@ func (src Source) all(ctx context.Context, f persistence.Filter, after persisten
 	whole, err := src.Survey(ctx, f, after, 0)
 	for window := 0; err == nil && after.Before(whole.End); {
 		s := &scan.Scan{Request: scan.Request{After: scan.Offset(after), Events: EventsMax, Bytes: BytesMax, Window: window}}
-		if err = src.page(ctx, f, s, whole.End, yield); !s.More {
+		err = src.page(ctx, f, s, whole.End, yield)
+		if !s.More {
 			break
 		}
 		after, window = persistence.Offset(s.Reached), s.NextWindow

@@ -28,7 +28,8 @@ func (d *disk) step(_ context.Context, id string, after uint64, most int) (uint6
 	n := min(most, d.rows[id])
 	d.mu.Unlock()
 	took := time.Duration(n) * d.perRow
-	if time.Sleep(min(took, time.Second)); took > time.Second {
+	time.Sleep(min(took, time.Second))
+	if took > time.Second {
 		return 0, false, errors.New("timeout")
 	}
 	d.mu.Lock()

@@ -74,7 +74,8 @@ func (a *Association) beat(now time.Time, s ShellState) {
 		a.endIncarnation(now, w.uid, Unreachable)
 		return
 	}
-	if w.unanswered++; w.unanswered > unansweredMax {
+	w.unanswered++
+	if w.unanswered > unansweredMax {
 		a.Silent(now, w.uid)
 	} else if a.lanes[proto.LaneControl].phase == laneOpen {
 		a.emit(Write{Frame: proto.AppendNumber(nil, proto.KindPing, w.uid)})

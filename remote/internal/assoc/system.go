@@ -120,7 +120,8 @@ func (a *Association) deliverHeld(n int) {
 	for _, h := range a.held[:n] {
 		a.emit(Deliver{From: a.peer, Message: h.msg})
 	}
-	if a.held = a.held[n:]; len(a.held) == 0 {
+	a.held = a.held[n:]
+	if len(a.held) == 0 {
 		a.held = nil
 	}
 }

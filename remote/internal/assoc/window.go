@@ -62,7 +62,8 @@ func (w *outWindow) ack(now time.Time, lim WindowLimits, seq uint64) {
 		return
 	}
 	clear(w.kept[:n])
-	if w.kept = w.kept[n:]; len(w.kept) == 0 {
+	w.kept = w.kept[n:]
+	if len(w.kept) == 0 {
 		w.kept = nil
 	}
 	w.resent, w.dueAt, w.movedAt = 0, now.Add(lim.Resend.Min), now
@@ -99,7 +100,8 @@ func (w *outWindow) reopened(now time.Time, lim WindowLimits) [][]byte {
 func (w *outWindow) first(size int) [][]byte {
 	var all [][]byte
 	for _, k := range w.kept {
-		if size -= len(k.frame); size < 0 && len(all) > 0 {
+		size -= len(k.frame)
+		if size < 0 && len(all) > 0 {
 			break
 		}
 		all = append(all, k.frame)

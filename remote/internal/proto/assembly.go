@@ -92,7 +92,8 @@ func (a *Assembly) Add(b []byte) (message []byte, err error) {
 	if !a.discards {
 		a.buf = append(a.buf, data...)
 	}
-	if a.have = whole; whole < a.total {
+	a.have = whole
+	if whole < a.total {
 		return nil, nil
 	}
 	message = a.buf

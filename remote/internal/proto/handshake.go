@@ -211,7 +211,8 @@ func ReadRefusal(b []byte) (Refusal, error) {
 	f := Refusal{Code: RefusalCode(r.Byte()), UID: r.Uint64(), Text: r.String()}
 	if r.Err() == nil {
 		if rest := wire.NewReader(r.Rest()); rest.Len() > 0 { // most refusals have none
-			if theirs := rest.String(); rest.Err() == nil {
+			theirs := rest.String()
+			if rest.Err() == nil {
 				f.Theirs, f.Speaks = theirs, readExtensions(rest.Rest())
 			}
 		}

@@ -140,18 +140,27 @@ func (m *Message) Read(b []byte) error {
 	m.Flags = r.Byte()
 	if m.Flags&TargetForm == TargetIndex {
 		m.TargetAt = r.Uvarint()
-	} else if start := len(b) - r.Len(); skipTarget(r, m.Flags&TargetForm) {
-		m.Target = b[start : len(b)-r.Len()]
+	} else {
+		start := len(b) - r.Len()
+		if skipTarget(r, m.Flags&TargetForm) {
+			m.Target = b[start : len(b)-r.Len()]
+		}
 	}
 	if m.Flags&SenderForm == SenderIndex {
 		m.SenderAt = r.Uvarint()
-	} else if start := len(b) - r.Len(); skipSender(r, m.Flags&SenderForm) {
-		m.Sender = b[start : len(b)-r.Len()]
+	} else {
+		start := len(b) - r.Len()
+		if skipSender(r, m.Flags&SenderForm) {
+			m.Sender = b[start : len(b)-r.Len()]
+		}
 	}
 	if m.Flags&NameIndex != 0 {
 		m.NameAt = r.Uvarint()
-	} else if m.Name = r.Bytes(); len(m.Name) == 0 {
-		r.Fail("no type name")
+	} else {
+		m.Name = r.Bytes()
+		if len(m.Name) == 0 {
+			r.Fail("no type name")
+		}
 	}
 	if m.Flags&withExtras != 0 {
 		m.Extras, m.Trace, m.Timeout = readExtras(r)

@@ -210,7 +210,8 @@ func (t *Tally) Choose() ([TableKinds][]string, bool) {
 		}
 		next[kind] = t.best(counts)
 		for i, key := range next[kind] {
-			if size += len(key); size > tableBytesMax {
+			size += len(key)
+			if size > tableBytesMax {
 				next[kind] = next[kind][:i]
 				break
 			}
@@ -238,7 +239,8 @@ func (t *Tally) best(counts map[string]int) []string {
 // halved halves the counts, so that recent messages weigh more, and forgets rare keys.
 func halved(counts map[string]int) map[string]int {
 	for key, n := range counts { //det:ok every entry for itself
-		if n /= 2; n == 0 {
+		n /= 2
+		if n == 0 {
 			delete(counts, key)
 		} else {
 			counts[key] = n

@@ -65,7 +65,8 @@ func TestWaitingMessagesFitTheNextIncarnation(t *testing.T) {
 				at, _ = proto.ReadNumber(frame[proto.HeaderSize+1:])
 			})
 			proto.EachFrame(taken(l, second), func(_ proto.Kind, frame []byte) {
-				if n++; c.next.FrameMax > 0 {
+				n++
+				if c.next.FrameMax > 0 {
 					require.LessOrEqual(t, len(frame)-proto.HeaderSize, c.next.FrameMax)
 				}
 			})

@@ -147,7 +147,8 @@ func (l *Large) put(e largeEntry, to Receiver, fits bool, mode Mode) Result {
 	e.ask = mode&Ask != 0
 	l.waiting = append(l.waiting, e)
 	l.count(e, 1)
-	if l.messages++; !e.follower {
+	l.messages++
+	if !e.follower {
 		l.lastBig = l.messages
 	}
 	if to != (Receiver{}) {
@@ -180,7 +181,8 @@ func (l *Large) Answered(s *Stream, pongs uint64) {
 	var due []*actor.Latch
 	l.mu.Lock()
 	if l.stream == s {
-		if due = l.settled(l.receipts.answered(pongs)); l.probeDue() {
+		due = l.settled(l.receipts.answered(pongs))
+		if l.probeDue() {
 			s.conn.Flush()
 		}
 	}

@@ -144,7 +144,8 @@ func (n *node) Data(b []byte) {
 		if binary.BigEndian.Uint64(n.rest) != n.read {
 			n.fail("bytes are lost, or out of order")
 		}
-		if n.read++; n.read == n.want {
+		n.read++
+		if n.read == n.want {
 			close(n.all)
 		}
 	}

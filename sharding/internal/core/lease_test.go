@@ -109,9 +109,13 @@ func (s *sim) renew(n *simNode) func() func() {
 		i, ok := n.slot, session != 0
 		if ok {
 			ok = s.store[i].Owner == owner
-		} else if i = slices.IndexFunc(s.store, func(r lease.Record) bool { return r.Owner == "" }); n.alive {
-			if ok = true; i < 0 {
-				i, s.store = len(s.store), append(s.store, lease.Record{TTL: simTTL})
+		} else {
+			i = slices.IndexFunc(s.store, func(r lease.Record) bool { return r.Owner == "" })
+			if n.alive {
+				ok = true
+				if i < 0 {
+					i, s.store = len(s.store), append(s.store, lease.Record{TTL: simTTL})
+				}
 			}
 		}
 		if ok {

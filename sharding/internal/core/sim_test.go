@@ -481,7 +481,8 @@ func (s *sim) receive(o *simNode, msg any) {
 	switch m := msg.(type) {
 	case Register, GetHomes, Started, Stopped, Kept, Held:
 		if o.coord != nil {
-			if s.heard++; s.heard == s.fatal {
+			s.heard++
+			if s.heard == s.fatal {
 				s.crash(o)
 				return
 			}

@@ -126,7 +126,8 @@ func (s *stage) execute(c transcript.Command) string {
 
 func (s *stage) startCoordinator() {
 	var count uint64
-	if s.terms++; s.coordinator != nil {
+	s.terms++
+	if s.coordinator != nil {
 		count = s.coordinator.LastCount()
 	}
 	self := s.members[0].Node

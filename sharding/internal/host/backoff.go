@@ -88,7 +88,8 @@ func (r *record) noteFailure(failure error) (asks []Message) {
 	}
 	rare := r.rareFields()
 	rare.failure = failure
-	if _, rare.unstarted = errors.AsType[*actor.StartError](failure); !rare.unstarted {
+	_, rare.unstarted = errors.AsType[*actor.StartError](failure)
+	if !rare.unstarted {
 		return nil
 	}
 	return takeMatching(&r.buffered, Message.isAsk)

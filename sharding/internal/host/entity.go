@@ -171,7 +171,8 @@ func (r *record) isFull() bool { return r.blocksSenders() && r.rare.room.IsFull(
 
 // emptyBuffer forgets the buffered messages, and lets waiting senders try again.
 func (r *record) emptyBuffer() {
-	if r.buffered = nil; r.rare != nil {
+	r.buffered = nil
+	if r.rare != nil {
 		backpressure.Open(r.rare.senders.Release())
 	}
 }
@@ -243,7 +244,8 @@ func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 
 func (r *record) Salvage(end lifecycle.End[actor.PID]) {
 	// r.Actor is still set if PostStop has panicked.
-	if variable := r.home.states.release(r.id); end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
+	variable := r.home.states.release(r.id)
+	if end.Failure == nil && !end.Done && r.Actor == nil && r.home.mayRun() {
 		r.home.states.save(r.id, variable)
 	}
 	r.home.observer.salvage(r, end)

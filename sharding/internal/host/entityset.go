@@ -334,7 +334,8 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 func (s *entitySet) stopped(r *record) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.ended = true; r.state == active {
+	r.ended = true
+	if r.state == active {
 		r.state = exited
 	}
 }
@@ -373,7 +374,8 @@ func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 	if r.handingOff {
 		r.handingOff, r.pid = false, actor.PID{}
 		s.releasePermit(r)
-		if s.handingOff--; s.handingOff == 0 {
+		s.handingOff--
+		if s.handingOff == 0 {
 			s.pid.Tell(allStopped{})
 		}
 	}

@@ -91,7 +91,8 @@ func (sh *shard) stopIfDrained(ctx *actor.Context) {
 	}
 	if sh.handOff == draining {
 		sh.handOff = finishing
-		if sh.finishBuffered(ctx); sh.running > 0 {
+		sh.finishBuffered(ctx)
+		if sh.running > 0 {
 			return
 		}
 	}

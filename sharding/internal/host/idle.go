@@ -54,7 +54,8 @@ func (sh *shard) passivateIdle(sys *actor.System) {
 		case r.used:
 			r.used, r.idleChecks = false, 0
 		default:
-			if r.idleChecks++; r.idleChecks < 2 {
+			r.idleChecks++
+			if r.idleChecks < 2 {
 				continue
 			}
 			if streaming.Has(r.pid) {

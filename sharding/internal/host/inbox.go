@@ -105,7 +105,8 @@ func (t *Table) inherit(m Message) error {
 			m.overdue = true // in case the shard moves on before the entity starts
 			m.exempt = true  // the former host has accepted the message, so no limit refuses it
 			t.NoteProgress()
-			if reason, fits = t.reserve(&m, s.inherited, true); fits {
+			reason, fits = t.reserve(&m, s.inherited, true)
+			if fits {
 				s.inherited = append(s.inherited, m)
 			}
 		})

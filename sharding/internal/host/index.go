@@ -79,7 +79,8 @@ func (x *index[E, V]) sweep() {
 func (x *index[E, V]) needsSweep() bool {
 	left := 16
 	for _, e := range x.hashed { //det:ok it only decides when memory is freed
-		if left--; e.gone() || left == 0 {
+		left--
+		if e.gone() || left == 0 {
 			return e.gone()
 		}
 	}

@@ -76,7 +76,8 @@ func (p *policy) touchInline(id string) (other string) {
 }
 
 func (p *policy) touchIsolated(id string) (other string) {
-	if p.call(func() { other = p.Touch(id) }); !p.custom {
+	p.call(func() { other = p.Touch(id) })
+	if !p.custom {
 		return p.Touch(id)
 	}
 	return other

@@ -78,7 +78,8 @@ func (sh *shard) relocate(ctx *actor.Context, failures int) {
 		return woken, err
 	}, func(woken []string, err error) {
 		sh.toRelocate = append(sh.toRelocate[len(batch):], failed...)
-		if sh.forget(ctx, woken...); len(woken) > 0 {
+		sh.forget(ctx, woken...)
+		if len(woken) > 0 {
 			sh.relocate(ctx, 0)
 			return
 		}

@@ -232,7 +232,8 @@ func (t *Table) relayAnswer(r *route, asker actor.PID) actor.PID {
 		t.soon(func() {
 			r.mu.Lock()
 			defer r.mu.Unlock()
-			if r.passed--; r.passed == 0 && r.deferred != nil {
+			r.passed--
+			if r.passed == 0 && r.deferred != nil {
 				t.open(r, *r.deferred)
 			}
 		})

@@ -106,7 +106,8 @@ func (sh *shard) admit(r *record) bool {
 	sh.mu.Lock()
 	if r.permit == noPermit {
 		r.permit = permitHeld
-		if position = sh.capacity.acquire(r, sh.pid); position > 0 {
+		position = sh.capacity.acquire(r, sh.pid)
+		if position > 0 {
 			r.permit = permitWanted
 		}
 	}

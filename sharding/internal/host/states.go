@@ -160,7 +160,8 @@ func (s *states) takeOf(ids []string) States {
 
 // AppendWire appends the shard, the epoch, and a 1 if TakesBacklog is set.
 func (m GetStates) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	if b = m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard))); m.TakesBacklog {
+	b = m.Epoch.Append(wire.AppendUvarint(b, uint64(m.Shard)))
+	if m.TakesBacklog {
 		b = append(b, 1)
 	}
 	return b, nil

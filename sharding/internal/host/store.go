@@ -36,7 +36,8 @@ func callStore(ctx context.Context, clock actor.Clock, limit time.Duration, late
 	timeout := fmt.Errorf("no answer within %v", limit)
 	var expired atomic.Bool
 	defer clock.AfterFunc(limit, func() {
-		if expired.Store(true); late != nil {
+		expired.Store(true)
+		if late != nil {
 			late(timeout)
 		}
 		during.End(context.Canceled)
@@ -108,7 +109,8 @@ func (s *checkedStore) record(ctx context.Context, shard uint32, f storeFailure)
 	switch {
 	case ctx.Err() != nil:
 	case f.err == nil:
-		if delete(s.failing, shard); len(s.failing) == 0 && !s.loggedAt.IsZero() {
+		delete(s.failing, shard)
+		if len(s.failing) == 0 && !s.loggedAt.IsZero() {
 			s.since, s.loggedAt = time.Time{}, time.Time{}
 			s.sys.Log().Info().Str("sharding", s.name).Msg("the store of remembered entities works again")
 		}

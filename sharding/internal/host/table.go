@@ -330,7 +330,8 @@ func (t *Table) forwardOpen(shard uint32, m Message, at **record) error {
 		return err
 	}
 	r.mu.Lock()
-	if m.Patient = false; !r.open || r.local != nil {
+	m.Patient = false
+	if !r.open || r.local != nil {
 		r.mu.Unlock()
 		return t.deliverTo(shard, nil, m, at)
 	}

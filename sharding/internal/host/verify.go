@@ -63,7 +63,8 @@ func (sh *shard) verify(ctx *actor.Context, v verify) {
 	}
 	m := sh.remembered
 	if !sh.ready || m.writing {
-		if v.tries++; v.tries > verifyTries {
+		v.tries++
+		if v.tries > verifyTries {
 			v.asker.Tell(actor.Failure{Err: errStoreBusy})
 			return
 		}

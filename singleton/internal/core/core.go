@@ -396,7 +396,8 @@ func (c *Core) Progress(now time.Time, arriving bool) {
 	if c.running != isPausing || !arriving {
 		return
 	}
-	if c.pauseBy = now.Add(c.PauseMax); c.pauseBy.After(c.pauseLimit) {
+	c.pauseBy = now.Add(c.PauseMax)
+	if c.pauseBy.After(c.pauseLimit) {
 		c.pauseBy = c.pauseLimit
 	}
 }

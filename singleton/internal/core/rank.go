@@ -91,7 +91,8 @@ func (c *Core) Unfit(now time.Time) {
 	}
 	c.inquireAt = now.Add(c.Retry)
 	before := c.volunteer
-	if c.volunteer = c.firstFit(); c.volunteer != (Rank{}) && before != (Rank{}) {
+	c.volunteer = c.firstFit()
+	if c.volunteer != (Rank{}) && before != (Rank{}) {
 		c.yieldTo, c.yieldFor = c.volunteer, membership.Node{}
 		c.Fit()
 		c.advance(now)

@@ -151,7 +151,8 @@ func (s *sim) leave(n *simNode) {
 	var poll func()
 	tries := 0
 	poll = func() {
-		if tries++; !n.alive || !n.left && tries < 150 {
+		tries++
+		if !n.alive || !n.left && tries < 150 {
 			if n.alive {
 				s.After(100*time.Millisecond, poll)
 			}
@@ -307,7 +308,8 @@ func TestUnfitHostsYieldSafely(t *testing.T) {
 			for _, n := range able {
 				n.unfit = s.Random.IntN(4) == 0 || slices.Contains(runners, n) && s.Random.IntN(3) > 0
 			}
-			if s.Run(s.Jitter(10 * time.Second)); s.Random.IntN(2) == 0 {
+			s.Run(s.Jitter(10 * time.Second))
+			if s.Random.IntN(2) == 0 {
 				s.disturb()
 			}
 		}

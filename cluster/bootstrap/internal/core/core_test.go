@@ -103,7 +103,8 @@ func TestDecisions(t *testing.T) {
 					c.Answered(now, now, addr, a)
 				}
 				d = c.Decide(now)
-				if now = now.Add(time.Second); d.Action == core.Form {
+				now = now.Add(time.Second)
+				if d.Action == core.Form {
 					break
 				}
 			}

@@ -110,7 +110,8 @@ func (c *Core) Decide(now time.Time) Decision {
 	case len(s.seeds) > 0:
 		d.Action, d.Seeds = Join, s.seeds
 	default:
-		if d.Why = c.whyNotForm(now, s); d.Why == "" {
+		d.Why = c.whyNotForm(now, s)
+		if d.Why == "" {
 			d.Action = Form
 		}
 	}

@@ -212,7 +212,8 @@ func (a *API) set(command func(until time.Time) artifact.Command) func(http.Resp
 		if p != nil {
 			return p
 		}
-		if _, p = a.ask(w, r, pair, command); p != nil {
+		_, p = a.ask(w, r, pair, command)
+		if p != nil {
 			return p
 		}
 		writeJSON(w, "application/json", http.StatusOK, setAnswer{Success: true})
