@@ -75,7 +75,7 @@ stops: ## stop a hundred HTTP servers under load, update a cluster ten times, an
 	cd persistence/sqlite && go test -timeout 20m . -run 'ComesBack|SaysSo' -v -failures 10000
 
 refs: ## check the promises of every kind of ref over real connections (1 minute)
-	go test -count=1 . -run '^TestEveryRefKeepsThePromisesOverTCP$$' -v -refs.tcp
+	go test -count=1 ./internal/testing/refs -run '^TestEveryRefKeepsThePromisesOverTCP$$' -v -refs.tcp
 
 overload: ## offer three real processes more than they can do, and print what they answer (6 minutes; needs a machine to itself)
 	go test -count=1 -timeout 20m ./e2e/overload -v -overload full

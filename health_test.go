@@ -1,14 +1,12 @@
 package troupe_test
 
 import (
-	"bytes"
 	"crypto/tls"
 	"io"
 	"log/slog"
 	"net"
 	"regexp"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -16,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/internal/testing/logbuffer"
 	"github.com/troupe-go/troupe/internal/testing/testca"
 	"github.com/troupe-go/troupe/management/doctor"
 )
@@ -24,29 +23,11 @@ func certificateFor(lifetime time.Duration) *tls.Certificate {
 	return testca.New().Issue(testca.Until(time.Now().Add(lifetime)))
 }
 
-// logBuffer is a log that a test may read while a node writes.
-type logBuffer struct {
-	mu   sync.Mutex
-	text bytes.Buffer
-}
-
-func (l *logBuffer) Write(line []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.Write(line)
-}
-
-func (l *logBuffer) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.text.String()
-}
-
 func TestTheCertificatesAndErrorsOfBothPortsAreReported(t *testing.T) {
 	var served atomic.Pointer[tls.Certificate]
 	served.Store(certificateFor(time.Hour))
 	var s troupe.Settings
-	log := new(logBuffer)
+	log := new(logbuffer.Buffer)
 	s.System.Logger = slog.New(slog.NewTextHandler(log, nil))
 	s.HTTP.TLS = &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return served.Load(), nil }}
 	s.Management.TLS = &tls.Config{Certificates: []tls.Certificate{*certificateFor(time.Hour)}}

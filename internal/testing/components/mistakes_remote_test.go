@@ -1,4 +1,4 @@
-package troupe_test
+package components_test
 
 import (
 	"fmt"
@@ -13,13 +13,14 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/testing/clustertest"
+	"github.com/troupe-go/troupe/internal/testing/logbuffer"
 	"github.com/troupe-go/troupe/sharding"
 )
 
 // onTwoNodes runs a test with a node "a:1" without a role, and a node "b:1" with the role "game". Both write to log.
-func onTwoNodes(t *testing.T, test func(t *testing.T, a, b *cluster.Cluster, log *logBuffer)) {
+func onTwoNodes(t *testing.T, test func(t *testing.T, a, b *cluster.Cluster, log *logbuffer.Buffer)) {
 	clustertest.Run(t, func(t *testing.T, w *clustertest.World) {
-		log := new(logBuffer)
+		log := new(logbuffer.Buffer)
 		w.Configure = func(c *clustertest.Config) {
 			c.System.Logger = slog.New(slog.NewTextHandler(log, nil))
 			require.NoError(t, codec.Register[Move](c.System.Registry, "game.Move.v1"))
@@ -34,7 +35,7 @@ func onTwoNodes(t *testing.T, test func(t *testing.T, a, b *cluster.Cluster, log
 
 func TestOnlyARemoteAskWithoutAnAnswerIsReported(t *testing.T) {
 	const warning = "the handler of a troupe_test.Move has returned without answering"
-	onTwoNodes(t, func(t *testing.T, a, b *cluster.Cluster, log *logBuffer) {
+	onTwoNodes(t, func(t *testing.T, a, b *cluster.Cluster, log *logbuffer.Buffer) {
 		game, err := b.System().Spawn("game", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
 				switch m, sender := ctx.Message().(Move), ctx.Sender(); m.Square {
@@ -75,7 +76,7 @@ func TestEachUnregisteredTypeGetsOneWarning(t *testing.T) {
 		resign struct{}
 		chat   struct{}
 	)
-	onTwoNodes(t, func(t *testing.T, a, b *cluster.Cluster, log *logBuffer) {
+	onTwoNodes(t, func(t *testing.T, a, b *cluster.Cluster, log *logbuffer.Buffer) {
 		cfg := sharding.Config[any]{Name: "game", Role: "game", New: func(*sharding.Entity) actor.Receiver[any] { return spectator{} }}
 		_, err := sharding.Start(b, cfg)
 		require.NoError(t, err)

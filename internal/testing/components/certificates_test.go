@@ -1,4 +1,4 @@
-package troupe_test
+package components_test
 
 import (
 	"context"

@@ -1,4 +1,4 @@
-package troupe_test
+package refs_test
 
 import (
 	"cmp"
@@ -147,7 +147,7 @@ func zoneSingleton(n *troupe.Node, receiver func() actor.Receiver[Parcel]) (acto
 	return singleton.Start(n.Cluster(), singleton.Config[Parcel]{Name: "receiver", Role: "host", New: receiver})
 }
 
-// acrossZones returns the refs on the way to another zone. The tests in refs_zone_test.go break a link, which adds the relay.
+// acrossZones returns the refs on the way to another zone. The tests in zone_test.go break a link, which adds the relay.
 func acrossZones(first string) []string {
 	return []string{first, "crossing.channel", "crossing.relay", "crossing.gate"}
 }

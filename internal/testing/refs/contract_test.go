@@ -1,4 +1,4 @@
-package troupe_test
+package refs_test
 
 import (
 	"go/ast"
@@ -36,7 +36,7 @@ func TestEveryKindOfRefIsInTheSuite(t *testing.T) {
 
 // refTypes returns the types of the library that implement the contract of refs, or actor.Handler.
 func refTypes(t *testing.T) (names []string) {
-	require.NoError(t, filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+	require.NoError(t, filepath.WalkDir("../../..", func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err

@@ -1,0 +1,4 @@
+// Package components has only tests. Each file checks one concern in all the components that it
+// applies to: admission, the limits of queues and of memory, workers, streamed answers,
+// certificates, and the reports of a program's mistakes.
+package components

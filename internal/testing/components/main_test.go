@@ -1,0 +1,15 @@
+package components_test
+
+import (
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func errOf[T any](_ T, err error) error { return err }
+
+// patience only ends tests that hang.
+const patience = time.Minute
