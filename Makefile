@@ -108,5 +108,6 @@ cluster: ## measure failure detection in simulation
 	go test -timeout 1h ./benchmarks/cluster -run '^$$' -bench CrashKnownToAll -benchtime 20x
 	go test -timeout 1h ./benchmarks/cluster -run '^$$' -bench FalseSuspicions -benchtime 120x
 
-docs: ## check that the code in README.md and docs/ is code that compiles
-	go test -run Snippets ./internal/tools/lint
+docs: ## check the links and listings of all pages, and build and run the programs of the manual (PAGES=sharding)
+	go test -run 'Snippets|Readme' ./internal/tools/lint
+	go test -count=1 ./e2e/manual -run '^TestProgramsPrintWhatTheirPagesShow$$' -programs '$(or $(PAGES),.)'
