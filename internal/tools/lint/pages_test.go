@@ -1,7 +1,6 @@
 package lint
 
 import (
-	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -14,16 +13,20 @@ import (
 // from is the comment above a block of Go code that names its source file.
 var from = regexp.MustCompile(`^<!-- from (\S+) -->$`)
 
+// program is the comment above a block that is part of its page's own program, which e2e/manual builds and runs.
+var program = regexp.MustCompile(`^<!-- file \S+ -->$`)
+
+// programPages matches the pages in which e2e/manual looks for programs.
+const programPages = "docs/*/*.md"
+
 // elision is a line in a block that stands for omitted lines.
 const elision = "// …"
-
-// link is a Markdown link to a file of the repository.
-var link = regexp.MustCompile(`\]\(([^)#:\s]+)(#[^)]*)?\)`)
 
 // snippet is a block of Go code in a page.
 type snippet struct {
 	line  int
 	from  string
+	built bool
 	lines []string
 }
 
@@ -35,7 +38,7 @@ func snippets(text string) []snippet {
 		if lines[i] != "```go" {
 			continue
 		}
-		s := snippet{line: i + 1}
+		s := snippet{line: i + 1, built: i > 0 && program.MatchString(lines[i-1])}
 		for _, above := range lines[max(0, i-2):i] { // there may be a blank line between them
 			if m := from.FindStringSubmatch(above); m != nil {
 				s.from = m[1]
@@ -95,7 +98,11 @@ func runs(lines []string) [][]string {
 // a file or folder exists.
 func checkPage(name, text string, read func(string) (string, error), exists func(string) bool) []finding {
 	var out []finding
+	hasPrograms, _ := path.Match(programPages, name)
 	for _, s := range snippets(text) {
+		if s.built && hasPrograms {
+			continue
+		}
 		if s.from == "" {
 			out = append(out, finding{name, s.line, "code without a source: put <!-- from FILE --> above it, so that it is known to compile"})
 			continue
@@ -107,21 +114,7 @@ func checkPage(name, text string, read func(string) (string, error), exists func
 			out = append(out, finding{name, s.line, "this code is not in " + s.from + " (any more): copy it from there"})
 		}
 	}
-	code := false
-	for i, l := range strings.Split(text, "\n") {
-		if strings.HasPrefix(strings.TrimSpace(l), "```") {
-			code = !code
-		}
-		if code { // a call can look like a link
-			continue
-		}
-		for _, m := range link.FindAllStringSubmatch(l, -1) {
-			if to := path.Join(path.Dir(name), m[1]); !exists(to) {
-				out = append(out, finding{name, i + 1, fmt.Sprintf("link to %s, which doesn't exist", to)})
-			}
-		}
-	}
-	return out
+	return append(out, checkLinks(name, text, read, exists)...)
 }
 
 // checkPages checks every page of the repository.

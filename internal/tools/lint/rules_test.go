@@ -286,7 +286,7 @@ func TestPages(t *testing.T) {
 		}
 		return "", fmt.Errorf("no file %s", p)
 	}
-	exists := func(p string) bool { return p == "x/a.go" || p == "docs/b.md" }
+	exists := func(p string) bool { return p == "x/a.go" }
 	block := func(mark string, lines ...string) string {
 		return mark + "\n```go\n" + strings.Join(lines, "\n") + "\n```\n"
 	}
@@ -305,7 +305,7 @@ func TestPages(t *testing.T) {
 		{"file is gone", block("<!-- from x/b.go -->", "one()"), []string{"no file x/b.go"}},
 		{"no mark", block("text", "one()"), []string{"code without a source"}},
 		{"other language", "```sh\nmake\n```\n", nil},
-		{"links", "[a](b.md) [b](b.md#part) [c](#here) [d](https://example.org/x) [e](../x/a.go)", nil},
+		{"program on a page that no test builds", block("<!-- file main.go -->", "one()"), []string{"code without a source"}},
 		{"broken link", "fine\n[a](c.md)", []string{"docs/a.md:2: link to docs/c.md"}},
 	} {
 		t.Run(c.title, func(t *testing.T) {

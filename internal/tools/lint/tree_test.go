@@ -57,8 +57,8 @@ func TestTree(t *testing.T) {
 	}
 }
 
-// The code in README.md and docs/ must be copied from files that compile, and its links must
-// lead somewhere.
+// The code in README.md and docs/ must be copied from files that compile, or be part of a program that e2e/manual
+// builds. Links must lead to files, headings and tests that exist.
 func TestSnippetsAndLinks(t *testing.T) {
 	root, err := filepath.Abs("../../..")
 	require.NoError(t, err)
