@@ -43,11 +43,40 @@ type WorkersConfig struct {
 // The pool has the path /user/name. [router.ToAll] reaches every worker, and the messages of one sender reach
 // each worker in order.
 //
-// Jobs go to nodes that have been ready and whose workers can start, as long as there are such nodes. A node
-// that has never been ready still uses its own workers. If no worker can start, asks fail with the cause.
-//
 // When the node leaves, its workers finish the messages that were sent to them, within the timeout of
 // [actor.PhaseClusterExiting].
+//
+// # Which worker gets a job
+//
+// By default, a job goes to a free worker on any node. The workers of a node share one queue, and each node reports
+// its free workers to the routers. While all workers are busy, jobs wait in order on the sender's node. Those jobs
+// count towards actor.Config.MailboxBytes, are passed on when that node leaves, and are lost if it crashes. Metrics
+// show waiting jobs in the mailboxes of the workers, or of the router. These cases differ:
+//
+//   - The key of a [router.Keyed] chooses the node and the worker.
+//   - A [router.ToAll] comes after the sender's earlier jobs and before the later jobs.
+//   - If several routers choose one free worker at the same moment, the extra job waits for that node's next free worker.
+//   - If jobs are shorter than a few round trips, a node gets some jobs in advance.
+//   - A worker with a stash, or with calls of actor.Go or actor.AskThen, gets a job only if no worker is entirely
+//     free. A stashed job stays with its worker, so once a worker has stashed during a call, such workers get jobs only
+//     after their node has started none for a second.
+//   - Under a lasting overload, the sender's node sheds asks, unless the workers have actor.ShedAsks(false).
+//   - Nodes get jobs in turn, and shed load themselves, if more than 4,096 jobs or 4 MiB wait, or if an ask has waited
+//     for 90 % of its time while the sender's node sheds nothing or other senders keep all nodes full. That lasts until
+//     all jobs have found room for 2 s.
+//
+// # Which nodes get jobs
+//
+// Broadcasts reach all nodes. With any logic, other messages go to the first of these groups that has a node:
+//
+//  1. Nodes that have been ready at least once and have a running worker.
+//  2. Nodes that have never been ready. Such a node always uses its own workers too, except for keys, because its
+//     readiness check may need them.
+//  3. Nodes whose workers are starting.
+//  4. Nodes none of whose workers can start. Their doctor reports the cause.
+//
+// If no worker can start anywhere, messages wait for a worker, and the error of an ask names the cause. Once the fault
+// has lasted longer than an ask's timeout, the ask fails at once with [router.ErrNoRoutee].
 func Workers[M any](n *Node, name, role string, newWorker func() actor.Receiver[M], cfg ...WorkersConfig) (actor.Ref[M], error) {
 	ref, err := startWorkers(n, name, role, newWorker, cfg)
 	if err != nil {

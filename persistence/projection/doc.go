@@ -43,7 +43,48 @@
 // [New] makes the actor; a [Target] handles the events. The actor accepts [Pause], [Resume],
 // [Rewind], [Skip], [GetStatus], [CatchUp] and [WaitFor]. WaitFor lets a program read its own
 // writes, by waiting until the projection has handled them. [Running] returns the projections of a
-// node. [NewShare] divides a projection among a number of workers that may change.
+// node.
+//
+// To spread the entities over n projections, give each projection its own name and Filter.Part(i, n).
+// [NewShare] divides a fixed number of parts among a number of workers that may change.
+//
+// # Reading
+//
+// A projection is notified of commits made in its own process, and PostgreSQL also notifies it of other
+// processes' commits. The projection also polls: every 250 ms, or every second while it is idle and listens
+// for PostgreSQL's notifications. If a WaitFor fails with persistence.ErrUnavailable, as during a
+// hand-off, ask again.
+//
+// The projections of a node that have caught up with one journal share one read of the new events, which the
+// node keeps for up to 5 s and 8 MiB. Each projection still stores its own progress. While most new events
+// are of interest to none of the projections, each reads on its own with its filter.
+//
+// # One dead address
+//
+// A refused connection may mean that the whole target is down, or that one customer's webhook is dead. To find
+// out, a projection with [Config.SkipAfter] tries later events of other ids. If an event of the same type
+// succeeds and the failing event then fails again, the failing event is skipped. If all fail, nothing is
+// skipped. Until another id has such an event, the projection stays at the failing event.
+//
+//   - The events of each id keep their order, but ids may overtake each other. So with SkipAfter, recognise
+//     a repeated event by its id and sequence number, not by the highest offset.
+//   - With AtLeastOnce, an event that was handled early comes again only after a restart. With InTransaction,
+//     the trial is rolled back. A [Target] that calls neither gets no trials, so its network errors never count.
+//   - Make HTTP requests with the handler's context. Once such a request has failed, only an event that gets
+//     an HTTP response counts as a success.
+//   - With other calls, a handler that returns nil without calling its target, for some events of a type, makes
+//     an outage look like a dead address. Such a handler should mark its errors with [Outage] or [Permanent].
+//
+// # Limits
+//
+//   - In PostgreSQL, an open transaction on the journal's events holds back later events. [Status.Trouble]
+//     reports the delay after 10 s.
+//   - A projection can't read from a PostgreSQL standby, which can't tell which transactions may still commit.
+//   - Status.Missed and Status.Trouble work only with Troupe's own journals. A wrapper of such a journal must
+//     pass on the context and all events unchanged.
+//   - A SQLite database for InTransaction must be a file other than the journal's. Open it with
+//     _pragma=busy_timeout(5000)&_txlock=immediate, and run PRAGMA journal_mode = WAL once, or readers block the
+//     projection's commits. The database of troupe.Node.DB is set up in that way.
 package projection
 
 // Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, probe.go, change.go, wait.go, hold.go, notice.go,
