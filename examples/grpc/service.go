@@ -54,20 +54,20 @@ func setup(n *troupe.Node, traces trace.TracerProvider, options ...actor.SpawnOp
 // service turns calls into messages. The context of a call has its deadline, cancellation and span.
 type service struct{ counters *troupe.Entities[Command] }
 
-func (s service) Add(ctx context.Context, r *counterv1.AddRequest) (*counterv1.Counter, error) {
+func (s service) Add(ctx context.Context, r *counterv1.AddRequest) (*counterv1.AddResponse, error) {
 	value, err := actor.Call(ctx, s.counters.Ref(r.GetName()), Add{Amount: r.GetAmount()})
-	return &counterv1.Counter{Value: value}, err
+	return &counterv1.AddResponse{Value: value}, err
 }
 
-func (s service) Get(ctx context.Context, r *counterv1.Query) (*counterv1.Counter, error) {
+func (s service) Get(ctx context.Context, r *counterv1.GetRequest) (*counterv1.GetResponse, error) {
 	value, err := actor.Call(ctx, s.counters.Ref(r.GetName()), Get{})
-	return &counterv1.Counter{Value: value}, err
+	return &counterv1.GetResponse{Value: value}, err
 }
 
-func (s service) Watch(ctx context.Context, r *counterv1.Query, out counterv1.CounterServiceWatchServerStream) error {
+func (s service) Watch(ctx context.Context, r *counterv1.WatchRequest, out counterv1.CounterServiceWatchServerStream) error {
 	for value, err := range stream.Call(ctx, s.counters.Ref(r.GetName()), Watch{}, stream.Window{Elements: 64}) {
 		if err == nil {
-			err = out.Send(&counterv1.Counter{Value: value}) // blocks while the client doesn't read
+			err = out.Send(&counterv1.WatchResponse{Value: value}) // blocks while the client doesn't read
 		}
 		if err != nil {
 			return err

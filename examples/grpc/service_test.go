@@ -48,14 +48,14 @@ func dial(t *testing.T, addr string) client {
 }
 
 func (c client) add(ctx context.Context, name string, amount int64) (int64, error) {
-	var r counterv1.Counter
+	var r counterv1.AddResponse
 	err := c.Invoke(ctx, counterv1.CounterServiceAddProcedure, &counterv1.AddRequest{Name: name, Amount: amount}, &r)
 	return r.GetValue(), err
 }
 
 func (c client) get(ctx context.Context, name string) (int64, error) {
-	var r counterv1.Counter
-	err := c.Invoke(ctx, counterv1.CounterServiceGetProcedure, &counterv1.Query{Name: name}, &r)
+	var r counterv1.GetResponse
+	err := c.Invoke(ctx, counterv1.CounterServiceGetProcedure, &counterv1.GetRequest{Name: name}, &r)
 	return r.GetValue(), err
 }
 
@@ -63,10 +63,10 @@ func (c client) get(ctx context.Context, name string) (int64, error) {
 func (c client) watch(ctx context.Context, t *testing.T, name string) func() (int64, error) {
 	s, err := c.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, counterv1.CounterServiceWatchProcedure)
 	require.NoError(t, err)
-	require.NoError(t, s.SendMsg(&counterv1.Query{Name: name}))
+	require.NoError(t, s.SendMsg(&counterv1.WatchRequest{Name: name}))
 	require.NoError(t, s.CloseSend())
 	return func() (int64, error) {
-		var r counterv1.Counter
+		var r counterv1.WatchResponse
 		err := s.RecvMsg(&r)
 		return r.GetValue(), err
 	}

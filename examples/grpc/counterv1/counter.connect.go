@@ -60,11 +60,11 @@ var (
 // CounterServiceClient is a client for the counter.v1.CounterService service.
 type CounterServiceClient interface {
 	// Add raises a counter. A repeated call raises the counter again.
-	Add(context.Context, *AddRequest) (*Counter, error)
+	Add(context.Context, *AddRequest) (*AddResponse, error)
 	// Get returns the value of a counter.
-	Get(context.Context, *Query) (*Counter, error)
+	Get(context.Context, *GetRequest) (*GetResponse, error)
 	// Watch sends the value of a counter, and then each new value. A slow client skips values.
-	Watch(context.Context, *Query) (CounterServiceWatchClientStream, error)
+	Watch(context.Context, *WatchRequest) (CounterServiceWatchClientStream, error)
 }
 
 // NewCounterServiceClient constructs a client for the counter.v1.CounterService service. Multiple
@@ -79,8 +79,8 @@ type CounterServiceWatchClientStream struct {
 }
 
 // Receive returns the next response message from the server.
-func (s CounterServiceWatchClientStream) Receive() (*Counter, error) {
-	var res Counter
+func (s CounterServiceWatchClientStream) Receive() (*WatchResponse, error) {
+	var res WatchResponse
 	if err := s.stream.Receive(&res); err != nil {
 		return nil, err
 	}
@@ -96,11 +96,11 @@ func (s CounterServiceWatchClientStream) Close() error {
 // CounterServiceHandler is an implementation of the counter.v1.CounterService service.
 type CounterServiceHandler interface {
 	// Add raises a counter. A repeated call raises the counter again.
-	Add(context.Context, *AddRequest) (*Counter, error)
+	Add(context.Context, *AddRequest) (*AddResponse, error)
 	// Get returns the value of a counter.
-	Get(context.Context, *Query) (*Counter, error)
+	Get(context.Context, *GetRequest) (*GetResponse, error)
 	// Watch sends the value of a counter, and then each new value. A slow client skips values.
-	Watch(context.Context, *Query, CounterServiceWatchServerStream) error
+	Watch(context.Context, *WatchRequest, CounterServiceWatchServerStream) error
 }
 
 // RegisterCounterServiceHandler registers svc as the counter.v1.CounterService implementation on
@@ -125,22 +125,22 @@ func (s CounterServiceWatchServerStream) SendHeaders() error {
 }
 
 // Send sends a response message to the client.
-func (s CounterServiceWatchServerStream) Send(res *Counter) error {
+func (s CounterServiceWatchServerStream) Send(res *WatchResponse) error {
 	return s.stream.Send(res)
 }
 
 // UnimplementedCounterServiceHandler returns CodeUnimplemented from all methods.
 type UnimplementedCounterServiceHandler struct{}
 
-func (UnimplementedCounterServiceHandler) Add(context.Context, *AddRequest) (*Counter, error) {
+func (UnimplementedCounterServiceHandler) Add(context.Context, *AddRequest) (*AddResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "counter.v1.CounterService.Add is not implemented")
 }
 
-func (UnimplementedCounterServiceHandler) Get(context.Context, *Query) (*Counter, error) {
+func (UnimplementedCounterServiceHandler) Get(context.Context, *GetRequest) (*GetResponse, error) {
 	return nil, connect.NewError(connect.CodeUnimplemented, "counter.v1.CounterService.Get is not implemented")
 }
 
-func (UnimplementedCounterServiceHandler) Watch(context.Context, *Query, CounterServiceWatchServerStream) error {
+func (UnimplementedCounterServiceHandler) Watch(context.Context, *WatchRequest, CounterServiceWatchServerStream) error {
 	return connect.NewError(connect.CodeUnimplemented, "counter.v1.CounterService.Watch is not implemented")
 }
 
@@ -148,23 +148,23 @@ type counterServiceClient struct {
 	client *connect.Client
 }
 
-func (c *counterServiceClient) Add(ctx context.Context, req *AddRequest) (*Counter, error) {
-	var res Counter
+func (c *counterServiceClient) Add(ctx context.Context, req *AddRequest) (*AddResponse, error) {
+	var res AddResponse
 	if err := c.client.CallUnary(ctx, counterServiceAddSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
 }
 
-func (c *counterServiceClient) Get(ctx context.Context, req *Query) (*Counter, error) {
-	var res Counter
+func (c *counterServiceClient) Get(ctx context.Context, req *GetRequest) (*GetResponse, error) {
+	var res GetResponse
 	if err := c.client.CallUnary(ctx, counterServiceGetSpec(), req, &res); err != nil {
 		return nil, err
 	}
 	return &res, nil
 }
 
-func (c *counterServiceClient) Watch(ctx context.Context, req *Query) (CounterServiceWatchClientStream, error) {
+func (c *counterServiceClient) Watch(ctx context.Context, req *WatchRequest) (CounterServiceWatchClientStream, error) {
 	stream, err := c.client.CallServerStream(ctx, counterServiceWatchSpec(), req)
 	if err != nil {
 		return CounterServiceWatchClientStream{}, err
@@ -187,7 +187,7 @@ func (h counterServiceHandler) add(ctx context.Context, _ connect.Spec, stream c
 }
 
 func (h counterServiceHandler) get(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
-	var req Query
+	var req GetRequest
 	if err := stream.Receive(&req); err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func (h counterServiceHandler) get(ctx context.Context, _ connect.Spec, stream c
 }
 
 func (h counterServiceHandler) watch(ctx context.Context, _ connect.Spec, stream connect.ServerStream) error {
-	var req Query
+	var req WatchRequest
 	if err := stream.Receive(&req); err != nil {
 		return err
 	}

@@ -74,71 +74,71 @@ func (x *AddRequest) GetAmount() int64 {
 	return 0
 }
 
-type Query struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Query) Reset() {
-	*x = Query{}
-	mi := &file_counterv1_counter_proto_msgTypes[1]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Query) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Query) ProtoMessage() {}
-
-func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_counterv1_counter_proto_msgTypes[1]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Query.ProtoReflect.Descriptor instead.
-func (*Query) Descriptor() ([]byte, []int) {
-	return file_counterv1_counter_proto_rawDescGZIP(), []int{1}
-}
-
-func (x *Query) GetName() string {
-	if x != nil {
-		return x.Name
-	}
-	return ""
-}
-
-type Counter struct {
+type AddResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Value         int64                  `protobuf:"varint,1,opt,name=value,proto3" json:"value,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *Counter) Reset() {
-	*x = Counter{}
+func (x *AddResponse) Reset() {
+	*x = AddResponse{}
+	mi := &file_counterv1_counter_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AddResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AddResponse) ProtoMessage() {}
+
+func (x *AddResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_counterv1_counter_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AddResponse.ProtoReflect.Descriptor instead.
+func (*AddResponse) Descriptor() ([]byte, []int) {
+	return file_counterv1_counter_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *AddResponse) GetValue() int64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
+type GetRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetRequest) Reset() {
+	*x = GetRequest{}
 	mi := &file_counterv1_counter_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *Counter) String() string {
+func (x *GetRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*Counter) ProtoMessage() {}
+func (*GetRequest) ProtoMessage() {}
 
-func (x *Counter) ProtoReflect() protoreflect.Message {
+func (x *GetRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_counterv1_counter_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -150,12 +150,144 @@ func (x *Counter) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use Counter.ProtoReflect.Descriptor instead.
-func (*Counter) Descriptor() ([]byte, []int) {
+// Deprecated: Use GetRequest.ProtoReflect.Descriptor instead.
+func (*GetRequest) Descriptor() ([]byte, []int) {
 	return file_counterv1_counter_proto_rawDescGZIP(), []int{2}
 }
 
-func (x *Counter) GetValue() int64 {
+func (x *GetRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type GetResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Value         int64                  `protobuf:"varint,1,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetResponse) Reset() {
+	*x = GetResponse{}
+	mi := &file_counterv1_counter_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetResponse) ProtoMessage() {}
+
+func (x *GetResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_counterv1_counter_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetResponse.ProtoReflect.Descriptor instead.
+func (*GetResponse) Descriptor() ([]byte, []int) {
+	return file_counterv1_counter_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *GetResponse) GetValue() int64 {
+	if x != nil {
+		return x.Value
+	}
+	return 0
+}
+
+type WatchRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchRequest) Reset() {
+	*x = WatchRequest{}
+	mi := &file_counterv1_counter_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchRequest) ProtoMessage() {}
+
+func (x *WatchRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_counterv1_counter_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
+func (*WatchRequest) Descriptor() ([]byte, []int) {
+	return file_counterv1_counter_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *WatchRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type WatchResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Value         int64                  `protobuf:"varint,1,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *WatchResponse) Reset() {
+	*x = WatchResponse{}
+	mi := &file_counterv1_counter_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WatchResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WatchResponse) ProtoMessage() {}
+
+func (x *WatchResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_counterv1_counter_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
+func (*WatchResponse) Descriptor() ([]byte, []int) {
+	return file_counterv1_counter_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *WatchResponse) GetValue() int64 {
 	if x != nil {
 		return x.Value
 	}
@@ -171,15 +303,22 @@ const file_counterv1_counter_proto_rawDesc = "" +
 	"\n" +
 	"AddRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06amount\x18\x02 \x01(\x03R\x06amount\"\x1b\n" +
-	"\x05Query\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\x1f\n" +
-	"\aCounter\x12\x14\n" +
-	"\x05value\x18\x01 \x01(\x03R\x05value2\xb0\x01\n" +
-	"\x0eCounterService\x122\n" +
-	"\x03Add\x12\x16.counter.v1.AddRequest\x1a\x13.counter.v1.Counter\x122\n" +
-	"\x03Get\x12\x11.counter.v1.Query\x1a\x13.counter.v1.Counter\"\x03\x90\x02\x01\x126\n" +
-	"\x05Watch\x12\x11.counter.v1.Query\x1a\x13.counter.v1.Counter\"\x03\x90\x02\x010\x01B5Z3github.com/troupe-go/troupe/examples/grpc/counterv1b\x06proto3"
+	"\x06amount\x18\x02 \x01(\x03R\x06amount\"#\n" +
+	"\vAddResponse\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\x03R\x05value\" \n" +
+	"\n" +
+	"GetRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"#\n" +
+	"\vGetResponse\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\x03R\x05value\"\"\n" +
+	"\fWatchRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"%\n" +
+	"\rWatchResponse\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\x03R\x05value2\xca\x01\n" +
+	"\x0eCounterService\x126\n" +
+	"\x03Add\x12\x16.counter.v1.AddRequest\x1a\x17.counter.v1.AddResponse\x12;\n" +
+	"\x03Get\x12\x16.counter.v1.GetRequest\x1a\x17.counter.v1.GetResponse\"\x03\x90\x02\x01\x12C\n" +
+	"\x05Watch\x12\x18.counter.v1.WatchRequest\x1a\x19.counter.v1.WatchResponse\"\x03\x90\x02\x010\x01B5Z3github.com/troupe-go/troupe/examples/grpc/counterv1b\x06proto3"
 
 var (
 	file_counterv1_counter_proto_rawDescOnce sync.Once
@@ -193,19 +332,22 @@ func file_counterv1_counter_proto_rawDescGZIP() []byte {
 	return file_counterv1_counter_proto_rawDescData
 }
 
-var file_counterv1_counter_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_counterv1_counter_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_counterv1_counter_proto_goTypes = []any{
-	(*AddRequest)(nil), // 0: counter.v1.AddRequest
-	(*Query)(nil),      // 1: counter.v1.Query
-	(*Counter)(nil),    // 2: counter.v1.Counter
+	(*AddRequest)(nil),    // 0: counter.v1.AddRequest
+	(*AddResponse)(nil),   // 1: counter.v1.AddResponse
+	(*GetRequest)(nil),    // 2: counter.v1.GetRequest
+	(*GetResponse)(nil),   // 3: counter.v1.GetResponse
+	(*WatchRequest)(nil),  // 4: counter.v1.WatchRequest
+	(*WatchResponse)(nil), // 5: counter.v1.WatchResponse
 }
 var file_counterv1_counter_proto_depIdxs = []int32{
 	0, // 0: counter.v1.CounterService.Add:input_type -> counter.v1.AddRequest
-	1, // 1: counter.v1.CounterService.Get:input_type -> counter.v1.Query
-	1, // 2: counter.v1.CounterService.Watch:input_type -> counter.v1.Query
-	2, // 3: counter.v1.CounterService.Add:output_type -> counter.v1.Counter
-	2, // 4: counter.v1.CounterService.Get:output_type -> counter.v1.Counter
-	2, // 5: counter.v1.CounterService.Watch:output_type -> counter.v1.Counter
+	2, // 1: counter.v1.CounterService.Get:input_type -> counter.v1.GetRequest
+	4, // 2: counter.v1.CounterService.Watch:input_type -> counter.v1.WatchRequest
+	1, // 3: counter.v1.CounterService.Add:output_type -> counter.v1.AddResponse
+	3, // 4: counter.v1.CounterService.Get:output_type -> counter.v1.GetResponse
+	5, // 5: counter.v1.CounterService.Watch:output_type -> counter.v1.WatchResponse
 	3, // [3:6] is the sub-list for method output_type
 	0, // [0:3] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
@@ -224,7 +366,7 @@ func file_counterv1_counter_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_counterv1_counter_proto_rawDesc), len(file_counterv1_counter_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
