@@ -37,7 +37,8 @@ func (s Statuses) Of(err error) int {
 
 // Respond answers a request with the result of an ask: with value as JSON if err is nil, and otherwise
 // with the status of [Statuses.Of] and a line of text. The text is that of the entry in s, or a general
-// one, so that clients learn nothing about the cluster. Errors with the status 500 are logged.
+// one, so that clients learn nothing about the cluster. Errors with the status 500 are logged: to the node's log if the request came
+// through [Node.Serve] or [Node.Adopt], and otherwise to [slog.Default].
 //
 // A response with the status 503 has two headers. Retry-After is 1 or 2 seconds at random. Troupe-Outcome is
 // "not-done" if [NotDone] holds, and otherwise "unknown". The 409 for a repeated command has the Troupe-Outcome "done".
@@ -57,14 +58,15 @@ func (s Statuses) Respond(w http.ResponseWriter, r *http.Request, value any, err
 		status, text = statusClientClosedRequest, "the client has disconnected"
 	}
 	var port *httpserver.Port
+	log := slog.Default()
 	if n, ok := r.Context().Value(nodeKey{}).(*Node); ok {
-		port = n.web.port
-		level := slog.LevelDebug // an outage would flood the log, and has its own lines
-		if status == http.StatusInternalServerError {
-			level = slog.LevelError
-		}
-		n.Log().Log(r.Context(), level, "a request has failed", "route", r.Pattern, "status", status, "error", err)
+		port, log = n.web.port, n.Log()
 	}
+	level := slog.LevelDebug // an outage would flood the log, and has its own lines
+	if status == http.StatusInternalServerError {
+		level = slog.LevelError
+	}
+	log.Log(r.Context(), level, "a request has failed", "route", r.Pattern, "status", status, "error", err)
 	if status == http.StatusServiceUnavailable {
 		outcome := "unknown"
 		if NotDone(err) {
