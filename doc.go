@@ -49,7 +49,9 @@
 // [SQLProjection], a [Feed], a [Saga], a [Topic]. Each call takes an optional config. [Node.Serve] adds an HTTP API,
 // whose handlers ask with [actor.Call] and answer with [Statuses]. Package testkit/troupetest runs the same setup in unit tests and in
 // the simulator. [Check] tells whether a node would accept its settings.
+//
+// A service that has its own main function, flags, signals and HTTP server calls [Start], [Node.Adopt] and [Node.Stop].
 package troupe
 
-// Reading order: run.go, discovery.go, settings.go, sources.go, flags.go, storage.go, stamp.go, backup.go, node.go, messages.go; the components in
-// entities.go, journal.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, status.go.
+// Reading order: run.go, start.go, discovery.go, settings.go, sources.go, flags.go, storage.go, stamp.go, backup.go, node.go, messages.go; the components in
+// entities.go, journal.go, singleton.go, workers.go, projection.go, feed.go, saga.go, topic.go; http.go, adopt.go, status.go.

@@ -3,9 +3,15 @@ package troupe_test
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"net/http"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
@@ -128,4 +134,55 @@ func ExampleNode_Stream() {
 			}
 		}))
 	})
+}
+
+// A service that has its own main function, flags, signals, logger and HTTP server.
+func ExampleStart() {
+	run := func() error {
+		addr, seeds := flag.String("addr", ":8000", "address for clients"), flag.String("seeds", "", "addresses of the first nodes")
+		flag.Parse()
+		ctx, release := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		defer release()
+
+		var s troupe.Settings
+		s.System.Logger, s.Cluster.Seeds = slog.Default(), strings.Fields(*seeds)
+		var locators *troupe.Entities[Where]
+		node, err := troupe.Start(ctx, "bank", troupe.Options{Settings: &s}, func(n *troupe.Node) (err error) {
+			if err := n.Register(namedWhere()); err != nil {
+				return err
+			}
+			locators, err = troupe.Sharded(n, "locator", func(*troupe.Entity) actor.Receiver[Where] { return locator{} })
+			return err
+		})
+		if err != nil {
+			return err
+		}
+
+		mux := http.NewServeMux()
+		mux.HandleFunc("GET /ready", func(w http.ResponseWriter, r *http.Request) { troupe.Statuses{}.Respond(w, r, "ready", node.Ready()) })
+		mux.HandleFunc("GET /where/{id}", func(w http.ResponseWriter, r *http.Request) {
+			where, err := actor.Ask(r.Context(), locators.Ref(r.PathValue("id")), Where{})
+			troupe.Statuses{}.Respond(w, r, where, err)
+		})
+		server := &http.Server{Addr: *addr, Handler: mux}
+		if err := node.Adopt(server); err != nil {
+			return errors.Join(err, node.Stop(context.Background()))
+		}
+		served := make(chan error, 1)
+		go func() { served <- server.ListenAndServe() }()
+
+		select {
+		case <-ctx.Done():
+		case <-node.Context().Done(): // the node has failed, or an operator has asked it to leave
+		case err = <-served:
+		}
+		if errors.Is(err, http.ErrServerClosed) {
+			err = nil
+		}
+		return errors.Join(err, node.Stop(context.Background()))
+	}
+	if err := run(); err != nil {
+		slog.Error("the service has ended", "error", err)
+		os.Exit(troupe.ExitCode(err))
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -19,8 +20,9 @@ import (
 )
 
 type web struct {
-	handler   http.Handler // nil: setup hasn't called Serve
-	port      *httpserver.Port
+	handler   http.Handler     // nil: setup hasn't called Serve
+	port      *httpserver.Port // of all servers of the node; nil until the first has a handler
+	portMu    sync.Mutex       // held while port is made
 	configure []func(*http.Server)
 	server    atomic.Pointer[httpserver.Server] // nil: no port is open
 }
@@ -31,6 +33,8 @@ type web struct {
 //
 // WebSockets are drained too. After [HTTPSettings].Drain, the context of their request ends, and a second later their reads
 // fail. The node then waits up to Grace for the handlers to say goodbye and close their connections.
+//
+// A program that runs its own server calls [Node.Adopt] instead.
 //
 // The server limits request headers to 5 s and 64 KiB, whole requests to a minute, and idle
 // connections to two minutes. configure may change these and other fields of the server. [HTTPSettings]
@@ -45,9 +49,19 @@ func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server
 	case n.web.handler != nil:
 		return errors.New("Serve: the node has a handler already; combine both in one http.ServeMux")
 	}
-	port := n.newPort()
-	if err := started.Put(n.System(), portName, port); err != nil {
+	api, err := n.wrap(handler)
+	if err != nil {
 		return fmt.Errorf("Serve: %w", err)
+	}
+	n.web.handler, n.web.configure = api, configure
+	return nil
+}
+
+// wrap returns handler behind what a node does for each request, on its own server or on the program's.
+func (n *Node) wrap(handler http.Handler) (http.Handler, error) {
+	port, err := n.sharedPort()
+	if err != nil {
+		return nil, err
 	}
 	stream := n.Stream(handler.ServeHTTP)
 	admitted := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -57,11 +71,23 @@ func (n *Node) Serve(handler http.Handler, configure ...func(server *http.Server
 			handler.ServeHTTP(w, r)
 		}
 	})
-	n.web.port, n.web.configure = port, configure
-	n.web.handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Context().Value(nodeKey{}) == n { // an adopted server has a route to Node.Handler
+			handler.ServeHTTP(w, r)
+			return
+		}
 		port.Serve(w, r.WithContext(context.WithValue(r.Context(), nodeKey{}, n)), admitted)
-	})
-	return nil
+	}), nil
+}
+
+// sharedPort returns the port that counts the requests of all the node's servers.
+func (n *Node) sharedPort() (*httpserver.Port, error) {
+	n.web.portMu.Lock()
+	defer n.web.portMu.Unlock()
+	if n.web.port == nil {
+		n.web.port = n.newPort()
+	}
+	return n.web.port, started.Put(n.System(), portName, n.web.port)
 }
 
 const portName = "service"
@@ -143,7 +169,7 @@ func (n *Node) listenHTTP() error {
 		return nil
 	}
 	cfg := &http.Server{
-		Addr: h.listen(), Handler: n.web.handler, TLSConfig: h.TLS.Clone(), ErrorLog: slog.NewLogLogger(n.Log().Handler(), slog.LevelWarn),
+		Addr: h.listen(), Handler: n.web.handler, TLSConfig: h.TLS.Clone(), ErrorLog: n.serverLog(),
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: time.Minute, IdleTimeout: 2 * time.Minute, MaxHeaderBytes: 64 << 10,
 	}
 	for _, configure := range n.web.configure {
@@ -160,8 +186,14 @@ func (n *Node) listenHTTP() error {
 	}
 	n.web.server.Store(server)
 	n.System().Log().Info().Str("url", scheme+server.Addr().String()).Msg("HTTP is served")
+	return n.drainAtStop(server)
+}
+
+// drainAtStop makes the shutdown of server a part of the node's shutdown.
+func (n *Node) drainAtStop(server *httpserver.Server) error {
+	h := n.settings.HTTP
 	return n.System().OnStop(actor.PhaseServiceUnbind, "stop HTTP", func(ctx context.Context) error {
-		drain := h.drain(server.Addr().IP.IsLoopback())
+		drain := h.drain(server.IsLocal())
 		if n.cluster.Err() != nil || !n.cluster.Up().IsOpen() {
 			drain = 0 // a node that is out of its cluster can't answer, and must stop its entities soon
 		}
@@ -176,3 +208,5 @@ func (n *Node) closeHTTP() {
 		server.Close()
 	}
 }
+
+func (n *Node) serverLog() *log.Logger { return slog.NewLogLogger(n.Log().Handler(), slog.LevelWarn) }

@@ -22,7 +22,7 @@ import (
 	"github.com/troupe-go/troupe/receptionist"
 )
 
-// Node is one member of a service's cluster. [Main], [Run] and [Attach] make one and pass it to setup.
+// Node is one member of a service's cluster. [Main], [Run], [Start] and [Attach] make one and pass it to setup.
 //
 // The functions that start a component, [Node.Serve] and [Node.OnUp] are for setup, and must not be
 // called concurrently. The other methods are safe for concurrent use.
@@ -35,6 +35,8 @@ type Node struct {
 	tasks    []func(context.Context) error
 	web      web
 	sealed   bool // setup has returned
+
+	background *background // nil unless Start has made the node
 
 	failureMu sync.Mutex
 	failure   error
@@ -53,9 +55,9 @@ type Backend struct {
 }
 
 // Attach runs setup on a cluster node that the caller has opened, and returns the node. It is for test
-// kits, and for programs that manage their process themselves. Attach opens no port and doesn't join:
-// the caller serves [Node.Handler], and stops the system and closes the stores, also after an error.
-// Of the settings, only Sharding, EntityTypes and the limits in HTTP have an effect.
+// kits, and for programs that assemble their cluster and stores themselves; other programs use [Start]. Attach opens no
+// port and doesn't join: the caller serves [Node.Handler] or calls [Node.Adopt], and stops the system and closes the stores, also
+// after an error. Of the settings, only Sharding, EntityTypes and HTTP without Listen and TLS have an effect.
 func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) error) (*Node, error) {
 	if cl == nil || setup == nil {
 		return nil, errors.New("a node needs a cluster and a setup function")

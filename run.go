@@ -38,7 +38,7 @@ type Options struct {
 	// Forms are further ways to write values in the file; see [config.As]. Default: none.
 	Forms []config.Form
 	// Args is the command line without the program's name. Default: that of the process for
-	// [Main], and none for [Run].
+	// [Main], and none for [Run] and [Start].
 	Args []string
 	// Loaded says that the program has read Settings itself, so that no file, variable or flag is
 	// read, and Flags, Forms and Args have no effect. Default false.
@@ -90,7 +90,7 @@ func ExitCode(err error) int {
 	return cluster.ExitCode(err)
 }
 
-func run(ctx context.Context, name string, o Options, setup func(*Node) error, signals bool) (err error) {
+func run(ctx context.Context, name string, o Options, setup func(*Node) error, signals bool) error {
 	asked, err := load(name, o, config.Loader.Load)
 	if err != nil {
 		return err
@@ -100,6 +100,24 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 		return backUp(ctx, name, s, o.Drivers, asked.backupDir, signals)
 	}
 	p := &process{settings: s, warnings: asked.warnings, setup: setup}
+	return p.run(ctx, name, o, signals)
+}
+
+// process is what [Run] and [Start] add to a [Node]: the storage, the servers, and joining.
+type process struct {
+	settings  *Settings
+	warnings  []string // about the settings; they wait for the node's logger
+	setup     func(*Node) error
+	storage   *storage
+	discovery *heldDiscovery // nil with seeds
+	node      *Node          // nil unless open has succeeded
+	opened    chan<- *Node   // gets node; nil unless [Start] waits for it
+	refusal   error          // of open
+}
+
+// run opens the storage, and runs the node to its end.
+func (p *process) run(ctx context.Context, name string, o Options, signals bool) (err error) {
+	s := p.settings
 	if stopped, err := p.openStorage(ctx, name, o.Drivers, signals); stopped || err != nil {
 		return err
 	}
@@ -129,17 +147,6 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 		return p.node.Err() // the cause of the cluster's end
 	}
 	return errors.Join(err, p.node.Err())
-}
-
-// process is what [Run] adds to a [Node]: the storage, the servers, and joining.
-type process struct {
-	settings  *Settings
-	warnings  []string // about the settings; they wait for the node's logger
-	setup     func(*Node) error
-	storage   *storage
-	discovery *heldDiscovery // nil with seeds
-	node      *Node          // nil unless open has succeeded
-	refusal   error          // of open
 }
 
 // openStorage may wait long for a database. It reports whether the node was asked to stop meanwhile, and
@@ -177,10 +184,14 @@ func (p *process) open(ctx context.Context, cl *cluster.Cluster) error {
 		}
 	}
 	p.refusal = err
-	if err == nil {
-		p.node = n
+	if err != nil {
+		return err
 	}
-	return err
+	p.node = n
+	if p.opened != nil {
+		p.opened <- n
+	}
+	return nil
 }
 
 // up stops a node that has joined a cluster whose writes its journal would refuse.

@@ -63,7 +63,7 @@ type StoreSettings struct {
 	ConnectionsMax int
 }
 
-// HTTPSettings configure the server of [Node.Serve].
+// HTTPSettings configure the server of [Node.Serve]. Drain, Grace and RequestsMax also apply to the servers of [Node.Adopt].
 type HTTPSettings struct {
 	// Listen is the address to serve on. Default "127.0.0.1:8080". With [None], this node serves no
 	// requests.

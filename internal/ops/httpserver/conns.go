@@ -1,6 +1,7 @@
 package httpserver
 
 import (
+	"context"
 	"net"
 	"net/http"
 	"sync"
@@ -47,15 +48,20 @@ func (c *conns) tell() {
 	}
 }
 
-// done returns a channel that is closed when no connections are open. Call it only once,
+// wait returns when no connections are open, or with an error when ctx ends. Call it only once,
 // after the last connection was accepted.
-func (c *conns) done() <-chan struct{} {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (c *conns) wait(ctx context.Context) error {
 	none := make(chan struct{})
+	c.mu.Lock()
 	c.none = none
 	c.tell()
-	return none
+	c.mu.Unlock()
+	select {
+	case <-none:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // closeFresh closes the connections on which no request has begun.

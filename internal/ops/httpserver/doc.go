@@ -8,5 +8,5 @@
 //   - Probes are never refused, and an eighth of the connections stays free for probes and refusals.
 package httpserver
 
-// Reading order: limits.go, gate.go, port.go, waiting.go, server.go, conns.go, hijacked.go, listener.go; for single systems refuse_linux.go,
+// Reading order: limits.go, gate.go, port.go, waiting.go, server.go, adopted.go, conns.go, hijacked.go, listener.go; for single systems refuse_linux.go,
 // refuse_other.go, rest_unix.go, rest_other.go, descriptors_unix.go, descriptors_other.go.
