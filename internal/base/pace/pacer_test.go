@@ -1,0 +1,156 @@
+package pace_test
+
+import (
+	"slices"
+	"sort"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/base/pace"
+)
+
+// clock is virtual time on the test's goroutine.
+type clock struct {
+	now    time.Time
+	timers []*timer // by time
+}
+
+type timer struct {
+	at time.Time
+	f  func()
+}
+
+func (t *timer) Stop() bool {
+	pending := t.f != nil
+	t.f = nil
+	return pending
+}
+
+func (c *clock) Now() time.Time { return c.now }
+
+func (c *clock) AfterFunc(d time.Duration, f func()) *timer {
+	t := &timer{at: c.now.Add(d), f: f}
+	at := sort.Search(len(c.timers), func(i int) bool { return c.timers[i].at.After(t.at) })
+	c.timers = slices.Insert(c.timers, at, t)
+	return t
+}
+
+// run fires timers until none is left, and returns the time that has passed.
+func (c *clock) run() time.Duration {
+	began := c.now
+	for len(c.timers) > 0 {
+		t := c.timers[0]
+		c.timers = c.timers[1:]
+		if t.f != nil {
+			c.now = t.at
+			t.f()
+		}
+	}
+	return c.now.Sub(began)
+}
+
+func newPacer() (*pace.Pacer, *clock) {
+	c := &clock{now: time.Unix(1e9, 0)}
+	return pace.New(c), c
+}
+
+// runJob runs a job whose units take as long as delay says; a unit with a negative delay never ends. It returns the sizes of
+// the steps and the job's duration.
+func runJob(t *testing.T, units int, within time.Duration, delay func(now time.Time, unit int) time.Duration) (steps []int, took time.Duration) {
+	p, c := newPacer()
+	next := 0
+	p.Add(pace.Job{Due: c.now.Add(within), Units: units, Acknowledged: true, Start: func(from, to int, step pace.Step) int {
+		require.Equal(t, next, from)
+		next, steps = to, append(steps, to-from)
+		for unit := from; unit < to; unit++ {
+			if d := delay(c.now, unit); d >= 0 {
+				c.AfterFunc(d, func() { p.Done(step) })
+			}
+		}
+		return to - from
+	}})
+	took = c.run()
+	require.Equal(t, units, next)
+	return steps, took
+}
+
+func TestStepsAreAsSmallAsTheDueTimeAllows(t *testing.T) {
+	for within, largest := range map[time.Duration]int{time.Hour: 32, time.Second: 110} {
+		steps, took := runJob(t, 100_000, within, func(time.Time, int) time.Duration { return 0 })
+		require.LessOrEqual(t, slices.Max(steps), largest)
+		require.LessOrEqual(t, took, within+2*time.Millisecond)
+	}
+}
+
+func TestSlowUnitsThatShareNothingKeepUp(t *testing.T) {
+	_, took := runJob(t, 20_000, 20*time.Second, func(time.Time, int) time.Duration { return time.Second })
+	require.Less(t, took, 22*time.Second)
+}
+
+func TestASaturatedResourceGetsNoLongQueue(t *testing.T) {
+	var free time.Time
+	var longest time.Duration
+	_, took := runJob(t, 20_000, time.Second, func(now time.Time, _ int) time.Duration {
+		wait := max(0, free.Sub(now)) + time.Millisecond
+		free, longest = now.Add(wait), max(longest, wait)
+		return wait
+	})
+	require.Less(t, longest, 150*time.Millisecond)
+	require.Less(t, took, 25*time.Second, "the resource needs 20 s")
+}
+
+func TestAFewStuckUnitsHoldUpNoOthers(t *testing.T) {
+	_, took := runJob(t, 10_000, time.Second, func(_ time.Time, unit int) time.Duration {
+		if unit%16 == 0 {
+			return -1
+		}
+		return 0
+	})
+	require.Less(t, took, time.Second)
+}
+
+func TestStalledWorkGoesOnInTheSmallestSteps(t *testing.T) {
+	steps, took := runJob(t, 128, 0, func(time.Time, int) time.Duration { return -1 })
+	require.Equal(t, []int{32, 32, 32, 32}, steps)
+	require.GreaterOrEqual(t, took, 20*time.Second)
+}
+
+func TestJobsRunByDueTime(t *testing.T) {
+	p, c := newPacer()
+	var calls [][3]int
+	add := func(minutes, units int, whole bool) {
+		p.Add(pace.Job{Due: c.now.Add(time.Duration(minutes) * time.Minute), Units: units, Whole: whole, Start: func(from, to int, _ pace.Step) int {
+			calls = append(calls, [3]int{minutes, from, to})
+			return 0
+		}})
+	}
+	add(3, 30, false)
+	add(1, 100, true)
+	add(2, 10, false)
+	add(0, 0, false)
+	require.Empty(t, calls)
+	c.run()
+	require.Equal(t, [][3]int{{1, 0, 100}, {2, 0, 10}, {3, 0, 22}, {3, 22, 30}}, calls)
+
+	add(4, 1, false)
+	c.run()
+	require.Equal(t, [3]int{4, 0, 1}, calls[4], "a pacer that has rested starts again")
+}
+
+func TestOnlyOverdueJobsAreAssisted(t *testing.T) {
+	p, c := newPacer()
+	started := 0
+	p.Add(pace.Job{Due: c.now.Add(time.Second), Units: 3, Assisted: true, Start: func(from, to int, _ pace.Step) int {
+		started += to - from
+		return 0
+	}})
+	p.Assist(2)
+	require.Zero(t, started)
+	c.now = c.now.Add(time.Second)
+	for _, want := range []int{2, 3, 3} {
+		p.Assist(2)
+		require.Equal(t, want, started)
+	}
+}
