@@ -37,17 +37,20 @@ type (
 
 // load reads the remembered entities, and calls loaded with their sorted ids.
 func (m *remembered) load(ctx *actor.Context, loaded func(ids []string)) {
-	actor.Go(ctx, func(ctx context.Context) ([]string, error) {
-		return m.store.Open(ctx, m.number, m.epoch)
+	var stored map[string]bool
+	actor.Go(ctx, func(ctx context.Context) ([]string, error) { // a large shard takes too long for a turn
+		ids, err := m.store.Open(ctx, m.number, m.epoch)
+		stored = make(map[string]bool, len(ids))
+		for _, id := range ids {
+			stored[id] = true
+		}
+		slices.Sort(ids)
+		return ids, err
 	}, func(ids []string, err error) {
 		if m.failed(ctx, err, retryLoad{}) {
 			return
 		}
-		m.stored, m.pending = make(map[string]bool, len(ids)), map[string]bool{}
-		for _, id := range ids {
-			m.stored[id] = true
-		}
-		slices.Sort(ids)
+		m.stored, m.pending = stored, map[string]bool{}
 		loaded(ids)
 	})
 }
