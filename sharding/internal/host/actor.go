@@ -13,6 +13,7 @@ func (sh *shard) PreStart(ctx *actor.Context) error {
 	}
 	if d := sh.settings.PassivateAfter; d > 0 {
 		ctx.Every(d/2, checkIdle{})
+		sh.earlyCheckAt = ctx.Now().Add(d / 4)
 	}
 	return nil
 }
@@ -20,6 +21,7 @@ func (sh *shard) PreStart(ctx *actor.Context) error {
 // PostStop returns the messages that have waited for entities to the route.
 func (sh *shard) PostStop(ctx *actor.Context) {
 	sh.ended.Store(true)
+	sh.counters.running.Add(-int64(sh.counted))
 	sh.endFetch()
 	sh.endServingDependents(ctx)
 	if sh.handOff == lingering {
@@ -32,8 +34,18 @@ func (sh *shard) PostStop(ctx *actor.Context) {
 func (sh *shard) Receive(ctx *actor.Context) {
 	if sh.handOff == lingering {
 		sh.receiveLingering(ctx)
-		return
+	} else {
+		sh.receiveHosted(ctx)
 	}
+	if sh.running != sh.counted {
+		sh.counters.running.Add(int64(sh.running - sh.counted))
+		sh.counted = sh.running
+	}
+	sh.planEarlyCheck(ctx)
+}
+
+// receiveHosted is the behaviour of a shard that isn't a remnant.
+func (sh *shard) receiveHosted(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case *record:
 		sh.start(ctx, m)
@@ -73,7 +85,10 @@ func (sh *shard) Receive(ctx *actor.Context) {
 			sh.passivate(id)
 		}
 	case checkIdle:
-		sh.passivateIdle(ctx.System())
+		sh.checkIdle(ctx)
+	case manyRun: // Receive plans the early check
+	case checkIdleEarly:
+		sh.checkIdleEarly(ctx)
 	default:
 		sh.receiveMove(ctx)
 	}

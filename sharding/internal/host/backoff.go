@@ -23,6 +23,7 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 	sh.with(id, func(r *record) {
 		r.pid, r.Actor = actor.PID{}, nil
 		sh.starts.end(r, false)
+		sh.acknowledge(r)
 		asks = r.noteFailure(failure)
 		switch {
 		case failure != nil:

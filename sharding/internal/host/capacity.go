@@ -133,7 +133,8 @@ func (c *capacity) stalled() bool {
 
 // relief is the state of the passivation that makes room in a crowded heap.
 type relief struct {
-	enabled bool // the type's idle entities may be passivated
+	enabled bool         // the type's idle entities may be passivated
+	sweeps  atomic.Int64 // of the last round that haven't ended
 
 	mu      sync.Mutex // taken before the lock of a route
 	level   float64    // of the heap at the last round; 0: the heap isn't crowded

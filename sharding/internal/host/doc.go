@@ -7,6 +7,7 @@
 //   - Messages from one sender to one entity stay in order, whether they are buffered or not.
 //   - A message is delivered, forwarded, buffered, or dropped as a dead letter with a reason.
 //   - Sending doesn't block and involves no actor besides the entity. A patient sender is told when to try again.
+//   - If the node runs many entities of the type, passivation runs in small steps behind requests; see sweep.go.
 //
 // # The senders' path
 //
@@ -20,7 +21,7 @@
 // remnant, while the next host runs all other entities; linger.go and holder.go describe the two sides.
 package host
 
-// Reading order: id, wire, settings, states, collect_wire, offers, index, retry, buffer, shares, store; the senders' path: remnant, entity,
-// admission, starts, holder, capacity, policy, entityset, backlog, batch, table, relief, remnant_route, delay, ref; route, inbox, report; the shard's actor:
+// Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, buffer, shares, store; the senders' path: remnant, entity,
+// admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, table, relief, remnant_route, delay, ref; route, inbox, report; the shard's actor:
 // remembered, shard, dependents, holder_ask, handoff, backoff, idle, relocate, restore, verify, inherit, lease, holder_news, pause, linger, actor;
 // host, transfer, collect.

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/warm"
@@ -125,7 +126,6 @@ type record struct {
 	pid      actor.PID
 	buffered []Message
 	state    state
-	used     bool // a message has arrived since the last idle check
 	evict    bool // stop it as soon as it has started, to make room
 	permit   permit
 	removed  bool // from the shard: refs that cache it must look it up again
@@ -136,7 +136,8 @@ type record struct {
 	reprieved  bool // it gets messages although it was told to stop, and may have begun to
 
 	recovering  bool              // it counts among the pending starts
-	idleChecks  uint8             // in a row that found it unused
+	step        pace.Step         // that waits for its passivation
+	unusedFrom  quarter           // it has had no message since that check for idle entities
 	filledSince backpressure.Mark // of the first message in buffered
 	rare        *rareFields
 	since       int64 // time of the last start, in ns

@@ -14,6 +14,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -29,6 +30,7 @@ type entitySet struct {
 	buffer   *buffer
 	counters *counters
 	starts   *starts
+	pacer    *pace.Pacer
 	busyTime atomic.Int64 // in ns; see measureBusyTime
 	capacity *capacity    // nil: any number of entities may run
 	drain    any          // the lifecycle.Drain that passivates an entity
@@ -40,6 +42,7 @@ type entitySet struct {
 	stopping   bool
 	forced     bool // HandOffTimeout is over
 	records    records
+	idle       idleClock
 	pid        actor.PID // of the shard's actor
 	policy     *policy   // nil: any number of entities may run
 	touched    bool      // since the node last looked here for an entity to evict
@@ -134,8 +137,8 @@ func (s *entitySet) deliver(m Message, at **record) error {
 // noteUse records a message for a running entity.
 func (s *entitySet) noteUse(r *record) {
 	// A write for each message would slow the entity's turn, which reads the same cache line.
-	if era := s.counters.era.Load(); !r.used || r.lastUsed != era {
-		r.used, r.lastUsed = true, era
+	if era := s.counters.era.Load(); r.unusedFrom != s.idle.next || r.lastUsed != era {
+		r.unusedFrom, r.lastUsed = s.idle.next, era
 	}
 }
 
@@ -200,6 +203,12 @@ func (s *entitySet) stop(id string) {
 	default:
 		r.evict = true // messages may wait for it: it starts, gets them and stops again
 	}
+}
+
+// acknowledge tells the step that waits for the passivation of an entity that the entity has stopped, or won't.
+func (s *entitySet) acknowledge(r *record) {
+	s.pacer.Done(r.step)
+	r.step = 0
 }
 
 func (s *entitySet) remove(id string) {
@@ -298,6 +307,9 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 		return // it has been told to stop already
 	}
 	r.pid, r.state, r.lastUsed = ctx.Self(), active, s.counters.era.Load()
+	if r.unusedFrom != s.idle.next {
+		r.unusedFrom = s.idle.now
+	}
 	if r.recoverable && !s.counters.recoverable.Load() {
 		s.counters.recoverable.Store(true)
 	}
@@ -371,6 +383,9 @@ func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 		}
 	}
 	r.failSteps(end)
+	if s.stopping { // the shard may not see its Terminated
+		s.acknowledge(r)
+	}
 	if r.handingOff {
 		r.handingOff, r.pid = false, actor.PID{}
 		s.releasePermit(r)

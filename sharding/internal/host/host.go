@@ -120,7 +120,7 @@ func (h *Host) newShard(g Grant) *shard {
 	set.drain = lifecycle.Drain{Within: s.HandOffTimeout, StashWithin: s.stashTimeout()}
 	if h.capacity != nil {
 		set.policy = &policy{
-			limit: h.capacity.share(), evict: set.stop,
+			limit: h.capacity.share(), evict: set.stop, evictAll: set.evictAll,
 			ids: func() []string {
 				return set.ids(func(r *record) bool { return r.state == active || r.state == starting })
 			},

@@ -1,18 +1,25 @@
 package host
 
 import (
-	"slices"
 	"strings"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
+// An idle entity is stopped between PassivateAfter and one and a half times that after its last message. With a check at every half of
+// PassivateAfter, some entities are found at the last moment, which leaves no time for pacing. So a node with many entities also checks
+// in the middle between those checks, and has a quarter of PassivateAfter for the stops.
+
 // Messages about passivation.
 type (
-	passivateMe struct{}
-	checkIdle   struct{}
+	passivateMe    struct{}
+	checkIdle      struct{}
+	checkIdleEarly struct{}
+	// manyRun says that the node has come to run many entities.
+	manyRun struct{}
 )
 
 // Passivate asks the parent of the calling actor to passivate it.
@@ -42,32 +49,73 @@ func (sh *shard) passivate(id string) {
 	})
 }
 
-// passivateIdle passivates the entities that have had no message for two checks, and have no open
-// stream.
-func (sh *shard) passivateIdle(sys *actor.System) {
-	streaming, _ := flow.OwnersOf(sys) // nil only if the system has ended
+func (sh *shard) checkIdle(ctx *actor.Context) {
+	ctx.CancelKey(checkIdleEarly{})
+	sh.earlyCheckAt = ctx.Now().Add(sh.settings.PassivateAfter / 4)
 	sh.mu.Lock()
-	var idle []string
-	for r := range sh.records.all() {
-		switch {
-		case r.state != active:
-		case r.used:
-			r.used, r.idleChecks = false, 0
-		default:
-			r.idleChecks++
-			if r.idleChecks < 2 {
-				continue
-			}
-			if streaming.Has(r.pid) {
-				r.idleChecks = 0
-			} else {
-				idle = append(idle, r.id)
-			}
-		}
-	}
+	sh.idle.checkRegularly()
 	sh.mu.Unlock()
-	slices.Sort(idle)
-	for _, id := range idle {
-		sh.passivate(id)
+	if !sh.counters.hasMany() {
+		sh.counters.manyAnnounced.Store(false)
 	}
+	sh.passivateIdle(ctx)
+}
+
+// planEarlyCheck plans a check before the next regular check, as soon as the node has many entities. The shard calls it after
+// each of its messages.
+func (sh *shard) planEarlyCheck(ctx *actor.Context) {
+	if sh.earlyCheckAt.IsZero() || sh.running == 0 || !sh.counters.hasMany() {
+		return
+	}
+	if sh.counters.manyAnnounced.CompareAndSwap(false, true) {
+		sh.table.announceMany()
+	}
+	wait := sh.earlyCheckAt.Sub(ctx.Now())
+	sh.earlyCheckAt = time.Time{}
+	if wait <= 0 {
+		return
+	}
+	sh.mu.Lock()
+	sh.idle.planEarlyCheck()
+	sh.mu.Unlock()
+	ctx.AfterKey(checkIdleEarly{}, wait, checkIdleEarly{})
+}
+
+// announceMany makes the hosted shards plan their early checks, also those that start no further entity.
+func (t *Table) announceMany() {
+	for shard := range uint32(len(t.routes)) {
+		t.withHosted(shard, func(s *entitySet) {
+			if !s.stopping {
+				s.pid.Tell(manyRun{})
+			}
+		})
+	}
+}
+
+func (sh *shard) checkIdleEarly(ctx *actor.Context) {
+	sh.mu.Lock()
+	sh.idle.checkEarly()
+	sh.mu.Unlock()
+	sh.passivateIdle(ctx)
+}
+
+// passivateIdle passivates the entities that have had no message for PassivateAfter, and have no open stream. If the sweep of an
+// earlier check hasn't ended, those entities wait for the next check.
+func (sh *shard) passivateIdle(ctx *actor.Context) {
+	if sh.running == 0 || !sh.sweepsIdle.CompareAndSwap(false, true) {
+		return
+	}
+	streaming, _ := flow.OwnersOf(ctx.System()) // nil only if the system has ended
+	now, available := ctx.Now(), sh.settings.PassivateAfter/4
+	sh.sweep(sweep{
+		scanBy: now.Add(available / 8), stopBy: now.Add(available * 3 / 4), // the rest is for the stops of the last steps
+		matches: func(r *record) bool {
+			if sh.idle.isIdle(r.unusedFrom) && streaming.Has(r.pid) {
+				r.unusedFrom = sh.idle.now
+			}
+			return sh.idle.isIdle(r.unusedFrom)
+		},
+		stop:  func(r *record) { sh.stop(r.id) },
+		ended: func() { sh.sweepsIdle.Store(false) },
+	})
 }

@@ -9,12 +9,13 @@ import (
 // LRU takes its place. The caller holds the route's lock.
 type policy struct {
 	passivation.Policy
-	limit   int
-	custom  bool            // the user's code
-	evict   func(id string) // stops an entity
-	ids     func() []string // of the shard's entities
-	failure func(panicked any)
-	runner  callback.Runner // of the user's code
+	limit    int
+	custom   bool               // the user's code
+	evict    func(id string)    // stops an entity
+	evictAll func(ids []string) // stops many entities
+	ids      func() []string    // of the shard's entities
+	failure  func(panicked any)
+	runner   callback.Runner // of the user's code
 }
 
 // init makes the policy.
@@ -90,9 +91,7 @@ func (p *policy) resize(limit int) {
 	p.limit = limit
 	var others []string
 	p.call(func() { others = p.Resize(limit) })
-	for _, id := range others {
-		p.evict(id)
-	}
+	p.evictAll(others)
 }
 
 func (p *policy) remove(id string) {

@@ -17,6 +17,8 @@ const (
 	reliefChange = 1.0 / 64
 	// reliefSamples is how many entities suffice to tell which entities are the least recently used.
 	reliefSamples = 4096
+	// stopsPerStart is how many overdue stops the start of an entity takes on, so that starts can't outrun a paced passivation.
+	stopsPerStart = 2
 )
 
 // noteStart records the start of an entity, and makes room if the heap is crowded. The caller holds no lock.
@@ -24,12 +26,13 @@ func (t *Table) noteStart() {
 	t.counters.era.Add(1)
 	t.account.NoteStart()
 	t.relieve(false)
+	t.pacer.Assist(stopsPerStart)
 }
 
 // relieve runs a round if one is due. A periodic call also repeats a vain round. The caller holds no lock.
 func (t *Table) relieve(periodic bool) {
 	r, heap := &t.relief, &t.account.Heap
-	if !r.enabled || !t.counters.recoverable.Load() || !r.mu.TryLock() {
+	if !r.enabled || !t.counters.recoverable.Load() || r.sweeps.Load() > 0 || !r.mu.TryLock() {
 		return
 	}
 	defer r.mu.Unlock()
@@ -53,19 +56,18 @@ func (t *Table) passivateOldest(share float64) bool {
 	era := t.counters.era.Add(1)
 	ageOf := func(r *record) int32 { return int32(era - r.lastUsed) } // negative for a use during this round
 	mayStop := func(r *record) bool {
-		if r.state != active || !r.recoverable || ageOf(r) <= 0 {
+		if !r.recoverable || ageOf(r) <= 0 {
 			return false
 		}
 		waiting, busy, _ := r.pid.Pending()
 		return waiting == 0 && !busy && !streaming.Has(r.pid)
 	}
+	sets := t.hostedSets()
 	var ages []int32
-	for shard := 0; shard < len(t.routes) && len(ages) < reliefSamples; shard++ {
-		t.withHosted(uint32(shard), func(s *entitySet) {
-			for r := range s.records.all() {
-				if !s.stopping && mayStop(r) {
-					ages = append(ages, ageOf(r))
-				}
+	for i := 0; i < len(sets) && len(ages) < reliefSamples; i++ {
+		sets[i].scan(func(r *record) {
+			if mayStop(r) {
+				ages = append(ages, ageOf(r))
 			}
 		})
 	}
@@ -74,14 +76,23 @@ func (t *Table) passivateOldest(share float64) bool {
 	}
 	slices.Sort(ages)
 	least := ages[int((1-share)*float64(len(ages)-1))]
-	for shard := range uint32(len(t.routes)) {
-		t.withHosted(shard, func(s *entitySet) {
-			for _, id := range s.ids(func(r *record) bool { return !s.stopping && ageOf(r) >= least && mayStop(r) }) {
-				t.passivateUnlessTimed(s, s.records.get(id))
-			}
+	t.relief.sweeps.Add(int64(len(sets)))
+	for _, s := range sets {
+		s.sweep(sweep{
+			matches: func(r *record) bool { return ageOf(r) >= least && mayStop(r) },
+			stop:    func(r *record) { t.passivateUnlessTimed(s, r) },
+			ended:   func() { t.relief.sweeps.Add(-1) },
 		})
 	}
 	return true
+}
+
+// hostedSets returns the entity sets of the shards that this node hosts.
+func (t *Table) hostedSets() (sets []*entitySet) {
+	for shard := range uint32(len(t.routes)) {
+		t.withHosted(shard, func(s *entitySet) { sets = append(sets, s) })
+	}
+	return sets
 }
 
 // passivateUnlessTimed passivates an entity unless it has timers, which no recovery restores. Only the entity's turn can tell. The
@@ -93,9 +104,11 @@ func (t *Table) passivateUnlessTimed(s *entitySet, r *record) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch {
-		case s.stopping || r.removed || r.state != active || r.pid != pid || r.lastUsed != lastUsed:
+		case !s.mayPassivate(r) || r.pid != pid || r.lastUsed != lastUsed:
+			s.acknowledge(r)
 		case hasTimers:
 			r.lastUsed = t.counters.era.Load() // the next round chooses other entities
+			s.acknowledge(r)
 		default:
 			s.stop(r.id)
 		}

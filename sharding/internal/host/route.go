@@ -99,8 +99,8 @@ func (t *Table) Exclude(why error) {
 // newEntitySet returns an empty set for a shard. It gets no messages before attach.
 func (t *Table) newEntitySet(h home) *entitySet {
 	h.reads, h.gate = &t.reads, t.gate
-	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, starts: &t.starts, capacity: t.capacity, mu: &t.routes[h.number].mu}
-	s.observer = s
+	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, starts: &t.starts, pacer: t.pacer, capacity: t.capacity, mu: &t.routes[h.number].mu}
+	s.observer, s.idle = s, idleClock{next: 2}
 	s.newInlet = func(id string) *relay.Inlet { return t.newInlet(h.number, s.pid, id) }
 	return s
 }

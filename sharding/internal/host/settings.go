@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
@@ -85,7 +86,9 @@ type Store interface {
 var ErrReplaced = codec.NewError("troupe.sharding.Replaced", "another node hosts the shard under a newer epoch")
 
 type counters struct {
-	hosted atomic.Int64 // shards, now
+	hosted        atomic.Int64 // shards, now
+	running       atomic.Int64 // entities, as of the latest turns of their shards
+	manyAnnounced atomic.Bool  // the shards know that many entities run
 	// era advances with each start of an entity and each tick. It orders the uses of entities without a clock.
 	era         atomic.Uint32
 	recoverable atomic.Bool // an entity that recovers its state has started
@@ -95,3 +98,6 @@ type counters struct {
 	homes, handOffs                           atomic.Uint64
 	findingHomes, handingOff                  atomic.Int64 // in ns
 }
+
+// hasMany reports whether the node runs so many entities of the type that work on all of them needs pacing.
+func (c *counters) hasMany() bool { return c.running.Load() > pace.Few }

@@ -21,8 +21,12 @@ type shard struct {
 	options  []actor.SpawnOption // of its entities
 
 	running  int       // actors of entities that the shard watches
+	counted  int       // its part of counters.running
 	ready    bool      // entities can start: the shard has its lease, and the store has been read
 	deferred []*record // entities that start when the shard is ready
+
+	earlyCheckAt time.Time   // when an early check for idle entities would be due; zero: one is planned, or its time is over
+	sweepsIdle   atomic.Bool // a sweep of idle entities hasn't ended
 
 	remembered   *remembered // nil: nothing is remembered
 	toRestore    []string    // remembered entities that are still to be started
@@ -134,7 +138,7 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	}
 	now := ctx.Now().UnixNano()
 	sh.mu.Lock()
-	r.idleChecks, r.since, r.done, r.ended, r.reprieved = 0, now, false, false, false
+	r.since, r.done, r.ended, r.reprieved = now, false, false, false
 	sh.starts.begin(r)
 	if r.rare != nil {
 		r.rare.stashed = false

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/callback"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
@@ -36,6 +37,7 @@ type Table struct {
 	reads      reads
 	visitor    lifecycle.Visitor[actor.PID]
 	relief     relief
+	pacer      *pace.Pacer   // of passivation
 	capacity   *capacity     // nil: any number of entities may run
 	store      *checkedStore // nil: the user has given no store
 	evictFrom  atomic.Uint32 // the shard at which the search for an entity to evict goes on
@@ -85,7 +87,7 @@ func newTable(sys *actor.System, s Settings, region Region) *Table {
 	}
 	t.relief.enabled = s.PassivateAfter > 0 && s.Store == nil
 	t.account, _ = actor.Extension(sys, overload.Unlimited)
-	t.starts.clock = sys.Clock()
+	t.starts.clock, t.pacer = sys.Clock(), pace.New(sys.Clock())
 	t.visitor, _ = actor.Extension(sys, func(*actor.System) (lifecycle.Visitor[actor.PID], error) { return nil, errors.ErrUnsupported }) // every system has one
 	t.openGate()
 	t.check, _ = actor.Extension(sys, sendable.Off)
