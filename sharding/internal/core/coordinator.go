@@ -34,7 +34,7 @@ type CoordinatorSettings struct {
 	// same time. If an eighth of its shards is more, that many move.
 	HandOffsMin int
 	Strategy    Strategy // nil: LeastShards
-	// Gentle makes the batches of a rebalance small while the entities that move have to recover.
+	// Gentle makes the batches of a rebalance small while the entities that move have to recover, or are very many.
 	Gentle bool
 	// Others may be nil.
 	Others Others

@@ -70,7 +70,7 @@ type (
 		// Unproven says that the region's node has never been ready.
 		Unproven bool
 		// Warming says that the entities of the region's newest shards wait for their recoveries, and Recovers that such
-		// recoveries take time.
+		// recoveries take time, or that the region has so many entities that stopping them does.
 		Warming, Recovers bool
 		// Remnants are the region's own remnants. Release 0.4 reads them as shards that are stopping.
 		Remnants []Grant

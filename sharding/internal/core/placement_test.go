@@ -278,3 +278,21 @@ func TestAnAccountSaysWhyAShardIsWhereItIs(t *testing.T) {
 	require.Equal(t, "placed for its first message; has 90.0 % of the load; stays because it would overload any host", accounts[0].String())
 	require.Equal(t, "moved to even out the load; has 5.0 % of the load", accounts[2].String())
 }
+
+func TestFewShardsOfAPopulousHostMoveAtATime(t *testing.T) {
+	largestBatch := func(running int) (largest int) {
+		s := newService(nil, "")
+		s.starts = func(Node) Starts { return Starts{Running: running} }
+		s.run(time.Second)
+		s.join("")
+		for range 100 {
+			before := s.moves
+			s.run(250 * time.Millisecond)
+			largest = max(largest, s.moves-before)
+		}
+		require.Equal(t, []int{64, 64}, s.shares())
+		return largest
+	}
+	require.Equal(t, serviceShards/10, largestBatch(populousMin-1))
+	require.Equal(t, serviceShards/gentleBatches, largestBatch(populousMin))
+}

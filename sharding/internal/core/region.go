@@ -74,6 +74,7 @@ type Region struct {
 	revoked  map[uint32]actor.Epoch
 	remnants map[Grant]Urgency
 	warmUp   warmUp
+	populous bool // it runs at least populousMin entities
 
 	session uint64 // number of the current lease; 0: none
 
@@ -342,7 +343,7 @@ func (r *Region) registration() Register {
 	hosted := r.Hosted()
 	return Register{
 		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: hosted, Session: r.session,
-		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly,
+		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.populous,
 		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted),
 	}
 }

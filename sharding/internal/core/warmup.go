@@ -10,6 +10,8 @@ type Starts struct {
 	// Ended is the number of starts that have ended. Quickest and Total are about their durations.
 	Ended           int
 	Quickest, Total time.Duration
+	// Running is the number of entities that run.
+	Running int
 }
 
 const (
@@ -20,6 +22,8 @@ const (
 	warmUpMax    = 30 * time.Second
 	// queueMin is how long starts have to wait in a queue before the queue counts.
 	queueMin = 100 * time.Millisecond
+	// populousMin is the number of entities from which a region's shards take so long to stop that few should move at a time.
+	populousMin = 100_000
 )
 
 // warmUp decides whether a region has absorbed the shards that it has got lately. It has not while recoveries
@@ -64,7 +68,10 @@ func (w *warmUp) isQueued(now time.Time, s Starts) bool {
 
 // Observe takes the starts of this node's entities. The actor calls it at each tick.
 func (r *Region) Observe(now time.Time, s Starts) {
-	if r.warmUp.step(now, s) && r.registered && r.byEntity {
+	wasPopulous := r.populous
+	r.populous = s.Running >= populousMin
+	warmedUp := r.warmUp.step(now, s)
+	if (warmedUp || r.populous != wasPopulous) && r.registered && r.byEntity {
 		r.registerAt = now
 	}
 }

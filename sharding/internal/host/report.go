@@ -116,6 +116,7 @@ func (t *Table) TakeStarts() Starts {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	observed := s.Starts
+	observed.Running = int(t.counters.running.Load())
 	s.Starts = Starts{Pending: s.Pending}
 	return observed
 }

@@ -13,6 +13,7 @@ type Starts struct {
 	Pending         int
 	Ended           int
 	Quickest, Total time.Duration
+	Running         int
 }
 
 // starts observes the starts of a node's entities. Its lock is taken after that of a route.
