@@ -123,8 +123,9 @@ func (p *Port) Serial(pid PID) uint64 {
 func (p *Port) DeliverSystem(kind byte, to, from PID) { p.sys.deliverSystem(kind, to.p, from.p) }
 
 // NodeGone declares that the incarnation uid of the node at addr is permanently gone. Every
-// actor here that watches an actor of that node receives its Terminated. Repeated calls
-// for the same incarnation have no effect. Asks that wait for an answer from there fail.
+// actor here that watches an actor of that node receives its Terminated; thousands of watches end
+// in small steps, after NodeGone has returned. Repeated calls for the same incarnation have no effect.
+// Asks that wait for an answer from there fail.
 func (p *Port) NodeGone(addr string, uid uint64) {
 	p.sys.remoteWatches.gone(addr, uid)
 	for _, r := range p.sys.temps.asking(addr, uid) {

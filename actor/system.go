@@ -20,6 +20,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/base/pace"
 	"github.com/troupe-go/troupe/internal/base/secret"
 )
 
@@ -119,6 +120,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	s.openAccount(cfg.MailboxBytes)
 	s.offerRuntime()
 	s.offerVisitor()
+	s.remoteWatches.clock, s.remoteWatches.pacer = s.clock, pace.New(s.clock)
 	if s.exec == nil {
 		s.own = newWorkers(cfg.SlowTurn)
 		s.exec = s.own

@@ -3,7 +3,6 @@ package actor
 import (
 	"reflect"
 	"slices"
-	"sync"
 	"sync/atomic"
 )
 
@@ -326,88 +325,4 @@ func (c *cell) tellWatchers() {
 	for _, w := range c.x.watchers.take() {
 		w.who.t.signal(signal{kind: signalTerminated, from: w.as})
 	}
-}
-
-// nodeKey identifies one incarnation of another node.
-type nodeKey struct {
-	addr string
-	uid  uint64
-}
-
-// pair is a watcher here and a watched actor elsewhere, or the reverse.
-type pair struct{ watcher, watched *process }
-
-// remoteWatches records which actors here watch actors on other nodes, and which are
-// watched from there, so that all of them can be told when a node is gone.
-type remoteWatches struct {
-	mu       sync.Mutex
-	outbound map[nodeKey]map[pair]struct{}
-	inbound  map[nodeKey]map[pair]struct{}
-}
-
-func (r *remoteWatches) add(out bool, k nodeKey, p pair) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	m := r.table(out)
-	if m[k] == nil {
-		m[k] = map[pair]struct{}{}
-	}
-	m[k][p] = struct{}{}
-}
-
-func (r *remoteWatches) remove(out bool, k nodeKey, p pair) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	m := r.table(out)
-	delete(m[k], p)
-	if len(m[k]) == 0 {
-		delete(m, k)
-	}
-}
-
-func (r *remoteWatches) table(out bool) map[nodeKey]map[pair]struct{} {
-	if r.outbound == nil {
-		r.outbound = map[nodeKey]map[pair]struct{}{}
-		r.inbound = map[nodeKey]map[pair]struct{}{}
-	}
-	if out {
-		return r.outbound
-	}
-	return r.inbound
-}
-
-func (r *remoteWatches) watched(addr string, uid uint64) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return len(r.outbound[nodeKey{addr, uid}]) > 0 || len(r.outbound[nodeKey{addr, 0}]) > 0
-}
-
-// gone sends a Terminated to the watchers here for every watched actor of the node, and
-// ends the watches that its actors had on actors here.
-func (r *remoteWatches) gone(addr string, uid uint64) {
-	for _, p := range r.takeAll(true, nodeKey{addr, uid}, nodeKey{addr, 0}) {
-		p.watcher.t.signal(signal{kind: signalTerminated, from: p.watched})
-	}
-	for _, p := range r.takeAll(false, nodeKey{addr, uid}) {
-		p.watched.t.signal(signal{kind: signalUnwatch, from: p.watcher, as: p.watched})
-	}
-}
-
-func (r *remoteWatches) takeAll(out bool, keys ...nodeKey) []pair {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	var all []pair
-	for _, k := range keys {
-		for p := range r.table(out)[k] { //det:ok sorted below
-			all = append(all, p)
-		}
-		delete(r.table(out), k)
-	}
-	slices.SortFunc(all, func(a, b pair) int {
-		if c := compareProcesses(a.watcher, b.watcher); c != 0 {
-			return c
-		}
-		return compareProcesses(a.watched, b.watched)
-	})
-	return all
 }
