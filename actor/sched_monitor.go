@@ -121,7 +121,7 @@ func (m *monitor) atRest() bool {
 // needed reports whether work is waiting for this queue's worker: work in its own queue,
 // or any work if there is no sleeping worker to wake.
 func (m *monitor) needed(q *queue) bool {
-	return q.next.Load() != nil || q.waiting.Load() > 0 || m.p.asleep.Load() == 0 && m.p.available()
+	return q.next.Load() != nil || q.waiting.Load() > 0 || !m.p.sleepers.any() && m.p.available()
 }
 
 // mark finds out which queues have started a turn since the last look. The workers clear
@@ -172,14 +172,8 @@ func (p *workers) runExtra(n int) {
 
 // anyWaiting takes a waiting cell from the inbox or any queue.
 func (p *workers) anyWaiting() *cell {
-	if p.inboxed.Load() > 0 {
-		p.inboxMu.Lock()
-		c := p.inbox.pop()
-		p.inboxed.Store(int32(p.inbox.len()))
-		p.inboxMu.Unlock()
-		if c != nil {
-			return c
-		}
+	if c := p.inbox.pop(); c != nil {
+		return c
 	}
 	for _, q := range p.queues {
 		if c := q.takeReady(); c != nil {

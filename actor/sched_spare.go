@@ -70,11 +70,11 @@ func (w *worker) put(fresh, requested bool) {
 }
 
 // pass hands the queue from one worker to another. It returns false if from isn't the
-// owner any more.
+// owner any more, or has gone to sleep.
 func (q *queue) pass(from, to *worker) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.owner.Load() != from {
+	if q.owner.Load() != from || !q.busy.Load() {
 		return false
 	}
 	from.p.watchdog.begin(from, q.current.Swap(nil)) // first: the worker may return from its turn at any moment

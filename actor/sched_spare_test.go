@@ -9,7 +9,8 @@ import (
 // stuckWorkers returns an executor with one busy worker, a cell that waits in its queue, and
 // the given number of spare workers. None of them has a goroutine.
 func stuckWorkers(spares int) (*workers, *queue) {
-	p := &workers{}
+	p := &workers{sleepers: make(sleepers, 1)}
+	p.inbox.init(1)
 	p.monitor.p, p.watchdog.p = p, p
 	q := &queue{still: true}
 	q.owner.Store(p.newWorker())

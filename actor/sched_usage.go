@@ -3,6 +3,7 @@ package actor
 import (
 	"cmp"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -40,59 +41,59 @@ func (s *System) Dispatchers() []DispatcherStats {
 }
 
 func (p *workers) dispatcher(clock Clock) DispatcherStats {
-	d := DispatcherStats{Name: "default", Goroutines: len(p.queues), Waiting: int(p.inboxed.Load())}
+	d := DispatcherStats{Name: "default", Goroutines: len(p.queues), Waiting: p.inbox.len()}
 	for _, q := range p.queues {
 		d.Waiting += int(q.waiting.Load())
 		if q.next.Load() != nil {
 			d.Waiting++
 		}
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.idleTimes.clock == nil {
-		p.idleTimes.clock, p.idleTimes.since = clock, clock.Now()
-		for _, w := range p.sleeping {
-			p.idleTimes.begin(w.queue)
-		}
-	}
-	d.Busy = p.idleTimes.busy(p.queues)
+	d.Busy = p.idleTimes.busy(clock, p.queues)
 	return d
 }
 
 // idleTimes adds up how long the workers sleep, once somebody has asked: the rest of the time they are
 // busy. A worker notes the time itself, so whoever wakes it isn't held up. Times are in nanoseconds
-// after since.
+// after the first call of busy, so a sleep that began earlier counts from 0.
 type idleTimes struct {
-	clock Clock // nil: nobody has asked; guarded by the lock of workers
+	on    atomic.Bool // clock and since are set
+	clock Clock
 	since time.Time
 	over  atomic.Int64 // sum of the rests that have ended
-	last  time.Duration
+
+	mu   sync.Mutex // of those who ask
+	last time.Duration
 }
 
 func (r *idleTimes) now() int64 { return int64(r.clock.Now().Sub(r.since)) }
 
-// begin notes that the owner of a queue goes to sleep. The caller holds the lock.
+// begin notes that the owner of a queue goes to sleep. Call it before the queue stops being busy.
 func (r *idleTimes) begin(q *queue) {
-	if r.clock != nil {
-		q.idleSince.Store(r.now() + 1) // 0 stands for a worker that is awake
+	if r.on.Load() {
+		q.idleSince.Store(r.now())
 	}
 }
 
-// end notes that the owner is awake. Only the owner calls it.
+// end notes that the owner is awake. Only the owner calls it, before the queue becomes busy.
 func (r *idleTimes) end(q *queue) {
-	if began := q.idleSince.Load(); began > 0 {
-		r.over.Add(r.now() - (began - 1))
-		q.idleSince.Store(0)
+	if r.on.Load() {
+		r.over.Add(r.now() - q.idleSince.Load())
 	}
 }
 
-// busy returns how long the owners of the queues were awake, all together. The caller holds the lock.
-func (r *idleTimes) busy(queues []*queue) time.Duration {
+// busy returns how long the owners of the queues were awake, all together.
+func (r *idleTimes) busy(clock Clock, queues []*queue) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !r.on.Load() {
+		r.clock, r.since = clock, clock.Now()
+		r.on.Store(true)
+	}
 	now := r.now()
 	awake := now * int64(len(queues))
 	for _, q := range queues {
-		if began := q.idleSince.Load(); began > 0 {
-			awake -= now - (began - 1)
+		if !q.busy.Load() {
+			awake -= now - q.idleSince.Load()
 		}
 	}
 	// A rest that has just ended may count twice here, but never be left out.

@@ -23,16 +23,13 @@ type workers struct {
 	goroutines goroutineGroup
 	queues     []*queue
 
-	inbox   fifo // work that doesn't come from a worker; guarded by inboxMu
-	inboxMu sync.Mutex
-	inboxed atomic.Int32
-
-	mu        sync.Mutex // guards sleeping, spare, and the change of closed
-	sleeping  []*worker
-	spare     []*worker
-	closed    atomic.Bool
-	asleep    atomic.Int32 // len(sleeping)
+	inbox     inbox
+	sleepers  sleepers
 	searching atomic.Int32 // woken workers that have found no work yet
+
+	mu     sync.Mutex // guards spare, and the change of closed
+	spare  []*worker
+	closed atomic.Bool
 
 	monitor   monitor
 	watchdog  watchdog
@@ -89,17 +86,18 @@ func (f *fifo) pop() *cell {
 // queue is the work of one worker. It may get another owner while the old one is in a
 // turn. The old owner notices when it next checks.
 type queue struct {
+	index   int // in workers.queues
 	owner   atomic.Pointer[worker]
 	next    atomic.Pointer[cell] // runs first; can't be stolen
 	current atomic.Pointer[cell] // the cell that the owner is running, if it is busy
 	busy    atomic.Bool          // the owner is not asleep
 	looked  atomic.Bool          // the monitor has looked since the last turn began
 
-	mu      sync.Mutex // guards ready and every change of the owner
+	mu      sync.Mutex // guards ready, every change of the owner, and the owner's going to sleep
 	ready   fifo
 	waiting atomic.Int32 // length of ready; read without the lock
 
-	idleSince atomic.Int64 // since when the owner has been asleep; see idleTimes
+	idleSince atomic.Int64 // when the owner last went to sleep; see idleTimes
 
 	// Only the monitor uses these fields.
 	still bool   // no turn began between the last two looks
@@ -132,17 +130,19 @@ func newWorkers(slow time.Duration) *workers {
 	p.watchdog.limit = slow
 	p.monitor.wake = make(chan struct{}, 1)
 	p.monitor.period.Store(1) // a new mailbox has period 0, so it drops the buffer that it needed during the start
-	for range runtime.GOMAXPROCS(0) {
+	n := runtime.GOMAXPROCS(0)
+	p.inbox.init(n)
+	p.sleepers = make(sleepers, n)
+	for i := range n {
 		w := p.newWorker()
-		q := &queue{}
-		q.owner.Store(w)
-		w.queue = q
-		p.queues = append(p.queues, q)
-		p.sleeping = append(p.sleeping, w)
+		w.queue = &queue{index: i}
+		w.queue.owner.Store(w)
+		p.queues = append(p.queues, w.queue)
+		p.sleepers.add(w)
 	}
-	p.watchdog.queues = make([]turnWatch, len(p.queues))
-	p.asleep.Store(int32(len(p.sleeping)))
-	for _, w := range p.sleeping {
+	p.watchdog.queues = make([]turnWatch, n)
+	for _, q := range p.queues {
+		w := q.owner.Load()
 		p.goroutines.Go(func() { w.sleep(); w.loop() })
 	}
 	p.monitor.parked.Store(true)
@@ -161,10 +161,7 @@ func (p *workers) Schedule(t Task) {
 		p.goroutines.Go(t.Run)
 		return
 	}
-	p.inboxMu.Lock()
 	p.inbox.push(c)
-	p.inboxed.Add(1)
-	p.inboxMu.Unlock()
 	p.wakeOne()
 }
 
@@ -179,11 +176,11 @@ func (p *workers) Wait(g *Latch) { g.wait(&p.waiters, nil) }
 func (p *workers) close() *Latch {
 	p.mu.Lock()
 	p.closed.Store(true)
-	all := append(p.sleeping, p.spare...)
-	p.sleeping, p.spare = nil, nil
-	p.asleep.Store(0)
+	spare := p.spare
+	p.spare = nil
 	p.mu.Unlock()
-	for _, w := range all {
+	p.sleepers.wakeAll()
+	for _, w := range spare {
 		w.wake <- struct{}{}
 	}
 	p.monitor.wakeUp()
@@ -195,27 +192,20 @@ func (p *workers) wakeOne() {
 	if p.monitor.parked.Load() {
 		p.monitor.wakeUp()
 	}
-	if p.asleep.Load() == 0 || !p.searching.CompareAndSwap(0, 1) {
-		return
-	}
-	p.mu.Lock()
-	n := len(p.sleeping)
-	if n == 0 {
-		p.mu.Unlock()
+	// A worker that lists itself during a failed attempt finds searching set, so the attempt is repeated.
+	for p.searching.Load() == 0 && p.sleepers.any() && p.searching.CompareAndSwap(0, 1) {
+		if w := p.sleepers.take(); w != nil {
+			w.look = true
+			w.wake <- struct{}{}
+			return
+		}
 		p.searching.Add(-1)
-		return
 	}
-	w := p.sleeping[n-1]
-	p.sleeping = p.sleeping[:n-1]
-	p.asleep.Store(int32(n - 1))
-	w.look = true
-	p.mu.Unlock()
-	w.wake <- struct{}{}
 }
 
 // available reports whether there is work that any worker can take.
 func (p *workers) available() bool {
-	if p.inboxed.Load() > 0 {
+	if p.inbox.len() > 0 {
 		return true
 	}
 	for _, q := range p.queues {
@@ -355,20 +345,13 @@ func (q *queue) takeReady() *cell {
 // takeInbox takes the worker's share of the inbox: it returns one cell and puts the rest
 // into its queue.
 func (w *worker) takeInbox() *cell {
-	p := w.p
-	if p.inboxed.Load() == 0 {
+	in := &w.p.inbox
+	c := in.pop()
+	if c == nil {
 		return nil
 	}
-	p.inboxMu.Lock()
-	c := p.inbox.pop()
-	var more []*cell
-	for range min(p.inbox.len()/len(p.queues), 64) {
-		more = append(more, p.inbox.pop())
-	}
-	p.inboxed.Store(int32(p.inbox.len()))
-	p.inboxMu.Unlock()
-	if len(more) > 0 {
-		w.queue.add(more...)
+	if waiting := in.len(); waiting >= len(w.p.queues) {
+		in.moveTo(w.queue, waiting/len(w.p.queues))
 	}
 	return c
 }
@@ -425,22 +408,31 @@ func (w *worker) rest() bool {
 		w.look = false
 		p.searching.Add(-1)
 	}
-	p.mu.Lock()
-	if p.closed.Load() {
-		p.mu.Unlock()
-		return false
+	if !w.enlist() {
+		return true // the queue's new owner looks for work
 	}
-	w.queue.busy.Store(false)
-	w.queue.current.Store(nil)
-	p.idleTimes.begin(w.queue)
-	p.sleeping = append(p.sleeping, w)
-	p.asleep.Store(int32(len(p.sleeping)))
-	p.mu.Unlock()
-	// Work that arrived before the worker was listed found no worker to wake.
-	if p.available() {
+	// Work or a close that came before the worker was listed found no worker to wake.
+	if p.closed.Load() {
+		p.sleepers.wakeAll()
+	} else if p.available() {
 		p.wakeOne()
 	}
 	return w.sleep()
+}
+
+// enlist lists the worker among the sleepers. It returns false if the worker has just lost its queue.
+func (w *worker) enlist() bool {
+	q := w.queue
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.owner.Load() != w {
+		return false
+	}
+	w.p.idleTimes.begin(q)
+	q.busy.Store(false)
+	q.current.Store(nil)
+	w.p.sleepers.add(w)
+	return true
 }
 
 // sleep waits for the wake-up. It returns false if the worker must end.
@@ -448,7 +440,7 @@ func (w *worker) sleep() bool {
 	<-w.wake
 	w.come()
 	w.restoreLabels()
-	if w.queue != nil {
+	if w.queue != nil && !w.queue.busy.Load() {
 		w.p.idleTimes.end(w.queue)
 		w.queue.busy.Store(true)
 	}
