@@ -185,10 +185,8 @@ func (RealClock) AfterFunc(d time.Duration, f func()) Timer { return realClock{}
 //
 // Deprecated: Call [Extension], which makes the value only once.
 func HasExtension[T any](s *System) bool {
-	s.extensions.mu.Lock()
-	defer s.extensions.mu.Unlock()
-	e := s.extensions.m[reflect.TypeFor[T]()]
-	return e != nil && e.ready.IsOpen() && e.err == nil
+	e := s.extensions.find(reflect.TypeFor[T]())
+	return e != nil && e.made.Load() && e.err == nil
 }
 
 // Hooks returns the value whose optional interfaces the runtime calls: the [Receiver] of a

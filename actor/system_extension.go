@@ -4,19 +4,21 @@ import (
 	"fmt"
 	"reflect"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/callback"
 )
 
-// extensions holds the values of which a system has one each, by type.
+// extensions holds the values of which a system has one each, by type. Reading takes no lock, because
+// some extensions are looked up for each request.
 type extensions struct {
-	mu sync.Mutex
-	m  map[reflect.Type]*extension
+	byType sync.Map // from reflect.Type to *extension
 }
 
 type extension struct {
 	ready Latch
+	made  atomic.Bool // ready is open, or about to be; unlike a latch, it is read without a lock
 	value any
 	err   error
 }
@@ -35,7 +37,7 @@ func Extension[T any](s *System, create func(*System) (T, error)) (T, error) {
 	e, mine := s.extensions.entry(key)
 	if mine {
 		e.err = fmt.Errorf("extension %v: %w", key, callback.ErrGoexit) // unless create returns
-		defer e.ready.Open()
+		defer e.finish()
 		v, err := contained(func() (T, error) { return create(s) })
 		e.value, e.err = v, nil
 		if err != nil {
@@ -43,15 +45,8 @@ func Extension[T any](s *System, create func(*System) (T, error)) (T, error) {
 		}
 		return v, e.err
 	}
-	if !e.ready.IsOpen() {
-		var over Latch
-		e.ready.Notify(func() { over.Open() })
-		timer := s.clock.AfterFunc(extensionWait, func() { over.Open() })
-		s.exec.Wait(&over)
-		timer.Stop()
-	}
 	var none T
-	if !e.ready.IsOpen() {
+	if !e.made.Load() && !e.await(s) {
 		return none, fmt.Errorf("extension %v: %w: it is still being made; do extensions need each other?", key, timedOut(extensionWait))
 	}
 	if e.err != nil {
@@ -61,17 +56,34 @@ func Extension[T any](s *System, create func(*System) (T, error)) (T, error) {
 	return v, nil
 }
 
+// finish publishes the value or the error.
+func (e *extension) finish() {
+	e.made.Store(true)
+	e.ready.Open()
+}
+
+// await waits until another goroutine has made the extension, and reports whether that happened in time.
+func (e *extension) await(s *System) bool {
+	var over Latch
+	e.ready.Notify(func() { over.Open() })
+	timer := s.clock.AfterFunc(extensionWait, func() { over.Open() })
+	s.exec.Wait(&over)
+	timer.Stop()
+	return e.made.Load()
+}
+
+// find returns the entry for the key, or nil.
+func (x *extensions) find(key reflect.Type) *extension {
+	found, _ := x.byType.Load(key)
+	e, _ := found.(*extension)
+	return e
+}
+
 // entry returns the entry for the key, and whether the caller has to create its value.
 func (x *extensions) entry(key reflect.Type) (e *extension, mine bool) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if e := x.m[key]; e != nil {
+	if e := x.find(key); e != nil {
 		return e, false
 	}
-	if x.m == nil {
-		x.m = map[reflect.Type]*extension{}
-	}
-	e = &extension{}
-	x.m[key] = e
-	return e, true
+	stored, loaded := x.byType.LoadOrStore(key, &extension{})
+	return stored.(*extension), !loaded
 }
