@@ -109,7 +109,7 @@ type reply struct {
 	temp    atomic.Uint64 // its name, once another node knows it
 	onEnd   func(*worker) // continues an ask for which nobody waits; see decideBy
 
-	place int32 // in the heap of the system's askLimits, from 1; guarded by its lock
+	place int32 // in the heap of its limitStripe, from 1; guarded by the stripe's lock
 	handling
 }
 

@@ -12,16 +12,32 @@ import (
 var errSystemEnded = fmt.Errorf("the system has %w before the answer came; the request may have been handled", ErrStopped)
 
 // askLimits knows the asks that are waiting, and ends them when the system ends.
-//
-// It also enforces their deadlines, with one timer for all asks; a timer for each would cost more than the rest
-// of the ask. That timer is used with the machine's clock only, because tests with other clocks count timers.
-type askLimits struct {
+type askLimits []limitStripe
+
+// of returns the stripe of an ask.
+func (all askLimits) of(r *reply) *limitStripe { return &all[r.stripe(len(all))] }
+
+// close ends all asks when the last actor has stopped, and refuses later ones.
+func (all askLimits) close() {
+	var failures []func()
+	for i := range all {
+		for _, r := range all[i].close() {
+			failures = append(failures, func() { r.decide(nil, errSystemEnded) })
+		}
+	}
+	callAll(failures)
+}
+
+// limitStripe has some of the waiting asks. It enforces their deadlines with one timer; a timer for each would cost more than
+// the rest of the ask. That timer is used with the machine's clock only, because tests with other clocks count timers.
+type limitStripe struct {
 	mu      sync.Mutex
 	waiting askHeap
 	untimed askHeap // asks that their contexts end; unordered, to save time
 	timer   Timer
 	due     time.Time // when the timer fires, even if that ask has ended; zero: the timer isn't set
 	closed  bool
+	_       cacheLine
 }
 
 // askHeap has the ask with the first deadline on top. It implements heap.Interface.
@@ -56,7 +72,7 @@ func (h *askHeap) Pop() any {
 }
 
 // add registers an ask. It returns false if the system has ended.
-func (l *askLimits) add(r *reply, timed, ctxExpires bool) bool {
+func (l *limitStripe) add(r *reply, timed, ctxExpires bool) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.closed {
@@ -74,7 +90,7 @@ func (l *askLimits) add(r *reply, timed, ctxExpires bool) bool {
 }
 
 // setTimer makes the timer fire at the time. The caller holds the lock.
-func (l *askLimits) setTimer(due time.Time) {
+func (l *limitStripe) setTimer(due time.Time) {
 	if l.timer != nil {
 		l.timer.Stop()
 	}
@@ -86,7 +102,7 @@ func (l *askLimits) setTimer(due time.Time) {
 func (r *reply) expire(ctxExpires bool) askExpiry {
 	_, real := r.sys.clock.(realClock)
 	e := askExpiry{reply: r, ctxExpires: ctxExpires}
-	if !r.sys.askLimits.add(r, real, ctxExpires) {
+	if !r.sys.askLimits.of(r).add(r, real, ctxExpires) {
 		r.decide(nil, errSystemEnded)
 	} else if !real {
 		e.timer = r.sys.clock.AfterFunc(r.timeLimit, r.timeout)
@@ -105,7 +121,7 @@ type askExpiry struct {
 }
 
 func (e askExpiry) stop() {
-	l := &e.reply.sys.askLimits
+	l := e.reply.sys.askLimits.of(e.reply)
 	l.mu.Lock()
 	if i := int(e.reply.place - 1); i >= 0 && e.ctxExpires {
 		l.untimed.Swap(i, len(l.untimed)-1)
@@ -120,13 +136,13 @@ func (e askExpiry) stop() {
 }
 
 // expire ends the asks whose deadline has passed, and sets the timer for the next deadline.
-func (l *askLimits) expire() {
+func (l *limitStripe) expire() {
 	var timeouts []func()
 	l.mu.Lock()
 	for now := (realClock{}).Now(); len(l.waiting) > 0 && !l.waiting[0].deadline.After(now); {
 		timeouts = append(timeouts, heap.Pop(&l.waiting).(*reply).timeout)
 	}
-	l.due = (time.Time{})
+	l.due = time.Time{}
 	if len(l.waiting) > 0 {
 		l.setTimer(l.waiting[0].deadline)
 	}
@@ -134,19 +150,17 @@ func (l *askLimits) expire() {
 	callAll(timeouts)
 }
 
-// close ends all asks when the last actor has stopped, and refuses later ones.
-func (l *askLimits) close() {
-	var failures []func()
+// close removes and returns all asks, and refuses later ones.
+func (l *limitStripe) close() []*reply {
 	l.mu.Lock()
-	l.closed = true
-	for _, r := range slices.Concat(l.waiting, l.untimed) {
+	defer l.mu.Unlock()
+	asks := slices.Concat(l.waiting, l.untimed)
+	for _, r := range asks {
 		r.place = 0
-		failures = append(failures, func() { r.decide(nil, errSystemEnded) })
 	}
-	l.waiting, l.untimed = nil, nil
+	l.waiting, l.untimed, l.closed = nil, nil, true
 	if l.timer != nil {
 		l.timer.Stop()
 	}
-	l.mu.Unlock()
-	callAll(failures)
+	return asks
 }

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/troupe-go/troupe/internal/base/secret"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -15,19 +16,33 @@ const (
 )
 
 const (
-	tempsFirst = 64   // initial number of slots
-	tempsKept  = 4096 // a larger table is freed when its last name is released
+	tempsFirst = 64   // initial number of slots in a stripe
+	tempsKept  = 4096 // a larger stripe is freed when its last name is released
 )
+
+// tempStripeShift is the position of the bits of a number that name its stripe. The lower bits name its slot.
+const tempStripeShift = 32
 
 // temps holds the replies and other refs, not actors, that other nodes know by a number.
 // Anyone who knows the number can answer, so the numbers seen so far must not reveal the
 // next one. A number is only given out if its slot is free. So lookups need no search,
 // and the table has no collisions.
 type temps struct {
+	seed    uint64 // see secret.Numbers
+	stripes []tempStripe
+}
+
+// newTemps returns an empty table. stripes is a power of two.
+func newTemps(stripes int, seed uint64) temps {
+	return temps{seed: seed, stripes: make([]tempStripe, stripes)}
+}
+
+type tempStripe struct {
 	mu      sync.Mutex
-	numbers *rand.ChaCha8
-	slots   []temp // the length is a power of two
+	numbers *rand.ChaCha8 // nil until the first name
+	slots   []temp        // the length is a power of two
 	count   int
+	_       cacheLine
 }
 
 // tempOver replaces the number of a ref that ended without ever having a name. A log line
@@ -40,23 +55,37 @@ type temp struct {
 	p *process
 }
 
-// slot returns the slot for the number. The caller holds the lock, and the table isn't
+// stripeOf returns the stripe that has the number.
+func (all *temps) stripeOf(n uint64) *tempStripe {
+	return &all.stripes[n>>tempStripeShift&uint64(len(all.stripes)-1)]
+}
+
+// slot returns the slot for the number. The caller holds the lock, and the stripe isn't
 // empty.
-func (t *temps) slot(n uint64) *temp { return &t.slots[n&uint64(len(t.slots)-1)] }
+func (t *tempStripe) slot(n uint64) *temp { return &t.slots[n&uint64(len(t.slots)-1)] }
 
 // name returns the number of p, which is stored in id, and assigns one if there is none.
 // A ref that has ended gets a number that leads nowhere.
-func (t *temps) name(p *process, id *atomic.Uint64) uint64 {
+func (all *temps) name(p *process, id *atomic.Uint64) uint64 {
 	if n := id.Load(); n != 0 {
 		return n
 	}
+	stripe := 0 // other refs than asks are rare
+	if r, asks := p.t.(*reply); asks {
+		stripe = r.stripe(len(all.stripes))
+	}
+	t := &all.stripes[stripe]
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.numbers == nil {
+		t.numbers = secret.Numbers(all.seed, "")
+	}
 	if 2*t.count >= len(t.slots) {
 		t.grow()
 	}
+	stripeBits := uint64(len(all.stripes)-1) << tempStripeShift
 	for {
-		n := t.numbers.Uint64()
+		n := t.numbers.Uint64()&^stripeBits | uint64(stripe)<<tempStripeShift
 		if s := t.slot(n); n != 0 && n != tempOver && s.p == nil {
 			if !id.CompareAndSwap(0, n) {
 				return id.Load() // another goroutine has named or released it
@@ -68,7 +97,7 @@ func (t *temps) name(p *process, id *atomic.Uint64) uint64 {
 	}
 }
 
-func (t *temps) grow() {
+func (t *tempStripe) grow() {
 	old := t.slots
 	t.slots = make([]temp, max(2*len(old), tempsFirst))
 	for _, s := range old {
@@ -79,7 +108,8 @@ func (t *temps) grow() {
 }
 
 // get returns the process with the number n, or nil.
-func (t *temps) get(n uint64) *process {
+func (all *temps) get(n uint64) *process {
+	t := all.stripeOf(n)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.count == 0 {
@@ -91,16 +121,26 @@ func (t *temps) get(n uint64) *process {
 	return nil
 }
 
+// named returns all refs that have a name.
+func (all *temps) named() (refs []*process) {
+	for i := range all.stripes {
+		t := &all.stripes[i]
+		t.mu.Lock()
+		for _, s := range t.slots {
+			if s.p != nil {
+				refs = append(refs, s.p)
+			}
+		}
+		t.mu.Unlock()
+	}
+	return refs
+}
+
 // asking returns the asks that wait for an answer from an actor on the given incarnation
 // of a node.
-func (t *temps) asking(addr string, uid uint64) (asks []*reply) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, s := range t.slots {
-		if s.p == nil {
-			continue
-		}
-		r, ok := s.p.t.(*reply)
+func (all *temps) asking(addr string, uid uint64) (asks []*reply) {
+	for _, p := range all.named() {
+		r, ok := p.t.(*reply)
 		if !ok || r.asked == nil {
 			continue
 		}
@@ -115,20 +155,17 @@ func (t *temps) asking(addr string, uid uint64) (asks []*reply) {
 // another node knows them. An idle system has none.
 //
 // TempNames is for Troupe's own packages. It keeps working, but programs don't need it.
-func (s *System) TempNames() int {
-	s.temps.mu.Lock()
-	defer s.temps.mu.Unlock()
-	return s.temps.count
-}
+func (s *System) TempNames() int { return len(s.temps.named()) }
 
-func (t *temps) remove(r *reply) { t.release(&r.temp) }
+func (all *temps) remove(r *reply) { all.release(&r.temp) }
 
 // release frees the name. The ref never gets another one.
-func (t *temps) release(id *atomic.Uint64) {
+func (all *temps) release(id *atomic.Uint64) {
 	if id.CompareAndSwap(0, tempOver) {
 		return
 	}
 	n := id.Load()
+	t := all.stripeOf(n)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.count == 0 || t.slot(n).n != n {

@@ -2,6 +2,7 @@ package actor_test
 
 import (
 	"context"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -96,6 +97,26 @@ func benchAsk(b *testing.B, contextOfAsk func() (context.Context, func())) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// BenchmarkAskInParallel asks a thousand actors from all processors. With -mutexprofile it shows the locks that those asks share.
+func BenchmarkAskInParallel(b *testing.B) {
+	sys := benchSystem(b)
+	pongs := make([]actor.PID, 1000)
+	for i := range pongs {
+		pongs[i] = benchEcho(sys)
+	}
+	b.ReportAllocs()
+	b.SetParallelism(4)
+	b.ResetTimer()
+	b.RunParallel(func(asks *testing.PB) {
+		for i := rand.IntN(len(pongs)); asks.Next(); i++ {
+			if _, err := actor.AskAs[int](context.Background(), pongs[i%len(pongs)], any(1)); err != nil {
+				b.Error(err)
+				return
+			}
+		}
+	})
 }
 
 func benchEcho(sys *actor.System) actor.PID {

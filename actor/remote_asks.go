@@ -1,10 +1,59 @@
 package actor
 
-const (
-	asksFirst  = 256  // initial size of the table
-	asksMax    = 8192 // maximum size of the table
-	asksNearby = 8    // neighbouring places in which an ask may be
+import (
+	"sync"
+
+	"github.com/troupe-go/troupe/internal/base/intern"
 )
+
+const (
+	askStripes = 16  // of the asks from other nodes
+	asksFirst  = 32  // initial size of a stripe's table
+	asksMax    = 512 // maximum size of a stripe's table
+	asksNearby = 8   // neighbouring places in which an ask may be
+)
+
+// askStripe has the refs to some of the asks on other nodes. Other nodes send many asks, and each gets one answer. Most are
+// over before it would pay to register a cleanup for them, so they are held until they are answered or evicted.
+type askStripe struct {
+	mu      sync.Mutex
+	held    heldAsks
+	evicted intern.Map[Location, process]
+	evicts  bool // evicted has been used
+	_       cacheLine
+}
+
+// intern returns the ref to the ask at loc, and calls make if there is none.
+func (s *askStripe) intern(loc *Location, make func() *process) *process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.held.find(loc); t != nil {
+		return &t.process
+	}
+	if s.evicts {
+		if p := s.evicted.Get(*loc); p != nil {
+			return p
+		}
+	}
+	p := make()
+	if t, ok := p.t.(*remoteTarget); ok {
+		s.held.hold(t, s.evict)
+	}
+	return p
+}
+
+// evict treats an ask like an actor from now on. The caller holds the lock.
+func (s *askStripe) evict(t *remoteTarget) {
+	s.evicts = true
+	s.evicted.GetOrMake(t.loc, func() *process { return &t.process })
+}
+
+// answered removes an ask that is about to be answered: it won't be used again.
+func (s *askStripe) answered(loc *Location) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.held.remove(loc)
+}
 
 // heldAsks holds asks from other nodes that wait for their answer. It is a hash table
 // keyed by the numbers of the asks, which the asking nodes draw at random. It isn't safe
@@ -15,7 +64,7 @@ type heldAsks struct {
 
 // place returns one of the places in which the ask with this number may be.
 func (h *heldAsks) place(id uint64, nearby int) **remoteTarget {
-	return &h.places[(id+uint64(nearby))&uint64(len(h.places)-1)]
+	return &h.places[(id/askStripes+uint64(nearby))&uint64(len(h.places)-1)]
 }
 
 // at returns the place of the ask at loc, or nil if it isn't held.

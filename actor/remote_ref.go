@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/vmihailenco/msgpack/v5"
@@ -89,7 +88,7 @@ func (t *remoteTarget) answer(msg any) {
 	if t.ask != nil {
 		t.ask.noteAnswer(t.sys, msg)
 		t.ask.answered.Store(true)
-		t.sys.remoteRefs.answered(&t.loc)
+		t.sys.remoteRefs.stripeOf(&t.loc).answered(&t.loc)
 	}
 }
 
@@ -142,44 +141,17 @@ func (s *System) deliverSystem(kind byte, to, from *process) {
 // actor are equal. It doesn't keep them alive, except for asks that have no answer yet.
 type remoteRefs struct {
 	actors intern.Map[Location, process]
-
-	// Other nodes send many asks, and each gets one answer. Most are over before it would
-	// pay to register a cleanup for them, so they are held here until they are answered
-	// or evicted.
-	mu      sync.Mutex
-	asks    heldAsks
-	evicted intern.Map[Location, process]
+	asks   [askStripes]askStripe
 }
+
+// stripeOf returns the stripe of the ask at loc.
+func (r *remoteRefs) stripeOf(loc *Location) *askStripe { return &r.asks[loc.ID%askStripes] }
 
 func (r *remoteRefs) intern(loc Location, make func() *process) *process {
-	if !wire.IsAskPath(loc.Path) {
-		return r.actors.GetOrMake(loc, make)
+	if wire.IsAskPath(loc.Path) {
+		return r.stripeOf(&loc).intern(&loc, make)
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if t := r.asks.find(&loc); t != nil {
-		return &t.process
-	}
-	if p := r.evicted.Get(loc); p != nil {
-		return p
-	}
-	p := make()
-	if t, ok := p.t.(*remoteTarget); ok {
-		r.asks.hold(t, r.evict)
-	}
-	return p
-}
-
-// evict treats an ask like an actor from now on.
-func (r *remoteRefs) evict(t *remoteTarget) {
-	r.evicted.GetOrMake(t.loc, func() *process { return &t.process })
-}
-
-// answered removes an ask that is about to be answered: it won't be used again.
-func (r *remoteRefs) answered(loc *Location) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.asks.remove(loc)
+	return r.actors.GetOrMake(loc, make)
 }
 
 // RefOf returns the ref to the actor at loc: here, on another node, or virtual. An ID of

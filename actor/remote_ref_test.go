@@ -20,20 +20,19 @@ func TestAsksOfOthersAreForgottenAndTheSameWhileHeld(t *testing.T) {
 	}
 	ref := func(n int) *process { return refs.intern(at(n), func() *process { return targetAt(at(n)) }) }
 	held := ref(-1)
-	for n := range 10 * asksMax { // every other one is answered
+	for n := range 10 * askStripes * asksMax { // every other one of a stripe is answered
 		require.Same(t, ref(n), ref(n))
-		if n%2 == 0 {
+		if n/askStripes%2 == 0 {
 			loc := at(n)
-			refs.answered(&loc)
+			refs.stripeOf(&loc).answered(&loc)
 		}
-		if n%asksMax == asksMax/2 {
+		if n%(askStripes*asksMax) == asksMax {
 			runtime.GC()
 		}
 	}
-	refs.mu.Lock() // cleanups keep running
-	require.Len(t, refs.asks.places, asksMax)
-	refs.mu.Unlock()
-	require.Positive(t, refs.evicted.Len(), "at least the one that is held")
+	stripe := refs.stripeOf(new(at(-1)))
+	require.Len(t, stripe.held.places, asksMax)
+	require.Positive(t, stripe.evicted.Len(), "at least the one that is held")
 	require.Same(t, held, ref(-1), "although many unanswered asks came later")
 	runtime.KeepAlive(held)
 }
@@ -60,10 +59,10 @@ func TestAsksOfANodeThatClaimsTheIncarnationOfAnother(t *testing.T) {
 func TestEvictedAsksAreForgottenWhenNobodyHoldsThem(t *testing.T) {
 	var refs remoteRefs
 	for n := range 2 * asksMax {
-		loc := Location{Addr: "b:1", Path: tempPrefix + strconv.Itoa(n), ID: uint64(n)}
+		loc := Location{Addr: "b:1", Path: tempPrefix + strconv.Itoa(n), ID: uint64(n * askStripes)}
 		refs.intern(loc, func() *process { return targetAt(loc) })
 	}
-	for late := time.Now().Add(30 * time.Second); refs.evicted.Len() > 0; runtime.GC() {
+	for late := time.Now().Add(30 * time.Second); refs.asks[0].evicted.Len() > 0; runtime.GC() {
 		require.True(t, time.Now().Before(late))
 	}
 }
@@ -86,7 +85,7 @@ func TestHeldAsksMatchAMap(t *testing.T) {
 			delete(twin, other.loc)
 		}
 		var all []Location
-		for range 1 + rnd.IntN(3*asksFirst) {
+		for range 1 + rnd.IntN(asksMax*3/2) {
 			id := rnd.Uint64()
 			if rnd.IntN(4) == 0 {
 				id %= 16 // numbers close together collide
@@ -111,7 +110,7 @@ func TestHeldAsksMatchAMap(t *testing.T) {
 }
 
 func TestTempsAreFoundByName(t *testing.T) {
-	temps := temps{numbers: rand.NewChaCha8([32]byte{1})}
+	temps := newTemps(1, 1)
 	require.Nil(t, temps.get(1), "nothing has a name")
 	rnd := rand.New(rand.NewPCG(1, 2))
 	type named struct {
@@ -133,7 +132,7 @@ func TestTempsAreFoundByName(t *testing.T) {
 			gone = append(gone, all[k])
 			all[k], all = all[last], all[:last]
 		}
-		require.Equal(t, want, temps.count)
+		require.Len(t, temps.named(), want)
 		for _, one := range all {
 			require.Same(t, one.p, temps.get(one.id.Load()))
 		}
@@ -141,5 +140,5 @@ func TestTempsAreFoundByName(t *testing.T) {
 			require.Nil(t, temps.get(one.id.Load()))
 		}
 	}
-	require.Len(t, temps.slots, tempsFirst, "the table has shrunk again")
+	require.Len(t, temps.stripes[0].slots, tempsFirst, "the table has shrunk again")
 }

@@ -21,7 +21,6 @@ import (
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
-	"github.com/troupe-go/troupe/internal/base/secret"
 )
 
 // System is a tree of actors with everything they share. Make one with [NewSystem]; a
@@ -112,6 +111,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 	s := &System{
 		name: name, uid: cfg.UID, seed: cfg.Seed, clock: cfg.Clock, exec: cfg.Executor, registry: cfg.Registry,
 		askTimeout: cfg.AskTimeout, stopTimeout: cfg.StopTimeout, turnMax: cfg.TurnMax,
+		temps: newTemps(stripesFor(cfg), cfg.Seed), askLimits: make(askLimits, stripesFor(cfg)),
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
@@ -125,7 +125,6 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		s.own = newWorkers(cfg.SlowTurn)
 		s.exec = s.own
 	}
-	s.temps.numbers = secret.Numbers(cfg.Seed, "")
 	if s.seed == 0 {
 		s.seed = unpredictable()
 	}

@@ -239,12 +239,22 @@ func (d *delivery) sender(m *proto.Message) (actor.PID, error) {
 		})
 		return actor.PID{}, &rejection{reason: actor.DropRefused, cause: errForged}
 	}
-	pid := r.sys.RefOf(s.Location(d.who))
-	if !ask {
-		d.senders.add(d.key, pid)
-		d.indexes.count(proto.TableSenders, d.key)
+	loc := s.Location(d.who)
+	if ask {
+		return d.askerAt(loc), nil
 	}
+	pid := r.sys.RefOf(loc)
+	d.senders.add(d.key, pid)
+	d.indexes.count(proto.TableSenders, d.key)
 	return pid, nil
+}
+
+// askerAt returns the ref of an ask. Most asks are on the connection's peer, which spares them the node's table of peers and its lock.
+func (d *delivery) askerAt(loc actor.Location) actor.PID {
+	if loc.Addr != d.peer.addr || loc.Addr == d.node.self.Addr || loc.Addr == "" {
+		return d.node.sys.RefOf(loc)
+	}
+	return d.port.AskerAt(loc, newLink(d.peer, loc))
 }
 
 func (d *delivery) typeOf(name []byte) (*codec.Decoding, error) {
