@@ -1,14 +1,19 @@
 import com.fasterxml.jackson.annotation.JsonCreator;
 import com.typesafe.config.ConfigFactory;
+import java.io.BufferedReader;
+import java.io.InputStreamReader;
 import java.net.URI;
 import java.sql.DriverManager;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.IntConsumer;
 import java.util.function.IntFunction;
+import java.util.function.ObjIntConsumer;
 import org.apache.pekko.actor.AddressFromURIString;
 import org.apache.pekko.actor.typed.*;
 import org.apache.pekko.actor.typed.javadsl.*;
@@ -78,11 +83,14 @@ public class Workloads {
     }
   }
 
-  final String id;
+  final String group;
+  final AtomicLong started = new AtomicLong(); // new accounts
   final ActorSystem<SpawnProtocol.Command> system;
+  ActorRef<Command> counter;
+  ClusterSharding sharding;
 
-  Workloads(String id, boolean host, String database) throws Exception {
-    this.id = id;
+  Workloads(String group, boolean host, String database) throws Exception {
+    this.group = group;
     String settings = """
         pekko.loglevel = ERROR
         pekko.stdout-loglevel = OFF
@@ -90,11 +98,11 @@ public class Workloads {
         pekko.actor.serialization-bindings { "Workloads$Serialized" = jackson-cbor }
         pekko.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
         pekko.cluster.roles = [%s]
-        """.formatted(id.startsWith("L") ? "local" : id.startsWith("R") ? "remote" : "cluster", host ? "host" : "");
-    if (id.equals("R1")) { // the default queue drops what exceeds 3,072 messages
+        """.formatted(group.startsWith("L") ? "local" : group.startsWith("R") ? "remote" : "cluster", host ? "host" : "");
+    if (group.equals("R1")) { // the default queue drops what exceeds 3,072 messages
       settings += "pekko.remote.artery.advanced.outbound-message-queue-size = 2000000\n";
     }
-    if (host && id.startsWith("P")) settings += journal(URI.create(database));
+    if (host && group.startsWith("P")) settings += journal(URI.create(database));
     system = ActorSystem.create(SpawnProtocol.create(), "bench", ConfigFactory.load(ConfigFactory.parseString(settings)));
   }
 
@@ -129,7 +137,7 @@ public class Workloads {
     var cluster = Cluster.get(system);
     cluster.manager().tell(Join.create(AddressFromURIString.parse(seed)));
     var sharding = ClusterSharding.get(system);
-    if (id.startsWith("P")) sharding.init(Entity.of(ACCOUNTS, e -> new Account(e.getEntityId())).withRole("host"));
+    if (group.startsWith("P")) sharding.init(Entity.of(ACCOUNTS, e -> new Account(e.getEntityId())).withRole("host"));
     else sharding.init(Entity.of(COUNTERS, e -> new Counter()).withRole("host"));
     while (cluster.selfMember().status() != MemberStatus.up()) Thread.sleep(10);
     return sharding;
@@ -137,39 +145,45 @@ public class Workloads {
 
   /** Starts the host, and returns its address. */
   String serve() throws InterruptedException {
-    if (id.equals("R1")) return ActorRefResolver.get(system).toSerializationFormat(spawn(new Counter()));
+    if (group.equals("R1")) return ActorRefResolver.get(system).toSerializationFormat(spawn(new Counter()));
     join(system.address().toString());
     return system.address().toString();
   }
 
-  /** Returns a function that does a number of the workload's operations. */
-  IntConsumer operations(String host) throws InterruptedException {
-    switch (id) {
+  /** Returns a function that does a number of a workload's operations in a closed loop. */
+  ObjIntConsumer<String> operations(String host) throws InterruptedException {
+    switch (group) {
       case "L1":
-        return tells(spawn(new Counter()), i -> new Tick(i));
+        return ofAnyWorkload(tells(spawn(new Counter()), i -> new Tick(i)));
       case "R1":
-        return tells(ActorRefResolver.get(system).resolveActorRef(host), i -> new Note(i, NOTE));
+        return ofAnyWorkload(tells(ActorRefResolver.get(system).resolveActorRef(host), i -> new Note(i, NOTE)));
       case "L4":
-        return this::pingPong;
-      case "L5": {
-        var counter = spawn(new Counter());
-        return n -> calls(n, 1, i -> count(counter, i));
-      }
-      case "C2": {
-        var sharding = join(host);
-        return n -> calls(n, 1, i -> sharding.entityRefFor(COUNTERS, "e" + i % ENTITIES).ask(to -> new Count(i, to), TIMEOUT));
-      }
-      default: {
-        var sharding = join(host);
-        var started = new AtomicLong();
-        return n -> calls(n, CALLERS, i -> sharding.entityRefFor(ACCOUNTS, "e" + (id.equals("Pc") ? started.incrementAndGet() : i % ENTITIES))
-            .ask(to -> new Deposit(1, MEMO, to), TIMEOUT));
-      }
+        return ofAnyWorkload(this::pingPong);
+      case "L5":
+        counter = spawn(new Counter());
+        break;
+      default:
+        sharding = join(host);
     }
+    return (id, n) -> calls(n, group.equals("P") ? CALLERS : 1, call(id));
   }
 
-  CompletionStage<Total> count(ActorRef<Command> counter, long n) {
-    return AskPattern.ask(counter, to -> new Count(n, to), TIMEOUT, system.scheduler());
+  static ObjIntConsumer<String> ofAnyWorkload(IntConsumer operations) {
+    return (id, n) -> operations.accept(n);
+  }
+
+  /** Returns a function that makes the ask number i of a workload. */
+  IntFunction<CompletionStage<Total>> call(String id) {
+    return switch (id) {
+      case "L5" -> i -> AskPattern.ask(counter, to -> new Count(i, to), TIMEOUT, system.scheduler());
+      case "C2", "C2o" -> i -> sharding.entityRefFor(COUNTERS, "e" + i % ENTITIES).ask(to -> new Count(i, to), TIMEOUT);
+      case "Pc" -> i -> deposit("n" + started.incrementAndGet());
+      default -> i -> deposit("e" + i % ENTITIES);
+    };
+  }
+
+  CompletionStage<Total> deposit(String account) {
+    return sharding.entityRefFor(ACCOUNTS, account).ask(to -> new Deposit(1, MEMO, to), TIMEOUT);
   }
 
   /** Lets an actor tell the counter, and checks that everything has arrived. */
@@ -220,25 +234,49 @@ public class Workloads {
     done.join();
   }
 
-  static void run(String role, String id, String where, int n, long warmUpMillis) throws Exception {
-    var workloads = new Workloads(id, role.equals("host"), where);
+  /** Begins n calls at a fixed rate, and returns percentiles of the time from when a call was due until its answer. */
+  static String openLoop(int n, int rate, IntFunction<CompletionStage<Total>> call) {
+    var latencies = new long[n];
+    var answers = new CompletableFuture<?>[n];
+    long begun = System.nanoTime();
+    for (int next = 0; next < n; next++) {
+      int i = next;
+      long due = begun + i * 1_000_000_000L / rate;
+      while (System.nanoTime() < due) LockSupport.parkNanos(due - System.nanoTime());
+      answers[i] = call.apply(i).thenRun(() -> latencies[i] = System.nanoTime() - due).toCompletableFuture();
+    }
+    for (var answer : answers) answer.join();
+    Arrays.sort(latencies);
+    IntFunction<Double> at = perMille -> latencies[(int) (((long) n * perMille + 999) / 1000 - 1)] / 1e9;
+    return "{\"p50\": %s, \"p99\": %s, \"p99.9\": %s}".formatted(at.apply(500), at.apply(990), at.apply(999));
+  }
+
+  static void run(String role, String group, String where) throws Exception {
+    var workloads = new Workloads(group, role.equals("host"), where);
     if (role.equals("host")) {
       System.out.println(workloads.serve());
       System.in.readAllBytes();
       return;
     }
     var operations = workloads.operations(where);
-    long warm = System.nanoTime() + warmUpMillis * 1_000_000;
-    do operations.accept(Math.max(n / 10, ENTITIES));
-    while (System.nanoTime() < warm);
-    long begun = System.nanoTime();
-    operations.accept(n);
-    System.out.println("{\"\": " + (System.nanoTime() - begun) / 1e9 / n + "}");
+    System.out.println("ready");
+    var orders = new BufferedReader(new InputStreamReader(System.in));
+    for (String order = orders.readLine(); order != null; order = orders.readLine()) {
+      String[] words = order.split(" ");
+      int n = Integer.parseInt(words[1]), rate = Integer.parseInt(words[2]);
+      if (rate > 0) {
+        System.out.println(openLoop(n, rate, workloads.call(words[0])));
+        continue;
+      }
+      long begun = System.nanoTime();
+      operations.accept(words[0], n);
+      System.out.println("{\"\": " + (System.nanoTime() - begun) / 1e9 / n + "}");
+    }
   }
 
   public static void main(String[] args) {
     try {
-      run(args[0], args[1], args[2], Integer.parseInt(args[3]), Long.parseLong(args[4]));
+      run(args[0], args[1], args[2]);
       Runtime.getRuntime().halt(0);
     } catch (Exception e) {
       e.printStackTrace();

@@ -16,19 +16,11 @@ const (
 	chartHead  = 40
 )
 
-// speed returns how many times as fast as Pekko Troupe is, whatever the row's unit.
-func speed(r compare.Row) float64 {
-	if r.Higher {
-		return r.Ratio()
-	}
-	return 1 / r.Ratio()
-}
-
 // chart draws a bar for each row as SVG. Pekko's speed is a dashed line.
 func chart(rows []compare.Row) []byte {
 	most := 1.0
 	for _, r := range rows {
-		most = max(most, speed(r))
+		most = max(most, median(speeds(r)))
 	}
 	bottom := chartHead + chartLine*len(rows)
 	var out bytes.Buffer
@@ -38,10 +30,10 @@ func chart(rows []compare.Row) []byte {
 	out.WriteString(`@media(prefers-color-scheme:dark){text{fill:#ddd}rect{fill:#6fa3d8}}</style>`)
 	fmt.Fprintf(&out, `<text x="%d" y="22">Troupe's speed as a multiple of Pekko's</text>`, chartLeft)
 	for i, r := range rows {
-		y, length := chartHead+i*chartLine, speed(r)/most*chartWidth
+		y, length := chartHead+i*chartLine, median(speeds(r))/most*chartWidth
 		fmt.Fprintf(&out, `<text x="%d" y="%d" text-anchor="end">%s</text>`, chartLeft-8, y+15, html.EscapeString(r.ID+" "+r.What))
 		fmt.Fprintf(&out, `<rect x="%d" y="%d" width="%.1f" height="%d"/>`, chartLeft, y, length, chartLine-6)
-		fmt.Fprintf(&out, `<text x="%.1f" y="%d">%.2f</text>`, chartLeft+length+6, y+15, speed(r))
+		fmt.Fprintf(&out, `<text x="%.1f" y="%d">%.2f</text>`, chartLeft+length+6, y+15, median(speeds(r)))
 	}
 	x := chartLeft + chartWidth/most
 	fmt.Fprintf(&out, `<line x1="%.1f" y1="%d" x2="%.1f" y2="%d" stroke-dasharray="4 3"/></svg>`+"\n", x, chartHead-6, x, bottom)

@@ -6,7 +6,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"time"
 )
 
 //go:embed pom.xml Workloads.java
@@ -28,11 +27,11 @@ func buildPekko(java, dir string) (contender, error) {
 		}
 	}
 	return contender{
-		program: java,
+		name: pekkoName, program: java,
 		args: []string{
 			"-XX:+UseParallelGC", "-Xms3g", "-Xmx3g", "-XX:+AlwaysPreTouch", "-Dorg.slf4j.simpleLogger.defaultLogLevel=error",
+			"-XX:-UseDynamicNumberOfCompilerThreads", // the time of a thread that has ended can't be read
 			"-cp", classPath, "Workloads",
 		},
-		warmUp: func(w workload) time.Duration { return w.warmUp },
 	}, nil
 }

@@ -1,9 +1,10 @@
-// Command pekko measures ordinary Troupe code beside ordinary Apache Pekko code. It needs a JDK of version 17 or
+// Command pekko measures ordinary Troupe code beside ordinary Apache Pekko code. It needs Linux, a JDK of version 17 or
 // newer, Maven and PostgreSQL. The README of the benchmarks explains the method.
 //
-// Both contenders are programs with the arguments ROLE ID WHERE OPERATIONS WARM-UP. The role "host" gets the URL of a
-// database as WHERE, prints its address, and runs until its input is closed. The role "caller" gets that address, warms up for
-// so many milliseconds, and prints the seconds for one operation.
+// Both contenders are programs with the arguments ROLE GROUP WHERE, and run until their input is closed. The role "host" gets the URL of a
+// database as WHERE, and prints its address. The role "caller" gets that address, and prints a line when it is ready. It then answers each
+// line "ID OPERATIONS RATE" of its input with figures in JSON. With the rate 0, each operation follows the previous one, and the only figure
+// is the seconds for one operation. Otherwise the figures are percentiles of the latency in seconds.
 package main
 
 import (
@@ -13,8 +14,6 @@ import (
 	"fmt"
 	"os"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/troupe-go/troupe/benchmarks/internal/compare"
@@ -22,45 +21,28 @@ import (
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
 )
 
-// workload is one row of the comparison.
-type workload struct {
-	id, what, unit string
-	operations     int
-	warmUp         time.Duration // of Pekko, whose compiler needs that long; Troupe gets a tenth
-}
+// The names of the contenders.
+const (
+	pekkoName  = "Pekko"
+	troupeName = "Troupe"
+)
 
-func workloads() []workload {
-	return []workload{
-		{"L1", "local tells", "M/s", 10_000_000, 5 * time.Second},
-		{"L4", "round trip between two actors", "ns", 1_000_000, 5 * time.Second},
-		{"L5", "local ask", "ns", 500_000, 5 * time.Second},
-		{"R1", "tells to another node", "M/s", 500_000, 15 * time.Second},
-		{"C2", "ask of an entity on another node", "µs", 10_000, 20 * time.Second},
-		{"P", "stored commands, running entities", "k/s", 50_000, 35 * time.Second},
-		{"Pc", "stored commands, starting entities", "k/s", 15_000, 35 * time.Second},
-	}
-}
-
-func (w workload) isLocal() bool  { return w.id[0] == 'L' }
-func (w workload) isStored() bool { return w.id[0] == 'P' }
-
-// figure converts the seconds for one operation to the workload's unit.
-func (w workload) figure(seconds float64) float64 {
-	return map[string]float64{"ns": seconds * 1e9, "µs": seconds * 1e6, "k/s": 1e-3 / seconds, "M/s": 1e-6 / seconds}[w.unit]
-}
+// warmUpMax is how long a workload is repeated for one sample.
+const warmUpMax = 5 * time.Minute
 
 // contender is a program with its first arguments.
 type contender struct {
-	program   string
-	args, env []string
-	warmUp    func(workload) time.Duration
+	name, program string
+	args, env     []string
 }
 
 type options struct {
 	compare.Flags
 	java, svg  string
+	samples    int
+	compilers  float64
 	postgres   *pgtest.Server
-	contenders map[string]contender
+	contenders []contender
 }
 
 func main() {
@@ -68,6 +50,8 @@ func main() {
 	o.Define("comma-separated workloads, such as L5,P")
 	flag.StringVar(&o.svg, "svg", "", "write a chart of the ratios to this file")
 	flag.StringVar(&o.java, "java", "java", "the program that runs Pekko")
+	flag.IntVar(&o.samples, "samples", 3, "samples of every workload and contender in each run")
+	flag.Float64Var(&o.compilers, "compilers", 5, "repeat a sample in which Java's compilers took more than this percentage of the processor time")
 	os.Exit(o.Main("pekko", o.do))
 }
 
@@ -75,8 +59,10 @@ func (o *options) do() error {
 	if flag.NArg() > 0 {
 		return runTroupe(flag.Args())
 	}
-	id := func(w workload) string { return w.id }
-	all, err := compare.Chosen(workloads(), o.Only, id)
+	if o.samples < 1 || o.compilers <= 0 {
+		return errors.New("-samples and -compilers must be above zero")
+	}
+	all, err := compare.Chosen(workloads(), o.Only, func(w workload) string { return w.id })
 	if err != nil {
 		return err
 	}
@@ -93,16 +79,15 @@ func (o *options) do() error {
 	if err != nil {
 		return err
 	}
-	o.contenders = map[string]contender{"Pekko": pekko, "Troupe": {
-		program: self, env: []string{"GOMEMLIMIT=3GiB"}, warmUp: func(w workload) time.Duration { return w.warmUp / 10 },
-	}}
-	if slices.ContainsFunc(all, workload.isStored) {
-		if o.postgres, err = pgtest.Start(pgtest.Options{Durable: true}); err != nil {
-			return fmt.Errorf("the workloads P and Pc need PostgreSQL: %w", err)
+	o.contenders = []contender{pekko, {name: troupeName, program: self, env: []string{"GOMEMLIMIT=3GiB"}}}
+	if slices.ContainsFunc(all, func(w workload) bool { return w.group.isStored() }) {
+		o.postgres, err = pgtest.Start(pgtest.Options{Durable: true})
+		if err != nil {
+			return fmt.Errorf("the workloads with stored commands need PostgreSQL: %w", err)
 		}
 		defer o.postgres.Stop()
 	}
-	rows, err := compare.Measure(all, id, o.rows)
+	rows, err := compare.Measure(byGroup(all), func(ws []workload) string { return string(ws[0].group) }, o.rows)
 	if err != nil {
 		return err
 	}
@@ -111,40 +96,78 @@ func (o *options) do() error {
 			return err
 		}
 	}
-	return compare.Table(os.Stdout, rows)
+	return table(os.Stdout, rows)
 }
 
-func (o *options) rows(w workload) ([]compare.Row, error) {
-	names := []string{"Pekko", "Troupe"}
-	samples, err := compare.InTurn(o.Runs, names, func(name string) (compare.Figures, error) { return o.run(w, o.contenders[name]) })
-	return []compare.Row{{
-		ID: w.id, What: w.what, Unit: w.unit, Higher: strings.HasSuffix(w.unit, "/s"), Contenders: names, Samples: samples[""],
-	}}, err
-}
-
-// run measures one contender once, in new processes and with a new database.
-func (o *options) run(w workload, c contender) (_ compare.Figures, err error) {
-	where := "-"
-	args := func(role string) []string {
-		warmUp := c.warmUp(w).Milliseconds() / int64(o.Scale)
-		return slices.Concat(c.args, []string{role, w.id, where, strconv.Itoa(max(w.operations/o.Scale, 1)), strconv.FormatInt(warmUp, 10)})
+// rows measures the workloads of one group.
+func (o *options) rows(all []workload) (rows []compare.Row, err error) {
+	got := map[string]results{}
+	for _, w := range all {
+		got[w.id] = results{}
 	}
-	if w.isStored() {
-		db, failure := database.New(context.Background(), database.Postgres, "", o.postgres.URL("postgres"))
-		if failure != nil {
-			return nil, failure
+	for range o.Runs {
+		if err := o.run(all, got); err != nil {
+			return nil, err
 		}
-		defer func() { err = errors.Join(err, db.Drop(context.Background())) }()
-		where = db.URL()
 	}
-	if !w.isLocal() {
-		host, stop, err := compare.StartProgram(c.program, c.env, args("host")...)
+	for _, w := range all {
+		rows = append(rows, w.rows(got[w.id])...)
+	}
+	return rows, nil
+}
+
+// run starts both contenders in new processes and with new databases. They take their samples in turn.
+func (o *options) run(all []workload, got map[string]results) (err error) {
+	var running []*deployment
+	for _, c := range o.contenders {
+		d := &deployment{contender: c}
+		defer func() { err = errors.Join(err, d.stop()) }()
+		if err := o.deploy(d, all[0].group); err != nil {
+			return fmt.Errorf("%s: %w", c.name, err)
+		}
+		running = append(running, d)
+	}
+	for _, w := range all {
+		w.operations = max(w.operations/o.Scale, 1)
+		for i := range o.samples {
+			for _, d := range running {
+				figures, err := o.sample(d, w, i == 0)
+				if err != nil {
+					return fmt.Errorf("%s of %s: %w", w.id, d.name, err)
+				}
+				got[w.id][d.name] = append(got[w.id][d.name], figures)
+			}
+		}
+	}
+	return nil
+}
+
+func (o *options) deploy(d *deployment, g group) error {
+	where := "-"
+	if g.isStored() {
+		db, err := database.New(context.Background(), database.Postgres, "", o.postgres.URL("postgres"))
+		if err != nil {
+			return err
+		}
+		d.database, where = &db, db.URL()
+	}
+	return d.start(g, where)
+}
+
+// sample repeats a workload until the compilers take little of the time. The first attempt of a cold workload never counts.
+func (o *options) sample(d *deployment, w workload, cold bool) (compare.Figures, error) {
+	for begun := time.Now(); ; cold = false {
+		figures, compiling, err := d.measure(w)
 		if err != nil {
 			return nil, err
 		}
-		defer stop()
-		where = host
+		warm := !cold && compiling <= o.compilers
+		fmt.Fprintf(os.Stderr, "%s %s: %v, compilers %.1f %%, counts: %t\n", w.id, d.name, figures, compiling, warm)
+		if warm {
+			return figures, nil
+		}
+		if time.Since(begun) > warmUpMax {
+			return nil, fmt.Errorf("the compilers still take %.0f %% after %v; use an idle machine, or raise -compilers", compiling, warmUpMax)
+		}
 	}
-	seconds, err := compare.RunProgram(c.program, c.env, args("caller")...)
-	return compare.Figures{"": w.figure(seconds[""])}, err
 }

@@ -1,7 +1,14 @@
 package main
 
 import (
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -10,21 +17,62 @@ import (
 
 func TestTroupesWorkloadsWithoutADatabaseRun(t *testing.T) {
 	for _, w := range workloads() {
-		if w.isStored() {
+		if w.group.isStored() {
 			continue
 		}
 		t.Run(w.id, func(t *testing.T) {
 			t.Parallel()
+			var out strings.Builder
 			call := func(host string) error {
-				return withNode(w, "caller", host, func(n *node) error { return n.operations(w.id, host)(10) })
+				orders := strings.NewReader(strings.Repeat(fmt.Sprintln(w.id, 10, w.rate), 2))
+				return withNode(w.group, "caller", host, func(n *node) error { return n.takeSamples(w.group, host, orders, &out) })
 			}
-			if w.isLocal() {
+			if w.group.isLocal() {
 				require.NoError(t, call(""))
 			} else {
-				require.NoError(t, withNode(w, "host", "", func(n *node) error { return call(n.Cluster().Self().Addr) }))
+				require.NoError(t, withNode(w.group, "host", "", func(n *node) error { return call(n.Cluster().Self().Addr) }))
 			}
+			require.Regexp(t, `^ready\n({.*}\n){2}$`, out.String())
 		})
 	}
+}
+
+func TestAStallCountsForEveryCallThatItDelays(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		stall := 100 * time.Millisecond // of the generator, before the second call
+		sleep := func(d time.Duration) {
+			time.Sleep(d + stall)
+			stall = 0
+		}
+		got, err := openLoop(1000, 1000, sleep, func(int) error {
+			time.Sleep(5 * time.Millisecond) // longer than the interval
+			return nil
+		})
+		require.NoError(t, err)
+		require.Equal(t, compare.Figures{"p50": 0.005, "p99": 0.095, "p99.9": 0.104}, got)
+	})
+}
+
+func TestAFailedCallFailsAnOpenLoop(t *testing.T) {
+	_, err := openLoop(1, 1, time.Sleep, func(int) error { return io.ErrClosedPipe })
+	require.ErrorIs(t, err, io.ErrClosedPipe)
+}
+
+func TestTheTableHasTheRangeOfThePairedRatios(t *testing.T) {
+	w := workload{id: "X", what: "asks", unit: "ms", rate: 1}
+	sample := func(seconds float64) compare.Figures { return compare.Figures{"p50": 1, "p99": seconds, "p99.9": 1} }
+	rows := w.rows(results{pekkoName: {sample(2), sample(8), sample(3)}, troupeName: {sample(1), sample(2), sample(6)}})
+	var out strings.Builder
+	require.NoError(t, table(&out, rows))
+	require.Regexp(t, `X +asks, p99 +2000 +3000 +ms +2.00 +0.50 to 4.00`, out.String())
+}
+
+func TestTheTimeOfAThreadIsReadWhateverItsName(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "stat")
+	require.NoError(t, os.WriteFile(path, []byte("7 (C2 (a) b) S 1 2 3 4 5 6 7 8 9 10 30 12 99\n"), 0o600))
+	name, ticks, err := readStat(path)
+	require.NoError(t, err)
+	require.Equal(t, []any{"C2 (a) b", 42}, []any{name, ticks})
 }
 
 func TestALongerBarIsFasterWhateverTheUnit(t *testing.T) {

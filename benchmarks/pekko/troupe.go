@@ -1,9 +1,13 @@
 package main
 
 import (
+	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -73,31 +77,60 @@ type node struct {
 	counter  actor.Ref[any]
 	counters *troupe.Entities[any]
 	accounts *troupe.Entities[deposit]
+	started  atomic.Int64 // new accounts
+	memo     string
 }
 
 func runTroupe(args []string) error {
-	var role, id, where string
-	var operations, warmUp int
-	if _, err := fmt.Sscan(strings.Join(args, " "), &role, &id, &where, &operations, &warmUp); err != nil {
+	if len(args) != 3 {
 		return fmt.Errorf("this program takes flags only, not %q", args)
 	}
-	return withNode(workload{id: id}, role, where, func(n *node) error {
+	role, g, where := args[0], group(args[1]), args[2]
+	return withNode(g, role, where, func(n *node) error {
 		if role == "host" {
 			compare.Serve(n.Cluster().Self().Addr)
 			return nil
 		}
-		seconds, err := measure(n.operations(id, where), operations, time.Duration(warmUp)*time.Millisecond)
-		return errors.Join(err, compare.Report(compare.Figures{"": seconds}))
+		return n.takeSamples(g, where, os.Stdin, os.Stdout)
 	})
 }
 
+// takeSamples does the work of the role "caller".
+func (n *node) takeSamples(g group, host string, in io.Reader, out io.Writer) error {
+	operations := n.operations(g, host)
+	fmt.Fprintln(out, "ready")
+	for orders := bufio.NewScanner(in); orders.Scan(); {
+		var w workload
+		if _, err := fmt.Sscan(orders.Text(), &w.id, &w.operations, &w.rate); err != nil {
+			return fmt.Errorf("input %q: %w", orders.Text(), err)
+		}
+		figures, err := n.sample(w, operations)
+		if err != nil {
+			return err
+		}
+		if err := json.NewEncoder(out).Encode(figures); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *node) sample(w workload, operations func(id string, n int) error) (compare.Figures, error) {
+	if w.rate > 0 {
+		return openLoop(w.operations, w.rate, sleepPrecisely, func(i int) error { return n.call(w.id, i) })
+	}
+	begun := time.Now()
+	err := operations(w.id, w.operations)
+	return compare.Figures{"": time.Since(begun).Seconds() / float64(w.operations)}, err
+}
+
 // withNode runs a node with default settings for as long as use runs.
-func withNode(w workload, role, where string, use func(*node) error) error {
+func withNode(g group, role, where string, use func(*node) error) error {
 	args := []string{"-listen", "127.0.0.1:0", "-log", "error", "-http", "none", "-management", "none", "-roles", role}
 	switch {
-	case role == "host" && w.isStored():
+	case role == "host" && g.isStored():
 		args = append(args, "-data", where)
-	case role == "host" || w.isLocal():
+	case role == "host" || g.isLocal():
 		args = append(args, "-data", "none")
 	default:
 		args = append(args, "-data", "none", "-seeds", where)
@@ -108,8 +141,8 @@ func withNode(w workload, role, where string, use func(*node) error) error {
 	go func() {
 		options := troupe.Options{Drivers: []persistence.Driver{postgres.Driver{}}, Args: args}
 		ended <- troupe.Run(ctx, "bench", options, func(started *troupe.Node) error {
-			n := &node{Node: started}
-			return errors.Join(n.declare(w), n.OnUp(func(context.Context) error { up <- n; return nil }))
+			n := &node{Node: started, memo: strings.Repeat("x", 100)}
+			return errors.Join(n.declare(g), n.OnUp(func(context.Context) error { up <- n; return nil }))
 		})
 	}()
 	select {
@@ -122,15 +155,15 @@ func withNode(w workload, role, where string, use func(*node) error) error {
 	}
 }
 
-func (n *node) declare(w workload) error {
+func (n *node) declare(g group) error {
 	err := n.Register(troupe.Named[note]("note"), troupe.Named[count]("count"), troupe.Named[total]("total"),
 		troupe.Named[deposit]("deposit"), troupe.Named[deposited]("deposited"))
 	switch {
 	case err != nil:
-	case w.isStored():
+	case g.isStored():
 		config := troupe.EntityConfig[int, deposit]{Sharding: sharding.Config[deposit]{Role: "host"}}
 		n.accounts, err = troupe.EventSourced(n.Node, "account", account{}, config)
-	case w.id == "C2":
+	case g == "C2":
 		create := func(*troupe.Entity) actor.Receiver[any] { return newCounter() }
 		n.counters, err = troupe.Sharded(n.Node, "counter", create, sharding.Config[any]{Role: "host"})
 	default:
@@ -139,65 +172,51 @@ func (n *node) declare(w workload) error {
 	return err
 }
 
-// measure warms up, and returns the seconds for one of n operations.
-func measure(operations func(n int) error, n int, warmUp time.Duration) (seconds float64, err error) {
-	for begun, warm := time.Now(), false; !warm; warm = time.Since(begun) >= warmUp {
-		if err := operations(max(n/10, entities)); err != nil {
-			return 0, err
-		}
-	}
-	begun := time.Now()
-	err = operations(n)
-	return time.Since(begun).Seconds() / float64(n), err
-}
-
-// operations returns a function that does a number of a workload's operations.
-func (n *node) operations(id, host string) func(int) error {
-	switch id {
+// operations returns a function that does a number of a workload's operations in a closed loop.
+func (n *node) operations(g group, host string) func(id string, operations int) error {
+	switch g {
 	case "L1":
 		return n.tells(n.counter.PID(), func(i int) any { return tick{i} })
 	case "R1":
 		text := strings.Repeat("x", 16)
 		return n.tells(n.System().RefAt(host, "/user/counter"), func(i int) any { return note{i, text} })
 	case "L4":
-		return n.pingPong
-	case "L5":
-		return calls(1, func(i int) (total, error) { return actor.Ask(limited(), n.counter, count{N: i}) })
-	case "C2":
-		return calls(1, func(i int) (total, error) {
-			return actor.Ask(limited(), n.counters.Ref("e"+strconv.Itoa(i%entities)), count{N: i})
-		})
+		return func(_ string, rounds int) error { return n.pingPong(rounds) }
 	}
-	var started atomic.Int64
-	memo := strings.Repeat("x", 100)
-	return calls(callers, func(i int) (total, error) {
-		i %= entities
-		if id == "Pc" {
-			i = int(started.Add(1))
-		}
-		return actor.Ask(limited(), n.accounts.Ref("e"+strconv.Itoa(i)), deposit{Amount: 1, Text: memo})
-	})
+	atOnce := 1
+	if g.isStored() {
+		atOnce = callers
+	}
+	return func(id string, operations int) error {
+		_, err := compare.Each(operations, atOnce, func(i int) error { return n.call(id, i) })
+		return err
+	}
+}
+
+// call makes the ask number i of a workload.
+func (n *node) call(id string, i int) (err error) {
+	switch id {
+	case "L5":
+		_, err = actor.Ask(limited(), n.counter, count{N: i})
+	case "C2", "C2o":
+		_, err = actor.Ask(limited(), n.counters.Ref("e"+strconv.Itoa(i%entities)), count{N: i})
+	case "Pc":
+		_, err = actor.Ask(limited(), n.accounts.Ref("n"+strconv.FormatInt(n.started.Add(1), 10)), deposit{Amount: 1, Text: n.memo})
+	default:
+		_, err = actor.Ask(limited(), n.accounts.Ref("e"+strconv.Itoa(i%entities)), deposit{Amount: 1, Text: n.memo})
+	}
+	return err
 }
 
 // limited returns the context of one ask.
 func limited() context.Context { return actor.WithAskTimeout(context.Background(), time.Minute) }
-
-func calls(callers int, call func(i int) (total, error)) func(int) error {
-	return func(n int) error {
-		_, err := compare.Each(n, callers, func(i int) error {
-			_, err := call(i)
-			return err
-		})
-		return err
-	}
-}
 
 func (n *node) spawn(receive actor.Func) (actor.PID, error) {
 	return n.System().Spawn("", func() actor.Actor { return receive })
 }
 
 // tells lets an actor tell the counter, and checks that everything has arrived.
-func (n *node) tells(counter actor.PID, message func(i int) any) func(int) error {
+func (n *node) tells(counter actor.PID, message func(i int) any) func(string, int) error {
 	sender, spawnErr := n.spawn(func(ctx *actor.Context) {
 		for i := range ctx.Message().(count).N {
 			ctx.Tell(counter, message(i))
@@ -205,7 +224,7 @@ func (n *node) tells(counter actor.PID, message func(i int) any) func(int) error
 		ctx.Forward(counter)
 	})
 	told := 0
-	return func(operations int) error {
+	return func(_ string, operations int) error {
 		got, err := actor.Ask(limited(), sender, count{N: operations})
 		told += operations
 		if err == nil && got.N != told {

@@ -22,14 +22,9 @@ func Run(env []string, args ...string) (Figures, error) {
 	if err != nil {
 		return nil, err
 	}
-	return RunProgram(self, env, args...)
-}
-
-// RunProgram is [Run] for any program.
-func RunProgram(program string, env []string, args ...string) (Figures, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), RunTime)
 	defer cancel()
-	process := exec.CommandContext(ctx, program, args...)
+	process := exec.CommandContext(ctx, self, args...)
 	process.Env = append(os.Environ(), env...)
 	out, err := process.Output()
 	if ctx.Err() != nil {
@@ -58,12 +53,7 @@ func Start(env []string, args ...string) (where string, stop func(), err error) 
 	if err != nil {
 		return "", nil, err
 	}
-	return StartProgram(self, env, args...)
-}
-
-// StartProgram is [Start] for any program.
-func StartProgram(program string, env []string, args ...string) (where string, stop func(), err error) {
-	server := exec.Command(program, args...)
+	server := exec.Command(self, args...)
 	server.Stderr, server.Env = os.Stderr, append(os.Environ(), env...)
 	stdin, err := server.StdinPipe()
 	if err != nil {

@@ -1,0 +1,111 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+	"github.com/troupe-go/troupe/benchmarks/internal/database"
+)
+
+// deployment is the running processes of one contender.
+type deployment struct {
+	contender
+	database  *database.Database // nil: none
+	processes []*process         // the caller is the last
+}
+
+// start starts the host, if the group has one, and the caller. where is the URL of the database.
+func (d *deployment) start(g group, where string) error {
+	roles := []string{"host", "caller"}
+	if g.isLocal() {
+		roles = roles[1:]
+	}
+	for _, role := range roles {
+		p, err := startProcess(d.contender, role, string(g), where)
+		if err != nil {
+			return err
+		}
+		d.processes = append(d.processes, p)
+		where, err = p.readLine()
+		if err != nil {
+			return fmt.Errorf("start the %s: %w", role, err)
+		}
+	}
+	return nil
+}
+
+// measure takes one sample. compiling is the share of Java's compilers in the processor time of all processes, in per cent.
+func (d *deployment) measure(w workload) (figures compare.Figures, compiling float64, err error) {
+	before, err := usageOf(d.processes)
+	if err != nil {
+		return nil, 0, err
+	}
+	caller := d.processes[len(d.processes)-1]
+	if _, err := fmt.Fprintln(caller.input, w.id, w.operations, w.rate); err != nil {
+		return nil, 0, err
+	}
+	answer, err := caller.readLine()
+	if err != nil {
+		return nil, 0, err
+	}
+	if err := json.Unmarshal([]byte(answer), &figures); err != nil {
+		return nil, 0, fmt.Errorf("the caller has printed %q instead of its figures", answer)
+	}
+	after, err := usageOf(d.processes)
+	return figures, 100 * float64(after.compilers-before.compilers) / float64(max(after.all-before.all, 1)), err
+}
+
+// stop ends what start has started, and drops the database.
+func (d *deployment) stop() error {
+	for _, p := range slices.Backward(d.processes) {
+		_ = p.input.Close() // makes it exit
+		_ = p.cmd.Wait()    // its exit code doesn't matter
+	}
+	if d.database == nil {
+		return nil
+	}
+	return d.database.Drop(context.Background())
+}
+
+// process is a host or a caller.
+type process struct {
+	cmd    *exec.Cmd
+	input  io.WriteCloser
+	output *bufio.Reader
+}
+
+func startProcess(c contender, args ...string) (*process, error) {
+	cmd := exec.Command(c.program, slices.Concat(c.args, args)...)
+	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), c.env...)
+	input, err := cmd.StdinPipe()
+	if err != nil {
+		return nil, err
+	}
+	output, err := cmd.StdoutPipe()
+	if err != nil {
+		return nil, err
+	}
+	return &process{cmd, input, bufio.NewReader(output)}, cmd.Start()
+}
+
+// readLine returns the next line of the output. It kills a process that is silent for compare.RunTime.
+func (p *process) readLine() (string, error) {
+	limit := time.AfterFunc(compare.RunTime, func() { _ = p.cmd.Process.Kill() })
+	line, err := p.output.ReadString('\n')
+	if !limit.Stop() {
+		return "", fmt.Errorf("no answer after %v", compare.RunTime)
+	}
+	if err != nil {
+		return "", fmt.Errorf("the process has ended: %w", err)
+	}
+	return strings.TrimSpace(line), nil
+}

@@ -1,0 +1,77 @@
+package main
+
+import (
+	"strings"
+
+	"github.com/troupe-go/troupe/benchmarks/internal/compare"
+)
+
+// group names the workloads that share their processes, and so Pekko's warm-up.
+type group string
+
+func (g group) isLocal() bool  { return g[0] == 'L' }
+func (g group) isStored() bool { return g == "P" }
+
+// workload is one load on both contenders.
+type workload struct {
+	id         string
+	group      group
+	what, unit string
+	operations int // of one sample
+	rate       int // operations a second, whether or not earlier ones have ended; 0: a closed loop
+}
+
+// workloads returns all workloads. An open loop comes first in its group, because it leaves processor time to Java's compilers.
+func workloads() []workload {
+	return []workload{
+		{"L1", "L1", "local tells", "M/s", 10_000_000, 0},
+		{"L4", "L4", "round trip between two actors", "ns", 1_000_000, 0},
+		{"L5", "L5", "local ask", "ns", 300_000, 0},
+		{"R1", "R1", "tells to another node", "M/s", 300_000, 0},
+		{"C2o", "C2", "ask of a remote entity at 2,000/s", "ms", 10_000, 2000},
+		{"C2", "C2", "ask of an entity on another node", "µs", 5000, 0},
+		{"Po", "P", "stored command at 1,000/s", "ms", 5000, 1000},
+		{"P", "P", "stored commands, running entities", "k/s", 30_000, 0},
+		{"Pc", "P", "stored commands, starting entities", "k/s", 10_000, 0},
+	}
+}
+
+// byGroup divides workloads into runs of neighbours with the same group.
+func byGroup(all []workload) (groups [][]workload) {
+	for i, w := range all {
+		if i == 0 || all[i-1].group != w.group {
+			groups = append(groups, nil)
+		}
+		groups[len(groups)-1] = append(groups[len(groups)-1], w)
+	}
+	return groups
+}
+
+// results has the samples of one workload by contender, in seconds.
+type results map[string][]compare.Figures
+
+// rows returns one row for a closed loop, and a row for each percentile of an open loop.
+func (w workload) rows(got results) (rows []compare.Row) {
+	figures := []string{""}
+	if w.rate > 0 {
+		figures = []string{"p50", "p99", "p99.9"}
+	}
+	for _, figure := range figures {
+		r := compare.Row{
+			ID: w.id, What: strings.TrimSuffix(w.what+", "+figure, ", "), Unit: w.unit, Higher: strings.HasSuffix(w.unit, "/s"),
+			Contenders: []string{pekkoName, troupeName}, Samples: map[string][]float64{},
+		}
+		for _, name := range r.Contenders {
+			for _, sample := range got[name] {
+				r.Samples[name] = append(r.Samples[name], w.inUnit(sample[figure]))
+			}
+		}
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+// inUnit converts the seconds for one operation to the workload's unit.
+func (w workload) inUnit(seconds float64) float64 {
+	return map[string]float64{"ns": seconds * 1e9, "µs": seconds * 1e6, "ms": seconds * 1e3, "k/s": 1e-3 / seconds, "M/s": 1e-6 / seconds}[w.unit]
+}
