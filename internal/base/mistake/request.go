@@ -3,6 +3,7 @@ package mistake
 import (
 	"math"
 	"reflect"
+	"unsafe"
 )
 
 // depthMax is how deep values are compared and searched.
@@ -11,8 +12,28 @@ const depthMax = 6
 // IsCurrent reports whether request is the current message, a copy of the message, or a field of the message, as in an
 // envelope. In doubt it returns true, as for a bare actor.Returns. It allocates nothing, and lets neither argument escape.
 func IsCurrent(current, request any) bool {
+	if isCopy(current, request) {
+		return true
+	}
 	want := reflect.Indirect(reflect.ValueOf(request))
 	return !want.IsValid() || contains(reflect.Indirect(reflect.ValueOf(current)), want, depthMax) || want.Type().PkgPath() == ownPackage
+}
+
+// isCopy is the fast path of [IsCurrent], for a request that is passed on unchanged. False proves nothing: padding may differ.
+func isCopy(a, b any) bool {
+	t := reflect.TypeOf(a)
+	switch {
+	case t == nil || t != reflect.TypeOf(b):
+		return false
+	case t.Size() <= unsafe.Sizeof(uintptr(0)): // too small to contain an interface, so == can't panic
+		return t.Comparable() && a == b
+	}
+	return bytesOf(&a, t.Size()) == bytesOf(&b, t.Size())
+}
+
+// bytesOf returns the memory of a value that is larger than a word. An interface refers to such a value by its second word.
+func bytesOf(v *any, size uintptr) string {
+	return unsafe.String((*[2]*byte)(unsafe.Pointer(v))[1], size)
 }
 
 func contains(v, want reflect.Value, depth int) bool {
