@@ -144,6 +144,32 @@ func AfterFunc(ctx context.Context, f func()) (stop func() bool) {
 	return context.AfterFunc(ctx, f)
 }
 
+// notifier is a context that calls functions at its end by itself. Package context needs no goroutine to derive a context from it.
+type notifier interface {
+	context.Context
+	AfterFunc(f func()) (stop func() bool)
+}
+
+// WithValue is context.WithValue, but doesn't hide the method AfterFunc of the parent from package context.
+func WithValue(parent context.Context, key, value any) context.Context {
+	if n, ok := parent.(notifier); ok {
+		return &valueContext{n, key, value}
+	}
+	return context.WithValue(parent, key, value)
+}
+
+type valueContext struct {
+	notifier
+	key, value any
+}
+
+func (c *valueContext) Value(key any) any {
+	if key == c.key {
+		return c.value
+	}
+	return c.notifier.Value(key)
+}
+
 // Watcher is an executor that notices the end of any context by itself, as that of the simulator does.
 type Watcher interface {
 	// AfterEnd is context.AfterFunc under the control of the executor.

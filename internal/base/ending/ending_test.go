@@ -48,3 +48,15 @@ func TestEndingWhileAContextIsDerived(t *testing.T) {
 		cancel(nil)
 	}
 }
+
+func TestAContextBelowAValueEndsOnTheGoroutineThatEndsItsParent(t *testing.T) {
+	type key int
+	e := ending.New()
+	ctx, cancel := context.WithCancel(ending.WithValue(ending.WithValue(e, key(1), "a"), key(2), "b"))
+	defer cancel()
+	require.Equal(t, []any{"a", "b", nil}, []any{ctx.Value(key(1)), ctx.Value(key(2)), ctx.Value(key(3))})
+	cause := errors.New("moved")
+	e.End(cause)
+	require.Same(t, cause, context.Cause(ctx))
+	require.Equal(t, "c", ending.WithValue(t.Context(), key(1), "c").Value(key(1)))
+}

@@ -3,6 +3,8 @@ package prefetch
 import (
 	"context"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // Request says what a recovery reads after its claim, and holds what a store has read for it.
@@ -20,7 +22,7 @@ type Request struct {
 type key struct{}
 
 // With returns a context that carries r.
-func With(ctx context.Context, r *Request) context.Context { return context.WithValue(ctx, key{}, r) }
+func With(ctx context.Context, r *Request) context.Context { return ending.WithValue(ctx, key{}, r) }
 
 // From returns the request in ctx, or nil.
 func From(ctx context.Context) *Request {

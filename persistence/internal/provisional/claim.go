@@ -3,6 +3,8 @@ package provisional
 import (
 	"context"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
 // Claim is an actor's claim of its id. The zero value is ready for use. It is safe for concurrent use.
@@ -11,7 +13,7 @@ type Claim struct{ remove atomic.Pointer[func()] }
 type key struct{}
 
 // With returns a context that carries c.
-func With(ctx context.Context, c *Claim) context.Context { return context.WithValue(ctx, key{}, c) }
+func With(ctx context.Context, c *Claim) context.Context { return ending.WithValue(ctx, key{}, c) }
 
 // OnRelease registers remove with the claim in ctx, if there is one. remove must not block.
 func OnRelease(ctx context.Context, remove func()) {
