@@ -14,7 +14,7 @@ import (
 // so a recovery with a short history needs no round trip of its own. The limits are low because other
 // writes wait for the transaction. A recovery reads what is missing in the ordinary way.
 const (
-	prefetchIDsMax           = 64   // in one transaction
+	prefetchIDsMax           = 64   // that have had events, in one transaction; the others return no rows
 	prefetchRowsMax          = 1024 // events in one transaction
 	prefetchEventsMax        = 64   // of one id
 	prefetchEventBytesMax    = 2 << 10
@@ -47,16 +47,20 @@ func (tx *transaction) queuePrefetch(b *pgx.Batch, writes []*write) {
 	var snapshotIDs, eventIDs []string
 	var first, last []int64
 	var afterSnapshot []bool
+	withHistory := 0
 	for _, w := range writes {
 		p := w.prefetch
 		if p == nil {
 			continue
 		}
-		p.snapshot, p.tail = nil, (paging.Page{})
-		if byID[w.id] != nil || len(byID) == prefetchIDsMax {
+		p.snapshot, p.tail = nil, paging.Page{}
+		h := tx.heads[w.id]
+		if byID[w.id] != nil || h.Highest > 0 && withHistory == prefetchIDsMax {
 			continue
 		}
-		h := tx.heads[w.id]
+		if h.Highest > 0 {
+			withHistory++
+		}
 		byID[w.id], p.tail = p, paging.Page{Known: true, Highest: h.Highest, DeletedTo: h.DeletedTo}
 		if p.request.Snapshot {
 			p.snapshot, snapshotIDs = &persistence.Snapshot{}, append(snapshotIDs, w.id)

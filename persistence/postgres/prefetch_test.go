@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"reflect"
+	"strconv"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
@@ -87,6 +88,25 @@ func TestAClaimReadsAShortHistoryForItsRecovery(t *testing.T) {
 			}, s.cfg.timeout(), lockRetry)
 		})
 	}
+}
+
+func TestATransactionReadsForAllNewIDsButOnlyForSomeHistories(t *testing.T) {
+	t.Parallel()
+	tx := &transaction{heads: map[string]*head{}}
+	var writes []*write
+	for i := range 6 * prefetchIDsMax {
+		id := strconv.Itoa(i)
+		tx.heads[id] = &head{Head: persistence.Head{Highest: uint64(i % 2)}}
+		writes = append(writes, &write{id: id, prefetch: &prefetched{id: id, request: &prefetch.Request{Snapshot: true}}})
+	}
+	tx.queuePrefetch(&pgx.Batch{}, writes)
+	var read [2]int // by the number of events
+	for _, w := range writes {
+		if w.prefetch.snapshot != nil {
+			read[tx.heads[w.id].Highest]++
+		}
+	}
+	require.Equal(t, [2]int{3 * prefetchIDsMax, prefetchIDsMax}, read)
 }
 
 func TestAWriteDuringARecoveryDiscardsWhatTheClaimHasRead(t *testing.T) {
