@@ -107,7 +107,10 @@ func (s *selection) add(a actor.ActorInfo) {
 	}
 }
 
-type actorsHandler struct{ sys *actor.System }
+type actorsHandler struct {
+	sys  *actor.System
+	tree *walker
+}
 
 // list answers with a page of the tree, or with those that rank highest.
 func (h actorsHandler) list(w http.ResponseWriter, r *http.Request) {
@@ -116,11 +119,9 @@ func (h actorsHandler) list(w http.ResponseWriter, r *http.Request) {
 		writeError(w, r, http.StatusBadRequest, err.Error())
 		return
 	}
-	for a := range h.sys.Tree() {
-		if r.Context().Err() != nil {
-			return // the client has gone
-		}
-		s.see(a)
+	h.tree.each(r.Context(), s.see)
+	if r.Context().Err() != nil {
+		return // the client has gone
 	}
 	body := adminapi.Actors{Actors: []adminapi.Actor{}, Total: s.total}
 	for i, a := range s.page {

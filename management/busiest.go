@@ -2,6 +2,7 @@ package management
 
 import (
 	"cmp"
+	"context"
 	"maps"
 	"net/http"
 	"net/url"
@@ -21,12 +22,13 @@ const (
 )
 
 // busiestDuration allows for two walks through millions of actors.
-func busiestDuration(url.Values) time.Duration { return 5 * time.Second }
+func busiestDuration(q url.Values) time.Duration { return 2 * walkDuration(q) }
 
 // busiestHandler finds the entities and shards of this node that handle the most messages. It
 // compares two walks through the tree, so messages cost nothing while nobody looks.
 type busiestHandler struct {
-	sys *actor.System
+	sys  *actor.System
+	tree *walker
 
 	mu      sync.Mutex
 	current *measurement // nil: none is running
@@ -58,23 +60,30 @@ func (h *busiestHandler) list(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (h *busiestHandler) measure() adminapi.Busiest {
-	before, began := map[actor.PID]uint64{}, time.Now()
-	for a := range h.sys.Tree() {
+	before := make(map[actor.PID]uint64, h.sys.Actors())
+	var began time.Time // of the first walk, which may have waited for another
+	h.tree.each(context.Background(), func(a actor.ActorInfo) {
+		if began.IsZero() {
+			began = time.Now()
+		}
 		if a.Processed > 0 && strings.HasPrefix(a.Path, regionRoot) {
 			before[a.Ref] = a.Processed
 		}
-	}
+	})
 	time.Sleep(busiestInterval)
-	seconds := time.Since(began).Seconds()
+	var seconds float64
 	entities, shards := []adminapi.Load{}, map[entityPath]adminapi.Load{}
-	for a := range h.sys.Tree() {
+	h.tree.each(context.Background(), func(a actor.ActorInfo) {
+		if seconds == 0 {
+			seconds = time.Since(began).Seconds()
+		}
 		handled := a.Processed - before[a.Ref]
 		if handled == 0 && a.Waiting == 0 {
-			continue
+			return
 		}
 		e, ok := parseEntityPath(a.Path)
 		if !ok {
-			continue
+			return
 		}
 		load := adminapi.Load{
 			Type: e.typ, Shard: e.shard, ID: validText(e.id), Path: a.Path, PerSecond: float64(handled) / seconds, Waiting: a.Waiting,
@@ -87,7 +96,7 @@ func (h *busiestHandler) measure() adminapi.Busiest {
 		shards[e] = adminapi.Load{
 			Type: e.typ, Shard: e.shard, PerSecond: shards[e].PerSecond + load.PerSecond, Waiting: shards[e].Waiting + load.Waiting,
 		}
-	}
+	})
 	return adminapi.Busiest{
 		Node: h.sys.Addr(), Entities: busiest(entities), Shards: busiest(slices.AppendSeq([]adminapi.Load{}, maps.Values(shards))),
 	}
