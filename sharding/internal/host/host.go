@@ -156,7 +156,7 @@ func (h *Host) newShard(g Grant) *shard {
 func (h *Host) Tick(next time.Time) {
 	h.refuseLateAsks(next)
 	h.counters.era.Add(1)
-	h.relieve(true)
+	h.relieveAtTick()
 	if h.capacity != nil && h.capacity.stalled() {
 		h.evictAny()
 		h.reclaimPermits()

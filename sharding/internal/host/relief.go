@@ -29,6 +29,16 @@ func (t *Table) noteStart() {
 	t.pacer.Assist(stopsPerStart)
 }
 
+// relieveAtTick is the region's periodic call of relieve. That may wait for a garbage collection, which takes seconds with a
+// million entities, so the region leaves the wait to another goroutine.
+func (t *Table) relieveAtTick() {
+	if t.counters.hasMany() && t.account.Heap.Crowding().Share > 0 {
+		t.sys.Executor().Go(func() { t.relieve(true) })
+		return
+	}
+	t.relieve(true)
+}
+
 // relieve runs a round if one is due. A periodic call also repeats a vain round. The caller holds no lock.
 func (t *Table) relieve(periodic bool) {
 	r, heap := &t.relief, &t.account.Heap
