@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"runtime"
+	"runtime/metrics"
 	"strconv"
 	"sync"
 	"testing"
@@ -56,6 +57,36 @@ func BenchmarkStart(b *testing.B) {
 		}
 		all.Wait()
 	}
+}
+
+// BenchmarkCollect reports what an idle entity adds to the heap, and to the processor time of a garbage collection. For a million:
+//
+//	go test ./sharding -run '^$' -bench Collect -benchtime 1000000x
+func BenchmarkCollect(b *testing.B) {
+	sh, _ := benchEntities(b, 1000)
+	bytesBefore, timeBefore := collect()
+	for i := 0; i < b.N; i += 10_000 {
+		var all sync.WaitGroup
+		for k := i; k < min(i+10_000, b.N); k++ {
+			all.Add(1)
+			sh.Ref("new-" + strconv.Itoa(k)).Tell(all.Done)
+		}
+		all.Wait()
+	}
+	bytes, seconds := collect()
+	b.ReportMetric((bytes-bytesBefore)/float64(b.N), "heap-B/entity")
+	b.ReportMetric((seconds-timeBefore)*1e9/float64(b.N), "gc-ns/entity")
+}
+
+// collect returns the live heap, and the processor time of one garbage collection in seconds.
+func collect() (bytes, seconds float64) {
+	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/cpu/classes/gc/total:cpu-seconds"}}
+	runtime.GC()
+	metrics.Read(samples)
+	before := samples[1].Value.Float64()
+	runtime.GC()
+	metrics.Read(samples)
+	return float64(samples[0].Value.Uint64()), samples[1].Value.Float64() - before
 }
 
 // BenchmarkLeave stops a node with b.N entities, which hands over its shards to another. For a
