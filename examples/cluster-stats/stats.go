@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -68,6 +69,9 @@ func (s *service) PreStart(ctx *actor.Context) (err error) {
 // Receive answers when all words have been measured, or the first couldn't be.
 func (s *service) Receive(ctx *actor.Context, job Job) {
 	words, sum, open := strings.Fields(job.Text), 0, 0
+	if len(words) == 0 {
+		ctx.Reply(actor.Failure{Err: errors.New("the text has no words")})
+	}
 	for _, word := range words {
 		open++
 		actor.CallThen(ctx, s.workers, Word{Text: word}, func(length int, err error) {

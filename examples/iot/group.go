@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -64,7 +65,7 @@ func (g *Group) Receive(ctx *actor.Context, msg GroupMessage) {
 
 func (g *Group) track(ctx *actor.Context, m Track) {
 	if m.Group != g.id {
-		ctx.Slog().Warn("the device belongs to another group", "group", m.Group)
+		ctx.Reply(actor.Failure{Err: fmt.Errorf("device %q belongs to group %q, not to %q", m.Device, m.Group, g.id)})
 		return
 	}
 	device, known := g.devices[m.Device]

@@ -41,7 +41,7 @@ func TestGroupRefuses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		group := spawnGroup(t, testkit.New(t))
 		_, err := actor.Ask(t.Context(), group, Track{Group: "attic", Device: "wine"})
-		require.ErrorIs(t, err, actor.ErrTimeout, "the device of another group")
+		require.ErrorContains(t, err, `belongs to group "attic"`)
 		_, err = actor.Ask(t.Context(), group, Track{Group: "cellar", Device: "no/name"})
 		require.ErrorIs(t, err, actor.ErrBadName)
 		testkit.ExpectReply(t, group, Devices{}, nil)
