@@ -24,7 +24,7 @@ func vetPackages(c *call, patterns []string) error {
 		err = c.printReports(reports)
 	}
 	if err == nil && len(reports) > 0 {
-		return unhealthy("mistakes found: %d; docs/guides/common-mistakes.md explains them", len(reports))
+		return unhealthy("mistakes found: %d; docs/guides/common-mistakes.md explains them, and how //troupe:ignore suppresses a report", len(reports))
 	}
 	return err
 }

@@ -27,11 +27,15 @@ func Analyzers() []*analysis.Analyzer {
 	}
 	return []*analysis.Analyzer{
 		analyzer("contextescape", "report an actor.Context that escapes its turn", checkContextEscape),
+		analyzer("sharedstate", "report an actor's field that another goroutine uses", checkSharedState),
+		analyzer("selfask", "report an actor that waits for itself", checkSelfAsk),
+		analyzer("noreply", "report a path on which a request gets no answer", checkNoReply),
 		analyzer("keptrequest", "report a reply to a request of an earlier turn", checkKeptRequest),
 		analyzer("valuereceiver", "report an actor's method that changes a copy of the actor", checkValueReceiver),
 		analyzer("sentmessage", "report a message that is changed after it was sent", checkSentMessage),
 		analyzer("decidestate", "report a Decide that changes the state", checkDecideState),
-		analyzer("evolvepure", "report an Evolve that uses the clock or randomness", checkEvolvePure),
+		analyzer("droppedeffect", "report an effect that Decide doesn't return", checkDroppedEffect),
+		analyzer("evolvepure", "report an Evolve that uses the clock, randomness or the outside world", checkEvolvePure),
 		analyzer("pointermessage", "report a pointer that is sent for a value message", checkPointerMessage),
 		analyzer("replyerror", "report an error that is sent as an answer in place of actor.Failure", checkReplyError),
 		analyzer("wrongprotocol", "report a message that the receiver's protocol doesn't have", checkWrongProtocol),
@@ -50,7 +54,9 @@ func newReporter(pass *analysis.Pass) reporter {
 	}
 }
 
+// suppressed reports whether a comment names the check at the end of the line of pos, or alone on the line above.
 func suppressed(pass *analysis.Pass, pos token.Pos) bool {
+	line := func(pos token.Pos) int { return pass.Fset.Position(pos).Line }
 	for _, file := range pass.Files {
 		if pos < file.FileStart || pos > file.FileEnd {
 			continue
@@ -58,11 +64,26 @@ func suppressed(pass *analysis.Pass, pos token.Pos) bool {
 		for _, group := range file.Comments {
 			for _, comment := range group.List {
 				words := strings.Fields(comment.Text)
-				below := pass.Fset.Position(pos).Line - pass.Fset.Position(comment.Pos()).Line
-				if (below == 0 || below == 1) && len(words) > 1 && words[0] == "//troupe:ignore" &&
-					slices.Contains(strings.Split(words[1], ","), pass.Analyzer.Name) {
+				if len(words) < 2 || words[0] != "//troupe:ignore" || !slices.Contains(strings.Split(words[1], ","), pass.Analyzer.Name) {
+					continue
+				}
+				if at := line(comment.Pos()); at == line(pos) || at+1 == line(pos) && !hasCode(file, at, line) {
 					return true
 				}
+			}
+		}
+	}
+	return false
+}
+
+// hasCode reports whether a node of the file begins or ends on a line.
+func hasCode(file *ast.File, at int, line func(token.Pos) int) bool {
+	for n := range ast.Preorder(file) {
+		switch n.(type) {
+		case *ast.Comment, *ast.CommentGroup:
+		default:
+			if line(n.Pos()) == at || line(n.End()) == at {
+				return true
 			}
 		}
 	}

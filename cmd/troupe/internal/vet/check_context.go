@@ -7,152 +7,207 @@ import (
 	"slices"
 )
 
-// runsConcurrently has the functions that run an argument on another goroutine, with the index of that argument.
-var runsConcurrently = map[string]int{
-	"actor.Go": 1, "actor.Await": 1, "actor.Executor.Go": 0, "actor.Clock.AfterFunc": 1, "actor.System.Promise": 1, "actor.Latch.Notify": 0,
-	"stream.Reply": 2, "time.AfterFunc": 1, "context.AfterFunc": 1, "sync.WaitGroup.Go": 0,
-	"golang.org/x/sync/errgroup.Group.Go": 0, "golang.org/x/sync/errgroup.Group.TryGo": 0,
-}
-
 // safeAnywhere are the methods of actor.Context that any goroutine may call.
 var safeAnywhere = []string{"Self", "Parent", "Name", "System", "Now", "Deadline", "Done", "Err", "Value"}
 
 const escapeFix = "use actor.Go for slow work, or take later := actor.ReplyLater(ctx, request) in the turn and call later.Reply"
 
+// contextSearch finds the contexts in a value that are used in a way which needs their turn.
+type contextSearch struct {
+	*program
+	// counts says which reads of a struct's field are uses of the context that the value has in that field.
+	counts func(read ast.Node) bool
+	found  func(ctx ast.Expr)
+}
+
+func anyRead(ast.Node) bool { return true }
+
 func checkContextEscape(p *program, report reporter) {
-	escapes := func(ctx ast.Expr) {
+	onGoroutine := contextSearch{p, p.mayRunOffTurn, func(ctx ast.Expr) {
 		report(ctx, "%s is used on another goroutine, but is valid only in its turn: %s", types.ExprString(ctx), escapeFix)
+	}}
+	for _, l := range p.launches {
+		onGoroutine.inFunction(l.value, aliasesMax)
 	}
 	for _, stmt := range everywhere[*ast.GoStmt](p) {
-		p.contextsOfFunction(stmt.Call.Fun, escapes)
-		if method, ok := stmt.Call.Fun.(*ast.SelectorExpr); ok && p.Selections[method] != nil {
-			p.contextsIn(method.X, aliasesMax, escapes)
-		}
 		for _, arg := range stmt.Call.Args {
-			p.contextsIn(arg, aliasesMax, escapes)
-		}
-	}
-	for _, call := range everywhere[*ast.CallExpr](p) {
-		if i, ok := runsConcurrently[p.callee(call)]; ok && i < len(call.Args) {
-			p.contextsOfFunction(call.Args[i], escapes)
+			onGoroutine.inValue(arg, aliasesMax)
 		}
 	}
 	for _, stmt := range everywhere[*ast.SendStmt](p) {
-		if ch, ok := p.TypeOf(stmt.Chan).Underlying().(*types.Chan); ok && !isNamed(ch.Elem(), "context.Context") {
-			p.contextsIn(stmt.Value, aliasesMax, escapes)
-		}
+		contextSearch{p, anyRead, onGoroutine.found}.inValue(stmt.Value, aliasesMax)
 	}
+	inMessage := contextSearch{p, anyRead, func(ctx ast.Expr) {
+		report(ctx, "%s is sent in a message, but is valid only in its turn: send ctx.Self() or actor.ReplyLater(ctx, request)",
+			types.ExprString(ctx))
+	}}
 	for _, s := range p.sends() {
-		p.contextsIn(s.message, aliasesMax, func(ctx ast.Expr) {
-			report(ctx, "%s is sent in a message, but is valid only in its turn: send ctx.Self() or actor.ReplyLater(ctx, request)",
-				types.ExprString(ctx))
-		})
+		inMessage.inValue(s.message, aliasesMax)
 	}
 	for _, stmt := range everywhere[*ast.AssignStmt](p) {
 		p.checkKeptContext(stmt, report)
 	}
 }
 
-// checkKeptContext reports a context that is assigned to a field of the actor or to a package variable.
+// checkKeptContext reports a context that is assigned to a field of the actor or to a package variable, and used after its turn.
 func (p *program) checkKeptContext(stmt *ast.AssignStmt, report reporter) {
 	if stmt.Tok != token.ASSIGN || len(stmt.Lhs) != len(stmt.Rhs) {
 		return
 	}
 	for i, left := range stmt.Lhs {
-		root := p.placeOf(left).root
-		if root == nil || root.Kind() != types.PackageVar && root != p.actorOf(enclosing[*ast.FuncDecl](p, stmt)) {
+		w := p.assignment(stmt, i)
+		if w.root == nil || w.root.Kind() != types.PackageVar && w.root != p.actorOf(enclosing[*ast.FuncDecl](p, stmt)) {
 			continue
 		}
-		if isNamed(p.TypeOf(left), "context.Context") {
-			continue
-		}
-		p.contextsIn(stmt.Rhs[i], aliasesMax, func(ctx ast.Expr) {
+		search := contextSearch{p, anyRead, func(ctx ast.Expr) {
 			report(ctx, "%s is kept in %s, but is valid only in its turn: pass it as an argument, or keep actor.ReplyLater(ctx, request)",
 				types.ExprString(ctx), types.ExprString(left))
-		})
-	}
-}
-
-// contextsIn calls found for each context that the value e holds or captures, and that needs its turn.
-func (p *program) contextsIn(e ast.Expr, aliases int, found func(ast.Expr)) {
-	for _, part := range p.parts(e) {
-		switch value := p.onlyValue(p.variable(part)); {
-		case p.isContext(part):
-			if p.needsTurn(part) {
-				found(part)
-			}
-		case value != nil && aliases > 0 && !isNamed(p.TypeOf(part), "context.Context"):
-			p.contextsIn(value, aliases-1, found)
-		default:
-			p.contextsOfFunction(part, found)
+		}}
+		kept := p.fieldOrVariable(left)
+		usedLate := func(read ast.Expr) bool {
+			return (!p.isContext(read) || search.needsTurn(read, aliasesMax)) &&
+				(p.mayRunOffTurn(read) || p.isStale(read, p.placeOf(read), callDepthMax))
+		}
+		if kept == nil || w.accumulates || slices.ContainsFunc(p.reads(kept), usedLate) {
+			search.inValue(stmt.Rhs[i], aliasesMax)
 		}
 	}
 }
 
 func (p *program) isContext(e ast.Expr) bool { return isNamed(p.TypeOf(e), "actor.Context") }
 
-// contextsOfFunction calls found for each context that the function value e captures and that needs its turn.
-func (p *program) contextsOfFunction(e ast.Expr, found func(ast.Expr)) {
-	if value := p.onlyValue(p.variable(e)); value != nil {
-		e = value
+// inValue searches the value e, and the values that e holds or captures.
+func (s contextSearch) inValue(e ast.Expr, depth int) {
+	if depth == 0 {
+		return
 	}
+	for _, part := range s.parts(e) {
+		if operand := addressed(part); operand != nil {
+			part = operand
+		}
+		call, isCall := part.(*ast.CallExpr)
+		switch v := s.variable(part); {
+		case s.isContext(part):
+			if s.needsTurn(part, aliasesMax) {
+				s.found(part)
+			}
+		case isNamed(s.TypeOf(part), "context.Context"):
+		case isCall:
+			s.inResults(call, depth-1)
+		case v != nil:
+			for _, value := range s.heldBy(v) {
+				s.inValue(value, depth-1)
+			}
+		default:
+			s.inFunction(part, depth-1)
+		}
+	}
+}
+
+// inResults searches what a function of this package returns, and blames the call's argument.
+func (s contextSearch) inResults(call *ast.CallExpr, depth int) {
+	inner := contextSearch{s.program, s.counts, func(ctx ast.Expr) {
+		if v := s.variable(ctx); v != nil {
+			for _, argument := range s.arguments(call, v) {
+				s.found(argument)
+			}
+		}
+	}}
+	for _, result := range s.results(call) {
+		inner.inValue(result, depth)
+	}
+}
+
+// heldBy returns the value of a local variable, and the values that are assigned to its fields.
+func (p *program) heldBy(v *types.Var) (all []ast.Expr) {
+	if value := p.onlyValue(v); value != nil {
+		all = append(all, value)
+	}
+	for _, e := range p.reads(v) {
+		field, _ := p.parents[e].(*ast.SelectorExpr)
+		if stmt, ok := p.parents[field].(*ast.AssignStmt); ok && v.Kind() == types.LocalVar && len(stmt.Lhs) == len(stmt.Rhs) {
+			if i := slices.Index(stmt.Lhs, ast.Expr(field)); i >= 0 {
+				all = append(all, stmt.Rhs[i])
+			}
+		}
+	}
+	return all
+}
+
+// inFunction searches the receiver of a method value, or what a function literal captures.
+func (s contextSearch) inFunction(e ast.Expr, depth int) {
 	switch e := ast.Unparen(e).(type) {
 	case *ast.SelectorExpr:
-		if p.Selections[e] != nil && p.isContext(e.X) && p.needsTurn(e.X) {
-			found(e.X)
+		if method := s.Selections[e]; method != nil && method.Kind() == types.MethodVal {
+			s.inValue(e.X, depth)
 		}
 	case *ast.FuncLit:
+		done := map[*types.Var]bool{}
 		for id := range nodes[*ast.Ident](e.Body) {
-			if v := p.variable(id); v != nil && !contains(e, v.Pos()) && p.isContext(id) && p.needsTurn(id) {
-				found(id)
-				return
+			switch v := s.variable(id); {
+			case v == nil || contains(e, v.Pos()) || done[v]:
+			case !s.isContext(id):
+				done[v] = true
+				s.inValue(id, depth)
+			case s.needsTurn(id, aliasesMax):
+				done[v] = true
+				s.found(id)
 			}
 		}
 	}
 }
 
-// needsTurn reports whether this use of a context is allowed only in the turn. Most uses as a context.Context are safe anywhere.
-func (p *program) needsTurn(ctx ast.Expr) bool {
-	switch use := p.parents[ctx].(type) {
+// needsTurn reports whether this use of a context is certain to be allowed only in the turn. It follows the context into
+// variables, fields and the functions of this package. Most uses as a context.Context are safe anywhere.
+func (s contextSearch) needsTurn(ctx ast.Expr, depth int) bool {
+	switch use := s.parents[ctx].(type) {
 	case *ast.SelectorExpr:
 		return !slices.Contains(safeAnywhere, use.Sel.Name)
 	case *ast.CallExpr:
-		if spec, ok := senders[p.callee(use)]; ok && spec.kind == asks {
+		if spec, ok := senders[s.callee(use)]; ok && (spec.kind == asks || slices.Index(use.Args, ctx) == spec.message) {
 			return true // an ask recognizes the actor's context, and blocks the actor's turn
 		}
-		return !isNamed(p.parameter(use, slices.Index(use.Args, ctx)), "context.Context")
-	case *ast.KeyValueExpr:
-		return !isNamed(p.TypeOf(use.Key), "context.Context")
-	case *ast.CompositeLit:
-		s, ok := p.TypeOf(use).Underlying().(*types.Struct)
-		return !ok || !isNamed(s.Field(slices.Index(use.Elts, ctx)).Type(), "context.Context")
+		if v := s.receiving(use, ctx); v != nil {
+			return s.holderNeedsTurn(v, depth)
+		}
+		return s.callee(use) == "append" || s.callsInto(use, module) && s.callee(use) != "actor.Self" &&
+			isNamed(s.parameter(use, slices.Index(use.Args, ctx)), "actor.Context")
+	case *ast.SendStmt:
+		ch, ok := s.TypeOf(use.Chan).Underlying().(*types.Chan)
+		return ok && !isNamed(ch.Elem(), "context.Context")
+	case *ast.AssignStmt, *ast.ValueSpec, *ast.KeyValueExpr, *ast.CompositeLit:
+		if v := s.assignedTo(ctx); v != nil {
+			return s.holderNeedsTurn(v, depth)
+		}
+		return isNamed(s.elementFor(ctx), "actor.Context")
 	}
-	return true
+	return false
 }
 
-// parts returns the values that e consists of: the elements of literals, the operands of append, or e itself.
-func (p *program) parts(e ast.Expr) (all []ast.Expr) {
-	var inner []ast.Expr
-	switch e := ast.Unparen(e).(type) {
-	case *ast.CompositeLit:
-		inner = e.Elts
-	case *ast.KeyValueExpr:
-		inner = []ast.Expr{e.Value}
-	case *ast.UnaryExpr:
-		if _, literal := e.X.(*ast.CompositeLit); !literal {
-			return []ast.Expr{e}
+// elementFor returns the type of the element of a slice or map that gets the value e, or nil.
+func (p *program) elementFor(e ast.Expr) types.Type {
+	if stmt, ok := p.parents[e].(*ast.AssignStmt); ok {
+		if i := slices.Index(stmt.Rhs, e); i >= 0 {
+			return p.TypeOf(stmt.Lhs[i])
 		}
-		inner = []ast.Expr{e.X}
-	case *ast.CallExpr:
-		if p.callee(e) != "append" || e.Ellipsis.IsValid() {
-			return []ast.Expr{e}
+		return nil
+	}
+	if literal := enclosing[*ast.CompositeLit](p, e); literal != nil {
+		if container, ok := p.TypeOf(literal).Underlying().(interface{ Elem() types.Type }); ok {
+			return container.Elem()
 		}
-		inner = e.Args
-	default:
-		return []ast.Expr{e}
 	}
-	for _, e := range inner {
-		all = append(all, p.parts(e)...)
+	return nil
+}
+
+// holderNeedsTurn is needsTurn for the reads of a variable or field that gets a context.
+func (s contextSearch) holderNeedsTurn(v *types.Var, depth int) bool {
+	if depth == 0 || !isNamed(v.Type(), "actor.Context") {
+		return false
 	}
-	return all
+	reads := s.reads(v)
+	if v.IsField() && v.Exported() && len(reads) == 0 {
+		return true // the field is there for another package
+	}
+	return slices.ContainsFunc(reads, func(read ast.Expr) bool { return (!v.IsField() || s.counts(read)) && s.needsTurn(read, depth-1) })
 }

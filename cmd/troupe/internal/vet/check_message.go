@@ -4,15 +4,14 @@ import (
 	"go/ast"
 	"go/types"
 	"slices"
-
-	"golang.org/x/tools/go/cfg"
 )
 
 // shared is a part of a message that refers to the sender's memory.
 type shared struct {
 	place
 	expr    ast.Expr
-	address bool // the message has the place's address, and not a copy of its value
+	read    ast.Node // where the sender takes the reference
+	address bool     // the message has the place's address, and not a copy of its value
 }
 
 // includes reports whether the receiver sees a write to l.
@@ -22,115 +21,173 @@ func (s shared) includes(l place) bool {
 }
 
 func checkSentMessage(p *program, report reporter) {
-	const fix = "send a copy, such as slices.Clone or maps.Clone returns"
 	for _, s := range p.sends() {
-		f := enclosing[*ast.FuncDecl](p, s.call)
-		if s.kind == asks || f == nil {
+		if s.kind == asks || s.kind == schedules || s.to != nil && p.isSelf(s.to, p.turnAround(s.call), aliasesMax) {
 			continue
 		}
 		for _, part := range p.sharedBy(s.message, aliasesMax) {
-			if w, ok := p.writeAfter(s.call, part); ok {
-				report(w.at, "%v changes the message that was sent in line %d, which the receiver may be reading: %s",
-					w, p.fset.Position(s.call.Pos()).Line, fix)
-			} else if w, in := p.writeInLaterTurn(f, part); in != nil {
-				report(s.message, "the message shares %s with the sender, and %v in %s changes it later: %s",
-					types.ExprString(part.expr), w, in.Name, fix)
+			p.checkShared(s.call, s.message, part, callDepthMax, report)
+		}
+	}
+}
+
+// checkShared reports a write to a part of the message that call sends, directly or through functions of this package.
+func (p *program) checkShared(call *ast.CallExpr, message ast.Expr, part shared, depth int, report reporter) {
+	const fix = "send a copy, such as slices.Clone or maps.Clone returns"
+	f := enclosing[*ast.FuncDecl](p, call)
+	if f == nil || part.root == nil || p.locks(f) {
+		return
+	}
+	if w, ok := p.writeAfter(call, part); ok {
+		report(w.at, "%v changes the message that was sent in line %d, which the receiver may be reading: %s", w, p.fset.Position(call.Pos()).Line, fix)
+		return
+	}
+	if w, in := p.writeInLaterTurn(call, part); in != nil {
+		report(message, "the message shares %s with the sender, and %v in %s changes it later: %s", types.ExprString(part.expr), w, in.Name, fix)
+		return
+	}
+	if depth == 0 || part.root == p.actorOf(f) || p.owner(part.root) != f || p.isReplacedAround(call, part.contents(), 0) {
+		return
+	}
+	for _, outer := range p.calls[f] {
+		for _, argument := range p.arguments(outer, part.root) {
+			for _, given := range p.sharedAtCaller(outer, argument, part, aliasesMax) {
+				p.checkShared(outer, argument, given, depth-1, report)
 			}
 		}
 	}
 }
 
+// contents returns a place behind the reference that the message shares, to ask whether that memory is replaced.
+func (s shared) contents() place {
+	if s.address {
+		return s.place
+	}
+	return s.then(element)
+}
+
+// sharedAtCaller translates a part that is reached from a parameter or the receiver into parts of the call's argument.
+func (p *program) sharedAtCaller(call *ast.CallExpr, argument ast.Expr, part shared, depth int) []shared {
+	switch {
+	case len(part.steps) == 0 && !part.address && part.root.Kind() == types.ParamVar:
+		return p.sharedBy(argument, depth)
+	case part.address && !indirect(part.steps): // the address of the function's own copy
+		return nil
+	}
+	part.place, part.read = p.atCaller(call, part.place), call
+	return []shared{part}
+}
+
 // sharedBy returns the variables and fields that a message is made of.
-func (p *program) sharedBy(message ast.Expr, aliases int) (all []shared) {
+func (p *program) sharedBy(message ast.Expr, depth int) (all []shared) {
 	for _, part := range p.parts(message) {
-		s := shared{place: p.placeOf(part), expr: part}
-		if operand := addressed(part); operand != nil {
-			s = shared{p.placeOf(operand), operand, true}
+		if call, ok := part.(*ast.CallExpr); ok && depth > 0 {
+			all = append(all, p.sharedByResult(call, depth/2)...)
+			continue
 		}
-		if s.root == nil || slices.Contains(s.steps, element) { // the check can't tell elements apart
+		if window, ok := part.(*ast.SliceExpr); ok && window.Low != nil { // later writes may be to other elements
+			continue
+		}
+		s := shared{place: p.placeOf(part), expr: part, read: part}
+		if operand := addressed(part); operand != nil {
+			s = shared{p.placeOf(operand), operand, operand, true}
+		}
+		if s.root == nil || isNamed(p.TypeOf(part), "actor.Ref", "actor.PID") || slices.Contains(s.steps, element) { // the check can't tell elements apart
 			continue
 		}
 		all = append(all, s)
-		if value := p.onlyValue(s.root); value != nil && len(s.steps) == 0 && aliases > 0 && !p.fieldAssigned(s.root, message) {
-			all = append(all, p.sharedBy(value, aliases-1)...)
+		if value := p.onlyValue(s.root); value != nil && len(s.steps) == 0 && depth > 0 && !p.fieldAssigned(s.root, message) {
+			all = append(all, p.sharedBy(value, depth-1)...)
 		}
 	}
 	return all
 }
 
+// sharedByResult returns the parts of the receiver and the arguments that a function of this package returns.
+func (p *program) sharedByResult(call *ast.CallExpr, depth int) (all []shared) {
+	if p.Types[call.Fun].IsType() && !isString(p.TypeOf(call)) {
+		return p.sharedBy(call.Args[0], depth)
+	}
+	for _, result := range p.results(call) {
+		for _, part := range p.sharedBy(result, depth) {
+			if p.owner(part.root) != p.declaration(call) || p.replacesPartOf(result, part) {
+				continue
+			}
+			for _, argument := range p.arguments(call, part.root) {
+				all = append(all, p.sharedAtCaller(call, argument, part, depth)...)
+			}
+		}
+	}
+	return slices.DeleteFunc(all, func(s shared) bool { return s.root == nil })
+}
+
+// replacesPartOf reports whether the function that returns result gives part, or a field of it, other memory.
+func (p *program) replacesPartOf(result ast.Expr, part shared) bool {
+	return slices.ContainsFunc(p.writes(enclosing[*ast.FuncDecl](p, result).Body), func(w write) bool { return w.replaces && w.overlaps(part.place) })
+}
+
+func isString(t types.Type) bool {
+	basic, ok := t.Underlying().(*types.Basic)
+	return ok && basic.Info()&types.IsString != 0
+}
+
 // fieldAssigned reports whether a field of the local variable v is assigned before its use.
 func (p *program) fieldAssigned(v *types.Var, use ast.Node) bool {
 	f := enclosing[*ast.FuncDecl](p, use)
-	return f == nil || slices.ContainsFunc(p.writesTo(f, 0), func(w write) bool { return w.root == v && w.at.Pos() < use.Pos() })
+	return f == nil || slices.ContainsFunc(p.writes(f), func(w write) bool { return w.root == v && w.at.Pos() < use.Pos() })
 }
 
 // writeAfter returns a write to the shared memory that can follow the call in the same function.
 func (p *program) writeAfter(call *ast.CallExpr, part shared) (write, bool) {
-	body := enclosing[*ast.FuncDecl](p, call).Body
-	if literal := enclosing[*ast.FuncLit](p, call); literal != nil {
-		body = literal.Body
-	}
-	for _, w := range p.writes(body) {
-		if part.includes(w.place) && enclosing[*ast.FuncLit](p, w.at) == enclosing[*ast.FuncLit](p, call) && p.reaches(body, call, w, part) {
+	f := p.function(call)
+	all := p.writes(bodyOf(f))
+	for _, w := range all {
+		if !part.includes(w.place) || p.function(w.at) != f || w.later || w.at == ast.Node(call) && !p.follows(call, call, nil) {
+			continue
+		}
+		detaches := func(n ast.Node) bool {
+			if next, ok := n.(nextIteration); ok {
+				return contains(next.loop, w.root.Pos()) // each iteration has its own variables
+			}
+			return contains(n, w.root.Pos()) || p.mayAwaitReceiver(n) ||
+				slices.ContainsFunc(all, func(r write) bool { return contains(n, r.at.Pos()) && r.detaches(w.place) })
+		}
+		// The message may have been built earlier, and the sender have other memory by now.
+		early := slices.ContainsFunc(all, func(r write) bool {
+			return r.detaches(w.place) && r.at.End() > part.read.Pos() && r.at.Pos() < call.End()
+		})
+		if !early && !p.mayExclude(call, w.at) && p.follows(call, w.at, detaches) {
 			return w, true
 		}
 	}
 	return write{}, false
 }
 
-// reaches reports whether control can flow from the call to the write while the written place is the memory that was sent.
-func (p *program) reaches(body *ast.BlockStmt, call *ast.CallExpr, w write, part shared) bool {
-	if p.replacedBetween(body, part.expr.Pos(), call.Pos(), w.place) {
-		return false // the message was built earlier, and the sender has other memory by now
-	}
-	visited := map[*cfg.Block]bool{}
-	var search func(b *cfg.Block, from int) bool
-	search = func(b *cfg.Block, from int) bool {
-		if loop, ok := b.Stmt.(*ast.RangeStmt); ok && b.Kind == cfg.KindRangeLoop && contains(loop, w.root.Pos()) {
-			return false // each iteration has its own variables
-		}
-		for _, n := range b.Nodes[from:] {
-			if contains(n, w.at.Pos()) {
-				return true
-			}
-			if p.replaces(n, w.place) {
-				return false
-			}
-		}
-		return slices.ContainsFunc(b.Succs, func(next *cfg.Block) bool {
-			seen := visited[next]
-			visited[next] = true
-			return !seen && search(next, 0)
-		})
-	}
-	for _, b := range cfg.New(body, func(c *ast.CallExpr) bool { return p.callee(c) != "panic" }).Blocks {
-		if i := slices.IndexFunc(b.Nodes, func(n ast.Node) bool { return contains(n, call.Pos()) }); i >= 0 {
-			return search(b, i+1)
-		}
-	}
-	return false
+// mayAwaitReceiver reports whether n asks or receives from a channel, after which the receiver may be done with the message.
+func (p *program) mayAwaitReceiver(n ast.Node) bool {
+	return p.callsAny(n, waitsFor...) || slices.ContainsFunc(slices.Collect(ast.Preorder(n)), p.waits)
 }
 
-// writeInLaterTurn returns a write, and its method, that changes the part of an actor's state that f sends.
-func (p *program) writeInLaterTurn(f *ast.FuncDecl, part shared) (write, *ast.FuncDecl) {
+// writeInLaterTurn returns a write, and its method, that changes the part of an actor's state that a call sends.
+func (p *program) writeInLaterTurn(call *ast.CallExpr, part shared) (write, *ast.FuncDecl) {
 	stateOf := func(f *ast.FuncDecl) *types.Var {
 		if self := p.actorOf(f); self != nil {
 			return self
 		}
 		return p.stateOf(f, "Decide", "Evolve")
 	}
-	if part.root != stateOf(f) || len(part.steps) == 0 && p.actorOf(f) != nil || p.stopsSelf(part.expr) {
+	f := enclosing[*ast.FuncDecl](p, call)
+	if part.root != stateOf(f) || len(part.steps) == 0 && p.actorOf(f) != nil || p.stopsSelf(call) {
 		return write{}, nil
 	}
-	owner := named(p.signature(f).Recv().Type()).Obj()
-	for _, other := range p.funcs {
+	for _, other := range p.methodsBeside(f) {
 		state := stateOf(other)
-		if state == nil || named(p.signature(other).Recv().Type()).Obj() != owner || other.Name.Name == "PreStart" {
+		if state == nil || isHook(other) || !p.isEntry(other) {
 			continue
 		}
 		for _, w := range p.sharedWrites(other, callDepthMax) {
 			l := place{part.root, w.steps}
-			if w.root == state && part.includes(l) && !p.replacedBetween(f.Body, f.Pos(), f.End(), l) {
+			if w.root == state && part.includes(l) && !p.isReplacedAround(call, l, callDepthMax) {
 				return w, other
 			}
 		}
@@ -138,18 +195,31 @@ func (p *program) writeInLaterTurn(f *ast.FuncDecl, part shared) (write, *ast.Fu
 	return write{}, nil
 }
 
-// stopsSelf reports whether the actor stops itself later in the block that contains n, so that no turn follows.
-func (p *program) stopsSelf(n ast.Node) bool {
-	var block ast.Node = enclosing[*ast.BlockStmt](p, n)
-	if clause := enclosing[*ast.CaseClause](p, n); clause != nil && contains(block, clause.Pos()) {
-		block = clause
+// isReplacedAround reports whether the turn in which n runs may give l other memory, or be the actor's last.
+func (p *program) isReplacedAround(n ast.Node, l place, depth int) bool {
+	f := enclosing[*ast.FuncDecl](p, n)
+	if f == nil || l.root == nil {
+		return false
 	}
-	for call := range nodes[*ast.CallExpr](block) {
-		if p.callee(call) == "actor.Context.Stop" && call.Pos() > n.Pos() {
-			if who, ok := call.Args[0].(*ast.CallExpr); ok && p.callee(who) == "actor.Context.Self" {
-				return true
-			}
+	return slices.ContainsFunc(p.writes(f.Body), func(w write) bool { return w.detaches(l) && p.together(w.at, n) }) ||
+		depth > 0 && slices.ContainsFunc(p.calls[f], func(call *ast.CallExpr) bool {
+			return p.stopsSelf(call) || p.isReplacedAround(call, p.atCaller(call, l), depth-1)
+		})
+}
+
+// stopsSelf reports whether the actor may stop itself in the turn in which n runs, so that no turn follows.
+func (p *program) stopsSelf(n ast.Node) bool {
+	f := enclosing[*ast.FuncDecl](p, n)
+	if f == nil {
+		return false
+	}
+	stops := func(call *ast.CallExpr) bool {
+		return p.callee(call) == "actor.Context.Stop" && p.callsAny(p.resolve(call.Args[0]), "actor.Context.Self", "actor.Self")
+	}
+	for call := range nodes[*ast.CallExpr](f.Body) {
+		if p.anyCall(call, 1, stops) && p.together(n, call) {
+			return true
 		}
 	}
-	return false
+	return isHook(f) && f.Name.Name != "PreStart"
 }

@@ -12,108 +12,95 @@ var takesCurrentRequest = []string{
 }
 
 func checkKeptRequest(p *program, report reporter) {
+	search := keptSearch{p, func(request ast.Expr) {
+		report(request, "%s is a request of an earlier turn, but the answer goes to the current asker: "+
+			"keep later := actor.ReplyLater(ctx, request) in place of the request, and call later.Reply", types.ExprString(request))
+	}}
 	for _, call := range everywhere[*ast.CallExpr](p) {
-		if request := p.answeredBy(call, callDepthMax); request != nil && p.isKept(call, request, aliasesMax) {
-			report(request, "%s is a request of an earlier turn, but the answer goes to the current asker: "+
-				"keep later := actor.ReplyLater(ctx, request) in place of the request, and call later.Reply", types.ExprString(request))
+		if slices.Contains(takesCurrentRequest, p.callee(call)) && len(call.Args) > 1 {
+			search.value(call, call.Args[1], nil, call.Args[1], aliasesMax)
 		}
 	}
 }
 
-// answeredBy returns the argument that a call answers as the current request, also through functions of this package, or nil.
-func (p *program) answeredBy(call *ast.CallExpr, depth int) ast.Expr {
-	if slices.Contains(takesCurrentRequest, p.callee(call)) && len(call.Args) > 1 {
-		return call.Args[1]
-	}
-	f := p.declaration(call)
-	selector, _ := ast.Unparen(call.Fun).(*ast.SelectorExpr)
-	if method := p.Selections[selector]; f == nil || depth == 0 || method != nil && method.Kind() == types.MethodExpr {
-		return nil
-	}
-	params := slices.Collect(p.signature(f).Params().Variables())
-	for inner := range nodes[*ast.CallExpr](f.Body) {
-		if i := slices.Index(params, p.variable(p.answeredBy(inner, depth-1))); i >= 0 && i < len(call.Args) {
-			return call.Args[i]
-		}
-	}
-	return nil
+// keptSearch follows an answered request back to its source, through variables, arguments and results.
+type keptSearch struct {
+	*program
+	found func(blamed ast.Expr)
 }
 
-// takesKept reports whether a call takes a request out of the actor: the method changes the actor, and returns a kept request.
-func (p *program) takesKept(call *ast.CallExpr, aliases int) bool {
-	f := p.declaration(call)
-	self := p.actorOf(f)
-	if self == nil || !slices.ContainsFunc(p.writesTo(f.Body, 0), func(w write) bool { return w.root == self }) {
-		return false
-	}
-	for stmt := range nodes[*ast.ReturnStmt](f.Body) {
-		if len(stmt.Results) > 0 && enclosing[*ast.FuncLit](p, stmt) == nil && p.isKept(stmt, stmt.Results[0], aliases) {
-			return true
-		}
-	}
-	return false
-}
+// keepsElements are the functions whose result has the elements of their first argument.
+var keepsElements = []string{"append", "slices.Clone", "maps.Clone", "slices.Collect", "slices.Values", "maps.Values"}
 
-// isKept reports whether the request comes from memory that outlives the turn of the call.
-func (p *program) isKept(call ast.Node, request ast.Expr, aliases int) bool {
-	if operand := addressed(request); operand != nil {
-		request = operand
+// value searches the source of the request that the steps reach from e. The node use needs that request.
+func (s keptSearch) value(use ast.Node, e ast.Expr, steps []string, blamed ast.Expr, depth int) {
+	if operand := addressed(e); operand != nil {
+		e, steps = operand, steps[min(1, len(steps)):]
 	}
-	if source, ok := ast.Unparen(request).(*ast.CallExpr); ok {
-		return aliases > 0 && p.takesKept(source, aliases-1)
+	if index, ok := e.(*ast.IndexExpr); ok && s.placeOf(index).root == nil {
+		e, steps = index.X, slices.Concat([]string{element}, steps)
 	}
-	l, f := p.placeOf(request), enclosing[*ast.FuncDecl](p, call)
-	if l.root == nil || aliases == 0 || p.setBefore(call, l) {
-		return false
-	}
-	if l.root == p.actorOf(f) || l.root == p.stateOf(f, "Decide") {
-		return true
-	}
-	if handler := p.handlerAround(call); handler != nil && !contains(handler, l.root.Pos()) && l.root.Kind() != types.PackageVar {
-		return true
-	}
-	value := p.onlyValue(l.root)
-	return value != nil && p.isKept(call, value, aliases-1)
-}
-
-// setBefore reports whether every way to the call in this turn assigns the field that holds the request.
-func (p *program) setBefore(call ast.Node, request place) bool {
-	handler := p.handlerAround(call)
-	for n := p.parents[call]; n != nil && n != ast.Node(handler); n = p.parents[n] {
-		var statements []ast.Stmt
-		switch n := n.(type) {
-		case *ast.BlockStmt:
-			statements = n.List
-		case *ast.CaseClause:
-			statements = n.Body
-		}
-		for _, stmt := range statements {
-			assign, ok := stmt.(*ast.AssignStmt)
-			if !ok || assign.End() > call.Pos() || request.root.Kind() == types.LocalVar && contains(n, request.root.Pos()) {
-				continue
-			}
-			for i, left := range assign.Lhs {
-				steps, ok := request.below(p.placeOf(left))
-				cleared := p.Types[assign.Rhs[min(i, len(assign.Rhs)-1)]].IsNil()
-				if ok && !cleared && !slices.Contains(steps, element) {
-					return true
-				}
+	call, isCall := ast.Unparen(e).(*ast.CallExpr)
+	switch {
+	case depth == 0:
+	case !isCall:
+		s.place(use, s.placeOf(e).then(steps...), blamed, depth-1)
+	case slices.Contains(keepsElements, s.callee(call)):
+		s.value(use, call.Args[0], steps, blamed, depth-1)
+	case s.actorOf(s.declaration(call)) != nil:
+		for _, result := range s.results(call) {
+			if l := s.aliasInActor(result, steps); l.root != nil && !s.isSet(result, l) {
+				s.place(use, s.atCaller(call, l), blamed, depth-1)
 			}
 		}
 	}
-	return false
 }
 
-// handlerAround returns the nearest function literal around n that handles later messages, or nil.
-func (p *program) handlerAround(n ast.Node) *ast.FuncLit {
-	for f := enclosing[*ast.FuncLit](p, n); f != nil; f = enclosing[*ast.FuncLit](p, f) {
-		call, ok := p.parents[f].(*ast.CallExpr)
-		if ok && (isNamed(p.TypeOf(call), "actor.Func") && p.Types[call.Fun].IsType() ||
-			slices.Contains([]string{"actor.Become", "actor.Context.Become", "actor.Context.BecomeStacked"}, p.callee(call))) {
-			return f
+// aliasInActor returns the part of the actor from which the value e was copied, if there is one.
+func (s keptSearch) aliasInActor(e ast.Expr, steps []string) place {
+	l := s.placeOf(e).then(steps...)
+	for range aliasesMax {
+		if l.root == nil || l.root.Kind() == types.RecvVar {
+			return l
+		}
+		l = s.placeOf(s.onlyValue(l.root)).then(l.steps...)
+	}
+	return place{}
+}
+
+func (s keptSearch) place(use ast.Node, l place, blamed ast.Expr, depth int) {
+	f := enclosing[*ast.FuncDecl](s.program, use)
+	switch {
+	case l.root == nil:
+	case l.root == s.actorOf(f) || l.root == s.stateOf(f, "Decide") || s.isCaptured(l.root, use):
+		if s.isStale(use, l, callDepthMax) {
+			s.found(blamed)
+		}
+	case l.root.Kind() == types.LocalVar:
+		value := s.onlyValue(l.root)
+		if value == nil || len(l.steps) > 0 && s.isSet(use, l) {
+			return
+		}
+		if s.parents[value] != nil && !s.isCaptured(l.root, use) {
+			use = value // the copy has the request that its source had then
+		}
+		s.value(use, value, l.steps, blamed, depth)
+	case !s.isSet(use, l):
+		for _, call := range s.calls[s.owner(l.root)] {
+			s.argument(call, l, depth)
 		}
 	}
-	return nil
+}
+
+// argument continues the search in a caller of the function that has l in a parameter or its receiver.
+func (s keptSearch) argument(call *ast.CallExpr, l place, depth int) {
+	for _, argument := range s.arguments(call, l.root) {
+		if outer := s.atCaller(call, l); outer.root != nil && depth > 0 {
+			s.place(call, outer, argument, depth-1)
+		} else {
+			s.value(call, argument, l.steps, argument, depth)
+		}
+	}
 }
 
 func checkReplyError(p *program, report reporter) {

@@ -2,6 +2,7 @@ package vet
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
 	"strings"
@@ -13,13 +14,28 @@ func checkValueReceiver(p *program, report reporter) {
 		if self == nil || isPointer(self.Type()) {
 			continue
 		}
-		for _, w := range p.writes(f.Body) {
-			if w.root == self && !indirect(w.steps) && !p.escapesAfter(f, self, w.at.End()) {
+		all := p.writes(f.Body)
+		for _, w := range all {
+			if w.root == self && !indirect(w.steps) && !p.escapesAfter(f, self, w.at.End()) && !p.servesThisTurn(w, all) {
 				report(w.at, "%v changes a copy of the actor, because %s has a value receiver: declare it as func (%s *%s) %s",
 					w, f.Name, self.Name(), p.typeText(self.Type()), f.Name)
 			}
 		}
 	}
+}
+
+// servesThisTurn reports whether a write to a copy of the actor may be meant to last only for this call, as a default is. A total
+// is meant to last, and so is a map that the call goes on to fill.
+func (p *program) servesThisTurn(w write, all []write) bool {
+	reads := p.readsAfter(w)
+	if w.accumulates && !isNamed(p.TypeOf(w.what), "time.Duration") {
+		loop := enclosing[*ast.ForStmt](p, w.at)
+		return loop != nil && loop.Cond != nil && slices.ContainsFunc(reads, func(e ast.Expr) bool { return contains(loop.Cond, e.Pos()) })
+	}
+	return len(reads) > 0 && (w.replaces || !slices.ContainsFunc(all, func(other write) bool {
+		steps, ok := other.below(w.place)
+		return ok && indirect(steps)
+	}))
 }
 
 func checkDecideState(p *program, report reporter) {
@@ -32,83 +48,93 @@ func checkDecideState(p *program, report reporter) {
 		if p.method(behaviour.Type(), "Evolve") == nil {
 			fix = "change a copy with cloned maps and slices, and persist the copy"
 		}
-		for _, w := range p.sharedWrites(f, callDepthMax) {
-			switch {
-			case w.root == state && indirect(w.steps):
+		all := p.sharedWrites(f, callDepthMax)
+		for _, w := range all {
+			isTrial := func(other write) bool { return p.undoes(w, other) || p.undoes(other, w) }
+			if w.root == state && indirect(w.steps) && !slices.ContainsFunc(all, isTrial) {
 				report(w.at, "%v changes the state in Decide, so the state differs from what is stored: %s", w, fix)
-			case w.root == state && !p.escapesAfter(f, state, w.at.End()) && len(w.steps) > 0 && !p.clones(w):
+			}
+		}
+		for _, w := range all { // after the graver mistake, because a call gets one report
+			switch {
+			case w.root == state && p.isLost(f, w):
 				report(w.at, "%v changes Decide's copy of the state, so the change is lost: %s", w, fix)
-			case w.root == behaviour && len(w.steps) > 1 && w.steps[0] == pointee && !indirect(w.steps[1:]):
+			case w.root == behaviour && len(w.steps) > 1 && w.steps[0] == pointee && !indirect(w.steps[1:]) && !p.mayBeTransient(f, w):
 				report(w.at, "%v keeps state in the behaviour, so the change is never stored: %s", w, fix)
 			}
 		}
 	}
 }
 
-func (p *program) clones(w write) bool {
-	for call := range nodes[*ast.CallExpr](w.at) {
-		if strings.HasSuffix(p.callee(call), ".Clone") {
-			return true
+// isLost reports whether w changes a field in f's copy of the state, and nothing uses the new value.
+func (p *program) isLost(f *ast.FuncDecl, w write) bool {
+	return len(w.steps) > 0 && !indirect(w.steps) && !p.escapesAfter(f, w.root, w.at.End()) && !p.clones(w) && len(p.readsAfter(w)) == 0
+}
+
+// mayBeTransient reports whether a field of a behaviour may be meant not to be stored: a callback or a lock changes the field,
+// or each entity has its own behaviour.
+func (p *program) mayBeTransient(decide *ast.FuncDecl, w write) bool {
+	if w.later || p.locks(decide) {
+		return true
+	}
+	isBehaviour := func(argument ast.Expr) bool {
+		t := p.TypeOf(argument)
+		if factory, ok := t.(*types.Signature); ok && factory.Results().Len() == 1 {
+			t = factory.Results().At(0).Type()
 		}
+		return named(t) != nil && named(t).Obj() == named(w.root.Type()).Obj()
+	}
+	return slices.ContainsFunc(everywhere[*ast.CallExpr](p), func(call *ast.CallExpr) bool {
+		name := p.callee(call)
+		perEntity := name == "troupe.EventSourcedFunc" || name == "troupe.DurableStateFunc" || p.callsInto(call, module+"/persistence")
+		return perEntity && slices.ContainsFunc(call.Args, isBehaviour)
+	})
+}
+
+func (p *program) clones(w write) bool {
+	return p.anyCall(w.at, 1, func(call *ast.CallExpr) bool { return strings.HasSuffix(p.callee(call), ".Clone") })
+}
+
+// undoes reports whether second restores the element that first has changed, as after a trial.
+func (p *program) undoes(first, second write) bool {
+	_, isDeferred := p.parents[second.at].(*ast.DeferStmt)
+	if first.at == second.at || !p.follows(first.at, second.at, nil) && !isDeferred && p.function(second.at) == p.function(first.at) {
+		return false
+	}
+	target := types.ExprString(first.what)
+	switch undo := second.at.(type) {
+	case *ast.CallExpr:
+		return p.callee(undo) == "delete" && types.ExprString(&ast.IndexExpr{X: undo.Args[0], Index: undo.Args[1]}) == target
+	case *ast.IncDecStmt:
+		change, ok := first.at.(*ast.IncDecStmt)
+		return ok && change.Tok != undo.Tok && types.ExprString(second.what) == target
+	case *ast.AssignStmt:
+		change, ok := first.at.(*ast.AssignStmt)
+		if !ok || types.ExprString(second.what) != target {
+			return false
+		}
+		if undo.Tok != token.ASSIGN {
+			return change.Tok != undo.Tok && types.ExprString(change.Rhs[0]) == types.ExprString(undo.Rhs[0])
+		}
+		return types.ExprString(p.resolve(undo.Rhs[0])) == target || p.Types[undo.Rhs[0]].Value != nil
 	}
 	return false
 }
 
-func checkEvolvePure(p *program, report reporter) {
-	for _, f := range p.funcs {
-		if p.stateOf(f, "Evolve") == nil {
+// checkDroppedEffect reports an effect that is built and not used. An effect only describes what is to happen.
+func checkDroppedEffect(p *program, report reporter) {
+	for _, stmt := range everywhere[*ast.ExprStmt](p) {
+		call, ok := stmt.X.(*ast.CallExpr)
+		if !ok || !isNamed(p.TypeOf(call), "persistence.Effect") {
 			continue
 		}
-		for call := range nodes[*ast.CallExpr](f.Body) {
-			if source := p.nondeterminism(call, map[*ast.FuncDecl]bool{f: true}); source != "" {
-				report(call, "Evolve calls %s, so a recovery computes another state: get the value in Decide, and store it in the event", source)
-			}
+		if p.callsInto(call, module) || p.declaration(call) != nil && !p.inTest(call) && !p.writesArguments(call) {
+			report(call, "the effect of %s is dropped, so it never happens: return the effect from Decide", types.ExprString(call.Fun))
 		}
 	}
 }
 
-// nondeterminism names the function of the clock or of randomness that a call reaches, or returns "".
-func (p *program) nondeterminism(call *ast.CallExpr, visited map[*ast.FuncDecl]bool) string {
-	if p.readsClockOrRandomness(call) {
-		return types.ExprString(call.Fun)
-	}
-	f := p.declaration(call)
-	if f == nil || visited[f] {
-		return ""
-	}
-	visited[f] = true
-	for inner := range nodes[*ast.CallExpr](f.Body) {
-		if source := p.nondeterminism(inner, visited); source != "" {
-			return source + " through " + f.Name.Name
-		}
-	}
-	return ""
-}
-
-var nondeterministic = []string{
-	"time.Now", "time.Since", "time.Until", "actor.Clock.Now", "actor.Context.Now", "hash/maphash.MakeSeed",
-	"github.com/google/uuid.New", "github.com/google/uuid.NewString", "github.com/google/uuid.NewRandom",
-	"github.com/google/uuid.NewUUID", "github.com/google/uuid.NewV6", "github.com/google/uuid.NewV7",
-}
-
-func (p *program) readsClockOrRandomness(call *ast.CallExpr) bool {
-	name := p.callee(call)
-	selector, _ := ast.Unparen(call.Fun).(*ast.SelectorExpr)
-	switch pkg, function, _ := strings.Cut(name, "."); {
-	case pkg == "crypto/rand":
-		return true
-	case pkg != "math/rand" && pkg != "math/rand/v2":
-	case p.Selections[selector] == nil:
-		return !strings.HasPrefix(function, "New")
-	default: // a generator is deterministic if the state or the event seeds it
-		root := p.placeOf(selector.X).root
-		return root != nil && (root.Kind() == types.PackageVar || root == p.signature(enclosing[*ast.FuncDecl](p, call)).Recv() &&
-			p.method(root.Type(), "Evolve") != nil)
-	}
-	if sig, ok := p.TypeOf(call.Fun).Underlying().(*types.Signature); ok && name == "" && !p.Types[call.Fun].IsType() {
-		v := p.variable(call.Fun)
-		return sig.Params().Len() == 0 && sig.Results().Len() == 1 && isNamed(sig.Results().At(0).Type(), "time.Time") &&
-			(p.Selections[selector] != nil || v != nil && v.Kind() == types.PackageVar) // a clock in a field or a package variable
-	}
-	return slices.Contains(nondeterministic, name)
+// writesArguments reports whether a call changes the caller's memory, and so may have a purpose besides its result.
+func (p *program) writesArguments(call *ast.CallExpr) bool {
+	return len(p.changedBy(call, callDepthMax)) > 0
 }

@@ -30,6 +30,20 @@ func (l place) below(outer place) (steps []string, ok bool) {
 	return l.steps[n:], true
 }
 
+func (l place) is(other place) bool {
+	steps, ok := l.below(other)
+	return ok && len(steps) == 0
+}
+
+// overlaps reports whether one of two places contains the other.
+func (l place) overlaps(other place) bool {
+	_, inner := l.below(other)
+	_, outer := other.below(l)
+	return inner || outer
+}
+
+func isField(step string) bool { return token.IsIdentifier(step) }
+
 // indirect reports whether the steps follow a reference. A copy of the value shares the memory behind a reference.
 func indirect(steps []string) bool {
 	return slices.Contains(steps, pointee) || slices.Contains(steps, element)
@@ -45,8 +59,9 @@ func (p *program) placeOf(e ast.Expr) place {
 			return place{root: p.variable(e.Sel)}
 		}
 		if s.Kind() == types.FieldVal {
-			l, _ := fields(p.placeOf(e.X), s.Recv(), s.Index())
-			return l
+			if l, t := fields(place{}, s.Recv(), s.Index()); t != nil {
+				return p.part(e.X, l.steps...)
+			}
 		}
 	case *ast.StarExpr:
 		return p.placeOf(e.X).then(pointee)
@@ -54,16 +69,18 @@ func (p *program) placeOf(e ast.Expr) place {
 		if _, inline := p.TypeOf(e.X).Underlying().(*types.Array); inline {
 			return p.placeOf(e.X).then("array element")
 		}
-		return p.placeOf(e.X).then(element)
+		return p.part(e.X, element)
 	case *ast.SliceExpr:
-		return p.placeOf(e.X)
+		if _, inline := p.TypeOf(e.X).Underlying().(*types.Array); !inline {
+			return p.placeOf(e.X)
+		}
 	case *ast.TypeAssertExpr:
 		return p.placeOf(e.X)
 	}
 	return place{}
 }
 
-// fields follows a path of field indexes from l, which has type t. It returns the last field and its type.
+// fields follows a path of field indexes from l, which has type t. It returns the last field and its type, or no type if t is generic.
 func fields(l place, t types.Type, path []int) (place, types.Type) {
 	for _, i := range path {
 		if pointer, ok := t.Underlying().(*types.Pointer); ok {
@@ -71,7 +88,7 @@ func fields(l place, t types.Type, path []int) (place, types.Type) {
 		}
 		s, ok := t.Underlying().(*types.Struct)
 		if !ok {
-			return place{}, t
+			return place{}, nil
 		}
 		l, t = l.then(s.Field(i).Name()), s.Field(i).Type()
 	}
@@ -94,7 +111,36 @@ func (p *program) through(e ast.Expr, steps []string) place {
 	if !indirect(steps) {
 		return place{}
 	}
+	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok {
+		return p.throughGetter(call, steps)
+	}
 	return p.placeOf(e).then(steps...)
+}
+
+// throughGetter is through for the call of a function that may return a part of its receiver or of an argument. Such a
+// function calls no other function of this package, and replaces nothing.
+func (p *program) throughGetter(call *ast.CallExpr, steps []string) place {
+	f := p.declaration(call)
+	if f == nil || p.anyCall(f.Body, 0, func(inner *ast.CallExpr) bool { return p.declaration(inner) != nil }) ||
+		slices.ContainsFunc(p.writesTo(f.Body, 0), func(w write) bool { return w.replaces }) {
+		return place{}
+	}
+	for _, result := range p.results(call) {
+		for _, l := range p.aliases(p.through(result, steps)) {
+			if outer := p.atCaller(call, l); outer.root != nil {
+				return outer
+			}
+		}
+	}
+	return place{}
+}
+
+// part returns the place that the steps reach from the operand of a selector or an index.
+func (p *program) part(operand ast.Expr, steps ...string) place {
+	if _, isCall := ast.Unparen(operand).(*ast.CallExpr); isCall {
+		return p.through(operand, steps)
+	}
+	return p.placeOf(operand).then(steps...)
 }
 
 // aliasesMax limits the chain of local variables that a check follows.
@@ -108,43 +154,29 @@ func (p *program) aliases(l place) (all []place) {
 	return all
 }
 
-// replaces reports whether n assigns a new value to a variable or field on the way to l, so that l is other memory afterwards.
-func (p *program) replaces(n ast.Node, l place) bool {
-	switch n := n.(type) {
-	case *ast.ValueSpec:
-		return slices.ContainsFunc(n.Names, func(id *ast.Ident) bool { return p.variable(id) == l.root })
-	case *ast.AssignStmt:
-		for i, left := range n.Lhs {
-			if p.variable(left) == l.root && p.Defs[ast.Unparen(left).(*ast.Ident)] != nil {
-				return true
-			}
-			steps, ok := l.below(p.placeOf(left))
-			if ok && indirect(steps) && !p.reuses(n.Rhs[min(i, len(n.Rhs)-1)], p.placeOf(left)) {
-				return true
-			}
+// parts returns the values that e consists of: the elements of literals, the operands of append, or e itself.
+func (p *program) parts(e ast.Expr) (all []ast.Expr) {
+	var inner []ast.Expr
+	switch e := ast.Unparen(e).(type) {
+	case *ast.CompositeLit:
+		inner = e.Elts
+	case *ast.KeyValueExpr:
+		inner = []ast.Expr{e.Value}
+	case *ast.UnaryExpr:
+		if _, literal := e.X.(*ast.CompositeLit); !literal {
+			return []ast.Expr{e}
 		}
-	}
-	return false
-}
-
-// reuses reports whether e is a slice of l, or appends to such a slice.
-func (p *program) reuses(e ast.Expr, l place) bool {
-	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok && p.callee(call) == "append" {
-		e = call.Args[0]
-	}
-	if slice, ok := ast.Unparen(e).(*ast.SliceExpr); ok && (slice.High == nil || slice.Slice3) {
-		return false // the rest of a buffer, or a slice without capacity
-	}
-	steps, ok := p.placeOf(e).below(l)
-	return ok && len(steps) == 0
-}
-
-// replacedBetween reports whether a statement of body between two positions replaces l.
-func (p *program) replacedBetween(body ast.Node, from, to token.Pos, l place) bool {
-	for n := range nodes[*ast.AssignStmt](body) {
-		if n.Pos() > from && n.End() <= to && p.replaces(n, l) {
-			return true
+		inner = []ast.Expr{e.X}
+	case *ast.CallExpr:
+		if p.callee(e) != "append" || e.Ellipsis.IsValid() {
+			return []ast.Expr{e}
 		}
+		inner = e.Args
+	default:
+		return []ast.Expr{e}
 	}
-	return false
+	for _, e := range inner {
+		all = append(all, p.parts(e)...)
+	}
+	return all
 }

@@ -7,14 +7,15 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 
 	"golang.org/x/tools/go/analysis"
-	"golang.org/x/tools/go/types/typeutil"
+	"golang.org/x/tools/go/cfg"
 )
 
 const module = "github.com/troupe-go/troupe"
 
-// program is a package with the indexes that the checks share. It doesn't change after newProgram.
+// program is a package with the indexes that the checks share. Only its cache changes after newProgram.
 type program struct {
 	*types.Info
 	pkg     *types.Package
@@ -23,25 +24,75 @@ type program struct {
 	parents map[ast.Node]ast.Node
 	funcs   []*ast.FuncDecl // those with a body
 	decls   map[*types.Func]*ast.FuncDecl
-	// values are the expressions that are assigned to each local variable. A range variable gets an index expression.
-	values map[*types.Var][]ast.Expr
+	graphs  map[ast.Node]*cfg.CFG // of each function literal and declaration
+	// calls are the calls of each function, and references its uses as a value.
+	calls      map[*ast.FuncDecl][]*ast.CallExpr
+	references map[*ast.FuncDecl][]ast.Expr
+	// values are the expressions that are assigned to each variable and field. A range variable gets an index expression.
+	values      map[*types.Var][]ast.Expr
+	targetOf    map[ast.Expr]*types.Var // the inverse of values
+	definitions map[*types.Var]*ast.Ident
+	mentions    map[*types.Var][]*ast.Ident
+	launches    []launch
+	offTurn     map[ast.Node]bool // the functions that the launches reach
+	summaries   sync.Map          // summary → []write
 }
 
 func newProgram(pass *analysis.Pass) *program {
 	p := &program{
 		Info: pass.TypesInfo, pkg: pass.Pkg, fset: pass.Fset, files: pass.Files,
-		parents: map[ast.Node]ast.Node{}, decls: map[*types.Func]*ast.FuncDecl{}, values: map[*types.Var][]ast.Expr{},
+		parents: map[ast.Node]ast.Node{}, decls: map[*types.Func]*ast.FuncDecl{}, graphs: map[ast.Node]*cfg.CFG{},
+		calls: map[*ast.FuncDecl][]*ast.CallExpr{}, references: map[*ast.FuncDecl][]ast.Expr{},
+		values: map[*types.Var][]ast.Expr{}, targetOf: map[ast.Expr]*types.Var{},
+		definitions: map[*types.Var]*ast.Ident{}, mentions: map[*types.Var][]*ast.Ident{}, offTurn: map[ast.Node]bool{},
 	}
 	for _, file := range p.files {
 		ast.PreorderStack(file, nil, func(n ast.Node, stack []ast.Node) bool {
 			if len(stack) > 0 {
 				p.parents[n] = stack[len(stack)-1]
 			}
+			if body := bodyOf(n); body != nil {
+				p.graphs[n] = cfg.New(body, p.mayReturn)
+			}
 			p.index(n)
 			return true
 		})
 	}
+	for _, id := range everywhere[*ast.Ident](p) {
+		p.indexName(id)
+	}
+	p.indexLaunches()
 	return p
+}
+
+func (p *program) indexName(id *ast.Ident) {
+	if v, ok := p.Defs[id].(*types.Var); ok {
+		p.definitions[v] = id
+	}
+	if v, ok := p.Uses[id].(*types.Var); ok {
+		p.mentions[v.Origin()] = append(p.mentions[v.Origin()], id)
+	}
+	f, ok := p.declarationNamed(id).(*ast.FuncDecl)
+	if !ok {
+		return
+	}
+	use := p.qualified(id)
+	if instance, ok := p.parents[use].(*ast.IndexExpr); ok && instance.X == use {
+		use = instance
+	}
+	if call, ok := p.parents[use].(*ast.CallExpr); ok && call.Fun == use {
+		p.calls[f] = append(p.calls[f], call)
+	} else {
+		p.references[f] = append(p.references[f], use)
+	}
+}
+
+// qualified returns the selector that ends with id, or id.
+func (p *program) qualified(id *ast.Ident) ast.Expr {
+	if selector, ok := p.parents[id].(*ast.SelectorExpr); ok && selector.Sel == id {
+		return selector
+	}
+	return id
 }
 
 func (p *program) index(n ast.Node) {
@@ -60,11 +111,16 @@ func (p *program) index(n ast.Node) {
 				p.assigned(name, n.Values[min(i, len(n.Values)-1)])
 			}
 		}
+	case *ast.CompositeLit:
+		p.indexFields(n)
 	case *ast.RangeStmt:
-		p.assigned(n.Value, &ast.IndexExpr{X: n.X, Index: n.Key})
-		if call, ok := n.X.(*ast.CallExpr); ok && (p.callee(call) == "maps.Values" || p.callee(call) == "slices.Values") {
-			p.assigned(n.Key, &ast.IndexExpr{X: call.Args[0], Index: n.Key})
+		source, variable := n.X, n.Value
+		if call, ok := n.X.(*ast.CallExpr); ok && slices.Contains([]string{"maps.Values", "slices.Values"}, p.callee(call)) {
+			source, variable = call.Args[0], n.Key
+		} else if ok && slices.Contains([]string{"maps.All", "slices.All", "slices.Backward"}, p.callee(call)) {
+			source = call.Args[0]
 		}
+		p.assigned(variable, &ast.IndexExpr{X: source, Index: n.Key})
 	case *ast.TypeSwitchStmt:
 		if assign, ok := n.Assign.(*ast.AssignStmt); ok {
 			for _, clause := range n.Body.List {
@@ -76,10 +132,86 @@ func (p *program) index(n ast.Node) {
 	}
 }
 
-func (p *program) assigned(left, value ast.Expr) {
-	if v := p.variable(left); v != nil && v.Kind() == types.LocalVar {
-		p.values[v] = append(p.values[v], value)
+func (p *program) indexFields(literal *ast.CompositeLit) {
+	t := p.TypeOf(literal)
+	if pointer, ok := t.Underlying().(*types.Pointer); ok { // an element whose type is left out
+		t = pointer.Elem()
 	}
+	s, ok := t.Underlying().(*types.Struct)
+	if !ok {
+		return
+	}
+	for i, value := range literal.Elts {
+		if pair, ok := value.(*ast.KeyValueExpr); ok {
+			p.assigned(pair.Key, pair.Value)
+		} else {
+			p.gets(s.Field(i).Origin(), value)
+		}
+	}
+}
+
+func (p *program) assigned(left, value ast.Expr) {
+	if v := p.fieldOrVariable(left); v != nil {
+		p.gets(v, value)
+	}
+}
+
+func (p *program) gets(v *types.Var, value ast.Expr) {
+	p.values[v], p.targetOf[value] = append(p.values[v], value), v
+}
+
+// assignedTo returns the variable or field that gets the value e, or nil.
+func (p *program) assignedTo(e ast.Expr) *types.Var { return p.targetOf[e] }
+
+// fieldOrVariable returns the field or variable that e names, or nil.
+func (p *program) fieldOrVariable(e ast.Expr) *types.Var {
+	id, _ := ast.Unparen(e).(*ast.Ident)
+	if selector, ok := ast.Unparen(e).(*ast.SelectorExpr); ok {
+		id = selector.Sel
+	}
+	if v, ok := p.ObjectOf(id).(*types.Var); ok {
+		return v.Origin()
+	}
+	return nil
+}
+
+// reads returns the expressions that use a variable or field, other than to assign it.
+func (p *program) reads(v *types.Var) (all []ast.Expr) {
+	for _, id := range p.mentions[v] {
+		e := p.qualified(id)
+		if pair, _ := p.parents[e].(*ast.KeyValueExpr); !p.isAssigned(e) && !(v.IsField() && pair != nil && pair.Key == id) {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// isAssigned reports whether e is the target of a plain assignment.
+func (p *program) isAssigned(e ast.Expr) bool {
+	stmt, ok := p.parents[e].(*ast.AssignStmt)
+	return ok && (stmt.Tok == token.ASSIGN || stmt.Tok == token.DEFINE) && slices.Contains(stmt.Lhs, e)
+}
+
+// owner returns the declared function that has the parameter or receiver v, or nil.
+func (p *program) owner(v *types.Var) *ast.FuncDecl {
+	f, _ := p.function(p.definitions[v]).(*ast.FuncDecl)
+	return f
+}
+
+// resolve replaces a local variable that is assigned once by its value.
+func (p *program) resolve(e ast.Expr) ast.Expr {
+	for range aliasesMax {
+		value := p.onlyValue(p.variable(e))
+		if value == nil {
+			break
+		}
+		e = value
+	}
+	return ast.Unparen(e)
+}
+
+func (p *program) inTest(n ast.Node) bool {
+	return strings.HasSuffix(p.fset.File(n.Pos()).Name(), "_test.go")
 }
 
 // variable returns the variable that e names, or nil.
@@ -93,7 +225,7 @@ func (p *program) variable(e ast.Expr) *types.Var {
 
 // onlyValue returns the value of a local variable that is assigned once, or nil.
 func (p *program) onlyValue(v *types.Var) ast.Expr {
-	if len(p.values[v]) != 1 {
+	if len(p.values[v]) != 1 || v.Kind() != types.LocalVar {
 		return nil
 	}
 	return p.values[v][0]
@@ -153,42 +285,6 @@ func named(t types.Type) *types.Named {
 func isNamed(t types.Type, names ...string) bool {
 	n := named(t)
 	return n != nil && slices.Contains(names, nameOf(n.Obj()))
-}
-
-// callee names what a call calls, such as "actor.Reply", "actor.Context.Reply" or "delete". It returns "" for a function value.
-func (p *program) callee(call *ast.CallExpr) string {
-	switch f := typeutil.Callee(p.Info, call).(type) {
-	case *types.Builtin:
-		return f.Name()
-	case *types.Func:
-		if receiver := f.Signature().Recv(); receiver == nil {
-			return nameOf(f)
-		} else if owner := named(receiver.Type()); owner != nil {
-			return nameOf(owner.Obj()) + "." + f.Name()
-		}
-	}
-	return ""
-}
-
-// declaration returns the function of this package that a call calls, or nil.
-func (p *program) declaration(call *ast.CallExpr) *ast.FuncDecl {
-	if f := typeutil.StaticCallee(p.Info, call); f != nil {
-		return p.decls[f.Origin()]
-	}
-	return nil
-}
-
-func (p *program) signature(f *ast.FuncDecl) *types.Signature {
-	return p.Defs[f.Name].(*types.Func).Signature()
-}
-
-// parameter returns the type of the parameter that takes argument i of a call, or nil.
-func (p *program) parameter(call *ast.CallExpr, i int) types.Type {
-	sig, ok := p.TypeOf(call.Fun).Underlying().(*types.Signature)
-	if !ok || sig.Params().Len() == 0 {
-		return nil
-	}
-	return sig.Params().At(min(i, sig.Params().Len()-1)).Type()
 }
 
 // method returns the signature of a method of t or *t, or nil.

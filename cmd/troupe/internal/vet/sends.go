@@ -10,9 +10,10 @@ import (
 type sendKind int
 
 const (
-	tells   sendKind = iota // the receiver may use the message at any later time
-	asks                    // the call returns when the receiver has answered
-	answers                 // the message is the answer to a request
+	tells     sendKind = iota // the receiver may use the message at any later time
+	schedules                 // the sender gets the message itself, in a later turn
+	asks                      // the call returns when the receiver has answered
+	answers                   // the message is the answer to a request
 )
 
 // The values of sender.to that aren't the index of an argument.
@@ -28,39 +29,43 @@ type sender struct {
 }
 
 var senders = map[string]sender{
-	"actor.Ref.Tell":            {tells, toReceiver, 0},
-	"actor.Ref.TellFrom":        {tells, toReceiver, 0},
-	"actor.Ref.TryTell":         {tells, toReceiver, 0},
-	"actor.Ref.Offer":           {tells, toReceiver, 0},
-	"actor.Selection.Tell":      {tells, toUnknown, 0},
-	"actor.System.Publish":      {tells, toUnknown, 0},
-	"actor.Context.Tell":        {tells, 0, 1},
-	"actor.Context.TellFrom":    {tells, 0, 1},
-	"actor.Context.After":       {tells, toUnknown, 1},
-	"actor.Context.Every":       {tells, toUnknown, 1},
-	"actor.Context.AtFixedRate": {tells, toUnknown, 1},
-	"actor.Context.Schedule":    {tells, toUnknown, 1},
-	"actor.Context.AfterKey":    {tells, toUnknown, 2},
-	"actor.Context.EveryKey":    {tells, toUnknown, 2},
-	"actor.AskThen":             {tells, 1, 2},
-	"actor.AskAsThen":           {tells, 1, 2},
-	"actor.CallThen":            {tells, 1, 2},
-	"pubsub.Topic.Publish":      {tells, toUnknown, 1},
-	"troupe.TopicRef.Publish":   {tells, toUnknown, 0},
-	"testkit.Probe.Tell":        {tells, 0, 1},
-	"actor.Ask":                 {asks, 1, 2},
-	"actor.AskAs":               {asks, 1, 2},
-	"actor.Call":                {asks, 1, 2},
-	"stream.Ask":                {asks, 1, 2},
-	"stream.Call":               {asks, 1, 2},
-	"testkit.Answers":           {asks, 1, 2},
-	"testkit.ExpectReply":       {asks, 1, 2},
-	"actor.Reply":               {answers, toUnknown, 2},
-	"actor.Context.Reply":       {answers, toUnknown, 0},
-	"persistence.Reply":         {answers, toUnknown, 2},
-	"persistence.Effect.Reply":  {answers, toUnknown, 0},
-	"persistence.Effects.Reply": {answers, toUnknown, 0},
-	"actor.Responder.Reply":     {answers, toUnknown, 0},
+	"actor.Ref.Tell":                 {tells, toReceiver, 0},
+	"actor.Ref.TellFrom":             {tells, toReceiver, 0},
+	"actor.Ref.TryTell":              {tells, toReceiver, 0},
+	"actor.Ref.Offer":                {tells, toReceiver, 0},
+	"actor.Selection.Tell":           {tells, toUnknown, 0},
+	"actor.System.Publish":           {tells, toUnknown, 0},
+	"actor.Context.Tell":             {tells, 0, 1},
+	"actor.Context.TellFrom":         {tells, 0, 1},
+	"actor.Context.After":            {schedules, toUnknown, 1},
+	"actor.Context.Every":            {schedules, toUnknown, 1},
+	"actor.Context.AtFixedRate":      {schedules, toUnknown, 1},
+	"actor.Context.Schedule":         {schedules, toUnknown, 1},
+	"actor.Context.AfterKey":         {schedules, toUnknown, 2},
+	"actor.Context.EveryKey":         {schedules, toUnknown, 2},
+	"actor.Tell":                     {tells, 1, 2},
+	"pubsub.Topic.PublishContext":    {tells, toUnknown, 2},
+	"troupe.TopicRef.PublishContext": {tells, toUnknown, 1},
+	"actor.Context.AtFixedRateKey":   {schedules, toUnknown, 2},
+	"actor.AskThen":                  {tells, 1, 2},
+	"actor.AskAsThen":                {tells, 1, 2},
+	"actor.CallThen":                 {tells, 1, 2},
+	"pubsub.Topic.Publish":           {tells, toUnknown, 1},
+	"troupe.TopicRef.Publish":        {tells, toUnknown, 0},
+	"testkit.Probe.Tell":             {tells, 0, 1},
+	"actor.Ask":                      {asks, 1, 2},
+	"actor.AskAs":                    {asks, 1, 2},
+	"actor.Call":                     {asks, 1, 2},
+	"stream.Ask":                     {asks, 1, 2},
+	"stream.Call":                    {asks, 1, 2},
+	"testkit.Answers":                {asks, 1, 2},
+	"testkit.ExpectReply":            {asks, 1, 2},
+	"actor.Reply":                    {answers, toUnknown, 2},
+	"actor.Context.Reply":            {answers, toUnknown, 0},
+	"persistence.Reply":              {answers, toUnknown, 2},
+	"persistence.Effect.Reply":       {answers, toUnknown, 0},
+	"persistence.Effects.Reply":      {answers, toUnknown, 0},
+	"actor.Responder.Reply":          {answers, toUnknown, 0},
 }
 
 type send struct {

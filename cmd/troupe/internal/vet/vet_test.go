@@ -21,12 +21,14 @@ func TestEachMistakeIsReportedAndNothingElse(t *testing.T) {
 
 	var want, got []string
 	expectation, texts := regexp.MustCompile(`// want (\w+) "(.*)"`), map[string]string{}
-	for _, file := range []string{"mistakes.go", "variants.go"} {
-		source, err := os.ReadFile("testdata/mistakes/" + file)
+	files, err := filepath.Glob("testdata/mistakes/*.go")
+	require.NoError(t, err)
+	for _, file := range files {
+		source, err := os.ReadFile(file)
 		require.NoError(t, err)
 		for i, line := range strings.Split(string(source), "\n") {
 			if m := expectation.FindStringSubmatch(line); m != nil {
-				at := fmt.Sprintf("%s:%d %s", file, i+1, m[1])
+				at := fmt.Sprintf("%s:%d %s", filepath.Base(file), i+1, m[1])
 				want, texts[at] = append(want, at), m[2]
 			}
 		}

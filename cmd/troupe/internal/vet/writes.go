@@ -13,6 +13,11 @@ type write struct {
 	at ast.Node
 	// what is the changed expression, or the call that changes the memory.
 	what ast.Expr
+
+	replaces    bool // the place refers to other memory afterwards
+	clears      bool // the new value is nil or an empty struct
+	accumulates bool // the new value builds on the old value, as a count or a list does
+	later       bool // the write is in a function literal that may run after its function has returned
 }
 
 func (w write) String() string {
@@ -20,6 +25,12 @@ func (w write) String() string {
 		return "the call of " + types.ExprString(call.Fun)
 	}
 	return "the assignment to " + types.ExprString(w.what)
+}
+
+// detaches reports whether l is other memory after the write.
+func (w write) detaches(l place) bool {
+	steps, ok := l.below(w.place)
+	return ok && w.replaces && indirect(steps)
 }
 
 // changesElements are the functions that change the elements of their first argument.
@@ -30,9 +41,6 @@ var changesElements = []string{
 	"sort.Float64s", "sort.Ints", "sort.Slice", "sort.SliceStable", "sort.Strings",
 }
 
-// callDepthMax limits the nested calls in which a check looks for writes.
-const callDepthMax = 3
-
 // writes returns the writes in root, with those that functions of this package make through their arguments.
 func (p *program) writes(root ast.Node) []write { return p.writesTo(root, callDepthMax) }
 
@@ -40,65 +48,123 @@ func (p *program) writesTo(root ast.Node, depth int) (all []write) {
 	for n := range ast.Preorder(root) {
 		switch n := n.(type) {
 		case *ast.AssignStmt:
-			for _, left := range n.Lhs {
+			for i := range n.Lhs {
 				if n.Tok != token.DEFINE {
-					all = append(all, write{p.placeOf(left), n, left})
+					all = append(all, p.assignment(n, i))
 				}
 			}
 		case *ast.IncDecStmt:
-			all = append(all, write{p.placeOf(n.X), n, n.X})
+			all = append(all, write{place: p.placeOf(n.X), at: n, what: n.X, accumulates: true})
 		case *ast.CallExpr:
-			for _, l := range p.changedBy(n, depth) {
-				all = append(all, write{l, n, n})
-			}
+			all = append(all, p.changedBy(n, depth)...)
 		}
 	}
-	return slices.DeleteFunc(all, func(w write) bool { return w.root == nil })
-}
-
-// sharedWrites returns the writes of f under all their names, except those to memory that f has replaced before.
-func (p *program) sharedWrites(f *ast.FuncDecl, depth int) (all []write) {
-	for _, w := range p.writesTo(f.Body, depth) {
-		for _, l := range p.aliases(w.place) {
-			if p.replacedBetween(f.Body, l.root.Pos(), w.at.Pos(), l) {
-				break
-			}
-			all = append(all, write{l, w.at, w.what})
-		}
+	all = slices.DeleteFunc(all, func(w write) bool { return w.root == nil })
+	for i, w := range all {
+		all[i].later = w.later || p.runsLater(w.at, root)
 	}
 	return all
 }
 
-// changedBy returns the caller's places that a call changes.
-func (p *program) changedBy(call *ast.CallExpr, depth int) (all []place) {
+// assignment returns the write to the operand i of a statement.
+func (p *program) assignment(stmt *ast.AssignStmt, i int) write {
+	w := write{place: p.placeOf(stmt.Lhs[i]), at: stmt, what: stmt.Lhs[i]}
+	value := ast.Unparen(stmt.Rhs[min(i, len(stmt.Rhs)-1)])
+	w.replaces = stmt.Tok == token.ASSIGN && !p.reuses(value, w.place) && !p.initializes(w)
+	w.accumulates = stmt.Tok == token.ADD_ASSIGN || stmt.Tok == token.SUB_ASSIGN
+	switch value := value.(type) {
+	case *ast.Ident:
+		w.clears = p.Types[value].IsNil()
+	case *ast.CompositeLit:
+		w.clears = len(value.Elts) == 0
+	case *ast.BinaryExpr:
+		w.accumulates = w.accumulates || (value.Op == token.ADD || value.Op == token.SUB) && p.placeOf(value.X).is(w.place)
+	case *ast.CallExpr:
+		w.accumulates = w.accumulates || p.callee(value) == "append" && p.placeOf(value.Args[0]).is(w.place)
+	}
+	return w
+}
+
+// reuses reports whether e is a slice of l, or appends to such a slice.
+func (p *program) reuses(e ast.Expr, l place) bool {
+	if call, ok := ast.Unparen(e).(*ast.CallExpr); ok && p.callee(call) == "append" {
+		e = call.Args[0]
+	}
+	if slice, ok := ast.Unparen(e).(*ast.SliceExpr); ok && (slice.High == nil || slice.Slice3) {
+		return false // the rest of a buffer, or a slice without capacity
+	}
+	return p.placeOf(e).is(l)
+}
+
+// initializes reports whether w happens only if its place is nil. Such a write leaves existing memory in place.
+func (p *program) initializes(w write) bool {
+	guard, _ := p.parents[p.parents[w.at]].(*ast.IfStmt)
+	if guard == nil || !contains(guard.Body, w.at.Pos()) {
+		return false
+	}
+	test, ok := guard.Cond.(*ast.BinaryExpr)
+	return ok && test.Op == token.EQL && p.Types[test.Y].IsNil() && p.placeOf(test.X).is(w.place)
+}
+
+// initializesFor reports whether w has initialized the memory at l, because w precedes n in the same branch.
+func (p *program) initializesFor(w write, n ast.Node, l place) bool {
+	steps, ok := l.below(w.place)
+	return ok && indirect(steps) && w.at.End() <= n.Pos() && contains(p.parents[w.at], n.Pos()) && p.initializes(w)
+}
+
+// summary names a result of sharedWrites.
+type summary struct {
+	function ast.Node
+	depth    int
+}
+
+// sharedWrites returns the writes of a function under all their names, except those to memory that the function may have
+// replaced before. The caller must not change the result.
+func (p *program) sharedWrites(f ast.Node, depth int) (all []write) {
+	if known, ok := p.summaries.Load(summary{f, depth}); ok {
+		return known.([]write)
+	}
+	own := p.writesTo(bodyOf(f), depth)
+	for _, w := range own {
+		for _, l := range p.aliases(w.place) {
+			if slices.ContainsFunc(own, func(earlier write) bool { return earlier.detaches(l) && p.follows(earlier.at, w.at, nil) }) {
+				break
+			}
+			if slices.ContainsFunc(own, func(earlier write) bool { return p.initializesFor(earlier, w.at, l) }) {
+				break
+			}
+			w.place = l
+			all = append(all, w)
+		}
+	}
+	p.summaries.Store(summary{f, depth}, all)
+	return all
+}
+
+// changedBy returns the writes that a call makes to the caller's places.
+func (p *program) changedBy(call *ast.CallExpr, depth int) (all []write) {
 	name := p.callee(call)
 	if slices.Contains(changesElements, name) || name == "append" && p.truncated(call.Args[0]) {
-		return []place{p.placeOf(call.Args[0]).then(element)}
+		return []write{{place: p.placeOf(call.Args[0]).then(element), at: call, what: call}}
 	}
 	f := p.declaration(call)
-	if f == nil || depth == 0 {
-		return nil
-	}
-	sig := p.signature(f)
-	selector, _ := ast.Unparen(call.Fun).(*ast.SelectorExpr)
-	method := p.Selections[selector]
-	if sig.Recv() != nil && (method == nil || method.Kind() != types.MethodVal) || p.locks(f) {
+	if f == nil || depth == 0 || p.locks(f) {
 		return nil
 	}
 	for _, w := range p.sharedWrites(f, depth-1) {
-		if !indirect(w.steps) || p.inOtherCase(w, sig, call) {
+		if !indirect(w.steps) || p.inOtherCase(w, p.signature(f), call) {
 			continue
 		}
-		if w.root == sig.Recv() {
-			all = append(all, p.throughReceiver(selector.X, method, w))
-		}
-		for i := range min(sig.Params().Len(), len(call.Args)) {
-			if w.root == sig.Params().At(i) && !(sig.Variadic() && i == sig.Params().Len()-1) {
-				all = append(all, p.through(call.Args[i], w.steps))
-			}
+		w.place, w.at, w.what = p.atCaller(call, w.place), call, call
+		if !slices.ContainsFunc(all, w.equals) {
+			all = append(all, w)
 		}
 	}
 	return all
+}
+
+func (w write) equals(other write) bool {
+	return w.is(other.place) && w.replaces == other.replaces && w.clears == other.clears && w.accumulates == other.accumulates && w.later == other.later
 }
 
 // inOtherCase reports whether w is in a case of a type switch on a parameter, and the call's argument doesn't match that case.
@@ -120,32 +186,10 @@ func (p *program) inOtherCase(w write, sig *types.Signature, call *ast.CallExpr)
 	return false
 }
 
-// throughReceiver translates a method's write into a place of the caller, which has called the method on operand.
-func (p *program) throughReceiver(operand ast.Expr, method *types.Selection, w write) place {
-	l, t := fields(p.placeOf(operand), method.Recv(), method.Index()[:len(method.Index())-1])
-	switch given, wanted := isPointer(t), isPointer(w.root.Type()); {
-	case wanted && !given:
-		return l.then(w.steps[1:]...)
-	case given && !wanted:
-		return l.then(pointee).then(w.steps...)
-	}
-	return l.then(w.steps...)
-}
-
-func isPointer(t types.Type) bool {
-	_, ok := t.Underlying().(*types.Pointer)
-	return ok
-}
+var lockers = []string{"sync.Mutex.Lock", "sync.RWMutex.Lock", "sync.RWMutex.RLock", "sync.Locker.Lock", "sync.Once.Do"}
 
 // locks reports whether f takes a mutex. Memory under a mutex is shared on purpose.
-func (p *program) locks(f *ast.FuncDecl) bool {
-	for call := range nodes[*ast.CallExpr](f.Body) {
-		if name := p.callee(call); name == "sync.Mutex.Lock" || name == "sync.RWMutex.Lock" {
-			return true
-		}
-	}
-	return false
-}
+func (p *program) locks(f *ast.FuncDecl) bool { return p.callsAny(f.Body, lockers...) }
 
 // truncated reports whether e is a slice whose elements an append overwrites: s[:n], or a variable or field that is set to its own s[:0].
 func (p *program) truncated(e ast.Expr) bool {
@@ -157,14 +201,13 @@ func (p *program) truncated(e ast.Expr) bool {
 	if f == nil {
 		return false
 	}
-	for assign := range nodes[*ast.AssignStmt](f) {
-		slice, ok := assign.Rhs[0].(*ast.SliceExpr)
-		if text := types.ExprString(e); ok && !slice.Slice3 && slice.High != nil && types.ExprString(slice.High) == "0" &&
-			types.ExprString(assign.Lhs[0]) == text && types.ExprString(slice.X) == text {
-			return true
-		}
-	}
-	return false
+	v := p.fieldOrVariable(e)
+	ofActor := p.actorOf(f) != nil && p.placeOf(e).root == p.actorOf(f)
+	return v != nil && slices.ContainsFunc(p.values[v], func(value ast.Expr) bool {
+		slice, ok := value.(*ast.SliceExpr)
+		return ok && !slice.Slice3 && slice.High != nil && types.ExprString(slice.High) == "0" && p.fieldOrVariable(slice.X) == v &&
+			(ofActor || contains(f, value.Pos()) && types.ExprString(slice.X) == types.ExprString(e))
+	})
 }
 
 // escapesAfter reports whether f uses v as a whole after pos, so that changes of v can outlive f.
@@ -184,4 +227,50 @@ func (p *program) escapesAfter(f *ast.FuncDecl, v *types.Var, pos token.Pos) boo
 		}
 	}
 	return false
+}
+
+// readsAfter returns the expressions that may read the value which w has written to a variable's own memory.
+func (p *program) readsAfter(w write) (all []ast.Expr) {
+	for _, e := range p.reads(w.root) {
+		for isOperand(p.parents[e], e) && p.placeOf(p.parents[e].(ast.Expr)).root != nil {
+			e = p.parents[e].(ast.Expr)
+		}
+		if p.isAssigned(e) || !p.placeOf(e).overlaps(w.place) || !p.follows(w.at, e, nil) && !p.runsLater(e, p.function(w.at)) {
+			continue
+		}
+		method, _ := p.parents[e].(*ast.SelectorExpr)
+		if steps, _ := w.below(p.placeOf(e)); method == nil || len(steps) == 0 || p.mayRead(p.declarationNamed(method), steps[0], callDepthMax) {
+			all = append(all, e)
+		}
+	}
+	return all
+}
+
+// isOperand reports whether outer selects a part of e.
+func isOperand(outer ast.Node, e ast.Expr) bool {
+	switch outer := outer.(type) {
+	case *ast.SelectorExpr:
+		return outer.X == e
+	case *ast.IndexExpr:
+		return outer.X == e
+	}
+	return false
+}
+
+// mayRead reports whether a method may read a field of its receiver. method is nil if it is in another package.
+func (p *program) mayRead(method ast.Node, field string, depth int) bool {
+	f, ok := method.(*ast.FuncDecl)
+	if !ok || depth == 0 {
+		return true
+	}
+	return slices.ContainsFunc(p.reads(p.signature(f).Recv()), func(e ast.Expr) bool {
+		selector, ok := p.parents[e].(*ast.SelectorExpr)
+		switch {
+		case !ok || len(p.Selections[selector].Index()) > 1:
+			return true
+		case p.Selections[selector].Kind() == types.FieldVal:
+			return selector.Sel.Name == field && !p.isAssigned(selector)
+		}
+		return p.mayRead(p.declarationNamed(selector), field, depth-1)
+	})
 }

@@ -39,13 +39,15 @@ func (*Resize) command() {}
 
 func fetch(context.Context) (string, error) { return "", nil }
 
-func answer(*actor.Context) {}
+func answer(ctx *actor.Context) { ctx.Reply("late") }
 
 type escaping struct {
 	ctx      *actor.Context
 	lifetime context.Context
 	other    actor.Ref[Command]
 }
+
+func (e *escaping) Finish() { e.ctx.Reply("late") }
 
 func (e *escaping) Receive(ctx *actor.Context, m Join) {
 	go func() { actor.Reply(ctx, m, "late") }()            // want contextescape "ctx is used on another goroutine"
@@ -126,10 +128,10 @@ type counter struct {
 func (c counter) Receive(ctx *actor.Context, m Join) {
 	c.n++                               // want valuereceiver "func (c *counter) Receive"
 	c.names = append(c.names, m.Player) // want valuereceiver "the assignment to c.names"
-	c.reset()                           // want valuereceiver "the call of c.reset"
 	c.seen[m.Player] = true
 	*c.shared++
 	ctx.Reply(c.n)
+	c.reset() // want valuereceiver "the call of c.reset"
 }
 
 func (c counter) PreStart(*actor.Context) error {
@@ -273,12 +275,12 @@ func (b profiles) Decide(g game, c Join) persistence.Effect[game, game] {
 	if c.Player == "" {
 		next := g
 		next.Players["nobody"]++ // want decidestate "persist the copy"
-		return b.Persist(next)
+		return b.Persist(next).Reply("")
 	}
 	g.Moves++
 	g.Players = maps.Clone(g.Players)
 	g.Players[c.Player]++
-	return b.Persist(g)
+	return b.Persist(g).Reply("")
 }
 
 func sends(ctx *actor.Context, commands actor.Ref[Command], joins actor.Ref[Join], anyone actor.PID, err error) {
@@ -292,7 +294,7 @@ func sends(ctx *actor.Context, commands actor.Ref[Command], joins actor.Ref[Join
 	actor.Reply[any](ctx, Any{}, err)        // want replyerror "an error is sent as the answer"
 
 	commands.Tell(&Resize{})
-	ctx.Tell(anyone, &Quote{})
+	ctx.Tell(anyone, &Check{})
 	ctx.Tell(commands, actor.PoisonPill{})
 	_, _ = actor.Ask(ctx, commands, Join{})
 	_, _ = actor.Ask(ctx, anyone, Quote{})

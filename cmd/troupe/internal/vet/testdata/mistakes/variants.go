@@ -24,7 +24,7 @@ type (
 
 func (j job) run() { actor.Reply(j.ctx, j.m, "late") }
 
-func work(job) {}
+func work(j job) { j.run() }
 
 func finish(later actor.Responder[string]) { later.Reply("done") }
 
