@@ -183,7 +183,7 @@ func TestANodeKeepsItsCapacityWhereverTheQueueIs(t *testing.T) {
 		name, rule string
 	}{
 		"handler":  {shardedClerks, "booking", "nodes-too-few"},
-		"go":       {singleClerk, "troupe_test.clerk", "bottleneck"},
+		"go":       {singleClerk, "components_test.clerk", "bottleneck"},
 		"journal":  {storedBookings(persistencetest.OpAppend), "booking", "bottleneck"},
 		"recovery": {storedBookings(persistencetest.OpClaim), "booking", "bottleneck"},
 	} {

@@ -153,9 +153,9 @@ func TestABehavioursMistakesAreReported(t *testing.T) {
 			require.ErrorIs(t, err, actor.ErrTimeout)
 		}
 		for _, message := range []string{
-			"InitialState of troupe_test.carelessGame is never called",
-			"persistence.Reply was given a troupe_test.Move that isn't the message being handled",
-			"the handler of a troupe_test.Move has returned without answering",
+			"InitialState of components_test.carelessGame is never called",
+			"persistence.Reply was given a components_test.Move that isn't the message being handled",
+			"the handler of a components_test.Move has returned without answering",
 		} {
 			require.Equal(t, 1, logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: message}), message)
 		}

@@ -34,7 +34,7 @@ func onTwoNodes(t *testing.T, test func(t *testing.T, a, b *cluster.Cluster, log
 }
 
 func TestOnlyARemoteAskWithoutAnAnswerIsReported(t *testing.T) {
-	const warning = "the handler of a troupe_test.Move has returned without answering"
+	const warning = "the handler of a components_test.Move has returned without answering"
 	onTwoNodes(t, func(t *testing.T, a, b *cluster.Cluster, log *logbuffer.Buffer) {
 		game, err := b.System().Spawn("game", func() actor.Actor {
 			return actor.Func(func(ctx *actor.Context) {
