@@ -21,6 +21,7 @@ func TestCompensationOfACancelledSagaOutlivesTheCancellationAndTheDeadline(t *te
 		w.hang("1/flight")
 		w.when("1/flight:compensate", func(ctx context.Context, _ saga.Call) error { time.Sleep(20 * time.Second); return ctx.Err() })
 		require.NoError(t, s.Begin(t.Context(), "1", trip{}))
+		w.Until("the step runs", time.Second, func() bool { return len(w.called("1")) == 1 })
 		require.NoError(t, s.Cancel(t.Context(), "1", ""))
 		time.Sleep(time.Second)
 		require.NoError(t, s.Cancel(t.Context(), "1", "again"))
