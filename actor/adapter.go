@@ -3,6 +3,8 @@ package actor
 import (
 	"reflect"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Adapt returns a ref for messages of another protocol. Each message sent to it is
@@ -56,8 +58,8 @@ func (a *adapter) deliver(env envelope) error { return a.owner.deliver(a.wrap(en
 
 // wrap returns the envelope for the owner's mailbox.
 func (a *adapter) wrap(env envelope) envelope {
-	msg, trace := traceOf(env.msg)
-	return envelope{msg: WithTrace(&adapted{by: a, msg: msg}, trace), from: env.from}
+	msg, carried := wire.Split(env.msg)
+	return envelope{msg: carried.On(&adapted{by: a, msg: msg}), from: env.from}
 }
 
 // signal passes watches on to the owner and ignores all other signals.
@@ -74,6 +76,10 @@ func (a *adapter) location() Location {
 // due converts the message when its turn comes.
 func (m *adapted) due(c *cell, env envelope) (envelope, bool) {
 	c.observeHandling(env, false)
+	if a := askScopeOf(env.from); a != nil { // the conversion may fail
+		c.from = env.from
+		a.custody.take(c.holderID(c.incarnation))
+	}
 	msg, ok := m.by.convert(m.msg)
 	env.msg = msg
 	if !ok {
@@ -97,7 +103,7 @@ func (x *extras) release(s *System) {
 	for _, a := range x.adapters { //det:ok releasing commutes
 		s.temps.release(&a.temp)
 	}
-	if x.life != nil {
-		x.life.Stop()
+	if x.rare != nil && x.rare.life != nil {
+		x.rare.life.Stop()
 	}
 }

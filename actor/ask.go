@@ -23,11 +23,16 @@ func (Returns[R]) returns(R) {}
 // [AskThen], [Go] and [Context.Tell] don't block.
 //
 // The deadline travels with the request, also to other nodes. The actor that handles the
-// request finds it in [Context.Deadline], and it also limits the asks that this actor sends.
+// request finds it in [Context.Deadline], and it also limits the asks that this actor sends until
+// it has answered. The [Metadata] of ctx travels too. If ctx is cancelled, so is work that follows its
+// caller; see [WorkOptions].
 //
 // Errors:
 //   - [ErrTimeout], which is also context.DeadlineExceeded: no answer came in time. The error
 //     also says if there is no connection to the actor's node, or the actor waits for a restart
+//   - [ErrTimeout] before the deadline: no answer can come, because the handler has failed, or the node that
+//     has the request is gone. The error names the cause, and after a panic it is also a [*PanicError]. The request is
+//     perhaps done. An ask stays open if its request was passed on, or sent to several actors
 //   - [ErrStopped]: the system ended before the answer came
 //   - [ErrDeadLetter]: the request could not be delivered
 //   - [*ReplyTypeError]: the answer has another type
@@ -75,7 +80,7 @@ func ask[R any](ctx context.Context, to *process, msg any) (R, error) {
 		return none, fmt.Errorf("ask: %w", ErrNoRecipient)
 	}
 	request, answered := to.sys.traceAsk(ctx, to, msg)
-	v, err := to.sys.askAny(ctx, to, request)
+	v, err := to.sys.askAny(ctx, to, carriedByAsk(ctx, request))
 	r, err := answer[R](to, msg, v, err)
 	if answered != nil {
 		answered(err)
@@ -160,9 +165,9 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 	done := ctx.Done()
 	defer r.expire(done != nil && endsAt(ctx, r.deadline)).stop()
 	if s.own == nil { // other executors have to control every wait
-		s.waitIn(ctx, &r.gate, func() { r.decide(nil, contextError(ctx, wait)) })
+		s.waitIn(ctx, &r.gate, func() { r.giveUp(contextError(ctx, wait)) })
 	} else if !r.gate.wait(&s.own.waiters, done) {
-		r.decide(nil, contextError(ctx, wait))
+		r.giveUp(contextError(ctx, wait))
 		s.own.Wait(&r.gate) // an answer may have won, and not be stored yet
 	}
 	return r.result()
@@ -265,6 +270,7 @@ func (r *reply) deliverFrom(env envelope, w *worker) error {
 			return err
 		}
 	}
+	r.custody.hasAnswer.Store(true)
 	if !r.decideBy(w, untraced(env.msg), nil) {
 		r.sys.drop(PID{p: &r.process}, env.msg, PID{p: env.from}, DropLateReply)
 		return ErrStopped

@@ -3,6 +3,8 @@ package actor
 import (
 	"context"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/carry"
 )
 
 // WithAskTimeout returns a context with which each [Ask] or [Call] waits for at most d, in place of the system's ask
@@ -43,13 +45,20 @@ func askTimeoutOf(ctx context.Context) *askTimeoutContext {
 	return limit
 }
 
-// turnOf returns the actor's Context if ctx is that Context, with or without an ask timeout.
+// turnOf returns the actor's Context if ctx is that Context, with or without an ask timeout or further metadata.
 func turnOf(ctx context.Context) (own *Context, inTurn bool) {
-	if c, ok := ctx.(*askTimeoutContext); ok {
-		ctx = c.Context
+	for {
+		switch c := ctx.(type) {
+		case *Context:
+			return c, true
+		case *askTimeoutContext:
+			ctx = c.Context
+		case *carry.Context:
+			ctx = c.Context
+		default:
+			return nil, false
+		}
 	}
-	own, inTurn = ctx.(*Context)
-	return own, inTurn
 }
 
 // askLimit returns how long an ask may wait. limit may be nil. The caller has the deadline if limited is set.
@@ -71,7 +80,7 @@ func (s *System) askLimit(limit *askTimeoutContext, now, deadline time.Time, lim
 func (s *System) askWait(ctx context.Context, now time.Time) (time.Duration, error) {
 	limit := askTimeoutOf(ctx)
 	if own, inTurn := turnOf(ctx); inTurn && !own.cell.mailbox.isClosed() {
-		deadline, limited := own.cell.askDeadline() // own may have been kept from another turn
+		deadline, limited := own.cell.askDeadline(now, limit) // own may have been kept from another turn
 		return s.askLimit(limit, now, deadline, limited)
 	}
 	if ctx.Err() != nil {

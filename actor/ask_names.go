@@ -136,21 +136,6 @@ func (all *temps) named() (refs []*process) {
 	return refs
 }
 
-// asking returns the asks that wait for an answer from an actor on the given incarnation
-// of a node.
-func (all *temps) asking(addr string, uid uint64) (asks []*reply) {
-	for _, p := range all.named() {
-		r, ok := p.t.(*reply)
-		if !ok || r.asked == nil {
-			continue
-		}
-		if there, ok := r.asked.t.(*remoteTarget); ok && there.loc.UID == uid && there.loc.Addr == addr {
-			asks = append(asks, r)
-		}
-	}
-	return asks
-}
-
 // TempNames returns how many asks, and other refs that aren't actors, have a name because
 // another node knows them. An idle system has none.
 //

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // handling says whether the request of an ask may have had an effect; see package askoutcome. It takes four bytes, so
@@ -65,13 +66,15 @@ func (h *handling) truthful(err error) error {
 	return err
 }
 
-// truthfulAnswer is truthful for an answer, which may have a trace.
+// truthfulAnswer is truthful for an answer, which may have a trace. The asker has no use for metadata.
 func (h *handling) truthfulAnswer(msg any) any {
-	bare, trace := traceOf(msg)
+	bare, carried := wire.Split(msg)
 	if f, failed := bare.(Failure); failed {
-		return WithTrace(Failure{Err: h.truthful(f.Err)}, trace)
+		bare = Failure{Err: h.truthful(f.Err)}
+	} else if carried.Metadata == "" {
+		return msg
 	}
-	return msg
+	return wire.Carried{Trace: carried.Trace}.On(bare)
 }
 
 // looksRefused reports whether err may pass for proof that a request had no effect.

@@ -28,8 +28,8 @@ func (s *System) Promise(within time.Duration, then func(answer any, err error))
 // PID returns the ref.
 func (p Promise) PID() PID { return PID{p: &p.reply.process} }
 
-// Fail ends the promise with an error, unless it has ended.
-func (p Promise) Fail(err error) { p.reply.decide(nil, err) }
+// Fail ends the promise with an error, unless it has ended. That cancels work that follows its caller.
+func (p Promise) Fail(err error) { p.reply.giveUp(err) }
 
 // AskDeadline returns the time at which an asker gives up. It returns false if the ref isn't that
 // of an [Ask], or if the ask is on another node and no request has brought its deadline.

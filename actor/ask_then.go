@@ -48,7 +48,7 @@ func askThen[R any](ctx *Context, to *process, msg any, then func(R, error)) {
 	}
 	a := &asyncAsk[R]{asker: c, request: msg, then: then}
 	a.begin(c.sys, to, now, wait)
-	a.onEnd, a.k = a.ended, c.newContinuation(a.run)
+	a.onEnd, a.k = a.ended, ctx.newContinuation(a.run)
 	c.acceptWork(&a.k)
 	var request any
 	request, a.answered = c.sys.traceAsk(ctx, to, msg)

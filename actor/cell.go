@@ -8,8 +8,10 @@ import (
 	"sync/atomic"
 
 	gates "github.com/troupe-go/troupe/internal/base/admission"
+	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/overload"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // phase is the state of a cell. The transitions:
@@ -84,7 +86,7 @@ type cell struct {
 type extras struct {
 	// Every message reads these fields, so they share as few cache lines as possible.
 	become    func(*Context) // replaces actor.Receive, if set
-	trace     Trace          // of the message being handled
+	carried   wire.Carried   // by the message being handled
 	span      *activeSpan    // the same for the tracer
 	failure   error          // the error of the running handler
 	origin    origin         // of the message being handled; nil: a sender
@@ -106,11 +108,25 @@ type extras struct {
 	postponed *postponed // nil until a result has come for a suspended actor
 	adapters  map[reflect.Type]*adapter
 	cause     error         // why the actor is suspended, or has ended
-	life      Timer         // stops the actor at the end of its Lifetime
+	rare      *rareExtras   // nil until one of its fields is needed
 	lane      *lane         // set when the cell is created
 	turnOn    atomic.Uint64 // see cell.runner, if the system has an Observer; 0: no turn runs
 
 	awaitedFor atomic.Pointer[gates.Slot] // of the observed ask whose handler has called Await; the work reads it
+}
+
+// rareExtras are the fields that even most persistent entities never need.
+type rareExtras struct {
+	life    Timer           // stops the actor at the end of its Lifetime
+	orphan  *orphan         // the ask that waits for the decision on a failure
+	handles *ending.Context // tells work with a handle why the incarnation has ended
+}
+
+func (c *cell) rareExtras() *rareExtras {
+	if c.extras().rare == nil {
+		c.x.rare = &rareExtras{}
+	}
+	return c.x.rare
 }
 
 func (c *cell) extras() *extras {
@@ -315,7 +331,10 @@ func (c *cell) markRunning() {
 }
 
 // failed suspends the cell and its descendants until the parent has decided.
-func (c *cell) failed(err error) {
+func (c *cell) failed(err error) { c.failedIn(err, false) }
+
+// failedIn is failed for a caller that knows whether a continuation has failed.
+func (c *cell) failedIn(err error, inCallback bool) {
 	c.takeFailure()
 	c.unfollow(err)
 	c.withdrawStashed(err)
@@ -334,6 +353,7 @@ func (c *cell) failed(err error) {
 	}
 	c.sys.contain("logging a failure", func() { c.sys.logFailure(c, err) }) // the methods of err are user code
 	c.sys.act(Activity{Kind: ActivityFailed, Actor: PID{p: &c.process}, Own: c.actor == nil, Err: err})
+	c.abandonAsk(err, inCallback)
 	c.tellChildren(signal{kind: signalSuspend})
 	c.parent.signal(signal{kind: signalFailed, from: &c.process, err: err, round: c.x.round})
 }
@@ -346,6 +366,7 @@ func (c *cell) resume() {
 		c.continueRestart(nil)
 		return
 	}
+	c.x.settleOrphan(c.accepted > 0)
 	c.markRunning()
 	c.tellChildren(signal{kind: signalRelease})
 	c.flushPostponed()
@@ -397,8 +418,10 @@ func beforeRestart(old any, ctx *Context, cause error) {
 
 // endIncarnation ends everything that belongs to the current incarnation.
 func (c *cell) endIncarnation() {
+	c.endHandles()
 	c.incarnation++
 	c.awaiting, c.accepted = 0, 0
+	c.status.setWorking(false)
 	c.actor = nil
 	if c.x == nil {
 		return
@@ -407,6 +430,7 @@ func (c *cell) endIncarnation() {
 	c.x.endMessage()
 	c.x.timers.cancelAll()
 	c.x.idle.cancel(c)
+	c.x.settleOrphan(false)
 	c.x.work.cancel()
 	for k := c.x.postponed.take(); k != nil; k = c.x.postponed.take() {
 		k.abandon()
@@ -504,6 +528,7 @@ func (c *cell) leftovers() []envelope {
 		}
 	}
 	for _, env := range c.mailbox.close() {
+		noteUnqueued(env.from)
 		if entry, ok := env.msg.(*coalesced); ok {
 			env.msg = c.sys.notices.take(entry)
 		}

@@ -15,8 +15,9 @@ type systemGates struct {
 	byType [typesMax + 1]atomic.Pointer[gates.Gate]
 }
 
-func (s *System) provideGates() {
+func (s *System) provideGates(tenantKey string) {
 	s.gates = &systemGates{}
+	s.gates.TenantKey = tenantKey
 	s.gates.AdmitsStart = s.admitsStart
 	_, _ = Extension(s, func(*System) (*gates.Node, error) { return &s.gates.Node, nil }) // it can't fail
 }
@@ -46,9 +47,10 @@ func (c *cell) gate() *gates.Gate {
 // arrival returns when the ask has begun, or has arrived on this node.
 func (a *askScope) arrival() time.Time { return a.deadline.Add(-a.timeLimit) }
 
-func (a *askScope) forGate(msg any) gates.Ask {
+func (a *askScope) forGate(s *System, msg any) gates.Ask {
+	tenant, tenants := s.gates.TenantOf(msg)
 	_, request := plain(PID{}, msg)
-	return gates.Ask{Slot: &a.slot, Request: request, Deadline: a.deadline, Timeout: a.timeLimit}
+	return gates.Ask{Slot: &a.slot, Request: request, Deadline: a.deadline, Timeout: a.timeLimit, Tenant: tenant, Tenants: tenants}
 }
 
 // verdictOn returns the gate's verdict on an ask that has left the mailbox. With the verdict Hold, the ask is back in the mailbox.
@@ -68,7 +70,7 @@ func (c *cell) verdictOn(env envelope, a *askScope) gates.Verdict {
 	if !g.Observes(a.arrival()) || c.admissionOf(env) != allLimits {
 		return gates.Admit
 	}
-	now, ask := c.sys.clock.Now(), a.forGate(env.msg)
+	now, ask := c.sys.clock.Now(), a.forGate(c.sys, env.msg)
 	ask.Actor = c.id
 	ask.MayWait = !wasHeld && now.Before(a.deadline) && c.mailbox.special == nil && (c.x == nil || len(c.x.stash) == 0)
 	verdict := g.Decide(now, ask)
@@ -140,7 +142,7 @@ func (s *System) admitsStart(g *gates.Gate, msg, from any, to func() any) bool {
 	if a == nil || !g.InUse() || !g.Observes(a.arrival()) {
 		return true
 	}
-	ask := a.forGate(msg)
+	ask := a.forGate(s, msg)
 	ask.Starts = true
 	if overload.IsOwn(ask.Request, false) || g.Decide(s.clock.Now(), ask) == gates.Admit {
 		return true

@@ -2,6 +2,7 @@ package actor
 
 // deliver puts a user message into the mailbox and schedules a turn if necessary.
 func (c *cell) deliver(env envelope) error {
+	noteQueued(env.from)
 	if c.mailbox.wakeUp(env) {
 		c.schedule()
 		return nil
@@ -54,6 +55,7 @@ func (c *cell) deliverSegment(segment []envelope) (taken int, other []envelope) 
 // deliverFrom is deliver for a message that another cell sends on its turn. If the
 // receiver was idle, the worker that runs the sender queues it.
 func (c *cell) deliverFrom(env envelope, w *worker) {
+	noteQueued(env.from)
 	if c.mailbox.wakeUp(env) {
 		c.scheduleBy(w)
 		w.sent()

@@ -116,12 +116,20 @@ func (c *cell) continueDrain() {
 
 // acceptWork counts the work that k waits for, unless it is background work.
 func (c *cell) acceptWork(k *continuation) {
-	k.background = c.background || c.phase != running || c.x != nil && c.x.drain != nil && c.x.origin != nil ||
-		c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
+	k.background = c.background || c.phase != running || c.x != nil && c.x.drain != nil && c.x.origin != nil
+	if !k.background {
+		c.countWork(k)
+	}
+}
+
+// countWork makes the work that k waits for accepted work.
+func (c *cell) countWork(k *continuation) {
+	k.background = c.accepted == math.MaxUint16 // a wider counter would enlarge every actor
 	if k.background {
 		return
 	}
 	c.accepted++
+	c.status.setWorking(true)
 	if c.x != nil && c.x.drain != nil {
 		c.x.drain.workBegan = c.sys.clock.Now()
 	}

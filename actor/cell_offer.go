@@ -76,6 +76,7 @@ func (r mailboxRoom) Await(since time.Time) bool {
 
 // offer is deliver without the wait for a mailbox with BlockSender. push appends the message.
 func (c *cell) offer(env envelope, push func(*cell, envelope, int64) error) (err error) {
+	noteQueued(env.from)
 	size := c.sys.sizeOf(env.msg)
 	if c.sys.observer != nil {
 		if env, err = c.sys.observe(&c.process, env); err != nil {

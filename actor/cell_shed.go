@@ -15,6 +15,8 @@ import (
 // their timeout. If it is elsewhere, as in a journal or in a pool of connections, the node limits the open asks of all
 // entities of the type, or of all actors of the Go type. Requests that are observed not to need the bottleneck pass.
 //
+// With Config.TenantKey, the refusals fall on the tenants that send the most.
+//
 // The default is false, but true for entities, singletons and the workers of package troupe. Pass ShedAsks(false) if
 // every request has to be handled, even after its asker has given up.
 type ShedAsks bool
@@ -104,6 +106,7 @@ func (c *cell) waitedTooLong(env envelope, scope *askScope) (refuses bool) {
 	} else {
 		g := c.gate()
 		head.Behind, head.Crowded = c.mailbox.length()+outside, g.IsCrowded(now)
+		head.Tenant, head.Tenants = c.sys.gates.TenantOf(env.msg)
 		refuses = shedder.Refuses(now, head)
 		if shedder.IsOverloaded(now) {
 			g.NoteMailbox(now, c.id, head.Timeout, refuses)

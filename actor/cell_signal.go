@@ -45,12 +45,16 @@ type continuation struct {
 	fn          func()
 	msg         any
 	from        *process
+	ctx         *Context // of the turn that has ordered it; may be nil
 	span        *activeSpan
 	queued      waitingSignal // the memory of its one signal
 }
 
-// abandon ends the span of a continuation that never runs.
-func (k *continuation) abandon() { k.span.end(ErrStopped) }
+// abandon ends the span and the ask of a continuation that never runs.
+func (k *continuation) abandon() {
+	k.span.end(ErrStopped)
+	k.abandonAsk()
+}
 
 // signals is the queue of a cell's signals, for many senders and one consumer. It is a
 // stack with the newest signal on top. The consumer takes all of it at once.

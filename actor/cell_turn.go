@@ -163,6 +163,7 @@ func (c *cell) one(env envelope) {
 			if c.spec.mailboxMax > 0 {
 				c.mailbox.ownGone()
 			}
+			c.from = nil // of the message before
 			c.failed(ErrKilled)
 			return
 		}
@@ -179,6 +180,7 @@ func (c *cell) one(env envelope) {
 	a := askScopeOf(env.from)
 	if a != nil {
 		handlingOf(env.from).take(c.handlerID())
+		a.custody.take(c.holderID(c.incarnation))
 		ctx, c.answered = c.contextOf(a, env.from), false
 	}
 	if c.x == nil {
@@ -198,10 +200,13 @@ func (c *cell) one(env envelope) {
 	}
 }
 
-// behave handles the current message of an actor with extras, which may have a trace or another
+// behave handles the current message of an actor with extras, which may have a trace, metadata or another
 // behaviour than Receive.
 func (c *cell) behave(ctx *Context) {
-	if c.x.trace != "" {
+	if c.x.carried.Metadata != "" {
+		ctx = c.withMetadata(ctx)
+	}
+	if c.x.carried.Trace != "" {
 		ctx = c.follow(ctx)
 	}
 	if c.x.become != nil {
@@ -246,6 +251,7 @@ func (c *cell) takeFailure() (err error) {
 func (c *cell) unwrap(env envelope) (envelope, bool) {
 	c.x.endMessage()
 	c.x.load.begin()
+	c.from = nil // a failure in here isn't one of the message before
 	env.msg = c.arrive(env.msg)
 	switch m := env.msg.(type) {
 	case *timer:

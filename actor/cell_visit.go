@@ -22,6 +22,14 @@ func (visitor) Visit(actor PID, f func(lifecycle.Turn[PID])) {
 	}
 }
 
+func (visitor) IsWorking(actor PID) bool {
+	if actor.p == nil {
+		return false
+	}
+	c, isLocal := actor.p.t.(*cell)
+	return isLocal && c.status.isWorking()
+}
+
 // hostedTurn is the lifecycle.Turn of a cell.
 type hostedTurn struct{ c *cell }
 
@@ -50,6 +58,7 @@ func (t hostedTurn) Withdraw(travels func(lifecycle.Message[PID]) bool) (withdra
 			staying = append(staying, env)
 			continue
 		}
+		noteUnqueued(env.from)
 		withdrawn = append(withdrawn, m)
 		c.observeHandling(envelope{msg: lifecycle.Salvaged{}, from: env.from}, false)
 	}

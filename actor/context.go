@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Context is an actor's view of itself and its surroundings. It is valid only on the actor's
@@ -60,10 +62,10 @@ func (c *Context) Log() *zerolog.Logger {
 	if x.log == nil || x.log.of != now {
 		x.log = c.cell.sys.logOf(now, c.cell.path())
 	}
-	if x.trace == "" {
+	if x.carried.Trace == "" {
 		return &x.log.log
 	}
-	log := x.log.from.logger(traceField(x.trace))
+	log := x.log.from.logger(traceField(x.carried.Trace))
 	return &log
 }
 
@@ -110,12 +112,12 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 // sendToPicked sends a message straight to the receiver that a ref picks. It reports false if the ref has to handle the
 // message. Troupe's own refs handle a message for a full receiver, because they may choose another receiver.
 func (c *Context) sendToPicked(v *virtualTarget, msg any, from *process) bool {
-	bare, trace := traceOf(msg)
+	bare, carried := wire.Split(msg)
 	to, what, ok := v.picker.Pick(bare)
 	if !ok {
 		return false
 	}
-	what = WithTrace(what, trace)
+	what = carried.On(what)
 	if _, ofProgram := v.ref.(handlerAdapter); !ofProgram && to.p != nil {
 		if _, isActor := to.p.t.(*cell); !isActor {
 			retry, _ := TellOrRetry(to, c.carry(what), PID{p: from}, false) // a drop has been counted

@@ -5,6 +5,7 @@ import (
 	"runtime"
 
 	"github.com/troupe-go/troupe/internal/base/mistake"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Reply answers the request that is being handled. The compiler checks the type of the answer. If request
@@ -43,19 +44,26 @@ func (c *Context) answerAfterTurn(to *process, msg any) {
 // the asker's deadline, is a dead letter. The zero Responder answers nobody.
 type Responder[R any] struct {
 	to, from *process
-	trace    Trace
+	carried  wire.Carried
 }
 
 // ReplyLater returns the [Responder] of the request that is being handled. Call it in the request's turn.
-// A Responder is lost when its actor restarts or moves, and the ask then times out.
+// A Responder that only the actor's state has is lost when the actor restarts or moves, and the ask then times out.
 func ReplyLater[R any](ctx *Context, request Request[R]) Responder[R] {
 	to, onTurn := ctx.sender()
 	r := Responder[R]{to: to, from: &ctx.cell.process}
 	if onTurn {
 		ctx.cell.checkRequest("actor.ReplyLater", request)
-		ctx.cell.answered, r.trace = true, ctx.Trace()
+		r.carried = ctx.cell.lend()
 	}
 	return r
+}
+
+// lend records that the handler has taken a Responder, and returns what the answer carries.
+func (c *cell) lend() wire.Carried {
+	c.answered = true
+	c.noteResponder()
+	return carrier{c}.Carried()
 }
 
 // Reply sends the answer.
@@ -68,7 +76,7 @@ func (r Responder[R]) send(msg any) {
 	switch {
 	case r.to != nil:
 		r.to.noteTell(msg, nil)
-		_ = r.to.tell(envelope{msg: WithTrace(msg, r.trace), from: r.from}, false, nil) // a drop has been counted
+		_ = r.to.tell(envelope{msg: r.carried.On(msg), from: r.from}, false, nil) // a drop has been counted
 	case r.from != nil:
 		r.from.sys.drop(PID{}, msg, PID{p: r.from}, DropNoRecipient)
 	}

@@ -8,8 +8,10 @@ import (
 
 	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // scope is the part of a [Context] that makes it a context.Context.
@@ -25,8 +27,9 @@ type scope struct {
 
 // scopeState is the optional part of a scope. It is immutable.
 type scopeState struct {
-	values context.Context // nil: none
-	end    *ending.Context // nil until somebody has called Done
+	values  context.Context // nil: none
+	carried *wire.Carried   // nil unless the message has metadata
+	end     *ending.Context // nil until somebody has called Done
 	// std is a context of the standard library that ends with end. Package context finds it through
 	// Value and registers derived contexts there, so they need no goroutine and never call Err of
 	// the Context, whose result Detach can change.
@@ -42,6 +45,7 @@ type askScope struct {
 	timeLimit time.Duration // from the ask's start, or its arrival on this node, until the deadline
 	ctx       Context
 	slot      gates.Slot
+	custody   custody
 }
 
 // askScopeOf returns the scope of the ask behind p, or nil if p is no ask with a known deadline.
@@ -69,12 +73,45 @@ func (c *cell) contextOf(a *askScope, asker *process) *Context {
 	return &a.ctx
 }
 
-// askDeadline returns the deadline that limits the asks of the current turn.
-func (c *cell) askDeadline() (time.Time, bool) {
-	if c.detached {
+// continueFrom makes c a Context for the same message as ctx, with another state. s is the memory for its scope.
+func (c *Context) continueFrom(ctx *Context, s *scope, state *scopeState) {
+	s.deadline, _ = ctx.Deadline()
+	s.asker = ctx.asker()
+	s.state.Store(state)
+	c.cell = ctx.cell
+	c.scope.Store(s)
+}
+
+// carried returns what the message of the scope carries if it has metadata, and otherwise nil. s may be nil.
+func (s *scope) carried() *wire.Carried {
+	if s == nil {
+		return nil
+	}
+	if state := s.state.Load(); state != nil {
+		return state.carried
+	}
+	return nil
+}
+
+// askDeadline returns the deadline that limits an ask of the current turn. limit is the ask's own timeout, or nil. Once the
+// current request is answered, its deadline shortens no ask. A long deadline still takes the place of the default timeout.
+func (c *cell) askDeadline(now time.Time, limit *askTimeoutContext) (time.Time, bool) {
+	deadline, limited := AskDeadline(PID{p: c.from})
+	if !limited || c.detached || isAnswered(c.from) && (limit != nil || c.sys.isShort(deadline, now)) {
 		return time.Time{}, false
 	}
-	return AskDeadline(PID{p: c.from})
+	return deadline, true
+}
+
+// isShort reports whether a deadline comes before the default timeout of an ask that begins now.
+func (s *System) isShort(deadline, now time.Time) bool { return deadline.Sub(now) < s.askTimeout }
+
+// endDeadline is called before a continuation runs. If the request has been answered, its deadline no longer limits c.
+func (c *Context) endDeadline() {
+	s := c.scope.Load()
+	if s != nil && !s.deadline.IsZero() && isAnswered(s.asker) && c.cell.sys.isShort(s.deadline, c.cell.sys.clock.Now()) {
+		c.removeDeadline()
+	}
 }
 
 // Detach removes the asker's deadline for the rest of the current message. The actor's
@@ -87,17 +124,22 @@ func (c *cell) askDeadline() (time.Time, bool) {
 func (c *Context) Detach() {
 	c.onTurn()
 	c.cell.detached = true
+	c.removeDeadline()
+}
+
+func (c *Context) removeDeadline() {
 	if s := c.scope.Load(); s != nil && !s.deadline.IsZero() {
 		unlimited := &scope{asker: s.asker}
 		if state := s.state.Load(); state != nil {
-			unlimited.state.Store(&scopeState{values: state.values})
+			unlimited.state.Store(&scopeState{values: state.values, carried: state.carried})
 		}
 		c.scope.Store(unlimited)
 	}
 }
 
 // Deadline returns the time at which the asker gives up, whether it is on this node or another.
-// It returns false if c didn't come with the request of an ask, and after [Context.Detach].
+// It returns false if c didn't come with the request of an ask, and after [Context.Detach]. In the callback of [Go] or
+// [AskThen], it also returns false if the ask has been answered and less than the system's ask timeout remains.
 func (c *Context) Deadline() (time.Time, bool) {
 	if s := c.scope.Load(); s != nil {
 		return s.deadline, !s.deadline.IsZero()
@@ -122,6 +164,12 @@ func (c *Context) Err() error {
 // as the current span. So libraries that expect a span in a context find it here. Without
 // a tracer it returns nil.
 func (c *Context) Value(key any) any {
+	if key == (carry.Key{}) {
+		return c.scope.Load().carried()
+	}
+	if key == (carry.CarrierKey{}) {
+		return carrier{c.cell}
+	}
 	if key == (lifecycle.MarkerKey{}) {
 		return doneMarker{c.cell}
 	}
@@ -196,7 +244,7 @@ func (c *Context) start(s *scope, was *scopeState) {
 	own := &c.cell.ctx
 	next := &scopeState{}
 	if was != nil {
-		next.values, next.unanswered = was.values, was.unanswered
+		next.values, next.carried, next.unanswered = was.values, was.carried, was.unanswered
 	}
 	if c != own && s.deadline.IsZero() { // shares the end of the actor, and so leaves nothing behind
 		life := own.started()

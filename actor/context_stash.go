@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Stash puts the message being handled aside until [Context.UnstashAll]. If the stash
@@ -22,6 +24,7 @@ func (c *Context) Stash() error {
 	}
 	cell.answered = true
 	releaser{cell}.Release() // the handling is postponed
+	notePassedOn(cell.from)
 	full := len(x.stash) >= cell.spec.stashMax
 	overBudget := !full && !cell.chargeStash()
 	if cell.sys.observer != nil && (full || x.origin == nil) {
@@ -210,9 +213,9 @@ type origin interface {
 
 // stashedOwn is a message of the runtime that the actor has put aside.
 type stashedOwn struct {
-	origin origin
-	msg    any
-	trace  Trace
+	origin  origin
+	msg     any
+	carried wire.Carried
 }
 
 // due is called when the message reaches the head of the mailbox again.
@@ -220,14 +223,14 @@ func (s *stashedOwn) due(c *cell, from *process) (envelope, bool) {
 	if !s.origin.consume(c) {
 		return envelope{}, false
 	}
-	c.x.origin, c.x.trace = s.origin, s.trace
+	c.x.origin, c.x.carried = s.origin, s.carried
 	return envelope{msg: s.msg, from: from}, true
 }
 
 // saved returns the message being handled with its trace and origin, for a later turn.
 func (c *cell) saved() any {
 	if x := c.x; x != nil && x.origin != nil {
-		return &stashedOwn{origin: x.origin, msg: c.msg, trace: x.trace}
+		return &stashedOwn{origin: x.origin, msg: c.msg, carried: x.carried}
 	}
 	return c.ctx.carry(c.msg)
 }

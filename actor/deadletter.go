@@ -75,6 +75,9 @@ func (s *System) drop(to PID, msg any, from PID, reason DropReason) {
 // dropBecause is drop with a cause for the asker. The cause may be nil.
 func (s *System) dropBecause(to PID, msg any, from PID, reason DropReason, cause error) {
 	to, msg = plain(to, msg)
+	if isNotice(msg) {
+		return
+	}
 	if reason == DropStopped && endsActor(msg) { // it has its effect already
 		tellAsker(from, msg, &DeadLetterError{Reason: reason, Cause: cause})
 		return

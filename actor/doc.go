@@ -21,6 +21,8 @@
 //   - No limit of a mailbox or of the system drops the runtime's own messages, such as timers, results of
 //     [Go] and the messages of Troupe's protocols. Under a memory limit or Config.MailboxBytes, a flood of one actor
 //     leaves room for the others. By default, no message is refused for its size while a third of the memory is free.
+//   - An ask fails within half a second if its handler fails without having answered or passed on the request. It also fails when
+//     the node that has the request is gone. No such failure ends an ask whose request another actor has.
 //   - A [Responder] answers only the sender of its request.
 //   - Receive may block. Blocking delays only the actor itself.
 //   - The package gets goroutines, time and random numbers only from the [Executor], the
@@ -29,7 +31,7 @@
 // # Duties
 //
 //   - Don't change a message after sending it.
-//   - Use a [Context] only during its actor's turn. To wait for something asynchronously, use [Go].
+//   - Use a [Context] only during its actor's turn. To wait for something asynchronously, use [Go] or [GoWith].
 //     To answer in a later turn or from another goroutine, use [ReplyLater].
 //   - Stop each system that you create, with [System.Stop].
 //
@@ -61,6 +63,6 @@ package actor
 // Reading order: errors, panics, path, location, validate, supervise (these need none of the
 // others); actor, ref, ref_*, options, context, context_* (what users see); cell, cell_* (an
 // actor's life and its turns), mailbox, mailbox_* (its queue), watch, watch_*, intercept, adapter (how
-// actors relate), ask, ask_*, wait, work, timer, timer_* (what an actor waits for), selection,
-// trace, tracer, system, system_*, events, deadletter, deadletter_*, log, log_*, inspect_*, sched_*,
+// actors relate), ask, ask_*, wait, work, work_handle, timer, timer_* (what an actor waits for), selection,
+// trace, metadata, tracer, system, system_*, events, deadletter, deadletter_*, log, log_*, inspect_*, sched_*,
 // clock, memory (what runs actors), remote_*, wire_*, epoch (other nodes).

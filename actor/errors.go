@@ -17,7 +17,7 @@ var (
 	ErrBadName = errors.New("bad actor name")
 	// ErrMailboxFull: the mailbox is bounded and full.
 	ErrMailboxFull = errors.New("mailbox is full")
-	// ErrTimeout: no answer came in time. It also matches context.DeadlineExceeded.
+	// ErrTimeout: no answer came in time, or none can come any more. It also matches context.DeadlineExceeded.
 	ErrTimeout error = noAnswer{}
 	// ErrDeadLetter: the message could not be delivered.
 	ErrDeadLetter = errors.New("dead letter")
@@ -48,6 +48,10 @@ var (
 	// memory. The message was not handled. A handler may pass the error on as its own answer, so
 	// ask troupe.NotDone whether it is safe to repeat a request.
 	ErrOverloaded = errors.New("overloaded: the message was not handled")
+	// ErrCancelled: the work of [GoWith] was cancelled. It also matches context.Canceled.
+	ErrCancelled error = &cancellation{"the work was cancelled"}
+	// ErrMoved: the work of [GoWith] was cut off, because its actor moves to another node. It also matches context.Canceled.
+	ErrMoved error = &cancellation{"the actor moves to another node"}
 )
 
 // PanicError is the failure of an actor that panicked.
@@ -57,7 +61,8 @@ type PanicError struct {
 	// Stack is the stack of the panic.
 	Stack []byte
 
-	pc uintptr // where it panicked; 0 if unknown
+	pc    uintptr // where it panicked; 0 if unknown
+	inAsk bool    // the actor was handling an ask
 }
 
 // Error describes the panic, without the stack.

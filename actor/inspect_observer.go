@@ -3,6 +3,8 @@ package actor
 import (
 	"reflect"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Observer sees what a system does. Test kits and tracers use one. Each of its functions
@@ -147,11 +149,11 @@ func (s *System) observe(to *process, env envelope) (envelope, error) {
 	if err != nil {
 		return env, err
 	}
-	was, trace := traceOf(env.msg)
+	was, carried := wire.Split(env.msg)
 	if m, ok := was.(*adapted); ok {
 		msg = &adapted{by: m.by, msg: msg}
 	}
-	env.msg = WithTrace(msg, trace)
+	env.msg = carried.On(msg)
 	return env, nil
 }
 

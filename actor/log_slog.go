@@ -20,7 +20,7 @@ func (s *System) Slog() *slog.Logger { return slogbridge.New(slogSink{sys: s}) }
 // [System.SetLogLevel], and may be kept and used on any goroutine, such as that of [Go].
 func (c *Context) Slog() *slog.Logger {
 	c.onTurn()
-	return slogbridge.New(slogSink{c.cell.sys, c.cell.path(), c.cell.extras().trace})
+	return slogbridge.New(slogSink{c.cell.sys, c.cell.path(), c.Trace()})
 }
 
 // LevelFromSlog converts a level of log/slog for [System.SetLogLevel], [System.FollowLog] and

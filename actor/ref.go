@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"sync/atomic"
@@ -45,6 +46,10 @@ func (r Ref[M]) Tell(msg M) {
 		r.p.tellAnonymously(msg)
 	}
 }
+
+// TellContext is Tell for a message that carries the [Trace] and the [Metadata] of ctx, which may be the [Context] of a
+// handler, the context of its work, or any other context. The end of ctx has no effect.
+func (r Ref[M]) TellContext(ctx context.Context, msg M) { r.p.tellWith(ctx, msg) }
 
 // TryTell is Tell that returns an error if the message is refused at once:
 // [ErrMailboxFull], [ErrStopped], [ErrNoRecipient] or [ErrBackpressure]. nil does not

@@ -1,6 +1,10 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/contract"
+import (
+	"context"
+
+	"github.com/troupe-go/troupe/internal/base/contract"
+)
 
 // TellOrRetry is [Ref.TellFrom] for a forwarder that keeps the message while the connection or buffer on its way is
 // full. In that case it returns a latch, which opens when the caller should try again. It returns no latch once the
@@ -19,10 +23,11 @@ func deliverOrRetry(to target, env envelope, atOnce bool) (retry *Latch, err err
 	switch t := to.(type) {
 	case *remoteTarget:
 		t.answer(env.msg)
-		return t.link.Send(t.outgoing(env), PID{p: env.from}, true)
+		return t.send(t.outgoing(env), env.from, true)
 	case *pathTarget:
 		return deliverOrRetry(t.find(), env, atOnce)
 	case *virtualTarget:
+		notePassedOn(env.from)
 		return t.ref.Send(refEnvelope{Msg: env.msg, From: PID{p: env.from}, Patient: true, AtOnce: atOnce})
 	}
 	if atOnce {
@@ -39,6 +44,13 @@ func (p *process) tellAnonymously(msg any) {
 		return
 	}
 	_ = p.tell(envelope{msg: msg}, false, nil) // as above
+}
+
+// tellWith is [Ref.TellContext]. p may be nil.
+func (p *process) tellWith(ctx context.Context, msg any) {
+	if p != nil {
+		p.tellAnonymously(p.sys.carriedBy(ctx).On(msg))
+	}
 }
 
 // tryTell is [Ref.TryTell].
@@ -59,7 +71,7 @@ func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 		var retry *Latch
 		var err error
 		if isRemote {
-			retry, err = remote.link.Send(env.msg, PID{p: env.from}, true)
+			retry, err = remote.send(env.msg, env.from, true)
 		} else {
 			retry, err = deliverOrRetry(p.t, env, atOnce)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // handlerAdapter implements the contract of refs for the [Handler] of a program. It is the only place that looks for a
@@ -45,7 +46,8 @@ type (
 
 func (a handlerAdapter) Send(e refEnvelope) (retry *Latch, err error) {
 	handler := a.t.handler
-	msg, trace := traceOf(e.Msg)
+	msg, carried := wire.Split(e.Msg)
+	trace := Trace(carried.Trace)
 	switch {
 	case e.Patient:
 		if h, ok := handler.(patientHandler); ok {

@@ -1,6 +1,9 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/contract"
+import (
+	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/wire"
+)
 
 // The types of the contract that all virtual refs implement.
 type (
@@ -14,7 +17,7 @@ type (
 type Handler interface {
 	// Deliver handles or forwards one message. It runs on the sender's goroutine, so it
 	// must not block and must be safe for concurrent use. An error only informs the
-	// sender; a message that isn't forwarded must be passed to [System.Drop].
+	// sender; a message that isn't forwarded must be passed to [System.Drop]. A Handler gets no [Metadata].
 	Deliver(msg any, from PID) error
 }
 
@@ -31,6 +34,7 @@ type virtualTarget struct {
 }
 
 func (t *virtualTarget) deliver(env envelope) error {
+	notePassedOn(env.from)
 	_, err := t.ref.Send(refEnvelope{Msg: env.msg, From: PID{p: env.from}})
 	return err
 }
@@ -38,10 +42,11 @@ func (t *virtualTarget) deliver(env envelope) error {
 // offer is deliver for a sender that serves other recipients too, such as a connection or a topic. A
 // program's handler that panics or ends its goroutine loses only this message.
 func (t *virtualTarget) offer(env envelope) error {
+	notePassedOn(env.from)
 	if t.picker != nil {
-		msg, trace := traceOf(env.msg)
+		msg, carried := wire.Split(env.msg)
 		if picked, what, ok := t.picker.Pick(msg); ok && picked.p != nil {
-			return offerTo(picked.p.t, envelope{msg: WithTrace(what, trace), from: env.from})
+			return offerTo(picked.p.t, envelope{msg: carried.On(what), from: env.from})
 		}
 	}
 	e := refEnvelope{Msg: env.msg, From: PID{p: env.from}, AtOnce: true}

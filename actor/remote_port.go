@@ -2,8 +2,9 @@ package actor
 
 import (
 	"cmp"
-	"errors"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Link sends to one actor on another node. Package remote implements it. Its methods never
@@ -80,6 +81,8 @@ func (p *Port) SetAskTimes(asker PID, arrived time.Time, remaining time.Duration
 	if t, ok := asker.p.t.(*remoteTarget); ok && t.ask != nil && !t.ask.claimed.Swap(true) {
 		t.ask.deadline, t.ask.timeLimit = arrived.Add(remaining), remaining
 		t.ask.limited.Store(true)
+	} else if a := askScopeOf(asker.p); a != nil {
+		a.custody.noteReturn()
 	}
 }
 
@@ -93,6 +96,9 @@ func (p *Port) Deliver(path string, id uint64, msg any, from PID) {
 // DeliverAnswer hands an answer to the ask with the number id. It returns false if no
 // such ask is waiting in this system.
 func (p *Port) DeliverAnswer(id uint64, msg any, from PID) bool {
+	if p.sys.takeNotice(id, msg) {
+		return true
+	}
 	to := p.sys.temps.get(id)
 	if to == nil {
 		return false
@@ -131,15 +137,13 @@ func (p *Port) DeliverSystem(kind byte, to, from PID) { p.sys.deliverSystem(kind
 // actor here that watches an actor of that node receives its Terminated; thousands of watches end
 // in small steps, after NodeGone has returned. Repeated calls for the same incarnation have no effect.
 // Asks that wait for an answer from there fail.
-func (p *Port) NodeGone(addr string, uid uint64) {
-	p.sys.remoteWatches.gone(addr, uid)
-	for _, r := range p.sys.temps.asking(addr, uid) {
-		r.decide(nil, &DeadLetterError{Reason: DropUnreachable, Cause: errNodeGone})
-	}
-}
+func (p *Port) NodeGone(addr string, uid uint64) { p.NodeEnded(addr, uid, wire.NodeEnd{}) }
 
-// errNodeGone is why an ask has no answer although its request was sent.
-var errNodeGone = errors.New("its node is gone, and may have handled the request")
+// NodeEnded is [Port.NodeGone] with the facts that let further asks fail.
+func (p *Port) NodeEnded(addr string, uid uint64, end wire.NodeEnd) {
+	p.sys.remoteWatches.gone(addr, uid)
+	p.sys.abandonAsks(nodeKey{addr, uid}, end)
+}
 
 // Watched reports whether an actor here watches an actor of the given incarnation of a
 // node.

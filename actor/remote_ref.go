@@ -54,7 +54,7 @@ func newRemoteTarget(s *System, loc Location, link Link) *remoteTarget {
 
 func (t *remoteTarget) deliver(env envelope) error {
 	t.answer(env.msg)
-	_, err := t.link.Send(t.outgoing(env), PID{p: env.from}, false)
+	_, err := t.send(t.outgoing(env), env.from, false)
 	return err
 }
 
@@ -67,7 +67,7 @@ func (t *remoteTarget) outgoing(env envelope) any {
 		return env.msg
 	}
 	m, ok := env.msg.(*traced)
-	if !ok {
+	if !ok || m.Trace == "" {
 		return env.msg
 	}
 	if env.from != nil {
@@ -78,7 +78,7 @@ func (t *remoteTarget) outgoing(env envelope) any {
 	var next Trace
 	t.sys.contain("Tracer.Send", func() { next = t.sys.tracer.Send(Trace(m.Trace), PID{p: &t.process}) })
 	if next != "" {
-		return WithTrace(m.Msg, next)
+		return WithTrace(m, next)
 	}
 	return m
 }
@@ -274,7 +274,13 @@ func (s *System) find(path string) *cell {
 
 // AppendWire appends the wire form of the ref. Package [codec] calls it.
 func (r Ref[M]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return r.Location().Append(b), nil
+	return r.p.appendTo(b), nil
+}
+
+// appendTo appends the ref to a message. p may be nil.
+func (p *process) appendTo(b []byte) []byte {
+	noteEncoded(p)
+	return PID{p: p}.Location().Append(b)
 }
 
 // DecodeWire reads what AppendWire wrote, as a ref of the scope's system.
@@ -307,7 +313,7 @@ func readRef[M any](s codec.Scope, from *wire.Reader) Ref[M] {
 
 // EncodeMsgpack writes the ref as bytes.
 func (r Ref[M]) EncodeMsgpack(enc *msgpack.Encoder) error {
-	return enc.EncodeBytes(r.Location().Append(nil))
+	return enc.EncodeBytes(r.p.appendTo(nil))
 }
 
 // Wide implements codec.Widener: in a field of type any a ref arrives as a PID.

@@ -6,6 +6,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Identify asks an actor for its ref. The runtime answers with an [ActorIdentity]; the
@@ -139,12 +141,12 @@ func (s Selection) DeliverTraced(msg any, from PID, t Trace) error {
 type selectionRef Selection
 
 func (s selectionRef) Send(e refEnvelope) (retry *Latch, err error) {
-	msg, trace := traceOf(e.Msg)
+	msg, carried := wire.Split(e.Msg)
 	m := selected{pattern: s.pattern, msg: msg}
 	if s.addr == "" {
-		return s.sys.deliverSelected(m, e.From, trace, e.Patient)
+		return s.sys.deliverSelected(m, e.From, carried, e.Patient)
 	}
-	env := envelope{msg: WithTrace(m, trace), from: e.From.p}
+	env := envelope{msg: carried.On(m), from: e.From.p}
 	if e.Patient {
 		return deliverOrRetry(s.guardian().p.t, env, e.AtOnce)
 	}
@@ -191,8 +193,8 @@ type selected struct {
 	msg     any
 }
 
-func (s *System) deliverSelected(m selected, from PID, t Trace, patient bool) (retry *Latch, err error) {
-	env := envelope{msg: WithTrace(m.msg, t), from: from.p}
+func (s *System) deliverSelected(m selected, from PID, carried wire.Carried, patient bool) (retry *Latch, err error) {
+	env := envelope{msg: carried.On(m.msg), from: from.p}
 	cells := s.matching(m.pattern)
 	if len(cells) == 0 && !strings.ContainsAny(m.pattern, "*?") {
 		switch p := s.local(m.pattern, 0); p.t.(type) {
@@ -250,7 +252,7 @@ type guardianActor struct{}
 func (guardianActor) Receive(ctx *Context) {
 	if m, ok := ctx.Message().(selected); ok {
 		releaser{ctx.cell}.Release()
-		_, _ = ctx.cell.sys.deliverSelected(m, ctx.Sender(), ctx.Trace(), false)
+		_, _ = ctx.cell.sys.deliverSelected(m, ctx.Sender(), carrier{ctx.cell}.Carried(), false)
 		return
 	}
 	ctx.cell.sys.unhandled(ctx)

@@ -64,6 +64,9 @@ type Supervise struct {
 	// AllForOne applies the directive for one failed member of a [Group] to all its
 	// members, which share MaxRestarts and the Backoff. It is valid only in [Context.Group].
 	AllForOne bool
+	// MinBackoffForAsks keeps a panic in the handling of an ask from doubling the Backoff: the restart follows after
+	// Backoff.Min. So callers that repeat a bad request don't lock out the other requests. Default false.
+	MinBackoffForAsks bool
 
 	// Revive is the former name of RestartOnStop.
 	//
@@ -154,6 +157,9 @@ func decide(s Supervise, h history, now time.Time, err error, random *rand.Rand)
 	}
 	if !h.last.IsZero() && now.Sub(h.last) > max(s.Backoff.Max, s.Backoff.Min) {
 		h.attempt = 0
+	}
+	if s.MinBackoffForAsks && panickedInAsk(err) {
+		return Restart, s.Backoff.Delay(0, random), h
 	}
 	delay := s.Backoff.Delay(h.attempt, random)
 	h.attempt++

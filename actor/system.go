@@ -115,7 +115,7 @@ func NewSystem(name string, cfg Config) (*System, error) {
 		memory: cfg.Memory, ages: cfg.MessageAges, labels: cfg.ProfileLabels, observer: cfg.Observer, tracer: cfg.Tracer,
 	}
 	s.shutdown.order, s.shutdown.cfg, s.life = order, cfg.Shutdown, ending.New()
-	s.provideGates()
+	s.provideGates(cfg.TenantKey)
 	s.shutdown.budget, _ = Extension(s, budget.New[*System]) // creation can't fail
 	s.openAccount(cfg.MailboxBytes)
 	s.offerRuntime()
@@ -331,6 +331,9 @@ func (s *System) logFailure(c *cell, err error) {
 		return
 	}
 	ev := s.Log().Error().Str("actor", c.path()).Err(err).Func(unlogged)
+	if trace := c.x.carried.Trace; trace != "" {
+		ev = ev.Str("trace", trace)
+	}
 	if p, ok := errors.AsType[*PanicError](err); ok && s.stacks.due(placeOf(c.actor, p), s.clock.Now()) {
 		ev = ev.Str(stackField, string(p.Stack))
 	}

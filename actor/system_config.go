@@ -8,6 +8,7 @@ import (
 	"github.com/rs/zerolog"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Config configures a system. The zero value is meant for production. [NewSystem] returns
@@ -45,6 +46,10 @@ type Config struct {
 	// are refused first. Without a limit of Memory, or with a negative value, there is no limit. A
 	// higher value lets slow actors fall further behind before messages are lost.
 	MailboxBytes int64
+	// TenantKey is the key of the [Metadata] that names the tenant of a request. Under overload, the asks of the tenants
+	// that send the most are then refused first, and a tenant within its fair share keeps its answers. Requests without the key
+	// count as one tenant. Default empty: refusals don't depend on the sender.
+	TenantKey string
 	// MessageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns
 	// a message.
 	MessageAges bool
@@ -93,6 +98,9 @@ func (c Config) Validate() error {
 		if dependency.v != nil && isNil(dependency.v) {
 			return fmt.Errorf("Config.%s is a nil %T: leave it out for the default", dependency.name, dependency.v)
 		}
+	}
+	if c.TenantKey != "" && !wire.IsMetadataKey(c.TenantKey) {
+		return fmt.Errorf("Config.TenantKey: %w", wire.CheckMetadataKey(c.TenantKey))
 	}
 	if err := checkLogger(c.Logger); err != nil {
 		return err

@@ -98,14 +98,29 @@ func (t *actorTypes) stats() []TypeStats {
 // it is from a failure until it runs again. Only the actor's turn changes them.
 type status struct{ atomic.Uint32 }
 
-const halted = 1 << 31
+const (
+	halted  = 1 << 31
+	working = 1 << 30 // the actor has accepted work
+)
 
 func (f *status) halt()          { f.Or(halted) }
 func (f *status) markRunning()   { f.And(^uint32(halted)) }
 func (f *status) isHalted() bool { return f.Load()&halted != 0 }
 
+func (f *status) isWorking() bool { return f.Load()&working != 0 }
+
+func (f *status) setWorking(works bool) {
+	switch {
+	case works == f.isWorking():
+	case works:
+		f.Or(working)
+	default:
+		f.And(^uint32(working))
+	}
+}
+
 // typeNumber returns the number of the actor's type; 0 if it has never started.
-func (f *status) typeNumber() uint32 { return f.Load() &^ halted }
+func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working) }
 
 // countType notes the type of an actor that starts for the first time.
 func (c *cell) countType() {

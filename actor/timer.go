@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Schedule says when a timer started by [Context.Schedule] ticks. [Context.After] and
@@ -130,7 +132,7 @@ type timer struct {
 	number   uint64 // counts the actor's timers in the order in which they started
 	key      any
 	msg      any
-	trace    Trace
+	carried  wire.Carried
 	every    time.Duration
 	due      time.Time // time of the next tick, at a fixed rate
 	call     Timer
@@ -170,11 +172,11 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 		ts.byKey = map[any]*timer{}
 	}
 	ts.started++
-	msg, trace := traceOf(msg)
-	if trace == "" && s.Every == 0 { // repeated ticks don't belong to one operation
-		trace = c.x.trace
+	if s.Every == 0 { // repeated ticks don't belong to one operation
+		msg = c.x.carried.On(msg)
 	}
-	t := &timer{cell: c, number: ts.started, key: s.Key, msg: msg, trace: trace, every: s.Every}
+	msg, carried := wire.Split(msg)
+	t := &timer{cell: c, number: ts.started, key: s.Key, msg: msg, carried: carried, every: s.Every}
 	if s.FixedRate {
 		t.due = c.sys.clock.Now().Add(s.First)
 	}
@@ -207,7 +209,7 @@ func (t *timer) tick(c *cell) (envelope, bool) {
 		t.due = t.due.Add(t.every)
 		t.arm(max(t.due.Sub(c.sys.clock.Now()), 0))
 	}
-	c.x.origin, c.x.trace = t, t.trace
+	c.x.origin, c.x.carried = t, t.carried
 	return envelope{msg: t.msg, from: &c.process}, true
 }
 

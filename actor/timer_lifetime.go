@@ -12,10 +12,10 @@ func (l Lifetime) applySpawn(o *options) { o.lifetime = time.Duration(l) }
 // extend it.
 func (c *cell) limitLife() {
 	d := c.spec.lifetime
-	if d <= 0 || c.extras().life != nil {
+	if d <= 0 || c.rareExtras().life != nil {
 		return
 	}
-	c.x.life = c.sys.clock.AfterFunc(d, func() { c.signal(signal{kind: signalStop}) })
+	c.x.rare.life = c.sys.clock.AfterFunc(d, func() { c.signal(signal{kind: signalStop}) })
 }
 
 // SpawnTemporary spawns a child for a single conversation. Its name is generated, it

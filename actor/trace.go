@@ -1,6 +1,12 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/wire"
+import (
+	"cmp"
+	"context"
+
+	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/wire"
+)
 
 // Trace is the trace context of a message. It identifies the larger operation that the
 // message is part of, so that tools can connect what happens on many nodes. The runtime
@@ -9,9 +15,9 @@ import "github.com/troupe-go/troupe/internal/wire"
 //
 // Whatever an actor sends while it handles a message carries the trace of that message,
 // on this node and on others. This covers [Context.Tell], [Context.Reply],
-// [Context.Forward], asks, stashed messages, timers that tick once, and the functions of
-// [AskThen] and [Go]. Outside of actors, start a trace with [WithTrace]. Messages without
-// a trace cost nothing extra.
+// [Context.Forward], [Ref.TellContext], asks, stashed messages, timers that tick once, the function of [AskThen],
+// and the work of [Go] with its callback. [Ref.Tell] has no context, and carries nothing. Outside of actors, start a trace
+// with [WithTrace]. Messages without a trace cost nothing extra.
 type Trace string
 
 // traced is a message with its trace, in transit.
@@ -21,19 +27,17 @@ type traced = wire.Traced
 // [Ref.Tell] and similar methods, or to [AskAs]. The receiver sees msg itself. An empty
 // trace removes the existing one.
 func WithTrace(msg any, t Trace) any {
-	if m, ok := msg.(*traced); ok {
-		msg = m.Msg
-	}
-	if t == "" || len(t) > wire.TraceMax {
-		return msg
-	}
-	return &traced{Msg: msg, Trace: string(t)}
+	plain, carried := wire.Split(msg)
+	carried.Trace = t.bounded()
+	return carried.On(plain)
 }
 
-// traceOf returns the message and the trace that [WithTrace] has combined.
-func traceOf(msg any) (plain any, t Trace) {
-	plain, trace := wire.Untrace(msg)
-	return plain, Trace(trace)
+// bounded returns the trace as a message carries it.
+func (t Trace) bounded() string {
+	if len(t) > wire.TraceMax {
+		return ""
+	}
+	return string(t)
 }
 
 // untraced returns the message without its trace.
@@ -49,47 +53,92 @@ func (c *Context) Trace() Trace {
 	if c.cell.x == nil {
 		return ""
 	}
-	return c.cell.x.trace
+	return Trace(c.cell.x.carried.Trace)
 }
 
 // SetTrace replaces the trace of messages that the actor sends until it has handled the
 // current message, for example with the trace of a new span. Empty means no trace.
 func (c *Context) SetTrace(t Trace) {
 	c.onTurn()
-	if len(t) > wire.TraceMax {
-		t = ""
-	}
 	if t != "" || c.cell.x != nil {
-		c.cell.extras().trace = t
+		c.cell.extras().carried.Trace = t.bounded()
 	}
 }
 
-// carry adds the current trace to a message that the actor sends.
+// carry adds the current trace and metadata to a message that the actor sends.
 func (c *Context) carry(msg any) any {
-	if x := c.cell.x; x != nil && x.trace != "" {
-		return x.trace.on(msg)
+	if x := c.cell.x; x != nil {
+		return x.carried.On(msg)
 	}
 	return msg
 }
 
-// on adds the trace to a message, unless the message already has one.
-func (t Trace) on(msg any) any {
-	if _, own := msg.(*traced); own {
-		return msg
-	}
-	return &traced{Msg: msg, Trace: string(t)}
-}
-
-// arrive unwraps a message that is about to be handled and makes its trace the current
-// one.
+// arrive unwraps a message that is about to be handled, and makes its trace and metadata the current ones.
 func (c *cell) arrive(msg any) any {
 	m, ok := msg.(*traced)
 	if ok {
-		c.extras().trace = Trace(m.Trace)
+		c.extras().carried = wire.Carried{Trace: m.Trace, Metadata: m.Metadata}
 		return m.Msg
 	}
-	if c.x != nil && c.x.trace != "" {
-		c.x.trace = ""
+	if c.x != nil && !c.x.carried.IsZero() {
+		c.x.carried = wire.Carried{}
 	}
 	return msg
 }
+
+// carrier implements carry.Carrier. It is one word, and so needs no allocation.
+type carrier struct{ c *cell }
+
+func (r carrier) Carried() wire.Carried {
+	if r.c.x == nil {
+		return wire.Carried{}
+	}
+	return r.c.x.carried
+}
+
+func (r carrier) SetCarried(carried wire.Carried) {
+	if r.c.x != nil || !carried.IsZero() {
+		r.c.extras().carried = carried
+	}
+}
+
+// contextTracer is a [Tracer] that finds the spans of its library in a context.
+type contextTracer interface {
+	TraceOf(ctx context.Context) Trace
+}
+
+// carriedBy returns the trace and the metadata of a told message.
+func (s *System) carriedBy(ctx context.Context) wire.Carried {
+	own, inTurn := turnOf(ctx)
+	if !inTurn {
+		carried := carry.In(ctx)
+		if tracer, ok := s.tracer.(contextTracer); ok {
+			s.contain("Tracer.TraceOf", func() { carried.Trace = cmp.Or(tracer.TraceOf(ctx).bounded(), carried.Trace) })
+		}
+		return carried
+	}
+	own.onTurn()
+	carried := carrier{own.cell}.Carried()
+	if ctx != context.Context(own) {
+		carried.Metadata = cmp.Or(carry.In(ctx).Metadata, carried.Metadata)
+	}
+	return carried
+}
+
+// carriedByAsk adds the trace and the metadata of ctx to a request. In a turn, the actor adds the rest when it sends the request.
+func carriedByAsk(ctx context.Context, request any) any {
+	if _, own := ctx.(*Context); own {
+		return request
+	}
+	carried := carry.In(ctx)
+	if carried.IsZero() {
+		return request
+	}
+	if _, inTurn := turnOf(ctx); inTurn {
+		carried.Trace = ""
+	}
+	return carried.On(request)
+}
+
+// Carried implements contract.Runtime.
+func (r runtimeOf) Carried(ctx context.Context) wire.Carried { return r.sys.carriedBy(ctx) }

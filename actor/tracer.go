@@ -6,11 +6,15 @@ import (
 
 	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Tracer turns the traces of messages into the spans of a tracing library. Module
 // telemetry/otel has one for OpenTelemetry. Its methods are called by many goroutines at
 // once, and must be quick. If one panics, the message goes on without a span.
+//
+// A Tracer may also have the method TraceOf(context.Context) Trace, which returns the trace of the span in a context. Then
+// [Ref.TellContext], topics and reliable delivery continue the spans that a program has started outside of actors.
 type Tracer interface {
 	// Handle is called on an actor's turn, before it handles a message with a [Trace]. of
 	// is the value of the actor, without wrappers. The result may be nil.
@@ -71,11 +75,8 @@ func (c *cell) follow(ctx *Context) *Context {
 	}
 	a := &activeSpan{sys: c.sys, onEnd: s.End}
 	a.state.values = cmp.Or(s.Values, context.Background())
-	a.scope.deadline, _ = ctx.Deadline()
-	a.scope.asker = ctx.asker()
-	a.scope.state.Store(&a.state)
-	a.ctx.cell = c
-	a.ctx.scope.Store(&a.scope)
+	a.state.carried = ctx.scope.Load().carried()
+	a.ctx.continueFrom(ctx, &a.scope, &a.state)
 	c.x.span = a
 	return &a.ctx
 }
@@ -117,12 +118,12 @@ func (s *System) traceAsk(ctx context.Context, to *process, msg any) (any, func(
 	if s.tracer == nil {
 		return msg, nil
 	}
-	plain, own := traceOf(msg)
+	plain, own := wire.Untrace(msg)
 	var t Trace
 	var answered func(error)
-	s.contain("Tracer.Ask", func() { t, answered = s.tracer.Ask(ctx, own, PID{p: to}, plain) })
+	s.contain("Tracer.Ask", func() { t, answered = s.tracer.Ask(ctx, Trace(own), PID{p: to}, plain) })
 	if t != "" {
-		msg = WithTrace(plain, t)
+		msg = WithTrace(msg, t)
 	}
 	if answered == nil {
 		return msg, nil
@@ -130,7 +131,7 @@ func (s *System) traceAsk(ctx context.Context, to *process, msg any) (any, func(
 	return msg, func(err error) { s.contain("Tracer.Ask", func() { answered(err) }) }
 }
 
-// valued is the context of work that belongs to a span.
+// valued is the context of work that belongs to a span, or to a message with a trace or metadata.
 type valued struct {
 	*ending.Context
 	values context.Context

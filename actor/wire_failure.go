@@ -20,7 +20,7 @@ var sentinels = []error{
 	ErrStashFull, ErrAttached, ErrBackpressure, ErrKilled, ErrCallCycle,
 	ErrStashed, context.DeadlineExceeded, context.Canceled,
 	codec.ErrUnregistered, codec.ErrMalformed, codec.ErrTooLarge, codec.ErrTooDeep, codec.ErrDenied,
-	ErrOverloaded,
+	ErrOverloaded, ErrCancelled, ErrMoved,
 }
 
 // RemoteError is an error from another node. It has the original text, and errors.Is and
@@ -31,6 +31,8 @@ var sentinels = []error{
 type RemoteError struct {
 	Text   string
 	causes []error
+
+	abandoned bool // see factAbandoned
 }
 
 // Error returns the text of the original error.
@@ -48,12 +50,13 @@ const (
 // Facts are what the wire form says about an error besides its text and first code. The
 // numbers are on the wire.
 const (
-	factSentinel = 1 // the code of a further sentinel
-	factDropped  = 2 // a DeadLetterError with this reason; for an answer a second byte follows
-	factPanic    = 3 // a PanicError
-	factNamed    = 4 // the registered error with this name
-	factRefused  = 5 // the error looks like a refusal, and no handler has passed it on
-	factHandled  = 6 // a handler has had the request; the next fact says so to release 0.4, and is skipped
+	factSentinel  = 1 // the code of a further sentinel
+	factDropped   = 2 // a DeadLetterError with this reason; for an answer a second byte follows
+	factPanic     = 3 // a PanicError
+	factNamed     = 4 // the registered error with this name
+	factRefused   = 5 // the error looks like a refusal, and no handler has passed it on
+	factHandled   = 6 // a handler has had the request; the next fact says so to release 0.4, and is skipped
+	factAbandoned = 7 // the failure isn't an answer of the handler, but the report that the handler has failed
 )
 
 // inDoubtName is the name of the error with which release 0.4 stops taking a refusal for proof.
@@ -91,6 +94,9 @@ func (f Failure) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	}
 	if _, ok := errors.AsType[*PanicError](f.Err); ok {
 		b = appendFact(b, factPanic, nil)
+	}
+	if _, ok := f.Err.(*abandonedError); ok {
+		b = appendFact(b, factAbandoned, nil)
 	}
 	if s.Registry != nil {
 		for _, name := range s.Registry.ErrorNames(f.Err) {
@@ -196,6 +202,8 @@ func (e *RemoteError) fact(reg *codec.Registry, kind byte, value []byte) {
 		e.causes = append(e.causes, &DeadLetterError{Reason: DropReason(value[0]), Answer: len(value) > 1})
 	case kind == factPanic:
 		e.causes = append(e.causes, &PanicError{Value: e.Text})
+	case kind == factAbandoned:
+		e.abandoned = true
 	case kind == factNamed && reg != nil:
 		e.causes = append(e.causes, reg.ErrorNamed(string(value)))
 	}

@@ -21,6 +21,8 @@ func registerMessages(reg *codec.Registry) error {
 		codec.Register[ActorIdentity](reg, "troupe.actor.ActorIdentity.v1", codec.HighPriority),
 		codec.Register[selected](reg, "troupe.actor.selected.v1", codec.PermissionSelect),
 		codec.Register[Terminated](reg, "troupe.actor.Terminated.v1", codec.PermissionMember),
+		codec.Register[askMoved](reg, "troupe.actor.askMoved.v1", codec.HighPriority),
+		codec.Register[askCancelled](reg, "troupe.actor.askCancelled.v1", codec.HighPriority),
 		codec.Register[PID](reg, "troupe.actor.PID.v1"),
 	)
 }

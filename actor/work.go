@@ -6,6 +6,7 @@ import (
 
 	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/base/ending"
 )
 
@@ -13,15 +14,24 @@ import (
 // the actor's incarnation.
 type workContext struct{ ctx *ending.Context }
 
-// get returns the context, with the values of the span if there is one.
-func (w *workContext) get(c *cell, s *activeSpan) context.Context {
+// get returns the context, without the values of a message.
+func (w *workContext) get(c *cell) *ending.Context {
 	if w.ctx == nil {
 		w.ctx = ending.WithValues(workValues{originOf{c}})
 	}
-	if s != nil {
-		return valued{w.ctx, context.WithoutCancel(s.state.values)}
-	}
 	return w.ctx
+}
+
+// messageValues returns a context with the span, the trace and the metadata of the current message, or nil if it has none.
+func (c *cell) messageValues() context.Context {
+	if c.x == nil || c.x.span == nil && c.x.carried.IsZero() {
+		return nil
+	}
+	values := &carry.Context{Context: context.Background(), Carried: c.x.carried}
+	if c.x.span != nil {
+		values.Context = context.WithoutCancel(c.x.span.state.values)
+	}
+	return values
 }
 
 // workValues has the values of the context of work. Its cell has extras.
@@ -46,8 +56,8 @@ type incarnation struct{ ctx *Context }
 
 func (i incarnation) Values() context.Context {
 	i.ctx.onTurn()
-	if s := i.ctx.cell.span(); s != nil {
-		return s.state.values
+	if values := i.ctx.cell.messageValues(); values != nil {
+		return values
 	}
 	return context.Background()
 }
@@ -55,13 +65,14 @@ func (i incarnation) Values() context.Context {
 func (i incarnation) OnEnd(f func(restarts bool, failure error)) (stop func() bool) {
 	i.ctx.onTurn()
 	c := i.ctx.cell
-	return ending.AfterFunc(c.extras().work.get(c, nil), func() { f(c.phase != stopped, c.x.cause) }) // runs in endIncarnation
+	return ending.AfterFunc(c.extras().work.get(c), func() { f(c.phase != stopped, c.x.cause) }) // runs in endIncarnation
 }
 
 // Go runs work outside of the actor's turn, where it may block, and then calls then with
 // the result in a turn of the actor. In that turn, the message and the sender are the
 // same as when Go was called. When the actor stops or restarts, the context of work ends,
-// and then is not called any more. If work panics, its error is a [*PanicError].
+// and then is not called any more. If work panics, its error is a [*PanicError]. The context of work has
+// the [Trace] and the [Metadata] of the message, but not its deadline. Use [GoWith] for work that may be cancelled.
 func Go[R any](ctx *Context, work func(context.Context) (R, error), then func(R, error)) {
 	order(ctx, false, work, then)
 }
@@ -101,8 +112,8 @@ func AwaitCall[R any](ctx *Context, start func(ctx context.Context, done func(R,
 func (ctx *Context) order(await bool) (context.Context, *continuation) {
 	ctx.onTurn()
 	c := ctx.cell
-	workCtx := c.extras().work.get(c, c.span())
-	k := new(c.newContinuation(nil))
+	life := c.extras().work.get(c)
+	k := new(ctx.newContinuation(nil))
 	k.await = await
 	c.acceptWork(k)
 	if await {
@@ -112,18 +123,26 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 		c.noteWait(gates.InWork)
 	}
 	c.sys.act(Activity{Kind: ActivityWork, Actor: ctx.Self()})
-	return workCtx, k
+	if values := c.messageValues(); values != nil {
+		return valued{life, values}, k
+	}
+	return life, k
 }
 
 // newContinuation returns a continuation of the current turn, which may then answer later.
-func (c *cell) newContinuation(fn func()) continuation {
+func (ctx *Context) newContinuation(fn func()) continuation {
+	c := ctx.cell
 	c.answered = true
-	return continuation{incarnation: c.incarnation, detached: c.detached, fn: fn, msg: c.saved(), from: c.from, span: c.span()}
+	return continuation{incarnation: c.incarnation, detached: c.detached, fn: fn, msg: c.saved(), from: c.from, ctx: ctx, span: c.span()}
 }
 
 func order[R any](ctx *Context, await bool, work func(context.Context) (R, error), then func(R, error)) {
-	c := ctx.cell
 	workCtx, k := ctx.order(await)
+	run(ctx.cell, workCtx, k, work, then)
+}
+
+// run runs work on a goroutine, and hands its result to a continuation.
+func run[R any](c *cell, workCtx context.Context, k *continuation, work func(context.Context) (R, error), then func(R, error)) {
 	c.sys.exec.Go(func() {
 		var r R
 		err := callback.ErrGoexit
@@ -163,15 +182,19 @@ func (c *cell) runContinuation(k *continuation) {
 		c.x.endMessage()
 		c.x.span = k.span
 		if own, ok := c.msg.(*stashedOwn); ok {
-			c.msg, c.x.origin, c.x.trace = own.msg, own.origin, own.trace
+			c.msg, c.x.origin, c.x.carried = own.msg, own.origin, own.carried
 		}
 	}
+	if k.ctx != nil {
+		k.ctx.endDeadline()
+	}
 	c.protect(func() error { k.fn(); return nil }, func(err error) {
-		c.msg, c.from, c.detached, c.background = c.arrive(nil), nil, false, false
 		c.unfollow(err)
 		if err != nil {
-			c.failed(err)
+			c.failedIn(err, true)
 		}
+		c.msg, c.from, c.detached, c.background = c.arrive(nil), nil, false, false
+		c.status.setWorking(c.accepted > 0)
 		if c.x != nil {
 			c.x.endMessage()
 			c.continueDrain()

@@ -139,6 +139,9 @@ func (d *delivery) deliver(m *proto.Message) error {
 	if m.IsForwarded() {
 		d.port.SetAskHandled(from)
 	}
+	if len(m.Metadata) > 0 && d.class == Member {
+		msg = wire.Carried{Metadata: wire.Metadata(m.Metadata)}.On(msg)
+	}
 	if len(m.Trace) > 0 {
 		d.collectTraced(to, msg, from, actor.Trace(m.Trace))
 	} else {

@@ -21,7 +21,7 @@ type draft struct {
 	lane      *queue.Lane
 	form      *proto.Form
 	header    *queue.Header // nil: not cached
-	trace     actor.Trace
+	carried   wire.Carried
 	timeout   time.Duration // how much longer the sender waits for an answer; 0: it is no ask
 	forwarded bool          // an actor has handled the request of the ask
 	order     string        // the path whose earlier messages it follows

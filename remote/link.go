@@ -36,8 +36,8 @@ func newLink(p *peer, to actor.Location) *link {
 func (l *link) Send(msg any, from actor.PID, patient bool) (retry *actor.Latch, err error) {
 	p := l.peer
 	r := p.node
-	msg, trace := wire.Untrace(msg)
-	d := draft{trace: actor.Trace(trace), order: l.to.Path}
+	msg, carried := wire.Split(msg)
+	d := draft{carried: carried, order: l.to.Path}
 	if marker, ok := msg.(wire.Behind); ok {
 		msg, d.order = marker.Msg, marker.Path
 	}
@@ -140,10 +140,13 @@ func (l *link) draft(d *draft, msg any, from actor.PID) error {
 // encode encodes the frame into the scratch buffer.
 func (l *link) encode(s *scratchBuffer, d *draft, msg any) error {
 	b := l.appendHeader(s.buf[:0], &l.peer.node.self, d)
-	if d.forwarded {
-		b = proto.AppendForwardedExtras(b, d.trace, d.timeout)
-	} else if d.trace != "" || d.timeout != 0 {
-		b = proto.AppendExtras(b, d.trace, d.timeout)
+	switch trace := actor.Trace(d.carried.Trace); {
+	case d.carried.Metadata != "":
+		b = proto.AppendExtrasWithMetadata(b, d.carried, d.timeout, d.forwarded)
+	case d.forwarded:
+		b = proto.AppendForwardedExtras(b, trace, d.timeout)
+	case trace != "" || d.timeout != 0:
+		b = proto.AppendExtras(b, trace, d.timeout)
 	}
 	at := len(b)
 	b, err := l.peer.append(s, d.typ, b, msg)
@@ -225,6 +228,12 @@ func (l *link) IsReady() bool {
 		return false
 	}
 	return !p.large.HasStalled() && !p.lanes[p.ordinaryLane(l.to.Path)].(*queue.Lane).HasStalled()
+}
+
+// TakesNotices reports whether the peer is known to understand the notices about asks.
+func (l *link) TakesNotices() bool {
+	present := &l.peer.known.Load().present
+	return present.Can.Features&proto.FeatureNotices != 0 && (l.to.UID == 0 || l.to.UID == present.UID)
 }
 
 // Arrivals is behind actor.Arrivals.

@@ -184,3 +184,16 @@ func (e tooLarge) Error() string {
 	}
 	return fmt.Sprintf("%d bytes, and at most %d go to %s: %s", e.size, e.most, e.node, fix)
 }
+
+// hasWaitingMessages reports whether messages of programs wait for a connection.
+func (b *outbox) hasWaitingMessages() bool {
+	for k, l := range b.lanes {
+		if l == nil || proto.LaneID(k) == proto.LaneControl {
+			continue
+		}
+		if messages, _ := l.Load(); messages > 0 {
+			return true
+		}
+	}
+	return false
+}

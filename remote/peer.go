@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/internal/assoc"
 	"github.com/troupe-go/troupe/remote/internal/proto"
 	"github.com/troupe-go/troupe/remote/transport"
@@ -472,6 +473,7 @@ func (p *peer) announce(e assoc.Effect) {
 
 // ended ends everything with an incarnation that is gone.
 func (p *peer) ended(e assoc.Ended) {
+	was := p.known.Load().present
 	p.publishKnown(p.assoc.Peer())
 	if e.UID != 0 {
 		p.host.closeInbound(p.addr, e.UID, e.Why == assoc.Stopped)
@@ -481,7 +483,10 @@ func (p *peer) ended(e assoc.Ended) {
 			}
 		}
 	}
-	p.node.port.NodeGone(p.addr, e.UID)
+	p.node.port.NodeEnded(p.addr, e.UID, wire.NodeEnd{
+		ReportsMoves: was.UID == e.UID && was.Can.Features&proto.FeatureNotices != 0,
+		NothingWaits: !p.hasWaitingMessages(),
+	})
 	if e.Again || e.UID == 0 {
 		return
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
@@ -45,10 +46,10 @@ func (r receptionist) Receive(ctx *actor.Context) {
 		ctx.Reply(page)
 	case SendService:
 		if m.All {
-			d.Broadcast(directory.ParseText(m.Key), m.Message, ctx.Sender())
+			d.Broadcast(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), ctx.Sender())
 		} else {
 			askoutcome.Release(ctx)
-			d.Send(directory.ParseText(m.Key), m.Message, ctx.Sender())
+			d.Send(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), ctx.Sender())
 		}
 	default:
 		if !d.Receive(ctx) {

@@ -47,10 +47,16 @@ func (c *class) admit(now time.Time, a *Ask) Verdict {
 		f = featuresOf(a.Actor, a.Request)
 		bypasses = c.bypass.predicts(now, &f)
 	}
-	if !bypasses && c.isLimited() && (float64(c.open.n) >= c.limit || a.Deadline.Sub(now) < min(c.latency, c.timeout/2)) {
+	competes := !bypasses && c.hasQueue()
+	spared := competes && a.Tenants.Offer(now, a.Tenant) && c.latency < c.timeout*2/3
+	withinLimit := float64(c.open.n) < c.limit || spared && c.isLimited()
+	if !bypasses && c.isLimited() && (!withinLimit || a.Deadline.Sub(now) < min(c.latency, c.timeout/2)) {
 		c.sample.refused++
 		c.tally.refuse(now, a.Actor, c.place())
 		return Refuse
+	}
+	if competes {
+		a.Tenants.Admit()
 	}
 	outline := shapeOf(a.Request)
 	if a.MayWait && c.holds(now, outline) {
@@ -61,7 +67,7 @@ func (c *class) admit(now time.Time, a *Ask) Verdict {
 	}
 	if t := c.gate.newTicket(); t != nil {
 		t.slot, t.class, t.began, t.expires, t.features, t.shape = a.Slot, c, now, a.Deadline, f, outline
-		t.withinLimit = float64(c.open.n) < c.limit
+		t.withinLimit = withinLimit
 		t.delayed = a.Timeout-a.Deadline.Sub(now) >= c.timeout/6
 		if a.Starts {
 			t.place = InRecovery

@@ -17,6 +17,8 @@ type Ask struct {
 	Timeout  time.Duration // from its arrival on this node until its deadline
 	Starts   bool          // the request would start its actor
 	MayWait  bool          // the verdict may be Hold
+	Tenant   string
+	Tenants  *Tenants // nil: tenants aren't told apart
 }
 
 // NextReview returns how long a held ask waits until the next call of [Gate.Review], or until its deadline.

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Node has the gates of an actor system, which provides it as an extension. It is safe for concurrent use.
@@ -13,8 +15,21 @@ type Node struct {
 	// refused. from is the sender's actor.PID, and to returns the receiver's.
 	AdmitsStart func(g *Gate, msg, from any, to func() any) bool
 
-	mu    sync.Mutex
-	gates []*Gate
+	// TenantKey is the key of the metadata that names the tenant of an ask, or empty.
+	TenantKey string
+
+	tenants Tenants
+	mu      sync.Mutex
+	gates   []*Gate
+}
+
+// TenantOf returns the tenant of a request in transit, and the node's shares. Both are zero without a TenantKey.
+func (n *Node) TenantOf(request any) (string, *Tenants) {
+	if n.TenantKey == "" {
+		return "", nil
+	}
+	_, carried := wire.Split(request)
+	return carried.Metadata.Get(n.TenantKey), &n.tenants
 }
 
 // None is the argument of actor.Extension that returns the Node of a system. S is *actor.System.

@@ -8,6 +8,8 @@ type Head struct {
 	Left    time.Duration // until its deadline
 	Behind  int           // messages that wait behind the ask
 	Crowded bool          // several actors of the same group are overloaded; see [Gate.IsCrowded]
+	Tenant  string
+	Tenants *Tenants // nil: tenants aren't told apart
 }
 
 // IsPrompt reports whether an ask has waited so little that no [Shedder] refuses it.
@@ -64,10 +66,12 @@ func (s *Shedder) Refuses(now time.Time, h Head) bool {
 		overloaded = true
 		s.enter(now, h.Timeout)
 	}
+	spared := h.Tenants.Offer(now, h.Tenant) && h.Left > h.Timeout/10
 	refuses := h.Left <= 0 && (overloaded || h.Behind >= standingMin) ||
-		overloaded && s.asksMatter() && h.Behind > 0 && h.waited() > min(h.Timeout, s.timeout)/10
+		overloaded && !spared && s.asksMatter() && h.Behind > 0 && h.waited() > min(h.Timeout, s.timeout)/10
 	switch {
 	case !refuses:
+		h.Tenants.Admit()
 		s.cohort.handled++
 	case overloaded:
 		s.refused = now

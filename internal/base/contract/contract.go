@@ -2,6 +2,7 @@ package contract
 
 import (
 	"context"
+	"time"
 
 	"github.com/troupe-go/troupe/internal/base/askstats"
 	"github.com/troupe-go/troupe/internal/wire"
@@ -59,6 +60,8 @@ type Traits[PID any] struct {
 	Picker Picker[PID]
 	// Locator lets the runtime find cycles of asks.
 	Locator Locator[PID]
+	// Canceller learns when an asker of the ref gives up.
+	Canceller Canceller[PID]
 	// AskStats collects the latencies of asks to the ref.
 	AskStats *askstats.Stats
 	// Paced says that messages with the ref as their sender are never refused for lack of memory; see overload.Paced.
@@ -93,6 +96,12 @@ type Picker[PID any] interface {
 type Locator[PID any] interface {
 	// LocalActor returns that actor, or the zero ref if the actor doesn't run on this node.
 	LocalActor(msg any) PID
+}
+
+// Canceller is a ref that takes requests out of the reach of remoting, and so has to pass their cancellation on itself.
+type Canceller[PID any] interface {
+	// CancelAsk must not block.
+	CancelAsk(asker PID)
 }
 
 // Explainer is the part of [Ref] that an actor in front of other actors implements too; see lifecycle.Proxies.
@@ -133,6 +142,13 @@ type Runtime[PID any] interface {
 	IsReady(to PID) bool
 	// ConsumerOption returns the actor.SpawnOption that makes one actor report to c.
 	ConsumerOption(c Consumer) any
+	// Carried returns the trace and the metadata of the messages that are sent with a context.
+	Carried(ctx context.Context) wire.Carried
+	// OnCancel calls f if an asker gives up before its deadline. f must not block.
+	OnCancel(asker PID, f func())
+	// PanickedInAsk reports whether the failure of an actor is a panic in the handling of an ask. Such a failure recurs only
+	// with another request, and so needs no backoff.
+	PanickedInAsk(failure error) bool
 }
 
 // Consumer follows an actor that takes its work from a queue outside its mailbox. The methods must not block, and
@@ -149,3 +165,6 @@ type Consumer interface {
 	// share as part of the mailbox.
 	Backlog() int
 }
+
+// RestartAfterPanic is the delay of a restart for which [Runtime].PanickedInAsk holds, unless the program has chosen a backoff.
+const RestartAfterPanic = 10 * time.Millisecond

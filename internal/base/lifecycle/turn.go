@@ -33,6 +33,8 @@ type Activity struct {
 type Visitor[P any] interface {
 	// Visit calls f on the turn of a local actor, ahead of the mailbox. It doesn't call f if the actor stops first.
 	Visit(actor P, f func(Turn[P]))
+	// IsWorking reports whether a local actor has accepted work that a [Drain] would wait for. It is safe on every goroutine.
+	IsWorking(actor P) bool
 }
 
 // Recoverer is a [Salvager] that learns when the actor.Await of its PreStart has ended. It may get further calls.
@@ -40,3 +42,9 @@ type Recoverer interface{ Recovered(RecovererMark) }
 
 // RecovererMark keeps programs from implementing [Recoverer].
 type RecovererMark struct{}
+
+// Mover is a [Salvager] that knows whether it stops because it goes to another node.
+type Mover interface{ Moves(MoverMark) bool }
+
+// MoverMark keeps programs from implementing [Mover].
+type MoverMark struct{}

@@ -12,10 +12,11 @@ import (
 // Extras travel with a message beside its body. Each entry has a kind, a length and its
 // bytes. Unknown kinds are skipped, so later versions can add some.
 const (
-	extraTrace   = 1
-	extraTimeout = 2
-	extraHandled = 3       // an actor has handled the request of the ask, and forwards it; no bytes
-	extrasMax    = 1 << 10 // bytes in total
+	extraTrace    = 1
+	extraTimeout  = 2
+	extraHandled  = 3 // an actor has handled the request of the ask, and forwards it; no bytes
+	extraMetadata = 4
+	extrasMax     = 1 << 10 // bytes in total
 )
 
 // AppendExtras appends the extras, if there are any, to a frame that lacks only its body. The
@@ -49,6 +50,24 @@ func AppendForwardedExtras(b []byte, t actor.Trace, timeout time.Duration) []byt
 	return wire.AppendBytes(b, extras)
 }
 
+// AppendExtrasWithMetadata is AppendExtras, or AppendForwardedExtras, for a message with metadata.
+func AppendExtrasWithMetadata(b []byte, c wire.Carried, timeout time.Duration, forwarded bool) []byte {
+	b[HeaderSize+1] |= withExtras
+	var room [extrasMax]byte
+	extras := room[:0]
+	if forwarded {
+		extras = append(extras, extraHandled, 0)
+	}
+	if timeout > 0 {
+		extras = appendTimeout(extras, timeout)
+	}
+	if c.Trace != "" {
+		extras = wire.AppendString(append(extras, extraTrace), c.Trace)
+	}
+	extras = wire.AppendString(append(extras, extraMetadata), string(c.Metadata))
+	return wire.AppendBytes(b, extras)
+}
+
 // IsForwarded reports whether the extras of a message are from AppendForwardedExtras.
 func (m *Message) IsForwarded() bool { return len(m.Extras) > 0 && m.Extras[0] == extraHandled }
 
@@ -60,19 +79,22 @@ func appendTimeout(b []byte, timeout time.Duration) []byte {
 	return b
 }
 
-// readExtras reads the extras of a message. It returns them as sent, and the trace and the timeout
-// among them. If a kind occurs twice, the first entry counts.
-func readExtras(r *wire.Reader) (extras, trace []byte, timeout time.Duration) {
+// readExtras reads the extras of a message. It returns them as sent, and the entries
+// that it knows. If a kind occurs twice, the first entry counts.
+func readExtras(r *wire.Reader) (extras, trace, metadata []byte, timeout time.Duration) {
 	extras = r.Bytes()
 	if len(extras) > extrasMax {
 		r.Fail("extras of %d bytes", len(extras))
-		return nil, nil, 0
+		return nil, nil, nil, 0
 	}
 	in := wire.NewReader(extras)
 	for in.Len() > 0 && in.Err() == nil {
 		kind, value := in.Byte(), in.Bytes()
 		if kind == extraTrace && trace == nil && len(value) <= wire.TraceMax {
 			trace = value
+		}
+		if kind == extraMetadata && metadata == nil && len(value) <= wire.MetadataMax {
+			metadata = value
 		}
 		if micros, n := binary.Uvarint(value); kind == extraTimeout && timeout == 0 && n > 0 {
 			timeout = time.Duration(min(micros, math.MaxInt64/1000)) * time.Microsecond
@@ -81,5 +103,5 @@ func readExtras(r *wire.Reader) (extras, trace []byte, timeout time.Duration) {
 	if err := in.Err(); err != nil {
 		r.Fail("extras: %v", err)
 	}
-	return extras, trace, timeout
+	return extras, trace, metadata, timeout
 }

@@ -74,6 +74,8 @@ const (
 	FeatureSecret Features = 1 << 0
 	// FeatureS2: bodies of messages may be compressed.
 	FeatureS2 Features = 1 << 1
+	// FeatureNotices: the node reports that it has passed the request of an ask on, and takes such reports and cancellations.
+	FeatureNotices Features = 1 << 3
 )
 
 // Sizes of names, in bytes.

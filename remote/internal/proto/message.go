@@ -111,8 +111,9 @@ type Message struct {
 	Extras []byte // as they are on the wire; nil: none
 	Body   []byte // as it is on the wire
 
-	Trace   []byte        // part of the extras
-	Timeout time.Duration // from the extras: how much longer the asker waits; 0: unknown
+	Trace    []byte        // part of the extras
+	Metadata []byte        // part of the extras
+	Timeout  time.Duration // from the extras: how much longer the asker waits; 0: unknown
 
 	TargetAt, SenderAt, NameAt uint64 // index in the table, if by index
 }
@@ -163,7 +164,7 @@ func (m *Message) Read(b []byte) error {
 		}
 	}
 	if m.Flags&withExtras != 0 {
-		m.Extras, m.Trace, m.Timeout = readExtras(r)
+		m.Extras, m.Trace, m.Metadata, m.Timeout = readExtras(r)
 	}
 	m.Body = r.Rest()
 	return r.Err()

@@ -1,0 +1,198 @@
+package actor_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/rs/zerolog"
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+)
+
+// callWorld is a system in virtual time.
+type callWorld struct {
+	*testing.T
+	sys *actor.System
+}
+
+func inCallWorld(t *testing.T, cfg actor.Config, test func(w callWorld)) {
+	synctest.Test(t, func(t *testing.T) {
+		if cfg.Logger == nil {
+			cfg.Logger = zerolog.Nop()
+		}
+		sys, err := actor.NewSystem("test", cfg)
+		require.NoError(t, err)
+		defer func() {
+			time.Sleep(2 * time.Minute) // for the goroutines of the test
+			require.NoError(t, sys.Stop(context.Background()))
+		}()
+		test(callWorld{t, sys})
+	})
+}
+
+func (w callWorld) spawn(receive func(*actor.Context), opts ...actor.SpawnOption) actor.PID {
+	pid, err := w.sys.Spawn("", func() actor.Actor { return actor.Func(receive) }, opts...)
+	require.NoError(w, err)
+	return pid
+}
+
+// ask returns the outcome of an ask, and how long it took.
+func (w callWorld) ask(to actor.PID) (answer string, took time.Duration, err error) {
+	began := time.Now()
+	answer, err = actor.AskAs[string](w.Context(), to, "request")
+	return answer, time.Since(began), err
+}
+
+func afterSleep(ctx *actor.Context, d time.Duration, then func()) {
+	actor.Go(ctx, func(context.Context) (bool, error) { time.Sleep(d); return true, nil }, func(bool, error) { then() })
+}
+
+var errOfTheActor = errors.New("a bug")
+
+func TestAnAskEndsWhenItsHandlerFails(t *testing.T) {
+	for name, c := range map[string]struct {
+		receive func(*actor.Context)
+		panics  bool
+	}{
+		"a panic":               {func(*actor.Context) { panic(errOfTheActor) }, true},
+		"Fail":                  {func(ctx *actor.Context) { ctx.Fail(errOfTheActor) }, false},
+		"a panic in a callback": {func(ctx *actor.Context) { afterSleep(ctx, 0, func() { panic(errOfTheActor) }) }, true},
+		"a panic after Go": {func(ctx *actor.Context) {
+			afterSleep(ctx, 3*time.Second, func() {})
+			panic(errOfTheActor)
+		}, true},
+		"a panic in a callback with a Responder": {func(ctx *actor.Context) {
+			actor.ReplyLater(ctx, actor.Returns[string]{})
+			afterSleep(ctx, 0, func() { panic(errOfTheActor) })
+		}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCallWorld(t, actor.Config{}, func(w callWorld) {
+				failing := w.spawn(c.receive)
+				_, took, err := w.ask(w.spawn(func(ctx *actor.Context) { ctx.Forward(failing) }))
+				require.Zero(t, took)
+				require.ErrorContains(t, err, "perhaps done")
+				require.ErrorContains(t, err, "a bug")
+				require.ErrorIs(t, err, actor.ErrTimeout)
+				require.ErrorIs(t, err, context.DeadlineExceeded)
+				require.NotErrorIs(t, err, errOfTheActor)
+				_, panicked := errors.AsType[*actor.PanicError](err)
+				require.Equal(t, c.panics, panicked)
+			})
+		})
+	}
+}
+
+func TestAnAskStaysOpenWhileItsAnswerCanCome(t *testing.T) {
+	resume := actor.Supervise{Decide: func(error) actor.Directive { return actor.Resume }}
+	for name, handle := range map[string]func(ctx *actor.Context, slow, failing actor.PID){
+		"forwarded": func(ctx *actor.Context, slow, _ actor.PID) { ctx.Forward(slow) },
+		"passed on": func(ctx *actor.Context, slow, _ actor.PID) { _ = slow.TellFrom("request", ctx.Sender()) },
+		"a Responder": func(ctx *actor.Context, _, _ actor.PID) {
+			r := actor.ReplyLater(ctx, actor.Returns[string]{})
+			time.AfterFunc(time.Second, func() { r.Reply("answer") })
+		},
+		"resumed with work": func(ctx *actor.Context, _, _ actor.PID) { afterSleep(ctx, time.Second, func() { ctx.Reply("answer") }) },
+		"sent to several": func(ctx *actor.Context, slow, failing actor.PID) {
+			ctx.Forward(slow)
+			ctx.Forward(failing)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCallWorld(t, actor.Config{}, func(w callWorld) {
+				slow := w.spawn(func(ctx *actor.Context) {
+					if ctx.Message() == "be busy" {
+						actor.Await(ctx, func(context.Context) (bool, error) { time.Sleep(time.Second); return true, nil }, func(bool, error) {})
+						return
+					}
+					ctx.Reply("answer")
+				})
+				slow.Tell("be busy")
+				failing := w.spawn(func(*actor.Context) { panic("a bug") })
+				answer, took, err := w.ask(w.spawn(func(ctx *actor.Context) {
+					handle(ctx, slow, failing)
+					panic("a bug")
+				}, resume))
+				require.NoError(t, err)
+				require.Equal(t, "answer", answer)
+				require.Equal(t, time.Second, took)
+			})
+		})
+	}
+}
+
+// apologizer answers the request on which it has failed.
+type apologizer struct{ asker actor.PID }
+
+func (a *apologizer) Receive(ctx *actor.Context) {
+	a.asker = ctx.Sender()
+	panic("a bug")
+}
+
+func (a *apologizer) PreRestart(*actor.Context, error) { a.asker.Tell("sorry") }
+
+func TestAHookMayAnswerForAFailedHandlerWithinHalfASecond(t *testing.T) {
+	inCallWorld(t, actor.Config{}, func(w callWorld) {
+		prompt, err := w.sys.Spawn("", func() actor.Actor { return &apologizer{} })
+		require.NoError(t, err)
+		answer, _, err := w.ask(prompt)
+		require.NoError(t, err)
+		require.Equal(t, "sorry", answer)
+
+		late, err := w.sys.Spawn("", func() actor.Actor { return &apologizer{} }, actor.Supervise{Backoff: actor.Backoff{Min: time.Minute}})
+		require.NoError(t, err)
+		_, took, err := w.ask(late)
+		require.ErrorContains(t, err, "perhaps done")
+		require.Equal(t, 500*time.Millisecond, took)
+	})
+}
+
+func TestARestartEndsTheAsksWhoseWorkItCancels(t *testing.T) {
+	inCallWorld(t, actor.Config{}, func(w callWorld) {
+		pid := w.spawn(func(ctx *actor.Context) {
+			actor.Go(ctx, func(work context.Context) (bool, error) { <-work.Done(); return false, nil }, func(bool, error) {})
+		})
+		time.AfterFunc(time.Second, func() { pid.Tell(actor.Kill{}) })
+		_, took, err := w.ask(pid)
+		require.ErrorContains(t, err, "failed on another message")
+		require.Equal(t, time.Second, took)
+	})
+}
+
+func TestAStashedRequestOutlivesTheWorkOfAnEarlierIncarnation(t *testing.T) {
+	inCallWorld(t, actor.Config{}, func(w callWorld) {
+		stashed := false
+		pid := w.spawn(func(ctx *actor.Context) {
+			switch {
+			case ctx.Message() == "fail":
+				panic("a bug")
+			case !stashed:
+				stashed = true
+				afterSleep(ctx, 2*time.Second, func() {})
+				_ = ctx.Stash()
+			default:
+				afterSleep(ctx, 2*time.Second, func() { ctx.Reply("answer") })
+			}
+		})
+		time.AfterFunc(time.Second, func() { pid.Tell("fail") })
+		answer, _, err := w.ask(pid)
+		require.NoError(t, err)
+		require.Equal(t, "answer", answer)
+	})
+}
+
+func TestRepeatedPanicsInAsksCanKeepTheShortestBackoff(t *testing.T) {
+	inCallWorld(t, actor.Config{}, func(w callWorld) {
+		backoff := actor.Backoff{Min: 100 * time.Millisecond, Max: time.Minute}
+		pid := w.spawn(func(*actor.Context) { panic("a bug") }, actor.Supervise{Backoff: backoff, MinBackoffForAsks: true})
+		for range 10 {
+			_, took, err := w.ask(pid)
+			require.ErrorContains(t, err, "a bug")
+			require.LessOrEqual(t, took, 120*time.Millisecond)
+		}
+	})
+}
