@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/ops/httpserver"
@@ -29,7 +30,7 @@ type Statuses map[error]int
 //   - 409 for a repeated command that took effect before, and whose reply isn't stored (persistence.ErrRepeated);
 //   - 503 if the same request may succeed later: after a timeout, overload, a failure of a node or of
 //     a database. The status is the same for a write whose outcome is unknown: only [NotDone] proves that a request had no effect;
-//   - 500 for all other errors.
+//   - 500 if the handler has panicked, and for all other errors.
 func (s Statuses) Of(err error) int {
 	status, _ := s.classify(err)
 	return status
@@ -125,6 +126,7 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusNotFound, "not found"
 	case errors.Is(err, persistence.ErrRepeated):
 		return http.StatusConflict, textRepeated
+	case isPanicOfHandler(err): // a repetition would panic again
 	case class == errclass.Invalid: // the other invalid requests have their cases above
 		return http.StatusRequestEntityTooLarge, "the request is too large"
 	case class == errclass.NotDone:
@@ -133,4 +135,10 @@ func (s Statuses) classify(err error) (status int, text string) {
 		return http.StatusServiceUnavailable, "the service is unavailable at the moment; the request may or may not have had its effect"
 	}
 	return http.StatusInternalServerError, "internal error"
+}
+
+// isPanicOfHandler reports whether an ask has ended without an answer, because its handler has panicked.
+func isPanicOfHandler(err error) bool {
+	_, panicked := errors.AsType[*actor.PanicError](err)
+	return panicked && errors.Is(err, actor.ErrTimeout)
 }

@@ -29,7 +29,8 @@ type WorkersConfig struct {
 	// free worker on any node, and the key of a [router.Keyed] chooses the worker.
 	Logic router.Logic
 	// Options are the options of each node's pool of workers; see [router.PoolTyped]. By default, a worker
-	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s.
+	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s. A panic
+	// in the handling of an ask doesn't lengthen the backoff.
 	// With a resizer, a bounded mailbox or a priority mailbox, the default logic chooses nodes in turn, and on
 	// each node the shortest mailbox.
 	Options []router.Option
@@ -105,7 +106,7 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	nodes := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil || balancing}
 	if n.HasRole(role) {
 		backoff := actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}
-		restart := router.RouteeOptions{actor.Supervise{Backoff: backoff}, actor.ShedAsks(true)}
+		restart := router.RouteeOptions{actor.Supervise{Backoff: backoff, MinBackoffForAsks: true}, actor.ShedAsks(true)}
 		pools.Proven = fitness.Latch(n.cluster)
 		options := append([]router.Option{workersOption{restart, pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)

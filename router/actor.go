@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
@@ -327,7 +328,7 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 		a.openSession(ctx, msg, ctx.Sender())
 		return
 	}
-	a.ref.routeOnTurn(a.table, ref.Envelope{Msg: actor.WithTrace(msg, ctx.Trace()), From: ctx.Sender()}, a.courier())
+	a.ref.routeOnTurn(a.table, ref.Envelope{Msg: carry.FromTurn(ctx, msg), From: ctx.Sender()}, a.courier())
 }
 
 func (a *routerActor) spawn(ctx *actor.Context) error {

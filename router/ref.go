@@ -208,7 +208,7 @@ func (r *routingRef) Pick(msg any) (to actor.PID, what any, ok bool) {
 
 // route sends a message to the routees that the table selects. Its results are those of Send.
 func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.Latch, err error) {
-	msg, trace := wire.Untrace(e.Msg)
+	msg, carried := wire.Split(e.Msg)
 	if t.resizeEvery != 0 {
 		r.count(t)
 	}
@@ -222,16 +222,16 @@ func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.La
 	}
 	if what, ok := t.broadcast(msg); ok {
 		if t.inOrder {
-			return r.queue.put(item{sent: e, msg: actor.WithTrace(what, actor.Trace(trace)), to: t.routees})
+			return r.queue.put(item{sent: e, msg: carried.On(what), to: t.routees})
 		}
-		e.Msg = actor.WithTrace(what, actor.Trace(trace))
+		e.Msg = carried.On(what)
 		return nil, r.toAll(t, e, c)
 	}
 	switch t.dispatch {
 	case asking:
 		return nil, r.actor.TellFrom(e.Msg, e.From)
 	case queued:
-		it := item{sent: e, msg: actor.WithTrace(withoutKey(msg), actor.Trace(trace))}
+		it := item{sent: e, msg: carried.On(withoutKey(msg))}
 		if t.inOrder && hasKey(msg) {
 			i := t.picker.Pick(msg)
 			it.to = t.candidates[i : i+1]
@@ -246,7 +246,7 @@ func (r *routingRef) route(t *table, e ref.Envelope, c courier) (retry *actor.La
 		return nil, r.noRoutee(t, msg, e.From)
 	}
 	if _, keyed := msg.(Keyed); keyed && !t.nested {
-		e.Msg = actor.WithTrace(withoutKey(msg), actor.Trace(trace))
+		e.Msg = carried.On(withoutKey(msg))
 	}
 	return r.toOne(t, t.candidates[i], e, c)
 }

@@ -7,7 +7,9 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Defaults of the logics that ask.
@@ -37,7 +39,7 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 		refuse(fmt.Errorf("%w: %d are open", ErrBusy, sessionsMax))
 		return
 	}
-	s := &session{ref: a.ref, msg: a.table.forRoutee(msg), trace: ctx.Trace(), asker: asker, routees: a.table.candidates}
+	s := &session{ref: a.ref, msg: a.table.forRoutee(msg), carried: carry.CarrierOf(ctx).Carried(), asker: asker, routees: a.table.candidates}
 	switch l := a.cfg.logic.(type) {
 	case ScatterGather:
 		s.within = cmp.Or(l.Within, withinDefault)
@@ -64,7 +66,7 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 type session struct {
 	ref     *routingRef
 	msg     any
-	trace   actor.Trace
+	carried wire.Carried
 	asker   actor.PID
 	routees []actor.PID // in the order in which to ask them
 	within  time.Duration
@@ -83,7 +85,7 @@ type (
 
 // PreStart asks the first routee, or all of them.
 func (s *session) PreStart(ctx *actor.Context) error {
-	ctx.SetTrace(s.trace) // timers inherit it
+	carry.CarrierOf(ctx).SetCarried(s.carried) // timers inherit it
 	ctx.After(s.within, timeUp{})
 	s.ask(ctx)
 	return nil
@@ -126,7 +128,7 @@ func (s *session) ask(ctx *actor.Context) {
 	for s.next < len(s.routees) {
 		to := s.routees[s.next]
 		s.next++
-		if to.TellFrom(actor.WithTrace(s.msg, s.trace), ctx.Self()) != nil {
+		if to.TellFrom(s.carried.On(s.msg), ctx.Self()) != nil {
 			continue
 		}
 		s.open++

@@ -42,6 +42,7 @@ func (s *shedder) refuses(now time.Time, m heldMessage, behind int) bool {
 		return false
 	}
 	head := admission.Head{Timeout: m.timeout, Left: deadline.Sub(now), Behind: behind}
+	head.Tenant, head.Tenants = s.gates().TenantOf(m.Msg)
 	if s.rules.IsOver(now) {
 		s.shortest = 0
 	} else if s.shortest > 0 && head.Timeout > s.shortest { // patient asks are often long jobs, which would take all workers
@@ -76,12 +77,16 @@ func (s *shedder) concludeAndUnlock(now time.Time, m heldMessage, refused bool) 
 	s.mu.Unlock()
 	sys := s.router.sys
 	if overloaded {
-		gates, _ := actor.Extension(sys, admission.None) // creation can't fail
-		gates.Gate(now, "workers "+s.name, false).NoteMailbox(now, worker, m.timeout, refused)
+		s.gates().Gate(now, "workers "+s.name, false).NoteMailbox(now, worker, m.timeout, refused)
 	}
 	if refused {
 		asker.Refuse(sys, s.router.self, m.Plain(), m.From, actor.DropOverloaded, &actor.DeadLetterError{Reason: actor.DropOverloaded, Cause: errShed})
 	}
+}
+
+func (s *shedder) gates() *admission.Node {
+	gates, _ := actor.Extension(s.router.sys, admission.None) // creation can't fail
+	return gates
 }
 
 func (s *shedder) isMoving(now time.Time) bool {

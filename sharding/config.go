@@ -63,6 +63,10 @@ type Config[M any] struct {
 	// often. Unless the value is negative, idle persistent entities also stop when three quarters of the
 	// memory are in use.
 	PassivateAfter time.Duration
+	// WorkMax is how long after its last message running work keeps an entity from being idle: calls of actor.Go, actor.GoWith
+	// and actor.AskThen that its messages have caused. After that time the work has HandOffTimeout to end. Default 1 hour.
+	// A higher value suits longer jobs, but an entity with an endless loop stays for as long.
+	WorkMax time.Duration
 	// EntitiesMax is how many entities may run on this node. Default 0: any number. At the
 	// limit, the node stops an entity, chosen by Passivation, before it starts another entity. The
 	// limit is divided equally among the node's shards. A higher value means that more messages
@@ -101,7 +105,7 @@ type Config[M any] struct {
 	WholeShards bool
 	// Backoff is how long an entity stays stopped after a failure; its messages wait,
 	// including those that were in its mailbox and stash. The pause
-	// doubles with every failure. Default 200 ms to 10 s.
+	// doubles with every failure. Default 200 ms to 10 s, but 10 ms after a panic in the handling of an ask.
 	Backoff actor.Backoff
 	// Options are the spawn options of entities, such as [actor.Bounded]. An
 	// [actor.Supervise] among them is ignored: an entity that fails is stopped, and the
@@ -168,7 +172,7 @@ func (c Config[M]) settings() *settings {
 		Name: c.Name, Role: c.Role, Shards: c.Shards, ProxyOnly: c.ProxyOnly,
 		PassivateAfter: c.PassivateAfter, EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, ShardOf: c.ShardOf,
 		BufferMax: c.BufferMax, HandOffTimeout: c.HandOffTimeout, Backoff: c.Backoff, Options: c.Options,
-		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards,
+		WorkMax: c.WorkMax, LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards,
 		Placement: c.Placement, Weight: c.Weight, RebalanceEvery: c.RebalanceEvery, RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.RetryEvery, Rebalance: c.Rebalance,
 	}
@@ -231,6 +235,7 @@ func (c settings) inForce() Config[any] {
 		Name: c.Name, Role: c.Role, Shards: c.shards(), ProxyOnly: c.ProxyOnly,
 		PassivateAfter: c.passivate(), EntitiesMax: c.EntitiesMax, Passivation: replacement,
 		BufferMax: c.bufferMax(), HandOffTimeout: c.HandOffTimeout, Backoff: c.backoff(),
+		WorkMax:       cmp.Or(c.WorkMax, time.Hour),
 		LingerTimeout: max(cmp.Or(c.LingerTimeout, 5*time.Minute), c.HandOffTimeout), WholeShards: c.WholeShards || c.LeasePerShard,
 		Placement: placement, Weight: cmp.Or(c.Weight, 1), RebalanceEvery: c.rebalance(), RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.retry(),
@@ -286,6 +291,7 @@ func (c settings) validate(hasFactory bool) error {
 		value time.Duration
 	}{
 		{"HandOffTimeout", c.HandOffTimeout}, {"RebalanceEvery", c.RebalanceEvery}, {"RemovalMargin", c.RemovalMargin},
+		{"WorkMax", c.WorkMax},
 		{"LingerTimeout", c.LingerTimeout}, {"RetryEvery", c.RetryEvery}, {"Backoff.Min", c.Backoff.Min}, {"Backoff.Max", c.Backoff.Max},
 	} {
 		if d.value < 0 {

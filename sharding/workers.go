@@ -11,6 +11,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
@@ -225,6 +226,6 @@ func (f forwarder) Receive(ctx *actor.Context) {
 		return
 	}
 	askoutcome.Release(ctx)
-	m := host.Message{Msg: actor.WithTrace(ctx.Message(), ctx.Trace()), From: ctx.Sender()}
+	m := host.Message{Msg: carry.FromTurn(ctx, ctx.Message()), From: ctx.Sender()}
 	_, _ = f.workers.waiting.Send(workerMessage{f.index, m}, false) // if dropped, it is already counted
 }

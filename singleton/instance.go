@@ -41,6 +41,7 @@ type life struct {
 	started, stopped bool // PreStart has succeeded; PostStop has begun
 
 	disposable atomic.Bool
+	moves      atomic.Bool // the manager stops the instance, which then starts elsewhere
 
 	// The instance's turn owns these until the manager has got its Terminated.
 	inherited []byte // the encoded state of the predecessor, until it is used
@@ -135,3 +136,6 @@ func (i *instance) Salvage(end lifecycle.End[actor.PID]) {
 		}
 	}
 }
+
+// Moves implements lifecycle.Mover.
+func (i *instance) Moves(lifecycle.MoverMark) bool { return i.life.moves.Load() }

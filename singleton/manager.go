@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
@@ -14,11 +13,14 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/warm"
 	"github.com/troupe-go/troupe/singleton/internal/core"
@@ -33,8 +35,9 @@ const (
 
 // Messages that the manager sends to itself.
 type (
-	tick      struct{}
-	forceStop struct{}
+	tick       struct{}
+	restartDue struct{}
+	forceStop  struct{}
 	// leaseLost says that another node may get the lease soon.
 	leaseLost struct{ why error }
 	// flushExpired says that a leaving node has waited long enough for the next instance.
@@ -42,25 +45,6 @@ type (
 	// vacant says that vacantFor is over.
 	vacant struct{}
 )
-
-// setup is the part of a manager that outlives a restart of its actor.
-type setup struct {
-	name      string
-	core      *core.Core // a restarted manager must continue to count its instances
-	bufferMax int
-	stopMax   time.Duration
-	silence   time.Duration // how long a hand-over waits at least for a node that doesn't answer
-	lease     *owner.Client // nil: no lease needed
-	// epoch is the epoch of the instance on this node; nil if there is none.
-	epoch     atomic.Pointer[actor.Epoch]
-	diagnosis diagnosis
-	front     front
-	absence   absence
-	balancer  *balancer // nil: the instance stays on the oldest host
-	factory   func(epoch actor.Epoch) incarnation
-	options   []actor.SpawnOption
-	subscribe func(self actor.PID)
-}
 
 // claims is what this node reports to the audit.
 func (s *setup) claims() []audit.Claim {
@@ -158,6 +142,8 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case vacant:
 		ctx.Log().Warn().Str("singleton", m.name).Str("role", m.core.Role).
 			Msg("no member has the role of the singleton, so it runs nowhere and messages to it wait: start a node with the role, or correct the role")
+	case restartDue:
+		m.core.Tick(now)
 	case tick:
 		m.tick(ctx, now)
 		if queued, _, _ := ctx.Self().Pending(); queued == 0 {
@@ -169,7 +155,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Claim, core.Offer:
 		m.core.Message(now, msg)
 	case carried:
-		m.proxy.accept(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
+		m.proxy.accept(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: ctx.Sender()})
 	case unhandled, succession, passOn, successionEnded, successionDue:
 		m.receiveSuccession(ctx)
 	case flush:
@@ -204,7 +190,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 		if m.check != nil {
 			m.check("singleton "+m.name, msg, ctx.Sender())
 		}
-		m.proxy.deliver(ctx, envelope{msg: actor.WithTrace(msg, ctx.Trace()), from: ctx.Sender()})
+		m.proxy.deliver(ctx, envelope{msg: carry.FromTurn(ctx, msg), from: ctx.Sender()})
 		if m.proxy.buffer.Len() == 1 {
 			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 		}
@@ -422,8 +408,10 @@ func (m *manager) stop(ctx *actor.Context, now bool) {
 		m.core.Stopped(ctx.Now())
 	case now:
 		m.forced = true
+		l.moves.Store(true)
 		ctx.Stop(l.pid)
 	default:
+		l.moves.Store(true)
 		m.proxy.flushTo(l.offerEarly)
 		if l.disposable.Load() {
 			l.pid.Tell(actor.PoisonPill{})
@@ -450,6 +438,10 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	if !ok {
 		m.proxy.requeue(ctx, l.unhandled...)
 		m.core.Stopped(ctx.Now())
+		if !m.backoffChosen && ref.RuntimeOf(ctx.System()).PanickedInAsk(failure) {
+			m.core.SkipBackoff(ctx.Now().Add(contract.RestartAfterPanic))
+			ctx.After(contract.RestartAfterPanic, restartDue{})
+		}
 		return
 	}
 	s := succession{Token: m.hold.Token()}
@@ -485,7 +477,7 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case unhandled:
 		m.front.moved.Add(1)
-		m.proxy.inherit(ctx, envelope{msg: actor.WithTrace(msg.Msg, ctx.Trace()), from: ctx.Sender()})
+		m.proxy.inherit(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: ctx.Sender()})
 	case succession:
 		if !m.core.HasRun() { // else the state is older than that of this node's instance
 			m.predecessor = &msg

@@ -175,7 +175,7 @@ func (p *proxy) send(ctx *actor.Context, e envelope) (retry *actor.Latch, err er
 	case p.core.Self:
 		return nil, holdUnless(p.life.offer(e))
 	default:
-		return actor.TellOrRetry(managerAt(ctx.System(), host, p.name), e.wrapped(carry), e.from, true)
+		return actor.TellOrRetry(managerAt(ctx.System(), host, p.name), e.wrapped(asCarried), e.from, true)
 	}
 }
 
@@ -188,11 +188,11 @@ func holdUnless(taken bool) error {
 
 // wrapped returns the message inside one for another node's manager, with its trace around both.
 func (e envelope) wrapped(wrap func(msg any) any) any {
-	msg, trace := wire.Untrace(e.msg)
-	return actor.WithTrace(wrap(msg), actor.Trace(trace))
+	msg, inherited := wire.Split(e.msg)
+	return inherited.On(wrap(msg))
 }
 
-func carry(msg any) any { return carried{msg} }
+func asCarried(msg any) any { return carried{msg} }
 
 // flush sends the buffered messages, as far as the instance takes them.
 func (p *proxy) flush(ctx *actor.Context) {

@@ -1,6 +1,7 @@
 package crossing
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -49,16 +50,22 @@ func (r *replies) through(from actor.PID) actor.PID {
 		deadline = now.Add(replyWaitMax)
 	}
 	r.pending.Add(1)
-	return r.sys.Promise(max(deadline.Sub(now), time.Millisecond), func(reply any, err error) {
+	var cancelled atomic.Bool
+	promise := r.sys.Promise(max(deadline.Sub(now), time.Millisecond), func(reply any, err error) {
 		defer r.pending.Add(-1)
 		if err != nil {
-			if !r.sys.Clock().Now().Before(deadline) {
-				return // the asker reports its own timeout
+			if cancelled.Load() || !r.sys.Clock().Now().Before(deadline) {
+				return // the asker has ended by itself
 			}
 			reply = actor.Failure{Err: err}
 		}
 		_ = from.TellFrom(reply, actor.PID{}) // a drop is counted
-	}).PID()
+	})
+	ref.RuntimeOf(r.sys).OnCancel(from, func() {
+		cancelled.Store(true)
+		promise.Fail(context.Canceled)
+	})
+	return promise.PID()
 }
 
 // gate takes the messages of one epoch at an entrance.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // terminated decides what happens after an entity's actor has stopped. failure is why it was
@@ -26,6 +28,9 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 		sh.acknowledge(r)
 		asks = r.noteFailure(failure)
 		switch {
+		case !sh.settings.BackoffChosen && failure != nil && ref.RuntimeOf(ctx.System()).PanickedInAsk(failure):
+			delay = contract.RestartAfterPanic
+			sh.counters.failed.Add(1)
 		case failure != nil:
 			delay = sh.backoff(now, r)
 			sh.counters.failed.Add(1)

@@ -23,5 +23,5 @@ package host
 
 // Reading order: id, wire, settings, states, collect_wire, offers, index, idle_clock, retry, buffer, shares, store; the senders' path: remnant, entity,
 // admission, starts, holder, capacity, policy, entityset, sweep, backlog, batch, table, relief, remnant_route, delay, ref; route, inbox, report; the shard's actor:
-// remembered, shard, dependents, holder_ask, handoff, backoff, idle, relocate, restore, verify, inherit, lease, holder_news, pause, linger, actor;
+// remembered, shard, dependents, holder_ask, handoff, backoff, work, idle, relocate, restore, verify, inherit, lease, holder_news, pause, linger, actor;
 // host, transfer, collect.

@@ -80,6 +80,7 @@ func setOnce(flag *atomic.Bool) {
 type observer interface {
 	started(ctx *actor.Context, r *record)
 	recovered(r *record)
+	moves() bool
 	stopped(r *record)
 	salvage(r *record, end lifecycle.End[actor.PID])
 }
@@ -152,6 +153,8 @@ type rareFields struct {
 
 	lingerer *lingerer // nil unless it belongs to a remnant
 
+	work *longWork // nil until the entity has worked without messages for PassivateAfter
+
 	inlet *relay.Inlet // nil until a feed sends a batch
 
 	failure     error // the latest
@@ -162,6 +165,13 @@ type rareFields struct {
 
 	failures int
 	until    time.Time // end of the backoff; after that, when its failures are forgotten
+}
+
+// longWork is what the checks for idle entities have seen of an entity's work.
+type longWork struct {
+	unusedFrom quarter   // of the record; a message changes it
+	seen       time.Time // by the latest check that has found work
+	until      time.Time // the end of WorkMax
 }
 
 // blocksSenders reports whether the entity's mailbox has actor.BlockSender.

@@ -99,7 +99,7 @@ func (sh *shard) checkIdleEarly(ctx *actor.Context) {
 	sh.passivateIdle(ctx)
 }
 
-// passivateIdle passivates the entities that have had no message for PassivateAfter, and have no open stream. If the sweep of an
+// passivateIdle passivates the entities that have had no message for PassivateAfter, and have neither an open stream nor work. If the sweep of an
 // earlier check hasn't ended, those entities wait for the next check.
 func (sh *shard) passivateIdle(ctx *actor.Context) {
 	if sh.running == 0 || !sh.sweepsIdle.CompareAndSwap(false, true) {
@@ -113,7 +113,7 @@ func (sh *shard) passivateIdle(ctx *actor.Context) {
 			if sh.idle.isIdle(r.unusedFrom) && streaming.Has(r.pid) {
 				r.unusedFrom = sh.idle.now
 			}
-			return sh.idle.isIdle(r.unusedFrom)
+			return sh.idle.isIdle(r.unusedFrom) && !sh.works(r, now)
 		},
 		stop:  func(r *record) { sh.stop(r.id) },
 		ended: func() { sh.sweepsIdle.Store(false) },

@@ -21,7 +21,7 @@ func (inbox) Explain(any) ref.Explanation { return ref.Explanation{} }
 
 // Send takes an envelope from another node. It never waits.
 func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
-	msg, trace := wire.Untrace(in.Msg)
+	msg, carried := wire.Split(in.Msg)
 	if _, ok := msg.(Flush); ok {
 		i.t.flush(in.From)
 		return nil, nil
@@ -31,7 +31,7 @@ func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
 		i.t.sys.Drop(i.t.region.Ref(), msg, in.From, actor.DropRefused)
 		return nil, fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
 	}
-	m := Message{ID: e.ID, Msg: actor.WithTrace(e.Msg, actor.Trace(trace)), From: in.From, AtOnce: true, hops: e.Hops}
+	m := Message{ID: e.ID, Msg: carried.On(e.Msg), From: in.From, AtOnce: true, hops: e.Hops}
 	switch e.Hops {
 	case hopsBacklog:
 		m.hops = 1

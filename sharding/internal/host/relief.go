@@ -70,7 +70,7 @@ func (t *Table) passivateOldest(share float64) bool {
 			return false
 		}
 		waiting, busy, _ := r.pid.Pending()
-		return waiting == 0 && !busy && !streaming.Has(r.pid)
+		return waiting == 0 && !busy && !streaming.Has(r.pid) && !t.visitor.IsWorking(r.pid)
 	}
 	sets := t.hostedSets()
 	var ages []int32

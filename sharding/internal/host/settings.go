@@ -21,6 +21,8 @@ type Settings struct {
 
 	Options          []actor.SpawnOption
 	Backoff          actor.Backoff
+	BackoffChosen    bool // by the program
+	WorkMax          time.Duration
 	PassivateAfter   time.Duration // not positive: never
 	EntitiesMax      int
 	Passivation      passivation.Strategy // nil: any number of entities may run

@@ -289,8 +289,8 @@ func (t *Table) Forward(inbox actor.PID, m Message) error {
 	if m.hops >= hopsMax {
 		return t.dropLooping(m)
 	}
-	msg, trace := wire.Untrace(m.Msg)
-	envelope := actor.WithTrace(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Msg: msg}, actor.Trace(trace))
+	msg, carried := wire.Split(m.Msg)
+	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Msg: msg})
 	if !m.Patient {
 		return inbox.TellFrom(envelope, m.From)
 	}

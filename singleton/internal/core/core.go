@@ -238,6 +238,12 @@ func (c *Core) Stopped(now time.Time) {
 	c.advance(now)
 }
 
+// SkipBackoff follows [Core.Stopped] if the failure doesn't count. The next instance starts at the first tick from some time on.
+func (c *Core) SkipBackoff(restartAt time.Time) {
+	c.failures = max(c.failures-1, 0)
+	c.restartAt = restartAt
+}
+
 // advance updates the phase from everything that is known, and acts on the change.
 func (c *Core) advance(now time.Time) {
 	if c.running == isPausing && (len(c.pausing) == 0 || !now.Before(c.pauseBy)) {
