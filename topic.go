@@ -36,6 +36,11 @@ func (t *TopicRef[M]) Topic() pubsub.Topic[M] { return t.topic }
 // Publish sends a message to the current subscribers on all nodes, at most once. It doesn't block.
 func (t *TopicRef[M]) Publish(msg M) error { return t.topic.Publish(t.sys, msg) }
 
+// PublishContext is Publish for a message that carries the trace and the metadata of ctx.
+func (t *TopicRef[M]) PublishContext(ctx context.Context, msg M) error {
+	return t.topic.PublishContext(ctx, t.sys, msg)
+}
+
 // Stream subscribes code outside of actors, such as an HTTP handler, until ctx ends or the stream is
 // closed; see [pubsub.Topic.Stream], which also takes a config.
 func (t *TopicRef[M]) Stream(ctx context.Context) (*pubsub.Stream[M], error) {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -142,7 +144,10 @@ func (c *consumer) PreStart(ctx *actor.Context) error {
 
 func (c *consumer) Receive(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case core.Joined, core.Refused, core.Dismissed, core.Gone, core.Items:
+	case core.Items:
+		passCarried(ctx, m)
+		c.update(ctx, func() { c.take(c.core.Step(m)) })
+	case core.Joined, core.Refused, core.Dismissed, core.Gone:
 		c.update(ctx, func() { c.take(c.core.Step(m)) })
 	case afterConfirm:
 		c.update(ctx, func() {})
@@ -156,6 +161,19 @@ func (c *consumer) Receive(ctx *actor.Context) {
 	default:
 		ctx.Unhandled()
 	}
+}
+
+// passCarried moves the trace and the metadata of a batch from another node to its messages.
+func passCarried(ctx *actor.Context, batch core.Items) {
+	carrier := carry.CarrierOf(ctx)
+	if carrier.Carried().IsZero() {
+		return
+	}
+	carried := new(carrier.Carried())
+	for at := range batch.Items {
+		batch.Items[at].Carried = carried
+	}
+	carrier.SetCarried(wire.Carried{})
 }
 
 // update changes the state, and carries out what follows.
@@ -217,6 +235,9 @@ func (c *consumer) take(out core.Result) {
 		if err != nil {
 			c.failure = err
 			return
+		}
+		if next.Carried != nil {
+			d = next.Carried.On(d)
 		}
 		c.deliver(d)
 	}

@@ -11,8 +11,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/delivery/internal/core"
+	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
 // Register registers the messages of this package. [NewProducer], [NewEntityProducer],
@@ -44,6 +46,7 @@ func newID(sys *actor.System) (uint64, error) {
 // change the state; only its actor sends messages, so that they stay in order.
 type controller struct {
 	sys           *actor.System
+	runtime       contract.Runtime[actor.PID]
 	pid           actor.PID
 	typ           messageType
 	producers     *producers
@@ -89,7 +92,7 @@ func newController[M any](parent actor.Spawner, name string, settings core.Setti
 	typ := typeOf[M](sys)
 	settings.Source, settings.Type = d.ID, typ.goName()
 	c := &controller{sys: sys, typ: typ, entities: entities, core: core.NewProducer[actor.PID](settings), outcomes: map[uint64]outcomeFunc{}}
-	c.resends = resends{}
+	c.resends, c.runtime = resends{}, ref.RuntimeOf(sys)
 	c.bytes.account, _ = actor.Extension(sys, overload.Unlimited)
 	if c.producers, err = producersOf(sys); err != nil {
 		return nil, err
@@ -161,9 +164,20 @@ func (c *controller) check(entity string, msg any) (err error) {
 	return err
 }
 
+// item returns a message with the trace and the metadata of ctx.
+func (c *controller) item(ctx context.Context, entity string, msg any) core.Item {
+	item := core.Item{Entity: entity, Msg: msg}
+	if carried := c.runtime.Carried(ctx); !carried.IsZero() {
+		item.Carried = new(carried)
+	}
+	return item
+}
+
 // sender returns the waiter for a message.
-func (c *controller) sender(entity string, msg any, n outcomeFunc) (w *waiter, err error) {
-	w = &waiter{item: core.Item{Entity: entity, Ack: n != nil, Msg: msg}, msg: msg, outcome: n}
+func (c *controller) sender(item core.Item, n outcomeFunc) (w *waiter, err error) {
+	msg := item.Msg
+	item.Ack = n != nil
+	w = &waiter{item: item, msg: msg, outcome: n}
 	if c.queue != nil {
 		w.item.Msg, err = encode(c.sys, msg) // consumers get what is stored
 	}
@@ -199,14 +213,14 @@ func (c *controller) accept(w *waiter) bool {
 }
 
 // sendDirect sends a message without a waiter, if it needn't be stored and nobody is before it.
-func (c *controller) sendDirect(entity string, msg any) bool {
-	size := c.bytes.sizeOf(msg)
+func (c *controller) sendDirect(item core.Item) bool {
+	size := c.bytes.sizeOf(item.Msg)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.queue != nil || c.closed != nil || len(c.senders) > 0 {
 		return false
 	}
-	_, ok := c.sendItem(core.Item{Entity: entity, Msg: msg}, size)
+	_, ok := c.sendItem(item, size)
 	if ok {
 		c.wake()
 	}
@@ -217,10 +231,11 @@ func (c *controller) send(ctx context.Context, entity string, msg any, n outcome
 	if err := c.check(entity, msg); err != nil {
 		return err
 	}
-	if n == nil && c.sendDirect(entity, msg) {
+	item := c.item(ctx, entity, msg)
+	if n == nil && c.sendDirect(item) {
 		return nil
 	}
-	w, err := c.sender(entity, msg, n)
+	w, err := c.sender(item, n)
 	if err != nil {
 		return err
 	}
@@ -288,11 +303,11 @@ func (c *controller) admit() {
 	})
 }
 
-func (c *controller) trySend(entity string, msg any, n outcomeFunc) (id uint64, err error) {
+func (c *controller) trySend(ctx context.Context, entity string, msg any, n outcomeFunc) (id uint64, err error) {
 	if err := c.check(entity, msg); err != nil {
 		return 0, err
 	}
-	w, err := c.sender(entity, msg, n)
+	w, err := c.sender(c.item(ctx, entity, msg), n)
 	if err != nil {
 		return 0, err
 	}
@@ -316,7 +331,7 @@ func (c *controller) trySendConfirmed(entity string, msg any, to actor.Addressab
 	if to == nil || to.PID().IsZero() {
 		return 0, fmt.Errorf("send with confirmation: %w", actor.ErrNoRecipient)
 	}
-	return c.trySend(entity, msg, func(id uint64, err error) {
+	return c.trySend(context.Background(), entity, msg, func(id uint64, err error) {
 		_ = to.PID().Offer(overload.Notice{Msg: Confirmed{c.pid, id, err}}, nil) // a drop has been counted
 	})
 }

@@ -9,8 +9,10 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/delivery/internal/core"
 	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Messages to a producer's actor from its own node.
@@ -48,6 +50,7 @@ func (c controllerActor) PreStart(ctx *actor.Context) error {
 }
 
 func (c controllerActor) Receive(ctx *actor.Context) {
+	carry.CarrierOf(ctx).SetCarried(wire.Carried{}) // the items that this turn sends have their own
 	switch m := ctx.Message().(type) {
 	case wakeUp:
 		c.update(ctx, func() { c.wakePending = false })
@@ -237,7 +240,8 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 	scope, first := c.sys.Scope(), 0
 	var b []byte
 	send := func(before, end int) {
-		ctx.Tell(to, core.Items{Stream: m.Stream, Seq: m.Seq + uint64(first), Encoded: b[:end], Count: before - first})
+		batch := core.Items{Stream: m.Stream, Seq: m.Seq + uint64(first), Encoded: b[:end], Count: before - first}
+		ctx.Tell(to, carriedAt(m.Items, first).On(batch))
 		b, first = b[end:], before
 	}
 	var current *core.Item // is being encoded
@@ -258,11 +262,19 @@ func (c controllerActor) sendRemote(ctx *actor.Context, to actor.PID, m core.Ite
 			skipped := i.Skipped()
 			b, _ = skipped.Append(scope, b) // has nothing that could fail
 		}
-		if at > first && len(b) > batchMax {
+		if at > first && (len(b) > batchMax || carriedAt(m.Items, at) != carriedAt(m.Items, first)) {
 			send(at, start)
 		}
 	}
 	send(len(m.Items), len(b))
+}
+
+// carriedAt returns the trace and the metadata of an item, if there is such an item.
+func carriedAt(items []core.Item, at int) wire.Carried {
+	if at >= len(items) || items[at].Carried == nil {
+		return wire.Carried{}
+	}
+	return *items[at].Carried
 }
 
 var errEncoderExited = errors.New("the encoder of the message has ended its goroutine, by runtime.Goexit or testing.T.FailNow: return an error instead")

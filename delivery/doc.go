@@ -21,6 +21,8 @@
 //     [ErrNoDemand]. No buffer grows.
 //   - Producers and consumers match by the registered name of the message type, so a release may
 //     rename or move the Go type.
+//   - A [Delivery] carries the trace and the metadata of the context with which it was sent. They aren't stored, so the
+//     successor of a durable producer sends without them. Only messages with the same trace and metadata cross the network together.
 //   - A stopping system waits for accepted messages while they are being confirmed or stored.
 //   - When a producer that isn't durable ends before all messages are confirmed, the remaining
 //     messages become dead letters. Senders that wait for a confirmation get an error.

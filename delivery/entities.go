@@ -56,7 +56,12 @@ func (p *EntityProducer[M]) SendConfirmed(ctx context.Context, id string, msg M)
 // TrySend sends a message to an entity if there is room for it, and otherwise returns
 // [ErrNoDemand].
 func (p *EntityProducer[M]) TrySend(id string, msg M) error {
-	_, err := p.c.trySend(id, msg, nil)
+	return p.TrySendContext(context.Background(), id, msg)
+}
+
+// TrySendContext is TrySend for a message that carries the trace and the metadata of ctx, as those of Send do.
+func (p *EntityProducer[M]) TrySendContext(ctx context.Context, id string, msg M) error {
+	_, err := p.c.trySend(ctx, id, msg, nil)
 	return err
 }
 

@@ -75,8 +75,11 @@ func (p *Producer[M]) SendAll(ctx context.Context, messages iter.Seq[M]) error {
 
 // TrySend sends a message if there is demand, and otherwise returns [ErrNoDemand]. It doesn't
 // wait until a durable producer has stored the message.
-func (p *Producer[M]) TrySend(msg M) error {
-	_, err := p.c.trySend("", msg, nil)
+func (p *Producer[M]) TrySend(msg M) error { return p.TrySendContext(context.Background(), msg) }
+
+// TrySendContext is TrySend for a message that carries the trace and the metadata of ctx, as those of Send do.
+func (p *Producer[M]) TrySendContext(ctx context.Context, msg M) error {
+	_, err := p.c.trySend(ctx, "", msg, nil)
 	return err
 }
 

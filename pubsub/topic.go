@@ -8,6 +8,8 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/internal/local/directory"
+	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Topic is a name under which messages of type M are published to all current subscribers.
@@ -24,7 +26,14 @@ func (t Topic[M]) key(s *actor.System) directory.Key {
 // discarded. Publish never waits for a subscriber: the copy for a full mailbox becomes a dead
 // letter. Like [actor.Ref.Tell], it waits for a full connection as long as that node keeps
 // accepting messages.
-func (t Topic[M]) Publish(s *actor.System, msg M) error { return publish(s, t.key(s), msg) }
+func (t Topic[M]) Publish(s *actor.System, msg M) error {
+	return publish(s, t.key(s), msg, wire.Carried{})
+}
+
+// PublishContext is Publish for a message that carries the trace and the metadata of ctx; see [actor.Ref.TellContext].
+func (t Topic[M]) PublishContext(ctx context.Context, s *actor.System, msg M) error {
+	return publish(s, t.key(s), msg, ref.RuntimeOf(s).Carried(ctx))
+}
 
 // Subscribe makes ref receive the published messages until it unsubscribes or stops. The
 // zero Ref is an [actor.ErrNoRecipient].
@@ -83,15 +92,15 @@ func (t Topic[M]) Count(ctx context.Context, s *actor.System) (Count, error) {
 // The functions below call the system's directory, or send a message to the receptionist that the
 // program has chosen instead.
 
-func publish(s *actor.System, key directory.Key, msg any) error {
+func publish(s *actor.System, key directory.Key, msg any, carried wire.Carried) error {
 	d, custom, err := directory.Open(s, receptionist.Ref)
 	switch {
 	case err != nil:
 		return err
 	case d == nil:
-		return custom.TryTell(directory.Publish{Key: key.Text(), Message: msg})
+		return custom.TryTell(carried.On(directory.Publish{Key: key.Text(), Message: msg}))
 	}
-	d.Broadcast(key, msg, actor.PID{})
+	d.Broadcast(key, carried.On(msg), actor.PID{})
 	return nil
 }
 

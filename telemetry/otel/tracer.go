@@ -95,6 +95,14 @@ func (t *tracer) Ask(ctx context.Context, own actor.Trace, to actor.PID, msg any
 	return Trace(values), func(err error) { end(span, err) }
 }
 
+// TraceOf returns the trace for a message that is told with a context.
+func (*tracer) TraceOf(ctx context.Context) actor.Trace {
+	if !trace.SpanContextFromContext(ctx).IsValid() {
+		return ""
+	}
+	return Trace(ctx)
+}
+
 // Send makes a span for the moment at which a message leaves for another node.
 func (t *tracer) Send(about actor.Trace, to actor.PID) actor.Trace {
 	return t.moment(about, "send", trace.SpanKindProducer, append(server(to.Location().Addr), semconv.MessagingOperationTypeSend))

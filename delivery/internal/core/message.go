@@ -104,6 +104,8 @@ type Item struct {
 	Msg any
 	// Entity is who gets the message. It isn't sent.
 	Entity string
+	// Carried is the trace and the metadata of the message, or nil. It isn't stored, and travels with the Items as a whole.
+	Carried *wire.Carried
 }
 
 // Stored is a message in the form in which it is stored.

@@ -1,6 +1,9 @@
 package directory
 
-import "github.com/troupe-go/troupe/actor"
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
+)
 
 // Relayed passes a publication from another node to the local subscribers. key is encoded, or is the
 // text from a node that knows no durable entries: then the gateways of those serve them.
@@ -9,6 +12,7 @@ func (d *Directory) Relayed(key string, msg any) {
 	if !encoded {
 		k = ParseText(key)
 	}
+	plain, _ := wire.Split(msg)
 	var targets []target
 	var local [][]actor.PID
 	var durable []Durable
@@ -18,7 +22,7 @@ func (d *Directory) Relayed(key string, msg any) {
 		if encoded && e.key.Type.portable() != k.Type || !encoded && e.key.Type.Short != k.Type.Short {
 			continue
 		}
-		if !e.key.Type.accepts(msg) {
+		if !e.key.Type.accepts(plain) {
 			mismatch = true
 			continue
 		}

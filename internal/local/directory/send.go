@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // reach says which recipients a step of a delivery serves. A node that has just started serves its
@@ -205,7 +206,8 @@ func (m *delivery) offer(t target) (taken bool) {
 func (d *Directory) route(t target, msg any) (actor.PID, any, bool) {
 	switch {
 	case t.relayKey != "":
-		return t.ref, d.replication.replicator.Relay(t.relayKey, msg), true // set before any relay is known
+		plain, carried := wire.Split(msg)
+		return t.ref, carried.On(d.replication.replicator.Relay(t.relayKey, plain)), true // set before any relay is known
 	case t.ref.IsZero():
 		ref, ok := d.resolve(t.durable)
 		return ref, msg, ok

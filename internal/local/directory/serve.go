@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/carry"
 )
 
 // The messages that package pubsub sends to a receptionist that the program has chosen.
@@ -84,7 +85,7 @@ func (d *Directory) Receive(ctx *actor.Context) bool {
 	case actor.Terminated:
 		d.terminated(m.Ref)
 	case Publish:
-		d.Broadcast(ParseText(m.Key), m.Message, ctx.Sender())
+		d.Broadcast(ParseText(m.Key), carry.FromTurn(ctx, m.Message), ctx.Sender())
 	case Count:
 		ctx.Reply(d.count(ParseText(m.Key)))
 	case CountAll:

@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // unheard counts the publications to topics without subscribers. They are normal, as when nobody
@@ -26,6 +27,7 @@ func (d *Directory) noteUnheard(topic Key, msg any, sender actor.PID) bool {
 		return false
 	}
 	d.unheard.count.Add(1)
+	msg, _ = wire.Split(msg)
 	switch msg.(type) {
 	case actor.DeadLetter, actor.Unhandled: // a program that publishes these events would loop
 	default:
