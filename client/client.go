@@ -138,11 +138,11 @@ func (r *remoteRef) Send(e ref.Envelope) (*actor.Latch, error) {
 			return retry, actor.ErrBackpressure
 		}
 	}
-	msg, trace := wire.Untrace(e.Msg)
-	return nil, r.out.send(r, msg, e.From, actor.Trace(trace))
+	msg, carried := wire.Split(e.Msg)
+	return nil, r.out.send(r, msg, e.From, carried)
 }
 
-func (*remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true} }
+func (r *remoteRef) Traits() ref.Traits { return ref.Traits{Isolated: true, Canceller: r.out} }
 
 // Explain returns why there is no connection.
 func (r *remoteRef) Explain(any) ref.Explanation {

@@ -15,6 +15,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/unregistered"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // outbox sends messages to the cluster on the goroutines of their senders, and passes on the
@@ -67,8 +68,8 @@ func newOutbox(sys *actor.System, bufferMax int) *outbox {
 const bodyCapacity = 128 // the encoded form of most messages is shorter
 
 // send sends a message to the cluster, or keeps it until there is a connection.
-func (o *outbox) send(to *remoteRef, msg any, from actor.PID, trace actor.Trace) error {
-	q := queued{to: to.pid, msg: msg, from: from, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: string(trace)}}
+func (o *outbox) send(to *remoteRef, msg any, from actor.PID, carried wire.Carried) error {
+	q := queued{to: to.pid, msg: msg, from: from, metadata: carried.Metadata, frame: core.Frame{Kind: core.Tell, Target: to.target, Text: carried.Trace}}
 	if deadline, asked := actor.AskDeadline(from); asked {
 		q.frame.Kind, q.deadline = core.Ask, deadline
 	} else if !from.IsZero() {
@@ -139,10 +140,34 @@ func (o *outbox) put(l *framing.Conn, q queued, now time.Time) {
 		q.frame.Number, q.frame.Within = o.lastAsk, q.deadline.Sub(now)
 		o.asks[o.lastAsk] = pendingAsk{from: q.from, deadline: q.deadline, conn: l}
 	}
+	size := 0
+	if q.metadata != "" {
+		b := core.Frame{Kind: core.Metadata, Text: string(q.metadata)}.Append(nil)
+		l.Put(b)
+		size = len(b) + frameOverhead
+	}
 	b := q.frame.Append(nil)
 	l.Put(b)
 	if q.isAcknowledged() {
-		o.track(l, q, len(b)+frameOverhead)
+		o.track(l, q, size+len(b)+frameOverhead)
+	}
+}
+
+// CancelAsk tells the gateway that an asker has given up.
+func (o *outbox) CancelAsk(asker actor.PID) {
+	var l *framing.Conn
+	o.mu.Lock()
+	for number, ask := range o.asks { //det:ok an asker has one request
+		if ask.from == asker && ask.conn == o.conn {
+			l = ask.conn
+			l.Put(core.Frame{Kind: core.Cancel, Number: number}.Append(nil))
+			delete(o.asks, number)
+			break
+		}
+	}
+	o.mu.Unlock()
+	if l != nil {
+		l.Flush()
 	}
 }
 

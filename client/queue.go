@@ -6,11 +6,13 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // queued is a message on its way to the cluster. For an ask, deadline is when the asker
 // gives up.
 type queued struct {
+	metadata wire.Metadata
 	frame    core.Frame
 	to       actor.PID
 	msg      any

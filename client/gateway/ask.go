@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -10,6 +11,12 @@ import (
 )
 
 var errNoAnswers = errors.New("a topic doesn't answer; tell it instead")
+
+// openAsk is a request without an answer. It is zero until the promise exists.
+type openAsk struct {
+	actor.Promise
+	client uint64 // the client's number for the request
+}
 
 // ask passes a request on. Its sender is a promise, so the answer comes straight back from whichever
 // node, and the client learns at once if the request becomes a dead letter there.
@@ -35,8 +42,8 @@ func (s *session) ask(f core.Frame) {
 			s.answer(client, answer)
 		})
 	})
-	s.track(number, asker)
-	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), actor.Trace(f.Text), false}); err != nil {
+	s.track(number, openAsk{asker, client})
+	if err := to.pass(envelope{f.Target.ID, msg, asker.PID(), s.carried(f), false}); err != nil {
 		asker.Fail(err)
 	}
 }
@@ -49,12 +56,12 @@ func (s *session) begin() (number uint64, err error) {
 		return 0, limitError(fmt.Sprintf("this client waits for %d answers already; send fewer requests at once, or raise the gateway's Config.AsksMax", s.gateway.cfg.AsksMax))
 	}
 	s.lastAsk++
-	s.asks[s.lastAsk] = actor.Promise{}
+	s.asks[s.lastAsk] = openAsk{}
 	return s.lastAsk, nil
 }
 
 // track notes the promise of a request, unless it has ended already. The end of the session ends it.
-func (s *session) track(number uint64, asker actor.Promise) {
+func (s *session) track(number uint64, asker openAsk) {
 	s.mu.Lock()
 	ended := s.ended
 	if _, track := s.asks[number]; track {
@@ -63,6 +70,21 @@ func (s *session) track(number uint64, asker actor.Promise) {
 	s.mu.Unlock()
 	if ended {
 		asker.Fail(errClosed)
+	}
+}
+
+// cancel ends the request whose asker has given up.
+func (s *session) cancel(client uint64) {
+	var found openAsk
+	s.mu.Lock()
+	for _, ask := range s.asks { //det:ok a client uses a number once
+		if ask.client == client {
+			found = ask
+		}
+	}
+	s.mu.Unlock()
+	if found != (openAsk{}) {
+		found.Fail(context.Canceled)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/remote/transport"
 )
 
@@ -29,6 +30,9 @@ type Config struct {
 	// Allow lists what clients may reach. Default: nothing. All clients of a gateway have
 	// the same rights; start another one for those that may do more.
 	Allow []Target
+	// Metadata lists the keys of actor.Metadata that clients may set; other keys are ignored. A client can claim any value, so
+	// don't list a key that grants access. Default: none.
+	Metadata []string
 	// ClientsMax is how many clients may be connected. Others turn to another gateway.
 	// Default 1000. Together they take at most ClientsMax times BufferMax and 7 MiB for buffers.
 	ClientsMax int
@@ -53,6 +57,11 @@ func (c Config) Validate() error {
 	}
 	if c.ClientsMax < 0 || c.AsksMax < 0 || c.BufferMax < 0 {
 		return fmt.Errorf("ClientsMax %d, AsksMax %d, BufferMax %d: must not be negative; 0 is the default", c.ClientsMax, c.AsksMax, c.BufferMax)
+	}
+	for _, key := range c.Metadata {
+		if err := wire.CheckMetadataKey(key); err != nil {
+			return fmt.Errorf("Metadata: %w", err)
+		}
 	}
 	known := map[core.Target]bool{}
 	for _, t := range c.Allow {

@@ -46,4 +46,4 @@
 // the client's actor, since nothing in the cluster can reach the client itself.
 package gateway
 
-// Reading order: config, target, gateway, announcer, session, backpressure, version, refs, ask, front, lag, tunnel, watch, stream, goodbye.
+// Reading order: config, target, gateway, announcer, session, metadata, backpressure, version, refs, ask, front, lag, tunnel, watch, stream, goodbye.

@@ -54,6 +54,8 @@ func (limitError) Unwrap() error { return actor.ErrOverloaded }
 // the messages of a client keep their order, and a client that sends more than the node can
 // take has to wait.
 type session struct {
+	metadata wire.Metadata // of the next message; owned by whoever handles the frames
+
 	gateway *Gateway
 	conn    *framing.Conn
 	addr    string
@@ -74,10 +76,10 @@ type session struct {
 	mu            sync.Mutex
 	ended         bool
 	timer         actor.Timer
-	pingEvery     time.Duration            // between pings; 0: it hasn't said hello
-	received      uint64                   // bytes at the last ping
-	silent        int                      // pings since then
-	asks          map[uint64]actor.Promise // requests without an answer
+	pingEvery     time.Duration      // between pings; 0: it hasn't said hello
+	received      uint64             // bytes at the last ping
+	silent        int                // pings since then
+	asks          map[uint64]openAsk // requests without an answer
 	lastAsk       uint64
 	saidGoodbye   bool // the client asks nothing more
 	tunnels       map[string]*replyTunnel
@@ -100,7 +102,7 @@ type replyTunnel struct {
 func newSession(g *Gateway, addr string) *session {
 	s := &session{
 		gateway: g, addr: addr, scope: g.sys.Scope().WithDialect(codec.DialectCurrent),
-		asks: map[uint64]actor.Promise{}, tunnels: map[string]*replyTunnel{}, subscriptions: map[string]actor.PID{}, watchers: map[uint64]actor.PID{},
+		asks: map[uint64]openAsk{}, tunnels: map[string]*replyTunnel{}, subscriptions: map[string]actor.PID{}, watchers: map[uint64]actor.PID{},
 	}
 	s.askers, _ = simplelru.NewLRU[string, struct{}](actorsMax, nil) // fails only for a size below 1
 	s.scope.System = refs{s}
@@ -172,7 +174,16 @@ func (s *session) Frame(b []byte) error {
 // handle handles a frame after the handshake. If the way to the target of a told message is full,
 // it does nothing, and returns a latch that opens when it is worth trying again.
 func (s *session) handle(f core.Frame) (retry *actor.Latch) {
+	defer func() {
+		if retry == nil && f.Kind != core.Metadata {
+			s.metadata = ""
+		}
+	}()
 	switch f.Kind {
+	case core.Metadata:
+		s.noteMetadata(f.Text)
+	case core.Cancel:
+		s.cancel(f.Number)
 	case core.Tell:
 		return s.tell(f)
 	case core.Ask:
@@ -286,7 +297,7 @@ func (s *session) tell(f core.Frame) (retry *actor.Latch) {
 	}
 	if err != nil {
 		err = notSent{err}
-	} else if err = to.pass(envelope{f.Target.ID, msg, from, actor.Trace(f.Text), true}); err == nil {
+	} else if err = to.pass(envelope{f.Target.ID, msg, from, s.carried(f), true}); err == nil {
 		return nil
 	}
 	if full, ok := err.(wayFull); ok {

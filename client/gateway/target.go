@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"reflect"
@@ -10,9 +11,11 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/actor/receptionist"
 	"github.com/troupe-go/troupe/client/internal/core"
+	"github.com/troupe-go/troupe/internal/base/carry"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
+	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/pubsub"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -42,10 +45,10 @@ type route struct {
 
 // envelope is a message of a client on its way to a target.
 type envelope struct {
-	id    string // of the entity, if the target is a type of entities
-	msg   any
-	from  actor.PID
-	trace actor.Trace
+	id      string // of the entity, if the target is a type of entities
+	msg     any
+	from    actor.PID
+	carried wire.Carried
 	// patient says that the session keeps the message while the way to the target is full; see wayFull.
 	patient bool
 }
@@ -126,7 +129,7 @@ func Publish[M any](topic pubsub.Topic[M]) Target {
 			if err != nil {
 				return err
 			}
-			return topic.Publish(sys, msg)
+			return topic.PublishContext(&carry.Context{Context: context.Background(), Carried: m.carried}, sys, msg)
 		}
 		return route{send: publish, silent: true}, nil
 	}}
@@ -149,9 +152,9 @@ func send[M any](to actor.Ref[M], m envelope) error {
 		return err
 	}
 	if !m.patient {
-		return to.PID().TellFrom(actor.WithTrace(msg, m.trace), m.from)
+		return to.PID().TellFrom(m.carried.On(msg), m.from)
 	}
-	retry, err := actor.TellOrRetry(to.PID(), actor.WithTrace(msg, m.trace), m.from, false)
+	retry, err := actor.TellOrRetry(to.PID(), m.carried.On(msg), m.from, false)
 	if retry != nil {
 		return wayFull{retry}
 	}
@@ -211,7 +214,7 @@ func (p *providers[M]) forward(m envelope, queued bool) (retry *actor.Latch, err
 		}
 		return nil, notSent{errNoProvider}
 	}
-	e := ref.Envelope{Msg: actor.WithTrace(m.msg, m.trace), From: m.from, Patient: m.patient || queued}
+	e := ref.Envelope{Msg: m.carried.On(m.msg), From: m.from, Patient: m.patient || queued}
 	first := int(p.turn.Add(1) % uint64(len(refs)))
 	retry, err = ref.Pass(refs[first].PID(), e)
 	if retry == nil {

@@ -45,6 +45,8 @@ const (
 	Unwatch                     // from the client: the Number of the Watch
 	Ended                       // from the gateway: the Number of the Watch; there is no such actor any more
 	Ack                         // from the gateway: it has handled all frames before an AckRequest; Number is how many Tells it has refused since the last Ack, Text why it refused the last
+	Metadata                    // from the client: Text is the metadata of the next Tell or Ask
+	Cancel                      // from the client: the asker with the Number has given up
 )
 
 // AckRequest returns the frame that asks a gateway to acknowledge the frames before it. It is an Ask
