@@ -206,6 +206,7 @@ type depot struct {
 	connections         int
 	adjust              []func(*remote.Config)
 	front, host, sender process
+	nodes               map[string]process // by address
 	to                  actor.Ref[Parcel]
 	systems             []*actor.System
 	clusters            []*cluster.Cluster
@@ -214,6 +215,7 @@ type depot struct {
 	sent                      int
 	handled, last, terminated atomic.Int64
 	reached                   atomic.Bool
+	call                      callRecord
 }
 
 const (
@@ -225,6 +227,10 @@ const (
 const (
 	probeParcel = 0
 	stopParcel  = -1
+	// The receiver panics, reports what the parcel carries, or starts work that never ends by itself.
+	panicParcel = -2
+	carryParcel = -3
+	workParcel  = -4
 )
 
 // parcelReceiver checks the order of its messages.
@@ -240,6 +246,9 @@ func (r parcelReceiver) Receive(ctx *actor.Context, m Parcel) {
 		return
 	case stopParcel:
 		ctx.Stop(ctx.Self())
+		return
+	case panicParcel, carryParcel, workParcel:
+		r.call.receive(ctx, m)
 		return
 	}
 	if last := r.last.Swap(int64(m.N)); int64(m.N) <= last {
@@ -292,12 +301,13 @@ func (d *depot) node(name, role string) process {
 		})
 		return errors.Join(err, cl.JoinSeeds(seeds...))
 	})
+	d.nodes[name+":2551"] = p
 	d.await(name+" is up", func() bool { return opened != nil && opened.Up().IsOpen() })
 	return p
 }
 
 func newDepot(net network, kind refKind, connections int, adjust ...func(*remote.Config)) *depot {
-	d := &depot{refKind: kind, network: net, connections: connections, adjust: adjust, noise: make([]byte, 2*depotLargeMax)}
+	d := &depot{refKind: kind, network: net, connections: connections, adjust: adjust, nodes: map[string]process{}, noise: make([]byte, 2*depotLargeMax)}
 	_, _ = rand.NewChaCha8([32]byte{}).Read(d.noise)
 	d.front, d.host = d.node("f", "front"), d.node("a", "host")
 	d.sender = d.front
@@ -329,7 +339,7 @@ func (d *depot) useClient() {
 		if d.silent {
 			target = gateway.Publish(parcels)
 		}
-		cfg := gateway.Config{Listen: "f:2560", Transport: d.front.Transport(), Allow: []gateway.Target{target}}
+		cfg := gateway.Config{Listen: "f:2560", Transport: d.front.Transport(), Allow: []gateway.Target{target}, Metadata: []string{"tenant"}}
 		_, err := gateway.Start(d.front.System(), cfg)
 		require.NoError(d.T(), err)
 	})
