@@ -1,0 +1,50 @@
+// Command chat is a service for conversations with a language model. Each conversation is a persistent entity that streams
+// the model's answer, calls tools on workers, can be cancelled, and resumes after a crash. The model is a stand-in.
+package main
+
+import (
+	"errors"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/sqlite"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+const (
+	// backend is the role of the nodes that run conversations and tools. Every node serves HTTP.
+	backend = "backend"
+	// tenantKey is the key of the metadata that names the customer.
+	tenantKey = "tenant"
+)
+
+func main() {
+	var defaults troupe.Settings
+	defaults.Cluster.Roles = []string{backend} // so that one node is a whole service
+	defaults.System.TenantKey = tenantKey
+	troupe.Main("chat", troupe.Options{Drivers: []persistence.Driver{sqlite.Driver{}}, Settings: &defaults}, setup)
+}
+
+func setup(n *troupe.Node) error {
+	if err := register(n); err != nil {
+		return err
+	}
+	tools, errTools := troupe.Workers(n, "tools", backend, newTool)
+	model := standIn{n.System()}
+	conversations, errConversations := troupe.EventSourcedFunc(n, "conversation",
+		func(*troupe.Entity) *Conversation { return &Conversation{model: model, tools: tools} },
+		troupe.EntityConfig[State, Command]{Sharding: sharding.Config[Command]{Role: backend}})
+	if err := errors.Join(errTools, errConversations); err != nil {
+		return err
+	}
+	return n.Serve(api{conversations}.routes(n))
+}
+
+func register(n *troupe.Node) error {
+	return n.Register(
+		troupe.Named[Prompt]("chat.Prompt.v1"), troupe.Named[Read]("chat.Read.v1"), troupe.Named[Cancel]("chat.Cancel.v1"),
+		troupe.Named[Append]("chat.Append.v1"), troupe.Named[End]("chat.End.v1"), troupe.Named[Part]("chat.Part.v1"),
+		troupe.Named[Prompted]("chat.Prompted.v1"), troupe.Named[Appended]("chat.Appended.v1"), troupe.Named[Ended]("chat.Ended.v1"),
+		troupe.Named[State]("chat.State.v1"), troupe.Named[CountWords]("chat.CountWords.v1"),
+	)
+}
