@@ -60,7 +60,7 @@ func NewLane(id proto.LaneID, max int, flow *Flow, timeout backpressure.After) *
 func (l *Lane) Form() *proto.Form { return l.form.Load() }
 
 // Put appends a message that was encoded in form f. It may keep the buffer of the frame.
-func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) Result {
+func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) (done Result) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
@@ -74,7 +74,7 @@ func (l *Lane) Put(frame []byte, f *proto.Form, mode Mode) Result {
 	default:
 		return Result{Status: Full}
 	}
-	done := Result{Status: Queued}
+	done.Status = Queued // in place: copying a struct whose small fields were just written stalls the processor
 	first := l.pending.bytes == 0
 	done.Buffer, done.Kept = l.pending.own(frame)
 	if mode&Ask != 0 {
