@@ -48,6 +48,11 @@ system:
   # first. Without a limit of memory, or with a negative value, there is no limit. A higher value
   # lets slow actors fall further behind before messages are lost.
   mailboxBytes:
+  # tenantKey is the key of the Metadata that names the tenant of a request. Under overload, the
+  # asks of the tenants that send the most are then refused first, and a tenant within its fair
+  # share keeps its answers. Requests without the key count as one tenant. Default empty: refusals
+  # don't depend on the sender.
+  tenantKey:
   # messageAges records when messages arrive, for ActorInfo.Oldest. It costs some 100 ns a message.
   messageAges: false
   # profileLabels labels CPU and goroutine profiles with "actor", the type of the running actor. It
@@ -765,6 +770,11 @@ sharding:
   # memory; with a lower one, entities are started more often. Unless the value is negative, idle
   # persistent entities also stop when three quarters of the memory are in use.
   passivateAfter: 2m
+  # workMax is how long after its last message running work keeps an entity from being idle: calls
+  # of actor.Go, actor.GoWith and actor.AskThen that its messages have caused. After that time the
+  # work has handOffTimeout to end. Default 1 hour. A higher value suits longer jobs, but an entity
+  # with an endless loop stays for as long.
+  workMax: 1s
   # entitiesMax is how many entities may run on this node. Default 0: any number. At the limit, the
   # node stops an entity, chosen by passivation, before it starts another entity. The limit is
   # divided equally among the node's shards. A higher value means that more messages find their
@@ -827,7 +837,7 @@ sharding:
   wholeShards: false
   # backoff is how long an entity stays stopped after a failure; its messages wait, including those
   # that were in its mailbox and stash. The pause doubles with every failure. Default 200 ms to 10
-  # s.
+  # s, but 10 ms after a panic in the handling of an ask.
   backoff:
     # min and max are the first and the longest delay.
     min:
