@@ -158,6 +158,7 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 	}
 	noteNestedAsk(ctx)
 	r := s.newReply(to, now, wait)
+	r.noteOrigin(ctx)
 	defer s.temps.remove(r)
 	if err := to.deliverAsk(envelope{msg: msg, from: &r.process}, ctx); err != nil {
 		r.decide(nil, err)
@@ -270,7 +271,7 @@ func (r *reply) deliverFrom(env envelope, w *worker) error {
 			return err
 		}
 	}
-	r.custody.hasAnswer.Store(true)
+	r.custody.facts.Or(hasAnswer)
 	if !r.decideBy(w, untraced(env.msg), nil) {
 		r.sys.drop(PID{p: &r.process}, env.msg, PID{p: env.from}, DropLateReply)
 		return ErrStopped

@@ -49,7 +49,7 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 	if a == nil {
 		return
 	}
-	if p, panicked := failure.(*PanicError); panicked && p.pc != 0 && !p.inAsk {
+	if p, panicked := failure.(*PanicError); panicked && p.pc != 0 && !p.inAsk && !a.custody.isFrom(c) {
 		p.inAsk = true
 	}
 	o := &orphan{ask: c.from, handler: c.holderID(c.incarnation)}
@@ -103,6 +103,9 @@ func (o *orphan) fail() {
 	if r, local := o.ask.t.(*reply); local && r.gate.won.Load() {
 		return
 	}
+	if t, remote := o.ask.t.(*remoteTarget); remote && lacksNotices(t.link) {
+		return // that node can't tell whether it has sent the request to other actors too
+	}
 	_ = o.ask.t.deliver(envelope{msg: Failure{Err: o.err}}) // a drop has been counted
 }
 
@@ -117,7 +120,7 @@ func (k *continuation) abandonAsk() {
 	restarted := c.phase != stopped && c.incarnation != k.incarnation
 	stoppedByFailure := c.phase == stopped && c.x != nil && c.x.cause != nil
 	o := &orphan{ask: k.from, handler: c.holderID(k.incarnation)}
-	if (restarted || stoppedByFailure) && a.custody.holder.Load() == o.handler {
+	if (restarted || stoppedByFailure) && a.custody.holder.Load() == o.handler && !a.custody.has(exposed) {
 		o.err = &abandonedError{cause: "the actor has failed on another message, which has cancelled the work for the request"}
 		o.fail()
 	}

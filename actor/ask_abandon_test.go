@@ -3,6 +3,7 @@ package actor_test
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -97,6 +98,20 @@ func TestAnAskStaysOpenWhileItsAnswerCanCome(t *testing.T) {
 			time.AfterFunc(time.Second, func() { r.Reply("answer") })
 		},
 		"resumed with work": func(ctx *actor.Context, _, _ actor.PID) { afterSleep(ctx, time.Second, func() { ctx.Reply("answer") }) },
+		"forwarded with a fallback": func(ctx *actor.Context, _, failing actor.PID) {
+			r := actor.ReplyLater(ctx, actor.Returns[string]{})
+			ctx.Forward(failing)
+			time.AfterFunc(time.Second, func() { r.Reply("answer") })
+		},
+		"forwarded with the sender kept": func(ctx *actor.Context, _, failing actor.PID) {
+			asker := ctx.Sender()
+			ctx.Forward(failing)
+			time.AfterFunc(time.Second, func() { asker.Tell("answer") })
+		},
+		"forwarded after Go": func(ctx *actor.Context, _, failing actor.PID) {
+			afterSleep(ctx, time.Second, func() { ctx.Reply("answer") })
+			ctx.Forward(failing)
+		},
 		"sent to several": func(ctx *actor.Context, slow, failing actor.PID) {
 			ctx.Forward(slow)
 			ctx.Forward(failing)
@@ -182,6 +197,28 @@ func TestAStashedRequestOutlivesTheWorkOfAnEarlierIncarnation(t *testing.T) {
 		answer, _, err := w.ask(pid)
 		require.NoError(t, err)
 		require.Equal(t, "answer", answer)
+	})
+}
+
+// selfAsker panics on a request that it sends to itself at each start.
+type selfAsker struct{ starts *atomic.Int64 }
+
+func (a selfAsker) PreStart(ctx *actor.Context) error {
+	a.starts.Add(1)
+	actor.AskAsThen(ctx, ctx.Self(), "request", func(string, error) {})
+	return nil
+}
+
+func (selfAsker) Receive(*actor.Context) { panic("a bug") }
+
+func TestAPanicInAnAskOfTheActorItselfDoublesTheBackoff(t *testing.T) {
+	inCallWorld(t, actor.Config{}, func(w callWorld) {
+		var starts atomic.Int64
+		supervise := actor.Supervise{Backoff: actor.Backoff{Min: 100 * time.Millisecond, Max: time.Minute}, MinBackoffForAsks: true}
+		_, err := w.sys.Spawn("", func() actor.Actor { return selfAsker{&starts} }, supervise)
+		require.NoError(t, err)
+		time.Sleep(10 * time.Second)
+		require.Less(t, starts.Load(), int64(10))
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 // failed or is gone. So whenever the runtime loses track of a request, the ask stays open until its deadline.
 type custody struct {
 	holder    atomic.Uint32
-	hasAnswer atomic.Bool                    // of a local ask; a late answer counts
+	facts     atomic.Uint32
 	at        atomic.Pointer[remoteTarget]   // on the node to which the request has gone; nil: it is on this node; see reply.follow
 	cancelled atomic.Pointer[ending.Context] // ends when the asker gives up; nil until somebody needs it
 }
@@ -19,11 +19,28 @@ type custody struct {
 const (
 	inTransit = iota // in a buffer or a stash
 	inQueue          // in one mailbox, or on another node
-	untracked        // several copies exist, or the asker's ref is part of a message; this is final
+	untracked        // several actors may answer; this is final
 
 	byHandler     = 1 << 31
 	withResponder = 1 << 30 // the handler has taken a Responder, which may be anywhere
 )
+
+// The facts about an ask.
+const (
+	hasAnswer = 1 << iota // of a local ask; a late answer counts
+	exposed               // the latest handler has read the asker's ref, and may have kept the ref or put it into a local message
+
+	factBits = 2 // the other bits name the actor that has asked, if an actor of this node has
+)
+
+func (c *custody) has(fact uint32) bool { return c.facts.Load()&fact != 0 }
+
+// setOrigin records the actor that asks, before the request is sent.
+func (c *custody) setOrigin(asker *cell) { c.facts.Store(uint32(asker.id) << factBits) }
+
+func (c *custody) isFrom(asker *cell) bool {
+	return c.facts.Load()>>factBits<<factBits == uint32(asker.id)<<factBits
+}
 
 // holderID returns the holder that stands for an incarnation of the actor.
 func (c *cell) holderID(incarnation uint32) uint32 {
@@ -33,6 +50,9 @@ func (c *cell) holderID(incarnation uint32) uint32 {
 
 // take records that a handler begins to handle the request.
 func (c *custody) take(handler uint32) {
+	if c.has(exposed) {
+		c.facts.And(^uint32(exposed))
+	}
 	for {
 		was := c.holder.Load()
 		if was == untracked || c.holder.CompareAndSwap(was, handler) {
@@ -45,7 +65,7 @@ func (c *custody) take(handler uint32) {
 func (c *custody) enqueue() (was, next uint32) {
 	for {
 		was, next = c.holder.Load(), inQueue
-		if was == inQueue || was == untracked {
+		if was == inQueue || was == untracked || was&withResponder != 0 {
 			next = untracked
 		}
 		if c.holder.CompareAndSwap(was, next) {
@@ -71,7 +91,7 @@ func enqueueAsk(from *process) {
 	if a == nil {
 		return
 	}
-	if was, _ := a.custody.enqueue(); was == inQueue {
+	if was, next := a.custody.enqueue(); next == untracked && was != untracked {
 		reportMove(from, nil)
 	}
 }
@@ -89,21 +109,51 @@ func notePassedOn(from *process) {
 	if a == nil {
 		return
 	}
-	if holder := a.custody.holder.Load(); holder&byHandler != 0 {
+	switch holder := a.custody.holder.Load(); {
+	case holder&withResponder != 0:
+		untrack(from)
+	case holder&byHandler != 0:
 		a.custody.holder.CompareAndSwap(holder, inTransit)
 	}
 }
 
-// noteResponder is called when the handler of the current message takes a Responder.
-func (c *cell) noteResponder() {
-	if a := askScopeOf(c.from); a != nil {
-		handler := c.holderID(c.incarnation)
+// noteLaterAnswer is called when the handler of the current message arranges a later answer, with or without a Responder.
+func (c *cell) noteLaterAnswer(responder bool) {
+	a := askScopeOf(c.from)
+	if a == nil || !responder && c.x != nil && c.x.stashedAt != notStashed {
+		return
+	}
+	handler := c.holderID(c.incarnation)
+	switch holder := a.custody.holder.Load(); {
+	case holder&^withResponder != handler: // the handler has also passed the request on
+		untrack(c.from)
+	case responder:
 		a.custody.holder.CompareAndSwap(handler, handler|withResponder)
 	}
 }
 
-// noteEncoded is called when a ref becomes part of a message. If the ref is an ask, every reader of that message may answer.
-func noteEncoded(p *process) {
+// noteForward is called before the actor sends a message with another sender than itself.
+func (c *cell) noteForward(from *process) {
+	a := askScopeOf(from)
+	if a == nil {
+		return
+	}
+	holder := a.custody.holder.Load() &^ withResponder
+	heldElsewhere := holder&byHandler != 0 && holder != c.holderID(c.incarnation)
+	if heldElsewhere || from == c.from && c.answered {
+		untrack(from)
+	}
+}
+
+// noteExposed is called when a handler reads the sender of its message. from may be nil.
+func noteExposed(from *process) {
+	if a := askScopeOf(from); a != nil && !a.custody.has(exposed) {
+		a.custody.facts.Or(exposed)
+	}
+}
+
+// untrack is called when several actors may answer an ask. p may be nil, or no ask.
+func untrack(p *process) {
 	if a := askScopeOf(p); a != nil && a.custody.holder.Swap(untracked) != untracked {
 		reportMove(p, nil)
 	}
@@ -127,13 +177,16 @@ func (t *remoteTarget) send(msg any, from *process, patient bool) (retry *Latch,
 	was, next := a.custody.enqueue()
 	retry, err = t.link.Send(msg, PID{p: from}, patient)
 	switch {
-	case was == inQueue:
-		reportMove(from, nil)
+	case was == untracked:
 	case next == untracked:
+		reportMove(from, nil)
 	case retry != nil: // the sender still has the request
 		a.custody.noteReturn()
 	default:
 		reportMove(from, t)
+	}
+	if cancelled := a.custody.cancelled.Load(); retry == nil && cancelled != nil && cancelled.Err() != nil {
+		sendNotice(t, askCancelled{ask: from.t.location()}) // the asker has given up while the request waited here
 	}
 	return retry, err
 }
@@ -145,7 +198,7 @@ func isAnswered(p *process) bool {
 	}
 	switch t := p.t.(type) {
 	case *reply:
-		return t.custody.hasAnswer.Load()
+		return t.custody.has(hasAnswer)
 	case *remoteTarget:
 		return t.ask != nil && t.ask.answered.Load()
 	}

@@ -18,11 +18,21 @@ func (p *process) deliverAsk(env envelope, origin context.Context) error {
 
 // sendAsk sends a request on the actor's turn. It doesn't wait for room in the buffer of a virtual ref.
 func (c *cell) sendAsk(to *process, msg any, r *reply) {
+	r.custody.setOrigin(c)
 	if v, ok := to.t.(*virtualTarget); ok && v.picker == nil {
 		_ = to.deliverAsk(envelope{msg: c.ctx.carry(msg), from: &r.process}, originOf{c}) // a drop fails the ask
 		return
 	}
 	c.ctx.send(PID{p: to}, msg, &r.process)
+}
+
+// noteOrigin records the actor whose work asks with a context, if there is one.
+func (r *reply) noteOrigin(ctx context.Context) {
+	if origin, ofActor := ctx.Value(lifecycle.OriginKey{}).(PID); ofActor {
+		if c, local := origin.p.t.(*cell); local {
+			r.custody.setOrigin(c)
+		}
+	}
 }
 
 // originOf is a context with nothing but the value of lifecycle.OriginKey. It is one word, and so needs no allocation.

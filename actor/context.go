@@ -35,6 +35,7 @@ func (c *Context) Message() any {
 // [Context.Tell], or the asker. It is the zero PID if there is none.
 func (c *Context) Sender() PID {
 	to, _ := c.sender()
+	noteExposed(to)
 	return PID{p: to}
 }
 
@@ -78,12 +79,19 @@ func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
 }
 
 // Forward passes on the message being handled, with its original sender.
-func (c *Context) Forward(to Addressable) { c.send(to, c.cell.msg, c.cell.from) }
+func (c *Context) Forward(to Addressable) {
+	c.onTurn()
+	if a := askScopeOf(c.cell.from); a != nil && a.custody.has(exposed) {
+		untrack(c.cell.from) // the actor may answer too
+	}
+	c.send(to, c.cell.msg, c.cell.from)
+}
 
 // send checks the turn for its callers, so that the compiler can inline them.
 func (c *Context) send(to Addressable, msg any, from *process) {
 	c.onTurn()
 	if from != &c.cell.process {
+		c.cell.noteForward(from)
 		c.cell.answered = true // the receiver answers
 	}
 	pid := to.PID()

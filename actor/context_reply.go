@@ -62,7 +62,7 @@ func ReplyLater[R any](ctx *Context, request Request[R]) Responder[R] {
 // lend records that the handler has taken a Responder, and returns what the answer carries.
 func (c *cell) lend() wire.Carried {
 	c.answered = true
-	c.noteResponder()
+	c.noteLaterAnswer(true)
 	return carrier{c}.Carried()
 }
 

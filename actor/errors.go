@@ -62,7 +62,7 @@ type PanicError struct {
 	Stack []byte
 
 	pc    uintptr // where it panicked; 0 if unknown
-	inAsk bool    // the actor was handling an ask
+	inAsk bool    // the actor was handling the ask of somebody else
 }
 
 // Error describes the panic, without the stack.

@@ -7,11 +7,14 @@ package actor
 // ok is false if the numbers can't be known, because the actor is on another node or the
 // ref is virtual. It is also false if the actor handles no messages, because it has
 // stopped, or has failed and hasn't been restarted or resumed yet.
-func (r Ref[M]) Pending() (waiting int, busy, ok bool) {
-	if r.p == nil {
+func (r Ref[M]) Pending() (waiting int, busy, ok bool) { return r.p.pending() }
+
+// pending is [Ref.Pending]. p may be nil.
+func (p *process) pending() (waiting int, busy, ok bool) {
+	if p == nil {
 		return 0, false, false
 	}
-	c := mailboxBehind(r.p.t)
+	c := mailboxBehind(p.t)
 	if c == nil {
 		return 0, false, false
 	}

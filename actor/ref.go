@@ -97,43 +97,54 @@ func (r Ref[M]) System() *System {
 }
 
 // Location says where the actor lives. It is the zero Location for the zero Ref.
-func (r Ref[M]) Location() Location {
-	if r.p == nil {
-		return Location{}
-	}
-	return r.p.t.location()
-}
+func (r Ref[M]) Location() Location { return r.p.whereabouts() }
 
 // Path returns the actor's path in its system. It is empty for the zero Ref.
 func (r Ref[M]) Path() string { return r.Location().Path }
 
 // Name returns the last element of the actor's path. It is empty for the zero Ref.
-func (r Ref[M]) Name() string {
-	if r.p == nil {
+func (r Ref[M]) Name() string { return r.p.lastElement() }
+
+// IsLocal reports whether the actor lives in the system that made the ref.
+func (r Ref[M]) IsLocal() bool { return r.p.isLocal() }
+
+// String returns the ref in the form troupe://system@host:port/path#id.
+func (r Ref[M]) String() string { return r.p.text() }
+
+// The methods of Ref are compiled again for each type of messages, so their work is in the methods below. p may be nil.
+
+//go:noinline
+func (p *process) whereabouts() Location {
+	if p == nil {
+		return Location{}
+	}
+	return p.t.location()
+}
+
+func (p *process) lastElement() string {
+	if p == nil {
 		return ""
 	}
-	if c, ok := r.p.t.(*cell); ok {
+	if c, ok := p.t.(*cell); ok {
 		return c.label()
 	}
-	path := r.Path()
+	path := p.t.location().Path
 	return path[strings.LastIndexByte(path, '/')+1:]
 }
 
-// IsLocal reports whether the actor lives in the system that made the ref.
-func (r Ref[M]) IsLocal() bool {
-	if r.p == nil {
+func (p *process) isLocal() bool {
+	if p == nil {
 		return false
 	}
-	_, remote := r.p.t.(*remoteTarget)
+	_, remote := p.t.(*remoteTarget)
 	return !remote
 }
 
-// String returns the ref in the form troupe://system@host:port/path#id.
-func (r Ref[M]) String() string {
-	if r.p == nil {
+func (p *process) text() string {
+	if p == nil {
 		return "troupe:nobody"
 	}
-	return r.Location().String()
+	return p.t.location().String()
 }
 
 func compareProcesses(a, b *process) int { return a.t.location().compare(b.t.location()) }

@@ -23,11 +23,25 @@ func isNotice(msg any) bool {
 }
 
 // noticeLink is a [Link] that knows whether its node understands notices.
-type noticeLink interface{ TakesNotices() bool }
+type noticeLink interface{ TakesNotices() (takes, known bool) }
 
 func takesNotices(l Link) bool {
-	link, knows := l.(noticeLink)
-	return knows && link.TakesNotices()
+	link, ok := l.(noticeLink)
+	if !ok {
+		return false
+	}
+	takes, _ := link.TakesNotices()
+	return takes
+}
+
+// lacksNotices reports whether a node is known to run a release without notices. l may be nil.
+func lacksNotices(l Link) bool {
+	link, ok := l.(noticeLink)
+	if !ok {
+		return false
+	}
+	takes, known := link.TakesNotices()
+	return known && !takes
 }
 
 // reportMove tells the node of an ask, if that is another node, where the request has gone. to is nil if that is unknown.
@@ -75,9 +89,15 @@ func (s *System) takeNotice(number uint64, msg any) bool {
 			return false
 		}
 		r := s.askNumbered(number)
-		return r != nil && r.custody.holder.Load() == untracked
+		return r != nil && !r.custody.isTracked()
 	}
 	return false
+}
+
+// isTracked reports whether the request is known to have one holder.
+func (c *custody) isTracked() bool {
+	at := c.at.Load()
+	return c.holder.Load() != untracked && (at == nil || !lacksNotices(at.link))
 }
 
 // askNumbered returns the open ask of this system with a number, or nil.

@@ -137,12 +137,14 @@ func (p *Port) DeliverSystem(kind byte, to, from PID) { p.sys.deliverSystem(kind
 // actor here that watches an actor of that node receives its Terminated; thousands of watches end
 // in small steps, after NodeGone has returned. Repeated calls for the same incarnation have no effect.
 // Asks that wait for an answer from there fail.
-func (p *Port) NodeGone(addr string, uid uint64) { p.NodeEnded(addr, uid, wire.NodeEnd{}) }
+func (p *Port) NodeGone(addr string, uid uint64) {
+	runtimeOf{p.sys}.NodeEnded(addr, uid, wire.NodeEnd{})
+}
 
-// NodeEnded is [Port.NodeGone] with the facts that let further asks fail.
-func (p *Port) NodeEnded(addr string, uid uint64, end wire.NodeEnd) {
-	p.sys.remoteWatches.gone(addr, uid)
-	p.sys.abandonAsks(nodeKey{addr, uid}, end)
+// NodeEnded implements contract.Runtime.
+func (r runtimeOf) NodeEnded(addr string, uid uint64, end wire.NodeEnd) {
+	r.sys.remoteWatches.gone(addr, uid)
+	r.sys.abandonAsks(nodeKey{addr, uid}, end)
 }
 
 // Watched reports whether an actor here watches an actor of the given incarnation of a

@@ -279,36 +279,42 @@ func (r Ref[M]) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 
 // appendTo appends the ref to a message. p may be nil.
 func (p *process) appendTo(b []byte) []byte {
-	noteEncoded(p)
+	untrack(p) // every reader of the message may answer
 	return PID{p: p}.Location().Append(b)
 }
 
 // DecodeWire reads what AppendWire wrote, as a ref of the scope's system.
-func (r *Ref[M]) DecodeWire(s codec.Scope, b []byte) error {
+func (r *Ref[M]) DecodeWire(s codec.Scope, b []byte) error { return decodeWhole(&r.p, s, b) }
+
+func decodeWhole(into **process, s codec.Scope, b []byte) error {
 	in := wire.NewReader(b)
-	*r = readRef[M](s, in)
+	*into = readRef(s, in).p
 	return in.Done()
 }
 
 // Decode reads a ref that AppendWire appended to a larger message, as a ref of the
 // scope's system, and returns the remaining bytes.
 func (r *Ref[M]) Decode(s codec.Scope, b []byte) (rest []byte, err error) {
+	return decodeFirst(&r.p, s, b)
+}
+
+func decodeFirst(into **process, s codec.Scope, b []byte) (rest []byte, err error) {
 	in := wire.NewReader(b)
-	*r = readRef[M](s, in)
+	*into = readRef(s, in).p
 	return b[len(b)-in.Len():], in.Err()
 }
 
-func readRef[M any](s codec.Scope, from *wire.Reader) Ref[M] {
+func readRef(s codec.Scope, from *wire.Reader) PID {
 	loc := readLocation(from)
 	sys, ok := s.System.(interface{ RefOf(Location) PID })
 	if loc == (Location{}) || from.Err() != nil {
-		return Ref[M]{}
+		return PID{}
 	}
 	if !ok {
 		from.Fail("%v %v", ErrNoSystem, loc)
-		return Ref[M]{}
+		return PID{}
 	}
-	return Ref[M](withStandIn(sys.RefOf(loc)))
+	return withStandIn(sys.RefOf(loc))
 }
 
 // EncodeMsgpack writes the ref as bytes.
@@ -321,7 +327,9 @@ func (r Ref[M]) Wide() any { return r.PID() }
 
 // DecodeMsgpack reads what EncodeMsgpack wrote, as a ref of the system that
 // decodes the message.
-func (r *Ref[M]) DecodeMsgpack(dec *msgpack.Decoder) error {
+func (r *Ref[M]) DecodeMsgpack(dec *msgpack.Decoder) error { return decodeMsgpack(&r.p, dec) }
+
+func decodeMsgpack(into **process, dec *msgpack.Decoder) error {
 	s, ok := codec.ScopeOfDecoder(dec) // first: only codec's decoders check lengths before they allocate
 	if !ok {
 		return fmt.Errorf("decode ref: %w", ErrNoSystem)
@@ -330,7 +338,7 @@ func (r *Ref[M]) DecodeMsgpack(dec *msgpack.Decoder) error {
 	if err != nil {
 		return err
 	}
-	return r.DecodeWire(s, b)
+	return decodeWhole(into, s, b)
 }
 
 // ParseRef parses the text that [Ref.String] returns. The ref may be to an actor here, to

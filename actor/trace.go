@@ -111,16 +111,21 @@ type contextTracer interface {
 func (s *System) carriedBy(ctx context.Context) wire.Carried {
 	own, inTurn := turnOf(ctx)
 	if !inTurn {
-		carried := carry.In(ctx)
-		if tracer, ok := s.tracer.(contextTracer); ok {
-			s.contain("Tracer.TraceOf", func() { carried.Trace = cmp.Or(tracer.TraceOf(ctx).bounded(), carried.Trace) })
-		}
-		return carried
+		return s.carriedIn(ctx)
 	}
 	own.onTurn()
 	carried := carrier{own.cell}.Carried()
 	if ctx != context.Context(own) {
 		carried.Metadata = cmp.Or(carry.In(ctx).Metadata, carried.Metadata)
+	}
+	return carried
+}
+
+// carriedIn is carriedBy without a look at an actor's turn.
+func (s *System) carriedIn(ctx context.Context) wire.Carried {
+	carried := carry.In(ctx)
+	if tracer, ok := s.tracer.(contextTracer); ok {
+		s.contain("Tracer.TraceOf", func() { carried.Trace = cmp.Or(tracer.TraceOf(ctx).bounded(), carried.Trace) })
 	}
 	return carried
 }
@@ -140,5 +145,10 @@ func carriedByAsk(ctx context.Context, request any) any {
 	return carried.On(request)
 }
 
-// Carried implements contract.Runtime.
-func (r runtimeOf) Carried(ctx context.Context) wire.Carried { return r.sys.carriedBy(ctx) }
+// Carried implements contract.Runtime. Its callers take any context.Context, so an actor's Context may be on another goroutine.
+func (r runtimeOf) Carried(ctx context.Context) wire.Carried {
+	if _, isOwn := turnOf(ctx); isOwn && insideTurn() {
+		return r.sys.carriedBy(ctx)
+	}
+	return r.sys.carriedIn(ctx)
+}

@@ -53,7 +53,7 @@ func (t Terminated) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 // DecodeWire reads what AppendWire wrote; Cause is a [*RemoteError].
 func (t *Terminated) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
-	t.Ref = readRef[any](s, r)
+	t.Ref = readRef(s, r)
 	if err := r.Err(); err != nil || r.Len() == 0 {
 		return err
 	}
@@ -86,7 +86,7 @@ func (i ActorIdentity) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 func (i *ActorIdentity) DecodeWire(s codec.Scope, b []byte) error {
 	r := wire.NewReader(b)
 	i.ID = r.Uvarint()
-	i.Ref = readRef[any](s, r)
+	i.Ref = readRef(s, r)
 	return r.Done()
 }
 

@@ -133,6 +133,7 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 func (ctx *Context) newContinuation(fn func()) continuation {
 	c := ctx.cell
 	c.answered = true
+	c.noteLaterAnswer(false)
 	return continuation{incarnation: c.incarnation, detached: c.detached, fn: fn, msg: c.saved(), from: c.from, ctx: ctx, span: c.span()}
 }
 
@@ -185,6 +186,7 @@ func (c *cell) runContinuation(k *continuation) {
 			c.msg, c.x.origin, c.x.carried = own.msg, own.origin, own.carried
 		}
 	}
+	c.answered = false
 	if k.ctx != nil {
 		k.ctx.endDeadline()
 	}

@@ -230,10 +230,11 @@ func (l *link) IsReady() bool {
 	return !p.large.HasStalled() && !p.lanes[p.ordinaryLane(l.to.Path)].(*queue.Lane).HasStalled()
 }
 
-// TakesNotices reports whether the peer is known to understand the notices about asks.
-func (l *link) TakesNotices() bool {
+// TakesNotices reports whether the peer understands the notices about asks, if it has been met.
+func (l *link) TakesNotices() (takes, known bool) {
 	present := &l.peer.known.Load().present
-	return present.Can.Features&proto.FeatureNotices != 0 && (l.to.UID == 0 || l.to.UID == present.UID)
+	known = present.UID != 0 && (l.to.UID == 0 || l.to.UID == present.UID)
+	return known && present.Can.Features&proto.FeatureNotices != 0, known
 }
 
 // Arrivals is behind actor.Arrivals.

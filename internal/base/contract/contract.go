@@ -144,9 +144,11 @@ type Runtime[PID any] interface {
 	ConsumerOption(c Consumer) any
 	// Carried returns the trace and the metadata of the messages that are sent with a context.
 	Carried(ctx context.Context) wire.Carried
+	// NodeEnded is actor.Port.NodeGone with the facts that let further asks fail.
+	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
 	// OnCancel calls f if an asker gives up before its deadline. f must not block.
 	OnCancel(asker PID, f func())
-	// PanickedInAsk reports whether the failure of an actor is a panic in the handling of an ask. Such a failure recurs only
+	// PanickedInAsk reports whether the failure of an actor is a panic in the handling of another's ask. Such a failure recurs only
 	// with another request, and so needs no backoff.
 	PanickedInAsk(failure error) bool
 }
