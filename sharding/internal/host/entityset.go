@@ -30,6 +30,7 @@ type entitySet struct {
 	buffer   *buffer
 	counters *counters
 	starts   *starts
+	visitor  lifecycle.Visitor[actor.PID]
 	pacer    *pace.Pacer
 	busyTime atomic.Int64 // in ns; see measureBusyTime
 	capacity *capacity    // nil: any number of entities may run

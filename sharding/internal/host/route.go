@@ -100,6 +100,7 @@ func (t *Table) Exclude(why error) {
 func (t *Table) newEntitySet(h home) *entitySet {
 	h.reads, h.gate = &t.reads, t.gate
 	s := &entitySet{home: h, buffer: &t.buffer, counters: &t.counters, starts: &t.starts, pacer: t.pacer, capacity: t.capacity, mu: &t.routes[h.number].mu}
+	s.visitor = t.visitor
 	s.observer, s.idle = s, idleClock{next: 2}
 	s.newInlet = func(id string) *relay.Inlet { return t.newInlet(h.number, s.pid, id) }
 	return s

@@ -121,7 +121,7 @@ func (s *entitySet) stopChosen(w sweep, chosen []candidate, step pace.Step) (pen
 // awaitStop makes a step wait for the end of an entity, and returns 1. For an entity that is busy, and might stay so, it
 // returns 0. The caller holds the lock.
 func (s *entitySet) awaitStop(r *record, step pace.Step) int {
-	if step == 0 || r.state != active || inTurn(r) {
+	if step == 0 || r.state != active || inTurn(r) || s.visitor.IsWorking(r.pid) {
 		return 0
 	}
 	s.acknowledge(r)

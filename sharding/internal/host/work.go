@@ -9,7 +9,7 @@ import (
 // works reports whether work keeps an entity without recent messages from being idle. The entity stays for PassivateAfter
 // after its work was last seen, which bridges the pauses between the steps of a job. The caller holds the route's lock.
 func (sh *shard) works(r *record, now time.Time) bool {
-	if sh.table.visitor.IsWorking(r.pid) {
+	if sh.visitor.IsWorking(r.pid) {
 		rare := r.rareFields()
 		if rare.work == nil || rare.work.unusedFrom != r.unusedFrom {
 			rare.work = &longWork{unusedFrom: r.unusedFrom, until: now.Add(sh.settings.WorkMax - sh.settings.PassivateAfter)}
