@@ -25,7 +25,7 @@ type Statuses map[error]int
 //   - 200 for nil;
 //   - the code of the entry that the error wraps, or the lowest code if it wraps several. A parked saga
 //     matches no entry for its cause, because its steps aren't undone;
-//   - 400 for an invalid entity id, and 413 for a message, or the state or signal of a saga, that is too large;
+//   - 400 for an invalid entity id or an overlong key of a command, and 413 for a message, or the state or signal of a saga, that is too large;
 //   - 404 for an unknown saga, and 409 for a saga that was compensated or whose status rules the call out;
 //   - 409 for a repeated command that took effect before, and whose reply isn't stored (persistence.ErrRepeated);
 //   - 503 if the same request may succeed later: after a timeout, overload, a failure of a node or of
@@ -118,6 +118,8 @@ func (s Statuses) classify(err error) (status int, text string) {
 	case parked: // it needs an operator
 	case errors.Is(err, sharding.ErrInvalidID):
 		return http.StatusBadRequest, "the id is empty, too long or otherwise invalid"
+	case errors.Is(err, errclass.ErrCommandKey):
+		return http.StatusBadRequest, errclass.ErrCommandKey.Error()
 	case errors.Is(err, saga.ErrCompensated):
 		return http.StatusConflict, "the operation has failed, and was undone"
 	case errors.Is(err, saga.ErrStatus):

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/local/asker"
+	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -39,7 +40,8 @@ type CommandID struct {
 func (id CommandID) check(events int) error {
 	switch {
 	case len(id.Key) > IDMax:
-		return fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
+		err := fmt.Errorf("%w: the key of the command has %d bytes, at most %d are allowed", ErrInvalid, len(id.Key), IDMax)
+		return errclass.Mark(err, errclass.ErrCommandKey)
 	case id.Key == positionsKey || strings.HasPrefix(id.Key, erasedKey):
 		return fmt.Errorf("%w: the key %q of the command is reserved", ErrInvalid, id.Key)
 	case id.Key != "" && events == AppendMax+1:

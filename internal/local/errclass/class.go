@@ -40,6 +40,9 @@ var (
 	ErrPermanent = codec.NewError("troupe.feed.Permanent", "permanent failure")
 )
 
+// ErrCommandKey marks the error of a command whose key is too long. Keys often come from clients.
+var ErrCommandKey = codec.NewError("troupe.persistence.CommandKey", "the key of the command is too long")
+
 // Mark returns an error with the text of err that matches both err and mark, also on other nodes. Mark(nil, mark) is nil.
 func Mark(err, mark error) error {
 	if err == nil {
