@@ -32,7 +32,7 @@ func (g guard) admit(w http.ResponseWriter, r *http.Request) bool {
 	case writes && new(http.CrossOriginProtection).Check(r) != nil:
 		writeError(w, r, http.StatusForbidden, "the request comes from another site")
 	case writes && !g.cfg.Writes:
-		writeError(w, r, http.StatusForbidden, "the node was started without writes")
+		writeError(w, r, http.StatusForbidden, "the node was started without writes"+howToAllowWrites)
 	default:
 		return true
 	}
@@ -82,3 +82,5 @@ func (g guard) audit(r *http.Request) {
 			Msg("management: a client requests a change")
 	}
 }
+
+const howToAllowWrites = ": start the node with the setting management.writes, for example TROUPE_MANAGEMENT_WRITES=true"

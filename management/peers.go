@@ -71,7 +71,7 @@ func (p *peers) serveLocally(ctx context.Context, method string, q peerRequest) 
 	case found == nil || !found.perNode || found.handlers[method] == nil:
 		writeError(w, r, http.StatusNotFound, "this node doesn't answer other nodes here")
 	case method != http.MethodGet && !p.writes:
-		writeError(w, r, http.StatusForbidden, p.cl.Self().Addr+" was started without writes")
+		writeError(w, r, http.StatusForbidden, p.cl.Self().Addr+" was started without writes"+howToAllowWrites)
 	default:
 		r.SetPathValue(pathRestKey, rest)
 		found.handlers[method](w, r)
