@@ -28,7 +28,7 @@ func (e *Entity) Epoch() actor.Epoch {
 }
 
 // Passivate asks for the calling entity to be stopped once it has handled the messages in its
-// mailbox and finished the work that they have caused. Later messages aren't lost: they start the
+// mailbox and finished the work that they have caused, which may take [Config].HandOffTimeout. Later messages aren't lost: they start the
 // entity again after it has stopped. A remembered entity is forgotten only if it handles no message
 // of another actor after its last call; else it starts again. Call Passivate on the entity's turn. In
 // an actor that isn't an entity, it does nothing.

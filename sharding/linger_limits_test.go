@@ -66,6 +66,33 @@ func TestAnAskDuringALeaveFollowsTheTellsBeforeIt(t *testing.T) {
 	})
 }
 
+func TestAJobOfManyStepsFailsNoAskDuringALeave(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var step func(ctx *actor.Context)
+		step = func(ctx *actor.Context) { work(ctx, 700*time.Millisecond, func() { step(ctx) }) }
+		config := script(func(s *scripted) {
+			s.receive = func(ctx *actor.Context, msg command, next func()) {
+				if m, _ := msg.(add); m.N < 0 {
+					step(ctx)
+					return
+				}
+				next()
+			}
+		})
+		a, busy, _ := w.busyHost(config, 1)
+		b := w.start("b:1", config)
+		w.AwaitUp(20 * time.Second)
+		var left sync.WaitGroup
+		left.Go(func() { w.Stop(a.Cluster) })
+		for began := time.Now(); time.Since(began) < 20*time.Second; w.pass(300 * time.Millisecond) {
+			_, err := actor.Ask(t.Context(), b.sh.Ref(busy[0]), get{})
+			require.NoError(t, err)
+		}
+		left.Wait()
+		require.Equal(t, 1, b.requirePrompt(busy[:1], time.Second, "b:1"))
+	})
+}
+
 func TestALeaveWithoutANextHostEndsWithTheWork(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		var j jobs

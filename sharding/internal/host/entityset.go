@@ -449,7 +449,9 @@ func (s *entitySet) deliverLingering(m Message, r *record) error {
 	now := s.remnant.clock.Now()
 	l.unseen = true
 	if runs && l.served && len(r.buffered) == 0 && m.isPlain() && !s.remnant.pauses(l, now, m) && !r.isFull() {
-		l.due = now.Add(s.remnant.workTime)
+		if !s.remnant.expired {
+			l.due = now.Add(s.remnant.workTime)
+		}
 		return r.pid.Offer(m.Msg, m.From)
 	}
 	s.remnant.limitPause(l, m, now)

@@ -201,7 +201,6 @@ func (sh *shard) review(now time.Time) review {
 	running := sh.sorted(func(r *record) bool { return !r.pid.IsZero() })
 	for _, r := range running {
 		l := r.lingerer()
-		l.served = l.served && !m.expired
 		v.pids[r] = r.pid
 		switch {
 		case l.cut:
@@ -241,7 +240,7 @@ func (sh *shard) visit(r *record, turn lifecycle.Turn[actor.PID]) {
 			l.due = worked
 		}
 		l.unseen = r.hasMail()
-		if r.handingOff && !m.expired && !now.Before(m.serveFrom) {
+		if r.handingOff && (l.served || !m.expired) && !now.Before(m.serveFrom) {
 			sh.serve(r, now)
 			m.pauseIfDue(r, doing.WorkBegan, now)
 		}
@@ -267,7 +266,11 @@ func (s *entitySet) serve(r *record, now time.Time) {
 	l.served = paused || s.reprieve(r)
 	s.remnant.hasNews = s.remnant.hasNews || l.served && !was
 	l.unseen = l.unseen || waiting
-	if l.served && waiting && !paused {
+	switch {
+	case paused:
+	case s.remnant.expired:
+		l.releaseAt = time.Time{}
+	case l.served && waiting:
 		l.due = now.Add(s.remnant.workTime)
 	}
 }

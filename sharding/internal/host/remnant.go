@@ -35,4 +35,5 @@ type lingerer struct {
 
 	pausedUntil time.Time
 	pauseAt     time.Time // the next pause begins no earlier
+	releaseAt   time.Time // after the remnant has expired: when the waiting messages enter the mailbox; zero: never
 }
