@@ -99,7 +99,7 @@ public class Workloads {
         pekko.remote.artery.canonical { hostname = "127.0.0.1", port = 0 }
         pekko.cluster.roles = [%s]
         """.formatted(group.startsWith("L") ? "local" : group.startsWith("R") ? "remote" : "cluster", host ? "host" : "");
-    if (group.equals("R1")) { // the default queue drops what exceeds 3,072 messages
+    if (group.equals("R1") || group.equals("C2")) { // the default queue drops what exceeds 3,072 messages, as in a cold open loop
       settings += "pekko.remote.artery.advanced.outbound-message-queue-size = 2000000\n";
     }
     if (host && group.startsWith("P")) settings += journal(URI.create(database));
