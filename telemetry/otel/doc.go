@@ -4,7 +4,7 @@
 // # Guarantees
 //
 //   - A trace is propagated through actors, timers, routers, other nodes, entities and singletons.
-//     Topics and reliable delivery don't carry a trace.
+//     Typed tells, topics and reliable delivery carry the trace of the context that they are given.
 //   - The service that begins a trace decides whether it is sampled. All nodes follow that
 //     decision, and so do the services that actors call.
 //   - A message without a trace costs nothing extra. A message whose trace isn't sampled costs one
