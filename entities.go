@@ -88,34 +88,32 @@ func (n *Node) checkTypes() error {
 func Sharded[M any](n *Node, name string, newEntity func(e *Entity) actor.Receiver[M], cfg ...sharding.Config[M]) (*Entities[M], error) {
 	c, err := admit(n, cfg)
 	if err == nil {
-		err = completeSharding(n, name, &c)
+		err = n.nameSharding(name, &c.Name, c.New != nil)
 	}
 	if err != nil {
 		return nil, entitiesError(name, err)
 	}
+	c = config.Entities(c, n.settings.Config)
 	c.New = newEntity
 	return startEntities(n, &c, n.backend.Store, n.backend.Store) // the factory may make persistent actors
 }
 
+// entitiesError isn't inlined, because generic functions would take a copy into each user's package.
+//
+//go:noinline
 func entitiesError(name string, err error) error { return fmt.Errorf("entities %q: %w", name, err) }
 
-func completeSharding[M any](n *Node, name string, c *sharding.Config[M]) error {
-	if err := n.checkSharding(name, c.Name, c.New != nil); err != nil {
-		return err
-	}
-	c.Name = name
-	*c = config.Entities(*c, n.settings.Config)
-	return nil
-}
-
-func (n *Node) checkSharding(name, nameInConfig string, hasFactory bool) error {
+// nameSharding checks the config of a type of entities, and puts the type's name into it.
+func (n *Node) nameSharding(name string, nameInConfig *string, hasFactory bool) error {
 	if hasFactory {
 		return errors.New("the config has a factory: leave New empty")
 	}
 	if t := n.types[name]; t != nil && t.started {
 		return errors.New("they have started already: give each type a name of its own")
 	}
-	return checkName(name, nameInConfig)
+	err := checkName(name, *nameInConfig)
+	*nameInConfig = name
+	return err
 }
 
 // hosts reports whether the node runs entities with these settings.
@@ -212,17 +210,18 @@ var (
 
 func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, C], eventSourced bool,
 	newEntity func(*Entity, persistence.Config[S]) actor.Receiver[C]) (*Entities[C], error) {
-	cfg, err := admit(n, optional)
-	if err == nil {
-		err = completeSharding(n, name, &cfg.Sharding)
+	var cfg EntityConfig[S, C]
+	if len(optional) > 0 {
+		cfg = optional[0]
 	}
+	if err := n.admitType(name, len(optional), &cfg.Sharding.Name, cfg.Sharding.New != nil); err != nil {
+		return nil, err
+	}
+	cfg.Sharding = config.Entities(cfg.Sharding, n.settings.Config)
 	// No field depends on S, so the conversion lets all types share the code that completes the config.
 	stored := &storedType{name: name, eventSourced: eventSourced, config: persistence.Config[any](cfg.Persistence)}
-	if err == nil {
-		err = stored.complete(n, n.hosts(cfg.Sharding.Role, cfg.Sharding.ProxyOnly))
-	}
-	if err != nil {
-		return nil, entitiesError(name, err)
+	if err := stored.complete(n, cfg.Sharding.Role, cfg.Sharding.ProxyOnly); err != nil {
+		return nil, err
 	}
 	cfg.Sharding.New = func(e *Entity) actor.Receiver[C] {
 		c, err := stored.configOf(e)
@@ -234,6 +233,18 @@ func startPersistent[S, C any](n *Node, name string, optional []EntityConfig[S, 
 	return startEntities(n, &cfg.Sharding, stored.config.Journal, stored.config.Snapshots)
 }
 
+// admitType checks a call that starts persistent entities, and puts their name into their config.
+func (n *Node) admitType(name string, configs int, nameInConfig *string, hasFactory bool) error {
+	err := n.admitConfigs(configs)
+	if err == nil {
+		err = n.nameSharding(name, nameInConfig, hasFactory)
+	}
+	if err != nil {
+		return entitiesError(name, err)
+	}
+	return nil
+}
+
 // storedType says how the entities of one type are stored.
 type storedType struct {
 	name         string
@@ -243,11 +254,11 @@ type storedType struct {
 }
 
 // complete records the type in the node, and fills in the config if the node hosts the entities.
-func (s *storedType) complete(n *Node, hosts bool) error {
+func (s *storedType) complete(n *Node, role string, proxyOnly bool) error {
 	own := s.config.Journal
-	if hosts {
+	if n.hosts(role, proxyOnly) {
 		if err := s.fillStores(n); err != nil {
-			return err
+			return entitiesError(s.name, err)
 		}
 	}
 	t := n.entityType(s.name)

@@ -224,15 +224,21 @@ func (n *Node) fail(err error) {
 
 // admit checks a call that starts a component, and returns its optional config.
 func admit[C any](n *Node, optional []C) (cfg C, err error) {
-	switch {
-	case n.sealed:
-		return cfg, errSealed
-	case len(optional) > 1:
-		return cfg, fmt.Errorf("%d configs: pass at most one", len(optional))
-	case len(optional) == 1:
+	if len(optional) == 1 {
 		cfg = optional[0]
 	}
-	return cfg, nil
+	return cfg, n.admitConfigs(len(optional))
+}
+
+// admitConfigs is the part of admit that is compiled once.
+func (n *Node) admitConfigs(count int) error {
+	switch {
+	case n.sealed:
+		return errSealed
+	case count > 1:
+		return fmt.Errorf("%d configs: pass at most one", count)
+	}
+	return nil
 }
 
 // checkName refuses a config that contradicts the name in the call.

@@ -3,6 +3,7 @@ package troupe
 import (
 	"fmt"
 
+	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/saga"
@@ -49,9 +50,10 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 	if entities.Remember == nil {
 		entities.Remember = remember.New(*journal)
 	}
-	if err := completeSharding(n, "saga-"+name, &entities); err != nil {
+	if err := n.nameSharding("saga-"+name, &entities.Name, entities.New != nil); err != nil {
 		return err
 	}
+	entities = config.Entities(entities, n.settings.Config)
 	entities.Name, entities.Remember = given.Name, given.Remember
 	*given = entities
 	if !n.hosts(entities.Role, entities.ProxyOnly) {
