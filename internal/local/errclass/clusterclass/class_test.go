@@ -62,6 +62,8 @@ var classified = map[errclass.Class]map[string]error{
 	},
 	errclass.InDoubt: {
 		"actor.ErrDeadLetter":      actor.ErrDeadLetter,
+		"actor.ErrCancelled":       actor.ErrCancelled,
+		"actor.ErrMoved":           actor.ErrMoved,
 		"actor.ErrStopped":         actor.ErrStopped,
 		"actor.ErrTimeout":         actor.ErrTimeout,
 		"client.ErrClosed":         client.ErrClosed,
