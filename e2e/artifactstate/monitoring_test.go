@@ -250,11 +250,11 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	for i := range f.http {
 		f.awaitUp(t, i, f.listen...)
 	}
-	drive(t, f.places, loadgen.Config{})
 	r := startReader(t, f.places)
 	m := startMonitor(t, boards, r.metrics)
 
 	drill.Until(t, 30*time.Second, "all five are scraped", func() error { return m.value(`count(up{job="troupe"} == 1) == 5`) })
+	drive(t, f.places, loadgen.Config{}) // only now, or all recoveries might precede the first scrape and have no rate
 	require.ErrorContains(t, m.value("troupe_nothing"), "no data")
 	for _, expr := range panels(t) {
 		drill.Until(t, 30*time.Second, "data for a panel", func() error { return m.value(expr) })
