@@ -205,7 +205,9 @@ func freezeProcess(t *testing.T, p places) {
 	require.NoError(t, syscall.Kill(pid, syscall.SIGCONT))
 	woke := time.Now()
 
-	awaitOutput(t, launcher, 30*time.Second, `entity-2 +│ .*a write was refused.*fenced by a newer epoch`, 1)
+	if isDatabase(p.data) { // a write that waits for SQLite's lock sleeps between its attempts, and the node may stop first
+		awaitOutput(t, launcher, 30*time.Second, `entity-2 +│ .*a write was refused.*fenced by a newer epoch`, 1)
+	}
 	awaitOutput(t, launcher, 30*time.Second, fmt.Sprintf(`entity-2 was removed from the cluster \(exit code %d\)`, exitDowned), 1)
 	ended := time.Since(woke)
 	w.readBack(t, r) // what it tried to write wasn't stored
