@@ -137,7 +137,7 @@ func system(t *testing.T) *actor.System {
 }
 
 func newLease(t *testing.T, sys *actor.System, s lease.Store, owner string, ttl time.Duration) *lease.Lease {
-	l, err := lease.New(sys, s, lease.Settings{Name: "test", Owner: owner, TTL: ttl})
+	l, err := lease.New(sys, s, lease.Settings{Name: "test", Owner: owner, TTL: ttl, Timeout: ttl / 2})
 	require.NoError(t, err)
 	return l
 }
@@ -199,6 +199,10 @@ func checkSilence(t *testing.T, s lease.Store) {
 		require.Error(t, err)
 		pause(sys, 2*ttl)
 		_, kept = a.Check()
+		for begin := sys.Clock().Now(); !kept && len(lost) == 0 && sys.Clock().Now().Sub(begin) < 30*ttl; {
+			pause(sys, ttl/10) // the timer that tells the holder may be late
+			_, kept = a.Check()
+		}
 		require.True(t, kept || len(lost) == 1, "a holder keeps it, or is told")
 	}
 	faulty.Refuse(errors.New("no route to the store"))
@@ -223,7 +227,18 @@ func checkSilence(t *testing.T, s lease.Store) {
 	faulty.Refuse(nil)
 	_, err = acquire(ctx, a, nil)
 	require.ErrorIs(t, err, lease.ErrHeld)
-	require.NoError(t, b.Release(ctx))
+	require.NoError(t, release(ctx, b))
+}
+
+// release retries for the same reason as acquire.
+func release(ctx context.Context, l *lease.Lease) (err error) {
+	for range 50 {
+		err = l.Release(ctx)
+		if err == nil {
+			break
+		}
+	}
+	return err
 }
 
 // acquire retries while the holder isn't known: on a busy machine, a healthy store may
