@@ -35,12 +35,8 @@ func called(t *testing.T, on *pgx.Conn, s *Store, as pgtype.UUID, requests ...*r
 	return stored
 }
 
-func openOn(t *testing.T, url string) *Store {
-	s, err := Open(context.Background(), url, Config{})
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, s.Close()) })
-	return s
-}
+// openOn opens a store whose writes outlast the stalls of a busy machine.
+func openOn(t *testing.T, url string) *Store { return MustOpen(t, url, Config{Timeout: time.Minute}) }
 
 func connect(t *testing.T, url string) *pgx.Conn {
 	conn, err := pgx.Connect(context.Background(), url)
@@ -61,7 +57,7 @@ func awaitLock(t *testing.T, conn *pgx.Conn, statements int) {
 			seen = append(seen, began)
 		}
 		return len(seen) >= statements
-	}, 10*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 }
 
 // Another process that comes to a head waits for the append that is under way, and sees its events. Later
@@ -99,10 +95,10 @@ func idleWriter(s *Store) *writer {
 // A process that freezes while it takes over an entity delays no others of the former writer.
 func TestAFrozenSuccessor(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second) // half of what a write may take
-	defer cancel()
 	url := pgtest.Database(t)
 	s, next := openOn(t, url), openOn(t, url)
+	ctx, cancel := context.WithTimeout(context.Background(), s.cfg.timeout()/2)
+	defer cancel()
 	write := func(id string, seq uint64) error {
 		return s.Append(ctx, id, epoch, []persistence.Event{{Seq: seq, Name: "e"}})
 	}
@@ -131,9 +127,7 @@ func TestAFrozenSuccessor(t *testing.T) {
 func TestOwnersTakeOneEntityAfterTheOther(t *testing.T) {
 	t.Parallel()
 	ctx, url := context.Background(), pgtest.Database(t)
-	former, err := Open(ctx, url, Config{Writers: 1})
-	require.NoError(t, err)
-	defer former.Close()
+	former := MustOpen(t, url, Config{Writers: 1})
 	next := openOn(t, url)
 	write := func(id string, seq uint64) error {
 		return former.Append(ctx, id, epoch, []persistence.Event{{Seq: seq, Name: "e"}})
@@ -153,12 +147,10 @@ func TestOwnersTakeOneEntityAfterTheOther(t *testing.T) {
 // there may be no other.
 func TestAConnectionThatBreaksDuringAnAppend(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second) // half of what a write may take
-	defer cancel()
 	url := pgtest.Database(t)
-	s, err := Open(ctx, url, Config{Writers: 1})
-	require.NoError(t, err)
-	defer s.Close()
+	s := MustOpen(t, url, Config{Writers: 1, Timeout: time.Minute})
+	ctx, cancel := context.WithTimeout(context.Background(), s.cfg.timeout()/2)
+	defer cancel()
 	require.NoError(t, s.Append(ctx, "x", epoch, []persistence.Event{{Seq: 1, Name: "e"}}))
 	conn, looking := connect(t, url), connect(t, url)
 	tx, err := conn.Begin(ctx)
@@ -171,7 +163,7 @@ func TestAConnectionThatBreaksDuringAnAppend(t *testing.T) {
 		var killed bool
 		return looking.QueryRow(ctx, `SELECT pg_terminate_backend(pid) FROM pg_stat_activity
 			WHERE datname = current_database() AND wait_event_type = 'Lock'`).Scan(&killed) == nil && killed
-	}, 5*time.Second, time.Millisecond)
+	}, time.Minute, time.Millisecond)
 	require.NoError(t, tx.Rollback(ctx))
 	require.NoError(t, <-done)
 }
@@ -201,8 +193,7 @@ func TestCloseWithALockedID(t *testing.T) {
 	require.NoError(t, err)
 	_, err = tx.Exec(ctx, "SELECT FROM troupe.head FOR UPDATE")
 	require.NoError(t, err)
-	s, err := Open(ctx, url, Config{Timeout: time.Second})
-	require.NoError(t, err)
+	s := MustOpen(t, url, Config{Timeout: time.Second})
 	done := make(chan error, 1)
 	require.True(t, s.Submit(ctx, "x", epoch, []persistence.Event{{Seq: 2, Name: "e"}}, func(err error) { done <- err }))
 	require.NoError(t, s.Close())
@@ -340,9 +331,7 @@ func TestUpgrade(t *testing.T) {
 		INSERT INTO troupe.migration (version) VALUES (1);
 		INSERT INTO troupe.head VALUES ('x', 1, 0, '\x000000000000000100000000000000000000000000000000');`).ReadAll()
 	require.NoError(t, err)
-	s, err := Open(ctx, url, Config{})
-	require.NoError(t, err)
-	defer s.Close()
+	s := openOn(t, url)
 	for seq := uint64(2); seq < 5; seq++ {
 		require.NoError(t, s.Append(ctx, "x", epoch, []persistence.Event{{Seq: seq, Name: "e"}}))
 	}

@@ -67,13 +67,11 @@ func TestANodeThatVanishesWhileItSendsBlocksNobody(t *testing.T) {
 	tx.conn.PgConn().Frontend().Send(&pgproto3.Parse{Query: "COMMIT"})
 	require.NoError(t, tx.conn.PgConn().Frontend().Flush())
 
-	next, err := Open(ctx, url, Config{Timeout: 2 * time.Second})
-	require.NoError(t, err)
-	defer next.Close()
+	next := MustOpen(t, url, Config{Timeout: 2 * time.Second})
 	require.Eventually(t, func() bool {
 		_, err := next.Claim(ctx, "x", epoch.Next())
 		return err == nil
-	}, time.Minute, lockRetry)
+	}, lost.cfg.timeout()*3/4, lockRetry) // later, lost would end the session itself
 }
 
 // A write that waits for a row other than its head delays no other writes.

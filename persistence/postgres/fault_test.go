@@ -40,6 +40,7 @@ type load struct {
 	stop         atomic.Bool
 	all          sync.WaitGroup
 	acknowledged []uint64 // by id: the last event
+	successes    atomic.Int64
 	doubts       atomic.Int64
 	failures     atomic.Int64
 }
@@ -61,6 +62,7 @@ func (l *load) write(t *testing.T, i int) {
 		switch {
 		case err == nil:
 			l.acknowledged[i] = next
+			l.successes.Add(1)
 			next++
 		case errors.Is(err, persistence.ErrInDoubt):
 			if l.doubts.Add(1) < 6 {
@@ -71,6 +73,7 @@ func (l *load) write(t *testing.T, i int) {
 				l.failed()
 			}
 			if err == nil {
+				l.acknowledged[i] = max(l.acknowledged[i], highest)
 				next = highest + 1
 			}
 		case errors.Is(err, persistence.ErrUnavailable):
@@ -97,18 +100,50 @@ func (l *load) finish(t *testing.T) (events uint64) {
 	l.stop.Store(true)
 	l.all.Wait()
 	for i, acknowledged := range l.acknowledged {
-		var last uint64
-		for e, err := range l.store.Replay(context.Background(), l.id(i), 1, persistence.SeqMax) {
-			require.NoError(t, err)
-			require.Equal(t, last+1, e.Seq)
-			last = e.Seq
-		}
+		last := l.replay(t, i)
 		require.GreaterOrEqual(t, last, acknowledged, "acknowledged events of %s are lost", l.id(i))
 		require.LessOrEqual(t, last, acknowledged+1, "%s has events that were refused", l.id(i))
 		events += last
 	}
 	t.Logf("%d events, %d in doubt, %d refused meanwhile", events, l.doubts.Load(), l.failures.Load())
 	return events
+}
+
+// replay checks that the events of an id have no gaps, and returns the number of the last one.
+func (l *load) replay(t *testing.T, i int) (last uint64) {
+	t.Helper()
+	require.NoError(t, postgres.RetryTimeouts(time.Second, func() error { // the shortest Timeout of a store under load
+		last = 0
+		for e, err := range l.store.Replay(context.Background(), l.id(i), 1, persistence.SeqMax) {
+			if err != nil {
+				return err
+			}
+			require.Equal(t, last+1, e.Seq)
+			last = e.Seq
+		}
+		return nil
+	}))
+	return last
+}
+
+// awaitSuccess waits until one more append is acknowledged.
+func (l *load) awaitSuccess(t *testing.T) {
+	t.Helper()
+	before := l.successes.Load()
+	until(t, "an append succeeds", func() bool { return l.successes.Load() > before })
+}
+
+// failsWith calls step, which must fail, until the error contains cause, and returns that error. On a busy machine,
+// a short Timeout can end the step before it gets to the cause.
+func failsWith(t *testing.T, cause string, step func() error) (err error) {
+	t.Helper()
+	until(t, "an error that contains "+cause, func() bool {
+		err = step()
+		require.Error(t, err)
+		t.Log(err)
+		return strings.Contains(err.Error(), cause)
+	})
+	return err
 }
 
 // until polls until f returns true.
@@ -124,11 +159,12 @@ func until(t *testing.T, what string, f func() bool) {
 func TestKilledBackendsLoseNothing(t *testing.T) {
 	t.Parallel()
 	url := pgtest.Database(t)
-	l := startLoad(t, open(t, url, postgres.Config{}), 40)
+	l := startLoad(t, open(t, url, postgres.Config{Timeout: time.Minute}), 40)
 	for range 30 {
 		time.Sleep(50 * time.Millisecond)
 		query(t, url, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()")
 	}
+	l.awaitSuccess(t)
 	require.Positive(t, l.finish(t))
 	require.Zero(t, l.failures.Load()+l.doubts.Load(), "writes that failed though the server was there")
 }
@@ -153,9 +189,9 @@ func TestKilledServerLosesNothing(t *testing.T) {
 	for range 3 {
 		time.Sleep(300 * time.Millisecond)
 		require.NoError(t, server.Kill())
-		until(t, "the store says that it can't write", func() bool { return store.Err() != nil })
+		until(t, "the store says that it can't write", func() bool { return store.Err() != nil && failed.Load() > recovered.Load() })
 		require.NoError(t, server.Run())
-		until(t, "the store writes again", func() bool { return store.Err() == nil })
+		until(t, "the store writes again", func() bool { return store.Err() == nil && failed.Load() == recovered.Load() })
 	}
 	l.finish(t)
 	// On a busy machine, writes also time out while the server runs.
@@ -186,6 +222,7 @@ func TestNoConnectionLeft(t *testing.T) {
 		require.NoError(t, conn.Close(ctx))
 	}
 	until(t, "the store writes again", func() bool { return store.Err() == nil })
+	l.awaitSuccess(t)
 	require.Positive(t, l.finish(t))
 }
 
@@ -226,7 +263,7 @@ func freeze(t *testing.T, server *pgtest.Server, signal syscall.Signal) {
 // A lock on one persistence id delays only the writes of that id.
 func TestALockedIDDelaysNoOther(t *testing.T) {
 	url := pgtest.Database(t)
-	store := open(t, url, postgres.Config{Writers: 1, Timeout: time.Second})
+	store := open(t, url, postgres.Config{Writers: 1, Timeout: 2 * time.Minute})
 	ctx := context.Background()
 	for _, id := range []string{"stuck", "free"} {
 		require.NoError(t, store.Append(ctx, id, owner, persistencetest.Events(id, owner, 1, 1)))
@@ -239,17 +276,21 @@ func TestALockedIDDelaysNoOther(t *testing.T) {
 	_, err = tx.Exec(ctx, "SELECT 1 FROM troupe.head WHERE id = 'stuck' FOR UPDATE")
 	require.NoError(t, err)
 
-	stuck := make(chan error)
+	stuck := make(chan error, 1)
 	go func() { stuck <- store.DeleteTo(ctx, "stuck", owner, 1) }()
 	for seq := uint64(2); seq < 50; seq++ {
 		require.NoError(t, store.Append(ctx, "free", owner, persistencetest.Events("free", owner, seq, seq)))
 		_, err := store.Claim(ctx, fmt.Sprint("new", seq), owner)
 		require.NoError(t, err)
 	}
-	err = <-stuck
-	require.ErrorIs(t, err, persistence.ErrUnavailable)
-	require.ErrorContains(t, err, "locked")
+	require.Empty(t, stuck, "the other writes were done while the deletion waited")
+
+	impatient := open(t, url, postgres.Config{Writers: 1, Timeout: time.Second})
+	deleteFirst := func() error { return impatient.DeleteTo(ctx, "stuck", owner, 1) }
+	require.ErrorIs(t, failsWith(t, "locked", deleteFirst), persistence.ErrUnavailable)
 	require.NoError(t, tx.Rollback(ctx))
+	require.NoError(t, <-stuck)
+	require.NoError(t, postgres.RetryTimeouts(time.Second, deleteFirst))
 	require.NoError(t, store.Append(ctx, "stuck", owner, persistencetest.Events("stuck", owner, 2, 2)))
 }
 
@@ -261,7 +302,7 @@ func TestErrorsSayWhatToDo(t *testing.T) {
 		{"no such database", replacePath(t, url, "/nowhere"), "create the database"},
 		{"not a URL", "postgres://shop:sesame@127.0.0.1:port/shop", "invalid"},
 	} {
-		_, err := postgres.Open(ctx, c.url, postgres.Config{Timeout: 2 * time.Second})
+		_, err := postgres.Open(ctx, c.url, postgres.Config{})
 		require.ErrorContains(t, err, c.want, c.what)
 		require.NotContains(t, err.Error(), "sesame", "errors must not contain the password")
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/troupe-go/troupe/fencing"
 	"github.com/troupe-go/troupe/fencing/fencingtest"
+	"github.com/troupe-go/troupe/persistence/postgres"
 )
 
 func TestFencing(t *testing.T) { fencingtest.Database(t, openView(t)) }
@@ -33,18 +34,29 @@ func TestEveryTransactionLocksItsGuardRow(t *testing.T) {
 func TestFrozenOwnerOfAGuardRow(t *testing.T) {
 	t.Parallel()
 	db := openView(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
-	defer cancel()
 	_, err := db.Exec("CREATE TABLE written (n BIGINT)")
 	require.NoError(t, err)
 	first, second := owner, owner.Next()
-	guard := &fencing.SQL{DB: db, IdleTimeout: 100 * time.Millisecond}
-	err = guard.InTransaction(ctx, "a", first, func(tx *sql.Tx) error {
-		_, err := tx.Exec("INSERT INTO written (n) VALUES (1)")
-		require.NoError(t, err)
-		require.NoError(t, guard.Claim(ctx, "a", second), "the successor waits until the server has ended the transaction")
-		return nil
-	})
+	const idleTimeout = 100 * time.Millisecond
+	guard, successor := &fencing.SQL{DB: db, IdleTimeout: idleTimeout}, &fencing.SQL{DB: db}
+	require.NoError(t, postgres.RetryTimeouts(idleTimeout, func() error {
+		frozen := false
+		err = guard.InTransaction(context.Background(), "a", first, func(tx *sql.Tx) error {
+			_, err := tx.Exec("INSERT INTO written (n) VALUES (1)")
+			if err != nil {
+				return err
+			}
+			frozen = true
+			ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+			defer cancel()
+			require.NoError(t, successor.Claim(ctx, "a", second), "the successor waits until the server has ended the transaction")
+			return nil
+		})
+		if frozen {
+			return nil
+		}
+		return err
+	}))
 	require.Error(t, err, "the transaction can't be committed any more")
 	var n int
 	require.NoError(t, db.QueryRow("SELECT count(*) FROM written").Scan(&n))

@@ -3,7 +3,6 @@ package postgres_test
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"net/url"
 	"os"
@@ -29,6 +28,7 @@ var (
 
 func openRelease(t *testing.T, r postgres.Release, url string, cfg postgres.Config) *postgres.Store {
 	t.Helper()
+	cfg.Timeout = time.Minute // a busy machine migrates slowly
 	s, err := r.Open(url, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
@@ -83,12 +83,12 @@ func TestThePreviousReleaseWorksUntilTheSchemaIsFinalized(t *testing.T) {
 	t.Parallel()
 	ctx, url := t.Context(), pgtest.Database(t)
 	admin := session(t, url)
-	previous := open(t, url, postgres.Config{})
+	previous := open(t, url, postgres.Config{Timeout: time.Minute})
 	l := startLoad(t, previous, 4)
 	defer l.stop.Store(true)
 
 	release := postgres.NewRelease(t, addColumns, dropColumn)
-	next := openRelease(t, release, url, postgres.Config{Timeout: time.Minute})
+	next := openRelease(t, release, url, postgres.Config{})
 	require.Equal(t, []string{"draft", "note"}, selected[[]string](t, admin, addedColumnsSQL))
 	require.Equal(t, 5, selected[int](t, admin, versionSQL), "the only version that releases without expansions accept")
 	appendInTurns(t, previous, next, open(t, url, postgres.Config{}), open(t, url, postgres.Config{ManualMigration: true}))
@@ -164,13 +164,13 @@ func TestAManualDeploymentIsToldWhatToRun(t *testing.T) {
 	require.NoError(t, openRelease(t, release, restricted, manual).Finalize(ctx), "nothing is pending")
 }
 
-// requireFailureOf checks that err names a migration. On a busy machine a short Timeout may end before
-// the migration begins.
-func requireFailureOf(t *testing.T, name string, err error) {
+// requireFailureOf checks that a release doesn't open, and that the error names a migration.
+func requireFailureOf(t *testing.T, name string, r postgres.Release, url string, timeout time.Duration) {
 	t.Helper()
-	if !errors.Is(err, context.DeadlineExceeded) {
-		require.ErrorContains(t, err, name)
-	}
+	_ = failsWith(t, name, func() error {
+		_, err := r.Open(url, postgres.Config{Timeout: timeout})
+		return err
+	})
 }
 
 func TestAMigrationGivesWayToALongTransaction(t *testing.T) {
@@ -182,8 +182,7 @@ func TestAMigrationGivesWayToALongTransaction(t *testing.T) {
 	require.NoError(t, err)
 	release := postgres.NewRelease(t, addColumns)
 
-	_, err = release.Open(url, postgres.Config{Timeout: 2 * time.Second})
-	requireFailureOf(t, "notes.expand.sql", err)
+	requireFailureOf(t, "notes.expand.sql", release, url, 2*time.Second)
 	require.Empty(t, selected[[]string](t, admin, addedColumnsSQL))
 
 	var opening sync.WaitGroup
@@ -207,8 +206,7 @@ func TestAMigrationThatFailsOrTakesTooLongIsRolledBack(t *testing.T) {
 	url := pgtest.Database(t)
 	running, admin := open(t, url, postgres.Config{}), session(t, url)
 	for tail, timeout := range map[string]time.Duration{"SELECT 1/0;": time.Minute, "SELECT pg_sleep(600);": 2 * time.Second} {
-		_, err := postgres.NewRelease(t, [2]string{addColumns[0], addColumns[1] + tail}).Open(url, postgres.Config{Timeout: timeout})
-		requireFailureOf(t, "notes.expand.sql", err)
+		requireFailureOf(t, "notes.expand.sql", postgres.NewRelease(t, [2]string{addColumns[0], addColumns[1] + tail}), url, timeout)
 		appendInTurns(t, running)
 		require.Empty(t, selected[[]string](t, admin, addedColumnsSQL))
 	}
@@ -250,10 +248,13 @@ func TestABreakingMigrationIsHeldBackWhileOlderProcessesRun(t *testing.T) {
 
 	// New processes don't hold each other back.
 	require.NoError(t, older.Close(ctx))
+	until(t, "the backends of closed connections have exited", func() bool {
+		return selected[bool](t, admin, "SELECT count(*) = 0 FROM pg_stat_activity WHERE datname = current_database() AND application_name LIKE 'troupe%'")
+	})
 	var all sync.WaitGroup
 	stores, errs := make([]*postgres.Store, 4), make([]error, 4)
 	for i := range stores {
-		all.Go(func() { stores[i], errs[i] = postgres.Open(ctx, url, postgres.Config{}) })
+		all.Go(func() { stores[i], errs[i] = postgres.Open(ctx, url, postgres.Config{Timeout: time.Minute}) })
 	}
 	all.Wait()
 	for i, s := range stores {

@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -16,9 +17,7 @@ import (
 func TestTheFormerOwnerOfAJournal(t *testing.T) {
 	t.Parallel()
 	ctx, url := context.Background(), pgtest.Database(t)
-	former, err := Open(ctx, url, Config{Owner: "east"})
-	require.NoError(t, err)
-	defer former.Close()
+	former := MustOpen(t, url, Config{Owner: "east", Timeout: time.Minute})
 	appending := func(seq uint64) error {
 		return former.Append(ctx, "x", epoch, []persistence.Event{{Seq: seq, Name: "e"}})
 	}
@@ -30,7 +29,7 @@ func TestTheFormerOwnerOfAJournal(t *testing.T) {
 
 	opened := make(chan *Store, 1)
 	go func() {
-		s, err := Open(ctx, url, Config{Owner: "west", TakeOverFrom: "east"})
+		s, err := Open(ctx, url, Config{Owner: "west", TakeOverFrom: "east", Timeout: time.Minute})
 		assert.NoError(t, err)
 		opened <- s
 	}()

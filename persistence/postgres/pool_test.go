@@ -85,15 +85,20 @@ func TestPoolsThatCannotGrowShareTheirConnections(t *testing.T) {
 	late, err := Driver{Config: Config{Timeout: time.Second}}.OpenDB(at)
 	require.NoError(t, err)
 	defer late.Close()
-	require.Equal(t, tooManyConnections, code(late.PingContext(ctx)), "the wait ends with the refusal")
+	require.NoError(t, RetryTimeouts(time.Second, func() error {
+		err = late.PingContext(ctx)
+		if code(err) == "" { // connecting has taken too long
+			return err
+		}
+		return nil
+	}))
+	require.Equal(t, tooManyConnections, code(err), "the wait ends with the refusal")
 }
 
 func TestMaintenanceDoesNotCountAsUseOfTheStore(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
-	s, err := Open(ctx, pgtest.Database(t), Config{})
-	require.NoError(t, err)
-	defer s.Close()
+	s := openOn(t, pgtest.Database(t))
 	p, err := pool(s.readers.Config().ConnString(), s.cfg, 1)
 	require.NoError(t, err)
 	defer p.Close()

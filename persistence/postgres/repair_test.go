@@ -22,15 +22,13 @@ func TestRepairer(t *testing.T) {
 
 func TestNobodyElseMayUseAJournalInRepair(t *testing.T) {
 	url, head := pgtest.Database(t), persistence.Head{Highest: 1, DeletedTo: 1}
-	s, err := postgres.Open(t.Context(), url, postgres.Config{Owner: "shop"})
-	require.NoError(t, err)
+	s := open(t, url, postgres.Config{Owner: "shop"})
 	require.ErrorContains(t, s.SetHead(t.Context(), "x", head), "set Config.Repair")
-	_, err = postgres.Open(t.Context(), url, postgres.Config{Repair: true})
+	_, err := postgres.Open(t.Context(), url, postgres.Config{Repair: true})
 	require.ErrorIs(t, err, persistence.ErrUnavailable)
 	require.ErrorContains(t, err, "other processes use the journal")
 	require.NoError(t, s.Close())
-	s, err = postgres.Open(t.Context(), url, postgres.Config{Repair: true})
-	require.NoError(t, err)
+	s = open(t, url, postgres.Config{Repair: true})
 	require.NoError(t, s.SetHead(t.Context(), "x", head))
 	_, err = s.Claim(t.Context(), "x", head.Fence)
 	require.NoError(t, err, "it needn't know the owner")
@@ -56,9 +54,11 @@ func TestATruncationMayTakeLongerThanTheTimeout(t *testing.T) {
 	_, err = conn.Exec(t.Context(), `CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(2.1); RETURN NULL; END';
 		CREATE TRIGGER slow AFTER DELETE ON troupe.event FOR EACH STATEMENT EXECUTE FUNCTION slow()`)
 	require.NoError(t, errors.Join(err, conn.Close(t.Context())))
-	s := open(t, url, postgres.Config{Repair: true, Timeout: 2 * time.Second})
-	require.NoError(t, s.SetHead(t.Context(), "a", persistence.Head{Highest: 1}))
-	highest, err := s.HighestSeq(t.Context(), "a")
+	const timeout = 2 * time.Second
+	s := open(t, url, postgres.Config{Repair: true, Timeout: timeout})
+	// The Timeout still limits connecting, and the time between the statements.
+	require.NoError(t, postgres.RetryTimeouts(timeout, func() error { return s.SetHead(t.Context(), "a", persistence.Head{Highest: 1}) }))
+	highest, err := open(t, url, postgres.Config{}).HighestSeq(t.Context(), "a")
 	require.NoError(t, err)
 	require.EqualValues(t, 1, highest)
 }

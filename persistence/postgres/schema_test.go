@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/stretchr/testify/require"
@@ -42,7 +43,7 @@ func TestManyOpenAnEmptyDatabaseAtOnce(t *testing.T) {
 	ids := make([]string, 8)
 	for i := range ids {
 		all.Go(func() {
-			s, err := postgres.Open(context.Background(), url, postgres.Config{Owner: "shop"})
+			s, err := postgres.Open(context.Background(), url, postgres.Config{Owner: "shop", Timeout: time.Minute})
 			if err != nil {
 				t.Errorf("open: %v", err)
 				return

@@ -2,7 +2,6 @@ package postgres_test
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -11,7 +10,6 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -28,14 +26,7 @@ import (
 // open opens a store on url and closes it when the test ends.
 func open(t testing.TB, url string, cfg postgres.Config) *postgres.Store {
 	t.Helper()
-	s, err := postgres.Open(context.Background(), url, cfg)
-	// Some tests set a Timeout in which a busy machine can't create the schema.
-	for end := time.Now().Add(time.Minute); errors.Is(err, context.DeadlineExceeded) && time.Now().Before(end); {
-		s, err = postgres.Open(context.Background(), url, cfg)
-	}
-	require.NoError(t, err)
-	t.Cleanup(func() { require.NoError(t, s.Close()) })
-	return s
+	return postgres.MustOpen(t, url, cfg)
 }
 
 // schemas returns a function that opens a store on the same database in a schema of its

@@ -19,7 +19,7 @@ import (
 func TestTableTransactionsHaveAnIdleTimeout(t *testing.T) {
 	t.Parallel()
 	db := openView(t)
-	for want, ctx := range map[string]context.Context{"10s": t.Context(), "3s": sqltable.WithIdleTimeout(t.Context(), 3*time.Second)} {
+	for want, ctx := range map[string]context.Context{"10s": t.Context(), "45s": sqltable.WithIdleTimeout(t.Context(), 45*time.Second)} {
 		var got string
 		require.NoError(t, sqltable.Transact(ctx, db, func(tx *sql.Tx) error {
 			return tx.QueryRow("SHOW idle_in_transaction_session_timeout").Scan(&got)
