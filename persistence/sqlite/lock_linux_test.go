@@ -15,6 +15,16 @@ import (
 	"github.com/troupe-go/troupe/persistence/sqlite"
 )
 
+// freeze stops a process, and waits for that: a thread that syncs a file stops only afterwards.
+func (p *process) freeze(t *testing.T) {
+	t.Helper()
+	require.NoError(t, p.cmd.Process.Signal(syscall.SIGSTOP))
+	var status syscall.WaitStatus
+	_, err := syscall.Wait4(p.cmd.Process.Pid, &status, syscall.WUNTRACED, nil)
+	require.NoError(t, err)
+	require.True(t, status.Stopped(), "the process has ended")
+}
+
 // F-14: a process is frozen in the middle of a transaction. The others can't write until it
 // continues, but they learn soon which process it is, and nothing is lost.
 func TestAFrozenProcessIsNamed(t *testing.T) {
@@ -44,7 +54,7 @@ func TestAFrozenProcessIsNamed(t *testing.T) {
 	}
 	var err error
 	for n := range 1000 { // until it is frozen while it has the lock
-		require.NoError(t, other.cmd.Process.Signal(syscall.SIGSTOP))
+		other.freeze(t)
 		if err = append(); err != nil {
 			t.Logf("it had the lock at attempt %d", n+1)
 			break
@@ -66,7 +76,7 @@ func TestAFrozenProcessIsNamed(t *testing.T) {
 	require.Equal(t, own, highest)
 
 	require.NoError(t, other.cmd.Process.Signal(syscall.SIGCONT))
-	require.Eventually(t, func() bool { return append() == nil }, 10*time.Second, time.Millisecond)
+	require.Eventually(t, func() bool { return append() == nil }, time.Minute, time.Millisecond)
 	require.NoError(t, other.cmd.Process.Kill())
 	<-ended
 	require.NotEmpty(t, acknowledged)

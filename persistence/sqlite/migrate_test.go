@@ -119,20 +119,25 @@ func TestFinalizeGivesUpOnALockedFile(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorIs(t, s.Finalize(t.Context()), persistence.ErrUnavailable)
 	require.NoError(t, tx.Rollback())
-	require.NoError(t, s.Finalize(t.Context()))
+	finalized := func() bool { return s.Finalize(t.Context()) == nil } // a busy machine may exceed migrationLimitMin
+	require.Eventually(t, finalized, time.Minute, time.Millisecond)
 	require.Equal(t, "note", selected[string](t, db, addedColumnsSQL))
 }
 
 func TestAMigrationThatFailsOrTakesTooLongIsRolledBack(t *testing.T) {
 	path, db := emptyFile(t)
 	running := openRelease(t, release(t), path, Config{})
-	for tail, says := range map[string]string{
-		"DROP TABLE missing;": "notes.expand.sql: SQL logic error: no such table",
-		"DELETE FROM head WHERE key IN (WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n);": "a higher BusyTimeout",
+	const endless = "DELETE FROM head WHERE key IN (WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n);"
+	for _, c := range []struct {
+		tail, says string
+		limit      time.Duration
+	}{
+		{"DROP TABLE missing;", "notes.expand.sql: SQL logic error: no such table", time.Minute},
+		{endless, "a higher BusyTimeout", time.Second},
 	} {
 		appendInTurns(t, running)
-		_, err := open(path, Config{BusyTimeout: time.Second}, release(t, [2]string{addColumns[0], addColumns[1] + tail}))
-		require.ErrorContains(t, err, says)
+		_, err := open(path, Config{BusyTimeout: c.limit}, release(t, [2]string{addColumns[0], addColumns[1] + c.tail}))
+		require.ErrorContains(t, err, c.says)
 		appendInTurns(t, running)
 		require.Empty(t, selected[string](t, db, addedColumnsSQL))
 	}

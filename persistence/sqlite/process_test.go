@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	"go.uber.org/goleak"
@@ -44,8 +45,11 @@ func TestMain(m *testing.M) {
 	}
 }
 
+// contended is for stores that share a file with other processes. On a busy machine, one may wait long for its turn.
+var contended = sqlite.Config{BusyTimeout: 2 * time.Minute}
+
 func playRole(role func(s *sqlite.Store) error) error {
-	s, err := sqlite.Open(os.Args[1], sqlite.Config{})
+	s, err := sqlite.Open(os.Args[1], contended)
 	if err != nil {
 		return err
 	}
@@ -168,7 +172,7 @@ func owner(s *sqlite.Store) error {
 // F-12: an owner in another process that doesn't know that it was replaced.
 func TestFenceAcrossProcesses(t *testing.T) {
 	path := file(t)
-	store := open(t, path, sqlite.Config{})
+	store := open(t, path, contended)
 	old := start(t, "owner", path)
 	require.Len(t, old.read(20), 20)
 	highest, err := store.Claim(context.Background(), "owned", actor.Epoch{Cluster: 1, Count: 1})

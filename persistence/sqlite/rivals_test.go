@@ -38,6 +38,12 @@ func withRivals(t *testing.T, test func(t *testing.T, r *rivals)) {
 	})
 }
 
+// pass lets time pass, and the nodes finish what is due at its end.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
 // start runs a node for some seconds, and returns the channel of its result. A writer claims an id in the journal.
 func (r *rivals) start(addr, url string, writer bool, seeds ...string) chan error {
 	s := &troupe.Settings{}
@@ -57,7 +63,7 @@ func (r *rivals) start(addr, url string, writer bool, seeds ...string) chan erro
 			})
 		})
 	})
-	time.Sleep(3 * time.Second)
+	pass(3 * time.Second)
 	return ended
 }
 
@@ -68,7 +74,7 @@ func TestAnIdleClusterThatIsFencedEndsWhenItMeetsTheNewerOne(t *testing.T) {
 		newer := r.start("y:1", r.url, true, "y:1")
 		require.Empty(t, back)
 		r.net.Heal("b:1", "y:1")
-		time.Sleep(25 * time.Second)
+		pass(25 * time.Second)
 		require.Len(t, front, 1)
 		require.ErrorIs(t, <-front, cluster.ErrSuperseded)
 		require.Len(t, back, 1)
@@ -98,7 +104,7 @@ func TestANodeWithACopyOfTheJournalEndsOnlyItself(t *testing.T) {
 		copyURL := filepath.Join(copied, filepath.Base(r.url))
 		r.start("staging:1", copyURL, true, "staging:1")
 		newcomer := r.start("x:1", copyURL, false, "a:1")
-		time.Sleep(30 * time.Second)
+		pass(30 * time.Second)
 		require.Len(t, newcomer, 1)
 		require.ErrorIs(t, <-newcomer, persistence.ErrFenced)
 		for _, ended := range members {
@@ -112,7 +118,7 @@ func TestAnIdleClusterThatIsFencedEndsAfterANewcomerHasLeft(t *testing.T) {
 		nodes := []chan error{r.start("a:1", r.url, false, "a:1"), r.start("f:1", troupe.None, false, "a:1")}
 		r.start("y:1", r.url, true, "y:1")
 		nodes = append(nodes, r.start("x:1", r.url, false, "a:1"))
-		time.Sleep(30 * time.Second)
+		pass(30 * time.Second)
 		for _, ended := range nodes {
 			require.Len(t, ended, 1)
 		}
