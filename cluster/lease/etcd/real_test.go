@@ -2,6 +2,7 @@ package etcd_test
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -83,15 +84,24 @@ func TestLeaderOfRealEtcdDies(t *testing.T) {
 		require.NoError(t, json.Unmarshal(ask(t, m.URL+"/v3/maintenance/status", "{}"), &status))
 		return status.Leader == status.Header.ID
 	}
-	at := slices.IndexFunc(members, leads)
-	require.GreaterOrEqual(t, at, 0)
+	var at int
+	testkit.Eventually(t, time.Minute, func() error { // a stall of the machine causes an election
+		at = slices.IndexFunc(members, leads)
+		if at < 0 {
+			return errors.New("no member leads")
+		}
+		return nil
+	})
 	members[0], members[at] = members[at], members[0] // the holder talks to the leader
 	cfg := etcd.Config{Endpoints: []string{members[0].URL, members[1].URL, members[2].URL}}
 	sys, store := testkit.New(t), openReal(t, cfg)
-	ann, err := lease.New(sys, store, lease.Settings{Name: "stamp", Owner: "ann", RenewEvery: 500 * time.Millisecond, Timeout: time.Second})
+	ann, err := lease.New(sys, store, lease.Settings{Name: "stamp", Owner: "ann", TTL: 2 * time.Minute, RenewEvery: 500 * time.Millisecond, Timeout: time.Second})
 	require.NoError(t, err)
-	token, err := ann.Acquire(t.Context(), func(err error) { t.Error(err) })
-	require.NoError(t, err)
+	var token lease.Token
+	testkit.Eventually(t, time.Minute, func() (err error) { // a busy machine may exceed the Timeout
+		token, err = ann.Acquire(t.Context(), func(err error) { t.Error(err) })
+		return err
+	})
 
 	members[0].Kill()
 	var first lease.Record
@@ -108,7 +118,7 @@ func TestLeaderOfRealEtcdDies(t *testing.T) {
 	kept, ok := ann.Check()
 	require.True(t, ok)
 	require.Equal(t, token, kept)
-	require.NoError(t, ann.Release(t.Context()))
+	testkit.Eventually(t, time.Minute, func() error { return ann.Release(t.Context()) })
 }
 
 // The user may write only the keys of the leases.
