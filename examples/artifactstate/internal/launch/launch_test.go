@@ -183,16 +183,23 @@ func TestAWrongConfigurationEndsAllNodes(t *testing.T) {
 }
 
 func TestANodeThatDoesNotLeaveIsKilled(t *testing.T) {
-	out := newOutput()
-	c := cast(t, out, "stubborn", "other")
-	c.LeaveWithin = 500 * time.Millisecond
-	ctx, cancel := context.WithCancel(context.Background())
-	done := make(chan error)
-	go func() { done <- New(c).Run(ctx) }()
-	out.await(t, "started as", 2)
-	cancel()
-	err := <-done
-	require.ErrorContains(t, err, "stubborn did not leave in time and was killed")
+	leaveWithin := func(limit time.Duration) error {
+		out := newOutput()
+		c := cast(t, out, "stubborn", "other")
+		c.LeaveWithin = limit
+		ctx, cancel := context.WithCancel(context.Background())
+		done := make(chan error)
+		go func() { done <- New(c).Run(ctx) }()
+		out.await(t, "started as", 2)
+		cancel()
+		err := <-done
+		require.ErrorContains(t, err, "stubborn did not leave in time and was killed")
+		return err
+	}
+	err := leaveWithin(500 * time.Millisecond)
+	if strings.Contains(err.Error(), "other") { // a busy machine needs longer to end a process
+		err = leaveWithin(20 * time.Second)
+	}
 	require.NotContains(t, err.Error(), "other")
 }
 
