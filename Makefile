@@ -15,20 +15,22 @@ GOTEST = go test -json -p $$(($$(getconf _NPROCESSORS_ONLN) + 4)) -toolexec 'env
 OR_FAIL = || echo 'FAIL: go test'
 REPORT = go run ./internal/tools/testreport
 
-# The packages of make test, and all others.
-LIBRARY = go list -e ./... ./persistence/sqlite/... | grep -Ev '/(cmd|internal/tools)/'
-END_TO_END = /(benchmarks|e2e|internal/tools/release)(/|$$)
-OTHERS = go list -e work | grep -vxF "$$($(LIBRARY))" | grep -Ev '$(END_TO_END)'
-SMOKE = $(GOTEST) $$(go list -e work | grep -E '$(END_TO_END)') $(OR_FAIL)
+# The packages of make test, and three groups of the others. The groups run one after the other, because the tests of
+# COMPILING run the compiler or an analyzer, which would starve real servers and processes.
+LIBRARY = go list -e ./... ./persistence/sqlite/... | grep -Ev '$(COMPILING)'
+COMPILING = /(cmd|internal/tools)/
+END_TO_END = /(benchmarks|e2e)(/|$$)
+OTHERS = go list -e work | grep -vxF "$$($(LIBRARY))" | grep -Ev -e '$(COMPILING)' -e '$(END_TO_END)'
+test_matching = $(GOTEST) $$(go list -e work | grep -E '$(1)') $(OR_FAIL)
 
 test: ## the library, the SQLite journal, and the five-process service (TESTFLAGS=-count=1)
 	@{ $(GOTEST) $$($(LIBRARY)) $(OR_FAIL); $(GOTEST) ./e2e/artifactstate -run '^TestStopAndStartAll$$' $(OR_FAIL); } | $(REPORT)
 
 integration: ## all other tests: PostgreSQL, Kafka, etcd, the command, the examples, the rules for the source, and make smoke
-	@{ $(GOTEST) $$($(OTHERS)) $(OR_FAIL); $(SMOKE); } | $(REPORT)
+	@{ $(GOTEST) $$($(OTHERS)) $(OR_FAIL); $(call test_matching,$(COMPILING)); $(call test_matching,$(END_TO_END)); } | $(REPORT)
 
 smoke: ## the short end-to-end tests, and the tests of the benchmarks and of the release tool
-	@{ $(SMOKE); } | $(REPORT)
+	@{ $(call test_matching,$(END_TO_END)); $(call test_matching,/internal/tools/release$$); } | $(REPORT)
 
 race: ## the tests of the library and the simulator under the race detector
 	.ci/run --only fullrace
