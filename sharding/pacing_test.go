@@ -182,3 +182,22 @@ func TestACrowdedHeapIsRelievedInSteps(t *testing.T) {
 		c.requireShortQueue(t)
 	})
 }
+
+func TestAnEntityWithOneMessageStaysForPassivateAfter(t *testing.T) {
+	const after = 16 * time.Second
+	inBubble(t, func(t *testing.T, w *world) {
+		c := &crowd{}
+		n := c.start(w, func(cfg *sharding.Config[command]) { cfg.Shards, cfg.PassivateAfter = 1, after })
+		for i := range 12 { // the starts fall into all parts of the period of the checks
+			n.tellRange(i, i+1)
+			time.Sleep(1100 * time.Millisecond)
+		}
+		time.Sleep(after * 3 / 2)
+		synctest.Wait()
+		require.EqualValues(t, 12, n.sh.Stats().Passivated)
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		require.GreaterOrEqual(t, c.leastIdle, after)
+		require.LessOrEqual(t, c.mostIdle, after*3/2)
+	})
+}

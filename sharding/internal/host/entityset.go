@@ -135,7 +135,7 @@ func (s *entitySet) deliver(m Message, at **record) error {
 	return nil
 }
 
-// noteUse records a message for a running entity.
+// noteUse records the start of an entity, or a message for a running entity.
 func (s *entitySet) noteUse(r *record) {
 	// A write for each message would slow the entity's turn, which reads the same cache line.
 	if era := s.counters.era.Load(); r.unusedFrom != s.idle.next || r.lastUsed != era {
@@ -307,10 +307,8 @@ func (s *entitySet) started(ctx *actor.Context, r *record) {
 	if r.state != starting {
 		return // it has been told to stop already
 	}
-	r.pid, r.state, r.lastUsed = ctx.Self(), active, s.counters.era.Load()
-	if r.unusedFrom != s.idle.next {
-		r.unusedFrom = s.idle.now
-	}
+	r.pid, r.state = ctx.Self(), active
+	s.noteUse(r)
 	if r.recoverable && !s.counters.recoverable.Load() {
 		s.counters.recoverable.Store(true)
 	}
