@@ -201,3 +201,26 @@ func TestAnEntityWithOneMessageStaysForPassivateAfter(t *testing.T) {
 		require.LessOrEqual(t, c.mostIdle, after*3/2)
 	})
 }
+
+// slowStopper waits in PostStop for something that it shares with no other entity.
+type slowStopper struct{}
+
+func (slowStopper) Receive(*actor.Context, command) {}
+func (slowStopper) PostStop(*actor.Context)         { time.Sleep(6 * time.Second) }
+
+func TestManyEntitiesWithALongPostStopArePassivatedInTime(t *testing.T) {
+	const entities, after = 2000, 2 * time.Minute
+	inBubble(t, func(t *testing.T, w *world) {
+		n := w.start("a:1", func(cfg *sharding.Config[command]) {
+			cfg.Shards, cfg.PassivateAfter = 2, after
+			cfg.New = func(*sharding.Entity) actor.Receiver[command] { return slowStopper{} }
+		})
+		w.AwaitUp(20 * time.Second)
+		n.tellRange(0, entities)
+		w.Until("all entities run", time.Second, func() bool { return n.sh.Stats().Entities == entities })
+		n.tellRange(0, entities)
+		time.Sleep(after * 3 / 2)
+		synctest.Wait()
+		require.Zero(t, n.sh.Stats().Entities)
+	})
+}

@@ -8,6 +8,8 @@
 //   - A step whose units are acknowledged ends when seven eighths of them have ended. Such steps grow only while a larger
 //     step isn't slower in proportion. So the work misses its due time rather than fill the queue of a saturated
 //     processor or database.
+//   - While acknowledgements don't come, only a small step begins every 5 to 20 s. Late acknowledgements still count, so
+//     units that merely wait for long, side by side, get large steps.
 //   - Each unit of a job is started exactly once.
 //   - Time comes only from the injected clock. A pacer without jobs has no timer and no goroutine.
 package pace

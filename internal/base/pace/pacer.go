@@ -53,6 +53,18 @@ type portion struct {
 	from, to int
 }
 
+// progress is the state of a step. The pacer's lock guards it.
+type progress struct {
+	sample
+	id           Step
+	acknowledged bool
+	began, heard time.Time // heard is the time of the latest acknowledgement
+	room         int       // units that may still be started
+	pending      int       // units that will be acknowledged
+	done         int       // acknowledgements
+	needed       int       // acknowledgements that complete the step; 0 while it starts units
+}
+
 // Pacer runs jobs in steps. It is safe for concurrent use, and holds no lock while it calls a job. So callers of Add and
 // Done may hold the locks that their jobs take.
 type Pacer struct {
@@ -65,11 +77,9 @@ type Pacer struct {
 	active bool         // a step runs, or a timer will begin one
 	sizer  sizer
 
-	step     Step // the latest
-	began    time.Time
-	done     int   // acknowledgements of the step
-	needed   int   // acknowledgements that end the step; 0 unless the step waits
-	deadline Timer // ends the wait
+	latest   Step
+	open     map[Step]*progress // the steps whose acknowledgements count: the latest, and those that have outlasted their wait
+	deadline Timer              // ends the wait for the latest step; nil unless the pacer waits
 }
 
 // New returns a pacer without jobs.
@@ -93,19 +103,27 @@ func (p *Pacer) Add(job Job) {
 	}
 }
 
-// Done acknowledges the end of a unit. It ignores units whose step has stopped waiting.
+// Done acknowledges the end of a unit.
 func (p *Pacer) Done(step Step) {
 	if step == 0 {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if step != p.step {
+	s := p.open[step]
+	if s == nil {
 		return
 	}
-	p.done++
-	if p.done == p.needed {
-		p.endStep()
+	now := p.now()
+	s.done, s.silence, s.heard = s.done+1, max(s.silence, now.Sub(s.heard)), now
+	if s.done != s.needed {
+		return
+	}
+	p.complete(s)
+	if p.deadline != nil {
+		p.deadline.Stop()
+		p.deadline = nil
+		p.endStep(s)
 	}
 }
 
@@ -128,35 +146,61 @@ func (p *Pacer) Assist(units int) {
 }
 
 func (p *Pacer) runStep() {
-	step, parts := p.beginStep()
-	if len(parts) == 0 {
-		return
+	if s := p.beginStep(); s != nil {
+		p.runBatch(s)
 	}
-	pending := 0
-	for _, part := range parts {
-		pending += part.job.Start(part.from, part.to, step)
-	}
-	p.await(step, pending)
 }
 
-// beginStep takes the units of the next step: all with acknowledgements, or all without. If there are none, the pacer rests.
-func (p *Pacer) beginStep() (_ Step, parts []portion) {
+// beginStep returns the next step. If no job is left, the pacer rests.
+func (p *Pacer) beginStep() *progress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.jobs) == 0 {
-		p.active, p.jobs, p.sizer = false, nil, sizer{}
-		return 0, nil
+		p.active, p.jobs, p.open, p.sizer = false, nil, nil, sizer{}
+		return nil
 	}
-	p.step = max(1, p.step+1)
-	p.began, p.done = p.now(), 0
-	first := p.jobs[0]
-	room := p.sizer.next(int(p.units.Load()), first.Due.Sub(p.began), first.Acknowledged)
-	for room > 0 && len(p.jobs) > 0 && p.jobs[0].Acknowledged == first.Acknowledged {
-		part := p.take(room)
+	now, first := p.now(), p.jobs[0]
+	size := p.sizer.next(int(p.units.Load()), first.Due.Sub(now), first.Acknowledged)
+	p.latest = max(1, p.latest+1)
+	s := &progress{sample: sample{size: size}, id: p.latest, acknowledged: first.Acknowledged, began: now, heard: now, room: size}
+	if p.open == nil {
+		p.open = map[Step]*progress{}
+	}
+	p.open[s.id] = s
+	return s
+}
+
+// runBatch starts the next units of a step.
+func (p *Pacer) runBatch(s *progress) {
+	pending := 0
+	for _, part := range p.takeBatch(s) {
+		pending += part.job.Start(part.from, part.to, s.id)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	s.pending += pending
+	if s.size > stepMax && p.continues(s) {
+		p.after(batchPause, func() { p.runBatch(s) })
+		return
+	}
+	p.await(s)
+}
+
+func (p *Pacer) takeBatch(s *progress) (parts []portion) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for taken := 0; taken < stepMax && p.continues(s); {
+		part := p.take(min(s.room, stepMax-taken))
 		parts = append(parts, part)
-		room -= part.to - part.from
+		taken += part.to - part.from
+		s.room -= part.to - part.from
 	}
-	return p.step, parts
+	return parts
+}
+
+// continues reports whether a step takes further units: all with acknowledgements, or all without. The caller holds the lock.
+func (p *Pacer) continues(s *progress) bool {
+	return s.room > 0 && len(p.jobs) > 0 && p.jobs[0].Acknowledged == s.acknowledged
 }
 
 // take takes units of the first job. The caller holds the lock.
@@ -174,30 +218,41 @@ func (p *Pacer) take(units int) portion {
 	return part
 }
 
-// await makes a step wait for most of its pending units. A few slow units don't hold up the others.
-func (p *Pacer) await(step Step, pending int) {
+// await makes a step wait for most of its pending units. A few slow units don't hold up the others. The caller holds the lock.
+func (p *Pacer) await(s *progress) {
+	s.needed = s.pending - s.pending/8
+	switch {
+	case s.needed == 0 || p.open[s.id] == nil: // in the second case, an earlier step has completed meanwhile
+		delete(p.open, s.id)
+		p.endStep(s)
+	case s.done >= s.needed:
+		p.complete(s)
+		p.endStep(s)
+	default:
+		p.deadline = p.after(p.sizer.patience(len(p.open)), func() { p.stopWaiting(s) })
+	}
+}
+
+// stopWaiting goes on with a small step. The late step stays open, because only its end tells slow units from stuck units.
+func (p *Pacer) stopWaiting(s *progress) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.needed = pending - pending/8
-	if p.done >= p.needed {
-		p.endStep()
-		return
+	if p.open[s.id] != s {
+		return // a step has completed while the timer fired
 	}
-	p.deadline = p.after(patience, func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		if p.step == step && p.needed > 0 {
-			p.endStep()
-		}
-	})
+	p.deadline = nil
+	p.sizer.stalled()
+	p.endStep(s)
+}
+
+// complete sizes the next steps by a step that has got its acknowledgements. The caller holds the lock.
+func (p *Pacer) complete(s *progress) {
+	s.took = p.now().Sub(s.began)
+	p.sizer.adapt(s.sample)
+	clear(p.open)
 }
 
 // endStep schedules the next step. The caller holds the lock.
-func (p *Pacer) endStep() {
-	if p.deadline != nil {
-		p.deadline.Stop()
-	}
-	pause := p.sizer.ended(p.now().Sub(p.began), p.needed > 0)
-	p.needed, p.deadline = 0, nil
-	p.after(pause, p.runStep)
+func (p *Pacer) endStep(s *progress) {
+	p.after(p.sizer.ended(p.now().Sub(s.began)), p.runStep)
 }

@@ -89,16 +89,83 @@ func TestSlowUnitsThatShareNothingKeepUp(t *testing.T) {
 	require.Less(t, took, 22*time.Second)
 }
 
+func TestUnitsThatOutlastTheWaitOfTheirStepKeepUp(t *testing.T) {
+	const units, within = 20_000, 40 * time.Second
+	for name, isSlow := range map[string]func(unit int) bool{
+		"all":             func(int) bool { return true },
+		"every fifth":     func(unit int) bool { return unit%5 == 0 },
+		"the second half": func(unit int) bool { return unit >= units/2 },
+	} {
+		for _, slow := range []time.Duration{2 * time.Second, 5 * time.Second, 8 * time.Second} {
+			steps, took := runJob(t, units, within, func(_ time.Time, unit int) time.Duration {
+				if isSlow(unit) {
+					return slow
+				}
+				return 0
+			})
+			require.Less(t, took, within+2*slow, "%s units take %v", name, slow)
+			require.LessOrEqual(t, slices.Max(steps), 4096, "units that start at once")
+		}
+	}
+}
+
+// pool is a resource that serves some units at a time, in the order of their arrival.
+type pool struct {
+	free    []time.Time // of each connection
+	service time.Duration
+	longest time.Duration // wait of a unit
+}
+
+func (p *pool) delay(now time.Time, unit int) time.Duration {
+	free := &p.free[unit%len(p.free)]
+	wait := max(0, free.Sub(now)) + p.service
+	*free, p.longest = now.Add(wait), max(p.longest, wait)
+	return wait
+}
+
 func TestASaturatedResourceGetsNoLongQueue(t *testing.T) {
-	var free time.Time
-	var longest time.Duration
-	_, took := runJob(t, 20_000, time.Second, func(now time.Time, _ int) time.Duration {
-		wait := max(0, free.Sub(now)) + time.Millisecond
-		free, longest = now.Add(wait), max(longest, wait)
-		return wait
-	})
-	require.Less(t, longest, 150*time.Millisecond)
-	require.Less(t, took, 25*time.Second, "the resource needs 20 s")
+	const units = 20_000
+	for _, c := range []struct {
+		connections      int
+		service, longest time.Duration
+	}{
+		{1, time.Millisecond, 150 * time.Millisecond},
+		{50, 20 * time.Millisecond, 100 * time.Millisecond},
+		{1, 200 * time.Millisecond, 30 * time.Second}, // even the smallest step outlasts its wait
+		{10, 2 * time.Second, 30 * time.Second},
+		{100, time.Second, 10 * time.Second},
+	} {
+		p := &pool{free: make([]time.Time, c.connections), service: c.service}
+		_, took := runJob(t, units, time.Second, p.delay)
+		require.Less(t, p.longest, c.longest, "%+v", c)
+		require.Less(t, took, 2*units*c.service/time.Duration(c.connections), "%+v", c)
+	}
+}
+
+func TestAResourceThatHasStalledIsNotFloodedAfterwards(t *testing.T) {
+	for _, stall := range []time.Duration{2 * time.Second, time.Minute} {
+		for _, stallsAt := range []int{0, 1000} {
+			p := &pool{free: make([]time.Time, 1), service: time.Millisecond}
+			var resumes time.Time
+			var longest time.Duration
+			meanwhile := 0
+			runJob(t, 20_000, time.Second, func(now time.Time, unit int) time.Duration {
+				if unit == stallsAt {
+					resumes = now.Add(stall)
+					p.free[0] = resumes
+				}
+				wait := p.delay(now, unit)
+				if now.Before(resumes) {
+					meanwhile++
+				} else {
+					longest = max(longest, wait)
+				}
+				return wait
+			})
+			require.Less(t, meanwhile, 256, "units during a stall of %v", stall)
+			require.Less(t, longest, time.Second, "after a stall of %v", stall)
+		}
+	}
 }
 
 func TestAFewStuckUnitsHoldUpNoOthers(t *testing.T) {
