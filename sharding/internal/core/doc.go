@@ -30,5 +30,5 @@
 // differs from that of the regions with shards takes no part.
 package core
 
-// Reading order: message, region, hosting, lingering, warmup; strategy, planner; coordinator, peer, hosts, shard,
+// Reading order: message, region, hosting, lingering, warmup; strategy, planner, evacuation; coordinator, peer, hosts, shard,
 // handoff, remnant, rebalance, load, operator, reason; lease; wire.

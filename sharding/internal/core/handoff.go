@@ -280,10 +280,14 @@ func (c *Coordinator) evacuateSoon(now time.Time, p *peer) {
 func (c *Coordinator) evacuate(now time.Time, p *peer) {
 	why, due := c.whyEvacuate(now, p)
 	if !due {
+		p.evacuation = evacuation{}
 		return
 	}
+	if p.evacuation.began.IsZero() {
+		p.evacuation = newEvacuation(now, len(p.shards), p.entities, 2*c.HoldMax)
+	}
 	must := why == HostLeft
-	limit := max(c.HandOffsMin, len(p.shards)/8)
+	limit := p.evacuation.limit(now, len(p.shards), max(c.HandOffsMin, len(p.shards)/8))
 	if p.moving <= limit/2 {
 		var ready []uint32
 		for _, id := range p.shards {

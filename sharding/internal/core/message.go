@@ -78,6 +78,8 @@ type (
 		Awaits []Home
 		// Loads has the load of each of Hosted plus 1, or 0 if that is unknown. It is nil if the region measures nothing.
 		Loads []uint32
+		// Entities is about how many entities the region runs, if stopping them takes time; otherwise 0.
+		Entities uint32
 	}
 	// GetHomes asks where shards are, because messages wait for them.
 	GetHomes struct {

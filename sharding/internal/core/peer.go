@@ -23,6 +23,7 @@ type peer struct {
 	unproven   bool
 	warming    bool
 	recovers   bool
+	entities   uint32
 	unmeasured bool
 	version    string
 
@@ -31,11 +32,12 @@ type peer struct {
 	remnants   []Grant
 	load       float64 // of its shards
 
-	host      int // its index in Coordinator.hosts, or -1
-	shards    []uint32
-	moving    int // number of shards being handed over, without those in slow hand-offs
-	releaseAt time.Time
-	tell      []Home
+	host       int // its index in Coordinator.hosts, or -1
+	shards     []uint32
+	moving     int // number of shards being handed over, without those in slow hand-offs
+	evacuation evacuation
+	releaseAt  time.Time
+	tell       []Home
 }
 
 // staleClaim is a claim to a shard that lost against a newer grant.
@@ -121,6 +123,7 @@ func (p *peer) update(m Register) (changed bool) {
 	p.registered, p.seq, p.session, p.weight = true, m.Seq, m.Session, m.Weight
 	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
 	p.byEntity, p.unproven, p.warming, p.recovers = m.ByEntity, m.Unproven, m.Warming, m.Recovers
+	p.entities = m.Entities
 	return changed
 }
 

@@ -25,6 +25,7 @@ type service struct {
 	moves       int
 	starts      func(n Node) Starts
 	load        func(shard uint32) float64
+	stop        func(shard uint32) // nil: shards stop at once
 }
 
 const serviceShards = 128
@@ -79,17 +80,22 @@ func (s *service) leave(i int) {
 
 func (s *service) run(d time.Duration) {
 	for range d / (250 * time.Millisecond) {
-		s.now = s.now.Add(250 * time.Millisecond)
+		s.step(250 * time.Millisecond)
+	}
+}
+
+// step advances the time, and delivers all messages.
+func (s *service) step(d time.Duration) {
+	s.now = s.now.Add(d)
+	for _, m := range s.members {
+		s.tick(s.regions[m.Node])
+	}
+	s.coordinator.Tick(s.now)
+	for busy := true; busy; {
+		busy = s.carryOut(nil, s.coordinator.Take())
 		for _, m := range s.members {
-			s.tick(s.regions[m.Node])
-		}
-		s.coordinator.Tick(s.now)
-		for busy := true; busy; {
-			busy = s.carryOut(nil, s.coordinator.Take())
-			for _, m := range s.members {
-				r := s.regions[m.Node]
-				busy = s.carryOut(r, r.Take()) || busy
-			}
+			r := s.regions[m.Node]
+			busy = s.carryOut(r, r.Take()) || busy
 		}
 	}
 }
@@ -124,7 +130,11 @@ func (s *service) carryOut(r *Region, effects []Effect) bool {
 			s.coordinator.Found(e.Node)
 		case StopShard:
 			s.moves++
-			r.ShardStopped(s.now, e.Shard)
+			if s.stop != nil {
+				s.stop(e.Shard)
+			} else {
+				r.ShardStopped(s.now, e.Shard)
+			}
 		}
 	}
 	return len(effects) > 0
@@ -295,4 +305,43 @@ func TestFewShardsOfAPopulousHostMoveAtATime(t *testing.T) {
 	}
 	require.Equal(t, serviceShards/10, largestBatch(populousMin-1))
 	require.Equal(t, serviceShards/gentleBatches, largestBatch(populousMin))
+}
+
+// drainWith drains a host of half the shards, each of which has so many entities and takes so long to stop. It returns the most
+// shards that were stopping at a time.
+func drainWith(t *testing.T, perShard int, stopTime time.Duration) (most int, took time.Duration) {
+	s := newService(nil, "", "")
+	r := s.regions[s.members[1].Node]
+	s.starts = func(n Node) Starts { return Starts{Running: perShard * len(s.regions[n].hosted)} }
+	s.run(time.Second)
+	require.Len(t, r.hosted, serviceShards/2)
+	var stopping []uint32
+	s.stop = func(shard uint32) { stopping = append(stopping, shard) }
+	began := s.now
+	r.Drain(s.now, true)
+	for s.step(0); !r.Drained(); s.step(0) {
+		require.NotEmpty(t, stopping, "the hand-offs follow each other without a pause")
+		most, s.now = max(most, len(stopping)), s.now.Add(stopTime)
+		for _, shard := range stopping {
+			r.ShardStopped(s.now, shard)
+		}
+		stopping = nil
+	}
+	return most, s.now.Sub(began)
+}
+
+func TestAPopulousHostDrainsInSmallBatches(t *testing.T) {
+	for perShard, want := range map[int]int{populousMin/64 - 1: 16, 2000: 4, 4000: 2, 16_000: 1} {
+		most, _ := drainWith(t, perShard, 50*time.Millisecond)
+		require.Equal(t, want, most, "%d entities in each shard", perShard)
+	}
+}
+
+func TestSmallBatchesEndWhenTheyFallBehind(t *testing.T) {
+	for _, stopTime := range []time.Duration{300 * time.Millisecond, 900 * time.Millisecond} {
+		_, usual := drainWith(t, 1, stopTime)
+		most, took := drainWith(t, 4000, stopTime)
+		require.Equal(t, 16, most)
+		require.LessOrEqual(t, took, usual+1500*time.Millisecond)
+	}
 }

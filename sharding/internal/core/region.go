@@ -74,7 +74,7 @@ type Region struct {
 	revoked  map[uint32]actor.Epoch
 	remnants map[Grant]Urgency
 	warmUp   warmUp
-	populous bool // it runs at least populousMin entities
+	entities uint32 // that it runs; 0 if they are fewer than populousMin
 
 	session uint64 // number of the current lease; 0: none
 
@@ -343,8 +343,8 @@ func (r *Region) registration() Register {
 	hosted := r.Hosted()
 	return Register{
 		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: hosted, Session: r.session,
-		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.populous,
-		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted),
+		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
+		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entities,
 	}
 }
 

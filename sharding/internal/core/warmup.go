@@ -68,10 +68,13 @@ func (w *warmUp) isQueued(now time.Time, s Starts) bool {
 
 // Observe takes the starts of this node's entities. The actor calls it at each tick.
 func (r *Region) Observe(now time.Time, s Starts) {
-	wasPopulous := r.populous
-	r.populous = s.Running >= populousMin
+	populous, wasPopulous := s.Running >= populousMin, r.entities > 0
+	r.entities = 0
+	if populous {
+		r.entities = uint32(s.Running)
+	}
 	warmedUp := r.warmUp.step(now, s)
-	if (warmedUp || r.populous != wasPopulous) && r.registered && r.byEntity {
+	if (warmedUp || populous != wasPopulous) && r.registered && r.byEntity {
 		r.registerAt = now
 	}
 }

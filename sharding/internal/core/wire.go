@@ -2,6 +2,7 @@ package core
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -105,7 +106,8 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 		b = wire.AppendBool(b, flag)
 	}
 	b = wire.AppendUvarint(b, uint64(len(m.Remnants)))
-	return appendShards(appendHomes(b, m.Awaits), m.Loads), nil
+	b = appendShards(appendHomes(b, m.Awaits), m.Loads)
+	return wire.AppendUvarint(b, uint64(m.Entities)), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -127,6 +129,7 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 	if m.ByEntity {
 		m.Unproven, m.Warming, m.Recovers = r.Bool(), r.Bool(), r.Bool()
 		remnants, m.Awaits, m.Loads = r.Uvarint(), readHomes(r), readShards(r)
+		m.Entities = uint32(min(r.Uvarint(), math.MaxUint32))
 	}
 	if remnants > uint64(len(claims)) {
 		r.Fail("%d remnants among %d shards", remnants, len(claims))

@@ -56,8 +56,8 @@ var golden = []struct {
 	{"troupe.sharding.RemnantsOver.v1", RemnantsOver{wireHead(), wireHomes()}, headBytes + homesBytes},
 	{"troupe.sharding.Register.v1", Register{
 		Head: wireHead(), Shards: 128, Hosted: []Hosted{{Grant: wireGrant()}}, ByEntity: true, Unproven: true, Recovers: true,
-		Remnants: []Grant{wireGrant()}, Awaits: wireHomes(), Loads: []uint32{300},
-	}, headBytes + "8001" + "0000" + "02" + grantBytes + "01" + grantBytes + "00" + "000000" + "01010001" + "01" + homesBytes + "01ac02"},
+		Remnants: []Grant{wireGrant()}, Awaits: wireHomes(), Loads: []uint32{300}, Entities: 301,
+	}, headBytes + "8001" + "0000" + "02" + grantBytes + "01" + grantBytes + "00" + "000000" + "01010001" + "01" + homesBytes + "01ac02" + "ad02"},
 	{"troupe.sharding.LastSent.v1", LastSent{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Retired.v1", Retired{Node{Addr: "a:1", UID: 2}}, "03613a310000000000000002"},
 }
