@@ -32,7 +32,8 @@ func (Returns[R]) returns(R) {}
 //     also says if there is no connection to the actor's node, or the actor waits for a restart
 //   - [ErrTimeout] before the deadline: no answer can come, because the handler has failed, or the node that
 //     has the request is gone. The error names the cause, and after a panic it is also a [*PanicError]. The request is
-//     perhaps done. An ask stays open if its request was passed on, or sent to several actors
+//     perhaps done. An ask stays open if its request was passed on or sent to several actors, or if the handler
+//     has taken a [Responder] or read [Context.Sender]
 //   - [ErrStopped]: the system ended before the answer came
 //   - [ErrDeadLetter]: the request could not be delivered
 //   - [*ReplyTypeError]: the answer has another type

@@ -36,14 +36,15 @@ const hookWaitMax = 500 * time.Millisecond
 type orphan struct {
 	ask     *process
 	handler uint32 // see custody
+	first   *cell  // the actor of this node that has had the request first, if that isn't the failed actor
 	err     *abandonedError
 	timer   Timer
 }
 
 // abandonAsk ends the ask of the current message, whose handler has failed. inCallback says that the handler was a continuation.
 //
-// The ask stays open if the request was passed on, or if the failed turn is the first one and has taken a Responder. The ask
-// waits for the supervisor's decision if the actor has a hook, which may answer, or work, which goes on after a Resume.
+// The ask stays open if the request was passed on, or if the failed turn is the first one and has taken a Responder or read the
+// sender. The ask waits for the supervisor's decision if the actor has a hook, which may answer, or work, which goes on after a Resume.
 func (c *cell) abandonAsk(failure error, inCallback bool) {
 	a := askScopeOf(c.from)
 	if a == nil {
@@ -55,6 +56,12 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 	o := &orphan{ask: c.from, handler: c.holderID(c.incarnation)}
 	if holder := a.custody.holder.Load(); holder != o.handler && (!inCallback || holder != o.handler|withResponder) {
 		return
+	}
+	if !inCallback && a.custody.has(exposed) {
+		return
+	}
+	if a.ctx.cell != c {
+		o.first = a.ctx.cell
 	}
 	o.err = &abandonedError{cause: "its handler has failed"}
 	c.sys.contain("describing a failure", func() { o.err.describe(failure) }) // the methods of failure are user code
@@ -94,8 +101,18 @@ func (x *extras) settleOrphan(mayAnswer bool) {
 	}
 }
 
-// fail ends the ask, unless it has ended or has another holder by now. It is safe on every goroutine.
+// fail ends the ask. An actor that has forwarded the request may still be in that handler and answer itself, so the ask ends
+// after that handler. fail is safe on every goroutine.
 func (o *orphan) fail() {
+	if o.first == nil {
+		o.end()
+		return
+	}
+	o.first.signal(signal{kind: signalAfterHandler, then: &continuation{fn: o.end}})
+}
+
+// end ends the ask now, unless it has ended or has another holder by now.
+func (o *orphan) end() {
 	a := askScopeOf(o.ask)
 	if !a.custody.release(o.handler) || isAnswered(o.ask) || !o.ask.sys.clock.Now().Before(a.deadline) {
 		return

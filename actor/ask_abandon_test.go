@@ -97,6 +97,17 @@ func TestAnAskStaysOpenWhileItsAnswerCanCome(t *testing.T) {
 			r := actor.ReplyLater(ctx, actor.Returns[string]{})
 			time.AfterFunc(time.Second, func() { r.Reply("answer") })
 		},
+		"the sender in a message": func(ctx *actor.Context, slow, _ actor.PID) { slow.Tell(ctx.Sender()) },
+		"answered after a forward": func(ctx *actor.Context, _, failing actor.PID) {
+			ctx.Forward(failing)
+			time.Sleep(time.Second)
+			ctx.Reply("answer")
+		},
+		"passed on again later": func(ctx *actor.Context, slow, failing actor.PID) {
+			ctx.TellFrom(failing, "request", ctx.Sender())
+			time.Sleep(time.Second / 2)
+			ctx.TellFrom(slow, "request", ctx.Sender())
+		},
 		"resumed with work": func(ctx *actor.Context, _, _ actor.PID) { afterSleep(ctx, time.Second, func() { ctx.Reply("answer") }) },
 		"forwarded with a fallback": func(ctx *actor.Context, _, failing actor.PID) {
 			r := actor.ReplyLater(ctx, actor.Returns[string]{})
@@ -124,6 +135,10 @@ func TestAnAskStaysOpenWhileItsAnswerCanCome(t *testing.T) {
 						actor.Await(ctx, func(context.Context) (bool, error) { time.Sleep(time.Second); return true, nil }, func(bool, error) {})
 						return
 					}
+					if asker, ok := ctx.Message().(actor.PID); ok {
+						asker.Tell("answer")
+						return
+					}
 					ctx.Reply("answer")
 				})
 				slow.Tell("be busy")
@@ -140,6 +155,21 @@ func TestAnAskStaysOpenWhileItsAnswerCanCome(t *testing.T) {
 	}
 }
 
+func TestAnAskEndsAlthoughItsForwarderHasStopped(t *testing.T) {
+	inCallWorld(t, actor.Config{}, func(w callWorld) {
+		failing := w.spawn(func(*actor.Context) {
+			time.Sleep(time.Second)
+			panic("a bug")
+		})
+		_, took, err := w.ask(w.spawn(func(ctx *actor.Context) {
+			ctx.Forward(failing)
+			ctx.Stop(ctx.Self())
+		}))
+		require.ErrorContains(t, err, "perhaps done")
+		require.Equal(t, time.Second, took)
+	})
+}
+
 // apologizer answers the request on which it has failed.
 type apologizer struct{ asker actor.PID }
 
@@ -150,6 +180,12 @@ func (a *apologizer) Receive(ctx *actor.Context) {
 
 func (a *apologizer) PreRestart(*actor.Context, error) { a.asker.Tell("sorry") }
 
+// silentHook has a hook that doesn't answer.
+type silentHook struct{}
+
+func (silentHook) Receive(*actor.Context)           { panic("a bug") }
+func (silentHook) PreRestart(*actor.Context, error) {}
+
 func TestAHookMayAnswerForAFailedHandlerWithinHalfASecond(t *testing.T) {
 	inCallWorld(t, actor.Config{}, func(w callWorld) {
 		prompt, err := w.sys.Spawn("", func() actor.Actor { return &apologizer{} })
@@ -158,7 +194,7 @@ func TestAHookMayAnswerForAFailedHandlerWithinHalfASecond(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "sorry", answer)
 
-		late, err := w.sys.Spawn("", func() actor.Actor { return &apologizer{} }, actor.Supervise{Backoff: actor.Backoff{Min: time.Minute}})
+		late, err := w.sys.Spawn("", func() actor.Actor { return silentHook{} }, actor.Supervise{Backoff: actor.Backoff{Min: time.Minute}})
 		require.NoError(t, err)
 		_, took, err := w.ask(late)
 		require.ErrorContains(t, err, "perhaps done")

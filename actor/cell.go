@@ -254,7 +254,7 @@ func (c *cell) handle(s signal) {
 		c.resume()
 	case signalInspect:
 		s.then.msg.(*inspection).run(c)
-	case signalVisit:
+	case signalVisit, signalAfterHandler:
 		s.then.fn()
 	case signalContinue:
 		c.runContinuation(s.then)

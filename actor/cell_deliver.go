@@ -183,6 +183,8 @@ func answerDead(s signal) {
 		s.then.msg.(*inspection).over.Open()
 	case signalContinue:
 		s.then.abandon()
+	case signalAfterHandler:
+		s.then.fn()
 	}
 }
 

@@ -32,7 +32,8 @@ func (c *Context) Message() any {
 }
 
 // Sender returns the sender of the message being handled: the actor that used
-// [Context.Tell], or the asker. It is the zero PID if there is none.
+// [Context.Tell], or the asker. It is the zero PID if there is none. The result may go anywhere, so if the handler
+// fails after the call, an ask stays open until its deadline.
 func (c *Context) Sender() PID {
 	to, _ := c.sender()
 	noteExposed(to)

@@ -167,6 +167,10 @@ func (c *Context) Value(key any) any {
 	if key == (carry.Key{}) {
 		return c.scope.Load().carried()
 	}
+	if key == (lifecycle.SenderKey{}) {
+		to, _ := c.sender()
+		return PID{p: to}
+	}
 	if key == (carry.CarrierKey{}) {
 		return carrier{c.cell}
 	}

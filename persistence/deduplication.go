@@ -169,7 +169,7 @@ type confirmer interface{ Confirm() }
 
 // answerAgain answers a duplicate of the command with the original replies.
 func (o outcome) answerAgain(ctx *actor.Context) {
-	if ctx.Sender().IsZero() {
+	if asker.Peek(ctx).IsZero() {
 		return
 	}
 	for _, stored := range o.answers {
@@ -179,7 +179,7 @@ func (o outcome) answerAgain(ctx *actor.Context) {
 		}
 		ctx.Reply(msg)
 	}
-	if len(o.answers) == 0 && asker.Is(ctx.Sender()) { // others may expect no answer
+	if len(o.answers) == 0 && asker.Is(asker.Peek(ctx)) { // others may expect no answer
 		ctx.Reply(actor.Failure{Err: ErrRepeated})
 	}
 }

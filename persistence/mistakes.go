@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/mistake"
 	"github.com/troupe-go/troupe/internal/base/sendable"
+	"github.com/troupe-go/troupe/internal/local/asker"
 )
 
 func mistakesOf(sys *actor.System) *mistake.Reporter {
@@ -35,7 +36,7 @@ func checkReplies(ctx *actor.Context, p *plan) {
 	if len(p.then) > 0 || p.verdict != handled || command == nil {
 		return
 	}
-	if _, asked := actor.AskDeadline(ctx.Sender()); asked && !sendable.IsOwn(reflect.TypeOf(command)) {
+	if _, asked := actor.AskDeadline(asker.Peek(ctx)); asked && !sendable.IsOwn(reflect.TypeOf(command)) {
 		mistakesOf(ctx.System()).ReportNoAnswer(reflect.TypeOf(command), "return the effect through persistence.Reply on every path of Decide")
 	}
 }

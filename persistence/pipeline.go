@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/internal/local/relay"
 )
@@ -140,7 +141,7 @@ var errUnhandled = errors.New("the entity doesn't handle the command")
 
 func (e *entity) unhandled(ctx *actor.Context, c *command) {
 	ctx.Unhandled()
-	if relay.StepOf(ctx.Sender()) != nil { // a feed needs an answer, also for a record that was forwarded
+	if relay.StepOf(asker.Peek(ctx)) != nil { // a feed needs an answer, also for a record that was forwarded
 		c.plan, c.delivery = refusal(fmt.Errorf("%w %T", errUnhandled, e.store.behaviour.currentCommand())), false
 		e.carryOut(ctx, c)
 	}
@@ -294,7 +295,7 @@ func (e *entity) reply(ctx *actor.Context, c *command) {
 			e.store.behaviour.run(ctx, s.value, e.state)
 		case s.kind == ownAction:
 			s.value.(func(*actor.Context))(ctx)
-		case ctx.Sender().IsZero():
+		case asker.Peek(ctx).IsZero():
 		case s.kind == computedReply:
 			ctx.Reply(e.store.behaviour.compute(s.value, e.state, Position{e.store.cfg.ID, e.seq}))
 		default:
@@ -354,7 +355,7 @@ func (e *entity) replyToDelivery(ctx *actor.Context, c command) {
 func (e *entity) refuse(ctx *actor.Context, c *command, cause error) {
 	err := e.errorAt("persist", cause)
 	switch {
-	case ctx.Sender().IsZero():
+	case asker.Peek(ctx).IsZero():
 		ctx.Log().Warn().Str("id", err.ID).Err(err).Msg("command refused; nobody waits for its answer")
 	case c.record != nil && errors.Is(cause, codec.ErrUnregistered):
 		c.record.Fail(err) // the program is at fault, not the record
@@ -371,7 +372,7 @@ func (e *entity) abort(ctx *actor.Context, c *command, step string, cause error)
 	switch {
 	case c.record != nil:
 		c.record.Fail(err)
-	case !ctx.Sender().IsZero():
+	case !asker.Peek(ctx).IsZero():
 		askoutcome.Release(ctx) // the store's error says whether the command had an effect
 		ctx.Reply(actor.Failure{Err: err})
 	}

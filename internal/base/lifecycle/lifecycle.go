@@ -76,6 +76,9 @@ type Marker interface {
 	MarkDone()
 }
 
+// SenderKey is the key under which an actor.Context has the actor.PID of the current message's sender; see asker.Peek.
+type SenderKey struct{}
+
 // OriginKey is the key under which the context of an ask has the actor.PID of the actor that waits for the answer.
 type OriginKey struct{}
 

@@ -2,11 +2,15 @@ package asker
 
 import (
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // Is reports whether the sender of a message is an ask, on this node or another.
 func Is(sender actor.PID) bool { return wire.IsAskPath(sender.Location().Path) }
+
+// Peek is actor.Context.Sender for a caller that only examines the sender. If the handler fails later, an ask still ends at once.
+func Peek(ctx *actor.Context) actor.PID { return ctx.Value(lifecycle.SenderKey{}).(actor.PID) }
 
 // Refuse makes a message a dead letter. If its sender is an ask, the ask fails with cause.
 func Refuse(sys *actor.System, to actor.PID, msg any, sender actor.PID, reason actor.DropReason, cause error) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
@@ -167,7 +168,7 @@ func StepOf(sender actor.PID) *Step { return ref.Of[*Step](sender) }
 // It returns nil for a record that another entity has forwarded. Forwarded records have no order, so their
 // positions can't identify duplicates.
 func OwnStep(ctx *actor.Context) *Step {
-	s := StepOf(ctx.Sender())
+	s := StepOf(asker.Peek(ctx))
 	if s == nil {
 		return nil
 	}
