@@ -157,7 +157,6 @@ func (s *System) askAny(ctx context.Context, to *process, msg any) (any, error) 
 		own.onTurn()
 		return own.cell.ask(to, msg, now, wait)
 	}
-	noteNestedAsk(ctx)
 	r := s.newReply(to, now, wait)
 	r.noteOrigin(ctx)
 	defer s.temps.remove(r)

@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"context"
 	"sync/atomic"
 	"time"
 
@@ -110,12 +109,6 @@ func (c *cell) hold(env envelope, a *askScope, g *gates.Gate, ask gates.Ask) (re
 // blockedAskKey is the key under which a context has the slot of the ask whose actor is blocked until the context's work ends.
 // The value may be read outside the actor's turn.
 type blockedAskKey struct{}
-
-// noteNestedAsk is called for an ask with a context that isn't the Context of a turn, but may be derived from one, or belong to [Await].
-func noteNestedAsk(ctx context.Context) {
-	slot, _ := ctx.Value(blockedAskKey{}).(*gates.Slot)
-	slot.NoteNestedAsk()
-}
 
 // slotOfAsk returns the slot of the ask that a scope came with, or nil. s may be nil.
 func (s *scope) slotOfAsk() *gates.Slot {
