@@ -129,7 +129,7 @@ func (x *extras) noteAwaited(slot *gates.Slot) {
 }
 
 // admitsStart implements AdmitsStart of admission.Node.
-func (s *System) admitsStart(g *gates.Gate, msg, from any, to func() any) bool {
+func (s *System) admitsStart(g *gates.Gate, msg, from any, members gates.Members, id string) bool {
 	asker, _ := from.(PID)
 	a := askScopeOf(asker.p)
 	if a == nil || !g.InUse() || !g.Observes(a.arrival()) {
@@ -140,7 +140,7 @@ func (s *System) admitsStart(g *gates.Gate, msg, from any, to func() any) bool {
 	if overload.IsOwn(ask.Request, false) || g.Decide(s.clock.Now(), ask) == gates.Admit {
 		return true
 	}
-	receiver, _ := to().(PID)
+	receiver, _ := members.RefOf(id).(PID)
 	s.dropBecause(receiver, msg, asker, DropOverloaded, errShed)
 	return false
 }

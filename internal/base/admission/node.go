@@ -9,11 +9,17 @@ import (
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
+// Members are the actors of a gate, running or not.
+type Members interface {
+	// RefOf returns the actor.PID of the member with an id.
+	RefOf(id string) any
+}
+
 // Node has the gates of an actor system, which provides it as an extension. It is safe for concurrent use.
 type Node struct {
 	// AdmitsStart reports whether a message may start an actor of a gate. Otherwise the message is an ask, and has been
-	// refused. from is the sender's actor.PID, and to returns the receiver's.
-	AdmitsStart func(g *Gate, msg, from any, to func() any) bool
+	// refused. from is the sender's actor.PID, and id names the receiver among the members.
+	AdmitsStart func(g *Gate, msg, from any, members Members, id string) bool
 
 	// TenantKey is the key of the metadata that names the tenant of an ask, or empty.
 	TenantKey string

@@ -20,6 +20,8 @@ func (b *buffer) admitsStart(m Message) bool {
 	if m.From.IsZero() || !m.isPlain() {
 		return true
 	}
-	id := m.ID
-	return b.gates.AdmitsStart(b.gate, m.Msg, m.From, func() any { return b.recipient(id) })
+	return b.gates.AdmitsStart(b.gate, m.Msg, m.From, b, m.ID)
 }
+
+// RefOf implements admission.Members.
+func (b *buffer) RefOf(id string) any { return b.recipient(id) }
