@@ -168,15 +168,14 @@ func (i *inbound) feedOrdinary(b []byte) error {
 	return err
 }
 
-// pause delivers the messages read so far, and lets the receivers run.
-func (i *inbound) pause() {
-	if i.pacer.Yields(i.got + 1) {
-		i.handOver()
-		if c, ok := i.conn.(transport.YieldingConn); ok {
-			c.Yield()
-		}
+func (i *inbound) pause() { i.pacer.Pause(i.got, i.yield) }
+
+// yield delivers the messages read so far, and lets the receivers run.
+func (i *inbound) yield() {
+	i.handOver()
+	if c, ok := i.conn.(transport.YieldingConn); ok {
+		c.Yield()
 	}
-	i.pacer.Resume()
 }
 
 // count adds what has been read to the peer's instruments.
@@ -283,7 +282,7 @@ func (i *inbound) frame(b []byte) error {
 
 // message delivers a message, after a pause if one is due.
 func (i *inbound) message(body []byte) error {
-	if queue.PauseDue(i.got+1) && i.lane.Stream() == proto.StreamOrdinary {
+	if i.pacer.PauseDue(i.got) && i.lane.Stream() == proto.StreamOrdinary {
 		i.pause()
 	}
 	if i.indexes.isDue() {

@@ -28,9 +28,9 @@
 //	anything else, if nothing waits yet       the goroutine of the connection, which is woken
 //	anything else                             the goroutine already woken: it takes all that waits
 //
-// If messages go both ways, a reader pauses after every 32 messages. Then the actors that it has woken
-// run, and their messages go out together, so both nodes work at the same time. Figures and
-// alternatives are in docs/decisions, under "who writes".
+// If messages go both ways, a reader pauses after each piece of data, and within it after every 32 messages.
+// Then the actors that it has woken run, and their messages go out together, so both nodes work at the same time.
+// Figures and alternatives are in docs/decisions, under "who writes".
 package queue
 
 // Reading order: queue, lane, backlog, receipt, large, flow, account, header.

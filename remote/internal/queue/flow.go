@@ -57,9 +57,13 @@ func onNext(bytes int, deferred bool) action {
 	return leave
 }
 
-// yields reports whether a reader lets other goroutines run after its nth message. That
+// yields reports whether a reader lets other goroutines run, n messages after it has last done so. That
 // pays off if they send something back.
-func yields(replied bool, n uint64) bool { return replied || n%idleEvery == 0 }
+func yields(replied bool, n uint64) bool { return replied || n >= idleEvery }
+
+// wasCutShort reports whether a yield has probably ended before all receivers have run, given how many messages were read
+// before the yield, and sent during it. Go's scheduler resumes a goroutine that yields after at most 61 others.
+func wasCutShort(read, sent uint64) bool { return sent > 0 && sent < read }
 
 // takeSingle reports whether a message answers one that came alone. It returns true once.
 func (f *Flow) takeSingle() bool { return f.single.Load() && f.single.Swap(false) }
@@ -82,17 +86,16 @@ func (f *Flow) sent() (n uint64) {
 // ReadPacer paces the reading of one connection from the node. The goroutine that reads uses it:
 //
 //	p.Begin()
-//	… read a piece; after each message for which PauseDue says so, pause …
+//	… read a piece; between its messages, call Pause if PauseDue says so …
 //	p.Arrived(n)
-//	… pause …
+//	p.Pause(…)
 //	p.End()
-//
-// To pause, it delivers what it has read and yields its processor if Yields says so, and calls
-// Resume.
 type ReadPacer struct {
 	flow    *Flow
 	sent    uint64 // messages to the node when the last piece began
 	replied bool   // messages were sent during the piece before
+
+	pausedAt, yieldedAt uint64 // messages that had been read then
 }
 
 // Reader returns a pacer for a new connection from the node.
@@ -105,14 +108,25 @@ func (p *ReadPacer) Begin() {
 	p.flow.reading.Add(1)
 }
 
-// PauseDue reports whether reading pauses before the nth message.
-func PauseDue(n uint64) bool { return n%turnEvery == 0 }
+// PauseDue reports whether reading pauses after the connection's nth message. The count begins at the last pause, so that
+// the answers to a small piece go out in one write.
+func (p *ReadPacer) PauseDue(n uint64) bool { return n-p.pausedAt >= turnEvery }
 
-// Yields reports whether a pause before the nth message lets other goroutines run.
-func (p *ReadPacer) Yields(n uint64) bool { return yields(p.replied, n) }
-
-// Resume ends a pause, and writes the messages that were sent during it.
-func (p *ReadPacer) Resume() { p.flow.writeDeferred() }
+// Pause lets the receivers of the first n messages run if that pays off, and writes the messages that were sent meanwhile.
+// yield has to deliver what has been read, and to yield the processor.
+func (p *ReadPacer) Pause(n uint64, yield func()) {
+	read := n - p.pausedAt
+	p.pausedAt = n
+	if yields(p.replied, n-p.yieldedAt) {
+		p.yieldedAt = n
+		before := p.flow.sent()
+		yield()
+		if wasCutShort(read, p.flow.sent()-before) {
+			yield()
+		}
+	}
+	p.flow.writeDeferred()
+}
 
 // Arrived notes how many messages the piece had.
 func (p *ReadPacer) Arrived(n uint64) {

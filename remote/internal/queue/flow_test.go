@@ -32,8 +32,35 @@ func TestFlowDecisions(t *testing.T) {
 	require.True(t, yields(yes, 1), "messages go both ways")
 	require.False(t, yields(no, idleEvery-1))
 	require.True(t, yields(no, idleEvery))
-	require.True(t, PauseDue(turnEvery))
-	require.False(t, PauseDue(turnEvery+1))
+}
+
+func TestAPauseIsDueAFixedNumberOfMessagesAfterTheLast(t *testing.T) {
+	reader := (&Flow{}).Reader()
+	require.True(t, reader.PauseDue(turnEvery))
+	reader.Pause(turnEvery-2, func() {})
+	require.False(t, reader.PauseDue(turnEvery), "a small piece isn't divided")
+	require.True(t, reader.PauseDue(2*turnEvery-2))
+}
+
+func TestAReaderYieldsOnceMoreIfOnlySomeReceiversHaveAnswered(t *testing.T) {
+	const read = 8
+	for answers, want := range map[int]int{0: 1, 1: 2, read - 1: 2, read: 1} {
+		flow := &Flow{}
+		l, reader := NewLane(proto.LaneOrdinary, 1<<20, flow, nil), flow.Reader()
+		l.Open(streamOn(&countingConn{}), proto.Identity{}, proto.BareForm)
+		put := func() { l.Put([]byte{0, 0, 0, 1, byte(proto.KindMessage)}, l.Form(), 0) }
+		put() // messages go both ways
+		reader.Begin()
+		yielded := 0
+		reader.Pause(read, func() {
+			yielded++
+			for range answers {
+				put()
+			}
+		})
+		reader.End()
+		require.Equal(t, want, yielded, "%d answers", answers)
+	}
 }
 
 // countingConn counts the calls of Flush and FlushInline.
