@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/config"
 	"github.com/troupe-go/troupe/internal/clustered/erasures"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -314,7 +315,7 @@ type unstorable[C any] struct{ cause error }
 func (u unstorable[C]) Receive(ctx *actor.Context, msg C) { refuseUnstorable(ctx, msg, u.cause) }
 
 func refuseUnstorable(ctx *actor.Context, msg any, cause error) {
-	if ctx.Sender().IsZero() {
+	if asker.Peek(ctx).IsZero() {
 		ctx.System().Drop(ctx.Self(), msg, actor.PID{}, actor.DropNoRecipient)
 	} else {
 		ctx.Reply(actor.Failure{Err: cause})

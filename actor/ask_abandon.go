@@ -36,7 +36,6 @@ const hookWaitMax = 500 * time.Millisecond
 type orphan struct {
 	ask     *process
 	handler uint32 // see custody
-	first   *cell  // the actor of this node that has had the request first, if that isn't the failed actor
 	err     *abandonedError
 	timer   Timer
 }
@@ -50,18 +49,13 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 	if a == nil {
 		return
 	}
+	c.endForward()
 	if p, panicked := failure.(*PanicError); panicked && p.pc != 0 && !p.inAsk && !a.custody.isFrom(c) {
 		p.inAsk = true
 	}
 	o := &orphan{ask: c.from, handler: c.holderID(c.incarnation)}
 	if holder := a.custody.holder.Load(); holder != o.handler && (!inCallback || holder != o.handler|withResponder) {
 		return
-	}
-	if !inCallback && a.custody.has(exposed) {
-		return
-	}
-	if a.ctx.cell != c {
-		o.first = a.ctx.cell
 	}
 	o.err = &abandonedError{cause: "its handler has failed"}
 	c.sys.contain("describing a failure", func() { o.err.describe(failure) }) // the methods of failure are user code
@@ -101,19 +95,35 @@ func (x *extras) settleOrphan(mayAnswer bool) {
 	}
 }
 
-// fail ends the ask. An actor that has forwarded the request may still be in that handler and answer itself, so the ask ends
-// after that handler. fail is safe on every goroutine.
+// fail ends the ask, as soon as no handler runs that has forwarded the request and may still answer. It is safe on every goroutine.
 func (o *orphan) fail() {
-	if o.first == nil {
+	a := askScopeOf(o.ask)
+	a.update(func(s *scopeState) { s.orphan = o })
+	if a.custody.facts.Or(failureWaits)&allForwarders == 0 {
 		o.end()
+	}
+}
+
+// endForward is called when a handler has ended that may have forwarded the current message.
+func (c *cell) endForward() {
+	if !c.response.has(forwarded) {
 		return
 	}
-	o.first.signal(signal{kind: signalAfterHandler, then: &continuation{fn: o.end}})
+	c.response &^= forwarded
+	a := askScopeOf(c.from)
+	if a == nil || !a.custody.has(allForwarders) { // the forward was that of a hook
+		return
+	}
+	facts := a.custody.facts.Add(^uint32(oneForwarder - 1))
+	if facts&(allForwarders|failureWaits) == failureWaits {
+		a.state.Load().orphan.end()
+	}
 }
 
 // end ends the ask now, unless it has ended or has another holder by now.
 func (o *orphan) end() {
 	a := askScopeOf(o.ask)
+	a.custody.facts.And(^uint32(failureWaits))
 	if !a.custody.release(o.handler) || isAnswered(o.ask) || !o.ask.sys.clock.Now().Before(a.deadline) {
 		return
 	}
@@ -137,7 +147,7 @@ func (k *continuation) abandonAsk() {
 	restarted := c.phase != stopped && c.incarnation != k.incarnation
 	stoppedByFailure := c.phase == stopped && c.x != nil && c.x.cause != nil
 	o := &orphan{ask: k.from, handler: c.holderID(k.incarnation)}
-	if (restarted || stoppedByFailure) && a.custody.holder.Load() == o.handler && !a.custody.has(exposed) {
+	if (restarted || stoppedByFailure) && a.custody.holder.Load() == o.handler {
 		o.err = &abandonedError{cause: "the actor has failed on another message, which has cancelled the work for the request"}
 		o.fail()
 	}

@@ -59,8 +59,12 @@ func TestAnAskEndsWhenItsHandlerFails(t *testing.T) {
 		receive func(*actor.Context)
 		panics  bool
 	}{
-		"a panic":               {func(*actor.Context) { panic(errOfTheActor) }, true},
-		"Fail":                  {func(ctx *actor.Context) { ctx.Fail(errOfTheActor) }, false},
+		"a panic": {func(*actor.Context) { panic(errOfTheActor) }, true},
+		"Fail":    {func(ctx *actor.Context) { ctx.Fail(errOfTheActor) }, false},
+		"Fail after Unhandled": {func(ctx *actor.Context) {
+			ctx.Unhandled()
+			ctx.Fail(errOfTheActor)
+		}, false},
 		"a panic in a callback": {func(ctx *actor.Context) { afterSleep(ctx, 0, func() { panic(errOfTheActor) }) }, true},
 		"a panic after Go": {func(ctx *actor.Context) {
 			afterSleep(ctx, 3*time.Second, func() {})
@@ -102,6 +106,27 @@ func TestAnAskStaysOpenWhileItsAnswerCanCome(t *testing.T) {
 			ctx.Forward(failing)
 			time.Sleep(time.Second)
 			ctx.Reply("answer")
+		},
+		"answered by a second forwarder": func(ctx *actor.Context, _, failing actor.PID) {
+			second, _ := ctx.System().Spawn("", func() actor.Actor {
+				return actor.Func(func(ctx *actor.Context) {
+					ctx.Forward(failing)
+					time.Sleep(time.Second)
+					ctx.Reply("answer")
+				})
+			})
+			ctx.Forward(second)
+		},
+		"the sender read after a forward": func(ctx *actor.Context, _, failing actor.PID) {
+			ctx.Forward(failing)
+			time.Sleep(time.Second / 2)
+			asker := ctx.Sender()
+			time.AfterFunc(time.Second/2, func() { asker.Tell("answer") })
+		},
+		"passed on with the sender kept": func(ctx *actor.Context, _, failing actor.PID) {
+			asker := ctx.Sender()
+			_ = failing.TellFrom("request", asker)
+			time.AfterFunc(time.Second, func() { asker.Tell("answer") })
 		},
 		"passed on again later": func(ctx *actor.Context, slow, failing actor.PID) {
 			ctx.TellFrom(failing, "request", ctx.Sender())
@@ -155,15 +180,17 @@ func TestAnAskStaysOpenWhileItsAnswerCanCome(t *testing.T) {
 	}
 }
 
-func TestAnAskEndsAlthoughItsForwarderHasStopped(t *testing.T) {
+func TestAnAskEndsWithTheHandlerThatHasForwardedIt(t *testing.T) {
 	inCallWorld(t, actor.Config{}, func(w callWorld) {
-		failing := w.spawn(func(*actor.Context) {
-			time.Sleep(time.Second)
-			panic("a bug")
-		})
+		failing := w.spawn(func(*actor.Context) { panic("a bug") })
 		_, took, err := w.ask(w.spawn(func(ctx *actor.Context) {
+			if ctx.Message() == "block" {
+				time.Sleep(time.Minute)
+				return
+			}
 			ctx.Forward(failing)
-			ctx.Stop(ctx.Self())
+			ctx.Tell(ctx.Self(), "block")
+			time.Sleep(time.Second)
 		}))
 		require.ErrorContains(t, err, "perhaps done")
 		require.Equal(t, time.Second, took)

@@ -22,18 +22,32 @@ const (
 	untracked        // several actors may answer; this is final
 
 	byHandler     = 1 << 31
-	withResponder = 1 << 30 // the handler has taken a Responder, which may be anywhere
+	withResponder = 1 << 30 // the handler has taken a Responder or read the sender, which may be anywhere by now
 )
 
 // The facts about an ask.
 const (
-	hasAnswer = 1 << iota // of a local ask; a late answer counts
-	exposed               // the latest handler has read the asker's ref, and may have kept the ref or put it into a local message
+	hasAnswer    = 1 << iota // of a local ask; a late answer counts
+	failureWaits             // the holder has failed, and the ask ends when no forwarding handler runs; see scopeState.orphan
 
-	factBits = 2 // the other bits name the actor that has asked, if an actor of this node has
+	// These bits count the handlers on this node that have forwarded the request and still run. They may yet answer.
+	oneForwarder  = 1 << 2
+	allForwarders = 7 * oneForwarder
+
+	factBits = 5 // the other bits name the actor that has asked, if an actor of this node has
 )
 
 func (c *custody) has(fact uint32) bool { return c.facts.Load()&fact != 0 }
+
+// response says what the running handler has done about its ask.
+type response uint8
+
+const (
+	responded response = 1 << iota // it has answered, passed the request on, or arranged a later answer
+	forwarded                      // it is counted in allForwarders
+)
+
+func (r response) has(flag response) bool { return r&flag != 0 }
 
 // setOrigin records the actor that asks, before the request is sent.
 func (c *custody) setOrigin(asker *cell) { c.facts.Store(uint32(asker.id) << factBits) }
@@ -50,9 +64,6 @@ func (c *cell) holderID(incarnation uint32) uint32 {
 
 // take records that a handler begins to handle the request.
 func (c *custody) take(handler uint32) {
-	if c.has(exposed) {
-		c.facts.And(^uint32(exposed))
-	}
 	for {
 		was := c.holder.Load()
 		if was == untracked || c.holder.CompareAndSwap(was, handler) {
@@ -140,15 +151,23 @@ func (c *cell) noteForward(from *process) {
 	}
 	holder := a.custody.holder.Load() &^ withResponder
 	heldElsewhere := holder&byHandler != 0 && holder != c.holderID(c.incarnation)
-	if heldElsewhere || from == c.from && c.answered {
+	if heldElsewhere || from == c.from && c.response.has(responded) {
 		untrack(from)
 	}
 }
 
-// noteExposed is called when a handler reads the sender of its message. from may be nil.
-func noteExposed(from *process) {
-	if a := askScopeOf(from); a != nil && !a.custody.has(exposed) {
-		a.custody.facts.Or(exposed)
+// beginForward is called when the handler of the current message forwards it.
+func (c *cell) beginForward() {
+	a := askScopeOf(c.from)
+	for a != nil && !c.response.has(forwarded) {
+		was := a.custody.facts.Load()
+		if was&allForwarders == allForwarders {
+			untrack(c.from)
+			return
+		}
+		if a.custody.facts.CompareAndSwap(was, was+oneForwarder) {
+			c.response |= forwarded
+		}
 	}
 }
 

@@ -58,13 +58,13 @@ type cell struct {
 	// ---- owned by the turn ----
 	worker      *worker // runs the turn; nil with other executors
 	phase       phase
-	answered    bool   // the handler has answered the ask, passed it on, or arranged a later answer
-	detached    bool   // ignore the asker's deadline while handling this message
-	background  bool   // the running continuation belongs to work that a Drain ignores
-	accepted    uint16 // results of work that a Drain waits for
-	suspends    int16  // failed ancestors that haven't been resumed yet
-	awaiting    int32  // results of Await that have to come before the next message
-	handled     uint32 // messages handled in this turn
+	response    response // of the running handler to its ask
+	detached    bool     // ignore the asker's deadline while handling this message
+	background  bool     // the running continuation belongs to work that a Drain ignores
+	accepted    uint16   // results of work that a Drain waits for
+	suspends    int16    // failed ancestors that haven't been resumed yet
+	awaiting    int32    // results of Await that have to come before the next message
+	handled     uint32   // messages handled in this turn
 	incarnation uint32
 	restarts    atomic.Uint32
 	status      status
@@ -254,7 +254,7 @@ func (c *cell) handle(s signal) {
 		c.resume()
 	case signalInspect:
 		s.then.msg.(*inspection).run(c)
-	case signalVisit, signalAfterHandler:
+	case signalVisit:
 		s.then.fn()
 	case signalContinue:
 		c.runContinuation(s.then)

@@ -183,8 +183,6 @@ func answerDead(s signal) {
 		s.then.msg.(*inspection).over.Open()
 	case signalContinue:
 		s.then.abandon()
-	case signalAfterHandler:
-		s.then.fn()
 	}
 }
 

@@ -5,21 +5,20 @@ import "sync/atomic"
 type signalKind uint8
 
 const (
-	signalStop         signalKind = iota // stop, after the children
-	signalWatch                          // from wants to know when the cell stops
-	signalUnwatch                        // from no longer wants to know
-	signalTerminated                     // the watched actor from has stopped
-	signalFailed                         // the child from failed with err
-	signalChildGone                      // the child from has stopped: the last one, or a guardian
-	signalRestart                        // replace the actor because of err
-	signalResume                         // continue after a failure
-	signalContinue                       // run the continuation in then
-	signalInspect                        // answer the inspection in then
-	signalVisit                          // run the visit of a host in then
-	signalAfterHandler                   // run the function in then once the current handler has returned, even if the cell has stopped
-	signalSuspend                        // an ancestor has failed
-	signalRelease                        // the failed ancestor was resumed
-	signalCount                          // note how many messages the turn has handled, which any signal does
+	signalStop       signalKind = iota // stop, after the children
+	signalWatch                        // from wants to know when the cell stops
+	signalUnwatch                      // from no longer wants to know
+	signalTerminated                   // the watched actor from has stopped
+	signalFailed                       // the child from failed with err
+	signalChildGone                    // the child from has stopped: the last one, or a guardian
+	signalRestart                      // replace the actor because of err
+	signalResume                       // continue after a failure
+	signalContinue                     // run the continuation in then
+	signalInspect                      // answer the inspection in then
+	signalVisit                        // run the visit of a host in then
+	signalSuspend                      // an ancestor has failed
+	signalRelease                      // the failed ancestor was resumed
+	signalCount                        // note how many messages the turn has handled, which any signal does
 )
 
 // signal is a message from the runtime to a cell. Signals are handled before user

@@ -181,7 +181,7 @@ func (c *cell) one(env envelope) {
 	if a != nil {
 		handlingOf(env.from).take(c.handlerID())
 		a.custody.take(c.holderID(c.incarnation))
-		ctx, c.answered = c.contextOf(a, env.from), false
+		ctx, c.response = c.contextOf(a, env.from), 0
 	}
 	if c.x == nil {
 		c.actor.Receive(ctx)
@@ -192,8 +192,10 @@ func (c *cell) one(env envelope) {
 	if a != nil && a.slot.IsObserved() && c.awaiting == 0 {
 		c.noteWait(gates.InActor)
 	}
-	if a != nil && !c.answered && !c.failing() {
+	if a != nil && !c.response.has(responded) && !c.failing() {
 		c.noteUnanswered(a, env)
+	} else if a != nil {
+		c.endForward()
 	}
 	if c.x != nil {
 		c.finishMessage(env.msg)

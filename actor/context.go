@@ -32,11 +32,19 @@ func (c *Context) Message() any {
 }
 
 // Sender returns the sender of the message being handled: the actor that used
-// [Context.Tell], or the asker. It is the zero PID if there is none. The result may go anywhere, so if the handler
-// fails after the call, an ask stays open until its deadline.
+// [Context.Tell], or the asker. It is the zero PID if there is none. The result may go anywhere, like a [Responder]. So after
+// the call, a failure of this handler, or of an actor to which it passes the request, doesn't end an ask before its deadline.
 func (c *Context) Sender() PID {
+	to, onTurn := c.sender()
+	if onTurn {
+		c.cell.noteLaterAnswer(true)
+	}
+	return PID{p: to}
+}
+
+// peekSender is Sender for a caller that doesn't keep the result in order to answer.
+func (c *Context) peekSender() PID {
 	to, _ := c.sender()
-	noteExposed(to)
 	return PID{p: to}
 }
 
@@ -82,9 +90,7 @@ func (c *Context) TellFrom(to Addressable, msg any, sender Addressable) {
 // Forward passes on the message being handled, with its original sender.
 func (c *Context) Forward(to Addressable) {
 	c.onTurn()
-	if a := askScopeOf(c.cell.from); a != nil && a.custody.has(exposed) {
-		untrack(c.cell.from) // the actor may answer too
-	}
+	c.cell.beginForward()
 	c.send(to, c.cell.msg, c.cell.from)
 }
 
@@ -93,7 +99,7 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 	c.onTurn()
 	if from != &c.cell.process {
 		c.cell.noteForward(from)
-		c.cell.answered = true // the receiver answers
+		c.cell.response |= responded // the receiver answers
 	}
 	pid := to.PID()
 	if pid.p == nil {

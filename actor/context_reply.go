@@ -30,7 +30,7 @@ func (c *Context) Reply(msg any) {
 }
 
 func (c *Context) answer(to *process, msg any) {
-	c.cell.answered = true
+	c.cell.response |= responded
 	c.send(PID{p: to}, msg, &c.cell.process)
 }
 
@@ -61,7 +61,7 @@ func ReplyLater[R any](ctx *Context, request Request[R]) Responder[R] {
 
 // lend records that the handler has taken a Responder, and returns what the answer carries.
 func (c *cell) lend() wire.Carried {
-	c.answered = true
+	c.response |= responded
 	c.noteLaterAnswer(true)
 	return carrier{c}.Carried()
 }

@@ -36,6 +36,19 @@ type scopeState struct {
 	std context.Context
 	// unanswered is the type of the ask's request, if a handler has returned without answering.
 	unanswered reflect.Type
+	orphan     *orphan // the ask, if its failure waits for forwarding handlers
+}
+
+// update replaces the state with a changed copy. change may be called several times.
+func (s *scope) update(change func(*scopeState)) {
+	for stored := false; !stored; {
+		was, next := s.state.Load(), &scopeState{}
+		if was != nil {
+			*next = *was
+		}
+		change(next)
+		stored = s.state.CompareAndSwap(was, next)
+	}
 }
 
 // askScope is the deadline of an ask, together with the memory for the Context of the first
@@ -168,8 +181,7 @@ func (c *Context) Value(key any) any {
 		return c.scope.Load().carried()
 	}
 	if key == (lifecycle.SenderKey{}) {
-		to, _ := c.sender()
-		return PID{p: to}
+		return c.peekSender()
 	}
 	if key == (carry.CarrierKey{}) {
 		return carrier{c.cell}
@@ -248,7 +260,7 @@ func (c *Context) start(s *scope, was *scopeState) {
 	own := &c.cell.ctx
 	next := &scopeState{}
 	if was != nil {
-		next.values, next.carried, next.unanswered = was.values, was.carried, was.unanswered
+		*next = *was
 	}
 	if c != own && s.deadline.IsZero() { // shares the end of the actor, and so leaves nothing behind
 		life := own.started()

@@ -22,7 +22,7 @@ func (c *Context) Stash() error {
 	if x.stashedAt != notStashed {
 		return ErrStashed
 	}
-	cell.answered = true
+	cell.response |= responded
 	releaser{cell}.Release() // the handling is postponed
 	notePassedOn(cell.from)
 	full := len(x.stash) >= cell.spec.stashMax

@@ -210,14 +210,14 @@ func isMessageEvent(msg any) bool {
 
 func (s *System) unhandled(c *Context) {
 	s.counters.unhandled.Add(1)
-	s.act(Activity{Kind: ActivityUnhandled, Actor: c.Self(), Other: c.Sender(), Message: c.cell.msg})
+	s.act(Activity{Kind: ActivityUnhandled, Actor: c.Self(), Other: c.peekSender(), Message: c.cell.msg})
 	if ok, unlogged := s.logLimiter.take(c.cell.logSource(logUnhandled), s.clock.Now()); ok {
 		s.Log().Debug().Str("actor", c.cell.path()).Str("type", typeName(c.cell.msg)).Func(unlogged).Msg("unhandled message")
 	}
 	if !isMessageEvent(c.cell.msg) {
-		s.Publish(Unhandled{Message: c.cell.msg, From: c.Sender(), To: c.Self()})
+		s.Publish(Unhandled{Message: c.cell.msg, From: c.peekSender(), To: c.Self()})
 	}
-	if _, asks := AskDeadline(c.Sender()); asks && lifecycle.IsInsistent(c.cell.msg) {
+	if _, asks := AskDeadline(c.peekSender()); asks && lifecycle.IsInsistent(c.cell.msg) {
 		c.Reply(Failure{Err: lifecycle.ErrUnhandled})
 	}
 }

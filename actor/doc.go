@@ -21,9 +21,10 @@
 //   - No limit of a mailbox or of the system drops the runtime's own messages, such as timers, results of
 //     [Go] and the messages of Troupe's protocols. Under a memory limit or Config.MailboxBytes, a flood of one actor
 //     leaves room for the others. By default, no message is refused for its size while a third of the memory is free.
-//   - An ask fails within half a second if its handler fails without having answered or passed on the request. It also fails when
-//     the node that has the request is gone. An ask stays open while an actor has the request to which it was forwarded, or
-//     sent with the asker as its sender.
+//   - An ask fails within half a second if its handler fails without having answered, passed on the request, taken a [Responder]
+//     or read [Context.Sender]. If another handler on that node has forwarded the request and still runs, the ask fails when that
+//     handler has ended. An ask also fails when the node that has the request is gone. An ask stays open while an actor has the
+//     request to which it was forwarded, or sent with the asker as its sender.
 //   - A [Responder] answers only the sender of its request.
 //   - Receive may block. Blocking delays only the actor itself.
 //   - The package gets goroutines, time and random numbers only from the [Executor], the

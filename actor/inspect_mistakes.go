@@ -86,14 +86,7 @@ func (c *cell) noteUnanswered(a *askScope, env envelope) {
 	if _, isFunc := handler.(Func); handler == nil || !isFunc && sendable.IsOwn(reflect.TypeOf(handler)) {
 		return
 	}
-	for stored := false; !stored; {
-		was, next := a.state.Load(), &scopeState{}
-		if was != nil {
-			*next = *was
-		}
-		next.unanswered = request
-		stored = a.state.CompareAndSwap(was, next)
-	}
+	a.update(func(s *scopeState) { s.unanswered = request })
 	remote, ok := env.from.t.(*remoteTarget)
 	if sys := c.sys; ok && sys.mistakes.timing.CompareAndSwap(false, true) { // the ask times out on the other node
 		sys.clock.AfterFunc(a.deadline.Sub(sys.clock.Now()), func() {

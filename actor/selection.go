@@ -252,7 +252,7 @@ type guardianActor struct{}
 func (guardianActor) Receive(ctx *Context) {
 	if m, ok := ctx.Message().(selected); ok {
 		releaser{ctx.cell}.Release()
-		_, _ = ctx.cell.sys.deliverSelected(m, ctx.Sender(), carrier{ctx.cell}.Carried(), false)
+		_, _ = ctx.cell.sys.deliverSelected(m, ctx.peekSender(), carrier{ctx.cell}.Carried(), false)
 		return
 	}
 	ctx.cell.sys.unhandled(ctx)

@@ -132,7 +132,7 @@ func (ctx *Context) order(await bool) (context.Context, *continuation) {
 // newContinuation returns a continuation of the current turn, which may then answer later.
 func (ctx *Context) newContinuation(fn func()) continuation {
 	c := ctx.cell
-	c.answered = true
+	c.response |= responded
 	c.noteLaterAnswer(false)
 	return continuation{incarnation: c.incarnation, detached: c.detached, fn: fn, msg: c.saved(), from: c.from, ctx: ctx, span: c.span()}
 }
@@ -186,11 +186,12 @@ func (c *cell) runContinuation(k *continuation) {
 			c.msg, c.x.origin, c.x.carried = own.msg, own.origin, own.carried
 		}
 	}
-	c.answered = false
+	c.response = 0
 	if k.ctx != nil {
 		k.ctx.endDeadline()
 	}
 	c.protect(func() error { k.fn(); return nil }, func(err error) {
+		c.endForward()
 		c.unfollow(err)
 		if err != nil {
 			c.failedIn(err, true)

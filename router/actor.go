@@ -11,6 +11,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
@@ -301,12 +302,12 @@ func (a *routerActor) Receive(ctx *actor.Context) {
 // answerRoutees answers GetRoutees behind the messages for the asker's node. A node that finds itself missing in the
 // answer has all messages that the router has sent to it.
 func (a *routerActor) answerRoutees(ctx *actor.Context) {
-	self, asker, answer := ctx.Self(), ctx.Sender(), Routees{Refs: a.refs()}
-	if asker.IsZero() || asker.IsLocal() {
+	self, sender, answer := ctx.Self(), ctx.Sender(), Routees{Refs: a.refs()}
+	if sender.IsZero() || sender.IsLocal() {
 		ctx.Reply(answer)
 		return
 	}
-	forward.AfterReceipt(ctx.System(), asker, func() { _ = asker.TellFrom(answer, self) }) // a drop is counted
+	forward.AfterReceipt(ctx.System(), sender, func() { _ = sender.TellFrom(answer, self) }) // a drop is counted
 }
 
 // handledBeforeStart reports whether a message is handled before the routees are known.
@@ -325,10 +326,10 @@ func (a *routerActor) route(ctx *actor.Context, msg any) {
 		askoutcome.Release(ctx)
 	}
 	if !all && !broadcast && a.table.dispatch == asking {
-		a.openSession(ctx, msg, ctx.Sender())
+		a.openSession(ctx, msg, asker.Peek(ctx))
 		return
 	}
-	a.ref.routeOnTurn(a.table, ref.Envelope{Msg: carry.FromTurn(ctx, msg), From: ctx.Sender()}, a.courier())
+	a.ref.routeOnTurn(a.table, ref.Envelope{Msg: carry.FromTurn(ctx, msg), From: asker.Peek(ctx)}, a.courier())
 }
 
 func (a *routerActor) spawn(ctx *actor.Context) error {

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/workpool"
 )
 
@@ -116,6 +117,6 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 	case workpool.Query, workpool.Report, reportDue, stallCheck, reportsOverdue, reviewDue:
 	default:
 		askoutcome.Release(ctx)
-		ctx.System().Drop(a.ref.self, withoutKey(m), ctx.Sender(), actor.DropStopped)
+		ctx.System().Drop(a.ref.self, withoutKey(m), asker.Peek(ctx), actor.DropStopped)
 	}
 }

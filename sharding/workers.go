@@ -226,6 +226,6 @@ func (f forwarder) Receive(ctx *actor.Context) {
 		return
 	}
 	askoutcome.Release(ctx)
-	m := host.Message{Msg: carry.FromTurn(ctx, ctx.Message()), From: ctx.Sender()}
+	m := host.Message{Msg: carry.FromTurn(ctx, ctx.Message()), From: asker.Peek(ctx)}
 	_, _ = f.workers.waiting.Send(workerMessage{f.index, m}, false) // if dropped, it is already counted
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
@@ -155,7 +156,7 @@ func (m *manager) Receive(ctx *actor.Context) {
 	case core.HandOverToMe, core.HandOverDone, core.Where, core.Here, core.Paused, core.Unfit, core.Fitness, core.Yielded, core.Claim, core.Offer:
 		m.core.Message(now, msg)
 	case carried:
-		m.proxy.accept(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: ctx.Sender()})
+		m.proxy.accept(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: asker.Peek(ctx)})
 	case unhandled, succession, passOn, successionEnded, successionDue:
 		m.receiveSuccession(ctx)
 	case flush:
@@ -188,9 +189,9 @@ func (m *manager) Receive(ctx *actor.Context) {
 	default:
 		handled = 1
 		if m.check != nil {
-			m.check("singleton "+m.name, msg, ctx.Sender())
+			m.check("singleton "+m.name, msg, asker.Peek(ctx))
 		}
-		m.proxy.deliver(ctx, envelope{msg: carry.FromTurn(ctx, msg), from: ctx.Sender()})
+		m.proxy.deliver(ctx, envelope{msg: carry.FromTurn(ctx, msg), from: asker.Peek(ctx)})
 		if m.proxy.buffer.Len() == 1 {
 			m.diagnosis.update(ctx.System(), &m.proxy, m.obstacle)
 		}
@@ -366,7 +367,7 @@ func (m *manager) guard(hold *owner.Hold) actor.Intercept {
 			next(msg)
 			return
 		}
-		refuse(ctx, m.name, envelope{msg: msg, from: ctx.Sender()}, lease.ErrLost)
+		refuse(ctx, m.name, envelope{msg: msg, from: asker.Peek(ctx)}, lease.ErrLost)
 		ctx.Stop(ctx.Self())
 	}
 }
@@ -477,7 +478,7 @@ func (m *manager) receiveSuccession(ctx *actor.Context) {
 	switch msg := ctx.Message().(type) {
 	case unhandled:
 		m.front.moved.Add(1)
-		m.proxy.inherit(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: ctx.Sender()})
+		m.proxy.inherit(ctx, envelope{msg: carry.FromTurn(ctx, msg.Msg), from: asker.Peek(ctx)})
 	case succession:
 		if !m.core.HasRun() { // else the state is older than that of this node's instance
 			m.predecessor = &msg

@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/directory"
 )
 
@@ -46,10 +47,10 @@ func (r receptionist) Receive(ctx *actor.Context) {
 		ctx.Reply(page)
 	case SendService:
 		if m.All {
-			d.Broadcast(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), ctx.Sender())
+			d.Broadcast(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), asker.Peek(ctx))
 		} else {
 			askoutcome.Release(ctx)
-			d.Send(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), ctx.Sender())
+			d.Send(directory.ParseText(m.Key), carry.FromTurn(ctx, m.Message), asker.Peek(ctx))
 		}
 	default:
 		if !d.Receive(ctx) {

@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/client/internal/core"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/flow"
 )
 
@@ -79,7 +80,7 @@ func (t *tunnel) releaseSenders() {
 func (t *tunnel) pass(ctx *actor.Context, msg any) {
 	askoutcome.Release(ctx)
 	if retry := t.session.awaitRoom(); retry != nil {
-		t.holding = &heldMessage{msg, ctx.Sender()}
+		t.holding = &heldMessage{msg, asker.Peek(ctx)}
 		actor.AwaitCall(ctx, func(_ context.Context, done func(struct{}, error)) {
 			retry.Notify(func() { done(struct{}{}, nil) })
 		}, func(struct{}, error) {
@@ -91,7 +92,7 @@ func (t *tunnel) pass(ctx *actor.Context, msg any) {
 	if f, streamed := msg.(flow.Frame); streamed {
 		t.relay(ctx, f)
 	} else {
-		t.session.deliver(t.topic, t.to, msg, ctx.Sender())
+		t.session.deliver(t.topic, t.to, msg, asker.Peek(ctx))
 	}
 }
 

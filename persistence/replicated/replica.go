@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/initial"
@@ -101,7 +102,7 @@ func (r *replica[S, C, E]) Decide(s State[S], command C) persistence.Effect[Stat
 		return r.Refuse(fmt.Errorf("%w: a replica can't delete its events; others may need them", persistence.ErrInvalid))
 	case r.diverged != nil && len(decided.Events()) > 0:
 		return r.Refuse(r.diverged).Then(func(ctx *actor.Context, _ State[S]) {
-			if ctx.Sender().IsZero() { // nobody gets the refusal, so it becomes a dead letter
+			if asker.Peek(ctx).IsZero() { // nobody gets the refusal, so it becomes a dead letter
 				ctx.Unhandled()
 			}
 		})

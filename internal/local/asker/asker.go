@@ -9,7 +9,8 @@ import (
 // Is reports whether the sender of a message is an ask, on this node or another.
 func Is(sender actor.PID) bool { return wire.IsAskPath(sender.Location().Path) }
 
-// Peek is actor.Context.Sender for a caller that only examines the sender. If the handler fails later, an ask still ends at once.
+// Peek is actor.Context.Sender for a caller that only examines the sender, or passes it on with the request. The runtime keeps
+// track of the request, so an ask still ends when its handler fails or its node is gone.
 func Peek(ctx *actor.Context) actor.PID { return ctx.Value(lifecycle.SenderKey{}).(actor.PID) }
 
 // Refuse makes a message a dead letter. If its sender is an ask, the ask fails with cause.

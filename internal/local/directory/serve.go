@@ -5,6 +5,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/carry"
+	"github.com/troupe-go/troupe/internal/local/asker"
 )
 
 // The messages that package pubsub sends to a receptionist that the program has chosen.
@@ -85,7 +86,7 @@ func (d *Directory) Receive(ctx *actor.Context) bool {
 	case actor.Terminated:
 		d.terminated(m.Ref)
 	case Publish:
-		d.Broadcast(ParseText(m.Key), carry.FromTurn(ctx, m.Message), ctx.Sender())
+		d.Broadcast(ParseText(m.Key), carry.FromTurn(ctx, m.Message), asker.Peek(ctx))
 	case Count:
 		ctx.Reply(d.count(ParseText(m.Key)))
 	case CountAll:

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/warm"
@@ -247,7 +248,7 @@ func (r *record) PreStart(ctx *actor.Context) error {
 func (h *home) checkLease(ctx *actor.Context, msg any, next func(any)) {
 	if !h.leased() {
 		askoutcome.Release(ctx)
-		ctx.System().Drop(ctx.Self(), msg, ctx.Sender(), actor.DropStopped)
+		ctx.System().Drop(ctx.Self(), msg, asker.Peek(ctx), actor.DropStopped)
 		return
 	}
 	next(msg)
