@@ -139,7 +139,6 @@ func (p *projection) changed(ctx *actor.Context, command Command, to Progress) {
 		p.halt, p.failures.tries = halt{}, 0
 	case Rewind:
 		ctx.Log().Info().Str("projection", p.cfg.Name).Stringer("from", p.status.Offset).Stringer("to", to.Offset).Msg("projection rewound")
-		p.probing, p.failures.round = probing{}, round{}
 		if p.halt.kind != haltEvent {
 			p.halt = halt{}
 		}

@@ -36,12 +36,6 @@ type call struct {
 	issued func(context.Context, persistence.Offset) error
 	// unbound is set by a store that can't record the source.
 	unbound error
-	// probing says that the events are ahead of the progress, see probe.go.
-	probing bool
-	// probeMode is set by the Apply of this package's targets. It stays probeNever if a program's own target doesn't call one.
-	probeMode probeMode
-	// http is what the handler has done with its context.
-	http httpUse
 	// consumed is set by AtMostOnce before it calls the handler.
 	consumed atomic.Bool
 }

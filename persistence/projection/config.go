@@ -45,10 +45,8 @@ type Config struct {
 	// [Skipped]. Default 0: never skip; the projection stays at the event until handling it
 	// works.
 	//
-	// Outages of a database or of Troupe's own components don't count as tries. An error of the network, a timeout or an open
-	// circuit breaker counts only if the target takes a later event of the same type and another persistence id meanwhile, so
-	// events of different ids may overtake each other. [InTransaction] rolls that trial back. With a [Target] of your own that
-	// calls neither InTransaction nor [AtLeastOnce], such errors never count. [Outage] and [Permanent] overrule these rules.
+	// An outage doesn't count as a try: a network error, a timeout, an open circuit breaker, or a temporary error of a
+	// database or of Troupe's own components. [Outage] and [Permanent] overrule this rule.
 	SkipAfter int
 	// StopAfter is how many times an event is tried before the projection stops there, until it
 	// gets a [Resume] or starts again, on this node or another. [Stopped] names it. Choose so many

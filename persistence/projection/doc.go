@@ -25,8 +25,8 @@
 //   - An event that can't be handled is retried with backoff. Without AtMostOnce, no event is
 //     skipped unless [Config.SkipAfter] is set. With [Config.StopAfter] the projection stops at
 //     that event until an operator resumes it or skips the event.
-//   - A failure of the network skips an event only if another id's event succeeds between two such failures.
-//     Without SkipAfter, events are handled in the order of the journal.
+//   - Events are handled in the order of the journal. An outage, such as a network error that the handler hasn't
+//     marked with [Permanent], never counts towards SkipAfter or StopAfter.
 //   - The projections of a system that have caught up with one journal share their reads. A projection that
 //     lags or fails reads on its own, and holds up no other.
 //
@@ -61,19 +61,9 @@
 //
 // # One dead address
 //
-// A refused connection may mean that the whole target is down, or that one customer's webhook is dead. To find
-// out, a projection with [Config.SkipAfter] tries later events of other ids. If an event of the same type
-// succeeds and the failing event then fails again, the failing event is skipped. If all fail, nothing is
-// skipped. Until another id has such an event, the projection stays at the failing event.
-//
-//   - The events of each id keep their order, but ids may overtake each other. So with SkipAfter, recognise
-//     a repeated event by its id and sequence number, not by the highest offset.
-//   - With AtLeastOnce, an event that was handled early comes again only after a restart. With InTransaction,
-//     the trial is rolled back. A [Target] that calls neither gets no trials, so its network errors never count.
-//   - Make HTTP requests with the handler's context. Once such a request has failed, only an event that gets
-//     an HTTP response counts as a success.
-//   - With other calls, a handler that returns nil without calling its target, for some events of a type, makes
-//     an outage look like a dead address. Such a handler should mark its errors with [Outage] or [Permanent].
+// A refused connection may mean that the whole target is down, or that one customer's webhook is dead. Only the
+// handler can know, so the projection waits at the event. To go on without the event, mark the error with [Permanent]
+// and set [Config.SkipAfter], or send [Skip]. [Status.Trouble] and the log name both ways.
 //
 // # Limits
 //
@@ -87,5 +77,5 @@
 //     projection's commits. The database of troupe.Node.DB is set up in that way.
 package projection
 
-// Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, probe.go, change.go, wait.go, hold.go, notice.go,
+// Read projection.go, task.go, read.go, tails.go, tail.go, excerpt.go, failure.go, outage.go, change.go, wait.go, hold.go, notice.go,
 // claim.go, source.go, second.go, witness.go, config.go, target.go, sql.go, sql_table.go, command.go, running.go, share.go.

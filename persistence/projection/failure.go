@@ -6,10 +6,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/actor/breaker"
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/outage"
-	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -20,14 +17,12 @@ type failures struct {
 	singles int                // how many events to handle one by one, because one of them has failed
 	event   *attempt           // the event that fails; nil: none is known to
 	tries   int                // of that event
-	unclear int                // further tries of that event, which count only if the event proves to be at fault
-	round   round              // the search for that proof
 	pending *attempt           // waits for the next claim, see resolveFailure
 	ahead   persistence.Offset // the offset that the journal has refused
 }
 
 // forgetEvent forgets the failing event and its tries.
-func (f *failures) forgetEvent() { f.event, f.tries, f.unclear, f.round = nil, 0, 0, round{} }
+func (f *failures) forgetEvent() { f.event, f.tries = nil, 0 }
 
 // attempt is a batch that has failed.
 type attempt struct {
@@ -36,14 +31,11 @@ type attempt struct {
 	err      error
 	consumed bool // AtMostOnce has stored the progress and begun to handle the batch
 	skipping bool // the failure was in skipping the event; err is why it is skipped
-	unclear  bool // no probe has shown whether the event or an outage is the cause
-
-	probeMode probeMode // of the target that has failed
 }
 
 // temporary reports whether an outage or a rollout can explain the failure.
 func (a attempt) temporary() bool {
-	return a.unclear || isOutage(a.err) || errors.Is(a.err, codec.ErrUnregistered)
+	return isOutage(a.err) || errors.Is(a.err, codec.ErrUnregistered)
 }
 
 // halt is why a projection waits for an operator.
@@ -151,31 +143,6 @@ func (p *projection) resolveFailure(ctx *actor.Context, a attempt) {
 	}
 }
 
-// isOutage reports whether a handler's error says nothing about its event. An event may be why the handler exceeds
-// Config.HandleTimeout, and why a write of the handler is refused, so those count as tries.
-func isOutage(err error) bool {
-	if errors.Is(err, errclass.ErrTemporary) {
-		return true
-	}
-	refused := errors.Is(err, persistence.ErrFenced) || errors.Is(err, persistence.ErrConflict)
-	return errclass.Of(err).Temporary() && !refused && !errors.Is(err, errLate)
-}
-
-// isUnclear reports whether both an outage of the whole target and one dead address can explain a handler's error.
-func isUnclear(err error) bool {
-	switch {
-	case errors.Is(err, errclass.ErrTemporary) || errors.Is(err, errclass.ErrPermanent):
-		return false
-	case errors.Is(err, persistence.ErrUnavailable) || errors.Is(err, persistence.ErrInDoubt) || outage.Database(err):
-		return false
-	case errors.Is(err, actor.ErrTimeout) || errors.Is(err, actor.ErrDeadLetter): // Troupe's own components recover
-		return false
-	}
-	_, open := errors.AsType[*breaker.OpenError](err) // each address may have its own breaker
-	timeout := errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, errLate)
-	return open || timeout || outage.Network(err) || outage.NoResponse(err)
-}
-
 // eventFailed counts a try of an event, and then skips the event, stops or retries.
 func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 	f := &p.failures
@@ -183,8 +150,8 @@ func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 		f.forgetEvent()
 	}
 	f.event, p.since, p.unsure = &a, a.first, false
-	if !p.counts(ctx, f.event) {
-		p.retry(ctx, fmt.Errorf("%v: %w", a.batch, a.err))
+	if isOutage(a.err) {
+		p.retry(ctx, fmt.Errorf("%v: %w%s", a.batch, a.err, p.cfg.outageAdvice(a.position(), a.err)))
 		return
 	}
 	f.tries++
@@ -197,26 +164,6 @@ func (p *projection) eventFailed(ctx *actor.Context, a attempt) {
 	default:
 		p.retry(ctx, fmt.Errorf("%v: %w", a.batch, a.err))
 	}
-}
-
-// counts reports whether a failure of the failing event counts as a try. If that is unclear when the event has had all its
-// tries, counts arranges for probes.
-func (p *projection) counts(ctx *actor.Context, a *attempt) bool {
-	f := &p.failures
-	if p.cfg.SkipAfter == 0 || a.probeMode == probeNever || !isUnclear(a.err) {
-		return !isOutage(a.err)
-	}
-	if p.blames(ctx.Now(), *a) {
-		f.tries += f.unclear
-		f.unclear = 0
-		return true
-	}
-	a.unclear = true
-	f.unclear++
-	if f.tries+f.unclear >= p.cfg.SkipAfter {
-		f.round.allowProbes(*a)
-	}
-	return false
 }
 
 // retry reports a failure, and pauses. An operator's change doesn't wait for the pause.

@@ -3,7 +3,6 @@ package projection
 import (
 	"cmp"
 	"context"
-	"maps"
 	"math/rand/v2"
 	"time"
 
@@ -47,7 +46,6 @@ type projection struct {
 	unsure bool      // since is the time when that could no longer be read
 
 	failures  failures
-	probing   probing
 	halt      halt
 	notices   notices
 	changes   []change
@@ -162,8 +160,6 @@ func (p *projection) next(ctx *actor.Context) {
 	}
 	switch {
 	case p.task != nil:
-	case p.mayProbe():
-		p.probe(ctx)
 	case ctx.HasTimer(pauseTimer):
 	case !p.known:
 		if !p.halt.unclaimed || len(p.changes) > 0 {
@@ -222,14 +218,10 @@ func (p *projection) handle(ctx *actor.Context) {
 	}
 	r, cfg, from := p.sharingReader(ctx, most), p.cfg, p.status.Progress
 	due := len(p.waiting) > 0 || ctx.Now().Sub(p.savedAt) >= saveEvery
-	ahead := maps.Clone(p.probing.ahead)
 	p.run(ctx, func(c context.Context, t *task) error {
 		b, err := r.read(c)
 		if t.call.schema != "" && len(b.events) > 0 {
 			t.call.witnesses = witnessed(t.call.witnesses, b.events)
-		}
-		if err == nil {
-			b.events = withoutHandled(b.events, ahead)
 		}
 		b.store = b.stored > 0 || b.seeked || due && !r.seeking && from.Offset.Before(b.reached)
 		t.batch.Store(&b)
@@ -239,10 +231,10 @@ func (p *projection) handle(ctx *actor.Context) {
 			return err
 		case !t.enter():
 			return context.Canceled
-		case len(b.events) == 0: // the filter or the adapters have dropped them all, or they were handled ahead
+		case len(b.events) == 0: // the filter or the adapters have dropped them all
 			return ofStore(cfg.Target.Save(c, cfg.Name, cfg.Epoch, from, to))
 		}
-		return t.call.apply(c, cfg, b.events, from, to)
+		return cfg.Target.Apply(c, cfg.Name, cfg.Epoch, b.events, from, to)
 	}, func(t *task, err error) {
 		var b batch
 		if read := t.batch.Load(); read != nil {
@@ -256,8 +248,7 @@ func (p *projection) handle(ctx *actor.Context) {
 				ctx.AfterKey(pauseTimer, gatherFor, checkJournal{})
 			}
 		case t.entered():
-			p.probing.failed(t.call)
-			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load(), probeMode: t.call.probeMode})
+			p.applyFailed(attempt{batch: b, from: from, err: err, consumed: t.call.consumed.Load()})
 		default:
 			p.readFailed(ctx, b, err)
 		}
@@ -268,7 +259,6 @@ func (p *projection) handle(ctx *actor.Context) {
 func (p *projection) handled(ctx *actor.Context, b batch) {
 	p.recovered(ctx)
 	p.failures.singles = max(0, p.failures.singles-b.stored)
-	p.probing.handled(b)
 	p.status.Handled += uint64(b.stored)
 	if b.store {
 		p.status.Offset, p.savedAt = b.reached, ctx.Now()
@@ -315,9 +305,6 @@ func (p *projection) moveTo(progress Progress) {
 	if progress.Offset != p.status.Offset {
 		p.cursor = cursor{offset: progress.Offset, plain: p.cursor.plain}
 		p.failures.forgetEvent()
-	}
-	if progress.Offset.Before(p.status.Offset) {
-		p.probing = probing{}
 	}
 	p.status.Progress, p.mayHaveEvents = progress, true
 }

@@ -53,7 +53,6 @@ type inTransaction struct {
 }
 
 func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
-	callOf(ctx).probeMode = probeRollback
 	table, err := t.tableOf(ctx, name)
 	if err != nil {
 		return ofStore(err)
@@ -66,9 +65,6 @@ func (t inTransaction) Apply(ctx context.Context, name string, epoch actor.Epoch
 			return err
 		}
 		err := t.handle(ctx, tx, events)
-		if err == nil && callOf(ctx).probing {
-			err = errRolledBack
-		}
 		interrupted, committing = err != nil && sqltable.Interrupted(ctx, tx, err), err == nil
 		return err
 	})

@@ -62,9 +62,7 @@ type atLeastOnce struct {
 }
 
 func (t atLeastOnce) Apply(ctx context.Context, name string, epoch actor.Epoch, events []Event, from, to Progress) error {
-	c := callOf(ctx)
-	c.probeMode = probeKeeps
-	if err := t.handle(ctx, events); err != nil || c.probing {
+	if err := t.handle(ctx, events); err != nil {
 		return err
 	}
 	return ofStore(t.Save(ctx, name, epoch, from, to))

@@ -48,7 +48,7 @@ func TestALockedFileIsTemporaryAlsoOnAnotherNode(t *testing.T) {
 	require.Equal(t, errclass.InDoubt, errclass.Of(received.Err))
 }
 
-func TestAProbeInATransactionLeavesEachEventOneEffect(t *testing.T) {
+func TestAPermanentNetworkErrorInATransactionSkipsOnlyItsEvents(t *testing.T) {
 	sys, db := testkit.New(t), openTable(t, "60000")
 	store := open(t, filepath.Join(t.TempDir(), "journal.db"), sqlite.Config{Durability: sqlite.ProcessCrash})
 	add := func(id string, seq uint64, value any) {
@@ -58,12 +58,12 @@ func TestAProbeInATransactionLeavesEachEventOneEffect(t *testing.T) {
 	}
 	add("dead", 1, "paid")
 	add("dead", 2, "paid")
-	add("alive", 1, true) // another type, which has to come first in the probe too
+	add("alive", 1, "paid")
 	add("alive", 2, "paid")
 	handle := func(ctx context.Context, tx *sql.Tx, events []projection.Event) error {
 		for _, e := range events {
 			if e.PersistenceID == "dead" {
-				return &net.OpError{Op: "dial", Err: syscall.ECONNREFUSED}
+				return projection.Permanent(&net.OpError{Op: "dial", Err: syscall.ECONNREFUSED})
 			}
 			if _, err := tx.ExecContext(ctx, "INSERT INTO seen SELECT iif(count(*) + 1 = ?1, ?1, 'out of order') FROM seen", int(e.Seq)); err != nil {
 				return err
