@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/internal/local/contain"
 )
 
@@ -218,14 +219,14 @@ func (a *Adapters) appendTo(b []byte, s codec.Scope, event any) (name string, pa
 }
 
 // Decode returns what a stored event means today: one event, or as many as its adapter
-// returns. A deleted state is a [Deleted]; for a [HandledName] there is none. s is the scope of
-// the system, or has at least its registry. Errors name the persistence id, the number and the
-// name of the event.
+// returns. A deleted state is a [Deleted]; for a [HandledName], and for the records of remembered
+// entities, there is none. s is the scope of the system, or has at least its registry. Errors name
+// the persistence id, the number and the name of the event.
 func (a *Adapters) Decode(s codec.Scope, stored Event) ([]any, error) {
 	if stored.Name == DeletedName {
 		return []any{Deleted{}}, nil
 	}
-	if stored.Name == HandledName {
+	if stored.Name == HandledName || systemevent.IsUntyped(stored.Name) {
 		return nil, nil
 	}
 	events, err := a.decode(s, stored.Name, stored.Payload)

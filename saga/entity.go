@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/reminder"
 	"github.com/troupe-go/troupe/sharding"
@@ -182,7 +183,7 @@ func (e *entity) statusChanged(ctx *actor.Context, before Status) {
 
 // erase deletes the events, calls then unless it is nil, and advances.
 func (e *entity) erase(ctx *actor.Context, then func()) {
-	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Delete().Then(func(ctx *actor.Context, p progress) {
+	e.store.Receive(ctx, persistence.Effects[progress, event]{}.Delete().Tag(systemevent.Tag).Then(func(ctx *actor.Context, p progress) {
 		e.progress, e.deleted = p, true
 		e.local.set(e, "")
 		e.confirmExpiry(ctx)

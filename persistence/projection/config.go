@@ -19,7 +19,8 @@ type Config struct {
 	Name string
 	// Journal is the source of the events.
 	Journal persistence.ReadJournal
-	// Filter selects the events; the zero Filter selects all. To split the work among
+	// Filter selects the events; the zero Filter selects all events of the application, without the records that
+	// sagas, durable producers and remembered entities store for themselves. To split the work among
 	// several actors, see persistence.Filter.Part.
 	Filter persistence.Filter
 	// Adapters translate stored events that aren't of today's types. Give the projection the

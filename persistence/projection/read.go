@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
@@ -198,11 +199,21 @@ func (r reader) peek(ctx context.Context, t *task) error {
 	return err
 }
 
+// decode returns what a stored event means to the handler. A system event means nothing, unless the filter names the
+// event's id, kind or tag.
+func (r reader) decode(e persistence.Event) ([]any, error) {
+	f := r.cfg.Filter
+	if f.ID == "" && f.Kind == "" && f.Tag == "" && systemevent.Is(e.Name, e.Tags) {
+		return nil, nil
+	}
+	return r.cfg.Adapters.Decode(r.sys.Scope(), e)
+}
+
 // A batch that has fewEvents is likely to fill up, and reserves memory for up to reserveMax events at once.
 const fewEvents, reserveMax = 32, 1024
 
 func (b *batch) add(r reader, e persistence.Envelope) error {
-	values, err := r.cfg.Adapters.Decode(r.sys.Scope(), e.Event)
+	values, err := r.decode(e.Event)
 	if err != nil {
 		return err
 	}

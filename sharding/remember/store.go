@@ -9,17 +9,10 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/internal/wire"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
-)
-
-// Names of the events, as stored: a list of ids that have started, one of ids that have
-// stopped, and one that replaces all events before it, which only earlier releases write.
-const (
-	startedName = "troupe.sharding.EntitiesStarted.v1"
-	stoppedName = "troupe.sharding.EntitiesStopped.v1"
-	allName     = "troupe.sharding.EntitiesRunning.v1"
 )
 
 const (
@@ -112,14 +105,14 @@ func (s *Store) read(ctx context.Context, id sharding.ShardID, sh *shard, epoch 
 		}
 		events++
 		switch e.Name {
-		case allName:
+		case systemevent.EntitiesRunning:
 			clear(ids)
 			fallthrough
-		case startedName:
+		case systemevent.EntitiesStarted:
 			for _, n := range names {
 				ids[n] = true
 			}
-		case stoppedName:
+		case systemevent.EntitiesStopped:
 			for _, n := range names {
 				delete(ids, n)
 			}
@@ -199,8 +192,8 @@ func (s *Store) write(ctx context.Context, id sharding.ShardID, sh *shard, start
 			events = append(events, persistence.Event{Seq: sh.last + uint64(len(events)) + 1, Name: name, Payload: encode(some)})
 		}
 	}
-	add(startedName, started)
-	add(stoppedName, stopped)
+	add(systemevent.EntitiesStarted, started)
+	add(systemevent.EntitiesStopped, stopped)
 	sh.stale = true // unless all appends return nil
 	for first := true; first || len(events) > 0; first = false {
 		n := min(len(events), appendMax)

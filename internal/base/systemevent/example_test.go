@@ -1,0 +1,12 @@
+package systemevent_test
+
+import (
+	"fmt"
+
+	"github.com/troupe-go/troupe/internal/base/systemevent"
+)
+
+func ExampleIs() {
+	fmt.Println(systemevent.Is(systemevent.SagaProgress, nil), systemevent.Is("shop.Sold.v1", []string{"sales"}))
+	// Output: true false
+}
