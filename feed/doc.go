@@ -10,7 +10,7 @@
 //     stored as dead letters.
 //   - A record has exactly one effect on an event-sourced entity or a durable state, through crashes, rebalances,
 //     hand-offs and deletions, and even if a former member still delivers it. The entity stores the record's position with
-//     the record's events.
+//     the record's events. A record without events is confirmed only after its position is stored, which costs a write.
 //   - Any other entity gets a record at least once, and so does a replicated entity, or an entity to which the
 //     record is forwarded. While an entity stays in memory on one node, it isn't sent records
 //     that it has confirmed.

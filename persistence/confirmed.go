@@ -1,7 +1,7 @@
 package persistence
 
 import (
-	"crypto/sha256"
+	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -9,15 +9,23 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
-// A record of a feed that led to no events may lead to events when it is redelivered after a deletion. So the deletion must
-// store its position too. Until then, the position is kept under a second persistence id, where it neither lengthens the
-// actor's history nor shows as a change of a durable state. Each event of that id has all positions. Recoveries don't read it.
+// A feed's record that led to no events may lead to events if it is decided again in a later state. So its position is stored
+// before the feed gets the confirmation. The position is kept under a second persistence id, where it neither lengthens the
+// actor's history nor shows as a change of a durable state. Each event of that id has all positions. An incarnation reads the
+// id before it decides its first record, so an entity without a feed pays nothing.
 //
-// The same holds for a reliable delivery without events. Its sender counts as a log, and its number as its position.
+// The second id has no fence, because earlier releases write it without an epoch. Instead the entity verifies its ownership twice:
+//
+//   - before the write, so that no decision from an outdated state is stored;
+//   - after the write, so that every successor reads the position of a confirmed record.
+//
+// The second id also has the positions of refused records, and of reliable deliveries without events, whose sender counts as a log.
+// Those positions take effect only with a deletion.
 
 // refusedSuffix follows the name of a log in the position of the last refused record. Only a deletion adds such a position to those
 // of the actor, which then refuses the record again. Confirming the record instead could lose its dead letter.
@@ -61,15 +69,9 @@ type confirmed struct {
 	positions positions
 }
 
-// confirmedID returns the second persistence id. The digest keeps it within [IDMax].
-func (c *settings) confirmedID() string {
-	sum := sha256.Sum256([]byte(c.ID))
-	return fmt.Sprintf("troupe.positions/%x", sum[:16])
-}
-
 // loadConfirmed reads the second persistence id. A damaged event has no positions, because it must not prevent a deletion.
 func (c *settings) loadConfirmed(l *idleTimeout) (last confirmed, err error) {
-	id := c.confirmedID()
+	id := systemevent.PositionsID(c.ID)
 	last.seq, err = c.Journal.HighestSeq(l, id)
 	if err != nil || last.seq == 0 {
 		return last, err
@@ -95,22 +97,73 @@ func (c *settings) saveConfirmed(l *idleTimeout, known *confirmed, p positions) 
 	} else if last, err = c.loadConfirmed(l); err != nil {
 		return last, err
 	}
-	id, next := c.confirmedID(), confirmed{last.seq + 1, c.trimDeliveries(last.positions.latest(p))}
+	id, next := systemevent.PositionsID(c.ID), confirmed{last.seq + 1, c.trimDeliveries(last.positions.latest(p))}
 	event := Event{Seq: next.seq, Name: HandledName, Time: l.progress(), Payload: next.positions.record().append(nil)}
 	if err := c.Journal.Append(l, id, actor.Epoch{}, []Event{event}); err != nil || next.seq%staleMax != 0 {
 		return next, err
 	}
 	l.progress()
-	return next, c.Journal.DeleteTo(scan.Superseded(l), id, actor.Epoch{}, last.seq)
+	_ = c.Journal.DeleteTo(scan.Superseded(l), id, actor.Epoch{}, last.seq) // after a failure, the next deletion covers these events too
+	return next, nil
 }
 
-// noteRecord notes the position of a record without events, if the record is confirmed or refused.
-func (f *feedPositions) noteRecord(record *relay.Step, p positions) {
-	if record.IsConfirmed() {
-		f.known, f.unsaved = f.known.merge(p), f.unsaved.merge(p)
-	} else if record.IsRefused() {
+// needsLoad reports whether only the second persistence id can tell whether a record is a duplicate.
+func (f *feedPositions) needsLoad(record *relay.Step) bool {
+	return f.confirmed == nil && f.store.storesPositions() && !f.store.readOnly() && !f.isDuplicate(record)
+}
+
+// load reads the second persistence id, and then calls then. Messages wait meanwhile.
+func (f *feedPositions) load(ctx *actor.Context, then func(error)) {
+	actor.Await(ctx, timed(f.store, f.store.cfg.loadConfirmed), func(last confirmed, err error) {
+		if err == nil {
+			f.confirmed = &last
+		}
+		then(err)
+	})
+}
+
+// settle ends the hold of a record without events, stores the position p as the answer to the record requires, and then calls then.
+func (f *feedPositions) settle(ctx *actor.Context, record *relay.Step, p positions, then func()) {
+	if record.EndHold() {
+		f.confirm(ctx, record, p, then)
+		return
+	}
+	if record.IsRefused() {
 		f.unsaved = f.unsaved.latest(positions{{p[0].log + refusedSuffix, p[0].at}})
 	}
+	f.save(ctx, then)
+}
+
+// confirm stores the position p, releases the withheld confirmation of its record, and then calls then. If the store fails, the
+// feed repeats the record. The write outlives the incarnation, because a side effect may have stopped the actor.
+func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positions, then func()) {
+	cfg, known, unsaved := &f.store.cfg, f.confirmed, f.unsaved.latest(p)
+	write := timed(f.store, func(l *idleTimeout) (confirmed, error) {
+		last, err := cfg.saveConfirmed(l, known, unsaved)
+		if err != nil {
+			return last, err
+		}
+		l.progress()
+		return last, cfg.Journal.Append(l, cfg.ID, cfg.Epoch, nil)
+	})
+	begin := func(c context.Context, done func(confirmed, error)) {
+		f.store.sys.Executor().Go(func() {
+			last, err := write(context.WithoutCancel(c))
+			if err != nil {
+				err = fmt.Errorf("store the position of a record of %q: %w", cfg.ID, inDoubtIfSilent(err))
+			}
+			record.Release(err)
+			done(last, err)
+		})
+	}
+	actor.AwaitCall(ctx, begin, func(last confirmed, err error) {
+		if err == nil {
+			f.known, f.confirmed, f.unsaved = f.known.merge(p), &last, nil
+		} else {
+			f.confirmed = nil
+		}
+		then()
+	})
 }
 
 // noteDelivery notes a delivery without events. Until a deletion, Decide gets that delivery whenever it comes again.

@@ -43,6 +43,8 @@ type statePointer any
 type typedBehaviour interface {
 	// currentCommand returns the command that is being received. It may allocate.
 	currentCommand() any
+	// receiveAgain receives a result of currentCommand on a later turn.
+	receiveAgain(ctx *actor.Context, command any)
 	decide(state statePointer) plan
 
 	initialState() statePointer
@@ -103,6 +105,11 @@ func (a *eventSourced[S, C, E]) Signal(ctx *actor.Context, sig any) { a.entity.r
 func (a *eventSourced[S, C, E]) Behaviour() any { return a.entity.store.hooks }
 
 func (a *eventSourced[S, C, E]) currentCommand() any { return a.command }
+
+func (a *eventSourced[S, C, E]) receiveAgain(ctx *actor.Context, command any) {
+	c, _ := command.(C) // fails only for a nil interface
+	a.Receive(ctx, c)
+}
 
 func (a *eventSourced[S, C, E]) decide(state statePointer) plan {
 	return a.behaviour.Decide(*state.(*S), a.command).plan

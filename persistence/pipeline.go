@@ -31,13 +31,13 @@ import (
 //  3. All that a command changes is in one append: its events, its id and replies, its position in a feed, and the tokens
 //     of its reminders. So a command has either taken effect and is recognised when it comes again, or neither.
 //  4. What a recovery would rebuild changes only in apply, after the journal has confirmed the append.
-//  5. Success is reported only after apply.
+//  5. Success is reported only after apply, and a feed's record is confirmed only after its position is stored.
 //  6. An error before Evolve refuses the command, and the entity goes on. Any later error ends the incarnation: Evolve may
 //     have changed the state in place, and only a recovery can resolve a write in doubt.
 
 // command is what the stages know about the message in the pipeline.
 type command struct {
-	// Set by admit.
+	// Set by receive and admit.
 	id       CommandID   // zero unless the entity remembers the command
 	record   *relay.Step // nil unless a feed has sent the command to this entity
 	position positions   // of record; nil if the entity stores no positions
@@ -55,10 +55,25 @@ func (c *command) stores() bool { return len(c.plan.events) > 0 || len(c.tokens)
 
 // receive runs the pipeline for the current command.
 func (e *entity) receive(ctx *actor.Context) {
-	var c command
-	if e.admit(ctx, &c) {
+	c := command{record: relay.OwnStep(ctx)}
+	switch {
+	case c.record != nil && e.feeds.needsLoad(c.record):
+		e.receiveAfterLoad(ctx, c.record)
+	case e.admit(ctx, &c):
 		e.decide(ctx, &c)
 	}
+}
+
+// receiveAfterLoad reads the positions of records without events, and then runs the pipeline for the current record.
+func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
+	message := e.store.behaviour.currentCommand()
+	e.feeds.load(ctx, func(err error) {
+		if err != nil {
+			record.Fail(e.errorAt("recovery", fmt.Errorf("%w: read the positions of feeds: %v", ErrUnavailable, err)))
+			return
+		}
+		e.store.behaviour.receiveAgain(ctx, message)
+	})
 }
 
 // admit identifies the command, and reports whether it goes on to Decide. If it doesn't, admit has dealt with it.
@@ -67,7 +82,7 @@ func (e *entity) admit(ctx *actor.Context, c *command) bool {
 	if e.commands != nil || e.store.reminderStore() != nil {
 		message = e.store.behaviour.currentCommand()
 	}
-	c.id, c.record = e.commands.identify(message), relay.OwnStep(ctx)
+	c.id = e.commands.identify(message)
 	original, repeated := e.commands.find(c.id)
 	if c.record != nil && !e.admitRecord(ctx, c, repeated) {
 		return false
@@ -94,8 +109,7 @@ func (e *entity) admitRecord(ctx *actor.Context, c *command, repeated bool) bool
 	}
 	c.position = e.feeds.positionOf(c.record)
 	switch {
-	case repeated:
-		c.record.Confirm(false) // the record is new; from a duplicate, a feed may infer that its topic is new
+	case repeated: // the record is confirmed as new; from a duplicate, a feed may infer that its topic is new
 		e.replyWithoutEvents(ctx, c)
 		return false
 	case e.feeds.wasRefused(c.record):
@@ -313,8 +327,8 @@ func (e *entity) reply(ctx *actor.Context, c *command) {
 	}
 }
 
-// replyWithoutEvents is reply for a command that has stored nothing. If the command may be redelivered, a later deletion
-// must know its position; see confirmed.go.
+// replyWithoutEvents is reply for a command that has stored nothing. If the command may be redelivered, its position
+// is stored; see confirmed.go.
 func (e *entity) replyWithoutEvents(ctx *actor.Context, c *command) {
 	switch {
 	case e.store.readOnly():
@@ -328,18 +342,16 @@ func (e *entity) replyWithoutEvents(ctx *actor.Context, c *command) {
 	}
 }
 
-// replyToRecord replies, and then stores the position of the record. In the other order, a deletion could hide a
-// record that was interrupted.
+// replyToRecord runs the side effects, which may still refuse the record. A confirmation reaches the feed once the position of
+// the record is stored.
 func (e *entity) replyToRecord(ctx *actor.Context, c *command) {
-	stop := c.plan.stop
-	c.plan.stop = false // a stop would cancel the write
+	stop, then := c.plan.stop, func() {}
+	c.plan.stop = false // the next incarnation must not start before the write
+	c.record.Hold()
+	defer func() { e.feeds.settle(ctx, c.record, c.position, then) }() // also if a side effect panics after a reply
 	e.reply(ctx, c)
-	e.feeds.noteRecord(c.record, c.position)
-	switch {
-	case stop:
-		e.feeds.save(ctx, func() { ctx.Stop(ctx.Self()) })
-	case !c.record.HasNext(): // otherwise the position of the next record covers this record
-		e.feeds.save(ctx, func() {})
+	if stop {
+		then = func() { ctx.Stop(ctx.Self()) }
 	}
 }
 

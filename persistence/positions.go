@@ -17,7 +17,7 @@ const (
 	positionsMax = 4096
 )
 
-// positions has, for each log of a feed, the last record that led to events; the most recent comes last.
+// positions has, for each log of a feed, the last record that was dealt with; the most recent comes last.
 // Package relay passes on a record only after the earlier ones, so a record up to that position is a
 // duplicate. Positions don't share the window of remembered commands, from which other commands would
 // evict them.
@@ -71,14 +71,17 @@ func readPositions(o outcome) (p positions) {
 type feedPositions struct {
 	store     *storage
 	known     positions  // of the records that are dealt with
-	unsaved   positions  // of records and deliveries without events; not yet stored
-	confirmed *confirmed // nil until the actor has stored such a position
+	unsaved   positions  // of refused records and of deliveries without events; not yet stored
+	confirmed *confirmed // nil until the second persistence id is read, and after a failed write
 }
 
 var errRefusedBefore = errors.New("the entity has refused the record before deleting its data; skip the record, or publish it again")
 
 // isDuplicate reports whether the entity has dealt with a record.
 func (f *feedPositions) isDuplicate(record *relay.Step) bool {
+	if f.confirmed != nil && f.confirmed.positions.includes(record.Origin()) {
+		return true
+	}
 	return f.known.includes(record.Origin()) || record.IsConfirmed()
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -56,6 +57,7 @@ func Rebuild(ctx context.Context, s Store, id string, apply bool) (steps []strin
 // Truncate deletes the events and snapshots of an id after an event, or everything if after is 0.
 // It returns the number of events that it deletes, or would delete if apply is false. It fails if
 // the rest can't be recovered, because earlier events were deleted and no snapshot contains them.
+// The entity no longer skips the records of a feed that came after the remaining events.
 func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool) (events uint64, err error) {
 	head, err := s.ReadHead(ctx, id)
 	if err != nil {
@@ -78,7 +80,21 @@ func Truncate(ctx context.Context, s Store, id string, after uint64, apply bool)
 	if !apply {
 		return events, nil
 	}
+	if err := deletePositions(ctx, s, id); err != nil {
+		return events, err
+	}
 	return events, s.SetHead(ctx, id, short)
+}
+
+// deletePositions deletes the positions of records that led to no events of id. Those positions would make the entity skip the
+// records from which a rewound feed can restore the deleted events.
+func deletePositions(ctx context.Context, s Store, id string) error {
+	positionsID := systemevent.PositionsID(id)
+	head, err := s.ReadHead(ctx, positionsID)
+	if err != nil || head == (persistence.Head{}) {
+		return err
+	}
+	return s.SetHead(ctx, positionsID, persistence.Head{})
 }
 
 // recoverable returns an error if id can't be recovered as it was after an event.

@@ -3,7 +3,9 @@ package repair
 import (
 	"context"
 	"fmt"
+	"strings"
 
+	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -17,7 +19,7 @@ type Copied struct {
 // order in which from has committed them. It returns what it has copied, or would copy if apply is
 // false. If it was interrupted, call it again: it continues. It fails if an id has other events in
 // the other store, or is damaged in this one. If from is in use meanwhile, a second call copies what
-// is new.
+// is new. The feed positions of each copied id are copied too.
 //
 // A damaged event of an id without the prefix ends the order: the remaining events are copied id by id.
 func Copy(ctx context.Context, from, to Store, prefix string, apply bool) (Copied, error) {
@@ -52,11 +54,27 @@ func (c *copier) eachID(ctx context.Context, f func(ctx context.Context, id stri
 		if err == nil {
 			err = f(ctx, id)
 		}
+		if err == nil {
+			err = c.withPositions(ctx, id, f)
+		}
 		if err != nil {
 			return fmt.Errorf("copy %q: %w", id, err)
 		}
 	}
 	return nil
+}
+
+// withPositions calls f for the id that has feed positions of id, if that id exists and the prefix doesn't select it.
+func (c *copier) withPositions(ctx context.Context, id string, f func(ctx context.Context, id string) error) error {
+	positionsID := systemevent.PositionsID(id)
+	if strings.HasPrefix(positionsID, c.prefix) {
+		return nil
+	}
+	head, err := c.from.ReadHead(ctx, positionsID)
+	if err != nil || head.Highest == 0 {
+		return err
+	}
+	return f(ctx, positionsID)
 }
 
 // heads returns the heads of id in both stores, after it has checked that the copy can continue, and has

@@ -1,6 +1,10 @@
 package systemevent
 
-import "slices"
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+)
 
 // The events of remembered entities, which have no registered types.
 const (
@@ -31,4 +35,11 @@ func Is(name string, tags []string) bool {
 // IsUntyped reports whether name belongs to a system event that no registry can decode.
 func IsUntyped(name string) bool {
 	return name == EntitiesStarted || name == EntitiesStopped || name == EntitiesRunning
+}
+
+// PositionsID returns the persistence id under which the entity with a persistence id stores the positions of records that
+// led to no events. The digest bounds the length of the result.
+func PositionsID(id string) string {
+	sum := sha256.Sum256([]byte(id))
+	return fmt.Sprintf("troupe.positions/%x", sum[:16])
 }

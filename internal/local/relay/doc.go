@@ -12,4 +12,4 @@
 //     slow entity reports its progress.
 package relay
 
-// Reading order: batch.go, failure.go, inlet.go.
+// Reading order: batch.go, failure.go, inlet.go, hold.go.

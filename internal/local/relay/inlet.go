@@ -77,6 +77,7 @@ type Step struct {
 	run     *run
 	index   int
 	promise actor.Promise // zero unless somebody has needed an address
+	hold    holdState
 }
 
 // NewInlet returns the inlet of an entity.
@@ -199,14 +200,6 @@ func (s *Step) IsRefused() bool {
 	return r.refused && r.next == s.index
 }
 
-// HasNext reports whether the batch has gone on to a later record, which the entity hasn't answered yet.
-func (s *Step) HasNext() bool {
-	r := s.run
-	r.inlet.mu.Lock()
-	defer r.inlet.mu.Unlock()
-	return !r.ended && r.next > s.index
-}
-
 // IsFor reports whether the feed has sent the record to an entity.
 func (s *Step) IsFor(entityType, id string) bool {
 	e := &s.run.inlet.entity
@@ -253,6 +246,12 @@ func (s *Step) finish(err error, refused bool) {
 		r.inlet.mu.Unlock()
 		return
 	}
+	s.endAndUnlock(err, refused)
+}
+
+// endAndUnlock ends the batch at this record. The caller holds the lock.
+func (s *Step) endAndUnlock(err error, refused bool) {
+	r := s.run
 	r.end()
 	r.refused = refused
 	promise := s.promise
@@ -262,16 +261,26 @@ func (s *Step) finish(err error, refused bool) {
 }
 
 // isOver reports whether the step has had its answer. The caller holds the lock.
-func (s *Step) isOver() bool { return s.run.ended || s.run.next != s.index }
+func (s *Step) isOver() bool { return s.run.ended || s.run.next != s.index || s.hold == withheld }
 
 // Confirm says that the record is done, and sends the next one. Only the first answer to a step counts.
 func (s *Step) Confirm(duplicate bool) {
 	r := s.run
 	r.inlet.mu.Lock()
-	if s.isOver() {
+	switch {
+	case s.isOver():
 		r.inlet.mu.Unlock()
-		return
+	case s.hold == holding:
+		s.hold = withheld
+		r.inlet.mu.Unlock()
+	default:
+		s.confirmAndUnlock(duplicate)
 	}
+}
+
+// confirmAndUnlock moves the batch past this record. The caller holds the lock.
+func (s *Step) confirmAndUnlock(duplicate bool) {
+	r := s.run
 	if c, at := r.cursor, r.items[s.index].At; !c.begun || at.After(c.confirmed) {
 		c.confirmed, c.begun = at, true
 	}

@@ -1,0 +1,46 @@
+package repair_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/systemevent"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/repair"
+)
+
+// withPositions returns a store in which a/1 and b/1 have positions of records without events.
+func withPositions(t *testing.T) *persistence.Memory {
+	s := filled(t)
+	for _, id := range []string{"a/1", "b/1"} {
+		events := []persistence.Event{{Seq: 1, Name: persistence.HandledName}}
+		require.NoError(t, s.Append(t.Context(), systemevent.PositionsID(id), actor.Epoch{}, events))
+	}
+	return s
+}
+
+func hasPositions(t *testing.T, s *persistence.Memory, id string) bool {
+	highest, err := s.HighestSeq(t.Context(), systemevent.PositionsID(id))
+	require.NoError(t, err)
+	return highest > 0
+}
+
+func TestACopyHasTheFeedPositionsOfItsIDs(t *testing.T) {
+	to := persistence.NewMemory()
+	_, err := repair.Copy(t.Context(), withPositions(t), to, "a/", true)
+	require.NoError(t, err)
+	require.True(t, hasPositions(t, to, "a/1"))
+	require.False(t, hasPositions(t, to, "b/1"))
+}
+
+func TestTruncateDeletesTheFeedPositionsOfItsID(t *testing.T) {
+	s := withPositions(t)
+	for _, apply := range []bool{false, true} {
+		_, err := repair.Truncate(t.Context(), s, "a/1", 5, apply)
+		require.NoError(t, err)
+		require.Equal(t, !apply, hasPositions(t, s, "a/1"))
+	}
+	require.True(t, hasPositions(t, s, "b/1"))
+}
