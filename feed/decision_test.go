@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -70,6 +71,7 @@ func (s signs) ask(text string) string {
 // requireAChangeSurvivesARewind changes the sign, and delivers all records again to its next incarnation.
 func (s signs) requireAChangeSurvivesARewind() {
 	time.Sleep(time.Minute)
+	synctest.Wait()
 	s.ask("closed")
 	s.w.Until("the entity is passivated", time.Minute, func() bool { return s.entities.Stats().Entities == 0 })
 	s.w.topic.Rewind("g")
@@ -159,6 +161,7 @@ func TestARecordIsNotConfirmedWhileItsPositionIsUnavailable(t *testing.T) {
 				s := startSigns(w, journal, eventSourcedSign, noSideEffect)
 				w.append(0, "a", "open")
 				time.Sleep(time.Minute)
+				synctest.Wait()
 				require.EqualValues(t, 1, w.topic.Lag("g"))
 				require.Equal(t, "open", s.ask("?"))
 
