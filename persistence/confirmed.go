@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
@@ -146,17 +147,22 @@ func (f *feedPositions) confirm(ctx *actor.Context, record *relay.Step, p positi
 		l.progress()
 		return last, cfg.Journal.Append(l, cfg.ID, cfg.Epoch, nil)
 	})
-	begin := func(c context.Context, done func(confirmed, error)) {
-		f.store.sys.Executor().Go(func() {
-			last, err := write(context.WithoutCancel(c))
-			if err != nil {
-				err = fmt.Errorf("store the position of a record of %q: %w", cfg.ID, inDoubtIfSilent(err))
-			}
-			record.Release(err)
-			done(last, err)
-		})
-	}
-	actor.AwaitCall(ctx, begin, func(last confirmed, err error) {
+	var written actor.Latch
+	var failure error // valid once written is open
+	// The next record must not reach an incarnation that is ending, whose failure would be blamed on that record.
+	forget := ctx.Value(lifecycle.IncarnationKey{}).(lifecycle.Incarnation).OnEnd(func(bool, error) {
+		written.Notify(func() { record.ReleaseLast(failure) })
+	})
+	actor.Await(ctx, func(c context.Context) (confirmed, error) {
+		last, err := write(context.WithoutCancel(c))
+		if err != nil {
+			failure = fmt.Errorf("store the position of a record of %q: %w", cfg.ID, inDoubtIfSilent(err))
+		}
+		written.Open()
+		return last, failure
+	}, func(last confirmed, err error) {
+		forget()
+		record.Release(err)
 		if err == nil {
 			f.known, f.confirmed, f.unsaved = f.known.merge(p), &last, nil
 		} else {

@@ -45,3 +45,9 @@ func (s *Step) Release(err error) {
 	}
 	s.confirmAndUnlock(false)
 }
+
+// ReleaseLast is [Step.Release] that also ends the batch. The feed sends the remaining records again.
+func (s *Step) ReleaseLast(err error) {
+	s.run.expire()
+	s.Release(err)
+}
