@@ -77,15 +77,15 @@ func (w *wholeStates) keepUnknown(ctx *actor.Context, name string, payload []byt
 	if t, err := sys.Registry().Named(w.original.Name); err != nil || t.Name() != name {
 		return payload, nil
 	}
-	payload, dropped, err := w.store.counts.layouts.Keep(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
+	payload, report, err := w.store.counts.layouts.Keep(sys.Scope(), name, w.original.Payload, payload, PayloadMax)
 	if errors.Is(err, fields.ErrAmbiguous) {
 		err = fmt.Errorf("%w; %s", err, keyHelp)
 	}
 	if err != nil { // a release with the fields accepts the command, so a feed must repeat the record instead of rejecting it
 		return nil, fmt.Errorf("%w: the stored state has fields that this release lacks: %w; %s", ErrUnavailable, err, unknownHelp)
 	}
-	w.store.logFields(ctx, zerolog.WarnLevel, dropped, "a command has replaced a struct, or may have, so a stored field that this release lacks is dropped; "+
-		"if the struct was only edited, "+keyHelp)
+	w.store.logFields(ctx, zerolog.WarnLevel, report.Dropped, droppedMessage)
+	w.store.logGuesses(ctx, report.Guessed)
 	return payload, nil
 }
 

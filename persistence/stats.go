@@ -44,7 +44,7 @@ func StatsOf(sys *actor.System) Stats {
 // share.
 type counts struct {
 	layouts fields.Index
-	logged  sync.Map // of loggedField
+	logged  sync.Map // of loggedField, and of the reflect.Type of a struct without a key
 
 	writes, events, recoveries, failures, fenced atomic.Uint64
 	replayed, snapshots, failedSnapshots         atomic.Uint64

@@ -3,6 +3,7 @@ package persistence
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/rs/zerolog"
@@ -94,6 +95,11 @@ func (r *recovery) inspect(stored *Event) {
 const (
 	unknownHelp = "run a release that has the fields, or name them in a struct tag `removed` if they were removed on purpose"
 	keyHelp     = "tag the fields that identify the struct with `troupe:\"key\"`"
+
+	droppedMessage = "a command has replaced a struct or changed its key, or may have, so a stored field that this release lacks is dropped; " +
+		"if the struct was only edited or moved, " + keyHelp
+	guessedMessage = "a changed struct has no key, so the names of its fields have decided that it keeps a stored field that this release lacks; " +
+		keyHelp
 )
 
 // loggedField is a message about a field.
@@ -107,6 +113,15 @@ func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fie
 	for _, path := range paths {
 		if _, logged := s.counts.logged.LoadOrStore(loggedField{path, message}, true); !logged {
 			ctx.Log().WithLevel(level).Str("id", s.cfg.ID).Stringer("field", path).Msg(message)
+		}
+	}
+}
+
+// logGuesses warns of structs that need a key, once for each type in a system.
+func (s *storage) logGuesses(ctx *actor.Context, structs []reflect.Type) {
+	for _, t := range structs {
+		if _, logged := s.counts.logged.LoadOrStore(t, true); !logged {
+			ctx.Log().Warn().Str("id", s.cfg.ID).Stringer("struct", t).Msg(guessedMessage)
 		}
 	}
 }

@@ -7,7 +7,9 @@
 //	Article string   `troupe:"key"`
 //	_       struct{} `removed:"Tip,Note"`
 //
-// The codec ignores both tags. docs/guides/schema-evolution.md has the rules by which an owner is recognized.
+// The codec ignores both tags. A declared key decides which struct of the next payload is the owner; without one, a map's key
+// decides. Other structs are compared by their values, with the fallback that docs/operate/earlier-releases.md describes.
 package fields
 
-// Read layout.go, unknown.go, owners.go, mark.go, keep.go, tree.go, role.go, verdict.go, match.go, list.go, syntax.go, msgpack.go, json.go.
+// Read layout.go, unknown.go, owners.go, mark.go, keep.go, tree.go, key.go, match.go, list.go, fallback.go, verdict.go,
+// syntax.go, msgpack.go, json.go.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 
 	"github.com/troupe-go/troupe/codec"
 )
@@ -12,35 +13,41 @@ import (
 // ErrAmbiguous says that a struct with unknown fields may have been edited, moved or replaced.
 var ErrAmbiguous = errors.New("it is unclear whether the command edits, moves or replaces the struct")
 
+// Report has what the log should say about a call of [Index.Keep].
+type Report struct {
+	// Dropped lists the fields that are lost although their owner wasn't plainly removed.
+	Dropped []Path
+	// Guessed lists the types of the changed structs that no key identifies, and whose unknown fields the fallback has kept.
+	Guessed []reflect.Type
+}
+
 // Keep returns next with the unknown fields of stored. Both are payloads of the type with this name.
 //
-// An unknown field stays with its owner, and goes when the owner is removed, replaced or zeroed. If the owner's fate is
+// An unknown field stays with its owner, and goes when the owner is removed or replaced. If the owner's fate is
 // unclear, Keep fails with [ErrAmbiguous]. Old fields, which come from a payload without the mark of [Index.Mark], never
 // cause a failure: they are dropped instead, also if the result would exceed sizeMax.
-//
-// dropped lists the fields that are lost although their owner wasn't plainly removed.
-func (x *Index) Keep(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, dropped []Path, err error) {
+func (x *Index) Keep(s codec.Scope, name string, stored, next []byte, sizeMax int) (merged []byte, report Report, err error) {
 	r := x.root(s.Registry, name)
 	if r == nil || r.kind == opaque {
-		return next, nil, nil
+		return next, Report{}, nil
 	}
 	k := keeper{allOld: !r.syntax.isMarked(stored)}
 	_, known, err := recoded(s, name, stored)
 	if err != nil && k.allOld {
-		return next, x.Unknown(s.Registry, nil, name, stored), nil
+		return next, Report{Dropped: x.Unknown(s.Registry, nil, name, stored)}, nil
 	}
 	if err != nil {
-		return nil, nil, err
+		return nil, Report{}, err
 	}
 	p := parser{x, s.Registry, search{index: x, reg: s.Registry, root: r}.findOwners(stored)}
 	before := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: known, stored: stored, path: r.name})
 	after := p.parse(node{shape: shape{syntax: r.syntax}, layout: r.layout, value: next, path: r.name})
 	if before == nil || after == nil {
-		return next, nil, nil
+		return next, Report{}, nil
 	}
 	match(before, after)
-	if err := k.sift(before, same); err != nil {
-		return nil, nil, err
+	if err := k.sift(before, ruling{}); err != nil {
+		return nil, Report{}, err
 	}
 	merged, _ = write(after)
 	if len(merged)+MarkSize > min(sizeMax, r.sizeMax) {
@@ -49,9 +56,9 @@ func (x *Index) Keep(s codec.Scope, name string, stored, next []byte, sizeMax in
 	}
 	merged, err = verified(s, name, merged, next)
 	if err != nil && k.allOld {
-		return next, x.Unknown(s.Registry, nil, name, stored), nil
+		return next, Report{Dropped: x.Unknown(s.Registry, nil, name, stored)}, nil
 	}
-	return merged, k.dropped, err
+	return merged, k.Report, err
 }
 
 // recoded returns the value in a payload, and this release's encoding of that value.
@@ -80,34 +87,64 @@ func verified(s codec.Scope, name string, merged, next []byte) ([]byte, error) {
 
 // keeper decides which unknown fields are written back.
 type keeper struct {
-	allOld  bool
-	dropped []Path
+	Report
+	allOld bool
 }
 
-// sift leaves in a stored tree only the unknown fields to write back. around is the fate of the node's parent.
-func (k *keeper) sift(n *node, around verdict) error {
-	fate := n.fate
-	if inherits := n.parent != nil && !n.moved && (n.partner == nil) == (n.parent.partner == nil); inherits {
-		fate = max(fate, around)
+// ruling is the fate of a stored node, given the nodes around it.
+type ruling struct {
+	fate    verdict
+	cause   *node // the node that has this fate of its own
+	guessed *node // the changed struct without a key on whose partner the fate depends, or nil
+}
+
+// within returns the ruling for a child of the node that has the ruling r.
+func (r ruling) within(n *node) ruling {
+	inherits := n.parent != nil && !n.moved && (n.partner == nil) == (n.parent.partner == nil) && !n.isSettled()
+	if !inherits || n.fate > r.fate {
+		r.fate, r.cause = n.fate, n
 	}
+	if !inherits || n.isIdentified() {
+		r.guessed = nil
+	}
+	if n.kind == structure && n.parent != nil && n.partner != nil && !n.isIdentified() && !onlyPinnedPartsDiffer(n, n.partner) {
+		r.guessed = n
+	}
+	return r
+}
+
+// ambiguity returns the error for a field whose fate is unclear.
+func (r ruling) ambiguity(path Path) error {
+	if r.cause.hasKey() {
+		return fmt.Errorf("%w %v, whose key isn't unique, and which has the field %v", ErrAmbiguous, r.cause.goType, path)
+	}
+	return fmt.Errorf("%w %v, which has the field %v", ErrAmbiguous, r.cause.layout.goType, path)
+}
+
+// sift leaves in a stored tree only the unknown fields to write back. around is the ruling for the node's parent.
+func (k *keeper) sift(n *node, around ruling) error {
+	r := around.within(n)
 	var kept []unknownField
 	for _, f := range n.unknown {
 		if k.allOld {
 			f.key = n.syntax.markOld(f.key)
 		}
 		switch {
-		case fate == same:
+		case r.fate == same:
 			kept = append(kept, f)
+			if r.guessed != nil && !blank(n.syntax, f.value) && !slices.Contains(k.Guessed, r.guessed.goType) {
+				k.Guessed = append(k.Guessed, r.guessed.goType)
+			}
 		case blank(n.syntax, f.value): // a newer release reads the same without the field
-		case fate == unclear && !k.allOld && !n.syntax.isOld(f.key):
-			return fmt.Errorf("%w %v, which has the field %v", ErrAmbiguous, n.goType, f.path)
+		case r.fate == unclear && !k.allOld && !n.syntax.isOld(f.key):
+			return r.ambiguity(f.path)
 		default:
-			k.dropped = Add(k.dropped, f.path)
+			k.Dropped = Add(k.Dropped, f.path)
 		}
 	}
 	n.unknown = kept
 	for _, child := range n.children {
-		if err := k.sift(child, fate); err != nil {
+		if err := k.sift(child, r); err != nil {
 			return err
 		}
 	}
@@ -120,7 +157,7 @@ func (k *keeper) dropOld(tree *node) {
 		var kept []unknownField
 		for _, f := range n.unknown {
 			if n.syntax.isOld(f.key) {
-				k.dropped = Add(k.dropped, f.path)
+				k.Dropped = Add(k.Dropped, f.path)
 			} else {
 				kept = append(kept, f)
 			}

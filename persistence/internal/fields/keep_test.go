@@ -120,8 +120,8 @@ func (r *release) mark(payload []byte) []byte {
 func (r *release) run(t *testing.T, stored []byte, command func(*state)) ([]byte, []fields.Path, error) {
 	s := r.decode(t, stored)
 	command(&s)
-	merged, dropped, err := r.index.Keep(r.Scope, "state", stored, encode(t, r.Scope, s), 1<<20)
-	return r.mark(merged), dropped, err
+	merged, report, err := r.index.Keep(r.Scope, "state", stored, encode(t, r.Scope, s), 1<<20)
+	return r.mark(merged), report.Dropped, err
 }
 
 func sample() state {
@@ -173,24 +173,21 @@ var clearCommands = map[string]func(*state){
 		o := s.Orders
 		o[0].Lines, o[1].Lines = o[0].Lines[:1], append(o[1].Lines, o[0].Lines[1])
 	},
-	"move to another key":    func(s *state) { s.ByKey["c"] = s.ByKey["a"]; delete(s.ByKey, "a") },
-	"move to a map":          func(s *state) { s.ByKey["a"], s.Lines = s.Lines[0], s.Lines[1:] },
+	"move to a map":          func(s *state) { s.ByKey["c"], s.Lines = s.Lines[0], s.Lines[1:] },
 	"move into a new struct": func(s *state) { s.Orders, s.Lines = append(s.Orders, order{ID: 3, Lines: s.Lines}), nil },
 	"move a field to a list": func(s *state) { s.Orders, s.Order = append(s.Orders, s.Order), order{} },
 	"remove a row":           func(s *state) { s.Grid = s.Grid[1:] },
 	"swap fields":            func(s *state) { s.Ship, s.Bill = s.Bill, s.Ship },
-	"swap keys":              func(s *state) { s.ByKey["a"], s.ByKey["b"] = s.ByKey["b"], s.ByKey["a"] },
 	"shift a log":            func(s *state) { s.Log = append(s.Log[1:], entry{At: s.Log[1].At.Add(time.Hour), User: "ann"}) },
 	"replace an element":     func(s *state) { s.Lines[0], s.Pair[0] = line{Count: 6, Article: "cap"}, line{Count: 7, Article: "hat"} },
 	"replace a field":        func(s *state) { s.Ship = address{Street: "Sea View", City: "Port"} },
 	"replace a pointer":      func(s *state) { s.Gift = &address{Street: "Sea View", City: "Port"} },
-	"replace a map's value":  func(s *state) { s.ByKey["a"] = line{Count: 6, Article: "cap"} },
 	"replace by key":         func(s *state) { s.Main = keyed{Text: "main", Code: "k9", Ship: address{Street: "Oak", City: "Fir"}} },
 	"replace by id": func(s *state) {
 		s.Orders = append(s.Orders[1:], order{3, "bob", []line{{Count: 2, Article: "oil"}}, ""})
 	},
 	"zero structs": func(s *state) {
-		s.Ship, s.Order, s.Pair[0], s.Gift, s.Settings = address{}, order{}, line{}, &address{}, settings{}
+		s.Ship, s.Order, s.Pair[0], s.Gift = address{}, order{}, line{}, &address{}
 	},
 	"zero the state": func(s *state) { *s = state{} },
 }
@@ -273,10 +270,10 @@ func TestAValueOfTypeAnyIsReplacedOrMoved(t *testing.T) {
 func TestOldFieldsMakeRoomForTheState(t *testing.T) {
 	releases(t, func(t *testing.T, r *release) {
 		next := encode(t, r.Scope, state{Ship: address{Street: "Hill Road"}})
-		merged, dropped, err := r.index.Keep(r.Scope, "state", r.write(t, state{X: "obsolete"}), next, len(next))
+		merged, report, err := r.index.Keep(r.Scope, "state", r.write(t, state{X: "obsolete"}), next, len(next))
 		require.NoError(t, err)
 		require.Equal(t, next, merged)
-		require.Len(t, dropped, 1)
+		require.Len(t, report.Dropped, 1)
 		require.Equal(t, next, r.index.Mark(r.Registry, "state", merged, len(next)), "so does the mark")
 	})
 }

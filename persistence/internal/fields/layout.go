@@ -104,7 +104,7 @@ func (b builder) layout(t reflect.Type) *layout {
 		l.kind = dynamic
 	case reflect.Struct:
 		l.kind, l.fields = structure, map[string]*field{}
-		b.addFields(l, t, nil)
+		b.addFields(l, t, nil, false)
 		settleRoles(l.members)
 	case reflect.Map, reflect.Slice, reflect.Array:
 		l.kind = list
@@ -119,8 +119,9 @@ func (b builder) layout(t reflect.Type) *layout {
 	return l
 }
 
-// addFields adds every name under which a field of t may be stored. Outer fields hide embedded ones.
-func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
+// addFields adds every name under which a field of t may be stored. Outer fields hide embedded ones. isKey says that
+// t is embedded as a key.
+func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type, isKey bool) {
 	add := func(name string, f *field) {
 		if old := l.fields[name]; old == nil || old.kind == removed && f.kind != removed {
 			l.fields[name] = f
@@ -133,7 +134,7 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 			}
 		}
 	}
-	var embedded []reflect.Type
+	var embedded []*field
 	for sf := range t.Fields() {
 		tag := strings.Split(sf.Tag.Get(b.syntax.tag()), ",")
 		for name := range strings.SplitSeq(sf.Tag.Get("removed"), ",") {
@@ -153,6 +154,9 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 			continue
 		}
 		f := &field{layout: b.layout(sf.Type), role: roleOf(t, sf), embedded: sf.Anonymous, nilable: sf.Type.Kind() != reflect.Struct}
+		if isKey {
+			f.role = declaredKey
+		}
 		add(cmp.Or(tag[0], sf.Name), f)
 		for _, option := range tag[1:] {
 			if alias, ok := strings.CutPrefix(option, "alias:"); ok {
@@ -161,11 +165,11 @@ func (b builder) addFields(l *layout, t reflect.Type, around []reflect.Type) {
 		}
 		inner := dereferenced(sf.Type)
 		if sf.Anonymous && inner.Kind() == reflect.Struct && inner != t && !slices.Contains(around, inner) {
-			embedded = append(embedded, inner)
+			embedded = append(embedded, f)
 		}
 	}
-	for _, inner := range embedded {
-		b.addFields(l, inner, append(slices.Clone(around), t))
+	for _, f := range embedded {
+		b.addFields(l, f.goType, append(slices.Clone(around), t), f.role == declaredKey)
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 func (m *matcher) matchList(olds, nexts []*node) {
 	m.matchRemaining(olds, nexts)
 	m.matchExtended(olds, nexts)
+	m.pairSiblings(olds, nexts)
 	twins, grown := m.matchUnchanged(unpaired(olds), unpaired(nexts))
 	m.matchEdited(olds, nexts, byIdentity)
 	m.matchEdited(olds, nexts, byIdentityAndFirst)
@@ -158,7 +159,7 @@ func (m *matcher) matchByPosition(olds, nexts []*node) {
 			if old.shape != next.shape {
 				continue
 			}
-			v := judgeNode(old, next)
+			v := judge(old, next)
 			hasNamesake := old.kind == structure && len(identities[byIdentity(old)]) > 0 // which matchEdited has rejected
 			switch {
 			case v == same && len(nexts) >= len(olds) && !hasNamesake:

@@ -8,7 +8,7 @@ import (
 // matcher finds the partner and the fate of each struct of the stored state.
 type matcher struct {
 	olds, nexts []*node // all structs
-	edited      []*node // stored structs that differ from their partners
+	edited      []*node // stored structs without a key that differ from their partners
 	undecided   []place
 }
 
@@ -21,11 +21,14 @@ type place struct {
 // match begins with the strongest evidence.
 func match(old, next *node) {
 	m := &matcher{olds: appendStructs(nil, old), nexts: appendStructs(nil, next)}
+	m.surveyKeys()
 	m.inPlace(old, next)
+	m.followKeys()
 	m.followMoves()
 	m.settleUndecided()
 	m.doubtEdits()
 	m.doubtRemovals()
+	m.noteReplacements()
 }
 
 // inPlace pairs two nodes with the same place if they are the same owner.
@@ -33,25 +36,17 @@ func (m *matcher) inPlace(old, next *node) {
 	if old.shape != next.shape {
 		return
 	}
-	if v := judgeNode(old, next); v == same {
+	if v := judge(old, next); v == same {
 		m.pair(old, next)
 	} else {
 		m.undecided = append(m.undecided, place{old, next, v})
 	}
 }
 
-// judgeNode is judge for any node. A list or a map owns no fields.
-func judgeNode(old, next *node) verdict {
-	if old.kind != structure {
-		return same
-	}
-	return judge(old, next)
-}
-
 // pair makes two nodes partners, and matches their children.
 func (m *matcher) pair(old, next *node) {
 	old.partner, next.partner = next, old
-	if old.kind == structure && old.parent != nil && !bytes.Equal(old.value, next.value) {
+	if old.kind == structure && old.parent != nil && !old.isIdentified() && !bytes.Equal(old.value, next.value) {
 		m.edited = append(m.edited, old)
 	}
 	if len(old.children) == 0 {
@@ -68,10 +63,20 @@ func (m *matcher) pair(old, next *node) {
 			m.inPlace(child, successor)
 		}
 	}
+	m.pairSiblings(olds, nexts)
+}
+
+func (m *matcher) pairMoved(old, next *node) {
+	old.moved, next.moved = true, true
+	m.pair(old, next)
+}
+
+func filter(nodes []*node, keep func(*node) bool) []*node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return !keep(n) })
 }
 
 func unpaired(nodes []*node) []*node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.partner != nil })
+	return filter(nodes, func(n *node) bool { return n.partner == nil })
 }
 
 func group[K comparable](nodes []*node, key func(*node) K) map[K][]*node {
@@ -96,43 +101,60 @@ func byIdentity(n *node) trait { return trait{shape: n.shape, identity: n.identi
 
 func byIdentityAndFirst(n *node) trait { return trait{n.shape, n.identity, n.firstValue()} }
 
+func byParent(n *node) *node { return n.parent }
+
 // followMoves pairs structs that have left their place: those that are unchanged, and those with the same key or id.
 func (m *matcher) followMoves() {
-	olds, nexts := unpaired(m.olds), unpaired(m.nexts)
-	oldValues, nextValues := group(olds, byValue), group(nexts, byValue)
+	olds, nexts := filter(unpaired(m.olds), func(n *node) bool { return !n.isPinned() }), unpaired(m.nexts)
+	oldValues, nextValues := groupInScopes(olds, byValue), groupInScopes(filter(nexts, (*node).mayMove), byValue)
 	oldKeys, nextKeys := group(olds, byIdentity), group(nexts, byIdentity)
-	for _, next := range nexts {
-		// A zeroed field equals every other zeroed field.
-		value := byValue(next)
-		if next.partner == nil && (!next.isZero() || next.isInList()) {
-			m.move(oldValues[value], nextValues[value])
-			delete(oldValues, value)
+	moveEqual := func(value scopedTrait) {
+		m.move(oldValues[value], nextValues[value])
+		delete(oldValues, value)
+	}
+	for _, next := range filter(nexts, (*node).mayMove) {
+		if all := (scopedTrait{trait: byValue(next), all: true}); next.partner == nil && len(oldValues[all]) > 0 {
+			for _, equal := range filter(nextValues[all], (*node).hasMapKeys) { // the same key in another map comes first
+				moveEqual(scopedTrait{trait: all.trait, mapKeys: equal.mapKeys})
+			}
+			moveEqual(all)
 		}
-		if key := byIdentity(next); next.partner == nil && next.identity.role >= ownID && len(oldKeys[key]) == 1 && len(nextKeys[key]) == 1 {
+		key := byIdentity(next)
+		isUnique := next.identity.role >= ownID && len(oldKeys[key]) == 1 && len(nextKeys[key]) == 1
+		if next.partner == nil && isUnique {
 			m.move(oldKeys[key], nextKeys[key])
 		}
 	}
 }
 
+// reachable returns the structs that map keys don't tell apart from all the others.
+func reachable(structs, others []*node) []*node {
+	keys := group(others, func(n *node) string { return n.mapKeys })
+	return filter(structs, func(n *node) bool { return !n.hasMapKeys() || len(keys[""])+len(keys[n.mapKeys]) > 0 })
+}
+
 // move pairs stored structs with the structs that look like them in other places.
 func (m *matcher) move(olds, nexts []*node) {
-	olds = unpaired(olds)
 	if len(olds) == 0 {
 		return
 	}
-	nexts = slices.DeleteFunc(unpaired(nexts), func(next *node) bool { return inReplacement(olds[0], next) && inReplacement(olds[len(olds)-1], next) })
+	olds, nexts = unpaired(olds), unpaired(nexts)
+	olds, nexts = reachable(olds, nexts), reachable(nexts, olds)
+	if len(olds) == 0 {
+		return
+	}
+	nexts = slices.DeleteFunc(nexts, func(next *node) bool { return inReplacement(olds[0], next) && inReplacement(olds[len(olds)-1], next) })
 	if len(nexts) == 0 {
 		return
 	}
 	together := len(olds) == len(nexts) && inOneList(olds) && inOneList(nexts)
 	certain := together || len(olds) >= len(nexts) && interchangeable(olds)
 	for i, old := range olds {
-		if !certain {
+		if !certain || i < len(nexts) && underOtherKeys(old, nexts[i]) {
 			old.fate = unclear
 		}
 		if i < len(nexts) {
-			old.moved, nexts[i].moved = true, true
-			m.pair(old, nexts[i])
+			m.pairMoved(old, nexts[i])
 		}
 	}
 }
@@ -146,12 +168,19 @@ func interchangeable(olds []*node) bool {
 	return !slices.ContainsFunc(olds, func(n *node) bool { return !bytes.Equal(n.stored, olds[0].stored) })
 }
 
-// inReplacement reports whether old is a part of a struct without a partner, and next a part of a new struct of that type.
-// The parts of a replacement inherit nothing, even if they equal the parts of the replaced struct.
+// inReplacement reports whether old is a part of a struct or a map entry without a partner, and next a part of a new struct of that
+// type or of an entry with a new key. The parts of a replacement inherit nothing, even if they equal the parts that it replaces.
 func inReplacement(old, next *node) bool {
+	return hasUnpairedAncestors(old, next, func(gone, added *node) bool {
+		return gone.shape == added.shape && (gone.kind == structure || gone.isInMap() && added.isInMap() && gone.slot != added.slot)
+	})
+}
+
+// hasUnpairedAncestors reports whether a removed node around old and a new node around next are related.
+func hasUnpairedAncestors(old, next *node, related func(gone, added *node) bool) bool {
 	for gone := old.parent; gone != nil && gone.partner == nil; gone = gone.parent {
 		for added := next.parent; added != nil && added.partner == nil; added = added.parent {
-			if gone.kind == structure && gone.shape == added.shape {
+			if related(gone, added) {
 				return true
 			}
 		}
@@ -175,23 +204,31 @@ func (m *matcher) settleUndecided() {
 
 // doubtEdits doubts an edit that a move would explain as well: a changed struct elsewhere had the new content, or has the old content.
 func (m *matcher) doubtEdits() {
-	changed := func(nodes []*node) []*node {
-		return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return n.isUnchanged() || n.isZero() })
-	}
-	olds, nexts := group(changed(m.olds), byContent), group(changed(m.nexts), byContent)
+	olds, nexts := groupInScopes(changedStructs(m.olds), byContent), groupInScopes(changedStructs(m.nexts), byContent)
 	for _, old := range m.edited {
 		was, is := byContent(old), byContent(old.partner)
-		if old.identity.role == declaredKey || was == is {
+		if was == is {
 			continue
 		}
-		if len(nexts[was]) > 0 || len(olds[is]) > 0 {
-			old.fate = unclear
+		for _, scope := range old.scopes(was) {
+			if len(nexts[scope]) > 0 {
+				old.fate = unclear
+			}
 		}
-		for _, rival := range olds[is] {
-			rival.fate = unclear
+		for _, scope := range old.scopes(is) {
+			for _, rival := range olds[scope] {
+				old.fate = unclear
+				if !rival.isIdentified() {
+					rival.fate = unclear
+				}
+			}
+			olds[scope] = olds[scope][:min(1, len(olds[scope]))] // each rival is visited once
 		}
-		olds[is] = olds[is][:min(1, len(olds[is]))] // each rival is visited once
 	}
+}
+
+func changedStructs(structs []*node) []*node {
+	return filter(structs, func(n *node) bool { return !n.isUnchanged() && !n.isZero() })
 }
 
 // doubtRemovals doubts the removal of a struct if a new struct resembles it, because the struct may have been edited and moved.
@@ -202,21 +239,21 @@ func (m *matcher) doubtRemovals() {
 	if len(gone) == 0 || len(added) == 0 {
 		return
 	}
-	namesakes, newcomers := group(distinct(added), byIdentityAndFirst), group(added, func(n *node) *node { return n.parent })
+	namesakes := groupInScopes(distinct(added), byName)
 	olds := groupByFields(m.olds, func(n *node) *node { return n.parent.partner })
-	nexts := groupByFields(m.nexts, func(n *node) *node { return n.parent })
+	nexts := groupByFields(m.nexts, byParent)
 	for _, old := range gone {
-		if old.parent == nil {
+		if old.parent == nil || old.keyDecides || old.isPinned() {
 			continue
 		}
-		if old.parent.partner != nil && len(newcomers[old.parent.partner]) > 0 {
-			old.fate = max(old.fate, replaced)
-		}
 		resembles := func(next *node) bool {
-			return next.partner == nil && (old.identity.role < ownID || old.identity == next.identity) && !inReplacement(old, next)
+			hasOtherID := old.identity.role >= ownID && old.identity != next.identity
+			return next.partner == nil && !hasOtherID && !underOtherKeys(old, next) && !inReplacement(old, next)
 		}
-		if !old.isZero() && slices.ContainsFunc(namesakes[byIdentityAndFirst(old)], resembles) {
-			old.fate = unclear
+		for _, scope := range old.scopes(byName(old)) {
+			if !old.isZero() && slices.ContainsFunc(namesakes[scope], resembles) {
+				old.fate = unclear
+			}
 		}
 		for _, value := range old.fieldValues(old.parent.partner) {
 			if len(olds[value]) == 1 && len(nexts[value]) == 1 && resembles(nexts[value][0]) {
@@ -226,16 +263,38 @@ func (m *matcher) doubtRemovals() {
 	}
 }
 
-// distinct returns one of all new structs that have the same identity and first field, and are parts of new structs of the same types.
+// byName groups structs by their declared key, or else by their identity and first field.
+func byName(n *node) trait {
+	if n.hasKey() {
+		return byIdentity(n)
+	}
+	return byIdentityAndFirst(n)
+}
+
+// noteReplacements finds the removals that deserve a warning: the next state has a new struct of the same type or in the same
+// parent, or another struct has taken the removed struct's value.
+func (m *matcher) noteReplacements() {
+	added := unpaired(m.nexts)
+	shapes, parents := group(added, func(n *node) shape { return n.shape }), group(added, byParent)
+	values := group(changedStructs(m.nexts), byValue)
+	for _, old := range unpaired(m.olds) {
+		hasNewSibling := old.parent != nil && old.parent.partner != nil && len(parents[old.parent.partner]) > 0
+		if hasNewSibling || len(shapes[old.shape]) > 0 || len(values[byValue(old)]) > 0 {
+			old.fate = max(old.fate, replaced)
+		}
+	}
+}
+
+// distinct returns one of all new structs that have the same name and map keys, and are parts of new structs of the same types.
 func distinct(added []*node) (some []*node) {
 	type likeness struct {
 		trait
-		path  string
-		depth int // within new nodes
+		path, mapKeys string
+		depth         int // within new nodes
 	}
 	seen := map[likeness]bool{}
 	for _, n := range added {
-		l := likeness{trait: byIdentityAndFirst(n), path: n.path}
+		l := likeness{trait: byName(n), path: n.path, mapKeys: n.mapKeys}
 		for around := n.parent; around != nil && around.partner == nil; around = around.parent {
 			l.depth++
 		}

@@ -28,6 +28,11 @@ type node struct {
 	first    *field   // the first field in value
 	identity identity
 
+	// These are the results of surveyKeys.
+	mapKeys    string // see findMapKeys
+	keyStored  bool   // a struct of the stored state has the same declared key
+	keyDecides bool   // the declared key occurs once in each state, or not at all in the next state
+
 	// These describe a node of the stored state.
 	stored  []byte
 	unknown []unknownField
@@ -191,6 +196,18 @@ func (n *node) isZero() bool {
 }
 
 func (n *node) isInList() bool { return n.parent != nil && n.parent.kind == list }
+
+func (n *node) isInMap() bool { return n.parent != nil && n.parent.kind == mapping }
+
+// child returns the node in a field of a struct, or nil.
+func (n *node) child(slot string) *node {
+	for _, child := range n.children {
+		if child.slot == slot {
+			return child
+		}
+	}
+	return nil
+}
 
 // isUnchanged reports whether n has an equal partner, which hasn't moved out of its list or slot.
 func (n *node) isUnchanged() bool {

@@ -111,19 +111,15 @@ func (n *node) isNumberedBy(f *field) bool {
 	return n.isInList() && (n.syntax.equalsCount(value, n.at) || n.syntax.equalsCount(value, n.at+1))
 }
 
-// judge compares a stored struct with the struct that has its place in the next state.
-func judge(old, next *node) verdict {
+// judgeByRoles is [judge] for a struct that no key identifies.
+func judgeByRoles(old, next *node) verdict {
 	d := compare(old, next)
 	switch {
 	case len(d.changed) == 0:
 		return same
-	case old.identity.role == declaredKey && old.identity == next.identity:
-		return same
-	case old.identity.role == declaredKey:
-		return replaced
 	case next.isZero():
 		return judgeZeroed(old, d)
-	case old.parent == nil || old.layout.pinned && !old.isInList(): // the persistence id identifies the whole state
+	case old.parent == nil: // the persistence id identifies the whole state
 		return same
 	case old.identity.role == ownID && old.identity == next.identity:
 		return same
@@ -141,14 +137,12 @@ func judge(old, next *node) verdict {
 	return unclear
 }
 
-// judgeZeroed is judge for a struct whose known fields are all zero now. An edit of the only field that wasn't zero has
+// judgeZeroed is judgeByRoles for a struct whose known fields are all zero now. An edit of the only field that wasn't zero has
 // the same result.
 func judgeZeroed(old *node, d difference) verdict {
 	switch {
 	case len(d.changed) > 1:
 		return replaced
-	case old.layout.pinned && !old.isInList():
-		return same
 	case old.parent == nil || isNumberOrFlag(d.changed[0].goType):
 		return unclear
 	}

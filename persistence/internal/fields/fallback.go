@@ -8,6 +8,9 @@ import (
 	"unicode"
 )
 
+// This file has every rule that reads meaning into the name of a field. The rules apply to structs that no key identifies.
+// They are frozen, because any change alters which stored fields survive in existing programs: declare a key instead.
+
 // role says what a change of a known field shows about its struct.
 type role uint8
 
@@ -33,10 +36,6 @@ var (
 	quantityWords = strings.Fields("n count counter qty quantity amount total sum price cost fee balance stock size weight " +
 		"score level priority rank limit max min value version age rate percent volume available pending remaining left")
 )
-
-func declaresKey(sf reflect.StructField) bool {
-	return slices.Contains(strings.Split(sf.Tag.Get("troupe"), ","), "key")
-}
 
 // roleOf returns the role of a field of the struct owner.
 func roleOf(owner reflect.Type, sf reflect.StructField) role {
