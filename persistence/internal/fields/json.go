@@ -4,14 +4,11 @@ import (
 	"bytes"
 	"encoding"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
-	"unicode/utf8"
 )
 
 // jsonText is the syntax of codec.JSON.
@@ -48,6 +45,8 @@ func (jsonText) next(items []byte) (item, rest []byte) {
 			depth++
 		case c == '}' || c == ']':
 			depth--
+		case depth == 0 && c == ':' && bytes.HasSuffix(items[:i], []byte(oldKeyEnd)):
+			return bytes.TrimLeft(items[:i], " \t\r\n"), items[i+1:]
 		case depth == 0 && (c == ',' || c == ':'):
 			return bytes.TrimSpace(items[:i]), items[i+1:]
 		}
@@ -116,17 +115,26 @@ func (j jsonText) mark(value []byte) []byte {
 
 func (jsonText) isMarked(value []byte) bool { return bytes.HasSuffix(value, []byte("\n")) }
 
-// markOld escapes the first character of the key.
-func (jsonText) markOld(key []byte) []byte {
-	first, size := utf8.DecodeRune(key[1:])
-	if first == '"' || first == '\\' {
-		return key
-	}
-	old := []byte{'"'}
-	for _, unit := range utf16.AppendRune(nil, first) {
-		old = fmt.Appendf(old, `\u%04x`, unit)
-	}
-	return append(old, key[1+size:]...)
+// oldKeyEnd ends the key of an old field: a space precedes the colon. Release 0.5 escaped the key's first character instead, but
+// json_extract of SQLite 3.40 doesn't match such a key.
+const oldKeyEnd = `" `
+
+func (j jsonText) markOld(key []byte) []byte { return slices.Concat(j.plainKey(key), []byte(" ")) }
+
+func (j jsonText) isOld(key []byte) bool {
+	escape := []byte(`"\u`)
+	return bytes.HasSuffix(key, []byte(oldKeyEnd)) || bytes.HasPrefix(key, escape) && !bytes.HasPrefix(j.plainKey(key), escape)
 }
 
-func (jsonText) isOld(key []byte) bool { return bytes.HasPrefix(key, []byte(`"\u`)) }
+func (jsonText) plainKey(key []byte) []byte {
+	key = bytes.TrimSpace(key)
+	if !bytes.Contains(key, []byte(`\`)) {
+		return key
+	}
+	var name string
+	if err := json.Unmarshal(key, &name); err != nil {
+		return key
+	}
+	plain, _ := json.Marshal(name) // every string can be encoded
+	return plain
+}

@@ -126,7 +126,8 @@ func (k *keeper) sift(n *node, around ruling) error {
 	r := around.within(n)
 	var kept []unknownField
 	for _, f := range n.unknown {
-		if k.allOld {
+		isOld := k.allOld || n.syntax.isOld(f.key)
+		if isOld {
 			f.key = n.syntax.markOld(f.key)
 		}
 		switch {
@@ -136,7 +137,7 @@ func (k *keeper) sift(n *node, around ruling) error {
 				k.Guessed = append(k.Guessed, r.guessed.goType)
 			}
 		case blank(n.syntax, f.value): // a newer release reads the same without the field
-		case r.fate == unclear && !k.allOld && !n.syntax.isOld(f.key):
+		case r.fate == unclear && !isOld:
 			return r.ambiguity(f.path)
 		default:
 			k.Dropped = Add(k.Dropped, f.path)

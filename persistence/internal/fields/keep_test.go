@@ -103,7 +103,7 @@ func (r *release) write(t *testing.T, s state) []byte {
 
 // read returns what a newer release reads.
 func (r *release) read(t *testing.T, payload []byte) state {
-	return r.decode(t, []byte(strings.NewReplacer("\xa1Y", "\xa1X", "\x00\x01Y", "\x00\x01X", `"Y"`, `"X"`, `"\u0059"`, `"X"`).Replace(string(payload))))
+	return r.decode(t, []byte(strings.NewReplacer("\xa1Y", "\xa1X", "\x00\x01Y", "\x00\x01X", `"Y"`, `"X"`).Replace(string(payload))))
 }
 
 func (r *release) decode(t *testing.T, payload []byte) state {

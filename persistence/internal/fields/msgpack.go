@@ -192,6 +192,8 @@ func (msgpack) markOld(key []byte) []byte {
 
 func (msgpack) isOld(key []byte) bool { return key[0] == string32 }
 
+func (msgpack) plainKey(key []byte) []byte { return key }
+
 // appendTyped reverses [msgpack.typed].
 func appendTyped(name string, payload []byte) []byte {
 	body := wire.AppendBytes(wire.AppendString(nil, name), payload)

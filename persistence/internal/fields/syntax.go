@@ -32,6 +32,8 @@ type syntax interface {
 	// markOld returns an equivalent key, which says that its field comes from a payload without the mark.
 	markOld(key []byte) []byte
 	isOld(key []byte) bool
+	// plainKey returns a key without the white space and the escapes that the codec wouldn't write.
+	plainKey(key []byte) []byte
 }
 
 // split returns the items of a value if the value is of kind k.

@@ -115,7 +115,7 @@ func (p parser) parseCollection(n *node) {
 	}
 	storedByKey := make(map[string][]byte, len(stored)/2)
 	for i := 0; i+1 < len(stored); i += 2 {
-		storedByKey[string(stored[i])] = stored[i+1]
+		storedByKey[string(n.syntax.plainKey(stored[i]))] = stored[i+1]
 	}
 	for i := 0; i+1 < len(items); i += 2 {
 		slot := string(items[i])
