@@ -46,7 +46,8 @@ type Event struct {
 	Epoch actor.Epoch
 	// Name is the stable name under which the payload is decoded.
 	Name string
-	// Payload is the encoded event.
+	// Payload is the encoded event. In a store, JSON may have additional white space and msgpack wider
+	// lengths, which a copy of the store must keep. Projections and [Follow] deliver the codec's form.
 	Payload []byte
 	// Time is when the event happened by the writer's clock, stored to the nanosecond and
 	// returned in UTC. The zero time stays the zero time. Others must lie in the years 1678

@@ -8,6 +8,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -39,6 +40,7 @@ func Follow(ctx context.Context, sys *actor.System, journal ReadJournal, f Filte
 				reading = scan.With(ctx, s)
 			}
 			for e, err := range journal.Events(reading, f, after) {
+				e.Payload = fields.Unmark(sys.Registry(), e.Name, e.Payload)
 				if !yield(e, err) || err != nil {
 					return
 				}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/systemevent"
 	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/persistence/internal/fields"
 	"github.com/troupe-go/troupe/persistence/internal/scan"
 )
 
@@ -117,6 +118,7 @@ func (r reader) decodeExcerpt(ctx context.Context, e excerpt) (batch, error) {
 	b := batch{reached: r.from.offset}
 	for _, event := range e.events {
 		event.Payload, event.Tags = slices.Clone(event.Payload), slices.Clone(event.Tags) // a handler may change them
+		event.Payload = fields.Unmark(r.sys.Registry(), event.Name, event.Payload)
 		if err := b.add(r, event); err != nil {
 			return b.before(ctx, event, err)
 		}
@@ -144,10 +146,11 @@ func (r reader) readJournal(ctx context.Context) (batch, error) {
 		}
 		received++
 		if !r.seeking || b.stored > 0 || !r.cfg.StartAtEnd && !e.Time.Before(r.cfg.StartAt) {
+			bytes += len(e.Payload)
+			e.Payload = fields.Unmark(r.sys.Registry(), e.Name, e.Payload)
 			if err := b.add(r, e); err != nil {
 				return b.before(ctx, e, err)
 			}
-			bytes += len(e.Payload)
 		}
 		b.reached = e.Offset
 		// A journal that obeys the scan ends by itself, and then says what it has covered.

@@ -115,6 +115,20 @@ func (j jsonText) mark(value []byte) []byte {
 
 func (jsonText) isMarked(value []byte) bool { return bytes.HasSuffix(value, []byte("\n")) }
 
+// unmark reverses mark and markOld.
+func (j jsonText) unmark(value []byte) []byte {
+	if k, _ := j.open(value); k == opaque || !j.isMarked(value) {
+		return value
+	}
+	if bytes.Contains(value, []byte(oldKeyEnd+":")) {
+		var compact bytes.Buffer
+		if err := json.Compact(&compact, value); err == nil {
+			return compact.Bytes()
+		}
+	}
+	return slices.Clip(value[:len(value)-1])
+}
+
 // oldKeyEnd ends the key of an old field: a space precedes the colon. Release 0.5 escaped the key's first character instead, but
 // json_extract of SQLite 3.40 doesn't match such a key.
 const oldKeyEnd = `" `

@@ -1,6 +1,10 @@
 package fields
 
-import "github.com/troupe-go/troupe/codec"
+import (
+	"encoding/json"
+
+	"github.com/troupe-go/troupe/codec"
+)
 
 // Release 0.3 let applications remove a field without a tag, so an unknown field in its payloads is probably obsolete.
 // Release 0.4 wrote the same bytes. Later releases mark their payloads, in a way that changes no value for any decoder.
@@ -17,6 +21,21 @@ func (x *Index) Mark(reg *codec.Registry, name string, payload []byte, sizeMax i
 		return payload
 	}
 	return r.syntax.mark(payload)
+}
+
+// Unmark returns a stored payload as the application's readers get it: without the mark of [Index.Mark]. It doesn't change
+// the bytes of payload. If the type isn't registered, Unmark recognizes only JSON.
+func Unmark(reg *codec.Registry, name string, payload []byte) []byte {
+	if !(jsonText{}).isMarked(payload) && !(msgpack{}).isMarked(payload) {
+		return payload
+	}
+	switch t, err := reg.Named(name); {
+	case err != nil && json.Valid(payload), err == nil && t.EncodingID() == codec.IDJSON:
+		return jsonText{}.unmark(payload)
+	case err == nil && t.EncodingID() == codec.IDMsgpack:
+		return msgpack{}.unmark(payload)
+	}
+	return payload
 }
 
 // IsMarked reports whether a payload has the mark of [Index.Mark].

@@ -24,3 +24,37 @@ func TestAnOldJSONKeyIsWrittenBackWithoutEscapes(t *testing.T) {
 		require.Equal(t, want, string(merged), writer)
 	}
 }
+
+func TestUnmarkRestoresTheEncodedPayload(t *testing.T) {
+	for _, opts := range encodings {
+		var index fields.Index
+		s := scopeOf[[]counter](t, opts...)
+		for _, value := range []any{cart[[]counter]{}, []counter{}, make([]counter, 15), make([]counter, 16), []counter{{X: `" :` + "\n"}}} {
+			name, payload, err := s.Registry.Encode(s, nil, value)
+			require.NoError(t, err)
+			want := string(payload)
+			require.Equal(t, want, string(fields.Unmark(s.Registry, name, payload)))
+			marked := index.Mark(s.Registry, name, payload, 1<<20)
+			require.Equal(t, want, string(fields.Unmark(s.Registry, name, marked)))
+			require.True(t, index.IsMarked(s.Registry, name, marked), "the stored bytes are unchanged")
+			for end := range marked {
+				require.NotPanics(t, func() { fields.Unmark(s.Registry, name, marked[:end]) })
+			}
+		}
+	}
+}
+
+func TestUnmarkLeavesOtherEncodingsAlone(t *testing.T) {
+	type document []byte
+	reg := codec.NewRegistry()
+	require.NoError(t, codec.Register[document](reg, "raw", codec.WithSerializer(codec.Raw{})))
+	for _, c := range []struct{ name, stored, want string }{
+		{"raw", "{}\n", "{}\n"},
+		{"raw", "\xdd\x00\x00\x00\x00", "\xdd\x00\x00\x00\x00"},
+		{"unregistered", "{text}\n", "{text}\n"},
+		{"unregistered", "1\n", "1\n"},
+		{"unregistered", `{"Fax" :1}` + "\n", `{"Fax":1}`},
+	} {
+		require.Equal(t, c.want, string(fields.Unmark(reg, c.name, []byte(c.stored))))
+	}
+}

@@ -116,7 +116,12 @@ func (msgpack) next(items []byte) (item, rest []byte) {
 }
 
 func (msgpack) join(k kind, items [][]byte) []byte {
-	n, fixed, code := len(items), byte(0x90), byte(0xdc)
+	return append(shortestHead(k, len(items)), slices.Concat(items...)...)
+}
+
+// shortestHead returns the head that encoders give a mapping or a list with a number of items.
+func shortestHead(k kind, items int) []byte {
+	n, fixed, code := items, byte(0x90), byte(0xdc)
 	if k == mapping {
 		n, fixed, code = n/2, 0x80, 0xde
 	}
@@ -126,7 +131,7 @@ func (msgpack) join(k kind, items [][]byte) []byte {
 	} else if n >= 16 {
 		b = binary.BigEndian.AppendUint16([]byte{code}, uint16(n))
 	}
-	return append(b, slices.Concat(items...)...)
+	return b
 }
 
 func (msgpack) field(l *layout, key []byte) ([]byte, *field) {
@@ -183,6 +188,19 @@ func (m msgpack) mark(value []byte) []byte {
 
 func (msgpack) isMarked(value []byte) bool {
 	return len(value) > 0 && (value[0] == map32 || value[0] == list32)
+}
+
+// unmark reverses mark.
+func (m msgpack) unmark(value []byte) []byte {
+	if !m.isMarked(value) {
+		return value
+	}
+	k, rest := m.open(value)
+	size, _, items := head(value)
+	if size+items > len(value) { // a truncated payload stays as it is
+		return value
+	}
+	return slices.Concat(shortestHead(k, items), rest)
 }
 
 func (msgpack) markOld(key []byte) []byte {
