@@ -3,8 +3,6 @@ package persistence
 import (
 	"fmt"
 	"slices"
-
-	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // archive reads, writes and prunes the stored snapshots of an entity, outside the actor's turns.
@@ -12,14 +10,14 @@ type archive struct{ *storage }
 
 // snapshotContent is a decoded snapshot.
 type snapshotContent struct {
-	state     statePointer
-	outcomes  []outcome
-	ignored   ignoredFields
-	unchecked bool          // see snapshotter
-	obsolete  []fields.Path // see recovered
+	state    statePointer
+	outcomes []outcome
+	omissions
+	regained ignoredFields // the obsolete fields that this release knows
 }
 
-// read decodes a snapshot. It returns an error if the state lacks the effect of fields that this release knows.
+// read decodes a snapshot. It returns an error if the state lacks the effect of fields that this release knows,
+// unless those are obsolete.
 func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	failed := func(err error) (snapshotContent, error) {
 		return snapshotContent{}, fmt.Errorf("snapshot of event %d: %w", stored.Seq, err)
@@ -28,11 +26,13 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	if err != nil {
 		return failed(err)
 	}
-	listed, outcomes := cutIgnored(outcomes)
-	ignored, err := a.stillIgnored(listed)
-	if err != nil {
-		return failed(err)
+	listed, outcomes := cutIgnored(outcomes, ignoredNumber)
+	ignored, known := a.stillIgnored(listed)
+	if len(known) > 0 {
+		return failed(fmt.Errorf("it was saved by a release that lacks the field %v", known[0]))
 	}
+	listed, outcomes = cutIgnored(outcomes, obsoleteNumber)
+	obsolete, regained := a.stillIgnored(listed)
 	value, err := a.cfg.Adapters.decodeOne(a.sys.Scope(), snap.Name, snap.Payload)
 	if err != nil {
 		return failed(err)
@@ -41,11 +41,11 @@ func (a archive) read(stored Snapshot) (snapshotContent, error) {
 	if !ok {
 		return snapshotContent{}, fmt.Errorf("snapshot of event %d is a %T, not a %v", snap.Seq, value, a.behaviour.signature().state)
 	}
-	content := snapshotContent{state: state, outcomes: outcomes, ignored: ignored}
+	content := snapshotContent{state: state, outcomes: outcomes, omissions: omissions{ignored: ignored, obsolete: obsolete}, regained: regained}
 	if a.preserves(snap.Name, snap.Payload) {
 		content.ignored = a.addUnknown(ignored, snap.Name, snap.Payload)
 	} else {
-		content.unchecked, content.obsolete = len(ignored) > 0, a.addUnknown(nil, snap.Name, snap.Payload)
+		content.unchecked, content.obsolete = len(ignored) > 0, a.addUnknown(obsolete, snap.Name, snap.Payload)
 	}
 	return content, nil
 }
@@ -115,7 +115,7 @@ func (a archive) count(l *idleTimeout, kept []uint64, most int) ([]uint64, error
 			return kept, err
 		}
 		l.progress()
-		if read, err := a.read(older); err == nil && len(read.ignored) == 0 {
+		if read, err := a.read(older); err == nil && len(read.ignored) == 0 && len(read.regained) == 0 {
 			kept = append([]uint64{older.Seq}, kept...)
 		}
 		to = older.Seq - 1

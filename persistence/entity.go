@@ -90,10 +90,11 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 	e.feeds = feedPositions{store: store, known: r.positions}
 	e.reminders = reminderSet{store: store, current: r.reminders}
 	e.states = wholeStates{store: store, original: r.original}
-	e.snapshots = newSnapshotter(store, r.snapshot, r.ignored, r.unchecked)
+	e.snapshots = newSnapshotter(store, r.snapshot, r.omissions)
 
 	e.snapshots.warnOfIgnored(ctx)
 	store.logFields(ctx, zerolog.InfoLevel, r.obsolete, obsoleteMessage)
+	store.logFields(ctx, zerolog.WarnLevel, r.lost, lostMessage)
 	e.signal(ctx, RecoveryCompleted{Seq: r.seq, Snapshot: r.snapshot})
 	if cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(cfg.SnapshotEvery) {
 		e.saveSnapshot(ctx) // the last due snapshot was never saved

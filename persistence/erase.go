@@ -44,7 +44,7 @@ func (r *recovery) reset(deletion uint64) {
 	}
 	r.state, r.window = r.store.behaviour.initialState(), newDedupWindow(r.store.cfg.RememberCommands)
 	r.snapshot, r.deletion, r.reminders = 0, deletion, nil
-	r.ignored, r.unchecked, r.original = nil, false, nil
+	r.omissions, r.lost, r.original = omissions{}, nil, nil
 }
 
 // completeErasure deletes what a recovery has found before a deletion. A ledger knows the deletions that release 0.3 has hidden.

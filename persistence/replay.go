@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/persistence/internal/fields"
 )
 
 // recovered is the result of a recovery.
@@ -28,10 +27,9 @@ type recovered struct {
 	reminders tokens
 	positions positions
 
-	ignored   ignoredFields
-	unchecked bool          // see snapshotter
-	original  *Event        // see wholeStates
-	obsolete  []fields.Path // the unknown fields that aren't preserved
+	omissions
+	lost     ignoredFields // known fields whose effect the state lacks, because their events are deleted
+	original *Event        // see wholeStates
 }
 
 // recovery reads an entity from its store. It builds its own state, so it can be abandoned at any time.
@@ -94,6 +92,9 @@ func (r *recovery) loadSnapshot() error {
 				"restore the journal, or delete the snapshots after %d to accept the loss", ErrCorrupt, snap.Seq, r.highest, r.highest)
 		}
 		content, err := archive{r.store}.read(snap)
+		if err == nil && len(content.regained) > 0 {
+			return r.beginBefore(snap.Seq, content)
+		}
 		if err == nil {
 			return r.beginAt(snap.Seq, content)
 		}
@@ -105,13 +106,53 @@ func (r *recovery) loadSnapshot() error {
 	return nil
 }
 
+// beginBefore passes over a snapshot that lacks the effect of obsolete fields that this release knows. Such fields don't stop the
+// deletion of events, so the recovery goes back only as far as the journal allows.
+func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
+	cfg := &r.store.cfg
+	earliest, err := r.earliestStart(seq)
+	if err != nil {
+		return err
+	}
+	for to := seq - 1; to > 0 && len(content.regained) > 0; {
+		r.limit.progress()
+		older, err := cfg.Snapshots.LoadSnapshot(r.limit, cfg.ID, to)
+		if err != nil && !errors.Is(err, ErrCorrupt) {
+			return err
+		}
+		if err != nil || older.Seq == 0 || older.Seq < earliest {
+			break
+		}
+		if read, err := (archive{r.store}).read(older); err == nil {
+			seq, content = older.Seq, read
+		}
+		to = older.Seq - 1
+	}
+	if earliest == 0 && len(content.regained) > 0 {
+		return nil // all events are replayed
+	}
+	return r.beginAt(seq, content)
+}
+
+// earliestStart returns the lowest number, up to seq, after which the journal has every event that the state needs.
+func (r *recovery) earliestStart(seq uint64) (uint64, error) {
+	cfg := &r.store.cfg
+	for first, err := range cfg.Journal.Replay(r.limit, cfg.ID, 1, seq) {
+		if err != nil || first.Name == DeletedName {
+			return 0, err
+		}
+		return first.Seq - 1, nil
+	}
+	return seq, nil
+}
+
 // beginAt takes on the content of the snapshot with a number.
 func (r *recovery) beginAt(seq uint64, content snapshotContent) (err error) {
 	for _, o := range content.outcomes {
 		r.note(o)
 	}
 	r.state, r.seq, r.snapshot = content.state, seq, seq
-	r.ignored, r.unchecked, r.obsolete = content.ignored, content.unchecked, content.obsolete
+	r.omissions, r.lost = content.omissions, content.regained
 	n := len(content.outcomes)
 	hasTokens := n > 0 && content.outcomes[n-1].id.Key == ""
 	if rows := r.store.reminderStore(); rows != nil && !hasTokens {

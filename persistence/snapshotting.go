@@ -13,17 +13,16 @@ import (
 // snapshotter is the part of an [entity] that saves snapshots in the background, one at a time. A snapshot that falls
 // due in between is skipped.
 type snapshotter struct {
-	store     *storage
-	kept      []uint64 // snapshots that are known to be stored, oldest first
-	erased    uint64   // a snapshot up to this event has data that was deleted meanwhile
-	ignored   ignoredFields
-	unchecked bool // ignored comes from a snapshot that release 0.4 may have saved
-	saving    bool
+	store  *storage
+	kept   []uint64 // snapshots that are known to be stored, oldest first
+	erased uint64   // a snapshot up to this event has data that was deleted meanwhile
+	saving bool
+	omissions
 }
 
 // newSnapshotter returns the snapshotter after a recovery from the snapshot with a number; 0 for none.
-func newSnapshotter(store *storage, snapshot uint64, ignored ignoredFields, unchecked bool) snapshotter {
-	s := snapshotter{store: store, ignored: ignored, unchecked: unchecked}
+func newSnapshotter(store *storage, snapshot uint64, omitted omissions) snapshotter {
+	s := snapshotter{store: store, omissions: omitted}
 	if snapshot > 0 {
 		s.kept = []uint64{snapshot}
 	}
@@ -42,7 +41,7 @@ func (s *snapshotter) apply(stored []Event) {
 
 // applyDeletion forgets the snapshots up to an event.
 func (s *snapshotter) applyDeletion(to uint64) {
-	s.erased, s.kept, s.ignored, s.unchecked = to, nil, nil, false
+	s.erased, s.kept, s.omissions = to, nil, omissions{}
 }
 
 // due reports whether to save a snapshot after a command whose events have moved the last number from before to after.
@@ -70,11 +69,11 @@ type snapshotParts struct {
 	remembers bool // the actor remembers commands
 }
 
-// around returns the stored form of a snapshot whose state lacks the effect of the ignored fields.
-func (p snapshotParts) around(snap Snapshot, ignored ignoredFields) Snapshot {
+// around returns the stored form of a snapshot whose state lacks the effect of the omitted fields.
+func (p snapshotParts) around(snap Snapshot, omitted omissions) Snapshot {
 	outcomes := p.outcomes
-	if len(ignored) > 0 {
-		outcomes = append([]outcome{ignored.record()}, outcomes...)
+	if records := omitted.records(); len(records) > 0 {
+		outcomes = append(records, outcomes...)
 	}
 	if !p.remembers && outcomes == nil {
 		return snap
@@ -98,7 +97,7 @@ func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, p
 	snap := Snapshot{PersistenceID: cfg.ID, Seq: seq, Epoch: cfg.Epoch, Name: name, Payload: payload, Time: ctx.Now()}
 	s.saving = true
 	if !s.unchecked {
-		s.storeInBackground(ctx, parts.around(snap, s.ignored), ended)
+		s.storeInBackground(ctx, parts.around(snap, s.omissions), ended)
 		return
 	}
 	listed := s.ignored
@@ -112,9 +111,9 @@ func (s *snapshotter) save(ctx *actor.Context, seq uint64, state statePointer, p
 			ended(err)
 			return
 		}
-		s.ignored, s.unchecked = ignored, false
+		s.omissions = s.checked(ignored)
 		s.warnOfIgnored(ctx)
-		s.storeInBackground(ctx, parts.around(snap, ignored), ended)
+		s.storeInBackground(ctx, parts.around(snap, s.omissions), ended)
 	})
 }
 

@@ -2,7 +2,6 @@ package persistence
 
 import (
 	"errors"
-	"fmt"
 	"reflect"
 	"slices"
 
@@ -17,26 +16,59 @@ import (
 // list the ignored fields: a release that knows one of the fields skips such a snapshot, and replays the events.
 //
 // Only payloads with the mark of [fields.Index.Mark] can refuse a command or stop the deletion of events. In other
-// payloads, an unknown field is most likely one that the application has removed.
+// payloads, an unknown field is most likely one that the application has removed: an obsolete field. Snapshots list
+// obsolete fields separately, and are skipped for them only as far as the journal still has the events.
 
 // ignoredFields lists the stored fields that had no effect on a state, because this release or an earlier one lacks them.
 type ignoredFields []fields.Path
 
-// ignoredNumber marks the outcome that has [ignoredFields]. Releases that don't know the outcome take it for a
-// cancellation of reminders that don't exist.
-const ignoredNumber = 1
+// omissions has the stored fields whose effect a state lacks.
+type omissions struct {
+	ignored   ignoredFields // of marked payloads
+	obsolete  ignoredFields // of other payloads
+	unchecked bool          // ignored comes from a snapshot that release 0.4 may have saved, so it may include obsolete fields
+}
 
-func (f ignoredFields) record() outcome {
-	o := outcome{id: CommandID{Number: ignoredNumber}}
+// These numbers mark the outcomes that have [ignoredFields]. Releases that don't know such an outcome take it for a
+// cancellation of reminders that don't exist.
+const (
+	ignoredNumber  = 1
+	obsoleteNumber = 2
+)
+
+// records returns the first outcomes of a snapshot.
+func (o omissions) records() (records []outcome) {
+	if len(o.ignored) > 0 {
+		records = append(records, o.ignored.record(ignoredNumber))
+	}
+	if len(o.obsolete) > 0 {
+		records = append(records, o.obsolete.record(obsoleteNumber))
+	}
+	return records
+}
+
+// checked returns o with the result of [archive.checkIgnored]. The other ignored fields are obsolete.
+func (o omissions) checked(ignored ignoredFields) omissions {
+	obsolete := slices.Clone(o.obsolete)
+	for _, path := range o.ignored {
+		if !slices.Contains(ignored, path) {
+			obsolete = fields.Add(obsolete, path)
+		}
+	}
+	return omissions{ignored: ignored, obsolete: obsolete}
+}
+
+func (f ignoredFields) record(number uint64) outcome {
+	o := outcome{id: CommandID{Number: number}}
 	for _, path := range f {
 		o.answers = append(o.answers, answer{name: string(path)})
 	}
 	return o
 }
 
-// cutIgnored separates the ignored fields from the other outcomes of a snapshot.
-func cutIgnored(outcomes []outcome) (f ignoredFields, others []outcome) {
-	if len(outcomes) == 0 || outcomes[0].id != (CommandID{Number: ignoredNumber}) {
+// cutIgnored separates the list with a number from the other outcomes of a snapshot.
+func cutIgnored(outcomes []outcome, number uint64) (f ignoredFields, others []outcome) {
+	if len(outcomes) == 0 || outcomes[0].id != (CommandID{Number: number}) {
 		return nil, outcomes
 	}
 	for _, a := range outcomes[0].answers {
@@ -45,19 +77,19 @@ func cutIgnored(outcomes []outcome) (f ignoredFields, others []outcome) {
 	return f, outcomes[1:]
 }
 
-// stillIgnored returns the ignored fields of a snapshot, without those that were removed on purpose since. It
-// returns an error if this release knows one of the fields.
-func (a archive) stillIgnored(listed ignoredFields) (still ignoredFields, err error) {
+// stillIgnored divides the fields that a snapshot lists into those that this release lacks and those that it knows. It omits
+// the fields that were removed on purpose since.
+func (a archive) stillIgnored(listed ignoredFields) (still, known ignoredFields) {
 	for _, path := range listed {
 		switch status := a.counts.layouts.Status(a.sys.Registry(), path); {
 		case a.cfg.Adapters.drops(path.Type()):
 		case status == fields.Known:
-			return nil, fmt.Errorf("it was saved by a release that lacks the field %v", path)
+			known = append(known, path)
 		case status == fields.Missing:
 			still = append(still, path)
 		}
 	}
-	return still, nil
+	return still, known
 }
 
 // preserves reports whether the unknown fields of an event or a snapshot may belong to a newer release. A replica deletes
@@ -126,7 +158,10 @@ func (s *storage) logGuesses(ctx *actor.Context, structs []reflect.Type) {
 	}
 }
 
-const obsoleteMessage = "data from before Troupe 0.5 has a field that this release lacks; the field counts as removed"
+const (
+	obsoleteMessage = "data from before Troupe 0.5 has a field that this release lacks; the field keeps no event from being deleted"
+	lostMessage     = "a release that lacks this field has deleted events from before Troupe 0.5, so the state lacks the field's effect in those events"
+)
 
 // checkIgnored returns those of the listed fields that occur in a marked snapshot or event up to seq. Release 0.4 also
 // listed the fields of other payloads, and then deleted neither the events nor the complete snapshots.
@@ -178,7 +213,7 @@ func (a archive) dropIncomplete(l *idleTimeout, newest uint64) error {
 		}
 		l.progress()
 		_, outcomes, _ := unwrap(older) // a snapshot that can't be read stays
-		if listed, _ := cutIgnored(outcomes); len(listed) == 0 {
+		if listed, _ := cutIgnored(outcomes, ignoredNumber); len(listed) == 0 {
 			break
 		}
 		seqs, to = append(seqs, older.Seq), older.Seq-1

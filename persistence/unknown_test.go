@@ -273,6 +273,45 @@ func TestASnapshotOf04KeepsEventsOnlyForMarkedFields(t *testing.T) {
 	})
 }
 
+func TestASnapshotListsTheFieldsOfUnmarkedEvents(t *testing.T) {
+	for name, prepare := range map[string]func(*testing.T, *persistence.Memory){
+		"no snapshot": func(*testing.T, *persistence.Memory) {}, "a snapshot of 0.4": saveSnapshotOf04,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store := persistence.NewMemory()
+			storeUnmarked(t, store, withTip{1, 100})
+			prepare(t, store)
+			cfg := persistence.Config[beforeTip]{ID: id, Journal: store, Snapshots: store, SnapshotEvery: 1}
+			for range 4 { // each snapshot passes the list on
+				release[oldBill](t, func() actor.Receiver[any] { return persistence.New(billing[oldBill]{}, cfg) }, oldBill{1})
+			}
+			require.Equal(t, 105, bills(t, store, 0, withTip{}), name)
+			require.Equal(t, 110, bills(t, store, 5, withTip{Cents: 1}), name)
+			require.Len(t, names(t, store, id), 2, name)
+		})
+	}
+}
+
+func TestAFieldOfUnmarkedEventsReturnsAsFarAsTheEventsRemain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		bills(t, store, 10, withTip{Cents: 1})
+		storeUnmarked(t, store, withTip{1, 100})
+		bills(t, store, 1, oldBill{1})
+		require.Equal(t, 112, bills(t, store, 0, withTip{}), "from the last complete snapshot")
+
+		store = persistence.NewMemory()
+		storeUnmarked(t, store, withTip{1, 100})
+		bills(t, store, 9, oldBill{1})
+		storeUnmarked(t, store, withTip{1, 1000})
+		bills(t, store, 1, oldBill{1})
+		require.NotContains(t, names(t, store, id), uint64(1))
+		require.Equal(t, 1017, bills(t, store, 5, withTip{Cents: 1}), "from the oldest snapshot")
+		require.Equal(t, 1017, bills(t, store, 0, withTip{}))
+		require.Len(t, names(t, store, id), 2)
+	})
+}
+
 func TestAZeroedStateIsRefusedIfAnEditHasTheSameResult(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		store := persistence.NewMemory()
