@@ -5,6 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/rs/zerolog"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
@@ -202,6 +203,36 @@ func TestACommandThatWouldLoseAnUnknownFieldIsUnavailableAndNotInvalid(t *testin
 		require.ErrorContains(t, err, `troupe:"key"`)
 		require.NoError(t, sys.Stop(t.Context()))
 		require.Equal(t, 101, lastBills[newBills](t, store))
+	})
+}
+
+// tab has a struct without a key, and structs under map keys.
+type tab[B any] struct {
+	Open    B
+	ByGuest map[string]B
+}
+
+func (tab[B]) total() int { return 0 }
+
+func TestTheLogNamesTheKeyTagOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, logs := persistence.NewMemory(), testkit.NewLogs(t)
+		lastBills[tab[withTip]](t, store, tab[withTip]{withTip{1, 100}, map[string]withTip{"ann": {10, 200}}})
+		sys := testkit.New(t, actor.Config{Logger: logs.Logger()})
+		require.NoError(t, codec.Register[tab[oldBill]](sys.Registry(), "bill.Billed.v1"))
+		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] {
+			return persistence.NewState(lastBill[tab[oldBill]]{}, persistence.Config[tab[oldBill]]{ID: id, Journal: store})
+		})
+		require.NoError(t, err)
+		warningsAfter := func(open int, guest string, with map[string]string) int {
+			ref.Tell(tab[oldBill]{oldBill{open}, map[string]oldBill{guest: {20}}})
+			synctest.Wait()
+			return logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: `troupe:"key"`, Fields: with})
+		}
+		require.Zero(t, warningsAfter(1, "ann", nil), "the map's key decides")
+		require.Equal(t, 1, warningsAfter(2, "ann", map[string]string{"struct": "oldBill"}))
+		require.Equal(t, 1, warningsAfter(3, "ann", nil))
+		require.Equal(t, 1, warningsAfter(3, "bob", map[string]string{"field": "ByGuest.Tip"}))
 	})
 }
 

@@ -10,7 +10,9 @@ import (
 )
 
 func TestAnOldJSONKeyIsWrittenBackWithoutEscapes(t *testing.T) {
-	s := scopeOf[map[string]counter](t, codec.WithSerializer(codec.JSON{}))
+	type counters map[string]counter
+	s := codec.Scope{Registry: codec.NewRegistry()}
+	require.NoError(t, codec.Register[counters](s.Registry, "counters", codec.WithSerializer(codec.JSON{})))
 	const want = `{"a":{"N":2,"Fax" :"1","Büro" :2}}`
 	for writer, stored := range map[string]string{
 		"release 0.4":  `{"a":{"N":1,"Fax":"1","Büro":2}}`,
@@ -19,7 +21,7 @@ func TestAnOldJSONKeyIsWrittenBackWithoutEscapes(t *testing.T) {
 		"an import":    `{ "a" : { "N" : 1, "Fax" : "1", "B\u00fcro"  : 2 } }`,
 	} {
 		var index fields.Index
-		merged, _, err := index.Keep(s, "line", []byte(stored), []byte(`{"a":{"N":2}}`), 100)
+		merged, _, err := index.Keep(s, "counters", []byte(stored), []byte(`{"a":{"N":2}}`), 100)
 		require.NoError(t, err, writer)
 		require.Equal(t, want, string(merged), writer)
 	}
@@ -28,8 +30,10 @@ func TestAnOldJSONKeyIsWrittenBackWithoutEscapes(t *testing.T) {
 func TestUnmarkRestoresTheEncodedPayload(t *testing.T) {
 	for _, opts := range encodings {
 		var index fields.Index
-		s := scopeOf[[]counter](t, opts...)
-		for _, value := range []any{cart[[]counter]{}, []counter{}, make([]counter, 15), make([]counter, 16), []counter{{X: `" :` + "\n"}}} {
+		type counters []counter
+		s := scopeOf[counter](t, opts...)
+		require.NoError(t, codec.Register[counters](s.Registry, "counters", opts...))
+		for _, value := range []any{cart[counter]{}, counters{}, make(counters, 15), make(counters, 16), counters{{X: `" :` + "\n"}}} {
 			name, payload, err := s.Registry.Encode(s, nil, value)
 			require.NoError(t, err)
 			want := string(payload)
