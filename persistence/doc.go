@@ -29,11 +29,12 @@
 //   - Snapshots are only an optimization. A damaged or unreadable snapshot is skipped, and events
 //     are deleted only when a stored snapshot contains them.
 //   - A release destroys no stored field that its types lack. A durable state keeps such a field with the struct
-//     that had it, until that struct is removed, replaced or zeroed. If it is unclear what a command does to the
-//     struct, the command fails with [ErrUnavailable]; the tag `troupe:"key"` on the fields that identify the struct
-//     prevents this. A snapshot that lacks the effect of such fields is skipped by a release that has them, and
-//     replaces no events.
-//   - Unknown fields in data from before Troupe 0.5 fail no command and keep no event from being deleted.
+//     that had it, until that struct is removed or replaced. Fields with the tag `troupe:"key"` identify the struct, or
+//     else its key in a map does. If the struct has neither, and it is unclear what a command does to the struct, the
+//     command fails with [ErrUnavailable]. A snapshot that lacks the effect of such fields is skipped by a release
+//     that has them, and replaces no events.
+//   - Unknown fields in data from before Troupe 0.5 fail no command and keep no event from being deleted. A release
+//     that has such a field replays the events that remain.
 //   - A redelivered record or command doesn't bring back what [Effects.Delete] has erased.
 //     This holds for confirmed and refused records, unless the actor or its store fails just after
 //     the answer, and with [Config].RememberCommands for commands that led to events and for the

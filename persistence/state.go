@@ -44,6 +44,19 @@ const DeletedName = "troupe.persistence.Deleted.v1"
 // applies, with states in place of events. The store is a [Journal], which keeps the last
 // few states; readers of a [ReadJournal] see the changes, but may miss some in between. The
 // actor takes no snapshots.
+//
+// # Keys
+//
+// A stored field that this release lacks stays with the struct that has the same key: the values of its fields with the tag
+// `troupe:"key"`, its place if the tag is on a field named _, or else its key in a map.
+//
+//   - Key fields that are unique in the state identify a struct wherever it moves. Otherwise they identify the struct within its
+//     list or map. A command that changes several structs with one key may fail with [ErrUnavailable].
+//   - An empty key counts as no key. The number 0 is a key, unless several structs of one list or map have it.
+//   - If key fields change, the struct and all structs in it lose their unknown fields.
+//   - Places and map keys are relative to the enclosing struct, which needs its own key. A position in a list is no place.
+//   - A state of another registered type starts without unknown fields. They aren't kept inside types that encode
+//     themselves, inside structs with as_array, or in map keys.
 func NewState[S, C any](behaviour StateBehaviour[S, C], cfg Config[S]) actor.Receiver[C] {
 	a := &eventSourced[S, C, S]{behaviour: stateful[S, C]{behaviour}}
 	a.entity.init((*settings)(&cfg), a, behaviour, true)

@@ -1,0 +1,69 @@
+package persistence_test
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// Contact is an element of a list, so it declares its key.
+type Contact struct {
+	Email string `troupe:"key"`
+	City  string
+}
+
+// NewerContact is Contact in the next release.
+type NewerContact struct {
+	Email string `troupe:"key"`
+	City  string
+	Phone string
+}
+
+type (
+	// Contacts are the state of an address book.
+	Contacts[C any] struct{ All []C }
+	// AddressBook stores each command as its state, and replies with the former state.
+	AddressBook[S any] struct{ persistence.StateEffects[S] }
+)
+
+// Decide says what a command leads to.
+func (b AddressBook[S]) Decide(former, next S) persistence.Effect[S, S] {
+	return b.Persist(next).Reply(former)
+}
+
+// replaceContacts runs one command in the release whose contacts have the type C.
+func replaceContacts[C any](journal persistence.Journal, next ...C) (former Contacts[C], err error) {
+	ctx, quiet, registry := context.Background(), zerolog.Nop(), codec.NewRegistry()
+	if err := codec.Register[Contacts[C]](registry, "shop.Contacts.v1"); err != nil {
+		return former, err
+	}
+	sys, err := actor.NewSystem("shop", actor.Config{Logger: &quiet, Registry: registry})
+	if err != nil {
+		return former, err
+	}
+	defer func() { _ = sys.Stop(ctx) }()
+	book, err := actor.SpawnTyped(sys, "book", func() actor.Receiver[Contacts[C]] {
+		return persistence.NewState(AddressBook[Contacts[C]]{}, persistence.Config[Contacts[C]]{ID: "book/1", Journal: journal})
+	})
+	if err != nil {
+		return former, err
+	}
+	return actor.AskAs[Contacts[C]](ctx, book, Contacts[C]{next})
+}
+
+// After a rollback, a release without the field Phone edits and moves a contact. The key keeps the number with its contact.
+func ExampleNewState_keys() {
+	journal := persistence.NewMemory()
+	fmt.Println(replaceContacts(journal, NewerContact{"ada@example.com", "Leeds", "555-0100"}))
+	fmt.Println(replaceContacts(journal, Contact{"bert@example.com", "Leeds"}, Contact{"ada@example.com", "York"}))
+	fmt.Println(replaceContacts[NewerContact](journal))
+	// Output:
+	// {[]} <nil>
+	// {[{ada@example.com Leeds}]} <nil>
+	// {[{bert@example.com Leeds } {ada@example.com York 555-0100}]} <nil>
+}
