@@ -33,7 +33,8 @@ type Config struct {
 var allKeys string
 
 // Reference returns a file with all keys, their defaults and comments. Of values that can be written
-// in several ways, all are there, switched off by a #.
+// in several ways, all are there, switched off by a #. A node behaves the same with the file as without it,
+// unless the file overrides a value that the program has set before [Load].
 func Reference() string { return allKeys }
 
 // Or returns first with the fields of second where its own are zero, also inside of structs and

@@ -37,7 +37,7 @@ func TestThePageIsUpToDate(t *testing.T) {
 	name := write(t, "shop.yaml", wrongFile)
 	wrong := strings.ReplaceAll(Load(name, new(Config)).Error(), name, "shop.yaml")
 	want := insert(string(text), "mistakes", "\n    "+strings.ReplaceAll(wrongFile+"\n"+wrong, "\n", "\n    ")+"\n\n")
-	r := reference{sources: read(t)}
+	r := newReference(t, read(t))
 	same(t, page, insert(strings.ReplaceAll(want, "\n    \n", "\n\n"), "settings", r.tables()))
 }
 
@@ -65,9 +65,10 @@ func (r *reference) rows(out *strings.Builder, t reflect.Type, section, path str
 	for i := 0; i < len(all); i++ {
 		b := all[i]
 		about := r.about(t, b)
-		keys := "`" + path + b.key + "`"
+		keys, values := "`" + path + b.key + "`", []string{r.value(b)}
 		for ; i+1 < len(all) && r.about(t, all[i+1]) == about; i++ { // they share a comment
 			keys += ", `" + path + all[i+1].key + "`"
+			values = append(values, r.value(all[i+1]))
 		}
 		about, _, _ = strings.Cut(about, ". ")
 		about = leadIn.ReplaceAllString(strings.TrimSuffix(about, "."), "")
@@ -78,9 +79,12 @@ func (r *reference) rows(out *strings.Builder, t reflect.Type, section, path str
 		if first != "" {
 			about += "; same keys as `" + first + "`"
 		}
-		value := r.value(b)
+		value := strings.Join(slices.Compact(values), "`, `")
 		if value != "" {
 			value = "`" + value + "`"
+		}
+		if conditional[b.field.name] != "" {
+			value = "unset: " + value
 		}
 		out.WriteString("| " + keys + " | " + value + " | " + strings.ReplaceAll(about, "|", "\\|") + " |\n")
 		if first != "" {

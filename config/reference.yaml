@@ -1,5 +1,6 @@
-# All settings with their defaults. A key without a value has a default that depends on others, or
-# none. What is switched off by a # isn't there unless you want it. Copy only what you change.
+# All settings with their defaults. A key without a value has no default, or one that applies only
+# while the key is unset. What is switched off by a # isn't there unless you want it. Copy only what
+# you change.
 # Made from the code by go test ./config -update.
 
 # system configures the actor system, for actor.NewSystem.
@@ -102,7 +103,7 @@ cluster:
   #      name:
   #      # port is the port of the contact points. Default 0: Name has SRV records, which say the
   #      # port.
-  #      port: 0
+  #      port:
   #      # network is "ip4" or "ip6" to use addresses of that kind only. Default: both. Set it if
   #      # nodes have addresses on which they don't listen.
   #      network:
@@ -380,7 +381,7 @@ cluster:
     # name is the name of the lease. Default: the name of the cluster and "-downing".
     name:
     # ttl is how long the lease stays taken after its owner has died. Default 30 s.
-    ttl: 30s
+    ttl:
   # logGossip logs every message of the membership protocol that this node sends or receives, at the
   # level info. Default false. It writes several lines a second.
   logGossip: false
@@ -430,14 +431,14 @@ cluster:
     minimum:
       # members is the number of members, whatever their role and status. It includes the node
       # itself.
-      members:
+      members: 0
       # roles is the number required for each role.
       roles:
     # listenFor is how long the first seed waits after its start before it forms a cluster. Members
     # of a cluster that has lost its seeds look for them several times in that period, and invite
     # those they find. Default 300 ms; negative: no wait. A higher value delays the first start of a
     # cluster. With a lower value, or on a slow network, a second cluster may form: see yieldFor.
-    listenFor: 300ms
+    listenFor:
     # yieldFor is the age below which a cluster stops at once when it meets an older cluster with
     # the same name, unless that cluster is fenced or much smaller. All its nodes end with
     # Superseded, and join the other cluster when they restart. Above that age, a cluster gives way
@@ -520,7 +521,7 @@ cluster:
     # certificates. Every peer then has to authenticate again, as after Remote.RotateConnections. It
     # applies where there are certificates or secrets. Default 24 h; negative: only when keys
     # change. Shorter limits how long a leaked key is of use.
-    rotateEvery: 24h
+    rotateEvery:
     # access says which nodes are members, clients or observers, and what each of them may do here.
     # Default: every node that is let in is a member.
     access:
@@ -574,7 +575,7 @@ cluster:
     #  # connection is receiving. A positive time is always spent: each connection with traffic keeps
     #  # a processor busy for that long, which slows everything down on machines with few processors.
     #  # Negative: don't poll. It takes effect on Linux, and without TLS.
-    #  poll: 0s
+    #  poll:
     #  # tls encrypts all connections and makes both ends prove who they are. Default nil: neither.
     #  tls:
     #    # certificate and key name the files with this node's certificate and private key.
@@ -608,7 +609,7 @@ cluster:
     # uses the same one, so its messages keep their order; all entities of a type count as one
     # receiver. More connections let a node with many processors decode in parallel; they share
     # bufferMax. From 1 to 16. Default 1.
-    connections: 1
+    connections:
     # compressFrom is the minimum size of bodies to compress (s2), if that makes them smaller and
     # the other node accepts it. Lower saves network and costs processor time. Default 1 KiB;
     # negative: never, and nothing compressed is accepted.
@@ -618,7 +619,7 @@ cluster:
     # to, so nothing is lost by sending too fast. Once a node has taken none for this long, Tell
     # doesn't wait for it again until it does. TryTell and Ask never wait. Default 500 ms; negative:
     # Tell doesn't wait either.
-    backpressureTimeout: 500ms
+    backpressureTimeout:
     # bufferMax is the size of the outbound buffer for ordinary messages to one node. When the
     # buffer is full, Tell waits (see backpressureTimeout) and TryTell returns
     # actor.ErrBackpressure. Asks and their answers may exceed a full buffer by a quarter. Larger
@@ -652,7 +653,7 @@ cluster:
     deliverBy: 20s
     # giveUpAfter is how long system messages (watch, terminated, stop) may stay unacknowledged
     # before the peer is quarantined. Default 10 min, or 24 h in a cluster with zones.
-    giveUpAfter: 10m
+    giveUpAfter:
     # reconnectMax is the longest pause between attempts to connect. The first pause is 50 ms, each
     # further one twice as long, less a random part of up to half. Shorter finds a node that is back
     # sooner, and bothers one that isn't more often. Default 1 s.
@@ -774,7 +775,7 @@ sharding:
   # of actor.Go, actor.GoWith and actor.AskThen that its messages have caused. After that time the
   # work has handOffTimeout to end. Default 1 hour. A higher value suits longer jobs, but an entity
   # with an endless loop stays for as long.
-  workMax: 1s
+  workMax: 1h
   # entitiesMax is how many entities may run on this node. Default 0: any number. At the limit, the
   # node stops an entity, chosen by passivation, before it starts another entity. The limit is
   # divided equally among the node's shards. A higher value means that more messages find their
@@ -829,7 +830,7 @@ sharding:
   # has moved for balance or by Sharding.Move. The entity keeps answering meanwhile. Default 5
   # minutes, and at least handOffTimeout. A higher value interrupts less work, but an entity that
   # always has work stays longer on a busy host.
-  lingerTimeout: 5m
+  lingerTimeout:
   # wholeShards makes a shard move only when all its entities have stopped, so that they never run
   # on two nodes. Use it if entities share state or a fence by shard. Idle entities then wait for
   # their busy neighbours, and a rebalance leaves a shard where it is if the shard hasn't stopped

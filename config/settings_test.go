@@ -51,6 +51,7 @@ func TestSettingsInCodeAreListed(t *testing.T) {
 	}
 	s, err := readSources(reflect.TypeFor[Config](), packages...)
 	require.NoError(t, err)
+	r := newReference(t, s)
 	var out strings.Builder
 	listed := map[string]bool{}
 	for _, one := range inPrograms {
@@ -59,6 +60,7 @@ func TestSettingsInCodeAreListed(t *testing.T) {
 		for _, f := range fieldsOf(one.typ) {
 			about := s.comments[f.name]
 			require.NotEmpty(t, about, "%s has no comment", f.name)
+			r.checkComment(t, f)
 			standard, meaning := splitDefault(about)
 			field := reflect.VisibleFields(one.typ)[f.index[0]]
 			if standard == "" && field.Type.Kind() == reflect.Bool {

@@ -19,8 +19,8 @@ import (
 
 // sources are what the code says about types and fields, which are named as by nameOf.
 type sources struct {
-	comments map[string]string
-	defaults map[string]constant.Value // nil if there are several
+	comments  map[string]string
+	fallbacks map[string]constant.Value // what the code uses for a field that is zero; nil if there are several
 }
 
 // packagesOf returns the packages of all structs below a type.
@@ -132,7 +132,11 @@ func (s sources) standard(pkg string, info *types.Info, n ast.Node) {
 	if !ok || len(call.Args) != 2 {
 		return
 	}
-	of, _ := call.Args[0].(*ast.SelectorExpr)
+	first := call.Args[0]
+	if clamped, ok := first.(*ast.CallExpr); ok && types.ExprString(clamped.Fun) == "max" {
+		first = clamped.Args[0]
+	}
+	of, _ := first.(*ast.SelectorExpr)
 	if name := types.ExprString(call.Fun); of == nil || name != "cmp.Or" && name != "orOff" {
 		return
 	}
@@ -140,13 +144,17 @@ func (s sources) standard(pkg string, info *types.Info, n ast.Node) {
 	if field == nil || value == nil {
 		return
 	}
-	owner, ok := types.Unalias(field.Recv()).(*types.Named)
+	receiver := field.Recv()
+	if pointer, ok := receiver.(*types.Pointer); ok {
+		receiver = pointer.Elem()
+	}
+	owner, ok := types.Unalias(receiver).(*types.Named)
 	if !ok || owner.Obj().Pkg().Path() != pkg {
 		return
 	}
 	name := strings.TrimPrefix(pkg, module) + "." + owner.Obj().Name() + "." + of.Sel.Name
-	if had, ok := s.defaults[name]; ok && (had == nil || had.ExactString() != value.ExactString()) {
+	if had, ok := s.fallbacks[name]; ok && (had == nil || had.ExactString() != value.ExactString()) {
 		value = nil
 	}
-	s.defaults[name] = value
+	s.fallbacks[name] = value
 }

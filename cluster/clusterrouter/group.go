@@ -1,6 +1,7 @@
 package clusterrouter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -55,9 +56,7 @@ func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logi
 	if err := cfg.Validate(); err != nil {
 		return actor.PID{}, fmt.Errorf("spawn router %q: GroupConfig: %w", name, err)
 	}
-	if cfg.Total == 0 {
-		cfg.Total = totalDefault
-	}
+	cfg.Total = cmp.Or(cfg.Total, totalDefault)
 	return router.Group(parent, name, source{cluster: cfg.Cluster, actor: func(publish func([]actor.PID)) actor.Actor {
 		return &lookup{cfg: cfg, nodeSelector: nodeSelector{name: name, filter: filter{cfg.Roles, cfg.RemoteOnly, cfg.OtherZones}}, publish: publish}
 	}}, logic, opts...)

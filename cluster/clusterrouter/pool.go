@@ -1,6 +1,7 @@
 package clusterrouter
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -62,12 +63,8 @@ func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic,
 	if err := cfg.Validate(); err != nil {
 		return actor.PID{}, fmt.Errorf("spawn router %q: PoolConfig: %w", name, err)
 	}
-	if cfg.Total == 0 {
-		cfg.Total = totalDefault
-	}
-	if cfg.PerNode == 0 {
-		cfg.PerNode = 1
-	}
+	cfg.Total = cmp.Or(cfg.Total, totalDefault)
+	cfg.PerNode = cmp.Or(cfg.PerNode, 1)
 	p := &pool{cfg: cfg}
 	p.total.Store(int64(cfg.Total))
 	p.source = source{cluster: cfg.Cluster, actor: func(publish func([]actor.PID)) actor.Actor {

@@ -1,6 +1,7 @@
 package passivation
 
 import (
+	"cmp"
 	"math"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -63,7 +64,7 @@ type SegmentedLRU struct {
 }
 
 // New implements [Strategy].
-func (s SegmentedLRU) New(limit int) Policy { return newSegmented(limit, s.Protected) }
+func (s SegmentedLRU) New(limit int) Policy { return newSegmented(limit, s) }
 
 type segmented struct {
 	once, often recency
@@ -71,10 +72,11 @@ type segmented struct {
 	limit       int
 }
 
-func newSegmented(limit int, share float64) *segmented {
-	if share <= 0 || share >= 1 {
-		share = 0.8
+func newSegmented(limit int, s SegmentedLRU) *segmented {
+	if s.Protected >= 1 {
+		s.Protected = 0
 	}
+	share := cmp.Or(max(s.Protected, 0), 0.8)
 	return &segmented{once: newRecency(), often: newRecency(), share: share, limit: limit}
 }
 

@@ -1,6 +1,9 @@
 package passivation
 
-import "math"
+import (
+	"cmp"
+	"math"
+)
 
 // TinyLFU keeps new entities in a small window. An entity that drops out of the window
 // stays only if it was used more often recently than the entity that it would displace,
@@ -15,12 +18,12 @@ type TinyLFU struct {
 
 // New implements [Strategy].
 func (s TinyLFU) New(limit int) Policy {
-	share := s.Window
-	if share <= 0 || share > 1 {
-		share = windowMin
+	if s.Window > 1 {
+		s.Window = 0
 	}
+	share := cmp.Or(max(s.Window, 0), windowMin)
 	t := &tinyLFU{window: newRecency(), share: share, step: -stepFirst}
-	t.main = newSegmented(0, 0)
+	t.main = newSegmented(0, SegmentedLRU{})
 	t.Resize(limit)
 	return t
 }

@@ -68,10 +68,7 @@ type LeastShards struct {
 }
 
 func (s LeastShards) limit(total int) int {
-	relative := s.Relative
-	if relative <= 0 {
-		relative = 0.1
-	}
+	relative := cmp.Or(max(s.Relative, 0), 0.1)
 	limit := int(relative * float64(total))
 	if s.Absolute > 0 {
 		limit = min(limit, s.Absolute)
