@@ -94,6 +94,19 @@ func TestAConnectionKeepsOrderAndLosesNothing(t *testing.T) {
 	})
 }
 
+func TestALongWriteArrivesGraduallyOnASlowLink(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: 64})
+		_, dst := connect(w, w.Node("a"), w.Node("b"), 64) // one write, of four seconds
+		for second := 1; second <= 4; second++ {
+			w.Run(time.Second)
+			require.InDelta(w.T(), 16*second, dst.numbers(), 5)
+		}
+		w.Run(100 * time.Millisecond)
+		require.Equal(w.T(), 64, dst.numbers())
+	})
+}
+
 func TestABrokenConnectionLosesASuffix(t *testing.T) {
 	simtest.Run(t, 40, func(w *simtest.World) {
 		w.SetSwarm(simtest.DrawSwarm(w.Rand("swarm")))

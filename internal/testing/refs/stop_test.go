@@ -41,13 +41,12 @@ func stopWithin(w *simtest.World, n *simtest.Node, limit time.Duration) (err err
 	return err
 }
 
-// withSlowBacklog returns a receiver whose backlog takes about a minute to reach the next host. The simulator delivers each
-// write whole, so on slowLink the largest write would take longer than BackpressureTimeout, and the link would count as stalled.
+// withSlowBacklog returns a receiver whose backlog takes about a minute to reach the next host.
 func withSlowBacklog(w *simtest.World, mover string) *backlogged {
-	b, load := newBacklogged(w, mover, 2*slowLink, nil), incompressible(200_000)
+	b, load := newBacklogged(w, mover, slowLink, nil), incompressible(200_000)
 	w.Run(time.Second)
 	b.a.Do(func() {
-		for range 300 {
+		for range 150 {
 			b.sent++
 			b.local.Tell(Parcel{N: b.sent, Load: load})
 		}
