@@ -22,6 +22,9 @@ const (
 	checkEvery = 200 * time.Millisecond
 	// retryAfter is the pause after all routes have failed.
 	retryAfter = time.Second
+	// graceMax is how long an entrance that has been slow to answer may take to show that its former route works. It covers a round
+	// of the heartbeats between zones.
+	graceMax = 2 * time.Second
 	// patientMax is how many messages wait for a route before patient senders wait instead. queueMax is the limit for
 	// all senders.
 	patientMax = 1000
@@ -65,10 +68,11 @@ type channel struct {
 	busy   bool // messages go to the queue, and advance is scheduled or running
 
 	// Only advance uses the following.
-	trial    *trial
-	failures int
-	flushing bool      // the queue waits for room on a connection, which has a timeout of its own
-	movedAt  time.Time // when the messages ahead of the queue last moved
+	trial     *trial
+	abandoned way // given up before its last message was known to have arrived; zero: there is none
+	failures  int
+	flushing  bool      // the queue waits for room on a connection, which has a timeout of its own
+	movedAt   time.Time // when the messages ahead of the queue last moved
 
 	heldProgress backpressure.Progress
 }
@@ -88,9 +92,10 @@ type waiting struct {
 // trial is a probe that was sent.
 type trial struct {
 	way
-	closing bool // the probe follows the last message of its way or window
-	result  atomic.Pointer[error]
-	wake    atomic.Pointer[actor.Latch]
+	closing  bool      // the probe follows the last message of its way or window
+	graceEnd time.Time // until then, a closing probe is awaited even if its route counts as broken
+	result   atomic.Pointer[error]
+	wake     atomic.Pointer[actor.Latch]
 
 	began      time.Time
 	answer     actor.Promise
@@ -193,6 +198,10 @@ func (c *channel) advance() {
 		}
 		if exhausted := c.conclude(t); exhausted {
 			c.after(retryAfter)
+			return
+		}
+		if closing := c.closeAbandoned(t); closing != nil {
+			c.try(closing, probe{})
 			return
 		}
 	}
@@ -299,7 +308,7 @@ func (c *channel) awaits(t *trial) bool {
 		return false
 	}
 	if t.closing {
-		return t.works(zoneNamed(c.State(), c.target.Zone))
+		return t.works(zoneNamed(c.State(), c.target.Zone)) || c.System.Clock().Now().Before(t.graceEnd)
 	}
 	return slices.ContainsFunc(c.routes(nil), func(r route) bool { return r.first == t.first })
 }
@@ -329,6 +338,9 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 		c.movedAt = c.System.Clock().Now()
 		c.Moved.Add(1)
 	}
+	if t.closing && result == nil && t.graceEnd.IsZero() && c.abandoned == (way{}) {
+		c.abandoned = t.way
+	}
 	if t.closing || result == nil {
 		return false
 	}
@@ -343,6 +355,23 @@ func (c *channel) conclude(t *trial) (exhausted bool) {
 	}
 	c.failures = 0
 	return false
+}
+
+// closeAbandoned returns a last trial of the abandoned way, once the trial t has opened the next way; otherwise nil.
+// A paused entrance looks like a broken link, but still reads the messages of the abandoned way when it resumes. Such an entrance
+// was also slow to answer t, so the abandoned way gets as much time as t took. After a quick answer, a broken link delays nothing.
+func (c *channel) closeAbandoned(t *trial) *trial {
+	result := t.result.Load()
+	if t.closing || result == nil || *result != nil || c.abandoned == (way{}) {
+		return nil
+	}
+	now := c.System.Clock().Now()
+	closing := &trial{way: c.abandoned, closing: true, graceEnd: now}
+	if took := now.Sub(t.began); took >= checkEvery {
+		closing.graceEnd = now.Add(min(took, graceMax))
+	}
+	c.abandoned = way{}
+	return closing
 }
 
 // flush sends the queued messages as far as the connection and the window take them.

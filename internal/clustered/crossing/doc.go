@@ -6,6 +6,7 @@
 //   - Messages of one node to one path of one entrance arrive in order, at most once. Each route has an epoch, and
 //     the entrance makes the messages of an earlier epoch dead letters.
 //   - A route that works is given up without loss: new messages wait until a probe has followed the older messages.
+//     That includes a route that only seemed broken while its entrance was paused.
 //   - While a link to the zone is broken or untested, the reply to an ask returns along the route of its request.
 //   - Senders wait for a relay as for a connection: after each megabyte, a probe confirms the arrival at the entrance.
 //   - A leaving entrance or relay stays until its origins have sent their last messages, while those move, for at most

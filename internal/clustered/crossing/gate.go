@@ -20,10 +20,11 @@ var errOvertaken = errors.New("the message has waited for a broken link between 
 
 // fence has the newest epoch of one origin's messages to one path.
 type fence struct {
-	mu    sync.Mutex // held during a delivery, so that a message of the next epoch can't overtake
-	epoch uint64
-	used  atomic.Int64                    // in Unix nanoseconds
-	via   atomic.Pointer[membership.Node] // the sender of the newest epoch's probes: the origin or a relay
+	mu     sync.Mutex                      // held during a delivery, so that a message of the next epoch can't overtake
+	epoch  uint64                          // of messages
+	probed uint64                          // of probes, which overtake nothing, and so fence nothing off
+	used   atomic.Int64                    // in Unix nanoseconds
+	via    atomic.Pointer[membership.Node] // the sender of the newest epoch's probes: the origin or a relay
 }
 
 // replies passes the replies to asks back along the route of their requests.
@@ -86,10 +87,10 @@ func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
 	g.note(g.fence)
 	g.fence.mu.Lock()
 	defer g.fence.mu.Unlock()
-	g.fence.epoch = max(g.fence.epoch, g.epoch)
 	if _, isProbe := msg.(probe); isProbe {
 		via := nodeOf(from)
-		if g.epoch == g.fence.epoch {
+		if g.epoch >= g.fence.probed {
+			g.fence.probed = g.epoch
 			g.fence.via.Store(&via)
 		}
 		return nil, from.TellFrom(true, actor.PID{})
@@ -98,6 +99,7 @@ func (g *gate) Send(e ref.Envelope) (*actor.Latch, error) {
 		asker.Refuse(g.sys, g.to, msg, from, actor.DropUnreachable, &actor.DeadLetterError{Reason: actor.DropUnreachable, Cause: errOvertaken})
 		return nil, errOvertaken
 	}
+	g.fence.epoch = g.epoch
 	if g.retrace {
 		from = g.through(from)
 	}

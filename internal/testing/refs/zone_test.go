@@ -56,6 +56,26 @@ func TestTellWaitsForARelayWhoseConnectionIsFull(t *testing.T) {
 	})
 }
 
+func TestARelayDoesNotOvertakeTheBacklogOfAPausedEntrance(t *testing.T) {
+	simtest.Run(t, 2, func(w *simtest.World) {
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: slowLink})
+		d := newDepot(simulated{w}, namedKind("singleton of another zone"), 1, withMegabyteBuffer)
+		d.node("c", "host")
+		steadily := func(seconds, size int) {
+			for range 10 * seconds {
+				d.sender.Do(func() { d.burst(1, size) })
+				w.Run(100 * time.Millisecond)
+			}
+		}
+		steadily(15, 0)
+		w.Pause(w.Nodes()[1], 8*time.Second)
+		d.sender.Do(func() { d.burst(200, 3000) })
+		steadily(3, 3000)
+		steadily(12, 0)
+		d.awaitAll("all messages are handled")
+	})
+}
+
 func TestALeavingEntranceGetsItsLastMessagesThroughARelay(t *testing.T) {
 	simtest.Run(t, 1, func(w *simtest.World) {
 		// The entrance's question to the sender fails before the last message has arrived.
