@@ -54,14 +54,33 @@ func (c *byRouter) progress() uint64 {
 // toOne sends a message to the picked routee. If that routee is full and the logic permits it, another routee gets the
 // message. The sender waits only if no routee has room.
 func (r *routingRef) toOne(t *table, picked actor.PID, e ref.Envelope, c courier) (retry *actor.Latch, err error) {
+	congested := r.congested.Load()
+	if congested {
+		picked = r.preferReady(picked, t.spillTo)
+	}
 	retry, err = c.pass(picked, e)
 	if retry != nil && len(t.spillTo) > 1 {
 		retry, err = r.spill(t.spillTo, picked, retry, e, c)
+	}
+	if full := retry != nil; full != congested {
+		r.congested.Store(full)
 	}
 	if _, senderRetries := c.(bySender); retry == nil || senderRetries {
 		return retry, err
 	}
 	return nil, c.insist(picked, e)
+}
+
+// preferReady replaces a routee whose node takes no messages with a ready routee, if there is one. Each retry of a waiting sender
+// picks a routee anew, so messages that wait for a slow routee would otherwise end as dead letters of a dead routee.
+func (r *routingRef) preferReady(picked actor.PID, routees []actor.PID) actor.PID {
+	if picked.IsLocal() || r.isReady(picked) {
+		return picked
+	}
+	if i := slices.IndexFunc(routees, r.isReady); i >= 0 {
+		return routees[i]
+	}
+	return picked
 }
 
 func (r *routingRef) spill(routees []actor.PID, picked actor.PID, full *actor.Latch, e ref.Envelope, c courier) (*actor.Latch, error) {

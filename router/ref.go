@@ -46,6 +46,7 @@ type routingRef struct {
 	removed        atomic.Pointer[removal] // nil: there was none
 	received       atomic.Uint64           // only counted for a pool with a Resizer
 	resizing       atomic.Bool             // the router actor has been told to check the size
+	congested      atomic.Bool             // no routee had room for the latest message
 	sessions       atomic.Int64
 	unanswered     atomic.Int64 // sessions whose askers still wait
 	drainRequested atomic.Bool

@@ -185,12 +185,16 @@ func TestAnImportDoesNotSpillToADeadRoutee(t *testing.T) {
 		return router.GroupTyped[Parcel](n.System(), "group", routees, router.RoundRobin{})
 	})}
 	simtest.Run(t, 1, func(w *simtest.World) {
-		// The simulator completes a write as a whole. If a write lasts longer than BackpressureTimeout, the healthy link stalls too.
-		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: 4 * slowLink})
+		w.SetSwarm(simtest.Swarm{LatencyBase: time.Millisecond, Rate: slowLink})
 		d := newDepot(simulated{w}, kind, 1)
 		w.PowerOff(w.Nodes()[2])
 		d.sender.Do(func() { d.burst(count, 3000) })
-		d.await("the healthy routee gets its share", func() bool { return d.handled.Load() >= count/2 })
+		w.Run(2 * time.Second)
+		// Until its connection's window and buffer are full, the dead routee seems to keep up, and may get more than its share.
+		before := d.handled.Load()
+		require.GreaterOrEqual(w.T(), int(before), count*2/5)
+		d.sender.Do(func() { d.burst(count, 3000) })
+		d.await("the healthy routee gets its whole share", func() bool { return d.handled.Load()-before >= count/2 })
 	})
 }
 
@@ -312,10 +316,7 @@ func TestOrderIntoAZoneHoldsWhileItsEntranceIsUnreachable(t *testing.T) {
 				steadily(5)
 				w.Pause(w.Nodes()[1], 8*time.Second)
 				steadily(15)
-				// A change of the route to the entrance drops the messages that it has overtaken.
-				d.await("all messages are handled or counted", func() bool {
-					return int(d.handled.Load())+int(d.dropped(actor.DropUnreachable)) >= d.sent && int(d.last.Load()) == d.sent
-				})
+				d.awaitAll("all messages are handled")
 			})
 		})
 	}
