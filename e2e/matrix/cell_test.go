@@ -54,6 +54,7 @@ func runCell(seed uint64, w workload, e event) (worst score, err error) {
 			scores = append(scores, c.score(p))
 		}
 		worst = slices.MinFunc(scores, compareMargins)
+		worst.misses = len(slices.DeleteFunc(scores, score.passes))
 	})
 	return worst, err
 }

@@ -65,6 +65,7 @@ type score struct {
 	period
 	percent float64
 	example error // of a request that has failed
+	misses  int   // in the score of a cell: how many of its periods miss their targets
 }
 
 func (s score) passes() bool { return s.percent >= s.target }

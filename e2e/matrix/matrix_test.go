@@ -24,11 +24,18 @@ var (
 	seed = flag.Uint64("matrix.seed", 1, "the seed of each cell")
 )
 
-// knownFailures has the cells that miss their targets, and why. They don't fail the test, unless they are unsafe.
-var knownFailures = map[string]string{
-	"users/overload": "after half a minute too many asks are admitted again, and their work ends too late",
-	"long/overload":  "too few asks are admitted until four timeouts have passed",
-	"long/rolling":   "a leaving host cuts off work at HandOffTimeout",
+// knownFailure describes a cell that misses its target in one period.
+type knownFailure struct {
+	floor float64 // the lowest accepted score of that period, a little below the scores of seeds 1 to 8
+	why   string
+}
+
+func (k knownFailure) accepts(s score) bool { return s.percent >= k.floor && s.misses <= 1 }
+
+var knownFailures = map[string]knownFailure{
+	"users/overload": {78, "after half a minute too many asks are admitted again, and their work ends too late"},
+	"long/overload":  {55, "too few asks are admitted until four timeouts have passed"},
+	"long/rolling":   {99.3, "a leaving host cuts off work at HandOffTimeout"},
 }
 
 // shortForm has the events that the short form runs for all workloads.
@@ -67,15 +74,18 @@ func judge(t *testing.T, w workload, e event, text *string) {
 	*text = "**invalid**"
 	got, err := runCell(*seed, w, e)
 	require.NoError(t, err)
-	why, known := knownFailures[w.name+"/"+e.name]
+	failure, known := knownFailures[w.name+"/"+e.name]
 	*text = strings.TrimSuffix(fmt.Sprintf("%.1f", got.percent), ".0")
 	switch {
 	case got.passes() && known:
 		t.Logf("%v; the cell passes, though it is a known failure", got)
 	case got.passes():
+	case known && !failure.accepts(got):
+		*text = "**" + *text + "**"
+		t.Errorf("%v; periods below their targets: %d; the known failure covers one period, down to %v %%", got, got.misses, failure.floor)
 	case known:
 		*text = "**" + *text + "**"
-		t.Logf("%v; that is known: %s", got, why)
+		t.Logf("%v; that is known: %s", got, failure.why)
 	default:
 		*text = "**" + *text + "**"
 		t.Error(got)
