@@ -25,6 +25,8 @@ jobs:
           - { name: race, sections: "race" }
           - { name: simulation, sections: "simulation,matrix,kills" }
           - { name: drill, sections: "drill,multinode,overload" }
+          - { name: scaling, sections: "scaling" }
+          - { name: manual, sections: "manual" }
           - { name: kafka, sections: "kafka" }
           - { name: platforms, sections: "platforms" }
           - { name: govulncheck, sections: "vulnerabilities" }
