@@ -47,14 +47,6 @@ func AppendBytes(b, p []byte) []byte {
 // AppendDuration appends d in nanoseconds as a zig-zag varint.
 func AppendDuration(b []byte, d time.Duration) []byte { return AppendVarint(b, int64(d)) }
 
-// AppendTime appends t as Unix nanoseconds; the zero time is kept.
-func AppendTime(b []byte, t time.Time) []byte {
-	if t.IsZero() {
-		return AppendVarint(b, math.MinInt64)
-	}
-	return AppendVarint(b, t.UnixNano())
-}
-
 // Reader reads values from a byte slice. The zero value reads from nothing;
 // make one with [NewReader]. It is not safe for concurrent use.
 type Reader struct {
@@ -217,15 +209,6 @@ func (r *Reader) Count(elementMin int) int {
 
 // Duration reads what [AppendDuration] wrote.
 func (r *Reader) Duration() time.Duration { return time.Duration(r.Varint()) }
-
-// Time reads what [AppendTime] wrote, in UTC.
-func (r *Reader) Time() time.Time {
-	v := r.Varint()
-	if r.err != nil || v == math.MinInt64 {
-		return time.Time{}
-	}
-	return time.Unix(0, v).UTC()
-}
 
 // Part lets decode read from the front of the remaining bytes; decode returns the bytes
 // after that.

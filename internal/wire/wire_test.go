@@ -23,7 +23,6 @@ type value struct {
 }
 
 func values() []value {
-	at := time.Date(2031, 2, 3, 4, 5, 6, 7, time.UTC)
 	return []value{
 		{"uvarint 0", func(b []byte) []byte { return AppendUvarint(b, 0) }, func(r *Reader) any { return r.Uvarint() }, uint64(0)},
 		{"uvarint max", func(b []byte) []byte { return AppendUvarint(b, math.MaxUint64) }, func(r *Reader) any { return r.Uvarint() }, uint64(math.MaxUint64)},
@@ -38,8 +37,6 @@ func values() []value {
 		{"empty string", func(b []byte) []byte { return AppendString(b, "") }, func(r *Reader) any { return r.String() }, ""},
 		{"bytes", func(b []byte) []byte { return AppendBytes(b, []byte{0, 255}) }, func(r *Reader) any { return r.Bytes() }, []byte{0, 255}},
 		{"duration", func(b []byte) []byte { return AppendDuration(b, -3*time.Hour) }, func(r *Reader) any { return r.Duration() }, -3 * time.Hour},
-		{"time", func(b []byte) []byte { return AppendTime(b, at) }, func(r *Reader) any { return r.Time() }, at},
-		{"zero time", func(b []byte) []byte { return AppendTime(b, time.Time{}) }, func(r *Reader) any { return r.Time() }, time.Time{}},
 		{"count", func(b []byte) []byte { return AppendUvarint(b, 0) }, func(r *Reader) any { return r.Count(1) }, 0},
 	}
 }
@@ -63,7 +60,7 @@ func TestBytesOnTheWire(t *testing.T) {
 		"uvarint 0": "00", "uvarint max": "ffffffffffffffffff01", "varint min": "ffffffffffffffffff01", "varint -1": "01",
 		"uint64": "8000000000000005", "uint32": "80000005", "true": "01", "false": "00", "float": "bfe0000000000000",
 		"string": "077a77c3b66c6600", "empty string": "00", "bytes": "0200ff",
-		"duration": "ffffcea2d2f404", "time": "8ed0f788a4a390c135", "zero time": "ffffffffffffffffff01", "count": "00",
+		"duration": "ffffcea2d2f404", "count": "00",
 	}
 	for _, v := range values() {
 		require.Equal(t, golden[v.title], hex.EncodeToString(v.append(nil)), v.title)
@@ -192,7 +189,7 @@ func FuzzReader(f *testing.F) {
 		func(r *Reader) int { return len(r.String()) },
 		func(r *Reader) int { return len(r.Bytes()) },
 		func(r *Reader) int { return 3 * r.Count(3) },
-		func(r *Reader) int { r.Time(); return 0 },
+		func(r *Reader) int { r.Duration(); return 0 },
 		func(r *Reader) int { r.Float64(); return 0 },
 		func(r *Reader) int { return len(r.Rest()) },
 	}
