@@ -12,7 +12,7 @@
 //   - With [ShedAsks], an ask that hasn't expired is refused only under a lasting overload, and only
 //     before its handler has had the request.
 //   - A panic, an error given to [Context.Fail] and even runtime.Goexit in a handler go to
-//     the actor's supervisor and nowhere else.
+//     the actor's supervisor, and may fail the handler's ask, as described below. The process keeps running.
 //   - PreStart runs before the first message. PostStop runs after the last message and after the
 //     children have stopped. A restart keeps the ref, the mailbox and the watches, except the
 //     watches on the children, which the restart stops.

@@ -6,7 +6,7 @@
 //
 // # Guarantees
 //
-// Each ref keeps these promises, which the suite of refs in the root package checks:
+// Each ref keeps these promises, which the suite in internal/testing/refs checks:
 //
 //   - Messages from one sender to one receiver stay in order, whatever their mode.
 //   - A message is passed on, kept, or made a dead letter, unless the ref hands the message back with a latch.
