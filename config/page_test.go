@@ -65,7 +65,7 @@ func (r *reference) rows(out *strings.Builder, t reflect.Type, section, path str
 	for i := 0; i < len(all); i++ {
 		b := all[i]
 		about := r.about(t, b)
-		keys, values := "`" + path + b.key + "`", []string{r.value(b)}
+		keys, values := "`"+path+b.key+"`", []string{r.value(b)}
 		for ; i+1 < len(all) && r.about(t, all[i+1]) == about; i++ { // they share a comment
 			keys += ", `" + path + all[i+1].key + "`"
 			values = append(values, r.value(all[i+1]))
