@@ -23,8 +23,8 @@ const budgetMin = 4
 
 // shares returns the limits that are in force.
 func (c Config) shares() shares {
-	if c.budget != nil {
-		return *c.budget
+	if c.limits != nil {
+		return *c.limits
 	}
 	s := defaultShares
 	s.writers, s.readers = cmp.Or(c.Writers, s.writers), cmp.Or(c.Readers, s.readers)

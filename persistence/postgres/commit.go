@@ -55,7 +55,7 @@ func queueBegin(b *pgx.Batch, cfg Config) {
 
 // commitBatch runs the statements that queue adds as one transaction, in one round trip. If the server has
 // become read-only, commitBatch reconnects and tries once more.
-func commitBatch(ctx context.Context, pool *pgxpool.Pool, cfg Config, queue func(b *pgx.Batch)) error {
+func commitBatch(ctx context.Context, pool *connPool, cfg Config, queue func(b *pgx.Batch)) error {
 	send := func(conn *pgxpool.Conn) error {
 		b := &pgx.Batch{}
 		queueBegin(b, cfg)
@@ -63,10 +63,11 @@ func commitBatch(ctx context.Context, pool *pgxpool.Pool, cfg Config, queue func
 		b.Queue("COMMIT")
 		return confirmed(conn.Conn().PgConn(), func() error { return conn.SendBatch(ctx, b).Close() })
 	}
-	err := whileFull(ctx, pool, cfg, func(ctx context.Context) error { return pool.AcquireFunc(ctx, send) })
+	attempt := func(ctx context.Context) error { return pool.AcquireFunc(ctx, send) }
+	err := whileFull(ctx, pool, cfg, attempt)
 	if code(err) == readOnlyTransaction {
 		pool.Reset()
-		err = pool.AcquireFunc(ctx, send)
+		err = whileFull(ctx, pool, cfg, attempt)
 	}
 	return err
 }

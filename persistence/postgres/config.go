@@ -72,8 +72,9 @@ type Config struct {
 	// the store.
 	OnChange func(err error)
 
-	custom *pgxpool.Config // the program's own, which replaces the URL; nil: none
-	budget *shares         // nil: none
+	custom    *pgxpool.Config // the program's own, which replaces the URL; nil: none
+	limits    *shares         // nil: those of Writers and Readers
+	hasBudget bool            // the program has set ConnectionsMax
 }
 
 const (

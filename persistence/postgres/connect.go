@@ -17,15 +17,6 @@ import (
 	"github.com/troupe-go/troupe/persistence"
 )
 
-// pool returns a connection pool. It doesn't connect yet.
-func pool(url string, cfg Config, most int) (*pgxpool.Pool, error) {
-	c, err := poolConfig(url, cfg, most)
-	if err != nil {
-		return nil, err
-	}
-	return pgxpool.NewWithConfig(context.Background(), c)
-}
-
 // poolConfig adds the store's hooks to those of the program's own configuration, or of the URL.
 func poolConfig(url string, cfg Config, most int) (*pgxpool.Config, error) {
 	base := cfg.custom
@@ -40,9 +31,6 @@ func poolConfig(url string, cfg Config, most int) (*pgxpool.Config, error) {
 	c.MinConns, c.MinIdleConns = 0, 0
 	limitConnecting(c.ConnConfig, cfg) // before the pool fills in its own default
 	c.BeforeConnect = func(ctx context.Context, conn *pgx.ConnConfig) error {
-		if err := holdIfBlocking(ctx); err != nil {
-			return err
-		}
 		if base.BeforeConnect != nil {
 			if err := base.BeforeConnect(ctx, conn); err != nil {
 				return fmt.Errorf("prepare a connection: %w", err)
@@ -163,8 +151,8 @@ func rereadCredentials(url string, conn *pgx.ConnConfig) error {
 }
 
 // connectLike opens a connection outside of a pool, in the way of that pool. adjust changes its settings.
-func connectLike(ctx context.Context, pool *pgxpool.Pool, adjust func(*pgx.ConnConfig)) (*pgx.Conn, error) {
-	c := pool.Config()
+func connectLike(ctx context.Context, pool *pgxpool.Config, adjust func(*pgx.ConnConfig)) (*pgx.Conn, error) {
+	c := pool.Copy()
 	if err := c.BeforeConnect(ctx, c.ConnConfig); err != nil {
 		return nil, err
 	}
@@ -181,9 +169,9 @@ func connectLike(ctx context.Context, pool *pgxpool.Pool, adjust func(*pgx.ConnC
 }
 
 // closeLike closes a connection outside of a pool, in the way of that pool.
-func closeLike(ctx context.Context, pool *pgxpool.Pool, conn *pgx.Conn) {
-	if beforeClose := pool.Config().BeforeClose; beforeClose != nil {
-		beforeClose(conn)
+func closeLike(ctx context.Context, pool *pgxpool.Config, conn *pgx.Conn) {
+	if pool.BeforeClose != nil {
+		pool.BeforeClose(conn)
 	}
 	_ = conn.Close(ctx)
 }

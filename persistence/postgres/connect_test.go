@@ -37,7 +37,7 @@ func TestConnectionsThatBecameReadOnlyAreReplaced(t *testing.T) {
 	ctx := t.Context()
 	s := openOn(t, pgtest.Database(t))
 	require.NoError(t, s.Append(ctx, "x", epoch, []persistence.Event{{Seq: 1, Name: "e"}}))
-	for _, p := range []*pgxpool.Pool{s.writing, s.readers} {
+	for _, p := range []*connPool{s.writing, s.readers} {
 		_, err := p.Exec(ctx, "SET default_transaction_read_only = on")
 		require.NoError(t, err)
 	}

@@ -34,7 +34,7 @@ func parsed(config any) bool {
 func prepareAsConfigured(ctx context.Context, c *pgxpool.Config, conn *pgx.Conn) (bool, error) {
 	beforeAcquire := c.BeforeAcquire //lint:ignore SA1019 programs still set it, and the pool ignores it beside the store's PrepareConn
 	switch {
-	case ctx.Value(trimming{}) != nil: // no use
+	case ctx.Value(housekeeping{}) != nil: // no use
 		return true, nil
 	case c.PrepareConn != nil:
 		return c.PrepareConn(ctx, conn)

@@ -19,6 +19,9 @@
 // process that vanishes keeps its locks for about [Config.Timeout]. docs/operate/databases.md has
 // the runbooks.
 //
+// On a full server, the *sql.DB of [Driver.OpenDB] yields connections to the store and to the pool of
+// [Driver.OpenRuntimeDB]. No query or transaction is interrupted for that purpose.
+//
 // # Duties
 //
 // PostgreSQL 13 or newer is required. The user must be allowed to create a schema; otherwise see
@@ -39,7 +42,8 @@
 // projection, and reminder.SQL stores reminders in the table reminder.
 package postgres
 
-// Read store.go, connect.go, custom.go, budget.go, full.go, outage.go, redact.go, commit.go, maintenance.go, scheduler.go, load.go, writer.go, parked.go, resolve.go,
+// Read store.go, connect.go, custom.go, budget.go, pool.go, pool_group.go, full.go,
+// outage.go, redact.go, commit.go, maintenance.go, scheduler.go, load.go, writer.go, parked.go, resolve.go,
 // append.go, claims.go, takeover.go,
 // transaction.go, delete.go, import.go, row.go, binary.go, read.go, prefetch.go, query.go, prepared.go, history.go,
 // hint.go, lease.go, owner.go, repair.go, migrate.go, migrate_sql.go, migrate_repair.go, migrate_older.go,

@@ -26,14 +26,15 @@ type Driver struct {
 	Connections int
 	// ConnectionsMax is the most connections of a node: those of its store and of both *sql.DB together. It is at least 4.
 	// Each use gets a fixed share, which doesn't exceed Connections, Config.Writers or Config.Readers. Default 0: only those
-	// limits apply, which permit 21 connections.
+	// limits apply, which permit 21 connections, and the node yields connections to other clients while the server is full.
 	ConnectionsMax int
 	// PoolConfig is the program's own pgx configuration, with its tracer and its hooks. It takes the place of a URL. All
 	// connections are opened from it, as by [OpenConfig]. Default nil: none.
 	PoolConfig *pgxpool.Config
 	// Pool is the program's own pool. It takes the place of a URL. The *sql.DB of [Driver.OpenDB] uses this pool, whose size
 	// isn't part of ConnectionsMax. All other connections are opened from the pool's configuration, so that the application's queries
-	// can't take them. The driver never closes the pool. Default nil: none.
+	// can't take them. The driver never closes the pool, but closes unused connections of the pool while the server is full.
+	// Default nil: none.
 	Pool *pgxpool.Pool
 }
 
@@ -110,7 +111,7 @@ func (d Driver) config(at persistence.Location) (Config, error) {
 	if budget > 0 {
 		limits = limits.within(budget)
 	}
-	cfg.budget = &limits
+	cfg.limits, cfg.hasBudget = &limits, budget > 0
 	return cfg, nil
 }
 
@@ -134,9 +135,9 @@ func (d Driver) OpenDB(at persistence.Location) (*sql.DB, error) {
 	case err != nil:
 		return nil, err
 	case d.Pool != nil:
-		return borrowDB(d.Pool, cfg), nil
+		return borrowDB(at, cfg, d.Pool), nil
 	}
-	return openDB(at.URL, cfg, cfg.shares().application, 0)
+	return openDB(at, cfg, applicationPriority, cfg.shares().application, 0)
 }
 
 // OpenRuntimeDB returns a second pool for the database of [Driver.OpenDB]. A node uses it for reminders and the
@@ -146,5 +147,5 @@ func (d Driver) OpenRuntimeDB(at persistence.Location) (*sql.DB, error) {
 	if err != nil {
 		return nil, err
 	}
-	return openDB(at.URL, cfg, cfg.shares().runtime, 1)
+	return openDB(at, cfg, runtimePriority, cfg.shares().runtime, 1)
 }

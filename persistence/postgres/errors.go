@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -23,6 +25,7 @@ const (
 	insufficientPrivilege = "42501"
 	readOnlyTransaction   = "25006"
 	tooManyConnections    = "53300"
+	protocolViolation     = "08P01"
 	unknownPrepared       = "26000"
 )
 
@@ -39,6 +42,7 @@ var advice = map[string]string{
 	"53":                  "the server is short of resources; look at its log",
 	lockNotAvailable:      "another process keeps a persistence id locked; look for one that is stuck in a transaction",
 	queryCanceled:         "the server took longer than Timeout or its own statement_timeout",
+	"25P04":               "the transaction took longer than the server's transaction_timeout",
 	"57P03":               "the server is starting or stopping; it works again by itself",
 	"58":                  "the server had an error of its system; look at its log",
 	"XX":                  "the server reports an internal error; look at its log",
@@ -53,6 +57,44 @@ func code(err error) string {
 		return e.Code
 	}
 	return ""
+}
+
+var errCapped = errors.New("the server is full, so the pool has yielded connections to other pools")
+
+// PgBouncer gives all of its errors the code protocolViolation, so only their text says that a limit is reached. Older
+// versions also replace the code of the server's refusal.
+var (
+	poolerFullTexts = []string{"max_client_conn", "max_db_client_connections", "max_user_client_connections"}
+	serverFullTexts = []string{"too many clients", "too many connections", "remaining connection slots"}
+)
+
+const poolerFullAdvice = "the pooler has no connection left: raise the limit that it names, or lower ConnectionsMax"
+
+// isFull reports whether err says that the server or a pooler has no connection left.
+func isFull(err error) bool {
+	if err == nil {
+		return false
+	}
+	return code(err) == tooManyConnections || errors.Is(err, errCapped) || poolerSays(err, poolerFullTexts) || poolerSays(err, serverFullTexts)
+}
+
+func poolerSays(err error, texts []string) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && e.Code == protocolViolation && slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(e.Message, text) })
+}
+
+// adviceFor says what to do about err, or returns an empty text.
+func adviceFor(err error) string {
+	c := code(err)
+	switch {
+	case poolerSays(err, poolerFullTexts):
+		return poolerFullAdvice
+	case isFull(err):
+		return advice[tooManyConnections]
+	case advice[c] == "" && len(c) == 5:
+		return advice[c[:2]]
+	}
+	return advice[c]
 }
 
 // refused reports whether err is a refusal by the rules of the journal, as opposed to a
@@ -81,11 +123,7 @@ func explain(err error) error {
 	if err == nil || explained(err) {
 		return err
 	}
-	c := code(err)
-	what := advice[c]
-	if what == "" && len(c) == 5 {
-		what = advice[c[:2]]
-	}
+	what := adviceFor(err)
 	if what == "" {
 		return fmt.Errorf("%w: %w", persistence.ErrUnavailable, err)
 	}

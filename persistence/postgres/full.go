@@ -9,66 +9,49 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 )
 
-const (
-	// blockFor is how long a pool is smaller by one connection after the server has refused that connection.
-	blockFor  = time.Second
-	fullPause = 20 * time.Millisecond
-)
-
-// blocking marks the context with which blockSlot acquires a connection.
-type blocking struct{}
-
-var errBlocked = errors.New("the pool doesn't grow at present")
+// borrowedPause is longer than fullPause, because each attempt asks the server: blockSlot needs the store's hooks.
+const borrowedPause = 100 * time.Millisecond
 
 // whileFull calls use, which takes a connection of a pool. If the server or the user has no connection left, whileFull waits for
 // those that the pool has, as if the pool were smaller, or until the server has room; for at most Config.Timeout.
-func whileFull(ctx context.Context, pool *pgxpool.Pool, cfg Config, use func(ctx context.Context) error) error {
-	return retryRefused(ctx, cfg, use, func(ctx context.Context) {
-		go blockSlot(pool)
-		sleep(ctx, fullPause)
-	})
-}
-
-// retryRefused calls use, and again after each pause while the server is full. After Config.Timeout it returns the refusal.
-func retryRefused(ctx context.Context, cfg Config, use func(ctx context.Context) error, pause func(ctx context.Context)) error {
+// Then it returns the refusal.
+func whileFull(ctx context.Context, pool *connPool, cfg Config, use func(ctx context.Context) error) error {
 	refusal := use(ctx)
-	if code(refusal) != tooManyConnections {
+	if !isFull(refusal) {
 		return refusal
 	}
 	limited, cancel := context.WithTimeout(ctx, cfg.timeout())
 	defer cancel()
-	for limited.Err() == nil {
-		pause(limited)
-		err := use(limited)
+	for err := refusal; limited.Err() == nil; {
+		reportRefusal(pool, err)
+		backOff(limited, pool)
+		err = use(limited)
 		expired := limited.Err() != nil && errors.Is(err, context.DeadlineExceeded)
-		if code(err) != tooManyConnections && !expired {
+		if !isFull(err) && !expired {
 			return err
 		}
 	}
 	return refusal
 }
 
-// blockSlot occupies the room for one new connection, so that callers queue in order instead of asking the server again.
-// It returns when the pool is closed.
-func blockSlot(pool *pgxpool.Pool) {
-	ctx, cancel := context.WithTimeout(context.WithValue(context.Background(), blocking{}, true), 2*blockFor)
-	defer cancel()
-	if conn, err := pool.Acquire(ctx); err == nil {
-		conn.Release()
+// reportRefusal tells the group of a pool if err comes from a full server.
+func reportRefusal(pool *connPool, err error) {
+	if isFull(err) && !errors.Is(err, errCapped) {
+		pool.group.refused(pool)
 	}
 }
 
-// holdIfBlocking takes the place of connecting for blockSlot.
-func holdIfBlocking(ctx context.Context) error {
-	if ctx.Value(blocking{}) == nil {
-		return nil
+func backOff(ctx context.Context, pool *connPool) {
+	if pool.borrowed {
+		sleep(ctx, borrowedPause)
+		return
 	}
-	sleep(ctx, blockFor)
-	return errBlocked
+	go pool.blockSlot()
+	sleep(ctx, fullPause)
 }
 
 // acquire takes a connection of a pool; see whileFull.
-func acquire(ctx context.Context, pool *pgxpool.Pool, cfg Config) (conn *pgxpool.Conn, err error) {
+func acquire(ctx context.Context, pool *connPool, cfg Config) (conn *pgxpool.Conn, err error) {
 	err = whileFull(ctx, pool, cfg, func(ctx context.Context) (err error) {
 		conn, err = pool.Acquire(ctx)
 		return err
@@ -77,7 +60,7 @@ func acquire(ctx context.Context, pool *pgxpool.Pool, cfg Config) (conn *pgxpool
 }
 
 // withConnection calls use with a connection of a pool; see whileFull.
-func withConnection(ctx context.Context, pool *pgxpool.Pool, cfg Config, use func(conn *pgxpool.Conn) error) error {
+func withConnection(ctx context.Context, pool *connPool, cfg Config, use func(conn *pgxpool.Conn) error) error {
 	conn, err := acquire(ctx, pool, cfg)
 	if err != nil {
 		return err
@@ -87,8 +70,10 @@ func withConnection(ctx context.Context, pool *pgxpool.Pool, cfg Config, use fun
 }
 
 // usageSQL compares the open connections with the limits of the server, the database and the user, and returns the pair with
-// the least room. Other users' sessions hide most of their columns. Background processes lack a database or a user.
-const usageSQL = `WITH clients AS (SELECT datname, usename FROM pg_stat_activity WHERE datid IS NOT NULL AND usesysid IS NOT NULL)
+// the least room. Parallel workers count towards none of these limits. Without pg_read_all_stats, the backend_type of other users'
+// processes is null; of those, only background processes can be recognized, because they lack a database or a user.
+const usageSQL = `WITH clients AS (SELECT datname, usename FROM pg_stat_activity
+		WHERE coalesce(backend_type = 'client backend', datid IS NOT NULL AND usesysid IS NOT NULL))
 	SELECT open, most FROM (
 		SELECT (SELECT count(*) FROM clients), current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int
 			- coalesce(current_setting('reserved_connections', true)::int, 0)

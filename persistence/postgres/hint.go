@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/persistence/internal/notify"
@@ -19,10 +18,11 @@ import (
 // readers don't have to wait for their next poll. Hints may get lost: proxies that pool
 // transactions don't pass them on, and nothing is repeated after an error.
 type hints struct {
-	cfg      Config
-	pool     *pgxpool.Pool
-	sender   string      // sent along, because the server also returns the store's own hints
-	received notify.List // called for the hints of others
+	cfg       Config
+	pool      *connPool
+	preempted *notify.List // called when a pool needs the listener's connection
+	sender    string       // sent along, because the server also returns the store's own hints
+	received  notify.List  // called for the hints of others
 
 	listening atomic.Bool
 
@@ -49,8 +49,8 @@ const (
 // listenRetry is the pause before a broken connection is replaced.
 var listenRetry = actor.Backoff{Min: time.Second, Max: time.Minute}
 
-func startHints(cfg Config, pool *pgxpool.Pool) *hints {
-	h := &hints{cfg: cfg, pool: pool, sender: rand.Text(), due: make(chan struct{}, 1), wanted: make(chan struct{})}
+func startHints(cfg Config, pool *connPool, preempted *notify.List) *hints {
+	h := &hints{cfg: cfg, pool: pool, preempted: preempted, sender: rand.Text(), due: make(chan struct{}, 1), wanted: make(chan struct{})}
 	h.ctx, h.stop = context.WithCancel(context.Background())
 	h.running.Go(h.announce)
 	h.running.Go(h.listen)
@@ -114,28 +114,32 @@ func (h *hints) listen() {
 // receive listens on a connection of its own until that breaks. It reports whether it has listened, and whether
 // a pooler has prevented that.
 func (h *hints) receive() (connected, pooled bool) {
-	conn, err := connectLike(h.ctx, h.pool, func(cfg *pgx.ConnConfig) { cfg.OnNotification = nil }) // keep them for WaitForNotification
+	conn, err := connectLike(h.ctx, h.pool.uncapped, func(cfg *pgx.ConnConfig) { cfg.OnNotification = nil }) // keep them for WaitForNotification
 	if err != nil {
 		return false, false
 	}
-	defer closeLike(h.ctx, h.pool, conn)
+	defer closeLike(h.ctx, h.pool.uncapped, conn)
 	if sessionOf(conn).pooled { // LISTEN would stay on one of the pooler's connections, and its other clients would get the hints
 		return false, true
 	}
 	if _, err := conn.Exec(h.ctx, "LISTEN "+identifier(h.cfg.schema())); err != nil {
 		return false, false
 	}
+	listening, disconnect := context.WithCancel(h.ctx)
+	defer disconnect()
+	unsubscribe := h.preempted.Add(disconnect)
+	defer unsubscribe()
 	h.listening.Store(true)
 	defer h.listening.Store(false)
 	for {
-		ctx, cancel := context.WithTimeout(h.ctx, silenceMax)
+		ctx, cancel := context.WithTimeout(listening, silenceMax)
 		hint, err := conn.WaitForNotification(ctx)
 		cancel()
 		switch {
 		case err == nil && hint.Payload != h.sender:
 			h.received.Tell()
 		case err == nil:
-		case h.ctx.Err() != nil || !pgconn.Timeout(err) || h.check(conn) != nil || demoted(conn):
+		case listening.Err() != nil || !pgconn.Timeout(err) || h.check(conn) != nil || demoted(conn):
 			return true, false
 		}
 	}

@@ -23,7 +23,7 @@ func (l leases) Get(ctx context.Context, name string) (lease.Record, error) {
 	}
 	var r lease.Record
 	var version, token, ttl int64
-	err := l.read(ctx, func(ctx context.Context) error {
+	err := l.readFrom(ctx, l.writing, func(ctx context.Context) error {
 		return l.writing.QueryRow(ctx, l.sql("SELECT version, owner, token, ttl FROM @lease WHERE name = $1"), name).Scan(&version, &r.Owner, &token, &ttl)
 	})
 	if errors.Is(err, pgx.ErrNoRows) {

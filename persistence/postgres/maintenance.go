@@ -8,7 +8,6 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // The server's idle timeout runs only between round trips. A node that vanishes while it sends the
@@ -34,7 +33,7 @@ const (
 // maintenance does the periodic work of a store. It ignores errors: the next period is the retry.
 type maintenance struct {
 	cfg              Config
-	readers, writing *pgxpool.Pool
+	readers, writing *connPool
 	heartbeat        pgtype.UUID // null without a pooler
 
 	working sync.Mutex // held during a statement, so that own is exact
@@ -45,7 +44,7 @@ type maintenance struct {
 }
 
 // startMaintenance starts the periodic work. ctx limits the first heartbeat, for which it waits.
-func startMaintenance(ctx context.Context, cfg Config, readers, writing *pgxpool.Pool, pooled bool) *maintenance {
+func startMaintenance(ctx context.Context, cfg Config, readers, writing *connPool, pooled bool) *maintenance {
 	u := &maintenance{cfg: cfg, readers: readers, writing: writing}
 	running, stop := context.WithCancel(context.Background())
 	u.stop = stop

@@ -70,7 +70,7 @@ func (s *Store) onSchema(ctx context.Context, f func(context.Context, *pgx.Conn)
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 	defer cancel()
-	own, err := pgxpool.NewWithConfig(ctx, s.writing.Config())
+	own, err := newPool(s.writing.uncapped, s.group, applicationPriority)
 	if err != nil {
 		return err
 	}

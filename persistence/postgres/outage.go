@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"database/sql/driver"
 	"errors"
 	"io"
 	"net"
@@ -20,15 +19,12 @@ func (e connectionError) Unwrap() error { return e.error }
 // DatabaseUnavailable makes feeds, projections, sagas and troupe.Statuses take the error for an outage.
 func (connectionError) DatabaseUnavailable() {}
 
-// markingConnector marks the failures to connect.
-type markingConnector struct{ driver.Connector }
-
-func (c markingConnector) Connect(ctx context.Context) (driver.Conn, error) {
-	conn, err := c.Connector.Connect(ctx)
+// ofConnecting marks a failure to connect, unless ctx has ended.
+func ofConnecting(ctx context.Context, err error) error {
 	if err != nil && ctx.Err() == nil {
-		return nil, connectionError{err}
+		return connectionError{err}
 	}
-	return conn, err
+	return err
 }
 
 // markingFrontend makes a frontend mark the failures of an open connection. It sees the bytes after TLS has decrypted them.

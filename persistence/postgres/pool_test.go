@@ -119,3 +119,8 @@ func TestMaintenanceDoesNotCountAsUseOfTheStore(t *testing.T) {
 	}
 	require.Equal(t, 1, beats)
 }
+
+// pool returns a pool that is alone in its group.
+func pool(url string, cfg Config, most int) (*connPool, error) {
+	return newPoolGroup(cfg).open(url, most, journalPriority)
+}

@@ -43,7 +43,7 @@ func prepare(ctx context.Context, conn *pgx.Conn, b *pgx.Batch) error {
 func forgotten(err error) bool { return code(err) == unknownPrepared || code(err) == duplicatePrepared }
 
 // sendPrepared sends the batch that queue builds, which must only read.
-func sendPrepared(ctx context.Context, pool *pgxpool.Pool, queue func(b *pgx.Batch)) error {
+func sendPrepared(ctx context.Context, pool *connPool, queue func(b *pgx.Batch)) error {
 	return pool.AcquireFunc(ctx, func(conn *pgxpool.Conn) (err error) {
 		for range 2 {
 			b := &pgx.Batch{}

@@ -203,6 +203,11 @@ func (s *Store) newestSnapshot(ctx context.Context, id string, to int64) (persis
 // dead: the server may have restarted since they were last used. It also repeats f after a serialization
 // failure, which a database whose default is SERIALIZABLE may report for a read.
 func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) error {
+	return s.readFrom(ctx, s.readers, f)
+}
+
+// readFrom is read for an f that uses the given pool.
+func (s *Store) readFrom(ctx context.Context, pool *connPool, f func(ctx context.Context) error) error {
 	if s.closed.Load() {
 		return persistence.ErrClosed
 	}
@@ -211,9 +216,9 @@ func (s *Store) read(ctx context.Context, f func(ctx context.Context) error) err
 	}
 	limited, cancel := context.WithTimeout(ctx, s.cfg.timeout())
 	defer cancel()
-	err := whileFull(limited, s.readers, s.cfg, f)
-	for left := s.cfg.readers() + 1; left > 0 && (isTransient(err) || unanswered(err) && !explained(err) && !errors.Is(err, pgx.ErrNoRows)); left-- {
-		err = f(limited)
+	err := whileFull(limited, pool, s.cfg, f)
+	for left := pool.uncapped.MaxConns + 1; left > 0 && !isFull(err) && (isTransient(err) || unanswered(err) && !explained(err) && !errors.Is(err, pgx.ErrNoRows)); left-- {
+		err = whileFull(limited, pool, s.cfg, f)
 	}
 	switch {
 	case ctx.Err() != nil && err != nil:

@@ -13,31 +13,47 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/troupe-go/troupe/persistence"
 )
 
+// groupAt returns the group of the location's journal, or else a new group, which the caller must close.
+func groupAt(at persistence.Location, cfg Config) (group *poolGroup, isNew bool) {
+	if store, ok := at.Journal.(interface{ pools() *poolGroup }); ok {
+		return store.pools(), false
+	}
+	return newPoolGroup(cfg), true
+}
+
 // openDB returns a *sql.DB with a pool of its own, which keeps some of its connections while it is idle.
-func openDB(url string, cfg Config, most, kept int) (*sql.DB, error) {
-	c, err := poolConfig(url, cfg, most)
+func openDB(at persistence.Location, cfg Config, purpose priority, most, kept int) (*sql.DB, error) {
+	c, err := poolConfig(at.URL, cfg, most)
 	if err != nil {
 		return nil, err
 	}
-	owner := &owningConnector{cfg: cfg}
+	owner := &owningConnector{}
 	afterConnect := c.AfterConnect
 	c.AfterConnect = func(ctx context.Context, conn *pgx.Conn) error {
 		owner.sockets.add(conn)
 		return afterConnect(ctx, conn)
 	}
-	if owner.pool, err = pgxpool.NewWithConfig(context.Background(), c); err != nil {
+	group, ownsGroup := groupAt(at, cfg)
+	pool, err := group.openConfig(c, purpose)
+	if err != nil {
 		return nil, err
 	}
-	owner.Connector = markingConnector{stdlib.GetPoolConnector(owner.pool)}
-	owner.stopTrimming = startTrimming(cfg, kept, owner.pool)
+	if ownsGroup {
+		group.startMonitor(pool)
+	}
+	owner.poolConnector = poolConnector{stdlib.GetPoolConnector(pool.Pool), cfg, pool, group, ownsGroup}
+	owner.stopTrimming = startTrimming(cfg, kept, pool)
 	return withoutIdle(owner), nil
 }
 
 // borrowDB returns a *sql.DB on a pool of the program. Closing the DB leaves the pool open.
-func borrowDB(pool *pgxpool.Pool, cfg Config) *sql.DB {
-	return withoutIdle(borrowingConnector{markingConnector{stdlib.GetPoolConnector(pool)}, cfg})
+func borrowDB(at persistence.Location, cfg Config, pool *pgxpool.Pool) *sql.DB {
+	group, ownsGroup := groupAt(at, cfg)
+	return withoutIdle(poolConnector{stdlib.GetPoolConnector(pool), cfg, group.borrow(pool), group, ownsGroup})
 }
 
 // withoutIdle returns a DB whose idle connections go back to the pool, which checks them.
@@ -47,42 +63,48 @@ func withoutIdle(connector driver.Connector) *sql.DB {
 	return db
 }
 
-// borrowingConnector waits while the server is full.
-type borrowingConnector struct {
+// poolConnector waits while the server is full.
+type poolConnector struct {
 	driver.Connector
-	cfg Config
+	cfg       Config
+	pool      *connPool
+	group     *poolGroup
+	ownsGroup bool
 }
 
-// borrowedPause is longer than fullPause, because each attempt asks the server: blockSlot needs the store's hooks.
-const borrowedPause = 100 * time.Millisecond
-
-func (c borrowingConnector) Connect(ctx context.Context) (conn driver.Conn, err error) {
-	err = retryRefused(ctx, c.cfg, func(ctx context.Context) (err error) {
-		conn, err = c.Connector.Connect(ctx)
-		return err
-	}, func(ctx context.Context) { sleep(ctx, borrowedPause) })
-	return conn, err
-}
-
-// owningConnector waits while the server is full, and makes sql.DB.Close close the pool.
-type owningConnector struct {
-	driver.Connector
-	pool         *pgxpool.Pool
-	cfg          Config
-	sockets      sockets
-	stopTrimming func()
-}
-
-func (c *owningConnector) Connect(ctx context.Context) (conn driver.Conn, err error) {
+func (c poolConnector) Connect(ctx context.Context) (conn driver.Conn, err error) {
+	c.pool.used.Store(true)
 	err = whileFull(ctx, c.pool, c.cfg, func(ctx context.Context) (err error) {
-		conn, err = c.Connector.Connect(ctx)
-		return err
+		if c.pool.borrowed {
+			err = c.pool.admitBorrowed(ctx)
+		}
+		if err == nil {
+			conn, err = c.Connector.Connect(ctx)
+		}
+		return ofConnecting(ctx, err)
 	})
 	return conn, err
 }
 
+// Close removes the pool from its group.
+func (c poolConnector) Close() error {
+	c.group.remove(c.pool)
+	if c.ownsGroup {
+		c.group.close()
+	}
+	return nil
+}
+
+// owningConnector makes sql.DB.Close close the pool.
+type owningConnector struct {
+	poolConnector
+	sockets      sockets
+	stopTrimming func()
+}
+
 // Close waits for the connections in use for Config.Timeout. Then it disconnects them, so that the server ends their transactions.
 func (c *owningConnector) Close() error {
+	_ = c.poolConnector.Close() // never fails
 	c.stopTrimming()
 	closed := make(chan struct{})
 	go func() {

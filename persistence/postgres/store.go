@@ -24,8 +24,9 @@ import (
 type Store struct {
 	cfg          Config
 	metadata     metadata
-	readers      *pgxpool.Pool
-	writing      *pgxpool.Pool
+	group        *poolGroup
+	readers      *connPool
+	writing      *connPool
 	writers      []*writer
 	scheduler    *scheduler
 	health       *health
@@ -89,16 +90,16 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	}
 	ctx, cancel := context.WithTimeout(ctx, cfg.timeout())
 	defer cancel()
-	s := &Store{cfg: cfg}
+	s := &Store{cfg: cfg, group: newPoolGroup(cfg)}
 	var err error
 	if s.migrator, err = newMigrator(cfg, scripts); err != nil {
 		return nil, err
 	}
-	if s.readers, err = pool(url, cfg, cfg.readers()); err != nil {
+	if s.readers, err = s.group.open(url, cfg.readers(), journalPriority); err != nil {
 		return nil, err
 	}
 	pooled := false
-	if s.writing, err = pool(url, cfg, cfg.writers()); err == nil {
+	if s.writing, err = s.group.open(url, cfg.writers(), journalPriority); err == nil {
 		err = withConnection(ctx, s.writing, cfg, func(conn *pgxpool.Conn) error {
 			pooled = sessionOf(conn.Conn()).pooled
 			if cfg.Repair {
@@ -130,7 +131,8 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	s.health = newHealth(cfg.OnChange, s.probe)
 	s.maintenance = startMaintenance(ctx, cfg, s.readers, s.writing, pooled)
 	s.stopTrimming = startTrimming(cfg, 1, s.readers, s.writing)
-	s.hints = startHints(cfg, s.readers)
+	s.group.startMonitor(s.readers)
+	s.hints = startHints(cfg, s.readers, &s.group.preempted)
 	s.committed.Add(s.hints.committed)
 	for range cfg.writers() {
 		s.writers = append(s.writers, s.newWriter())
@@ -198,10 +200,14 @@ func (s *Store) Close() error {
 	s.hints.close()
 	s.maintenance.close()
 	s.stopTrimming()
+	s.group.close()
 	s.writing.Close()
 	s.readers.Close()
 	return nil
 }
+
+// pools is a method, so that a type that embeds the store has it too.
+func (s *Store) pools() *poolGroup { return s.group }
 
 func (s *Store) sql(text string) string { return qualify(text, s.cfg.schema()) }
 

@@ -20,11 +20,15 @@ const (
 	lastUseKey = "troupe.lastUse"
 )
 
-// trimming marks the context with which trim acquires connections.
-type trimming struct{}
+// housekeeping marks a context with which acquiring a connection doesn't count as a use.
+type housekeeping struct{}
+
+func forHousekeeping(ctx context.Context) context.Context {
+	return context.WithValue(ctx, housekeeping{}, true)
+}
 
 func noteUse(ctx context.Context, conn *pgx.Conn) {
-	if ctx.Value(trimming{}) == nil {
+	if ctx.Value(housekeeping{}) == nil {
 		conn.PgConn().CustomData()[lastUseKey] = time.Now()
 	}
 }
@@ -40,11 +44,11 @@ func shouldPing(_ context.Context, p pgxpool.ShouldPingParams) bool {
 }
 
 // trim closes the idle connections that were last used before a time, except for the kept most recent ones.
-func trim(ctx context.Context, pool *pgxpool.Pool, kept int, before time.Time) {
+func trim(ctx context.Context, pool *connPool, kept int, before time.Time) {
 	if int(pool.Stat().IdleConns()) <= kept {
 		return
 	}
-	idle := pool.AcquireAllIdle(context.WithValue(ctx, trimming{}, true))
+	idle := pool.AcquireAllIdle(forHousekeeping(ctx))
 	// The pool hands out the connection that was released last, so the others stay unused.
 	slices.SortFunc(idle, func(a, b *pgxpool.Conn) int { return lastUse(a.Conn()).Compare(lastUse(b.Conn())) })
 	var surplus []*pgx.Conn
@@ -56,12 +60,12 @@ func trim(ctx context.Context, pool *pgxpool.Pool, kept int, before time.Time) {
 		}
 	}
 	for _, conn := range surplus {
-		closeLike(ctx, pool, conn)
+		closeLike(ctx, pool.Config(), conn)
 	}
 }
 
 // startTrimming trims pools periodically, until stop is called.
-func startTrimming(cfg Config, kept int, pools ...*pgxpool.Pool) (stop func()) {
+func startTrimming(cfg Config, kept int, pools ...*connPool) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	u := &maintenance{cfg: cfg, stop: cancel}
 	u.every(ctx, trimEvery, func(ctx context.Context) {

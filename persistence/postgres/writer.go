@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgtype"
-	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/persistence/internal/groupcommit"
 	"github.com/troupe-go/troupe/persistence/internal/notify"
@@ -20,8 +19,8 @@ type request = groupcommit.Request[*write]
 type writer struct {
 	cfg      Config
 	metadata metadata // the journal's record, as of the last checkOwner
-	pool     *pgxpool.Pool
-	readers  *pgxpool.Pool // reset when the server changes
+	pool     *connPool
+	readers  *connPool // reset when the server changes
 	health   *health
 
 	committed *notify.List

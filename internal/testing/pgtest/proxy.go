@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -21,6 +22,7 @@ func Proxy(t testing.TB, database string) string {
 type Pooler struct {
 	config, url string
 	port, size  int
+	settings    []string
 	process     *os.Process
 }
 
@@ -31,8 +33,8 @@ func StartPooler(t testing.TB, database string) *Pooler {
 	return StartPoolerOfSize(t, database, 2)
 }
 
-// StartPoolerOfSize is [StartPooler] with some number of connections.
-func StartPoolerOfSize(t testing.TB, database string, size int) *Pooler {
+// StartPoolerOfSize is [StartPooler] with some number of connections, and with settings such as "max_client_conn = 5".
+func StartPoolerOfSize(t testing.TB, database string, size int, settings ...string) *Pooler {
 	t.Helper()
 	program := servertest.Program(t, "pgbouncer", "pgbouncer")
 	as, err := ordinary()
@@ -53,7 +55,7 @@ func StartPoolerOfSize(t testing.TB, database string, size int) *Pooler {
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	u.Host = fmt.Sprintf("127.0.0.1:%d", port)
-	p := &Pooler{config: filepath.Join(dir, "proxy.ini"), url: u.String(), port: port, size: size}
+	p := &Pooler{config: filepath.Join(dir, "proxy.ini"), url: u.String(), port: port, size: size, settings: settings}
 	p.configure(t, database)
 	if err := os.Chmod(dir, 0o755); err != nil {
 		t.Fatal(err)
@@ -103,7 +105,8 @@ pool_mode = transaction
 default_pool_size = %d
 max_client_conn = 500
 server_login_retry = 1
-`, u.Hostname(), u.Port(), u.User.Username(), p.port, p.size)
+%s
+`, u.Hostname(), u.Port(), u.User.Username(), p.port, p.size, strings.Join(p.settings, "\n"))
 	if err := os.WriteFile(p.config, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
