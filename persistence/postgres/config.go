@@ -61,9 +61,9 @@ type Config struct {
 	// already, so it can stay set.
 	TakeOverFrom string
 	// Repair opens the journal for repairs (package persistence/repair). Open fails if another
-	// process is connected to the database with the same application_name, which is "troupe" unless
-	// the URL has another one, or has the journal open through a pooler. It can't see nodes that haven't
-	// used the database for half an hour; if such a node writes to an id that was repaired, it is refused
+	// process has the journal open, directly or through a pooler, or is connected to the database with the same
+	// application_name, which is "troupe" unless the URL has another one. It can't see nodes that have lost all their
+	// connections, as after half an hour without use; if such a node writes to an id that was repaired, it is refused
 	// and reads the id again. An empty Owner stands for the one that the journal has.
 	// Default false: anyone may, and Store.SetHead is refused.
 	Repair bool

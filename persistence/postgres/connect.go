@@ -191,9 +191,13 @@ func sessionOf(conn *pgx.Conn) session {
 }
 
 // A pooler makes up the process ID that it tells its clients. A direct connection takes a shared lock
-// for its lifetime, which distinguishes it from the idle connections of a pooler; see connected.
+// for its lifetime, which identifies it whatever its application_name is; see holdsSessionLockSQL.
 const inspectSQL = `SELECT CASE WHEN pg_backend_pid() = $1::bigint
 	THEN pg_advisory_lock_shared(hashtext('troupe'), hashtext($2)) IS NULL ELSE true END`
+
+// holdsSessionLockSQL is true for a row a of pg_stat_activity that has the lock of inspectSQL for the schema $2.
+const holdsSessionLockSQL = `a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'advisory' AND objsubid = 2
+	AND classid = hashtext('troupe')::oid AND objid = hashtext($2)::oid)`
 
 // inspect examines a new connection.
 func inspect(ctx context.Context, conn *pgx.Conn, cfg Config) error {

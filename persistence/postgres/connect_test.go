@@ -59,7 +59,7 @@ func TestNobodyListensThroughAPooler(t *testing.T) {
 func TestANodeThatVanishesWhileItSendsBlocksNobody(t *testing.T) {
 	t.Parallel()
 	ctx, url := t.Context(), pgtest.Database(t)
-	lost := openOn(t, url)
+	lost := openOn(t, url+"&application_name=lost")
 	require.NoError(t, lost.Append(ctx, "x", epoch, []persistence.Event{{Seq: 1, Name: "e"}}))
 	tx, release, err := idleWriter(lost).begin(ctx, []*request{appendingOne(t, "x", 2)})
 	require.NoError(t, err)

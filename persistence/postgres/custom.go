@@ -44,6 +44,12 @@ func prepareAsConfigured(ctx context.Context, c *pgxpool.Config, conn *pgx.Conn)
 	return true, nil
 }
 
+// hasReuseHooks reports whether c has hooks that run between two uses of a connection.
+func hasReuseHooks(c *pgxpool.Config) bool {
+	beforeAcquire := c.BeforeAcquire //lint:ignore SA1019 programs still set it
+	return c.AfterRelease != nil || c.PrepareConn != nil || beforeAcquire != nil
+}
+
 // traceQuery reports a statement to the connection's tracer. The driver doesn't trace statements that are sent with package pgconn.
 // The arguments are left out, because they are in the wire format.
 func traceQuery(ctx context.Context, conn *pgx.Conn, sql string) (traced context.Context, end func(commandTag, error)) {

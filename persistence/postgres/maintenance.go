@@ -8,18 +8,21 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
+	"github.com/jackc/pgx/v5/pgxpool"
 )
 
 // The server's idle timeout runs only between round trips. A node that vanishes while it sends the
 // statements of one round trip would keep its locks, and hold back all projections, until TCP gives
 // up. So the other nodes end its session. A user may end the sessions of the same user.
 const endStalledSQL = `SELECT pg_terminate_backend(pid) FROM pg_stat_activity a
-	WHERE datname = current_database() AND usename = current_user AND application_name = current_setting('application_name')
+	WHERE datname = current_database() AND usename = current_user
+	AND (application_name = current_setting('application_name') OR ` + holdsSessionLockSQL + `)
 	AND state = 'active' AND wait_event IN ('ClientRead', 'ClientWrite') AND state_change < now() - $1::interval
 	AND EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND relation = '@event'::regclass AND mode = 'RowExclusiveLock')`
 
 // The server can't see the clients of a pooler. So a store behind one shows that it is open with a
 // heartbeat: a row in the table writer that no server's start time matches, and that permits no append.
+// So does a store that may lose its session locks; see mayLoseSessionLocks.
 const (
 	heartbeatSQL = `INSERT INTO @writer (id, server) VALUES ($1, '-infinity') ON CONFLICT (id) DO UPDATE SET since = now()`
 	farewellSQL  = `DELETE FROM @writer WHERE id = $1`
@@ -34,7 +37,7 @@ const (
 type maintenance struct {
 	cfg              Config
 	readers, writing *connPool
-	heartbeat        pgtype.UUID // null without a pooler
+	heartbeat        pgtype.UUID // null: the store writes none
 
 	working sync.Mutex // held during a statement, so that own is exact
 	own     int64      // how many connections the maintenance has acquired
@@ -48,23 +51,33 @@ func startMaintenance(ctx context.Context, cfg Config, readers, writing *connPoo
 	u := &maintenance{cfg: cfg, readers: readers, writing: writing}
 	running, stop := context.WithCancel(context.Background())
 	u.stop = stop
-	if pooled {
+	if pooled || mayLoseSessionLocks(cfg, writing.uncapped) {
 		_, _ = rand.Read(u.heartbeat.Bytes[:])
 		u.heartbeat.Valid = true
 		u.write(ctx, heartbeatSQL)
 		beat := func(ctx context.Context) { u.write(ctx, heartbeatSQL) }
-		if cfg.letsSleep() {
+		if cfg.letsSleep() || !pooled {
 			beat = u.ifUsed(beat)
 		}
 		u.every(running, heartbeatEvery, beat)
 	}
 	u.every(running, max(cfg.timeout()/2, time.Second), u.ifUsed(func(ctx context.Context) {
 		u.run(func() error {
-			_, err := readers.Exec(ctx, qualify(endStalledSQL, cfg.schema()), cfg.timeout())
+			_, err := readers.Exec(ctx, qualify(endStalledSQL, cfg.schema()), cfg.timeout(), cfg.schema())
 			return err
 		})
 	}))
 	return u
+}
+
+// idleTimeDefault is the driver's default for MaxConnIdleTime.
+const idleTimeDefault = 30 * time.Minute
+
+// mayLoseSessionLocks reports whether an open store may be without the locks of inspectSQL: its pool closes connections early,
+// or the program has hooks that can close a connection or reset it, as with DISCARD ALL.
+func mayLoseSessionLocks(cfg Config, pool *pgxpool.Config) bool {
+	closesEarly := pool.MaxConnIdleTime < idleTimeDefault || pool.MaxConnLifetime > 0 && pool.MaxConnLifetime < idleTimeDefault
+	return closesEarly || cfg.custom != nil && hasReuseHooks(cfg.custom)
 }
 
 // ifUsed returns a function that calls f if the store was used since the last call. So an idle store lets a serverless

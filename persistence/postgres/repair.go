@@ -28,13 +28,11 @@ func checkExclusive(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	}
 }
 
-// connectedSQL finds the other connections with the same application_name. A pooler's idle connections keep
-// the name of their last client, so through a pooler ($1) only those with the lock of inspectSQL count. Otherwise
-// all do: earlier releases take no such lock.
+// connectedSQL finds the other connections to the journal. Releases before 0.3 take no session lock, so the same
+// application_name counts too, except through a pooler ($1), whose idle connections keep the name of their last client.
 const connectedSQL = `SELECT count(*), coalesce(string_agg(DISTINCT host(client_addr), ', '), '') FROM pg_stat_activity a
-	WHERE datname = current_database() AND pid <> pg_backend_pid() AND application_name = current_setting('application_name')
-	AND (NOT $1 OR EXISTS (SELECT FROM pg_locks l WHERE l.pid = a.pid AND locktype = 'advisory' AND objsubid = 2
-		AND classid = hashtext('troupe')::oid AND objid = hashtext($2)::oid))`
+	WHERE datname = current_database() AND pid <> pg_backend_pid() AND leader_pid IS NULL
+	AND (NOT $1 AND application_name = current_setting('application_name') OR ` + holdsSessionLockSQL + `)`
 
 // checkConnections returns an error that describes the processes that are connected, if there are any.
 func checkConnections(ctx context.Context, conn *pgx.Conn, cfg Config) error {
@@ -50,7 +48,7 @@ func checkConnections(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 		persistence.ErrUnavailable, others, whose)
 }
 
-// checkHeartbeats returns an error if processes use the journal through a pooler.
+// checkHeartbeats returns an error if processes have written a recent heartbeat.
 func checkHeartbeats(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	var others int
 	err := conn.QueryRow(ctx, qualify(heartbeatsSQL, cfg.schema()), heartbeatMaxAge).Scan(&others)
@@ -60,7 +58,7 @@ func checkHeartbeats(ctx context.Context, conn *pgx.Conn, cfg Config) error {
 	case err != nil || others == 0:
 		return err
 	}
-	return fmt.Errorf("%w: other processes use the journal (%d through a pooler); stop them before you repair it; one that was killed counts for %v",
+	return fmt.Errorf("%w: other processes use the journal (%d through a pooler, or with their own pool settings); stop them before you repair it; one that was killed counts for %v",
 		persistence.ErrUnavailable, others, heartbeatMaxAge)
 }
 

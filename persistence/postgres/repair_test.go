@@ -1,11 +1,13 @@
 package postgres_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/internal/testing/pgtest"
@@ -33,6 +35,49 @@ func TestNobodyElseMayUseAJournalInRepair(t *testing.T) {
 	_, err = s.Claim(t.Context(), "x", head.Fence)
 	require.NoError(t, err, "it needn't know the owner")
 	require.NoError(t, s.Close())
+}
+
+func TestRepairSeesANodeWithItsOwnApplicationName(t *testing.T) {
+	t.Parallel()
+	discardAll := func(ctx context.Context, conn *pgx.Conn) (bool, error) {
+		_, err := conn.Exec(ctx, "DISCARD ALL")
+		return true, err
+	}
+	for name, c := range map[string]struct {
+		nodePooled, toolPooled bool
+		settings               string
+		prepare                func(context.Context, *pgx.Conn) (bool, error)
+	}{
+		"direct":               {},
+		"node behind a pooler": {nodePooled: true},
+		"tool behind a pooler": {toolPooled: true},
+		"sessions are reset":   {prepare: discardAll},
+		"no idle connections":  {settings: "&pool_max_conn_idle_time=1ms&pool_health_check_period=10ms"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			direct := pgtest.Database(t)
+			url := func(pooled bool) string {
+				if pooled {
+					return pgtest.Proxy(t, direct)
+				}
+				return direct
+			}
+			toolURL := url(c.toolPooled)
+			config, err := pgxpool.ParseConfig(url(c.nodePooled) + "&application_name=shop" + c.settings)
+			require.NoError(t, err)
+			config.PrepareConn = c.prepare
+			node, err := postgres.OpenConfig(t.Context(), config, postgres.Config{Timeout: time.Minute})
+			require.NoError(t, err)
+			defer node.Close()
+
+			_, err = postgres.Open(t.Context(), toolURL, postgres.Config{Repair: true, Timeout: time.Minute})
+			require.ErrorContains(t, err, "other processes use the journal")
+			require.NoError(t, open(t, toolURL, postgres.Config{Repair: true, Schema: "other"}).Close())
+			require.NoError(t, node.Close())
+			open(t, toolURL, postgres.Config{Repair: true})
+		})
+	}
 }
 
 func TestAnImportIsAtomic(t *testing.T) {
