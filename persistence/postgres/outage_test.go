@@ -5,6 +5,7 @@ import (
 	"net/url"
 	"testing"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/stdlib"
 	"github.com/stretchr/testify/require"
 
@@ -49,4 +50,14 @@ func TestAConnectionThatIsCutOrRefusedIsAnOutageOfTheDatabase(t *testing.T) {
 	proxy.Close()
 	_, err = db.Exec("SELECT 1")
 	require.True(t, outage.Database(err), "%v", err)
+}
+
+func TestATransactionTimeoutIsAnOutageOfTheDatabase(t *testing.T) {
+	t.Parallel()
+	require.True(t, outage.Database(&pgconn.PgError{Severity: "FATAL", Code: "25P04"}))
+	conn := session(t, pgtest.Database(t))
+	if selected[bool](t, conn, "SELECT current_setting('transaction_timeout', true) IS NOT NULL") { // since PostgreSQL 17
+		_, err := conn.Exec(t.Context(), "SET transaction_timeout = 100; SELECT pg_sleep(60)")
+		require.Equal(t, "25P04", outage.SQLState(err))
+	}
 }

@@ -27,6 +27,7 @@ const (
 
 	deadlockDetected       = "40P01"
 	idleTransactionTimeout = "25P03"
+	transactionTimeout     = "25P04" // since PostgreSQL 17
 	diskFull               = "53100"
 	tooManyConnections     = "53300"
 	lockNotAvailable       = "55P03"
@@ -63,7 +64,7 @@ func Database(err error) bool {
 	}
 	state := SQLState(err)
 	switch state {
-	case tooManyConnections, cannotConnectNow, ReadOnlyTransaction, lockNotAvailable, idleTransactionTimeout, idleSessionTimeout:
+	case tooManyConnections, cannotConnectNow, ReadOnlyTransaction, lockNotAvailable, idleTransactionTimeout, transactionTimeout, idleSessionTimeout:
 		return true
 	}
 	return Aborted(err) || strings.HasPrefix(state, ConnectionException) || errors.Is(err, driver.ErrBadConn) || errors.Is(err, ErrDatabase)
