@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -76,7 +77,7 @@ func (r startRule) atTime() bool {
 
 // bounds describes a partition at one moment.
 type bounds struct {
-	first, end int64 // end follows the last committed record
+	first, end int64 // end follows the last record that the isolation level lets the client read
 	start      int64 // what a startRule means
 	// epoch is the leader's epoch, or -1. No record before end has a higher epoch and every later leader has, so with this epoch
 	// the client detects a truncation below any offset up to end.
@@ -89,6 +90,30 @@ func (b bounds) skipsNothing() bool { return b.start == b.first }
 
 func (b bounds) at(offset int64) kgo.EpochOffset {
 	return kgo.EpochOffset{Epoch: b.epoch, Offset: offset}
+}
+
+// readUncommitted is kgo.ReadUncommitted in the protocol.
+const readUncommitted = 0
+
+func isolationLevel(client *kgo.Client) int8 {
+	level, _ := client.OptValue(kgo.FetchIsolationLevel).(int8)
+	return level
+}
+
+// readableEnd returns the offset after the last record that an isolation level lets a client read, or 0 if that is unknown.
+func readableEnd(p *kgo.FetchPartition, isolation int8) int64 {
+	if isolation == readUncommitted {
+		return max(0, p.HighWatermark)
+	}
+	return max(0, p.LastStableOffset)
+}
+
+// listReadableEnds asks the brokers for the readableEnd of each partition of some topics.
+func listReadableEnds(ctx context.Context, client *kgo.Client, topics []string) (kadm.ListedOffsets, error) {
+	if isolationLevel(client) == readUncommitted {
+		return kadm.NewClient(client).ListEndOffsets(ctx, topics...)
+	}
+	return kadm.NewClient(client).ListCommittedOffsets(ctx, topics...)
 }
 
 // topicLog lists the offsets of some partitions of a topic.
@@ -166,7 +191,7 @@ func (l topicLog) lookBack(ctx context.Context, duration string) (listing, error
 	return found, err
 }
 
-// list returns the first committed offset of each partition at or after a timestamp, and the version of the response.
+// list returns the first readable offset of each partition at or after a timestamp, and the version of the response.
 func (l topicLog) list(ctx context.Context, timestamp func(n int32) int64) (listing, int16, error) {
 	asked := kmsg.ListOffsetsRequestTopic{Topic: l.topic}
 	for _, n := range l.partitions {
@@ -175,7 +200,7 @@ func (l topicLog) list(ctx context.Context, timestamp func(n int32) int64) (list
 		asked.Partitions = append(asked.Partitions, p)
 	}
 	request := kmsg.NewPtrListOffsetsRequest()
-	request.IsolationLevel, request.Topics = 1, []kmsg.ListOffsetsRequestTopic{asked}
+	request.IsolationLevel, request.Topics = isolationLevel(l.client), []kmsg.ListOffsetsRequestTopic{asked}
 	response, err := request.RequestWith(ctx, l.client)
 	if err != nil {
 		return nil, 0, err

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -83,7 +82,7 @@ func (s *session) run(ctx context.Context) error {
 		client.Close()
 	}()
 	for err == nil && polling.Err() == nil {
-		err = s.deliver(polling, client.PollFetches(polling))
+		err = s.deliver(polling, client.PollFetches(polling), isolationLevel(client))
 		client.AllowRebalance()
 	}
 	if ctx.Err() == nil {
@@ -135,7 +134,7 @@ func (s *session) lost(_ context.Context, _ *kgo.Client, partitions map[string][
 }
 
 // deliver passes on the result of a poll. It returns an error if the client is of no further use.
-func (s *session) deliver(ctx context.Context, fetches kgo.Fetches) error {
+func (s *session) deliver(ctx context.Context, fetches kgo.Fetches, isolation int8) error {
 	for _, fetch := range fetches {
 		for _, topic := range fetch.Topics {
 			for i := range topic.Partitions {
@@ -145,7 +144,7 @@ func (s *session) deliver(ctx context.Context, fetches kgo.Fetches) error {
 					return nil
 				}
 				if len(p.Records) > 0 {
-					f := newFetch(id, topic.TopicID, p)
+					f := newFetch(id, topic.TopicID, p, isolation)
 					unread, _ := s.unread.Load(id)
 					f.Unread = unread == true
 					s.sink.Deliver(f)
@@ -159,8 +158,8 @@ func (s *session) deliver(ctx context.Context, fetches kgo.Fetches) error {
 	return nil
 }
 
-func newFetch(id feed.Partition, topicID [16]byte, p *kgo.FetchPartition) feed.Fetch {
-	f := feed.Fetch{Partition: id, End: max(0, p.LastStableOffset), Records: make([]feed.Record, len(p.Records))}
+func newFetch(id feed.Partition, topicID [16]byte, p *kgo.FetchPartition, isolation int8) feed.Fetch {
+	f := feed.Fetch{Partition: id, End: readableEnd(p, isolation), Records: make([]feed.Record, len(p.Records))}
 	if topicID != [16]byte{} {
 		f.TopicID = string(topicID[:])
 	}
@@ -230,7 +229,7 @@ func (s *session) keepProbing(ctx context.Context, client *kgo.Client) {
 func (s *session) probe(ctx context.Context, client *kgo.Client) error {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	ends, err := kadm.NewClient(client).ListCommittedOffsets(ctx, s.source.cfg.Topics...)
+	ends, err := listReadableEnds(ctx, client, s.source.cfg.Topics)
 	if dial := s.dial.err.Load(); err != nil && dial != nil {
 		err = *dial
 	}

@@ -43,6 +43,29 @@ func TestTheStartingPositionIsCommittedOnAssignment(t *testing.T) {
 	}
 }
 
+func TestTheIsolationLevelDecidesWhereAPartitionEnds(t *testing.T) {
+	for name, c := range map[string]struct {
+		level kgo.IsolationLevel
+		end   int64
+	}{"committed": {kgo.ReadCommitted(), 1}, "uncommitted": {kgo.ReadUncommitted(), 3}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			in := newInbox(t, kafkatest.Start(t))
+			in.produce(0, "a", "committed")
+			plain := in.client
+			in.client = in.broker.Client(kgo.TransactionalID(kafkatest.Name("tx")), kgo.TransactionTimeout(5*time.Minute),
+				kgo.RecordPartitioner(kgo.ManualPartitioner()))
+			require.NoError(t, in.client.BeginTransaction())
+			in.produce(0, "a", "open")
+			in.produce(0, "a", "open")
+			in.client = plain
+			in.cfg.Client = append(in.cfg.Client, kgo.FetchIsolationLevel(c.level), kgo.ConsumeStartOffset(kgo.NewOffset().AtEnd()))
+			in.start().awaitCommit(0, c.end)
+			require.Empty(t, in.text("a"))
+		})
+	}
+}
+
 func TestAFeedThatStartsAtTheEndReadsEveryLaterRecord(t *testing.T) {
 	t.Parallel()
 	in := newInbox(t, kafkatest.Start(t))
