@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -33,7 +34,30 @@ func Check(name string, o Options) (warnings []string, err error) {
 		return nil, errors.New("with Options.Loaded there is no source to check: call config.Check where the program reads its settings")
 	}
 	asked, err := load(name, o, config.Loader.Check)
+	if err == nil {
+		err = checkConnectionsMax(name, asked.settings.Store, o.Drivers)
+	}
 	return asked.warnings, err
+}
+
+// connectionsMin is the smallest budget that the driver for PostgreSQL accepts.
+const connectionsMin = 4
+
+// postgresURL matches the URLs and connection strings of PostgreSQL.
+var postgresURL = regexp.MustCompile(`^postgres(ql)?://|(^|\s)(host|dbname)=`)
+
+// checkConnectionsMax anticipates the check of the driver for PostgreSQL, which the caller of [Check] may lack. Other
+// stores ignore the budget. Without a URL and without drivers the store is unknown, and the budget must be valid.
+func checkConnectionsMax(name string, s StoreSettings, drivers []persistence.Driver) error {
+	url := setting.Trim(s.URL)
+	if url == "" && len(drivers) > 0 {
+		url = defaultStore(name, drivers)
+	}
+	applies := url == "" || postgresURL.MatchString(url)
+	if applies && s.ConnectionsMax != 0 && s.ConnectionsMax < connectionsMin {
+		return fmt.Errorf("store.connectionsMax is %d: PostgreSQL needs at least %d, or 0 for the default", s.ConnectionsMax, connectionsMin)
+	}
+	return nil
 }
 
 // invocation is what the sources ask of a process.

@@ -2,6 +2,7 @@ package postgres_test
 
 import (
 	"context"
+	"strconv"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgxpool"
@@ -22,6 +23,24 @@ func TestDriverRunsAService(t *testing.T) {
 func TestAServiceRunsOnTheSmallestBudget(t *testing.T) {
 	t.Parallel()
 	drivertest.Service(t, postgres.Driver{ConnectionsMax: 4}, pgtest.Database(t), pgtest.Database(t))
+}
+
+func TestCheckRefusesTheBudgetsThatTheDriverRefuses(t *testing.T) {
+	check := func(url string, budget int) error {
+		_, err := troupe.Check("test", troupe.Options{Args: []string{"-data", url, "-data-connections", strconv.Itoa(budget)}})
+		return err
+	}
+	for budget := range 6 {
+		db, refusal := postgres.Driver{}.OpenDB(persistence.Location{URL: "host=db", ConnectionsMax: budget}) // doesn't connect
+		if refusal == nil {
+			require.NoError(t, db.Close())
+		}
+		for _, url := range []string{"postgres://db/shop", "postgresql://db/shop", "user=shop host=db", ""} {
+			require.Equal(t, refusal == nil, check(url, budget) == nil, "%q with %d", url, budget)
+		}
+		require.NoError(t, check("shop.db", budget))
+		require.NoError(t, check(troupe.None, budget))
+	}
 }
 
 func TestAServiceWithItsOwnPoolNeedsNoURL(t *testing.T) {
