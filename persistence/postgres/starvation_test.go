@@ -145,8 +145,8 @@ func TestTheApplicationYieldsConnectionsToItsNode(t *testing.T) {
 
 func TestTroupesPoolsConnectBeforeTheApplication(t *testing.T) {
 	t.Parallel()
-	database := limitedUser(t, "5")
-	n, user := openNodePools(t, Driver{}, database), roleOf(t, database)
+	database := limitedUser(t, "-1")
+	n, user := openNodePools(t, Driver{ConnectionsMax: budgetMin + 1}, database), roleOf(t, database)
 	for _, moment := range []string{"start", "failover"} {
 		held, err := n.application.Conn(t.Context())
 		require.NoError(t, err)
