@@ -212,6 +212,7 @@ func (j journalFile) openCompanion(c companion, f contents, r record) (*sql.DB, 
 		return nil, fmt.Errorf("open %s: %w", j.path+c.suffix, err)
 	}
 	watcher := &firstWrite{Connector: connector, journal: j, file: c, id: r.id, info: info, closing: make(chan struct{})}
+	watcher.gate = idleGate{write: watcher.labelWhileIdle, done: &watcher.labelled}
 	watcher.labelled.Store(labelled)
 	watcher.noted.Store(labelled && r.stored&c.bit != 0)
 	watcher.hasData.Store(f.stored || r.stored&c.bit != 0)

@@ -232,6 +232,11 @@ func labelSQL(id, suffix string) string {
 // journal, which must have no data, also loses that journal's claims. While the application's file is in use and has no
 // schema, it has no label either, because programs and migration tools create their tables only in an empty database.
 func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bool, err error) {
+	staysEmpty := inUse && c == applicationFile()
+	// Even a write lock that changes nothing can fail a transaction of another node.
+	if labelled, fits := labelFits(db, c, id, staysEmpty); fits && !foreign {
+		return labelled, nil
+	}
 	tx, err := db.Begin()
 	if err != nil {
 		return false, err
@@ -245,7 +250,7 @@ func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bo
 	if err != nil {
 		return false, err
 	}
-	labelled = used || !inUse || c != applicationFile()
+	labelled = used || !staysEmpty
 	statements := "DROP TABLE IF EXISTS " + labelTable
 	if labelled {
 		statements = labelSQL(id, c.suffix)
@@ -263,4 +268,18 @@ func label(db *sql.DB, c companion, id string, foreign, inUse bool) (labelled bo
 		return false, err
 	}
 	return labelled, nil
+}
+
+// labelFits reports whether label has nothing to change, and if so, whether the file has a label. It only reads.
+func labelFits(db *sql.DB, c companion, id string, staysEmpty bool) (labelled, fits bool) {
+	used, err := hasSchema(db)
+	if err != nil {
+		return false, false
+	}
+	if staysEmpty && !used {
+		err = db.QueryRow("SELECT count(*) = 0 FROM sqlite_schema WHERE name = ?", labelTable).Scan(&fits)
+		return false, err == nil && fits
+	}
+	err = db.QueryRow("SELECT id = ? AND file = ? FROM "+labelTable, id, c.suffix).Scan(&fits)
+	return true, err == nil && fits
 }

@@ -21,11 +21,13 @@ const (
 	noteWaitMax = 500 * time.Millisecond
 	// noteRetry is the pause after a failed attempt to write the label or the journal's record.
 	noteRetry = time.Second
+	// labelWaitMax is how long the label waits for a writer outside the pool. The application waits meanwhile.
+	labelWaitMax = 50 * time.Millisecond
 )
 
 // firstWrite is the connector of a companion. It notes in the journal that the companion has data, just before
-// the first row is committed, so that every later copy of the journal misses the file. What a commit can't do at once
-// happens in the background: writing the label, and waiting for a locked journal. Changes that no hook sees,
+// the first row is committed, so that every later copy of the journal misses the file. A worker waits for a locked journal in
+// the background, but never writes to the companion: the label follows a commit when the pool is next idle. Changes that no hook sees,
 // such as those of other programs, are noted when the pool is opened or closed.
 type firstWrite struct {
 	driver.Connector
@@ -36,7 +38,12 @@ type firstWrite struct {
 
 	labelled atomic.Bool // the file names the journal
 	hasData  atomic.Bool
-	noted    atomic.Bool // the journal knows that the file has both
+	expected atomic.Bool // the journal knows that the file has data
+	noted    atomic.Bool // the journal knows that the file has data and a label
+
+	gate      idleGate
+	labelDue  atomic.Bool // a commit may have created the first table
+	labelFrom time.Time   // the end of the pause after a failure; guarded by the gate
 
 	closing chan struct{} // ends the worker's pause
 	worker  sync.WaitGroup
@@ -60,7 +67,7 @@ func (w *firstWrite) Connect(ctx context.Context) (driver.Conn, error) {
 		w.committing(stores)
 		return 0
 	})
-	return conn, nil
+	return w.gate.track(conn), nil
 }
 
 // storesData reports whether a change leaves a row that counts for contents.stored.
@@ -79,11 +86,33 @@ func storesData(change modernc.SQLitePreUpdateData) bool {
 // committing is called before each commit. A failure doesn't fail the application's commit, because the data is safe.
 func (w *firstWrite) committing(stores bool) {
 	if stores && !w.hasData.Swap(true) {
-		hurried := w.journal
-		hurried.cfg.BusyTimeout = min(hurried.cfg.busyTimeout(), noteWaitMax)
-		_ = w.note(hurried) // the worker tries again
+		_ = w.note(w.journal.waitingAtMost(noteWaitMax)) // the worker tries again
 	}
-	if w.labelled.Load() && (w.noted.Load() || !w.hasData.Load()) {
+	w.labelDue.Store(true)
+	w.noteLater()
+}
+
+// labelWhileIdle is the write of the gate. After a failure, a later use of the pool tries again, and so does Close.
+func (w *firstWrite) labelWhileIdle() {
+	if !w.labelDue.Load() || time.Now().Before(w.labelFrom) {
+		return
+	}
+	if err := w.writeLabel(w.journal.waitingAtMost(labelWaitMax), true); err != nil {
+		w.labelFrom = time.Now().Add(noteRetry)
+		return
+	}
+	w.labelDue.Store(false)
+	w.noteLater()
+}
+
+func (j journalFile) waitingAtMost(limit time.Duration) journalFile {
+	j.cfg.BusyTimeout = min(j.cfg.busyTimeout(), limit)
+	return j
+}
+
+// noteLater has the worker call catchUp, if the journal's record is behind.
+func (w *firstWrite) noteLater() {
+	if !w.isBehind() {
 		return
 	}
 	w.mu.Lock()
@@ -98,7 +127,7 @@ func (w *firstWrite) committing(stores bool) {
 // work calls catchUp until no call is due, or the pool is closed.
 func (w *firstWrite) work() {
 	for w.takeDue() {
-		for w.catchUp(true) != nil {
+		for w.catchUp() != nil {
 			select {
 			case <-w.closing:
 				return
@@ -116,20 +145,32 @@ func (w *firstWrite) takeDue() bool {
 	return w.running
 }
 
-// catchUp writes the label and the journal's record, as far as they are missing. For inUse, see label.
-func (w *firstWrite) catchUp(inUse bool) error {
-	if !w.isInPlace() {
-		return nil // the file was moved or replaced, so the next start checks it
+// writeLabel writes the label if it is missing, with the BusyTimeout of journal. For inUse, see label.
+func (w *firstWrite) writeLabel(journal journalFile, inUse bool) error {
+	if w.labelled.Load() || !w.isInPlace() {
+		return nil
 	}
-	if !w.labelled.Load() {
-		db := sql.OpenDB(w.Connector)
-		labelled, err := label(db, w.file, w.id, false, inUse)
-		if err = errors.Join(err, db.Close()); err != nil {
-			return err
-		}
-		w.labelled.Store(labelled)
+	connector, err := journal.connector(w.file)
+	if err != nil {
+		return err
 	}
-	if w.noted.Load() || !w.hasData.Load() || !w.labelled.Load() {
+	db := sql.OpenDB(connector)
+	labelled, err := label(db, w.file, w.id, false, inUse)
+	if err = errors.Join(err, db.Close()); err != nil {
+		return err
+	}
+	w.labelled.Store(labelled)
+	return nil
+}
+
+// isBehind reports whether note would tell the journal something new.
+func (w *firstWrite) isBehind() bool {
+	return w.hasData.Load() && !w.noted.Load() && (w.labelled.Load() || !w.expected.Load())
+}
+
+// catchUp writes the journal's record if it is behind.
+func (w *firstWrite) catchUp() error {
+	if !w.isBehind() || !w.isInPlace() {
 		return nil
 	}
 	return w.note(w.journal)
@@ -148,10 +189,14 @@ func (w *firstWrite) note(journal journalFile) error {
 		}
 		return nil
 	})
-	if err == nil && labelled {
+	if err != nil {
+		return err
+	}
+	w.expected.Store(true)
+	if labelled {
 		w.noted.Store(true)
 	}
-	return err
+	return nil
 }
 
 // Close is called when the pool is closed. It also restores a label that the application has removed with its own tables.
@@ -170,13 +215,14 @@ func (w *firstWrite) Close() error {
 	if f.stored {
 		w.hasData.Store(true)
 	}
-	_ = w.catchUp(false)
+	_ = w.writeLabel(w.journal, false)
+	_ = w.catchUp()
 	w.mergeLog()
 	return nil
 }
 
-// mergeLog lets SQLite copy the write-ahead log into the file, as the last connection does when it closes. If the pool and
-// the worker close their connections at the same moment, neither is the last, and a copy of the file would lack its data.
+// mergeLog lets SQLite copy the write-ahead log into the file, as the last connection does when it closes. If two
+// connections close at the same moment, neither is the last, and a copy of the file would lack its data.
 func (w *firstWrite) mergeLog() {
 	if !w.isInPlace() || !hasLog(w.journal.path+w.file.suffix) {
 		return
@@ -186,7 +232,7 @@ func (w *firstWrite) mergeLog() {
 	_ = db.Close()       // after a failure, the next start merges the log
 }
 
-// isInPlace reports whether the path still leads to the file that has passed the check.
+// isInPlace reports whether the path still leads to the file that has passed the check. The next start checks any other file.
 func (w *firstWrite) isInPlace() bool {
 	now, err := os.Stat(w.journal.path + w.file.suffix)
 	return err == nil && os.SameFile(now, w.info)

@@ -1,8 +1,10 @@
 package sqlite_test
 
 import (
+	"context"
 	"database/sql"
 	"path/filepath"
+	"reflect"
 	"testing"
 	"time"
 
@@ -80,4 +82,76 @@ func TestTheFirstRowDoesNotWaitLongForALockedJournal(t *testing.T) {
 			awaitNote(t, path)
 		}))
 	})
+}
+
+func TestTheLabelWaitsForTransactionsThatHaveOnlyRead(t *testing.T) {
+	const labels = "SELECT count(*) FROM sqlite_schema WHERE name = 'troupe_journal'"
+	const createAndRead = "CREATE TABLE sales (n); BEGIN; SELECT * FROM sales"
+	exec := func(t *testing.T, run func(context.Context, string, ...any) (sql.Result, error), statements string) {
+		_, err := run(t.Context(), statements)
+		require.NoError(t, err)
+	}
+	// Each case leaves a transaction open, and returns the function that writes and commits.
+	for name, begin := range map[string]func(*testing.T, *sql.DB) func(){
+		"on a connection that is back in the pool": func(t *testing.T, db *sql.DB) func() {
+			db.SetMaxOpenConns(1)
+			exec(t, db.ExecContext, createAndRead)
+			return func() { exec(t, db.ExecContext, "INSERT INTO sales VALUES (1); COMMIT") }
+		},
+		"while another connection comes and goes": func(t *testing.T, db *sql.DB) func() {
+			conn, err := db.Conn(t.Context())
+			require.NoError(t, err)
+			exec(t, conn.ExecContext, createAndRead)
+			exec(t, db.ExecContext, "SELECT 1")
+			return func() {
+				exec(t, conn.ExecContext, "INSERT INTO sales VALUES (1); COMMIT")
+				require.NoError(t, conn.Close())
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			path := install(t, newFiles)
+			require.NoError(t, withCompanions(t, path, func(_, application *sql.DB) {
+				commit := begin(t, application)
+				require.Equal(t, "0", valueIn(t, path+tablesFile, labels))
+				commit()
+				require.Equal(t, "1", valueIn(t, path+tablesFile, labels), "no write is left for the background")
+				awaitNote(t, path)
+			}))
+		})
+	}
+}
+
+func TestASecondNodeDoesNotLockAnEmptyFile(t *testing.T) {
+	path := install(t, newFiles)
+	require.NoError(t, withCompanions(t, path, func(_, first *sql.DB) {
+		tx, err := first.Begin()
+		require.NoError(t, err)
+		begun := time.Now()
+		require.NoError(t, withCompanions(t, path, func(_, _ *sql.DB) {
+			require.NoError(t, tx.Rollback())
+			require.Less(t, time.Since(begun), time.Minute, "the BusyTimeout of withCompanions")
+		}))
+	}))
+}
+
+func TestTheConnectionsOfANewFileHaveAllMethodsOfTheDriver(t *testing.T) {
+	methods := func(db *sql.DB) (names []string) {
+		conn, err := db.Conn(t.Context())
+		require.NoError(t, err)
+		defer conn.Close()
+		require.NoError(t, conn.Raw(func(raw any) error {
+			for method := range reflect.TypeOf(raw).Methods() {
+				names = append(names, method.Name)
+			}
+			return nil
+		}))
+		return names
+	}
+	path := install(t, newFiles)
+	require.NoError(t, withCompanions(t, path, func(_, application *sql.DB) {
+		plain := connect(t, path)
+		defer plain.Close()
+		require.Equal(t, methods(plain), methods(application))
+	}))
 }
