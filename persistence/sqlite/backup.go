@@ -27,6 +27,10 @@ const (
 // permissions of the files, and show them all at one moment. Nodes may run meanwhile, also those of earlier releases:
 // their writes wait while Backup opens the files, but not while it copies them. The flag -backup of a service calls Backup.
 //
+// Backup also copies the journals of [Store.IncludeInBackups]. A file in or below the journal's directory keeps its relative path.
+// Any other file is copied into dir itself, or, if its name is taken, under its full path into the directory "elsewhere". If such
+// a journal can't be copied, dir gets all other files, and the error is an [*IncompleteBackupError].
+//
 // dir appears only when all copies are on the disk. A process that is killed leaves a directory whose name
 // continues with ".partial". Backup fails if a node would refuse the files, and changes no data.
 func (d Driver) Backup(ctx context.Context, at persistence.Location, dir string) error {
@@ -53,64 +57,113 @@ func (d Driver) backup(ctx context.Context, at persistence.Location, dir string)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(partial)) }() // without effect after the renaming
 	j.cfg.BusyTimeout = max(j.cfg.busyTimeout(), backupWaitMin)
-	if err := j.copyAll(ctx, partial); err != nil {
+	set := backupSet{main: &source{journalFile: j}}
+	if err := set.copyAll(ctx, partial); err != nil {
 		return err
 	}
 	if err := os.Rename(partial, dir); err != nil {
 		return err
 	}
-	return syncDir(filepath.Dir(dir))
+	if err := syncDir(filepath.Dir(dir)); err != nil || len(set.omitted) == 0 {
+		return err
+	}
+	return &IncompleteBackupError{dir, set.omitted}
 }
 
-// copyAll fills a directory with the copies, and opens it to those who may read the journal.
-func (j journalFile) copyAll(ctx context.Context, dir string) (err error) {
-	views, err := j.freeze(ctx)
-	defer func() {
-		for _, v := range views {
-			err = errors.Join(err, v.close())
-		}
-	}()
+// source is a journal that a backup copies, with its companions.
+type source struct {
+	journalFile
+	id     string // that the main journal has recorded; empty for the main journal
+	subdir string // of the backup
+
+	db    *sql.DB
+	tx    *sql.Tx // has the write lock; nil: unlocked
+	views []view  // of the journal, and then of its companions
+}
+
+// checkAvailable returns an error unless the file is the recorded journal, and can be locked.
+func (s *source) checkAvailable(ctx context.Context) error {
+	if isMissing(s.path) {
+		return errors.New("the file is missing; restore it, or restart the nodes if they no longer use this path")
+	}
+	if err := checkLog(s.path, s.cfg); err != nil {
+		return err
+	}
+	if err := s.lock(ctx); err != nil {
+		return err
+	}
+	r, err := readRecord(ctx, s.tx)
+	if err != nil && !errors.Is(err, errNoRecord) {
+		return explain("", err)
+	}
+	if r.id != s.id {
+		return fmt.Errorf("the file is no longer the journal %s; restore that journal, or restart the nodes if they use the new file", s.id)
+	}
+	return s.unlock()
+}
+
+func (s *source) lock(ctx context.Context) (err error) {
+	if s.db, err = s.openPool(); err != nil {
+		return err
+	}
+	if s.tx, err = s.db.BeginTx(ctx, nil); err != nil {
+		return errors.Join(explain("", lockedBy(s.path, err)), s.db.Close())
+	}
+	return nil
+}
+
+func (s *source) unlock() error {
+	if s.tx == nil {
+		return nil
+	}
+	_ = s.tx.Rollback() // nothing was written
+	s.tx = nil
+	return s.db.Close()
+}
+
+// openViews needs the lock.
+func (s *source) openViews(ctx context.Context) error {
+	paths, err := s.filesInUse(ctx, s.tx)
 	if err != nil {
 		return err
 	}
-	for _, v := range views {
-		if err := v.copyTo(ctx, filepath.Join(dir, filepath.Base(v.path))); err != nil {
+	for _, path := range paths {
+		v, err := openView(ctx, path, s.cfg)
+		if err != nil {
+			return explain(path, err)
+		}
+		s.views = append(s.views, v)
+	}
+	return nil
+}
+
+// copyTo copies the views into the backup at root. The directories on the way get the mode.
+func (s *source) copyTo(ctx context.Context, root string, mode fs.FileMode) error {
+	if err := os.MkdirAll(filepath.Join(root, s.subdir), 0o700); err != nil {
+		return err
+	}
+	for _, v := range s.views {
+		if err := v.copyTo(ctx, filepath.Join(root, s.subdir, filepath.Base(v.path))); err != nil {
 			return fmt.Errorf("copy %s: %w", v.path, err)
 		}
 	}
-	readers := views[0].info.Mode().Perm() & 0o044
-	if err := os.Chmod(dir, 0o700|readers|readers>>2); err != nil {
-		return err
+	for subdir := filepath.Clean(s.subdir); ; subdir = filepath.Dir(subdir) {
+		dir := filepath.Join(root, subdir)
+		if err := os.Chmod(dir, mode); err != nil {
+			return err
+		}
+		if err := syncDir(dir); err != nil || subdir == "." {
+			return err
+		}
 	}
-	return syncDir(dir)
 }
 
-// freeze returns views of the journal and of its companions, in this order. They begin while nobody can write to
-// the journal, so no offset or reminder is ahead of the events, and no reminder of a stored event is missing.
-// The caller closes the views, also after an error.
-func (j journalFile) freeze(ctx context.Context) (views []view, err error) {
-	db, err := j.openPool()
-	if err != nil {
-		return nil, err
+func (s *source) close() error {
+	err := s.unlock()
+	for _, v := range s.views {
+		err = errors.Join(err, v.close())
 	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	tx, err := db.BeginTx(ctx, nil)
-	if err != nil {
-		return nil, explain("", lockedBy(j.path, err))
-	}
-	defer func() { _ = tx.Rollback() }() // nothing was written
-	paths, err := j.filesInUse(ctx, tx)
-	if err != nil {
-		return nil, err
-	}
-	for _, path := range paths {
-		v, err := openView(ctx, path, j.cfg)
-		if err != nil {
-			return views, explain(path, err)
-		}
-		views = append(views, v)
-	}
-	return views, ctx.Err() // the end of the context has released the lock early
+	return err
 }
 
 // filesInUse returns the paths of the journal and of the companions that a node would use.
@@ -171,10 +224,15 @@ func openView(ctx context.Context, path string, cfg Config) (v view, err error) 
 func (v view) close() error { return errors.Join(v.conn.Close(), v.db.Close()) }
 
 // copyTo writes what the view sees into a new file, and waits for the disk.
-func (v view) copyTo(ctx context.Context, path string) error {
+func (v view) copyTo(ctx context.Context, path string) (err error) {
 	if err := createFile(path, 0o600); err != nil {
 		return err
 	}
+	defer func() {
+		if err != nil {
+			err = errors.Join(err, os.Remove(path))
+		}
+	}()
 	if v.info.Size() > 0 { // an empty file has a meaning of its own, see survey.check
 		if err := v.conn.Raw(func(conn any) error { return copyPages(ctx, conn, path) }); err != nil {
 			return err
@@ -188,13 +246,13 @@ func (v view) copyTo(ctx context.Context, path string) error {
 }
 
 func copyPages(ctx context.Context, conn any, path string) error {
-	source, ok := conn.(interface {
+	original, ok := conn.(interface {
 		NewBackup(name string) (*modernc.Backup, error)
 	})
 	if !ok {
 		return fmt.Errorf("the connection %T makes no backups; use the version of modernc.org/sqlite that this module requires", conn)
 	}
-	backup, err := source.NewBackup(dsn(path, "journal_mode(OFF)", "synchronous(OFF)"))
+	backup, err := original.NewBackup(dsn(path, "journal_mode(OFF)", "synchronous(OFF)"))
 	if err != nil {
 		return err
 	}

@@ -63,6 +63,7 @@ func (s *Store) page(ctx context.Context, id string, from, to uint64, most int) 
 
 // HighestSeq implements [persistence.EventReader].
 func (s *Store) HighestSeq(ctx context.Context, id string) (uint64, error) {
+	s.answerProbe(ctx)
 	highest, err := s.highest(ctx, id)
 	if err != nil {
 		return 0, fmt.Errorf("highest sequence number: %w", err)
@@ -119,6 +120,7 @@ func (s *Store) ids(ctx context.Context, prefix, after string, limit int) (ids [
 
 // LoadSnapshot implements [persistence.SnapshotStore].
 func (s *Store) LoadSnapshot(ctx context.Context, id string, toSeq uint64) (persistence.Snapshot, error) {
+	s.answerProbe(ctx)
 	snap, err := s.loadSnapshot(ctx, id, toSeq)
 	if err != nil {
 		return persistence.Snapshot{}, fmt.Errorf("load snapshot: %w", err)

@@ -15,6 +15,7 @@ func TestReleasedMigrationsAreNotEdited(t *testing.T) {
 		"e0d965de340809caca02b091a6279214cf51e6a96769de44f15d7089feff4100  0002_owner.sql",
 		"fb224ef147037ea516250b58a244fbd45df376fb1e8cd3fae9638aec15888b4d  0003_history.expand.sql",
 		"4af6b8d85435fb1f415a3cc1953d8eac7862a28b3035f35599581a60ad888c8f  0004_layout.expand.sql",
+		"0227be0e49fd3d96562b2c9677274c7c69658be866f01efebb1a0adac74ee38a  0005_secondary.expand.sql",
 	}
 	all, err := migration.Load(migrations)
 	require.NoError(t, err)

@@ -1,0 +1,160 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/troupe-go/troupe/persistence"
+)
+
+// secondary is a journal's record of another journal of the same service; see migration 5.
+type secondary struct{ scope, path, id string }
+
+// locate returns the absolute path of the file, given the path of the main journal.
+func (r secondary) locate(main string) string {
+	if filepath.IsAbs(r.path) {
+		return r.path
+	}
+	return filepath.Join(filepath.Dir(main), filepath.FromSlash(r.path))
+}
+
+// IncludeInBackups records other SQLite stores in this store's file, so that [Driver.Backup] copies them too. A node calls it
+// at its start, for the stores in the configs of its entities and sagas. Call it yourself for any further stores.
+//
+// The keys of the maps are the names of the types of entities. A store of another Go type gets one read, which finds the SQLite
+// stores behind a wrapper that passes its context on. Other databases are ignored.
+//
+// scope is any name for the callers that use the same stores. A store stays recorded until its file has been removed or moved,
+// and a call with the same scope no longer has the store.
+func (s *Store) IncludeInBackups(ctx context.Context, scope string, journals map[string]persistence.Journal, snapshots map[string]persistence.SnapshotStore) error {
+	var used []secondary
+	for _, other := range storesBehind(ctx, journals, snapshots) {
+		if other.path == s.path {
+			continue
+		}
+		r := secondary{scope, other.path, other.id}
+		if relative, err := filepath.Rel(filepath.Dir(s.path), other.path); err == nil && filepath.IsLocal(relative) {
+			r.path = filepath.ToSlash(relative)
+		}
+		used = append(used, r)
+	}
+	if err := s.recordSecondaries(ctx, scope, used); err != nil {
+		return fmt.Errorf("record the other journals for backups: %w", err)
+	}
+	return nil
+}
+
+// recordSecondaries writes only if the records change.
+func (s *Store) recordSecondaries(ctx context.Context, scope string, used []secondary) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	recorded, err := readSecondaries(ctx, s.readers.db)
+	if err != nil {
+		return s.readError(ctx, err)
+	}
+	added := slices.DeleteFunc(slices.Clone(used), func(r secondary) bool { return slices.Contains(recorded, r) })
+	obsolete := slices.DeleteFunc(recorded, func(r secondary) bool { return !s.isObsolete(r, scope, used) })
+	if len(added)+len(obsolete) == 0 {
+		return nil
+	}
+	return s.writer.queue.Do(ctx, 0, func(tx *transaction) error {
+		uninterrupted := context.Background() // the transaction has the writes of other callers too
+		for _, r := range obsolete {
+			if _, err := tx.conn.ExecContext(uninterrupted, "DELETE FROM secondary WHERE scope = ? AND path = ?", r.scope, r.path); err != nil {
+				return err
+			}
+		}
+		for _, r := range added {
+			if _, err := tx.conn.ExecContext(uninterrupted, "INSERT OR REPLACE INTO secondary (scope, path, id) VALUES (?, ?, ?)", r.scope, r.path, r.id); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// isObsolete reports whether a recorded journal was replaced, moved or removed. A journal that is merely unused stays,
+// because the nodes of another release may still write to it.
+func (s *Store) isObsolete(r secondary, scope string, used []secondary) bool {
+	if i := slices.IndexFunc(used, func(u secondary) bool { return u.path == r.path }); i >= 0 {
+		return used[i].id != r.id
+	}
+	if r.scope != scope { // those nodes may have other volumes
+		return false
+	}
+	return isMissing(r.locate(s.path)) || slices.ContainsFunc(used, func(u secondary) bool { return u.id == r.id })
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// errNoSecondaries is the error for a journal that only releases before 0.6 have opened.
+var errNoSecondaries = errors.New("the journal has no table secondary")
+
+func readSecondaries(ctx context.Context, q querier) (all []secondary, err error) {
+	tables, err := texts(q, "SELECT name FROM sqlite_schema WHERE name = 'secondary'")
+	if err != nil {
+		return nil, err
+	}
+	if len(tables) == 0 {
+		return nil, errNoSecondaries
+	}
+	rows, err := q.QueryContext(ctx, "SELECT scope, path, id FROM secondary ORDER BY path")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	for rows.Next() {
+		var r secondary
+		if err := rows.Scan(&r.scope, &r.path, &r.id); err != nil {
+			return nil, err
+		}
+		all = append(all, r)
+	}
+	return all, rows.Err()
+}
+
+// unclaimedNeighbours returns the journals in the directory of a service's journal that are neither its copies, nor the main
+// journals of other services. Without a record, nothing tells whether the service uses them.
+func (j journalFile) unclaimedNeighbours() (paths []string) {
+	isMain := func(path string) bool { return !isMissing(path + applicationFile().suffix) }
+	if !isMain(j.path) {
+		return nil
+	}
+	own := journalIDAt(j.path, j.cfg)
+	entries, _ := os.ReadDir(filepath.Dir(j.path)) // a backup needs no permission to list the directory
+	for _, entry := range entries {
+		path := filepath.Join(filepath.Dir(j.path), entry.Name())
+		// Closing a -shm file would drop the locks that this process holds on it.
+		if !entry.Type().IsRegular() || strings.HasSuffix(path, "-shm") || isMain(path) {
+			continue
+		}
+		if id := journalIDAt(path, j.cfg); id != "" && id != own {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// journalIDAt returns the id of the journal in a file, or "" for any other file. It changes no data.
+func journalIDAt(path string, cfg Config) string {
+	name := withoutLog(path)
+	if hasLog(path) {
+		name = withLog(path, cfg)
+	}
+	id, _ := peek(name, func(db *sql.DB) (id string, err error) {
+		err = db.QueryRow("SELECT id FROM journal WHERE EXISTS (SELECT name FROM schema_version) AND owner NOT NULL").Scan(&id)
+		return id, err
+	})
+	return id
+}
