@@ -4,6 +4,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
+	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -66,7 +67,7 @@ func (e *engine) newRegion() *region {
 	r.core = core.NewRegion(core.RegionSettings{
 		Self: e.self, Shards: uint32(c.Shards), Proxy: c.ProxyOnly, Weight: uint32(c.Weight),
 		Retry: c.RetryEvery, Refresh: 4 * c.RetryEvery, Leased: r.leases != nil,
-		Margin: c.RemovalMargin, Unproven: !c.ProxyOnly, Measures: measures,
+		Margin: c.RemovalMargin, Unproven: !c.ProxyOnly, Measures: measures, Journal: journalid.Of(e.sys, e.name),
 	})
 	return r
 }

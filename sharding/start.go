@@ -12,6 +12,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/internal/local/started"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 	"github.com/troupe-go/troupe/singleton"
@@ -74,6 +75,9 @@ func startUntyped(cl *cluster.Cluster, workerCount int, given *settings, message
 			declaration.Should = append(declaration.Should, membership.Setting{Key: "Count", Value: strconv.Itoa(workerCount)})
 		} else {
 			declaration.Must = append(declaration.Must, membership.Setting{Key: "ShardOf", Value: shardOfFingerprint(e.host, e.config.Shards)})
+		}
+		if id := journalid.Of(e.sys, e.name); id != "" {
+			declaration.Must = append(declaration.Must, membership.Setting{Key: "Journal", Value: id})
 		}
 		return e, e.start(declaration)
 	})

@@ -27,7 +27,8 @@
 // answered, has said that it has no region, or has been out of the membership for the
 // margin. What the hosts report is the truth. If two regions claim the same shard, the
 // newer epoch wins, and the other region is told to stop. A region whose number of shards
-// differs from that of the regions with shards takes no part.
+// differs from that of the regions with shards takes no part. A region whose journal differs
+// from theirs gets no shards.
 package core
 
 // Reading order: message, region, hosting, lingering, warmup; strategy, planner, evacuation; coordinator, peer, hosts, shard,

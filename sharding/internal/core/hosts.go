@@ -36,6 +36,7 @@ func (c *Coordinator) candidates() []Host {
 		return c.hosts
 	}
 	c.hostsStale, c.hasOlderHosts = false, false
+	c.compareJournals()
 	var willing []*peer // oldest first
 	for _, m := range c.roster.Hosts() {
 		p := c.peers[m.Node]
@@ -68,6 +69,29 @@ func (c *Coordinator) candidates() []Host {
 	return c.hosts
 }
 
+// compareJournals marks the regions on which entities would lack their events. Of the hosts that report a journal, the
+// oldest with shards has the right journal; if none has shards, the oldest.
+func (c *Coordinator) compareJournals() {
+	var reporting []*peer // oldest first
+	for _, m := range c.roster.Hosts() {
+		if p := c.peers[m.Node]; p != nil && p.journal != "" {
+			reporting = append(reporting, p)
+		}
+	}
+	if len(reporting) == 0 {
+		return
+	}
+	reference := preferring(reporting, func(p *peer) bool { return len(p.shards) > 0 })[0]
+	for _, p := range reporting {
+		differs := p.journal != reference.journal
+		if differs && !p.otherJournal {
+			c.note(true, p.node, -1, "the region gets no shards: its entities have the journal %s, and those on %v have %s; give all nodes the same journal",
+				p.journal, reference.node, reference.journal)
+		}
+		p.otherJournal = differs
+	}
+}
+
 // preferring returns the regions that match, or all if none does.
 func preferring(all []*peer, match func(*peer) bool) []*peer {
 	some := slices.DeleteFunc(slices.Clone(all), func(p *peer) bool { return !match(p) })
@@ -79,7 +103,7 @@ func preferring(all []*peer, match func(*peer) bool) []*peer {
 
 // acceptsShards reports whether a region wants shards, and may have some.
 func (c *Coordinator) acceptsShards(p *peer) bool {
-	return !p.proxy && !p.leaving && !p.draining && (!c.Leased || p.session != 0)
+	return !p.proxy && !p.leaving && !p.draining && !p.otherJournal && (!c.Leased || p.session != 0)
 }
 
 // UseOnly says that only the first n shards have entities, so the others don't count for the balance.

@@ -80,6 +80,8 @@ type (
 		Loads []uint32
 		// Entities is about how many entities the region runs, if stopping them takes time; otherwise 0.
 		Entities uint32
+		// Journal is the id of the journal of the entities; empty if it is unknown. Release 0.5 neither sends nor reads the field.
+		Journal string
 	}
 	// GetHomes asks where shards are, because messages wait for them.
 	GetHomes struct {

@@ -26,6 +26,9 @@ type peer struct {
 	entities   uint32
 	unmeasured bool
 	version    string
+	journal    string
+
+	otherJournal bool // its journal isn't the journal of the entities
 
 	passedOver bool      // it is unproven, and at least half of the hosts are proven
 	fitAt      time.Time // when it was last not passed over
@@ -123,7 +126,7 @@ func (p *peer) update(m Register) (changed bool) {
 	p.registered, p.seq, p.session, p.weight = true, m.Seq, m.Session, m.Weight
 	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
 	p.byEntity, p.unproven, p.warming, p.recovers = m.ByEntity, m.Unproven, m.Warming, m.Recovers
-	p.entities = m.Entities
+	p.entities, p.journal = m.Entities, m.Journal
 	return changed
 }
 

@@ -31,6 +31,8 @@ type RegionSettings struct {
 	Unproven bool
 	// Measures says that the actor calls [Region.Measure].
 	Measures bool
+	// Journal is the id of the journal of the entities; empty if it is unknown.
+	Journal string
 }
 
 // mode says what a region does with its own node's messages for a shard.
@@ -344,7 +346,7 @@ func (r *Region) registration() Register {
 	return Register{
 		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: hosted, Session: r.session,
 		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
-		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entities,
+		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entities, Journal: r.Journal,
 	}
 }
 

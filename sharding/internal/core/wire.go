@@ -107,7 +107,11 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	}
 	b = wire.AppendUvarint(b, uint64(len(m.Remnants)))
 	b = appendShards(appendHomes(b, m.Awaits), m.Loads)
-	return wire.AppendUvarint(b, uint64(m.Entities)), nil
+	b = wire.AppendUvarint(b, uint64(m.Entities))
+	if m.Journal == "" {
+		return b, nil
+	}
+	return wire.AppendString(b, m.Journal), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -130,6 +134,9 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 		m.Unproven, m.Warming, m.Recovers = r.Bool(), r.Bool(), r.Bool()
 		remnants, m.Awaits, m.Loads = r.Uvarint(), readHomes(r), readShards(r)
 		m.Entities = uint32(min(r.Uvarint(), math.MaxUint32))
+		if r.Len() > 0 {
+			m.Journal = r.String()
+		}
 	}
 	if remnants > uint64(len(claims)) {
 		r.Fail("%d remnants among %d shards", remnants, len(claims))

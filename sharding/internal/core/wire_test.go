@@ -58,6 +58,8 @@ var golden = []struct {
 		Head: wireHead(), Shards: 128, Hosted: []Hosted{{Grant: wireGrant()}}, ByEntity: true, Unproven: true, Recovers: true,
 		Remnants: []Grant{wireGrant()}, Awaits: wireHomes(), Loads: []uint32{300}, Entities: 301,
 	}, headBytes + "8001" + "0000" + "02" + grantBytes + "01" + grantBytes + "00" + "000000" + "01010001" + "01" + homesBytes + "01ac02" + "ad02"},
+	{"troupe.sharding.Register.v1", Register{Head: wireHead(), Shards: 128, ByEntity: true, Journal: "j"},
+		headBytes + "8001" + "0000" + "00" + "000000" + "01000000" + "00000000" + "016a"},
 	{"troupe.sharding.LastSent.v1", LastSent{wireHead(), 300}, "03613a3100000000000000020000000000000003040506ac02"},
 	{"troupe.sharding.Retired.v1", Retired{Node{Addr: "a:1", UID: 2}}, "03613a310000000000000002"},
 }
@@ -73,7 +75,7 @@ func TestWireFormIsPinned(t *testing.T) {
 		require.Equal(t, g.bytes, hex.EncodeToString(b), g.name)
 		newer := "fields of a newer version"
 		if _, ok := g.msg.(Register); ok {
-			newer = "\x01" + newer // they follow the weight
+			newer = "\x00" + newer // they follow the weight, or the journal
 		}
 		for _, tail := range []string{"", newer} {
 			back, err := reg.Decode(s, name, append(b[:len(b):len(b)], tail...))
