@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
+	"strings"
 	"syscall"
 
 	"github.com/troupe-go/troupe/persistence"
@@ -16,9 +18,20 @@ type backupDriver interface {
 	Backup(ctx context.Context, at persistence.Location, dir string) error
 }
 
+// backupIndex is a store whose backups can include other stores.
+type backupIndex interface {
+	IncludeInBackups(ctx context.Context, scope string, journals map[string]persistence.Journal, snapshots map[string]persistence.SnapshotStore) error
+}
+
+// incompleteBackup is the error of a backup that was made, but lacks some of the other stores.
+type incompleteBackup interface {
+	error
+	Omitted() []string
+}
+
 // backUp carries out the flag -backup.
-func backUp(ctx context.Context, name string, s *Settings, drivers []persistence.Driver, dir string, signals bool) error {
-	driver, at, err := locateStore(name, s, drivers)
+func backUp(ctx context.Context, name string, asked invocation, drivers []persistence.Driver, signals bool) error {
+	driver, at, err := locateStore(name, asked.settings, drivers)
 	if err != nil {
 		return err
 	}
@@ -34,5 +47,28 @@ func backUp(ctx context.Context, name string, s *Settings, drivers []persistence
 		ctx, release = signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 		defer release()
 	}
-	return copier.Backup(ctx, at, dir)
+	err = copier.Backup(ctx, at, asked.backupDir)
+	if _, incomplete := errors.AsType[incompleteBackup](err); !incomplete {
+		return err
+	}
+	if !asked.backupIncomplete {
+		return fmt.Errorf("%w; to accept such a backup, pass -backup-incomplete", err)
+	}
+	fmt.Fprintf(os.Stderr, "%s: %v\n", name, err)
+	return nil
+}
+
+// includeInBackups records the stores of the hosted types in the node's store, because -backup doesn't run setup.
+func (n *Node) includeInBackups() error {
+	store, ok := n.backend.Store.(backupIndex)
+	if !ok {
+		return nil
+	}
+	journals, snapshots := map[string]persistence.Journal{}, map[string]persistence.SnapshotStore{}
+	for _, t := range n.hosted {
+		journals[t.kind], snapshots[t.kind] = withoutBreakers(t.journal), t.snapshots
+	}
+	roles := slices.Sorted(slices.Values(n.cluster.Config().Roles))
+	// A stop during setup is no failure, and the store limits its own waits.
+	return store.IncludeInBackups(context.Background(), "roles="+strings.Join(roles, ","), journals, snapshots)
 }

@@ -37,6 +37,7 @@ func TestTheFlagBackupCopiesTheStoreInsteadOfStartingANode(t *testing.T) {
 	require.Equal(t, map[string]string{"monday": "bank.db", "tuesday": "other.db"}, driver.copies)
 
 	require.ErrorContains(t, run(driver, "-backup", ""), "-backup is empty")
+	require.ErrorContains(t, run(driver, "-backup-incomplete"), "needs -backup")
 	require.ErrorContains(t, run(driver, "-backup", "monday", "-data", "none"), "this node has no store")
 	require.ErrorContains(t, run(anyStore{}, "-backup", "monday"), "use the database's own tool")
 }

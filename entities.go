@@ -140,6 +140,11 @@ func (n *Node) startType(kind erasures.Kind, hosts bool, entities reflect.Type, 
 	if err := t.reminders.check(entities); err != nil {
 		return entitiesError(kind.Name, err)
 	}
+	if hosts && t.persistent {
+		if err := n.reportJournal(hostedType{kind.Name, t.journal, kind.Snapshots}); err != nil {
+			return entitiesError(kind.Name, err)
+		}
+	}
 	var ledger *erasures.Ledger
 	if kind.Journal != nil && hosts {
 		kind.Removed = func() []membership.Tombstone { return n.cluster.State().Tombstones() }
@@ -153,11 +158,6 @@ func (n *Node) startType(kind erasures.Kind, hosts bool, entities reflect.Type, 
 	t.started = true
 	if ledger != nil {
 		ledger.Start(entity)
-	}
-	if hosts {
-		if err := n.reportJournal(kind.Name, t.journal); err != nil {
-			return entitiesError(kind.Name, err)
-		}
 	}
 	if t.reminders == nil {
 		return nil

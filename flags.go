@@ -38,6 +38,11 @@ func (c commandLine) values(args []string, isSettings func(file string) bool) (m
 	return given, err
 }
 
+// isOn reports whether a built-in boolean flag is true, once the flags have been applied.
+func (c commandLine) isOn(name string) bool {
+	return !c.replaced[name] && c.Lookup(name).Value.String() == "true"
+}
+
 func newFlags(name string, s *Settings, application func(*flag.FlagSet)) commandLine {
 	replaced := map[string]bool{}
 	flags := flag.NewFlagSet(name, flag.ContinueOnError)
@@ -69,6 +74,7 @@ func (s *Settings) defineFlags(name string, flags *flag.FlagSet) {
 	text("data", &s.Store.URL, "`path` of a file, for nodes on one machine, or the URL of a database (default "+cmp.Or(s.Store.URL, name+".db")+")")
 	flags.Func("data-connections", "most `connections` of this node to PostgreSQL, at least 4 (default: the driver's limits)", s.setConnectionsMax)
 	flags.String("backup", "", "copy the SQLite files of -data into this new `directory` and exit; other nodes may run meanwhile")
+	flags.Bool("backup-incomplete", false, "with -backup: succeed even if a second SQLite journal can't be copied")
 	text("take-over-from", &s.Store.TakeOverFrom, "take the data over from this `owner`, once none of its nodes runs any more")
 	text("http", &s.HTTP.Listen, "`address` for clients, or none (default "+s.HTTP.listen()+")")
 	text("listen", &c.Listen, "`address` for the other nodes (default "+cmp.Or(c.Listen, clusterListenDefault)+")")

@@ -1,11 +1,15 @@
 package troupe
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"reflect"
+	"slices"
 
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/journalid"
 	"github.com/troupe-go/troupe/persistence"
 )
 
@@ -18,23 +22,72 @@ func withoutBreakers(journal persistence.Journal) persistence.Journal {
 	return journal
 }
 
-// reportJournal keeps nodes apart that give one type of entities different journals of its own. Only a durable
-// store has an identity to report, and a node that reports none fits every cluster.
-func (n *Node) reportJournal(kind string, own persistence.Journal) error {
-	store, durable := withoutBreakers(own).(persistence.DurableStore)
-	if !durable {
+// hostedType is a type of persistent entities or sagas that the node hosts.
+type hostedType struct {
+	kind      string
+	journal   persistence.Journal       // nil: the node's store
+	snapshots persistence.SnapshotStore // nil: none
+}
+
+// journalID returns the id of a type's journal, or "" if the journal has none.
+func (n *Node) journalID(t hostedType) string {
+	journal := withoutBreakers(t.journal)
+	if journal == nil {
+		journal = n.backend.Store
+	}
+	if identified, ok := journal.(interface{ ID() string }); ok {
+		return identified.ID()
+	}
+	return ""
+}
+
+func (t hostedType) joinSetting(id string) membership.Setting {
+	return membership.Setting{Key: journalSetting + "." + t.kind, Value: id}
+}
+
+// reportJournal keeps nodes apart that give one type different journals. A node that reports no id fits every cluster.
+// Call it before the type's sharding starts.
+func (n *Node) reportJournal(t hostedType) error {
+	n.hosted = append(n.hosted, t)
+	id := n.journalID(t)
+	if id == "" {
 		return nil
 	}
-	n.cluster.AddSetting(membership.Setting{Key: journalSetting + "." + kind, Value: store.ID()})
-	// A joining node is compared with one member, which may not host the type. Declarations reach all members.
-	declaration := cluster.Declaration{Kind: "entities", Name: kind}
-	settings := []membership.Setting{{Key: "Journal", Value: store.ID()}}
-	if n.cluster.Config().Membership.Compatibility == membership.Enforce {
+	// A joining node is compared with one member, which may not host the type. Sharding compares all hosts.
+	enforced := n.cluster.Config().Membership.Compatibility == membership.Enforce
+	if enforced {
+		journalid.Set(n.System(), t.kind, id)
+	}
+	if t.journal == nil {
+		return nil // see reportMainJournal
+	}
+	n.cluster.AddSetting(t.joinSetting(id))
+	declaration := cluster.Declaration{Kind: "entities", Name: t.kind} // release 0.5 compares only this declaration
+	settings := []membership.Setting{{Key: "Journal", Value: id}}
+	if enforced {
 		declaration.Must = settings
 	} else {
 		declaration.Should = settings
 	}
 	return n.cluster.Declare(declaration)
+}
+
+// joinSettingsMax is how many of the 128 settings of a join reportMainJournal fills. The rest is for the cluster and the application.
+const joinSettingsMax = 112
+
+// reportMainJournal adds the types in the node's store to the settings of the join, as far as setup has left room.
+func (n *Node) reportMainJournal() {
+	cfg := n.cluster.Config()
+	inMain := slices.DeleteFunc(slices.Clone(n.hosted), func(t hostedType) bool { return t.journal != nil })
+	room := joinSettingsMax - len(cfg.Membership.Settings) - (len(n.hosted) - len(inMain))
+	bytesLeft := cmp.Or(cfg.Remote.FrameMax, math.MaxInt) / 4 // a join must fit into one frame, as it does by default
+	for i, t := range inMain {
+		s := t.joinSetting(n.journalID(t))
+		bytesLeft -= len(s.Key) + len(s.Value)
+		if s.Value != "" && i < room && bytesLeft >= 0 {
+			n.cluster.AddSetting(s)
+		}
+	}
 }
 
 // journalToProject returns the journal for a projection of entities with the given journal of their own, or nil

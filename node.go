@@ -32,6 +32,7 @@ type Node struct {
 	backend  Backend
 	life     *ending.Context
 	types    map[string]*entityType
+	hosted   []hostedType
 	tasks    []func(context.Context) error
 	web      web
 	sealed   bool // setup has returned
@@ -84,6 +85,10 @@ func Attach(cl *cluster.Cluster, b Backend, s Settings, setup func(n *Node) erro
 	}
 	n.sealed = true
 	if err := errors.Join(n.checkTypes(), config.CheckEntityTypes(sys, n.settings.Config)); err != nil {
+		return nil, err
+	}
+	n.reportMainJournal()
+	if err := n.includeInBackups(); err != nil {
 		return nil, err
 	}
 	for _, task := range n.tasks {

@@ -97,7 +97,7 @@ func run(ctx context.Context, name string, o Options, setup func(*Node) error, s
 	}
 	s := asked.settings
 	if asked.backupDir != "" {
-		return backUp(ctx, name, s, o.Drivers, asked.backupDir, signals)
+		return backUp(ctx, name, asked, o.Drivers, signals)
 	}
 	p := &process{settings: s, warnings: asked.warnings, setup: setup}
 	return p.run(ctx, name, o, signals)

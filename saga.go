@@ -59,5 +59,5 @@ func (n *Node) completeSaga(name string, journal *persistence.Journal, reminders
 	if !n.hosts(entities.Role, entities.ProxyOnly) {
 		return nil
 	}
-	return n.reportJournal("saga-"+name, own)
+	return n.reportJournal(hostedType{kind: "saga-" + name, journal: own})
 }

@@ -65,6 +65,8 @@ type invocation struct {
 	settings  *Settings
 	warnings  []string // about the settings
 	backupDir string   // of the flag -backup; empty: run a node
+	// backupIncomplete accepts a backup that lacks a second journal.
+	backupIncomplete bool
 }
 
 // load reads all sources. read is a method of the loader.
@@ -111,7 +113,11 @@ func load(name string, o Options, read func(config.Loader, string, any) error) (
 			return err
 		},
 	}, given["config"], into)
-	return invocation{s.clone(), warnings, setting.Trim(given["backup"])}, err
+	asked := invocation{s.clone(), warnings, setting.Trim(given["backup"]), flags.isOn("backup-incomplete")}
+	if err == nil && asked.backupIncomplete && asked.backupDir == "" {
+		err = fmt.Errorf("-backup-incomplete needs -backup; %w", errUsage)
+	}
+	return asked, err
 }
 
 // hasOnlySettings reports whether a file would load without an error into settings of the type of like. A pipe can be read
