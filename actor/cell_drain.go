@@ -13,7 +13,8 @@ type draining struct {
 	ignoreStash bool
 	rounds      int // times in a row that the Drain has gone behind other messages
 	timers      []Timer
-	workBegan   time.Time       // of the latest accepted work
+	workBegan   time.Time       // of the latest work in a move
+	readWork    int             // how much of the accepted work read-only requests have begun in a move
 	repeat      lifecycle.Drain // what the actor sends to itself; it is cancelled with the first Drain
 }
 
@@ -29,11 +30,12 @@ func (c *cell) drain(m lifecycle.Drain) {
 	if c.spec.mailboxMax > 0 {
 		c.mailbox.ownGone()
 	}
-	if c.x != nil && c.x.drain != nil && c.x.drain.repeat.IsCancelled() {
-		c.x.drain.stop()
-		c.x.drain = nil
-	}
+	c.forgetCancelledDrain()
 	if m.IsCancelled() {
+		return
+	}
+	if m.Marker {
+		c.reachMarker(m)
 		return
 	}
 	if !c.hasAcceptedWork() && !c.mailbox.any() {
@@ -41,7 +43,7 @@ func (c *cell) drain(m lifecycle.Drain) {
 		return
 	}
 	d := c.extras().drain
-	if d == nil {
+	if d == nil || d.repeat.Marker {
 		d = c.beginDrain(m)
 	}
 	if m.Cancelled == nil { // a second Drain, which is final
@@ -57,6 +59,13 @@ func (c *cell) drain(m lifecycle.Drain) {
 		_ = c.deliver(envelope{msg: d.repeat}) // the mailbox is open, and a Drain ignores its bound
 	default:
 		c.beginStop()
+	}
+}
+
+func (c *cell) forgetCancelledDrain() {
+	if c.x != nil && c.x.drain != nil && c.x.drain.repeat.IsCancelled() {
+		c.x.drain.stop()
+		c.x.drain = nil
 	}
 }
 
@@ -107,6 +116,10 @@ func (c *cell) hasAcceptedWork() bool {
 
 // continueDrain repeats the Drain of an actor that has just finished what the Drain waits for.
 func (c *cell) continueDrain() {
+	if c.isMoving() {
+		c.reportToHost()
+		return
+	}
 	if c.x == nil || c.x.drain == nil || !c.x.drain.waiting || c.hasAcceptedWork() {
 		return
 	}
@@ -130,8 +143,8 @@ func (c *cell) countWork(k *continuation) {
 	}
 	c.accepted++
 	c.status.setWorking(true)
-	if c.x != nil && c.x.drain != nil {
-		c.x.drain.workBegan = c.sys.clock.Now()
+	if c.isMoving() && !k.await {
+		c.noteWorkInMove(k)
 	}
 }
 
@@ -142,15 +155,19 @@ func (m doneMarker) MarkDone() { m.c.extras().done = true }
 
 // unmarkDone takes back MarkDone if env comes from outside of the actor and its children.
 func (c *cell) unmarkDone(env envelope) {
-	if _, identify := env.msg.(Identify); identify || endsActor(env.msg) {
+	if _, identify := env.msg.(Identify); identify || endsActor(env.msg) || c.isFromFamily(env) {
 		return
 	}
-	if env.from != nil {
-		if from, ok := env.from.t.(*cell); ok && (from == c || from.parent == c) {
-			return
-		}
-	}
 	c.x.done = false
+}
+
+// isFromFamily reports whether the sender of a message is the actor or one of its children.
+func (c *cell) isFromFamily(env envelope) bool {
+	if env.from == nil {
+		return false
+	}
+	from, ok := env.from.t.(*cell)
+	return ok && (from == c || from.parent == c)
 }
 
 // salvage closes the mailbox, offers the messages that the actor hasn't handled to its last
@@ -171,16 +188,24 @@ func (c *cell) salvage(last Actor) []envelope {
 		}
 	}
 	var rest []envelope
+	_, migrates := s.(lifecycle.Migrant[PID])
 	for i, env := range c.leftovers() {
-		if _, adapts := untraced(env.msg).(*adapted); adapts || env.from == &c.process {
+		_, adapts := untraced(env.msg).(*adapted)
+		switch own := env.from == &c.process; {
+		case adapts || own && !migrates:
 			rest = append(rest, env)
-		} else {
+		case own:
+			end.Messages = append(end.Messages, lifecycle.Message[PID]{Msg: env.msg, Stashed: i < stashed, Own: true})
+		default:
 			end.Messages = append(end.Messages, lifecycle.Message[PID]{Msg: env.msg, From: PID{p: env.from}, Stashed: i < stashed})
 		}
 	}
 	s.Salvage(end)
 	for _, m := range end.Messages {
 		env := (envelope{msg: m.Msg, from: m.From.p})
+		if m.Own {
+			env.from = &c.process
+		}
 		if m.Taken {
 			c.observeHandling(envelope{msg: lifecycle.Salvaged{}, from: env.from}, false)
 		} else {

@@ -42,6 +42,7 @@ type continuation struct {
 	await       bool // messages wait until it has run
 	detached    bool // ignore the asker's deadline
 	background  bool // a Drain doesn't wait for it
+	forRead     bool // a read-only request has begun it during a move
 	fn          func()
 	msg         any
 	from        *process

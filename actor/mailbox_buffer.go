@@ -1,6 +1,7 @@
 package actor
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -159,13 +160,18 @@ func (b *buffer) prepend(envs []envelope) {
 
 // drain appends the waiting messages to all, oldest first. The buffer can't be used afterwards.
 func (b *buffer) drain(all []envelope) []envelope {
+	b.arrived = 0
+	b.taken.Store(0)
+	return b.appendTo(all)
+}
+
+// appendTo appends the waiting messages to all, oldest first.
+func (b *buffer) appendTo(all []envelope) []envelope {
 	all = append(all, b.out[b.next:]...)
 	if b.long != nil {
-		for _, segment := range append(b.long.rest(), b.long.filled...) {
+		for _, segment := range slices.Concat(b.long.rest(), b.long.filled) {
 			all = append(all, segment...)
 		}
 	}
-	b.arrived = 0
-	b.taken.Store(0)
 	return append(all, b.in...)
 }

@@ -85,7 +85,8 @@ type priorityQueue struct {
 	asking  bool       // one of them may wait for a message of the runtime to leave
 	closed  bool
 
-	admitting bool // Max doesn't apply; see lifecycle.Room
+	admitting  bool // Max doesn't apply; see lifecycle.Room
+	markerRank int  // the highest priority value in the mailbox when the last marker arrived
 }
 
 func newPriorityQueue(m Mailbox) *priorityQueue {
@@ -238,10 +239,40 @@ func (d *priorityQueue) pushOwn(env envelope) error {
 		u.since = d.clock.Now()
 	}
 	d.own, d.late = append(d.own, u), 0
-	if endsActor(env.msg) {
+	switch {
+	case isMarker(env.msg):
+		d.markerRank = math.MinInt
+		for _, r := range d.ranked {
+			d.markerRank = max(d.markerRank, r.priority)
+		}
+	case endsActor(env.msg):
 		d.epoch++
 	}
 	return nil
+}
+
+// outranksMarker reports whether a message goes before some message that the last marker has found in the mailbox.
+func (d *priorityQueue) outranksMarker(msg any) bool {
+	priority := d.rank(msg)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return priority < d.markerRank
+}
+
+// snapshot returns the waiting messages in the order of their arrival, after the unstashed messages.
+func (d *priorityQueue) snapshot() []envelope {
+	d.mu.Lock()
+	waiting := slices.Concat(d.front, d.ranked)
+	for _, u := range d.own {
+		waiting = append(waiting, ranked{envelope: u.envelope, order: u.order})
+	}
+	d.mu.Unlock()
+	slices.SortStableFunc(waiting, func(a, b ranked) int { return cmp.Compare(a.order, b.order) })
+	all := make([]envelope, len(waiting))
+	for i, r := range waiting {
+		all[i] = r.envelope
+	}
+	return all
 }
 
 // full reports whether the mailbox is bounded and has reached its bound, counting

@@ -171,6 +171,9 @@ func (c *cell) runContinuation(k *continuation) {
 	if !k.background {
 		c.accepted--
 	}
+	if k.forRead {
+		c.endReadWork()
+	}
 	if k.await {
 		c.awaiting--
 		c.extras().noteAwaited(nil)

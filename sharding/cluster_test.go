@@ -22,7 +22,10 @@ import (
 type (
 	command interface{ isCommand() }
 	add     struct{ N int }
-	get     struct{ actor.Returns[reading] }
+	get     struct {
+		actor.Returns[reading]
+		Declared bool // as read-only
+	}
 	goAway  struct{}
 	blow    struct{}
 	reading struct {
@@ -38,6 +41,8 @@ func (add) isCommand()    {}
 func (get) isCommand()    {}
 func (goAway) isCommand() {}
 func (blow) isCommand()   {}
+
+func (g get) RequestTraits() actor.RequestTraits { return actor.RequestTraits{ReadOnly: g.Declared} }
 
 // world is a cluster in memory. It records where each entity runs and which numbers it got, to
 // check that it has one instance and gets its messages in order.

@@ -89,15 +89,16 @@ type Config[M any] struct {
 	// HandOffTimeout is how long the entities of a host that leaves or drains may take to finish
 	// their mailboxes, their stashes and the work of actor.Go and actor.AskThen; the timeout also
 	// limits those two calls when an entity is passivated. Default 8 s, or less if the node's shutdown allows
-	// less. After the timeout an entity is stopped, and its remaining messages follow it. Work that begins
-	// during the hand-off gets the same time. If an entity still doesn't return from Receive, it starts nowhere
+	// less. After the timeout an entity is stopped, and its remaining messages follow it.
+	// If an entity still doesn't return from Receive, it starts nowhere
 	// else, and a node that is leaving stays in the cluster until the entity has returned or the
 	// process has ended. [Start] fails if a hand-off doesn't fit into the timeout of
 	// [actor.PhaseClusterShardingRegion].
 	HandOffTimeout time.Duration
-	// LingerTimeout is how long an entity may finish running work on its former host, when its shard has moved for
-	// balance or by [Sharding.Move]. The entity keeps answering meanwhile. Default 5 minutes, and at least HandOffTimeout.
-	// A higher value interrupts less work, but an entity that always has work stays longer on a busy host.
+	// LingerTimeout is how long a busy entity may go on at its former host, when its shard has moved for balance or by
+	// [Sharding.Move]. Its work is then cancelled, as soon as its newest work has had HandOffTimeout. Default 0: no limit,
+	// so the entity stays until it is at rest. A lower value relieves a busy host sooner, but interrupts more work; a value below
+	// HandOffTimeout counts as HandOffTimeout.
 	LingerTimeout time.Duration
 	// WholeShards makes a shard move only when all its entities have stopped, so that they never run on two nodes. Use it
 	// if entities share state or a fence by shard. Idle entities then wait for their busy neighbours, and a rebalance
@@ -221,6 +222,13 @@ func (c settings) backoff() actor.Backoff {
 	return b
 }
 
+func (c settings) lingerTimeout() time.Duration {
+	if c.LingerTimeout == 0 {
+		return 0
+	}
+	return max(c.LingerTimeout, c.HandOffTimeout)
+}
+
 // inForce fills in the defaults of a config whose times have been checked against the cluster's.
 func (c settings) inForce() Config[any] {
 	placement := c.Placement
@@ -236,7 +244,7 @@ func (c settings) inForce() Config[any] {
 		PassivateAfter: c.passivate(), EntitiesMax: c.EntitiesMax, Passivation: replacement,
 		BufferMax: c.bufferMax(), HandOffTimeout: c.HandOffTimeout, Backoff: c.backoff(),
 		WorkMax:       cmp.Or(c.WorkMax, time.Hour),
-		LingerTimeout: max(cmp.Or(c.LingerTimeout, 5*time.Minute), c.HandOffTimeout), WholeShards: c.WholeShards || c.LeasePerShard,
+		LingerTimeout: c.lingerTimeout(), WholeShards: c.WholeShards || c.LeasePerShard,
 		Placement: placement, Weight: cmp.Or(c.Weight, 1), RebalanceEvery: c.rebalance(), RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.retry(),
 	}

@@ -47,26 +47,7 @@ func TestAJobThatIsToldDuringALeaveRunsOnTheNextHost(t *testing.T) {
 	})
 }
 
-func TestAnAskDuringALeaveFollowsTheTellsBeforeIt(t *testing.T) {
-	inBubble(t, func(t *testing.T, w *world) {
-		var j jobs
-		config := j.config(oneShard)
-		a, busy, _ := w.busyHost(config, 3600)
-		b := w.start("b:1", config)
-		w.AwaitUp(20 * time.Second)
-		check := w.numbering(b, busy)
-		var left sync.WaitGroup
-		left.Go(func() { w.Stop(a.Cluster) })
-		w.pass(4 * time.Second)
-		b.sh.Ref(busy[0]).Tell(add{N: -7})
-		require.Equal(t, 1, b.requirePrompt(busy, 200*time.Millisecond, "a:1"))
-		left.Wait()
-		require.EqualValues(t, 1, j.finished.Load(), "the later job gets its time")
-		check()
-	})
-}
-
-func TestAJobOfManyStepsFailsNoAskDuringALeave(t *testing.T) {
+func TestAJobOfManyStepsFailsNoReadOnlyAskDuringALeave(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		var step func(ctx *actor.Context)
 		step = func(ctx *actor.Context) { work(ctx, 700*time.Millisecond, func() { step(ctx) }) }
@@ -85,7 +66,7 @@ func TestAJobOfManyStepsFailsNoAskDuringALeave(t *testing.T) {
 		var left sync.WaitGroup
 		left.Go(func() { w.Stop(a.Cluster) })
 		for began := time.Now(); time.Since(began) < 20*time.Second; w.pass(300 * time.Millisecond) {
-			_, err := actor.Ask(t.Context(), b.sh.Ref(busy[0]), get{})
+			_, err := actor.Ask(t.Context(), b.sh.Ref(busy[0]), get{Declared: true})
 			require.NoError(t, err)
 		}
 		left.Wait()
@@ -177,78 +158,6 @@ func TestAShardThatHandsOffWholeServesLingeringEntities(t *testing.T) {
 		w.pass(2 * time.Second)
 		require.True(t, answered.Load())
 	})
-}
-
-func TestAnEntityWhoseCallsOverlapMoves(t *testing.T) {
-	inBubble(t, func(t *testing.T, w *world) {
-		config := script(func(s *scripted) {
-			s.receive = func(ctx *actor.Context, msg command, next func()) {
-				next()
-				if _, ok := msg.(add); ok {
-					work(ctx, 1500*time.Millisecond, func() {})
-				}
-			}
-		}, oneShard)
-		a := w.start("a:1", config)
-		w.AwaitUp(20 * time.Second)
-		check := w.numbering(a, ids(1))
-		defer check()
-		b := w.start("b:1", config)
-		a.move(b)
-		w.pass(20 * time.Second)
-		require.Equal(t, 1, a.requirePrompt(ids(1), 50*time.Millisecond, "b:1"))
-	})
-}
-
-func TestPausesFailNoAsk(t *testing.T) {
-	for name, c := range map[string]struct {
-		call, timeout time.Duration
-		endless       bool
-		endsOn        string
-	}{
-		"long calls":            {call: 6 * time.Second, timeout: 20 * time.Second, endsOn: "b:1"},
-		"beside an endless job": {call: 3 * time.Second, timeout: 5 * time.Second, endless: true, endsOn: "a:1"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T, w *world) {
-				config := script(func(s *scripted) {
-					s.receive = func(ctx *actor.Context, msg command, next func()) {
-						if _, ok := msg.(get); ok {
-							work(ctx, c.call, next)
-						} else {
-							work(ctx, time.Hour, next)
-						}
-					}
-				}, oneShard)
-				a := w.start("a:1", config)
-				w.AwaitUp(20 * time.Second)
-				a.mustRead("e")
-				b := w.start("b:1", config)
-				w.AwaitUp(20 * time.Second)
-				if c.endless {
-					a.sh.Ref("e").Tell(add{})
-				}
-				var asks sync.WaitGroup
-				var failed atomic.Int32
-				for second := range 30 {
-					if second == 2 {
-						a.move(b)
-					}
-					asks.Go(func() {
-						ctx, cancel := context.WithTimeout(context.Background(), c.timeout)
-						defer cancel()
-						if _, err := actor.Ask(ctx, a.sh.Ref("e"), get{}); err != nil {
-							failed.Add(1)
-						}
-					})
-					w.pass(time.Second)
-				}
-				require.Equal(t, c.endsOn, a.mustRead("e").Node)
-				asks.Wait()
-				require.Zero(t, failed.Load())
-			})
-		})
-	}
 }
 
 func TestEntitiesStartPromptlyBesideLingeringEntitiesWithPermits(t *testing.T) {

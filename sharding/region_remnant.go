@@ -12,14 +12,11 @@ type (
 	shardLingers     struct{ shard actor.PID }
 	remnantChanged   struct{ remnant actor.PID }
 	remnantCollected struct{ remnant core.Home }
-	handOffExtended  struct{}
 )
 
 func (r regionRef) ShardLingers(shard actor.PID) { r.region.Tell(shardLingers{shard}) }
 
 func (r regionRef) RemnantChanged(remnant actor.PID) { r.region.Tell(remnantChanged{remnant}) }
-
-func (r regionRef) HandOffExtended() { r.region.Tell(handOffExtended{}) }
 
 func (r regionRef) RemnantCollected(shard uint32, remnant host.Former) {
 	r.region.Tell(remnantCollected{core.Home{Shard: shard, Node: r.nodeOf(remnant), Epoch: remnant.Epoch}})
@@ -60,8 +57,6 @@ func (r *region) receiveAboutShards(ctx *actor.Context) {
 		r.host.RemnantChanged(ctx, m.remnant)
 	case remnantCollected:
 		r.core.RemnantCollected(m.remnant)
-	case handOffExtended:
-		r.leaves.Moved()
 	case host.GetStates:
 		r.host.AnswerFetch(ctx, m)
 	case host.Collect:

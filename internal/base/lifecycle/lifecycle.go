@@ -22,6 +22,9 @@ type Drain struct {
 	// Cancelled takes the Drain back when it is set, unless the actor has begun to stop. It may be nil,
 	// and must be nil if Within is set.
 	Cancelled *atomic.Bool
+	// Marker leaves it to the host of a [Migrant] when the actor stops. Such a Drain has no time limits, and doesn't come
+	// again by itself.
+	Marker bool
 }
 
 // IsCancelled reports whether the Drain was taken back.
@@ -51,8 +54,8 @@ type End[P any] struct {
 	// Done says that the actor has called [Marker.MarkDone], and has handled no message of another
 	// actor since. Ticks, and messages of its children and of itself, don't count.
 	Done bool
-	// Messages are the stash and then the mailbox, without what the actor has sent to itself or
-	// what was sent to its adapters. Those that Salvage doesn't take become dead letters.
+	// Messages are the stash and then the mailbox, without what was sent to the actor's adapters. Only a [Migrant]
+	// gets what it has sent to itself. Those that Salvage doesn't take become dead letters.
 	Messages []Message[P]
 }
 
@@ -61,6 +64,7 @@ type Message[P any] struct {
 	Msg     any // with its trace
 	From    P
 	Stashed bool
+	Own     bool // the actor has sent it to itself; From is zero
 	Taken   bool // set by Salvage
 }
 

@@ -8,9 +8,11 @@ type TurnKey struct{}
 // Turn shows a host what one of its actors is doing. The methods belong to the turn of that actor. P is actor.PID.
 type Turn[P any] interface {
 	Activity() Activity
-	// Withdraw removes the newest messages of other senders from the mailbox, back to the first message that travels
-	// rejects. The messages of the runtime, of the actor and of its children stay, as does all of a priority mailbox.
-	Withdraw(travels func(Message[P]) bool) []Message[P]
+	// Report makes a [Migrant] report now and from now on, even if it hasn't reached the marker yet.
+	Report(marker Drain)
+	// IsBacklogPortable reports whether all messages in the mailbox precede the marker, come from neither the actor nor
+	// its children, and are accepted by travels. The runtime's own messages don't count.
+	IsBacklogPortable(travels func(Message[P]) bool) bool
 }
 
 // Activity says what keeps an actor from stopping.
@@ -23,9 +25,13 @@ type Activity struct {
 	HasBacklog bool
 	// HasTimers says that the actor has timers, which a stop would cancel.
 	HasTimers bool
-	// Lingers says that a [Drain] waits for accepted work or for the stash.
-	Lingers bool
-	// WorkBegan is when the actor has last accepted work since a Drain reached the head of its mailbox, or zero.
+	// HasStash says that messages wait in the stash.
+	HasStash bool
+	// HasPriorities says that a message may overtake others in the mailbox.
+	HasPriorities bool
+	// WorksOnlyForReads says that read-only requests have begun all the work of Works, since the actor reports to its host.
+	WorksOnlyForReads bool
+	// WorkBegan is when the actor has last begun the work of Works since it reports to its host, or zero.
 	WorkBegan time.Time
 }
 
@@ -35,6 +41,16 @@ type Visitor[P any] interface {
 	Visit(actor P, f func(Turn[P]))
 	// IsWorking reports whether a local actor has accepted work that a [Drain] would wait for. It is safe on every goroutine.
 	IsWorking(actor P) bool
+	// Outranks reports whether a message has a higher priority than some message that was in the mailbox of a local actor
+	// when the last marker arrived. It is safe on every goroutine.
+	Outranks(actor P, msg any) bool
+}
+
+// Migrant is a [Salvager] whose host decides when it stops for a move to another node.
+type Migrant[P any] interface {
+	// MayFollow is called when the actor takes a [Drain] that is a marker from its mailbox, and from then on after each message
+	// and each result of work. If it returns true, the actor stops before its next message.
+	MayFollow(turn Turn[P], marker Drain, atMarker bool) bool
 }
 
 // Recoverer is a [Salvager] that learns when the actor.Await of its PreStart has ended. It may get further calls.

@@ -1,6 +1,9 @@
 package host
 
-import "github.com/troupe-go/troupe/actor"
+import (
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/sharding/internal/move"
+)
 
 // PreStart gets the shard's lease, if it needs one of its own, and starts to check for idle
 // entities.
@@ -111,6 +114,8 @@ func (sh *shard) receiveMove(ctx *actor.Context) {
 		sh.serveDependents(ctx)
 	case checkStuck:
 		sh.reportStuck(ctx)
+	case checkMoves:
+		sh.advanceMoves(ctx, move.Tick{})
 	case checkSplit:
 		sh.checkSplit(ctx, m.running)
 	case askHolders:

@@ -3,10 +3,6 @@ package host
 import (
 	"maps"
 	"slices"
-
-	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // The backlog of a shard is what its entities haven't handled when a hand-off stops them. The backlog is older than
@@ -28,13 +24,6 @@ func (s *entitySet) takeBacklog() (all []Message) {
 func (s *entitySet) endInheriting() (added []*record) {
 	s.inheriting = false
 	return s.mergeInherited(func(string) bool { return true })
-}
-
-// travels reports whether a message that has waited in a mailbox can go to another node.
-func (b *buffer) travels(left lifecycle.Message[actor.PID]) bool {
-	msg, _ := wire.Untrace(left.Msg)
-	_, err := b.sys.Registry().Of(msg)
-	return err == nil && Message{Msg: msg, From: left.From}.canFollow()
 }
 
 // mergeInherited puts the former host's backlog in front of the messages that wait for the entities that match,

@@ -16,6 +16,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // Message is a message for an entity that is buffered, or on its way.
@@ -28,15 +30,17 @@ type Message struct {
 	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
 	AtOnce bool
 	// Patient says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
-	Patient bool
-	hops    uint8            // number of nodes that have forwarded it
-	mark    uint8            // if not 0, what Envelope.Hops is instead of a count
-	overdue bool             // it belongs to the backlog of its shard
-	exempt  bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
-	bulk    bool             // it has been buffered, and its sender has waited for room or would have
-	extra   bool             // it is an ask that waits beyond BufferMax
-	charge  *overload.Charge // while it is buffered
-	share   *share           // while it is in the buffer of a route
+	Patient   bool
+	hops      uint8            // number of nodes that have forwarded it
+	mark      uint8            // if not 0, what Envelope.Hops is instead of a count
+	source    move.Source      // the node that has sent it
+	dependent bool             // another node has found it to be the ask of an entity in a forced move
+	overdue   bool             // it belongs to the backlog of its shard
+	exempt    bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
+	bulk      bool             // it has been buffered, and its sender has waited for room or would have
+	extra     bool             // it is an ask that waits beyond BufferMax
+	charge    *overload.Charge // while it is buffered
+	share     *share           // while it is in the buffer of a route
 }
 
 // MessageFor returns the message for an entity that its ref has got.
@@ -100,6 +104,14 @@ type buffer struct {
 	max     int64
 	stall   *backpressure.Stall // of senders that wait for room in any of the queues
 	gauges  forward.Gauges      // Paced also counts other transfers for which a leaving node waits
+
+	stopping         *stoppingShards
+	explainedHeldAsk atomic.Bool
+}
+
+// isDependent reports whether a message is the ask of an entity, on any node, that has limited time for its move.
+func (b *buffer) isDependent(m Message) bool {
+	return m.dependent || b.stopping.stopOf(m.Origin) == limitedStop
 }
 
 // reserve makes room for m at the end of a queue, or returns why there is none. No queue may be
@@ -254,4 +266,16 @@ func (m Message) canFollow() bool {
 		return false
 	}
 	return relay.StepOf(m.From) == nil // a feed sends its record again
+}
+
+// travels reports whether a message that has waited in a mailbox can go to another node.
+func (b *buffer) travels(left lifecycle.Message[actor.PID]) bool {
+	msg, _ := wire.Untrace(left.Msg)
+	_, err := b.sys.Registry().Of(msg)
+	return err == nil && Message{Msg: msg, From: left.From}.canFollow()
+}
+
+// isPortable reports whether the next host can get a message that has waited in a mailbox. A feed sends its record again.
+func (b *buffer) isPortable(left lifecycle.Message[actor.PID]) bool {
+	return b.travels(left) || relay.StepOf(left.From) != nil
 }

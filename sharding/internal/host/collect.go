@@ -80,8 +80,8 @@ func (s *entitySet) release(m Collect, collector actor.PID, now time.Time) (answ
 func (s *entitySet) describe() Lingering {
 	return Lingering{
 		Shard: s.number, Epoch: s.epoch,
-		Working:   s.ids(func(r *record) bool { return !r.pid.IsZero() && !r.lingerer().served }),
-		Answering: s.ids(func(r *record) bool { return !r.pid.IsZero() && r.lingerer().served }),
+		Working:   s.ids(func(r *record) bool { return !r.pid.IsZero() && !s.mover.moveOf(r).IsAnnounced() }),
+		Answering: s.ids(func(r *record) bool { return !r.pid.IsZero() && s.mover.moveOf(r).IsAnnounced() }),
 		Ended:     s.ids(func(r *record) bool { return r.pid.IsZero() }),
 	}
 }

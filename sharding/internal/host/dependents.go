@@ -1,13 +1,10 @@
 package host
 
 import (
-	"path"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
 // A shard that hands off takes no more messages, and waits for the open asks of its entities. If such an ask is for
@@ -21,42 +18,20 @@ type checkDependents struct{}
 // dependentsEvery is how often a shard looks for them.
 const dependentsEvery = 25 * time.Millisecond
 
-// stoppingShards is the extension of a system that has the paths of its shards that hand off, of all shardings.
-type stoppingShards struct{ paths sync.Map }
-
-func stoppingShardsOf(sys *actor.System) *stoppingShards {
-	s, err := actor.Extension(sys, func(*actor.System) (*stoppingShards, error) { return &stoppingShards{}, nil })
-	if err != nil { // the system has ended
-		return &stoppingShards{}
-	}
-	return s
-}
-
 // waitsFor reports whether a message is an ask of a dependent on any node.
 func (s *stoppingShards) waitsFor(m Message) bool { return m.hops == hopsDependent || s.asks(m) }
 
 // asks reports whether a message is an ask of an entity in one of the shards, or of such an entity's child.
-func (s *stoppingShards) asks(m Message) bool {
-	if m.Origin == nil {
-		return false
-	}
-	asker, _ := m.Origin.Value(lifecycle.OriginKey{}).(actor.PID)
-	for p := asker.Path(); len(p) > len(RegionRoot); p = path.Dir(p) {
-		if _, stopping := s.paths.Load(p); stopping {
-			return true
-		}
-	}
-	return false
-}
+func (s *stoppingShards) asks(m Message) bool { return s.stopOf(m.Origin) != noStop }
 
 func (sh *shard) beginServingDependents(ctx *actor.Context) {
-	stoppingShardsOf(ctx.System()).paths.Store(ctx.Self().Path(), true)
+	sh.buffer.stopping.set(ctx.Self(), limitedStop)
 	ctx.AfterKey(checkDependents{}, dependentsEvery, checkDependents{})
 }
 
 func (sh *shard) endServingDependents(ctx *actor.Context) {
 	if sh.cancelled != nil {
-		stoppingShardsOf(ctx.System()).paths.Delete(ctx.Self().Path())
+		sh.buffer.stopping.remove(ctx.Self())
 		ctx.CancelKey(checkDependents{})
 	}
 }
@@ -67,7 +42,7 @@ func (sh *shard) serveDependents(ctx *actor.Context) {
 		return
 	}
 	ctx.AfterKey(checkDependents{}, dependentsEvery, checkDependents{})
-	stopping := stoppingShardsOf(ctx.System())
+	stopping := sh.buffer.stopping
 	sh.mu.Lock()
 	if sh.stopping {
 		sh.takeAsked(stopping)
@@ -116,20 +91,12 @@ func (r *route) takeUpTo(match func(Message) bool) []Message {
 }
 
 // reprieve passes the buffered messages to an entity that was told to stop, and reports whether the entity still
-// runs. What it doesn't handle comes back through salvage. The caller holds the lock.
+// runs. The caller holds the lock.
 func (s *entitySet) reprieve(r *record) bool {
-	if r.state != passivating || r.pid.IsZero() || r.ended || slices.ContainsFunc(r.buffered, func(m Message) bool { return !m.isPlain() }) {
+	if !r.canBeReprieved() {
 		return false
 	}
-	r.reprieved = true
-	if r.blocksSenders() { // the senders can no longer wait
-		r.rare.room.Admit(true)
-		defer r.rare.room.Admit(false)
-	}
-	s.buffer.release(r.buffered)
-	for _, m := range r.buffered {
-		_ = r.pid.Offer(m.Msg, m.From) // a drop is counted
-	}
+	r.reprieveWith(s.buffer, r.buffered)
 	r.emptyBuffer()
 	return true
 }

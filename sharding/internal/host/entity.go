@@ -82,6 +82,7 @@ type observer interface {
 	started(ctx *actor.Context, r *record)
 	recovered(r *record)
 	moves() bool
+	mayFollow(r *record, turn lifecycle.Turn[actor.PID], marker lifecycle.Drain, atMarker bool) bool
 	stopped(r *record)
 	salvage(r *record, end lifecycle.End[actor.PID])
 }
@@ -152,7 +153,7 @@ type rareFields struct {
 
 	senders backpressure.Waiters // for room in buffered
 
-	lingerer *lingerer // nil unless it belongs to a remnant
+	move *entityMove // nil unless its shard moves entity by entity
 
 	work *longWork // nil until the entity has worked without messages for PassivateAfter
 
@@ -199,14 +200,6 @@ func (r *record) rareFields() *rareFields {
 		r.rare = &rareFields{}
 	}
 	return r.rare
-}
-
-func (r *record) lingerer() *lingerer {
-	rare := r.rareFields()
-	if rare.lingerer == nil {
-		rare.lingerer = &lingerer{}
-	}
-	return rare.lingerer
 }
 
 // isHalted reports whether somebody waits for the entity to stop permanently.

@@ -18,6 +18,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/errclass"
 	"github.com/troupe-go/troupe/internal/local/errclass/clusterclass"
 	"github.com/troupe-go/troupe/internal/local/relay"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // entitySet has the entities of a hosted shard under one grant. It is the part of the shard that
@@ -54,6 +55,7 @@ type entitySet struct {
 	inherited  []Message // the backlog that the former host has sent so far
 	backlog    []Message // for the next host, once the shard has stopped
 	holders
+	mover   *mover   // nil unless the shard moves entity by entity
 	remnant *remnant // nil unless the set has left its route
 }
 
@@ -73,7 +75,7 @@ func (s *entitySet) newRecord(id string) *record {
 func (s *entitySet) deliver(m Message, at **record) error {
 	r := *at
 	if s.remnant != nil {
-		return s.deliverLingering(m, r)
+		return s.mover.deliver(m, r)
 	}
 	if r == nil && !s.buffer.admitsStart(m) {
 		return nil // as after a refusal by the entity, only the asker learns of it
@@ -195,6 +197,9 @@ func (s *entitySet) releasePermit(r *record) {
 func (s *entitySet) stop(id string) {
 	switch r := s.records.get(id); {
 	case r == nil:
+	case r.state == active && s.mover != nil && !r.isHalted():
+		r.state = passivating
+		s.mover.step(r, s.mover.now(), move.Started{})
 	case r.state == active:
 		r.state = passivating
 		if !s.stopping {
@@ -360,6 +365,9 @@ func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 	r.done = end.Done && end.Failure == nil
 	var kept []Message
 	for i, left := range end.Messages {
+		if left.Own && !(s.stopping && end.Failure == nil && !end.Done && s.buffer.travels(left)) {
+			continue // only a move continues what the entity has told itself
+		}
 		m := Message{ID: r.id, Msg: left.Msg, From: left.From}
 		keeps := s.keeps(r, end, m, left.Stashed)
 		if !keeps && s.stopping && r.state == passivating && !r.isHalted() && end.Failure == nil && m.canFollow() {
@@ -432,33 +440,16 @@ func (r *record) failSteps(end lifecycle.End[actor.PID]) {
 	}
 }
 
-// deliverLingering takes a message for an entity of a remnant. The message counts as it would in the entity's mailbox.
-func (s *entitySet) deliverLingering(m Message, r *record) error {
-	l, runs := r.lingerer(), !r.pid.IsZero() && !r.ended
-	switch m.Msg.(type) {
-	case Wake:
-		if runs {
-			m.From.Tell(Woken{ID: m.ID})
-			return nil
+// forceMoves gives the entities that linger only the time of a hand-off.
+func (s *entitySet) forceMoves() {
+	s.mover.forced = true
+	s.buffer.stopping.set(s.pid, limitedStop)
+	now := s.mover.now()
+	for r := range s.records.all() {
+		if !r.pid.IsZero() {
+			s.mover.step(r, now, move.Force{})
 		}
-	case Halt:
-		s.remnant.urged = true
 	}
-	now := s.remnant.clock.Now()
-	l.unseen = true
-	if runs && l.served && len(r.buffered) == 0 && m.isPlain() && !s.remnant.pauses(l, now, m) && !r.isFull() {
-		if !s.remnant.expired {
-			l.due = now.Add(s.remnant.workTime)
-		}
-		return r.pid.Offer(m.Msg, m.From)
-	}
-	s.remnant.limitPause(l, m, now)
-	m.exempt = true
-	if reason, fits := s.buffer.reserve(&m, r.buffered, false); !fits {
-		return s.buffer.drop(m, reason)
-	}
-	r.buffered = append(r.buffered, m)
-	return nil
 }
 
 // recovered takes the lock, and ends the start of an entity.

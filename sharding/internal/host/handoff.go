@@ -19,6 +19,8 @@ type (
 	forceStop   struct{}
 	checkStuck  struct{}
 	busyTimer   struct{} // the key of checkBusy
+	// checkMoves makes a shard that moves entity by entity do what is due.
+	checkMoves struct{}
 	// checkSplit makes the shard look whether it should become a remnant. running is the number of entities at the last look.
 	checkSplit struct{ running int }
 	// checkBusy has the entities that were in a turn when the hand-off began.
@@ -30,6 +32,8 @@ type turns map[string]uint64
 
 // splitAfter is how long a shard waits for all its entities. Most shards stop whole in that time.
 const splitAfter = 200 * time.Millisecond
+
+const checkMovesEvery = 100 * time.Millisecond
 
 // stuckAfter is how long entities that were stopped by force may take before they count
 // as stuck.
@@ -48,7 +52,13 @@ func (sh *shard) drain(ctx *actor.Context, byEntity bool) {
 	sh.cancelled = &atomic.Bool{}
 	actors := ctx.Children()
 	watched := map[actor.PID]bool{} // those that stop without being told now
+	var stop any = lifecycle.Drain{StashWithin: sh.settings.stashTimeout(), Cancelled: sh.cancelled}
 	sh.mu.Lock()
+	if byEntity {
+		marker := lifecycle.Drain{Marker: true, Cancelled: sh.cancelled}
+		sh.mover = &mover{buffer: sh.buffer, visitor: sh.visitor, limits: sh.settings.moveLimits(), began: sh.drainedAt, marker: marker}
+		stop = marker
+	}
 	for r := range sh.records.all() {
 		switch {
 		case r.pid.IsZero():
@@ -61,7 +71,6 @@ func (sh *shard) drain(ctx *actor.Context, byEntity bool) {
 		}
 	}
 	sh.mu.Unlock()
-	var stop any = lifecycle.Drain{StashWithin: sh.settings.stashTimeout(), Cancelled: sh.cancelled}
 	for _, a := range actors {
 		if !watched[a] {
 			ctx.Unwatch(a)
@@ -142,6 +151,7 @@ func (sh *shard) resume(ctx *actor.Context) {
 	sh.forgetDone(ctx)
 	ctx.CancelKey(forceStop{})
 	ctx.CancelKey(checkStuck{})
+	ctx.CancelKey(checkMoves{})
 	var starts []string
 	backoffs := map[string]time.Time{}
 	sh.mu.Lock()
@@ -149,7 +159,7 @@ func (sh *shard) resume(ctx *actor.Context) {
 	if sh.cancelled != nil {
 		sh.cancelled.Store(true)
 	}
-	for _, r := range sh.sorted(func(r *record) bool { return r.handingOff }) {
+	for _, r := range sh.sorted(wasToldToMove) {
 		switch {
 		case wasForced || r.ended:
 		case !r.isHalted() && sh.reprieve(r):
@@ -157,12 +167,17 @@ func (sh *shard) resume(ctx *actor.Context) {
 		default:
 			r.pid.Tell(sh.entitySet.drain) // in place of the cancelled one
 		}
-		r.handingOff = false
-		ctx.Watch(r.pid)
-		sh.running++
+		if r.handingOff {
+			r.handingOff = false
+			ctx.Watch(r.pid)
+			sh.running++
+		}
 	}
-	sh.handingOff = 0
+	sh.handingOff, sh.mover = 0, nil
 	for r := range sh.records.all() {
+		if r.rare != nil {
+			r.rare.move = nil
+		}
 		switch {
 		case !r.pid.IsZero():
 		case r.state == backingOff:
@@ -184,10 +199,19 @@ func (sh *shard) resume(ctx *actor.Context) {
 	}
 }
 
+// wasToldToMove reports whether an entity has got the Drain of the current hand-off.
+func wasToldToMove(r *record) bool {
+	return r.handingOff || !r.pid.IsZero() && r.rare != nil && r.rare.move != nil && r.rare.move.IsRunning()
+}
+
 // reportBusy tells the region that entities still have work, so that it can call off a hand-off that nothing forces.
 func (sh *shard) reportBusy(ctx *actor.Context, before turns) {
 	if (sh.handOff == draining || sh.handOff == finishing || sh.handOff == lingering) && len(ctx.Children()) > 0 {
-		sh.maySplit = false // the region may resume the shard
+		sh.maySplit = false                             // the region may resume the shard
+		if sh.mover != nil && sh.handOff != lingering { // if the region doesn't, the entities can't linger
+			sh.hurry()
+			ctx.EveryKey(checkMoves{}, checkMovesEvery, checkMoves{})
+		}
 		now := sh.currentTurns(ctx)
 		blocked := slices.DeleteFunc(slices.Sorted(maps.Keys(now)), func(id string) bool {
 			handled, was := before[id]
@@ -195,6 +219,13 @@ func (sh *shard) reportBusy(ctx *actor.Context, before turns) {
 		})
 		sh.table.region.ShardBusy(sh.number, sh.epoch, blocked)
 	}
+}
+
+// hurry takes the lock, and forces the moves of all entities.
+func (sh *shard) hurry() {
+	sh.mu.Lock()
+	defer sh.mu.Unlock()
+	sh.forceMoves()
 }
 
 // currentTurns returns the entities that are in the middle of a turn.

@@ -31,7 +31,7 @@ func (sh *shard) heard(ctx *actor.Context, m Lingering) {
 	if first && len(remaining) > 0 && !sh.asksForIDs {
 		return // the former host's backlog has to be forwarded first
 	}
-	sh.states.inherit(m.States)
+	sh.inheritStates(ctx, m.States)
 	sh.startFreed(ctx, sh.free(h, remaining), m.Done)
 	sh.beginForwarding(h, m.Answering)
 	if len(h.ids) == 0 {

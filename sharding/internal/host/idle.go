@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/local/flow"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // An idle entity is stopped between PassivateAfter and one and a half times that after its last message. With a check at every half of
@@ -43,7 +44,10 @@ func isShard(pid actor.PID) bool {
 // messages wait for its next incarnation.
 func (sh *shard) passivate(id string) {
 	sh.with(id, func(r *record) {
-		if (r.state == active || r.state == starting) && !sh.stopping {
+		switch {
+		case sh.mover != nil:
+			sh.mover.step(r, sh.mover.now(), move.Force{})
+		case (r.state == active || r.state == starting) && !sh.stopping:
 			sh.stop(id)
 		}
 	})

@@ -75,12 +75,17 @@ func (sh *shard) fetched(ctx *actor.Context, former States, err error) {
 	if err != nil {
 		sh.log(ctx, zerolog.WarnLevel).Err(err).Msg("the states of the entities haven't arrived from the former host; the entities start cold")
 	}
-	sh.states.inherit(former)
+	sh.inheritStates(ctx, former)
 	sh.startInherited()
-	if d := sh.settings.PassivateAfter; d > 0 {
-		ctx.After(d, dropStates{})
-	}
 	sh.prepare(ctx)
+}
+
+// inheritStates keeps the states from a former host for at least PassivateAfter.
+func (sh *shard) inheritStates(ctx *actor.Context, former States) {
+	sh.states.inherit(former)
+	if d := sh.settings.PassivateAfter; d > 0 && len(former.ByID) > 0 {
+		ctx.AfterKey(dropStates{}, d, dropStates{})
+	}
 }
 
 // startInherited makes the entities start for which the former host has sent messages.

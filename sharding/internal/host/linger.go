@@ -7,29 +7,27 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // A shard whose idle entities have stopped doesn't wait for its busy entities. It leaves its route and becomes a
 // remnant, and the next host runs all other entities. That host collects each entity of the remnant after
 // the entity's end; see collect.go and holder.go.
 //
-// A lingering entity has been told to stop after its accepted work. At first its new messages wait, so that short work
-// ends. If the entity then only waits for work in the background, it is served: it gets its messages from the next host until that work
-// ends, or its time is up. Those messages may begin more work, so some of them wait; see pause.go.
+// Package move decides when each entity stops, and which messages it gets until then.
 
 // Messages about remnants.
 type (
-	// checkRemnant makes a remnant do what is due.
-	checkRemnant struct{}
 	// hurry gives the entities of a remnant only the time of a hand-off.
 	hurry struct{}
+	// reportRestless makes a remnant log its entities, if nothing limits their stay.
+	reportRestless struct{}
 )
 
 const (
-	splitEvery        = 50 * time.Millisecond
-	checkRemnantEvery = 100 * time.Millisecond
-	// holdPatiently is how long the messages of a lingering entity wait, if nothing forces the move.
-	holdPatiently = 500 * time.Millisecond
+	splitEvery = 50 * time.Millisecond
+	// restlessAfter is how long an entity lingers before operators are told.
+	restlessAfter = time.Minute
 	// A shard splits at once if at most fewEntities run, and never if their ids have more than idBytesMax.
 	fewEntities = 64
 	idBytesMax  = 1 << 20
@@ -57,7 +55,8 @@ func (sh *shard) checkSplit(ctx *actor.Context, before int) {
 	sh.remembered.close()
 	ctx.CancelKey(checkDependents{}) // other shards still serve the asks of its entities
 	ctx.CancelKey(forceStop{})
-	ctx.Every(checkRemnantEvery, checkRemnant{})
+	ctx.EveryKey(checkMoves{}, checkMovesEvery, checkMoves{})
+	ctx.After(restlessAfter, reportRestless{})
 	sh.table.region.ShardLingers(ctx.Self())
 }
 
@@ -88,11 +87,7 @@ func (sh *shard) split(now time.Time) (done bool) {
 	}
 	sh.records, sh.holders = kept, nil
 	sh.dropPolicy()
-	sh.remnant = &remnant{
-		clock: sh.table.sys.Clock(), workTime: sh.settings.HandOffTimeout, tellsWait: sh.settings.busyTimeout(),
-		began: sh.drainedAt, activeAt: now,
-		serveFrom: sh.drainedAt.Add(holdPatiently), serveUntil: sh.drainedAt.Add(sh.settings.LingerTimeout),
-	}
+	sh.remnant = &remnant{activeAt: now}
 	if sh.capacity != nil {
 		sh.capacity.linger(&sh.home)
 	}
@@ -101,15 +96,24 @@ func (sh *shard) split(now time.Time) (done bool) {
 	return true
 }
 
-// receiveLingering is the behaviour of a remnant. It starts no entity and writes to no store.
+// receiveLingering is the behaviour of a remnant. It starts no entity.
 func (sh *shard) receiveLingering(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
-	case checkRemnant:
+	case checkMoves:
+		sh.advanceMoves(ctx, move.Tick{})
 		sh.checkRemnant(ctx)
 	case hurry:
-		sh.hurry(ctx.Now())
+		sh.hurry()
 	case forceStop:
-		sh.cutShort(ctx)
+		sh.hurry()
+		sh.advanceMoves(ctx, move.Abort{})
+		sh.checkRemnant(ctx)
+	case passivateMe:
+		if id, ok := sh.idOf(ctx.Sender()); ok {
+			sh.passivate(id)
+		}
+	case reportRestless:
+		sh.reportRestless(ctx)
 	case actor.Terminated:
 		sh.terminated(ctx, m.Ref, m.Cause)
 	case permitGranted:
@@ -123,166 +127,81 @@ func (sh *shard) receiveLingering(ctx *actor.Context) {
 	}
 }
 
-// hurry makes the entities stop as in a hand-off that begins now. Their messages wait for longer than in a patient
-// move, because an entity that always has some work would else use up its time.
-func (sh *shard) hurry(now time.Time) {
+// advanceMoves passes an input to the moves of all running entities, and performs the effects that need the shard's turn.
+func (sh *shard) advanceMoves(ctx *actor.Context, in move.Input) {
+	now, marker := ctx.Now(), sh.mover.marker
+	var late []string
 	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	m := sh.remnant
-	if m.hurried {
-		return
-	}
-	m.hurried, m.serveFrom = true, now.Add(sh.settings.busyTimeout())
-	m.serveUntil = now.Add(sh.settings.HandOffTimeout)
-	for r := range sh.records.all() {
-		r.lingerer().served = false
-	}
-}
-
-// cutShort stops all entities now.
-func (sh *shard) cutShort(ctx *actor.Context) {
-	sh.mu.Lock()
-	sh.remnant.hurried, sh.remnant.serveUntil = true, ctx.Now()
-	for r := range sh.records.all() {
-		r.lingerer().due = time.Time{}
+	running := sh.sorted(func(r *record) bool { return !r.pid.IsZero() })
+	actors, effects := make([]actor.PID, len(running)), make([]move.Effects, len(running))
+	for i, r := range running {
+		actors[i], effects[i] = r.pid, sh.mover.step(r, now, in)
 	}
 	sh.mu.Unlock()
-	sh.checkRemnant(ctx)
-}
-
-// review is what a remnant has to do after a look at its entities.
-type review struct {
-	late        []*record // to be stopped by force
-	unseen      []*record // to be visited
-	pids        map[*record]actor.PID
-	hasNews     bool // for the collector
-	extended    bool // the time is up, except for work that has begun later
-	urged       bool
-	uncollected bool
-}
-
-func (sh *shard) checkRemnant(ctx *actor.Context) {
-	v := sh.review(ctx.Now())
-	if v.urged {
-		sh.hurry(ctx.Now())
-	}
-	for _, r := range v.unseen {
-		sh.table.visitor.Visit(v.pids[r], func(turn lifecycle.Turn[actor.PID]) { sh.visit(r, turn) })
-	}
-	var late []string
-	for _, r := range v.late {
-		sh.states.release(r.id) // its state may be incomplete
-		ctx.Stop(v.pids[r])
-		late = append(late, r.id)
+	for i, r := range running {
+		switch {
+		case effects[i].Has(move.Inspect):
+			sh.visitor.Visit(actors[i], func(turn lifecycle.Turn[actor.PID]) { turn.Report(marker) })
+		case effects[i].Has(move.Cut):
+			sh.cut(ctx, r.id, actors[i])
+			late = append(late, r.id)
+		}
 	}
 	if len(late) > 0 {
-		sh.log(ctx, zerolog.WarnLevel).Int("entities", len(late)).Strs("busy", firstOf(late)).Stringer("after", ctx.Now().Sub(sh.drainedAt).Round(time.Second)).
+		sh.log(ctx, zerolog.WarnLevel).Int("entities", len(late)).Strs("busy", firstOf(late)).Stringer("after", now.Sub(sh.drainedAt).Round(time.Second)).
 			Msg("entities have not stopped in time for the hand-off; stopping them; their queued messages follow the shard")
 		ctx.AfterKey(checkStuck{}, stuckAfter, checkStuck{})
 	}
-	if v.extended {
-		sh.table.region.HandOffExtended()
-	}
-	switch {
-	case v.uncollected:
-		ctx.Stop(ctx.Self())
-	case v.hasNews:
+}
+
+// cut stops an entity after its current message. If that cancels work, the entity's state may be incomplete, and doesn't follow.
+func (sh *shard) cut(ctx *actor.Context, id string, entity actor.PID) {
+	sh.visitor.Visit(entity, func(turn lifecycle.Turn[actor.PID]) {
+		if doing := turn.Activity(); doing.Awaits || doing.Works && !doing.WorksOnlyForReads {
+			sh.states.release(id)
+		}
+	})
+	ctx.Stop(entity)
+}
+
+// checkRemnant tells the collector what has changed, and ends a remnant that nobody collects.
+func (sh *shard) checkRemnant(ctx *actor.Context) {
+	switch hasNews, uncollected := sh.review(ctx.Now()); {
+	case uncollected:
+		sh.endUncollected(ctx)
+	case hasNews:
 		sh.table.region.RemnantChanged(ctx.Self())
 	}
 }
 
-func (sh *shard) review(now time.Time) review {
+func (sh *shard) review(now time.Time) (hasNews, uncollected bool) {
 	sh.mu.Lock()
 	defer sh.mu.Unlock()
-	m := sh.remnant
-	v := review{pids: map[*record]actor.PID{}, urged: m.urged}
-	expires := !m.expired && !now.Before(m.serveUntil)
-	m.expired = m.expired || expires
-	running := sh.sorted(func(r *record) bool { return !r.pid.IsZero() })
-	for _, r := range running {
-		l := r.lingerer()
-		v.pids[r] = r.pid
-		switch {
-		case l.cut:
-		case m.expired && !now.Before(l.due):
-			l.cut = true
-			v.late = append(v.late, r)
-		case !l.visiting && (!l.served || l.unseen):
-			l.visiting = true
-			v.unseen = append(v.unseen, r)
+	running := 0
+	for r := range sh.records.all() {
+		if !r.pid.IsZero() {
+			running++
 		}
 	}
-	if len(running) > 0 || m.answering {
-		m.activeAt = now
+	if running > 0 || sh.remnant.answering {
+		sh.remnant.activeAt = now
 	}
-	patience := uncollectedMax
-	if m.hurried {
-		patience = 2 * fetchTimeout(sh.table.sys)
+	patience := 2 * fetchTimeout(sh.table.sys)
+	if !sh.mover.forced {
+		patience = uncollectedMax
+		sh.buffer.stopping.set(sh.pid, voluntaryStop) // not at the split, because a leaving region forces the moves only afterwards
 	}
-	v.extended = expires && len(running) > len(v.late)
-	v.hasNews, m.hasNews = m.hasNews || sh.records.len() > len(running), false
-	v.uncollected = now.Sub(m.activeAt) >= patience || len(running) == 0 && sh.table.routes[sh.number].closed
-	return v
+	hasNews = sh.mover.hasNews || sh.records.len() > running
+	sh.mover.hasNews = false
+	return hasNews, now.Sub(sh.remnant.activeAt) >= patience || running == 0 && sh.table.routes[sh.number].closed
 }
 
-// visit runs on the turn of a lingering entity. It serves an entity that only waits, and relieves an entity of a
-// backlog that has had its time.
-func (sh *shard) visit(r *record, turn lifecycle.Turn[actor.PID]) {
-	doing := turn.Activity()
+func (sh *shard) reportRestless(ctx *actor.Context) {
 	sh.mu.Lock()
-	defer sh.mu.Unlock()
-	m, l := sh.remnant, r.lingerer()
-	now := m.clock.Now()
-	l.visiting = false
-	switch {
-	case doing.Lingers && !doing.Awaits && !doing.HasBacklog:
-		if worked := doing.WorkBegan.Add(m.workTime); worked.Before(l.due) && !r.hasMail() {
-			l.due = worked
-		}
-		l.unseen = r.hasMail()
-		if r.handingOff && (l.served || !m.expired) && !now.Before(m.serveFrom) {
-			sh.serve(r, now)
-			m.pauseIfDue(r, doing.WorkBegan, now)
-		}
-	case doing.HasBacklog && !doing.Works:
-		l.served = false
-		if !m.hurried && now.Sub(m.began) >= m.workTime {
-			sh.withdraw(r, turn)
-		}
+	ids := sh.ids(func(r *record) bool { return !r.pid.IsZero() && !sh.mover.moveOf(r).IsForced() })
+	sh.mu.Unlock()
+	if len(ids) > 0 && sh.settings.LingerTimeout == 0 {
+		sh.log(ctx, zerolog.InfoLevel).Int("entities", len(ids)).Strs("busy", firstOf(ids)).
+			Msg("entities haven't been at rest since their shard moved, and stay on this node until they are; LingerTimeout limits that time")
 	}
-}
-
-// hasMail reports whether a message has entered the mailbox since the entity's turn has looked.
-func (r *record) hasMail() bool {
-	waiting, _, _ := r.pid.Pending()
-	return waiting > 0
-}
-
-// serve lets an entity get its messages. The caller holds the lock.
-func (s *entitySet) serve(r *record, now time.Time) {
-	l, waiting := r.lingerer(), len(r.buffered) > 0
-	was := l.served
-	paused := s.remnant.pauses(l, now, r.buffered...)
-	l.served = paused || s.reprieve(r)
-	s.remnant.hasNews = s.remnant.hasNews || l.served && !was
-	l.unseen = l.unseen || waiting
-	switch {
-	case paused:
-	case s.remnant.expired:
-		l.releaseAt = time.Time{}
-	case l.served && waiting:
-		l.due = now.Add(s.remnant.workTime)
-	}
-}
-
-// withdraw takes the backlog out of an entity's mailbox, so that the entity stops after its present message. The
-// caller holds the lock.
-func (s *entitySet) withdraw(r *record, turn lifecycle.Turn[actor.PID]) {
-	var backlog []Message
-	for _, left := range turn.Withdraw(s.buffer.travels) {
-		m := Message{ID: r.id, Msg: left.Msg, From: left.From, exempt: true}
-		_, _ = s.buffer.reserve(&m, backlog, true) // an exempt and accepted message always fits
-		backlog = append(backlog, m)
-	}
-	r.buffered = append(backlog, r.buffered...)
 }

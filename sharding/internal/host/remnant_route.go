@@ -68,7 +68,7 @@ func (r *route) urgeRemnant() (found bool) {
 	defer r.mu.Unlock()
 	for _, s := range r.remnants {
 		if len(s.ids(func(e *record) bool { return e.permit == permitHeld })) > 0 {
-			s.remnant.urged = true
+			s.forceMoves()
 			return true
 		}
 	}

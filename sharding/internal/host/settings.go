@@ -8,6 +8,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 	"github.com/troupe-go/troupe/sharding/passivation"
 )
 
@@ -27,8 +28,8 @@ type Settings struct {
 	EntitiesMax      int
 	Passivation      passivation.Strategy // nil: any number of entities may run
 	HandOffTimeout   time.Duration
-	LingerTimeout    time.Duration
-	WholeShards      bool // also with LeasePerShard
+	LingerTimeout    time.Duration // 0: no limit
+	WholeShards      bool          // also with LeasePerShard
 	MeasuresBusyTime bool
 	RetryEvery       time.Duration
 	Store            Store // nil: entities aren't remembered
@@ -37,7 +38,16 @@ type Settings struct {
 	ShardCounts Store
 }
 
-// stashTimeout returns how long an entity that is to stop may wait for its stash to empty, if it has no
+// moveLimits returns the limits for shards that move entity by entity.
+func (s *Settings) moveLimits() move.Limits {
+	limits := move.Limits{HandOff: s.HandOffTimeout, Linger: s.LingerTimeout}
+	if s.PassivateAfter > 0 {
+		limits.Idle = max(s.WorkMax, s.PassivateAfter)
+	}
+	return limits
+}
+
+// stashTimeout returns how long an entity that is passivated, or whose shard moves whole, may wait for its stash to empty, if it has no
 // other work. The stash then goes to its next incarnation.
 func (s *Settings) stashTimeout() time.Duration { return s.HandOffTimeout / 4 }
 
@@ -66,8 +76,6 @@ type Region interface {
 	RemnantCollected(shard uint32, remnant Former)
 	// IsDead reports whether the node of a former host has been declared dead.
 	IsDead(Former) bool
-	// HandOffExtended says that some entities get another HandOffTimeout at most.
-	HandOffExtended()
 	// LeaseStoreFailed says that the store of leases may not answer this node.
 	LeaseStoreFailed()
 }

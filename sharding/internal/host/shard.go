@@ -141,7 +141,7 @@ func (sh *shard) spawn(ctx *actor.Context, r *record) {
 	r.since, r.done, r.ended, r.reprieved = now, false, false, false
 	sh.starts.begin(r)
 	if r.rare != nil {
-		r.rare.stashed = false
+		r.rare.stashed, r.rare.move = false, nil
 	}
 	sh.mu.Unlock()
 	sh.counters.activated.Add(1)

@@ -23,6 +23,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/relay"
 	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // Table is the routing table: it has a route for each shard. Senders use it on their own
@@ -32,6 +33,7 @@ type Table struct {
 	routes     []route
 	shardOf    func(id string) int // the user's function; nil means a hash
 	region     Region
+	source     move.Source // of the messages of this node
 	counters   counters
 	starts     starts
 	reads      reads
@@ -72,7 +74,8 @@ type route struct {
 
 func newTable(sys *actor.System, s Settings, region Region) *Table {
 	t := &Table{
-		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax)},
+		buffer: buffer{sys: sys, name: s.Name, max: int64(s.BufferMax), stopping: stoppingShardsOf(sys)},
+		source: move.SourceOf(sys.UID()),
 		routes: make([]route, s.Shards), shardOf: s.ShardOf, region: region, asks: askstats.New(s.Name),
 	}
 	t.stall = backpressure.NewStall(sys.Clock(), forward.StallAfter, t.moved.Load)
@@ -173,6 +176,9 @@ func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error
 	if err != nil {
 		asker.Refuse(t.sys, t.recipient(m.ID), m.Msg, m.From, actor.DropRefused, &actor.DeadLetterError{Reason: actor.DropRefused, Cause: err})
 		return err
+	}
+	if m.hops == 0 {
+		m.source = t.source
 	}
 	r := &t.routes[shard]
 	r.mu.Lock()
@@ -290,7 +296,7 @@ func (t *Table) Forward(inbox actor.PID, m Message) error {
 		return t.dropLooping(m)
 	}
 	msg, carried := wire.Split(m.Msg)
-	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Msg: msg})
+	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Source: m.source, Dependent: t.isDependent(m), Msg: msg})
 	if !m.Patient {
 		return inbox.TellFrom(envelope, m.From)
 	}

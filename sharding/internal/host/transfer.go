@@ -69,7 +69,7 @@ func (h *Host) PassDependents(handsOff func(shard uint32, home membership.Node) 
 	if h.Waiting() == 0 || h.IsPacing() { // an earlier transfer must not be overtaken
 		return
 	}
-	stopping := stoppingShardsOf(h.sys)
+	stopping := h.stopping
 	for shard := range uint32(len(h.routes)) {
 		r := &h.routes[shard]
 		var taken []Message

@@ -3,6 +3,7 @@ package host
 import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/sharding/internal/move"
 )
 
 // Messages that travel between nodes. Package sharding registers them.
@@ -12,7 +13,11 @@ type (
 	Envelope struct {
 		ID   string
 		Hops uint8
-		Msg  any
+		// Source is the node that has sent the user's message. Releases before 0.6 neither send nor read this field and the next.
+		Source move.Source
+		// Dependent marks the ask of an entity in a forced move.
+		Dependent bool
+		Msg       any
 	}
 	// Wake starts an entity without a message for it. Its sender gets a Woken when the
 	// entity runs.
@@ -42,13 +47,25 @@ const (
 	hopsBacklog = 255
 )
 
+// dependentBit is Envelope.Dependent on the wire, above the bits of Envelope.Source.
+const dependentBit = move.SourceMax + 1
+
 // ReceiverKey implements wire.Addressed: a large message delays only its own entity.
 func (e Envelope) ReceiverKey(wire.AddressedMark) string { return e.ID }
 
-// AppendWire appends the entity's id, the hops, and the message with its type name.
+// AppendWire appends the entity's id, the hops, and the message with its type name. Unless Source and Dependent are zero, a 1
+// and a byte with both follow.
 func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(wire.AppendString(b, e.ID), e.Hops)
-	return s.Registry.Append(s, b, e.Msg)
+	b, err := s.Registry.Append(s, b, e.Msg)
+	origin := byte(e.Source)
+	if e.Dependent {
+		origin |= dependentBit
+	}
+	if err != nil || origin == 0 {
+		return b, err
+	}
+	return append(b, 1, origin), nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -61,7 +78,12 @@ func (e *Envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 	if err := r.Err(); err != nil {
 		return err
 	}
-	e.Msg, _, err = s.Registry.Read(s, r.Rest())
+	e.Msg, b, err = s.Registry.Read(s, r.Rest())
+	var origin byte
+	if len(b) > 1 && b[0] == 1 {
+		origin = b[1]
+	}
+	e.Source, e.Dependent = move.Source(origin&move.SourceMax), origin&dependentBit != 0
 	return err
 }
 

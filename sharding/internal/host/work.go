@@ -3,6 +3,7 @@ package host
 import (
 	"time"
 
+	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 )
 
@@ -31,4 +32,16 @@ func (s *entitySet) moves() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.stopping
+}
+
+// MayFollow implements lifecycle.Migrant.
+func (r *record) MayFollow(turn lifecycle.Turn[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
+	return r.home.observer.mayFollow(r, turn, marker, atMarker)
+}
+
+// mayFollow takes the lock, and reports whether a moving entity stops now.
+func (s *entitySet) mayFollow(r *record, turn lifecycle.Turn[actor.PID], marker lifecycle.Drain, atMarker bool) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return !marker.IsCancelled() && s.mover.observe(r, turn, atMarker)
 }

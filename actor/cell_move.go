@@ -1,0 +1,119 @@
+package actor
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+)
+
+// The host of a lifecycle.Migrant decides when the actor stops. The cell only reports what the actor is doing.
+
+// beginMove makes the actor report to its host, unless the actor drains already.
+func (c *cell) beginMove(marker lifecycle.Drain) {
+	c.forgetCancelledDrain()
+	if c.extras().drain == nil {
+		c.x.drain = &draining{repeat: marker}
+	}
+}
+
+// isMoving reports whether the actor reports to its host.
+func (c *cell) isMoving() bool { return c.x != nil && c.x.drain != nil && c.x.drain.repeat.Marker }
+
+// reachMarker is called when the actor has taken a marker from its mailbox.
+func (c *cell) reachMarker(marker lifecycle.Drain) {
+	if c.mayFollow(marker, true) {
+		c.beginStop()
+		return
+	}
+	c.beginMove(marker)
+}
+
+// reportToHost shows a moving actor to its host, and stops the actor before its next message if the host says so.
+func (c *cell) reportToHost() {
+	c.forgetCancelledDrain()
+	if c.isMoving() && c.active() && c.mayFollow(c.x.drain.repeat, false) {
+		c.signal(signal{kind: signalStop})
+	}
+}
+
+func (c *cell) mayFollow(marker lifecycle.Drain, atMarker bool) bool {
+	m, ok := salvagerIn(c.actor).(lifecycle.Migrant[PID])
+	return ok && m.MayFollow(hostedTurn{c}, marker, atMarker)
+}
+
+// noteWorkInMove records accepted work that a moving actor begins in the background.
+func (c *cell) noteWorkInMove(k *continuation) {
+	d := c.x.drain
+	d.workBegan = c.sys.clock.Now()
+	if TraitsOf(c.msg).ReadOnly {
+		k.forRead = true
+		d.readWork++
+	}
+}
+
+// endReadWork is called when the result of work for a read-only request has arrived.
+func (c *cell) endReadWork() {
+	if c.isMoving() {
+		c.x.drain.readWork = max(c.x.drain.readWork-1, 0) // the work may be from a move that was called off
+	}
+}
+
+func (t hostedTurn) Report(marker lifecycle.Drain) {
+	if t.c.active() {
+		t.c.beginMove(marker)
+		t.c.reportToHost()
+	}
+}
+
+func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool) bool {
+	behindMarker := false
+	for _, env := range t.c.mailbox.snapshot() {
+		behindMarker = behindMarker || isMarker(env.msg)
+		if endsWithActor(env) {
+			continue
+		}
+		if behindMarker || t.c.isFromFamily(env) || !travels(lifecycle.Message[PID]{Msg: env.msg, From: PID{p: env.from}}) {
+			return false
+		}
+	}
+	return true
+}
+
+func (visitor) Outranks(actor PID, msg any) bool {
+	if actor.p == nil {
+		return false
+	}
+	c, isLocal := actor.p.t.(*cell)
+	return isLocal && c.mailbox.special != nil && c.mailbox.special.outranksMarker(msg)
+}
+
+func isMarker(msg any) bool {
+	d, ok := untraced(msg).(lifecycle.Drain)
+	return ok && d.Marker && !d.IsCancelled()
+}
+
+// endsWithActor reports whether an entry of the mailbox comes from the runtime, and concerns only this incarnation.
+func endsWithActor(env envelope) bool {
+	switch untraced(env.msg).(type) {
+	case *timer, *terminatedNote, *idleTick, *stashedOwn, *coalesced, Identify, lifecycle.Drain:
+		return true
+	}
+	if env.from == nil {
+		return false
+	}
+	_, measures := env.from.t.(*stopwatch)
+	return measures
+}
+
+// snapshot returns a copy of the waiting messages, in the order of their arrival. Only the consumer may call it.
+func (m *mailbox) snapshot() (all []envelope) {
+	if m.hasFirst {
+		all = append(all, m.first)
+	}
+	if m.special != nil {
+		return slices.Concat(all, m.special.snapshot())
+	}
+	b := m.lock()
+	defer b.mu.Unlock()
+	return b.appendTo(all)
+}

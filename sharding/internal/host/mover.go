@@ -1,0 +1,188 @@
+package host
+
+import (
+	"slices"
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/sharding/internal/move"
+)
+
+// mover performs the effects that package move decides for the entities of a set, except those that need the shard's turn; see
+// linger.go. Its methods expect the caller to hold the route's lock.
+type mover struct {
+	buffer  *buffer
+	visitor lifecycle.Visitor[actor.PID]
+	limits  move.Limits
+	began   time.Time
+	marker  lifecycle.Drain
+
+	forced  bool // the moves of all entities are forced
+	hasNews bool // an entity has been announced since the last review
+}
+
+// beginning returns the move of an entity that has had no input yet.
+func (v *mover) beginning(r *record) move.Entity {
+	if r.handingOff {
+		return move.Begin(v.began, &v.limits, move.Checking)
+	}
+	return move.Begin(v.began, &v.limits, move.Unmarked)
+}
+
+// moveOf returns the move of an entity.
+func (v *mover) moveOf(r *record) *entityMove {
+	rare := r.rareFields()
+	if rare.move == nil {
+		rare.move = &entityMove{Entity: v.beginning(r)}
+	}
+	return rare.move
+}
+
+func (v *mover) now() time.Time { return v.buffer.sys.Clock().Now() }
+
+// step passes an input to the move of an entity. It performs the effects on the entity's messages, and returns all effects.
+func (v *mover) step(r *record, now time.Time, in move.Input) move.Effects {
+	effects := v.moveOf(r).Step(now, in)
+	if effects.Has(move.Announce) {
+		v.hasNews = true
+	}
+	if effects.Has(move.Serve) {
+		v.serve(r)
+	}
+	if effects.Has(move.Mark) {
+		r.pid.Tell(v.marker)
+	}
+	return effects
+}
+
+// observe takes the report of an entity, on the entity's turn, and returns whether the entity has to stop.
+func (v *mover) observe(r *record, turn lifecycle.Turn[actor.PID], atMarker bool) (stop bool) {
+	now, in := v.now(), move.Observed{Activity: turn.Activity(), AtMarker: atMarker}
+	if first := v.beginning(r); r.rare == nil && first.Step(now, in) == move.Stop {
+		return true // there may be a million idle entities, which need no state
+	}
+	effects := v.step(r, now, in)
+	if effects.Has(move.Scan) {
+		effects = v.step(r, now, move.Scanned{Portable: turn.IsBacklogPortable(v.buffer.isPortable)})
+	}
+	return effects.Has(move.Stop)
+}
+
+// deliver takes a message for an entity of a remnant. The message counts as it would in the entity's mailbox.
+func (v *mover) deliver(m Message, r *record) error {
+	state, now, runs := v.moveOf(r), v.now(), !r.pid.IsZero() && !r.ended
+	v.step(r, now, move.Used{})
+	switch m.Msg.(type) {
+	case Wake:
+		if runs {
+			m.From.Tell(Woken{ID: m.ID})
+			return nil
+		}
+	case Halt:
+		v.step(r, now, move.Force{})
+	}
+	needs := v.needs(m)
+	passes := runs && m.isPlain() && needs <= state.Service() && v.isNext(m, r)
+	if passes && !r.isFull() {
+		r.reprieved = true
+		return r.pid.Offer(m.Msg, m.From)
+	}
+	m.exempt = true
+	if reason, fits := v.buffer.reserve(&m, r.buffered, false); !fits {
+		return v.buffer.drop(m, reason)
+	}
+	if passes {
+		r.reprieveWith(v.buffer, []Message{m})
+		return nil
+	}
+	if needs == move.ServeDependents || needs == move.ServeReads && !r.holdsFrom(m.source) {
+		state.unexamined = true
+	}
+	if needs == move.ServeAll && state.Service() == move.ServeReads && m.isAsk() {
+		v.buffer.explainHeldAsk(m)
+	}
+	r.buffered = append(r.buffered, m)
+	if state.State() == move.Working {
+		v.serve(r)
+	}
+	return nil
+}
+
+// explainHeldAsk logs, once for a type of entities, why an ask waits during a forced move.
+func (b *buffer) explainHeldAsk(m Message) {
+	if b.explainedHeldAsk.Swap(true) {
+		return
+	}
+	request, _ := wire.Untrace(m.Msg)
+	b.sys.Log().Info().Str("sharding", b.name).Str("entity", m.ID).Type("request", request).
+		Msg("a request waits for the next host of its busy entity; if the request only reads, declare that with actor.RequestTraits.ReadOnly")
+}
+
+// isNext reports whether a message may enter the mailbox ahead of the buffered messages.
+func (v *mover) isNext(m Message, r *record) bool {
+	state := v.moveOf(r)
+	if state.State() == move.Checking {
+		return !state.IsForced() && v.visitor.Outranks(r.pid, m.Msg)
+	}
+	return !r.holdsFrom(m.source)
+}
+
+// holdsFrom reports whether a buffered message may be from a source.
+func (r *record) holdsFrom(source move.Source) bool {
+	return slices.ContainsFunc(r.buffered, func(m Message) bool { return m.source.MayEqual(source) })
+}
+
+// needs returns the lowest service that admits a message.
+func (v *mover) needs(m Message) move.Service {
+	switch {
+	case v.buffer.isDependent(m):
+		return move.ServeDependents
+	case actor.TraitsOf(m.Msg).ReadOnly:
+		return move.ServeReads
+	}
+	return move.ServeAll
+}
+
+// serve passes the buffered messages that the move admits to the mailbox.
+func (v *mover) serve(r *record) {
+	state := v.moveOf(r)
+	service := state.Service()
+	if len(r.buffered) == 0 || service != move.ServeAll && !state.unexamined || !r.canBeReprieved() {
+		return
+	}
+	state.unexamined = false
+	waiting := make([]move.Request, len(r.buffered))
+	for i, m := range r.buffered {
+		waiting[i] = move.Request{Source: m.source, Needs: v.needs(m)}
+	}
+	var admitted, held []Message
+	for i, admits := range service.Admit(waiting) {
+		if admits {
+			admitted = append(admitted, r.buffered[i])
+		} else {
+			held = append(held, r.buffered[i])
+		}
+	}
+	r.buffered = held
+	r.reprieveWith(v.buffer, admitted)
+}
+
+// canBeReprieved reports whether an entity that was told to stop still runs, and its mailbox can take its buffered messages.
+func (r *record) canBeReprieved() bool {
+	return r.state == passivating && !r.pid.IsZero() && !r.ended && !slices.ContainsFunc(r.buffered, func(m Message) bool { return !m.isPlain() })
+}
+
+// reprieveWith passes messages that were buffered to an entity that was told to stop. What it doesn't handle comes back through salvage.
+func (r *record) reprieveWith(b *buffer, messages []Message) {
+	r.reprieved = true
+	if r.blocksSenders() { // the senders can no longer wait
+		r.rare.room.Admit(true)
+		defer r.rare.room.Admit(false)
+	}
+	b.release(messages)
+	for _, m := range messages {
+		_ = r.pid.Offer(m.Msg, m.From) // a drop is counted
+	}
+}

@@ -1,0 +1,149 @@
+package move
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+)
+
+// line is one step of a script: an input at a time, with the effects and the state that it must have.
+type line struct {
+	seconds float64
+	input   Input
+	effects Effects
+	state   State
+}
+
+func at(seconds float64) time.Time {
+	return time.Unix(1e9, 0).Add(time.Duration(seconds * float64(time.Second)))
+}
+
+func marker(a lifecycle.Activity) Input { return Observed{Activity: a, AtMarker: true} }
+func seen(a lifecycle.Activity) Input   { return Observed{Activity: a} }
+
+var (
+	idle     = lifecycle.Activity{}
+	working  = lifecycle.Activity{Works: true}
+	awaiting = lifecycle.Activity{Awaits: true, HasBacklog: true}
+	stashing = lifecycle.Activity{HasStash: true}
+	queued   = lifecycle.Activity{HasBacklog: true}
+)
+
+func play(t *testing.T, limits Limits, first State, scripts map[string][]line) {
+	limits.HandOff = 8 * time.Second
+	for name, script := range scripts {
+		t.Run(name, func(t *testing.T) {
+			e := Begin(at(0), &limits, first)
+			for i, l := range script {
+				require.Equal(t, l.effects, e.Step(at(l.seconds), l.input), "the effects of line %d", i+1)
+				require.Equal(t, l.state, e.State(), "the state after line %d", i+1)
+			}
+		})
+	}
+}
+
+func TestVoluntaryMoves(t *testing.T) {
+	play(t, Limits{}, Checking, map[string][]line{
+		"an idle entity stops": {{0, marker(idle), Stop, Stopping}, {1, seen(idle), 0, Stopping}},
+		"work has no limit": {
+			{0, marker(working), Announce | Serve, Working},
+			{1e6, Tick{}, 0, Working},
+			{1e6, seen(idle), Mark, Checking},
+			{1e6, marker(idle), Stop, Stopping},
+		},
+		"a stash has no limit": {{0, marker(stashing), Announce | Serve, Working}, {1e6, seen(stashing), 0, Working}},
+		"steps are served in between, and are no backlog": {
+			{1, marker(queued), Announce | Serve | Mark, Checking},
+			{8, marker(queued), Serve | Mark, Checking},
+			{15, seen(queued), 0, Checking},
+		},
+		"a backlog follows between two messages, while no work runs": {
+			{1, Tick{}, Inspect, Checking},
+			{2, Tick{}, 0, Checking},
+			{7, seen(queued), 0, Checking},
+			{8, seen(awaiting), 0, Checking},
+			{8, seen(working), 0, Checking},
+			{8, seen(queued), Scan, Checking},
+			{8, Scanned{}, 0, Checking},
+			{8.5, seen(queued), 0, Checking},
+			{9, seen(queued), Scan, Checking},
+			{9, Scanned{Portable: true}, Stop, Stopping},
+		},
+		"a priority mailbox gets messages before the marker": {
+			{1, seen(lifecycle.Activity{HasBacklog: true, HasPriorities: true}), Announce, Checking},
+		},
+	})
+}
+
+func TestForcedMoves(t *testing.T) {
+	play(t, Limits{}, Checking, map[string][]line{
+		"work has one HandOffTimeout": {
+			{0, marker(working), Announce | Serve, Working},
+			{10, Force{}, 0, Working},
+			{15, Force{}, 0, Working},
+			{17.9, Tick{}, 0, Working},
+			{18, Tick{}, Cut, Cancelled},
+			{19, Abort{}, 0, Cancelled},
+		},
+		"a stash follows early": {
+			{0, Force{}, 0, Checking},
+			{0, marker(stashing), Announce | Serve, Working},
+			{1.9, Tick{}, 0, Working},
+			{2, Tick{}, Inspect, Working},
+			{2, seen(stashing), Stop, Stopping},
+		},
+		"a write ends at the deadline": {
+			{0, Force{}, 0, Checking},
+			{7.9, seen(awaiting), 0, Checking},
+			{8, Tick{}, Inspect, Checking},
+			{8.1, seen(queued), Stop, Stopping},
+		},
+		"a write that hangs is cancelled": {{0, Force{}, 0, Checking}, {1, seen(awaiting), 0, Checking}, {8.5, Tick{}, Cut, Cancelled}},
+		"an abort doesn't wait":           {{1, Abort{}, Cut, Cancelled}},
+	})
+}
+
+func TestUnmarkedEntities(t *testing.T) {
+	play(t, Limits{}, Unmarked, map[string][]line{
+		"a start leads to a marker":          {{1, Tick{}, 0, Unmarked}, {2, Started{}, Mark, Checking}},
+		"a start keeps the deadline":         {{0, Force{}, 0, Unmarked}, {5, Started{}, Mark, Checking}, {9, Tick{}, Cut, Cancelled}},
+		"a passivation has the deadline too": {{0, Force{}, 0, Unmarked}, {9, Tick{}, Cut, Cancelled}},
+	})
+}
+
+func TestTheLimitsOfTheProgram(t *testing.T) {
+	begin := line{0, marker(working), Announce | Serve, Working}
+	play(t, Limits{Linger: 30 * time.Second}, Checking, map[string][]line{
+		"old work ends at LingerTimeout": {begin, {29, Tick{}, 0, Working}, {30, Tick{}, Cut, Cancelled}},
+		"new work gets HandOffTimeout": {
+			begin,
+			{28, seen(lifecycle.Activity{Works: true, WorkBegan: at(28)}), 0, Working},
+			{35, Tick{}, 0, Working},
+			{36, Tick{}, Cut, Cancelled},
+		},
+	})
+	play(t, Limits{Idle: 30 * time.Second}, Checking, map[string][]line{
+		"WorkMax counts from the last message": {
+			begin, {20, Used{}, 0, Working}, {40, Tick{}, 0, Working}, {50, Tick{}, 0, Working}, {58, Tick{}, Cut, Cancelled},
+		},
+	})
+}
+
+func TestTheServiceShrinksDuringAMove(t *testing.T) {
+	e := Begin(at(0), &Limits{HandOff: time.Second}, Checking)
+	for _, step := range []struct {
+		input Input
+		want  Service
+	}{
+		{marker(working), ServeAll},
+		{Force{}, ServeReads},
+		{seen(lifecycle.Activity{Works: true, WorksOnlyForReads: true}), ServeDependents},
+		{Abort{}, ServeNone},
+	} {
+		e.Step(at(0), step.input)
+		require.Equal(t, step.want, e.Service())
+	}
+}

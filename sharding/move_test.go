@@ -1,0 +1,279 @@
+package sharding_test
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/sharding"
+)
+
+// twoHosts starts the host of the entity "e", and a second host.
+func (w *world) twoHosts(config func(*sharding.Config[command])) (a, b *node) {
+	a = w.start("a:1", config)
+	w.AwaitUp(20 * time.Second)
+	a.mustRead("e")
+	b = w.start("b:1", config)
+	w.AwaitUp(20 * time.Second)
+	w.pass(time.Second)
+	return a, b
+}
+
+// leave begins to stop nodes, and returns a function that waits for their ends.
+func (w *world) leave(nodes ...*node) (wait func()) {
+	var left sync.WaitGroup
+	for _, n := range nodes {
+		left.Go(func() { w.Stop(n.Cluster) })
+	}
+	return left.Wait
+}
+
+// peek asks the entity "e" with a read-only request.
+func (n *node) peek() reading {
+	r, err := actor.Ask(actor.WithAskTimeout(context.Background(), 30*time.Second), n.sh.Ref("e"), get{Declared: true})
+	require.NoError(n.w.t, err)
+	return r
+}
+
+func TestAnEntityWhoseCallsOverlapStaysUnlessLingerTimeoutIsSet(t *testing.T) {
+	for limit, host := range map[time.Duration]string{0: "a:1", 20 * time.Second: "b:1"} {
+		t.Run(fmt.Sprint("LingerTimeout ", limit), func(t *testing.T) {
+			inBubble(t, func(t *testing.T, w *world) {
+				var j jobs
+				a, b := w.twoHosts(j.config(oneShard, func(c *sharding.Config[command]) { c.LingerTimeout = limit }))
+				const calls = 120
+				for i := range calls {
+					a.sh.Ref("e").Tell(add{N: -6})
+					if i == 0 {
+						a.move(b)
+					}
+					w.pass(3 * time.Second)
+				}
+				require.Equal(t, host, a.mustRead("e").Node)
+				w.pass(5 * time.Second)
+				require.Equal(t, "b:1", a.mustRead("e").Node)
+				require.EqualValues(t, calls, j.finished.Load())
+			})
+		})
+	}
+}
+
+// countingDown makes counters tell themselves the next lower number, half a second after each add.
+func countingDown(w *world, changes ...func(*sharding.Config[command])) func(*sharding.Config[command]) {
+	return script(func(s *scripted) {
+		s.receive = func(ctx *actor.Context, msg command, next func()) {
+			next()
+			if m, _ := msg.(add); m.N > 1 {
+				w.pass(500 * time.Millisecond)
+				ctx.Tell(ctx.Self(), add{N: m.N - 1})
+			}
+		}
+	}, changes...)
+}
+
+func TestAJobInStepsEndsOnItsHostInAVoluntaryMove(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a, b := w.twoHosts(countingDown(w, oneShard))
+		a.sh.Ref("e").Tell(add{N: 60})
+		a.move(b)
+		w.pass(25 * time.Second)
+		require.Equal(t, 1, b.requirePrompt([]string{"e"}, 1500*time.Millisecond, "a:1"))
+		w.pass(10 * time.Second)
+		require.Len(t, w.received("e"), 60)
+		require.Equal(t, "b:1", b.mustRead("e").Node)
+	})
+}
+
+func TestMessagesToItselfFollowAnEntityAtALeave(t *testing.T) {
+	for _, whole := range []bool{false, true} {
+		t.Run(fmt.Sprint("whole shards: ", whole), func(t *testing.T) {
+			inBubble(t, func(t *testing.T, w *world) {
+				a, _ := w.twoHosts(countingDown(w, oneShard, func(c *sharding.Config[command]) { c.WholeShards = whole }))
+				a.sh.Ref("e").Tell(add{N: 60})
+				w.Stop(a.Cluster)
+				w.pass(30 * time.Second)
+				require.Len(t, w.received("e"), 60)
+				require.IsDecreasing(t, w.received("e"))
+			})
+		})
+	}
+}
+
+func TestAnUrgentMessageOvertakesTheBacklogOfAMovingEntity(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		getsFirst := actor.Mailbox{Priority: func(msg any) int {
+			if _, urgent := msg.(get); urgent {
+				return 0
+			}
+			return 1
+		}}
+		a, b := w.twoHosts(script(func(s *scripted) {
+			s.receive = func(_ *actor.Context, _ command, next func()) {
+				w.pass(100 * time.Millisecond)
+				next()
+			}
+		}, oneShard, func(c *sharding.Config[command]) { c.Options = []actor.SpawnOption{getsFirst} }))
+		for i := range 300 {
+			a.sh.Ref("e").Tell(add{N: i})
+		}
+		a.move(b)
+		w.pass(2 * time.Second)
+		a.sh.Ref("e").Tell(add{N: 300})
+		require.Equal(t, 1, a.requirePrompt([]string{"e"}, 500*time.Millisecond, "a:1"))
+		w.pass(10 * time.Second)
+		require.Equal(t, 1, a.requirePrompt([]string{"e"}, 500*time.Millisecond, "b:1"), "the backlog follows")
+		w.pass(25 * time.Second)
+		require.Len(t, w.received("e"), 301)
+		require.IsIncreasing(t, w.received("e"))
+	})
+}
+
+func TestAReadDuringALeaveWaitsOnlyBehindEarlierMessages(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var j jobs
+		a, b := w.twoHosts(j.config(oneShard))
+		a.sh.Ref("e").Tell(add{N: -7})
+		defer w.leave(a)()
+		w.pass(2 * time.Second)
+		require.Equal(t, "a:1", b.peek().Node)
+
+		b.sh.Ref("e").Tell(add{N: 5})
+		after := b.peek()
+		require.Equal(t, "b:1", after.Node)
+		require.Equal(t, 5, after.Sum)
+		require.EqualValues(t, 1, j.finished.Load())
+	})
+}
+
+func TestReadsThatBeginWorkAreNotCutOffAtALeave(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a, b := w.twoHosts(script(func(s *scripted) {
+			s.receive = func(ctx *actor.Context, _ command, next func()) { work(ctx, 2*time.Second, next) }
+		}, oneShard))
+		a.sh.Ref("e").Tell(add{})
+		defer w.leave(a)()
+		var asks sync.WaitGroup
+		var failed atomic.Int32
+		for range 24 {
+			asks.Go(func() {
+				if _, err := actor.Ask(t.Context(), b.sh.Ref("e"), get{Declared: true}); err != nil {
+					failed.Add(1)
+				}
+			})
+			w.pass(500 * time.Millisecond)
+		}
+		asks.Wait()
+		require.Zero(t, failed.Load())
+	})
+}
+
+func TestEntitiesOfTwoLeavingHostsAnswerEachOther(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var answered atomic.Int32
+		all := ids(30)
+		start := func(addr string) (n *node) {
+			n = w.start(addr, script(func(s *scripted) {
+				s.receive = func(ctx *actor.Context, msg command, next func()) {
+					if _, begins := msg.(add); !begins {
+						next()
+						return
+					}
+					actor.Go(ctx, func(c context.Context) (_ reading, err error) {
+						w.pass(2 * time.Second)
+						for i := 0; i < len(all) && err == nil; i++ {
+							_, err = actor.Ask(c, n.sh.Ref(all[i]), get{})
+						}
+						return reading{}, err
+					}, func(_ reading, err error) {
+						if err == nil {
+							answered.Add(1)
+						}
+					})
+				}
+			}))
+			return n
+		}
+		a, b, c := start("a:1"), start("b:1"), start("c:1")
+		w.AwaitUp(20 * time.Second)
+		w.pass(2 * time.Second)
+		for _, id := range all {
+			a.mustRead(id)
+			a.sh.Ref(id).Tell(add{})
+		}
+		require.NotEmpty(t, b.sh.Shards())
+		require.NotEmpty(t, c.sh.Shards())
+		w.leave(b, c)()
+		w.pass(time.Second)
+		require.EqualValues(t, len(all), answered.Load())
+	})
+}
+
+func TestPassivateEndsTheStayOfALingeringEntity(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var j jobs
+		a, b := w.twoHosts(j.config(oneShard))
+		a.sh.Ref("e").Tell(add{N: -3600})
+		a.move(b)
+		w.pass(2 * time.Second)
+		a.sh.Ref("e").Tell(goAway{})
+		w.Until("the entity has stopped", 10*time.Second, func() bool { return w.living() == 0 })
+	})
+}
+
+func TestFinishedEntitiesStayForgottenAfterAFullStop(t *testing.T) {
+	for _, apart := range []time.Duration{0, 100 * time.Millisecond, time.Second} {
+		t.Run(fmt.Sprint(apart, " apart"), func(t *testing.T) {
+			store := persistence.NewMemory()
+			config := script(func(s *scripted) {
+				s.receive = func(ctx *actor.Context, msg command, next func()) {
+					if _, begins := msg.(add); begins {
+						work(ctx, 5*time.Second, func() { sharding.Passivate(ctx) })
+					}
+					next()
+				}
+			}, remembering(store))
+			inBubble(t, func(t *testing.T, w *world) {
+				a, b := w.twoHosts(config)
+				for _, id := range ids(30) {
+					a.mustRead(id)
+					a.sh.Ref(id).Tell(add{})
+				}
+				w.pass(100 * time.Millisecond)
+				left := w.leave(b)
+				w.pass(apart)
+				w.Stop(a.Cluster)
+				left()
+				w.start("a:1", config)
+				w.pass(30 * time.Second)
+				require.Equal(t, 1, w.living(), `only "e" hasn't finished`)
+			})
+		})
+	}
+}
+
+func TestTheStateOfALateFollowerIsKeptForPassivateAfter(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		start := func(addr string) *node {
+			return w.startCaches(addr, func(c *sharding.Config[command]) {
+				oneShard(c)
+				c.PassivateAfter = 12 * time.Second
+				c.New = func(e *sharding.Entity) actor.Receiver[command] { return &slowCache{cache{id: e.ID(), node: addr}} }
+			})
+		}
+		a := start("a:1")
+		a.mustRead("e")
+		b := start("b:1")
+		a.mustRead("idle")
+		a.sh.Ref("e").Tell(add{N: 7})
+		a.move(b)
+		w.pass(18 * time.Second)
+		require.Equal(t, 7, b.mustRead("e").Sum)
+	})
+}
