@@ -4,10 +4,12 @@
 // # Guarantees
 //
 //   - A [Pacer] runs one step at a time, and pauses after each step. The job with the earliest due time comes first.
-//   - A step is no larger than the due time requires.
+//   - A step is no larger than the due time requires, unless there are stragglers.
 //   - A step whose units are acknowledged ends when seven eighths of them have ended. Such steps grow only while a larger
 //     step isn't slower in proportion. So the work misses its due time rather than fill the queue of a saturated
 //     processor or database.
+//   - A step doesn't wait for stragglers, however many there are: units that take eight times as long as the median of
+//     the step's ended units.
 //   - While acknowledgements don't come, only a small step begins every 5 to 20 s. Late acknowledgements still count, so
 //     units that merely wait for long, side by side, get large steps.
 //   - Each unit of a job is started exactly once.

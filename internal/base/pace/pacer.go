@@ -58,11 +58,11 @@ type progress struct {
 	sample
 	id           Step
 	acknowledged bool
-	began, heard time.Time // heard is the time of the latest acknowledgement
-	room         int       // units that may still be started
-	pending      int       // units that will be acknowledged
-	done         int       // acknowledgements
-	needed       int       // acknowledgements that complete the step; 0 while it starts units
+	began, heard time.Time       // heard is the time of the latest acknowledgement
+	room         int             // units that may still be started
+	pending      int             // units that will be acknowledged
+	done         []time.Duration // when each acknowledgement has come, since began
+	needed       int             // acknowledgements that complete the step; 0 while it starts units
 }
 
 // Pacer runs jobs in steps. It is safe for concurrent use, and holds no lock while it calls a job. So callers of Add and
@@ -115,8 +115,8 @@ func (p *Pacer) Done(step Step) {
 		return
 	}
 	now := p.now()
-	s.done, s.silence, s.heard = s.done+1, max(s.silence, now.Sub(s.heard)), now
-	if s.done != s.needed {
+	s.done, s.silence, s.heard = append(s.done, now.Sub(s.began)), max(s.silence, now.Sub(s.heard)), now
+	if len(s.done) != s.needed {
 		return
 	}
 	p.complete(s)
@@ -225,24 +225,40 @@ func (p *Pacer) await(s *progress) {
 	case s.needed == 0 || p.open[s.id] == nil: // in the second case, an earlier step has completed meanwhile
 		delete(p.open, s.id)
 		p.endStep(s)
-	case s.done >= s.needed:
+	case len(s.done) >= s.needed:
 		p.complete(s)
 		p.endStep(s)
 	default:
-		p.deadline = p.after(p.sizer.patience(len(p.open)), func() { p.stopWaiting(s) })
+		p.wait(s, p.sizer.firstLook(), p.sizer.patience(len(p.open)))
 	}
 }
 
-// stopWaiting goes on with a small step. The late step stays open, because only its end tells slow units from stuck units.
-func (p *Pacer) stopWaiting(s *progress) {
+// wait looks at a step after an interval. patience is the time that the step has left. The caller holds the lock.
+func (p *Pacer) wait(s *progress, interval, patience time.Duration) {
+	interval = min(interval, patience)
+	p.deadline = p.after(interval, func() { p.look(s, interval, patience-interval) })
+}
+
+// look ends a step that waits only for stragglers. When the patience is over, look goes on with a small step. The late step
+// then stays open, because only its end tells slow units from stuck units.
+func (p *Pacer) look(s *progress, interval, patience time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.open[s.id] != s {
 		return // a step has completed while the timer fired
 	}
 	p.deadline = nil
-	p.sizer.stalled()
-	p.endStep(s)
+	switch median, straggles := hasStragglers(s.done, p.now().Sub(s.began)); {
+	case straggles:
+		p.sizer.straggled(s.size, median)
+		clear(p.open)
+		p.endStep(s)
+	case patience > 0:
+		p.wait(s, 2*interval, patience)
+	default:
+		p.sizer.stalled()
+		p.endStep(s)
+	}
 }
 
 // complete sizes the next steps by a step that has got its acknowledgements. The caller holds the lock.

@@ -221,3 +221,22 @@ func TestOnlyOverdueJobsAreAssisted(t *testing.T) {
 		require.Equal(t, want, started)
 	}
 }
+
+func TestStragglersHoldUpNoHealthyUnits(t *testing.T) {
+	for _, slowOfTen := range []int{2, 5, 9} {
+		for _, healthy := range []time.Duration{0, 50 * time.Millisecond} {
+			var first, last time.Time
+			runJob(t, 20_000, 20*time.Second, func(now time.Time, unit int) time.Duration {
+				if unit == 0 {
+					first = now
+				}
+				last = now
+				if unit%10 < slowOfTen {
+					return time.Duration(2+unit%29) * time.Second
+				}
+				return healthy
+			})
+			require.Less(t, last.Sub(first), 10*time.Second, "%d of 10 units are slow, and the others take %v", slowOfTen, healthy)
+		}
+	}
+}

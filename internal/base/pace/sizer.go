@@ -16,6 +16,10 @@ const (
 	// From a duration of longStep, too few steps fit before a due time for doubling. Such steps grow by up to growthMax.
 	longStep  = time.Second
 	growthMax = 16
+	// A unit is a straggler if it takes stragglerFactor times as long as the median of the units that have ended. A step looks
+	// for stragglers after longStep, or from stragglerWaitMin on if an earlier step had stragglers.
+	stragglerFactor  = 8
+	stragglerWaitMin = 100 * time.Millisecond
 )
 
 // sample describes a step whose acknowledgements have come.
@@ -31,11 +35,12 @@ func (m sample) isSimultaneous() bool { return m.silence >= m.took*3/4 }
 
 // sizer chooses the sizes of steps and pauses from the durations of earlier steps. The zero value has seen no step.
 type sizer struct {
-	behind   bool          // the due time has required a larger step than the latest
-	cycle    time.Duration // of the latest step with its pause
-	limit    int           // for the next step with acknowledgements
-	baseline sample        // tells how long units take without a queue
-	queued   bool          // the units of some step have queued
+	behind    bool          // the due time has required a larger step than the latest
+	cycle     time.Duration // of the latest step with its pause
+	limit     int           // for the next step with acknowledgements
+	baseline  sample        // tells how long units take without a queue
+	queued    bool          // the units of some step have queued
+	straggles bool          // a step has left stragglers behind since the last stall
 }
 
 // next returns the size of the next step, given the units that remain and the time that is left for them.
@@ -46,6 +51,9 @@ func (s *sizer) next(units int, left time.Duration, acknowledged bool) int {
 	}
 	steps := max(1, int64(left/cycle))
 	needed := int((int64(units) + steps - 1) / steps)
+	if s.straggles && acknowledged { // each step waits for stragglers in vain, which only large steps make up for
+		needed = units
+	}
 	s.behind = needed > limit
 	return min(max(stepMin, needed), limit)
 }
@@ -68,8 +76,35 @@ func (s *sizer) patience(open int) time.Duration {
 	return min(time.Duration(open)*max(patienceMin, growthMax*s.baseline.took), patienceMax)
 }
 
+// hasStragglers reports whether all pending units of a step are stragglers. done has the ascending times of the acknowledgements.
+// Units that queue for a shared resource are no stragglers: they end at an even rate, so their median is half of the step.
+func hasStragglers(done []time.Duration, waited time.Duration) (median time.Duration, straggles bool) {
+	if len(done) == 0 {
+		return 0, false
+	}
+	median = done[(len(done)-1)/2]
+	return median, waited >= stragglerFactor*median
+}
+
+// firstLook returns how long a step waits before it looks for stragglers.
+func (s *sizer) firstLook() time.Duration {
+	if s.straggles {
+		return stragglerWaitMin
+	}
+	return longStep
+}
+
+// straggled sizes the next step by the units that weren't stragglers.
+func (s *sizer) straggled(size int, median time.Duration) {
+	if !s.straggles { // a shared resource may have stalled in the middle of the step; a small step finds out
+		s.straggles, s.limit = true, stepMin
+		return
+	}
+	s.adapt(sample{size: size, took: median, silence: median})
+}
+
 // stalled records that a step gets no acknowledgements in time.
-func (s *sizer) stalled() { s.limit = stepMin }
+func (s *sizer) stalled() { s.straggles, s.limit = false, stepMin }
 
 // adapt sets the limit. Units that wait side by side take about as long in a large step as in a small step. Units that queue
 // for a shared resource don't.
