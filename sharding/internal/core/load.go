@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// LeastLoad moves shards by their measured load, until no host has much more load for its weight than the
-// others. It is for types whose entities differ widely, so that equal numbers of shards aren't equal work. While
+// LeastLoad moves shards by their measured load, until no host has much more or much less load for its weight than
+// the others. It is for types whose entities differ widely, so that equal numbers of shards aren't equal work. While
 // there is hardly any load, or a host doesn't measure its load, the numbers of shards decide as with [LeastShards].
 // Set it on all hosts. The zero value is ready to use.
 type LeastLoad struct {
@@ -33,6 +33,8 @@ func (LeastLoad) Rebalance(owners []int, hosts []Host) []int {
 const (
 	excessiveLoad = 1.15 // of a host for which a plan is made
 	settledLoad   = 1.1  // that a plan aims at
+	deficientLoad = 0.75 // of a host that gets shards although no load is excessive
+	filledLoad    = 0.9  // that such a host is brought to
 	gainMin       = 0.03
 
 	// A load is in microseconds of work a second, or in entities. Below these means per host, the load says nothing.

@@ -12,6 +12,7 @@ type board struct {
 	shards         []float64
 	owners         []int // -1 if the shard can't move
 	mean           float64
+	meanShard      float64
 	steps          []step
 }
 
@@ -20,9 +21,10 @@ type step struct{ shard, to int }
 // planStepsMax bounds the work for one plan. The next plan continues.
 const planStepsMax = 256
 
-// plan returns moves that relieve the hosts with an excessive load, the busiest host first.
+// plan returns moves that relieve the hosts with an excessive load, the busiest host first, and then moves that fill the hosts
+// with far too little load.
 func (b *board) plan() []step {
-	b.mean = sum(b.hosts) / sum(b.weights)
+	b.mean, b.meanShard = sum(b.hosts)/sum(b.weights), sum(b.hosts)/float64(len(b.shards))
 	busiestFirst := make([]int, len(b.hosts))
 	for i := range busiestFirst {
 		busiestFirst[i] = i
@@ -38,11 +40,53 @@ func (b *board) plan() []step {
 		if trial.level(host) > excessiveLoad {
 			trial.makeRoom(host)
 		}
-		if trial.level(host) <= before-gainMin {
+		if trial.level(host) <= before-gainMin || len(trial.steps) == planStepsMax {
 			*b = trial
 		}
 	}
+	b.fill()
 	return b.steps
+}
+
+// fill moves shards to the hosts with a deficient load. Among many hosts, an empty host makes no other load excessive.
+func (b *board) fill() {
+	for to := range b.hosts {
+		if b.level(to) >= deficientLoad {
+			continue
+		}
+		for b.level(to) < filledLoad && len(b.steps) < planStepsMax {
+			shard := b.spare(to)
+			if shard < 0 {
+				break
+			}
+			b.move(shard, to)
+		}
+	}
+}
+
+// spare returns the heaviest shard of the busiest host that can give one to the host to, or -1. The receiver must stay clearly
+// below the former load of that host, or varying measurements would move the shard back.
+func (b *board) spare(to int) int {
+	best := -1
+	for shard, owner := range b.owners {
+		if owner < 0 || b.isNegligible(shard) {
+			continue
+		}
+		after := b.level(to) + b.levelOf(b.shards[shard], to)
+		if after > settledLoad || after > filledLoad*b.level(owner) {
+			continue
+		}
+		if best < 0 || cmp.Or(cmp.Compare(b.level(owner), b.level(b.owners[best])), cmp.Compare(b.shards[shard], b.shards[best])) > 0 {
+			best = shard
+		}
+	}
+	return best
+}
+
+// isNegligible reports whether a shard that may move is too light to be worth it, both for its host and beside the other shards.
+func (b *board) isNegligible(shard int) bool {
+	load := b.shards[shard]
+	return b.levelOf(load, b.owners[shard]) < gainMin/10 && load < b.meanShard/4
 }
 
 // relieve moves shards from a host to the least loaded host, while that lowers the higher of their two loads.
@@ -51,7 +95,7 @@ func (b *board) relieve(host int) {
 		to := b.leastLoaded()
 		best, least, heaviest := -1, b.level(host), b.heaviest(host)
 		for shard, owner := range b.owners {
-			if owner != host || b.levelOf(b.shards[shard], host) < gainMin/10 {
+			if owner != host || b.isNegligible(shard) {
 				continue
 			}
 			if shard == heaviest && b.levelOf(b.shards[shard], to) > settledLoad && b.weights[to] <= b.weights[host] {
