@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
+	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/roster"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
@@ -92,6 +93,7 @@ func (r *region) Receive(ctx *actor.Context) {
 		r.drain(ctx)
 	case *owner.Leave:
 		r.leaves.Add(m)
+		r.core.LimitLeave(transit.Remaining(r.sys) - r.config.HandOffTimeout) // the last batch needs its time too
 		r.core.Leave(now)
 	case owner.Force:
 		r.leaves.Force()

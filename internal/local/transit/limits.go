@@ -38,3 +38,6 @@ func Silence(sys *actor.System, phase actor.Phase) time.Duration {
 func Patience(sys *actor.System, phase actor.Phase) time.Duration {
 	return max(sys.PhaseTimeout(phase)/2, Silence(sys, phase))
 }
+
+// Remaining returns the time that the stop's budget leaves to the current phase, at most [Max].
+func Remaining(sys *actor.System) time.Duration { return budgetOf(sys).Allow(sys.Clock().Now(), Max) }

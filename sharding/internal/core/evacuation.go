@@ -15,6 +15,7 @@ const (
 // stopped, so a populous region hands off few shards at a time. That costs little while the stops only need processors. If they
 // wait for work, a store or the network, the batches fall behind their schedule, and the remaining batches have the usual size.
 type evacuation struct {
+	reason   Reason
 	began    time.Time
 	shards   int           // at the beginning
 	batch    int           // shards at a time; 0: as usual

@@ -283,8 +283,9 @@ func (c *Coordinator) evacuate(now time.Time, p *peer) {
 		p.evacuation = evacuation{}
 		return
 	}
-	if p.evacuation.began.IsZero() {
+	if p.evacuation.began.IsZero() || p.evacuation.reason != why { // a leave may have less time than the drain before it
 		p.evacuation = newEvacuation(now, len(p.shards), p.entities, 2*c.HoldMax)
+		p.evacuation.reason = why
 	}
 	must := why == HostLeft
 	limit := p.evacuation.limit(now, len(p.shards), max(c.HandOffsMin, len(p.shards)/8))

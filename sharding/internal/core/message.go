@@ -78,7 +78,7 @@ type (
 		Awaits []Home
 		// Loads has the load of each of Hosted plus 1, or 0 if that is unknown. It is nil if the region measures nothing.
 		Loads []uint32
-		// Entities is about how many entities the region runs, if stopping them takes time; otherwise 0.
+		// Entities is about how many entities the region runs, if stopping them takes time and the region has that time; otherwise 0.
 		Entities uint32
 		// Journal is the id of the journal of the entities; empty if it is unknown. Release 0.5 neither sends nor reads the field.
 		Journal string

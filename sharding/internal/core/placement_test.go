@@ -345,3 +345,18 @@ func TestSmallBatchesEndWhenTheyFallBehind(t *testing.T) {
 		require.LessOrEqual(t, took, usual+1500*time.Millisecond)
 	}
 }
+
+func TestALeaveHasSmallBatchesOnlyIfTheyFitItsBudget(t *testing.T) {
+	for spare, want := range map[time.Duration]int{time.Minute: 1, 5 * time.Second: 16} {
+		s := newService(nil, "", "")
+		r := s.regions[s.members[1].Node]
+		s.starts = func(Node) Starts { return Starts{Running: 1_000_000} }
+		s.run(time.Second)
+		stopping := 0
+		s.stop = func(uint32) { stopping++ }
+		r.LimitLeave(spare)
+		r.Leave(s.now)
+		s.step(0)
+		require.Equal(t, want, stopping, "with %v to spare", spare)
+	}
+}

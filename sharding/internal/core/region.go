@@ -73,10 +73,11 @@ type Region struct {
 	// revoked has the newest grant of each shard that this region has given up or refused.
 	// If such a grant arrives again, the region must not host the shard: there could be a
 	// second instance.
-	revoked  map[uint32]actor.Epoch
-	remnants map[Grant]Urgency
-	warmUp   warmUp
-	entities uint32 // that it runs; 0 if they are fewer than populousMin
+	revoked       map[uint32]actor.Epoch
+	remnants      map[Grant]Urgency
+	warmUp        warmUp
+	entities      uint32 // that it runs; 0 if they are fewer than populousMin
+	leavesInHaste bool   // see LimitLeave
 
 	session uint64 // number of the current lease; 0: none
 
@@ -346,7 +347,7 @@ func (r *Region) registration() Register {
 	return Register{
 		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: hosted, Session: r.session,
 		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
-		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entities, Journal: r.Journal,
+		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal,
 	}
 }
 

@@ -79,6 +79,19 @@ func (r *Region) Observe(now time.Time, s Starts) {
 	}
 }
 
+// LimitLeave says how much time a leave can spend on small batches. If their schedule doesn't fit, the region doesn't ask for them.
+func (r *Region) LimitLeave(spare time.Duration) {
+	r.leavesInHaste = time.Duration(r.entities)*timePerEntity+scheduleSlack > spare
+}
+
+// entitiesToPace returns Register.Entities.
+func (r *Region) entitiesToPace() uint32 {
+	if r.leavesInHaste {
+		return 0
+	}
+	return r.entities
+}
+
 // Prove says that this node has been ready.
 func (r *Region) Prove(now time.Time) {
 	if r.Unproven {
