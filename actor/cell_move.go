@@ -79,14 +79,6 @@ func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool)
 	return true
 }
 
-func (visitor) Outranks(actor PID, msg any) bool {
-	if actor.p == nil {
-		return false
-	}
-	c, isLocal := actor.p.t.(*cell)
-	return isLocal && c.mailbox.special != nil && c.mailbox.special.outranksMarker(msg)
-}
-
 func isMarker(msg any) bool {
 	d, ok := untraced(msg).(lifecycle.Drain)
 	return ok && d.Marker && !d.IsCancelled()

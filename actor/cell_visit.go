@@ -9,21 +9,34 @@ func (s *System) offerVisitor() {
 	_, _ = Extension(s, func(*System) (lifecycle.Visitor[PID], error) { return visitor{}, nil }) // creation can't fail
 }
 
-func (visitor) Visit(actor PID, f func(lifecycle.Turn[PID])) {
+// visited returns the cell of a local actor, or nil.
+func visited(actor PID) *cell {
 	if actor.p == nil {
-		return
+		return nil
 	}
-	if c, isLocal := actor.p.t.(*cell); isLocal {
+	c, _ := actor.p.t.(*cell)
+	return c
+}
+
+func (visitor) Visit(actor PID, f func(lifecycle.Turn[PID])) {
+	if c := visited(actor); c != nil {
 		c.signal(signal{kind: signalVisit, then: &continuation{fn: func() { f(hostedTurn{c}) }}})
 	}
 }
 
 func (visitor) IsWorking(actor PID) bool {
-	if actor.p == nil {
-		return false
-	}
-	c, isLocal := actor.p.t.(*cell)
-	return isLocal && c.status.isWorking()
+	c := visited(actor)
+	return c != nil && c.status.isWorking()
+}
+
+func (visitor) IsAwaiting(actor PID) bool {
+	c := visited(actor)
+	return c != nil && c.mailbox.state.Load()&held != 0
+}
+
+func (visitor) Outranks(actor PID, msg any) bool {
+	c := visited(actor)
+	return c != nil && c.mailbox.special != nil && c.mailbox.special.outranksMarker(msg)
 }
 
 // hostedTurn is the lifecycle.Turn of a cell.

@@ -277,3 +277,17 @@ func TestTheStateOfALateFollowerIsKeptForPassivateAfter(t *testing.T) {
 		require.Equal(t, 7, b.mustRead("e").Sum)
 	})
 }
+
+func TestARebalanceMovesIdleShardsFirst(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var j jobs
+		a, first, _ := w.busyHost(j.config(), 0)
+		for _, id := range first[:6] {
+			a.sh.Ref(id).Tell(add{N: -60})
+		}
+		b := w.start("b:1", j.config())
+		w.pass(20 * time.Second)
+		require.Len(t, b.sh.Shards(), 6)
+		require.Equal(t, 6, a.requirePrompt(first[6:], time.Second, "b:1"))
+	})
+}

@@ -55,6 +55,8 @@ type region struct {
 	drains  []*drain
 
 	measuredAt time.Time
+	membersAt  time.Time // of the latest change of the members
+	busyAt     time.Time // of the latest look for busy shards
 
 	handOff    core.BeginHandOff                          // the latest of this node's own shards
 	heldAt     time.Time                                  // when a hand-off of another node has last begun, or was repeated

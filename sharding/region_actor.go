@@ -169,6 +169,7 @@ func (r *region) members(ctx *actor.Context, now membership.View) {
 	}
 	r.view.Store(v)
 	r.core.Members(ctx.Now(), next)
+	r.membersAt, r.busyAt = ctx.Now(), time.Time{}
 	if c := r.coordinator.Load(); c != nil && now.SelfMember().Status != membership.Exiting { // then it is about to stop
 		ctx.Tell(*c, v)
 	}

@@ -11,12 +11,22 @@ import (
 
 const measureEvery = 2 * time.Second
 
+// rebalancesWithin is how long after a change of the members a region reports its busy shards. Few shards move later.
+const rebalancesWithin = 5 * time.Minute
+
 // observe passes the state of this node to the core. It is called at each tick.
 func (r *region) observe(now time.Time) {
 	r.checkFitness(now)
 	r.core.Observe(now, core.Starts(r.host.TakeStarts()))
 	if r.core.Measures && now.Sub(r.measuredAt) >= measureEvery {
 		r.measure(now)
+	}
+	switch {
+	case now.Sub(r.membersAt) > rebalancesWithin:
+		r.core.SetBusy(now, nil)
+	case now.Sub(r.busyAt) >= measureEvery:
+		r.busyAt = now
+		r.core.SetBusy(now, r.host.BusyShards())
 	}
 }
 

@@ -41,6 +41,8 @@ type Visitor[P any] interface {
 	Visit(actor P, f func(Turn[P]))
 	// IsWorking reports whether a local actor has accepted work that a [Drain] would wait for. It is safe on every goroutine.
 	IsWorking(actor P) bool
+	// IsAwaiting reports whether a local actor takes no messages at present, as during actor.Await. It is safe on every goroutine.
+	IsAwaiting(actor P) bool
 	// Outranks reports whether a message has a higher priority than some message that was in the mailbox of a local actor
 	// when the last marker arrived. It is safe on every goroutine.
 	Outranks(actor P, msg any) bool

@@ -82,6 +82,8 @@ type (
 		Entities uint32
 		// Journal is the id of the journal of the entities; empty if it is unknown. Release 0.5 neither sends nor reads the field.
 		Journal string
+		// Busy are the shards whose entities have long work. Releases before 0.6 neither send nor read the field.
+		Busy []uint32
 	}
 	// GetHomes asks where shards are, because messages wait for them.
 	GetHomes struct {

@@ -39,6 +39,7 @@ type peer struct {
 	shards     []uint32
 	moving     int // number of shards being handed over, without those in slow hand-offs
 	evacuation evacuation
+	busy       []uint32 // see Register.Busy
 	releaseAt  time.Time
 	tell       []Home
 }
@@ -126,7 +127,7 @@ func (p *peer) update(m Register) (changed bool) {
 	p.registered, p.seq, p.session, p.weight = true, m.Seq, m.Session, m.Weight
 	p.proxy, p.leaving, p.draining = m.Proxy, m.Leaving, m.Draining
 	p.byEntity, p.unproven, p.warming, p.recovers = m.ByEntity, m.Unproven, m.Warming, m.Recovers
-	p.entities, p.journal = m.Entities, m.Journal
+	p.entities, p.journal, p.busy = m.Entities, m.Journal, m.Busy
 	return changed
 }
 

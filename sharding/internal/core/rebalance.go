@@ -54,7 +54,7 @@ func (c *Coordinator) chooseMoves(now time.Time, owners []int) ([]int, Reason) {
 	hosts := c.forRebalance(now)
 	switch s := c.Strategy.(type) {
 	case LeastShards:
-		if moves := s.rebalance(owners, hosts, c.othersOn(hosts)); len(moves) > 0 {
+		if moves := s.rebalance(owners, hosts, c.othersOn(hosts), c.busyShards()); len(moves) > 0 {
 			return moves, ForBalance
 		}
 		return c.evenOut(now, owners, hosts), ForAllTypes
@@ -64,6 +64,17 @@ func (c *Coordinator) chooseMoves(now time.Time, owners []int) ([]int, Reason) {
 		}
 	}
 	return c.Strategy.Rebalance(slices.Clone(owners), hosts), ForBalance
+}
+
+// busyShards returns the shards whose move would leave entities behind.
+func (c *Coordinator) busyShards() map[int]bool {
+	busy := map[int]bool{}
+	for _, p := range c.hostPeers {
+		for _, id := range p.busy {
+			busy[int(id)] = true
+		}
+	}
+	return busy
 }
 
 // calledOff returns the shards that aren't on the host that an operator has chosen.
@@ -85,15 +96,16 @@ func (c *Coordinator) evenOut(now time.Time, owners []int, hosts []Host) []int {
 	}
 	from, to := mostLoaded(hosts, others), leastLoaded(hosts, others)
 	fuller, emptier := hosts[from].Shards+others[from], hosts[to].Shards+others[to]
-	id := slices.Index(owners, from)
-	if hosts[from].Shards != hosts[to].Shards+1 || fuller-emptier < max(2, fuller/8) || id < 0 {
+	shards := idleFirst(len(owners), c.busyShards())
+	at := slices.IndexFunc(shards, func(id int) bool { return owners[id] == from })
+	if hosts[from].Shards != hosts[to].Shards+1 || fuller-emptier < max(2, fuller/8) || at < 0 {
 		return nil
 	}
 	if !c.Others.TakeTurn(now) {
 		c.rebalanceAt = now
 		return nil
 	}
-	return []int{id}
+	return []int{shards[at]}
 }
 
 // isAbsorbing reports whether the last batch is still on its way, or its entities still wait for their recoveries.

@@ -76,8 +76,9 @@ type Region struct {
 	revoked       map[uint32]actor.Epoch
 	remnants      map[Grant]Urgency
 	warmUp        warmUp
-	entities      uint32 // that it runs; 0 if they are fewer than populousMin
-	leavesInHaste bool   // see LimitLeave
+	entities      uint32   // that it runs; 0 if they are fewer than populousMin
+	leavesInHaste bool     // see LimitLeave
+	busy          []uint32 // see SetBusy
 
 	session uint64 // number of the current lease; 0: none
 
@@ -347,7 +348,7 @@ func (r *Region) registration() Register {
 	return Register{
 		Head: r.head(), Shards: r.Shards, Proxy: r.proxy(), Leaving: r.leaving, Draining: r.draining, Hosted: hosted, Session: r.session,
 		Weight: r.Weight, ByEntity: true, Unproven: r.Unproven, Warming: r.warmUp.warming, Recovers: r.warmUp.costly || r.entities > 0,
-		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal,
+		Remnants: r.Remnants(), Awaits: r.awaited(), Loads: r.loads(hosted), Entities: r.entitiesToPace(), Journal: r.Journal, Busy: r.busy,
 	}
 }
 

@@ -54,6 +54,7 @@ type Strategy interface {
 // LeastShards gives a shard to the host with the fewest shards for its weight, and moves shards until
 // the hosts' shares are in proportion to their weights.
 // Among hosts with equal shares it prefers the host with the fewest shards of other types, so the sums are even too.
+// When hosts have come or gone, it moves the shards whose entities have long work last.
 // While some hosts are outdated, unassigned shards go to the other hosts, and assigned shards don't move.
 // The zero value is ready to use.
 type LeastShards struct {
@@ -119,10 +120,10 @@ func compareOthers(others []int, i, j int) int {
 // hosts of equal weight differ by at most one shard. Every call brings them closer together, so
 // rebalancing comes to an end.
 func (s LeastShards) Rebalance(owners []int, hosts []Host) []int {
-	return s.rebalance(owners, hosts, nil)
+	return s.rebalance(owners, hosts, nil, nil)
 }
 
-func (s LeastShards) rebalance(owners []int, hosts []Host, others []int) []int {
+func (s LeastShards) rebalance(owners []int, hosts []Host, others []int, busy map[int]bool) []int {
 	total := 0
 	for _, h := range hosts {
 		if h.Outdated {
@@ -135,16 +136,29 @@ func (s LeastShards) rebalance(owners []int, hosts []Host, others []int) []int {
 	}
 	above, limit := surplus(hosts, others), s.limit(total)
 	var moves []int
-	for shard, i := range owners {
+	for _, shard := range idleFirst(len(owners), busy) {
 		if len(moves) >= limit {
 			break
 		}
-		if i >= 0 && above[i] > 0 {
+		if i := owners[shard]; i >= 0 && above[i] > 0 {
 			above[i]--
 			moves = append(moves, shard)
 		}
 	}
 	return moves
+}
+
+// idleFirst returns all shards, with the busy shards at the end.
+func idleFirst(shards int, busy map[int]bool) []int {
+	var idle, others []int
+	for shard := range shards {
+		if busy[shard] {
+			others = append(others, shard)
+		} else {
+			idle = append(idle, shard)
+		}
+	}
+	return append(idle, others...)
 }
 
 // surplus returns how many shards each host must give up until no move would make the shares

@@ -1,6 +1,9 @@
 package core
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // Starts is what a node has observed of its entities' starts since the last observation. A start includes the
 // entity's recovery.
@@ -77,6 +80,14 @@ func (r *Region) Observe(now time.Time, s Starts) {
 	if (warmedUp || populous != wasPopulous) && r.registered && r.byEntity {
 		r.registerAt = now
 	}
+}
+
+// SetBusy names the shards whose entities have long work, in ascending order. A rebalance moves those shards last.
+func (r *Region) SetBusy(now time.Time, shards []uint32) {
+	if r.registered && !slices.Equal(shards, r.busy) {
+		r.registerAt = now
+	}
+	r.busy = shards
 }
 
 // LimitLeave says how much time a leave can spend on small batches. If their schedule doesn't fit, the region doesn't ask for them.

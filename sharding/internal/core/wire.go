@@ -108,10 +108,13 @@ func (m Register) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = wire.AppendUvarint(b, uint64(len(m.Remnants)))
 	b = appendShards(appendHomes(b, m.Awaits), m.Loads)
 	b = wire.AppendUvarint(b, uint64(m.Entities))
-	if m.Journal == "" {
+	if m.Journal != "" || len(m.Busy) > 0 {
+		b = wire.AppendString(b, m.Journal)
+	}
+	if len(m.Busy) == 0 {
 		return b, nil
 	}
-	return wire.AppendString(b, m.Journal), nil
+	return appendShards(append(b, 1), m.Busy), nil
 }
 
 // DecodeWire reads what AppendWire wrote.
@@ -136,6 +139,9 @@ func (m *Register) DecodeWire(_ codec.Scope, b []byte) error {
 		m.Entities = uint32(min(r.Uvarint(), math.MaxUint32))
 		if r.Len() > 0 {
 			m.Journal = r.String()
+		}
+		if readOptional(r) == 1 {
+			m.Busy = readShards(r)
 		}
 	}
 	if remnants > uint64(len(claims)) {

@@ -142,3 +142,24 @@ func (t *Table) TakeUsage(shard uint32) (u Usage) {
 	})
 	return u
 }
+
+// busyScanMax is the number of entities up to which a node looks for long work. The look reads the actor of each entity.
+const busyScanMax = 100_000
+
+// BusyShards returns the hosted shards in which an entity has work in the background.
+func (t *Table) BusyShards() (busy []uint32) {
+	if t.counters.running.Load() > busyScanMax {
+		return nil
+	}
+	for shard := range uint32(len(t.routes)) {
+		t.withHosted(shard, func(s *entitySet) {
+			for r := range s.records.all() {
+				if t.visitor.IsWorking(r.pid) && !t.visitor.IsAwaiting(r.pid) {
+					busy = append(busy, shard)
+					return
+				}
+			}
+		})
+	}
+	return busy
+}
