@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/sharding"
 )
@@ -289,5 +290,24 @@ func TestARebalanceMovesIdleShardsFirst(t *testing.T) {
 		w.pass(20 * time.Second)
 		require.Len(t, b.sh.Shards(), 6)
 		require.Equal(t, 6, a.requirePrompt(first[6:], time.Second, "b:1"))
+	})
+}
+
+func TestAnEntityThatNeverRestsIsNamedUntilItHasFollowed(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var j jobs
+		a, b := w.twoHosts(j.config(oneShard))
+		a.sh.Ref("e").Tell(add{N: -90})
+		a.move(b)
+		w.pass(70 * time.Second)
+		state, err := b.sh.State(t.Context())
+		require.NoError(t, err)
+		require.Contains(t, fmt.Sprint(state.Regions), `not yet at rest on a:1: "e"`)
+		faults := condition.Of(a.System()).Faults(condition.EntitiesRestless)
+		require.Len(t, faults, 1)
+		require.Contains(t, faults[0].Reason, `"e"`)
+
+		w.pass(30 * time.Second)
+		require.Empty(t, condition.Of(a.System()).Faults(condition.EntitiesRestless))
 	})
 }

@@ -58,6 +58,9 @@ type region struct {
 	membersAt  time.Time // of the latest change of the members
 	busyAt     time.Time // of the latest look for busy shards
 
+	restlessAt  time.Time // of the latest look for entities that have lingered for long
+	hasRestless bool
+
 	handOff    core.BeginHandOff                          // the latest of this node's own shards
 	heldAt     time.Time                                  // when a hand-off of another node has last begun, or was repeated
 	arrivals   map[membership.Node]*backpressure.Progress // while a leave waits for markers

@@ -112,6 +112,7 @@ func (r *region) Receive(ctx *actor.Context) {
 
 func (r *region) tick(ctx *actor.Context, now time.Time) {
 	r.observe(now)
+	r.reportRestless(ctx, now)
 	r.core.Tick(now)
 	r.noteTransit(now)
 	r.host.ExpireOffers(now)
@@ -193,5 +194,6 @@ func (r *region) counts() (c counts) {
 			c.Shards, c.Entities = append(c.Shards, shard), append(c.Entities, uint32(route.Entities))
 		}
 	}
+	c.Restless = r.host.Restless(r.sys.Clock().Now())
 	return c
 }

@@ -1,8 +1,12 @@
 package sharding
 
 import (
+	"fmt"
+	"time"
+
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/local/condition"
 	"github.com/troupe-go/troupe/sharding/internal/core"
 	"github.com/troupe-go/troupe/sharding/internal/host"
 )
@@ -82,4 +86,32 @@ func (r *region) shardTerminated(ctx *actor.Context, stopped host.Stopped) {
 
 func (r *region) publishStopped(s host.Stopped) {
 	r.sys.Publish(ShardStopped{Sharding: r.name, Shard: int(s.Shard), Epoch: s.Epoch, After: s.Took})
+}
+
+const (
+	// restlessAfter is how long an entity lingers before operators are told.
+	restlessAfter = time.Minute
+	// restlessEvery is how often a region looks for such entities.
+	restlessEvery = 2 * time.Second
+)
+
+// reportRestless tells the doctor of entities that have lingered for long, and logs when the first such entity appears.
+func (r *region) reportRestless(ctx *actor.Context, now time.Time) {
+	if now.Sub(r.restlessAt) < restlessEvery || !r.hasRestless && len(r.core.Remnants()) == 0 {
+		return
+	}
+	var fault error
+	if all := r.host.Restless(now.Add(-restlessAfter)); len(all) > 0 {
+		sum := all[0]
+		for _, others := range all[1:] {
+			sum.Count += others.Count
+		}
+		fault = fmt.Errorf("not at rest for %v: %v", restlessAfter, sum)
+	}
+	if fault != nil && !r.hasRestless {
+		ctx.Log().Info().Str("sharding", r.name).AnErr("entities", fault).
+			Msg("busy entities stay on this node although their shards have moved; only LingerTimeout limits that time")
+	}
+	r.restlessAt, r.hasRestless = now, fault != nil
+	condition.Of(r.sys).Set(condition.EntitiesRestless, r.name, fault)
 }

@@ -177,18 +177,31 @@ func (e *engine) clusterState(ctx context.Context) (State, error) {
 		r := RegionState{Node: l.Node, Entities: -1}
 		for _, n := range l.Shards {
 			r.Shards = append(r.Shards, int(n))
-			if len(why) > 0 {
-				r.Why = append(r.Why, why[n])
-			}
 		}
 		if !unreachable[l.Node] {
 			if c, err := actor.AskAs[counts](ctx, e.regionAt(l.Node), any(getCounts{})); err == nil {
 				r.count(c)
+				explainRestless(why, l.Node, c)
 			}
 		}
 		state.Regions = append(state.Regions, r)
 	}
+	for i := 0; i < len(state.Regions) && len(why) > 0; i++ {
+		r := &state.Regions[i]
+		for _, shard := range r.Shards {
+			r.Why = append(r.Why, why[uint32(shard)])
+		}
+	}
 	return state, nil
+}
+
+// explainRestless adds the entities that linger on a node to the explanations of their shards.
+func explainRestless(why map[uint32]string, on membership.Node, c counts) {
+	for _, entities := range c.Restless {
+		if account, known := why[entities.Shard]; known {
+			why[entities.Shard] = fmt.Sprintf("%s; not yet at rest on %s: %v", account, on.Addr, entities)
+		}
+	}
 }
 
 // count takes the numbers of entities from the node's own answer. It may host other shards

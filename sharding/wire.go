@@ -29,6 +29,7 @@ type (
 	counts struct {
 		Shards   []uint32
 		Entities []uint32
+		Restless []host.Restless // releases before 0.6 neither send nor read them
 	}
 )
 
@@ -126,7 +127,15 @@ func (getCounts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) { return b,
 func (*getCounts) DecodeWire(codec.Scope, []byte) error { return nil }
 
 func (c counts) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
-	return appendNumbers(appendNumbers(b, c.Shards), c.Entities), nil
+	b = appendNumbers(appendNumbers(b, c.Shards), c.Entities)
+	if len(c.Restless) == 0 {
+		return b, nil
+	}
+	b = wire.AppendUvarint(append(b, 1), uint64(len(c.Restless)))
+	for _, some := range c.Restless {
+		b = some.Append(b)
+	}
+	return b, nil
 }
 
 func (c *counts) DecodeWire(_ codec.Scope, b []byte) error {
@@ -134,6 +143,12 @@ func (c *counts) DecodeWire(_ codec.Scope, b []byte) error {
 	c.Shards, c.Entities = readNumbers(r), readNumbers(r)
 	if r.Err() == nil && len(c.Shards) != len(c.Entities) {
 		r.Fail("%d shards with %d counts", len(c.Shards), len(c.Entities))
+	}
+	if r.Len() == 0 || r.Uvarint() != 1 {
+		return r.Err()
+	}
+	for n := r.Count(3); n > 0 && r.Err() == nil; n-- {
+		c.Restless = append(c.Restless, host.ReadRestless(r))
 	}
 	return r.Err()
 }

@@ -34,6 +34,8 @@ var golden = []wiretest.Message{
 	{"troupe.sharding.Move.v1", moveShard{Shard: 300, To: membership.Node{Addr: "b:2", UID: 1}}, "ac02" + "03623a320000000000000001"},
 	{"troupe.sharding.GetCounts.v1", getCounts{}, ""},
 	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1, 300}, Entities: []uint32{5, 6}}, "0201ac02" + "020506"},
+	{"troupe.sharding.Counts.v1", counts{Shards: []uint32{1}, Entities: []uint32{5}, Restless: []host.Restless{{Shard: 2, Count: 4, IDs: []string{"e"}}}},
+		"0101" + "0105" + "01" + "01" + "0204" + "010165"},
 	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}}, "ac02" + "00000000000000030405"},
 	{"troupe.sharding.GetStates.v1", host.GetStates{Shard: 300, Epoch: actor.Epoch{Cluster: 3, Node: 4, Count: 5}, TakesBacklog: true},
 		"ac02" + "00000000000000030405" + "01"},

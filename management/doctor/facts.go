@@ -92,7 +92,7 @@ type work struct {
 	absent                                              []string // components that don't run where they should
 	deletions                                           error    // why deletions of events wait
 	feedBrokers, feedsStopped, feedsBehind              []string // likewise
-	failingSagas                                        []string // likewise
+	failingSagas, restlessEntities                      []string // likewise
 	routers, workers, producers                         []string // likewise
 }
 
@@ -134,6 +134,7 @@ func factsOf(cl *cluster.Cluster) *facts {
 	f.work.routers, f.work.producers = faultsOf(board, condition.RouterEmpty), faultsOf(board, condition.DeliveryStalled)
 	f.work.feedBrokers, f.work.feedsStopped = faultsOf(board, condition.FeedSourceDown), faultsOf(board, condition.FeedStopped)
 	f.work.workers = faultsOf(board, condition.WorkersFailing)
+	f.work.restlessEntities = faultsOf(board, condition.EntitiesRestless)
 	f.work.feedsBehind = faultsOf(board, condition.FeedLagging)
 	if gate, err := retention.Of(sys); err == nil {
 		f.work.deletions = gate.Err()

@@ -111,6 +111,10 @@ var workRules = []rule{
 		func(f *facts) string {
 			return listed("feeds are behind", f.work.feedsBehind)
 		}},
+	{"entities-lingering", false, "let the work end, or set LingerTimeout to cancel it; troupe shard why names the entities of each shard",
+		func(f *facts) string {
+			return listed("busy entities haven't followed their shards", f.work.restlessEntities)
+		}},
 	{"deletions-waiting", false, "repair or resume the projection; troupe projection list shows its state", func(f *facts) string {
 		if f.work.deletions == nil {
 			return ""

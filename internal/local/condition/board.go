@@ -27,6 +27,7 @@ const (
 	FeedLagging                   // by the name of the feed
 	ComponentAbsent               // by the kind and name of the component
 	WorkersFailing                // by the name of the workers
+	EntitiesRestless              // by the type of the entities
 	kinds
 )
 

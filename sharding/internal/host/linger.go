@@ -16,18 +16,11 @@ import (
 //
 // Package move decides when each entity stops, and which messages it gets until then.
 
-// Messages about remnants.
-type (
-	// hurry gives the entities of a remnant only the time of a hand-off.
-	hurry struct{}
-	// reportRestless makes a remnant log its entities, if nothing limits their stay.
-	reportRestless struct{}
-)
+// hurry gives the entities of a remnant only the time of a hand-off.
+type hurry struct{}
 
 const (
 	splitEvery = 50 * time.Millisecond
-	// restlessAfter is how long an entity lingers before operators are told.
-	restlessAfter = time.Minute
 	// A shard splits at once if at most fewEntities run, and never if their ids have more than idBytesMax.
 	fewEntities = 64
 	idBytesMax  = 1 << 20
@@ -56,7 +49,6 @@ func (sh *shard) checkSplit(ctx *actor.Context, before int) {
 	ctx.CancelKey(checkDependents{}) // other shards still serve the asks of its entities
 	ctx.CancelKey(forceStop{})
 	ctx.EveryKey(checkMoves{}, checkMovesEvery, checkMoves{})
-	ctx.After(restlessAfter, reportRestless{})
 	sh.table.region.ShardLingers(ctx.Self())
 }
 
@@ -112,8 +104,6 @@ func (sh *shard) receiveLingering(ctx *actor.Context) {
 		if id, ok := sh.idOf(ctx.Sender()); ok {
 			sh.passivate(id)
 		}
-	case reportRestless:
-		sh.reportRestless(ctx)
 	case actor.Terminated:
 		sh.terminated(ctx, m.Ref, m.Cause)
 	case permitGranted:
@@ -194,14 +184,4 @@ func (sh *shard) review(now time.Time) (hasNews, uncollected bool) {
 	hasNews = sh.mover.hasNews || sh.records.len() > running
 	sh.mover.hasNews = false
 	return hasNews, now.Sub(sh.remnant.activeAt) >= patience || running == 0 && sh.table.routes[sh.number].closed
-}
-
-func (sh *shard) reportRestless(ctx *actor.Context) {
-	sh.mu.Lock()
-	ids := sh.ids(func(r *record) bool { return !r.pid.IsZero() && !sh.mover.moveOf(r).IsForced() })
-	sh.mu.Unlock()
-	if len(ids) > 0 && sh.settings.LingerTimeout == 0 {
-		sh.log(ctx, zerolog.InfoLevel).Int("entities", len(ids)).Strs("busy", firstOf(ids)).
-			Msg("entities haven't been at rest since their shard moved, and stay on this node until they are; LingerTimeout limits that time")
-	}
 }
