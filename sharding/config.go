@@ -104,6 +104,9 @@ type Config[M any] struct {
 	// if entities share state or a fence by shard. Idle entities then wait for their busy neighbours, and a rebalance
 	// leaves a shard where it is if the shard hasn't stopped within 30 % of HandOffTimeout. LeasePerShard implies WholeShards.
 	WholeShards bool
+	// SplitShards lets busy entities stay behind when their shard moves, even if the entities have called [Entity.Shard] and know
+	// their epoch. Set it if they share neither state nor a fence by shard. WholeShards and LeasePerShard take precedence.
+	SplitShards bool
 	// Backoff is how long an entity stays stopped after a failure; its messages wait,
 	// including those that were in its mailbox and stash. The pause
 	// doubles with every failure. Default 200 ms to 10 s, but 10 ms after a panic in the handling of an ask.
@@ -173,7 +176,7 @@ func (c Config[M]) settings() *settings {
 		Name: c.Name, Role: c.Role, Shards: c.Shards, ProxyOnly: c.ProxyOnly,
 		PassivateAfter: c.PassivateAfter, EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, ShardOf: c.ShardOf,
 		BufferMax: c.BufferMax, HandOffTimeout: c.HandOffTimeout, Backoff: c.Backoff, Options: c.Options,
-		WorkMax: c.WorkMax, LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards,
+		WorkMax: c.WorkMax, LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, SplitShards: c.SplitShards,
 		Placement: c.Placement, Weight: c.Weight, RebalanceEvery: c.RebalanceEvery, RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.RetryEvery, Rebalance: c.Rebalance,
 	}
@@ -244,7 +247,7 @@ func (c settings) inForce() Config[any] {
 		PassivateAfter: c.passivate(), EntitiesMax: c.EntitiesMax, Passivation: replacement,
 		BufferMax: c.bufferMax(), HandOffTimeout: c.HandOffTimeout, Backoff: c.backoff(),
 		WorkMax:       cmp.Or(c.WorkMax, time.Hour),
-		LingerTimeout: c.lingerTimeout(), WholeShards: c.WholeShards || c.LeasePerShard,
+		LingerTimeout: c.lingerTimeout(), WholeShards: c.WholeShards || c.LeasePerShard, SplitShards: c.SplitShards,
 		Placement: placement, Weight: cmp.Or(c.Weight, 1), RebalanceEvery: c.rebalance(), RemovalMargin: c.RemovalMargin,
 		Remember: c.Remember, Leases: c.Leases, LeasePerShard: c.LeasePerShard, RetryEvery: c.retry(),
 	}

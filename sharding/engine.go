@@ -29,7 +29,8 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		Name: c.Name, Shards: c.Shards, ShardOf: cfg.ShardOf, BufferMax: c.BufferMax,
 		Options: []actor.SpawnOption{options}, Backoff: c.Backoff, PassivateAfter: c.PassivateAfter,
 		EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, HandOffTimeout: c.HandOffTimeout, RetryEvery: c.RetryEvery,
-		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, WorkMax: c.WorkMax, BackoffChosen: cfg.Backoff != actor.Backoff{},
+		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, SplitShards: c.SplitShards,
+		WorkMax: c.WorkMax, BackoffChosen: cfg.Backoff != actor.Backoff{},
 	}
 	if byLoad, measures := n.placement().(LeastLoad); measures {
 		s.MeasuresBusyTime = !byLoad.Memory

@@ -12,8 +12,8 @@ type Entity host.Entity
 func (e *Entity) ID() string { return (*host.Entity)(e).ID() }
 
 // Shard returns the number of the entity's shard. Entities that know their shard and their epoch may fence by shard,
-// so their shards move as with [Config].WholeShards. Persistent entities know their epoch. [Sharding.ShardOf] returns the
-// same number without that effect.
+// so their shards move as with [Config].WholeShards, unless [Config].SplitShards is set. Persistent entities know their epoch.
+// [Sharding.ShardOf] returns the same number without that effect.
 func (e *Entity) Shard() int {
 	(*host.Entity)(e).NoteShardRead()
 	return (*host.Entity)(e).Shard()

@@ -311,3 +311,20 @@ func TestAnEntityThatNeverRestsIsNamedUntilItHasFollowed(t *testing.T) {
 		require.Empty(t, condition.Of(a.System()).Faults(condition.EntitiesRestless))
 	})
 }
+
+func TestSplitShardsOverridesTheUseOfEntityShard(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var j jobs
+		config := j.config(func(c *sharding.Config[command]) {
+			plain := c.New
+			c.SplitShards = true
+			c.New = func(e *sharding.Entity) actor.Receiver[command] {
+				e.Shard()
+				return plain(e)
+			}
+		})
+		w.busyHost(config, 60)
+		b := w.start("b:1", config)
+		w.Until("the busy shards have moved", 25*time.Second, func() bool { return len(b.sh.Shards()) == 6 })
+	})
+}

@@ -206,11 +206,11 @@ func (h *Host) ResumeShard(ctx *actor.Context, shard uint32) {
 
 // movesByEntity reports whether the program permits remnants.
 func (h *Host) movesByEntity(ctx *actor.Context) bool {
-	mayFence := h.reads.shard.Load() && h.reads.epoch.Load()
+	mayFence := !h.settings.SplitShards && h.reads.shard.Load() && h.reads.epoch.Load()
 	if mayFence && !h.settings.WholeShards && !h.loggedFences {
 		h.loggedFences = true
 		ctx.Log().Info().Str("sharding", h.name).
-			Msg("shards move whole, because their entities know Entity.Shard and an epoch, and may fence by shard; if they don't, call Sharding.ShardOf instead")
+			Msg("shards move whole, because their entities know Entity.Shard and an epoch, and may fence by shard; set WholeShards if they do, and SplitShards if they don't")
 	}
 	return !mayFence && !h.settings.WholeShards
 }

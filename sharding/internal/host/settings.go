@@ -30,6 +30,7 @@ type Settings struct {
 	HandOffTimeout   time.Duration
 	LingerTimeout    time.Duration // 0: no limit
 	WholeShards      bool          // also with LeasePerShard
+	SplitShards      bool
 	MeasuresBusyTime bool
 	RetryEvery       time.Duration
 	Store            Store // nil: entities aren't remembered
