@@ -229,7 +229,7 @@ func TestPassivateEndsTheStayOfALingeringEntity(t *testing.T) {
 }
 
 func TestFinishedEntitiesStayForgottenAfterAFullStop(t *testing.T) {
-	for _, apart := range []time.Duration{0, 100 * time.Millisecond, time.Second} {
+	for _, apart := range []time.Duration{0, 100 * time.Millisecond, 500 * time.Millisecond, time.Second} {
 		t.Run(fmt.Sprint(apart, " apart"), func(t *testing.T) {
 			store := persistence.NewMemory()
 			config := script(func(s *scripted) {
@@ -242,15 +242,19 @@ func TestFinishedEntitiesStayForgottenAfterAFullStop(t *testing.T) {
 			}, remembering(store))
 			inBubble(t, func(t *testing.T, w *world) {
 				a, b := w.twoHosts(config)
+				c := w.start("c:1", config)
+				w.pass(5 * time.Second)
 				for _, id := range ids(30) {
 					a.mustRead(id)
 					a.sh.Ref(id).Tell(add{})
 				}
 				w.pass(100 * time.Millisecond)
-				left := w.leave(b)
-				w.pass(apart)
-				w.Stop(a.Cluster)
-				left()
+				var left sync.WaitGroup
+				for _, n := range []*node{c, b, a} {
+					left.Go(w.leave(n))
+					w.pass(apart)
+				}
+				left.Wait()
 				w.start("a:1", config)
 				w.pass(30 * time.Second)
 				require.Equal(t, 1, w.living(), `only "e" hasn't finished`)

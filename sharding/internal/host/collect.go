@@ -58,6 +58,7 @@ func (s *entitySet) release(m Collect, collector actor.PID, now time.Time) (answ
 		return answer, nil, false
 	}
 	state.collector, state.collectorAt, state.activeAt, state.answering = collector, m.By, now, true
+	state.heardAt = now
 	var taken, done []string
 	for _, id := range m.Take {
 		r := s.records.get(id)

@@ -79,7 +79,7 @@ func (sh *shard) split(now time.Time) (done bool) {
 	}
 	sh.records, sh.holders = kept, nil
 	sh.dropPolicy()
-	sh.remnant = &remnant{activeAt: now}
+	sh.remnant = &remnant{activeAt: now, heardAt: now}
 	if sh.capacity != nil {
 		sh.capacity.linger(&sh.home)
 	}
@@ -156,9 +156,11 @@ func (sh *shard) cut(ctx *actor.Context, id string, entity actor.PID) {
 
 // checkRemnant tells the collector what has changed, and ends a remnant that nobody collects.
 func (sh *shard) checkRemnant(ctx *actor.Context) {
-	switch hasNews, uncollected := sh.review(ctx.Now()); {
-	case uncollected:
-		sh.endUncollected(ctx)
+	hasNews, uncollected := sh.review(ctx.Now())
+	sh.forgetIfOrphaned(ctx)
+	switch {
+	case uncollected && (sh.remembered == nil || !sh.remembered.writing):
+		ctx.Stop(ctx.Self())
 	case hasNews:
 		sh.table.region.RemnantChanged(ctx.Self())
 	}

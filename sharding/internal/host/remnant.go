@@ -13,6 +13,7 @@ type remnant struct {
 	collectorAt actor.Epoch // that host's grant
 	answering   bool        // messages are on their way to the collector, and no answer may overtake them
 	activeAt    time.Time   // when an entity last ran, or the collector was last heard
+	heardAt     time.Time   // when the collector was last heard, or the remnant began
 }
 
 // entityMove is the move of one entity.
