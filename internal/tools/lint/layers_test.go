@@ -137,7 +137,7 @@ func checkLayers(all []*source) []finding {
 func pure(dir string) bool {
 	return within(dir, "cluster/membership") || within(dir, "cluster/downing") ||
 		within(dir, "remote/internal/proto") || within(dir, "remote/internal/assoc") ||
-		within(dir, "internal/base/phi") || within(dir, "internal/wire") ||
+		within(dir, "internal/base/phi") || within(dir, "internal/wire") || within(dir, "sharding/internal/move") ||
 		strings.HasSuffix(dir, "/internal/core") || strings.Contains(dir, "/internal/core/")
 }
 
