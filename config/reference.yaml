@@ -820,22 +820,26 @@ sharding:
   # handOffTimeout is how long the entities of a host that leaves or drains may take to finish their
   # mailboxes, their stashes and the work of actor.Go and actor.AskThen; the timeout also limits
   # those two calls when an entity is passivated. Default 8 s, or less if the node's shutdown allows
-  # less. After the timeout an entity is stopped, and its remaining messages follow it. Work that
-  # begins during the hand-off gets the same time. If an entity still doesn't return from Receive,
-  # it starts nowhere else, and a node that is leaving stays in the cluster until the entity has
-  # returned or the process has ended. Start fails if a hand-off doesn't fit into the timeout of
-  # actor.PhaseClusterShardingRegion.
+  # less. After the timeout an entity is stopped, and its remaining messages follow it. If an entity
+  # still doesn't return from Receive, it starts nowhere else, and a node that is leaving stays in
+  # the cluster until the entity has returned or the process has ended. Start fails if a hand-off
+  # doesn't fit into the timeout of actor.PhaseClusterShardingRegion.
   handOffTimeout:
-  # lingerTimeout is how long an entity may finish running work on its former host, when its shard
-  # has moved for balance or by Sharding.Move. The entity keeps answering meanwhile. Default 5
-  # minutes, and at least handOffTimeout. A higher value interrupts less work, but an entity that
-  # always has work stays longer on a busy host.
+  # lingerTimeout is how long a busy entity may go on at its former host, when its shard has moved
+  # for balance or by Sharding.Move. Its work is then cancelled, as soon as its newest work has had
+  # handOffTimeout. Default 0: no limit, so the entity stays until it is at rest. A lower value
+  # relieves a busy host sooner, but interrupts more work; a value below handOffTimeout counts as
+  # handOffTimeout.
   lingerTimeout:
   # wholeShards makes a shard move only when all its entities have stopped, so that they never run
   # on two nodes. Use it if entities share state or a fence by shard. Idle entities then wait for
   # their busy neighbours, and a rebalance leaves a shard where it is if the shard hasn't stopped
   # within 30 % of handOffTimeout. leasePerShard implies wholeShards.
   wholeShards: false
+  # splitShards lets busy entities stay behind when their shard moves, even if the entities have
+  # called Entity.Shard and know their epoch. Set it if they share neither state nor a fence by
+  # shard. wholeShards and leasePerShard take precedence.
+  splitShards: false
   # backoff is how long an entity stays stopped after a failure; its messages wait, including those
   # that were in its mailbox and stash. The pause doubles with every failure. Default 200 ms to 10
   # s, but 10 ms after a panic in the handling of an ask.
@@ -849,8 +853,9 @@ sharding:
   #  # One of the following.
   #  # leastShards gives a shard to the host with the fewest shards for its weight, and moves shards
   #  # until the hosts' shares are in proportion to their weights. Among hosts with equal shares it
-  #  # prefers the host with the fewest shards of other types, so the sums are even too. While some
-  #  # hosts are outdated, unassigned shards go to the other hosts, and assigned shards don't move.
+  #  # prefers the host with the fewest shards of other types, so the sums are even too. When hosts
+  #  # have come or gone, it moves the shards whose entities have long work last. While some hosts
+  #  # are outdated, unassigned shards go to the other hosts, and assigned shards don't move.
   #  leastShards:
   #    # absolute is the maximum number of shards that move at a time. 0 means that only relative
   #    # applies.
@@ -867,10 +872,10 @@ sharding:
   #  consistentHashing:
   #    # limit is the maximum number of shards that move at a time. Default 10.
   #    limit: 10
-  #  # leastLoad moves shards by their measured load, until no host has much more load for its weight
-  #  # than the others. It is for types whose entities differ widely, so that equal numbers of shards
-  #  # aren't equal work. While there is hardly any load, or a host doesn't measure its load, the
-  #  # numbers of shards decide as with LeastShards. Set it on all hosts.
+  #  # leastLoad moves shards by their measured load, until no host has much more or much less load
+  #  # for its weight than the others. It is for types whose entities differ widely, so that equal
+  #  # numbers of shards aren't equal work. While there is hardly any load, or a host doesn't measure
+  #  # its load, the numbers of shards decide as with LeastShards. Set it on all hosts.
   #  leastLoad:
   #    # memory makes the load of a shard the number of its running entities, which stands for their
   #    # memory. By default the load is the time that the entities spend in Receive, which costs two

@@ -14,13 +14,15 @@
 //     lost when shards are handed off or rebalanced, entities are passivated, nodes leave
 //     gracefully or the coordinator moves. When a node crashes, the messages in flight to that node
 //     are lost.
-//   - Before it moves or is passivated, an entity finishes its mailbox, its stash and the work of
-//     actor.Go, within [Config].HandOffTimeout. In a rebalance, running work has [Config].LingerTimeout. If the entity
-//     fails or runs out of time, the remaining messages wait for its next start, also on another node, ahead of later messages.
-//   - Busy shards move. An idle entity waits 0.2 s for a busy neighbour, and an entity that waits for long work keeps
-//     answering on its former host. [Config].WholeShards describes the exceptions, which also apply while a host
-//     runs a release before 0.5.
-//   - While a shard hands off, it still serves the asks of the entities that hand off, on any node.
+//   - A rebalance or [Sharding.Move] cancels no work, unless [Config].LingerTimeout is set. A busy entity serves all messages on
+//     its former host, and follows its shard at its first rest: without work of actor.Go, a stash or a message to itself. A
+//     backlog from outside follows after [Config].HandOffTimeout. An idle entity waits 0.2 s for a busy neighbour.
+//     [Config].WholeShards describes the exceptions, which also apply while a host runs a release before 0.5.
+//   - When its host leaves or drains, or it is passivated, an entity has [Config].HandOffTimeout for its mailbox, its stash and its
+//     work. If the entity fails or runs out of time, the remaining messages wait for its next start, also on another node, ahead of
+//     later messages. In a move, those include its messages to itself.
+//   - During a leave or a drain, a busy entity still serves the asks of the entities that hand off, on any node, and requests that
+//     are read-only; see actor.RequestTraits. Other messages wait for the next host.
 //   - Tell waits for a full connection, and for a full buffer while another node hands off or until nothing has moved for 3 s.
 //   - Every message that can't be delivered becomes a dead letter with a reason. Buffers
 //     are bounded by [Config].BufferMax, except that a backlog that moves counts as a mailbox does.
@@ -83,7 +85,7 @@
 // the messages that they have already sent; when all markers have arrived, the owner lets the
 // idle entities stop; the shard gets its new home under a new
 // epoch; and the regions send the held-back messages to the new home. Busy entities linger on the former host, to which
-// the new home forwards their messages. Each follows when its work has ended.
+// the new home forwards their messages. Each follows when it is at rest.
 //
 // [Region] is exported for Troupe's own package management. It keeps working like every other
 // exported name, but gets no further methods.
@@ -93,4 +95,4 @@ package sharding
 // lease, shardlease; placement, tally, coordinator; zonerouter, region, region_lease, region_transit, region_remnant,
 // region_report, region_actor; engine, health, leave,
 // registry, sharding, declaration, start; byid, zone, state, operator, regions, keeper, daemon. Package internal/core has the
-// protocol as values, and internal/host routes messages and runs the entities.
+// protocol as values, internal/move the move of one entity, and internal/host routes messages and runs the entities.
