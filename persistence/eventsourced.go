@@ -43,8 +43,8 @@ type statePointer any
 type typedBehaviour interface {
 	// currentCommand returns the command that is being received. It may allocate.
 	currentCommand() any
-	// receiveAgain receives a result of currentCommand on a later turn.
-	receiveAgain(ctx *actor.Context, command any)
+	// commandVariable returns a pointer to the command that is being received, with which a later turn can restore the command.
+	commandVariable() any
 	decide(state statePointer) plan
 
 	initialState() statePointer
@@ -106,10 +106,7 @@ func (a *eventSourced[S, C, E]) Behaviour() any { return a.entity.store.hooks }
 
 func (a *eventSourced[S, C, E]) currentCommand() any { return a.command }
 
-func (a *eventSourced[S, C, E]) receiveAgain(ctx *actor.Context, command any) {
-	c, _ := command.(C) // fails only for a nil interface
-	a.Receive(ctx, c)
-}
+func (a *eventSourced[S, C, E]) commandVariable() any { return &a.command }
 
 func (a *eventSourced[S, C, E]) decide(state statePointer) plan {
 	return a.behaviour.Decide(*state.(*S), a.command).plan

@@ -3,6 +3,7 @@ package persistence
 import (
 	"errors"
 	"fmt"
+	"reflect"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/codec"
@@ -66,13 +67,17 @@ func (e *entity) receive(ctx *actor.Context) {
 
 // receiveAfterLoad reads the positions of records without events, and then runs the pipeline for the current record.
 func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
-	message := e.store.behaviour.currentCommand()
+	variable := reflect.ValueOf(e.store.behaviour.commandVariable()).Elem()
+	saved := reflect.New(variable.Type()).Elem()
+	saved.Set(variable)
 	e.feeds.load(ctx, func(err error) {
 		if err != nil {
 			record.Fail(e.errorAt("recovery", fmt.Errorf("%w: read the positions of feeds: %v", ErrUnavailable, err)))
 			return
 		}
-		e.store.behaviour.receiveAgain(ctx, message)
+		variable.Set(saved)
+		e.receive(ctx)
+		variable.SetZero()
 	})
 }
 
