@@ -9,11 +9,11 @@
 //     step isn't slower in proportion. So the work misses its due time rather than fill the queue of a saturated
 //     processor or database.
 //   - A step doesn't wait for stragglers, however many there are: units that take eight times as long as the median of
-//     the step's ended units.
+//     the step's ended units, and that hardly end at all. Units that keep ending may form a queue, and are no stragglers.
 //   - While acknowledgements don't come, only a small step begins every 5 to 20 s. Late acknowledgements still count, so
 //     units that merely wait for long, side by side, get large steps.
 //   - Each unit of a job is started exactly once.
 //   - Time comes only from the injected clock. A pacer without jobs has no timer and no goroutine.
 package pace
 
-// Reading order: sizer, pacer.
+// Reading order: sizer, stragglers, pacer.

@@ -62,6 +62,7 @@ type progress struct {
 	room         int             // units that may still be started
 	pending      int             // units that will be acknowledged
 	done         []time.Duration // when each acknowledgement has come, since began
+	late         int             // acknowledgements of the stragglers of earlier steps
 	needed       int             // acknowledgements that complete the step; 0 while it starts units
 }
 
@@ -77,9 +78,10 @@ type Pacer struct {
 	active bool         // a step runs, or a timer will begin one
 	sizer  sizer
 
-	latest   Step
-	open     map[Step]*progress // the steps whose acknowledgements count: the latest, and those that have outlasted their wait
-	deadline Timer              // ends the wait for the latest step; nil unless the pacer waits
+	latest     Step
+	open       map[Step]*progress // the steps whose acknowledgements count: the latest, and those that have outlasted their wait
+	stragglers map[Step]int       // how many units of each step haven't ended since the step was left behind
+	deadline   Timer              // ends the wait for the latest step; nil unless the pacer waits
 }
 
 // New returns a pacer without jobs.
@@ -112,6 +114,7 @@ func (p *Pacer) Done(step Step) {
 	defer p.mu.Unlock()
 	s := p.open[step]
 	if s == nil {
+		p.stragglerEnded(step)
 		return
 	}
 	now := p.now()
@@ -124,6 +127,17 @@ func (p *Pacer) Done(step Step) {
 		p.deadline.Stop()
 		p.deadline = nil
 		p.endStep(s)
+	}
+}
+
+// stragglerEnded takes an acknowledgement for a step that is no longer open. The caller holds the lock.
+func (p *Pacer) stragglerEnded(step Step) {
+	if p.stragglers[step] == 0 {
+		return
+	}
+	p.stragglers[step]--
+	if s := p.open[p.latest]; s != nil {
+		s.late++
 	}
 }
 
@@ -156,7 +170,7 @@ func (p *Pacer) beginStep() *progress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if len(p.jobs) == 0 {
-		p.active, p.jobs, p.open, p.sizer = false, nil, nil, sizer{}
+		p.active, p.jobs, p.open, p.stragglers, p.sizer = false, nil, nil, nil, sizer{}
 		return nil
 	}
 	now, first := p.now(), p.jobs[0]
@@ -164,8 +178,9 @@ func (p *Pacer) beginStep() *progress {
 	p.latest = max(1, p.latest+1)
 	s := &progress{sample: sample{size: size}, id: p.latest, acknowledged: first.Acknowledged, began: now, heard: now, room: size}
 	if p.open == nil {
-		p.open = map[Step]*progress{}
+		p.open, p.stragglers = map[Step]*progress{}, map[Step]int{}
 	}
+	delete(p.stragglers, s.id)
 	p.open[s.id] = s
 	return s
 }
@@ -229,7 +244,7 @@ func (p *Pacer) await(s *progress) {
 		p.complete(s)
 		p.endStep(s)
 	default:
-		p.wait(s, p.sizer.firstLook(), p.sizer.patience(len(p.open)))
+		p.wait(s, longStep, p.sizer.patience(len(p.open)))
 	}
 }
 
@@ -248,9 +263,14 @@ func (p *Pacer) look(s *progress, interval, patience time.Duration) {
 		return // a step has completed while the timer fired
 	}
 	p.deadline = nil
-	switch median, straggles := hasStragglers(s.done, p.now().Sub(s.began)); {
-	case straggles:
-		p.sizer.straggled(s.size, median)
+	seen := backlog{done: s.done, waited: p.now().Sub(s.began), pending: s.pending - len(s.done), late: s.late}
+	for _, count := range p.stragglers { //det:ok a sum
+		seen.earlier += count
+	}
+	switch {
+	case seen.hasOnlyStragglers():
+		p.sizer.straggled(s.size, seen.hadQueue())
+		p.stragglers[s.id] = seen.pending
 		clear(p.open)
 		p.endStep(s)
 	case patience > 0:

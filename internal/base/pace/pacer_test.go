@@ -236,7 +236,29 @@ func TestStragglersHoldUpNoHealthyUnits(t *testing.T) {
 				}
 				return healthy
 			})
-			require.Less(t, last.Sub(first), 10*time.Second, "%d of 10 units are slow, and the others take %v", slowOfTen, healthy)
+			require.Less(t, last.Sub(first), 20*time.Second, "%d of 10 units are slow, and the others take %v", slowOfTen, healthy)
+		}
+	}
+}
+
+// A stall looks like stragglers while it lasts, so the steps of that time lengthen the queue.
+func TestUnitsThatQueueAmongPromptUnitsAreNoStragglers(t *testing.T) {
+	for _, service := range []time.Duration{20 * time.Millisecond, 100 * time.Millisecond} {
+		for _, stall := range []time.Duration{0, 2 * time.Second} {
+			p := &pool{free: make([]time.Time, 4), service: service}
+			var longest time.Duration
+			runJob(t, 12_000, 20*time.Second, func(now time.Time, unit int) time.Duration {
+				if unit == 1000 {
+					p.free = slices.Repeat([]time.Time{now.Add(stall)}, 4)
+				}
+				if unit%2 == 0 {
+					return 0
+				}
+				wait := p.delay(now, unit)
+				longest = max(longest, wait)
+				return wait
+			})
+			require.Less(t, longest, 4*time.Second+2*stall, "a unit takes %v", service)
 		}
 	}
 }

@@ -16,10 +16,8 @@ const (
 	// From a duration of longStep, too few steps fit before a due time for doubling. Such steps grow by up to growthMax.
 	longStep  = time.Second
 	growthMax = 16
-	// A unit is a straggler if it takes stragglerFactor times as long as the median of the units that have ended. A step looks
-	// for stragglers after longStep, or from stragglerWaitMin on if an earlier step had stragglers.
-	stragglerFactor  = 8
-	stragglerWaitMin = 100 * time.Millisecond
+	// stragglerGrowth is the growth of steps that leave stragglers behind.
+	stragglerGrowth = 3
 )
 
 // sample describes a step whose acknowledgements have come.
@@ -76,31 +74,17 @@ func (s *sizer) patience(open int) time.Duration {
 	return min(time.Duration(open)*max(patienceMin, growthMax*s.baseline.took), patienceMax)
 }
 
-// hasStragglers reports whether all pending units of a step are stragglers. done has the ascending times of the acknowledgements.
-// Units that queue for a shared resource are no stragglers: they end at an even rate, so their median is half of the step.
-func hasStragglers(done []time.Duration, waited time.Duration) (median time.Duration, straggles bool) {
-	if len(done) == 0 {
-		return 0, false
+// straggled sizes the step after a step that has left stragglers behind. queued says that its other units have queued.
+func (s *sizer) straggled(size int, queued bool) {
+	switch {
+	case !s.straggles: // a shared resource may have stalled in the middle of a large step
+		s.limit = 2 * stepMin
+	case queued:
+		s.limit = size / 2
+	default:
+		s.limit = min(stragglerGrowth*size, stepMax)
 	}
-	median = done[(len(done)-1)/2]
-	return median, waited >= stragglerFactor*median
-}
-
-// firstLook returns how long a step waits before it looks for stragglers.
-func (s *sizer) firstLook() time.Duration {
-	if s.straggles {
-		return stragglerWaitMin
-	}
-	return longStep
-}
-
-// straggled sizes the next step by the units that weren't stragglers.
-func (s *sizer) straggled(size int, median time.Duration) {
-	if !s.straggles { // a shared resource may have stalled in the middle of the step; a small step finds out
-		s.straggles, s.limit = true, stepMin
-		return
-	}
-	s.adapt(sample{size: size, took: median, silence: median})
+	s.straggles = true
 }
 
 // stalled records that a step gets no acknowledgements in time.
