@@ -4,7 +4,7 @@
 //
 // A forced move (a leave or a drain) has these allowances, and other moves have none:
 //
-//   - Each job fits into one HandOffTimeout.
+//   - Each job fits into one HandOffTimeout, and so does the timeout of a call that may expire.
 //   - An ask that isn't read-only may wait for the next host.
 //   - A call may expire if an entity on the departing host has stashed the call until a commit.
 package moves

@@ -111,6 +111,12 @@ func (p program) timeout(op operation) time.Duration {
 	return d
 }
 
+// mayAsk reports whether a client may send an operation as an ask. A call inherits the deadline of the client's ask, so a call
+// that expires in a stash would be work that outlasts HandOffTimeout.
+func (p program) mayAsk(op operation) bool {
+	return op != opCall || p.Stash != stashUntilCommit || !p.Event.isForced()
+}
+
 // callee returns the entity that an entity calls.
 func (p program) callee(caller int) int {
 	if p.Mutual {
@@ -141,7 +147,7 @@ func (p program) drawClients(r *rand.Rand) (clients []client) {
 			sender, priority := fmt.Sprint(ops[0], len(clients)), r.IntN(3)
 			for i := range count {
 				op := ops[i%len(ops)]
-				asks := op == opPoll || op != opSlow && r.IntN(3) == 0
+				asks := op == opPoll || op != opSlow && r.IntN(3) == 0 && p.mayAsk(op)
 				c.actions = append(c.actions, action{upTo(r, pauseMax), asks, command{Op: op, Sender: sender, N: i + 1, Priority: priority}})
 			}
 			if count > 0 {
