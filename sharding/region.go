@@ -112,7 +112,7 @@ func (r *region) carryOut(ctx *actor.Context) {
 	if !r.host.RunsEntities() {
 		r.leaves.NoteIdle()
 	}
-	if r.left && !r.awaitsFetch() && !r.host.IsPacing() {
+	if r.left && !r.awaitsFetch() && !r.core.CoordinatesHandOffs() && !r.host.IsPacing() {
 		r.leaves.Complete()
 	}
 	node, registered := r.core.Coordinator()

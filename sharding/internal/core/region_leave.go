@@ -1,0 +1,22 @@
+package core
+
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/cluster/membership"
+)
+
+// CoordinatesHandOffs reports whether the coordinator runs on this node, and a shard of another node is handing off. The
+// next coordinator wouldn't learn that the former host has states and a backlog for that shard's next host.
+func (r *Region) CoordinatesHandOffs() bool {
+	if at, _ := r.Coordinator(); at != r.Self {
+		return false
+	}
+	return slices.ContainsFunc(r.places, func(p place) bool {
+		if p.mode != held || int(p.home) >= len(r.nodes) {
+			return false
+		}
+		home := r.nodes[p.home]
+		return home != r.Self && r.roster.Status(home) == membership.Up
+	})
+}
