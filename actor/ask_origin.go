@@ -6,6 +6,7 @@ import (
 
 	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
+	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // deliverAsk delivers a request without waiting for a connection.
@@ -21,7 +22,7 @@ func (p *process) deliverAsk(env envelope, origin context.Context) error {
 func (c *cell) sendAsk(to *process, msg any, r *reply) {
 	r.custody.setOrigin(c)
 	if v, ok := to.t.(*virtualTarget); ok && v.picker == nil {
-		_ = to.deliverAsk(envelope{msg: c.ctx.carry(msg), from: &r.process}, originOf{c}) // a drop fails the ask
+		_ = to.deliverAsk(envelope{msg: c.ctx.carry(msg), from: &r.process}, c.askOrigin()) // a drop fails the ask
 		return
 	}
 	c.ctx.send(PID{p: to}, msg, &r.process)
@@ -54,6 +55,29 @@ func (o originOf) Value(key any) any {
 		return PID{p: &o.c.process}
 	}
 	return nil
+}
+
+// nestedOrigin is an originOf that also has the value of lifecycle.CallerKey.
+type nestedOrigin struct {
+	originOf
+	caller uint64
+}
+
+func (o nestedOrigin) Value(key any) any {
+	if key == (lifecycle.CallerKey{}) {
+		return o.caller
+	}
+	return o.originOf.Value(key)
+}
+
+// askOrigin returns the context of an ask that the actor sends on this turn.
+func (c *cell) askOrigin() context.Context {
+	if sender := (PID{p: c.from}); !sender.IsZero() && !sender.IsLocal() {
+		if at := sender.Location(); wire.IsAskPath(at.Path) {
+			return nestedOrigin{originOf{c}, at.UID}
+		}
+	}
+	return originOf{c}
 }
 
 // cellBehind returns the actor of this node that gets a message to a target, or nil if none is known.

@@ -86,6 +86,10 @@ type SenderKey struct{}
 // OriginKey is the key under which the context of an ask has the actor.PID of the actor that waits for the answer.
 type OriginKey struct{}
 
+// CallerKey is the key under which the context of an actor's ask has the uid of another node, if the actor asks while it handles an
+// ask from that node.
+type CallerKey struct{}
+
 // Recoverable says whether an actor loses nothing when it stops, because its next incarnation recovers its state. A receiver declares that
 // by beginning with a field of this type, at any depth. A method would be compiled again for each instance of a generic receiver.
 type Recoverable bool

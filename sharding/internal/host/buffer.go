@@ -34,6 +34,7 @@ type Message struct {
 	hops      uint8            // number of nodes that have forwarded it
 	mark      uint8            // if not 0, what Envelope.Hops is instead of a count
 	source    move.Source      // the node that has sent it
+	caller    move.Source      // see Envelope.Caller
 	dependent bool             // another node has found it to be the ask of an entity in a forced move
 	overdue   bool             // it belongs to the backlog of its shard
 	exempt    bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
@@ -112,6 +113,20 @@ type buffer struct {
 // isDependent reports whether a message is the ask of an entity, on any node, that has limited time for its move.
 func (b *buffer) isDependent(m Message) bool {
 	return m.dependent || b.stopping.stopOf(m.Origin) == limitedStop
+}
+
+// isCallback reports whether a message is an ask that an ask from this node has caused. An entity here may be waiting for both.
+func (b *buffer) isCallback(m Message) bool { return m.caller == move.SourceOf(b.sys.UID()) }
+
+// callerOf returns the Envelope.Caller of an ask with a context. origin may be nil.
+func callerOf(origin context.Context) move.Source {
+	if origin == nil {
+		return 0
+	}
+	if uid, nested := origin.Value(lifecycle.CallerKey{}).(uint64); nested {
+		return move.SourceOf(uid)
+	}
+	return 0
 }
 
 // reserve makes room for m at the end of a queue, or returns why there is none. No queue may be

@@ -137,7 +137,7 @@ func (r *record) holdsFrom(source move.Source) bool {
 // needs returns the lowest service that admits a message.
 func (v *mover) needs(m Message) move.Service {
 	switch {
-	case v.buffer.isDependent(m):
+	case v.buffer.isDependent(m), v.buffer.isCallback(m):
 		return move.ServeDependents
 	case actor.TraitsOf(m.Msg).ReadOnly:
 		return move.ServeReads

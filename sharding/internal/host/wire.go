@@ -13,11 +13,13 @@ type (
 	Envelope struct {
 		ID   string
 		Hops uint8
-		// Source is the node that has sent the user's message. Releases before 0.6 neither send nor read this field and the next.
+		// Source is the node that has sent the user's message. Releases before 0.6 neither send nor read this field and the next two.
 		Source move.Source
 		// Dependent marks the ask of an entity in a forced move.
 		Dependent bool
-		Msg       any
+		// Caller is the node whose ask the asker was handling; 0: none.
+		Caller move.Source
+		Msg    any
 	}
 	// Wake starts an entity without a message for it. Its sender gets a Woken when the
 	// entity runs.
@@ -54,7 +56,7 @@ const dependentBit = move.SourceMax + 1
 func (e Envelope) ReceiverKey(wire.AddressedMark) string { return e.ID }
 
 // AppendWire appends the entity's id, the hops, and the message with its type name. Unless Source and Dependent are zero, a 1
-// and a byte with both follow.
+// and a byte with both follow, and then a 1 and Caller unless Caller is zero.
 func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(wire.AppendString(b, e.ID), e.Hops)
 	b, err := s.Registry.Append(s, b, e.Msg)
@@ -65,7 +67,11 @@ func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	if err != nil || origin == 0 {
 		return b, err
 	}
-	return append(b, 1, origin), nil
+	b = append(b, 1, origin)
+	if e.Caller != 0 {
+		b = append(b, 1, byte(e.Caller))
+	}
+	return b, nil
 }
 
 // DecodeWire reverses AppendWire.
@@ -82,6 +88,9 @@ func (e *Envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 	var origin byte
 	if len(b) > 1 && b[0] == 1 {
 		origin = b[1]
+	}
+	if origin != 0 && len(b) > 3 && b[2] == 1 {
+		e.Caller = move.Source(b[3])
 	}
 	e.Source, e.Dependent = move.Source(origin&move.SourceMax), origin&dependentBit != 0
 	return err

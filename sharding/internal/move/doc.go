@@ -6,8 +6,9 @@
 //   - A voluntary move stops an entity only at rest: without work, a stash or a message to itself. The exception is a
 //     backlog from outside that has outlasted HandOffTimeout, which follows between two messages while no work runs.
 //   - A voluntary move becomes forced only by [Force], or at a limit that the program has set; see [Limits].
-//   - In a forced move an entity has one HandOffTimeout. It gets only read-only requests and the asks of other entities
-//     in forced moves, and no message overtakes an earlier message of its sender.
+//   - In a forced move an entity has one HandOffTimeout. It gets only read-only requests, the asks of other entities
+//     in forced moves, and the asks with which an actor calls back while it handles an ask from the entity's node.
+//     No message overtakes an earlier message of its sender.
 //
 // # The marker
 //
