@@ -6,7 +6,6 @@ import (
 
 	gates "github.com/troupe-go/troupe/internal/base/admission"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
-	"github.com/troupe-go/troupe/internal/wire"
 )
 
 // deliverAsk delivers a request without waiting for a connection.
@@ -72,12 +71,21 @@ func (o nestedOrigin) Value(key any) any {
 
 // askOrigin returns the context of an ask that the actor sends on this turn.
 func (c *cell) askOrigin() context.Context {
-	if sender := (PID{p: c.from}); !sender.IsZero() && !sender.IsLocal() {
-		if at := sender.Location(); wire.IsAskPath(at.Path) {
-			return nestedOrigin{originOf{c}, at.UID}
-		}
+	if uid := remoteAskerOf(c.from); uid != 0 {
+		return nestedOrigin{originOf{c}, uid}
 	}
 	return originOf{c}
+}
+
+// remoteAskerOf returns the uid of the node of an ask from another node, or 0 for any other sender. from may be nil.
+func remoteAskerOf(from *process) uint64 {
+	if from == nil {
+		return 0
+	}
+	if t, remote := from.t.(*remoteTarget); remote && t.ask != nil {
+		return t.loc.UID
+	}
+	return 0
 }
 
 // cellBehind returns the actor of this node that gets a message to a target, or nil if none is known.

@@ -42,6 +42,8 @@ func (visitor) Outranks(actor PID, msg any) bool {
 // hostedTurn is the lifecycle.Turn of a cell.
 type hostedTurn struct{ c *cell }
 
+func (t hostedTurn) Self() PID { return PID{p: &t.c.process} }
+
 func (t hostedTurn) Activity() lifecycle.Activity {
 	c := t.c
 	a := lifecycle.Activity{Awaits: c.awaiting > 0, Works: c.accepted > 0 && c.awaiting == 0, HasBacklog: c.mailbox.any()}

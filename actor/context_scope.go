@@ -214,6 +214,9 @@ func (c *Context) Value(key any) any {
 	if s == nil {
 		return nil
 	}
+	if key == (lifecycle.CallerKey{}) {
+		return remoteAskerOf(s.asker)
+	}
 	state := s.state.Load()
 	if state.isStarted() {
 		if v := state.std.Value(key); v != nil {

@@ -24,8 +24,8 @@ func wireScope(t testing.TB) codec.Scope {
 // message needs a new name.
 var golden = []wiretest.Message{
 	{"troupe.sharding.Envelope.v1", host.Envelope{ID: "e", Hops: 1, Msg: "hi"}, "0165" + "01" + "06737472696e67" + "026869"},
-	{"troupe.sharding.Envelope.v1", host.Envelope{ID: "e", Hops: 1, Source: 5, Dependent: true, Msg: "hi"}, "0165" + "01" + "06737472696e67" + "026869" + "0185"},
-	{"troupe.sharding.Envelope.v1", host.Envelope{ID: "e", Hops: 1, Source: 5, Caller: 7, Msg: "hi"}, "0165" + "01" + "06737472696e67" + "026869" + "0105" + "0107"},
+	{"troupe.sharding.Envelope.v1", host.Envelope{ID: "e", Hops: 1, Sender: host.Sender{Node: 5, Dependent: true}, Msg: "hi"}, "0165" + "01" + "06737472696e67" + "026869" + "018500"},
+	{"troupe.sharding.Envelope.v1", host.Envelope{ID: "e", Hops: 1, Sender: host.Sender{Node: 5, Caller: 7, Outside: true}, Msg: "hi"}, "0165" + "01" + "06737472696e67" + "026869" + "010587"},
 	{"troupe.sharding.Flush.v1", host.Flush{}, ""},
 	{"troupe.sharding.GetAllocation.v1", getAllocation{}, ""},
 	{"troupe.sharding.Allocation.v1", allocation{

@@ -7,6 +7,8 @@ type TurnKey struct{}
 
 // Turn shows a host what one of its actors is doing. The methods belong to the turn of that actor. P is actor.PID.
 type Turn[P any] interface {
+	// Self returns the actor. Unlike the other methods, it is safe on every goroutine.
+	Self() P
 	Activity() Activity
 	// Report makes a [Migrant] report now and from now on, even if it hasn't reached the marker yet.
 	Report(marker Drain)

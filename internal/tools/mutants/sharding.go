@@ -139,14 +139,14 @@ var sharding = area{
 	}, {
 		name: "read-overtakes-its-sender", file: "sharding/internal/host/mover.go",
 		checks: []check{shardingTests},
-		old:    "return !r.holdsFrom(m.source)",
+		old:    "return !r.holdsFrom(m.sender.Node)",
 		new:    "return true",
 		breaks: "a read during a leave misses an earlier write of its sender",
 	}, {
-		name: "dependents-lose-their-mark", file: "sharding/internal/host/table.go",
+		name: "dependents-lose-their-mark", file: "sharding/internal/host/mover.go",
 		checks: []check{shardingTests},
-		old:    "Dependent: t.isDependent(m)",
-		new:    "Dependent: false",
+		old:    "case sender.Dependent || callsBack:",
+		new:    "case callsBack:",
 		breaks: "entities that wait for each other time out at a leave",
 	}},
 }

@@ -30,18 +30,16 @@ type Message struct {
 	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
 	AtOnce bool
 	// Patient says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
-	Patient   bool
-	hops      uint8            // number of nodes that have forwarded it
-	mark      uint8            // if not 0, what Envelope.Hops is instead of a count
-	source    move.Source      // the node that has sent it
-	caller    move.Source      // see Envelope.Caller
-	dependent bool             // another node has found it to be the ask of an entity in a forced move
-	overdue   bool             // it belongs to the backlog of its shard
-	exempt    bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
-	bulk      bool             // it has been buffered, and its sender has waited for room or would have
-	extra     bool             // it is an ask that waits beyond BufferMax
-	charge    *overload.Charge // while it is buffered
-	share     *share           // while it is in the buffer of a route
+	Patient bool
+	hops    uint8            // number of nodes that have forwarded it
+	mark    uint8            // if not 0, what Envelope.Hops is instead of a count
+	sender  Sender           // complete only once the message has come from another node; see senderOf
+	overdue bool             // it belongs to the backlog of its shard
+	exempt  bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
+	bulk    bool             // it has been buffered, and its sender has waited for room or would have
+	extra   bool             // it is an ask that waits beyond BufferMax
+	charge  *overload.Charge // while it is buffered
+	share   *share           // while it is in the buffer of a route
 }
 
 // MessageFor returns the message for an entity that its ref has got.
@@ -110,23 +108,17 @@ type buffer struct {
 	explainedHeldAsk atomic.Bool
 }
 
-// isDependent reports whether a message is the ask of an entity, on any node, that has limited time for its move.
-func (b *buffer) isDependent(m Message) bool {
-	return m.dependent || b.stopping.stopOf(m.Origin) == limitedStop
-}
-
-// isCallback reports whether a message is an ask that an ask from this node has caused. An entity here may be waiting for both.
-func (b *buffer) isCallback(m Message) bool { return m.caller == move.SourceOf(b.sys.UID()) }
-
-// callerOf returns the Envelope.Caller of an ask with a context. origin may be nil.
-func callerOf(origin context.Context) move.Source {
-	if origin == nil {
-		return 0
+// senderOf describes the sender of a message.
+func (b *buffer) senderOf(m Message) Sender {
+	s := m.sender
+	if m.Origin == nil {
+		return s
 	}
-	if uid, nested := origin.Value(lifecycle.CallerKey{}).(uint64); nested {
-		return move.SourceOf(uid)
+	s.Dependent, s.Outside = b.stopping.stopOf(m.Origin) == limitedStop, b.stopping.isFromOutside(m.Origin)
+	if uid, _ := m.Origin.Value(lifecycle.CallerKey{}).(uint64); uid != 0 {
+		s.Caller = move.SourceOf(uid)
 	}
-	return 0
+	return s
 }
 
 // reserve makes room for m at the end of a queue, or returns why there is none. No queue may be

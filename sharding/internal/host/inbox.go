@@ -31,7 +31,7 @@ func (i inbox) Send(in ref.Envelope) (*actor.Latch, error) {
 		i.t.sys.Drop(i.t.region.Ref(), msg, in.From, actor.DropRefused)
 		return nil, fmt.Errorf("region %s: %T is no message of a region", i.t.name, msg)
 	}
-	m := Message{ID: e.ID, Msg: carried.On(e.Msg), From: in.From, AtOnce: true, hops: e.Hops, source: e.Source, caller: e.Caller, dependent: e.Dependent}
+	m := Message{ID: e.ID, Msg: carried.On(e.Msg), From: in.From, AtOnce: true, hops: e.Hops, sender: e.Sender}
 	switch e.Hops {
 	case hopsBacklog:
 		m.hops = 1

@@ -83,7 +83,7 @@ func (v *mover) deliver(m Message, r *record) error {
 	case Halt:
 		v.step(r, now, move.Force{})
 	}
-	needs := v.needs(m)
+	needs := v.describe(m).Needs
 	passes := runs && m.isPlain() && needs <= state.Service() && v.isNext(m, r)
 	if passes && !r.isFull() {
 		r.reprieved = true
@@ -97,7 +97,7 @@ func (v *mover) deliver(m Message, r *record) error {
 		r.reprieveWith(v.buffer, []Message{m})
 		return nil
 	}
-	if needs == move.ServeDependents || needs == move.ServeReads && !r.holdsFrom(m.source) {
+	if needs == move.ServeDependents || needs == move.ServeReads && !r.holdsFrom(m.sender.Node) {
 		state.unexamined = true
 	}
 	if needs == move.ServeAll && state.Service() == move.ServeReads && m.isAsk() {
@@ -126,23 +126,26 @@ func (v *mover) isNext(m Message, r *record) bool {
 	if state.State() == move.Checking {
 		return !state.IsForced() && v.visitor.Outranks(r.pid, m.Msg)
 	}
-	return !r.holdsFrom(m.source)
+	return !r.holdsFrom(m.sender.Node)
 }
 
 // holdsFrom reports whether a buffered message may be from a source.
 func (r *record) holdsFrom(source move.Source) bool {
-	return slices.ContainsFunc(r.buffered, func(m Message) bool { return m.source.MayEqual(source) })
+	return slices.ContainsFunc(r.buffered, func(m Message) bool { return m.sender.Node.MayEqual(source) })
 }
 
-// needs returns the lowest service that admits a message.
-func (v *mover) needs(m Message) move.Service {
+// describe returns a message as package move sees it.
+func (v *mover) describe(m Message) move.Request {
+	sender := v.buffer.senderOf(m)
+	r := move.Request{Source: sender.Node, Needs: move.ServeAll, Outside: sender.Outside}
+	callsBack := sender.Caller == move.SourceOf(v.buffer.sys.UID()) // an entity here may wait for both asks
 	switch {
-	case v.buffer.isDependent(m), v.buffer.isCallback(m):
-		return move.ServeDependents
+	case sender.Dependent || callsBack:
+		r.Needs = move.ServeDependents
 	case actor.TraitsOf(m.Msg).ReadOnly:
-		return move.ServeReads
+		r.Needs = move.ServeReads
 	}
-	return move.ServeAll
+	return r
 }
 
 // serve passes the buffered messages that the move admits to the mailbox.
@@ -155,7 +158,7 @@ func (v *mover) serve(r *record) {
 	state.unexamined = false
 	waiting := make([]move.Request, len(r.buffered))
 	for i, m := range r.buffered {
-		waiting[i] = move.Request{Source: m.source, Needs: v.needs(m)}
+		waiting[i] = v.describe(m)
 	}
 	var admitted, held []Message
 	for i, admits := range service.Admit(waiting) {

@@ -50,11 +50,26 @@ func (s *stoppingShards) stopOf(origin context.Context) shardStop {
 	if origin == nil || s.count.Load() == 0 {
 		return noStop
 	}
-	asker, _ := origin.Value(lifecycle.OriginKey{}).(actor.PID)
-	for p := asker.Path(); len(p) > len(RegionRoot); p = path.Dir(p) {
+	for p := askerOf(origin).Path(); len(p) > len(RegionRoot); p = path.Dir(p) {
 		if stop, known := s.stops.Load(p); known {
 			return stop.(shardStop)
 		}
 	}
 	return noStop
+}
+
+// isFromOutside reports whether no actor has asked with a context. It looks only while shards hand off. origin may be nil.
+func (s *stoppingShards) isFromOutside(origin context.Context) bool {
+	return origin != nil && s.count.Load() > 0 && askerOf(origin).IsZero()
+}
+
+// askerOf returns the actor from whose turn or work a context is derived, or the zero PID.
+func askerOf(origin context.Context) actor.PID {
+	if asker, ok := origin.Value(lifecycle.OriginKey{}).(actor.PID); ok {
+		return asker
+	}
+	if turn, ok := origin.Value(lifecycle.TurnKey{}).(lifecycle.Turn[actor.PID]); ok {
+		return turn.Self()
+	}
+	return actor.PID{}
 }

@@ -178,7 +178,7 @@ func (t *Table) deliverTo(shard uint32, err error, m Message, at **record) error
 		return err
 	}
 	if m.hops == 0 {
-		m.source, m.caller = t.source, callerOf(m.Origin)
+		m.sender.Node = t.source
 	}
 	r := &t.routes[shard]
 	r.mu.Lock()
@@ -296,7 +296,7 @@ func (t *Table) Forward(inbox actor.PID, m Message) error {
 		return t.dropLooping(m)
 	}
 	msg, carried := wire.Split(m.Msg)
-	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Source: m.source, Caller: m.caller, Dependent: t.isDependent(m), Msg: msg})
+	envelope := carried.On(Envelope{ID: m.ID, Hops: cmp.Or(m.mark, m.hops+1), Sender: t.senderOf(m), Msg: msg})
 	if !m.Patient {
 		return inbox.TellFrom(envelope, m.From)
 	}

@@ -112,8 +112,8 @@ func TestMessagesDoNotGoRoundForEver(t *testing.T) {
 	next := sink{got: make(chan any, 1)}
 	tab.Open(0, tab.sys.NewRef("/test/next", next))
 	for hops := range uint8(hopsMax) {
-		require.NoError(t, tab.Send(Message{ID: "e", hops: hops, source: tab.source}))
-		require.Equal(t, []any{Envelope{ID: "e", Hops: hops + 1, Source: tab.source}}, next.take())
+		require.NoError(t, tab.Send(Message{ID: "e", hops: hops, sender: Sender{Node: tab.source}}))
+		require.Equal(t, []any{Envelope{ID: "e", Hops: hops + 1, Sender: Sender{Node: tab.source}}}, next.take())
 	}
 	require.Error(t, tab.Send(Message{ID: "e", hops: hopsMax}))
 	require.Empty(t, next.take())

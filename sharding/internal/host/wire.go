@@ -13,12 +13,8 @@ type (
 	Envelope struct {
 		ID   string
 		Hops uint8
-		// Source is the node that has sent the user's message. Releases before 0.6 neither send nor read this field and the next two.
-		Source move.Source
-		// Dependent marks the ask of an entity in a forced move.
-		Dependent bool
-		// Caller is the node whose ask the asker was handling; 0: none.
-		Caller move.Source
+		// Sender is zero in the messages of releases before 0.6, which don't read it either.
+		Sender Sender
 		Msg    any
 	}
 	// Wake starts an entity without a message for it. Its sender gets a Woken when the
@@ -49,29 +45,53 @@ const (
 	hopsBacklog = 255
 )
 
-// dependentBit is Envelope.Dependent on the wire, above the bits of Envelope.Source.
-const dependentBit = move.SourceMax + 1
+// Sender is what an entity in a forced move needs to know of a message's sender.
+type Sender struct {
+	// Node is the node that has sent the message.
+	Node move.Source
+	// Caller is the other node whose ask the sender was handling when it asked; 0: none.
+	Caller move.Source
+	// Dependent marks the ask of an entity in a forced move, and Outside an ask that is known to come from no actor.
+	Dependent, Outside bool
+}
+
+// On the wire, a Sender is a 1 and two bytes. Each byte has a source, and a flag in flagBit.
+const flagBit = move.SourceMax + 1
+
+func flagged(source move.Source, flag bool) byte {
+	if flag {
+		return byte(source) | flagBit
+	}
+	return byte(source)
+}
+
+// append appends the sender, unless it is zero.
+func (s Sender) append(b []byte) []byte {
+	if s == (Sender{}) {
+		return b
+	}
+	return append(b, 1, flagged(s.Node, s.Dependent), flagged(s.Caller, s.Outside))
+}
+
+// readSender reverses append.
+func readSender(b []byte) Sender {
+	if len(b) < 3 || b[0] != 1 {
+		return Sender{}
+	}
+	return Sender{
+		Node: move.Source(b[1] &^ flagBit), Dependent: b[1]&flagBit != 0,
+		Caller: move.Source(b[2] &^ flagBit), Outside: b[2]&flagBit != 0,
+	}
+}
 
 // ReceiverKey implements wire.Addressed: a large message delays only its own entity.
 func (e Envelope) ReceiverKey(wire.AddressedMark) string { return e.ID }
 
-// AppendWire appends the entity's id, the hops, and the message with its type name. Unless Source and Dependent are zero, a 1
-// and a byte with both follow, and then a 1 and Caller unless Caller is zero.
+// AppendWire appends the entity's id, the hops, the message with its type name, and the sender.
 func (e Envelope) AppendWire(s codec.Scope, b []byte) ([]byte, error) {
 	b = append(wire.AppendString(b, e.ID), e.Hops)
 	b, err := s.Registry.Append(s, b, e.Msg)
-	origin := byte(e.Source)
-	if e.Dependent {
-		origin |= dependentBit
-	}
-	if err != nil || origin == 0 {
-		return b, err
-	}
-	b = append(b, 1, origin)
-	if e.Caller != 0 {
-		b = append(b, 1, byte(e.Caller))
-	}
-	return b, nil
+	return e.Sender.append(b), err
 }
 
 // DecodeWire reverses AppendWire.
@@ -85,14 +105,7 @@ func (e *Envelope) DecodeWire(s codec.Scope, b []byte) (err error) {
 		return err
 	}
 	e.Msg, b, err = s.Registry.Read(s, r.Rest())
-	var origin byte
-	if len(b) > 1 && b[0] == 1 {
-		origin = b[1]
-	}
-	if origin != 0 && len(b) > 3 && b[2] == 1 {
-		e.Caller = move.Source(b[3])
-	}
-	e.Source, e.Dependent = move.Source(origin&move.SourceMax), origin&dependentBit != 0
+	e.Sender = readSender(b)
 	return err
 }
 

@@ -35,6 +35,8 @@ type Request struct {
 	Source Source
 	// Needs is the lowest Service that admits the message.
 	Needs Service
+	// Outside says that the sender is no actor, and so no dependent.
+	Outside bool
 }
 
 // Admit reports for each of the waiting messages whether the entity gets it now. The ask of a dependent brings its sender's
@@ -44,11 +46,15 @@ func (s Service) Admit(waiting []Request) []bool {
 	if s == ServeNone {
 		return admitted
 	}
-	var needed, held sources
+	var dependents, broughtAlong, held sources
 	for i, r := range slices.Backward(waiting) {
-		admitted[i] = r.Needs == ServeDependents || needed.mayHave(r.Source)
-		if admitted[i] {
-			needed.add(r.Source)
+		switch {
+		case r.Needs == ServeDependents:
+			admitted[i] = true
+			dependents.add(r.Source)
+		case broughtAlong.mayHave(r.Source) || !r.Outside && dependents.mayHave(r.Source):
+			admitted[i] = true
+			broughtAlong.add(r.Source)
 		}
 	}
 	for i, r := range waiting {

@@ -8,7 +8,7 @@ import (
 )
 
 func TestAReadOvertakesOnlyOtherSenders(t *testing.T) {
-	waiting := []Request{{1, ServeAll}, {1, ServeReads}, {2, ServeReads}, {3, ServeAll}, {3, ServeDependents}, {3, ServeAll}, {0, ServeReads}}
+	waiting := []Request{{1, ServeAll, false}, {1, ServeReads, false}, {2, ServeReads, false}, {3, ServeAll, false}, {3, ServeDependents, false}, {3, ServeAll, false}, {0, ServeReads, false}}
 	require.Equal(t, []bool{false, false, true, true, true, false, false}, ServeReads.Admit(waiting))
 	require.Equal(t, []bool{false, false, false, true, true, false, false}, ServeDependents.Admit(waiting))
 	require.NotContains(t, ServeAll.Admit(waiting), false)
@@ -20,7 +20,7 @@ func TestAdmissionKeepsTheOrderOfEachSenderAndServesAllDependents(t *testing.T) 
 	for range 2000 {
 		waiting := make([]Request, 8)
 		for i := range waiting {
-			waiting[i] = Request{Source(random.IntN(5)), Service(1 + random.IntN(3))}
+			waiting[i] = Request{Source(random.IntN(5)), Service(1 + random.IntN(3)), false}
 		}
 		admitted := ServeReads.Admit(waiting)
 		for i, r := range waiting {
@@ -30,4 +30,10 @@ func TestAdmissionKeepsTheOrderOfEachSenderAndServesAllDependents(t *testing.T) 
 			}
 		}
 	}
+}
+
+func TestADependentBringsNoAskFromOutsideAlong(t *testing.T) {
+	outside, tell, dependent := Request{1, ServeAll, true}, Request{1, ServeAll, false}, Request{1, ServeDependents, false}
+	require.Equal(t, []bool{true, false, true}, ServeReads.Admit([]Request{tell, outside, dependent}))
+	require.Equal(t, []bool{true, true, true}, ServeReads.Admit([]Request{outside, tell, dependent}), "the tell may be from that asker")
 }
