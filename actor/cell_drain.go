@@ -9,13 +9,14 @@ import (
 
 // draining is the state of an actor that has received a lifecycle.Drain.
 type draining struct {
-	waiting     bool // for work or the stash; no Drain is in the mailbox
-	ignoreStash bool
-	rounds      int // times in a row that the Drain has gone behind other messages
-	timers      []Timer
-	workBegan   time.Time       // of the latest work in a move
-	readWork    int             // how much of the accepted work read-only requests have begun in a move
-	repeat      lifecycle.Drain // what the actor sends to itself; it is cancelled with the first Drain
+	waiting         bool // for work or the stash; no Drain is in the mailbox
+	ignoreStash     bool
+	awaitsTimerWork bool // the work that timers and watches begin is accepted work, as without a Drain
+	rounds          int  // times in a row that the Drain has gone behind other messages
+	timers          []Timer
+	workBegan       time.Time       // of the latest work in a move
+	readWork        int             // how much of the accepted work read-only requests have begun in a move
+	repeat          lifecycle.Drain // what the actor sends to itself; it is cancelled with the first Drain
 }
 
 // drainRoundsMax is how often a Drain goes behind the messages that have arrived since. An actor
@@ -127,9 +128,13 @@ func (c *cell) continueDrain() {
 	_ = c.deliver(envelope{msg: c.x.drain.repeat}) // an actor that has stopped needs none
 }
 
+func (c *cell) refusesTimerWork() bool {
+	return c.x != nil && c.x.drain != nil && !c.x.drain.awaitsTimerWork
+}
+
 // acceptWork counts the work that k waits for, unless it is background work.
 func (c *cell) acceptWork(k *continuation) {
-	k.background = c.background || c.phase != running || c.x != nil && c.x.drain != nil && c.x.origin != nil
+	k.background = c.background || c.phase != running || c.refusesTimerWork() && c.x.origin != nil
 	if !k.background {
 		c.countWork(k)
 	}

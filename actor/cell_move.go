@@ -12,7 +12,7 @@ import (
 func (c *cell) beginMove(marker lifecycle.Drain) {
 	c.forgetCancelledDrain()
 	if c.extras().drain == nil {
-		c.x.drain = &draining{repeat: marker}
+		c.x.drain = &draining{repeat: marker, awaitsTimerWork: true}
 	}
 }
 
@@ -65,10 +65,22 @@ func (t hostedTurn) Report(marker lifecycle.Drain) {
 	}
 }
 
+func (t hostedTurn) IgnoreTimerWork(marker lifecycle.Drain) {
+	t.c.beginMove(marker)
+	t.c.x.drain.awaitsTimerWork = false
+}
+
+func (t hostedTurn) HasOnlyTicks() bool {
+	return !slices.ContainsFunc(t.c.mailbox.snapshot(), func(env envelope) bool { return !endsWithActor(env) })
+}
+
 func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool) bool {
 	behindMarker := false
 	for _, env := range t.c.mailbox.snapshot() {
 		behindMarker = behindMarker || isMarker(env.msg)
+		if comesOnlyOnce(env.msg) {
+			return false
+		}
 		if endsWithActor(env) {
 			continue
 		}
@@ -82,6 +94,17 @@ func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool)
 func isMarker(msg any) bool {
 	d, ok := untraced(msg).(lifecycle.Drain)
 	return ok && d.Marker && !d.IsCancelled()
+}
+
+// comesOnlyOnce reports whether a message of the runtime is due, and wouldn't be repeated.
+func comesOnlyOnce(msg any) bool {
+	switch m := msg.(type) {
+	case *timer:
+		return m.every == 0 && !m.cancelled
+	case *terminatedNote, *stashedOwn:
+		return true
+	}
+	return false
 }
 
 // endsWithActor reports whether an entry of the mailbox comes from the runtime, and concerns only this incarnation.

@@ -59,7 +59,7 @@ func (w Work) outcome(err error) error {
 func (ctx *Context) orderHandled(opts WorkOptions) (w Work, k *continuation, release func()) {
 	values, k := ctx.order(false)
 	c := ctx.cell
-	if k.background && (c.x.drain == nil || c.isMoving()) {
+	if k.background && !c.refusesTimerWork() {
 		c.countWork(k)
 	}
 	w.ctx = ending.WithValues(values)

@@ -30,7 +30,7 @@ func newEngine(cl *cluster.Cluster, cfg settings, factory func(*host.Entity) act
 		Options: []actor.SpawnOption{options}, Backoff: c.Backoff, PassivateAfter: c.PassivateAfter,
 		EntitiesMax: c.EntitiesMax, Passivation: c.Passivation, HandOffTimeout: c.HandOffTimeout, RetryEvery: c.RetryEvery,
 		LingerTimeout: c.LingerTimeout, WholeShards: c.WholeShards, SplitShards: c.SplitShards,
-		WorkMax: c.WorkMax, BackoffChosen: cfg.Backoff != actor.Backoff{},
+		WorkMax: c.WorkMax, Daemon: daemon, BackoffChosen: cfg.Backoff != actor.Backoff{},
 	}
 	if byLoad, measures := n.placement().(LeastLoad); measures {
 		s.MeasuresBusyTime = !byLoad.Memory

@@ -332,3 +332,26 @@ func TestSplitShardsOverridesTheUseOfEntityShard(t *testing.T) {
 		w.Until("the busy shards have moved", 25*time.Second, func() bool { return len(b.sh.Shards()) == 6 })
 	})
 }
+
+func TestOnlyAVoluntaryMoveWaitsForTheWorkOfTimers(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var j jobs
+		a, b := w.twoHosts(j.config(oneShard, func(c *sharding.Config[command]) {
+			plain := c.New
+			c.New = func(e *sharding.Entity) actor.Receiver[command] {
+				s := plain(e).(scripted)
+				s.start = func(ctx *actor.Context) error {
+					ctx.Every(time.Second, add{N: -2})
+					return nil
+				}
+				return s
+			}
+		}))
+		a.move(b)
+		w.pass(20 * time.Second)
+		require.Equal(t, "a:1", b.mustRead("e").Node)
+		began := time.Now()
+		require.NoError(t, a.sh.Drain(t.Context()))
+		require.Less(t, time.Since(began), 4*time.Second)
+	})
+}

@@ -12,8 +12,13 @@ type Turn[P any] interface {
 	Activity() Activity
 	// Report makes a [Migrant] report now and from now on, even if it hasn't reached the marker yet.
 	Report(marker Drain)
+	// IgnoreTimerWork makes the work that timers and watches begin from now on background work, as during any other [Drain].
+	IgnoreTimerWork(marker Drain)
+	// HasOnlyTicks reports whether all messages in the mailbox come from the runtime.
+	HasOnlyTicks() bool
 	// IsBacklogPortable reports whether all messages in the mailbox precede the marker, come from neither the actor nor
-	// its children, and are accepted by travels. The runtime's own messages don't count.
+	// its children, and are accepted by travels. The tick of a one-shot timer and a Terminated aren't portable; other messages
+	// of the runtime don't count.
 	IsBacklogPortable(travels func(Message[P]) bool) bool
 }
 

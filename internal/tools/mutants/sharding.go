@@ -121,8 +121,8 @@ var sharding = area{
 	}, {
 		name: "steps-count-as-rest", file: "sharding/internal/move/entity.go",
 		checks: []check{moveTests, shardingTests},
-		old:    "in.AtMarker && !busy && !in.HasBacklog:",
-		new:    "in.AtMarker && !busy:",
+		old:    "(!in.HasBacklog || e.tickRounds > tickRoundsMax):",
+		new:    "true:",
 		breaks: "a voluntary move interrupts a job that tells itself its next step",
 	}, {
 		name: "backlog-follows-during-work", file: "sharding/internal/move/entity.go",

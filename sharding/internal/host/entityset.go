@@ -36,6 +36,7 @@ type entitySet struct {
 	busyTime atomic.Int64 // in ns; see measureBusyTime
 	capacity *capacity    // nil: any number of entities may run
 	drain    any          // the lifecycle.Drain that passivates an entity
+	daemon   bool         // the successors of the entities begin their own loops
 
 	newInlet func(id string) *relay.Inlet
 
@@ -365,7 +366,7 @@ func (s *entitySet) salvage(r *record, end lifecycle.End[actor.PID]) {
 	r.done = end.Done && end.Failure == nil
 	var kept []Message
 	for i, left := range end.Messages {
-		if left.Own && !(s.stopping && end.Failure == nil && !end.Done && s.buffer.travels(left)) {
+		if left.Own && !(s.stopping && !s.daemon && end.Failure == nil && !end.Done && s.buffer.travels(left)) {
 			continue // only a move continues what the entity has told itself
 		}
 		m := Message{ID: r.id, Msg: left.Msg, From: left.From}

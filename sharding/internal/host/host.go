@@ -113,6 +113,7 @@ func (h *Host) countHosted() {
 func (h *Host) newShard(g Grant) *shard {
 	s := &h.settings
 	set := h.newEntitySet(home{number: g.Shard, epoch: g.Epoch, leased: g.Leased, factory: h.factory, states: &states{sys: h.sys}})
+	set.daemon = s.Daemon
 	set.inheriting = !g.Former.Region.IsZero()
 	for _, at := range g.Remnants {
 		set.holders = append(set.holders, h.newHolder(g.Shard, at, h.inboxOf(at.Region)))

@@ -60,12 +60,16 @@ func (v *mover) step(r *record, now time.Time, in move.Input) move.Effects {
 // observe takes the report of an entity, on the entity's turn, and returns whether the entity has to stop.
 func (v *mover) observe(r *record, turn lifecycle.Turn[actor.PID], atMarker bool) (stop bool) {
 	now, in := v.now(), move.Observed{Activity: turn.Activity(), AtMarker: atMarker}
+	in.OnlyTicks = atMarker && in.HasBacklog && turn.HasOnlyTicks()
 	if first := v.beginning(r); r.rare == nil && first.Step(now, in) == move.Stop {
 		return true // there may be a million idle entities, which need no state
 	}
 	effects := v.step(r, now, in)
 	if effects.Has(move.Scan) {
 		effects = v.step(r, now, move.Scanned{Portable: turn.IsBacklogPortable(v.buffer.isPortable)})
+	}
+	if !v.moveOf(r).AwaitsTimerWork() {
+		turn.IgnoreTimerWork(v.marker)
 	}
 	return effects.Has(move.Stop)
 }

@@ -31,6 +31,7 @@ type Settings struct {
 	LingerTimeout    time.Duration // 0: no limit
 	WholeShards      bool          // also with LeasePerShard
 	SplitShards      bool
+	Daemon           bool // the entities are the workers of a daemon
 	MeasuresBusyTime bool
 	RetryEvery       time.Duration
 	Store            Store // nil: entities aren't remembered
@@ -41,7 +42,7 @@ type Settings struct {
 
 // moveLimits returns the limits for shards that move entity by entity.
 func (s *Settings) moveLimits() move.Limits {
-	limits := move.Limits{HandOff: s.HandOffTimeout, Linger: s.LingerTimeout}
+	limits := move.Limits{HandOff: s.HandOffTimeout, Linger: s.LingerTimeout, Loops: s.Daemon}
 	if s.PassivateAfter > 0 {
 		limits.Idle = max(s.WorkMax, s.PassivateAfter)
 	}

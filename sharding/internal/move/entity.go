@@ -42,11 +42,12 @@ const (
 
 // Entity is the move of one entity.
 type Entity struct {
-	limits    *Limits
-	state     State
-	sight     sight
-	announced bool
-	activity  lifecycle.Activity // as last observed
+	limits     *Limits
+	state      State
+	sight      sight
+	announced  bool
+	tickRounds int                // see tickRoundsMax
+	activity   lifecycle.Activity // as last observed
 
 	began    time.Time
 	usedAt   time.Time // of its last message
@@ -71,6 +72,9 @@ func (e *Entity) IsAnnounced() bool { return e.announced }
 
 // IsRunning reports whether the entity goes on until the move stops it.
 func (e *Entity) IsRunning() bool { return e.state == Checking || e.state == Working }
+
+// AwaitsTimerWork reports whether work that a timer begins keeps the entity from rest.
+func (e *Entity) AwaitsTimerWork() bool { return !e.IsForced() && !e.limits.Loops }
 
 // Service returns which messages the entity may get.
 func (e *Entity) Service() Service {
@@ -115,10 +119,13 @@ func (e *Entity) observe(now time.Time, in Observed) Effects {
 	e.sight, e.activity = observed, in.Activity
 	works := in.Works || in.Awaits
 	busy := works || in.HasStash
+	if in.AtMarker {
+		e.countRound(!busy && (in.OnlyTicks || e.limits.Loops))
+	}
 	switch {
 	case !e.IsRunning():
 		return 0
-	case in.AtMarker && !busy && !in.HasBacklog:
+	case in.AtMarker && !busy && (!in.HasBacklog || e.tickRounds > tickRoundsMax):
 		return e.stop()
 	case !works && e.isOutOfTime(now):
 		return e.stop()
@@ -136,6 +143,14 @@ func (e *Entity) observe(now time.Time, in Observed) Effects {
 		return e.announce()
 	}
 	return 0
+}
+
+func (e *Entity) countRound(onlyTicks bool) {
+	if onlyTicks {
+		e.tickRounds++
+	} else {
+		e.tickRounds = 0
+	}
 }
 
 // isOutOfTime reports whether a forced move no longer waits for an entity without work.
@@ -170,6 +185,9 @@ func (e *Entity) force(now, from time.Time) {
 	e.forcedAt, e.deadline = now, from.Add(e.limits.HandOff)
 	if e.deadline.Before(now) {
 		e.deadline = now
+	}
+	if e.sight == observed { // the entity has to learn that its timers begin no more work for which the move waits
+		e.sight = unobserved
 	}
 }
 

@@ -1,6 +1,7 @@
 package move
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -84,7 +85,7 @@ func TestForcedMoves(t *testing.T) {
 			{0, marker(working), Announce | Serve, Working},
 			{10, Force{}, 0, Working},
 			{15, Force{}, 0, Working},
-			{17.9, Tick{}, 0, Working},
+			{17.9, Tick{}, Inspect, Working},
 			{18, Tick{}, Cut, Cancelled},
 			{19, Abort{}, 0, Cancelled},
 		},
@@ -121,13 +122,13 @@ func TestTheLimitsOfTheProgram(t *testing.T) {
 		"new work gets HandOffTimeout": {
 			begin,
 			{28, seen(lifecycle.Activity{Works: true, WorkBegan: at(28)}), 0, Working},
-			{35, Tick{}, 0, Working},
+			{35, Tick{}, Inspect, Working},
 			{36, Tick{}, Cut, Cancelled},
 		},
 	})
 	play(t, Limits{Idle: 30 * time.Second}, Checking, map[string][]line{
 		"WorkMax counts from the last message": {
-			begin, {20, Used{}, 0, Working}, {40, Tick{}, 0, Working}, {50, Tick{}, 0, Working}, {58, Tick{}, Cut, Cancelled},
+			begin, {20, Used{}, 0, Working}, {40, Tick{}, 0, Working}, {50, Tick{}, Inspect, Working}, {58, Tick{}, Cut, Cancelled},
 		},
 	})
 }
@@ -146,4 +147,13 @@ func TestTheServiceShrinksDuringAMove(t *testing.T) {
 		e.Step(at(0), step.input)
 		require.Equal(t, step.want, e.Service())
 	}
+}
+
+func TestTicksAndTheLoopsOfDaemonsOnlyPostponeAMove(t *testing.T) {
+	rounds := func(in Input) []line {
+		further := slices.Repeat([]line{{0, in, Serve | Mark, Checking}}, tickRoundsMax-1)
+		return slices.Concat([]line{{0, in, Announce | Serve | Mark, Checking}}, further, []line{{0, in, Stop, Stopping}})
+	}
+	play(t, Limits{}, Checking, map[string][]line{"ticks": rounds(Observed{Activity: queued, AtMarker: true, OnlyTicks: true})})
+	play(t, Limits{Loops: true}, Checking, map[string][]line{"a daemon": rounds(marker(queued))})
 }

@@ -14,6 +14,8 @@ type (
 		lifecycle.Activity
 		// AtMarker says that the entity has just taken the marker from its mailbox.
 		AtMarker bool
+		// OnlyTicks says that all messages behind that marker come from timers and watches.
+		OnlyTicks bool
 	}
 	// Scanned answers [Scan]. Portable says that all messages in the mailbox come from outside, and can go to another node.
 	Scanned struct{ Portable bool }

@@ -10,6 +10,9 @@ type Limits struct {
 	Linger time.Duration
 	// Idle is the time without messages after which the entity would be passivated despite its work; 0: never.
 	Idle time.Duration
+	// Loops says that the entities are the workers of a daemon, whose successors begin their own loops. Their messages to
+	// themselves count as ticks.
+	Loops bool
 }
 
 const (
@@ -18,6 +21,8 @@ const (
 	stashWait = 2 * time.Second
 	// messageGrace is how long the current message may still take at the deadline, so that its write isn't left in doubt.
 	messageGrace = 500 * time.Millisecond
+	// tickRoundsMax is how often in a row the marker goes behind nothing but ticks. A periodic timer must not prevent a move.
+	tickRoundsMax = 16
 	// scanEvery limits how often a backlog that can't follow is examined again.
 	scanEvery = time.Second
 )
