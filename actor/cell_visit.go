@@ -48,7 +48,9 @@ func (t hostedTurn) Activity() lifecycle.Activity {
 	c := t.c
 	a := lifecycle.Activity{Awaits: c.awaiting > 0, Works: c.accepted > 0 && c.awaiting == 0, HasBacklog: c.mailbox.any()}
 	a.HasTimers = c.x != nil && len(c.x.timers.live) > 0
-	a.HasStash = c.x != nil && len(c.x.stash) > 0
+	if c.x != nil {
+		a.Stashed = len(c.x.stash)
+	}
 	a.HasPriorities = c.mailbox.special != nil
 	if c.isMoving() {
 		a.WorksOnlyForReads = a.Works && c.x.drain.readWork == int(c.accepted)

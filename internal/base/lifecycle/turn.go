@@ -32,8 +32,8 @@ type Activity struct {
 	HasBacklog bool
 	// HasTimers says that the actor has timers, which a stop would cancel.
 	HasTimers bool
-	// HasStash says that messages wait in the stash.
-	HasStash bool
+	// Stashed is the number of messages in the stash.
+	Stashed int
 	// HasPriorities says that a message may overtake others in the mailbox.
 	HasPriorities bool
 	// WorksOnlyForReads says that read-only requests have begun all the work of Works, since the actor reports to its host.

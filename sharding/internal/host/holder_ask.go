@@ -2,7 +2,6 @@ package host
 
 import (
 	"slices"
-	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/local/forward"
@@ -21,8 +20,6 @@ type (
 	// holderOver says that the remnant of an epoch no longer exists.
 	holderOver struct{ epoch actor.Epoch }
 )
-
-const askHoldersEvery = time.Second
 
 // afterForwarding tells the shard a message when the holder has got what has been forwarded so far.
 func (sh *shard) afterForwarding(h *holder, then any) {

@@ -16,6 +16,18 @@ type remnant struct {
 	heardAt     time.Time   // when the collector was last heard, or the remnant began
 }
 
+const (
+	// askHoldersEvery is how often a host asks the remnants of its shards.
+	askHoldersEvery = time.Second
+	// orphanedAfter is how long a remnant must have heard of no host before it counts on none.
+	orphanedAfter = 2 * askHoldersEvery
+)
+
+// hasCollector reports whether a host has asked the remnant lately. r may be nil.
+func (r *remnant) hasCollector(now time.Time) bool {
+	return r != nil && !r.collector.IsZero() && now.Sub(r.heardAt) < orphanedAfter
+}
+
 // entityMove is the move of one entity.
 type entityMove struct {
 	move.Entity

@@ -14,9 +14,6 @@ import (
 // collector, and forgets those entities itself, under the epoch of the shard's last host. A later host opens the store only
 // after it has asked the remnant, and under a newer epoch, so that host either reads the write or fences it.
 
-// orphanedAfter is how long a remnant must have heard of no host. A host asks its remnants at every askHoldersEvery.
-const orphanedAfter = 2 * askHoldersEvery
-
 // forgetIfOrphaned forgets the finished entities of a remnant whose shard has no host.
 func (sh *shard) forgetIfOrphaned(ctx *actor.Context) {
 	store, memory := sh.table.store, sh.remembered

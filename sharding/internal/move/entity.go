@@ -116,9 +116,10 @@ func (e *Entity) Step(now time.Time, input Input) Effects {
 }
 
 func (e *Entity) observe(now time.Time, in Observed) Effects {
+	unstashed := in.Stashed < e.activity.Stashed
 	e.sight, e.activity = observed, in.Activity
 	works := in.Works || in.Awaits
-	busy := works || in.HasStash
+	busy := works || in.Stashed > 0
 	if in.AtMarker {
 		e.countRound(!busy && (in.OnlyTicks || e.limits.Loops))
 	}
@@ -134,6 +135,8 @@ func (e *Entity) observe(now time.Time, in Observed) Effects {
 		return e.announce() | Serve
 	case in.AtMarker:
 		return e.announce() | Serve | e.check(now)
+	case e.state == Working && !works && unstashed && e.IsForced() && in.HasNextHost: // the next host begins those requests
+		return e.check(now) | Scan
 	case e.state == Working && !busy:
 		return e.check(now)
 	case e.state == Checking && !busy && !now.Before(e.scanAt):
@@ -155,13 +158,17 @@ func (e *Entity) countRound(onlyTicks bool) {
 
 // isOutOfTime reports whether a forced move no longer waits for an entity without work.
 func (e *Entity) isOutOfTime(now time.Time) bool {
-	onlyStash := e.activity.HasStash && !e.activity.HasBacklog
-	return e.IsForced() && (!now.Before(e.deadline) || onlyStash && now.Sub(e.forcedAt) >= stashWait)
+	if !e.IsForced() {
+		return false
+	}
+	left, onlyStash := e.deadline.Sub(now), e.activity.Stashed > 0 && !e.activity.HasBacklog
+	beginsWork := e.activity.WorkBegan.After(e.forcedAt)
+	return left <= 0 || beginsWork && left <= lastCall || onlyStash && now.Sub(e.forcedAt) >= stashWait
 }
 
 func (e *Entity) tick(now time.Time) Effects {
 	if e.limits.Linger > 0 && now.Sub(e.began) >= e.limits.Linger {
-		e.force(now, e.activity.WorkBegan) // short work that has just begun isn't why the entity has stayed
+		e.force(now, e.newestWork(now)) // short work that has just begun isn't why the entity has stayed
 	}
 	if e.limits.Idle > 0 && now.Sub(e.usedAt) >= e.limits.Idle {
 		e.force(now, now)
@@ -175,6 +182,14 @@ func (e *Entity) tick(now time.Time) Effects {
 		return Inspect
 	}
 	return 0
+}
+
+// newestWork returns when the entity has last begun work.
+func (e *Entity) newestWork(now time.Time) time.Time {
+	if e.activity.Awaits {
+		return now
+	}
+	return e.activity.WorkBegan
 }
 
 // force gives a voluntary move the time of a hand-off, counted from a time that may be past.

@@ -29,7 +29,7 @@ var (
 	idle     = lifecycle.Activity{}
 	working  = lifecycle.Activity{Works: true}
 	awaiting = lifecycle.Activity{Awaits: true, HasBacklog: true}
-	stashing = lifecycle.Activity{HasStash: true}
+	stashing = lifecycle.Activity{Stashed: 1}
 	queued   = lifecycle.Activity{HasBacklog: true}
 )
 
@@ -95,6 +95,18 @@ func TestForcedMoves(t *testing.T) {
 			{1.9, Tick{}, 0, Working},
 			{2, Tick{}, Inspect, Working},
 			{2, seen(stashing), Stop, Stopping},
+		},
+		"unstashed requests follow if there is a next host": {
+			{0, Force{}, 0, Checking},
+			{0, marker(stashing), Announce | Serve, Working},
+			{1, seen(queued), Mark, Checking},
+			{1, marker(stashing), Serve, Working},
+			{1, Observed{Activity: queued, HasNextHost: true}, Mark | Scan, Checking},
+		},
+		"a chain of work stops before the deadline": {
+			{0, Force{}, 0, Checking},
+			{6.9, seen(lifecycle.Activity{HasBacklog: true, WorkBegan: at(6)}), 0, Checking},
+			{7.1, seen(lifecycle.Activity{HasBacklog: true, WorkBegan: at(7)}), Stop, Stopping},
 		},
 		"a write ends at the deadline": {
 			{0, Force{}, 0, Checking},

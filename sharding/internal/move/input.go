@@ -16,6 +16,8 @@ type (
 		AtMarker bool
 		// OnlyTicks says that all messages behind that marker come from timers and watches.
 		OnlyTicks bool
+		// HasNextHost says that a host is known to collect the entity's messages.
+		HasNextHost bool
 	}
 	// Scanned answers [Scan]. Portable says that all messages in the mailbox come from outside, and can go to another node.
 	Scanned struct{ Portable bool }

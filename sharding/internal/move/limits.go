@@ -19,6 +19,8 @@ const (
 	// stashWait is how long a stash alone delays a forced move. A timer or a reply may empty the stash, but a message from
 	// outside comes only on the next host.
 	stashWait = 2 * time.Second
+	// lastCall is how long before the deadline an entity that keeps beginning work stops between two pieces of that work.
+	lastCall = time.Second
 	// messageGrace is how long the current message may still take at the deadline, so that its write isn't left in doubt.
 	messageGrace = 500 * time.Millisecond
 	// tickRoundsMax is how often in a row the marker goes behind nothing but ticks. A periodic timer must not prevent a move.
