@@ -49,11 +49,12 @@ type Entity struct {
 	tickRounds int                // see tickRoundsMax
 	activity   lifecycle.Activity // as last observed
 
-	began    time.Time
-	usedAt   time.Time // of its last message
-	scanAt   time.Time // from then on, the messages before the marker are a backlog that may follow
-	forcedAt time.Time // zero while the move is voluntary
-	deadline time.Time // of a forced move
+	began     time.Time
+	usedAt    time.Time // of its last message
+	workBegan time.Time // of its newest work, or when it last awaited a result
+	scanAt    time.Time // from then on, the messages before the marker are a backlog that may follow
+	forcedAt  time.Time // zero while the move is voluntary
+	deadline  time.Time // of a forced move
 }
 
 // Begin returns a voluntary move in the state Unmarked or Checking.
@@ -118,6 +119,7 @@ func (e *Entity) Step(now time.Time, input Input) Effects {
 func (e *Entity) observe(now time.Time, in Observed) Effects {
 	unstashed := in.Stashed < e.activity.Stashed
 	e.sight, e.activity = observed, in.Activity
+	e.noteWork(now)
 	works := in.Works || in.Awaits
 	busy := works || in.Stashed > 0
 	if in.AtMarker {
@@ -162,13 +164,13 @@ func (e *Entity) isOutOfTime(now time.Time) bool {
 		return false
 	}
 	left, onlyStash := e.deadline.Sub(now), e.activity.Stashed > 0 && !e.activity.HasBacklog
-	beginsWork := e.activity.WorkBegan.After(e.forcedAt)
+	beginsWork := e.workBegan.After(e.forcedAt)
 	return left <= 0 || beginsWork && left <= lastCall || onlyStash && now.Sub(e.forcedAt) >= stashWait
 }
 
 func (e *Entity) tick(now time.Time) Effects {
 	if e.limits.Linger > 0 && now.Sub(e.began) >= e.limits.Linger {
-		e.force(now, e.newestWork(now)) // short work that has just begun isn't why the entity has stayed
+		e.force(now, e.workBegan) // short work that has just begun isn't why the entity has stayed
 	}
 	if e.limits.Idle > 0 && now.Sub(e.usedAt) >= e.limits.Idle {
 		e.force(now, now)
@@ -184,12 +186,13 @@ func (e *Entity) tick(now time.Time) Effects {
 	return 0
 }
 
-// newestWork returns when the entity has last begun work.
-func (e *Entity) newestWork(now time.Time) time.Time {
-	if e.activity.Awaits {
-		return now
+func (e *Entity) noteWork(now time.Time) {
+	switch {
+	case e.activity.Awaits:
+		e.workBegan = now
+	case e.activity.WorkBegan.After(e.workBegan):
+		e.workBegan = e.activity.WorkBegan
 	}
-	return e.activity.WorkBegan
 }
 
 // force gives a voluntary move the time of a hand-off, counted from a time that may be past.

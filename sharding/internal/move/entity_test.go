@@ -108,6 +108,11 @@ func TestForcedMoves(t *testing.T) {
 			{6.9, seen(lifecycle.Activity{HasBacklog: true, WorkBegan: at(6)}), 0, Checking},
 			{7.1, seen(lifecycle.Activity{HasBacklog: true, WorkBegan: at(7)}), Stop, Stopping},
 		},
+		"a backlog of slow writes stops before the deadline": {
+			{0, Force{}, 0, Checking},
+			{6, seen(awaiting), 0, Checking},
+			{7.2, seen(queued), Stop, Stopping},
+		},
 		"a write ends at the deadline": {
 			{0, Force{}, 0, Checking},
 			{7.9, seen(awaiting), 0, Checking},
