@@ -52,6 +52,8 @@ func (r response) has(flag response) bool { return r&flag != 0 }
 // setOrigin records the actor that asks, before the request is sent.
 func (c *custody) setOrigin(asker *cell) { c.facts.Store(uint32(asker.id) << factBits) }
 
+func (c *custody) hasOrigin() bool { return c.facts.Load()>>factBits != 0 }
+
 func (c *custody) isFrom(asker *cell) bool {
 	return c.facts.Load()>>factBits<<factBits == uint32(asker.id)<<factBits
 }

@@ -71,19 +71,26 @@ func (o nestedOrigin) Value(key any) any {
 
 // askOrigin returns the context of an ask that the actor sends on this turn.
 func (c *cell) askOrigin() context.Context {
-	if uid := remoteAskerOf(c.from); uid != 0 {
+	if uid := callerOf(c.from); uid != 0 {
 		return nestedOrigin{originOf{c}, uid}
 	}
 	return originOf{c}
 }
 
-// remoteAskerOf returns the uid of the node of an ask from another node, or 0 for any other sender. from may be nil.
-func remoteAskerOf(from *process) uint64 {
+// callerOf returns the uid of the node on which an actor may be waiting for the ask behind from, or 0. from may be nil.
+func callerOf(from *process) uint64 {
 	if from == nil {
 		return 0
 	}
-	if t, remote := from.t.(*remoteTarget); remote && t.ask != nil {
-		return t.loc.UID
+	switch t := from.t.(type) {
+	case *remoteTarget:
+		if t.ask != nil {
+			return t.loc.UID
+		}
+	case *reply:
+		if t.custody.hasOrigin() {
+			return from.sys.uid
+		}
 	}
 	return 0
 }

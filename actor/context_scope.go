@@ -215,7 +215,7 @@ func (c *Context) Value(key any) any {
 		return nil
 	}
 	if key == (lifecycle.CallerKey{}) {
-		return remoteAskerOf(s.asker)
+		return callerOf(s.asker)
 	}
 	state := s.state.Load()
 	if state.isStarted() {

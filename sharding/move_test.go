@@ -355,3 +355,44 @@ func TestOnlyAVoluntaryMoveWaitsForTheWorkOfTimers(t *testing.T) {
 		require.Less(t, time.Since(began), 4*time.Second)
 	})
 }
+
+// caller answers each get by asking an entity, with a context of its own.
+type caller struct{ entity actor.Ref[command] }
+
+func (c caller) Receive(ctx *actor.Context, m get) {
+	limited, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if r, err := actor.Ask(limited, c.entity, m); err == nil {
+		actor.Reply(ctx, m, r)
+	}
+}
+
+func TestALeavingEntityServesTheCallbackOfItsCallee(t *testing.T) {
+	for _, calleeLeaves := range []bool{false, true} {
+		t.Run(fmt.Sprint("the callee's node leaves: ", calleeLeaves), func(t *testing.T) {
+			inBubble(t, func(t *testing.T, w *world) {
+				var callee actor.Ref[get]
+				var answered atomic.Bool
+				a, at := w.twoHosts(script(func(s *scripted) {
+					s.receive = func(ctx *actor.Context, msg command, next func()) {
+						if _, begins := msg.(add); begins {
+							work(ctx, 2*time.Second, func() {
+								actor.AskThen(ctx, callee, get{}, func(_ reading, err error) { answered.Store(err == nil) })
+							})
+						}
+						next()
+					}
+				}, oneShard))
+				if calleeLeaves {
+					at = a
+				}
+				local, err := actor.SpawnTyped(at.System(), "callee", func() actor.Receiver[get] { return caller{at.sh.Ref("e")} })
+				require.NoError(t, err)
+				callee = actor.Narrow[get](a.System().RefOf(local.Location()))
+				a.sh.Ref("e").Tell(add{})
+				w.Stop(a.Cluster)
+				require.True(t, answered.Load())
+			})
+		})
+	}
+}

@@ -86,8 +86,8 @@ type SenderKey struct{}
 // OriginKey is the key under which the context of an ask has the actor.PID of the actor that waits for the answer.
 type OriginKey struct{}
 
-// CallerKey is the key under which the context of an actor's ask has the uid of another node, if the actor asks while it handles an
-// ask from that node.
+// CallerKey is the key under which the context of an actor's ask has the uid of a node, if the actor asks while it handles an
+// ask from that node. On the actor's own node, only the asks of actors count.
 type CallerKey struct{}
 
 // Recoverable says whether an actor loses nothing when it stops, because its next incarnation recovers its state. A receiver declares that

@@ -49,7 +49,7 @@ const (
 type Sender struct {
 	// Node is the node that has sent the message.
 	Node move.Source
-	// Caller is the other node whose ask the sender was handling when it asked; 0: none.
+	// Caller is the node whose ask the sender was handling when it asked; 0: none.
 	Caller move.Source
 	// Dependent marks the ask of an entity in a forced move, and Outside an ask that is known to come from no actor.
 	Dependent, Outside bool
