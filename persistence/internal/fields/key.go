@@ -21,9 +21,10 @@ func (n *node) isPinned() bool { return n.layout.pinned && !n.hasKey() && !n.isI
 
 func (n *node) isIdentified() bool { return n.hasKey() || n.isPinned() || n.isInMap() }
 
-// mayMove reports whether a struct can have a partner in another place. A zeroed field equals every other zeroed field.
+// mayMove reports whether a struct can have a partner in another place. A zeroed field equals every other zeroed field, so
+// the key 0 counts only where the struct could be absent.
 func (n *node) mayMove() bool {
-	return !n.isPinned() && (!n.isZero() || n.isInList() || n.isInMap() && n.hasKey())
+	return !n.isPinned() && (!n.isZero() || n.isInList() || n.hasKey() && (n.isInMap() || n.nilable))
 }
 
 // judge compares a stored node with the node that has its place in the next state.
@@ -105,11 +106,13 @@ func (m *matcher) pairSiblings(olds, nexts []*node) {
 	}
 }
 
-// followKeys pairs the structs whose keys are unique in the state, wherever the structs are. Only another declared key overrules
-// such a key: the parts of a struct with a new key inherit nothing from the parts of the struct that it replaces.
+// followKeys pairs the structs whose keys are unique in the state, wherever the structs are. Only the key of an enclosing struct
+// overrules such a key: the parts of a struct with a new declared key or map key inherit nothing from the parts of a removed struct.
 func (m *matcher) followKeys() {
 	isCandidate := func(n *node) bool { return n.partner == nil && n.keyDecides && n.mayMove() }
-	replacesByKey := func(gone, added *node) bool { return gone.hasKey() && gone.shape == added.shape }
+	replacesByKey := func(gone, added *node) bool {
+		return gone.shape == added.shape && (gone.hasKey() || underOtherKeys(gone, added))
+	}
 	olds := group(filter(m.olds, isCandidate), byIdentity)
 	for _, next := range filter(m.nexts, isCandidate) {
 		for _, old := range unpaired(olds[byIdentity(next)]) {

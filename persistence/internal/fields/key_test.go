@@ -45,6 +45,10 @@ type (
 		Orders       map[int]*order
 		Lists        map[string][]line
 		Maps         map[string]map[int]line
+		Board        map[string][]order
+		Rows         map[string][]seat
+		Best         *seat
+		Former       map[string]tenant
 		Tenants      map[string]tenant
 		Seats, Spare []seat
 		ByName       map[string]*seat
@@ -115,18 +119,48 @@ func TestAMapKeyIdentifiesItsEntry(t *testing.T) {
 	})
 }
 
+func TestAMoveBetweenTheListsOfAMapIgnoresWhetherTheTargetExisted(t *testing.T) {
+	type lists = map[string][]line
+	type board = map[string][]order
+	pen, newPen, job := line{1, "pen", "p"}, line{1, "pen", ""}, order{ID: 7, X: "o"}
+	for name, target := range map[string]string{"existing": "b", "new": "c"} {
+		lines, jobs := venue{Lists: lists{"a": {pen}, "b": {}}}, venue{Board: board{"a": {job}, "b": {}}}
+		runKeyCases(t, map[string]keyCase{
+			name + ", with an id":         {jobs, venue{Board: board{target: {job}}}, false},
+			name + ", from a removed key": {lines, venue{Lists: lists{target: {newPen}}}, true},
+			name + ", from an empty list": {lines, venue{Lists: lists{"a": {}, target: {pen}}}, false},
+			name + ", from a nil list":    {lines, venue{Lists: lists{"a": nil, target: {pen}}}, false},
+		})
+	}
+}
+
+func TestANewEntryInheritsNoKeyedPartOfARemovedEntry(t *testing.T) {
+	type tenants = map[string]tenant
+	with := func(guest string, x float64) tenant { return tenant{Seats: []seat{{guest, 1, Newer{x}}}} }
+	stored := venue{Tenants: tenants{"a": with("ann", 1)}}
+	runKeyCases(t, map[string]keyCase{
+		"another part":        {stored, venue{Tenants: tenants{"b": with("bob", 0)}}, true},
+		"an equal part":       {stored, venue{Tenants: tenants{"b": with("ann", 0)}}, true},
+		"another map and key": {stored, venue{Former: tenants{"b": with("bob", 0)}}, true},
+		"another map":         {stored, venue{Former: tenants{"a": with("bob", 1)}}, false},
+		"the entry remains":   {stored, venue{Tenants: tenants{"a": {}, "b": with("bob", 1)}}, false},
+	})
+}
+
 func TestKeyFieldsDecideAlone(t *testing.T) {
 	ann, bob := seat{"ann", 0, Newer{1}}, seat{"bob", 1, Newer{2}}
 	eve, tom := seat{"eve", 0, Newer{1}}, seat{"tom", 1, Newer{2}}
-	two := venue{Seats: []seat{ann, bob}}
+	two, blank := venue{Seats: []seat{ann, bob}}, seat{Newer: Newer{1}}
 	runKeyCases(t, map[string]keyCase{
 		"edited and moved":     {two, venue{Spare: []seat{tom, eve}}, false},
 		"zeroed but the key":   {two, venue{Seats: []seat{{"", 0, Newer{1}}, {"", 1, Newer{2}}}}, false},
 		"other keys":           {two, venue{Seats: []seat{{Guest: "ann", No: 2}, {Guest: "bob", No: 3}}}, true},
 		"against the map keys": {venue{ByName: map[string]*seat{"a": &ann, "b": &bob}}, venue{ByName: map[string]*seat{"a": &tom, "c": &eve}}, false},
 		"below another map key": {
-			venue{Tenants: map[string]tenant{"a": {Seats: []seat{bob}}}}, venue{Tenants: map[string]tenant{"b": {Seats: []seat{tom}}}}, false,
+			venue{Rows: map[string][]seat{"a": {bob}}}, venue{Rows: map[string][]seat{"b": {tom}}}, false,
 		},
+		"zero, into a pointer":   {venue{Seats: []seat{blank}}, venue{Best: &blank}, false},
+		"zero, out of a pointer": {venue{Best: &blank}, venue{Seats: []seat{eve}}, false},
 		"in an unclear struct": {
 			venue{Site: site{Street: "Elm", City: "Ash", Seats: []seat{ann, bob}}}, venue{Site: site{Street: "Oak", City: "Ash", Seats: []seat{tom}}}, false,
 		},
@@ -191,8 +225,8 @@ func TestUniqueKeysSurviveAnyCommand(t *testing.T) {
 	word := func() string { return []string{"", "ann", "bob"}[rng.IntN(3)] }
 	random := func(firstNo int) venue {
 		v := venue{Sites: []site{{Street: word(), City: word()}, {Street: word()}}, Site: site{Street: word(), City: word()}}
-		var rented []seat
-		lists := []*[]seat{&v.Seats, &v.Spare, &v.Site.Seats, &v.Sites[0].Seats, &v.Sites[1].Seats, &rented}
+		var rented, row []seat
+		lists := []*[]seat{&v.Seats, &v.Spare, &v.Site.Seats, &v.Sites[0].Seats, &v.Sites[1].Seats, &rented, &row}
 		for _, i := range rng.Perm(6) {
 			s, list := seat{Guest: word(), No: firstNo + i}, lists[rng.IntN(len(lists))]
 			if s.No < 6 {
@@ -200,7 +234,7 @@ func TestUniqueKeysSurviveAnyCommand(t *testing.T) {
 			}
 			*list = append(*list, s)
 		}
-		v.Tenants = map[string]tenant{word(): {Seats: rented}}
+		v.Tenants, v.Rows = map[string]tenant{"a": {Seats: rented}}, map[string][]seat{word(): row}
 		return v
 	}
 	for range 200 {

@@ -168,12 +168,35 @@ func interchangeable(olds []*node) bool {
 	return !slices.ContainsFunc(olds, func(n *node) bool { return !bytes.Equal(n.stored, olds[0].stored) })
 }
 
-// inReplacement reports whether old is a part of a struct or a map entry without a partner, and next a part of a new struct of that
-// type or of an entry with a new key. The parts of a replacement inherit nothing, even if they equal the parts that it replaces.
+// inReplacement reports whether old is a part of a removed struct and next a part of a new struct of that type, or whether old has
+// no id and goes with its map entry. The parts of a replacement inherit nothing, even if they equal the parts that it replaces.
 func inReplacement(old, next *node) bool {
-	return hasUnpairedAncestors(old, next, func(gone, added *node) bool {
-		return gone.shape == added.shape && (gone.kind == structure || gone.isInMap() && added.isInMap() && gone.slot != added.slot)
-	})
+	replaces := func(gone, added *node) bool { return gone.kind == structure && gone.shape == added.shape }
+	return hasUnpairedAncestors(old, next, replaces) || old.identity.role < ownID && inRemovedEntry(old, next)
+}
+
+// inRemovedEntry reports whether old is in a collection whose map key is removed, and next in a collection under another key.
+func inRemovedEntry(old, next *node) bool {
+	for gone := old.parent; gone != nil && gone.partner == nil; gone = gone.parent {
+		if gone.kind != structure && gone.isInMap() && next.isInOtherEntry(gone) {
+			return true
+		}
+	}
+	return false
+}
+
+// isInOtherEntry reports whether n is in a map entry with the shape of entry, and in none with the key of entry.
+func (n *node) isInOtherEntry(entry *node) (found bool) {
+	for around := n.parent; around != nil; around = around.parent {
+		if !around.isInMap() {
+			continue
+		}
+		if around.slot == entry.slot {
+			return false
+		}
+		found = found || around.shape == entry.shape
+	}
+	return found
 }
 
 // hasUnpairedAncestors reports whether a removed node around old and a new node around next are related.

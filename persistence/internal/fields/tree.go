@@ -21,6 +21,7 @@ type node struct {
 	slot     string // the field or the key by which a struct or a map has the node
 	key      []byte // the encoded slot
 	at       int    // the position among the items of the parent's value; -1 if the node is omitted
+	nilable  bool   // the node is in a field that can be nil
 
 	// These describe a struct.
 	values   [][]byte // of its members; nil for a zero value
@@ -81,6 +82,8 @@ func (p parser) parse(n node) *node {
 	case found != opaque && (expected == found || expected == dynamic):
 		n.kind = found
 		p.parseCollection(&n)
+	case (expected == list || expected == mapping) && n.isInMap(): // the value is nil, but the entry exists
+		n.kind = expected
 	default:
 		return nil
 	}
@@ -160,6 +163,7 @@ func (p parser) parseStruct(n *node) {
 		if exists && f.kind != opaque {
 			children[i] = p.addChild(n, node{
 				layout: f.layout, value: part.value, stored: part.stored, path: n.path + separator + f.name, slot: f.name, key: part.key, at: part.at,
+				nilable: f.nilable,
 			})
 		}
 	}
