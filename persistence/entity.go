@@ -94,7 +94,7 @@ func (e *entity) recovered(ctx *actor.Context, r *recovered, err error) {
 
 	e.snapshots.warnOfIgnored(ctx)
 	store.logFields(ctx, zerolog.InfoLevel, r.obsolete, obsoleteMessage)
-	store.logFields(ctx, zerolog.WarnLevel, r.lost, lostMessage)
+	store.logLost(ctx, r.lost, r.lostBy)
 	e.signal(ctx, RecoveryCompleted{Seq: r.seq, Snapshot: r.snapshot})
 	if cfg.SnapshotEvery > 0 && r.seq-r.snapshot >= uint64(cfg.SnapshotEvery) {
 		e.saveSnapshot(ctx) // the last due snapshot was never saved

@@ -28,7 +28,8 @@ type recovered struct {
 	positions positions
 
 	omissions
-	lost     ignoredFields // known fields whose effect the state lacks, because their events are deleted
+	lost     ignoredFields // known fields whose effect the state lacks, because their events are deleted or can't be replayed
+	lostBy   error         // why an event can't be replayed
 	original *Event        // see wholeStates
 }
 
@@ -39,6 +40,11 @@ type recovery struct {
 	limit    *idleTimeout
 	highest  uint64 // the last event to read
 	evolving string // the name of the stored event that Evolve is applied to
+
+	// These serve beginBefore.
+	passed      uint64 // the newest snapshot that is usable, but lacks the effect of known fields
+	startMin    uint64 // the last event that an earlier pass couldn't replay
+	undecodable bool   // the event after seq can't be decoded
 }
 
 func newRecovery(store *storage, limit *idleTimeout, highest uint64) *recovery {
@@ -47,8 +53,22 @@ func newRecovery(store *storage, limit *idleTimeout, highest uint64) *recovery {
 	return r
 }
 
-// restore reads the state after the last event.
+// restore reads the state after the last event. If an event before a usable snapshot can't be replayed, restore begins again
+// at a snapshot that contains the event. An outage of the store is no reason to do so.
 func (r *recovery) restore() error {
+	for {
+		err := r.restoreOnce()
+		isPermanent := r.undecodable || r.evolving != "" || errors.Is(err, ErrCorrupt)
+		failed := r.seq + 1
+		if !isPermanent || failed > r.passed || failed <= r.startMin {
+			return err
+		}
+		*r = *newRecovery(r.store, r.limit, r.highest)
+		r.startMin, r.lostBy = failed, err
+	}
+}
+
+func (r *recovery) restoreOnce() error {
 	cfg := &r.store.cfg
 	if cfg.SkipRecovery {
 		return r.skip()
@@ -111,9 +131,11 @@ func (r *recovery) loadSnapshot() error {
 func (r *recovery) beginBefore(seq uint64, content snapshotContent) error {
 	cfg := &r.store.cfg
 	earliest, err := r.earliestStart(seq)
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrCorrupt) { // the replay finds a damaged event again
 		return err
 	}
+	earliest = max(earliest, r.startMin)
+	r.passed = seq
 	for to := seq - 1; to > 0 && len(content.regained) > 0; {
 		r.limit.progress()
 		older, err := cfg.Snapshots.LoadSnapshot(r.limit, cfg.ID, to)
@@ -183,6 +205,7 @@ func (r *recovery) replay(history iter.Seq2[Event, error]) (err error) {
 		}
 		events, err = r.read(events[:0], &stored)
 		if err != nil {
+			r.undecodable = true
 			return err
 		}
 		if err := r.limit.Err(); err != nil { // abandoned by attempt

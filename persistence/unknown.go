@@ -17,7 +17,7 @@ import (
 //
 // Only payloads with the mark of [fields.Index.Mark] can refuse a command or stop the deletion of events. In other
 // payloads, an unknown field is most likely one that the application has removed: an obsolete field. Snapshots list
-// obsolete fields separately, and are skipped for them only as far as the journal still has the events.
+// obsolete fields separately, and are skipped for them only as far as the events can still be replayed.
 
 // ignoredFields lists the stored fields that had no effect on a state, because this release or an earlier one lacks them.
 type ignoredFields []fields.Path
@@ -140,10 +140,16 @@ type loggedField struct {
 	message string
 }
 
+// isFirstLog records that a subject is logged, and reports whether the subject is new in the system.
+func (s *storage) isFirstLog(subject any) bool {
+	_, logged := s.counts.logged.LoadOrStore(subject, true)
+	return !logged
+}
+
 // logFields logs a message once for each field in a system.
 func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fields.Path, message string) {
 	for _, path := range paths {
-		if _, logged := s.counts.logged.LoadOrStore(loggedField{path, message}, true); !logged {
+		if s.isFirstLog(loggedField{path, message}) {
 			ctx.Log().WithLevel(level).Str("id", s.cfg.ID).Stringer("field", path).Msg(message)
 		}
 	}
@@ -152,16 +158,32 @@ func (s *storage) logFields(ctx *actor.Context, level zerolog.Level, paths []fie
 // logGuesses warns of structs that need a key, once for each type in a system.
 func (s *storage) logGuesses(ctx *actor.Context, structs []reflect.Type) {
 	for _, t := range structs {
-		if _, logged := s.counts.logged.LoadOrStore(t, true); !logged {
+		if s.isFirstLog(t) {
 			ctx.Log().Warn().Str("id", s.cfg.ID).Stringer("struct", t).Msg(guessedMessage)
 		}
 	}
 }
 
 const (
-	obsoleteMessage = "data from before Troupe 0.5 has a field that this release lacks; the field keeps no event from being deleted"
-	lostMessage     = "a release that lacks this field has deleted events from before Troupe 0.5, so the state lacks the field's effect in those events"
+	obsoleteMessage     = "data from before Troupe 0.5 has a field that this release lacks; the field keeps no event from being deleted"
+	lostMessage         = "a release that lacks this field has deleted events from before Troupe 0.5, so the state lacks the field's effect in those events"
+	unreplayableMessage = "an event can't be replayed, so the recovery uses a snapshot that lacks this field's effect in events from before Troupe 0.5; " +
+		"to regain the effect, make the event readable and delete the snapshots while the journal has all events"
 )
+
+// logLost warns of known fields whose effect a recovered state lacks, once for each field in a system. cause is nil if the
+// events are deleted.
+func (s *storage) logLost(ctx *actor.Context, lost ignoredFields, cause error) {
+	message := lostMessage
+	if cause != nil {
+		message = unreplayableMessage
+	}
+	for _, path := range lost {
+		if s.isFirstLog(loggedField{path, message}) {
+			ctx.Log().Warn().Str("id", s.cfg.ID).Stringer("field", path).Err(cause).Msg(message)
+		}
+	}
+}
 
 // checkIgnored returns those of the listed fields that occur in a marked snapshot or event up to seq. Release 0.4 also
 // listed the fields of other payloads, and then deleted neither the events nor the complete snapshots.

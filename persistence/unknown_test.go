@@ -1,6 +1,8 @@
 package persistence_test
 
 import (
+	"context"
+	"iter"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -341,6 +343,89 @@ func TestAFieldOfUnmarkedEventsReturnsAsFarAsTheEventsRemain(t *testing.T) {
 		require.Equal(t, 1017, bills(t, store, 0, withTip{}))
 		require.Len(t, names(t, store, id), 2)
 	})
+}
+
+func TestTheStoredListOfObsoleteFields(t *testing.T) {
+	// Commit a0c136a5 first wrote this form.
+	const name = "troupe.persistence.Remembering.v1"
+	const payload = "\x01\x00\x02\x01\x12bill.Billed.v1\x00Tip\x00\x0bbill.Sum.v1\xdf\x00\x00\x00\x01\xa5Cents\x02"
+	synctest.Test(t, func(t *testing.T) {
+		store := persistence.NewMemory()
+		ignoreTip(t, store, 100)
+		snap, err := store.LoadSnapshot(t.Context(), id, persistence.SeqMax)
+		require.NoError(t, err)
+		require.Equal(t, name, snap.Name)
+		require.Equal(t, payload, string(snap.Payload))
+		require.Equal(t, 102, bills(t, store, 0, withTip{}))
+	})
+}
+
+// ignoreTip stores two bills of one cent, the first unmarked and with a tip, and a snapshot that lacks the tip.
+func ignoreTip(t *testing.T, store *persistence.Memory, tip int) {
+	t.Helper()
+	storeUnmarked(t, store, withTip{1, tip})
+	cfg := persistence.Config[beforeTip]{ID: id, Journal: store, Snapshots: store, SnapshotEvery: 2}
+	release[oldBill](t, func() actor.Receiver[any] { return persistence.New(billing[oldBill]{}, cfg) }, oldBill{1})
+}
+
+// flawedJournal replays one event with a flaw.
+type flawedJournal struct {
+	persistence.Journal
+	seq  uint64
+	flaw func(*persistence.Event) error
+}
+
+func (j *flawedJournal) Replay(ctx context.Context, id string, from, to uint64) iter.Seq2[persistence.Event, error] {
+	return func(yield func(persistence.Event, error) bool) {
+		for e, err := range j.Journal.Replay(ctx, id, from, to) {
+			if e.Seq == j.seq {
+				err = j.flaw(&e)
+			}
+			if !yield(e, err) {
+				return
+			}
+		}
+	}
+}
+
+// tipsDespite recovers from five events with snapshots at 2 and 4. It returns the total, or -1 after a failure, and the number
+// of warnings about the tips.
+func tipsDespite(t *testing.T, seq uint64, flaw func(*persistence.Event) error) (total, warnings int) {
+	synctest.Test(t, func(t *testing.T) {
+		store, logs := persistence.NewMemory(), testkit.NewLogs(t)
+		ignoreTip(t, store, 100)
+		ignoreTip(t, store, 1000)
+		storeUnmarked(t, store, oldBill{1})
+		sys := testkit.New(t, actor.Config{Logger: logs.Logger()})
+		require.NoError(t, codec.Register[withTip](sys.Registry(), "bill.Billed.v1"))
+		require.NoError(t, codec.Register[beforeTip](sys.Registry(), "bill.Sum.v1"))
+		cfg := persistence.Config[beforeTip]{ID: id, Journal: &flawedJournal{store, seq, flaw}, Snapshots: store}
+		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[any] { return persistence.New(billing[withTip]{}, cfg) })
+		require.NoError(t, err)
+		if total, err = actor.Ask(t.Context(), ref, balance{}); err != nil {
+			total = -1
+		}
+		warnings = logs.Count(testkit.LogPattern{Level: zerolog.WarnLevel, Message: "can't be replayed", Fields: map[string]string{"field": "Tip"}})
+	})
+	return total, warnings
+}
+
+func TestARegainedFieldFailsNoRecoveryThatASnapshotAllows(t *testing.T) {
+	for name, flaw := range map[string]func(*persistence.Event) error{
+		"unregistered": func(e *persistence.Event) error { e.Name = "bill.Retired.v1"; return nil },
+		"undecodable":  func(e *persistence.Event) error { e.Payload = []byte{0xc1}; return nil },
+		"damaged":      func(*persistence.Event) error { return persistence.ErrCorrupt },
+	} {
+		for seq, want := range map[uint64]int{1: 1005, 2: 1005, 3: 5, 4: 5} {
+			total, warnings := tipsDespite(t, seq, flaw)
+			require.Equal(t, want, total, "%s event %d", name, seq)
+			require.Equal(t, 1, warnings, "%s event %d", name, seq)
+		}
+		total, _ := tipsDespite(t, 5, flaw)
+		require.Equal(t, -1, total, "no snapshot contains the %s event", name)
+	}
+	total, _ := tipsDespite(t, 2, func(*persistence.Event) error { return persistence.ErrUnavailable })
+	require.Equal(t, -1, total, "an outage gives up no field")
 }
 
 func TestAZeroedStateIsRefusedIfAnEditHasTheSameResult(t *testing.T) {
