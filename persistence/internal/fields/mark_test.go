@@ -13,6 +13,7 @@ func TestAnOldJSONKeyIsWrittenBackWithoutEscapes(t *testing.T) {
 	type counters map[string]counter
 	s := codec.Scope{Registry: codec.NewRegistry()}
 	require.NoError(t, codec.Register[counters](s.Registry, "counters", codec.WithSerializer(codec.JSON{})))
+	// Commit a216ec59 first wrote this form.
 	const want = `{"a":{"N":2,"Fax" :"1","Büro" :2}}`
 	for writer, stored := range map[string]string{
 		"release 0.4":  `{"a":{"N":1,"Fax":"1","Büro":2}}`,
@@ -25,6 +26,33 @@ func TestAnOldJSONKeyIsWrittenBackWithoutEscapes(t *testing.T) {
 		require.NoError(t, err, writer)
 		require.Equal(t, want, string(merged), writer)
 	}
+}
+
+func TestAnOldJSONKeyThatRelease05HasRewrittenNeedsATag(t *testing.T) {
+	type plain struct{ Street, City string }
+	type pinned struct {
+		_            struct{} `troupe:"key"`
+		Street, City string
+	}
+	type retired struct {
+		_            struct{} `removed:"Fax"`
+		Street, City string
+	}
+	const written = `{"Home":{"Street":"Elm","City":"Ash","Fax" :"1"}}` + "\n"  // by commit a216ec59
+	const rewritten = `{"Home":{"Street":"Elm","City":"Ash","Fax":"1"}}` + "\n" // by commit 80b18fb0
+	require.NoError(t, changeStreet[plain](t, written))
+	require.ErrorIs(t, changeStreet[plain](t, rewritten), fields.ErrAmbiguous)
+	require.NoError(t, changeStreet[pinned](t, rewritten))
+	require.NoError(t, changeStreet[retired](t, rewritten))
+}
+
+func changeStreet[A any](t *testing.T, stored string) error {
+	type person struct{ Home A }
+	s := codec.Scope{Registry: codec.NewRegistry()}
+	require.NoError(t, codec.Register[person](s.Registry, "person", codec.WithSerializer(codec.JSON{})))
+	var index fields.Index
+	_, _, err := index.Keep(s, "person", []byte(stored), []byte(`{"Home":{"Street":"Oak","City":"Ash"}}`), 100)
+	return err
 }
 
 func TestUnmarkRestoresTheEncodedPayload(t *testing.T) {
