@@ -72,9 +72,8 @@ type Config struct {
 	// the store.
 	OnChange func(err error)
 
-	custom    *pgxpool.Config // the program's own, which replaces the URL; nil: none
-	limits    *shares         // nil: those of Writers and Readers
-	hasBudget bool            // the program has set ConnectionsMax
+	custom *pgxpool.Config // the program's own, which replaces the URL; nil: none
+	limits *shares         // nil: those of Writers and Readers
 }
 
 const (

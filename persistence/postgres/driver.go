@@ -111,7 +111,7 @@ func (d Driver) config(at persistence.Location) (Config, error) {
 	if budget > 0 {
 		limits = limits.within(budget)
 	}
-	cfg.limits, cfg.hasBudget = &limits, budget > 0
+	cfg.limits = &limits
 	return cfg, nil
 }
 

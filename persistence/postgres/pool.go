@@ -21,7 +21,7 @@ const (
 	journalPriority
 )
 
-// capFor is how long a cap lasts. It exceeds monitorEvery, so that a pool stays capped while the server stays full.
+// capFor is how long a cap lasts. It exceeds blockFor, so that a starving pool retries before the other pools grow again.
 const capFor = 1500 * time.Millisecond
 
 // coordinator is what a pool needs of its group.

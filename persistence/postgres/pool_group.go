@@ -4,10 +4,8 @@ import (
 	"context"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"github.com/troupe-go/troupe/persistence/internal/notify"
@@ -21,22 +19,17 @@ const (
 	preemptAfter = 700 * time.Millisecond
 	// reserveWaitMax is how long a new connection of the application waits for those of Troupe's pools.
 	reserveWaitMax = time.Second
-
-	// monitorEvery is how often a group yields connections while the server is full.
-	monitorEvery = time.Second
-	// calmPeriods is the number of such periods between two tests of a server that has room.
-	calmPeriods = 3
 )
 
 // poolGroup has the pools of one node, and shares the connections of a full server among them:
 //
 //   - Troupe's pools connect before the application's pool does, because a connection in use can't be taken back; see reserve.
 //   - A pool that starves, which means that it can't get a first connection, takes one from the others; see refused.
-//   - A pool of another node can't report that it starves, so the group keeps the server from staying full; see monitor.
+//
+// The group yields nothing to other nodes or programs, because they might keep connections that this node's requests need.
 type poolGroup struct {
-	cfg        Config
-	preempted  notify.List // tells the listener to disconnect
-	sawRefusal atomic.Bool // since the monitor's last period
+	cfg       Config
+	preempted notify.List // tells the listener to disconnect
 
 	ctx     context.Context
 	stop    context.CancelFunc
@@ -146,7 +139,6 @@ func (g *poolGroup) connectEssential() {
 
 // refused makes room for p if p starves.
 func (g *poolGroup) refused(p *connPool) {
-	g.sawRefusal.Store(true)
 	starved := p.noteRefusal()
 	if starved < reclaimAfter {
 		return
@@ -174,54 +166,4 @@ func (g *poolGroup) preempt(ctx context.Context, p *connPool) {
 	if p.borrowed && g.ctx.Err() == nil {
 		g.running.Go(func() { p.suspend(g.ctx) })
 	}
-}
-
-// startMonitor makes the group yield to other nodes, unless the program has declared how many connections belong to this node.
-func (g *poolGroup) startMonitor(through *connPool) {
-	if !g.cfg.hasBudget {
-		g.running.Go(func() { g.monitor(through) })
-	}
-}
-
-// monitor shrinks each pool by one connection in each period in which the server is full, down to one connection.
-// If no other client takes the free places, the pools grow again.
-func (g *poolGroup) monitor(through *connPool) {
-	full := false
-	for period := 1; sleep(g.ctx, monitorEvery); period++ {
-		due := g.sawRefusal.Swap(false) || full || period%calmPeriods == 0 && !g.cfg.letsSleep()
-		full = due && g.yieldIfFull(through)
-	}
-}
-
-func (g *poolGroup) yieldIfFull(through *connPool) (yielded bool) {
-	ctx, cancel := context.WithTimeout(forHousekeeping(g.ctx), g.cfg.timeout())
-	defer cancel()
-	hasSurplus := slices.ContainsFunc(g.members(), func(p *connPool) bool { return p.size() > 1 })
-	if !hasSurplus || !g.serverIsFull(ctx, through) {
-		return false
-	}
-	for _, p := range g.members() {
-		p.capAt(ctx, max(1, p.size()-1))
-	}
-	return true
-}
-
-// serverIsFull tries to connect, unless the server's statistics show room. The statistics alone prove no shortage: they omit a
-// pooler's limits, and include limits from which the user is exempt.
-func (g *poolGroup) serverIsFull(ctx context.Context, through *connPool) bool {
-	var open, limit int
-	err := withConnection(ctx, through, g.cfg, func(conn *pgxpool.Conn) error {
-		if sessionOf(conn.Conn()).pooled {
-			return nil
-		}
-		return conn.QueryRow(ctx, usageSQL).Scan(&open, &limit)
-	})
-	if err != nil || open < limit {
-		return false
-	}
-	conn, err := connectLike(ctx, through.uncapped, func(*pgx.ConnConfig) {})
-	if err == nil {
-		closeLike(ctx, through.uncapped, conn)
-	}
-	return isFull(err)
 }

@@ -42,9 +42,6 @@ func openDB(at persistence.Location, cfg Config, purpose priority, most, kept in
 	if err != nil {
 		return nil, err
 	}
-	if ownsGroup {
-		group.startMonitor(pool)
-	}
 	owner.poolConnector = poolConnector{stdlib.GetPoolConnector(pool.Pool), cfg, pool, group, ownsGroup}
 	owner.stopTrimming = startTrimming(cfg, kept, pool)
 	return withoutIdle(owner), nil

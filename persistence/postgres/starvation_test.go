@@ -118,7 +118,7 @@ func TestTheApplicationYieldsConnectionsToItsNode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			database, d := limitedUser(t, "-1"), Driver{ConnectionsMax: 21} // with a budget, only starvation makes a pool yield
+			database, d := limitedUser(t, "-1"), Driver{}
 			if c.borrowed {
 				config := parseConfig(t, database)
 				config.MaxConns = 8
@@ -180,30 +180,19 @@ func TestTheListenerYieldsItsConnection(t *testing.T) {
 	n.requireServes(t, "a")
 }
 
-func TestTheApplicationYieldsConnectionsToAnotherNode(t *testing.T) {
+func TestPoolsKeepTheirConnectionsOnAFullServerWhileNoneStarves(t *testing.T) {
 	t.Parallel()
-	for name, withRoomForEleven := range map[string]func(t *testing.T) string{
-		"role": func(t *testing.T) string { return limitedUser(t, "11") },
-		"database": func(t *testing.T) string {
-			database := limitedUser(t, "-1") // keeps a connection of its own
-			_, err := roleOf(t, database).admin.Exec(t.Context(), "ALTER DATABASE "+parseConfig(t, database).ConnConfig.Database+" CONNECTION LIMIT 12")
-			require.NoError(t, err)
-			return database
-		},
-		"pooler": func(t *testing.T) string {
-			return pgtest.StartPoolerOfSize(t, pgtest.Database(t), 11, "max_client_conn = 11").URL()
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			database := withRoomForEleven(t)
-			first := openNodePools(t, Driver{Config: Config{Writers: 1, Readers: 1}}, database)
-			hold(t, first.application, 8)() // the server is full, and has refused nothing
-			keepBusy(t, first.application.ExecContext)
-			second := openNodePools(t, Driver{}, database)
-			second.requireServes(t, "a")
-			first.requireServes(t, "b")
-			require.NoError(t, second.application.PingContext(t.Context()))
-		})
+	database := limitedUser(t, "-1")
+	n := openNodePools(t, Driver{}, database)
+	n.requireServes(t, "a")
+	hold(t, n.application, 3)()
+	roleOf(t, database).setLimit(t, "0") // as if another program took every free connection
+	for end := time.Now().Add(3 * capFor); time.Now().Before(end); sleep(t.Context(), fullPause) {
+		release := hold(t, n.application, 3)
+		brief, cancel := context.WithTimeout(t.Context(), 2*reclaimAfter)
+		assert.Error(t, n.application.PingContext(brief), "the server refuses a fourth connection")
+		cancel()
+		release()
 	}
+	n.requireServes(t, "b")
 }

@@ -131,7 +131,6 @@ func open(ctx context.Context, url string, cfg Config, scripts fs.FS) (*Store, e
 	s.health = newHealth(cfg.OnChange, s.probe)
 	s.maintenance = startMaintenance(ctx, cfg, s.readers, s.writing, pooled)
 	s.stopTrimming = startTrimming(cfg, 1, s.readers, s.writing)
-	s.group.startMonitor(s.readers)
 	s.hints = startHints(cfg, s.readers, &s.group.preempted)
 	s.committed.Add(s.hints.committed)
 	for range cfg.writers() {
