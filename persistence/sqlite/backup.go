@@ -29,7 +29,8 @@ const (
 //
 // Backup also copies the journals of [Store.IncludeInBackups]. A file in or below the journal's directory keeps its relative path.
 // Any other file is copied into dir itself, or, if its name is taken, under its full path into the directory "elsewhere". If such
-// a journal can't be copied, dir gets all other files, and the error is an [*IncompleteBackupError].
+// a journal can't be copied, dir gets all other files, and the error is an [*IncompleteBackupError]. The same holds for a journal
+// in the directory of a service's journal that no service there has recorded.
 //
 // dir appears only when all copies are on the disk. A process that is killed leaves a directory whose name
 // continues with ".partial". Backup fails if a node would refuse the files, and changes no data.

@@ -58,16 +58,10 @@ func (b *backupSet) forSecondaries(step func(*source) error) {
 	})
 }
 
-// findSecondaries adds the journals that the main journal has recorded.
+// findSecondaries adds the journals that the main journal has recorded, and reports unclaimed journals in its directory as omitted.
 func (b *backupSet) findSecondaries(ctx context.Context) error {
 	main := b.main
 	recorded, err := peek(withLog(main.path, main.cfg), func(db *sql.DB) ([]secondary, error) { return readSecondaries(ctx, db) })
-	if errors.Is(err, errNoSecondaries) {
-		for _, path := range main.unclaimedNeighbours() {
-			b.omitted = append(b.omitted, omission{path, errors.New("earlier releases don't record whether the service uses this journal; start a node of this release first")})
-		}
-		return nil
-	}
 	if err != nil {
 		return explain("", err)
 	}
@@ -77,6 +71,9 @@ func (b *backupSet) findSecondaries(ctx context.Context) error {
 				b.add(r)
 			}
 		}
+	}
+	for _, path := range main.unclaimedNeighbours(ctx, recorded) {
+		b.omitted = append(b.omitted, omission{path, errUnclaimed})
 	}
 	return nil
 }

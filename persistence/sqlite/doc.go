@@ -54,4 +54,4 @@ package sqlite
 // query.go, history.go, row.go, open.go, migrate.go,
 // files.go, owner.go, lock.go, lock_unix.go, lock_other.go, repair.go, health.go, config.go, errors.go. For the files of a
 // service: driver.go, record.go, contents.go, layout.go, companion.go, firstwrite.go, idle.go, turn.go. For backups:
-// secondary.go, probe.go, backup.go, backup_set.go.
+// secondary.go, neighbours.go, probe.go, backup.go, backup_set.go.

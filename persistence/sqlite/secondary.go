@@ -2,14 +2,12 @@ package sqlite
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/troupe-go/troupe/persistence"
 )
@@ -98,16 +96,14 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// errNoSecondaries is the error for a journal that only releases before 0.6 have opened.
-var errNoSecondaries = errors.New("the journal has no table secondary")
-
+// readSecondaries returns no records for a journal that only releases before 0.6 have opened.
 func readSecondaries(ctx context.Context, q querier) (all []secondary, err error) {
 	tables, err := texts(q, "SELECT name FROM sqlite_schema WHERE name = 'secondary'")
 	if err != nil {
 		return nil, err
 	}
 	if len(tables) == 0 {
-		return nil, errNoSecondaries
+		return nil, nil
 	}
 	rows, err := q.QueryContext(ctx, "SELECT scope, path, id FROM secondary ORDER BY path")
 	if err != nil {
@@ -122,39 +118,4 @@ func readSecondaries(ctx context.Context, q querier) (all []secondary, err error
 		all = append(all, r)
 	}
 	return all, rows.Err()
-}
-
-// unclaimedNeighbours returns the journals in the directory of a service's journal that are neither its copies, nor the main
-// journals of other services. Without a record, nothing tells whether the service uses them.
-func (j journalFile) unclaimedNeighbours() (paths []string) {
-	isMain := func(path string) bool { return !isMissing(path + applicationFile().suffix) }
-	if !isMain(j.path) {
-		return nil
-	}
-	own := journalIDAt(j.path, j.cfg)
-	entries, _ := os.ReadDir(filepath.Dir(j.path)) // a backup needs no permission to list the directory
-	for _, entry := range entries {
-		path := filepath.Join(filepath.Dir(j.path), entry.Name())
-		// Closing a -shm file would drop the locks that this process holds on it.
-		if !entry.Type().IsRegular() || strings.HasSuffix(path, "-shm") || isMain(path) {
-			continue
-		}
-		if id := journalIDAt(path, j.cfg); id != "" && id != own {
-			paths = append(paths, path)
-		}
-	}
-	return paths
-}
-
-// journalIDAt returns the id of the journal in a file, or "" for any other file. It changes no data.
-func journalIDAt(path string, cfg Config) string {
-	name := withoutLog(path)
-	if hasLog(path) {
-		name = withLog(path, cfg)
-	}
-	id, _ := peek(name, func(db *sql.DB) (id string, err error) {
-		err = db.QueryRow("SELECT id FROM journal WHERE EXISTS (SELECT name FROM schema_version) AND owner NOT NULL").Scan(&id)
-		return id, err
-	})
-	return id
 }

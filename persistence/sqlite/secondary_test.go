@@ -161,8 +161,41 @@ func TestABackupOfAnEarlierReleaseNamesUnclaimedJournals(t *testing.T) {
 	open(t, beside(path, "second.db"), unhurried)
 	_, err := backUpService(t, path)
 	require.ErrorContains(t, err, "second.db")
-	include(t, path, "")
-	requireBackup(t, path)
+	include(t, path, "", beside(path, "second.db"))
+	requireBackup(t, path, "second.db")
+}
+
+func TestABackupNamesTheJournalsThatNoServiceHasRecorded(t *testing.T) {
+	path := started(t, newFiles, true)
+	other := beside(path, "other.db")
+	require.NoError(t, withCompanions(t, other, nothing))
+	include(t, path, "", beside(path, "second.db"))
+	include(t, other, "", beside(path, "other-second.db"))
+	for _, name := range []string{"shop.db", "second.db", "other.db", "other-second.db"} {
+		copyFiles(t, beside(path, name), beside(path, name+".bak"), journalFile)
+	}
+	execIn(t, beside(path, "accounting.db"), "CREATE TABLE journal (id, owner); INSERT INTO journal VALUES ('a', 'b')")
+	require.NoError(t, backUp(t.Context(), path, beside(path, "monday")))
+	requireBackup(t, path, "second.db")
+
+	unrecorded := []string{beside(path, "open.db"), beside(path, "closed.db")}
+	open(t, unrecorded[0], unhurried)
+	require.NoError(t, open(t, unrecorded[1], unhurried).Close())
+	if runtime.GOOS != "windows" {
+		far := filepath.Join(t.TempDir(), "far.db")
+		open(t, far, unhurried)
+		require.NoError(t, os.Symlink(far, beside(path, "link.db")))
+		unrecorded = append(unrecorded, beside(path, "link.db"))
+	}
+	_, err := backUpService(t, path)
+	var incomplete *sqlite.IncompleteBackupError
+	require.ErrorAs(t, err, &incomplete)
+	require.ElementsMatch(t, unrecorded, incomplete.Omitted())
+	require.ErrorContains(t, err, "IncludeInBackups")
+
+	dir, err := backUpService(t, path, "-backup-incomplete")
+	require.NoError(t, err)
+	require.Equal(t, []string{"second.db", "shop.db", "shop.db" + tablesFile}, namesIn(t, dir))
 }
 
 func TestRunbookRestoreOfSecondJournals(t *testing.T) {

@@ -1,0 +1,86 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+var errUnclaimed = errors.New("no service has recorded this journal; start its service with this release, and call " +
+	"Store.IncludeInBackups if the start doesn't record the journal; move an unused journal to another directory")
+
+// neighbour is a journal in the directory of a service's main journal.
+type neighbour struct {
+	path, id string
+	isMain   bool
+	recorded []secondary
+}
+
+// unclaimedNeighbours returns the journals in the directory of a service's main journal that the service may use without a record.
+// Each service in the directory claims its main journal, its recorded journals, and their copies.
+func (j journalFile) unclaimedNeighbours(ctx context.Context, recorded []secondary) (paths []string) {
+	if !isMainJournal(j.path) {
+		return nil
+	}
+	neighbours := j.neighbours(ctx)
+	claimed := map[string]bool{}
+	for _, n := range neighbours {
+		if n.isMain {
+			claimed[n.id] = true
+			for _, r := range n.recorded {
+				claimed[r.id] = true
+			}
+		}
+	}
+	for _, n := range neighbours {
+		// The backup reports a replaced journal with another cause.
+		atRecordedPath := slices.ContainsFunc(recorded, func(r secondary) bool { return isSameFile(r.locate(j.path), n.path) })
+		if !claimed[n.id] && !atRecordedPath {
+			paths = append(paths, n.path)
+		}
+	}
+	return paths
+}
+
+func isMainJournal(path string) bool { return !isMissing(path + applicationFile().suffix) }
+
+// neighbours returns the readable journals in the directory of j, including j.
+func (j journalFile) neighbours(ctx context.Context) (all []neighbour) {
+	dir := filepath.Dir(j.path)
+	entries, _ := os.ReadDir(dir) // a backup needs no permission to list the directory
+	for _, entry := range entries {
+		if n, ok := readNeighbour(ctx, filepath.Join(dir, entry.Name()), j.cfg); ok {
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+// readNeighbour reports whether path leads to a journal. It changes no data.
+func readNeighbour(ctx context.Context, path string, cfg Config) (neighbour, bool) {
+	target, err := filepath.EvalSymlinks(path)
+	// Closing a -shm file would drop the locks that this process holds on it.
+	if err != nil || strings.HasSuffix(target, "-shm") {
+		return neighbour{}, false
+	}
+	if info, err := os.Stat(target); err != nil || !info.Mode().IsRegular() {
+		return neighbour{}, false
+	}
+	name := withoutLog(target)
+	if hasLog(target) {
+		name = withLog(target, cfg)
+	}
+	n := neighbour{path: path, isMain: isMainJournal(path) || isMainJournal(target)}
+	n.recorded, _ = peek(name, func(db *sql.DB) ([]secondary, error) { // unreadable records claim nothing
+		const selectID = "SELECT id FROM journal WHERE EXISTS (SELECT name FROM schema_version) AND owner NOT NULL"
+		if err := db.QueryRowContext(ctx, selectID).Scan(&n.id); err != nil {
+			return nil, err
+		}
+		return readSecondaries(ctx, db)
+	})
+	return n, n.id != ""
+}
