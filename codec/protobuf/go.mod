@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261229162355-272d06ae92bf
+	github.com/troupe-go/troupe v0.0.0-20261230020946-1196857d1ead
 	google.golang.org/protobuf v1.36.12
 )
 
