@@ -17,6 +17,8 @@ const (
 	reclaimAfter = 100 * time.Millisecond
 	// preemptAfter is how long a pool starves before the listener and the pools of lower priority lose their last connection.
 	preemptAfter = 700 * time.Millisecond
+	// surplusAfter is how long a connection of Troupe's pools is unused before a refusal of another pool closes it.
+	surplusAfter = time.Second
 	// reserveWaitMax is how long a new connection of the application waits for those of Troupe's pools.
 	reserveWaitMax = time.Second
 )
@@ -137,14 +139,15 @@ func (g *poolGroup) connectEssential() {
 	attempts.Wait()
 }
 
-// refused makes room for p if p starves.
+// refused makes room for p. Unless p starves, no pool loses a connection that it needs.
 func (g *poolGroup) refused(p *connPool) {
-	starved := p.noteRefusal()
-	if starved < reclaimAfter {
-		return
-	}
 	ctx, cancel := context.WithTimeout(g.ctx, g.cfg.timeout())
 	defer cancel()
+	starved := p.noteRefusal()
+	if starved < reclaimAfter {
+		g.trimFor(ctx, p)
+		return
+	}
 	preempts := starved >= preemptAfter
 	if preempts && p.priority() != unusedPriority {
 		g.preempted.Tell()
@@ -154,6 +157,15 @@ func (g *poolGroup) refused(p *connPool) {
 			g.preempt(ctx, member)
 		} else {
 			member.capAt(ctx, 1)
+		}
+	}
+}
+
+// trimFor trims Troupe's other pools early. Unlike the application's pool, each of them works with one connection.
+func (g *poolGroup) trimFor(ctx context.Context, p *connPool) {
+	for _, member := range g.members() {
+		if member != p && member.purpose != applicationPriority {
+			trim(ctx, member, 1, time.Now().Add(-surplusAfter))
 		}
 	}
 }

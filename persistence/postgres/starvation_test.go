@@ -172,6 +172,31 @@ func TestAnUnusedRuntimePoolYieldsToTheApplication(t *testing.T) {
 	require.NoError(t, openNodePools(t, Driver{}, limitedUser(t, "3")).application.PingContext(t.Context()))
 }
 
+func TestARefusalClosesUnusedConnectionsOfTheJournal(t *testing.T) {
+	t.Parallel()
+	const readers = 6
+	n := openNodePools(t, Driver{Config: Config{Readers: readers}}, pgtest.Database(t))
+	hold(t, n.application, 1)
+	var unused []*pgxpool.Conn
+	for range readers {
+		conn, err := n.store.readers.Acquire(t.Context())
+		require.NoError(t, err)
+		t.Cleanup(conn.Release)
+		unused = append(unused, conn)
+	}
+	for _, conn := range unused {
+		conn.Conn().PgConn().CustomData()[lastUseKey] = time.Now().Add(-2 * surplusAfter)
+		conn.Release()
+	}
+	pools := n.store.group.members()
+	application := pools[len(pools)-1]
+	require.Eventually(t, func() bool {
+		n.store.group.refused(application)
+		return n.store.readers.size() < readers
+	}, 10*time.Second, fullPause, "before the periodic trimming")
+	require.Positive(t, n.store.readers.size())
+}
+
 func TestTheListenerYieldsItsConnection(t *testing.T) {
 	t.Parallel()
 	n := openNodePools(t, Driver{}, limitedUser(t, "3"))
