@@ -206,6 +206,7 @@ func (p *connPool) suspend(ctx context.Context) {
 			_ = conn.Conn().Close(limited)
 			defer conn.Release()
 		} else {
+			p.Reset() // while the pool has free slots, a busy caller regains its connection before Acquire finds it idle
 			sleep(limited, fullPause)
 		}
 		cancel()
