@@ -41,9 +41,7 @@ type statePointer any
 // typedBehaviour is all that an [entity] can't do without the types of its behaviour. Only the methods that concern
 // the current command need the actor's turn.
 type typedBehaviour interface {
-	// currentCommand returns the command that is being received. It may allocate.
-	currentCommand() any
-	// commandVariable returns a pointer to the command that is being received, with which a later turn can restore the command.
+	// commandVariable returns a pointer to the command that is being received.
 	commandVariable() any
 	decide(state statePointer) plan
 
@@ -103,8 +101,6 @@ func (a *eventSourced[S, C, E]) Signal(ctx *actor.Context, sig any) { a.entity.r
 
 // Behaviour returns the user's behaviour, for tools that name the actor after it.
 func (a *eventSourced[S, C, E]) Behaviour() any { return a.entity.store.hooks }
-
-func (a *eventSourced[S, C, E]) currentCommand() any { return a.command }
 
 func (a *eventSourced[S, C, E]) commandVariable() any { return &a.command }
 

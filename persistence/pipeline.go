@@ -54,6 +54,11 @@ type command struct {
 // stores reports whether the command changes anything.
 func (c *command) stores() bool { return len(c.plan.events) > 0 || len(c.tokens) > 0 || c.plan.deletes }
 
+// currentCommand returns the variable with the command that is being received. Reflection spares each behaviour generic code.
+func (e *entity) currentCommand() reflect.Value {
+	return reflect.ValueOf(e.store.behaviour.commandVariable()).Elem()
+}
+
 // receive runs the pipeline for the current command.
 func (e *entity) receive(ctx *actor.Context) {
 	c := command{record: relay.OwnStep(ctx)}
@@ -67,7 +72,7 @@ func (e *entity) receive(ctx *actor.Context) {
 
 // receiveAfterLoad reads the positions of records without events, and then runs the pipeline for the current record.
 func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
-	variable := reflect.ValueOf(e.store.behaviour.commandVariable()).Elem()
+	variable := e.currentCommand()
 	saved := reflect.New(variable.Type()).Elem()
 	saved.Set(variable)
 	e.feeds.load(ctx, func(err error) {
@@ -85,7 +90,7 @@ func (e *entity) receiveAfterLoad(ctx *actor.Context, record *relay.Step) {
 func (e *entity) admit(ctx *actor.Context, c *command) bool {
 	var message any
 	if e.commands != nil || e.store.reminderStore() != nil {
-		message = e.store.behaviour.currentCommand()
+		message = e.currentCommand().Interface()
 	}
 	c.id = e.commands.identify(message)
 	original, repeated := e.commands.find(c.id)
@@ -164,7 +169,7 @@ var errUnhandled = errors.New("the entity doesn't handle the command")
 func (e *entity) unhandled(ctx *actor.Context, c *command) {
 	ctx.Unhandled()
 	if relay.StepOf(asker.Peek(ctx)) != nil { // a feed needs an answer, also for a record that was forwarded
-		c.plan, c.delivery = refusal(fmt.Errorf("%w %T", errUnhandled, e.store.behaviour.currentCommand())), false
+		c.plan, c.delivery = refusal(fmt.Errorf("%w %T", errUnhandled, e.currentCommand().Interface())), false
 		e.carryOut(ctx, c)
 	}
 }
