@@ -197,7 +197,7 @@ func (c *cell) salvage(last Actor) []envelope {
 	for i, env := range c.leftovers() {
 		_, adapts := untraced(env.msg).(*adapted)
 		switch own := env.from == &c.process; {
-		case adapts || own && !migrates:
+		case adapts || own && !migrates || c.isMoving() && c.isOwnAsk(env):
 			rest = append(rest, env)
 		case own:
 			end.Messages = append(end.Messages, lifecycle.Message[PID]{Msg: env.msg, Stashed: i < stashed, Own: true})

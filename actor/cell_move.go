@@ -91,6 +91,13 @@ func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool)
 	return true
 }
 
+// isOwnAsk reports whether the actor or its work has asked the actor. The asker ends with the actor, so such a request doesn't follow
+// a move: the successor may resume the work, and would get the request twice.
+func (c *cell) isOwnAsk(env envelope) bool {
+	a := askScopeOf(env.from)
+	return a != nil && a.custody.hasOrigin() && a.custody.isFrom(c)
+}
+
 func isMarker(msg any) bool {
 	d, ok := untraced(msg).(lifecycle.Drain)
 	return ok && d.Marker && !d.IsCancelled()

@@ -396,3 +396,27 @@ func TestALeavingEntityServesTheCallbackOfItsCallee(t *testing.T) {
 		})
 	}
 }
+
+func TestTheOpenAskOfCancelledWorkDoesNotFollowItsEntity(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a, _ := w.twoHosts(script(func(s *scripted) {
+			s.receive = func(ctx *actor.Context, msg command, next func()) {
+				switch self := actor.Self[command](ctx); {
+				case msg == add{N: -1}:
+					actor.Go(ctx, func(c context.Context) (any, error) {
+						self.Tell(add{N: 1})
+						return actor.AskAs[any](actor.WithAskTimeout(c, time.Minute), self, command(add{N: 2}))
+					}, func(any, error) {})
+				case msg != get{} && s.node == "a:1":
+					require.NoError(t, ctx.Stash())
+				default:
+					next()
+				}
+			}
+		}, oneShard))
+		a.sh.Ref("e").Tell(add{N: -1})
+		require.NoError(t, a.sh.Drain(t.Context()))
+		a.mustRead("e")
+		require.Equal(t, []int{1}, w.received("e"))
+	})
+}
