@@ -36,6 +36,9 @@ type (
 	}
 )
 
+// RequestTraits lets a conversation answer reads while it finishes a turn on a node that leaves.
+func (Read) RequestTraits() actor.RequestTraits { return actor.RequestTraits{ReadOnly: true} }
+
 // The commands that a conversation's work sends to the conversation.
 type (
 	// Append stores the next token. The answer says whether the turn still runs.
