@@ -184,6 +184,9 @@ func (c *cell) salvage(last Actor) []envelope {
 	}
 	end := lifecycle.End[PID]{Handled: c.handled > 0 || c.mailbox.handled() > 0}
 	stashed := 0
+	if c.isMoving() {
+		c.undoUnstash()
+	}
 	if c.x != nil {
 		end.Failure, end.Done = c.x.cause, c.x.done
 		for _, env := range c.x.stash {

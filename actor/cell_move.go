@@ -91,6 +91,17 @@ func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool)
 	return true
 }
 
+// undoUnstash returns the unhandled messages of [Context.Unstash] to the front of the stash, whose other messages are newer.
+func (c *cell) undoUnstash() {
+	l := c.x.load
+	if l == nil || !l.partly {
+		return
+	}
+	front := c.takeFront(min(l.unstashed, c.mailbox.length()))
+	c.x.stash = append(front, c.x.stash...)
+	c.sys.counters.stashed.Add(int64(len(front)))
+}
+
 // isOwnAsk reports whether the actor or its work has asked the actor. The asker ends with the actor, so such a request doesn't follow
 // a move: the successor may resume the work, and would get the request twice.
 func (c *cell) isOwnAsk(env envelope) bool {

@@ -106,7 +106,7 @@ func (c *cell) takeOldestStashed(n int) []envelope {
 
 // unstash puts messages of the stash in front of the mailbox.
 func (c *cell) unstash(envs []envelope) {
-	if c.sys.limited || c.spec.shedAsks {
+	if c.sys.limited || c.spec.shedAsks || c.isMoving() {
 		c.ownLoad().unstashed += len(envs)
 	}
 	c.mailbox.prepend(envs, c.sys)

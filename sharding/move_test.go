@@ -420,3 +420,29 @@ func TestTheOpenAskOfCancelledWorkDoesNotFollowItsEntity(t *testing.T) {
 		require.Equal(t, []int{1}, w.received("e"))
 	})
 }
+
+func TestRequestsThatAreUnstashedOneByOneKeepTheirOrderAtALeave(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		a, _ := w.twoHosts(script(func(s *scripted) {
+			busy := false
+			s.receive = func(ctx *actor.Context, _ command, next func()) {
+				if busy {
+					require.NoError(t, ctx.Stash())
+					return
+				}
+				busy = true
+				work(ctx, 500*time.Millisecond, func() {
+					busy = false
+					next()
+					ctx.Unstash(1)
+				})
+			}
+		}, oneShard))
+		for i := range 5 {
+			a.sh.Ref("e").Tell(add{N: i})
+		}
+		w.Stop(a.Cluster)
+		w.pass(5 * time.Second)
+		require.Equal(t, []int{0, 1, 2, 3, 4}, w.received("e"))
+	})
+}
