@@ -200,7 +200,9 @@ func (c *cell) salvage(last Actor) []envelope {
 	for i, env := range c.leftovers() {
 		_, adapts := untraced(env.msg).(*adapted)
 		switch own := env.from == &c.process; {
-		case adapts || own && !migrates || c.isMoving() && c.isOwnAsk(env):
+		case adapts || own && !migrates:
+			rest = append(rest, env)
+		case c.isMoving() && c.isOwnAsk(env.from): // the asker has ended, and a successor that resumes the work asks again
 			rest = append(rest, env)
 		case own:
 			end.Messages = append(end.Messages, lifecycle.Message[PID]{Msg: env.msg, Stashed: i < stashed, Own: true})

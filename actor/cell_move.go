@@ -102,10 +102,9 @@ func (c *cell) undoUnstash() {
 	c.sys.counters.stashed.Add(int64(len(front)))
 }
 
-// isOwnAsk reports whether the actor or its work has asked the actor. The asker ends with the actor, so such a request doesn't follow
-// a move: the successor may resume the work, and would get the request twice.
-func (c *cell) isOwnAsk(env envelope) bool {
-	a := askScopeOf(env.from)
+// isOwnAsk reports whether a sender is an ask of the actor or of its work. from may be nil.
+func (c *cell) isOwnAsk(from *process) bool {
+	a := askScopeOf(from)
 	return a != nil && a.custody.hasOrigin() && a.custody.isFrom(c)
 }
 

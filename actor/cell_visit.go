@@ -1,6 +1,10 @@
 package actor
 
-import "github.com/troupe-go/troupe/internal/base/lifecycle"
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/internal/base/lifecycle"
+)
 
 // visitor implements lifecycle.Visitor.
 type visitor struct{}
@@ -32,6 +36,11 @@ func (visitor) IsWorking(actor PID) bool {
 func (visitor) IsAwaiting(actor PID) bool {
 	c := visited(actor)
 	return c != nil && c.mailbox.state.Load()&held != 0
+}
+
+func (visitor) AsksRemotely(actor PID) bool {
+	c := visited(actor)
+	return c != nil && slices.ContainsFunc(c.sys.temps.named(), c.isOwnAsk)
 }
 
 func (visitor) Outranks(actor PID, msg any) bool {

@@ -446,3 +446,20 @@ func TestRequestsThatAreUnstashedOneByOneKeepTheirOrderAtALeave(t *testing.T) {
 		require.Equal(t, []int{0, 1, 2, 3, 4}, w.received("e"))
 	})
 }
+
+func TestARequestThroughAnotherNodeIsNoCallback(t *testing.T) {
+	inBubble(t, func(t *testing.T, w *world) {
+		var j jobs
+		a, b := w.twoHosts(j.config(oneShard))
+		front, err := actor.SpawnTyped(b.System(), "front", func() actor.Receiver[get] { return caller{b.sh.Ref("e")} })
+		require.NoError(t, err)
+		a.sh.Ref("e").Tell(add{N: -2})
+		var drained sync.WaitGroup
+		defer drained.Wait()
+		drained.Go(func() { require.NoError(t, a.sh.Drain(context.Background())) })
+		w.pass(1500 * time.Millisecond)
+		answer, err := actor.Ask(t.Context(), actor.Narrow[get](a.System().RefOf(front.Location())), get{})
+		require.NoError(t, err)
+		require.Equal(t, "b:1", answer.Node)
+	})
+}

@@ -50,6 +50,9 @@ type Visitor[P any] interface {
 	IsWorking(actor P) bool
 	// IsAwaiting reports whether a local actor takes no messages at present, as during actor.Await. It is safe on every goroutine.
 	IsAwaiting(actor P) bool
+	// AsksRemotely reports whether a local actor or its work has an open ask to another node. It reads all such asks of the
+	// node, and is safe on every goroutine.
+	AsksRemotely(actor P) bool
 	// Outranks reports whether a message has a higher priority than some message that was in the mailbox of a local actor
 	// when the last marker arrived. It is safe on every goroutine.
 	Outranks(actor P, msg any) bool

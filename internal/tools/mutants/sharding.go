@@ -145,8 +145,8 @@ var sharding = area{
 	}, {
 		name: "dependents-lose-their-mark", file: "sharding/internal/host/mover.go",
 		checks: []check{shardingTests},
-		old:    "case sender.Dependent || callsBack:",
-		new:    "case callsBack:",
+		old:    "case sender.Dependent || m.callsBack:",
+		new:    "case m.callsBack:",
 		breaks: "entities that wait for each other time out at a leave",
 	}},
 }

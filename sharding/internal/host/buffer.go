@@ -30,16 +30,17 @@ type Message struct {
 	// AtOnce says that the sender doesn't wait for a full mailbox with actor.BlockSender.
 	AtOnce bool
 	// Patient says that the sender keeps the message and waits while a connection or buffer is full; see [Retry].
-	Patient bool
-	hops    uint8            // number of nodes that have forwarded it
-	mark    uint8            // if not 0, what Envelope.Hops is instead of a count
-	sender  Sender           // complete only once the message has come from another node; see senderOf
-	overdue bool             // it belongs to the backlog of its shard
-	exempt  bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
-	bulk    bool             // it has been buffered, and its sender has waited for room or would have
-	extra   bool             // it is an ask that waits beyond BufferMax
-	charge  *overload.Charge // while it is buffered
-	share   *share           // while it is in the buffer of a route
+	Patient   bool
+	hops      uint8            // number of nodes that have forwarded it
+	mark      uint8            // if not 0, what Envelope.Hops is instead of a count
+	sender    Sender           // complete only once the message has come from another node; see senderOf
+	callsBack bool             // see mover.isCallback
+	overdue   bool             // it belongs to the backlog of its shard
+	exempt    bool             // it waits in place of a mailbox, so it doesn't count towards BufferMax
+	bulk      bool             // it has been buffered, and its sender has waited for room or would have
+	extra     bool             // it is an ask that waits beyond BufferMax
+	charge    *overload.Charge // while it is buffered
+	share     *share           // while it is in the buffer of a route
 }
 
 // MessageFor returns the message for an entity that its ref has got.

@@ -87,6 +87,7 @@ func (v *mover) deliver(m Message, r *record) error {
 	case Halt:
 		v.step(r, now, move.Force{})
 	}
+	m.callsBack = state.IsForced() && v.isCallback(m, r)
 	needs := v.describe(m).Needs
 	passes := runs && m.isPlain() && needs <= state.Service() && v.isNext(m, r)
 	if passes && !r.isFull() {
@@ -138,13 +139,18 @@ func (r *record) holdsFrom(source move.Source) bool {
 	return slices.ContainsFunc(r.buffered, func(m Message) bool { return m.sender.Node.MayEqual(source) })
 }
 
+// isCallback reports whether the entity may be waiting for the actor that has sent a message.
+func (v *mover) isCallback(m Message, r *record) bool {
+	sender, here := v.buffer.senderOf(m), move.SourceOf(v.buffer.sys.UID())
+	return sender.Caller == here && (sender.Node == here || v.visitor.AsksRemotely(r.pid))
+}
+
 // describe returns a message as package move sees it.
 func (v *mover) describe(m Message) move.Request {
 	sender := v.buffer.senderOf(m)
 	r := move.Request{Source: sender.Node, Needs: move.ServeAll, Outside: sender.Outside}
-	callsBack := sender.Caller == move.SourceOf(v.buffer.sys.UID()) // an entity here may wait for both asks
 	switch {
-	case sender.Dependent || callsBack:
+	case sender.Dependent || m.callsBack:
 		r.Needs = move.ServeDependents
 	case actor.TraitsOf(m.Msg).ReadOnly:
 		r.Needs = move.ServeReads
