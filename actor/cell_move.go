@@ -74,6 +74,12 @@ func (t hostedTurn) HasOnlyTicks() bool {
 	return !slices.ContainsFunc(t.c.mailbox.snapshot(), func(env envelope) bool { return !endsWithActor(env) })
 }
 
+func (t hostedTurn) CanMailboxTravel(travels func(lifecycle.Message[PID]) bool) bool {
+	return !slices.ContainsFunc(t.c.mailbox.snapshot(), func(env envelope) bool {
+		return !endsWithActor(env) && !travels(lifecycle.Message[PID]{Msg: env.msg, From: PID{p: env.from}})
+	})
+}
+
 func (t hostedTurn) IsBacklogPortable(travels func(lifecycle.Message[PID]) bool) bool {
 	behindMarker := false
 	for _, env := range t.c.mailbox.snapshot() {

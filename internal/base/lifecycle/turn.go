@@ -16,6 +16,8 @@ type Turn[P any] interface {
 	IgnoreTimerWork(marker Drain)
 	// HasOnlyTicks reports whether all messages in the mailbox come from the runtime.
 	HasOnlyTicks() bool
+	// CanMailboxTravel reports whether travels accepts all messages in the mailbox, except those of the runtime.
+	CanMailboxTravel(travels func(Message[P]) bool) bool
 	// IsBacklogPortable reports whether all messages in the mailbox precede the marker, come from neither the actor nor
 	// its children, and are accepted by travels. The tick of a one-shot timer and a Terminated aren't portable; other messages
 	// of the runtime don't count.

@@ -65,7 +65,10 @@ func (v *mover) observe(r *record, turn lifecycle.Turn[actor.PID], atMarker, has
 		return true // there may be a million idle entities, which need no state
 	}
 	effects := v.step(r, now, in)
-	if effects.Has(move.Scan) {
+	switch {
+	case effects.Has(move.ScanAll):
+		effects = v.step(r, now, move.Scanned{Portable: turn.CanMailboxTravel(v.buffer.isPortable)})
+	case effects.Has(move.Scan):
 		effects = v.step(r, now, move.Scanned{Portable: turn.IsBacklogPortable(v.buffer.isPortable)})
 	}
 	if !v.moveOf(r).AwaitsTimerWork() {

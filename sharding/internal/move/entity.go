@@ -99,7 +99,12 @@ func (e *Entity) Step(now time.Time, input Input) Effects {
 	case Started:
 		return e.check(now)
 	case Observed:
-		return e.observe(now, in)
+		workEnded := (e.activity.Works || e.activity.Awaits) && !in.Works && !in.Awaits
+		effects := e.observe(now, in)
+		if workEnded && e.IsRunning() && e.isLastCall(now) {
+			effects |= ScanAll
+		}
+		return effects
 	case Scanned:
 		if in.Portable {
 			return e.stop()
@@ -160,12 +165,13 @@ func (e *Entity) countRound(onlyTicks bool) {
 
 // isOutOfTime reports whether a forced move no longer waits for an entity without work.
 func (e *Entity) isOutOfTime(now time.Time) bool {
-	if !e.IsForced() {
-		return false
-	}
-	left, onlyStash := e.deadline.Sub(now), e.activity.Stashed > 0 && !e.activity.HasBacklog
-	beginsWork := e.workBegan.After(e.forcedAt)
-	return left <= 0 || beginsWork && left <= lastCall || onlyStash && now.Sub(e.forcedAt) >= stashWait
+	onlyStash := e.activity.Stashed > 0 && !e.activity.HasBacklog
+	return e.IsForced() && (!now.Before(e.deadline) || onlyStash && now.Sub(e.forcedAt) >= stashWait)
+}
+
+// isLastCall reports whether the entity has begun its latest work during a forced move, and twice that work wouldn't fit any more.
+func (e *Entity) isLastCall(now time.Time) bool {
+	return e.IsForced() && e.workBegan.After(e.forcedAt) && e.deadline.Sub(now) <= min(lastCall, 2*now.Sub(e.workBegan))
 }
 
 func (e *Entity) tick(now time.Time) Effects {

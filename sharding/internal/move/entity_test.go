@@ -105,13 +105,16 @@ func TestForcedMoves(t *testing.T) {
 		},
 		"a chain of work stops before the deadline": {
 			{0, Force{}, 0, Checking},
-			{6.9, seen(lifecycle.Activity{HasBacklog: true, WorkBegan: at(6)}), 0, Checking},
-			{7.1, seen(lifecycle.Activity{HasBacklog: true, WorkBegan: at(7)}), Stop, Stopping},
+			{7.1, seen(lifecycle.Activity{Works: true, WorkBegan: at(7.1)}), 0, Checking},
+			{7.3, seen(queued), 0, Checking},
+			{7.5, seen(lifecycle.Activity{Works: true, WorkBegan: at(7.5)}), 0, Checking},
+			{7.7, seen(queued), ScanAll, Checking},
+			{7.7, Scanned{Portable: true}, Stop, Stopping},
 		},
 		"a backlog of slow writes stops before the deadline": {
 			{0, Force{}, 0, Checking},
 			{6, seen(awaiting), 0, Checking},
-			{7.2, seen(queued), Stop, Stopping},
+			{7.2, seen(queued), ScanAll, Checking},
 		},
 		"a write ends at the deadline": {
 			{0, Force{}, 0, Checking},

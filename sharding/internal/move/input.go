@@ -52,6 +52,8 @@ const (
 	Mark
 	// Scan asks for a [Scanned] on the same turn.
 	Scan
+	// ScanAll is a Scan for which the entity's messages to itself may be portable too.
+	ScanAll
 	// Inspect asks for an [Observed], ahead of the mailbox.
 	Inspect
 	// Stop stops the entity before its next message. Its state, its stash and its mailbox follow it.

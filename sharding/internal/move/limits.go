@@ -19,7 +19,7 @@ const (
 	// stashWait is how long a stash alone delays a forced move. A timer or a reply may empty the stash, but a message from
 	// outside comes only on the next host.
 	stashWait = 2 * time.Second
-	// lastCall is how long before the deadline an entity that keeps beginning work stops between two pieces of that work.
+	// lastCall is how long before the deadline an entity that keeps beginning work may stop between two pieces of that work.
 	lastCall = time.Second
 	// messageGrace is how long the current message may still take at the deadline, so that its write isn't left in doubt.
 	messageGrace = 500 * time.Millisecond
