@@ -162,7 +162,7 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 		if !e.Now {
 			r.leaves.Moved() // the entities get their time from now on, however many shards were before them
 		}
-		r.host.StopShard(ctx, e.Shard, e.Now, e.ByEntity)
+		r.host.StopShard(ctx, e.Shard, e.Now, e.ByEntity, r.drained || r.leaves.Waiting())
 	case core.HurryRemnant:
 		r.hurryRemnant(ctx, e)
 	case core.ReleaseRemnant:

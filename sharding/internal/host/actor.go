@@ -101,7 +101,7 @@ func (sh *shard) receiveHosted(ctx *actor.Context) {
 func (sh *shard) receiveMove(ctx *actor.Context) {
 	switch m := ctx.Message().(type) {
 	case stopShard:
-		sh.drain(ctx, m.byEntity)
+		sh.drain(ctx, m)
 	case resumeShard:
 		sh.resume(ctx)
 	case allStopped:

@@ -14,7 +14,7 @@ import (
 
 // Messages about the hand-off of a shard.
 type (
-	stopShard   struct{ byEntity bool }
+	stopShard   struct{ byEntity, evacuates bool }
 	resumeShard struct{}
 	forceStop   struct{}
 	checkStuck  struct{}
@@ -42,7 +42,8 @@ const stuckAfter = time.Second
 // drain stops all entities after they have finished the work that they have accepted. New
 // messages don't reach them: the route buffers those. There may be a million entities, so the
 // shard doesn't wait for a Terminated of each: they count themselves, see salvage.
-func (sh *shard) drain(ctx *actor.Context, byEntity bool) {
+func (sh *shard) drain(ctx *actor.Context, order stopShard) {
+	byEntity := order.byEntity
 	sh.handOff, sh.drainedAt, sh.maySplit = draining, ctx.Now(), byEntity
 	sh.flushHolders()
 	sh.states.saving.Store(true)
@@ -56,7 +57,7 @@ func (sh *shard) drain(ctx *actor.Context, byEntity bool) {
 	sh.mu.Lock()
 	if byEntity {
 		marker := lifecycle.Drain{Marker: true, Cancelled: sh.cancelled}
-		sh.mover = &mover{buffer: sh.buffer, visitor: sh.visitor, limits: sh.settings.moveLimits(), began: sh.drainedAt, marker: marker}
+		sh.mover = &mover{buffer: sh.buffer, visitor: sh.visitor, limits: sh.settings.moveLimits(), began: sh.drainedAt, marker: marker, evacuates: order.evacuates}
 		stop = marker
 	}
 	for r := range sh.records.all() {

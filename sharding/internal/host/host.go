@@ -178,8 +178,8 @@ func (h *Host) RunsEntities() bool {
 }
 
 // StopShard stops a shard: at once, or after its entities have handled their messages. With byEntity, the shard may
-// become a remnant.
-func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity bool) {
+// become a remnant. evacuates says that the node leaves or drains.
+func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity, evacuates bool) {
 	set := h.quiesce(shard)
 	if set == nil {
 		return // it has stopped already, and the region will hear of it
@@ -191,7 +191,7 @@ func (h *Host) StopShard(ctx *actor.Context, shard uint32, now, byEntity bool) {
 		set.states.saving.Store(false)
 		ctx.Stop(set.pid)
 	} else {
-		ctx.Tell(set.pid, stopShard{byEntity: byEntity && h.movesByEntity(ctx)})
+		ctx.Tell(set.pid, stopShard{byEntity: byEntity && h.movesByEntity(ctx), evacuates: evacuates})
 	}
 }
 

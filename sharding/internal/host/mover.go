@@ -19,8 +19,9 @@ type mover struct {
 	began   time.Time
 	marker  lifecycle.Drain
 
-	forced  bool // the moves of all entities are forced
-	hasNews bool // an entity has been announced since the last review
+	evacuates bool // the region will force the moves as soon as the set is a remnant
+	forced    bool // the moves of all entities are forced
+	hasNews   bool // an entity has been announced since the last review
 }
 
 // beginning returns the move of an entity that has had no input yet.
@@ -71,7 +72,7 @@ func (v *mover) observe(r *record, turn lifecycle.Turn[actor.PID], atMarker, has
 	case effects.Has(move.Scan):
 		effects = v.step(r, now, move.Scanned{Portable: turn.IsBacklogPortable(v.buffer.isPortable)})
 	}
-	if !v.moveOf(r).AwaitsTimerWork() {
+	if v.evacuates || !v.moveOf(r).AwaitsTimerWork() {
 		turn.IgnoreTimerWork(v.marker)
 	}
 	return effects.Has(move.Stop)
