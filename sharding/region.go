@@ -50,7 +50,8 @@ type region struct {
 	core    *core.Region
 	drained bool // by an operator
 	leaves  owner.Leaves
-	left    bool           // the core has nothing left to hand over
+	left    bool // the core has nothing left to hand over
+	leftAt  time.Time
 	granted core.HostShard // the latest
 	drains  []*drain
 
@@ -112,7 +113,7 @@ func (r *region) carryOut(ctx *actor.Context) {
 	if !r.host.RunsEntities() {
 		r.leaves.NoteIdle()
 	}
-	if r.left && !r.awaitsFetch() && !r.core.CoordinatesHandOffs() && !r.host.IsPacing() {
+	if r.left && !r.awaitsFetch() && !r.awaitsOtherHandOffs(ctx.Now()) && !r.host.IsPacing() {
 		r.leaves.Complete()
 	}
 	node, registered := r.core.Coordinator()
@@ -172,7 +173,7 @@ func (r *region) apply(ctx *actor.Context, e core.Effect) {
 	case core.ShardCountMismatch:
 		r.host.Exclude(r.shardCountMismatch(e.Shards))
 	case core.LeaveDone:
-		r.left = true
+		r.left, r.leftAt = true, ctx.Now()
 	case core.Note:
 		r.log(ctx, e)
 	}
@@ -278,4 +279,12 @@ func (r *region) hurryRemnant(ctx *actor.Context, e core.HurryRemnant) {
 	case core.Void:
 		r.host.StopRemnant(ctx, g.Shard, g.Epoch)
 	}
+}
+
+// otherHandOffsMax is how long a leaving coordinator waits for the hand-offs of other nodes. Only whole shards take longer, and
+// those must not use up this node's stop budget.
+const otherHandOffsMax = time.Second
+
+func (r *region) awaitsOtherHandOffs(now time.Time) bool {
+	return now.Sub(r.leftAt) < otherHandOffsMax && r.core.CoordinatesHandOffs()
 }
