@@ -401,7 +401,8 @@ func TestTheOpenAskOfCancelledWorkDoesNotFollowItsEntity(t *testing.T) {
 	inBubble(t, func(t *testing.T, w *world) {
 		a, _ := w.twoHosts(script(func(s *scripted) {
 			s.receive = func(ctx *actor.Context, msg command, next func()) {
-				switch self := actor.Self[command](ctx); {
+				self := actor.Self[command](ctx)
+				switch {
 				case msg == add{N: -1}:
 					actor.Go(ctx, func(c context.Context) (any, error) {
 						self.Tell(add{N: 1})
