@@ -25,7 +25,8 @@ type (
 	// unhandled is a user message that the instance hasn't handled. The former host has accepted the message, so the
 	// limit for all mailboxes must not refuse it. With no field of type any, it counts as one of Troupe's own messages.
 	unhandled struct{ carried }
-	// succession follows all unhandled messages, and is answered with true.
+	// succession follows all unhandled messages, and is answered with true. The former host sends the request only once, so
+	// a node that is short of memory must accept it.
 	succession struct {
 		// Token is the token of the instance's lease; 0 if it has none.
 		Token lease.Token
@@ -54,7 +55,7 @@ func Register(reg *codec.Registry) error {
 		codec.Register[carried](reg, "troupe.singleton.Carried.v1", codec.PermissionMember),
 		codec.Register[flush](reg, "troupe.singleton.Flush.v1", codec.PermissionMember),
 		codec.Register[unhandled](reg, "troupe.singleton.Unhandled.v1", codec.PermissionMember),
-		codec.Register[succession](reg, "troupe.singleton.Succession.v1", codec.PermissionMember, codec.MaxSize(2*warm.SizeMax)),
+		codec.Register[succession](reg, "troupe.singleton.Succession.v1", codec.PermissionMember, codec.HighPriority, codec.MaxSize(2*warm.SizeMax)),
 	} {
 		if err != nil {
 			return fmt.Errorf("register the protocol of singletons: %w", err)

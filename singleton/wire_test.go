@@ -76,3 +76,11 @@ func TestPausedTravelsWithTheMessagesOfUsers(t *testing.T) {
 		require.Equal(t, control, typ.Control(), "%T", msg)
 	}
 }
+
+// A node that is short of memory refuses requests without priority, and the former host doesn't repeat a succession.
+func TestASuccessionHasPriorityAndFollowsTheUnhandledMessages(t *testing.T) {
+	typ, err := wireScope(t).Registry.Of(succession{})
+	require.NoError(t, err)
+	require.True(t, typ.HighPriority())
+	require.False(t, typ.Control())
+}
