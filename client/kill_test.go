@@ -47,7 +47,8 @@ func TestAContactPointIsKilledUnderLoad(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	answers := make(chan string)
 	var load sync.WaitGroup
-	for range 50 {
+	const askers = 50
+	for range askers {
 		load.Go(func() { askAll(ctx, t, api, answers) })
 	}
 	defer load.Wait()
@@ -62,9 +63,13 @@ func TestAContactPointIsKilledUnderLoad(t *testing.T) {
 	pause := time.Since(killed)
 	t.Log("the other one answered after", pause)
 	measured.AtMost(t, pause, 3*time.Second, "the pause")
+	late := 0
 	for range 2000 {
-		require.NotEqual(t, first, <-answers)
+		if <-answers == first {
+			late++
+		}
 	}
+	require.Less(t, late, askers, "each other asker may still hold one answer from before the kill")
 }
 
 // askAll asks again and again, and passes on the answers. A request may only fail because its
