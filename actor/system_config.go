@@ -41,8 +41,8 @@ type Config struct {
 	// buffers of Troupe's components, in bytes. No queue may hold more than is left for the others,
 	// so a single queue gets half. A further message for that queue becomes a dead letter with the
 	// reason [DropOverBudget]; the runtime's own messages are never refused. Sizes are shallow;
-	// see [Sizer]. By default the live heap decides instead: nothing is refused while a third of the
-	// limit of Memory (GOMEMLIMIT) is free, and beyond that the queues that have filled the heap
+	// see [Sizer]. By default the live heap decides instead: nothing is refused below a third of the
+	// limit of Memory (GOMEMLIMIT), and beyond that the queues that have filled the heap
 	// are refused first. Without a limit of Memory, or with a negative value, there is no limit. A
 	// higher value lets slow actors fall further behind before messages are lost.
 	MailboxBytes int64

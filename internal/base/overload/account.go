@@ -17,11 +17,12 @@ const MessageOverhead = 64
 // By default the [Heap] decides whether to refuse, and the counted bytes only say where. If the program has chosen a limit, no queue may hold
 // more than the account has left for the others. So the largest queue is limited first, and a single queue gets half of the limit.
 type Account struct {
-	limit  int64 // 0: nothing is counted or refused
-	chosen bool  // the limit refuses messages; otherwise it only sizes the windows of flow control
-	grain  int64
-	Heap   Heap
-	Sizes  Sizes
+	limit   int64 // 0: nothing is counted or refused
+	chosen  bool  // the limit refuses messages; otherwise it only sizes the windows of flow control
+	grain   int64
+	Heap    Heap
+	Sizes   Sizes
+	Callers Callers
 	Refusals
 	used    atomic.Int64
 	opaque  atomic.Int64 // the part of used whose messages may refer to more memory than their sizes say
@@ -124,7 +125,7 @@ func (a *Account) isWithinLimit(q *Queue, n int64) bool {
 
 // isWithinHeap applies the rules of the heap.
 func (a *Account) isWithinHeap(q *Queue, n int64, opaque bool) bool {
-	h, b := &a.Heap, a.backlogOf(q, n, opaque)
+	h, b := &a.Heap, a.backlogOf(q, n, opaque, !a.chosen)
 	fits := func() bool { return !h.isTooLarge(b) && (b.held == n || !h.exhausted.Load()) }
 	if fits() {
 		return true
@@ -134,15 +135,19 @@ func (a *Account) isWithinHeap(q *Queue, n int64, opaque bool) bool {
 }
 
 // backlogOf describes a queue with n further bytes, and measures the heap if that is due.
-func (a *Account) backlogOf(q *Queue, n int64, opaque bool) backlog {
+func (a *Account) backlogOf(q *Queue, n int64, opaque, mayFlood bool) backlog {
 	h := &a.Heap
 	b := backlog{held: q.held.Load() + n, used: a.used.Load() + n, heapBefore: q.heapBefore.Load()}
+	b.mayFlood = mayFlood && b.heapBefore != 0
 	most := max(h.limit/32, (b.used-h.live.Load())/4) // what exceeds the live heap is certainly shared
 	if opaque {
 		b.opaque = max(a.opaque.Load()-q.opaque.Load(), 0) + b.held
 		most = max(h.limit/1024, b.opaque/8)
+		if h.rising.Load() {
+			most = max(h.limit/(8*unseenPerByte), b.opaque/8)
+		}
 	}
-	h.watch(b.used, most)
+	h.watch(b, most)
 	if b.heapBefore == 0 || h.live.Load() < b.heapBefore {
 		b.heapBefore = max(h.latest(), 1)
 		q.heapBefore.Store(b.heapBefore)
@@ -158,7 +163,7 @@ func (a *Account) NoteStart() {
 	if h := &a.Heap; h.limit > 0 {
 		h.starts.Add(startBytes)
 		used := a.used.Load()
-		h.watch(used, max(h.limit/128, used/8))
+		h.watch(backlog{used: used}, max(h.limit/128, used/8))
 	}
 }
 
@@ -217,7 +222,7 @@ func (a *Account) Allowance(q *Queue) int64 {
 		return sizeMax
 	}
 	h, others := &a.Heap, a.used.Load()-q.held.Load()+q.shared.Load()
-	if !a.chosen && q.held.Load() > a.grain && h.isTooLarge(a.backlogOf(q, 0, true)) {
+	if !a.chosen && q.held.Load() > a.grain && h.isTooLarge(a.backlogOf(q, 0, true, false)) {
 		return a.grain
 	}
 	if !a.chosen && others > a.limit/2 && h.latest() < h.level(fullPercent) { // a backlog that the heap has room for stalls no stream

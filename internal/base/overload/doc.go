@@ -4,4 +4,5 @@
 // [IsOwn] recognizes the messages that no limit may refuse. Package admission refuses asks for lack of time.
 package overload
 
-// Reading order: own.go, size.go, plan.go, account.go, heap.go, process.go, fanout.go, owned.go, shared.go, refusals.go.
+// Reading order: own.go, size.go, plan.go, account.go, heap.go, process.go, flood.go, fanout.go, owned.go, shared.go, refusals.go,
+// callers.go.

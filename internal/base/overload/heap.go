@@ -15,7 +15,7 @@ type Memory interface {
 
 // The levels of the live heap, in percent of the memory's limit.
 const (
-	tightPercent   = 67 // a lower level refuses nothing
+	tightPercent   = 67 // a lower level refuses only floods; see floodLevel
 	crowdedPercent = 75 // idle entities give way
 	fullPercent    = 85 // the queues leave the rest to the node's other work
 	shortPercent   = 90 // further growth exhausts the memory
@@ -107,10 +107,10 @@ func (h *Heap) Verify() (collected bool) {
 	return true
 }
 
-// watch measures the heap if the counted bytes have grown enough since the last measurement. used is the bytes of all queues, and most
+// watch measures the heap if the counted bytes have grown enough since the last measurement. b is the queue that grows, and most
 // bounds the growth. The caller may have to wait for a collection.
-func (h *Heap) watch(used, most int64) {
-	position := used + h.starts.Load()
+func (h *Heap) watch(b backlog, most int64) {
+	position := b.used + h.starts.Load()
 	if position-h.low.Load() <= min(h.step.Load(), most) {
 		return
 	}
@@ -121,7 +121,7 @@ func (h *Heap) watch(used, most int64) {
 		return
 	}
 	before := h.live.Load()
-	if h.needsCollection(used) {
+	if h.needsCollection(b) {
 		h.collect()
 	}
 	// The step doubles, unless the heap would then gain more than half of its room.
@@ -148,13 +148,23 @@ type backlog struct {
 	// opaque is 0 if the sizes of the queue's messages are complete. Otherwise it is the bytes of all queues of messages that may refer to
 	// more memory than their sizes say.
 	opaque int64
+	// mayFlood says that neither flow control nor a chosen limit bounds the queue.
+	mayFlood bool
 }
 
-// isTooLarge reports whether a queue has used up its share of the heap, which is three times the room that is left. So a single flood stops
-// at about two thirds of the memory, and each further flood leaves a quarter of the rest. A queue is charged with no more than the heap has
+// partOf returns the queue's part of bytes that all opaque queues share.
+func (b backlog) partOf(bytes int64) int64 {
+	return int64(float64(bytes) * float64(b.held) / float64(b.opaque))
+}
+
+// isTooLarge reports whether a queue has used up its share of the heap, which is three times the room that is left. So a single queue stops
+// by about two thirds of the memory, and each further queue leaves a quarter of the rest. A queue is charged with no more than the heap has
 // gained during its backlog. When no room is left, all queues together may still hold a thirty-second of the memory.
 func (h *Heap) isTooLarge(b backlog) bool {
 	live, least := h.live.Load(), h.limit/32
+	if h.isFlood(b, live) {
+		return true
+	}
 	if live < h.level(tightPercent) {
 		return false
 	}
@@ -165,7 +175,7 @@ func (h *Heap) isTooLarge(b backlog) bool {
 	footprint := min(b.held, gained)
 	if b.opaque > 0 { // these queues share what no size explains
 		unexplained := gained - max(b.used-b.opaque, 0)
-		footprint = max(footprint, int64(float64(unexplained)*float64(b.held)/float64(b.opaque)))
+		footprint = max(footprint, b.partOf(unexplained))
 	}
 	return footprint > max(3*room, least)
 }

@@ -196,3 +196,51 @@ func TestFlowControlFollowsTheHeap(t *testing.T) {
 	}
 	require.Less(t, m.held, percent(90), "elements that hold more than their sizes say")
 }
+
+// processWith returns the account of a process that holds some percent of its memory.
+func processWith(held, chosen int64) (*overload.Account, *fakeMemory) {
+	p := &fakeProcess{fakeMemory: fakeMemory{held: percent(held), live: percent(held)}}
+	return overload.NewAccountIn(p, func() time.Time { return p.now }, chosen), &p.fakeMemory
+}
+
+func TestAFloodLeavesAProcessRoomForGarbage(t *testing.T) {
+	for _, size := range []int64{100, 10 << 10, 1 << 20} {
+		messages := map[string]any{"a slice": lookup{make([]byte, size)}, "a declared size": sized{int(size)}}
+		if size < 1<<20 {
+			messages["a map"] = keyed{}
+		}
+		for title, msg := range messages {
+			a, m := processWith(8, 0)
+			fill(a, m, msg, size+overload.MessageOverhead, 1e6)
+			require.Greater(t, m.held, percent(33), "%s of %d bytes", title, size)
+			require.Less(t, m.held, percent(41), "%s of %d bytes", title, size)
+			require.Len(t, fill(a, m, sized{10_000}, 10_000, 100), 100, "a neighbour")
+		}
+	}
+}
+
+func TestSimultaneousFloodsShareTheRoomOfOneFlood(t *testing.T) {
+	a, m := processWith(8, 0)
+	var queues [6]overload.Queue
+	for i := range 10_000 {
+		if a.TakeFor(&queues[i%len(queues)], 10_000, sized{10_000}, 10_000) {
+			m.held += 10_000
+		}
+	}
+	require.Less(t, m.held, percent(41))
+}
+
+func TestBacklogsOfAProcessThatAreNoFloods(t *testing.T) {
+	for title, c := range map[string]struct {
+		held, chosen, grows int64
+		msg                 any
+	}{
+		"a tenth beside large states":           {held: 50, grows: 10, msg: sized{memoryLimit / 200}},
+		"shared data":                           {held: 50, msg: sized{10 << 20}},
+		"a short backlog beside growing states": {held: 10, grows: 50, msg: keyed{}},
+		"within a chosen limit":                 {held: 10, chosen: 2 * memoryLimit, grows: 50, msg: sized{memoryLimit / 40}},
+	} {
+		a, m := processWith(c.held, c.chosen)
+		require.Len(t, fill(a, m, c.msg, percent(c.grows)/20, 20), 20, title)
+	}
+}

@@ -65,9 +65,16 @@ func (h *Heap) noteCollection(live int64) {
 }
 
 // needsCollection reports whether only a forced collection can tell how much room the heap has. A process that is in no trouble also lets
-// garbage pile up to its limit, so a large heap alone is no reason. used is the bytes of all queues.
-func (h *Heap) needsCollection(used int64) bool {
-	return h.process == nil || (used >= h.limit/16 || h.rising.Load()) && h.mayBeTight(h.process.InUse())
+// garbage pile up to its limit, so a large heap alone is no reason.
+func (h *Heap) needsCollection(b backlog) bool {
+	if h.process == nil {
+		return true
+	}
+	if b.used < h.limit/16 && !h.rising.Load() {
+		return false
+	}
+	inUse := h.process.InUse()
+	return h.mayBeTight(inUse) || inUse > h.live.Load()+h.limit/32 && h.isFlood(b, inUse)
 }
 
 func (h *Heap) mayBeTight(inUse int64) bool {
