@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"sync"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
 // Refusal is the limit that a request has met.
@@ -49,6 +51,8 @@ type PortConfig struct {
 	Memory Memory
 	// Now, unless it is nil, is the clock by which requests that have been open for a second give up their places.
 	Now func() time.Time
+	// Callers, unless it is nil, makes the asks of a system report to the port while many requests are open.
+	Callers *overload.Callers
 	// Random varies Retry-After.
 	Random *rand.Rand
 	// Refuse answers a request that isn't admitted.
@@ -68,13 +72,14 @@ type Port struct {
 	recent        list.List      // of their tickets, the oldest first; empty without cfg.Now
 	waiting       int            // requests that have given up their places
 	waitingByKind map[uint64]int
+	byReceiver    map[any]askers
 	streams       int
 	refused       [refusals]uint64
 }
 
 // NewPort returns a port without requests.
 func NewPort(cfg PortConfig) *Port {
-	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}, waitingByKind: map[uint64]int{}}
+	return &Port{cfg: cfg, seed: maphash.MakeSeed(), byPath: map[uint64]int{}, waitingByKind: map[uint64]int{}, byReceiver: map[any]askers{}}
 }
 
 // Guard is [NewGate] with the limit of the port, whose figures then include the connections.
@@ -92,13 +97,12 @@ type ticket struct {
 	path, kind     uint64
 	began          time.Time
 	recent         *list.Element
+	receiver       any // of the ask that the request waits for; nil: no ask is counted
 	ownsConnection bool
 	isWaiting      bool
 	isStream       bool
 	returned       bool
 }
-
-type ticketKey struct{}
 
 // Serve passes a request to next, or refuses it at once. The requests for one path may take as many places as remain
 // free, so a flood of one entity leaves room for the others. Probes are never refused.
@@ -124,7 +128,7 @@ func (p *Port) Serve(w http.ResponseWriter, r *http.Request, next http.Handler) 
 		return
 	}
 	defer p.release(t)
-	r = r.WithContext(context.WithValue(r.Context(), ticketKey{}, t))
+	r = r.WithContext(context.WithValue(r.Context(), overload.CallerKey{}, t))
 	if !isUpgrade(r) || AdmitStream(w, r) {
 		next.ServeHTTP(w, r)
 	}
@@ -158,6 +162,7 @@ func (p *Port) admit(t *ticket) Refusal {
 	}
 	p.requests++
 	p.byPath[t.path]++
+	p.noteLoad()
 	if p.cfg.Now != nil {
 		t.recent = p.recent.PushBack(t)
 	}
@@ -177,11 +182,13 @@ func (p *Port) release(t *ticket) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	t.returned = true
+	p.forgetAsker(t)
 	if t.isStream {
 		p.streams--
 	} else {
 		p.freeRequest(t)
 	}
+	p.noteLoad()
 }
 
 func (p *Port) freeRequest(t *ticket) {
@@ -207,7 +214,7 @@ func countDown(counts map[uint64]int, key uint64) {
 // AdmitStream counts a request as a stream from now on, so that streams don't take the places of short
 // requests. If there is no room, it answers the request and returns false.
 func AdmitStream(w http.ResponseWriter, r *http.Request) bool {
-	t, ok := r.Context().Value(ticketKey{}).(*ticket)
+	t, ok := r.Context().Value(overload.CallerKey{}).(*ticket)
 	if !ok || t.port.convert(t) {
 		return true
 	}
@@ -228,6 +235,7 @@ func (p *Port) convert(t *ticket) bool {
 	if p.streams >= most {
 		return false
 	}
+	p.forgetAsker(t)
 	p.freeRequest(t)
 	t.isStream = true
 	p.streams++

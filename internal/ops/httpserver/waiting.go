@@ -36,7 +36,9 @@ func (p *Port) noteWaiting(now time.Time) {
 			return
 		}
 		p.freeRequest(t)
+		p.countAsker(t, -1)
 		t.isWaiting = true
+		p.countAsker(t, 1)
 		p.waiting++
 		p.waitingByKind[t.kind]++
 	}
@@ -45,14 +47,19 @@ func (p *Port) noteWaiting(now time.Time) {
 // refusalByWaiting returns why there is no room for another request of a kind, or admitted. The caller holds the lock.
 func (p *Port) refusalByWaiting(t *ticket) Refusal {
 	alike, limits := p.waitingByKind[t.kind], p.cfg.Limits
-	free := limits.Connections - limits.Connections/8 - p.requests - p.waiting - p.streams
 	switch {
 	case alike == 0:
 		return admitted
-	case t.ownsConnection && alike/waitingPerFree >= max(free, 1):
+	case t.ownsConnection && alike/waitingPerFree >= max(p.freeConnections(), 1):
 		return TooManyConnections
 	case alike >= limits.Requests/2 && p.hasLessFreeThanOneIn(3):
 		return ShortOfMemory
 	}
 	return admitted
+}
+
+// freeConnections returns how many further connections may have requests. The caller holds the lock.
+func (p *Port) freeConnections() int {
+	most := p.cfg.Limits.Connections
+	return most - most/8 - p.requests - p.waiting - p.streams
 }
