@@ -136,6 +136,9 @@ func (c *cell) noteLaterAnswer(responder bool) {
 	if a == nil || !responder && c.x != nil && c.x.stashedAt != notStashed {
 		return
 	}
+	if responder {
+		c.noteOwed(c.from)
+	}
 	handler := c.holderID(c.incarnation)
 	switch holder := a.custody.holder.Load(); {
 	case holder&^withResponder != handler: // the handler has also passed the request on
@@ -151,6 +154,7 @@ func (c *cell) noteForward(from *process) {
 	if a == nil {
 		return
 	}
+	c.noteOwed(from)
 	holder := a.custody.holder.Load() &^ withResponder
 	heldElsewhere := holder&byHandler != 0 && holder != c.holderID(c.incarnation)
 	if heldElsewhere || from == c.from && c.response.has(responded) {

@@ -232,6 +232,7 @@ func (c *cell) finishMessage(msg any) {
 	}
 	x.timers.rearm()
 	x.endMessage()
+	x.releaseAnswered()
 	if x.drain != nil {
 		c.continueDrain()
 	}

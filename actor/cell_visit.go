@@ -71,6 +71,7 @@ func (t hostedTurn) Activity() lifecycle.Activity {
 // noteRecovery tells the actor's host that a call of Await in the background has ended.
 func (c *cell) noteRecovery() {
 	if r, ok := salvagerIn(c.actor).(lifecycle.Recoverer); ok {
+		c.extras().recovered = true
 		r.Recovered(lifecycle.RecovererMark{})
 	}
 }

@@ -36,8 +36,9 @@
 //   - During a rolling update or a rollback, no host keeps much more than 1.5 times its share.
 //   - A host that has never been ready gets no shards while another host has been ready, unless its readiness
 //     checks look at its shards.
-//   - When three quarters of the memory limit are in use, idle persistent entities without timers are passivated, the least
-//     recently used first. No other entity is stopped for lack of memory. If the heap still grows to 93 %, messages that
+//   - When three quarters of the memory limit are in use, idle persistent entities are passivated, the least recently used
+//     first, unless they have a timer or owe the answer of an open ask.
+//     No other entity is stopped for lack of memory. If the heap still grows to 93 %, messages that
 //     would start an entity are refused.
 //   - An entity that fails, is flooded with messages, or never returns from Receive doesn't affect
 //     other entities: its messages leave room in the buffers, and its shard moves without it.

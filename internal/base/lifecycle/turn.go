@@ -10,6 +10,8 @@ type Turn[P any] interface {
 	// Self returns the actor. Unlike the other methods, it is safe on every goroutine.
 	Self() P
 	Activity() Activity
+	// OwesAnswer reports whether an asker still waits whose request a [Recoverer] has stashed, kept, or forwarded within the node.
+	OwesAnswer() bool
 	// Report makes a [Migrant] report now and from now on, even if it hasn't reached the marker yet.
 	Report(marker Drain)
 	// IgnoreTimerWork makes the work that timers and watches begin from now on background work, as during any other [Drain].

@@ -135,9 +135,12 @@ func (c *capacity) stalled() bool {
 type relief struct {
 	enabled bool         // the type's idle entities may be passivated
 	sweeps  atomic.Int64 // of the last round that haven't ended
+	// Of the entities that the last round has chosen.
+	stopped, spared atomic.Int64
 
 	mu      sync.Mutex // taken before the lock of a route
 	level   float64    // of the heap at the last round; 0: the heap isn't crowded
+	share   float64    // of the idle entities that the last round has chosen
 	pending bool       // no collection has shown the result of the last round
 	vain    bool       // the last round has found no entity
 }

@@ -11,6 +11,7 @@ import (
 
 // While the heap is crowded, idle entities are passivated, the least recently used first, but only entities that recover their state. A round
 // follows only if the heap has changed since the last round, so a heap that something else fills causes no churn.
+// If a round had to spare some of its entities, the next tick chooses as many other entities.
 
 const (
 	// reliefChange is the change of the heap, as a part of its limit, that justifies another round.
@@ -47,7 +48,8 @@ func (t *Table) relieve(periodic bool) {
 	}
 	defer r.mu.Unlock()
 	crowding := heap.Crowding()
-	if crowding.Share > 0 && (r.level == 0 || periodic && r.pending) {
+	stopped, spared := r.stopped.Load(), r.spared.Load()
+	if crowding.Share > 0 && (r.level == 0 || periodic && r.pending && stopped > 0) {
 		r.pending = !heap.Verify()
 		crowding = heap.Crowding()
 	}
@@ -57,10 +59,13 @@ func (t *Table) relieve(periodic bool) {
 	case math.Abs(crowding.Level-r.level) >= reliefChange, periodic && r.vain:
 		r.pending = t.passivateOldest(crowding.Share)
 		r.level, r.vain = crowding.Level, !r.pending
+	case periodic && spared > 0:
+		r.pending = t.passivateOldest(r.share * float64(spared) / float64(spared+stopped))
 	}
 }
 
-// passivateOldest passivates a share of the idle entities that recover their state, and reports whether there were any.
+// passivateOldest passivates a share of the idle entities that recover their state, and reports whether there were any. The caller
+// holds the lock of the relief.
 func (t *Table) passivateOldest(share float64) bool {
 	streaming, _ := flow.OwnersOf(t.sys) // nil only if the system has ended
 	era := t.counters.era.Add(1)
@@ -86,11 +91,14 @@ func (t *Table) passivateOldest(share float64) bool {
 	}
 	slices.Sort(ages)
 	least := ages[int((1-share)*float64(len(ages)-1))]
+	t.relief.share = share
+	t.relief.stopped.Store(0)
+	t.relief.spared.Store(0)
 	t.relief.sweeps.Add(int64(len(sets)))
 	for _, s := range sets {
 		s.sweep(sweep{
 			matches: func(r *record) bool { return ageOf(r) >= least && mayStop(r) },
-			stop:    func(r *record) { t.passivateUnlessTimed(s, r) },
+			stop:    func(r *record) { t.passivateIfIdle(s, r) },
 			ended:   func() { t.relief.sweeps.Add(-1) },
 		})
 	}
@@ -105,21 +113,23 @@ func (t *Table) hostedSets() (sets []*entitySet) {
 	return sets
 }
 
-// passivateUnlessTimed passivates an entity unless it has timers, which no recovery restores. Only the entity's turn can tell. The
-// caller holds the route's lock.
-func (t *Table) passivateUnlessTimed(s *entitySet, r *record) {
+// passivateIfIdle passivates an entity unless it has timers or owes an answer, which no recovery restores. Only the entity's turn
+// can tell. The caller holds the route's lock.
+func (t *Table) passivateIfIdle(s *entitySet, r *record) {
 	pid, lastUsed := r.pid, r.lastUsed
 	t.visitor.Visit(pid, func(turn lifecycle.Turn[actor.PID]) {
-		hasTimers := turn.Activity().HasTimers
+		isNeeded := turn.Activity().HasTimers || turn.OwesAnswer()
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		switch {
 		case !s.mayPassivate(r) || r.pid != pid || r.lastUsed != lastUsed:
 			s.acknowledge(r)
-		case hasTimers:
+		case isNeeded:
+			t.relief.spared.Add(1)
 			r.lastUsed = t.counters.era.Load() // the next round chooses other entities
 			s.acknowledge(r)
 		default:
+			t.relief.stopped.Add(1)
 			s.stop(r.id)
 		}
 	})

@@ -1,0 +1,75 @@
+package actor
+
+import "slices"
+
+// An entity that recovers its state may be passivated for memory, but no recovery restores a Responder, a sender or a child. So such an
+// entity lists the asks that its handlers may have kept or passed on. Other actors keep no list.
+
+// noteOwed records that the actor, or a child of the actor, may answer an ask after the current turn.
+func (c *cell) noteOwed(ask *process) {
+	if c.x != nil && c.x.recovered {
+		c.rareExtras().addOwed(ask)
+	}
+}
+
+// addOwed removes the asks that have ended whenever the list is full, so the list grows only with the open asks.
+func (x *rareExtras) addOwed(ask *process) {
+	n := len(x.owed)
+	if n > 0 && x.owed[n-1] == ask {
+		return
+	}
+	if n == cap(x.owed) {
+		x.owed = slices.DeleteFunc(x.owed, func(p *process) bool { return !isOwed(p) })
+		x.owed = slices.Grow(x.owed, len(x.owed))
+	}
+	x.owed = append(x.owed, ask)
+}
+
+// releaseAnswered is called after a handler, so that an idle entity holds no answers in memory.
+func (x *extras) releaseAnswered() {
+	if x.rare != nil {
+		x.rare.trimOwed()
+	}
+}
+
+// trimOwed releases the latest asks that have ended, and their answers. Afterwards the list is empty, or ends with an open ask.
+func (x *rareExtras) trimOwed() {
+	n := len(x.owed)
+	for n > 0 && !isOwed(x.owed[n-1]) {
+		n--
+	}
+	x.owed = slices.Delete(x.owed, n, len(x.owed))
+	if n == 0 {
+		x.owed = nil
+	}
+}
+
+// isOwed reports whether p is an ask whose asker still waits for an answer from this node. p may be nil.
+func isOwed(p *process) bool {
+	a := askScopeOf(p)
+	if a == nil || isAnswered(p) {
+		return false
+	}
+	if r, local := p.t.(*reply); local && r.gate.won.Load() {
+		return false
+	}
+	if cancelled := a.custody.cancelled.Load(); cancelled != nil && cancelled.Err() != nil {
+		return false
+	}
+	isElsewhere := a.custody.at.Load() != nil && a.custody.holder.Load() == inQueue
+	return !isElsewhere && p.sys.clock.Now().Before(a.deadline)
+}
+
+func (t hostedTurn) OwesAnswer() bool {
+	x := t.c.x
+	if x == nil {
+		return false
+	}
+	if x.rare != nil {
+		x.rare.trimOwed()
+		if len(x.rare.owed) > 0 {
+			return true
+		}
+	}
+	return slices.ContainsFunc(x.stash, func(env envelope) bool { return isOwed(env.from) })
+}
