@@ -60,7 +60,11 @@ const (
 const (
 	hotID     = 1000
 	floodedID = 1001
+	orderedID = 1002 // the bystanders of this entity have the next ids
 )
+
+// portFlood is the requests a second that would take all connections of a node in little more than two seconds.
+const portFlood = 600
 
 // One row spreads its load so widely that no mailbox has a backlog, and the queue is in the journal.
 const (
@@ -74,7 +78,7 @@ type row struct {
 	load     load
 	capacity float64 // for the load, in commands a second
 	least    float64 // share of the capacity, or of a smaller load, that must be answered
-	beside   bool    // other entities get a tenth of the capacity meanwhile
+	beside   load    // of other entities meanwhile; may be zero
 	longer   bool    // the load lasts three times as long, and the recovery may take twice as long
 	stalls   bool    // the disks stall for the form's time
 }
@@ -93,10 +97,14 @@ func (d *drill) rows() (rows []row) {
 	}
 	retrying := d.usual(0.8)
 	retrying.retries = true
-	hot, flood := load{"/add/", hotID, 1, 10 * entityCapacity, false}, load{"/tell/", floodedID, 1, 10 * entityCapacity, false}
+	hot := load{route: "/add/", first: hotID, n: 1, perSecond: 10 * entityCapacity}
+	flood := load{route: "/tell/", first: floodedID, n: 1, perSecond: 10 * entityCapacity}
+	orders := load{route: "/order/", first: orderedID, n: 1, perSecond: portFlood, onePort: true, numbered: true}
+	otherOrders := load{route: "/order/", first: orderedID + 1, n: d.entities, perSecond: 0.2 * capacity, onePort: true, numbered: true}
 	return append(rows,
-		row{name: "a hot entity", load: hot, capacity: entityCapacity, least: d.goodput, beside: true},
-		row{name: "a flood of tells (accepted)", load: flood, capacity: entityCapacity, beside: true},
+		row{name: "a hot entity", load: hot, capacity: entityCapacity, least: d.goodput, beside: d.usual(0.1)},
+		row{name: "a hot entity behind one port", load: orders, capacity: entityCapacity, beside: otherOrders},
+		row{name: "a flood of tells (accepted)", load: flood, capacity: entityCapacity, beside: d.usual(0.1)},
 		row{name: "a stall of the store, with retries", load: retrying, capacity: capacity, stalls: true},
 	)
 }
@@ -118,7 +126,8 @@ func (d *drill) processorRow() row {
 	clients.Wait()
 	measured := float64(answered.Load()) / time.Since(began).Seconds()
 	require.Positive(d.t, measured)
-	return row{name: "an overloaded processor", load: load{"/compute/", 0, shards, 3 * measured, false}, capacity: measured, least: d.cpuGoodput}
+	computing := load{route: "/compute/", n: shards, perSecond: 3 * measured}
+	return row{name: "an overloaded processor", load: computing, capacity: measured, least: d.cpuGoodput}
 }
 
 // recover returns how long it takes from since until a second's requests at half of the capacity are all answered promptly.
@@ -149,8 +158,8 @@ func (d *drill) run(r row) {
 	var results, others []result
 	var loads sync.WaitGroup
 	loads.Go(func() { results = d.offer(r.load, duration) })
-	if r.beside {
-		loads.Go(func() { others = d.offer(d.usual(0.1), duration) })
+	if r.beside.n > 0 {
+		loads.Go(func() { others = d.offer(r.beside, duration) })
 	}
 	time.Sleep(duration)
 	end := began.Add(duration)

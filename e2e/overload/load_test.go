@@ -91,9 +91,12 @@ type result struct {
 }
 
 // call sends a request to the next node.
-func (d *drill) call(method, path string) result {
+func (d *drill) call(method, path string) result { return d.callOneOf(roles, method, path) }
+
+// callOneOf sends a request to the next of some nodes.
+func (d *drill) callOneOf(nodes []string, method, path string) result {
 	began := time.Now()
-	status, header, body := d.fetch(method, "http://"+d.cluster.Port(roles[d.turn.Add(1)%uint64(len(roles))], "http")+path)
+	status, header, body := d.fetch(method, "http://"+d.cluster.Port(nodes[d.turn.Add(1)%uint64(len(nodes))], "http")+path)
 	seconds, _ := strconv.Atoi(header.Get("Retry-After")) // 0 without the header
 	r := result{ended: time.Now(), took: time.Since(began), retryAfter: time.Duration(seconds) * time.Second, body: body}
 	r.answered, r.notDone = status == http.StatusOK, header.Get("Troupe-Outcome") == "not-done"
@@ -115,6 +118,8 @@ type load struct {
 	first, n  int     // ids
 	perSecond float64 // requests
 	retries   bool    // a client repeats a request once, after Retry-After
+	onePort   bool    // all requests go to the first node
+	numbered  bool    // each path ends with a number of its own
 }
 
 // offer sends a load for a time, and returns when all requests have ended.
@@ -122,16 +127,23 @@ func (d *drill) offer(l load, duration time.Duration) []result {
 	var mu sync.Mutex
 	var results []result
 	var open sync.WaitGroup
+	nodes := roles
+	if l.onePort {
+		nodes = roles[:1]
+	}
 	random, began := rand.New(rand.NewPCG(uint64(l.first), uint64(l.perSecond))), time.Now()
 	for at := time.Duration(0); at < duration; at += time.Duration(random.ExpFloat64() / l.perSecond * float64(time.Second)) {
 		time.Sleep(time.Until(began.Add(at)))
 		path := fmt.Sprint(l.route, l.first+random.IntN(l.n))
+		if l.numbered {
+			path = fmt.Sprint(path, "/", int64(at))
+		}
 		open.Go(func() {
-			r := d.call("POST", path)
+			r := d.callOneOf(nodes, "POST", path)
 			if l.retries && r.retryAfter > 0 {
 				time.Sleep(r.retryAfter)
 				first := r.took + r.retryAfter
-				r = d.call("POST", path)
+				r = d.callOneOf(nodes, "POST", path)
 				r.took += first
 			}
 			mu.Lock()
@@ -145,7 +157,7 @@ func (d *drill) offer(l load, duration time.Duration) []result {
 
 var (
 	unreachable = regexp.MustCompile(`(?m)^troupe_cluster_unreachable [1-9]`)
-	resident    = regexp.MustCompile(`RssAnon:\s*(\d+) kB`)
+	resident    = regexp.MustCompile(`VmRSS:\s*(\d+) kB`) // with the executable, which GOMEMLIMIT doesn't cover
 )
 
 // watch probes each node twice a second until stop is called, which returns the alarms and the peak of the memory.

@@ -57,7 +57,10 @@ func (computer) Receive(ctx *actor.Context, m compute) {
 }
 
 // floodBytes is the payload of a tell.
-const floodBytes = 128 << 10
+const floodBytes = 256 << 10
+
+// orderTimeout is the default timeout of an ask. The short form's timeout would end requests before they fill a port.
+const orderTimeout = 5 * time.Second
 
 func main() { troupe.Main("drill", troupe.Options{}, setup) }
 
@@ -79,6 +82,10 @@ func setup(n *troupe.Node) error {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/add/{id}", func(w http.ResponseWriter, r *http.Request) {
 		value, err := actor.Ask(r.Context(), counters.Ref(r.PathValue("id")), add{ReadOnly: r.Method == http.MethodGet})
+		troupe.Statuses{}.Respond(w, r, value, err)
+	})
+	mux.HandleFunc("POST /order/{id}/{number}", func(w http.ResponseWriter, r *http.Request) {
+		value, err := actor.Ask(actor.WithAskTimeout(r.Context(), orderTimeout), counters.Ref(r.PathValue("id")), add{})
 		troupe.Statuses{}.Respond(w, r, value, err)
 	})
 	mux.HandleFunc("POST /tell/{id}", func(w http.ResponseWriter, r *http.Request) {
