@@ -13,8 +13,10 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/local/await"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
 	"github.com/troupe-go/troupe/internal/local/workpool"
 	"github.com/troupe-go/troupe/router"
@@ -29,8 +31,8 @@ type WorkersConfig struct {
 	// free worker on any node, and the key of a [router.Keyed] chooses the worker.
 	Logic router.Logic
 	// Options are the options of each node's pool of workers; see [router.PoolTyped]. By default, a worker
-	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s. A panic
-	// in the handling of an ask doesn't lengthen the backoff.
+	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s. After a panic
+	// in the handling of an ask, the backoff is at most 3 s, and at most an eighth of the ask's remaining time.
 	// With a resizer, a bounded mailbox or a priority mailbox, the default logic chooses nodes in turn, and on
 	// each node the shortest mailbox.
 	Options []router.Option
@@ -79,11 +81,11 @@ type WorkersConfig struct {
 // If no worker can start anywhere, messages wait for a worker, and the error of an ask names the cause. Once the fault
 // has lasted longer than an ask's timeout, the ask fails at once with [router.ErrNoRoutee].
 func Workers[M any](n *Node, name, role string, newWorker func() actor.Receiver[M], cfg ...WorkersConfig) (actor.Ref[M], error) {
-	ref, err := startWorkers(n, name, role, newWorker, cfg)
+	workers, err := startWorkers(n, name, role, newWorker, cfg)
 	if err != nil {
 		return actor.Ref[M]{}, fmt.Errorf("workers %q: %w", name, err)
 	}
-	return ref, nil
+	return workers, nil
 }
 
 func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Receiver[M], optional []WorkersConfig) (none actor.Ref[M], err error) {
@@ -105,10 +107,8 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	pools := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil}
 	nodes := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil || balancing}
 	if n.HasRole(role) {
-		backoff := actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}
-		restart := router.RouteeOptions{actor.Supervise{Backoff: backoff, MinBackoffForAsks: true}, actor.ShedAsks(true)}
 		pools.Proven = fitness.Latch(n.cluster)
-		options := append([]router.Option{workersOption{restart, pools}}, c.Options...)
+		options := append([]router.Option{workersOption{workerDefaults(n.System()), pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
 		if err != nil {
 			return none, err
@@ -123,6 +123,12 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 		c.Group.Roles = append([]string{role}, c.Group.Roles...)
 	}
 	return clusterrouter.GroupTyped[M](n.System(), routerName(name), c.Group, c.Logic, workersOption{router.Nested{}, nodes})
+}
+
+// workerDefaults returns the options of a worker that [WorkersConfig].Options may override.
+func workerDefaults(sys *actor.System) router.RouteeOptions {
+	supervise := ref.RuntimeOf(sys).DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second})
+	return router.RouteeOptions{supervise.(actor.SpawnOption), actor.ShedAsks(true)}
 }
 
 // workersOption adds the protocol of package workpool to an option of a router.

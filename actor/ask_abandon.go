@@ -50,9 +50,6 @@ func (c *cell) abandonAsk(failure error, inCallback bool) {
 		return
 	}
 	c.endForward()
-	if p, panicked := failure.(*PanicError); panicked && p.pc != 0 && !p.inAsk && !a.custody.isFrom(c) {
-		p.inAsk = true
-	}
 	o := &orphan{ask: c.from, handler: c.holderID(c.incarnation)}
 	if holder := a.custody.holder.Load(); holder != o.handler && (!inCallback || holder != o.handler|withResponder) {
 		return
@@ -151,14 +148,6 @@ func (k *continuation) abandonAsk() {
 		o.err = &abandonedError{cause: "the actor has failed on another message, which has cancelled the work for the request"}
 		o.fail()
 	}
-}
-
-// PanickedInAsk implements contract.Runtime.
-func (runtimeOf) PanickedInAsk(failure error) bool { return panickedInAsk(failure) }
-
-func panickedInAsk(failure error) bool {
-	p, panicked := failure.(*PanicError)
-	return panicked && p.inAsk
 }
 
 // errNodeGone is why an ask has no answer although its request was sent.

@@ -192,6 +192,9 @@ func (c *cell) one(env envelope) {
 	if a != nil && a.slot.IsObserved() && c.awaiting == 0 {
 		c.noteWait(gates.InActor)
 	}
+	if a != nil && !c.status.hasServed() {
+		c.noteHandled()
+	}
 	if a != nil && !c.response.has(responded) && !c.failing() {
 		c.noteUnanswered(a, env)
 	} else if a != nil {

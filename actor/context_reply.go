@@ -72,7 +72,19 @@ func (r Responder[R]) Reply(answer R) { r.send(answer) }
 // Fail makes the ask return err.
 func (r Responder[R]) Fail(err error) { r.send(Failure{Err: err}) }
 
+// noteResponse is called before a Responder of the actor behind p answers. p may be nil.
+func (p *process) noteResponse(to *process) {
+	if p == nil {
+		return
+	}
+	c := p.t.(*cell)
+	if !c.status.hasServed() {
+		c.noteServed(to)
+	}
+}
+
 func (r Responder[R]) send(msg any) {
+	r.from.noteResponse(r.to)
 	switch {
 	case r.to != nil:
 		r.to.noteTell(msg, nil)

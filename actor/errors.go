@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+
+	"github.com/troupe-go/troupe/internal/base/restart"
 )
 
 // Errors of this package, for errors.Is.
@@ -61,8 +63,8 @@ type PanicError struct {
 	// Stack is the stack of the panic.
 	Stack []byte
 
-	pc    uintptr // where it panicked; 0 if unknown
-	inAsk bool    // the actor was handling the ask of somebody else
+	pc            uintptr        // where it panicked; 0 if unknown
+	circumstances *restart.Panic // nil until the panic has made an actor fail
 }
 
 // Error describes the panic, without the stack.

@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/restart"
 )
 
 // Directive is what a supervisor does about a failed actor.
@@ -65,7 +67,7 @@ type Supervise struct {
 	// members, which share MaxRestarts and the Backoff. It is valid only in [Context.Group].
 	AllForOne bool
 	// MinBackoffForAsks keeps a panic in the handling of an ask from doubling the Backoff: the restart follows after
-	// Backoff.Min. So callers that repeat a bad request don't lock out the other requests. Default false.
+	// Backoff.Min. So no series of bad requests delays other requests for long, but an outage fails all waiting asks. Default false.
 	MinBackoffForAsks bool
 
 	// Revive is the former name of RestartOnStop.
@@ -76,11 +78,14 @@ type Supervise struct {
 	//
 	// Deprecated: Use AllForOne.
 	Scope Scope
+
+	isDefault bool // Troupe has chosen the Backoff
 }
 
 // Backoff is a supervisor's exponential backoff: a delay that doubles with every restart, from Min
 // up to Max, plus a random jitter of up to a fifth. The delay starts again at Min after the actor
-// has run for Max without a failure. The zero value means no delay; if Max is 0, the delay stays
+// has run for Max without a failure, and at a panic of an actor that has answered an ask since its
+// latest start. The zero value means no delay; if Max is 0, the delay stays
 // at Min. A Max below Min or a negative number makes the spawn fail.
 type Backoff struct {
 	// Min and Max are the first and the longest delay.
@@ -109,10 +114,10 @@ func (b Backoff) Delay(n int, random *rand.Rand) time.Duration {
 
 // history is what a supervisor remembers about one actor.
 type history struct {
-	restarts []time.Time // within the window, oldest first
-	attempt  int         // restarts since the backoff started over
-	last     time.Time   // time of the last restart
-	cause    error       // the failure after which the actor was stopped
+	restarts []time.Time    // within the window, oldest first
+	streak   restart.Streak // restarts since the backoff started over
+	last     time.Time      // time of the last restart
+	cause    error          // the failure after which the actor was stopped
 }
 
 // StartError is the failure of an actor whose factory or PreStart failed. A parent that
@@ -156,13 +161,13 @@ func decide(s Supervise, h history, now time.Time, err error, random *rand.Rand)
 		h.restarts = append(h.restarts, now)
 	}
 	if !h.last.IsZero() && now.Sub(h.last) > max(s.Backoff.Max, s.Backoff.Min) {
-		h.attempt = 0
+		h.streak = restart.Streak{}
 	}
-	if s.MinBackoffForAsks && panickedInAsk(err) {
+	if s.MinBackoffForAsks && panicOf(err).InAsk {
 		return Restart, s.Backoff.Delay(0, random), h
 	}
-	delay := s.Backoff.Delay(h.attempt, random)
-	h.attempt++
+	backoff, attempt := h.streak.Add(panicOf(err), restart.Backoff(s.Backoff), s.isDefault)
+	delay := Backoff(backoff).Delay(attempt, random)
 	h.last = now.Add(delay)
 	return Restart, delay, h
 }

@@ -101,11 +101,16 @@ type status struct{ atomic.Uint32 }
 const (
 	halted  = 1 << 31
 	working = 1 << 30 // the actor has accepted work
+	served  = 1 << 29 // the incarnation has answered an ask; a Responder sets this flag on any goroutine
 )
 
 func (f *status) halt()          { f.Or(halted) }
 func (f *status) markRunning()   { f.And(^uint32(halted)) }
 func (f *status) isHalted() bool { return f.Load()&halted != 0 }
+
+func (f *status) markServed()     { f.Or(served) }
+func (f *status) clearServed()    { f.And(^uint32(served)) }
+func (f *status) hasServed() bool { return f.Load()&served != 0 }
 
 func (f *status) isWorking() bool { return f.Load()&working != 0 }
 
@@ -120,7 +125,7 @@ func (f *status) setWorking(works bool) {
 }
 
 // typeNumber returns the number of the actor's type; 0 if it has never started.
-func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working) }
+func (f *status) typeNumber() uint32 { return f.Load() &^ (halted | working | served) }
 
 // countType notes the type of an actor that starts for the first time.
 func (c *cell) countType() {

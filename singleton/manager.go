@@ -14,7 +14,6 @@ import (
 	"github.com/troupe-go/troupe/cluster/membership"
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/carry"
-	"github.com/troupe-go/troupe/internal/base/contract"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
@@ -438,10 +437,10 @@ func (m *manager) terminated(ctx *actor.Context, failure error) {
 	next, direct, ok := m.core.Successor()
 	if !ok {
 		m.proxy.requeue(ctx, l.unhandled...)
-		m.core.Stopped(ctx.Now())
-		if !m.backoffChosen && ref.RuntimeOf(ctx.System()).PanickedInAsk(failure) {
-			m.core.SkipBackoff(ctx.Now().Add(contract.RestartAfterPanic))
-			ctx.After(contract.RestartAfterPanic, restartDue{})
+		p := ref.RuntimeOf(ctx.System()).PanicOf(failure)
+		delay := m.core.StoppedBy(ctx.Now(), p)
+		if p.InAsk { // the delay may be much shorter than a tick
+			ctx.After(delay, restartDue{})
 		}
 		return
 	}

@@ -11,13 +11,12 @@ import (
 
 // setup is the part of a manager that outlives a restart of its actor.
 type setup struct {
-	name          string
-	core          *core.Core // a restarted manager must continue to count its instances
-	backoffChosen bool       // by the program
-	bufferMax     int
-	stopMax       time.Duration
-	silence       time.Duration // how long a hand-over waits at least for a node that doesn't answer
-	lease         *owner.Client // nil: no lease needed
+	name      string
+	core      *core.Core // a restarted manager must continue to count its instances
+	bufferMax int
+	stopMax   time.Duration
+	silence   time.Duration // how long a hand-over waits at least for a node that doesn't answer
+	lease     *owner.Client // nil: no lease needed
 	// epoch is the epoch of the instance on this node; nil if there is none.
 	epoch     atomic.Pointer[actor.Epoch]
 	diagnosis diagnosis

@@ -60,7 +60,8 @@ type Config[M any] struct {
 	// [actor.PhaseClusterExiting].
 	StopTimeout time.Duration
 	// Backoff is the pause before an instance that has stopped by itself is replaced. It
-	// doubles each time. Default 200 ms to 10 s, but 10 ms after a panic in the handling of an ask.
+	// doubles each time. It starts over at a panic that follows an answered ask.
+	// Default 200 ms to 10 s, but 10 ms to at most 3 s after a panic in the handling of an ask.
 	Backoff actor.Backoff
 	// RemovalMargin is the minimum delay between declaring a node dead and starting the instance
 	// on another node. By then, a node that was wrongly declared dead has stopped its instance. Default
@@ -247,8 +248,10 @@ func (c Config[M]) setup(cl *cluster.Cluster) *setup {
 	stop := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 	options := append([]actor.SpawnOption{stop, actor.ShedAsks(true)}, c.Options...)
 	return &setup{
-		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout, backoffChosen: c.Backoff != actor.Backoff{},
-		core:      core.New(core.Settings{Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin, Backoff: backoff}),
+		name: c.Name, bufferMax: max(0, cmp.Or(c.BufferMax, 1000)), stopMax: c.StopTimeout,
+		core: core.New(core.Settings{
+			Self: cl.Self(), Role: c.Role, Retry: retry, Margin: c.RemovalMargin, Backoff: backoff, BackoffChosen: c.Backoff != actor.Backoff{},
+		}),
 		options:   options,
 		factory:   c.incarnate,
 		subscribe: func(self actor.PID) { cl.Subscribe(self) },

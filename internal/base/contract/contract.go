@@ -2,9 +2,9 @@ package contract
 
 import (
 	"context"
-	"time"
 
 	"github.com/troupe-go/troupe/internal/base/askstats"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -148,9 +148,10 @@ type Runtime[PID any] interface {
 	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
 	// OnCancel calls f if an asker gives up before its deadline. f must not block.
 	OnCancel(asker PID, f func())
-	// PanickedInAsk reports whether the failure of an actor is a panic in the handling of another's ask. Such a failure recurs only
-	// with another request, and so needs no backoff.
-	PanickedInAsk(failure error) bool
+	// PanicOf returns the circumstances of an actor's failure, or the zero value if the failure is no panic.
+	PanicOf(failure error) restart.Panic
+	// DefaultSupervision returns the actor.SpawnOption for restarts with a backoff that the program hasn't chosen.
+	DefaultSupervision(b restart.Backoff) any
 }
 
 // Consumer follows an actor that takes its work from a queue outside its mailbox. The methods must not block, and
@@ -167,6 +168,3 @@ type Consumer interface {
 	// share as part of the mailbox.
 	Backlog() int
 }
-
-// RestartAfterPanic is the delay of a restart for which [Runtime].PanickedInAsk holds, unless the program has chosen a backoff.
-const RestartAfterPanic = 10 * time.Millisecond

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
-	"github.com/troupe-go/troupe/internal/base/contract"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/local/ref"
 )
 
@@ -18,7 +18,7 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 		return
 	}
 	now := ctx.Now()
-	var restart, forget bool
+	var restarts, forget bool
 	var delay time.Duration
 	var asks, waiting []Message
 	var halts []actor.PID
@@ -28,16 +28,13 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 		sh.acknowledge(r)
 		asks = r.noteFailure(failure)
 		switch {
-		case !sh.settings.BackoffChosen && failure != nil && ref.RuntimeOf(ctx.System()).PanickedInAsk(failure):
-			delay = contract.RestartAfterPanic
-			sh.counters.failed.Add(1)
 		case failure != nil:
-			delay = sh.backoff(now, r)
+			delay = sh.backoff(now, r, ref.RuntimeOf(ctx.System()).PanicOf(failure))
 			sh.counters.failed.Add(1)
 		case sh.remembered != nil && !r.done && r.state != passivating:
-			delay = sh.backoff(now, r) // it has stopped by itself but is remembered, so it starts again
+			delay = sh.backoff(now, r, restart.Panic{}) // it has stopped by itself but is remembered, so it starts again
 		case r.rare != nil:
-			r.rare.failures = 0
+			r.rare.failures = restart.Streak{}
 		}
 		switch {
 		case r.isHalted():
@@ -51,12 +48,12 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 				sh.backoffEnd = r.rare.until
 			}
 		case len(r.buffered) > 0 || sh.remembered != nil && !r.done:
-			r.state, restart = starting, true
+			r.state, restarts = starting, true
 		default:
 			sh.remove(id)
 			forget = true
 		}
-		if sh.capacity != nil && !r.keepsPermit(restart) {
+		if sh.capacity != nil && !r.keepsPermit(restarts) {
 			sh.releasePermit(r)
 		}
 	})
@@ -66,7 +63,7 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 	}
 	sh.buffer.refuseAll(asks, failure)
 	switch {
-	case restart:
+	case restarts:
 		sh.startID(ctx, id)
 	case delay > 0:
 		ctx.After(delay, backoffOver{id: id})
@@ -77,10 +74,10 @@ func (sh *shard) terminated(ctx *actor.Context, pid actor.PID, failure error) {
 // keepsPermit reports whether an entity that has stopped takes its permit into its next incarnation.
 // One that has been evicted again meanwhile does, because no policy frees a permit for it. It doesn't
 // twice in a row, so that the waiters get their turn.
-func (r *record) keepsPermit(restart bool) bool {
-	if restart && r.evict || r.rare != nil {
+func (r *record) keepsPermit(restarts bool) bool {
+	if restarts && r.evict || r.rare != nil {
 		rare := r.rareFields()
-		rare.keptPermit = restart && r.evict && !rare.keptPermit
+		rare.keptPermit = restarts && r.evict && !rare.keptPermit
 		return rare.keptPermit
 	}
 	return false
@@ -103,19 +100,19 @@ func (r *record) noteFailure(failure error) (asks []Message) {
 
 // backoff returns how long an entity stays stopped after a failure. It doubles with every
 // failure, and starts over once the entity has run for long enough.
-func (sh *shard) backoff(now time.Time, r *record) time.Duration {
+func (sh *shard) backoff(now time.Time, r *record, p restart.Panic) time.Duration {
 	b, rare := sh.settings.Backoff, r.rareFields()
 	if time.Duration(now.UnixNano()-r.since) > b.Max {
-		rare.failures = 0
+		rare.failures = restart.Streak{}
 	}
-	rare.failures++
-	return b.Delay(rare.failures-1, nil)
+	backoff, attempt := rare.failures.Add(p, restart.Backoff(b), !sh.settings.BackoffChosen)
+	return actor.Backoff(backoff).Delay(attempt, nil)
 }
 
 // endBackoff ends the backoff of an entity. The next message starts the entity at once, but
 // its failures are remembered for as long as they count.
 func (sh *shard) endBackoff(ctx *actor.Context, id string) {
-	restart, now := false, ctx.Now()
+	restarts, now := false, ctx.Now()
 	var waiting []Message
 	var halts []actor.PID
 	sh.with(id, func(r *record) {
@@ -127,14 +124,14 @@ func (sh *shard) endBackoff(ctx *actor.Context, id string) {
 		case r.rare.backoffOver:
 			sh.remove(id)
 		case len(r.buffered) > 0 || sh.remembered != nil:
-			r.state, restart = starting, true
+			r.state, restarts = starting, true
 		default:
 			r.rare.backoffOver, r.rare.until = true, now.Add(sh.settings.Backoff.Max)
 			ctx.After(sh.settings.Backoff.Max, backoffOver{id: id})
 		}
 	})
 	sh.halted(id, waiting, halts)
-	if restart {
+	if restarts {
 		sh.startID(ctx, id)
 	}
 }

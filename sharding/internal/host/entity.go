@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/internal/base/askoutcome"
 	"github.com/troupe-go/troupe/internal/base/lifecycle"
 	"github.com/troupe-go/troupe/internal/base/pace"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/backpressure"
 	"github.com/troupe-go/troupe/internal/local/relay"
@@ -165,7 +166,7 @@ type rareFields struct {
 	keptPermit  bool  // for its present incarnation, from the one before
 	stashed     bool  // its buffered messages come from a stash that it has not emptied in time
 
-	failures int
+	failures restart.Streak
 	until    time.Time // end of the backoff; after that, when its failures are forgotten
 }
 

@@ -7,17 +7,19 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/roster"
 )
 
 // Settings are the parameters of a core.
 type Settings struct {
-	Self     membership.Node
-	Role     string
-	Margin   time.Duration // between the end of a host and the start of its replacement
-	Retry    time.Duration // between repeats of unanswered messages
-	PauseMax time.Duration // how long a hand-over waits for proxies to pause
-	Backoff  actor.Backoff // before the next instance after a failure
+	Self          membership.Node
+	Role          string
+	Margin        time.Duration // between the end of a host and the start of its replacement
+	Retry         time.Duration // between repeats of unanswered messages
+	PauseMax      time.Duration // how long a hand-over waits for proxies to pause
+	Backoff       actor.Backoff // before the next instance after a failure
+	BackoffChosen bool          // by the program
 	// PauseLimit is how long a hand-over waits at most for proxies whose messages still arrive, if that is
 	// longer than pauseExtensions times PauseMax.
 	PauseLimit time.Duration
@@ -61,7 +63,7 @@ type Core struct {
 	cleared map[membership.Node]bool
 	upTo    uint64 // largest up-number seen by the nodes that have sent a promise
 
-	failures  int
+	failures  restart.Streak
 	restartAt time.Time
 	startedAt time.Time
 	askAt     time.Time
@@ -223,25 +225,24 @@ func (c *Core) Leave(now time.Time) {
 }
 
 // Stopped says that the instance on this node has stopped.
-func (c *Core) Stopped(now time.Time) {
+func (c *Core) Stopped(now time.Time) { c.StoppedBy(now, restart.Panic{}) }
+
+// StoppedBy is [Core.Stopped] for an instance that may have panicked. The next instance starts at the first tick after the delay.
+func (c *Core) StoppedBy(now time.Time, p restart.Panic) (delay time.Duration) {
 	if c.running == isRunning { // without being told to
 		if now.Sub(c.startedAt) > c.Backoff.Max {
-			c.failures = 0
+			c.failures = restart.Streak{}
 		}
-		c.failures++
-		c.restartAt = now.Add(c.Backoff.Delay(c.failures-1, nil))
+		backoff, attempt := c.failures.Add(p, restart.Backoff(c.Backoff), !c.BackoffChosen)
+		delay = actor.Backoff(backoff).Delay(attempt, nil)
+		c.restartAt = now.Add(delay)
 	}
 	c.running = notRunning
 	if c.proxy.host == c.Self {
 		c.forgetLocation(now)
 	}
 	c.advance(now)
-}
-
-// SkipBackoff follows [Core.Stopped] if the failure doesn't count. The next instance starts at the first tick from some time on.
-func (c *Core) SkipBackoff(restartAt time.Time) {
-	c.failures = max(c.failures-1, 0)
-	c.restartAt = restartAt
+	return delay
 }
 
 // advance updates the phase from everything that is known, and acts on the change.

@@ -1,0 +1,46 @@
+package actor
+
+import "github.com/troupe-go/troupe/internal/base/restart"
+
+// noteHandled is called when a handler or a continuation has returned. An ask that has been answered or forwarded resets the
+// backoff. An ask that waits for work or in the stash doesn't, because its panic may be yet to come.
+func (c *cell) noteHandled() {
+	if !c.failing() && (isAnswered(c.from) || c.response.has(forwarded)) {
+		c.noteServed(c.from)
+	}
+}
+
+// noteServed resets the backoff if asker is the ask of another sender than the actor. It is safe on every goroutine.
+func (c *cell) noteServed(asker *process) {
+	if a := askScopeOf(asker); a != nil && !a.custody.isFrom(c) {
+		c.status.markServed()
+	}
+}
+
+// notePanic records the circumstances of a failure that is a panic, for the choice of the backoff.
+func (c *cell) notePanic(failure error) {
+	p, panicked := failure.(*PanicError)
+	if !panicked || p == nil || p.pc == 0 || p.circumstances != nil {
+		return
+	}
+	found := restart.Panic{AfterAnswer: c.status.hasServed()}
+	if a := askScopeOf(c.from); a != nil && !a.custody.isFrom(c) {
+		found.InAsk, found.Remaining = true, a.deadline.Sub(c.sys.clock.Now())
+	}
+	p.circumstances = &found
+}
+
+func panicOf(failure error) restart.Panic {
+	if p, panicked := failure.(*PanicError); panicked && p != nil && p.circumstances != nil {
+		return *p.circumstances
+	}
+	return restart.Panic{}
+}
+
+// PanicOf implements contract.Runtime.
+func (runtimeOf) PanicOf(failure error) restart.Panic { return panicOf(failure) }
+
+// DefaultSupervision implements contract.Runtime.
+func (runtimeOf) DefaultSupervision(b restart.Backoff) any {
+	return Supervise{Backoff: Backoff(b), isDefault: true}
+}

@@ -1,0 +1,46 @@
+package restart
+
+import "time"
+
+const (
+	// askDelayMin and askDelayMax bound the default delay after a panic in an ask. The maximum is below the default ask timeout.
+	askDelayMin, askDelayMax = 10 * time.Millisecond, 3 * time.Second
+	// askTimeDivisor limits that delay to a fraction of the ask's remaining time. The asks behind a series of bad requests
+	// would otherwise expire, and no answer would reset the backoff.
+	askTimeDivisor = 8
+)
+
+// Panic has the circumstances of a panic. The zero value also stands for any other failure.
+type Panic struct {
+	// AfterAnswer says that the actor had answered an ask since its latest start.
+	AfterAnswer bool
+	// InAsk says that the actor was handling the ask of another sender than itself.
+	InAsk bool
+	// Remaining is the time that was left until the deadline of that ask.
+	Remaining time.Duration
+}
+
+// Backoff converts to and from actor.Backoff.
+type Backoff struct{ Min, Max time.Duration }
+
+// Streak counts consecutive failures. The zero value has none.
+type Streak struct {
+	// Failures counts the failures to which the configured backoff has applied.
+	Failures  int
+	askPanics int
+}
+
+// Add counts a failure. It returns the backoff that applies, and the number of the attempt, counted from 0. isDefault
+// says that the program hasn't chosen the configured backoff.
+func (s *Streak) Add(p Panic, configured Backoff, isDefault bool) (b Backoff, attempt int) {
+	if p.AfterAnswer {
+		*s = Streak{}
+	}
+	if !p.InAsk || !isDefault {
+		s.Failures++
+		return configured, s.Failures - 1
+	}
+	s.askPanics++
+	longest := min(p.Remaining/askTimeDivisor, askDelayMax)
+	return Backoff{Min: askDelayMin, Max: max(askDelayMin, longest)}, s.askPanics - 1
+}
