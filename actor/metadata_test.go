@@ -108,3 +108,32 @@ func TestTheLineOfAFailureHasItsTrace(t *testing.T) {
 	require.Regexp(t, `"trace":"of-a-handler".*actor failed`, log.String())
 	require.Regexp(t, `"trace":"of-a-callback".*actor failed`, log.String())
 }
+
+func TestAChainOfTimersDoesNotKeepTheFirstCallersMetadata(t *testing.T) {
+	const carried = "tenant=acme trace-1"
+	for name, c := range map[string]struct {
+		set   func(*actor.Context)
+		later string
+	}{
+		"After":         {func(ctx *actor.Context) { ctx.After(time.Second, "tick") }, " "},
+		"AfterKey":      {func(ctx *actor.Context) { ctx.AfterKey("key", time.Second, "tick") }, " "},
+		"in a callback": {func(ctx *actor.Context) { afterSleep(ctx, time.Second, func() { ctx.After(0, "tick") }) }, " "},
+		"WithTrace":     {func(ctx *actor.Context) { ctx.After(0, actor.WithTrace("tick", ctx.Trace())) }, " trace-1"},
+		"Propagate":     {func(ctx *actor.Context) { ctx.Schedule(actor.Schedule{Propagate: true}, "tick") }, carried},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCallWorld(t, actor.Config{}, func(w callWorld) {
+				seen, handled := make(chan string, 4), 0
+				pid := w.spawn(func(ctx *actor.Context) {
+					seen <- actor.MetadataOf(ctx).String() + " " + string(ctx.Trace())
+					handled++
+					if handled < cap(seen) {
+						c.set(ctx)
+					}
+				})
+				pid.TellContext(withMetadata(t, w.Context(), "tenant", "acme"), actor.WithTrace("request", "trace-1"))
+				require.Equal(w, []string{carried, carried, c.later, c.later}, []string{<-seen, <-seen, <-seen, <-seen})
+			})
+		})
+	}
+}

@@ -23,6 +23,9 @@ type Schedule struct {
 	// FixedRate, the next tick comes Every after Receive has returned from the previous
 	// one, and missed ticks are not made up for.
 	FixedRate bool
+	// Propagate makes every tick carry the [Trace] and the [Metadata] of the message that is being handled, even if the
+	// timer repeats or another timer's tick starts it. Set it for the retries of one request. Default false.
+	Propagate bool
 }
 
 // Schedule sends msg to the actor itself at the times that s defines. The timer ends when
@@ -30,8 +33,9 @@ type Schedule struct {
 // that the actor receives none of its ticks, not even those already in the mailbox or the
 // stash.
 //
-// A single tick carries the trace of the message that is being handled now; see [Trace].
-// Repeated ticks carry none, unless msg is made with [WithTrace].
+// A single tick carries the [Trace] and the [Metadata] of the message that is being handled now,
+// unless that message is a single tick too. Such chained ticks and repeated ticks outlive the request
+// that has started them, so they carry only what [Schedule].Propagate or [WithTrace] gives them.
 func (c *Context) Schedule(s Schedule, msg any) TimerHandle {
 	c.onTurn()
 	if s.Every > 0 {
@@ -172,7 +176,7 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 		ts.byKey = map[any]*timer{}
 	}
 	ts.started++
-	if s.Every == 0 { // repeated ticks don't belong to one operation
+	if s.Propagate || s.Every == 0 && !c.x.handlesSingleTick() {
 		msg = c.x.carried.On(msg)
 	}
 	msg, carried := wire.Split(msg)
@@ -186,6 +190,12 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 		c.sys.act(Activity{Kind: ActivityTimerSet, Actor: PID{p: &c.process}, Message: msg, Schedule: s})
 	}
 	return TimerHandle{t}
+}
+
+// handlesSingleTick reports whether the current handler or continuation belongs to a timer that ticks once.
+func (x *extras) handlesSingleTick() bool {
+	t, isTick := x.origin.(*timer)
+	return isTick && t.every <= 0
 }
 
 func (t *timer) arm(d time.Duration) {

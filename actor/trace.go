@@ -15,7 +15,7 @@ import (
 //
 // Whatever an actor sends while it handles a message carries the trace of that message,
 // on this node and on others. This covers [Context.Tell], [Context.Reply],
-// [Context.Forward], [Ref.TellContext], asks, stashed messages, timers that tick once, the function of [AskThen],
+// [Context.Forward], [Ref.TellContext], asks, stashed messages, some timers (see [Context.Schedule]), the function of [AskThen],
 // and the work of [Go] with its callback. [Ref.Tell] has no context, and carries nothing. Outside of actors, start a trace
 // with [WithTrace]. Messages without a trace cost nothing extra.
 type Trace string

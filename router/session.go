@@ -137,7 +137,7 @@ func (s *session) ask(ctx *actor.Context) {
 		}
 	}
 	if s.every > 0 && s.next < len(s.routees) {
-		ctx.After(s.every, askNext{})
+		ctx.Schedule(actor.Schedule{First: s.every, Propagate: true}, askNext{})
 	}
 	s.finish(ctx)
 }

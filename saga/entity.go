@@ -208,7 +208,7 @@ func (e *entity) advance(ctx *actor.Context) {
 	}
 	if at := e.reconcile(ctx, now); !at.IsZero() && (e.timer.IsZero() || at.Before(e.timer)) {
 		e.timer = at
-		ctx.AfterKey(tick{}, max(0, at.Sub(now)), tick{})
+		ctx.Schedule(actor.Schedule{Key: tick{}, First: max(0, at.Sub(now)), Propagate: true}, tick{})
 	}
 }
 
