@@ -190,7 +190,7 @@ func (r *routingRef) refuseHopeless(t *table, e ref.Envelope) error {
 	if !isAsk || deadline.Sub(now) > now.Sub(t.failure.Since) {
 		return nil
 	}
-	err := &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: fmt.Errorf("%w: %w", ErrNoRoutee, t.failureCause())}
+	err := &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: fmt.Errorf("%w%s: %w", ErrNoRoutee, r.withRoles(), t.failureCause())}
 	asker.Refuse(r.sys, r.self, withoutKey(e.Plain()), e.From, actor.DropNoRoutee, err)
 	return err
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/local/asker"
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/workpool"
@@ -296,9 +297,42 @@ func (r *routingRef) toAll(t *table, e ref.Envelope, c courier) error {
 
 // noRoutee drops a message that no routee can take.
 func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
+	if cause := r.vacancy(); cause != nil && len(t.routees) == 0 {
+		asker.Refuse(r.sys, r.self, withoutKey(msg), from, actor.DropNoRoutee, &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: cause})
+		return r.emptyError()
+	}
 	r.sys.Drop(r.self, withoutKey(msg), from, actor.DropNoRoutee)
 	if _, byKey := t.picker.(*hashed); byKey {
 		return ErrNoKey
+	}
+	return ErrNoRoutee
+}
+
+// withRoles returns the phrase that names the roles of a cluster router's nodes, or "" if there are no roles.
+func (r *routingRef) withRoles() string {
+	s, ok := r.source.(interface{ Roles() []string })
+	switch {
+	case !ok || len(s.Roles()) == 0:
+		return ""
+	case len(s.Roles()) == 1:
+		return fmt.Sprintf(" with the role %q", s.Roles()[0])
+	}
+	return fmt.Sprintf(" with the roles %q", s.Roles())
+}
+
+// vacancy returns the cause for a router without routees, or nil if the router requires no role.
+func (r *routingRef) vacancy() error {
+	roles := r.withRoles()
+	if roles == "" {
+		return nil
+	}
+	return fmt.Errorf("no member%s is available; start such a node, or correct the role", roles)
+}
+
+// emptyError returns [ErrNoRoutee] for a router without routees, with the cause if that is known.
+func (r *routingRef) emptyError() error {
+	if cause := r.vacancy(); cause != nil {
+		return fmt.Errorf("%w: %w", ErrNoRoutee, cause)
 	}
 	return ErrNoRoutee
 }

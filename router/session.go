@@ -32,7 +32,7 @@ func (a *routerActor) openSession(ctx *actor.Context, msg any, asker actor.PID) 
 		_ = asker.TellFrom(actor.WithTrace(actor.Failure{Err: err}, ctx.Trace()), ctx.Self()) // if the asker has stopped, it needs no answer
 	}
 	if len(a.table.routees) == 0 {
-		refuse(ErrNoRoutee)
+		refuse(a.ref.emptyError())
 		return
 	}
 	if a.ref.sessions.Load() >= sessionsMax {

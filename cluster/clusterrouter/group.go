@@ -57,7 +57,7 @@ func Group(parent actor.Spawner, name string, cfg GroupConfig, logic router.Logi
 		return actor.PID{}, fmt.Errorf("spawn router %q: GroupConfig: %w", name, err)
 	}
 	cfg.Total = cmp.Or(cfg.Total, totalDefault)
-	return router.Group(parent, name, source{cluster: cfg.Cluster, actor: func(publish func([]actor.PID)) actor.Actor {
+	return router.Group(parent, name, source{cluster: cfg.Cluster, roles: cfg.Roles, actor: func(publish func([]actor.PID)) actor.Actor {
 		return &lookup{cfg: cfg, nodeSelector: nodeSelector{name: name, filter: filter{cfg.Roles, cfg.RemoteOnly, cfg.OtherZones}}, publish: publish}
 	}}, logic, opts...)
 }

@@ -166,6 +166,7 @@ func (s *nodeSelector) why() string {
 // source runs an actor that publishes the routees for as long as a router follows it.
 type source struct {
 	cluster *cluster.Cluster
+	roles   []string
 	actor   func(publish func([]actor.PID)) actor.Actor
 }
 
@@ -176,6 +177,9 @@ func (s source) Follow(publish func([]actor.PID)) (cancel func(), err error) {
 
 // Distributed tells package router that the routees may be on other nodes.
 func (source) Distributed() bool { return true }
+
+// Roles tells package router which roles to name in its errors.
+func (s source) Roles() []string { return s.roles }
 
 // DelayCause says why the router has no routees yet.
 func (s source) DelayCause() error {

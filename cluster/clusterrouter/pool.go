@@ -67,7 +67,7 @@ func Pool(parent actor.Spawner, name string, cfg PoolConfig, logic router.Logic,
 	cfg.PerNode = cmp.Or(cfg.PerNode, 1)
 	p := &pool{cfg: cfg}
 	p.total.Store(int64(cfg.Total))
-	p.source = source{cluster: cfg.Cluster, actor: func(publish func([]actor.PID)) actor.Actor {
+	p.source = source{cluster: cfg.Cluster, roles: cfg.Roles, actor: func(publish func([]actor.PID)) actor.Actor {
 		return &deployment{pool: p, nodeSelector: nodeSelector{name: name, filter: filter{roles: cfg.Roles, remoteOnly: cfg.RemoteOnly}}, publish: publish}
 	}}
 	return router.Group(parent, name, p, logic, opts...)
