@@ -28,3 +28,31 @@ func (c *cell) sharedBacklog() int {
 	}
 	return c.spec.consumer.Backlog()
 }
+
+// reportAnswer tells the consumer of an answer that is a failure. It is safe on every goroutine.
+func (c *cell) reportAnswer(to *process, answer any) {
+	if a := askScopeOf(to); a == nil || a.consumer() == nil { // otherwise the ask reports its answer
+		reportFailure(c.spec.consumer, answer)
+	}
+}
+
+// followAnswer makes an ask report its answer to the consumer, because the handler may answer through the asker's ref.
+func (c *cell) followAnswer(asker *process) {
+	if a := askScopeOf(asker); a != nil && a.consumer() == nil {
+		a.update(func(s *scopeState) { s.consumer = c.spec.consumer })
+	}
+}
+
+// consumer returns the consumer that follows the ask's answer, or nil.
+func (a *askScope) consumer() contract.Consumer {
+	if state := a.state.Load(); state != nil {
+		return state.consumer
+	}
+	return nil
+}
+
+func reportFailure(to contract.Consumer, answer any) {
+	if _, failed := untraced(answer).(Failure); failed {
+		to.Failed()
+	}
+}

@@ -39,6 +39,9 @@ func (c *Context) Sender() PID {
 	if onTurn {
 		c.cell.noteLaterAnswer(true)
 	}
+	if c.cell.spec.consumer != nil {
+		c.cell.followAnswer(to)
+	}
 	return PID{p: to}
 }
 

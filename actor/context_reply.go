@@ -31,6 +31,9 @@ func (c *Context) Reply(msg any) {
 
 func (c *Context) answer(to *process, msg any) {
 	c.cell.response |= responded
+	if c.cell.spec.consumer != nil {
+		c.cell.reportAnswer(to, msg)
+	}
 	c.send(PID{p: to}, msg, &c.cell.process)
 }
 
@@ -73,18 +76,21 @@ func (r Responder[R]) Reply(answer R) { r.send(answer) }
 func (r Responder[R]) Fail(err error) { r.send(Failure{Err: err}) }
 
 // noteResponse is called before a Responder of the actor behind p answers. p may be nil.
-func (p *process) noteResponse(to *process) {
+func (p *process) noteResponse(to *process, msg any) {
 	if p == nil {
 		return
 	}
 	c := p.t.(*cell)
+	if c.spec.consumer != nil {
+		c.reportAnswer(to, msg)
+	}
 	if !c.status.hasServed() {
 		c.noteServed(to)
 	}
 }
 
 func (r Responder[R]) send(msg any) {
-	r.from.noteResponse(r.to)
+	r.from.noteResponse(r.to, msg)
 	switch {
 	case r.to != nil:
 		r.to.noteTell(msg, nil)

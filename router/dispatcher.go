@@ -68,6 +68,7 @@ func newDispatcher(r *routingRef, name string) *dispatcher {
 func (d *dispatcher) Backlog() int { return d.queue.Len() }
 
 func (*dispatcher) Started(error) {}
+func (*dispatcher) Failed()       {}
 func (*dispatcher) Busy()         {}
 func (*dispatcher) Idle(_, _ int) {}
 

@@ -158,6 +158,7 @@ func (a *routerActor) reviewHosts(ctx *actor.Context) {
 	requests := h.Overdue(ctx.Now())
 	h.mu.Unlock()
 	a.query(ctx, requests...)
+	a.ref.dispatcher.resume() // the wait beside a capped pool ends even if no report comes
 }
 
 // preferFit limits the candidates of a table to the pools that are fit. Broadcasts still reach all pools.

@@ -47,6 +47,7 @@ type queue struct {
 	started   uint64
 	startedAt time.Time     // of the latest item
 	service   time.Duration // a moving average; 0: unknown
+	outcomes  workpool.Outcomes
 }
 
 // worker is a routee of a pool that has a shared queue or reports to routers. It survives restarts of the routee.
@@ -63,6 +64,7 @@ type worker struct {
 	outbox  []item
 	sending bool      // a goroutine empties the outbox
 	since   time.Time // when it got its current item, if the pool reports
+	jobs    int       // without a key, whose outcome hasn't been counted, if the pool reports
 }
 
 // Started implements contract.Consumer.
@@ -85,8 +87,23 @@ func (w *worker) Idle(calls, stashed int) {
 			w.resting, w.open, w.calls = true, calls+stashed, calls
 			q.observe(calls, stashed)
 			q.measure(w)
+			q.countSuccesses(w)
 			q.list(w)
 		})
+	}
+}
+
+// Failed implements contract.Consumer.
+func (w *worker) Failed() {
+	q := w.router.queue
+	if q == nil {
+		return
+	}
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if w.jobs > 0 {
+		w.jobs--
+		q.outcomes.Fail()
 	}
 }
 
@@ -220,6 +237,7 @@ func (q *queue) place(it item, due []*worker) (_ []*worker, placed bool) {
 	}
 	if q.router.reporter != nil {
 		q.started++
+		w.jobs++
 		q.startedAt = q.router.sys.Clock().Now()
 		w.since = q.startedAt
 	}
@@ -336,11 +354,19 @@ func (q *queue) measure(w *worker) {
 	q.service += (sample - q.service) / 8
 }
 
+// countSuccesses counts the jobs that an idle worker has finished without a failure.
+func (q *queue) countSuccesses(w *worker) {
+	for ; w.jobs > w.open; w.jobs-- {
+		q.outcomes.Succeed()
+	}
+}
+
 // load returns the state of the queue for a report.
 func (q *queue) load(now time.Time) *workpool.Load {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := &workpool.Load{Workers: len(q.workers), Idle: len(q.idle), Waiting: len(q.waiting), Service: q.service, Started: q.started}
+	l.FailedPercent = q.outcomes.FailedPercent()
 	for _, w := range q.idle {
 		if w.open == 0 {
 			l.Free++

@@ -155,7 +155,7 @@ type Runtime[PID any] interface {
 }
 
 // Consumer follows an actor that takes its work from a queue outside its mailbox. The methods must not block, and
-// all but Backlog run on the actor's turns.
+// all but Failed and Backlog run on the actor's turns.
 type Consumer interface {
 	// Started reports the result of each start and restart.
 	Started(err error)
@@ -164,6 +164,8 @@ type Consumer interface {
 	// Idle reports that a turn ends, and that the actor would handle a message at once. calls counts the actor's
 	// unfinished calls of actor.Go and actor.AskThen. Idle may send the actor its next message.
 	Idle(calls, stashed int)
+	// Failed reports that a handler has failed, or that the actor has answered with an actor.Failure.
+	Failed()
 	// Backlog returns the actor's share of the messages in the queue. Load shedding and metrics count that
 	// share as part of the mailbox.
 	Backlog() int

@@ -1,6 +1,7 @@
 package workpool
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -25,6 +26,8 @@ type Hosts struct {
 	allCounted bool    // every candidate reports its free workers
 	next       int     // the candidate whose turn it is
 	added      uint64
+	jobs       uint64    // the number of the next job
+	cappedAt   time.Time // since then, only outliers have had room; may be zero
 }
 
 type host struct {
@@ -32,6 +35,7 @@ type host struct {
 	contact contact
 	report  Report
 	sent    Cursor
+	share   share
 
 	asking  bool // the latest query has no answer yet
 	askedAt time.Time
@@ -116,9 +120,12 @@ func (hs *Hosts) Reported(now time.Time, r Report) (next Request, changed bool) 
 		h.fitAt = now
 	}
 	changed = h.contact != reporting || r.Fitness != h.report.Fitness || r.Counted != h.report.Counted
+	rateChanged := r.FailedPercent != h.report.FailedPercent
 	h.contact, h.report = reporting, r
 	if changed {
 		hs.elect()
+	} else if rateChanged {
+		hs.findOutliers()
 	}
 	return hs.askIfNeeded(now, h), changed
 }
@@ -205,6 +212,17 @@ func (hs *Hosts) preferred(byKey bool) (preferred []*host) {
 func (hs *Hosts) elect() {
 	hs.candidates = hs.preferred(false)
 	hs.allCounted = !slices.ContainsFunc(hs.candidates, func(h *host) bool { return !h.report.Counted })
+	hs.findOutliers()
+}
+
+func (hs *Hosts) findOutliers() {
+	lowest := uint8(math.MaxUint8)
+	for _, h := range hs.candidates {
+		lowest = min(lowest, h.report.FailedPercent)
+	}
+	for _, h := range hs.candidates {
+		h.share.judge(h.report.FailedPercent, lowest)
+	}
 }
 
 // Preferred returns the pools that should get jobs, or keys.
@@ -248,19 +266,43 @@ func (hs *Hosts) Choose(now time.Time, mayWait bool) (pool actor.PID, next Reque
 		return hs.candidates[0].pool, Request{}
 	}
 	skipped, found := hs.firstWithRoom()
-	if !found && mayWait && hs.allCounted {
+	if !found && mayWait && hs.allCounted && !hs.isCappedTooLong(now) {
 		return actor.PID{}, Request{}
 	}
 	h := hs.candidates[(hs.next+skipped)%n]
-	if hs.allCounted {
-		hs.next += skipped
+	hs.advanceTurn(h, skipped)
+	h.share.take(hs.jobs, n)
+	hs.jobs++
+	if found && !h.share.outlier {
+		hs.cappedAt = time.Time{}
 	}
-	hs.next = (hs.next + 1) % n
 	if !h.report.Counted {
 		return h.pool, Request{}
 	}
 	h.sent.Jobs++
 	return h.pool, hs.askIfNeeded(now, h)
+}
+
+// advanceTurn moves the turn after the choice of a pool. An outlier that is chosen early takes no other pool's turn.
+func (hs *Hosts) advanceTurn(chosen *host, skipped int) {
+	if chosen.share.outlier && skipped > 0 {
+		return
+	}
+	if hs.allCounted || !chosen.report.Counted {
+		hs.next += skipped
+	}
+	hs.next = (hs.next + 1) % len(hs.candidates)
+}
+
+// isCappedTooLong is called for a job that has found no room. It reports whether only outliers have had room for cappedWaitMax.
+func (hs *Hosts) isCappedTooLong(now time.Time) bool {
+	if !slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.grade() != Full }) {
+		return false
+	}
+	if hs.cappedAt.IsZero() {
+		hs.cappedAt = now
+	}
+	return now.Sub(hs.cappedAt) >= cappedWaitMax
 }
 
 // HasRoom reports whether some pool would start a job soon.
@@ -280,14 +322,18 @@ func (hs *Hosts) AllHaveBacklogs() bool {
 }
 
 // firstWithRoom returns how many candidates precede the first candidate of the best grade. A pool that doesn't report is
-// chosen only in its turn.
+// chosen only in its turn, and an outlier only within its share.
 func (hs *Hosts) firstWithRoom() (skipped int, found bool) {
-	best := Full
+	best, inTurn := Full, true
 	for i := range hs.candidates {
 		h := hs.candidates[(hs.next+i)%len(hs.candidates)]
-		if grade := h.grade(); grade < best && (i == 0 || h.report.Counted) {
+		if !h.share.permits(hs.jobs) {
+			continue
+		}
+		if grade := h.grade(); inTurn || grade < best && h.report.Counted {
 			best, skipped = grade, i
 		}
+		inTurn = false
 		if best == HasFreeWorker {
 			break
 		}

@@ -12,6 +12,8 @@ type Load struct {
 	Service time.Duration
 	// Started counts the jobs that workers have got.
 	Started uint64
+	// FailedPercent is the percentage of recent jobs that have failed.
+	FailedPercent uint8
 }
 
 // advanceMax limits the jobs that a pool takes in advance.
@@ -28,6 +30,7 @@ func (q Query) Report(f Fitness, l *Load) Report {
 		advance = int64(min(float64(l.Workers)*float64(q.Horizon)/float64(l.Service), advanceMax))
 	}
 	r.Counted, r.Free, r.Room = true, int64(l.Free-l.Waiting), int64(l.Idle-l.Waiting)+advance
+	r.FailedPercent = l.FailedPercent
 	return r
 }
 

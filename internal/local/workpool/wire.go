@@ -28,12 +28,14 @@ type Cursor struct {
 type Report struct {
 	Cursor
 	Fitness
-	// Counted says that the pool knows its free workers. Otherwise the next two fields are 0.
+	// Counted says that the pool knows its free workers. Otherwise the next three fields are 0.
 	Counted bool
 	// Free is the number of workers without any work, less the waiting jobs.
 	Free int64
 	// Room is the number of jobs that the pool would start within the horizon.
 	Room int64
+	// FailedPercent is the percentage of recent jobs that have failed. Release 0.5 doesn't send it.
+	FailedPercent uint8
 }
 
 // Fitness says whether a pool should get jobs.
@@ -90,7 +92,8 @@ func (m *Query) DecodeWire(s codec.Scope, b []byte) error {
 func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = append(appendCursor(b, m.Cursor), byte(m.State))
 	b = wire.AppendBool(wire.AppendString(wire.AppendBool(b, m.Proven), m.Fault), m.Sheds)
-	return wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room), nil
+	b = wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room)
+	return append(b, m.FailedPercent), nil
 }
 
 // DecodeWire reads the wire form.
@@ -99,5 +102,8 @@ func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Cursor = readCursor(r)
 	m.Fitness = Fitness{State: State(r.Byte()), Proven: r.Bool(), Fault: r.String(), Sheds: r.Bool()}
 	m.Counted, m.Free, m.Room = r.Bool(), r.Varint(), r.Varint()
+	if r.Len() > 0 {
+		m.FailedPercent = r.Byte()
+	}
 	return r.Err()
 }
