@@ -47,7 +47,9 @@ type WorkersConfig struct {
 // each worker in order.
 //
 // When the node leaves, its workers finish the messages that were sent to them, within the timeout of
-// [actor.PhaseClusterExiting].
+// [actor.PhaseClusterExiting]. If jobs wait for a free worker at that moment, the node's workers first go on taking
+// jobs, for at most that timeout and half of the remaining stop budget. When the last node leaves, the nodes that
+// still take jobs share the rest.
 //
 // # Which worker gets a job
 //
@@ -109,14 +111,15 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	_, balancing := c.Logic.(router.Balancing)
 	pools := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil}
 	nodes := workpool.Config{Name: name, ToFreeWorker: c.Logic == nil || balancing}
+	nodes.IsLeaving = func(pool actor.PID) bool { return isLeaving(n.cluster.State(), pool) }
 	if n.HasRole(role) {
-		pools.Proven = fitness.Latch(n.cluster)
+		pools.Proven, pools.Closing = fitness.Latch(n.cluster), &actor.Latch{}
 		options := append([]router.Option{workersOption{workerDefaults(n.System()), pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
 		if err != nil {
 			return none, err
 		}
-		finish := func(context.Context) error { return finishWorkers(n.cluster, pool.PID(), name) }
+		finish := func(context.Context) error { return finishWorkers(n.cluster, pool.PID(), name, pools.Closing) }
 		if _, err := transit.AddStopTask(n.System(), actor.PhaseClusterExiting, "finish the work of workers "+name, finish); err != nil {
 			return none, err
 		}
@@ -146,14 +149,16 @@ func routerName(workers string) string { return workers + "-router" }
 const routerCheckEvery = 100 * time.Millisecond
 
 // finishWorkers waits until the routers of the reachable members have sent their last messages to this node. Then it
-// stops the pool behind those messages.
-func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string) error {
+// stops the pool behind those messages. Routers with waiting jobs go on sending until closing opens.
+func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *actor.Latch) error {
 	sys, view := cl.System(), cl.State()
+	linger := min(sys.PhaseTimeout(actor.PhaseClusterExiting), transit.Remaining(sys)/2)
+	limit := sys.Clock().AfterFunc(linger, func() { closing.Open() })
+	defer limit.Stop()
 	routerPath := "/user/" + routerName(name)
 	var routers []actor.PID
 	for _, m := range view.Members() {
-		unreachable := slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
-		if view.SelfMember().Status == membership.Exiting && m.Status != membership.Down && !unreachable {
+		if view.SelfMember().Status == membership.Exiting && m.Status != membership.Down && isReachable(view, m) {
 			routers = append(routers, sys.RefOf(actor.Location{System: sys.Name(), Addr: m.Addr, UID: m.UID, Path: routerPath}))
 		}
 	}
@@ -166,7 +171,7 @@ func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string) error {
 	}
 	what := "the messages of workers " + name
 	transit.AwaitCall(sys, transit.Transfer{What: what, Progress: arrivals}, func(ctx context.Context) {
-		pauses := transit.Patience(sys, actor.PhaseClusterExiting) / routerCheckEvery // an answer that comes behind other data takes longer
+		pauses := (linger + transit.Patience(sys, actor.PhaseClusterExiting)) / routerCheckEvery // an answer that comes behind other data takes longer
 		for _, at := range routers {
 			for ; pauses >= 0 && sendsHere(ctx, at); pauses-- {
 				_ = await.Sleep(ctx, sys, routerCheckEvery) // the next ask fails too
@@ -174,8 +179,22 @@ func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string) error {
 			done.Add(1)
 		}
 	})
+	closing.Open()
 	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
 		return stopWorkers(ctx, pool)
+	})
+}
+
+func isReachable(view membership.View, m membership.Member) bool {
+	return !slices.ContainsFunc(view.Unreachable(), func(u membership.Member) bool { return u.Node == m.Node })
+}
+
+// isLeaving reports whether the node of a pool is leaving gracefully, and is reachable.
+func isLeaving(view membership.View, pool actor.PID) bool {
+	at := pool.Location()
+	return slices.ContainsFunc(view.Members(), func(m membership.Member) bool {
+		leaves := m.Status == membership.Leaving || m.Status == membership.Exiting
+		return leaves && m.Addr == at.Addr && m.UID == at.UID && isReachable(view, m)
 	})
 }
 

@@ -76,7 +76,8 @@ type routee struct {
 	worker  *worker // nil unless the pool has a shared queue or a reporter
 	child   bool    // spawned by the pool
 	watched bool
-	listed  bool // published by the source of a group
+	listed  bool         // published by the source of a group
+	backlog *actor.Latch // opens when a lingering pool is no longer needed; nil for other routees
 }
 
 // PreStart subscribes to the routees of a group, or spawns those of a pool.
@@ -494,6 +495,7 @@ func (a *routerActor) refill(ctx *actor.Context) {
 
 // list applies the routees that the source of a group has published.
 func (a *routerActor) list(ctx *actor.Context, refs []actor.PID) {
+	a.endLingering(ctx)
 	if len(refs) == 0 { // pools that leave still finish the jobs that they get now
 		a.ref.dispatcher.release()
 	}
@@ -504,7 +506,7 @@ func (a *routerActor) list(ctx *actor.Context, refs []actor.PID) {
 		}
 	}
 	for i := len(a.members) - 1; i >= 0; i-- {
-		if m := a.members[i]; m.listed && !wanted[m.ref] {
+		if m := &a.members[i]; m.listed && !wanted[m.ref] && (len(refs) == 0 || !a.linger(ctx, m)) {
 			a.retire(ctx, i, i+1)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/internal/local/forward"
 	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/internal/local/transit"
+	"github.com/troupe-go/troupe/internal/local/workpool"
 )
 
 const (
@@ -180,10 +181,14 @@ func (d *dispatcher) pass(e ref.Envelope) (retry *actor.Latch, err error) {
 	}
 	now, h := r.sys.Clock().Now(), r.hosts
 	h.mu.Lock()
-	pool, query := h.Choose(now, true)
+	pool, query := h.Choose(now, workpool.MayWait)
 	if pool.IsZero() && (d.ending > 0 || now.Before(d.overloadedUntil)) {
 		d.overloadedUntil = now.Add(overloadEnd)
-		pool, query = h.Choose(now, false)
+		urgency := workpool.Overflow
+		if d.ending > 0 {
+			urgency = workpool.Final
+		}
+		pool, query = h.Choose(now, urgency)
 	}
 	none := h.IsEmpty()
 	h.mu.Unlock()

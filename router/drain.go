@@ -114,7 +114,7 @@ func (a *routerActor) receiveDraining(ctx *actor.Context) {
 	case retireDue:
 		drainRoutee(m.ref)
 	case opened, routeesPublished, weightsPublished, resizeDue, refillDue, drainRequest, drainTimeout, actor.PoisonPill:
-	case workpool.Query, workpool.Report, reportDue, stallCheck, reportsOverdue, reviewDue:
+	case workpool.Query, workpool.Report, reportDue, stallCheck, reportsOverdue, reviewDue, backlogPassed:
 	default:
 		askoutcome.Release(ctx)
 		ctx.System().Drop(a.ref.self, withoutKey(m), asker.Peek(ctx), actor.DropStopped)

@@ -44,7 +44,10 @@ func (a *routerActor) receiveWorkPool(ctx *actor.Context) (handled bool) {
 	case workpool.Report:
 		a.reported(ctx, m)
 	case reviewDue:
+		a.endLingering(ctx)
 		a.reviewHosts(ctx)
+	case backlogPassed:
+		a.endLingering(ctx)
 	case reportsOverdue:
 		if a.probing {
 			a.beginGroup(ctx)
@@ -146,6 +149,7 @@ func (a *routerActor) hostsChanged(ctx *actor.Context) {
 	switch {
 	case a.ref.draining:
 	case a.known:
+		a.endLingering(ctx)
 		a.publish(ctx)
 	case a.probing && !a.awaitsReports(ctx):
 		a.beginGroup(ctx)

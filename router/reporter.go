@@ -102,7 +102,7 @@ func (r *reporter) wake() {
 func (r *reporter) fitness() workpool.Fitness {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f := workpool.Fitness{Proven: r.cfg.Proven.IsOpen(), Sheds: r.sheds}
+	f := workpool.Fitness{Proven: r.cfg.Proven.IsOpen(), Sheds: r.sheds, Lingers: r.cfg.Closing != nil && !r.cfg.Closing.IsOpen()}
 	starting := r.fault == ""
 	for _, state := range r.states { //det:ok the result has no order
 		if state == workpool.Running {

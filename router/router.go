@@ -178,6 +178,9 @@ func spawn(parent actor.Spawner, name string, cfg config, opts []Option) (*routi
 	routing.self = ref.New(sys, path, routing)
 	if routing.reporter != nil {
 		cfg.workers.Proven.Notify(routing.reporter.wake)
+		if closing := cfg.workers.Closing; closing != nil {
+			closing.Notify(routing.reporter.wake)
+		}
 	}
 	if d := routing.dispatcher; d != nil {
 		if _, err := transit.AddStopTask(sys, actor.PhaseBeforeClusterShutdown, "pass on the jobs of router "+name, d.handOver); err != nil {

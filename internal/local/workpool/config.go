@@ -10,6 +10,11 @@ type Config struct {
 	ToFreeWorker bool
 	// Proven opens when the node of a pool has been ready.
 	Proven *actor.Latch
+	// Closing opens when the node of a pool leaves, and has no time for further jobs. If it is nil, the pool gets no jobs
+	// once its node leaves.
+	Closing *actor.Latch
+	// IsLeaving tells a group whether the node of a pool is leaving gracefully, and is reachable. It may be nil.
+	IsLeaving func(pool actor.PID) bool
 }
 
 // Option is a router.Option that embeds a [Config].

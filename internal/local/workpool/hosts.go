@@ -31,11 +31,12 @@ type Hosts struct {
 }
 
 type host struct {
-	pool    actor.PID
-	contact contact
-	report  Report
-	sent    Cursor
-	share   share
+	pool      actor.PID
+	contact   contact
+	report    Report
+	sent      Cursor
+	share     share
+	lingering bool // its node leaves
 
 	asking  bool // the latest query has no answer yet
 	askedAt time.Time
@@ -80,6 +81,19 @@ func (hs *Hosts) Set(now time.Time, pools []actor.PID) (requests []Request) {
 	}
 	hs.elect()
 	return requests
+}
+
+// CanLinger reports whether a pool would take waiting jobs while its node leaves.
+func (hs *Hosts) CanLinger(pool actor.PID) bool {
+	return slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.pool == pool && h.report.Lingers && h.report.Counted })
+}
+
+// Linger says that the node of a pool leaves.
+func (hs *Hosts) Linger(pool actor.PID) {
+	for _, h := range hs.all {
+		h.lingering = h.lingering || h.pool == pool
+	}
+	hs.elect()
 }
 
 func (hs *Hosts) ask(now time.Time, h *host) Request {
@@ -179,11 +193,14 @@ const (
 	rankUnproven
 	rankStarting
 	rankFailing
+	rankLingering
 )
 
 // rank returns the rank of a pool. A key waits for the start of its worker, because the key would otherwise move twice.
 func (h *host) rank(byKey bool) rank {
 	switch r := h.report; {
+	case h.lingering:
+		return rankLingering
 	case r.State == Failing:
 		return rankFailing
 	case h.contact == unknown, r.State == Starting && !byKey:
@@ -197,7 +214,7 @@ func (h *host) rank(byKey bool) rank {
 // preferred returns the pools of the best rank. A node that has never been ready also uses its own pool, because its
 // readiness check may need that pool. Keys are exempt from that rule, because all routers have to agree on them.
 func (hs *Hosts) preferred(byKey bool) (preferred []*host) {
-	best := rankFailing
+	best := rankLingering
 	for _, h := range hs.all {
 		best = min(best, h.rank(byKey))
 	}
@@ -211,6 +228,11 @@ func (hs *Hosts) preferred(byKey bool) (preferred []*host) {
 
 func (hs *Hosts) elect() {
 	hs.candidates = hs.preferred(false)
+	for _, h := range hs.all {
+		if h.lingering && h.report.State == Running && !slices.Contains(hs.candidates, h) {
+			hs.candidates = append(hs.candidates, h)
+		}
+	}
 	hs.allCounted = !slices.ContainsFunc(hs.candidates, func(h *host) bool { return !h.report.Counted })
 	hs.findOutliers()
 }
@@ -218,7 +240,9 @@ func (hs *Hosts) elect() {
 func (hs *Hosts) findOutliers() {
 	lowest := uint8(math.MaxUint8)
 	for _, h := range hs.candidates {
-		lowest = min(lowest, h.report.FailedPercent)
+		if !h.lingering { // some pool that stays has to take any job
+			lowest = min(lowest, h.report.FailedPercent)
+		}
 	}
 	for _, h := range hs.candidates {
 		h.share.judge(h.report.FailedPercent, lowest)
@@ -252,12 +276,22 @@ func (hs *Hosts) Failure() (latest *Failure) {
 	return latest
 }
 
+// Urgency says what happens to a job for which no pool has room.
+type Urgency uint8
+
+// The urgencies.
+const (
+	MayWait  Urgency = iota // the job waits
+	Overflow                // the pools that stay get such jobs in turn
+	Final                   // all pools get such jobs in turn, because the router or all pools stop
+)
+
 // Choose returns the pool for a job, and a query that has to follow the job. It returns the zero ref if there is no pool,
-// or if mayWait is set and the job should wait for a free worker.
+// or if the job should wait for a free worker.
 //
 // Jobs wait only if there is a choice among pools that all report their load. A pool that doesn't report would otherwise
 // get all the jobs that the other pools have no room for.
-func (hs *Hosts) Choose(now time.Time, mayWait bool) (pool actor.PID, next Request) {
+func (hs *Hosts) Choose(now time.Time, u Urgency) (pool actor.PID, next Request) {
 	n := len(hs.candidates)
 	switch n {
 	case 0:
@@ -265,8 +299,8 @@ func (hs *Hosts) Choose(now time.Time, mayWait bool) (pool actor.PID, next Reque
 	case 1:
 		return hs.candidates[0].pool, Request{}
 	}
-	skipped, found := hs.firstWithRoom()
-	if !found && mayWait && hs.allCounted && !hs.isCappedTooLong(now) {
+	skipped, found := hs.firstWithRoom(u)
+	if !found && u == MayWait && hs.allCounted && !hs.isCappedTooLong(now) {
 		return actor.PID{}, Request{}
 	}
 	h := hs.candidates[(hs.next+skipped)%n]
@@ -307,7 +341,7 @@ func (hs *Hosts) isCappedTooLong(now time.Time) bool {
 
 // HasRoom reports whether some pool would start a job soon.
 func (hs *Hosts) HasRoom() bool {
-	_, found := hs.firstWithRoom()
+	_, found := hs.firstWithRoom(MayWait)
 	return found
 }
 
@@ -323,11 +357,11 @@ func (hs *Hosts) AllHaveBacklogs() bool {
 
 // firstWithRoom returns how many candidates precede the first candidate of the best grade. A pool that doesn't report is
 // chosen only in its turn, and an outlier only within its share.
-func (hs *Hosts) firstWithRoom() (skipped int, found bool) {
+func (hs *Hosts) firstWithRoom(u Urgency) (skipped int, found bool) {
 	best, inTurn := Full, true
 	for i := range hs.candidates {
 		h := hs.candidates[(hs.next+i)%len(hs.candidates)]
-		if !h.share.permits(hs.jobs) {
+		if !h.share.permits(hs.jobs) || h.lingering && u != Final && h.grade() == Full {
 			continue
 		}
 		if grade := h.grade(); inTurn || grade < best && h.report.Counted {

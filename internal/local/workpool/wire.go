@@ -47,6 +47,8 @@ type Fitness struct {
 	Fault string
 	// Sheds says that the workers refuse asks under overload.
 	Sheds bool
+	// Lingers says that the pool takes waiting jobs even if its node leaves. Release 0.5 doesn't send it.
+	Lingers bool
 }
 
 // State is the state of a pool's workers.
@@ -93,7 +95,7 @@ func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = append(appendCursor(b, m.Cursor), byte(m.State))
 	b = wire.AppendBool(wire.AppendString(wire.AppendBool(b, m.Proven), m.Fault), m.Sheds)
 	b = wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room)
-	return append(b, m.FailedPercent), nil
+	return wire.AppendBool(append(b, m.FailedPercent), m.Lingers), nil
 }
 
 // DecodeWire reads the wire form.
@@ -103,7 +105,7 @@ func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Fitness = Fitness{State: State(r.Byte()), Proven: r.Bool(), Fault: r.String(), Sheds: r.Bool()}
 	m.Counted, m.Free, m.Room = r.Bool(), r.Varint(), r.Varint()
 	if r.Len() > 0 {
-		m.FailedPercent = r.Byte()
+		m.FailedPercent, m.Lingers = r.Byte(), r.Bool()
 	}
 	return r.Err()
 }

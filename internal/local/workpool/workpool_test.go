@@ -38,7 +38,7 @@ func TestAPoolOfAnOlderReleaseGetsItsShareAndNoMore(t *testing.T) {
 	hs.Reported(epoch, first[2].Query.Report(fit, withFree(100)))
 	jobs := map[actor.PID]int{}
 	for range 30 {
-		pool, _ := hs.Choose(epoch, true)
+		pool, _ := hs.Choose(epoch, MayWait)
 		jobs[pool]++
 	}
 	require.Equal(t, map[actor.PID]int{first[0].To: 10, first[2].To: 20}, jobs)
@@ -54,17 +54,17 @@ func TestALostReportIsRequestedAgain(t *testing.T) {
 	}
 	require.Empty(t, hs.Overdue(epoch.Add(time.Hour)), "an idle cluster is silent")
 	for _, r := range first {
-		pool, query := hs.Choose(epoch, true)
+		pool, query := hs.Choose(epoch, MayWait)
 		require.Equal(t, []actor.PID{r.To, r.To}, []actor.PID{pool, query.To})
 	}
 	hs.Reported(epoch, first[0].Query.Report(fit, withFree(1))) // sent before the job arrived
-	pool, _ := hs.Choose(epoch, true)
+	pool, _ := hs.Choose(epoch, MayWait)
 	require.True(t, pool.IsZero(), "the job waits")
 
 	repeated := hs.Overdue(epoch.Add(repeatAfter))
 	require.Len(t, repeated, 2)
 	hs.Reported(epoch, repeated[1].Query.Report(fit, withFree(1)))
-	pool, _ = hs.Choose(epoch, true)
+	pool, _ = hs.Choose(epoch, MayWait)
 	require.Equal(t, first[1].To, pool)
 }
 
@@ -81,8 +81,8 @@ var golden = []wiretest.Message{
 	{Name: "troupe.workers.Query.v1", Value: Query{Cursor: Cursor{1, 2, 3}, Horizon: 4}, Bytes: "0102030800"},
 	{
 		Name:  "troupe.workers.Report.v1",
-		Value: Report{Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true}, Counted: true, Free: -1, Room: 2},
-		Bytes: "0102030201017801010104",
+		Value: Report{Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, true}, Counted: true, Free: -1, Room: 2, FailedPercent: 9},
+		Bytes: "01020302010178010101040901",
 	},
 }
 
