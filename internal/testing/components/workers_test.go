@@ -31,9 +31,10 @@ type Chore struct {
 // workshop is a service with workers on the nodes that have the role "host".
 type workshop struct {
 	*simtest.World
-	service *troupetest.Simulation
-	config  troupe.WorkersConfig
-	stashes bool // a worker runs one chore in actor.Go, and stashes the others
+	service   *troupetest.Simulation
+	config    troupe.WorkersConfig
+	stashes   bool                                       // a worker runs one chore in actor.Go, and stashes the others
+	intercept func(*actor.Context, Chore) (handled bool) // may be nil
 
 	unready, cannotStart map[string]error // by address
 	refs                 map[string]actor.Ref[Chore]
@@ -64,6 +65,7 @@ func (c *choreWorker) Receive(ctx *actor.Context, m Chore) {
 		ctx.UnstashAll()
 	}
 	switch {
+	case c.intercept != nil && c.intercept(ctx, m):
 	case m.Fails:
 		ctx.Abort(errors.New("a bad chore"))
 	case !c.stashes:

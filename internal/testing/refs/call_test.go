@@ -127,8 +127,8 @@ func (d *depot) survivesPanics(w *simtest.World) {
 		require.Equal(d.T(), 500, troupe.Statuses{}.Of(*result))
 	}
 	d.sender.Do(func() {
-		_, err := actor.Ask(actor.WithAskTimeout(context.Background(), time.Second), d.to, d.next(0))
-		require.NoError(d.T(), err, "a healthy request")
+		_, err := actor.Ask(actor.WithAskTimeout(context.Background(), 2*time.Second), d.to, d.next(0))
+		require.NoError(d.T(), err, "a healthy request, after the eighth backoff of 1.28 s")
 	})
 }
 

@@ -1,0 +1,65 @@
+package workpool
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// withFailures returns a router's view of pools with failure rates. Only the pools with failures have free workers.
+func withFailures(t *testing.T, percents ...uint8) (*Hosts, []Request) {
+	hs, first := subscribed(t, len(percents))
+	for i, percent := range percents {
+		load := withFree(1000 * int(percent))
+		load.FailedPercent = percent
+		hs.Reported(epoch, first[i].Query.Report(fit, load))
+	}
+	return hs, first
+}
+
+// distribute returns how many of 300 jobs each pool gets.
+func distribute(hs *Hosts, first []Request, now time.Time, u Urgency) []int {
+	jobs := make([]int, len(first))
+	for range 300 {
+		if pool, _ := hs.Choose(now, u); !pool.IsZero() {
+			jobs[slices.IndexFunc(first, func(r Request) bool { return r.To == pool })]++
+		}
+	}
+	return jobs
+}
+
+func TestOutliersGetTheirEqualShareOfAnOverflow(t *testing.T) {
+	for _, percents := range [][]uint8{{100, 0}, {0, 40, 0}, {100, 0, 90}, {100, 0, 100, 0, 0}} {
+		hs, first := withFailures(t, percents...)
+		for _, jobs := range distribute(hs, first, epoch, Overflow) {
+			require.InDelta(t, 300/len(percents), jobs, 2, "%v", percents)
+		}
+	}
+}
+
+func TestJobsWaitBesideAnOutlierForALimitedTime(t *testing.T) {
+	hs, first := withFailures(t, 100, 0)
+	require.Equal(t, []int{1, 0}, distribute(hs, first, epoch, MayWait))
+	require.Equal(t, []int{150, 150}, distribute(hs, first, epoch.Add(cappedWaitMax), MayWait))
+}
+
+func TestAFewFailuresCapNoPool(t *testing.T) {
+	hs, first := withFailures(t, outlierMargin-1, 0)
+	require.Equal(t, []int{300, 0}, distribute(hs, first, epoch, MayWait))
+}
+
+func TestALingeringPoolGetsNoKeysAndNoOverflow(t *testing.T) {
+	hs, first := withFailures(t, 0, 0)
+	hs.Linger(first[0].To)
+	require.NotContains(t, hs.Preferred(true), first[0].To)
+	require.Equal(t, []int{0, 300}, distribute(hs, first, epoch, Overflow))
+	require.Equal(t, []int{150, 150}, distribute(hs, first, epoch, Final))
+}
+
+func TestAReportOfRelease05HasNoFailuresAndDoesNotLinger(t *testing.T) {
+	var r Report
+	require.NoError(t, r.DecodeWire(wireScope(t), []byte{1, 2, 3, 2, 1, 1, 'x', 1, 1, 1, 4}))
+	require.Equal(t, Report{Cursor: Cursor{1, 2, 3}, Fitness: Fitness{Failing, true, "x", true, false}, Counted: true, Free: -1, Room: 2}, r)
+}

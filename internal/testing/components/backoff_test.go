@@ -1,0 +1,157 @@
+package components_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/troupe-go/troupe"
+	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/persistence"
+	"github.com/troupe-go/troupe/router"
+	"github.com/troupe-go/troupe/testkit/simtest"
+	"github.com/troupe-go/troupe/testkit/troupetest"
+)
+
+// fragile panics on a chore that fails, and on every chore during an outage. It is an actor and a persistent behaviour.
+type fragile struct {
+	persistence.Effects[int, ChoreDone]
+	outage bool
+	style  string
+}
+
+type ChoreDone struct{}
+
+func (f *fragile) check(m Chore) {
+	if f.outage || m.Fails {
+		panic(errNoDatabase)
+	}
+}
+
+func (f *fragile) actor() actor.Receiver[Chore] { return f }
+
+func (f *fragile) Receive(ctx *actor.Context, m Chore) {
+	answer := func(int, error) {
+		f.check(m)
+		actor.Reply(ctx, m, "done")
+	}
+	switch f.style {
+	case "a callback":
+		actor.Await(ctx, func(context.Context) (int, error) { return 0, nil }, answer)
+	case "a Responder":
+		f.check(m)
+		responder := actor.ReplyLater(ctx, m)
+		ctx.System().Clock().AfterFunc(time.Millisecond, func() { responder.Reply("done") })
+	default:
+		answer(0, nil)
+	}
+}
+
+func (f *fragile) Decide(_ int, m Chore) persistence.Effect[int, ChoreDone] {
+	f.check(m)
+	return persistence.Reply(f.Persist(ChoreDone{}), m, "done")
+}
+
+func (*fragile) Evolve(count int, _ ChoreDone) int { return count + 1 }
+
+func (f *fragile) start(n *troupe.Node) (ref actor.Ref[Chore], err error) {
+	chosen := actor.Supervise{Backoff: actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}}
+	var all *troupe.Entities[Chore]
+	switch f.style {
+	case "an entity":
+		all, err = troupe.Sharded(n, "fragile", func(*troupe.Entity) actor.Receiver[Chore] { return f })
+	case "a persistent entity":
+		all, err = troupe.EventSourced(n, "fragile", f)
+	case "a singleton":
+		return troupe.Singleton(n, "fragile", f.actor)
+	case "a worker":
+		return troupe.Workers(n, "fragile", "", f.actor, troupe.WorkersConfig{PerNode: 1})
+	case "a routee":
+		return router.PoolTyped(n.System(), "fragile", 1, f.actor, router.RoundRobin{}, router.RouteeOptions{chosen})
+	default:
+		return actor.SpawnTyped(n.System(), "fragile", f.actor, chosen)
+	}
+	if err != nil {
+		return ref, err
+	}
+	return all.Ref("1"), nil
+}
+
+// fragileService is a node with a fragile receiver.
+type fragileService struct {
+	*simtest.World
+	fragile
+	node     *simtest.Node
+	ref      actor.Ref[Chore]
+	answered int
+}
+
+func (s *fragileService) ask(m Chore, timeout time.Duration) {
+	s.node.Go(func() {
+		if _, err := actor.Ask(actor.WithAskTimeout(context.Background(), timeout), s.ref, m); err == nil {
+			s.answered++
+		}
+	})
+}
+
+func forEachFragile(t *testing.T, styles []string, test func(*fragileService)) {
+	for _, style := range styles {
+		t.Run(style, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				w.SetSwarm(simtest.Swarm{LatencyBase: 200 * time.Microsecond})
+				s := &fragileService{World: w, fragile: fragile{style: style}}
+				s.node = troupetest.Simulate(w, func(n *troupe.Node) (err error) {
+					if err := n.Register(troupe.Named[Chore]("test.Chore.v1"), troupe.Named[ChoreDone]("test.ChoreDone.v1")); err != nil {
+						return err
+					}
+					s.ref, err = s.start(n)
+					return err
+				}).Add("a")
+				w.Until("the node is up", time.Minute, w.AllUp(s.node))
+				w.Run(5 * time.Second)
+				test(s)
+			})
+		})
+	}
+}
+
+var withDefaultBackoff = []string{"an entity", "a persistent entity", "a singleton", "a worker"}
+
+func TestConsecutivePanicsDoubleTheBackoffUntilAnAskIsAnswered(t *testing.T) {
+	styles := append([]string{"an actor", "a callback", "a Responder", "a routee"}, withDefaultBackoff...)
+	forEachFragile(t, styles, func(s *fragileService) {
+		s.outage = true
+		for range 100 {
+			s.ask(Chore{}, time.Minute)
+		}
+		s.Run(2 * time.Second)
+		s.outage = false
+		s.Run(5 * time.Second)
+		require.InDelta(s.T(), 92, s.answered, 1)
+
+		s.answered = 0
+		for range 10 {
+			s.ask(Chore{Fails: true}, time.Minute)
+			s.Run(50 * time.Millisecond)
+			s.ask(Chore{}, 200*time.Millisecond)
+			s.Run(200 * time.Millisecond)
+		}
+		require.Equal(s.T(), 10, s.answered)
+	})
+}
+
+func TestARepeatedBadCommandLocksOutNoOtherCaller(t *testing.T) {
+	forEachFragile(t, withDefaultBackoff, func(s *fragileService) {
+		for range 3 {
+			for range 75 {
+				s.ask(Chore{Fails: true}, 5*time.Second)
+				s.Run(200 * time.Millisecond)
+			}
+			s.ask(Chore{}, 5*time.Second)
+		}
+		s.Run(5 * time.Second)
+		require.Equal(s.T(), 3, s.answered)
+	})
+}
