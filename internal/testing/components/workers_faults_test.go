@@ -121,6 +121,9 @@ func TestAFastHostIsCappedOnlyWhileItFailsMoreThanOthers(t *testing.T) {
 		}
 		require.Greater(w.T(), jobsOfFast(hosts...), 350, "all hosts fail")
 		require.Greater(w.T(), jobsOfFast(), 350, "no host fails")
+		s.intercept = nil
+		s.tell(front, 1, 100, 100*time.Millisecond) // the slow host has had too few jobs to clear its failure rate
+		w.Run(5 * time.Second)
 		require.Less(w.T(), jobsOfFast(hosts[0]), 220, "the fast host fails")
 		require.Greater(w.T(), jobsOfFast(), 350, "the fast host has recovered")
 	})
