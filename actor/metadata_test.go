@@ -137,3 +137,31 @@ func TestAChainOfTimersDoesNotKeepTheFirstCallersMetadata(t *testing.T) {
 		})
 	}
 }
+
+func TestMetadataPassesThroughTimersUntilTheyLoop(t *testing.T) {
+	type numbered struct{ n int }
+	for name, c := range map[string]struct {
+		set   func(ctx *actor.Context, n int)
+		ticks int // with metadata
+	}{
+		"a counter in the message": {func(ctx *actor.Context, n int) { ctx.After(0, numbered{n}) }, 1},
+		"two timers in turn":       {func(ctx *actor.Context, n int) { ctx.AfterKey(n%2, 0, "tick") }, 2},
+		"a counter in the key":     {func(ctx *actor.Context, n int) { ctx.AfterKey(n, 0, "tick") }, 8},
+	} {
+		t.Run(name, func(t *testing.T) {
+			inCallWorld(t, actor.Config{}, func(w callWorld) {
+				ticks, handled := make(chan int, 1), 0
+				pid := w.spawn(func(ctx *actor.Context) {
+					if actor.MetadataOf(ctx).Get("tenant") == "" || handled > 20 {
+						ticks <- handled - 1
+						return
+					}
+					handled++
+					c.set(ctx, handled)
+				})
+				pid.TellContext(withMetadata(t, w.Context(), "tenant", "acme"), "request")
+				require.Equal(w, c.ticks, <-ticks)
+			})
+		})
+	}
+}

@@ -24,7 +24,7 @@ type Schedule struct {
 	// one, and missed ticks are not made up for.
 	FixedRate bool
 	// Propagate makes every tick carry the [Trace] and the [Metadata] of the message that is being handled, even if the
-	// timer repeats or another timer's tick starts it. Set it for the retries of one request. Default false.
+	// timer repeats or is set again from its own tick. Set it for the retries of one request. Default false.
 	Propagate bool
 }
 
@@ -33,9 +33,11 @@ type Schedule struct {
 // that the actor receives none of its ticks, not even those already in the mailbox or the
 // stash.
 //
-// A single tick carries the [Trace] and the [Metadata] of the message that is being handled now,
-// unless that message is a single tick too. Such chained ticks and repeated ticks outlive the request
-// that has started them, so they carry only what [Schedule].Propagate or [WithTrace] gives them.
+// A single tick carries the [Trace] and the [Metadata] of the message that is being handled now.
+// A loop outlives the request that has started it, so these ticks carry only what [Schedule].Propagate or [WithTrace]
+// gives them: repeated ticks, and the tick of a timer that is set again from its own tick, directly or through other
+// timers. A timer is identified by its key, or else by the type of its message, or the value of a string. A chain of
+// more than eight timers counts as a loop.
 func (c *Context) Schedule(s Schedule, msg any) TimerHandle {
 	c.onTurn()
 	if s.Every > 0 {
@@ -137,6 +139,7 @@ type timer struct {
 	key      any
 	msg      any
 	carried  wire.Carried
+	chain    *timerChain // ends with this timer; may be nil
 	every    time.Duration
 	due      time.Time // time of the next tick, at a fixed rate
 	call     Timer
@@ -176,11 +179,15 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 		ts.byKey = map[any]*timer{}
 	}
 	ts.started++
-	if s.Propagate || s.Every == 0 && !c.x.handlesSingleTick() {
+	var chain *timerChain
+	if s.Every == 0 && !c.x.carried.IsZero() {
+		chain = c.x.currentChain().extend(timerIdentity(s.Key, untraced(msg)))
+	}
+	if s.Propagate || chain != nil {
 		msg = c.x.carried.On(msg)
 	}
 	msg, carried := wire.Split(msg)
-	t := &timer{cell: c, number: ts.started, key: s.Key, msg: msg, carried: carried, every: s.Every}
+	t := &timer{cell: c, number: ts.started, key: s.Key, msg: msg, carried: carried, chain: chain, every: s.Every}
 	if s.FixedRate {
 		t.due = c.sys.clock.Now().Add(s.First)
 	}
@@ -192,10 +199,12 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	return TimerHandle{t}
 }
 
-// handlesSingleTick reports whether the current handler or continuation belongs to a timer that ticks once.
-func (x *extras) handlesSingleTick() bool {
-	t, isTick := x.origin.(*timer)
-	return isTick && t.every <= 0
+// currentChain returns the chain of the timer to whose tick the current handler or continuation belongs, or nil.
+func (x *extras) currentChain() *timerChain {
+	if t, isTick := x.origin.(*timer); isTick {
+		return t.chain
+	}
+	return nil
 }
 
 func (t *timer) arm(d time.Duration) {
