@@ -59,6 +59,8 @@ func (t *Table) relieve(periodic bool) {
 	case math.Abs(crowding.Level-r.level) >= reliefChange, periodic && r.vain:
 		r.pending = t.passivateOldest(crowding.Share)
 		r.level, r.vain = crowding.Level, !r.pending
+	case periodic && stopped == 0: // messages may also have reached all chosen entities
+		r.pending = t.passivateOldest(r.share)
 	case periodic && spared > 0:
 		r.pending = t.passivateOldest(r.share * float64(spared) / float64(spared+stopped))
 	}
