@@ -1,7 +1,6 @@
 package actor
 
 import (
-	"slices"
 	"sync"
 
 	"github.com/troupe-go/troupe/internal/base/contract"
@@ -22,7 +21,7 @@ type watches struct {
 	handler contract.Watchable
 
 	mu  sync.Mutex
-	all []watcher
+	all watcherSet
 }
 
 // signal adds or removes a watcher. It returns false if there is nothing to watch.
@@ -30,16 +29,16 @@ func (w *watches) signal(s signal) bool {
 	who := watcher{s.from, s.as}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	at := slices.Index(w.all, who)
+	at := w.all.find(who)
 	switch {
 	case s.kind == signalWatch && at < 0:
-		if len(w.all) == 0 && !w.handler.Watched(true) {
+		if w.all.len() == 0 && !w.handler.Watched(true) {
 			return false
 		}
-		w.all = append(w.all, who)
+		w.all.add(who)
 	case s.kind == signalUnwatch && at >= 0:
-		w.all = slices.Delete(w.all, at, at+1)
-		if len(w.all) == 0 {
+		w.all.remove(who)
+		if w.all.len() == 0 {
 			w.handler.Watched(false)
 		}
 	}
@@ -60,8 +59,7 @@ func (s *System) RefEnded(ref PID) {
 		return
 	}
 	t.watches.mu.Lock()
-	all := t.watches.all
-	t.watches.all = nil
+	all := t.watches.all.take()
 	t.watches.mu.Unlock()
 	for _, w := range all {
 		w.who.t.signal(signal{kind: signalTerminated, from: w.as})

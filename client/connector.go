@@ -62,9 +62,10 @@ type connector struct {
 	received  uint64          // bytes on the connection at the last tick
 	silent    int             // ticks without any
 
-	watches   map[uint64]*watch
-	lastWatch uint64
-	gaveUp    error
+	watches      map[uint64]*watch
+	watchNumbers map[actor.PID]uint64 // the keys of watches, by ref
+	lastWatch    uint64
+	gaveUp       error
 
 	otherVersion map[string]error // the contact points whose last answer was that they speak another version
 	refusedOn    *framing.Conn    // the last connection on which a gateway has refused the client
@@ -74,7 +75,7 @@ type connector struct {
 func newConnector(sys *actor.System, cfg Config, out *outbox) *connector {
 	return &connector{
 		cfg: cfg, out: out, contacts: core.NewContacts(cfg.Contacts, sys.UID()), random: sys.Rand("client"),
-		stopped: &atomic.Bool{}, watches: map[uint64]*watch{}, otherVersion: map[string]error{},
+		stopped: &atomic.Bool{}, watches: map[uint64]*watch{}, watchNumbers: map[actor.PID]uint64{}, otherVersion: map[string]error{},
 		failures: map[string]error{},
 	}
 }

@@ -36,7 +36,7 @@
 //     to the client, it refers to the client's own actor again.
 //   - Refs made by [Actor] can be watched. Their actors also count as terminated when the client
 //     fails over. A watch on an entity, a singleton, a service or a topic ends immediately, because
-//     these targets never terminate.
+//     these targets never terminate. A client can watch 1000 refs at a time; further watches end immediately.
 //   - Refs in messages from the cluster work in the client, if the gateway's Config.Allow lists
 //     their targets. These refs can be told, asked, watched, compared and sent back, and stay valid
 //     after a failover.

@@ -39,39 +39,46 @@ type watch struct {
 }
 
 func (c *connector) watched(m watched) {
-	if m.yes {
+	n, known := c.watchNumbers[m.ref]
+	switch {
+	case m.yes && !known:
 		c.lastWatch++
 		c.watches[c.lastWatch] = &watch{ref: m.ref, target: m.at}
+		c.watchNumbers[m.ref] = c.lastWatch
 		if c.connected {
-			c.sendWatches()
+			c.sendWatch(c.lastWatch)
 		}
-		return
-	}
-	for n, w := range c.watches { //det:ok there is one
-		if w.ref == m.ref {
-			delete(c.watches, n)
-			if w.conn != nil && w.conn == c.conn {
-				c.write(core.Frame{Kind: core.Unwatch, Number: n})
-			}
+	case !m.yes && known:
+		if conn := c.watches[n].conn; conn != nil && conn == c.conn {
+			c.write(core.Frame{Kind: core.Unwatch, Number: n})
 		}
+		c.forgetWatch(n)
 	}
+}
+
+func (c *connector) forgetWatch(n uint64) {
+	delete(c.watchNumbers, c.watches[n].ref)
+	delete(c.watches, n)
 }
 
 // sendWatches asks the gateway to watch what it doesn't watch yet.
 func (c *connector) sendWatches() {
 	for _, n := range slices.Sorted(maps.Keys(c.watches)) {
-		w := c.watches[n]
-		if w.conn == nil {
-			w.conn = c.conn
-			c.write(core.Frame{Kind: core.Watch, Number: n, Target: w.target})
-		}
+		c.sendWatch(n)
+	}
+}
+
+func (c *connector) sendWatch(n uint64) {
+	if w := c.watches[n]; w.conn == nil {
+		w.conn = c.conn
+		c.write(core.Frame{Kind: core.Watch, Number: n, Target: w.target})
 	}
 }
 
 // endWatch tells the watchers of a ref that its actor has ended.
 func (c *connector) endWatch(ctx *actor.Context, n uint64) {
 	if w := c.watches[n]; w != nil {
-		delete(c.watches, n)
+		c.forgetWatch(n)
 		ctx.System().RefEnded(w.ref)
 	}
 }
