@@ -30,7 +30,7 @@ func (r *Remote) Flush(ctx context.Context) error {
 	peers := r.sortedPeers()
 	each := make([]*actor.Latch, len(peers))
 	for i, p := range peers {
-		each[i] = p.receipts()
+		each[i] = allOf([]*actor.Latch{p.receipts(), p.stopsReceipt()})
 	}
 	transit.Await(ctx, r.sys, transit.Transfer{
 		What: "the messages on their way to other nodes", Done: allOf(each), Progress: progressOf(peers),
@@ -48,11 +48,11 @@ func (r *Remote) Flush(ctx context.Context) error {
 	return nil
 }
 
-// progressOf returns a counter that changes while any of the peers takes user messages.
+// progressOf returns a counter that changes while any of the peers takes user messages, or awaited system messages.
 func progressOf(peers []*peer) func() uint64 {
 	return func() (n uint64) {
 		for _, p := range peers {
-			n += p.progress()
+			n += p.progress() + p.flushed.Load()
 		}
 		return n
 	}

@@ -229,10 +229,20 @@ func (c Config) capabilities() proto.Capabilities {
 	return can
 }
 
+// window returns the limits for system messages. Heartbeats and gossip queue behind the window and behind resent
+// messages, so both are small: on a link of 1 Mbit/s, the window takes a second.
+func (c Config) window() assoc.WindowLimits {
+	return assoc.WindowLimits{
+		Count: 4096, Bytes: min(128<<10, c.ControlBufferMax/4),
+		Resend: actor.Backoff{Min: 200 * time.Millisecond, Max: time.Second}, ResendSize: 2 << 10,
+		Backlog: 512 << 20, SilentBacklog: 128 << 20, SilentAfter: 30 * time.Second,
+	}
+}
+
 func (c Config) limits() assoc.Limits {
 	l := assoc.Limits{
 		Lanes:         c.Connections,
-		Window:        assoc.WindowLimits{Count: 20_000, Bytes: 8 << 20, Resend: actor.Backoff{Min: 200 * time.Millisecond, Max: time.Second}, ResendSize: 64 << 10},
+		Window:        c.window(),
 		Handshake:     c.HandshakeTimeout,
 		Redial:        actor.Backoff{Min: min(50*time.Millisecond, c.ReconnectMax), Max: c.ReconnectMax},
 		CoolDown:      time.Second,

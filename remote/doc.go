@@ -15,7 +15,8 @@
 //     node doesn't answer, or a missing answer is reported to [Remote.CheckConnection].
 //   - System messages (watch, unwatch, terminated, stop) between two incarnations arrive exactly
 //     once and in order, or one of the incarnations is declared gone. Terminated comes after the
-//     messages that the actor had sent before.
+//     messages that the actor had sent before. A burst waits for room in a window of 128 KiB, without
+//     blocking its senders, so a million watches may begin or end at once.
 //   - A watcher gets exactly one Terminated for each watched incarnation, even if its node dies, restarts
 //     or is quarantined.
 //   - An incarnation of a node is identified by its uid. Messages for one incarnation are never
@@ -32,7 +33,7 @@
 //     proof, each of fixed layout and at most 4 KiB. Both ends authenticate on every connection.
 //   - Memory for each peer is bounded: twice [Config.BufferMax] and [Config.ControlBufferMax], up to four
 //     times while the messages of a broken connection are encoded again; [Config.LargeBufferMax], and BufferMax behind large messages; and
-//     20 000 unacknowledged system messages or 8 MiB of them, beyond which the peer is declared gone. Nodes
+//     512 MiB of system messages, or 128 MiB once the peer has acknowledged none for 30 s; beyond those limits the peer is declared gone. Nodes
 //     that come and go are forgotten ([Config.ForgetAfter]).
 //
 // # Duties

@@ -33,6 +33,7 @@ type peer struct {
 
 	// What the runner publishes for other goroutines.
 	unacknowledged atomic.Int64
+	flushed        atomic.Uint64 // acknowledged system messages, updated only while Flush or Close waits for them
 	phi            atomic.Uint64 // bits of a float64
 
 	undecodable undecodableQuotas
@@ -45,14 +46,15 @@ type peer struct {
 
 	// Only the runner touches the rest.
 	announcer
-	trimSecret bool // the peer has refused the secret with the white space at its ends
-	assoc      *assoc.Association
-	remembered bool                // by the host
-	streams    []*outbound         // by proto.LaneID
-	live       []*outbound         // dialed, and not yet both ended and accounted for
-	rotating   [proto.LaneMax]bool // the stream is being replaced
-	timer      actor.Timer
-	timerAt    time.Time
+	trimSecret   bool // the peer has refused the secret with the white space at its ends
+	assoc        *assoc.Association
+	remembered   bool                // by the host
+	streams      []*outbound         // by proto.LaneID
+	live         []*outbound         // dialed, and not yet both ended and accounted for
+	rotating     [proto.LaneMax]bool // the stream is being replaced
+	timer        actor.Timer
+	timerAt      time.Time
+	stopsArrived *actor.Latch // nil: no Flush waits for stops
 }
 
 // peerHost is what a peer needs of the layers above it.
@@ -124,6 +126,13 @@ func (p *peer) run() {
 func (p *peer) show(now time.Time) {
 	p.unacknowledged.Store(int64(p.assoc.Unacknowledged()))
 	p.phi.Store(math.Float64bits(p.assoc.Phi(now)))
+	if p.stopsArrived != nil || p.node.closing.Load() {
+		p.flushed.Store(p.assoc.Acknowledged())
+	}
+	if p.stopsArrived != nil && !p.assoc.HasDelayedStops() {
+		p.stopsArrived.Open()
+		p.stopsArrived = nil
+	}
 }
 
 // checkHeld checks the position of the incoming streams again after their readers were

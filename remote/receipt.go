@@ -29,6 +29,18 @@ func (p *peer) receipts() *actor.Latch {
 	return allOf(each)
 }
 
+// stopsReceipt returns a latch that opens when the peer has the stops that have waited for the window, or is gone.
+func (p *peer) stopsReceipt() *actor.Latch {
+	arrived := &actor.Latch{}
+	p.post(func(*assoc.Association, time.Time) {
+		if p.stopsArrived == nil {
+			p.stopsArrived = &actor.Latch{}
+		}
+		p.stopsArrived.Notify(func() { arrived.Open() })
+	})
+	return arrived
+}
+
 // allOf returns a latch that opens when all latches are open that aren't nil.
 func allOf(latches []*actor.Latch) *actor.Latch {
 	all := &actor.Latch{}

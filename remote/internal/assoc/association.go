@@ -31,12 +31,13 @@ type Association struct {
 
 	lanes []lane // by proto.LaneID: the fixed ones and Limits.Lanes ordinary ones
 
-	out      outWindow
-	in       inWindow
-	ackConn  uint64              // the connection on which an acknowledgement is due; 0: none
-	unsent   []proto.SystemFrame // for an incarnation that hasn't answered yet
-	unsentAt time.Time           // when the first of them was added
-	held     []heldSystem        // arrived in order, waiting for messages on other lanes
+	out         outWindow
+	in          inWindow
+	ackConn     uint64              // the connection on which an acknowledgement is due; 0: none
+	unsent      []proto.SystemFrame // for an incarnation that hasn't answered yet
+	unsentAt    time.Time           // when the first of them was added
+	unsentBytes int                 // their estimated size
+	held        []heldSystem        // arrived in order, waiting for messages on other lanes
 
 	reached   proto.Position           // of the other lanes, while messages are held
 	arrivedAt [proto.LaneMax]time.Time // when data last arrived on each lane, while messages were held
@@ -204,14 +205,8 @@ func (a *Association) learn(now time.Time, peer proto.Identity) {
 			l.until = now // the node is there: no reason to wait any longer
 		}
 	}
-	unsent := a.unsent
-	a.unsent = nil
-	for _, m := range unsent {
-		if m.ToUID == 0 || m.ToUID == peer.UID {
-			a.Send(now, m)
-		} else {
-			a.unsent = append(a.unsent, m) // settled once the address itself has answered
-		}
+	for _, m := range a.takeUnsent(peer.UID) { // the others are settled once the address itself has answered
+		a.Send(now, m)
 	}
 	if a.suspect == peer.UID {
 		a.suspect = 0
@@ -254,7 +249,7 @@ func (a *Association) endIncarnation(now time.Time, uid uint64, why Reason) {
 			}
 		}
 	}
-	a.unsent = slices.DeleteFunc(a.unsent, func(m proto.SystemFrame) bool { return m.ToUID == 0 || m.ToUID == uid })
+	a.takeUnsent(uid)
 	if a.suspect == uid {
 		a.suspect = 0
 	}

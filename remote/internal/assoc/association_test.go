@@ -20,8 +20,11 @@ import (
 // but with a small window.
 func testLimits() Limits {
 	return Limits{
-		Lanes:     2,
-		Window:    WindowLimits{Count: 5, Bytes: 8 << 20, Resend: actor.Backoff{Min: 200 * time.Millisecond, Max: time.Second}, ResendSize: 64 << 10},
+		Lanes: 2,
+		Window: WindowLimits{
+			Count: 5, Bytes: 8 << 20, Resend: actor.Backoff{Min: 200 * time.Millisecond, Max: time.Second}, ResendSize: 64 << 10,
+			Backlog: 10_000, SilentBacklog: 100, SilentAfter: 30 * time.Second,
+		},
 		Handshake: 5 * time.Second, Redial: actor.Backoff{Min: 50 * time.Millisecond, Max: time.Second}, CoolDown: time.Second, DeliverBy: 20 * time.Second,
 		GiveUp: 10 * time.Minute, GiveUpUnknown: 30 * time.Second, Stuck: 5 * time.Second, Answer: time.Second / 2, HoldMax: 3 * time.Second,
 		Silence: time.Minute, Idle: 5 * time.Minute, Forget: 6 * time.Hour,
@@ -79,6 +82,8 @@ func (s *script) do(line string) string {
 		s.a.Incoming(s.now, arg(1), peer(arg(2)))
 	case "send": // uid it is for
 		s.a.Send(s.now, proto.SystemFrame{Kind: wire.SystemWatch, ToUID: arg(1), ToPath: "/t", FromPath: "/f"})
+	case "stop": // uid it is for
+		s.a.Send(s.now, proto.SystemFrame{Kind: wire.SystemStop, ToUID: arg(1), ToPath: "/t", FromPath: "/f"})
 	case "named":
 		s.a.Named(s.now, arg(1))
 	case "system": // connection, uid, seq, after, ordinary
@@ -198,9 +203,10 @@ func TestAssociation(t *testing.T) {
 			"after 4s => write control system 2", "send 7 => write control system 3", "ack 7 2 =>", "after 4s => write control system 3"),
 		"nothing comes back for 5 s => dialed again": append(known[:2:2],
 			"send 7 => write control system 1", "after 4.9s => write control system 1", "after 100ms => lost control; close control", "after 50ms => dial control"),
-		"the window is full => quarantine": append(known[:2:2],
+		"the window is full => messages wait": append(known[:2:2],
 			"send 7 => write control system 1", "send 7 => write control system 2", "send 7 => write control system 3", "send 7 => write control system 4",
-			"send 7 => write control system 5", "send 7 => close control; gone 7: too many system messages unacknowledged"),
+			"send 7 => write control system 5", "send 7 =>", "send 7 =>", "ack 7 6 =>", "ack 7 1 => write control system 6",
+			"send 7 =>", "ack 7 6 => write control system 7; write control system 8"),
 		"unacknowledged for 10 min => quarantine": append(known[:2:2],
 			"send 7 => write control system 1", "down control =>", "after 50ms => dial control",
 			"after 10m => close control; drop control: unreachable; gone 7: system messages unacknowledged for too long"),
@@ -416,7 +422,7 @@ func TestReliableStream(t *testing.T) {
 	for seed := range uint64(30) {
 		rnd := rand.New(rand.NewPCG(seed, 1))
 		lim := testLimits()
-		lim.Window.Count = 1000
+		lim.Window.Count = []int{1, 5, 1000}[seed%3]
 		lim.Heartbeat, lim.Stuck = 0, time.Hour
 		sender := newScript(t, lim)
 		sender.do("demand control")
@@ -430,7 +436,7 @@ func TestReliableStream(t *testing.T) {
 		for step := 0; len(delivered) < count; step++ {
 			require.Less(t, step, 100_000, "seed %d: it ends", seed)
 			if sent < count && rnd.IntN(2) == 0 {
-				sender.a.Send(sender.now, proto.SystemFrame{Kind: wire.SystemWatch, ToUID: 7})
+				sender.a.Send(sender.now, proto.SystemFrame{Kind: wire.SystemWatch, ToUID: 7, ToID: uint64(sent + 1)})
 				sent++
 			} else {
 				sender.now = sender.now.Add(time.Duration(rnd.IntN(300)) * time.Millisecond)
@@ -449,7 +455,7 @@ func TestReliableStream(t *testing.T) {
 			for _, e := range receiver.Effects() {
 				switch e := e.(type) {
 				case Deliver:
-					delivered = append(delivered, e.Message.Seq)
+					delivered = append(delivered, e.Message.ToID)
 				case Reply:
 					if rnd.IntN(20) == 0 {
 						continue
@@ -494,7 +500,8 @@ func TestAssociationSurvivesAnything(t *testing.T) {
 				require.True(t, s.a.isGone(u), "seed %d: gone is permanent", seed)
 			}
 			require.False(t, s.a.peer.UID != 0 && s.a.isGone(s.a.peer.UID), "seed %d: %s", seed, line)
-			require.LessOrEqual(t, len(s.a.out.kept), 5)
+			require.LessOrEqual(t, s.a.out.kept.len(), 5)
+			require.False(t, s.a.out.kept.len() == 0 && s.a.out.backlog.len() > 0, "seed %d: a backlog has a deadline", seed)
 			require.LessOrEqual(t, len(s.a.pendingInbounds), pendingInboundsMax)
 			if at, ok := s.a.Next(); ok && at.Before(s.now) {
 				s.do("after 0s")

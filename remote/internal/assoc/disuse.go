@@ -7,7 +7,7 @@ func (a *Association) Used(now time.Time) { a.usedAt = now }
 
 // quiet reports whether nothing is going on with the address.
 func (a *Association) quiet() bool {
-	if len(a.pendingInbounds)+len(a.unsent)+len(a.held)+len(a.out.kept) > 0 || a.suspect != 0 || a.watch.on || a.doubted || a.leaving != leaveNot {
+	if len(a.pendingInbounds)+len(a.unsent)+len(a.held)+a.out.kept.len() > 0 || a.suspect != 0 || a.watch.on || a.doubted || a.leaving != leaveNot {
 		return false
 	}
 	for k := range a.lanes {

@@ -7,6 +7,7 @@
 //   - An incarnation that is gone never comes back. Quarantine is per uid.
 //   - System messages are delivered exactly once and in order between two incarnations, or
 //     one of the two is declared gone.
+//   - A burst of system messages waits for room in the window. Only the window is ever ahead of a heartbeat.
 //   - Who lives at an address is decided by asking that address, never by a delayed message.
 //   - Everything that waits has a deadline and a bound.
 //

@@ -196,7 +196,7 @@ func (a *Association) needed(lane proto.LaneID, wanted bool) bool {
 	case proto.LaneProbe:
 		return len(a.pendingInbounds) > 0 || a.suspect != 0 || a.doubted || a.silence.noted && a.silence.until.IsZero()
 	case proto.LaneControl:
-		return wanted || len(a.out.kept) > 0 || len(a.unsent) > 0 && a.peer.UID == 0
+		return wanted || a.out.kept.len() > 0 || len(a.unsent) > 0 && a.peer.UID == 0
 	}
 	return wanted
 }
@@ -215,7 +215,7 @@ func (a *Association) spread(wait time.Duration) time.Duration {
 
 // idleCheckAt is when to check whether an open lane is still used.
 func (a *Association) idleCheckAt(lane proto.LaneID) time.Time {
-	if l := &a.lanes[lane]; l.phase == laneOpen && (lane != proto.LaneControl || len(a.out.kept) == 0) {
+	if l := &a.lanes[lane]; l.phase == laneOpen && (lane != proto.LaneControl || a.out.kept.len() == 0) {
 		return l.until
 	}
 	return time.Time{}
@@ -260,7 +260,7 @@ func (a *Association) redial(now time.Time, lane proto.LaneID, s ShellState) {
 // stuckAt is when an open control lane has brought no acknowledgement for too long.
 func (a *Association) stuckAt(lane proto.LaneID) time.Time {
 	l := &a.lanes[lane]
-	if lane != proto.LaneControl || l.phase != laneOpen || len(a.out.kept) == 0 {
+	if lane != proto.LaneControl || l.phase != laneOpen || a.out.kept.len() == 0 {
 		return time.Time{}
 	}
 	from := a.out.movedAt

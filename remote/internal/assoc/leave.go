@@ -34,10 +34,11 @@ func (a *Association) Leave(now time.Time, s ShellState) {
 	a.ordinaryGoodbyeDone(now)
 }
 
-// ordinaryGoodbyeDone continues with the control lane once all others have said goodbye.
+// ordinaryGoodbyeDone continues with the control lane once all others have said goodbye, and the peer has all
+// stops. The goodbye overtakes the rest of the backlog.
 func (a *Association) ordinaryGoodbyeDone(now time.Time) {
 	goodbyePending := func(l lane) bool { return l.goodbyePending }
-	if a.leaving == leaveOrdinary && !slices.ContainsFunc(a.lanes, goodbyePending) {
+	if a.leaving == leaveOrdinary && !slices.ContainsFunc(a.lanes, goodbyePending) && !a.HasDelayedStops() {
 		a.leaveNext(now)
 	}
 }

@@ -127,7 +127,7 @@ func (w *staleWorld) check(what string) {
 		}
 	}
 	if w.a.peer.UID == w.present {
-		require.Len(w.t, w.a.out.kept, w.kept, "%s: what is kept until it is acknowledged", what)
+		require.Len(w.t, w.a.out.kept.all, w.kept, "%s: what is kept until it is acknowledged", what)
 	}
 	require.False(w.t, slices.Contains(w.a.gone, w.a.peer.UID), what)
 }

@@ -1,7 +1,6 @@
 package assoc
 
 import (
-	"slices"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/wire"
@@ -34,7 +33,14 @@ func (a *Association) Arriving(now time.Time, uid uint64, lane proto.LaneID) {
 }
 
 // Unacknowledged returns how many system messages the peer hasn't acknowledged yet.
-func (a *Association) Unacknowledged() int { return len(a.out.kept) + len(a.unsent) }
+func (a *Association) Unacknowledged() int { return a.out.unacknowledged() + len(a.unsent) }
+
+// Acknowledged returns how many system messages the current incarnation has acknowledged.
+func (a *Association) Acknowledged() uint64 { return a.out.acked }
+
+// HasDelayedStops reports whether a stop that had to wait for the window is unacknowledged. The end of this node
+// ends all its watches in both directions, but doesn't replace a stop.
+func (a *Association) HasDelayedStops() bool { return a.out.delayedStop > a.out.acked }
 
 // IsHolding reports whether a system message waits for messages on other lanes.
 func (a *Association) IsHolding() bool { return len(a.held) > 0 }
@@ -43,21 +49,20 @@ func (a *Association) IsHolding() bool { return len(a.held) > 0 }
 func (a *Association) Send(now time.Time, m proto.SystemFrame) {
 	switch {
 	case m.ToUID != 0 && a.isGone(m.ToUID):
-		a.endIncarnation(now, m.ToUID, Replaced) // its watchers have to know
+		if m.Kind == wire.SystemWatch {
+			a.endIncarnation(now, m.ToUID, Replaced) // the watcher has to know
+		}
 		return
 	case a.peer.UID == 0 || m.ToUID != 0 && m.ToUID != a.peer.UID:
 		a.keepUnsent(now, m)
 		return
 	}
-	frame, ok := a.out.push(now, a.lim.Window, func(seq uint64) []byte {
-		m.Seq = seq
-		return proto.AppendSystem(nil, m)
-	})
-	if !ok {
+	frame := a.out.push(now, a.lim.Window, m)
+	if a.lim.Window.overflows(a.out.backlog.bytes, now.Sub(a.out.movedAt)) {
 		a.endIncarnation(now, a.peer.UID, Overflow)
 		return
 	}
-	if a.lanes[proto.LaneControl].phase == laneOpen {
+	if frame != nil && a.lanes[proto.LaneControl].phase == laneOpen {
 		a.emit(Write{Frame: frame})
 	}
 	a.Demand(now, proto.LaneControl)
@@ -71,16 +76,36 @@ func (a *Association) keepUnsent(now time.Time, m proto.SystemFrame) {
 	if len(a.unsent) == 0 {
 		a.unsentAt = now
 	}
-	if len(a.unsent) >= a.lim.Window.Count {
+	if a.lim.Window.overflows(a.unsentBytes, now.Sub(a.unsentAt)) {
 		a.endIncarnation(now, m.ToUID, Overflow)
 		return
 	}
-	a.unsent = append(a.unsent, m)
+	a.addUnsent(m)
 	if a.peer.UID == 0 {
 		a.Demand(now, proto.LaneControl)
 		return
 	}
 	a.Named(now, m.ToUID)
+}
+
+func (a *Association) addUnsent(m proto.SystemFrame) {
+	a.unsent = append(a.unsent, m)
+	a.unsentBytes += estimatedSize(m)
+}
+
+// takeUnsent removes and returns the unsent messages for the incarnation uid, and those for any incarnation.
+func (a *Association) takeUnsent(uid uint64) []proto.SystemFrame {
+	all := a.unsent
+	a.unsent, a.unsentBytes = nil, 0
+	taken := all[:0]
+	for _, m := range all {
+		if m.ToUID == 0 || m.ToUID == uid {
+			taken = append(taken, m)
+		} else {
+			a.addUnsent(m)
+		}
+	}
+	return taken
 }
 
 // Receive handles a system message from the incarnation uid. at says how many messages
@@ -140,14 +165,16 @@ func (a *Association) Acked(now time.Time, uid, seq uint64, missing bool) {
 	if uid != a.peer.UID {
 		return
 	}
-	if !missing {
-		a.out.ack(now, a.lim.Window, seq)
-		return
+	var due [][]byte
+	if missing {
+		due = a.out.nack(now, a.lim.Window, seq)
+	} else {
+		due = a.out.ack(now, a.lim.Window, seq)
 	}
-	again := a.out.nack(now, a.lim.Window, seq)
-	if a.lanes[proto.LaneControl].phase == laneOpen { // otherwise the next connection begins with all unacknowledged messages
-		a.write(again)
+	if a.lanes[proto.LaneControl].phase == laneOpen { // otherwise the next connection begins with the whole window
+		a.write(due)
 	}
+	a.ordinaryGoodbyeDone(now)
 }
 
 func (a *Association) write(frames [][]byte) {
@@ -172,7 +199,7 @@ func (a *Association) release(now time.Time, _ ShellState) {
 
 // resendAt is when unacknowledged messages are sent again.
 func (a *Association) resendAt() time.Time {
-	if len(a.out.kept) == 0 || a.lanes[proto.LaneControl].phase != laneOpen {
+	if a.out.kept.len() == 0 || a.lanes[proto.LaneControl].phase != laneOpen {
 		return time.Time{}
 	}
 	return a.out.dueAt
@@ -182,7 +209,7 @@ func (a *Association) resend(now time.Time, _ ShellState) { a.write(a.out.due(no
 
 // giveUpAt is when the current incarnation has left messages unacknowledged for too long.
 func (a *Association) giveUpAt() time.Time {
-	if len(a.out.kept) == 0 {
+	if a.out.kept.len() == 0 {
 		return time.Time{}
 	}
 	return a.out.movedAt.Add(a.lim.GiveUp)
@@ -207,7 +234,6 @@ func (a *Association) giveUpUnsentAt() time.Time {
 func (a *Association) giveUpUnsent(now time.Time, _ ShellState) {
 	for len(a.unsent) > 0 {
 		uid := a.unsent[0].ToUID
-		a.unsent = slices.DeleteFunc(a.unsent, func(m proto.SystemFrame) bool { return m.ToUID == uid })
 		a.unsentAt = now
 		a.endIncarnation(now, uid, GaveUp)
 	}

@@ -4,74 +4,119 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/wire"
+	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
 // outWindow is the sending half of the acknowledged stream of system messages to one
 // incarnation. It numbers them from 1, keeps them until they are acknowledged, and says what
-// to send again, and when.
+// to send again, and when. Messages without room in the window wait in the backlog. The lists of frames
+// that the methods return are valid until the next call.
 type outWindow struct {
-	next    uint64 // number of the next message; 0 counts as 1
-	kept    []kept
-	bytes   int       // of kept
+	acked   uint64    // the number of the last acknowledged message
+	kept    frames    // the window, from acked+1 on
+	backlog frames    // the messages after the window; empty if the window is empty
 	resent  int       // times that messages were sent again without progress
+	nacked  bool      // a gap after acked has been answered
 	dueAt   time.Time // of the next resending
 	movedAt time.Time // the last time that an acknowledgement removed something, or the first message was kept
+
+	delayedStop uint64 // the number of the last stop that had no room in the window
 }
 
-type kept struct {
-	seq   uint64
-	frame []byte
+// frames is a queue of encoded messages.
+type frames struct {
+	all   [][]byte
+	bytes int
+}
+
+func (q *frames) len() int { return len(q.all) }
+
+func (q *frames) push(frame []byte) {
+	q.all = append(q.all, frame)
+	q.bytes += len(frame)
+}
+
+func (q *frames) pop() []byte {
+	frame := q.all[0]
+	q.all[0] = nil
+	q.all = q.all[1:]
+	q.bytes -= len(frame)
+	if len(q.all) == 0 {
+		q.all = nil
+	}
+	return frame
 }
 
 // WindowLimits limit the unacknowledged system messages to one incarnation.
 type WindowLimits struct {
-	Count      int // messages
-	Bytes      int
+	Count      int           // messages in the window
+	Bytes      int           // in the window; a larger message has the window to itself
 	Resend     actor.Backoff // before messages are sent again
-	ResendSize int           // bytes that are sent again at a time
+	ResendSize int           // bytes that are sent again when an acknowledgement is late
+
+	Backlog       int           // bytes that may wait for the window, or for the first answer of the address
+	SilentBacklog int           // the same for a silent incarnation
+	SilentAfter   time.Duration // without an acknowledgement
 }
 
-// push numbers a message and keeps it. It returns false if the window is full; the other
-// incarnation is then declared gone.
-func (w *outWindow) push(now time.Time, lim WindowLimits, encode func(seq uint64) []byte) ([]byte, bool) {
-	w.next = max(w.next, 1)
-	frame := encode(w.next)
-	if len(w.kept) >= lim.Count || w.bytes+len(frame) > lim.Bytes {
-		return nil, false
-	}
-	if len(w.kept) == 0 {
-		w.resent, w.dueAt, w.movedAt = 0, now.Add(lim.Resend.Min), now
-	}
-	w.kept = append(w.kept, kept{seq: w.next, frame: frame})
-	w.bytes += len(frame)
-	w.next++
-	return frame, true
+// overflows reports whether a backlog is too large for an incarnation that has acknowledged nothing for some time.
+func (lim WindowLimits) overflows(bytes int, silence time.Duration) bool {
+	return bytes > lim.Backlog || bytes > lim.SilentBacklog && silence >= lim.SilentAfter
 }
 
-// ack removes everything up to seq. Numbers that were never sent are ignored.
-func (w *outWindow) ack(now time.Time, lim WindowLimits, seq uint64) {
-	if seq >= w.next {
-		return
+func (w *outWindow) unacknowledged() int { return w.kept.len() + w.backlog.len() }
+
+// push numbers a message and keeps it. It returns the frame to write, or nil if the message has joined the backlog.
+func (w *outWindow) push(now time.Time, lim WindowLimits, m proto.SystemFrame) []byte {
+	if w.kept.len() == 0 {
+		w.moved(now, lim)
 	}
-	n := 0
-	for n < len(w.kept) && w.kept[n].seq <= seq {
-		w.bytes -= len(w.kept[n].frame)
-		n++
+	m.Seq = w.acked + uint64(w.unacknowledged()) + 1
+	frame := proto.AppendSystem(make([]byte, 0, estimatedSize(m)), m)
+	if w.backlog.len() == 0 && w.fits(lim, frame) {
+		w.kept.push(frame)
+		return frame
 	}
-	if n == 0 {
-		return
+	w.backlog.push(frame)
+	if m.Kind == wire.SystemStop {
+		w.delayedStop = m.Seq
 	}
-	clear(w.kept[:n])
-	w.kept = w.kept[n:]
-	if len(w.kept) == 0 {
-		w.kept = nil
+	return nil
+}
+
+// estimatedSize returns the size of a message's frame, with enough room for typical numbers.
+func estimatedSize(m proto.SystemFrame) int { return 36 + len(m.ToPath) + len(m.FromPath) }
+
+func (w *outWindow) fits(lim WindowLimits, frame []byte) bool {
+	return w.kept.len() == 0 || w.kept.len() < lim.Count && w.kept.bytes+len(frame) <= lim.Bytes
+}
+
+func (w *outWindow) moved(now time.Time, lim WindowLimits) {
+	w.resent, w.nacked = 0, false
+	w.dueAt, w.movedAt = now.Add(lim.Resend.Min), now
+}
+
+// ack removes everything up to seq, and returns the frames that enter the window from the backlog. Numbers that were
+// never sent are ignored.
+func (w *outWindow) ack(now time.Time, lim WindowLimits, seq uint64) (entered [][]byte) {
+	if seq <= w.acked || seq > w.acked+uint64(w.kept.len()) {
+		return nil
 	}
-	w.resent, w.dueAt, w.movedAt = 0, now.Add(lim.Resend.Min), now
+	for ; w.acked < seq; w.acked++ {
+		w.kept.pop()
+	}
+	w.moved(now, lim)
+	before := w.kept.len()
+	for w.backlog.len() > 0 && w.fits(lim, w.backlog.all[0]) {
+		w.kept.push(w.backlog.pop())
+	}
+	return w.kept.all[before:]
 }
 
 // due returns what to send again. The wait before the next time is longer.
 func (w *outWindow) due(now time.Time, lim WindowLimits) [][]byte {
-	if len(w.kept) == 0 || now.Before(w.dueAt) {
+	if w.kept.len() == 0 || now.Before(w.dueAt) {
 		return nil
 	}
 	w.resent++
@@ -79,34 +124,34 @@ func (w *outWindow) due(now time.Time, lim WindowLimits) [][]byte {
 	return w.first(lim.ResendSize)
 }
 
-// nack handles an acknowledgement up to seq that asks for the messages after it, and
-// returns those.
+// nack handles an acknowledgement up to seq that asks for the messages after it, and returns the whole window. The
+// receiver reports a gap again for each later message, so only the first report is answered.
 func (w *outWindow) nack(now time.Time, lim WindowLimits, seq uint64) [][]byte {
 	w.ack(now, lim, seq)
-	if len(w.kept) == 0 {
+	if w.nacked {
 		return nil
 	}
+	w.nacked = true
 	w.dueAt = now.Add(lim.Resend.Delay(w.resent, nil))
-	return w.first(lim.ResendSize)
+	return w.kept.all
 }
 
-// reopened returns all unacknowledged messages: a new connection begins with them.
+// reopened returns the whole window, with which a new connection begins.
 func (w *outWindow) reopened(now time.Time, lim WindowLimits) [][]byte {
-	w.resent, w.dueAt = 0, now.Add(lim.Resend.Min)
-	return w.first(lim.Bytes)
+	w.resent, w.nacked = 0, false
+	w.dueAt = now.Add(lim.Resend.Min)
+	return w.kept.all
 }
 
 // first returns the oldest messages, at least one and up to size bytes.
 func (w *outWindow) first(size int) [][]byte {
-	var all [][]byte
-	for _, k := range w.kept {
-		size -= len(k.frame)
-		if size < 0 && len(all) > 0 {
-			break
+	for n, frame := range w.kept.all {
+		size -= len(frame)
+		if size < 0 && n > 0 {
+			return w.kept.all[:n]
 		}
-		all = append(all, k.frame)
 	}
-	return all
+	return w.kept.all
 }
 
 // inWindow is the receiving half. It takes each number once and in order.
