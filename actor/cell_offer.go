@@ -27,7 +27,6 @@ func (p *process) offer(env envelope) error {
 		}
 		return p.t.deliver(env)
 	}
-	p.noteTell(env.msg, env.from)
 	return offerTo(p.t, env)
 }
 

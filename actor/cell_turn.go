@@ -14,9 +14,6 @@ func (c *cell) Run() {
 	if c.sys.labels {
 		defer c.profiled()()
 	}
-	if c.sys.holdUps.active.Load() {
-		c.sys.holdUps.turnBegins(c)
-	}
 	if c.spec.consumer != nil {
 		c.spec.consumer.Busy()
 	}
@@ -83,9 +80,6 @@ func (c *cell) endTurn() {
 	}
 	if c.sys.observer != nil { // before the next turn can begin, on another goroutine
 		c.x.turnOn.Store(0)
-	}
-	if c.sys.holdUps.active.Load() {
-		c.sys.holdUps.turnEnds(c)
 	}
 	w, handled := c.worker, c.handled
 	c.handled = 0

@@ -109,7 +109,6 @@ func (c *Context) send(to Addressable, msg any, from *process) {
 		c.cell.sys.drop(pid, msg, PID{p: from}, DropNoRecipient)
 		return
 	}
-	pid.p.noteTell(msg, from)
 	if to, ok := pid.p.t.(*cell); ok {
 		if to == c.cell && to.phase == starting && to.begin(envelope{msg: c.carry(msg), from: from}) {
 			return

@@ -93,7 +93,6 @@ func (r Responder[R]) send(msg any) {
 	r.from.noteResponse(r.to, msg)
 	switch {
 	case r.to != nil:
-		r.to.noteTell(msg, nil)
 		_ = r.to.tell(envelope{msg: r.carried.On(msg), from: r.from}, false, nil) // a drop has been counted
 	case r.from != nil:
 		r.from.sys.drop(PID{}, msg, PID{p: r.from}, DropNoRecipient)

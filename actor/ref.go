@@ -39,7 +39,7 @@ type target interface {
 // that the same sender sent before. If it can't be delivered, it becomes a dead letter.
 // Tell returns at once, with two exceptions: if the connection to the actor's node is
 // full, it waits as long as that node keeps accepting messages, also behind the ref of an
-// entity, a singleton or a router; and it waits for a full
+// entity, a singleton, a router or a client's actor; and it waits for a full
 // [Mailbox] with BlockSender. TryTell doesn't wait for a connection.
 func (r Ref[M]) Tell(msg M) {
 	if r.p != nil {

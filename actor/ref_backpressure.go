@@ -15,7 +15,6 @@ func TellOrRetry(to PID, msg any, from PID, atOnce bool) (retry *Latch, err erro
 	if to.p == nil {
 		return nil, ErrNoRecipient
 	}
-	to.p.noteTell(msg, from.p)
 	return deliverOrRetry(to.p.t, envelope{msg: msg, from: from.p}, atOnce)
 }
 
@@ -38,7 +37,6 @@ func deliverOrRetry(to target, env envelope, atOnce bool) (retry *Latch, err err
 
 // tellAnonymously is [Ref.Tell].
 func (p *process) tellAnonymously(msg any) {
-	p.noteTell(msg, nil)
 	if c, ok := p.t.(*cell); ok {
 		_ = c.deliver(envelope{msg: msg}) // a drop has been counted
 		return
@@ -55,7 +53,6 @@ func (p *process) tellWith(ctx context.Context, msg any) {
 
 // tryTell is [Ref.TryTell].
 func (p *process) tryTell(msg any) error {
-	p.noteTell(msg, nil)
 	return p.t.deliver(envelope{msg: msg})
 }
 
@@ -78,9 +75,6 @@ func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 		if retry == nil {
 			return err
 		}
-		if lag, ok := err.(contract.Lag[PID]); ok && !lag.Block(runtimeOf{p.sys}) {
-			return nil
-		}
 		if w != nil && !retry.IsOpen() {
 			w.blocking()
 		}
@@ -88,7 +82,7 @@ func (p *process) tell(env envelope, atOnce bool, w *worker) error {
 	}
 }
 
-// runtimeOf implements contract.Runtime and contract.Observer.
+// runtimeOf implements contract.Runtime.
 type runtimeOf struct{ sys *System }
 
 func (s *System) offerRuntime() {

@@ -46,7 +46,6 @@ type System struct {
 	turnMax     int
 	account     *overload.Account
 	limited     bool // the account has a limit
-	holdUps     holdUps
 	gates       *systemGates
 
 	root   *cell

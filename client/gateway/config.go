@@ -42,6 +42,10 @@ type Config struct {
 	// BufferMax is how many bytes may wait for one client. Further messages wait in mailboxes, and a client
 	// that reads nothing for 5 s meanwhile is disconnected. The streams of a client share half of it as their windows. Default 4 MiB.
 	BufferMax int
+	// DropWhenBehind makes Tell drop a message instead of waiting for a client that is far behind. The message becomes a
+	// dead letter. Set it if actors send live updates to many clients, so that one slow client delays no other; an export
+	// to a client may then be incomplete. Default false: Tell waits, and only Offer and TryTell don't.
+	DropWhenBehind bool
 }
 
 const listenDefault = "127.0.0.1:2560"

@@ -18,9 +18,8 @@
 //     50,000 messages behind, or earlier if memory is short, until that backlog has not shrunk for a minute. To
 //     publishers and other nodes, the client is an actor with a mailbox of 100,000 messages. The end of a watched actor
 //     reaches the client after that actor's messages.
-//   - A lagging client doesn't hold up other receivers for more than about 3 s. If a sender that waits for the client also
-//     sends messages of that type to a receiver that keeps up, Tell stops waiting, and the client's excess becomes dead
-//     letters. A sender that feeds only this client's actors keeps waiting, and loses nothing.
+//   - Offer, TryTell and topics never wait for a client, and with Config.DropWhenBehind neither does Tell. The messages
+//     without room become dead letters. Once senders have waited 3 s for a client, the log warns, once for each connection.
 //   - A stopping gateway redirects its clients to other gateways, answers its pending requests, and sends the messages
 //     that wait for their actors. Waiting publications precede the redirection; see [Gateway.Close].
 //
@@ -28,7 +27,7 @@
 //
 //   - Start the gateway after its targets, so that the first messages find them.
 //   - Treat clients as untrusted: validate their messages. A ref inside a message is data, and may
-//     point at any actor. An actor that must not wait for a slow client sends with TryTell.
+//     point at any actor. An actor that must not wait for a slow client sends with Offer.
 //   - If clients get refs to actors of other nodes, start a gateway and package receptionist on all
 //     nodes. Gateways then know each node's address some seconds after the node has joined. They
 //     send to no other address on behalf of a client.
@@ -46,4 +45,4 @@
 // the client's actor, since nothing in the cluster can reach the client itself.
 package gateway
 
-// Reading order: config, target, gateway, announcer, session, metadata, backpressure, version, refs, ask, front, lag, tunnel, watch, stream, goodbye.
+// Reading order: config, target, gateway, announcer, session, metadata, backpressure, version, refs, ask, lag, front, tunnel, watch, stream, goodbye.

@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"reflect"
 	"sync"
 	"time"
 
@@ -21,12 +20,11 @@ type front struct {
 	session *session
 	tunnel  actor.PID // set before the ref is used
 
-	mu        sync.Mutex
-	senders   backpressure.Waiters
-	shortest  int                   // the least length of the mailbox that waiting senders have seen
-	since     time.Time             // when they first saw that length; zero: a sender has found room since
-	lags      map[reflect.Type]*lag // by the type of the messages, until the client has caught up
-	overdraft int64                 // bytes that have entered the full mailbox since a sender found room
+	mu       sync.Mutex
+	senders  backpressure.Waiters
+	shortest int       // the least length of the mailbox that waiting senders have seen
+	since    time.Time // when they first saw that length; zero: a sender has found room since
+	lag      lag
 }
 
 // Actor makes watches, and other nodes, use the tunnel.
@@ -37,52 +35,59 @@ func (f *front) Traits() ref.Traits { return ref.Traits{Front: f, StandsIn: true
 
 func (f *front) Explain(any) ref.Explanation { return ref.Explained(f.tunnel, nil) }
 
-// Send passes a message to the tunnel. A patient sender waits while the client is behind.
+// Send passes a message to the tunnel. A patient sender waits while the client is behind, unless the gateway drops.
 func (f *front) Send(e ref.Envelope) (*actor.Latch, error) {
 	if !e.Patient {
 		return nil, f.tunnel.TellFrom(e.Msg, e.From)
 	}
-	size := f.session.gateway.account.SizeOf(e.Plain())
-	retry, hasRoom := f.room(size)
+	g := f.session.gateway
+	retry, hasRoom := f.room(g.account.SizeOf(e.Plain()), e.AtOnce)
 	switch {
 	case hasRoom:
-		return nil, f.admit(e)
+		return nil, f.tunnel.Offer(overload.Admitted{Msg: e.Msg}, e.From)
 	case retry != nil:
-		return retry, lagError{f, e, size}
+		return retry, ref.ErrClientBehind
+	case g.cfg.DropWhenBehind:
+		g.sys.Drop(f.tunnel, e.Msg, e.From, actor.DropBackpressure)
+		return nil, actor.ErrBackpressure
 	}
 	return nil, f.tunnel.TellFrom(e.Msg, e.From)
 }
 
-func (f *front) admit(e ref.Envelope) error {
-	return f.tunnel.Offer(overload.Admitted{Msg: e.Msg}, e.From)
-}
-
-// room reports whether the mailbox has room for a patient message. If not, the latch is nil once senders have given up.
-func (f *front) room(size int64) (retry *actor.Latch, hasRoom bool) {
+// room reports whether the mailbox has room for a patient message. If not, the latch is nil if the sender must not wait.
+func (f *front) room(size int64, atOnce bool) (retry *actor.Latch, hasRoom bool) {
 	g := f.session.gateway
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	queued, _, _ := f.tunnel.Pending()
-	if f.lags != nil && queued == 0 && f.session.conn.Waiting() == 0 {
-		f.lags = nil
+	if f.lag.waited > 0 && queued == 0 && f.session.conn.Waiting() == 0 {
+		f.lag.waited = 0
 	}
 	// The mailbox is taken to hold messages of this size. Half of its bound stays free for senders that can't wait.
 	if queued == 0 || queued < tunnelMailboxMax/2 && int64(queued+1)*size <= g.account.Allowance(&overload.Queue{}) {
-		f.since, f.overdraft = time.Time{}, 0
+		f.since = time.Time{}
 		return nil, true
+	}
+	if g.cfg.DropWhenBehind {
+		return nil, false
 	}
 	clock := g.sys.Clock()
 	now := clock.Now()
 	if queued < f.shortest || now.Sub(f.since) >= 2*tellWaitMax { // senders that gave up wait again later
 		f.shortest, f.since = queued, now
 	}
-	return f.senders.Wait(&f.mu, backpressure.Idle(clock, tellWaitMax-now.Sub(f.since), nil)), false
+	retry = f.senders.Wait(&f.mu, backpressure.Idle(clock, tellWaitMax-now.Sub(f.since), nil))
+	if retry != nil && !atOnce { // a topic gets a latch only to pick another member of a group
+		f.lag.beginWait(f.session, now)
+	}
+	return retry, false
 }
 
 // release lets the waiting senders try again, because a message has left the tunnel's mailbox.
 func (f *front) release() {
 	f.mu.Lock()
 	waiting := f.senders.Release()
+	f.lag.endWait(f.session)
 	f.mu.Unlock()
 	backpressure.Open(waiting)
 }

@@ -72,6 +72,7 @@ type session struct {
 	clientRead atomic.Uint64      // what the client's last ping has said about its progress
 	overdraft  atomic.Int64       // bytes of small frames that were sent since the buffer is full
 	redirected atomic.Bool        // the gateway has said goodbye
+	lagLogged  atomic.Bool        // the log has said that senders wait for the client
 
 	mu            sync.Mutex
 	ended         bool

@@ -119,21 +119,6 @@ type Explanation[PID any] struct {
 // Own is the actor.Handler that carries one of Troupe's own refs into actor.System.NewRef.
 type Own[PID, Latch any] interface{ Contract() Ref[PID, Latch] }
 
-// Lag is the error that accompanies the latch of a receiver which must not hold up the sender's other receivers.
-type Lag[PID any] interface {
-	error
-	// Block is called before the sender blocks. It reports false if it has sent or dropped the message instead.
-	Block(o Observer[PID]) bool
-}
-
-// Observer finds out whom else a sender serves.
-type Observer[PID any] interface {
-	// Observe follows the calling actor or goroutine for a few seconds. It calls holdsUp if that sender tells a
-	// message of the type of msg to another receiver than lagging, and that receiver has nothing else to do. holdsUp
-	// reports whether that receiver counts, which ends the observation.
-	Observe(lagging PID, msg any, holdsUp func(other PID) bool)
-}
-
 // Runtime is the extension through which package actor serves Troupe's own refs.
 type Runtime[PID any] interface {
 	// Tell sends a message, and blocks while the way is full.

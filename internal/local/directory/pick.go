@@ -2,6 +2,7 @@ package directory
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 
@@ -45,15 +46,25 @@ func (m *delivery) sendToOne(key Key, r reach) bool {
 }
 
 // insist sends the message to a recipient, and reports whether the message was taken. While the way is full, another
-// recipient of the preferred tier may take the message. The sender waits only if none can.
+// recipient of the preferred tier may take the message. The sender waits only if none can, and a publisher never
+// waits for a client.
 func (m *delivery) insist(t target, key Key, r reach) (taken bool) {
 	for {
 		retry, err := m.try(t)
-		if retry != nil {
-			retry, err = m.spill(retry, t, key, r)
-		}
 		if retry == nil {
 			return err == nil
+		}
+		isClient := errors.Is(err, ref.ErrClientBehind)
+		retry, err = m.spill(retry, t, key, r)
+		if retry == nil {
+			return err == nil
+		}
+		if isClient && key.Kind == Group {
+			impatient := *m
+			impatient.patient = false
+			taken = impatient.offer(t)
+			m.dropped = m.dropped || !taken
+			return taken
 		}
 		_ = m.d.sys.Wait(context.Background(), retry) // the context never ends
 	}

@@ -11,7 +11,6 @@ type (
 	Envelope    = contract.Envelope[actor.PID]
 	Traits      = contract.Traits[actor.PID]
 	Explanation = contract.Explanation[actor.PID]
-	Observer    = contract.Observer[actor.PID]
 )
 
 // New returns a virtual ref that leads to r.

@@ -2,10 +2,14 @@ package ref
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/contract"
 )
+
+// ErrClientBehind accompanies the latch of a client's actor, for which a topic doesn't wait.
+var ErrClientBehind = fmt.Errorf("%w: the client is behind", actor.ErrBackpressure)
 
 // Runtime is what package actor does for Troupe's own refs.
 type Runtime = contract.Runtime[actor.PID]

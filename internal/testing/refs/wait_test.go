@@ -89,31 +89,32 @@ func forEachSender(t *testing.T, test func(t *testing.T, w *simtest.World, inTur
 	}
 }
 
-func TestALaggingClientDoesNotHoldUpOtherReceivers(t *testing.T) {
+func TestOffersToALaggingClientDoNotHoldUpOtherReceivers(t *testing.T) {
 	const count = 1500 // 15 MB in 30 s; the client reads 3 MB
 	load := Parcel{Load: incompressible(10_000)}
 	forEachSender(t, func(t *testing.T, w *simtest.World, inTurns bool) {
-		a := newAudience(w, 100_000)
+		a, refused := newAudience(w, 100_000), 0
 		a.feed(w, inTurns, count, 20*time.Millisecond, func() {
-			a.local.Tell(Parcel{}) // small, so that the node has room for the burst when the sender catches up
-			a.client.Tell(load)
+			a.local.Tell(Parcel{})
+			if a.client.Offer(load, nil) != nil {
+				refused++
+			}
 		})
 		w.Until("the local receiver has all messages", 35*time.Second, simtest.That(func() bool { return a.atLocal == count }))
-		w.Until("the client's messages have arrived or are counted", time.Minute, simtest.That(func() bool {
-			return a.atClient+int(a.node.System().Dropped(actor.DropBackpressure)) == count
+		w.Until("the client's messages have arrived or were refused", 3*time.Minute, simtest.That(func() bool {
+			return a.atClient+refused == count
 		}))
 	})
 }
 
-func TestAnExportLosesNothingWhileOtherSendersFeedOtherReceivers(t *testing.T) {
+func TestAnExportLosesNothingWhileItsSenderFeedsOtherReceivers(t *testing.T) {
 	const count = 700
 	load := Parcel{Load: incompressible(10_000)}
 	forEachSender(t, func(t *testing.T, w *simtest.World, inTurns bool) {
 		a := newAudience(w, 200_000)
-		a.feed(w, inTurns, 1500, 20*time.Millisecond, func() { a.local.Tell(Parcel{}) })
 		a.feed(w, inTurns, count, time.Millisecond, func() {
 			a.client.Tell(load)
-			a.local.Tell("progress")
+			a.local.Tell(Parcel{})
 		})
 		w.Until("the client has all messages", time.Minute, simtest.That(func() bool { return a.atClient == count }))
 	})
