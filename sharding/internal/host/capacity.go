@@ -143,4 +143,5 @@ type relief struct {
 	share   float64    // of the idle entities that the last round has chosen
 	pending bool       // no collection has shown the result of the last round
 	vain    bool       // the last round has found no entity
+	ticked  bool       // the last round began at the latest tick, or earlier
 }

@@ -49,7 +49,8 @@ func (t *Table) relieve(periodic bool) {
 	defer r.mu.Unlock()
 	crowding := heap.Crowding()
 	stopped, spared := r.stopped.Load(), r.spared.Load()
-	if crowding.Share > 0 && (r.level == 0 || periodic && r.pending && stopped > 0) {
+	allSpared := stopped == 0 && spared > 0 // a collection would show nothing new
+	if crowding.Share > 0 && (r.level == 0 || periodic && r.pending && !allSpared) {
 		r.pending = !heap.Verify()
 		crowding = heap.Crowding()
 	}
@@ -59,11 +60,13 @@ func (t *Table) relieve(periodic bool) {
 	case math.Abs(crowding.Level-r.level) >= reliefChange, periodic && r.vain:
 		r.pending = t.passivateOldest(crowding.Share)
 		r.level, r.vain = crowding.Level, !r.pending
-	case periodic && stopped == 0: // messages may also have reached all chosen entities
+	case !periodic || !r.ticked: // the chosen entities may not have had their turns yet
+	case stopped == 0: // messages may also have reached all chosen entities
 		r.pending = t.passivateOldest(r.share)
-	case periodic && spared > 0:
+	case spared > 0:
 		r.pending = t.passivateOldest(r.share * float64(spared) / float64(spared+stopped))
 	}
+	r.ticked = r.ticked || periodic
 }
 
 // passivateOldest passivates a share of the idle entities that recover their state, and reports whether there were any. The caller
@@ -93,7 +96,7 @@ func (t *Table) passivateOldest(share float64) bool {
 	}
 	slices.Sort(ages)
 	least := ages[int((1-share)*float64(len(ages)-1))]
-	t.relief.share = share
+	t.relief.share, t.relief.ticked = share, false
 	t.relief.stopped.Store(0)
 	t.relief.spared.Store(0)
 	t.relief.sweeps.Add(int64(len(sets)))
