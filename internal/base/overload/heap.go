@@ -44,6 +44,7 @@ type Heap struct {
 
 	mu           sync.Mutex // held during a measurement
 	collectAfter time.Time  // until then, Verify forces no collection
+	watched      int64      // the live heap when the step was last set
 }
 
 func (h *Heap) init(memory Memory, now func() time.Time) {
@@ -120,7 +121,7 @@ func (h *Heap) watch(b backlog, most int64) {
 	if grown <= min(h.step.Load(), most) {
 		return
 	}
-	before := h.live.Load()
+	before := min(h.live.Load(), h.watched) // another collection may already have recorded the gain
 	if h.needsCollection(b) {
 		h.collect()
 	}
@@ -130,6 +131,7 @@ func (h *Heap) watch(b backlog, most int64) {
 		room := max((h.level(tightPercent)-live)/2, h.limit/64)
 		factor = min(factor, float64(room)/float64(live-before))
 	}
+	h.watched = live
 	h.low.Store(position)
 	h.step.Store(int64(factor * float64(grown)))
 }

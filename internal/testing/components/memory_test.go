@@ -87,7 +87,7 @@ func crowdedNode(t *testing.T, start func(n *troupe.Node) (*troupe.Entities[visi
 func (m *statesMemory) visit(id any) (int, error) {
 	before := m.entities.Stats().Entities
 	n, err := actor.Ask(context.Background(), m.entities.Ref(fmt.Sprint(id)), visit{})
-	time.Sleep(10 * time.Millisecond)
+	time.Sleep(10*time.Millisecond + time.Microsecond) // no tick of the region races with the update
 	m.add(int64(m.entities.Stats().Entities-before) * 1e6)
 	return n, err
 }
