@@ -79,7 +79,7 @@ func (e *errands) send(until time.Time, runners int) {
 	time.Sleep(10 * time.Millisecond)
 }
 
-func TestAsksForWhichStalledAsksWaitAreNotHeld(t *testing.T) {
+func TestAPauseFailsNoAskThatWaitsForAnotherActor(t *testing.T) {
 	for name, runner := range map[string]errandRunner{
 		"in the turn": askInTurn,
 		"with a derived context": func(ctx *actor.Context, to actor.Ref[errand], m errand, then func(bool, error)) {
@@ -105,18 +105,18 @@ func TestAsksForWhichStalledAsksWaitAreNotHeld(t *testing.T) {
 	}
 }
 
-func TestAHeldAskIsTriedAlthoughNoFurtherAskComes(t *testing.T) {
+func TestAStalledDependencyDelaysNoOtherActorOfTheType(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		e := newErrands(t, askInTurn)
 		late := time.Now().Add(time.Minute)
-		for range 4 {
-			e.send(late, 1)
+		for range 300 {
+			for range 9 {
+				e.send(late, 1)
+			}
+			e.send(time.Time{}, 1)
 		}
-		time.Sleep(time.Second)
-		e.send(late, 1) // is let through, to see whether the stall is over
-		e.send(time.Time{}, 1)
 		e.open.Wait()
 		time.Sleep(time.Minute)
-		require.EqualValues(t, 5, e.failed.Load())
+		require.EqualValues(t, 9*300, e.failed.Load())
 	})
 }

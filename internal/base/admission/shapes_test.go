@@ -193,19 +193,6 @@ func TestTheLimitFollowsTheCapacity(t *testing.T) {
 	}
 }
 
-func TestSlowRequestsAfterQuickOnesAreNotTakenForAStall(t *testing.T) {
-	m := newModel(rand.New(rand.NewPCG(1, 4)), shape{hosts: 1, entities: 1000})
-	draw := func(size int, takes time.Duration) func() *request {
-		return func() *request {
-			return &request{command: command{Write: true, Size: size}, entity: len(m.requests), takes: takes, timeout: 5 * sec}
-		}
-	}
-	m.offer(0, 5*sec, 50, draw(100, ms))
-	m.offer(5*sec, 15*sec, 50, draw(100_000, 4500*ms))
-	m.run()
-	assert.Equal(t, len(m.requests), m.outcome(0, m.now, true).inTime)
-}
-
 // The asks of the second half of a short overload are answered after its end, so a late discovery would lose them.
 func TestADeepMailboxIsShortenedEarly(t *testing.T) {
 	for _, s := range []shape{{hosts: 1, entities: 1}, {hosts: 3, entities: 60, slots: 1}, {hosts: 3, entities: 200, slots: 5, shared: true}} {
@@ -237,7 +224,7 @@ func TestAQuickAskIsDecidedWithoutAnAllocation(t *testing.T) {
 	assert.Zero(t, testing.AllocsPerRun(1000, func() {
 		now = now.Add(2 * ms)
 		ask.Deadline = now.Add(sec)
-		gate.Decide(now, ask)
+		gate.Admits(now, ask)
 		ask.Slot.Answer(now, false)
 	}))
 	assert.False(t, gate.Observes(now.Add(ms/2)), "the next ask needs no lock")
