@@ -2,14 +2,13 @@ package actor
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
-var errPortShare = errors.New("the requests that wait for this receiver hold their share of the HTTP port; " +
-	"to let more requests wait, raise GOMEMLIMIT, or http.connectionsMax and http.requestsMax")
+const errPortShare shedError = "the requests that wait for this receiver hold their share of the HTTP port; " +
+	"to let more requests wait, raise GOMEMLIMIT, or http.connectionsMax and http.requestsMax"
 
 // askForCaller is askOutside while the HTTP port is busy. If ctx derives from a request, the port counts the ask, and may refuse it.
 func (s *System) askForCaller(ctx context.Context, to *process, msg any, now time.Time, wait time.Duration) (any, error) {

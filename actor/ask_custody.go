@@ -198,6 +198,9 @@ func (t *remoteTarget) send(msg any, from *process, patient bool) (retry *Latch,
 	if a == nil {
 		return t.link.Send(msg, PID{p: from}, patient)
 	}
+	if p := a.permit(); p != nil {
+		p.EndWait() // the answer may not pass through this node
+	}
 	a.custody.at.Store(t) // first, because the other node may act at once
 	was, next := a.custody.enqueue()
 	retry, err = t.link.Send(msg, PID{p: from}, patient)

@@ -125,7 +125,7 @@ func (c *cell) batch(budget int) (handled int) {
 			break
 		}
 		handled++
-		if !c.spec.shedAsks || !c.sheds(env) {
+		if !c.spec.shedAsks || !c.consumesUnderLoad(env) {
 			c.one(env)
 		}
 		if c.worker.exhausted() {

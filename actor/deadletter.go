@@ -84,7 +84,8 @@ func (s *System) dropBecause(to PID, msg any, from PID, reason DropReason, cause
 	}
 	s.deadLetters.counts[reason].Add(1)
 	if reason == DropOverloaded || reason == DropOverBudget {
-		s.account.Note(s.clock.Now(), to.Path(), cause != errShed && cause != errPortShare)
+		_, shed := cause.(shedError)
+		s.account.Note(s.clock.Now(), to.Path(), !shed)
 	}
 	if isMessageEvent(msg) {
 		return // an undeliverable event about a message must not lead to another such event

@@ -12,18 +12,29 @@ func bottlenecks(what string, scales bool) func(*facts) string {
 		var all []string
 		for _, r := range f.work.bottlenecks {
 			if r.Scales == scales {
-				all = append(all, fmt.Sprintf("%s (%.1f times the asks that it admits; they wait %s)", r.Name, r.Demand, waitingPlaces[r.Place]))
+				all = append(all, fmt.Sprintf("%s (%.1f times the asks that it admits; %s)", subjectOf(r), r.Demand, waitingPlaces[r.Place]))
 			}
 		}
 		return listed(what, all)
 	}
 }
 
+func subjectOf(r admission.Report) string {
+	if r.Class == "" {
+		return r.Name
+	}
+	return fmt.Sprintf("%s in the class %q", r.Name, r.Class)
+}
+
+// declareClass is the advice for asks that are refused although they don't need the bottleneck.
+const declareClass = "; if only some requests need the bottleneck, declare their class, or a fixed limit, in actor.RequestTraits"
+
 var waitingPlaces = map[admission.Place]string{
-	admission.InHandler:  "in handlers",
-	admission.InJournal:  "for the journal",
-	admission.InRecovery: "for entities to start and recover",
-	admission.InWork:     "for work in actor.Go",
-	admission.InActor:    "in actors that answer later",
-	admission.InMailbox:  "in mailboxes",
+	admission.InHandler:  "they wait in handlers",
+	admission.InJournal:  "they wait for the journal",
+	admission.InRecovery: "they wait for entities to start and recover",
+	admission.InWork:     "they wait for work in actor.Go",
+	admission.InActor:    "they wait in actors that answer later",
+	admission.InMailbox:  "they wait in mailboxes",
+	admission.AtLimit:    "their RequestTraits.OpenMax is reached",
 }

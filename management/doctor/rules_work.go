@@ -130,11 +130,11 @@ var workRules = []rule{
 			return fmt.Sprintf("overload: %d asks were refused for lack of time, and %d messages for lack of memory; the hottest receiver is %s",
 				r.Asks, r.Bytes, r.Target)
 		}},
-	{"nodes-too-few", false, "add nodes, unless the work waits for something that all nodes share, such as a database",
+	{"nodes-too-few", false, "add nodes, unless the work waits for something that all nodes share, such as a database" + declareClass,
 		bottlenecks("types are limited by what this node can do", true)},
 	{"bottleneck", false, "make the store or the handler faster, or split a hot entity; more nodes won't help, " +
-		"unless the actors compete for this node's processors or pools",
-		bottlenecks("types are limited by their store or by single actors", false)},
+		"unless the actors compete for this node's processors or pools" + declareClass,
+		bottlenecks("types are limited by their store, by single actors or by a declared limit", false)},
 	{"mailboxes-full", false, "troupe actor list shows which actors are behind", func(f *facts) string {
 		if f.work.mailboxDrops == 0 {
 			return ""

@@ -136,7 +136,11 @@ func TestAPauseCostsOnlyTheAsksThatExpire(t *testing.T) {
 		w.load(0, end+3*w.timeout, 0.5)
 		w.run()
 		o := w.outcome(max(10*sec, end-w.timeout*9/10), end+w.timeout, true)
-		assert.Greater(t, o.share(), 0.85)
+		least := 0.85
+		if w.slots > 0 && !w.cancels && end > 10*sec+w.timeout {
+			least = 0.7 // the pool first does the work of the expired asks
+		}
+		assert.Greater(t, o.share(), least)
 		assert.Zero(t, w.outcome(end, w.now, true).refused)
 	})
 }

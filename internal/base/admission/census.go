@@ -1,0 +1,80 @@
+package admission
+
+import (
+	"math"
+	"time"
+)
+
+// census describes the recent asks of one mailbox: which timeouts they have, and whether their number grows. The zero value is
+// ready.
+type census struct {
+	byTimeout [timeoutBuckets]uint32
+	total     int
+
+	patient   Head // a recent ask with about the longest timeout
+	patientAt time.Time
+
+	peak int       // the highest length of the queue; 0: unknown
+	grew time.Time // when the queue last exceeded its peak
+}
+
+const (
+	timeoutBuckets = 96 // four for each doubling, from a millisecond on
+	censusMin      = 64 // asks that the census of a short queue covers
+)
+
+func bucketOf(timeout time.Duration) int {
+	fraction, exponent := math.Frexp(float64(max(timeout.Milliseconds(), 1)))
+	return min(4*(exponent-2)+int(8*fraction), timeoutBuckets-1)
+}
+
+// isMorePatient reports whether a timeout is considerably longer than another timeout.
+func isMorePatient(timeout, than time.Duration) bool { return timeout-than > than/2 }
+
+func (c *census) add(now time.Time, h Head) {
+	if c.total >= max(4*h.Behind, censusMin) {
+		c.halve()
+	}
+	c.byTimeout[bucketOf(h.Timeout)]++
+	c.total++
+	if !isMorePatient(c.patient.Timeout, h.Timeout) || now.Sub(c.patientAt) > c.patient.Timeout {
+		c.patient, c.patientAt = h, now
+	}
+	switch {
+	case c.peak == 0 || h.Behind == 0:
+		c.peak = h.Behind
+	case h.Behind > c.peak+c.peak/16:
+		c.noteGrowth(now, h.Behind)
+	}
+}
+
+func (c *census) halve() {
+	c.total = 0
+	for i := range c.byTimeout {
+		c.byTimeout[i] /= 2
+		c.total += int(c.byTimeout[i])
+	}
+}
+
+func (c *census) noteGrowth(now time.Time, length int) { c.peak, c.grew = length, now }
+
+// hasGrown reports whether the queue has grown while an ask waited.
+func (c *census) hasGrown(now time.Time, h Head) bool { return now.Sub(c.grew) < h.waited() }
+
+// isGrowing is hasGrown, but false for a burst that already drains.
+func (c *census) isGrowing(now time.Time, h Head) bool {
+	return c.hasGrown(now, h) && h.Behind >= c.peak-c.peak/8-1
+}
+
+// represents reports whether asks with a timeout and a declaration stand for the whole mailbox: at least half of the asks have
+// no more time, and the patient asks have made the same declaration.
+func (c *census) represents(timeout time.Duration, d Declaration) bool {
+	if c.patient.Declaration != d && isMorePatient(c.patient.Timeout, timeout) {
+		return false
+	}
+	alike := 0
+	for _, n := range c.byTimeout[:min(bucketOf(timeout)+2, timeoutBuckets)] {
+		alike += int(n)
+	}
+	return 2*alike >= c.total
+}
