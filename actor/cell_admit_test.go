@@ -3,6 +3,7 @@ package actor_test
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -118,5 +119,23 @@ func TestAStalledDependencyDelaysNoOtherActorOfTheType(t *testing.T) {
 		e.open.Wait()
 		time.Sleep(time.Minute)
 		require.EqualValues(t, 9*300, e.failed.Load())
+	})
+}
+
+func TestAnAskThatExpiresDuringAPauseIsLoggedAsExpired(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log strings.Builder
+		sys, err := actor.NewSystem("test", actor.Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		require.NoError(t, err)
+		ref, err := actor.SpawnTyped(sys, "", func() actor.Receiver[errand] { return errandRunner(askInTurn) }, actor.ShedAsks(true))
+		require.NoError(t, err)
+		m := errand{Until: time.Now().Add(8 * time.Second), Via: []actor.Ref[errand]{ref}}
+		for range 6 {
+			go func() { _, _ = actor.Ask(context.Background(), ref, m) }()
+		}
+		time.Sleep(time.Minute)
+		require.NoError(t, sys.Stop(context.Background()))
+		require.Contains(t, log.String(), "reason=expired")
+		require.NotContains(t, log.String(), "overloaded")
 	})
 }

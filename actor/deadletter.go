@@ -180,7 +180,7 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 		return
 	}
 	ev := s.Log().Info().Str("to", brief(to)).Str("from", brief(from)).Str("type", typeName(msg)).
-		Stringer("reason", reason).Uint64("total", total)
+		Str("reason", loggedReason(now, from, reason)).Uint64("total", total)
 	if silent > 0 {
 		ev = ev.Int("unlogged", silent)
 	}
@@ -188,6 +188,14 @@ func (s *System) logDrop(to PID, msg any, from PID, reason DropReason) {
 		ev = ev.Stringer("quiet", deadLettersSuppressed)
 	}
 	ev.Msg("dead letter")
+}
+
+// loggedReason tells an ask that has expired, which a mere pause explains, from an ask that an overload has refused.
+func loggedReason(now time.Time, from PID, reason DropReason) string {
+	if deadline, isAsk := AskDeadline(from); isAsk && reason == DropOverloaded && !now.Before(deadline) {
+		return "expired"
+	}
+	return reason.String()
 }
 
 func typeName(msg any) string {

@@ -43,7 +43,7 @@ const (
 	// DropDiscarded: the actor had stashed the message and then discarded it.
 	DropDiscarded
 	// DropOverloaded: the actor can't answer in time (see [ShedAsks]), or its node is short of memory (see
-	// remote.Config.MemoryMax).
+	// remote.Config.MemoryMax). If the deadline of an ask has already passed, the log gives the reason as "expired".
 	DropOverloaded
 	dropReasons
 )

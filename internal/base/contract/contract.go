@@ -131,6 +131,8 @@ type Runtime[PID any] interface {
 	Carried(ctx context.Context) wire.Carried
 	// NodeEnded is actor.Port.NodeGone with the facts that let further asks fail.
 	NodeEnded(addr string, uid uint64, end wire.NodeEnd)
+	// Shed refuses an ask for lack of time, as actor.ShedAsks does.
+	Shed(to PID, msg any, asker PID, cause string)
 	// OnCancel calls f if an asker gives up before its deadline. f must not block.
 	OnCancel(asker PID, f func())
 	// PanicOf returns the circumstances of an actor's failure, or the zero value if the failure is no panic.
