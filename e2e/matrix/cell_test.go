@@ -32,6 +32,7 @@ type cell struct {
 	hosts, fronts []*simtest.Node
 	receivers     map[*troupe.Node]func(entity int) actor.Ref[job]
 	database      *bottleneck
+	bystanders    bystanders
 
 	load        float64 // a multiple of the capacity; 0 ends the load
 	pausedUntil time.Duration
@@ -39,7 +40,8 @@ type cell struct {
 	periods     []period
 }
 
-// runCell returns the score of the period that is furthest from its target. It returns an error if the cell is unsafe or can't be scored.
+// runCell returns the score of the period that is furthest from its target. It returns an error if the cell is unsafe, harms a
+// bystander, or can't be scored.
 func runCell(seed uint64, w workload, e event) (worst score, err error) {
 	err = simtest.Measure(seed, func(world *simtest.World) {
 		c := &cell{workload: w.withDefaults(), world: world, random: world.Rand("matrix")}
@@ -48,6 +50,9 @@ func runCell(seed uint64, w workload, e event) (worst score, err error) {
 		c.finish()
 		if err := c.audit(c.jobsDoneBy); err != nil {
 			world.Failf("unsafe: %v", err)
+		}
+		if err := c.bystanders.harm(); err != nil {
+			world.Failf("%v", err)
 		}
 		var scores []score
 		for _, p := range c.periods {
@@ -66,6 +71,7 @@ func (c *cell) start() {
 	}
 	c.world.SetSwarm(swarm)
 	c.ledger, c.receivers = newLedger(c.entities), map[*troupe.Node]func(int) actor.Ref[job]{}
+	c.bystanders.ownType = map[*troupe.Node]*troupe.Entities[job]{}
 	c.database = c.newBottleneck(hostCount * c.slots)
 	c.service = troupetest.Simulate(c.world, c.setup)
 	for range hostCount {

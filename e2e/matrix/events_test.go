@@ -58,6 +58,7 @@ func pause(c *cell) {
 // never refused for their age, so their backlog outlasts the overload.
 func overload(c *cell) {
 	c.load = excessLoad
+	c.askBystanders(c.fronts[0])
 	c.world.Run(min(4*c.timeout, time.Minute))
 	c.expectCapacity(most, c.passing(15*time.Second))
 	c.load = usualLoad
@@ -70,6 +71,7 @@ func overload(c *cell) {
 // grow doubles the hosts of an overloaded cluster.
 func grow(c *cell) {
 	c.load = growingLoad
+	c.askBystanders(c.fronts[0])
 	c.world.Run(15 * time.Second)
 	for range hostCount {
 		c.addHost()

@@ -6,7 +6,7 @@
 // Each cell is a simulated cluster of three hosts and several fronts, so a seed determines its score. -run 'Matrix/^users$/^pause$' selects cells.
 package matrix_test
 
-// Reading order: workloads, events, cell, service, bottleneck, ledger.
+// Reading order: workloads, events, cell, service, bystanders, bottleneck, ledger.
 
 import (
 	"flag"
@@ -93,7 +93,8 @@ func judge(t *testing.T, w workload, e event, text *string) {
 }
 
 func TestKnownFailuresNameCells(t *testing.T) {
-	for name := range knownFailures {
+	for name, failure := range knownFailures {
+		require.Positive(t, failure.floor, name)
 		row, column, _ := strings.Cut(name, "/")
 		require.True(t, slices.ContainsFunc(workloads, func(w workload) bool { return w.name == row }), name)
 		require.True(t, slices.ContainsFunc(events, func(e event) bool { return e.name == column }), name)
@@ -101,7 +102,10 @@ func TestKnownFailuresNameCells(t *testing.T) {
 }
 
 func TestACellNoticesEachPlantedFlaw(t *testing.T) {
-	brief := event{run: func(c *cell) { c.expectAnswers(99.9, func() { c.world.Run(2 * time.Second) }) }}
+	brief := event{run: func(c *cell) {
+		c.askBystanders(c.fronts[0])
+		c.expectAnswers(99.9, c.passing(2*time.Second))
+	}}
 	for _, c := range []struct {
 		flaw          flaw
 		tells, passes bool
@@ -110,6 +114,7 @@ func TestACellNoticesEachPlantedFlaw(t *testing.T) {
 		{flaw: noFlaw, passes: true},
 		{flaw: ignoresJobs},
 		{flaw: ignoresJobs, tells: true},
+		{flaw: ignoresBystanders, unsafe: "of bystanders have failed"},
 		{flaw: worksTwice, unsafe: "has done"},
 		{flaw: onlyAnswers, unsafe: "has done"},
 		{flaw: deniesWork, unsafe: "has done"},

@@ -17,7 +17,9 @@ type job struct {
 	actor.Returns[bool]
 	Number, Entity int
 	Work           time.Duration
-	Ballast        int // the bytes that the job stands for; such a job only keeps its entity busy
+	Ballast        int  // the bytes that the job stands for; such a job only keeps its entity busy
+	Bystander      bool // the job is answered at once
+	Class          string
 }
 
 func (j job) MessageSize() int { return j.Ballast }
@@ -25,6 +27,9 @@ func (j job) MessageSize() int { return j.Ballast }
 // setup is the program of every node.
 func (c *cell) setup(n *troupe.Node) error {
 	if err := n.Register(troupe.Named[job]("matrix.Job.v1"), troupe.Named[jobDone]("matrix.JobDone.v1")); err != nil {
+		return err
+	}
+	if err := c.startBystanders(n); err != nil {
 		return err
 	}
 	pool := c.newBottleneck(c.slots)
@@ -61,6 +66,9 @@ type unit struct {
 func (u unit) Receive(ctx *actor.Context, m job) {
 	sys := ctx.System()
 	switch {
+	case m.Bystander && u.cell.flaw == ignoresBystanders:
+	case m.Bystander:
+		actor.Reply(ctx, m, true)
 	case m.Ballast > 0:
 		_ = await.Sleep(context.Background(), sys, m.Work) // the context never ends
 	case u.cell.flaw != noFlaw && m.Number%10 == 0:
@@ -95,7 +103,7 @@ func (u unit) misbehave(ctx *actor.Context, m job) {
 		actor.Reply(ctx, m, true)
 	case deniesWork: // see cell.ask
 		u.finish(ctx, m, nil)
-	case noFlaw, ignoresJobs:
+	case noFlaw, ignoresJobs, ignoresBystanders:
 	}
 }
 
@@ -106,6 +114,10 @@ type relay struct {
 }
 
 func (r relay) Receive(ctx *actor.Context, m job) {
+	if m.Bystander {
+		actor.Reply(ctx, m, true)
+		return
+	}
 	actor.AskThen(ctx, r.units.Ref(strconv.Itoa((m.Entity+1)%r.cell.entities)), m, func(done bool, err error) {
 		if err != nil {
 			ctx.Reply(actor.Failure{Err: err})

@@ -72,4 +72,5 @@ const (
 	worksTwice
 	onlyAnswers
 	deniesWork // works, and reports the job as not done
+	ignoresBystanders
 )
