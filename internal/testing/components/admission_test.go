@@ -214,9 +214,28 @@ func TestANodeKeepsItsCapacityWhereverTheQueueIs(t *testing.T) {
 	}
 }
 
-func TestAsksThatExpireDuringAStallDoNotReachTheDependency(t *testing.T) {
+// impatientClerk waits for its turn at the desk only until its context ends.
+type impatientClerk struct {
+	clerk
+	turn chan struct{}
+}
+
+func (c impatientClerk) Receive(ctx *actor.Context, m Booking) {
+	select {
+	case c.turn <- struct{}{}:
+		c.clerk.Receive(ctx, m)
+		<-c.turn
+	case <-ctx.Done():
+	}
+}
+
+func TestAStallLeavesNoBacklogIfHandlersPassTheirContextOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := openOffice(t, shardedClerks)
+		o := openOffice(t, func(n *troupe.Node, desk *counterDesk) (func(string) actor.Ref[Booking], error) {
+			shared := impatientClerk{clerk{desk: desk}, make(chan struct{}, 1)}
+			all, err := troupe.Sharded(n, "booking", func(*troupe.Entity) actor.Receiver[Booking] { return shared })
+			return func(id string) actor.Ref[Booking] { return all.Ref(id) }, err
+		})
 		for id := range 200 { // entities that run
 			_, err := actor.Ask(t.Context(), o.ref(fmt.Sprint(id+1)), Booking{})
 			require.NoError(t, err)
