@@ -13,6 +13,7 @@ import (
 	"github.com/troupe-go/troupe/cluster"
 	"github.com/troupe-go/troupe/cluster/clusterrouter"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/restart"
 	"github.com/troupe-go/troupe/internal/clustered/fitness"
 	"github.com/troupe-go/troupe/internal/local/await"
@@ -48,8 +49,9 @@ type WorkersConfig struct {
 //
 // When the node leaves, its workers finish the messages that were sent to them, within the timeout of
 // [actor.PhaseClusterExiting]. If jobs wait for a free worker at that moment, the node's workers first go on taking
-// jobs, for at most that timeout and half of the remaining stop budget. When the last node leaves, the nodes that
-// still take jobs share the rest.
+// jobs, for at most that timeout, half of the remaining stop budget, and a quarter of the time until the deadline of Stop.
+// The workers take jobs only while their longest recent or running job would fit twice into the time for finishing.
+// When the last node leaves, the nodes that still take jobs share the rest.
 //
 // # Which worker gets a job
 //
@@ -114,6 +116,8 @@ func startWorkers[M any](n *Node, name, role string, newWorker func() actor.Rece
 	nodes.IsLeaving = func(pool actor.PID) bool { return isLeaving(n.cluster.State(), pool) }
 	if n.HasRole(role) {
 		pools.Proven, pools.Closing = fitness.Latch(n.cluster), &actor.Latch{}
+		timeout := n.System().PhaseTimeout(actor.PhaseClusterExiting)
+		pools.FinishTime = func() time.Duration { return min(timeout, timeForJobs(n.System())) }
 		options := append([]router.Option{workersOption{workerDefaults(n.System()), pools}}, c.Options...)
 		pool, err := router.PoolTyped(n.System(), name, cmp.Or(c.PerNode, 4), newWorker, c.Logic, options...)
 		if err != nil {
@@ -152,7 +156,7 @@ const routerCheckEvery = 100 * time.Millisecond
 // stops the pool behind those messages. Routers with waiting jobs go on sending until closing opens.
 func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *actor.Latch) error {
 	sys, view := cl.System(), cl.State()
-	linger := min(sys.PhaseTimeout(actor.PhaseClusterExiting), transit.Remaining(sys)/2)
+	linger := min(sys.PhaseTimeout(actor.PhaseClusterExiting), timeForJobs(sys)/2)
 	limit := sys.Clock().AfterFunc(linger, func() { closing.Open() })
 	defer limit.Stop()
 	routerPath := "/user/" + routerName(name)
@@ -183,6 +187,16 @@ func finishWorkers(cl *cluster.Cluster, pool actor.PID, name string, closing *ac
 	return transit.Within(sys, what, sys.PhaseTimeout(actor.PhaseClusterExiting), func(ctx context.Context) error {
 		return stopWorkers(ctx, pool)
 	})
+}
+
+// timeForJobs returns how long a stopping node may spend on jobs that it hasn't taken yet. Half of the time until the deadline
+// of Stop's caller remains for the later phases.
+func timeForJobs(sys *actor.System) time.Duration {
+	b, _ := actor.Extension(sys, budget.New[*actor.System]) // the system has created it
+	if left := b.UntilDeadline(sys.Clock().Now()); left > 0 {
+		return min(transit.Remaining(sys), left/2)
+	}
+	return transit.Remaining(sys)
 }
 
 func isReachable(view membership.View, m membership.Member) bool {

@@ -48,6 +48,7 @@ type queue struct {
 	startedAt time.Time     // of the latest item
 	service   time.Duration // a moving average; 0: unknown
 	outcomes  workpool.Outcomes
+	jobTimes  workpool.JobTimes
 }
 
 // worker is a routee of a pool that has a shared queue or reports to routers. It survives restarts of the routee.
@@ -64,6 +65,7 @@ type worker struct {
 	outbox  []item
 	sending bool      // a goroutine empties the outbox
 	since   time.Time // when it got its current item, if the pool reports
+	jobAt   time.Time // like since, but set until the asynchronous calls have ended too
 	jobs    int       // without a key, whose outcome hasn't been counted, if the pool reports
 }
 
@@ -239,7 +241,7 @@ func (q *queue) place(it item, due []*worker) (_ []*worker, placed bool) {
 		q.started++
 		w.jobs++
 		q.startedAt = q.router.sys.Clock().Now()
-		w.since = q.startedAt
+		w.since, w.jobAt = q.startedAt, q.startedAt
 	}
 	return q.give(w, it, due), true
 }
@@ -341,12 +343,20 @@ func (q *queue) remove(w *worker) {
 	q.workers = slices.DeleteFunc(q.workers, func(other *worker) bool { return other == w })
 }
 
-// measure updates the service time when a worker has finished an item.
+// measure updates the job times and the service time when a worker has finished an item.
 func (q *queue) measure(w *worker) {
+	if w.jobAt.IsZero() {
+		return
+	}
+	now := q.router.sys.Clock().Now()
+	if w.calls == 0 {
+		q.jobTimes.Add(now, now.Sub(w.jobAt))
+		w.jobAt = time.Time{}
+	}
 	if w.since.IsZero() {
 		return
 	}
-	sample := max(q.router.sys.Clock().Now().Sub(w.since), time.Nanosecond)
+	sample := max(now.Sub(w.since), time.Nanosecond)
 	w.since = time.Time{}
 	if q.service == 0 {
 		q.service = sample
@@ -362,11 +372,12 @@ func (q *queue) countSuccesses(w *worker) {
 }
 
 // load returns the state of the queue for a report.
-func (q *queue) load(now time.Time) *workpool.Load {
+func (q *queue) load(now time.Time, finishTime time.Duration) *workpool.Load {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	l := &workpool.Load{Workers: len(q.workers), Idle: len(q.idle), Waiting: len(q.waiting), Service: q.service, Started: q.started}
 	l.FailedPercent = q.outcomes.FailedPercent()
+	l.Capacity = q.jobTimes.Capacity(l.Workers, q.oldestJobAge(now), finishTime)
 	for _, w := range q.idle {
 		if w.open == 0 {
 			l.Free++
@@ -376,6 +387,15 @@ func (q *queue) load(now time.Time) *workpool.Load {
 		l.Service = max(l.Service, now.Sub(q.startedAt))
 	}
 	return l
+}
+
+func (q *queue) oldestJobAge(now time.Time) (age time.Duration) {
+	for _, w := range q.workers {
+		if !w.jobAt.IsZero() {
+			age = max(age, now.Sub(w.jobAt))
+		}
+	}
+	return age
 }
 
 func (q *queue) isEmpty() bool { return q.length.Load() == 0 }

@@ -99,10 +99,12 @@ func (r *reporter) wake() {
 	}
 }
 
-func (r *reporter) fitness() workpool.Fitness {
+// fitness returns the fitness of the pool. load may be nil.
+func (r *reporter) fitness(load *workpool.Load) workpool.Fitness {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	f := workpool.Fitness{Proven: r.cfg.Proven.IsOpen(), Sheds: r.sheds, Lingers: r.cfg.Closing != nil && !r.cfg.Closing.IsOpen()}
+	f := workpool.Fitness{Proven: r.cfg.Proven.IsOpen(), Sheds: r.sheds}
+	f.Lingers = r.cfg.Closing != nil && !r.cfg.Closing.IsOpen() && load != nil && load.Capacity > 0
 	starting := r.fault == ""
 	for _, state := range r.states { //det:ok the result has no order
 		if state == workpool.Running {
@@ -127,7 +129,7 @@ func (r *reporter) begin() {
 
 // end tells the routers that the pool has stopped, unless they have been told to stop using it.
 func (r *reporter) end(ctx *actor.Context) {
-	f := r.fitness()
+	f := r.fitness(nil)
 	if r.router.drainRequested.Load() || ctx.System().Stopping() {
 		r.show(ctx, "")
 		return
@@ -164,7 +166,11 @@ func (a *routerActor) sharedLoad(ctx *actor.Context) *workpool.Load {
 	if a.table == nil || a.table.dispatch != queued {
 		return nil
 	}
-	return a.ref.queue.load(ctx.Now())
+	var finishTime time.Duration
+	if get := a.ref.reporter.cfg.FinishTime; get != nil {
+		finishTime = get()
+	}
+	return a.ref.queue.load(ctx.Now(), finishTime)
 }
 
 // answerQuery subscribes a router to the reports of the pool.
@@ -182,7 +188,8 @@ func (a *routerActor) answerQuery(ctx *actor.Context, q workpool.Query) {
 	r.awaited.Store(true) // before the load is read, so that no change is missed
 	s := r.subscribers[i]
 	s.query = q
-	s.tell(ctx, ctx.Sender(), q.Report(r.fitness(), a.sharedLoad(ctx)))
+	load := a.sharedLoad(ctx)
+	s.tell(ctx, ctx.Sender(), q.Report(r.fitness(load), load))
 	r.noteAwaited()
 }
 
@@ -203,7 +210,8 @@ func (a *routerActor) report(ctx *actor.Context, check *stallCheck) {
 	r.due.Store(false)
 	r.awaited.Store(true)
 	defer r.noteAwaited()
-	f, load := r.fitness(), a.sharedLoad(ctx)
+	load := a.sharedLoad(ctx)
+	f := r.fitness(load)
 	r.show(ctx, f.Fault)
 	r.checking = r.checking && check == nil
 	stalled := check != nil && load != nil && load.Started == check.started

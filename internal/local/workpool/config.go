@@ -1,6 +1,10 @@
 package workpool
 
-import "github.com/troupe-go/troupe/actor"
+import (
+	"time"
+
+	"github.com/troupe-go/troupe/actor"
+)
 
 // Config makes a pool or a group of package router take part in the protocol. Embed Config in a router.Option.
 type Config struct {
@@ -13,6 +17,8 @@ type Config struct {
 	// Closing opens when the node of a pool leaves, and has no time for further jobs. If it is nil, the pool gets no jobs
 	// once its node leaves.
 	Closing *actor.Latch
+	// FinishTime returns how long a pool has for its jobs if Closing opens now. It may be nil.
+	FinishTime func() time.Duration
 	// IsLeaving tells a group whether the node of a pool is leaving gracefully, and is reachable. It may be nil.
 	IsLeaving func(pool actor.PID) bool
 }

@@ -10,8 +10,9 @@
 //   - A pool that doesn't know the protocol counts as fit, and gets its round-robin share.
 //   - A pool that fails clearly more jobs than another pool gets at most its equal share, and is never ejected.
 //   - A pool whose node leaves gets no keys, and only jobs that it has room for, unless the router or all pools stop.
+//     Even then, a router sends no more jobs than the pool expects to finish.
 //   - An idle cluster with fit pools sends no messages.
 //   - A lost message never loses a job. [Hosts.Overdue] repeats the queries on whose answers jobs may wait.
 package workpool
 
-// Reading order: config.go, wire.go, share.go, load.go (the pool's side), hosts.go (the router's side).
+// Reading order: config.go, wire.go, share.go, load, jobtimes.go (the pool's side), hosts.go (the router's side).

@@ -113,6 +113,15 @@ func (hs *Hosts) askIfNeeded(now time.Time, h *host) Request {
 
 func (h *host) grade() Grade { return h.report.Grade(h.sent.Jobs - h.report.Jobs) }
 
+// declines reports whether a pool gets no further job because its node leaves.
+func (h *host) declines(u Urgency) bool {
+	if !h.lingering {
+		return false
+	}
+	canFinish := h.report.Lingers && h.report.Capacity > int64(h.sent.Jobs-h.report.Jobs)
+	return !canFinish || u != Final && h.grade() == Full
+}
+
 func (hs *Hosts) find(number uint64) *host {
 	if i := slices.IndexFunc(hs.all, func(h *host) bool { return h.sent.Host == number }); i >= 0 {
 		return hs.all[i]
@@ -330,7 +339,7 @@ func (hs *Hosts) advanceTurn(chosen *host, skipped int) {
 
 // isCappedTooLong is called for a job that has found no room. It reports whether only outliers have had room for cappedWaitMax.
 func (hs *Hosts) isCappedTooLong(now time.Time) bool {
-	if !slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.grade() != Full }) {
+	if !slices.ContainsFunc(hs.candidates, func(h *host) bool { return h.grade() != Full && !h.declines(MayWait) }) {
 		return false
 	}
 	if hs.cappedAt.IsZero() {
@@ -361,7 +370,7 @@ func (hs *Hosts) firstWithRoom(u Urgency) (skipped int, found bool) {
 	best, inTurn := Full, true
 	for i := range hs.candidates {
 		h := hs.candidates[(hs.next+i)%len(hs.candidates)]
-		if !h.share.permits(hs.jobs) || h.lingering && u != Final && h.grade() == Full {
+		if !h.share.permits(hs.jobs) || h.declines(u) {
 			continue
 		}
 		if grade := h.grade(); inTurn || grade < best && h.report.Counted {

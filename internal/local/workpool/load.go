@@ -14,6 +14,8 @@ type Load struct {
 	Started uint64
 	// FailedPercent is the percentage of recent jobs that have failed.
 	FailedPercent uint8
+	// Capacity is the number of jobs, including the waiting jobs, that the pool can finish if its node leaves.
+	Capacity int64
 }
 
 // advanceMax limits the jobs that a pool takes in advance.
@@ -31,6 +33,7 @@ func (q Query) Report(f Fitness, l *Load) Report {
 	}
 	r.Counted, r.Free, r.Room = true, int64(l.Free-l.Waiting), int64(l.Idle-l.Waiting)+advance
 	r.FailedPercent = l.FailedPercent
+	r.Capacity = l.Capacity - int64(l.Waiting)
 	return r
 }
 

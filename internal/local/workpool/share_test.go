@@ -52,10 +52,12 @@ func TestAFewFailuresCapNoPool(t *testing.T) {
 
 func TestALingeringPoolGetsNoKeysAndNoOverflow(t *testing.T) {
 	hs, first := withFailures(t, 0, 0)
+	hs.Reported(epoch, first[0].Query.Report(Fitness{State: Running, Proven: true, Lingers: true}, &Load{Capacity: 170}))
 	hs.Linger(first[0].To)
 	require.NotContains(t, hs.Preferred(true), first[0].To)
 	require.Equal(t, []int{0, 300}, distribute(hs, first, epoch, Overflow))
 	require.Equal(t, []int{150, 150}, distribute(hs, first, epoch, Final))
+	require.Equal(t, []int{20, 280}, distribute(hs, first, epoch, Final), "the rest of the capacity")
 }
 
 func TestAReportOfRelease05HasNoFailuresAndDoesNotLinger(t *testing.T) {

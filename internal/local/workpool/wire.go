@@ -36,6 +36,8 @@ type Report struct {
 	Room int64
 	// FailedPercent is the percentage of recent jobs that have failed. Release 0.5 doesn't send it.
 	FailedPercent uint8
+	// Capacity is the number of further jobs that the pool can finish if its node leaves. Release 0.5 doesn't send it.
+	Capacity int64
 }
 
 // Fitness says whether a pool should get jobs.
@@ -95,7 +97,8 @@ func (m Report) AppendWire(_ codec.Scope, b []byte) ([]byte, error) {
 	b = append(appendCursor(b, m.Cursor), byte(m.State))
 	b = wire.AppendBool(wire.AppendString(wire.AppendBool(b, m.Proven), m.Fault), m.Sheds)
 	b = wire.AppendVarint(wire.AppendVarint(wire.AppendBool(b, m.Counted), m.Free), m.Room)
-	return wire.AppendBool(append(b, m.FailedPercent), m.Lingers), nil
+	b = wire.AppendBool(append(b, m.FailedPercent), m.Lingers)
+	return wire.AppendVarint(b, m.Capacity), nil
 }
 
 // DecodeWire reads the wire form.
@@ -105,7 +108,7 @@ func (m *Report) DecodeWire(_ codec.Scope, b []byte) error {
 	m.Fitness = Fitness{State: State(r.Byte()), Proven: r.Bool(), Fault: r.String(), Sheds: r.Bool()}
 	m.Counted, m.Free, m.Room = r.Bool(), r.Varint(), r.Varint()
 	if r.Len() > 0 {
-		m.FailedPercent, m.Lingers = r.Byte(), r.Bool()
+		m.FailedPercent, m.Lingers, m.Capacity = r.Byte(), r.Bool(), r.Varint()
 	}
 	return r.Err()
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/ending"
 	"github.com/troupe-go/troupe/internal/local/await"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -182,6 +183,65 @@ func TestALeavingHostTakesNoMoreOfABacklogThanItFinishes(t *testing.T) {
 		w.Stop(hosts[0])
 		s.awaitFinished(240, time.Minute)
 		require.InDelta(w.T(), 25, got[hosts[0].Addr()], 6, "the jobs of 10 s, and of the earlier phases")
+	})
+}
+
+func TestALeavingHostTakesNoJobAfterALongJob(t *testing.T) {
+	for name, c := range map[string]struct {
+		stashes   bool
+		shortJobs int
+	}{
+		"blocking": {}, "asynchronous": {stashes: true, shortJobs: 150}, "among short jobs": {shortJobs: 150},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simtest.Run(t, 1, func(w *simtest.World) {
+				s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+				front, hosts := s.open("a", "b", "c")
+				s.stashes = c.stashes
+				s.tell(front, 1, 3, 18*time.Second)
+				s.awaitFinished(3, time.Minute)
+				s.stashes = false
+				s.tell(front, 1, c.shortJobs, 10*time.Millisecond)
+				w.Run(2 * time.Second)
+				got := s.breakHosts(nil, 0, nil)
+				s.tell(front, 1, 3, 4*time.Second)
+				s.tell(front, 1, 6, 18*time.Second)
+				w.Stop(hosts[0])
+				s.awaitFinished(12+c.shortJobs, 2*time.Minute)
+				require.Equal(w.T(), 1, got[hosts[0].Addr()])
+			})
+		})
+	}
+}
+
+func TestALeavingHostMeetsTheDeadlineOfStop(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, hosts := s.open("a", "b", "c")
+		s.tell(front, 1, 200, 300*time.Millisecond)
+		sys, stopped := hosts[0].System(), false
+		hosts[0].Go(func() {
+			_, err := sys.AddStopTask(actor.PhaseClusterShutdown, "test", func(context.Context) error {
+				stopped = true
+				return nil
+			})
+			require.NoError(w.T(), err)
+			_ = sys.Stop(ending.WithDeadline(sys.Clock().Now().Add(6 * time.Second)))
+		})
+		w.Until("the host has left", 5*time.Second, simtest.That(func() bool { return stopped }))
+		s.awaitFinished(200, time.Minute)
+	})
+}
+
+func TestAStoppingSenderGivesALeavingHostNoMoreThanItFinishes(t *testing.T) {
+	simtest.Run(t, 1, func(w *simtest.World) {
+		s := newWorkshop(w, troupe.WorkersConfig{PerNode: 1})
+		front, hosts := s.open("a", "b", "c")
+		s.tell(front, 1, 200, 500*time.Millisecond)
+		w.Stop(hosts[0])
+		w.Run(3 * time.Second)
+		w.Stop(front)
+		s.awaitFinished(200, time.Minute)
 	})
 }
 
