@@ -15,4 +15,4 @@
 //   - A lost message never loses a job. [Hosts.Overdue] repeats the queries on whose answers jobs may wait.
 package workpool
 
-// Reading order: config.go, wire.go, share.go, load, jobtimes.go (the pool's side), hosts.go (the router's side).
+// Reading order: config.go, wire.go, share.go, jobtimes.go, load.go (the pool's side), hosts.go (the router's side).
