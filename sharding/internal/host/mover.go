@@ -146,7 +146,8 @@ func (r *record) holdsFrom(source move.Source) bool {
 // isCallback reports whether the entity may be waiting for the actor that has sent a message.
 func (v *mover) isCallback(m Message, r *record) bool {
 	sender, here := v.buffer.senderOf(m), move.SourceOf(v.buffer.sys.UID())
-	return sender.Caller == here && (sender.Node == here || v.visitor.AsksRemotely(r.pid))
+	// Another node may have the same Source, so sender.Node doesn't prove that the asker is on this node.
+	return sender.Caller == here && (m.From.IsLocal() || v.visitor.AsksRemotely(r.pid))
 }
 
 // describe returns a message as package move sees it.
