@@ -299,7 +299,7 @@ func (r *routingRef) toAll(t *table, e ref.Envelope, c courier) error {
 func (r *routingRef) noRoutee(t *table, msg any, from actor.PID) error {
 	if cause := r.vacancy(); cause != nil && len(t.routees) == 0 {
 		asker.Refuse(r.sys, r.self, withoutKey(msg), from, actor.DropNoRoutee, &actor.DeadLetterError{Reason: actor.DropNoRoutee, Cause: cause})
-		return r.emptyError()
+		return ErrNoRoutee // callers of TryTell may compare it with ==
 	}
 	r.sys.Drop(r.self, withoutKey(msg), from, actor.DropNoRoutee)
 	if _, byKey := t.picker.(*hashed); byKey {
