@@ -33,7 +33,7 @@ type WorkersConfig struct {
 	Logic router.Logic
 	// Options are the options of each node's pool of workers; see [router.PoolTyped]. By default, a worker
 	// that fails or can't start is restarted alone, with its mailbox, after a backoff from 10 ms to 10 s. After a panic
-	// in the handling of an ask, the backoff is at most 3 s, and at most an eighth of the ask's remaining time.
+	// in the handling of an ask, the backoff is at most 1 s, and at most an eighth of the ask's remaining time.
 	// With a resizer, a bounded mailbox or a priority mailbox, the default logic chooses nodes in turn, and on
 	// each node the shortest mailbox.
 	Options []router.Option

@@ -84,8 +84,7 @@ type Supervise struct {
 
 // Backoff is a supervisor's exponential backoff: a delay that doubles with every restart, from Min
 // up to Max, plus a random jitter of up to a fifth. The delay starts again at Min after the actor
-// has run for Max without a failure, and at a panic of an actor that has answered an ask since its
-// latest start. The zero value means no delay; if Max is 0, the delay stays
+// has run for Max without a failure. The zero value means no delay; if Max is 0, the delay stays
 // at Min. A Max below Min or a negative number makes the spawn fail.
 type Backoff struct {
 	// Min and Max are the first and the longest delay.

@@ -109,8 +109,8 @@ type Config[M any] struct {
 	SplitShards bool
 	// Backoff is how long an entity stays stopped after a failure; its messages wait,
 	// including those that were in its mailbox and stash. The pause
-	// doubles with every failure. It starts over at a panic that follows an answered ask.
-	// Default 200 ms to 10 s, but 10 ms to at most 3 s after a panic in the handling of an ask.
+	// doubles with every failure. An answered ask resets the default for panics in asks.
+	// Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic in the handling of an ask.
 	Backoff actor.Backoff
 	// Options are the spawn options of entities, such as [actor.Bounded]. An
 	// [actor.Supervise] among them is ignored: an entity that fails is stopped, and the

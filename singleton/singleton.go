@@ -60,8 +60,8 @@ type Config[M any] struct {
 	// [actor.PhaseClusterExiting].
 	StopTimeout time.Duration
 	// Backoff is the pause before an instance that has stopped by itself is replaced. It
-	// doubles each time. It starts over at a panic that follows an answered ask.
-	// Default 200 ms to 10 s, but 10 ms to at most 3 s after a panic in the handling of an ask.
+	// doubles each time. An answered ask resets the default for panics in asks.
+	// Default 200 ms to 10 s, but 10 ms to at most 1 s after a panic in the handling of an ask.
 	Backoff actor.Backoff
 	// RemovalMargin is the minimum delay between declaring a node dead and starting the instance
 	// on another node. By then, a node that was wrongly declared dead has stopped its instance. Default

@@ -3,7 +3,8 @@
 // # Guarantees
 //
 //   - Consecutive failures double the delay, so that a short outage costs few of the waiting messages.
-//   - A panic that follows an answered ask has the shortest delay.
-//   - With a default backoff, the delay after a panic in an ask is a fraction of that ask's remaining time. So callers that
-//     repeat a bad request don't lock out other callers.
+//   - With a default backoff, a panic in an ask that follows an answered or refused ask has the shortest delay. No answer resets the
+//     backoff for tells, or a backoff that the program has chosen.
+//   - With a default backoff, the delay after a panic in an ask is a fraction of that ask's remaining time. It is at most a second,
+//     so a caller that repeats a bad request doesn't lock out other callers.
 package restart

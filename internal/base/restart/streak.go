@@ -3,8 +3,9 @@ package restart
 import "time"
 
 const (
-	// askDelayMin and askDelayMax bound the default delay after a panic in an ask. The maximum is below the default ask timeout.
-	askDelayMin, askDelayMax = 10 * time.Millisecond, 3 * time.Second
+	// askDelayMin and askDelayMax bound the default delay after a panic in an ask. The maximum is a fraction of the default
+	// ask timeout, because other callers may have less time than the caller whose request has failed.
+	askDelayMin, askDelayMax = 10 * time.Millisecond, time.Second
 	// askTimeDivisor limits that delay to a fraction of the ask's remaining time. The asks behind a series of bad requests
 	// would otherwise expire, and no answer would reset the backoff.
 	askTimeDivisor = 8
@@ -12,7 +13,7 @@ const (
 
 // Panic has the circumstances of a panic. The zero value also stands for any other failure.
 type Panic struct {
-	// AfterAnswer says that the actor had answered an ask since its latest start.
+	// AfterAnswer says that the actor had answered or refused an ask since its latest start.
 	AfterAnswer bool
 	// InAsk says that the actor was handling the ask of another sender than itself.
 	InAsk bool
@@ -34,7 +35,7 @@ type Streak struct {
 // says that the program hasn't chosen the configured backoff.
 func (s *Streak) Add(p Panic, configured Backoff, isDefault bool) (b Backoff, attempt int) {
 	if p.AfterAnswer {
-		*s = Streak{}
+		s.askPanics = 0
 	}
 	if !p.InAsk || !isDefault {
 		s.Failures++

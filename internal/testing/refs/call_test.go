@@ -128,7 +128,7 @@ func (d *depot) survivesPanics(w *simtest.World) {
 	}
 	d.sender.Do(func() {
 		_, err := actor.Ask(actor.WithAskTimeout(context.Background(), 2*time.Second), d.to, d.next(0))
-		require.NoError(d.T(), err, "a healthy request, after the eighth backoff of 1.28 s")
+		require.NoError(d.T(), err, "a healthy request, after the eighth backoff of up to 1 s")
 	})
 }
 
