@@ -36,8 +36,8 @@ type Schedule struct {
 // A single tick carries the [Trace] and the [Metadata] of the message that is being handled now.
 // A loop outlives the request that has started it, so these ticks carry only what [Schedule].Propagate or [WithTrace]
 // gives them: repeated ticks, and the tick of a timer that is set again from its own tick, directly or through other
-// timers. A timer is identified by its key, or else by the type of its message, or the value of a string. A chain of
-// more than eight timers counts as a loop.
+// timers. A timer is identified by its key, or else by its message's type, integers, strings and booleans. A chain of
+// more than eight timers counts as a loop. A loop that passes through a tell isn't recognised.
 func (c *Context) Schedule(s Schedule, msg any) TimerHandle {
 	c.onTurn()
 	if s.Every > 0 {
@@ -181,7 +181,7 @@ func (c *cell) startTimer(s Schedule, msg any) TimerHandle {
 	ts.started++
 	var chain *timerChain
 	if s.Every == 0 && !c.x.carried.IsZero() {
-		chain = c.x.currentChain().extend(timerIdentity(s.Key, untraced(msg)))
+		chain = c.x.currentChain().extend(s.Key, untraced(msg))
 	}
 	if s.Propagate || chain != nil {
 		msg = c.x.carried.On(msg)
