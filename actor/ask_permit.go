@@ -59,12 +59,18 @@ func (s *System) bindPermit(asker *process, p *permit.Permit) {
 	})
 }
 
-// holdPermit keeps the permit of an ask until release is called. asker may be nil, or have no permit.
-func holdPermit(asker *process) (release func()) {
-	if a := askScopeOf(asker); a != nil {
+// holdPermit keeps the permit of the continuation's ask, if there is one, until the continuation has run or is abandoned.
+func (k *continuation) holdPermit() {
+	if a := askScopeOf(k.from); a != nil && k.permit == nil {
 		if p := a.permit(); p != nil && p.BeginWork() {
-			return p.EndWork
+			k.permit = p
 		}
 	}
-	return func() {}
+}
+
+func (k *continuation) releasePermit() {
+	if k.permit != nil {
+		k.permit.EndWork()
+		k.permit = nil
+	}
 }

@@ -62,6 +62,13 @@ func TestAFixedLimitCountsAnAskWhileItIsOpen(t *testing.T) {
 		"until a late panic":           {handle: func(*actor.Context) { time.Sleep(9 * s); panic("planted") }, open: 9 * s},
 		"until its work ends":          {handle: workFor(9 * s), cancelled: s, open: 9 * s},
 		"not for work after an answer": {handle: func(ctx *actor.Context) { workFor(9 * s)(ctx); answerAfter(s)(ctx) }, open: s},
+		"until its second piece of work ends": {open: 9 * s, handle: func(ctx *actor.Context) {
+			actor.Go(ctx, func(context.Context) (bool, error) { time.Sleep(6 * s); return true, nil }, func(bool, error) { workFor(3 * s)(ctx) })
+		}},
+		"until its callback returns": {open: 9 * s, handle: func(ctx *actor.Context) {
+			actor.AwaitCall(ctx, func(_ context.Context, done func(bool, error)) { done(true, nil) }, func(bool, error) { time.Sleep(9 * s) })
+		}},
+		"until the work of a stopped actor ends": {handle: func(ctx *actor.Context) { workFor(9 * s)(ctx); ctx.Stop(ctx.Self()) }, open: 9 * s},
 		"once, although it is stashed": {open: 2 * s, handle: func(ctx *actor.Context) {
 			if stashed {
 				answerAfter(2 * s)(ctx)

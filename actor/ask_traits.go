@@ -23,7 +23,8 @@ type RequestTraits struct {
 	//
 	// The limit applies to each receiving node, for all its entities, singletons, workers and other actors with [ShedAsks]
 	// together. Tells don't count. An ask is open from the start of its handler or its entity until its answer. If the asker
-	// has given up, the ask counts only while its handler, or a function that the handler has passed to [Go] or [Await], runs.
+	// has given up, the ask counts only while its handler, its work in [Go] or [Await], or a callback runs. A nested ask of
+	// the same class counts too. A refused job of workers isn't offered to another node.
 	OpenMax int
 }
 

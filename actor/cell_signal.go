@@ -1,6 +1,10 @@
 package actor
 
-import "sync/atomic"
+import (
+	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/base/permit"
+)
 
 type signalKind uint8
 
@@ -48,11 +52,13 @@ type continuation struct {
 	from        *process
 	ctx         *Context // of the turn that has ordered it; may be nil
 	span        *activeSpan
-	queued      waitingSignal // the memory of its one signal
+	permit      *permit.Permit // of its ask, while the continuation holds the permit
+	queued      waitingSignal  // the memory of its one signal
 }
 
 // abandon ends the span and the ask of a continuation that never runs.
 func (k *continuation) abandon() {
+	k.releasePermit()
 	k.span.end(ErrStopped)
 	k.abandonAsk()
 }
