@@ -7,7 +7,7 @@ const (
 	// outsideBytes is the allowance for memory that Go's runtime doesn't count.
 	outsideBytes = 32 << 20
 	// unseenPerByte bounds the memory that each counted byte of a flood is charged with. It protects a short backlog beside growing states.
-	unseenPerByte = 4096
+	unseenPerByte = 256
 )
 
 // floodLevel returns the live heap that leaves room for as much garbage, and for the memory outside the runtime.

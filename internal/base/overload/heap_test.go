@@ -244,3 +244,8 @@ func TestBacklogsOfAProcessThatAreNoFloods(t *testing.T) {
 		require.Len(t, fill(a, m, c.msg, percent(c.grows)/20, 20), 20, title)
 	}
 }
+
+func TestAThousandSmallMapsBesideAGrowingCacheAreNoFlood(t *testing.T) {
+	a, m := processWith(10, 0)
+	require.Len(t, fill(a, m, keyed{}, percent(45)/1000, 1000), 1000)
+}
