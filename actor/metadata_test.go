@@ -144,7 +144,7 @@ func TestMetadataPassesThroughTimersUntilTheyLoop(t *testing.T) {
 		set   func(ctx *actor.Context, n int)
 		ticks int // with metadata
 	}{
-		"a counter in the message": {func(ctx *actor.Context, n int) { ctx.After(0, numbered{n}) }, 1},
+		"a counter in the message": {func(ctx *actor.Context, n int) { ctx.After(0, numbered{n}) }, 8},
 		"two timers in turn":       {func(ctx *actor.Context, n int) { ctx.AfterKey(n%2, 0, "tick") }, 2},
 		"a counter in the key":     {func(ctx *actor.Context, n int) { ctx.AfterKey(n, 0, "tick") }, 8},
 	} {
