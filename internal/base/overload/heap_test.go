@@ -245,7 +245,7 @@ func TestBacklogsOfAProcessThatAreNoFloods(t *testing.T) {
 	}
 }
 
-func TestAThousandSmallMapsBesideAGrowingCacheAreNoFlood(t *testing.T) {
+func TestHundredsOfSmallMapsBesideAGrowingCacheAreNoFlood(t *testing.T) {
 	a, m := processWith(10, 0)
-	require.Len(t, fill(a, m, keyed{}, percent(45)/1000, 1000), 1000)
+	require.Len(t, fill(a, m, keyed{}, percent(45)/500, 500), 500)
 }
