@@ -9,6 +9,8 @@ import (
 
 	"github.com/troupe-go/troupe"
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/restart"
+	"github.com/troupe-go/troupe/internal/local/ref"
 	"github.com/troupe-go/troupe/persistence"
 	"github.com/troupe-go/troupe/router"
 	"github.com/troupe-go/troupe/testkit/simtest"
@@ -57,7 +59,7 @@ func (f *fragile) Decide(_ int, m Chore) persistence.Effect[int, ChoreDone] {
 func (*fragile) Evolve(count int, _ ChoreDone) int { return count + 1 }
 
 func (f *fragile) start(n *troupe.Node) (ref actor.Ref[Chore], err error) {
-	chosen := actor.Supervise{Backoff: actor.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}}
+	byDefault := ref.RuntimeOf(n.System()).DefaultSupervision(restart.Backoff{Min: 10 * time.Millisecond, Max: 10 * time.Second}).(actor.Supervise)
 	var all *troupe.Entities[Chore]
 	switch f.style {
 	case "an entity":
@@ -69,9 +71,9 @@ func (f *fragile) start(n *troupe.Node) (ref actor.Ref[Chore], err error) {
 	case "a worker":
 		return troupe.Workers(n, "fragile", "", f.actor, troupe.WorkersConfig{PerNode: 1})
 	case "a routee":
-		return router.PoolTyped(n.System(), "fragile", 1, f.actor, router.RoundRobin{}, router.RouteeOptions{chosen})
+		return router.PoolTyped(n.System(), "fragile", 1, f.actor, router.RoundRobin{}, router.RouteeOptions{byDefault})
 	default:
-		return actor.SpawnTyped(n.System(), "fragile", f.actor, chosen)
+		return actor.SpawnTyped(n.System(), "fragile", f.actor, byDefault)
 	}
 	if err != nil {
 		return ref, err
