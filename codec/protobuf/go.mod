@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261230030805-ce5cb56e5ace
+	github.com/troupe-go/troupe v0.0.0-20261230065106-a7b603480937
 	google.golang.org/protobuf v1.36.12
 )
 
