@@ -16,11 +16,14 @@ type census struct {
 
 	peak int       // the highest length of the queue; 0: unknown
 	grew time.Time // when the queue last exceeded its peak
+
+	hasExpired bool // an ask that stands for the mailbox has expired
 }
 
 const (
 	timeoutBuckets = 96 // four for each doubling, from a millisecond on
 	censusMin      = 64 // asks that the census of a short queue covers
+	longMin        = 16 // messages of a queue whose length shows a trend
 )
 
 func bucketOf(timeout time.Duration) int {
@@ -61,9 +64,10 @@ func (c *census) noteGrowth(now time.Time, length int) { c.peak, c.grew = length
 // hasGrown reports whether the queue has grown while an ask waited.
 func (c *census) hasGrown(now time.Time, h Head) bool { return now.Sub(c.grew) < h.waited() }
 
-// isGrowing is hasGrown, but false for a burst that already drains.
-func (c *census) isGrowing(now time.Time, h Head) bool {
-	return c.hasGrown(now, h) && h.Behind >= c.peak-c.peak/8-1
+// isUnderControl reports whether a queue is long enough to be judged alone, doesn't grow, and has met its deadlines.
+func (c *census) isUnderControl(now time.Time, h Head) bool {
+	grows := c.hasGrown(now, h) && h.Behind >= c.peak-c.peak/8
+	return c.peak >= longMin && !grows && !c.hasExpired
 }
 
 // represents reports whether asks with a timeout and a declaration stand for the whole mailbox: at least half of the asks have
