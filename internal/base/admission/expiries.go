@@ -33,3 +33,26 @@ func (e *expiries) proveFlood(now time.Time, h Head) bool {
 	}
 	return false
 }
+
+// aftermath follows the backlog of an outage that has lasted for two timeouts. Near the capacity, such a backlog would delay asks
+// for longer than the outage. The zero value is ready.
+type aftermath struct {
+	began   time.Time // when the last ask of the outage left the mailbox; zero: there is no such backlog
+	handled int       // asks since then
+}
+
+// provesOverload adds an ask, and reports whether asks still expire although the actor works again, with half a timeout of work left.
+func (a *aftermath) provesOverload(now time.Time, h Head) bool {
+	switch {
+	case h.Left <= -h.Timeout:
+		*a = aftermath{began: now}
+	case a.began.IsZero():
+	case !h.isDeep() || now.Sub(a.began) > h.Timeout:
+		*a = aftermath{}
+	case h.Left > 0:
+		a.handled++
+	case a.handled > 0:
+		return now.Sub(a.began).Seconds()/float64(a.handled)*float64(h.Behind) >= h.Timeout.Seconds()/2
+	}
+	return false
+}

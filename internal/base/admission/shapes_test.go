@@ -266,3 +266,17 @@ func TestADependencyThatBecomesSlowWithoutAQueueLosesNoAsk(t *testing.T) {
 		}
 	}
 }
+
+func TestTheBacklogOfALongOutageIsShedOnlyIfItDrainsSlowly(t *testing.T) {
+	s := shape{hosts: 3, entities: 200, slots: 4, shared: true, stalls: [][2]time.Duration{{5 * sec, 25 * sec}}}
+	afterOutage := func(m *model, takes, from time.Duration) outcome {
+		m.offer(0, 45*sec, 320, func() *request { return write(m.rng.IntN(m.entities), takes, 5*sec) })
+		m.run()
+		return m.outcome(from, m.now, true)
+	}
+	eachSeed(t, "near the capacity", s, func(t *testing.T, m *model) {
+		o := afterOutage(m, 10*ms, 29*sec)
+		assert.Greater(t, o.share(), 0.998)
+	})
+	eachSeed(t, "far below the capacity", s, func(t *testing.T, m *model) { assert.Zero(t, afterOutage(m, ms, 0).refused) })
+}
