@@ -4,7 +4,7 @@ go 1.26.0
 
 require (
 	github.com/stretchr/testify v1.12.1
-	github.com/troupe-go/troupe v0.0.0-20261230070232-bec30ac5d549
+	github.com/troupe-go/troupe v0.0.0-20261230071701-27c0858b2c37
 	google.golang.org/protobuf v1.36.12
 )
 
