@@ -70,7 +70,17 @@ func (g *group) servesQueue(now time.Time, c *class) bool {
 // groups has the groups of a gate. The zero value is ready.
 type groups struct {
 	unnamed group
-	byName  *simplelru.LRU[string, *group] // nil until a request names a class
+	byName  groupCache // nil until a request names a class
+}
+
+// groupCache is an LRU cache. With a field of the generic type, each package that names an actor system would compile that type.
+type groupCache interface {
+	Add(name string, g *group) (evicted bool)
+	Get(name string) (*group, bool)
+	GetOldest() (string, *group, bool)
+	Remove(name string) bool
+	Values() []*group
+	Len() int
 }
 
 // named returns the group with a name, or nil if too many names are in use.
