@@ -160,6 +160,7 @@ func TestSlowTurnsAreReportedOnce(t *testing.T) {
 func TestManySlowTurns(t *testing.T) {
 	sys, r := slowTurns(t, actor.Config{SlowTurn: 50 * time.Millisecond})
 	release := make(chan struct{})
+	defer close(release)
 	for range 100 {
 		spawn(t, sys, "", func(*actor.Context) { <-release }).Tell("")
 	}
@@ -168,7 +169,6 @@ func TestManySlowTurns(t *testing.T) {
 		seen[ev.(actor.SlowTurn).Actor]++
 	}
 	require.Len(t, seen, 100)
-	close(release)
 }
 
 func TestQuickTurnsAreNotReported(t *testing.T) {

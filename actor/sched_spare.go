@@ -77,7 +77,7 @@ func (q *queue) pass(from, to *worker) bool {
 	if q.owner.Load() != from || !q.busy.Load() {
 		return false
 	}
-	from.p.watchdog.begin(from, q.current.Swap(nil)) // first: the worker may return from its turn at any moment
+	from.p.watchdog.follow(from) // first: the worker may return from its turn at any moment
 	q.owner.Store(to)
 	if c := q.next.Swap(nil); c != nil {
 		q.ready.push(c)

@@ -35,10 +35,9 @@ type watchdog struct {
 
 	mu          sync.Mutex
 	inLane      map[*worker]*turnWatch // turns on goroutines without a queue
-	begun       uint64
-	profiling   bool      // a goroutine profile is being taken
-	nextProfile time.Time // the earliest time for another one
-	budget      int       // how many goroutines it may visit
+	profiling   bool                   // a goroutine profile is being taken
+	nextProfile time.Time              // the earliest time for another one
+	budget      int                    // how many goroutines it may visit
 
 	// Only the monitor uses these fields.
 	queues       []turnWatch
@@ -55,6 +54,15 @@ type turnWatch struct {
 	handled   uint64 // the cell's count of messages, which hasn't changed since then
 	since     time.Time
 	reported  bool
+}
+
+// watchOf begins to watch the worker's turn of c, which may be nil.
+func (w *worker) watchOf(c *cell, now time.Time) turnWatch {
+	v := turnWatch{cell: c, goroutine: w.goroutine.Load(), since: now}
+	if c != nil {
+		v.handled = c.mailbox.handled()
+	}
+	return v
 }
 
 // settled reports whether the message that the turn is handling has been reported.
@@ -95,7 +103,13 @@ const (
 
 // begin records the start of a turn on a goroutine without a queue.
 func (d *watchdog) begin(w *worker, c *cell) {
-	if d.limit <= 0 || c == nil {
+	w.current.Store(c)
+	d.follow(w)
+}
+
+// follow watches the turn of a worker without a queue, which may not have begun yet.
+func (d *watchdog) follow(w *worker) {
+	if d.limit <= 0 {
 		return
 	}
 	d.mu.Lock()
@@ -103,8 +117,8 @@ func (d *watchdog) begin(w *worker, c *cell) {
 	if d.inLane == nil {
 		d.inLane = map[*worker]*turnWatch{}
 	}
-	d.begun++
-	d.inLane[w] = &turnWatch{cell: c, turn: d.begun, goroutine: w.goroutine.Load(), handled: c.mailbox.handled(), since: time.Now()}
+	v := w.watchOf(w.current.Load(), time.Now())
+	d.inLane[w] = &v
 	if d.p.monitor.parked.Load() {
 		d.p.monitor.wakeUp() // never blocks
 	}
@@ -112,6 +126,7 @@ func (d *watchdog) begin(w *worker, c *cell) {
 
 // end records the end of a turn on a goroutine without a queue.
 func (d *watchdog) end(w *worker) {
+	w.current.Store(nil)
 	if d.limit <= 0 {
 		return
 	}
@@ -154,16 +169,14 @@ func (d *watchdog) look() {
 	d.last = now
 	var found turnsFound
 	for i, q := range d.p.queues {
-		current, turn, goroutine := q.running(), q.looks, q.owner.Load().goroutine.Load()
+		current, turn := q.running(), q.looks
 		v := &d.queues[i]
 		if current == nil || v.cell != current || v.turn != turn {
 			if v.reported {
 				d.keepReported(v)
 			}
-			*v = turnWatch{cell: current, turn: turn, goroutine: goroutine, since: now}
-			if current != nil {
-				v.handled = current.mailbox.handled()
-			}
+			*v = q.owner.Load().watchOf(current, now)
+			v.turn = turn
 		} else if now.Sub(v.since) >= d.limit/looksPerLimit {
 			found.check(v, now, d.limit)
 		}
@@ -193,14 +206,16 @@ func (q *queue) running() *cell {
 	if !q.busy.Load() {
 		return nil
 	}
-	return q.current.Load()
+	return q.owner.Load().current.Load()
 }
 
 func (d *watchdog) checkLanes(now time.Time, found *turnsFound) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for _, v := range d.inLane { //det:ok sorted by the caller
-		if now.Sub(v.since) >= d.limit/looksPerLimit {
+	for w, v := range d.inLane { //det:ok sorted by the caller
+		if current := w.current.Load(); current == nil || current != v.cell {
+			*v = w.watchOf(current, now)
+		} else if now.Sub(v.since) >= d.limit/looksPerLimit {
 			found.check(v, now, d.limit)
 		}
 	}

@@ -19,3 +19,21 @@ func TestProfilesVisitABoundedNumberOfGoroutinesPerSlowTurn(t *testing.T) {
 		require.Equal(t, want, profiles, "with %d goroutines", goroutines)
 	}
 }
+
+func TestATurnThatBeginsAfterTheLossOfItsQueueIsWatched(t *testing.T) {
+	p, q := stuckWorkers(1)
+	p.watchdog.limit = time.Second
+	former, successor := q.owner.Load(), p.spare[0]
+	taken, other := &cell{}, &cell{}
+	p.takeOver(q, former, false)
+	successor.begin(other)
+	former.begin(taken)
+	require.Same(t, other, q.running())
+
+	var found turnsFound
+	now := time.Now()
+	p.watchdog.checkLanes(now, &found)
+	p.watchdog.checkLanes(now.Add(time.Second), &found)
+	require.Len(t, found.slow, 1)
+	require.Same(t, taken, found.slow[0].cell)
+}

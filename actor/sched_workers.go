@@ -86,12 +86,11 @@ func (f *fifo) pop() *cell {
 // queue is the work of one worker. It may get another owner while the old one is in a
 // turn. The old owner notices when it next checks.
 type queue struct {
-	index   int // in workers.queues
-	owner   atomic.Pointer[worker]
-	next    atomic.Pointer[cell] // runs first; can't be stolen
-	current atomic.Pointer[cell] // the cell that the owner is running, if it is busy
-	busy    atomic.Bool          // the owner is not asleep
-	looked  atomic.Bool          // the monitor has looked since the last turn began
+	index  int // in workers.queues
+	owner  atomic.Pointer[worker]
+	next   atomic.Pointer[cell] // runs first; can't be stolen
+	busy   atomic.Bool          // the owner is not asleep
+	looked atomic.Bool          // the monitor has looked since the last turn began
 
 	mu      sync.Mutex // guards ready, every change of the owner, and the owner's going to sleep
 	ready   fifo
@@ -117,6 +116,10 @@ type worker struct {
 	assigned *cell  // to run without a queue; set before a spare worker wakes
 
 	requested bool // counted in monitor.summoned; set before a spare worker wakes
+
+	// current is the cell of the worker's latest turn, or nil while the worker sleeps. The queue can't keep that cell,
+	// because the worker may lose its queue between taking a cell and running the cell.
+	current atomic.Pointer[cell]
 
 	goroutine atomic.Uint64   // the number of its goroutine in stacks
 	labels    context.Context // the profiler labels of its goroutine; nil without a watchdog
@@ -276,7 +279,7 @@ func (w *worker) find() *cell {
 			}
 		}
 		if c != nil {
-			w.queue.begin(c)
+			w.begin(c)
 			w.found()
 			return c
 		}
@@ -286,10 +289,10 @@ func (w *worker) find() *cell {
 	}
 }
 
-// begin records that the owner is about to run c.
-func (q *queue) begin(c *cell) {
-	q.current.Store(c)
-	if q.looked.Load() {
+// begin records that the worker is about to run c for its queue.
+func (w *worker) begin(c *cell) {
+	w.current.Store(c)
+	if q := w.queue; q.looked.Load() {
 		q.looked.Store(false)
 	}
 }
@@ -430,7 +433,7 @@ func (w *worker) enlist() bool {
 	}
 	w.p.idleTimes.begin(q)
 	q.busy.Store(false)
-	q.current.Store(nil)
+	w.current.Store(nil)
 	w.p.sleepers.add(w)
 	return true
 }
