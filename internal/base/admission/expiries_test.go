@@ -34,3 +34,27 @@ func TestAFloodIsShedSoonAfterItsFirstExpiry(t *testing.T) {
 func TestTheExpiriesOfAPauseProveNoFlood(t *testing.T) {
 	require.Zero(t, firstEarlyRefusal(12*time.Millisecond, 20*time.Second))
 }
+
+// One worker ends a long job during a pause of the other workers, and takes one more job.
+func TestOneJobDuringAPauseProvesNoOverload(t *testing.T) {
+	const timeout, gap, pause = 5 * sec, 25 * ms, 6200 * ms
+	var s admission.Shedder
+	now := 300 * ms
+	for arrived, handled := time.Duration(0), 0; arrived < now; arrived += gap {
+		head := admission.Head{Timeout: timeout, Left: arrived + timeout - now, Behind: int((now - arrived) / gap), Shared: true}
+		refused := s.Refuses(epoch.Add(now), head)
+		require.Equal(t, head.Left <= 0, refused, "the ask of %v", arrived)
+		if refused {
+			continue
+		}
+		handled++
+		switch handled {
+		case 1:
+			now = pause - 500*ms
+		case 2:
+			now = pause
+		default:
+			now += ms
+		}
+	}
+}
