@@ -27,19 +27,20 @@ func write(entity int, takes, timeout time.Duration) *request {
 // Entity 0 gets three times what its pool can do. Each other request has a pool to itself.
 func TestOneOverloadedEntityCausesNoRefusalForTheOthers(t *testing.T) {
 	for name, c := range map[string]struct {
-		entities      int
-		perSecond     float64
-		begin, scored time.Duration
-		declares      bool
+		entities       int
+		perSecond      float64
+		begin, scored  time.Duration
+		declares, cold bool
 	}{
 		"many others":                       {entities: 3000, perSecond: 70},
+		"others that have to start":         {entities: 3000, perSecond: 70, cold: true},
 		"few others":                        {entities: 150, perSecond: 70},
 		"others that come later":            {entities: 3000, perSecond: 70, begin: 30 * sec, scored: 42 * sec},
 		"a minority with classes":           {entities: 3000, perSecond: 8, declares: true},
 		"more classes than a gate can keep": {entities: 30_000, perSecond: 900, declares: true},
 	} {
 		for _, cancels := range []bool{false, true} {
-			s := shape{hosts: 1, entities: c.entities, slots: 3, async: true, cancels: cancels}
+			s := shape{hosts: 1, entities: c.entities, slots: 3, async: true, cancels: cancels, cold: c.cold}
 			eachSeed(t, fmt.Sprint(name, ", cancels: ", cancels), s, func(t *testing.T, m *model) {
 				to := func(entity int, p *pool) *request {
 					r := write(entity, 90*ms, 4*sec)
@@ -70,7 +71,7 @@ func TestWritesAreLimitedAmongManyReadsOfTheirType(t *testing.T) {
 			return &request{command: command{Write: true}, pool: &pool{}, declared: admission.Declaration{ReadOnly: true}}
 		},
 	} {
-		eachSeed(t, name, shape{hosts: 1, entities: 9000, slots: 4, async: true}, func(t *testing.T, m *model) {
+		eachSeed(t, name, shape{hosts: 1, entities: 9000, slots: 4, async: true, cold: true}, func(t *testing.T, m *model) {
 			m.offer(0, 50*sec, 100, func() *request { return write(m.rng.IntN(m.entities), 100*ms, 5*sec) })
 			m.offer(0, 50*sec, 800, func() *request {
 				r := read()

@@ -34,10 +34,8 @@ type group struct {
 // classOf returns the class of an ask, or nil if too many classes are in use.
 func (g *group) classOf(now time.Time, gate *Gate, a *Ask) *class {
 	k := kindOf(a)
-	for _, c := range g.classes {
-		if c.takes(k, a.Timeout) {
-			return c
-		}
+	if c := g.find(k, a.Timeout); c != nil {
+		return c
 	}
 	if len(g.classes) == classesMax {
 		g.forget(func(c *class) bool { return c.isUnused(now) })
@@ -48,6 +46,15 @@ func (g *group) classOf(now time.Time, gate *Gate, a *Ask) *class {
 	c := &class{gate: gate, group: g, kind: k, limiter: limiter{timeout: a.Timeout}, stepped: now, progress: now, used: now}
 	g.classes = append(g.classes, c)
 	return c
+}
+
+func (g *group) find(k kind, timeout time.Duration) *class {
+	for _, c := range g.classes {
+		if c.takes(k, timeout) {
+			return c
+		}
+	}
+	return nil
 }
 
 func (g *group) forget(dispensable func(*class) bool) {
