@@ -18,6 +18,7 @@ var (
 	singletonCore    = check{"./singleton/internal/core", time.Minute}
 	singletonTests   = check{"./singleton", time.Minute}
 	shardingCore     = check{"./sharding/internal/core", 2 * time.Minute}
+	hostTests        = check{"./sharding/internal/host", time.Minute}
 	moveTests        = check{"./sharding/internal/move", time.Minute}
 	shardingTests    = check{"./sharding", time.Minute}
 	persistenceTests = check{"./persistence", time.Minute}

@@ -55,7 +55,7 @@ var sharding = area{
 		breaks: "messages arrive after the region has said that it will send no more",
 	}, {
 		name: "delivers-to-a-shard-that-stops", file: "sharding/internal/host/table.go",
-		checks: []check{shardingTests, shardingSim},
+		checks: []check{hostTests, shardingTests, shardingSim},
 		old:    `return r.local != nil && !r.local.stopping && (r.open`,
 		new:    `return r.local != nil && (r.open`,
 		breaks: "messages reach a shard during its hand-off and start entities in it",
