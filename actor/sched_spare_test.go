@@ -72,7 +72,7 @@ func TestMonitorIsAtRestOnlyIfNoWorkerRunsOrHasJustRun(t *testing.T) {
 	p, q := stuckWorkers(0)
 	require.False(t, p.monitor.atRest(), "a turn is running")
 	q.busy.Store(false)
-	q.begin(&cell{})
+	q.owner.Load().begin(&cell{})
 	p.monitor.mark()
 	require.False(t, p.monitor.atRest(), "a turn began since the last look")
 	p.monitor.mark()
