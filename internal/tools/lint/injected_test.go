@@ -8,7 +8,7 @@ func core(dir string) bool {
 		"actor", "codec", "remote", "router", "cluster", "singleton", "sharding", "ddata", "pubsub", "receptionist",
 		"handoff", "stream", "client", "delivery", "feed", "testkit", "persistence", "internal/local", "internal/wire",
 		"internal/clustered/crossing", "internal/clustered/erasures", "internal/clustered/owner", "internal/roster",
-		"internal/base/ending", "internal/base/intern", "internal/base/memory", "internal/base/overload", "internal/base/phi",
+		"internal/base/ending", "internal/base/intern", "internal/base/memory", "internal/base/opaque", "internal/base/overload", "internal/base/phi",
 		"internal/base/budget", "internal/base/pace", "internal/base/secret", "internal/warm",
 	} {
 		if within(dir, tree) {
