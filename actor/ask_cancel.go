@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // Causes of the end of work that follows its caller.
@@ -15,10 +16,10 @@ var (
 
 // cancellation returns the context that ends when the asker gives up before its deadline.
 func (c *custody) cancellation() *ending.Context {
-	if c.cancelled.Load() == nil {
-		c.cancelled.CompareAndSwap(nil, ending.New())
+	if opaque.Load(&c.cancelled) == nil {
+		opaque.CompareAndSwap(&c.cancelled, nil, ending.New())
 	}
-	return c.cancelled.Load()
+	return opaque.Load(&c.cancelled)
 }
 
 // giveUp ends the ask on behalf of the asker, and tells whoever works for it.

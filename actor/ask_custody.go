@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // custody says who owes the answer of an ask, as far as this node knows. An ask ends early only if its single holder has
@@ -12,7 +13,7 @@ type custody struct {
 	holder    atomic.Uint32
 	facts     atomic.Uint32
 	at        atomic.Pointer[remoteTarget]   // on the node to which the request has gone; nil: it is on this node; see reply.follow
-	cancelled atomic.Pointer[ending.Context] // ends when the asker gives up; nil until somebody needs it
+	cancelled opaque.Pointer[ending.Context] // ends when the asker gives up; nil until somebody needs it
 }
 
 // The holders of a request. An incarnation of an actor is a number with byHandler.
@@ -213,7 +214,7 @@ func (t *remoteTarget) send(msg any, from *process, patient bool) (retry *Latch,
 	default:
 		reportMove(from, t)
 	}
-	if cancelled := a.custody.cancelled.Load(); retry == nil && cancelled != nil && cancelled.Err() != nil {
+	if cancelled := opaque.Load(&a.custody.cancelled); retry == nil && cancelled != nil && cancelled.Err() != nil {
 		sendNotice(t, askCancelled{ask: from.t.location()}) // the asker has given up while the request waited here
 	}
 	return retry, err

@@ -1,6 +1,10 @@
 package actor
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
+)
 
 // An entity that recovers its state may be passivated for memory, but no recovery restores a Responder, a sender or a child. So such an
 // entity lists the asks that its handlers may have kept or passed on. Other actors keep no list.
@@ -53,7 +57,7 @@ func isOwed(p *process) bool {
 	if r, local := p.t.(*reply); local && r.gate.won.Load() {
 		return false
 	}
-	if cancelled := a.custody.cancelled.Load(); cancelled != nil && cancelled.Err() != nil {
+	if cancelled := opaque.Load(&a.custody.cancelled); cancelled != nil && cancelled.Err() != nil {
 		return false
 	}
 	isElsewhere := a.custody.at.Load() != nil && a.custody.holder.Load() == inQueue

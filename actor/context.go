@@ -9,6 +9,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -71,7 +72,7 @@ func (c *Context) Now() time.Time { return c.cell.sys.clock.Now() }
 // Prefer [Context.Slog], unless the program already uses zerolog.
 func (c *Context) Log() *zerolog.Logger {
 	c.onTurn()
-	x, now := c.cell.extras(), c.cell.sys.logging.now.Load()
+	x, now := c.cell.extras(), opaque.Load(&c.cell.sys.logging.now)
 	if x.log == nil || x.log.of != now {
 		x.log = c.cell.sys.logOf(now, c.cell.path())
 	}

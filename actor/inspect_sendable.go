@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/sendable"
 )
 
@@ -22,7 +23,7 @@ type sendableCheck struct {
 	replies  map[replyRoute]string  // the component
 	reported map[reflect.Type]bool
 
-	errors sync.Map // the descriptions of the reported errors
+	errors opaque.Map // the descriptions of the reported errors
 }
 
 type sentRequest struct {

@@ -7,10 +7,11 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // LogLine is a line of a system's log, for those who follow it.
@@ -26,7 +27,7 @@ type LogLine struct {
 type followers struct {
 	clock   Clock
 	changes sync.Mutex
-	now     atomic.Pointer[followerSet]
+	now     opaque.Pointer[followerSet]
 	lines   lineCounts
 }
 
@@ -60,14 +61,14 @@ func (l *followers) change(edit func([]*follower) []*follower) {
 	l.changes.Lock()
 	defer l.changes.Unlock()
 	next := &followerSet{from: math.MaxInt8}
-	if now := l.now.Load(); now != nil {
+	if now := opaque.Load(&l.now); now != nil {
 		next.all = slices.Clone(now.all)
 	}
 	next.all = edit(next.all)
 	for _, one := range next.all {
 		next.from = min(next.from, one.from)
 	}
-	l.now.Store(next)
+	opaque.Store(&l.now, next)
 }
 
 // tap is a hook that counts the lines of a logger and shows them to the followers.
@@ -82,7 +83,7 @@ func (t *tap) Run(e *zerolog.Event, level zerolog.Level, message string) {
 		return
 	}
 	t.lines.add(level)
-	now := t.now.Load()
+	now := opaque.Load(&t.now)
 	if now == nil || level < now.from {
 		return
 	}

@@ -7,9 +7,10 @@ import (
 	"maps"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"github.com/rs/zerolog"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // logging is a system's log. Its levels change while it runs.
@@ -17,7 +18,7 @@ type logging struct {
 	given     tappedLogger // as configured
 	anyway    tappedLogger // the same, without the level of a log/slog handler
 	handler   slog.Handler // nil: the logger isn't from log/slog
-	now       atomic.Pointer[levels]
+	now       opaque.Pointer[levels]
 	changes   sync.Mutex
 	followers followers
 }
@@ -42,7 +43,7 @@ func (l *logging) open(name string, given any, clock Clock) {
 		l.given.tap = &tap{&l.followers, l.handler}
 		l.anyway.log = zerolog.New(slogWriter{l.handler, clock, true})
 	}
-	l.now.Store(&levels{log: l.given.logger(), from: l.given})
+	opaque.Store(&l.now, &levels{log: l.given.logger(), from: l.given})
 }
 
 // at returns the outlet for lines of at least a level.
@@ -65,7 +66,7 @@ func (s *System) SetLogLevel(path string, level zerolog.Level) error {
 	}
 	l.changes.Lock()
 	defer l.changes.Unlock()
-	next := &levels{from: l.given, set: maps.Clone(l.now.Load().set)}
+	next := &levels{from: l.given, set: maps.Clone(opaque.Load(&l.now).set)}
 	if next.set == nil {
 		next.set = map[string]zerolog.Level{}
 	}
@@ -80,7 +81,7 @@ func (s *System) SetLogLevel(path string, level zerolog.Level) error {
 		next.from = l.at(whole)
 	}
 	next.log = next.from.logger()
-	l.now.Store(next)
+	opaque.Store(&l.now, next)
 	return nil
 }
 
@@ -88,7 +89,7 @@ func (s *System) SetLogLevel(path string, level zerolog.Level) error {
 // system if path is empty.
 func (s *System) LogLevel(path string) zerolog.Level {
 	l := &s.logging
-	now := l.now.Load()
+	now := opaque.Load(&l.now)
 	if level, ok := now.of(strings.TrimSuffix(path, "/")); ok {
 		return level
 	}
@@ -105,7 +106,7 @@ func (s *System) LogLevel(path string) zerolog.Level {
 
 // LogLevels returns what was set with [System.SetLogLevel], by path.
 func (s *System) LogLevels() map[string]zerolog.Level {
-	return maps.Clone(s.logging.now.Load().set)
+	return maps.Clone(opaque.Load(&s.logging.now).set)
 }
 
 // of returns the level that was set for a path, or for the closest one above it.

@@ -58,11 +58,18 @@ func (w *window) take(now time.Time, most int) (due bool, unlogged int) {
 	return true, unlogged
 }
 
+// windowCache hides a generic LRU cache from the packages that name a [System].
+type windowCache interface {
+	Get(logSource) (*window, bool)
+	Add(logSource, *window) (evicted bool)
+	Len() int
+}
+
 // logLimiter keeps the log short when an actor keeps failing, or keeps receiving messages
 // that it doesn't handle.
 type logLimiter struct {
 	mu  sync.Mutex
-	of  *simplelru.LRU[logSource, *window]
+	of  windowCache
 	all [logKinds]window
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/rs/zerolog"
 
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/slogbridge"
 )
 
@@ -37,7 +38,7 @@ type slogSink struct {
 
 func (s slogSink) Enabled(ctx context.Context, level slog.Level) bool {
 	l := &s.sys.logging
-	if least, set := l.now.Load().of(s.path); set {
+	if least, set := opaque.Load(&l.now).of(s.path); set {
 		return slogbridge.Level(level) >= least
 	}
 	if l.handler != nil {
@@ -73,7 +74,7 @@ func (s slogSink) Handle(ctx context.Context, record slog.Record) error {
 
 // logger returns the zerolog logger with the levels that are in force.
 func (s slogSink) logger() zerolog.Logger {
-	now := s.sys.logging.now.Load()
+	now := opaque.Load(&s.sys.logging.now)
 	if s.path == "" {
 		return now.log
 	}

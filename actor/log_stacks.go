@@ -26,7 +26,14 @@ type panicPlace struct {
 // line, but the stack is logged only once per stackEvery.
 type stacks struct {
 	mu     sync.Mutex
-	logged *simplelru.LRU[panicPlace, time.Time]
+	logged placeCache
+}
+
+// placeCache hides a generic LRU cache from the packages that name a [System].
+type placeCache interface {
+	Get(panicPlace) (time.Time, bool)
+	Add(panicPlace, time.Time) (evicted bool)
+	Len() int
 }
 
 // due reports whether the stack of a panic should be logged.

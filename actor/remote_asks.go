@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/troupe-go/troupe/internal/base/intern"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 const (
@@ -13,12 +14,20 @@ const (
 	asksNearby = 8   // neighbouring places in which an ask may be
 )
 
+// processTable hides a generic map from the packages that name a [System].
+type processTable struct{ lazy opaque.Lazy }
+
+// interned returns the table's map. A method's signature would expose the map's type.
+func interned(t *processTable) *intern.Map[Location, process] {
+	return opaque.Get[intern.Map[Location, process]](&t.lazy)
+}
+
 // askStripe has the refs to some of the asks on other nodes. Other nodes send many asks, and each gets one answer. Most are
 // over before it would pay to register a cleanup for them, so they are held until they are answered or evicted.
 type askStripe struct {
 	mu      sync.Mutex
 	held    heldAsks
-	evicted intern.Map[Location, process]
+	evicted processTable
 	evicts  bool // evicted has been used
 	_       cacheLine
 }
@@ -31,7 +40,7 @@ func (s *askStripe) intern(loc *Location, make func() *process) *process {
 		return &t.process
 	}
 	if s.evicts {
-		if p := s.evicted.Get(*loc); p != nil {
+		if p := interned(&s.evicted).Get(*loc); p != nil {
 			return p
 		}
 	}
@@ -45,7 +54,7 @@ func (s *askStripe) intern(loc *Location, make func() *process) *process {
 // evict treats an ask like an actor from now on. The caller holds the lock.
 func (s *askStripe) evict(t *remoteTarget) {
 	s.evicts = true
-	s.evicted.GetOrMake(t.loc, func() *process { return &t.process })
+	interned(&s.evicted).GetOrMake(t.loc, func() *process { return &t.process })
 }
 
 // answered removes an ask that is about to be answered: it won't be used again.

@@ -2,6 +2,7 @@ package actor
 
 import (
 	"github.com/troupe-go/troupe/codec"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -65,7 +66,7 @@ const noticePath = tempPrefix + "0"
 // sendNotice sends a notice to the node of an actor, behind the messages to that actor.
 func sendNotice(at *remoteTarget, notice askCancelled) {
 	node := Location{System: at.loc.System, Addr: at.loc.Addr, UID: at.loc.UID, Path: noticePath}
-	if link := at.sys.wire.Load().link(node); takesNotices(link) {
+	if link := opaque.Load(&at.sys.wire).link(node); takesNotices(link) {
 		_, _ = link.Send(wire.Behind{Msg: notice, Path: at.loc.Path}, PID{}, false)
 	}
 }

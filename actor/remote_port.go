@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -41,7 +42,7 @@ type Port struct {
 //
 // Attach is for Troupe's own packages. It keeps working, but programs don't need it.
 func (s *System) Attach(addr string, link func(to Location) Link) (Port, error) {
-	if !s.wire.CompareAndSwap(nil, &wiring{link: link, addr: addr}) {
+	if !opaque.CompareAndSwap(&s.wire, nil, &wiring{link: link, addr: addr}) {
 		return Port{}, ErrAttached
 	}
 	return Port{sys: s}, nil

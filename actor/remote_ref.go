@@ -11,7 +11,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/troupe-go/troupe/codec"
-	"github.com/troupe-go/troupe/internal/base/intern"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/wire"
 )
 
@@ -140,7 +140,7 @@ func (s *System) deliverSystem(kind byte, to, from *process) {
 // remoteRefs has one process for every actor of another node, so that refs to the same
 // actor are equal. It doesn't keep them alive, except for asks that have no answer yet.
 type remoteRefs struct {
-	actors intern.Map[Location, process]
+	actors processTable
 	asks   [askStripes]askStripe
 }
 
@@ -151,7 +151,7 @@ func (r *remoteRefs) intern(loc Location, make func() *process) *process {
 	if wire.IsAskPath(loc.Path) {
 		return r.stripeOf(&loc).intern(&loc, make)
 	}
-	return r.actors.GetOrMake(loc, make)
+	return interned(&r.actors).GetOrMake(loc, make)
 }
 
 // RefOf returns the ref to the actor at loc: here, on another node, or virtual. An ID of
@@ -161,7 +161,7 @@ func (s *System) RefOf(loc Location) PID {
 	if loc == (Location{}) {
 		return PID{}
 	}
-	wiring := s.wire.Load()
+	wiring := opaque.Load(&s.wire)
 	switch {
 	case loc.Addr == "" && loc.UID == 0 && loc.ID == 0:
 		if pid, ok := s.resolve(loc.Path); ok {

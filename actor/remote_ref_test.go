@@ -32,7 +32,7 @@ func TestAsksOfOthersAreForgottenAndTheSameWhileHeld(t *testing.T) {
 	}
 	stripe := refs.stripeOf(new(at(-1)))
 	require.Len(t, stripe.held.places, asksMax)
-	require.Positive(t, stripe.evicted.Len(), "at least the one that is held")
+	require.Positive(t, interned(&stripe.evicted).Len(), "at least the one that is held")
 	require.Same(t, held, ref(-1), "although many unanswered asks came later")
 	runtime.KeepAlive(held)
 }
@@ -62,7 +62,7 @@ func TestEvictedAsksAreForgottenWhenNobodyHoldsThem(t *testing.T) {
 		loc := Location{Addr: "b:1", Path: tempPrefix + strconv.Itoa(n), ID: uint64(n * askStripes)}
 		refs.intern(loc, func() *process { return targetAt(loc) })
 	}
-	for late := time.Now().Add(30 * time.Second); refs.asks[0].evicted.Len() > 0; runtime.GC() {
+	for late := time.Now().Add(30 * time.Second); interned(&refs.asks[0].evicted).Len() > 0; runtime.GC() {
 		require.True(t, time.Now().Before(late))
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/troupe-go/troupe/codec"
 	"github.com/troupe-go/troupe/internal/base/budget"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/base/pace"
 )
@@ -54,7 +55,7 @@ type System struct {
 	nextID atomic.Uint64
 	ended  atomic.Uint64 // actors that have stopped
 
-	wire          atomic.Pointer[wiring]
+	wire          opaque.Pointer[wiring]
 	remoteRefs    remoteRefs
 	remoteWatches remoteWatches
 	temps         temps
@@ -80,7 +81,7 @@ type System struct {
 	notices     notices
 	sendable    *sendableCheck // nil: none
 	mistakes    mistakes
-	standIns    sync.Map // from an actor's process to that of the stand-in in front of the actor
+	standIns    opaque.Map // from an actor's process to that of the stand-in in front of the actor
 }
 
 // wiring is what [System.Attach] sets.
@@ -231,7 +232,7 @@ func (s *System) UID() uint64 { return s.uid }
 // Addr returns the "host:port" at which other nodes reach the system. It is empty without
 // remoting.
 func (s *System) Addr() string {
-	if w := s.wire.Load(); w != nil {
+	if w := opaque.Load(&s.wire); w != nil {
 		return w.addr
 	}
 	return ""
@@ -254,7 +255,7 @@ func (s *System) Scope() codec.Scope { return codec.Scope{Registry: s.registry, 
 
 // Log returns the system's logger. Don't keep it: [System.SetLogLevel] replaces it.
 // Prefer [System.Slog], unless the program already uses zerolog.
-func (s *System) Log() *zerolog.Logger { return &s.logging.now.Load().log }
+func (s *System) Log() *zerolog.Logger { return &opaque.Load(&s.logging.now).log }
 
 // Spawn starts an actor below /user. If name is empty, the actor gets a generated one.
 // Spawn returns before the actor has started; a failed start is logged and handled by the

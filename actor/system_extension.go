@@ -3,17 +3,17 @@ package actor
 import (
 	"fmt"
 	"reflect"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/internal/base/callback"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // extensions holds the values of which a system has one each, by type. Reading takes no lock, because
 // some extensions are looked up for each request.
 type extensions struct {
-	byType sync.Map // from reflect.Type to *extension
+	byType opaque.Map // from reflect.Type to *extension
 }
 
 type extension struct {

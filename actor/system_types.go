@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // typesMax limits how many types of actors a system tells apart. The rest share the last number.
@@ -14,7 +16,7 @@ const typesMax = 200
 // actorTypes counts the actors of each type. Types have numbers from 1 on, in the order of their first
 // actors, so a cell needs no more than a number to say what it is.
 type actorTypes struct {
-	numbers sync.Map // reflect.Type → uint32
+	numbers opaque.Map // reflect.Type → uint32
 	mu      sync.Mutex
 	names   []string // of the numbers from 1 on
 

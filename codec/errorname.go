@@ -6,6 +6,8 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // Limits for registered errors.
@@ -29,7 +31,7 @@ func RegisterError(reg *Registry, name string, err error) error {
 	}
 	reg.registerMu.Lock()
 	defer reg.registerMu.Unlock()
-	old := reg.errors.Load()
+	old := opaque.Load(&reg.errors)
 	next := map[string]error{}
 	if old != nil {
 		for known, e := range *old { //det:ok at most one has the error
@@ -46,7 +48,7 @@ func RegisterError(reg *Registry, name string, err error) error {
 	if len(next) > errorsMax {
 		return fmt.Errorf("register error %q: the limit of %d errors is reached", name, errorsMax)
 	}
-	reg.errors.Store(&next)
+	opaque.Store(&reg.errors, &next)
 	return nil
 }
 
@@ -74,7 +76,7 @@ func (e *namedError) Is(target error) bool {
 // ErrorNames returns the sorted names of all named errors in err.
 func (r *Registry) ErrorNames(err error) []string {
 	names := ownNames(err, nil)
-	if known := r.errors.Load(); known != nil {
+	if known := opaque.Load(&r.errors); known != nil {
 		for name, e := range *known { //det:ok sorted below
 			if errors.Is(err, e) {
 				names = append(names, name)
@@ -103,7 +105,7 @@ func ownNames(err error, names []string) []string {
 // ErrorNamed returns the error that is registered under the name. If there is none, it
 // returns one that errors.Is matches with the [NewError] error of that name.
 func (r *Registry) ErrorNamed(name string) error {
-	if known := r.errors.Load(); known != nil {
+	if known := opaque.Load(&r.errors); known != nil {
 		if err, ok := (*known)[name]; ok {
 			return err
 		}

@@ -7,9 +7,10 @@ import (
 	"reflect"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/cespare/xxhash/v2"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // MaxDepth is how deep a message may nest, counting maps, arrays and messages.
@@ -41,11 +42,11 @@ func (s Scope) dialect() Dialect { return Dialect(s.nesting >> 8) }
 // ready for use and knows the simple types. It is safe for concurrent use.
 type Registry struct {
 	registerMu  sync.Mutex
-	table       atomic.Pointer[table]
+	table       opaque.Pointer[table]
 	serializers map[uint32]Serializer // by id
 	used        []Serializer          // in the order in which they are asked
 	msgpack     packers
-	errors      atomic.Pointer[map[string]error] // by name; never changed in place
+	errors      opaque.Pointer[map[string]error] // by name; never changed in place
 }
 
 // table is immutable once published.
@@ -267,7 +268,7 @@ func (r *Registry) types() []*Type {
 
 // tables returns the current table. The first call creates it.
 func (r *Registry) tables() *table {
-	if tab := r.table.Load(); tab != nil {
+	if tab := opaque.Load(&r.table); tab != nil {
 		return tab
 	}
 	r.registerMu.Lock()
@@ -276,10 +277,10 @@ func (r *Registry) tables() *table {
 }
 
 func (r *Registry) tablesLocked() *table {
-	tab := r.table.Load()
+	tab := opaque.Load(&r.table)
 	if tab == nil {
 		tab = basics()
-		r.table.Store(tab)
+		opaque.Store(&r.table, tab)
 	}
 	return tab
 }
@@ -318,6 +319,6 @@ func (r *Registry) add(t *Type) error {
 	for _, name := range names {
 		next.byName[name] = t
 	}
-	r.table.Store(next)
+	opaque.Store(&r.table, next)
 	return nil
 }

@@ -3,7 +3,8 @@ package mistake
 import (
 	"fmt"
 	"reflect"
-	"sync"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // Kind is a kind of mistake. Its value is the field "mistake" of the log line.
@@ -24,7 +25,7 @@ type Reporter struct {
 	// Warn writes a report to the system's log.
 	Warn func(kind Kind, typ reflect.Type, text string)
 
-	seen sync.Map // of key
+	seen opaque.Map // of key
 }
 
 type key struct {

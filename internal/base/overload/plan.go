@@ -5,6 +5,8 @@ import (
 	"sync"
 	"time"
 	"unsafe"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // sizer is actor.Sizer.
@@ -39,14 +41,14 @@ type block struct {
 func (s *Sizes) planOf(t reflect.Type) *plan {
 	id := reflect.ValueOf(t).Pointer()
 	slot := &s.recent[uint8(id>>5^id>>13)]
-	if p := slot.Load(); p != nil && p.id == id {
+	if p := opaque.Load(slot); p != nil && p.id == id {
 		return p
 	}
 	known, ok := s.plans.Load(t)
 	if !ok {
 		known, _ = s.plans.LoadOrStore(t, s.newPlan(t, id))
 	}
-	slot.Store(known.(*plan))
+	opaque.Store(slot, known.(*plan))
 	return known.(*plan)
 }
 

@@ -3,8 +3,8 @@ package overload
 import (
 	"math"
 	"reflect"
-	"sync"
-	"sync/atomic"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // Sizes estimates the memory that messages hold. The sender of a message owns only the message's own value: whatever that
@@ -12,8 +12,8 @@ import (
 // in the value, never touches a map, and walks no graph. Outside the value it reads only the lengths in the target of a message
 // that is itself a pointer, which is safe while they change. The zero value is ready, and safe for concurrent use.
 type Sizes struct {
-	recent [256]atomic.Pointer[plan] // by the address of the type
-	plans  sync.Map                  // reflect.Type → *plan
+	recent [256]opaque.Pointer[plan] // by the address of the type
+	plans  opaque.Map                // reflect.Type → *plan
 	shared sharedValues
 }
 
