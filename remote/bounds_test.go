@@ -99,7 +99,7 @@ func (c *crude) say(b []byte) {
 	synctest.Wait()
 }
 
-func crudely(t *testing.T, net *memnet.Network, from string, to *Remote) *crude {
+func crudely(t *testing.T, net *memnet.Network, from string, to *endpoint) *crude {
 	c := &crude{}
 	net.Node(from).Dial(to.Addr(), func(conn transport.Conn, err error) {
 		if err == nil {
@@ -113,7 +113,7 @@ func crudely(t *testing.T, net *memnet.Network, from string, to *Remote) *crude 
 	return c
 }
 
-func inBubble(t *testing.T, cfg Config, log *bytes.Buffer, test func(t *testing.T, net *memnet.Network, r *Remote)) {
+func inBubble(t *testing.T, cfg Config, log *bytes.Buffer, test func(t *testing.T, net *memnet.Network, r *endpoint)) {
 	synctest.Test(t, func(t *testing.T) {
 		net := memnet.New()
 		cfg.Transport, cfg.Listen, cfg.Cluster = net.Node("n:1"), "n:1", "test-cluster"
@@ -123,7 +123,7 @@ func inBubble(t *testing.T, cfg Config, log *bytes.Buffer, test func(t *testing.
 		}
 		sys, err := actor.NewSystem("test", actor.Config{Logger: &out})
 		require.NoError(t, err)
-		r, err := Start(sys, cfg)
+		r, err := startEndpoint(sys, cfg)
 		require.NoError(t, err)
 		test(t, net, r)
 		require.NoError(t, sys.Stop(context.Background()))
@@ -132,7 +132,7 @@ func inBubble(t *testing.T, cfg Config, log *bytes.Buffer, test func(t *testing.
 }
 
 func TestBegunFramesMustEnd(t *testing.T) {
-	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		h := guest(r)
 		h.From.Addr = "x:1"
 		c := crudely(t, net, "x:1", r)
@@ -170,7 +170,7 @@ func TestBegunFramesMustEnd(t *testing.T) {
 }
 
 func TestHandshakesMustEnd(t *testing.T) {
-	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		c := crudely(t, net, "x:1", r)
 		hello := proto.AppendHello(nil, guest(r))
 		for n := range 4 {
@@ -186,7 +186,7 @@ func TestHandshakesMustEnd(t *testing.T) {
 }
 
 func TestNothingLargeBeforeTheHandshake(t *testing.T) {
-	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		for _, n := range []uint32{0, proto.SmallFrameMax + 1, 1 << 20, 1<<31 - 1, 1<<32 - 1} {
 			c := crudely(t, net, "x:1", r)
 			c.say(append([]byte(proto.Magic), byte(n>>24), byte(n>>16), byte(n>>8), byte(n)))
@@ -203,7 +203,7 @@ func TestNothingLargeBeforeTheHandshake(t *testing.T) {
 
 func TestAFloodIsShedAndOthersGetIn(t *testing.T) {
 	var log bytes.Buffer
-	inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		var storm []transport.Conn
 		for range 1000 {
 			net.Node("storm:1").Dial(r.Addr(), func(conn transport.Conn, err error) {
@@ -234,7 +234,7 @@ func TestAFloodIsShedAndOthersGetIn(t *testing.T) {
 // changes.
 func TestARefusalIsLoggedOncePerReason(t *testing.T) {
 	var log bytes.Buffer
-	inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		for _, name := range []string{"bank", "bank", "bank", "shop", "shop"} {
 			h := guest(r)
 			h.From.Addr, h.From.Cluster = "x:1", name
@@ -250,7 +250,7 @@ func TestARefusalIsLoggedOncePerReason(t *testing.T) {
 func TestTextsOfStrangersAreCutAndEscaped(t *testing.T) {
 	var log bytes.Buffer
 	nasty := "evil\r\n{\"level\":\"fatal\"}\x1b[31m%s%n\u202e\x00" + strings.Repeat("x", 3000)
-	inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		for _, change := range []func(*proto.Hello){
 			func(h *proto.Hello) { h.From.Addr = nasty },
 			func(h *proto.Hello) { h.From.Cluster = nasty },

@@ -14,19 +14,14 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// Close says goodbye to the other nodes, waits until they have what was sent to them (see
-// Config.FlushTimeout), closes all connections and waits for their end. The system
-// calls it when it stops. Closing twice is allowed.
-func (r *Remote) Close() {
+// Close implements [Remote.Close].
+func (r *endpoint) Close() {
 	r.beginClose()
 	r.sys.Executor().Wait(&r.closed)
 }
 
-// Flush waits until the other nodes have passed the messages sent so far to their receivers, or those
-// messages are lost. Flush returns an error if ctx ends first, or if no node takes anything for
-// Config.FlushTimeout. During a stop, the budget of the stop limits Flush too. A cluster calls it before
-// the node is removed.
-func (r *Remote) Flush(ctx context.Context) error {
+// Flush implements [Remote.Flush].
+func (r *endpoint) Flush(ctx context.Context) error {
 	peers := r.sortedPeers()
 	each := make([]*actor.Latch, len(peers))
 	for i, p := range peers {
@@ -58,7 +53,7 @@ func progressOf(peers []*peer) func() uint64 {
 	}
 }
 
-func (r *Remote) beginClose() {
+func (r *endpoint) beginClose() {
 	if !r.closing.CompareAndSwap(false, true) {
 		return
 	}
@@ -75,14 +70,14 @@ func (r *Remote) beginClose() {
 }
 
 // left counts the peers that have had their goodbye.
-func (r *Remote) left() {
+func (r *endpoint) left() {
 	r.leavingMu.Lock()
 	r.leaving--
 	r.leavingMu.Unlock()
 	r.finishSoon()
 }
 
-func (r *Remote) finish() {
+func (r *endpoint) finish() {
 	if !r.over.CompareAndSwap(false, true) {
 		return
 	}
@@ -113,7 +108,7 @@ func (r *Remote) finish() {
 
 // abandonConnections ends Close although connections are still open. It first accounts
 // for the messages on them, which may have been read.
-func (r *Remote) abandonConnections() {
+func (r *endpoint) abandonConnections() {
 	r.log().Warn().Int("connections", r.alive.count()).Msg("connections did not end in time")
 	peers := r.sortedPeers()
 	var left atomic.Int64
@@ -137,7 +132,7 @@ func (r *Remote) abandonConnections() {
 
 // finishSoon closes everything once all goodbyes are said and the other nodes have ended
 // their streams. So what they sent before they got the goodbye is still read.
-func (r *Remote) finishSoon() {
+func (r *endpoint) finishSoon() {
 	r.leavingMu.Lock()
 	said := r.flushTimer != nil && r.leaving == 0
 	r.leavingMu.Unlock()

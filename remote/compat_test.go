@@ -60,11 +60,11 @@ func TestNodesOfTheFirstRelease(t *testing.T) { // F-16
 	}
 }
 
-func startNode(t *testing.T, net *memnet.Network, addr string, uid uint64) (r *Remote, stop func()) {
+func startNode(t *testing.T, net *memnet.Network, addr string, uid uint64) (r *endpoint, stop func()) {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("shop", actor.Config{Logger: &quiet, Registry: codec.NewRegistry(), UID: uid})
 	require.NoError(t, err)
-	r, err = Start(sys, Config{Listen: addr, Transport: net.Node(addr), Cluster: "test-cluster"})
+	r, err = startEndpoint(sys, Config{Listen: addr, Transport: net.Node(addr), Cluster: "test-cluster"})
 	require.NoError(t, err)
 	return r, func() {
 		require.NoError(t, sys.Stop(context.Background()))
@@ -105,7 +105,7 @@ func TestANodeOfTheNextVersion(t *testing.T) {
 // TestAdditionsOfTheNextVersionAreIgnored: further fields of a hello, and features and kinds of
 // frames that this release doesn't know.
 func TestAdditionsOfTheNextVersionAreIgnored(t *testing.T) {
-	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		heard := listenerOf(t, r)
 		h := guest(r)
 		h.Version, h.From.Addr, h.Features = nextVersion, "x:1", h.Features|1<<40

@@ -22,7 +22,7 @@ type keyReloader struct {
 
 // pollKeys loads the keys again when their files have changed. A timer calls it, and
 // it reads the files on a goroutine of the executor.
-func (r *Remote) pollKeys(k *keyReloader) {
+func (r *endpoint) pollKeys(k *keyReloader) {
 	if r.closing.Load() {
 		return
 	}
@@ -32,7 +32,7 @@ func (r *Remote) pollKeys(k *keyReloader) {
 	})
 }
 
-func (r *Remote) checkKeys(k *keyReloader) {
+func (r *endpoint) checkKeys(k *keyReloader) {
 	loaded, err := k.watch.Check()
 	switch {
 	case err == nil:
@@ -52,23 +52,13 @@ func (r *Remote) checkKeys(k *keyReloader) {
 }
 
 // warnPlaintext warns now, and then every hour, that traffic can be read on the network.
-func (r *Remote) warnPlaintext() {
+func (r *endpoint) warnPlaintext() {
 	r.log().Warn().Str("addr", r.self.Addr).Msg("traffic with other machines is not encrypted: anybody on the way can read and change it; set TCP.TLS")
 	r.after(plaintextWarningEvery, r.warnPlaintext)
 }
 
-// SetSecrets replaces Config.Secrets. This node proves itself with the first secret, and
-// accepts both from others. Existing connections stay; see [Remote.RotateConnections]. To
-// change the secret of a cluster without an interruption, set (old, new) on all nodes,
-// then (new, old), then (new). SetSecrets fails if there are more than two secrets, if
-// one is the zero value, and if it would switch between demanding a secret and demanding
-// none.
-func (r *Remote) SetSecrets(secrets ...Secret) error { return r.SetSecretsOf(Member, secrets...) }
-
-// SetSecretsOf is SetSecrets for one class: it replaces Config.Secrets,
-// Access.ClientSecrets or Access.ObserverSecrets. Without secrets for a class, no further
-// node is let in as a client or an observer by secret.
-func (r *Remote) SetSecretsOf(class Class, secrets ...Secret) error {
+// SetSecretsOf implements [Remote.SetSecretsOf].
+func (r *endpoint) SetSecretsOf(class Class, secrets ...Secret) error {
 	if class >= classCount {
 		return fmt.Errorf("set secrets: there is no %v", class)
 	}

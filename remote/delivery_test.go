@@ -66,7 +66,7 @@ func BenchmarkDelivery(b *testing.B) {
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet, Registry: codec.NewRegistry()})
 	require.NoError(b, err)
 	defer func() { require.NoError(b, sys.Stop(context.Background())) }()
-	r, err := Start(sys, Config{Listen: "127.0.0.1:1", Transport: noWire{}})
+	r, err := startEndpoint(sys, Config{Listen: "127.0.0.1:1", Transport: noWire{}})
 	require.NoError(b, err)
 	_, err = sys.Spawn("sink", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
 	require.NoError(b, err)

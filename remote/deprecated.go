@@ -105,7 +105,7 @@ func (r *Remote) Renew(over time.Duration) { r.RotateConnections(over) }
 // Link returns the link to an actor of another node.
 //
 // Deprecated: Send through the ref that [actor.System.RefOf] returns.
-func (r *Remote) Link(to actor.Location) actor.Link { return r.linkTo(to) }
+func (r *Remote) Link(to actor.Location) actor.Link { return r.endpoint.linkTo(to) }
 
 // Refused is published when nothing listens at Addr.
 //

@@ -66,7 +66,7 @@ package remote
 // Reading order: from the bottom layer up. A file uses files of lower layers, and files listed before it
 // in its own:
 //
-//	remote     remote, spawn, close, revalidate, rotate, credentials, start, stats
+//	remote     remote, endpoint, spawn, close, revalidate, rotate, credentials, stats, start
 //	incoming   frame_deadline, reply_stream, greeting, parts, indexes, delivery, inbound, accept
 //	sending    header, link, peers
 //	peer       outbox, announcer, unwritten, outbound, peer_class, route, outbox_drop, peer, receipt

@@ -67,7 +67,7 @@ func (l noListener) Addr() string { return string(l) }
 func (l noListener) Close()       {}
 
 // step encodes one step of a sequence, as a peer without the secret may send it.
-func step(r *Remote, op, arg byte, said []byte) []byte {
+func step(r *endpoint, op, arg byte, said []byte) []byte {
 	h := guest(r)
 	switch op % 12 {
 	case 0:
@@ -111,7 +111,7 @@ func FuzzHandshake(f *testing.F) {
 	require.NoError(f, err)
 	s, err := NewSecret([]byte("nobody who plays here knows it"))
 	require.NoError(f, err)
-	r, err := Start(sys, Config{Listen: "127.0.0.1:1", Transport: noWire{}, Secrets: []Secret{s}, Cluster: "test-cluster", AcceptRate: -1})
+	r, err := startEndpoint(sys, Config{Listen: "127.0.0.1:1", Transport: noWire{}, Secrets: []Secret{s}, Cluster: "test-cluster", AcceptRate: -1})
 	require.NoError(f, err)
 	f.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)

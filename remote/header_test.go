@@ -130,7 +130,7 @@ func TestAnswersUseAllLanes(t *testing.T) {
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet})
 	require.NoError(t, err)
 	defer func() { require.NoError(t, sys.Stop(context.Background())) }()
-	r, err := Start(sys, Config{Listen: "127.0.0.1:1", Transport: noWire{}, Connections: 4})
+	r, err := startEndpoint(sys, Config{Listen: "127.0.0.1:1", Transport: noWire{}, Connections: 4})
 	require.NoError(t, err)
 	from, err := sys.Spawn("there", func() actor.Actor { return actor.Func(func(*actor.Context) {}) })
 	require.NoError(t, err)

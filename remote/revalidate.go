@@ -11,14 +11,8 @@ import (
 
 var errCertificate = errors.New("the certificate of the other end is no longer valid")
 
-// RevalidateCertificates checks the certificates behind all connections again. It ends
-// the connections to nodes that would be refused now, because the certificate was
-// revoked, has expired, comes from an authority that is no longer trusted, or has no
-// allowed name. A connection that this node dialed is replaced instead, as by
-// [Remote.RotateConnections], unless the certificate is revoked: the other end may have a
-// new one by now. RevalidateCertificates returns how many connections have ended. With
-// Config.Keys it is called whenever their files have changed.
-func (r *Remote) RevalidateCertificates() int {
+// RevalidateCertificates implements [Remote.RevalidateCertificates].
+func (r *endpoint) RevalidateCertificates() int {
 	ended := 0
 	for _, i := range r.sortedConns() {
 		if !i.open.Load() {

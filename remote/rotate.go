@@ -8,12 +8,8 @@ import (
 	"github.com/troupe-go/troupe/remote/internal/proto"
 )
 
-// RotateConnections replaces the connections that this node has dialed by new ones, so
-// that changed certificates and secrets apply to them too. The replacements are spread
-// evenly over the time over. Nothing is lost: everything sent on a connection has arrived
-// before it ends, and new messages wait for the next connection. A large message that is
-// partly sent starts over there. RotateConnections returns at once.
-func (r *Remote) RotateConnections(over time.Duration) {
+// RotateConnections implements [Remote.RotateConnections].
+func (r *endpoint) RotateConnections(over time.Duration) {
 	type stream struct {
 		p    *peer
 		kind proto.LaneID
@@ -38,7 +34,7 @@ const rotateShare = 24
 
 // rotateEvery revalidates certificates and rotates connections once in d, while the node
 // runs. It starts at a random time, so the nodes of a cluster don't all rotate at once.
-func (r *Remote) rotateEvery(d time.Duration, chance *rand.Rand) {
+func (r *endpoint) rotateEvery(d time.Duration, chance *rand.Rand) {
 	rest := d - d/rotateShare
 	r.after(rest-time.Duration(chance.Int64N(int64(rest/2)+1)), func() {
 		r.sys.Executor().Go(func() { // revalidating may wait for unfinished handshakes

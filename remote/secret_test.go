@@ -76,14 +76,14 @@ func TestSecretMustBeStrong(t *testing.T) {
 }
 
 // guarded is a node that demands secrets.
-func guarded(t *testing.T, cfg Config) *Remote {
+func guarded(t *testing.T, cfg Config) *endpoint {
 	quiet := zerolog.Nop()
 	sys, err := actor.NewSystem("test", actor.Config{Logger: &quiet, Registry: codec.NewRegistry()})
 	require.NoError(t, err)
 	if cfg.HandshakeTimeout == 0 {
 		cfg.HandshakeTimeout = 2 * time.Second
 	}
-	r, err := Start(sys, cfg)
+	r, err := startEndpoint(sys, cfg)
 	require.NoError(t, err)
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
@@ -108,7 +108,7 @@ func newWireEnd(t *testing.T, c net.Conn) *wireEnd {
 	return &wireEnd{t: t, c: c, cut: proto.Splitter{Max: proto.SmallFrameMax}}
 }
 
-func knockAt(t *testing.T, r *Remote) *wireEnd {
+func knockAt(t *testing.T, r *endpoint) *wireEnd {
 	c, err := net.Dial("tcp", r.Addr())
 	require.NoError(t, err)
 	return newWireEnd(t, c)
@@ -159,7 +159,7 @@ func (w *wireEnd) requireRefused(code proto.RefusalCode) {
 	require.Nil(w.t, w.read(), "nothing follows")
 }
 
-func guest(to *Remote) proto.Hello {
+func guest(to *endpoint) proto.Hello {
 	return proto.Hello{Version: 1, Oldest: 1, Lane: proto.LaneOrdinary, To: to.Addr(), Features: proto.FeatureSecret, Nonce: [proto.NonceSize]byte{1, 2, 3},
 		From: proto.Identity{System: "test", Addr: "127.0.0.1:1", UID: 77, Cluster: "test-cluster", FrameMax: 4096}}
 }

@@ -9,11 +9,8 @@ import (
 	"github.com/troupe-go/troupe/internal/local/transit"
 )
 
-// Offer lets nodes of the classes in Access.Spawn start actors of a kind here. Other
-// nodes can start nothing else. The actors live below /user/spawned, at most 10 000 at a
-// time; clients reach them if Access.Exported has "/user/spawned/*". Offer fails if the
-// kind is offered already, or the path /user/spawned is taken.
-func (r *Remote) Offer(kind string, construct Constructor, opts ...actor.SpawnOption) error {
+// Offer implements [Remote.Offer].
+func (r *endpoint) Offer(kind string, construct Constructor, opts ...actor.SpawnOption) error {
 	if kind == "" || len(kind) > kindMax || construct == nil {
 		return fmt.Errorf("offer %.40q: a name of 1 to %d bytes and a constructor are needed", kind, kindMax)
 	}
@@ -36,10 +33,8 @@ func (r *Remote) Offer(kind string, construct Constructor, opts ...actor.SpawnOp
 	return nil
 }
 
-// Spawn asks the node at addr to start an actor, and returns its ref. Like an ask, it
-// waits until ctx ends, or for the system's ask timeout. If it returns an error, the
-// actor may have been started nevertheless; set an Owner so that it ends.
-func (r *Remote) Spawn(ctx context.Context, addr string, req SpawnRequest) (actor.PID, error) {
+// Spawn implements [Remote.Spawn].
+func (r *endpoint) Spawn(ctx context.Context, addr string, req SpawnRequest) (actor.PID, error) {
 	pid, err := actor.AskAs[actor.PID](ctx, r.sys.RefAt(addr, spawnedPath), any(req))
 	switch {
 	case errors.Is(err, actor.ErrTimeout) || errors.Is(err, context.DeadlineExceeded):

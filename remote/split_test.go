@@ -12,7 +12,7 @@ import (
 )
 
 // listenerOf starts an actor, and returns the messages that it gets, in order.
-func listenerOf(t *testing.T, r *Remote) *[]any {
+func listenerOf(t *testing.T, r *endpoint) *[]any {
 	var heard []any
 	_, err := r.sys.Spawn("ear", func() actor.Actor {
 		return actor.Func(func(ctx *actor.Context) { heard = append(heard, ctx.Message()) })
@@ -23,7 +23,7 @@ func listenerOf(t *testing.T, r *Remote) *[]any {
 
 // conversation returns what a dialing node sends: a hello, a position, each word as a message, and
 // a ping.
-func conversation(t *testing.T, r *Remote, h proto.Hello, words ...string) []byte {
+func conversation(t *testing.T, r *endpoint, h proto.Hello, words ...string) []byte {
 	b := proto.AppendHello(nil, h)
 	b = append(b, proto.AppendNumber(nil, proto.KindPosition, 0)...)
 	for _, word := range words {
@@ -39,7 +39,7 @@ func conversation(t *testing.T, r *Remote, h proto.Hello, words ...string) []byt
 // TestSplitsAtEveryByte cuts a whole conversation in two at each of its bytes, and into single
 // bytes. The messages and the answers are always the same.
 func TestSplitsAtEveryByte(t *testing.T) {
-	inBubble(t, Config{AcceptRate: -1}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{AcceptRate: -1}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		heard := listenerOf(t, r)
 		h := guest(r)
 		h.Lane, h.From.Addr = proto.LaneOrdinary, "x:1"
@@ -78,7 +78,7 @@ func TestSplitsAtEveryByte(t *testing.T) {
 // TestTheNewConnectionTakesOver: a peer that dials the same stream again has given the old
 // connection up. The old one is closed and the rest of its input ignored; the new one is read.
 func TestTheNewConnectionTakesOver(t *testing.T) {
-	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *Remote) {
+	inBubble(t, Config{}, nil, func(t *testing.T, net *memnet.Network, r *endpoint) {
 		heard := listenerOf(t, r)
 		h := guest(r)
 		h.Lane, h.From.Addr = proto.LaneOrdinary, "x:1"

@@ -15,6 +15,14 @@ import (
 // remoting already. When the system stops, remoting says goodbye
 // to the other nodes and ends too.
 func Start(sys *actor.System, cfg Config) (*Remote, error) {
+	r, err := startEndpoint(sys, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return &Remote{endpoint: r}, nil
+}
+
+func startEndpoint(sys *actor.System, cfg Config) (*endpoint, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, fmt.Errorf("start remoting: %w", err)
 	}
@@ -25,7 +33,7 @@ func Start(sys *actor.System, cfg Config) (*Remote, error) {
 		return nil, fmt.Errorf("start remoting: %w", err)
 	}
 	cfg = cfg.withDefaults()
-	r := newRemote(sys, cfg)
+	r := newEndpoint(sys, cfg)
 	listener, err := r.transport.Listen(cfg.Listen, r.accept)
 	if err != nil {
 		return nil, fmt.Errorf("start remoting at %s: %w", cfg.Listen, err)
@@ -86,9 +94,9 @@ func protection(secure, secret bool) string {
 	return "; everybody who reaches the port is let in and traffic is not encrypted, keep it to this machine"
 }
 
-func newRemote(sys *actor.System, cfg Config) *Remote {
+func newEndpoint(sys *actor.System, cfg Config) *endpoint {
 	n := newNode(sys, cfg)
-	r := &Remote{node: n, peers: &peers{node: n, kept: map[string]*peer{}}}
+	r := &endpoint{node: n, peers: &peers{node: n, kept: map[string]*peer{}}}
 	r.acceptor = &acceptor{node: n, others: r.peers, ended: r.finishSoon, conns: map[uint64]*inbound{}, gate: newGate(cfg.AcceptRate)}
 	r.large.free = cfg.largeRoom()
 	r.peers.host = r

@@ -2,9 +2,8 @@ package remote
 
 import "math"
 
-// Stats returns the counts of this node. It is slow with many peers: call it every few
-// seconds, not for every message.
-func (r *Remote) Stats() Stats {
+// Stats implements [Remote.Stats].
+func (r *endpoint) Stats() Stats {
 	s := Stats{Traffic: r.stats.nobody.traffic(), Plaintext: r.plaintext, Connections: r.alive.count()}
 	r.peers.mu.RLock()
 	s.Traffic.add(r.past)
@@ -29,13 +28,11 @@ func (r *Remote) Stats() Stats {
 	return s
 }
 
-// Config returns the configuration in force, with the defaults filled in; 0 means that
-// something is switched off. Secrets are the ones from the start, even after
-// [Remote.SetSecrets].
-func (r *Remote) Config() Config { return r.cfg }
+// Config implements [Remote.Config].
+func (r *endpoint) Config() Config { return r.cfg }
 
-// PeerStats returns the counts of every peer, in the order of their addresses.
-func (r *Remote) PeerStats() []PeerStats {
+// PeerStats implements [Remote.PeerStats].
+func (r *endpoint) PeerStats() []PeerStats {
 	var all []PeerStats
 	for _, p := range r.sortedPeers() {
 		present := p.known.Load().present

@@ -16,7 +16,7 @@ import (
 func TestPartsOfTroupeThatArentStartedAreNoWarning(t *testing.T) {
 	for name, want := range map[string]string{"troupe.sharding.Unknown.v1": `"level":"debug"`, "shop.Unknown": `"level":"warn"`} {
 		var log bytes.Buffer
-		inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+		inBubble(t, Config{}, &log, func(t *testing.T, net *memnet.Network, r *endpoint) {
 			h := guest(r)
 			h.From.Addr = "x:1"
 			c := crudely(t, net, "x:1", r)

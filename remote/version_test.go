@@ -88,7 +88,7 @@ func TestAcceptorNamesBothVersions(t *testing.T) {
 		for _, secrets := range [][]Secret{nil, {testSecret(t, canary)}} {
 			t.Run(title, func(t *testing.T) {
 				var log bytes.Buffer
-				inBubble(t, Config{Secrets: secrets}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+				inBubble(t, Config{Secrets: secrets}, &log, func(t *testing.T, net *memnet.Network, r *endpoint) {
 					r.self.Release = longRelease
 					for range 2 {
 						dialer := crudely(t, net, "x:1", r)
@@ -130,7 +130,7 @@ func TestDialerNamesBothVersions(t *testing.T) {
 	} {
 		t.Run(title, func(t *testing.T) {
 			var log bytes.Buffer
-			inBubble(t, Config{Secrets: c.secrets}, &log, func(t *testing.T, net *memnet.Network, r *Remote) {
+			inBubble(t, Config{Secrets: c.secrets}, &log, func(t *testing.T, net *memnet.Network, r *endpoint) {
 				r.self.Release = "v1.2.3"
 				listener, err := net.Node("other:1").Listen("other:1", func(conn transport.Conn) {
 					conn.Start(&crude{conn: conn, out: c.answer})

@@ -11,8 +11,9 @@ import (
 	"os"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
+
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // Keys are a certificate, its private key and the trusted authorities, read from PEM
@@ -21,7 +22,7 @@ type Keys struct {
 	loadMu sync.Mutex
 	files  keyFiles
 	needs  *requirements // see required; a pointer keeps Keys comparable
-	loaded atomic.Pointer[loadedKeys]
+	loaded opaque.Pointer[loadedKeys]
 }
 
 // requirements are what a certificate must satisfy before a reload uses it.
@@ -102,7 +103,7 @@ func (k *Keys) Reload() error {
 func (k *Keys) RequireAddr(addr string) (release func(), err error) {
 	k.loadMu.Lock()
 	defer k.loadMu.Unlock()
-	l := k.loaded.Load()
+	l := opaque.Load(&k.loaded)
 	if l == nil {
 		return func() {}, errors.New("the keys are empty: make them with LoadKeys")
 	}
@@ -134,7 +135,7 @@ func (k *Keys) SetRevocationList(file string) error {
 
 // load reads files, and uses each part that is good. The first load needs all parts.
 func (k *Keys) load(files keyFiles) error {
-	before := k.loaded.Load()
+	before := opaque.Load(&k.loaded)
 	next := *cmp.Or(before, &loadedKeys{})
 	next.digest = files.digest()
 	trustErr := next.loadAuthorities(files.authorities)
@@ -159,7 +160,7 @@ func (k *Keys) load(files keyFiles) error {
 	if listErr == nil {
 		k.files = files
 	}
-	k.loaded.Store(next.withRevocations(revoked, listErr))
+	opaque.Store(&k.loaded, next.withRevocations(revoked, listErr))
 	return errors.Join(ownErr, trustErr, listErr)
 }
 
@@ -299,7 +300,7 @@ func readAuthorities(file string) ([]*x509.Certificate, error) {
 // Expires returns the time from which other nodes refuse the certificate in use: the earliest end
 // of a certificate in its chain, including the authority. Of several chains the longest-lived counts.
 func (k *Keys) Expires() (end time.Time) {
-	for _, chain := range k.loaded.Load().chains {
+	for _, chain := range opaque.Load(&k.loaded).chains {
 		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
 		if first.NotAfter.After(end) {
 			end = first.NotAfter
@@ -316,9 +317,9 @@ func (k *Keys) TLS(allow ...string) *TLS {
 		k.required().allows = append(k.required().allows, slices.Clone(allow))
 	}
 	return &TLS{
-		Certificate: func() (*tls.Certificate, error) { return k.loaded.Load().cert, nil },
-		Authorities: func() (*x509.CertPool, error) { return k.loaded.Load().authorities, nil },
-		Revoked:     func(c *x509.Certificate) bool { return k.loaded.Load().isRevoked(c) },
+		Certificate: func() (*tls.Certificate, error) { return opaque.Load(&k.loaded).cert, nil },
+		Authorities: func() (*x509.CertPool, error) { return opaque.Load(&k.loaded).authorities, nil },
+		Revoked:     func(c *x509.Certificate) bool { return opaque.Load(&k.loaded).isRevoked(c) },
 		Allow:       allow,
 	}
 }
@@ -333,7 +334,7 @@ type KeyWatch struct {
 
 // Watch returns a watch for changes since the keys were last loaded.
 func (k *Keys) Watch() *KeyWatch {
-	l := k.loaded.Load()
+	l := opaque.Load(&k.loaded)
 	return &KeyWatch{keys: k, seen: l.digest, inUse: l}
 }
 
@@ -350,7 +351,7 @@ func (w *KeyWatch) Check() (loaded bool, err error) {
 	}
 	err = w.keys.Reload()
 	before := w.inUse
-	w.inUse = w.keys.loaded.Load()
+	w.inUse = opaque.Load(&w.keys.loaded)
 	if err == nil {
 		w.seen = now
 		return true, nil
