@@ -9,11 +9,11 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/internal/base/ending"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/overload"
 	"github.com/troupe-go/troupe/internal/clustered/certificate"
 	"github.com/troupe-go/troupe/internal/local/started"
@@ -25,7 +25,7 @@ type web struct {
 	port      *httpserver.Port // of all servers of the node; nil until the first has a handler
 	portMu    sync.Mutex       // held while port is made
 	configure []func(*http.Server)
-	server    atomic.Pointer[httpserver.Server] // nil: no port is open
+	server    opaque.Pointer[httpserver.Server] // nil: no port is open
 }
 
 // Serve makes handler the node's HTTP API. The port opens when setup has returned; until the node is
@@ -160,7 +160,7 @@ func (n *Node) Handler() http.Handler {
 // HTTPAddr returns the address on which the node serves HTTP, or "" if it has no such port. The
 // address is known once the node is Up.
 func (n *Node) HTTPAddr() string {
-	if server := n.web.server.Load(); server != nil {
+	if server := opaque.Load(&n.web.server); server != nil {
 		return server.Addr().String()
 	}
 	return ""
@@ -188,7 +188,7 @@ func (n *Node) listenHTTP() error {
 	if err != nil {
 		return fmt.Errorf("serve HTTP: %w; choose another address with -http", err)
 	}
-	n.web.server.Store(server)
+	opaque.Store(&n.web.server, server)
 	n.System().Log().Info().Str("url", scheme+server.Addr().String()).Msg("HTTP is served")
 	return n.drainAtStop(server)
 }
@@ -208,7 +208,7 @@ func (n *Node) drainAtStop(server *httpserver.Server) error {
 
 // closeHTTP closes the port if the shutdown has skipped its phase.
 func (n *Node) closeHTTP() {
-	if server := n.web.server.Load(); server != nil {
+	if server := opaque.Load(&n.web.server); server != nil {
 		server.Close()
 	}
 }

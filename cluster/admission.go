@@ -6,6 +6,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // admitter drives both sides of the admission protocol. It runs on the turn of the cluster daemon.
@@ -35,7 +36,7 @@ func (a *admitter) receive(ctx *actor.Context, m any) bool {
 	return true
 }
 
-func (a *admitter) isMember() bool { return !a.core.View().IsZero() && a.c.last.Load() == nil }
+func (a *admitter) isMember() bool { return !a.core.View().IsZero() && opaque.Load(&a.c.last) == nil }
 
 // screen lets the core admit a node that has reached all members, and tells any other node which members to reach.
 func (a *admitter) screen(ctx *actor.Context, m admission.Application) {
@@ -84,12 +85,12 @@ func (a *admitter) carryOut(ctx *actor.Context, effects []admission.Effect) {
 func (a *admitter) publish(now time.Time) {
 	if a.applicant != nil {
 		obstacle := a.applicant.Obstacle(now)
-		a.c.obstacle.Store(&obstacle)
+		opaque.Store(&a.c.obstacle, &obstacle)
 	}
 }
 
 // endApplication releases the applicant.
 func (a *admitter) endApplication() {
 	a.applicant = nil
-	a.c.obstacle.Store(new(string))
+	opaque.Store(&a.c.obstacle, new(string))
 }

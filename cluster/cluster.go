@@ -1,14 +1,16 @@
 package cluster
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
-	"github.com/troupe-go/troupe/internal/clustered/crossing"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/local/contain"
 	"github.com/troupe-go/troupe/remote"
 )
@@ -99,18 +101,18 @@ type Cluster struct {
 	self   membership.Node
 	daemon actor.PID
 	audit  *audit.Audit
-	links  *crossing.Links
+	links  crossingLinks
 
 	contacts *contacts
 	counters counters
 
-	view            atomic.Pointer[membership.View]  // written with feedsMu held
-	last            atomic.Pointer[membership.Ended] // written once, before ended opens
+	view            atomic.Value                     // a *membership.View, which as a type argument costs users 90 functions; written with feedsMu held
+	last            opaque.Pointer[membership.Ended] // written once, before ended opens
 	checksMu        sync.Mutex
 	checks          []readyCheck             // registered by components of this node
-	faults          atomic.Pointer[[]string] // differences from other nodes that keep this one from doing its part
-	pending         atomic.Pointer[string]   // why this node isn't in a cluster yet
-	obstacle        atomic.Pointer[string]   // the same, if the reason is a member that this node can't reach
+	faults          opaque.Pointer[[]string] // differences from other nodes that keep this one from doing its part
+	pending         opaque.Pointer[string]   // why this node isn't in a cluster yet
+	obstacle        opaque.Pointer[string]   // the same, if the reason is a member that this node can't reach
 	bootstrapStatus func() string            // the reason from Config.Bootstrap, or nil
 	up              actor.Latch
 	ended           actor.Latch
@@ -122,6 +124,16 @@ type Cluster struct {
 
 	feedsMu sync.Mutex
 	feeds   []*feed
+}
+
+// crossingLinks hides the generic queues of a *crossing.Links from the packages that name a [Cluster].
+type crossingLinks interface {
+	Uses(membership.Node) bool
+	NoteContact()
+	AwaitNotice(ctx context.Context, limit time.Duration)
+	Drain(tellOrigins bool)
+	Flush()
+	Close()
 }
 
 // readyCheck is a condition that a component of this node has added.
@@ -153,7 +165,7 @@ func (c *Cluster) Self() membership.Node { return c.self }
 // unreachable, the leader, the oldest. It takes no lock, and may be slightly ahead of or
 // behind the events that a subscriber has seen. It has no members before the node has
 // joined and after it has ended.
-func (c *Cluster) State() membership.View { return *c.view.Load() }
+func (c *Cluster) State() membership.View { return *c.view.Load().(*membership.View) }
 
 // Up returns the latch that opens when this node is Up.
 func (c *Cluster) Up() *actor.Latch { return &c.up }
@@ -169,7 +181,7 @@ func (c *Cluster) Done() <-chan struct{} { return c.ended.Done() }
 // [ErrDowned], [ErrEvicted], [ErrIncompatible], [ErrNotJoined], [ErrSuperseded] or
 // [ErrFailed].
 func (c *Cluster) Err() error {
-	last := c.last.Load()
+	last := opaque.Load(&c.last)
 	if last == nil {
 		return nil
 	}

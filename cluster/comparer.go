@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/local/condition"
 )
 
@@ -67,7 +68,7 @@ func (d comparer) compare(ctx *actor.Context, v membership.View) {
 	}
 	if len(differs)+len(agrees) > 0 {
 		faults := d.comparison.faults()
-		d.c.faults.Store(&faults)
+		opaque.Store(&d.c.faults, &faults)
 	}
 }
 

@@ -1,11 +1,11 @@
 package cluster
 
 import (
-	"sync"
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // contacts has the times at which this node last exchanged heartbeats with others. While that was
@@ -21,7 +21,7 @@ type contacts struct {
 	// deadAfter is how soon after the last contact others can have declared this node dead; 0:
 	// they don't do so by themselves.
 	deadAfter time.Duration
-	at        sync.Map // membership.Node → time.Time
+	at        opaque.Map // membership.Node → time.Time
 
 	last [16]struct { // heartbeats sent, by seq; owned by the heartbeat actor's turn
 		seq uint64

@@ -10,6 +10,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/remote"
 )
 
@@ -242,7 +243,7 @@ func (d *daemon) step(ctx *actor.Context, in membership.Input) {
 	effects := d.core.Step(ctx.Now(), in)
 	if pending := d.core.JoinPending(); pending != d.pending {
 		d.pending = pending
-		d.c.pending.Store(&pending)
+		opaque.Store(&d.c.pending, &pending)
 	}
 	d.admitter.publish(ctx.Now())
 	for _, e := range effects {
@@ -365,11 +366,11 @@ func (d *daemon) replaced(n membership.Node) {
 func (d *daemon) finish(ctx *actor.Context, reason membership.Reason, detail string) {
 	d.over = true
 	if reason == membership.NotJoined {
-		detail = cmp.Or(*d.c.obstacle.Load(), detail)
+		detail = cmp.Or(*opaque.Load(&d.c.obstacle), detail)
 	}
 	d.admitter.endApplication()
 	event := membership.Ended{Reason: reason, Detail: detail}
-	d.c.last.Store(&event) // from here on, the heartbeat actor neither sends nor answers
+	opaque.Store(&d.c.last, &event) // from here on, the heartbeat actor neither sends nor answers
 	d.heartbeats.Tell(actor.PoisonPill{})
 	// Keep the lease: nodes that this one has declared dead may not have decided yet, and
 	// must not find it free.

@@ -9,6 +9,7 @@ import (
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/lease"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/clustered/owner"
 )
 
@@ -81,7 +82,7 @@ func (d *downer) acquireLease(ctx *actor.Context, nodes []membership.Node) {
 
 // answered passes the outcome of the attempt to the resolver.
 func (d *downer) answered(ctx *actor.Context, err error) {
-	if d.c.last.Load() != nil {
+	if opaque.Load(&d.c.last) != nil {
 		return // the node has ended
 	}
 	answer := downing.Granted

@@ -9,6 +9,7 @@ import (
 
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/base/overload"
 )
 
@@ -43,7 +44,7 @@ func (c *Cluster) Unsubscribe(who actor.Addressable) { c.daemon.Tell(unsubscribe
 // lastChange returns the Change for subscribers that come after the end of the node.
 func (c *Cluster) lastChange(from subscribeOptions) Change {
 	ended := membership.Ended{Reason: membership.Failed}
-	if last := c.last.Load(); last != nil {
+	if last := opaque.Load(&c.last); last != nil {
 		ended = *last
 	}
 	return Change{View: c.State(), Events: append(from.of(c.State()), ended)}
@@ -83,7 +84,7 @@ func (c *Cluster) follow(f *feed) {
 	c.feedsMu.Lock()
 	defer c.feedsMu.Unlock()
 	f.queue = f.from.of(c.State())
-	if last := c.last.Load(); last != nil {
+	if last := opaque.Load(&c.last); last != nil {
 		f.queue = append(f.queue, *last)
 		return
 	}

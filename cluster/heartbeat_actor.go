@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/internal/admission"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // heartbeatActor sends and answers heartbeats, and reports silent nodes to the daemon. It
@@ -38,7 +39,7 @@ type (
 const lateEvery = time.Minute
 
 func (h *heartbeatActor) Receive(ctx *actor.Context) {
-	if h.c.last.Load() != nil {
+	if opaque.Load(&h.c.last) != nil {
 		return // the node has ended
 	}
 	now := ctx.Now()
@@ -69,7 +70,7 @@ func (h *heartbeatActor) Receive(ctx *actor.Context) {
 			h.daemon.Tell(o)
 		}
 		suspicions := h.state.suspicions(now)
-		h.c.counters.suspicions.Store(&suspicions)
+		opaque.Store(&h.c.counters.suspicions, &suspicions)
 	default:
 		ctx.Unhandled()
 	}

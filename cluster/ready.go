@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // ErrNotReady: the node can't do its work at the moment; see [Cluster.Ready].
@@ -24,7 +25,7 @@ func (c *Cluster) Ready() error {
 	if !c.State().SelfMember().Status.IsUp() {
 		return fmt.Errorf("%w: %w", ErrNotReady, c.notUp())
 	}
-	if faults := c.faults.Load(); faults != nil && len(*faults) > 0 {
+	if faults := opaque.Load(&c.faults); faults != nil && len(*faults) > 0 {
 		return fmt.Errorf("%w: node %v: %s", ErrNotReady, c.self, strings.Join(*faults, "; "))
 	}
 	c.checksMu.Lock()
@@ -48,16 +49,16 @@ func (c *Cluster) ReadyWhen(name string, check func() error) {
 
 // notUp says why a node that hasn't ended isn't Up.
 func (c *Cluster) notUp() error {
-	obstacle := *c.obstacle.Load()
+	obstacle := *opaque.Load(&c.obstacle)
 	switch status := c.State().SelfMember().Status; {
 	case status == membership.Removed && obstacle != "":
 		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, obstacle)
 	case status == membership.Removed && c.bootstrapStatus != nil:
 		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, c.bootstrapStatus())
-	case status == membership.Removed && *c.pending.Load() == "":
+	case status == membership.Removed && *opaque.Load(&c.pending) == "":
 		return fmt.Errorf("node %v is in no cluster yet: it waits to be told which to join", c.self)
 	case status == membership.Removed:
-		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, *c.pending.Load())
+		return fmt.Errorf("node %v is in no cluster yet: %s", c.self, *opaque.Load(&c.pending))
 	case status.IsUp():
 		return fmt.Errorf("node %v is %v", c.self, status)
 	default:

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/troupe-go/troupe/actor"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/local/await"
 )
 
@@ -120,7 +121,7 @@ func (r Runner) live(ctx context.Context, sys *actor.System) (wasUp, asked bool,
 	var stoppedFirst atomic.Bool
 	cl.Ended().Notify(func() {
 		// A node that ends stops its system, with its end as the reason. Any other reason was first.
-		stoppedFirst.Store(sys.Stopping() && sys.StopReason() != cl.last.Load().String())
+		stoppedFirst.Store(sys.Stopping() && sys.StopReason() != opaque.Load(&cl.last).String())
 		cancel(cl.Err())
 		stopping.Open()
 	})

@@ -7,6 +7,7 @@ import (
 	"github.com/troupe-go/troupe/actor"
 	"github.com/troupe-go/troupe/cluster/audit"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 	"github.com/troupe-go/troupe/internal/clustered/crossing"
 	"github.com/troupe-go/troupe/internal/local/directory"
 	"github.com/troupe-go/troupe/internal/local/transit"
@@ -61,8 +62,8 @@ func Open(sys *actor.System, cfg Config) (*Cluster, error) {
 	c := &Cluster{sys: sys, remote: wire, name: name, cfg: cfg, self: membership.Node{Addr: wire.Addr(), UID: sys.UID()}, contacts: newContacts(sys.Clock(), cfg)}
 	none := c.emptyView()
 	c.view.Store(&none)
-	c.pending.Store(new(string))
-	c.obstacle.Store(new(string))
+	opaque.Store(&c.pending, new(string))
+	opaque.Store(&c.obstacle, new(string))
 	mcfg := cfg.membership(name, c.self)
 	mcfg.Rand = random
 	core, err := membership.New(mcfg)
@@ -111,7 +112,7 @@ func (c *Cluster) spawn(core *membership.Core, cfg Config) error {
 	never := actor.Supervise{Decide: func(error) actor.Directive { return actor.Stop }}
 	c.daemon, err = c.sys.Internal().Spawn(daemonName, func() actor.Actor { return d }, never)
 	if err != nil {
-		c.last.Store(&membership.Ended{Reason: membership.Failed, Detail: err.Error()})
+		opaque.Store(&c.last, &membership.Ended{Reason: membership.Failed, Detail: err.Error()})
 		c.ended.Open()
 		c.silent.Open()
 		c.stopped.Open()

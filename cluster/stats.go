@@ -7,6 +7,7 @@ import (
 
 	"github.com/troupe-go/troupe/cluster/downing"
 	"github.com/troupe-go/troupe/cluster/membership"
+	"github.com/troupe-go/troupe/internal/base/opaque"
 )
 
 // Stats are figures about this node's part in the cluster since it started.
@@ -36,7 +37,7 @@ type counters struct {
 	sent, received, convergences atomic.Uint64
 	converging                   atomic.Int64
 	decisions                    [downing.AskLease - downing.DownOthers + 1]atomic.Uint64
-	suspicions                   atomic.Pointer[[]Suspicion]
+	suspicions                   opaque.Pointer[[]Suspicion]
 }
 
 // decided counts a decision that names members, or asks for the lease.
@@ -50,7 +51,7 @@ func (f *counters) snapshot() Stats {
 	for i := range f.decisions {
 		s.Decisions[downing.DownOthers+downing.Verdict(i)] = f.decisions[i].Load()
 	}
-	if now := f.suspicions.Load(); now != nil {
+	if now := opaque.Load(&f.suspicions); now != nil {
 		s.Suspicions = slices.Clone(*now)
 	}
 	return s
